@@ -64,7 +64,7 @@ static gboolean on_stop(gpointer user)
 }
 
 /* Keeps the old value of each setting that needs a restart to change, and logs a warning. */
-static void keep_fixed(AgentConfig *fresh, const AgentConfig *present)
+static void keep_startup_only_settings(AgentConfig *fresh, const AgentConfig *present)
 {
     struct {
         const char *key;
@@ -94,7 +94,7 @@ static void keep_fixed(AgentConfig *fresh, const AgentConfig *present)
 }
 
 /* Resolves the node name. The configured name is only a preference. */
-static void take_name(Run *run)
+static void resolve_node_name(Run *run)
 {
     AgentConfig *config = run->agent.config;
     g_autoptr(NodeIdentity) identity = node_identity_open(config->state, config->node);
@@ -102,7 +102,7 @@ static void take_name(Run *run)
     config->node = g_steal_pointer(&identity->name);
 }
 
-static void keep_name(const Run *run, AgentConfig *fresh)
+static void keep_node_name(const Run *run, AgentConfig *fresh)
 {
     if (!g_str_equal(fresh->node, run->wanted))
         return;
@@ -135,8 +135,8 @@ static gboolean on_reload(gpointer user)
         g_warning("the configuration was not reloaded: %s", error->message);
     } else {
         AgentConfig *before = run->agent.config;
-        keep_name(run, fresh);
-        keep_fixed(fresh, before);
+        keep_node_name(run, fresh);
+        keep_startup_only_settings(fresh, before);
         run->agent.config = fresh;
         run->agent.node = fresh->node;
         log_set_level(fresh->log_level);
@@ -163,7 +163,7 @@ enum {
     START_AGAIN = 75 /* exit status that makes systemd restart the unit */
 };
 
-static gboolean on_calm(gpointer user)
+static gboolean on_release_memory(gpointer user)
 {
     ((Run *)user)->calm = 0;
     pages_release();
@@ -172,10 +172,10 @@ static gboolean on_calm(gpointer user)
 
 /* Restarts the timer that releases memory once startup or a cluster change is over. Both need
  * memory only briefly: the documents of all nodes may have been received and compared. */
-static void await_calm(Run *run)
+static void schedule_memory_release(Run *run)
 {
     g_clear_handle_id(&run->calm, g_source_remove);
-    run->calm = g_timeout_add_seconds(CALM, on_calm, run);
+    run->calm = g_timeout_add_seconds(CALM, on_release_memory, run);
 }
 
 static void serve(Run *run)
@@ -194,7 +194,7 @@ static void serve(Run *run)
     }
     g_message("gantryd %s serves %s on %s", GANTRY_VERSION, run->agent.node,
               run->agent.config->socket);
-    await_calm(run);
+    schedule_memory_release(run);
     sd_notify(0, "READY=1");
 }
 
@@ -206,7 +206,7 @@ static void on_tasks_read(gpointer user)
     serve(run);
 }
 
-static gboolean on_late(gpointer user)
+static gboolean on_startup_timeout(gpointer user)
 {
     Run *run = user;
     run->late = 0;
@@ -233,7 +233,7 @@ static void on_store_loaded(gpointer user)
     run->agent.replicas = replica_manager_new(&run->agent);
     run->agent.schedules = schedule_table_new(&run->agent);
     run->agent.notifier = notifier_new(&run->agent);
-    run->late = g_timeout_add(TASKS_PATIENCE, on_late, run);
+    run->late = g_timeout_add(TASKS_PATIENCE, on_startup_timeout, run);
     task_board_start(run->agent.tasks, on_tasks_read, run);
     run->agent.boot = guest_boot_new(&run->agent);
 }
@@ -248,16 +248,16 @@ static void on_store_health(DatabaseHealth health, const GError *reason, gpointe
     }
     alarms_clear(run->agent.alarms, "store");
     if (run->agent.guests)
-        guest_table_settle(run->agent.guests);
+        guest_table_flush(run->agent.guests);
 }
 
 static void on_store_group(gpointer user)
 {
     Run *run = user;
     cluster_part_store_changed(run->agent.cluster);
-    await_calm(run);
+    schedule_memory_release(run);
     if (run->agent.guests)
-        guest_table_settle(run->agent.guests);
+        guest_table_flush(run->agent.guests);
 }
 
 static gboolean make_state_directory(const char *path, GError **error)
@@ -271,7 +271,7 @@ static gboolean make_state_directory(const char *path, GError **error)
 /* Tunes malloc. libvirt's bulk statistics reply is allocated and freed every second. glibc
  * would return that memory to the kernel and request it again each time, at twice the cost of
  * the statistics themselves. Threads that rarely allocate need no arena of their own. */
-static void keep_heap_calm(void)
+static void tune_malloc(void)
 {
     (void)mallopt(M_ARENA_MAX, 2);
     (void)mallopt(M_TRIM_THRESHOLD, 1 << 20);
@@ -298,7 +298,7 @@ static void on_watch_begun(ObjectKind kind, gpointer user)
     if (kind == OBJECT_NODE)
         node_monitor_publish(agent->monitor);
     else if (kind == OBJECT_GUEST)
-        guest_table_publish_figures(agent->guests);
+        guest_table_publish_metrics(agent->guests);
     else if (kind == OBJECT_LINK)
         link_table_publish(agent->links, node_monitor_rates(agent->monitor));
 }
@@ -393,14 +393,14 @@ int run_main(const char *config_path)
     umask(0077);
     /* Inherited by child processes; backend/guest/lxc/act.h says why. */
     (void)g_setenv("LXC_MEMFD_REXEC", "1", TRUE);
-    keep_heap_calm();
+    tune_malloc();
     raise_descriptor_limit();
     if (!make_state_directory(run.agent.config->state, &error)) {
         g_critical("%s", error->message);
         conf_agent_free(run.agent.config);
         return 1;
     }
-    take_name(&run);
+    resolve_node_name(&run);
     start_parts(&run);
     g_unix_signal_add(SIGTERM, on_stop, &run);
     g_unix_signal_add(SIGINT, on_stop, &run);

@@ -122,13 +122,13 @@ static RequestHandler find_handler(const char *method)
     return find_task_kind(method) ? task_start_serve : NULL;
 }
 
-static gboolean is_long(const char *method)
+static gboolean is_long_task(const char *method)
 {
     const TaskKind *kind = find_task_kind(method);
     return kind && kind->lane != TASK_LANE_POWER && kind->lane != TASK_LANE_PATIENT;
 }
 
-const RequestRoutes agent_routes = {find_handler, is_long};
+const RequestRoutes agent_routes = {find_handler, is_long_task};
 
 /* ---- tasks ---- */
 
@@ -139,7 +139,7 @@ static void add_settings(const Agent *agent, json_t *settings)
                            guest_task_settings(&(GuestSettings){
                                config->libvirt_uri, (const char *const *)config->lxc_paths}));
     json_object_set_new(settings, "storages", storage_catalog(agent));
-    json_object_set_new(settings, "mappings", mappings_here(agent));
+    json_object_set_new(settings, "mappings", mappings_for_this_node(agent));
     json_object_set_new(settings, "compat", json_string(compat_release()));
     json_object_set_new(settings, "move_link",
                         json_integer(cluster_settings_integer(agent->store, "move_link")));
@@ -160,7 +160,7 @@ static void set_task(Agent *agent, const char *object, const TaskInfo *task)
 static gboolean refresh(Agent *agent, const char *object, void (*done)(gpointer user),
                         gpointer user, GDestroyNotify release)
 {
-    return guest_table_look_then(agent->guests, object, done, user, release);
+    return guest_table_refresh_then(agent->guests, object, done, user, release);
 }
 
 const TaskHooks agent_task_hooks = {.find = find_task_kind,
@@ -178,7 +178,7 @@ static void on_nodes_lost(Agent *agent, GHashTable *nodes)
         guest_table_set_lost(agent->guests, nodes);
 }
 
-static void on_left(Agent *agent)
+static void on_left_cluster(Agent *agent)
 {
     if (agent->guests)
         guest_table_prune(agent->guests);
@@ -186,7 +186,7 @@ static void on_left(Agent *agent)
 
 static gboolean may_leave(const Agent *agent, GError **error)
 {
-    return ha_manager_lets_leave(agent->ha, error);
+    return ha_manager_may_leave(agent->ha, error);
 }
 
-const ClusterHooks agent_cluster_hooks = {on_nodes_lost, on_left, may_leave};
+const ClusterHooks agent_cluster_hooks = {on_nodes_lost, on_left_cluster, may_leave};

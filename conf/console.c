@@ -173,14 +173,14 @@ static ConsoleWords *read_words(const ConfNode *table)
 
 /* Handles a name that this release does not know: the key of a table's child, or the text of a
  * list's. If warnings is set, removes the child and leaves *index just before the next one. */
-static gboolean unknown(const ConfNode *parent, guint *index, const char *path,
-                        const char *what, GPtrArray *warnings, GError **error)
+static gboolean handle_unknown_name(const ConfNode *parent, guint *index, const char *path,
+                                    const char *what, GPtrArray *warnings, GError **error)
 {
     const ConfNode *node = conf_item(parent, *index);
     GError *why = NULL;
     (void)(node->key ? refuse_key : refuse)(node, path, what, warnings ? &why : error);
     if (warnings)
-        conf_leave_out((ConfNode *)(gintptr)parent, (*index)--, why, warnings);
+        conf_drop_with_warning((ConfNode *)(gintptr)parent, (*index)--, why, warnings);
     return warnings != NULL;
 }
 
@@ -190,7 +190,7 @@ static gboolean check_styles(const ConfNode *table, const ConsoleNames *names,
     for (guint i = 0; i < conf_length(table); i++) {
         const ConfNode *node = conf_item(table, i);
         if (names->role && !names->role(node->key)) {
-            if (!unknown(table, &i, "styles", "a role", warnings, error))
+            if (!handle_unknown_name(table, &i, "styles", "a role", warnings, error))
                 return FALSE;
         } else if (names->style && !names->style(node->text)) {
             return refuse(node, "styles", "a style, such as bold white on #303030", error);
@@ -205,7 +205,7 @@ static gboolean check_keys(const ConfNode *table, const ConsoleNames *names,
     for (guint i = 0; i < conf_length(table); i++) {
         const ConfNode *node = conf_item(table, i);
         if (names->action && !names->action(node->key)) {
-            if (!unknown(table, &i, "keys", "an action", warnings, error))
+            if (!handle_unknown_name(table, &i, "keys", "an action", warnings, error))
                 return FALSE;
             continue;
         }
@@ -223,13 +223,15 @@ static gboolean check_columns(const ConfNode *table, const ConsoleNames *names,
     for (guint i = 0; i < conf_length(table); i++) {
         const ConfNode *node = conf_item(table, i);
         if (names->view && !names->view(node->key)) {
-            if (!unknown(table, &i, "columns", "a view with columns", warnings, error))
+            if (!handle_unknown_name(table, &i, "columns", "a view with columns", warnings,
+                                     error))
                 return FALSE;
             continue;
         }
         for (guint j = 0; names->column && j < conf_length(node); j++)
             if (!names->column(node->key, conf_item(node, j)->text) &&
-                !unknown(node, &j, "columns", "a column of this view", warnings, error))
+                !handle_unknown_name(node, &j, "columns", "a column of this view", warnings,
+                                     error))
                 return FALSE;
         if (conf_length(node) == 0) /* use the default columns */
             g_ptr_array_remove_index(table->children, i--);
@@ -237,8 +239,8 @@ static gboolean check_columns(const ConfNode *table, const ConsoleNames *names,
     return TRUE;
 }
 
-static gboolean check_look(const ConfNode *root, const ConsoleNames *names, GPtrArray *warnings,
-                           GError **error)
+static gboolean check_appearance(const ConfNode *root, const ConsoleNames *names,
+                                 GPtrArray *warnings, GError **error)
 {
     const ConfNode *skin = conf_member(root, "skin");
     if (names->skin && !names->skin(skin->text))
@@ -276,7 +278,7 @@ static ConsoleCommand *read_commands(const ConfNode *list)
     return commands;
 }
 
-static void read_look(ConsoleConfig *config, const ConfNode *root)
+static void read_appearance(ConsoleConfig *config, const ConfNode *root)
 {
     config->charts = (ConsoleCharts)conf_choice(root, "charts");
     config->skin = g_strdup(conf_string(root, "skin"));
@@ -292,8 +294,8 @@ static ConsoleConfig *build(ConfNode *root, const ConsoleNames *names, GPtrArray
         conf_schema_prune(root, entries, warnings);
     if (!conf_schema_apply(root, entries, error))
         return NULL;
-    if (names &&
-        (!check_look(root, names, warnings, error) || !check_command_keys(root, names, error)))
+    if (names && (!check_appearance(root, names, warnings, error) ||
+                  !check_command_keys(root, names, error)))
         return NULL;
     ConsoleConfig *config = g_new0(ConsoleConfig, 1);
     config->colours = (ConsoleColours)conf_choice(root, "colours");
@@ -301,7 +303,7 @@ static ConsoleConfig *build(ConfNode *root, const ConsoleNames *names, GPtrArray
     config->mouse = conf_boolean(root, "mouse");
     config->readonly = conf_boolean(root, "readonly");
     config->commands = read_commands(conf_member(root, "commands"));
-    read_look(config, root);
+    read_appearance(config, root);
     return config;
 }
 
@@ -330,11 +332,11 @@ ConsoleConfig *conf_shared_parse(const char *name, const char *text, size_t leng
     if (warnings)
         conf_schema_prune(root, shared_entries, warnings);
     if (!conf_schema_apply(root, shared_entries, error) ||
-        (names && !check_look(root, names, warnings, error)))
+        (names && !check_appearance(root, names, warnings, error)))
         return NULL;
     ConsoleConfig *config = g_new0(ConsoleConfig, 1);
     config->commands = g_new0(ConsoleCommand, 1);
-    read_look(config, root);
+    read_appearance(config, root);
     return config;
 }
 

@@ -289,7 +289,7 @@ gboolean conf_schema_apply(ConfNode *root, const ConfEntry *members, GError **er
     return apply(root, &top, "", error);
 }
 
-void conf_leave_out(ConfNode *parent, guint index, GError *why, GPtrArray *warnings)
+void conf_drop_with_warning(ConfNode *parent, guint index, GError *why, GPtrArray *warnings)
 {
     g_ptr_array_add(warnings, g_strconcat(why->message, "; it is ignored", NULL));
     g_error_free(why);
@@ -305,7 +305,7 @@ static void prune(ConfNode *node, const ConfEntry *entry, const char *path, GPtr
         GError *why = NULL;
         if (!own) {
             refuse_key(child, entry->members, path, &why);
-            conf_leave_out(node, i, why, warnings);
+            conf_drop_with_warning(node, i, why, warnings);
             continue;
         }
         g_autofree char *below = child->key
@@ -377,7 +377,7 @@ bool conf_check_path(const char *text)
     return !g_strv_contains((const char *const *)parts, "..");
 }
 
-static bool made_of(const char *text, const char *others)
+static bool has_only_chars(const char *text, const char *others)
 {
     if (!g_ascii_isalnum(*text) && *text != '_')
         return false;
@@ -389,10 +389,10 @@ static bool made_of(const char *text, const char *others)
 
 bool conf_check_account(const char *text)
 {
-    return made_of(text, "._-@$\\+");
+    return has_only_chars(text, "._-@$\\+");
 }
 
 bool conf_check_name(const char *text)
 {
-    return made_of(text, "._-");
+    return has_only_chars(text, "._-");
 }

@@ -52,7 +52,7 @@ gboolean conf_schema_apply(ConfNode *root, const ConfEntry *members, GError **er
 void conf_schema_prune(ConfNode *root, const ConfEntry *members, GPtrArray *warnings);
 /* Removes and frees one child of a mapping or list, and adds a warning. Takes ownership of
  * why. */
-void conf_leave_out(ConfNode *parent, guint index, GError *why, GPtrArray *warnings);
+void conf_drop_with_warning(ConfNode *parent, guint index, GError *why, GPtrArray *warnings);
 
 /* Describes an entry's type and limits: "a whole number from 1 to 64". The caller frees the
  * result. */

@@ -141,7 +141,7 @@ static gboolean is_command(const Options *options, char *const *words)
 {
     if (command_is_noun(words[0]))
         return TRUE;
-    if (!command_is_meant(words))
+    if (!command_is_likely(words))
         return FALSE;
     while (*words && known_hosts_has_target(options->command.ssh_config, *words))
         words++;
@@ -175,7 +175,7 @@ int main(int argc, char **argv)
         (void)setlocale(LC_CTYPE, "C.UTF-8");
     signal(SIGPIPE, SIG_IGN);
     int status = EXIT_USAGE;
-    if (connection_is_question(argc, argv, &status))
+    if (connection_handle_askpass(argc, argv, &status))
         return status;
     Options options = {.command = {.targets = g_ptr_array_new_with_free_func(g_free)}};
     g_autofree char **original = g_memdup2(argv, sizeof *argv * ((size_t)argc + 1));

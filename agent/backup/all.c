@@ -43,9 +43,9 @@ typedef struct {
     char *stale;        /* problem with the selection, or NULL */
     char *directory;    /* the hook's DUMPDIR, or NULL */
     guint deleted;
-} All;
+} BackupBatch;
 
-static void save_free(gpointer data)
+static void guest_backup_entry_free(gpointer data)
 {
     Save *save = data;
     task_watch_clear(&save->watch);
@@ -54,7 +54,7 @@ static void save_free(gpointer data)
     g_free(save);
 }
 
-static void all_clear(All *all)
+static void all_clear(BackupBatch *all)
 {
     json_decref(all->list);
     json_decref(all->other_jobs);
@@ -62,9 +62,9 @@ static void all_clear(All *all)
     g_free(all->directory);
     g_ptr_array_unref(all->saves);
 }
-G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(All, all_clear)
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(BackupBatch, all_clear)
 
-static guint count(const All *all, SaveState state)
+static guint count(const BackupBatch *all, SaveState state)
 {
     guint found = 0;
     for (guint i = 0; i < all->saves->len; i++)
@@ -74,7 +74,7 @@ static guint count(const All *all, SaveState state)
 
 /* Validates the selection against the whole cluster. Each node backs up only its own guests, so
  * a node with none of the selected ones cannot detect a mistake from its own list. */
-static gboolean check_selection(All *all, GError **error)
+static gboolean check_selection(BackupBatch *all, GError **error)
 {
     const char *own = backup_task_job(all->request), *node = NULL;
     size_t index;
@@ -102,7 +102,7 @@ static gboolean check_selection(All *all, GError **error)
     return TRUE;
 }
 
-static gboolean choose(All *all, GError **error)
+static gboolean select_guests(BackupBatch *all, GError **error)
 {
     size_t index;
     const json_t *guest;
@@ -113,7 +113,7 @@ static gboolean choose(All *all, GError **error)
         return FALSE;
     json_array_foreach(json_object_get(all->list, "guests"), index, guest)
     {
-        if (!backup_choice_takes(&all->params, guest))
+        if (!backup_choice_includes(&all->params, guest))
             continue;
         Save *save = g_new0(Save, 1);
         save->id = wire_get_string(guest, "id", "?");
@@ -125,7 +125,7 @@ static gboolean choose(All *all, GError **error)
 
 /* ---- one guest ---- */
 
-static void fail(const All *all, Save *save, const char *why)
+static void mark_guest_failed(const BackupBatch *all, Save *save, const char *why)
 {
     save->state = FAILED;
     save->error = g_strdup(why);
@@ -133,39 +133,39 @@ static void fail(const All *all, Save *save, const char *why)
 }
 
 /* Returns NULL for an empty string, which means "none" in a job. */
-static const char *unless_empty(const char *text)
+static const char *null_if_empty(const char *text)
 {
     return text && *text ? text : NULL;
 }
 
-static BackupStore *open_store(const All *all, gboolean create, GError **error)
+static BackupStore *open_store(const BackupBatch *all, gboolean create, GError **error)
 {
     return backup_dump_store(backup_task_storages(all->request),
-                             unless_empty(all->params.storage), all->params.format, create,
+                             null_if_empty(all->params.storage), all->params.format, create,
                              error);
 }
 
-static void begin(const All *all, Save *save)
+static void start_guest_backup(const BackupBatch *all, Save *save)
 {
     const BackupAllParams *job = &all->params;
     const BackupRunParams params = {.guest = save->id,
-                                    .storage = unless_empty(job->storage),
-                                    .namespace = unless_empty(job->namespace),
-                                    .chunk_size = unless_empty(job->chunk_size),
-                                    .format = unless_empty(job->format),
-                                    .notes = unless_empty(job->notes),
+                                    .storage = null_if_empty(job->storage),
+                                    .namespace = null_if_empty(job->namespace),
+                                    .chunk_size = null_if_empty(job->chunk_size),
+                                    .format = null_if_empty(job->format),
+                                    .notes = null_if_empty(job->notes),
                                     .protected = job->protected,
                                     .full = job->full,
                                     .full_days = job->full_days,
                                     .freeze_timeout = job->freeze_timeout,
                                     .no_freeze = job->no_freeze,
-                                    .mode = unless_empty(job->mode),
+                                    .mode = null_if_empty(job->mode),
                                     .stop_timeout = job->stop_timeout,
                                     .exclude_disks = job->exclude_disks,
                                     .exclude_paths = job->exclude_paths,
                                     .bandwidth = job->bandwidth,
-                                    .scratch = unless_empty(job->scratch),
-                                    .hook = unless_empty(job->hook),
+                                    .scratch = null_if_empty(job->scratch),
+                                    .hook = null_if_empty(job->hook),
                                     .hook_timeout = job->hook_timeout,
                                     .test = job->test,
                                     .test_timeout = job->test_timeout};
@@ -184,13 +184,14 @@ static void begin(const All *all, Save *save)
         save->busy_since = now;
     if (wire_error_code(refusal) != WIRE_ERROR_BUSY ||
         now - save->busy_since > (gint64)BUSY_S * G_USEC_PER_SEC)
-        fail(all, save, refusal ? refusal->message : "the agent did not start a task");
+        mark_guest_failed(all, save,
+                          refusal ? refusal->message : "the agent did not start a task");
 }
 
 /* Prunes the guest's old backups; called only once a new one exists. */
-static void prune(All *all, const Save *save)
+static void prune(BackupBatch *all, const Save *save)
 {
-    const PruneKeep keep = backup_keep_of(&all->params);
+    const PruneKeep keep = backup_retention_from_params(&all->params);
     const BackupSpared spared = {wire_strings(all->other_jobs)};
     g_autoptr(GError) failure = NULL;
     if (prune_keeps_all(&keep))
@@ -213,7 +214,7 @@ static void prune(All *all, const Save *save)
                  failure->message);
 }
 
-static void look(All *all, Save *save)
+static void poll_guest_backup(BackupBatch *all, Save *save)
 {
     g_autoptr(GError) failure = NULL;
     if (task_poll(&save->watch, &failure) == TASK_DONE) {
@@ -221,13 +222,13 @@ static void look(All *all, Save *save)
         task_pass_warnings(&save->watch, all->job, save->name);
         prune(all, save);
     } else if (failure) {
-        fail(all, save, failure->message);
+        mark_guest_failed(all, save, failure->message);
     }
 }
 
 /* ---- all guests ---- */
 
-static void say_progress(const All *all)
+static void report_progress(const BackupBatch *all)
 {
     double sum = 0;
     guint ended = count(all, SAVED) + count(all, FAILED);
@@ -237,16 +238,16 @@ static void say_progress(const All *all)
     job_progress(all->job, sum / all->saves->len, doing);
 }
 
-static void cancel(const All *all)
+static void cancel(const BackupBatch *all)
 {
     PTR_EACH (const Save, save, all->saves)
         if (save->state == RUNS)
             task_cancel(&save->watch);
 }
 
-static gboolean write_journal(const All *all, GError **error)
+static gboolean write_journal(const BackupBatch *all, GError **error)
 {
-    if (!unless_empty(all->params.hook))
+    if (!null_if_empty(all->params.hook))
         return TRUE;
     g_autoptr(json_t) tasks = json_array();
     PTR_EACH (const Save, save, all->saves)
@@ -257,21 +258,21 @@ static gboolean write_journal(const All *all, GError **error)
     return job_note(all->job, journal, error);
 }
 
-static gboolean save_all(All *all, GError **error)
+static gboolean back_up_guests(BackupBatch *all, GError **error)
 {
     while (count(all, WAITS) + count(all, RUNS) > 0) {
         guint running = count(all, RUNS);
         PTR_EACH (Save, save, all->saves) {
             if (save->state == RUNS) {
-                look(all, save);
+                poll_guest_backup(all, save);
             } else if (save->state == WAITS && running < MAX(all->params.parallel, 1)) {
-                begin(all, save);
+                start_guest_backup(all, save);
                 running += save->state == RUNS;
                 if (save->state == RUNS)
                     (void)write_journal(all, NULL); /* the old journal also causes job-abort */
             }
         }
-        say_progress(all);
+        report_progress(all);
         if (!wait_pause(all->job, LOOK_US, error)) {
             cancel(all);
             return FALSE;
@@ -282,7 +283,7 @@ static gboolean save_all(All *all, GError **error)
 
 /* Reclaims the space of deleted backups. That is impossible while other tasks read or write
  * backups; the next clean-up does it then. */
-static void give_back(const All *all)
+static void collect_garbage(const BackupBatch *all)
 {
     g_autoptr(GError) failure = NULL;
     CollectStats stats;
@@ -297,7 +298,7 @@ static void give_back(const All *all)
     }
 }
 
-static gboolean tell(const All *all, json_t **result, GError **error)
+static gboolean report_result(const BackupBatch *all, json_t **result, GError **error)
 {
     guint failed = count(all, FAILED), named = 0;
     g_autoptr(GString) text = g_string_new(NULL);
@@ -323,35 +324,36 @@ static gboolean tell(const All *all, json_t **result, GError **error)
 
 /* Runs the backups between the hook's job phases. job-init may mount the storage. job-end runs
  * even if some guests fail; after any other failure, or a kill, recovery runs job-abort. */
-static gboolean save_with_hook(All *all, GError **error)
+static gboolean back_up_with_hook(BackupBatch *all, GError **error)
 {
     BackupHook hook = {all->request, all->job};
     if (!write_journal(all, error) || !backup_hook_run(&hook, "job-init", error))
         return FALSE;
-    BackupStore *store = unless_empty(all->params.hook) ? open_store(all, TRUE, NULL) : NULL;
+    BackupStore *store = null_if_empty(all->params.hook) ? open_store(all, TRUE, NULL) : NULL;
     hook.directory = all->directory = store ? g_strdup(store->label) : NULL;
     backup_store_close(store); /* job-end may unmount it */
     if (!write_journal(all, error) || !backup_hook_run(&hook, "job-start", error) ||
-        !save_all(all, error))
+        !back_up_guests(all, error))
         return FALSE;
-    if (all->deleted && !backup_dump_is_asked(all->params.format))
-        give_back(all);
+    if (all->deleted && !backup_dump_is_requested(all->params.format))
+        collect_garbage(all);
     return backup_hook_run(&hook, "job-end", error) && job_note(all->job, NULL, error);
 }
 
 static gboolean run(const TaskRequest *request, const Job *job, json_t **result, GError **error)
 {
-    g_auto(All) all = {.request = request,
-                       .params = backup_all_params(request->params),
-                       .job = job,
-                       .saves = g_ptr_array_new_with_free_func(save_free)};
-    if (!choose(&all, error))
+    g_auto(BackupBatch)
+        all = {.request = request,
+               .params = backup_all_params(request->params),
+               .job = job,
+               .saves = g_ptr_array_new_with_free_func(guest_backup_entry_free)};
+    if (!select_guests(&all, error))
         return FALSE;
     if (!all.saves->len)
         job_log(job, "none of the selected guests is on this node");
-    else if (!save_with_hook(&all, error))
+    else if (!back_up_with_hook(&all, error))
         return FALSE;
-    return tell(&all, result, error);
+    return report_result(&all, result, error);
 }
 
 /* job-abort may unmount the storage, so the job's backups end first. */
@@ -368,7 +370,7 @@ static gboolean recover(const TaskRequest *request, const json_t *note, const Jo
         g_auto(TaskWatch) watch = task_watch(request, task);
         (void)task_await(&watch, CANCEL_S, job, NULL);
     }
-    backup_hook_tell(&(BackupHook){request, job, journal.directory}, "job-abort");
+    backup_hook_run_or_warn(&(BackupHook){request, job, journal.directory}, "job-abort");
     *outcome = g_strdup("the job is aborted");
     return TRUE;
 }

@@ -103,8 +103,8 @@ static guint count_running(const char *directory)
     return count;
 }
 
-static gboolean start(const FilesWork *work, const char *directory, const char *path,
-                      GError **error)
+static gboolean start_appliance(const FilesWork *work, const char *directory, const char *path,
+                                GError **error)
 {
     const char *const argv[] = {"/proc/self/exe", "gantryd", "appliance", path, NULL};
 
@@ -148,7 +148,7 @@ static int connect_or_start(const FilesWork *work, const char *store, GError **e
                                   g_strerror(errno));
 
     int keeper = open_socket(path, FALSE);
-    if (keeper < 0 && start(work, directory, path, error) &&
+    if (keeper < 0 && start_appliance(work, directory, path, error) &&
         (keeper = open_socket(path, FALSE)) < 0)
         wire_error_set(error, WIRE_ERROR_FAILED,
                        "the libguestfs process exited right after it started");

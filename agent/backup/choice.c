@@ -25,7 +25,7 @@ static gboolean is_in_pool(const json_t *guest, const char *word)
     return g_strcmp0(wire_get_string(guest, "pool", NULL), word) == 0;
 }
 
-static gboolean is_on(const json_t *guest, const char *node)
+static gboolean is_on_node(const json_t *guest, const char *node)
 {
     return !node || g_str_equal(node, wire_get_string(guest, "node", ""));
 }
@@ -42,7 +42,8 @@ static gboolean any_matches(const json_t *guests, const char *node, Matches matc
                             const char *word)
 {
     for (size_t i = 0; i < json_array_size(guests); i++)
-        if (is_on(json_array_get(guests, i), node) && matches(json_array_get(guests, i), word))
+        if (is_on_node(json_array_get(guests, i), node) &&
+            matches(json_array_get(guests, i), word))
             return TRUE;
     return FALSE;
 }
@@ -56,7 +57,7 @@ const char *backup_choice_find_unknown(const BackupAllParams *params, const json
     return NULL;
 }
 
-gboolean backup_choice_takes(const BackupAllParams *params, const json_t *guest)
+gboolean backup_choice_includes(const BackupAllParams *params, const json_t *guest)
 {
     return (!params->pools.count || matches_any(guest, is_in_pool, params->pools)) &&
            (!params->guests.count || matches_any(guest, is_named, params->guests)) &&
@@ -64,19 +65,19 @@ gboolean backup_choice_takes(const BackupAllParams *params, const json_t *guest)
            !matches_any(guest, is_named, params->except);
 }
 
-static void add_words(GString *text, const char *before, WireStrings list)
+static void append_list(GString *text, const char *before, WireStrings list)
 {
     for (gsize i = 0; i < list.count; i++)
         g_string_append_printf(text, "%s%s", i ? " " : before, wire_strings_at(list, i));
 }
 
-char *backup_choice_words(const BackupAllParams *params)
+char *backup_choice_describe(const BackupAllParams *params)
 {
     GString *text = g_string_new(params->guests.count ? "" : "all");
-    add_words(text, "", params->guests);
-    add_words(text, " in the pool ", params->pools);
-    add_words(text, " with the tag ", params->tags);
-    add_words(text, " but ", params->except);
+    append_list(text, "", params->guests);
+    append_list(text, " in the pool ", params->pools);
+    append_list(text, " with the tag ", params->tags);
+    append_list(text, " but ", params->except);
     return g_string_free(text, FALSE);
 }
 
@@ -103,10 +104,10 @@ char *backup_choice_problem(const BackupAllParams *params, const json_t *guests,
     if (params->guests.count + params->tags.count + params->pools.count == 0)
         return NULL;
     for (size_t i = 0; i < json_array_size(guests); i++)
-        if (is_on(json_array_get(guests, i), node) &&
-            backup_choice_takes(params, json_array_get(guests, i)))
+        if (is_on_node(json_array_get(guests, i), node) &&
+            backup_choice_includes(params, json_array_get(guests, i)))
             return NULL;
-    g_autofree char *choice = backup_choice_words(params);
+    g_autofree char *choice = backup_choice_describe(params);
     return g_strdup_printf("the selection '%s' matches no guest of %s", choice,
                            node ? node : "the cluster");
 }

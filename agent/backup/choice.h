@@ -8,10 +8,10 @@
 #include "backend/wire/params/backup.h"
 
 /* guest: an object with id, name and tags. */
-gboolean backup_choice_takes(const BackupAllParams *params, const json_t *guest);
+gboolean backup_choice_includes(const BackupAllParams *params, const json_t *guest);
 /* Describes the selection: "all", "web db", "all but db", "with the tag prod". The caller frees
  * the result. */
-char *backup_choice_words(const BackupAllParams *params);
+char *backup_choice_describe(const BackupAllParams *params);
 /* Returns the first entry of the parameter `guests` that matches none of these guests, or
  * NULL. */
 const char *backup_choice_find_unknown(const BackupAllParams *params, const json_t *guests);

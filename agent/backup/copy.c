@@ -22,18 +22,18 @@ typedef struct {
     guint copied, failed, deleted, matched;
     gboolean stopped; /* store unreachable, or task cancelled */
     BackupCopyStats stats;
-} Run;
+} CopyRun;
 
-static void run_clear(Run *run)
+static void run_clear(CopyRun *run)
 {
     backup_store_close(run->copy.from);
     backup_store_close(run->copy.to);
     json_decref(run->spared);
     g_string_free(run->failures, TRUE);
 }
-G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Run, run_clear)
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(CopyRun, run_clear)
 
-static void fail(Run *run, const char *what, const GError *error)
+static void fail(CopyRun *run, const char *what, const GError *error)
 {
     job_log(run->copy.job, "%s is not copied: %s", what, error->message);
     if (run->failed++ < NAMED_MAX)
@@ -43,12 +43,12 @@ static void fail(Run *run, const char *what, const GError *error)
 
 /* ---- what to copy ---- */
 
-static gboolean is_good(const Backup *backup)
+static gboolean is_usable_backup(const Backup *backup)
 {
     return backup->manifest && g_strcmp0(backup_verify_state(backup->manifest), "failed") != 0;
 }
 
-static const Backup *find_at(const GPtrArray *backups, gint64 time)
+static const Backup *find_by_time(const GPtrArray *backups, gint64 time)
 {
     PTR_EACH (const Backup, backup, backups)
         if (backup->time == time && (backup->manifest || backup->problem))
@@ -64,19 +64,20 @@ static gint newest_first(gconstpointer a, gconstpointer b)
 
 /* Returns the backups that the target lacks. Future-dated ones are skipped: a server would then
  * refuse all others. */
-static GPtrArray *find_lacking(const Run *run, const GPtrArray *ours, const GPtrArray *theirs)
+static GPtrArray *find_missing_copies(const CopyRun *run, const GPtrArray *ours,
+                                      const GPtrArray *theirs)
 {
     GPtrArray *lacking = g_ptr_array_new();
     PTR_EACH (Backup, backup, ours) {
-        const Backup *copy = find_at(theirs, backup->time);
-        if (copy && !is_good(copy) && is_good(backup))
+        const Backup *copy = find_by_time(theirs, backup->time);
+        if (copy && !is_usable_backup(copy) && is_usable_backup(backup))
             job_warn(run->copy.job,
                      "the copy of %s is damaged, and an existing copy is never replaced: "
                      "delete it from %s",
                      backup->name, run->params.to);
         if (copy || (!backup->manifest && !backup->problem))
             continue;
-        if (is_good(backup) && !backup->future)
+        if (is_usable_backup(backup) && !backup->future)
             g_ptr_array_add(lacking, backup);
         else
             job_warn(run->copy.job, "%s is not copied: it is %s", backup->name,
@@ -85,7 +86,7 @@ static GPtrArray *find_lacking(const Run *run, const GPtrArray *ours, const GPtr
     return lacking;
 }
 
-static void drop_unkept(const Run *run, GPtrArray *lacking, GPtrArray *theirs)
+static void skip_prunable_backups(const CopyRun *run, GPtrArray *lacking, GPtrArray *theirs)
 {
     const BackupSpared spared = {wire_strings(run->spared), .copies = TRUE};
     g_autoptr(GPtrArray) all = g_ptr_array_copy(lacking, NULL, NULL);
@@ -108,7 +109,7 @@ static void drop_unkept(const Run *run, GPtrArray *lacking, GPtrArray *theirs)
 
 /* A server refuses a backup older than its latest. Such a backup is assumed to have been pruned
  * there, unless it is the source's newest. */
-static void copy_one(Run *run, const Backup *backup, gboolean newest)
+static void copy_one(CopyRun *run, const Backup *backup, gboolean newest)
 {
     g_autoptr(GError) error = NULL;
     BackupCopy *copy = &run->copy;
@@ -128,7 +129,7 @@ static void copy_one(Run *run, const Backup *backup, gboolean newest)
     }
 }
 
-static void prune(Run *run, const char *group)
+static void prune(CopyRun *run, const char *group)
 {
     g_autoptr(GError) error = NULL;
     const BackupSpared spared = {wire_strings(run->spared), .copies = TRUE};
@@ -148,7 +149,7 @@ static void prune(Run *run, const char *group)
         job_warn(run->copy.job, "cannot prune the old copies of %s: %s", group, error->message);
 }
 
-static void copy_group(Run *run, const GPtrArray *ours, double start, double end)
+static void copy_group(CopyRun *run, const GPtrArray *ours, double start, double end)
 {
     const char *group = ((const Backup *)ours->pdata[0])->group;
     const guint failed = run->failed;
@@ -158,15 +159,15 @@ static void copy_group(Run *run, const GPtrArray *ours, double start, double end
         fail(run, group, error);
         return;
     }
-    g_autoptr(GPtrArray) lacking = find_lacking(run, ours, theirs);
-    drop_unkept(run, lacking, theirs);
+    g_autoptr(GPtrArray) lacking = find_missing_copies(run, ours, theirs);
+    skip_prunable_backups(run, lacking, theirs);
     run->copy.previous = NULL;
     for (guint i = theirs->len; i-- > 0;)
-        if (is_good(theirs->pdata[i]))
+        if (is_usable_backup(theirs->pdata[i]))
             run->copy.previous = ((const Backup *)theirs->pdata[i])->name;
     const Backup *newest = NULL;
     for (guint i = ours->len; i-- > 0;)
-        if (is_good(ours->pdata[i]))
+        if (is_usable_backup(ours->pdata[i]))
             newest = ours->pdata[i];
     for (guint i = lacking->len; i-- > 0 && !run->stopped;) {
         run->copy.start = end - (end - start) * (i + 1) / lacking->len;
@@ -179,13 +180,13 @@ static void copy_group(Run *run, const GPtrArray *ours, double start, double end
 
 /* ---- all guests ---- */
 
-static gboolean is_chosen(const Run *run, const Backup *newest, GHashTable *found)
+static gboolean is_guest_selected(const CopyRun *run, const Backup *newest, GHashTable *found)
 {
     gboolean chosen = run->params.guests.count == 0;
     const char *guest;
     for (gsize i = 0; (guest = wire_strings_at(run->params.guests, i)); i++) {
         g_autofree char *end = g_strconcat("/", guest, NULL);
-        if (backup_is_of(newest, guest) || g_str_has_suffix(newest->group, end)) {
+        if (backup_belongs_to_guest(newest, guest) || g_str_has_suffix(newest->group, end)) {
             g_hash_table_add(found, g_strdup(guest));
             chosen = TRUE;
         }
@@ -193,7 +194,7 @@ static gboolean is_chosen(const Run *run, const Backup *newest, GHashTable *foun
     return chosen;
 }
 
-static gboolean copy_all(Run *run, GError **error)
+static gboolean copy_all(CopyRun *run, GError **error)
 {
     BackupStore *from = run->copy.from;
     g_autoptr(GHashTable) found = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
@@ -207,7 +208,7 @@ static gboolean copy_all(Run *run, GError **error)
         guint newest = 0;
         while (newest + 1 < ours->len && !((const Backup *)ours->pdata[newest])->manifest)
             newest++;
-        if (ours->len == 0 || !is_chosen(run, ours->pdata[newest], found))
+        if (ours->len == 0 || !is_guest_selected(run, ours->pdata[newest], found))
             continue;
         run->matched++;
         copy_group(run, ours, 100.0 * i / groups->len, 100.0 * (i + 1) / groups->len);
@@ -221,7 +222,7 @@ static gboolean copy_all(Run *run, GError **error)
 
 /* Finds the jobs that back up directly to the target; retention does not touch their
  * backups. */
-static gboolean find_spared(Run *run, const TaskRequest *request, GError **error)
+static gboolean find_spared_jobs(CopyRun *run, const TaskRequest *request, GError **error)
 {
     g_autoptr(json_t) answer = task_ask(request, "backup.jobs", json_object(), error);
     const json_t *jobs = json_object_get(answer, "jobs");
@@ -235,7 +236,7 @@ static gboolean find_spared(Run *run, const TaskRequest *request, GError **error
     return answer != NULL;
 }
 
-static gboolean open_stores(Run *run, const json_t *storages, GError **error)
+static gboolean open_stores(CopyRun *run, const json_t *storages, GError **error)
 {
     StoragePlace place;
     BackupCopy *copy = &run->copy;
@@ -254,7 +255,7 @@ static gboolean open_stores(Run *run, const json_t *storages, GError **error)
                            copy->to->label);
 }
 
-static gboolean report(const Run *run, json_t **result, GError **error)
+static gboolean report(const CopyRun *run, json_t **result, GError **error)
 {
     if (run->failed)
         return wire_fail(error, WIRE_ERROR_FAILED,
@@ -278,13 +279,13 @@ static gboolean run_copy(const TaskRequest *request, const Job *job, json_t **re
 {
     CollectStats freed;
     const BackupAllParams retention = backup_all_params(request->params);
-    g_auto(Run) run = {backup_copy_params(request->params),
-                       backup_keep_of(&retention),
-                       {.job = job},
-                       json_array(),
-                       g_string_new(NULL)};
+    g_auto(CopyRun) run = {backup_copy_params(request->params),
+                           backup_retention_from_params(&retention),
+                           {.job = job},
+                           json_array(),
+                           g_string_new(NULL)};
     if (!open_stores(&run, backup_task_storages(request), error) ||
-        !find_spared(&run, request, error) || !copy_all(&run, error))
+        !find_spared_jobs(&run, request, error) || !copy_all(&run, error))
         return FALSE;
     if (run.deleted && !run.copy.to->ops->collect(run.copy.to, (CollectOptions){.wait = FALSE},
                                                   job, &freed, NULL))

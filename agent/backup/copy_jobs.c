@@ -14,7 +14,7 @@ static void serve_list(Request *request)
         json_t *job = json_array_get(jobs, i);
         const BackupCopyParams params = backup_copy_params(json_object_get(job, "params"));
         const BackupAllParams retention = backup_all_params(json_object_get(job, "params"));
-        g_autofree char *keeps = backup_keep_words(&retention);
+        g_autofree char *keeps = backup_retention_describe(&retention);
         json_object_set_new(job, "from", wire_string(params.from));
         json_object_set_new(job, "to", wire_string(params.to));
         json_object_set_new(job, "keeps", wire_string(keeps));

@@ -13,7 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-gboolean backup_dump_is_asked(const char *format)
+gboolean backup_dump_is_requested(const char *format)
 {
     return g_strcmp0(format, "vzdump") == 0;
 }
@@ -21,14 +21,15 @@ gboolean backup_dump_is_asked(const char *format)
 BackupStore *backup_dump_store(const json_t *storages, const char *storage, const char *format,
                                gboolean create, GError **error)
 {
-    if (!backup_dump_is_asked(format))
+    if (!backup_dump_is_requested(format))
         return create ? backup_place_create(storages, storage, error)
                       : backup_place_open(storages, storage, NULL, error);
     g_autofree char *directory = backup_place_dumps(storages, storage, error);
     return directory ? vzdump_store_open(directory, error) : NULL;
 }
 
-static char *find_stage(const TaskRequest *request, const BackupStore *dumps, GError **error)
+static char *staging_directory(const TaskRequest *request, const BackupStore *dumps,
+                               GError **error)
 {
     const char *scratch = backup_run_params(request->params).scratch;
     g_autofree char *above = scratch && *scratch ? backup_task_scratch(request, scratch, error)
@@ -36,7 +37,7 @@ static char *find_stage(const TaskRequest *request, const BackupStore *dumps, GE
     return above ? g_strdup_printf("%s/.gantry-%s.tmp", above, request->id) : NULL;
 }
 
-static gboolean is_there(const BackupStore *dumps, const char *name)
+static gboolean archive_exists(const BackupStore *dumps, const char *name)
 {
     g_autofree char *path = g_build_filename(dumps->label, name, NULL);
     return access(path, F_OK) == 0;
@@ -51,9 +52,9 @@ BackupStore *backup_dump_stage(const TaskRequest *request, BackupStore *dumps,
                                     "storage of its own");
     /* Archive names have a resolution of one second. */
     g_autofree char *last = vzdump_name(group, g_get_real_time() / G_USEC_PER_SEC);
-    if (is_there(dumps, last))
+    if (archive_exists(dumps, last))
         g_usleep(G_USEC_PER_SEC);
-    g_autofree char *path = find_stage(request, dumps, error);
+    g_autofree char *path = staging_directory(request, dumps, error);
     if (path && mkdir(path, 0700) != 0)
         return wire_fail_null(error, WIRE_ERROR_STORAGE, "cannot create %s: %s", path,
                               g_strerror(errno));
@@ -82,7 +83,7 @@ gboolean backup_dump_end(const TaskRequest *request, BackupStore *dumps, const c
                          char **archive, GError **error)
 {
     gint64 time;
-    g_autofree char *group = NULL, *stage = find_stage(request, dumps, error);
+    g_autofree char *group = NULL, *stage = staging_directory(request, dumps, error);
     g_autofree char *name = staged && backup_name_split(staged, &group, &time, NULL)
                                 ? vzdump_name(group, time)
                                 : NULL;
@@ -90,6 +91,6 @@ gboolean backup_dump_end(const TaskRequest *request, BackupStore *dumps, const c
     if (!stage || !tree_remove(stage, error) || (part && !tree_remove(part, error)))
         return FALSE;
     if (archive)
-        *archive = name && is_there(dumps, name) ? g_steal_pointer(&name) : NULL;
+        *archive = name && archive_exists(dumps, name) ? g_steal_pointer(&name) : NULL;
     return TRUE;
 }

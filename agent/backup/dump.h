@@ -9,7 +9,7 @@
 #include "backend/backup/store.h"
 
 /* Returns TRUE if the parameter `format` requests a vzdump archive. Accepts NULL. */
-gboolean backup_dump_is_asked(const char *format);
+gboolean backup_dump_is_requested(const char *format);
 /* A storage's store for backups of that format. create: as backup_place_create(). */
 BackupStore *backup_dump_store(const json_t *storages, const char *storage, const char *format,
                                gboolean create, GError **error);

@@ -63,7 +63,7 @@ static gboolean write_data(gpointer user, const void *data, size_t length, GErro
     return answer->waiting->len < BUFFER || flush(answer, error);
 }
 
-static void take_warning(const char *line, gpointer user)
+static void collect_warning(const char *line, gpointer user)
 {
     json_t *warnings = ((const Answer *)user)->warnings;
     if (g_str_has_prefix(line, JOB_WARNING) && json_array_size(warnings) < WARNINGS_MAX)
@@ -83,7 +83,7 @@ static json_t *list(BackupFiles *files, const char *path, gint64 from, const Job
 
 gboolean files_answer(BackupFiles *files, const FilesWork *work, int to, GError **error)
 {
-    static const JobEvents events = {.log = take_warning};
+    static const JobEvents events = {.log = collect_warning};
     g_autoptr(GByteArray) waiting = g_byte_array_new();
     g_autoptr(json_t) warnings = json_array();
     g_autoptr(GError) failure = NULL;
@@ -155,7 +155,7 @@ gboolean files_stream(const json_t *json, int data, GError **error)
 
 /* ---- in the agent ---- */
 
-static json_t *work_of(const Request *request, bool get)
+static json_t *build_files_work(const Request *request, bool get)
 {
     g_autoptr(json_t) catalog = storage_catalog(request->agent);
     g_autoptr(json_t) work =
@@ -171,7 +171,7 @@ static json_t *work_of(const Request *request, bool get)
 static void serve_get(Request *request)
 {
     GError *error = NULL;
-    g_autoptr(json_t) work = work_of(request, true);
+    g_autoptr(json_t) work = build_files_work(request, true);
     const char *stream = stream_open(
         request, &(StreamAsk){.kind = GUEST_STREAM_EXEC, .id = "", .upload = work}, &error);
     request_finish(request, stream ? json_pack("{s:s}", "stream", stream) : NULL, error);
@@ -239,14 +239,15 @@ static void serve_list(Request *request)
 {
     g_autofree char *key =
         g_strconcat("files ", backup_files_params(request->params).storage, NULL);
-    worker_submit(request->agent->workers, &(WorkerJob){.key = key,
-                                                        .deadline = (LIST_SECONDS + 2) * 1000,
-                                                        .run = run_list,
-                                                        .data = work_of(request, false),
-                                                        .free_data = wire_json_free,
-                                                        .free_result = wire_json_free,
-                                                        .done = on_listed,
-                                                        .user = request});
+    worker_submit(request->agent->workers,
+                  &(WorkerJob){.key = key,
+                               .deadline = (LIST_SECONDS + 2) * 1000,
+                               .run = run_list,
+                               .data = build_files_work(request, false),
+                               .free_data = wire_json_free,
+                               .free_result = wire_json_free,
+                               .done = on_listed,
+                               .user = request});
 }
 
 const HandlerRow handlers_backup_files[] = {

@@ -13,31 +13,31 @@ WIRE_STRUCT(HaltJournal, halt_journal, HALT_JOURNAL)
 
 /* ---- a wrapper of the backup's job that adds "halted" to its journal ---- */
 
-static const Job *outer(gpointer halt)
+static const Job *parent_job(gpointer halt)
 {
     return ((const BackupHalt *)halt)->hook->job;
 }
 
-static void pass_progress(double percent, const char *doing, gpointer halt)
+static void forward_progress(double percent, const char *doing, gpointer halt)
 {
-    job_progress(outer(halt), percent, doing);
+    job_progress(parent_job(halt), percent, doing);
 }
 
-static void pass_log(const char *line, gpointer halt)
+static void forward_log(const char *line, gpointer halt)
 {
-    job_log(outer(halt), "%s", line);
+    job_log(parent_job(halt), "%s", line);
 }
 
-static gboolean pass_cancelled(gpointer halt)
+static gboolean forward_cancelled(gpointer halt)
 {
-    return !job_continue(outer(halt), NULL);
+    return !job_continue(parent_job(halt), NULL);
 }
 
-static gboolean pass_note(const json_t *note, gpointer halt, GError **error)
+static gboolean forward_journal(const json_t *note, gpointer halt, GError **error)
 {
     g_autoptr(json_t) whole = note ? json_deep_copy(note) : json_object();
     (void)json_object_update_new(whole, halt_journal_json(&(HaltJournal){.halted = true}));
-    return job_note(outer(halt), whole, error);
+    return job_note(parent_job(halt), whole, error);
 }
 
 /* ---- the guest ---- */
@@ -45,8 +45,8 @@ static gboolean pass_note(const json_t *note, gpointer halt, GError **error)
 /* Runs a power operation and waits for it, even if the backup is cancelled: a guest still
  * shutting down would power off after recovery had found it running. timeout is 0 for methods
  * without one. */
-static gboolean act(const TaskRequest *request, const char *method, gint64 timeout,
-                    const Job *job, GError **error)
+static gboolean run_power_action(const TaskRequest *request, const char *method, gint64 timeout,
+                                 const Job *job, GError **error)
 {
     g_autoptr(json_t) begun =
         task_ask(request, method,
@@ -71,22 +71,24 @@ static gboolean read_state(const TaskRequest *request, GuestState *state, GError
     return guest != NULL;
 }
 
-static gboolean is_stop(const TaskRequest *request)
+static gboolean is_stop_mode(const TaskRequest *request)
 {
     return g_strcmp0(backup_run_params(request->params).mode, "stop") == 0;
 }
 
 /* Starts or resumes the guest if it is still halted: a user or a node reboot may have changed
  * that. */
-static gboolean wake(const TaskRequest *request, const Job *job, GError **error)
+static gboolean resume_or_start_guest(const TaskRequest *request, const Job *job,
+                                      GError **error)
 {
-    GuestState state, halted = is_stop(request) ? GUEST_STATE_STOPPED : GUEST_STATE_PAUSED;
+    GuestState state, halted = is_stop_mode(request) ? GUEST_STATE_STOPPED : GUEST_STATE_PAUSED;
     return read_state(request, &state, error) &&
            ((state != halted && state != GUEST_STATE_UNKNOWN) ||
-            act(request, is_stop(request) ? "guest.start" : "guest.resume", 0, job, error));
+            run_power_action(request, is_stop_mode(request) ? "guest.start" : "guest.resume", 0,
+                             job, error));
 }
 
-gboolean backup_halt_is_asked(const json_t *params)
+gboolean backup_halt_is_requested(const json_t *params)
 {
     const char *mode = backup_run_params(params).mode;
     return mode && *mode && !g_str_equal(mode, "snapshot");
@@ -94,13 +96,14 @@ gboolean backup_halt_is_asked(const json_t *params)
 
 gboolean backup_halt_begin(BackupHalt *halt, const BackupHook *hook, GError **error)
 {
-    static const JobEvents events = {pass_progress, pass_log, pass_cancelled, pass_note};
+    static const JobEvents events = {forward_progress, forward_log, forward_cancelled,
+                                     forward_journal};
     const TaskRequest *request = hook->request;
     const BackupRunParams params = backup_run_params(request->params);
-    gboolean stops = is_stop(request);
+    gboolean stops = is_stop_mode(request);
     GuestState state = GUEST_STATE_STOPPED;
     *halt = (BackupHalt){*hook->job, hook};
-    if (backup_halt_is_asked(request->params) && !read_state(request, &state, error))
+    if (backup_halt_is_requested(request->params) && !read_state(request, &state, error))
         return FALSE;
     /* In any other state the method reports why the guest cannot be halted. */
     if (state == GUEST_STATE_STOPPED || state == GUEST_STATE_SAVED ||
@@ -110,24 +113,25 @@ gboolean backup_halt_begin(BackupHalt *halt, const BackupHook *hook, GError **er
     halt->is_halted = TRUE;
     halt->job = (Job){&events, halt, hook->job->limit};
     return backup_hook_run(hook, "pre-stop", error) && job_note(&halt->job, NULL, error) &&
-           (stops ? act(request, "guest.shutdown",
-                        params.stop_timeout ? params.stop_timeout : SHUTDOWN_SECONDS, hook->job,
-                        error)
-                  : act(request, "guest.pause", 0, hook->job, error));
+           (stops
+                ? run_power_action(request, "guest.shutdown",
+                                   params.stop_timeout ? params.stop_timeout : SHUTDOWN_SECONDS,
+                                   hook->job, error)
+                : run_power_action(request, "guest.pause", 0, hook->job, error));
 }
 
 gboolean backup_halt_end(const BackupHalt *halt, GError **error)
 {
     const BackupHook *hook = halt->hook;
     return !halt->is_halted || (backup_hook_run(hook, "pre-restart", error) &&
-                                wake(hook->request, hook->job, error) &&
+                                resume_or_start_guest(hook->request, hook->job, error) &&
                                 backup_hook_run(hook, "post-restart", error));
 }
 
 /* The shutdown or the pause is a task of its own, and outlives a backup that is killed. */
 static void await_halting(const TaskRequest *request)
 {
-    const char *method = is_stop(request) ? "guest.shutdown" : "guest.pause";
+    const char *method = is_stop_mode(request) ? "guest.shutdown" : "guest.pause";
     g_autoptr(json_t) all = task_ask(request, "task.list", json_object(), NULL);
     JSON_EACH (task, json_object_get(all, "tasks")) {
         if (!g_str_equal(wire_get_string(task, "method", ""), method) ||
@@ -144,7 +148,7 @@ void backup_halt_recover(const TaskRequest *request, const json_t *note, const J
     if (!halt_journal(note).halted)
         return;
     await_halting(request);
-    if (!wake(request, job, &failure))
+    if (!resume_or_start_guest(request, job, &failure))
         job_warn(job, "%s was halted for its backup and cannot be resumed: %s", request->name,
                  failure->message);
 }

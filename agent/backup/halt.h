@@ -17,7 +17,7 @@ typedef struct {
 } BackupHalt;
 
 /* Whether the parameters of a backup.run ask for one of these modes. */
-gboolean backup_halt_is_asked(const json_t *params);
+gboolean backup_halt_is_requested(const json_t *params);
 
 /* Halt and release the guest, running the hook phase pre-stop, and then pre-restart and
  * post-restart. If these or the work between them fail, the recovery restarts or resumes the

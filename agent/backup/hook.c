@@ -53,8 +53,8 @@ static void add_variable(GStrvBuilder *words, const char *name, const char *valu
         g_strv_builder_add(words, word);
 }
 
-static GStrv command(const BackupHook *hook, const char *program, const char *phase,
-                     const char *storage)
+static GStrv build_hook_argv(const BackupHook *hook, const char *program, const char *phase,
+                             const char *storage)
 {
     const TaskRequest *request = hook->request;
     g_autoptr(GStrvBuilder) words = g_strv_builder_new();
@@ -88,7 +88,7 @@ gboolean backup_hook_run(const BackupHook *hook, const char *phase, GError **err
     g_autofree char *program = find_program(params.hook, error), *output = NULL;
     if (!program)
         return FALSE;
-    g_auto(GStrv) words = command(hook, program, phase, params.storage);
+    g_auto(GStrv) words = build_hook_argv(hook, program, phase, params.storage);
     job_log(hook->job, "hook %s: %s", params.hook, phase);
     if (!program_run((const char *const *)words,
                      params.hook_timeout ? (guint)params.hook_timeout : HOOK_SECONDS, &output,
@@ -102,7 +102,7 @@ gboolean backup_hook_run(const BackupHook *hook, const char *phase, GError **err
     return TRUE;
 }
 
-void backup_hook_tell(const BackupHook *hook, const char *phase)
+void backup_hook_run_or_warn(const BackupHook *hook, const char *phase)
 {
     g_autoptr(GError) failure = NULL;
     if (!backup_hook_run(hook, phase, &failure) && failure)

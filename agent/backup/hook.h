@@ -29,4 +29,4 @@ const char *backup_hook_name(const char *given, GError **error);
 gboolean backup_hook_run(const BackupHook *hook, const char *phase, GError **error);
 /* Like backup_hook_run(), for a phase that can no longer fail the task: a failure is a
  * warning. */
-void backup_hook_tell(const BackupHook *hook, const char *phase);
+void backup_hook_run_or_warn(const BackupHook *hook, const char *phase);

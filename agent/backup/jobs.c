@@ -29,7 +29,7 @@ static gboolean is_covered(const json_t *jobs, const json_t *guest)
         BackupAllParams params = backup_all_params(json_object_get(job, "params"));
         if (wire_get_boolean(job, "enabled", TRUE) &&
             (!node || strcmp(node, wire_get_string(guest, "node", "")) == 0) &&
-            backup_choice_takes(&params, guest))
+            backup_choice_includes(&params, guest))
             return TRUE;
     }
     return FALSE;
@@ -51,8 +51,8 @@ static void serve_jobs(Request *request)
     json_array_foreach(jobs, index, job)
     {
         BackupAllParams params = backup_all_params(json_object_get(job, "params"));
-        g_autofree char *choice = backup_choice_words(&params);
-        g_autofree char *keeps = backup_keep_words(&params);
+        g_autofree char *choice = backup_choice_describe(&params);
+        g_autofree char *keeps = backup_retention_describe(&params);
         g_autofree char *problem =
             backup_choice_problem(&params, guests, wire_get_string(job, "node", NULL));
         if (problem && !wire_get_string(job, "error", NULL))
@@ -94,7 +94,7 @@ static gboolean check_names(const Request *request, GError **error)
              !store_get(agent->store, path))
         wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "storage",
                              "the cluster has no storage '%s'", storage);
-    else if (*storage && backup_dump_is_asked(params.format) &&
+    else if (*storage && backup_dump_is_requested(params.format) &&
              store_get(agent->store, encrypts))
         wire_error_set_field(
             error, WIRE_ERROR_STATE, "format",

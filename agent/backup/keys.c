@@ -100,9 +100,9 @@ static void submit(Request *request, WorkerFunction run, WorkerDone done)
                                                .user = work});
 }
 
-static void on_worked(gpointer result, const GError *error, gpointer user)
+static void on_worker_done(gpointer result, const GError *error, gpointer user)
 {
-    request_on_worked(result, error, ((const Work *)user)->request);
+    request_on_worker_done(result, error, ((const Work *)user)->request);
 }
 
 static gpointer run_list(gpointer data, GError **error)
@@ -131,7 +131,7 @@ static gpointer run_list(gpointer data, GError **error)
 
 static void serve_list(Request *request)
 {
-    submit(request, run_list, on_worked);
+    submit(request, run_list, on_worker_done);
 }
 
 /* The parameter has the same name in all these methods. An empty string, as forms send it,
@@ -142,7 +142,7 @@ static const char *passphrase_of(const Work *work)
     return passphrase && *passphrase ? passphrase : NULL;
 }
 
-static json_t *print_file(const Work *work, const BackupKey *key, GError **error)
+static json_t *export_key_file(const Work *work, const BackupKey *key, GError **error)
 {
     g_autofree char *file = backup_key_print(key, passphrase_of(work), error);
     return file ? json_pack("{s:s,s:s}", "fingerprint", key->fingerprint, "file", file) : NULL;
@@ -155,12 +155,12 @@ static gpointer run_export(gpointer data, GError **error)
         find_key(work->keys, backup_key_export_params(work->params).name, "name", error);
     g_autoptr(SecretKey) node = document ? secret_key_load(SECRET_KEY_PATH, error) : NULL;
     g_autoptr(BackupKey) key = node ? encryption_key_open(node, document, error) : NULL;
-    return key ? print_file(work, key, error) : NULL;
+    return key ? export_key_file(work, key, error) : NULL;
 }
 
 static void serve_export(Request *request)
 {
-    submit(request, run_export, on_worked);
+    submit(request, run_export, on_worker_done);
 }
 
 /* ---- a new key ---- */
@@ -184,7 +184,7 @@ static json_t *seal(const Work *work, const BackupKey *key, json_t *answer, GErr
 static gpointer run_create(gpointer work, GError **error)
 {
     g_autoptr(BackupKey) key = backup_key_new(NULL);
-    return seal(work, key, print_file(work, key, error), error);
+    return seal(work, key, export_key_file(work, key, error), error);
 }
 
 static gpointer run_import(gpointer data, GError **error)
@@ -199,12 +199,12 @@ static gpointer run_import(gpointer data, GError **error)
 typedef struct {
     Request *request;
     json_t *sealed;
-} Adding;
+} KeyAddition;
 
 /* An existing key is sealed again, which repairs one that no node can open any more. */
 static StoreTransaction *build_add(const Store *store, gpointer user, GError **error)
 {
-    json_t *document = json_object_get(((const Adding *)user)->sealed, "document");
+    json_t *document = json_object_get(((const KeyAddition *)user)->sealed, "document");
     const EncryptionKey new = encryption_key(document);
     g_autoptr(json_t) keys = encryption_keys(store);
     g_autofree char *path = path_of(document);
@@ -228,10 +228,10 @@ static StoreTransaction *build_add(const Store *store, gpointer user, GError **e
 
 static void on_added(guint64 revision, const GError *error, gpointer user)
 {
-    g_autofree Adding *adding = user;
+    g_autofree KeyAddition *adding = user;
     g_autoptr(json_t) sealed = adding->sealed;
-    request_on_worked(error ? NULL : json_incref(json_object_get(sealed, "answer")), error,
-                      adding->request);
+    request_on_worker_done(error ? NULL : json_incref(json_object_get(sealed, "answer")), error,
+                           adding->request);
 }
 
 static void on_sealed(gpointer result, const GError *error, gpointer user)
@@ -241,7 +241,7 @@ static void on_sealed(gpointer result, const GError *error, gpointer user)
         request_fail(request, g_error_copy(error));
     else
         document_change(request->agent->store, NULL, build_add, on_added,
-                        g_memdup2(&(Adding){request, result}, sizeof(Adding)));
+                        g_memdup2(&(KeyAddition){request, result}, sizeof(KeyAddition)));
 }
 
 static void serve_create(Request *request)

@@ -35,7 +35,7 @@ static void work_free(gpointer data)
     g_free(work);
 }
 
-static void on_worked(gpointer result, const GError *error, gpointer user)
+static void on_worker_done(gpointer result, const GError *error, gpointer user)
 {
     request_finish(((const Work *)user)->request, result, error ? g_error_copy(error) : NULL);
 }
@@ -105,7 +105,7 @@ typedef struct {
 static json_t *row_of(const Backup *backup, gconstpointer user)
 {
     const Listing *list = user;
-    return backup_is_of(backup, list->of) ||
+    return backup_belongs_to_guest(backup, list->of) ||
                    (strchr(list->of, '/') && g_str_has_suffix(backup->group, list->of))
                ? entry_json(backup, list->storage, list->node)
                : NULL;
@@ -155,7 +155,7 @@ static gpointer run_list(gpointer data, GError **error)
 
 static void serve_list(Request *request)
 {
-    submit(request, run_list, on_worked);
+    submit(request, run_list, on_worker_done);
 }
 
 /* ---- one backup ---- */
@@ -171,7 +171,7 @@ static gpointer run_delete(gpointer data, GError **error)
 
 static void serve_delete(Request *request)
 {
-    submit(request, run_delete, on_worked);
+    submit(request, run_delete, on_worker_done);
 }
 
 static gpointer run_set(gpointer data, GError **error)
@@ -190,12 +190,12 @@ static gpointer run_set(gpointer data, GError **error)
 
 static void serve_set(Request *request)
 {
-    submit(request, run_set, on_worked);
+    submit(request, run_set, on_worker_done);
 }
 
 /* Adds a hint about the node to try: the list shows all nodes' backups, but each node has its
  * own storages. */
-static GError *say_where_to_look(const Request *request, const GError *error)
+static GError *add_location_hint(const Request *request, const GError *error)
 {
     g_autofree char *group =
         backup_place_group(backup_restore_params(request->params).backup, NULL);
@@ -220,9 +220,9 @@ static void on_inspected(gpointer result, const GError *error, gpointer user)
     if (!error)
         backup_restore_begin(request, result);
     else if (wire_error_code(error) == WIRE_ERROR_NOT_FOUND && !wire_error_field(error))
-        request_fail(request, say_where_to_look(request, error));
+        request_fail(request, add_location_hint(request, error));
     else
-        on_worked(NULL, error, user);
+        on_worker_done(NULL, error, user);
     saved_guest_free(result);
 }
 
@@ -245,7 +245,7 @@ static void serve_restore(Request *request)
 static void on_settings_read(gpointer result, const GError *error, gpointer user)
 {
     if (error)
-        on_worked(NULL, error, user);
+        on_worker_done(NULL, error, user);
     else
         backup_settings_add(((const Work *)user)->request, result);
 }
@@ -268,8 +268,8 @@ static void serve_restore_settings(Request *request)
 
 /* The retention rules still apply: a backup confirmed for deletion stays if they now keep
  * it. */
-static json_t *delete_victims(BackupStore *store, json_t *rows, const BackupPruneParams *params,
-                              GError **error)
+static json_t *delete_pruned_backups(BackupStore *store, json_t *rows,
+                                     const BackupPruneParams *params, GError **error)
 {
     g_autoptr(json_t) victims = json_array();
     for (size_t i = 0; i < json_array_size(rows); i++) {
@@ -300,11 +300,11 @@ static gpointer run_prune(gpointer data, GError **error)
                                     "--weekly, --monthly or --yearly");
     g_autoptr(BackupStore) store = NULL;
     if (!backup_place_open_whole(work->storages, params.storage,
-                                 backup_dump_is_asked(params.format), &store, error))
+                                 backup_dump_is_requested(params.format), &store, error))
         return NULL;
     g_autoptr(json_t) rows =
         store ? backup_prune(store, &keep, params.of, NULL, TRUE, error) : json_array();
-    json_t *victims = rows ? delete_victims(store, rows, &params, error) : NULL;
+    json_t *victims = rows ? delete_pruned_backups(store, rows, &params, error) : NULL;
     return victims ? json_pack("{s:O,s:o,s:s*}", "backups", rows, "only", victims, "storage",
                                backup_place_choose(work->storages, params.storage, NULL))
                    : NULL;
@@ -312,7 +312,7 @@ static gpointer run_prune(gpointer data, GError **error)
 
 static void serve_prune(Request *request)
 {
-    submit(request, run_prune, on_worked);
+    submit(request, run_prune, on_worker_done);
 }
 
 const HandlerRow handlers_backup[] = {

@@ -5,21 +5,21 @@
 
 #include <string.h>
 
-gboolean backup_is_of(const Backup *backup, const char *guest)
+gboolean backup_belongs_to_guest(const Backup *backup, const char *guest)
 {
     const char *number = strrchr(backup->group, '/');
     return !guest || g_str_equal(backup->group, guest) || g_str_equal(number + 1, guest) ||
            g_strcmp0(backup_info(backup->manifest).name, guest) == 0;
 }
 
-PruneKeep backup_keep_of(const BackupAllParams *params)
+PruneKeep backup_retention_from_params(const BackupAllParams *params)
 {
     return (PruneKeep){(guint)params->keep_last,    (guint)params->keep_hourly,
                        (guint)params->keep_daily,   (guint)params->keep_weekly,
                        (guint)params->keep_monthly, (guint)params->keep_yearly};
 }
 
-char *backup_keep_words(const BackupAllParams *params)
+char *backup_retention_describe(const BackupAllParams *params)
 {
     const struct {
         gint64 count;
@@ -61,7 +61,7 @@ static const char *identity_of(const Backup *backup)
 
 /* A deleted guest's number is reused by the next new guest, whose backups must not displace the
  * old guest's last ones. */
-static gboolean are_of_one_guest(const Backup *one, const Backup *other)
+static gboolean is_same_guest(const Backup *one, const Backup *other)
 {
     return g_str_equal(one->group, other->group) &&
            (!one->manifest || !other->manifest ||
@@ -97,12 +97,13 @@ static gboolean prune_guests(BackupStore *store, const GPtrArray *all, const Pru
     for (guint from = 0, to; from < all->len; from = to) {
         const Backup *first = all->pdata[from];
         g_autoptr(GPtrArray) group = g_ptr_array_new();
-        for (to = from; to < all->len && are_of_one_guest(first, all->pdata[to]); to++) {
+        for (to = from; to < all->len && is_same_guest(first, all->pdata[to]); to++) {
             if (!first->manifest)
                 first = all->pdata[to];
             g_ptr_array_add(group, all->pdata[to]);
         }
-        if (backup_is_of(first, of) && !prune_group(store, keep, group, preview, rows, error))
+        if (backup_belongs_to_guest(first, of) &&
+            !prune_group(store, keep, group, preview, rows, error))
             return FALSE;
     }
     return TRUE;

@@ -6,11 +6,11 @@
 
 /* Returns TRUE if the backup is of guest: vm/100, 100, or its name in the backup. NULL matches
  * any. */
-gboolean backup_is_of(const Backup *backup, const char *guest);
+gboolean backup_belongs_to_guest(const Backup *backup, const char *guest);
 /* Returns a job's retention policy. */
-PruneKeep backup_keep_of(const BackupAllParams *params);
+PruneKeep backup_retention_from_params(const BackupAllParams *params);
 /* "3 last, 7 daily". The caller frees it. */
-char *backup_keep_words(const BackupAllParams *params);
+char *backup_retention_describe(const BackupAllParams *params);
 
 /* Backups that a job's retention neither prunes nor counts: those of other jobs, and those of
  * other programs, such as Proxmox VE's for a guest with the same number. */

@@ -26,20 +26,20 @@ typedef struct {
     char *top;    /* its directory; NULL for a server */
     gint64 added; /* distinguishes storages of the same name */
     Encryption encryption;
-} Site;
+} ActiveStorage;
 
-static void site_clear(Site *site)
+static void site_clear(ActiveStorage *site)
 {
     g_free(site->top);
 }
-G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Site, site_clear)
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(ActiveStorage, site_clear)
 
 /* ---- stores that this node has seen ----
  *
  * An unmounted disk looks like one that never had a backup, so each store seen once is recorded
  * as an empty file on the node's own disk. */
 
-static char *seen_file(const Site *site, const char *folder)
+static char *seen_marker_path(const ActiveStorage *site, const char *folder)
 {
     g_autofree char *which = g_strdup_printf("%s\n%" G_GINT64_FORMAT "\n%s/%s",
                                              site->place.name, site->added, site->top, folder);
@@ -47,24 +47,24 @@ static char *seen_file(const Site *site, const char *folder)
     return g_build_filename(SEEN, name, NULL);
 }
 
-static gboolean was_seen(const Site *site, const char *folder)
+static gboolean was_seen(const ActiveStorage *site, const char *folder)
 {
-    g_autofree char *file = seen_file(site, folder);
+    g_autofree char *file = seen_marker_path(site, folder);
     return g_file_test(file, G_FILE_TEST_EXISTS);
 }
 
 /* Ignores errors, since a full node disk must not block a restore; the next call tries
  * again. */
-static void note_seen(const Site *site, const char *folder)
+static void mark_seen(const ActiveStorage *site, const char *folder)
 {
-    g_autofree char *file = seen_file(site, folder);
+    g_autofree char *file = seen_marker_path(site, folder);
     if (!was_seen(site, folder) && g_mkdir_with_parents(SEEN, 0700) == 0)
         (void)g_file_set_contents(file, "", 0, NULL);
 }
 
 /* Returns whether a missing store never existed. A dangling symlink or leftovers in its
  * directory show that it did. */
-static gboolean never_was(const Site *site, const char *folder)
+static gboolean store_never_existed(const ActiveStorage *site, const char *folder)
 {
     g_autofree char *path = g_build_filename(site->top, folder, NULL);
     struct stat status;
@@ -83,7 +83,8 @@ static gboolean never_was(const Site *site, const char *folder)
 
 /* A store's folder may be on a disk of its own, which the check of the storage's mount misses.
  * Call it before a task writes there. */
-static gboolean check_folder_mount(const Site *site, const char *folder, GError **error)
+static gboolean check_folder_mount(const ActiveStorage *site, const char *folder,
+                                   GError **error)
 {
     g_autofree char *path = g_build_filename(site->top, folder, NULL);
     g_autoptr(json_t) parameters = json_pack("{s:o}", "path", wire_string(path));
@@ -103,7 +104,7 @@ static gboolean check_folder_mount(const Site *site, const char *folder, GError 
 
 /* ---- opening ---- */
 
-static BackupStore *open_datastore(const Site *site, gboolean create, GError **error)
+static BackupStore *open_datastore(const ActiveStorage *site, gboolean create, GError **error)
 {
     if (!site->top) {
         PbsClient *client = storage_pbs_client(&site->place, error);
@@ -115,12 +116,12 @@ static BackupStore *open_datastore(const Site *site, gboolean create, GError **e
     BackupStore *store =
         datastore_open(datastore_is_at(site->top) ? site->top : below, create, error);
     if (store)
-        note_seen(site, DATASTORE);
+        mark_seen(site, DATASTORE);
     return store;
 }
 
 /* Returns the directory for vzdump archives. The caller frees it. */
-static char *find_dumps(const Site *site, GError **error)
+static char *dump_directory(const ActiveStorage *site, GError **error)
 {
     return site->top ? g_build_filename(site->top, DUMPS, NULL)
                      : wire_fail_null(error, WIRE_ERROR_NOT_FOUND,
@@ -129,19 +130,19 @@ static char *find_dumps(const Site *site, GError **error)
                                       site->place.name);
 }
 
-static BackupStore *open_dumps(const Site *site, gboolean create, GError **error)
+static BackupStore *open_dumps(const ActiveStorage *site, gboolean create, GError **error)
 {
-    g_autofree char *below = find_dumps(site, error);
+    g_autofree char *below = dump_directory(site, error);
     BackupStore *store = below ? vzdump_store_open(below, error) : NULL;
     if (store)
-        note_seen(site, DUMPS);
+        mark_seen(site, DUMPS);
     return store;
 }
 
 /* New backups use the first kind. */
 static const struct StoreKind {
     const char *folder;
-    BackupStore *(*open)(const Site *site, gboolean create, GError **error);
+    BackupStore *(*open)(const ActiveStorage *site, gboolean create, GError **error);
     gboolean (*split)(const char *backup, char **group, gint64 *time, GError **error);
     GuestSource *(*source)(BackupStore *store, const char *backup, const Job *job,
                            GError **error);
@@ -171,7 +172,7 @@ static gboolean is_for_backups(const json_t *storage)
 /* Returns the default backup storage: the oldest one meant for backups, else the oldest
  * directory. A job that names no storage must not fail or switch when a second one is added.
  * Storages from gantryd.yaml and from 0.1.0 have no creation time. */
-static const char *choose(const json_t *storages, GError **error)
+static const char *choose_default_storage(const json_t *storages, GError **error)
 {
     const char *found[2] = {NULL, NULL};
     guint counts[2] = {0, 0};
@@ -195,10 +196,11 @@ static const char *choose(const json_t *storages, GError **error)
 
 const char *backup_place_choose(const json_t *storages, const char *storage, GError **error)
 {
-    return storage && *storage ? storage : choose(storages, error);
+    return storage && *storage ? storage : choose_default_storage(storages, error);
 }
 
-static gboolean activate(const json_t *storages, const char *name, Site *site, GError **error)
+static gboolean activate(const json_t *storages, const char *name, ActiveStorage *site,
+                         GError **error)
 {
     const char *storage = backup_place_choose(storages, name, error);
     if (!storage)
@@ -225,7 +227,7 @@ static void key_free(gpointer key)
 
 /* Adds all keys that this node can open. Returns FALSE if the key for new backups is not among
  * them. */
-static gboolean add_keys(BackupStore *store, const Site *site, GError **error)
+static gboolean add_keys(BackupStore *store, const ActiveStorage *site, GError **error)
 {
     const Encryption *encryption = &site->encryption;
     g_autoptr(GError) failure = NULL;
@@ -254,7 +256,7 @@ static gboolean add_keys(BackupStore *store, const Site *site, GError **error)
 static BackupStore *open_store(const json_t *storages, const char *storage, const char *backup,
                                gboolean create, GError **error)
 {
-    g_auto(Site) site = {0};
+    g_auto(ActiveStorage) site = {0};
     g_autoptr(BackupStore) store = activate(storages, storage, &site, error)
                                        ? kind_of(backup)->open(&site, create, error)
                                        : NULL;
@@ -270,9 +272,9 @@ BackupStore *backup_place_create(const json_t *storages, const char *storage, GE
 
 /* Returns the folder of a store that has disappeared, or NULL. Any such store suggests that
  * `missing` was lost too. */
-static const char *find_lost(const Site *site, const struct StoreKind *missing)
+static const char *find_lost_store(const ActiveStorage *site, const struct StoreKind *missing)
 {
-    if (!never_was(site, missing->folder))
+    if (!store_never_existed(site, missing->folder))
         return missing->folder;
     for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++) {
         g_autoptr(BackupStore) store = kinds[i].open(site, FALSE, NULL);
@@ -285,7 +287,7 @@ static const char *find_lost(const Site *site, const struct StoreKind *missing)
 gboolean backup_place_open_whole(const json_t *storages, const char *storage, gboolean archives,
                                  BackupStore **store, GError **error)
 {
-    g_auto(Site) site = {0};
+    g_auto(ActiveStorage) site = {0};
     g_autoptr(GError) failure = NULL;
     const struct StoreKind *kind = &kinds[archives ? 1 : 0];
     if (!activate(storages, storage, &site, error))
@@ -295,7 +297,7 @@ gboolean backup_place_open_whole(const json_t *storages, const char *storage, gb
         (void)add_keys(opened, &site, NULL);
     else if (!site.top || wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
         return wire_pass(error, &failure);
-    const char *lost = opened ? NULL : find_lost(&site, kind);
+    const char *lost = opened ? NULL : find_lost_store(&site, kind);
     if (lost)
         return wire_fail(error, WIRE_ERROR_NOT_FOUND,
                          "storage %s had backups in %s/%s, which are gone or incomplete: mount "
@@ -305,8 +307,8 @@ gboolean backup_place_open_whole(const json_t *storages, const char *storage, gb
     return TRUE;
 }
 
-static BackupStore *open_if_it_has(const json_t *storages, const char *storage,
-                                   const char *group, const char *backup, GError **unread)
+static BackupStore *open_if_has_backup(const json_t *storages, const char *storage,
+                                       const char *group, const char *backup, GError **unread)
 {
     g_autoptr(BackupStore) store = open_store(storages, storage, backup, FALSE, NULL);
     g_autoptr(GPtrArray) all =
@@ -326,9 +328,9 @@ BackupStore *backup_place_open(const json_t *storages, const char *storage, cons
     if (backup && !group)
         return NULL;
     if (backup && !storage) {
-        store = open_if_it_has(storages, NULL, group, backup, &unread);
+        store = open_if_has_backup(storages, NULL, group, backup, &unread);
         JSON_MEMBERS (name, other, storages)
-            store = store ? store : open_if_it_has(storages, name, group, backup, &unread);
+            store = store ? store : open_if_has_backup(storages, name, group, backup, &unread);
     }
     /* Do not report a backup as missing while its server is unreachable. */
     if (!store && unread)
@@ -339,7 +341,7 @@ BackupStore *backup_place_open(const json_t *storages, const char *storage, cons
 gboolean backup_place_list(const json_t *storages, const char *storage, BackupRow row,
                            gconstpointer user, json_t *rows, GError **error)
 {
-    g_auto(Site) site = {0};
+    g_auto(ActiveStorage) site = {0};
     if (!activate(storages, storage, &site, error))
         return FALSE;
     for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++) {
@@ -354,7 +356,7 @@ gboolean backup_place_list(const json_t *storages, const char *storage, BackupRo
 
 const char *backup_place_default(const json_t *storages, GError **error)
 {
-    return choose(storages, error);
+    return choose_default_storage(storages, error);
 }
 
 char *backup_place_group(const char *backup, GError **error)
@@ -372,7 +374,7 @@ GuestSource *backup_place_source(BackupStore *store, const char *backup, const J
 
 char *backup_place_dumps(const json_t *storages, const char *storage, GError **error)
 {
-    g_auto(Site) site = {0};
+    g_auto(ActiveStorage) site = {0};
     if (!activate(storages, storage, &site, error))
         return NULL;
     if (site.encryption.key)
@@ -382,9 +384,9 @@ char *backup_place_dumps(const json_t *storages, const char *storage, GError **e
                               site.place.name);
     if (site.top && !check_folder_mount(&site, DUMPS, error))
         return NULL;
-    char *directory = find_dumps(&site, error);
+    char *directory = dump_directory(&site, error);
     /* On failure, the first write reports the error. */
     if (directory && g_mkdir_with_parents(directory, 0755) == 0)
-        note_seen(&site, DUMPS);
+        mark_seen(&site, DUMPS);
     return directory;
 }

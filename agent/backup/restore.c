@@ -54,7 +54,7 @@ static char *namespace_of(const char *group)
     return g_path_get_dirname(type);
 }
 
-static GHashTable *find_numbers(BackupStore *store, const char *group)
+static GHashTable *list_backup_guest_numbers(BackupStore *store, const char *group)
 {
     GHashTable *numbers = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     g_autoptr(GPtrArray) groups = g_ptr_array_new_with_free_func(g_free);
@@ -83,7 +83,7 @@ SavedGuest *backup_restore_inspect(const json_t *storages, const BackupRestorePa
     g_autofree char *group = backup_place_group(params->backup, NULL);
     SavedGuest *saved = g_new(SavedGuest, 1);
     *saved = (SavedGuest){g_steal_pointer(&source->spec), g_path_get_basename(group),
-                          find_numbers(store, group)};
+                          list_backup_guest_numbers(store, group)};
     return saved;
 }
 
@@ -213,7 +213,7 @@ static gboolean check(TaskStart *start, GError **error)
     BackupRestoreParams params = backup_restore_params(start->params);
     const Guest *guest =
         guest_table_resolve(start->agent->guests, WIRE_OR(params, over, ""), error);
-    if (!guest || !guest_answers(guest, error) || !read_kind(&params, &kind, error))
+    if (!guest || !guest_check_reachable(guest, error) || !read_kind(&params, &kind, error))
         return FALSE;
     task_start_set_object(start, guest->id, guest->summary->name, guest->summary->native);
     if (params.name || params.given.number)
@@ -350,11 +350,12 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
     for (const GuestNicSpec *nic = restore.source->spec->nics; nic; nic = nic->next)
         has_macs |= nic->mac != NULL;
     if (!(restore.over ? replica_task_review(request, TRUE, job, error)
-                       : backup_bring_rules(request, source, job, error)) ||
+                       : backup_restore_firewall_rules(request, source, job, error)) ||
         !guest_restore(&restore, error) || !job_note(job, NULL, error))
         return FALSE;
     gboolean replaced = restore.over && !guest_restore_is_partial(&restore);
-    if (replaced && restore.old_network && !backup_bring_rules(request, source, job, error))
+    if (replaced && restore.old_network &&
+        !backup_restore_firewall_rules(request, source, job, error))
         return wire_fail_prefix(error, "%s is restored, but ", request->name);
     if (replaced && !restore.old_network)
         backup_report_kept_rules(request, source, remarks, job);

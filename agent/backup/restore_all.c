@@ -20,8 +20,8 @@ static gint newest_first(gconstpointer a, gconstpointer b)
 /* Returns the rows of backup.list to restore (borrowed), adding "was" (the guest's id) and
  * "label" (the id and, if known, the name). Newest first, so if two guests had the same number
  * or name in turn, the later one gets it. */
-static GPtrArray *choose(const BackupRestoreAllParams *params, const json_t *rows,
-                         const Job *job)
+static GPtrArray *select_backups(const BackupRestoreAllParams *params, const json_t *rows,
+                                 const Job *job)
 {
     const BackupAllParams choice = {.guests = params->guests, .except = params->except};
     g_autofree char *prefix = backup_group_in(params->namespace, "");
@@ -38,7 +38,7 @@ static GPtrArray *choose(const BackupRestoreAllParams *params, const json_t *row
         g_autoptr(json_t) guest =
             json_pack("{s:s,s:s}", "id", id, "name", wire_get_string(row, "name", ""));
         if (!guest_driver_of_id(id) || g_hash_table_contains(seen, id) ||
-            g_str_equal(state, "unfinished") || !backup_choice_takes(&choice, guest))
+            g_str_equal(state, "unfinished") || !backup_choice_includes(&choice, guest))
             continue;
         if (!g_str_equal(state, "good") || wire_get_string(row, "problem", NULL)) {
             job_warn(job, "skipped %s: %s", wire_get_string(row, "id", ""),
@@ -58,7 +58,7 @@ static GPtrArray *choose(const BackupRestoreAllParams *params, const json_t *row
 }
 
 /* Whether a guest of the cluster has the backup's number or name. */
-static gboolean is_there(const json_t *row, const json_t *guests, const Job *job)
+static gboolean guest_exists(const json_t *row, const json_t *guests, const Job *job)
 {
     const char *id = wire_get_string(row, "was", ""), *name = wire_get_string(row, "name", "");
     const char *label = wire_get_string(row, "label", "");
@@ -115,7 +115,8 @@ gboolean backup_restore_all_run(const TaskRequest *request, const Job *job, json
     JSON_MEMBERS (storage, reason, json_object_get(list, "silent"))
         job_warn(job, "storage %s can't be read, and may have newer backups: %s", storage,
                  json_string_value(reason));
-    g_autoptr(GPtrArray) chosen = choose(&params, json_object_get(list, "backups"), job);
+    g_autoptr(GPtrArray) chosen =
+        select_backups(&params, json_object_get(list, "backups"), job);
     g_autoptr(GString) failures = g_string_new(NULL);
     g_autoptr(json_t) remarks = json_array();
     if (chosen->len == 0)
@@ -129,7 +130,7 @@ gboolean backup_restore_all_run(const TaskRequest *request, const Job *job, json
         g_autoptr(json_t) cluster = task_ask(request, "cluster.guests", json_object(), error);
         if (!cluster)
             return FALSE;
-        if (is_there(row, json_object_get(cluster, "guests"), job))
+        if (guest_exists(row, json_object_get(cluster, "guests"), job))
             continue;
         job_progress(job, 100.0 * i / chosen->len, label);
         job_log(job, "restoring %s from %s", label, wire_get_string(row, "id", ""));

@@ -8,8 +8,8 @@
 
 #include <string.h>
 
-gboolean backup_bring_rules(const TaskRequest *request, const GuestSource *source,
-                            const Job *job, GError **error)
+gboolean backup_restore_firewall_rules(const TaskRequest *request, const GuestSource *source,
+                                       const Job *job, GError **error)
 {
     if (!source->firewall)
         return TRUE;

@@ -9,8 +9,8 @@
 
 /* Applies the source's rules, if any, to the task's guest. Warns the job about rules that
  * cannot be applied. */
-gboolean backup_bring_rules(const TaskRequest *request, const GuestSource *source,
-                            const Job *job, GError **error);
+gboolean backup_restore_firewall_rules(const TaskRequest *request, const GuestSource *source,
+                                       const Job *job, GError **error);
 
 /* For a guest that was restored in place and keeps its own rules: says so in remarks, and warns
  * the job if it has none although the source has. */

@@ -42,7 +42,7 @@ static const GuestSaver *saver_of(const char *object)
 }
 
 /* Expands the placeholders of Proxmox's notes-template. */
-static char *fill_in(const TaskRequest *request, const char *notes)
+static char *expand_notes_template(const TaskRequest *request, const char *notes)
 {
     GString *text = g_string_new(notes);
     g_autofree char *number = g_path_get_basename(request->object);
@@ -102,7 +102,7 @@ static gboolean on_pause(const GuestBackup *backup, gboolean begins, GError **er
 {
     const BackupSession *session = backup->writer->session;
     const BackupHook hook = {backup->user, backup->job, session->store->label, session->name};
-    if (backup_halt_is_asked(hook.request->params))
+    if (backup_halt_is_requested(hook.request->params))
         return TRUE;
     return begins ? backup_hook_run(&hook, "pre-stop", error)
                   : backup_hook_run(&hook, "pre-restart", error) &&
@@ -132,7 +132,7 @@ static gboolean save(const TaskRequest *request, GuestBackup *backup, GError **e
            saver_of(request->object)->save(&settings, request->native, backup, error);
 }
 
-static json_t *report(const GuestBackup *backup)
+static json_t *build_result(const GuestBackup *backup)
 {
     const BackupInfo *info = &backup->info;
     const BackupSession *session = backup->writer->session;
@@ -159,7 +159,8 @@ static gboolean save_to(const TaskRequest *request, const BackupRunParams *param
     g_autoptr(Packer) packer = packer_new(writer->session, 0);
     g_autoptr(json_t) journal =
         run_journal_json(&(RunJournal){.backup = backup_writer_name(writer)});
-    g_autofree char *notes = params->notes ? fill_in(request, params->notes) : NULL;
+    g_autofree char *notes =
+        params->notes ? expand_notes_template(request, params->notes) : NULL;
     g_autoptr(json_t) excluded = json_array();
     g_autofree char *scratch =
         params->scratch && *params->scratch
@@ -171,11 +172,11 @@ static gboolean save_to(const TaskRequest *request, const BackupRunParams *param
         .writer = writer,
         .packer = packer,
         .before = before,
-        .alone = backup_dump_is_asked(params->format),
+        .alone = backup_dump_is_requested(params->format),
         .chunk_size = chunk_size_of(params, &last),
         .scratch = scratch,
         .freeze_seconds =
-            params->no_freeze || backup_halt_is_asked(request->params) ? 0 : freeze,
+            params->no_freeze || backup_halt_is_requested(request->params) ? 0 : freeze,
         .thaw_later = backup_task_thaw_later,
         .add_last = add_proxmox_config,
         .on_pause = on_pause,
@@ -194,7 +195,7 @@ static gboolean save_to(const TaskRequest *request, const BackupRunParams *param
     decide_full(params, last.full, &backup);
     if (!save(request, &backup, error))
         return FALSE;
-    *result = report(&backup);
+    *result = build_result(&backup);
     return TRUE;
 }
 
@@ -232,9 +233,9 @@ static gboolean take_archive(const TaskRequest *request, BackupStore *dumps, con
 
 /* Recovery follows every failure that leaves a journal, so backup-abort runs there: after the
  * guest is back in its previous state, and also after a kill. */
-static gboolean take_with_hook(const TaskRequest *request, BackupStore *store,
-                               const char *group, const Job *job, json_t **result,
-                               GError **error)
+static gboolean back_up_with_hook(const TaskRequest *request, BackupStore *store,
+                                  const char *group, const Job *job, json_t **result,
+                                  GError **error)
 {
     const BackupRunParams params = backup_run_params(request->params);
     g_autoptr(json_t) journal = json_object();
@@ -243,7 +244,7 @@ static gboolean take_with_hook(const TaskRequest *request, BackupStore *store,
     if ((params.hook && *params.hook && !job_note(job, journal, error)) ||
         !backup_hook_run(&hook, "backup-start", error) ||
         !backup_halt_begin(&halt, &hook, error) ||
-        !(backup_dump_is_asked(params.format) ? take_archive : take_backup)(
+        !(backup_dump_is_requested(params.format) ? take_archive : take_backup)(
             request, store, group, &halt.job, result, error))
         return FALSE;
     hook.backup = wire_get_string(*result, "backup", NULL);
@@ -251,7 +252,7 @@ static gboolean take_with_hook(const TaskRequest *request, BackupStore *store,
         (params.protected && !store->ops->protect(store, hook.backup, TRUE, error)) ||
         !backup_hook_run(&hook, "backup-end", error))
         return FALSE;
-    backup_hook_tell(&hook, "log-end");
+    backup_hook_run_or_warn(&hook, "log-end");
     return TRUE;
 }
 
@@ -288,7 +289,7 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
     const Job limited = job_limited(job, (guint64)params.bandwidth << 20, &limit);
     g_autoptr(BackupStore) store = backup_dump_store(
         backup_task_storages(request), params.storage, params.format, TRUE, error);
-    if (!store || !take_with_hook(request, store, group, &limited, result, error))
+    if (!store || !back_up_with_hook(request, store, group, &limited, result, error))
         return FALSE;
     set_background(FALSE); /* a container with a boot timeout would inherit it */
     return !params.test || test(request, store, &limited, *result, error);
@@ -323,7 +324,7 @@ static gboolean recover(const TaskRequest *request, const json_t *note, const Jo
         return FALSE;
     g_autoptr(BackupStore) store = backup_dump_store(
         backup_task_storages(request), params.storage, params.format, FALSE, NULL);
-    const gboolean dump = backup_dump_is_asked(params.format);
+    const gboolean dump = backup_dump_is_requested(params.format);
     g_autofree char *archive = NULL;
     if (store && dump && !backup_dump_end(request, store, name, &archive, error))
         return FALSE;
@@ -332,8 +333,8 @@ static gboolean recover(const TaskRequest *request, const json_t *note, const Jo
     if (finished && params.protected && !store->ops->protect(store, name, TRUE, error))
         return FALSE;
     const BackupHook hook = {request, job, store ? store->label : NULL, name};
-    backup_hook_tell(&hook, "backup-abort");
-    backup_hook_tell(&hook, "log-end");
+    backup_hook_run_or_warn(&hook, "backup-abort");
+    backup_hook_run_or_warn(&hook, "log-end");
     *outcome =
         g_strdup(finished ? "the backup is complete, and the guest continues"
                  : dump   ? "the guest continues as before; the incomplete archive was removed"
@@ -344,7 +345,7 @@ static gboolean recover(const TaskRequest *request, const json_t *note, const Jo
 
 static gboolean check(TaskStart *start, GError **error)
 {
-    if (!guest_answers(guest_of_task(start), error))
+    if (!guest_check_reachable(guest_of_task(start), error))
         return FALSE;
     g_autoptr(json_t) document =
         guest_table_document(start->agent->guests, guest_of_task(start));

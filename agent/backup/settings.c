@@ -87,7 +87,7 @@ static gint newest_first(gconstpointer a, gconstpointer b)
     return (first < second) - (first > second);
 }
 
-static gboolean is_meant(const Backup *backup, const BackupRestoreSettingsParams *params)
+static gboolean matches_request(const Backup *backup, const BackupRestoreSettingsParams *params)
 {
     g_autofree char *prefix = backup_group_in(params->namespace, "");
     if (backup_file_size(backup->manifest, BLOB) < 0)
@@ -129,7 +129,8 @@ json_t *backup_settings_read(BackupStore *store, const BackupRestoreSettingsPara
     g_ptr_array_sort(all, newest_first);
     PTR_EACH (const Backup, backup, all) {
         const char *node = backup_info(backup->manifest).node;
-        if (!is_meant(backup, params) || !node || !backup_word_is_good(node, strlen(node)) ||
+        if (!matches_request(backup, params) || !node ||
+            !backup_word_is_good(node, strlen(node)) ||
             !g_hash_table_add(nodes, (gpointer)(gintptr)node))
             continue;
         g_autoptr(BackupReader) reader = backup_reader_open(store, backup->name, NULL, error);
@@ -161,11 +162,11 @@ json_t *backup_settings_read(BackupStore *store, const BackupRestoreSettingsPara
 typedef struct {
     Request *request;
     json_t *saved; /* becomes the answer */
-} Adding;
+} SettingsRestore;
 
 /* Returns the document without state that applied only to the old hosts: a storage may now be a
  * new disk, and a job has not missed any run. The caller frees it. */
-static char *renew(const char *path, const char *text)
+static char *strip_node_state(const char *path, const char *text)
 {
     gboolean schedule = g_str_has_prefix(path, SCHEDULE_FOLDER "/");
     g_autoptr(json_t) document = json_loads(text, 0, NULL);
@@ -181,7 +182,7 @@ static char *renew(const char *path, const char *text)
 
 static StoreTransaction *build(const Store *store, gpointer user, GError **error)
 {
-    const Adding *adding = user;
+    const SettingsRestore *adding = user;
     StoreTransaction *transaction = store_transaction_new();
     json_t *added = json_array(), *kept = json_array(), *withheld = json_array();
     /* Roles and tokens that are missing now may have been revoked on purpose. */
@@ -198,7 +199,7 @@ static StoreTransaction *build(const Store *store, gpointer user, GError **error
         json_array_append_new(store_get(store, path) ? kept : added, json_string(path));
         if (store_get(store, path))
             continue;
-        g_autofree char *content = renew(path, json_string_value(text));
+        g_autofree char *content = strip_node_state(path, json_string_value(text));
         store_transaction_require_absent(transaction, path);
         store_transaction_put(transaction, path, content, strlen(content));
     }
@@ -217,7 +218,7 @@ static void add_lines(json_t *report, const char *what, const json_t *paths)
 
 static void on_added(guint64 revision, const GError *error, gpointer user)
 {
-    g_autofree Adding *adding = user;
+    g_autofree SettingsRestore *adding = user;
     g_autoptr(json_t) answer = adding->saved;
     gboolean preview = backup_restore_settings_params(adding->request->params).preview;
     json_t *report =
@@ -239,8 +240,8 @@ static void on_added(guint64 revision, const GError *error, gpointer user)
 void backup_settings_add(Request *request, json_t *saved)
 {
     Store *store = request->agent->store;
-    Adding *adding = g_new(Adding, 1);
-    *adding = (Adding){request, saved};
+    SettingsRestore *adding = g_new(SettingsRestore, 1);
+    *adding = (SettingsRestore){request, saved};
     store_transaction_free(build(store, adding, NULL));
     if (backup_restore_settings_params(request->params).preview ||
         json_array_size(json_object_get(saved, "added")) == 0)

@@ -37,8 +37,8 @@ gboolean backup_notes_change(BackupStore *store, const char *backup, const char 
 
 /* Records the result in the backup's notes. A failure only warns: backups on read-only storage
  * can be tested too. */
-static void record(BackupStore *store, const char *backup, const BootVerdict *verdict,
-                   const Job *job)
+static void record_verdict(BackupStore *store, const char *backup, const BootVerdict *verdict,
+                           const Job *job)
 {
     g_autoptr(GError) failure = NULL;
     g_autoptr(GDateTime) now = g_date_time_new_now_utc();
@@ -97,7 +97,7 @@ gboolean backup_test(const TaskRequest *request, BackupStore *store, const char 
                       &verdict, error);
     g_autofree char *outcome = judged ? verdict.text : NULL;
     if (judged)
-        record(store, backup, &verdict, job);
+        record_verdict(store, backup, &verdict, job);
     else
         g_prefix_error(error, "backup %s can't be tested: ", backup);
     if (!backup_test_recover(request, journal, judged ? error : NULL) ||

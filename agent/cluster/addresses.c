@@ -35,7 +35,7 @@ static const NetLink *find_link(const GPtrArray *links, const char *address)
     return NULL;
 }
 
-gboolean cluster_addresses_have(const GPtrArray *links, const char *address)
+gboolean cluster_addresses_contain(const GPtrArray *links, const char *address)
 {
     return find_link(links, address) != NULL;
 }
@@ -142,8 +142,8 @@ static char *first_address(const NetLink *link, int family)
     return NULL;
 }
 
-static void add_from(GPtrArray *chosen, const GPtrArray *links, int family, gboolean bridges,
-                     guint most)
+static void add_link_addresses(GPtrArray *chosen, const GPtrArray *links, int family,
+                               gboolean bridges, guint most)
 {
     for (guint i = 0; i < links->len && chosen->len < most; i++) {
         const NetLink *link = links->pdata[i];
@@ -158,11 +158,11 @@ static void add_from(GPtrArray *chosen, const GPtrArray *links, int family, gboo
 GStrv cluster_addresses_choose(const GPtrArray *links, guint most)
 {
     GPtrArray *chosen = g_ptr_array_new();
-    add_from(chosen, links, AF_INET, TRUE, most);
-    add_from(chosen, links, AF_INET, FALSE, most);
+    add_link_addresses(chosen, links, AF_INET, TRUE, most);
+    add_link_addresses(chosen, links, AF_INET, FALSE, most);
     if (chosen->len == 0) {
-        add_from(chosen, links, AF_INET6, TRUE, most);
-        add_from(chosen, links, AF_INET6, FALSE, most);
+        add_link_addresses(chosen, links, AF_INET6, TRUE, most);
+        add_link_addresses(chosen, links, AF_INET6, FALSE, most);
     }
     g_ptr_array_add(chosen, NULL);
     return (GStrv)g_ptr_array_free(chosen, FALSE);

@@ -15,7 +15,7 @@
  * without prefix length. */
 GStrv cluster_addresses_choose(const GPtrArray *links, guint most);
 /* Has one of the links this address? */
-gboolean cluster_addresses_have(const GPtrArray *links, const char *address);
+gboolean cluster_addresses_contain(const GPtrArray *links, const char *address);
 /* Fails with WIRE_ERROR_PARAMS and field (may be NULL) if no other machine can reach the
  * address or host name. links: those of `node`, which has the address; if NULL, only the
  * address itself is checked. */

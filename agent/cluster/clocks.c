@@ -31,7 +31,7 @@ static void vital_free(gpointer data)
     g_free(vital);
 }
 
-static guint own_number(const ClusterClocks *self)
+static guint own_node_id(const ClusterClocks *self)
 {
     const MembershipView *view = membership_view(self->membership);
     return view ? view->own : 0;
@@ -49,7 +49,7 @@ static ClusterVital *vital_of(const ClusterClocks *self, guint id)
 
 /* ---- asking and answering ---- */
 
-static void say(const ClusterClocks *self, json_t *object)
+static void send_message(const ClusterClocks *self, json_t *object)
 {
     g_autoptr(json_t) message = object;
     char *line = json_dumps(message, WIRE_DUMP);
@@ -58,42 +58,44 @@ static void say(const ClusterClocks *self, json_t *object)
     free(line);
 }
 
-static void ask(ClusterClocks *self)
+static void send_clock_query(ClusterClocks *self)
 {
     self->asked = g_get_monotonic_time();
     self->number++;
-    say(self, json_pack("{s:s,s:I}", "kind", "ask", "number", (json_int_t)self->number));
+    send_message(self,
+                 json_pack("{s:s,s:I}", "kind", "ask", "number", (json_int_t)self->number));
 }
 
-void cluster_clocks_ask(ClusterClocks *self)
+void cluster_clocks_query(ClusterClocks *self)
 {
     gint64 since = g_get_monotonic_time() - self->asked;
     if (self->members > 1 && (!self->asked || since > (gint64)ASK_AGAIN * G_USEC_PER_SEC))
-        ask(self);
+        send_clock_query(self);
 }
 
 static gboolean on_timer(gpointer user)
 {
-    cluster_clocks_ask(user);
+    cluster_clocks_query(user);
     return G_SOURCE_CONTINUE;
 }
 
-static void take_ask(const ClusterClocks *self, const MembershipPeer *from,
-                     const json_t *message)
+static void handle_clock_query(const ClusterClocks *self, const MembershipPeer *from,
+                               const json_t *message)
 {
-    if (from->node == own_number(self))
+    if (from->node == own_node_id(self))
         return;
-    say(self,
-        json_pack("{s:s,s:I,s:i,s:I,s:s}", "kind", "answer", "number",
-                  (json_int_t)wire_get_integer(message, "number", 0), "to", (int)from->node,
-                  "time", (json_int_t)g_get_real_time(), "agent", GANTRY_VERSION));
+    send_message(self, json_pack("{s:s,s:I,s:i,s:I,s:s}", "kind", "answer", "number",
+                                 (json_int_t)wire_get_integer(message, "number", 0), "to",
+                                 (int)from->node, "time", (json_int_t)g_get_real_time(),
+                                 "agent", GANTRY_VERSION));
 }
 
-static void take_answer(ClusterClocks *self, const MembershipPeer *from, const json_t *message)
+static void handle_clock_reply(ClusterClocks *self, const MembershipPeer *from,
+                               const json_t *message)
 {
     gint64 now = g_get_monotonic_time(), time = wire_get_integer(message, "time", 0);
     gint64 half = (now - self->asked) / 2;
-    if (wire_get_integer(message, "to", 0) != own_number(self) ||
+    if (wire_get_integer(message, "to", 0) != own_node_id(self) ||
         (guint64)wire_get_integer(message, "number", 0) != self->number || time <= 0)
         return;
     ClusterVital *vital = vital_of(self, from->node);
@@ -118,10 +120,10 @@ gboolean cluster_clocks_message(ClusterClocks *self, const MembershipPeer *from,
         size <= MESSAGE_MAX ? json_loadb(data, size, JSON_REJECT_DUPLICATES, NULL) : NULL;
     const char *kind = wire_get_string(message, "kind", "");
     if (strcmp(kind, "ask") == 0)
-        take_ask(self, from, message);
+        handle_clock_query(self, from, message);
     else if (strcmp(kind, "answer") == 0)
-        take_answer(self, from, message);
-    return strcmp(kind, "ask") == 0 && from->node != own_number(self);
+        handle_clock_reply(self, from, message);
+    return strcmp(kind, "ask") == 0 && from->node != own_node_id(self);
 }
 
 void cluster_clocks_members(ClusterClocks *self, const MembershipPeer *peers, guint count)
@@ -138,7 +140,7 @@ void cluster_clocks_members(ClusterClocks *self, const MembershipPeer *peers, gu
     }
     self->members = count;
     if (count > 1)
-        ask(self);
+        send_clock_query(self);
 }
 
 GHashTable *cluster_clocks_table(const ClusterClocks *self)

@@ -34,7 +34,7 @@ void cluster_clocks_members(ClusterClocks *clocks, const MembershipPeer *peers, 
 gboolean cluster_clocks_message(ClusterClocks *clocks, const MembershipPeer *from,
                                 const void *data, size_t size);
 /* Queries all nodes, unless that was just done. */
-void cluster_clocks_ask(ClusterClocks *clocks);
+void cluster_clocks_query(ClusterClocks *clocks);
 
 /* Returns a table of node number -> ClusterVital, without this node. */
 GHashTable *cluster_clocks_table(const ClusterClocks *clocks);

@@ -66,11 +66,11 @@ static ClusterFacts facts_of(const ClusterPart *part)
                           .conf_trouble = part->trouble,
                           .clocks = cluster_clocks_table(part->clocks),
                           .qdevice_report = quorum_device_report(part->device),
-                          .qdevice_trouble = quorum_device_trouble(part->device),
+                          .qdevice_trouble = quorum_device_error(part->device),
                           .store_part = part->store,
                           .follow = part->follow,
                           .lost = part->lost,
-                          .word = cluster_standing_word(part->standing)};
+                          .word = cluster_standing_verdict(part->standing)};
     /* Debian starts a single-node corosync with the packaged default file; that is not a
      * cluster. */
     if (!facts.conf && !facts.conf_trouble && facts.view && facts.view->nodes->len < 2)
@@ -90,7 +90,7 @@ static ClusterFacts facts_of(const ClusterPart *part)
 
 /* Delays alarms after corosync has just stopped or started, after corosync.conf first appears,
  * and after a cluster operation. */
-static gboolean is_settled(const ClusterPart *part, const ClusterFacts *facts)
+static gboolean is_past_grace_period(const ClusterPart *part, const ClusterFacts *facts)
 {
     gint64 since = MAX(facts->since, part->quiet);
     return (facts->state == MEMBERSHIP_UP && facts->view && facts->view->quorate) ||
@@ -106,20 +106,21 @@ static gboolean is_changing(const ClusterPart *part)
 }
 
 /* Returns TRUE if events.h already logs events for this alarm. */
-static gboolean is_told(const char *key)
+static gboolean alarm_has_own_event(const char *key)
 {
     return g_str_equal(key, "cluster/quorum") || g_str_has_prefix(key, "cluster/node/") ||
            g_str_has_prefix(key, "cluster/link/");
 }
 
-static void tell_alarms(ClusterPart *part, const ClusterFacts *facts)
+static void update_alarms(ClusterPart *part, const ClusterFacts *facts)
 {
     g_autoptr(GPtrArray) problems = cluster_problems(facts);
     g_autoptr(GHashTable) before = g_steal_pointer(&part->alarms);
     part->alarms = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     PTR_EACH (const ClusterProblem, problem, problems) {
-        alarms_raise_told(part->agent->alarms, problem->severity, problem->key, problem->object,
-                          is_told(problem->key), "%s", problem->text);
+        alarms_raise_reported(part->agent->alarms, problem->severity, problem->key,
+                              problem->object, alarm_has_own_event(problem->key), "%s",
+                              problem->text);
         g_hash_table_add(part->alarms, g_strdup(problem->key));
     }
     GHashTableIter iterator;
@@ -130,7 +131,7 @@ static void tell_alarms(ClusterPart *part, const ClusterFacts *facts)
             alarms_clear(part->agent->alarms, key);
 }
 
-static void tell_node(const ClusterPart *part, const ClusterFacts *facts)
+static void publish_node_fields(const ClusterPart *part, const ClusterFacts *facts)
 {
     const char *name = cluster_status_name(facts);
     json_t *fields = json_pack("{s:n,s:n,s:n,s:n,s:o}", "cluster", "quorate", "members",
@@ -149,39 +150,39 @@ static void tell_node(const ClusterPart *part, const ClusterFacts *facts)
     inventory_update(part->agent->inventory, OBJECT_NODE, part->agent->node, fields);
 }
 
-static gboolean on_settled(gpointer user);
+static gboolean on_grace_period_over(gpointer user);
 
-static void tell_lost(ClusterPart *part)
+static void notify_lost_nodes(ClusterPart *part)
 {
     part->hooks->lost(part->agent, cluster_lost_nodes(part->lost));
 }
 
-static void tell(ClusterPart *part)
+static void publish_state(ClusterPart *part)
 {
     ClusterFacts facts = facts_of(part);
-    if (part->known && !part->trouble && cluster_lost_review(part->lost, &facts))
-        tell_lost(part);
-    tell_node(part, &facts);
+    if (part->known && !part->trouble && cluster_lost_update(part->lost, &facts))
+        notify_lost_nodes(part);
+    publish_node_fields(part, &facts);
     if (part->known && !is_changing(part))
-        cluster_standing_review(part->standing, &facts);
+        cluster_standing_update(part->standing, &facts);
     if (part->known && !part->reading && facts.documents)
-        cluster_nodes_review(part->nodes, &facts, cluster_store_leads(part->store));
+        cluster_nodes_update(part->nodes, &facts, cluster_store_is_leader(part->store));
     gboolean changing = is_changing(part);
     if (changing)
         part->quiet = g_get_monotonic_time();
     else
         cluster_store_stay(part->store);
-    if (is_settled(part, &facts) && !changing)
-        tell_alarms(part, &facts);
+    if (is_past_grace_period(part, &facts) && !changing)
+        update_alarms(part, &facts);
     else if (!part->settle)
-        part->settle = g_timeout_add_seconds(SETTLE + 1, on_settled, part);
+        part->settle = g_timeout_add_seconds(SETTLE + 1, on_grace_period_over, part);
 }
 
-static gboolean on_settled(gpointer user)
+static gboolean on_grace_period_over(gpointer user)
 {
     ClusterPart *part = user;
     part->settle = 0;
-    tell(part);
+    publish_state(part);
     return G_SOURCE_REMOVE;
 }
 
@@ -210,7 +211,7 @@ static void prepare_answer(ClusterPart *part)
 {
     g_autoptr(CorosyncQuorumDevice) device = corosync_quorum_device_read(part->conf);
     if (part->waiting->len > 0 && device)
-        quorum_device_ask(part->device, answer_waiting, part);
+        quorum_device_query(part->device, answer_waiting, part);
     else
         answer_waiting(part);
 }
@@ -256,14 +257,14 @@ static gpointer read_files(gpointer data, GError **error)
 
 static void follow_device(const ClusterPart *part)
 {
-    if (!cluster_follow_writes(part->follow))
+    if (!cluster_follow_is_writing(part->follow))
         quorum_device_follow(part->device, part->conf, membership_view(part->membership));
 }
 
 static void refresh(ClusterPart *part);
 
 /* Applies the result of a read. After a timeout the previous configuration is kept. */
-static void take_files(ClusterPart *part, Files *files, const GError *error)
+static void apply_loaded_files(ClusterPart *part, Files *files, const GError *error)
 {
     const GError *why = error ? error : files->error;
     WireErrorCode code = why ? wire_error_code(why) : WIRE_ERROR_FAILED;
@@ -290,7 +291,7 @@ static void on_read(gpointer result, const GError *error, gpointer user)
     ClusterPart *part = user;
     Files *files = result;
     part->reading = FALSE;
-    take_files(part, files, error);
+    apply_loaded_files(part, files, error);
     if (files)
         files_free(files);
     g_autofree char *text = part->conf ? corosync_text_dump(part->conf) : NULL;
@@ -298,7 +299,7 @@ static void on_read(gpointer result, const GError *error, gpointer user)
     const Agent *agent = part->agent;
     gboolean loaded = agent->store && store_is_loaded(agent->store);
     peers_follow(agent->peers, part->conf, cluster_nodes_removed(loaded ? agent->store : NULL));
-    tell(part);
+    publish_state(part);
     follow_device(part);
     prepare_answer(part);
     if (part->again)
@@ -323,13 +324,13 @@ static void refresh(ClusterPart *part)
 
 /* Logs membership changes. While corosync is down the other nodes' state is unknown, so the
  * next view starts a new baseline. */
-static void tell_events(ClusterPart *part)
+static void log_membership_events(ClusterPart *part)
 {
     const TaskEngine *engine = task_board_engine(part->agent->tasks);
     const TaskInfo *task = engine ? task_engine_find_object(engine, "cluster") : NULL;
     const MembershipView *view = membership_view(part->membership);
     const ClusterChange change = {is_changing(part), task ? task->owner : NULL, part->conf};
-    cluster_events_tell(part->agent->events, part->told, view, &change);
+    cluster_events_log_changes(part->agent->events, part->told, view, &change);
     g_clear_pointer(&part->told, membership_view_unref);
     part->told = view ? membership_view_ref(view) : NULL;
 }
@@ -337,14 +338,14 @@ static void tell_events(ClusterPart *part)
 static void on_changed(gpointer user)
 {
     ClusterPart *part = user;
-    tell_events(part);
+    log_membership_events(part);
     const MembershipView *view = membership_view(part->membership);
     MembershipState state = membership_state(part->membership, NULL);
     guint64 version = view ? view->config_version : 0;
     gboolean other = version != part->loaded || state != part->seen;
     part->loaded = version;
     part->seen = state;
-    tell(part);
+    publish_state(part);
     cluster_follow_view(part->follow);
     cluster_store_view(part->store);
     if (other)
@@ -377,17 +378,17 @@ static void on_message(guint group, const MembershipPeer *from, const void *data
         refresh(part);
 }
 
-static void on_followed(gpointer user)
+static void on_config_changed(gpointer user)
 {
     refresh(user);
 }
 
-static void on_news(gpointer user)
+static void on_state_changed(gpointer user)
 {
-    tell(user);
+    publish_state(user);
 }
 
-static void on_store_told(gpointer user)
+static void on_store_changed(gpointer user)
 {
     ClusterPart *part = user;
     StoreStatus status;
@@ -397,14 +398,14 @@ static void on_store_told(gpointer user)
         part->store_since = g_get_monotonic_time();
         refresh(part);
     }
-    tell(part);
+    publish_state(part);
 }
 
-static void on_recalled(gpointer user)
+static void on_lost_nodes_loaded(gpointer user)
 {
     ClusterPart *part = user;
-    tell_lost(part);
-    tell(part);
+    notify_lost_nodes(part);
+    publish_state(part);
 }
 
 ClusterPart *cluster_part_new(Agent *agent, const ClusterHooks *hooks)
@@ -417,15 +418,15 @@ ClusterPart *cluster_part_new(Agent *agent, const ClusterHooks *hooks)
     part->hooks = hooks;
     part->waiting = g_ptr_array_new();
     part->alarms = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
-    part->lost = cluster_lost_new(agent->local, on_recalled, part);
+    part->lost = cluster_lost_new(agent->local, on_lost_nodes_loaded, part);
     part->device = quorum_device_new(agent);
     part->membership = membership_new(groups, &events, part);
-    part->clocks = cluster_clocks_new(part->membership, on_news, part);
-    part->nodes = cluster_nodes_new(agent, on_followed, part);
-    part->standing = cluster_standing_new(agent, on_news, part);
-    part->follow = cluster_follow_new(agent, part->membership, on_followed, part);
-    part->store =
-        cluster_store_new(agent, part->membership, CLUSTER_GROUP_AGENTS, on_store_told, part);
+    part->clocks = cluster_clocks_new(part->membership, on_state_changed, part);
+    part->nodes = cluster_nodes_new(agent, on_config_changed, part);
+    part->standing = cluster_standing_new(agent, on_state_changed, part);
+    part->follow = cluster_follow_new(agent, part->membership, on_config_changed, part);
+    part->store = cluster_store_new(agent, part->membership, CLUSTER_GROUP_AGENTS,
+                                    on_store_changed, part);
     cluster_store_on_left(part->store, hooks->left);
     refresh(part);
     return part;
@@ -466,7 +467,7 @@ const CorosyncText *cluster_part_conf(const ClusterPart *part)
     return part->conf;
 }
 
-const char *cluster_part_trouble(const ClusterPart *part)
+const char *cluster_part_conf_error(const ClusterPart *part)
 {
     return part->trouble;
 }
@@ -476,9 +477,9 @@ GHashTable *cluster_part_lost(const ClusterPart *part)
     return cluster_lost_nodes(part->lost);
 }
 
-const ClusterWord *cluster_part_word(const ClusterPart *part)
+const ClusterWord *cluster_part_peer_verdict(const ClusterPart *part)
 {
-    return cluster_standing_word(part->standing);
+    return cluster_standing_verdict(part->standing);
 }
 
 gboolean cluster_part_has_left(const ClusterPart *part, const char *node)
@@ -487,13 +488,13 @@ gboolean cluster_part_has_left(const ClusterPart *part, const char *node)
     return part->conf && !known;
 }
 
-GStrv cluster_part_strays(const ClusterPart *part)
+GStrv cluster_part_divergent_nodes(const ClusterPart *part)
 {
     const MembershipView *view = membership_view(part->membership);
     g_autoptr(GStrvBuilder) names = g_strv_builder_new();
     for (guint i = 0; view && i < view->nodes->len; i++) {
         const MembershipNode *node = view->nodes->pdata[i];
-        if (cluster_follow_is_stray(part->follow, node->id))
+        if (cluster_follow_conf_differs(part->follow, node->id))
             g_strv_builder_add(names, node->name);
     }
     return g_strv_builder_end(names);
@@ -529,7 +530,7 @@ json_t *cluster_part_nodes(const ClusterPart *part)
 
 void cluster_part_status(ClusterPart *part, Request *request)
 {
-    cluster_clocks_ask(part->clocks);
+    cluster_clocks_query(part->clocks);
     g_ptr_array_add(part->waiting, request);
     membership_poke(part->membership);
     refresh(part);

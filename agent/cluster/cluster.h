@@ -36,15 +36,15 @@ void cluster_part_free(ClusterPart *part);
 /* corosync.conf as it was read last; NULL: this node is in no cluster. Borrowed. */
 const CorosyncText *cluster_part_conf(const ClusterPart *part);
 /* Returns why an existing corosync.conf is unusable, or NULL. */
-const char *cluster_part_trouble(const ClusterPart *part);
+const char *cluster_part_conf_error(const ClusterPart *part);
 /* Returns the names of the unreachable cluster nodes: see lost.h. Borrowed. */
 GHashTable *cluster_part_lost(const ClusterPart *part);
 /* Returns a peer's report on this node's membership (standing.h), borrowed, or NULL. */
-const ClusterWord *cluster_part_word(const ClusterPart *part);
+const ClusterWord *cluster_part_peer_verdict(const ClusterPart *part);
 /* Returns TRUE if the node has left or was removed, rather than just being offline. */
 gboolean cluster_part_has_left(const ClusterPart *part, const char *node);
 /* Returns the nodes whose corosync.conf differs from the local one but has the same version. */
-GStrv cluster_part_strays(const ClusterPart *part);
+GStrv cluster_part_divergent_nodes(const ClusterPart *part);
 /* Returns this node's connection to the replicated store. */
 struct ClusterStore *cluster_part_store(const ClusterPart *part);
 /* Call when the store was loaded or its state changed. */

@@ -12,19 +12,19 @@ static char *members_of(const MembershipView *view)
     return g_string_free(names, FALSE);
 }
 
-static EventSeverity grave(const ClusterChange *change)
+static EventSeverity change_severity(const ClusterChange *change)
 {
     return change->under_way ? EVENT_INFO : EVENT_ERROR;
 }
 
 /* A joining node's vote counts before the node is online, so losing quorum during a requested
  * change is not an error. */
-static void tell_quorum(EventLog *log, const MembershipView *before, const MembershipView *now,
-                        const ClusterChange *change)
+static void log_quorum_change(EventLog *log, const MembershipView *before,
+                              const MembershipView *now, const ClusterChange *change)
 {
     g_autofree char *names = members_of(now);
     if (before->quorate && !now->quorate)
-        event_log_add(log, grave(change), CLUSTER_EVENTS_OBJECT, change->who,
+        event_log_add(log, change_severity(change), CLUSTER_EVENTS_OBJECT, change->who,
                       "quorum is lost: %s with %u of %u votes", names, now->total,
                       now->expected);
     else if (!before->quorate && now->quorate)
@@ -33,17 +33,17 @@ static void tell_quorum(EventLog *log, const MembershipView *before, const Membe
                       now->expected);
 }
 
-static EventSeverity grave_loss(const ClusterChange *change, const char *name)
+static EventSeverity node_loss_severity(const ClusterChange *change, const char *name)
 {
     CorosyncNode *stays = change->conf ? corosync_conf_node(change->conf, name) : NULL;
     gboolean leaves = change->conf && !stays;
     corosync_node_free(stays);
-    return leaves ? EVENT_INFO : grave(change);
+    return leaves ? EVENT_INFO : change_severity(change);
 }
 
 /* "Joined" and "left" refer to the configuration; "lost" and "back" to the live membership. */
-static void tell_node(EventLog *log, const MembershipNode *before, const MembershipNode *now,
-                      const ClusterChange *change)
+static void log_node_change(EventLog *log, const MembershipNode *before,
+                            const MembershipNode *now, const ClusterChange *change)
 {
     if (!before)
         event_log_add(log, EVENT_INFO, now->name, change->who, "%s joined the cluster",
@@ -52,7 +52,7 @@ static void tell_node(EventLog *log, const MembershipNode *before, const Members
         event_log_add(log, EVENT_INFO, before->name, change->who, "%s left the cluster",
                       before->name);
     else if (before->member && !now->member)
-        event_log_add(log, grave_loss(change, now->name), now->name, NULL,
+        event_log_add(log, node_loss_severity(change, now->name), now->name, NULL,
                       "%s is lost from the cluster", now->name);
     else if (!before->member && now->member)
         event_log_add(log, EVENT_INFO, now->name, NULL, "%s is back in the cluster", now->name);
@@ -64,18 +64,18 @@ static gboolean was_alone(const MembershipView *before, const MembershipView *no
     return membership_view_members(before) <= 1 && membership_view_members(now) > 1;
 }
 
-static void tell_nodes(EventLog *log, const MembershipView *before, const MembershipView *now,
-                       const ClusterChange *change)
+static void log_node_changes(EventLog *log, const MembershipView *before,
+                             const MembershipView *now, const ClusterChange *change)
 {
     PTR_EACH (const MembershipNode, node, now->nodes) {
         const MembershipNode *old = membership_view_named(before, node->name);
         gboolean back = old && !old->member && node->member;
         if (*node->name && !(back && was_alone(before, now)))
-            tell_node(log, old, node, change);
+            log_node_change(log, old, node, change);
     }
     PTR_EACH (const MembershipNode, node, before->nodes)
         if (*node->name && !membership_view_named(now, node->name))
-            tell_node(log, node, NULL, change);
+            log_node_change(log, node, NULL, change);
 }
 
 static const MembershipLink *link_of(const MembershipNode *node, guint number)
@@ -99,7 +99,8 @@ static gboolean is_broken(const MembershipNode *node, guint number)
     return other;
 }
 
-static void tell_links(EventLog *log, const MembershipView *before, const MembershipView *now)
+static void log_link_changes(EventLog *log, const MembershipView *before,
+                             const MembershipView *now)
 {
     PTR_EACH (const MembershipNode, node, now->nodes) {
         const MembershipNode *old = membership_view_named(before, node->name);
@@ -118,12 +119,12 @@ static void tell_links(EventLog *log, const MembershipView *before, const Member
     }
 }
 
-void cluster_events_tell(EventLog *log, const MembershipView *before, const MembershipView *now,
-                         const ClusterChange *change)
+void cluster_events_log_changes(EventLog *log, const MembershipView *before,
+                                const MembershipView *now, const ClusterChange *change)
 {
     if (!before || !now)
         return;
-    tell_nodes(log, before, now, change);
-    tell_quorum(log, before, now, change);
-    tell_links(log, before, now);
+    log_node_changes(log, before, now, change);
+    log_quorum_change(log, before, now, change);
+    log_link_changes(log, before, now);
 }

@@ -20,5 +20,5 @@ typedef struct {
 } ClusterChange;
 
 /* Logs the differences between two views. Logs nothing if either is NULL. */
-void cluster_events_tell(EventLog *log, const MembershipView *before, const MembershipView *now,
-                         const ClusterChange *change);
+void cluster_events_log_changes(EventLog *log, const MembershipView *before,
+                                const MembershipView *now, const ClusterChange *change);

@@ -31,7 +31,7 @@ static void save(const ClusterLost *lost)
     local_lost_save(lost->local, nodes);
 }
 
-static void set(ClusterLost *lost, const char *node, gint64 since)
+static void set_lost_since(ClusterLost *lost, const char *node, gint64 since)
 {
     g_hash_table_insert(lost->nodes, g_strdup(node), g_memdup2(&since, sizeof since));
 }
@@ -40,16 +40,16 @@ static void set(ClusterLost *lost, const char *node, gint64 since)
 
 /* Applies a saved row. If corosync has reported first, it decides which nodes are lost, and the
  * row supplies only the time. */
-static gboolean recall(ClusterLost *lost, const char *node, gint64 since)
+static gboolean merge_saved_entry(ClusterLost *lost, const char *node, gint64 since)
 {
     gint64 known = cluster_lost_since(lost, node);
     if (!*node || since <= 0 || (lost->reviewed ? since >= known : known != 0))
         return FALSE;
-    set(lost, node, since);
+    set_lost_since(lost, node, since);
     return TRUE;
 }
 
-static void on_recalled(json_t *rows, const GError *error, gpointer user)
+static void on_loaded(json_t *rows, const GError *error, gpointer user)
 {
     ClusterLost *lost = user;
     size_t index;
@@ -62,7 +62,8 @@ static void on_recalled(json_t *rows, const GError *error, gpointer user)
     }
     json_array_foreach(rows, index, row)
     {
-        if (recall(lost, wire_get_string(row, "node", ""), wire_get_integer(row, "since", 0)))
+        if (merge_saved_entry(lost, wire_get_string(row, "node", ""),
+                              wire_get_integer(row, "since", 0)))
             changed = TRUE;
     }
     if (!changed)
@@ -80,7 +81,7 @@ ClusterLost *cluster_lost_new(Local *local, void (*recalled)(gpointer user), gpo
     lost->user = user;
     if (local) {
         lost->recalling = TRUE;
-        local_lost_list(local, on_recalled, lost);
+        local_lost_list(local, on_loaded, lost);
     }
     return lost;
 }
@@ -95,12 +96,12 @@ void cluster_lost_free(ClusterLost *lost)
 /* ---- current state ---- */
 
 /* Returns TRUE if the node is back, or no longer in corosync.conf. */
-static gboolean is_over(gpointer node, gpointer since, gpointer unseen)
+static gboolean is_no_longer_lost(gpointer node, gpointer since, gpointer unseen)
 {
     return !g_hash_table_contains(unseen, node);
 }
 
-gboolean cluster_lost_review(ClusterLost *lost, const ClusterFacts *facts)
+gboolean cluster_lost_update(ClusterLost *lost, const ClusterFacts *facts)
 {
     if (facts->conf && (!facts->view || facts->state != MEMBERSHIP_UP))
         return FALSE;
@@ -114,11 +115,11 @@ gboolean cluster_lost_review(ClusterLost *lost, const ClusterFacts *facts)
             continue;
         g_hash_table_add(unseen, (gpointer)name);
         if (!g_hash_table_contains(lost->nodes, name)) {
-            set(lost, name, g_get_real_time() / G_USEC_PER_SEC);
+            set_lost_since(lost, name, g_get_real_time() / G_USEC_PER_SEC);
             changed = TRUE;
         }
     }
-    if (g_hash_table_foreach_remove(lost->nodes, is_over, unseen) > 0)
+    if (g_hash_table_foreach_remove(lost->nodes, is_no_longer_lost, unseen) > 0)
         changed = TRUE;
     lost->reviewed = TRUE;
     if (changed)

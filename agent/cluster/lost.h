@@ -17,7 +17,7 @@ ClusterLost *cluster_lost_new(Local *local, void (*recalled)(gpointer user), gpo
 void cluster_lost_free(ClusterLost *lost);
 
 /* Updates the set from facts, once corosync.conf has been read. Returns TRUE if it changed. */
-gboolean cluster_lost_review(ClusterLost *lost, const ClusterFacts *facts);
+gboolean cluster_lost_update(ClusterLost *lost, const ClusterFacts *facts);
 /* Returns when the node was lost, in seconds since 1970, or 0 if it is not lost. Accepts
  * NULL. */
 gint64 cluster_lost_since(const ClusterLost *lost, const char *node);

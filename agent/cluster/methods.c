@@ -30,9 +30,9 @@ static void serve_status(Request *request)
 
 /* ---- preconditions ---- */
 
-gboolean cluster_needs_none(const Request *request, GError **error)
+gboolean cluster_needs_standalone(const Request *request, GError **error)
 {
-    const char *trouble = cluster_part_trouble(request->agent->cluster);
+    const char *trouble = cluster_part_conf_error(request->agent->cluster);
     const MembershipView *view = cluster_view_of(request);
     if (cluster_conf_of(request))
         wire_error_set(error, WIRE_ERROR_STATE, "%s is in the cluster %s already",
@@ -53,7 +53,7 @@ gboolean cluster_needs_none(const Request *request, GError **error)
 
 static gboolean needs_cluster(const Request *request, GError **error)
 {
-    const char *trouble = cluster_part_trouble(request->agent->cluster);
+    const char *trouble = cluster_part_conf_error(request->agent->cluster);
     if (cluster_conf_of(request))
         return TRUE;
     if (trouble)
@@ -134,7 +134,7 @@ static gboolean check_links(const Request *request, const ClusterCreateParams *p
         if (address &&
             !cluster_address_check(links, request->agent->node, address, keys[i], error))
             return FALSE;
-        if (address && !cluster_addresses_have(links, address))
+        if (address && !cluster_addresses_contain(links, address))
             return wire_fail_field(error, WIRE_ERROR_PARAMS, keys[i],
                                    "%s is not an address of %s", address, request->agent->node);
     }
@@ -175,7 +175,7 @@ static void serve_create(Request *request)
             "cannot create a cluster: the store of %s is unusable: %s", request->agent->node,
             store_reason(request->agent->store) ? store_reason(request->agent->store)->message
                                                 : "it is still loading");
-    else if (cluster_needs_none(request, &error))
+    else if (cluster_needs_standalone(request, &error))
         (void)choose_links(request, params, &error);
     g_autofree char *store =
         g_strdup_printf("%" G_GUINT64_FORMAT, store_cluster(request->agent->store));
@@ -235,7 +235,7 @@ static void submit_leave(Request *request, GError *error)
     cluster_submit(request, request->params, request->agent->node, error);
 }
 
-static void on_let_out(guint64 revision, const GError *error, gpointer user)
+static void on_left_store(guint64 revision, const GError *error, gpointer user)
 {
     Request *request = user;
     submit_leave(request, error ? g_error_copy(error) : NULL);
@@ -255,7 +255,8 @@ static void serve_leave(Request *request)
     if (error || params.alone)
         submit_leave(request, error);
     else
-        cluster_store_leave(cluster_part_store(request->agent->cluster), on_let_out, request);
+        cluster_store_leave(cluster_part_store(request->agent->cluster), on_left_store,
+                            request);
 }
 
 /* ---- resync ---- */
@@ -270,7 +271,8 @@ static void serve_resync(Request *request)
 }
 
 /* Checks that confirm names exactly the unreachable nodes. */
-static gboolean names_the_lost(const Request *request, WireStrings confirm, GError **error)
+static gboolean check_lost_nodes_named(const Request *request, WireStrings confirm,
+                                       GError **error)
 {
     const MembershipView *view = cluster_view_of(request);
     g_autoptr(GString) lost = g_string_new(NULL);
@@ -295,9 +297,9 @@ static gboolean names_the_lost(const Request *request, WireStrings confirm, GErr
 
 /* Refuses if the cluster has moved on: a removed node would form a second cluster with the same
  * name. */
-static gboolean needs_standing(const Request *request, GError **error)
+static gboolean needs_valid_membership(const Request *request, GError **error)
 {
-    const ClusterWord *word = cluster_part_word(request->agent->cluster);
+    const ClusterWord *word = cluster_part_peer_verdict(request->agent->cluster);
     if (!word || (!word->removed && !word->locked &&
                   word->version <= corosync_conf_version(cluster_conf_of(request))))
         return TRUE;
@@ -312,8 +314,8 @@ static void serve_expected(Request *request)
     GError *error = NULL;
     const ClusterExpectedParams params = cluster_expected_params(request->params);
     guint votes = (guint)params.votes;
-    if (cluster_needs_view(request, &error) && needs_standing(request, &error) &&
-        names_the_lost(request, params.confirm, &error)) {
+    if (cluster_needs_view(request, &error) && needs_valid_membership(request, &error) &&
+        check_lost_nodes_named(request, params.confirm, &error)) {
         const MembershipView *view = cluster_view_of(request);
         if (votes / 2 + 1 > view->total || votes < view->total)
             wire_error_set_field(&error, WIRE_ERROR_PARAMS, "votes",

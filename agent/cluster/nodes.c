@@ -16,13 +16,13 @@ struct ClusterNodes {
     void (*changed)(gpointer user);
     gpointer user;
     guint watch, idle;
-    struct Writing *writing; /* one write at a time; its notification triggers a review */
+    struct PendingWrite *writing; /* one write at a time; its notification triggers a review */
 };
 
 /* The store's callback may run after ClusterNodes is freed. */
-typedef struct Writing {
+typedef struct PendingWrite {
     ClusterNodes *nodes; /* NULL once freed */
-} Writing;
+} PendingWrite;
 
 static char *path_of(const char *name)
 {
@@ -36,7 +36,7 @@ static const char *name_of(const char *path)
 
 /* ---- this node's record ---- */
 
-static void add_place(json_t *object, const CorosyncNode *node)
+static void add_node_addresses(json_t *object, const CorosyncNode *node)
 {
     json_t *addresses = json_array();
     for (guint i = 0; i < corosync_node_links(node); i++)
@@ -48,8 +48,8 @@ static void add_place(json_t *object, const CorosyncNode *node)
 
 /* Builds this node's record. Values that a newly started agent does not know yet are copied
  * from present. */
-static json_t *describe_own(const ClusterNodes *nodes, const ClusterFacts *facts,
-                            const json_t *present)
+static json_t *build_own_record(const ClusterNodes *nodes, const ClusterFacts *facts,
+                                const json_t *present)
 {
     static const struct {
         const char *field, *name; /* key in the inventory, key in the record */
@@ -62,7 +62,7 @@ static json_t *describe_own(const ClusterNodes *nodes, const ClusterFacts *facts
     g_autoptr(CorosyncNode) node =
         facts->conf ? corosync_conf_node(facts->conf, agent->node) : NULL;
     if (node)
-        add_place(object, node);
+        add_node_addresses(object, node);
     for (guint i = 0; i < G_N_ELEMENTS(copied); i++) {
         json_t *value = json_object_get(own, copied[i].field);
         if (!value || json_is_null(value))
@@ -93,7 +93,7 @@ static void on_changed(const char *path, const StoreDocument *document, guint64 
 
 static void on_written(guint64 revision, const GError *error, gpointer user)
 {
-    Writing *writing = user;
+    PendingWrite *writing = user;
     if (writing->nodes)
         writing->nodes->writing = NULL;
     if (error)
@@ -102,9 +102,9 @@ static void on_written(guint64 revision, const GError *error, gpointer user)
 }
 
 /* Writes the document, or deletes it if content is NULL. */
-static void write_at(ClusterNodes *nodes, const char *path, const json_t *content)
+static void write_record(ClusterNodes *nodes, const char *path, const json_t *content)
 {
-    nodes->writing = g_new(Writing, 1);
+    nodes->writing = g_new(PendingWrite, 1);
     nodes->writing->nodes = nodes;
     Store *store = nodes->agent->store;
     StoreTransaction *transaction = document_replace(store, path, content);
@@ -114,14 +114,14 @@ static void write_at(ClusterNodes *nodes, const char *path, const json_t *conten
     store_commit(store, transaction, on_written, nodes->writing);
 }
 
-static gboolean write_own(ClusterNodes *nodes, const ClusterFacts *facts)
+static gboolean write_own_record(ClusterNodes *nodes, const ClusterFacts *facts)
 {
     g_autofree char *path = path_of(nodes->agent->node);
     g_autoptr(json_t) present = document_read(nodes->agent->store, path, NULL);
-    g_autoptr(json_t) wanted = describe_own(nodes, facts, present);
+    g_autoptr(json_t) wanted = build_own_record(nodes, facts, present);
     if (json_equal(present, wanted))
         return FALSE;
-    write_at(nodes, path, wanted);
+    write_record(nodes, path, wanted);
     return TRUE;
 }
 
@@ -138,7 +138,7 @@ typedef struct {
     json_t *marks; /* its new content; NULL: delete it */
 } Search;
 
-static gboolean is_in_order(const StoreDocument *document, gpointer user)
+static gboolean record_matches_conf(const StoreDocument *document, gpointer user)
 {
     Search *search = user;
     const char *name = name_of(document->path);
@@ -164,17 +164,17 @@ static gboolean is_in_order(const StoreDocument *document, gpointer user)
     return FALSE;
 }
 
-static void mark_stranger(ClusterNodes *nodes, const ClusterFacts *facts)
+static void update_stale_record(ClusterNodes *nodes, const ClusterFacts *facts)
 {
     Search search = {nodes->agent, facts->conf, facts->view, NULL, NULL};
-    store_each(nodes->agent->store, FOLDER, is_in_order, &search);
+    store_each(nodes->agent->store, FOLDER, record_matches_conf, &search);
     if (search.path)
-        write_at(nodes, search.path, search.marks);
+        write_record(nodes, search.path, search.marks);
     json_decref(search.marks);
     g_free(search.path);
 }
 
-void cluster_nodes_review(ClusterNodes *nodes, const ClusterFacts *facts, gboolean leads)
+void cluster_nodes_update(ClusterNodes *nodes, const ClusterFacts *facts, gboolean leads)
 {
     Store *store = nodes->agent->store;
     if (!store || !store_is_loaded(store) || nodes->writing ||
@@ -185,8 +185,8 @@ void cluster_nodes_review(ClusterNodes *nodes, const ClusterFacts *facts, gboole
         return;
     if (!nodes->watch)
         nodes->watch = store_watch(store, FOLDER, on_changed, nodes, NULL);
-    if (!write_own(nodes, facts) && leads)
-        mark_stranger(nodes, facts);
+    if (!write_own_record(nodes, facts) && leads)
+        update_stale_record(nodes, facts);
 }
 
 ClusterNodes *cluster_nodes_new(Agent *agent, void (*changed)(gpointer user), gpointer user)
@@ -243,7 +243,7 @@ typedef struct {
     const char *name, *host, *twin;
 } TwinSearch;
 
-static gboolean is_no_twin(const StoreDocument *document, gpointer user)
+static gboolean search_same_host(const StoreDocument *document, gpointer user)
 {
     TwinSearch *search = user;
     g_autoptr(json_t) object = document_parse(document->content);
@@ -258,7 +258,7 @@ const char *cluster_nodes_twin(const Store *store, const char *name)
     g_autoptr(json_t) own = cluster_nodes_find(store, name);
     TwinSearch search = {name, wire_get_string(own, "host", NULL), NULL};
     if (search.host)
-        store_each(store, FOLDER, is_no_twin, &search);
+        store_each(store, FOLDER, search_same_host, &search);
     return search.twin;
 }
 
@@ -353,11 +353,11 @@ typedef struct {
     const Store *store;
     const char *release, *only;
     char *found;
-} Older;
+} OlderAgentSearch;
 
 static gboolean find_older(const StoreDocument *document, gpointer user)
 {
-    Older *older = user;
+    OlderAgentSearch *older = user;
     const char *name = document->path + strlen(FOLDER "/");
     g_autoptr(json_t) node = document_parse(document->content);
     const char *agent = wire_get_string(node, "agent", older->release);
@@ -369,7 +369,7 @@ static gboolean find_older(const StoreDocument *document, gpointer user)
 
 char *cluster_nodes_older(const Store *store, const char *release, const char *only)
 {
-    Older older = {store, release, only, NULL};
+    OlderAgentSearch older = {store, release, only, NULL};
     store_each(store, FOLDER, find_older, &older);
     return older.found;
 }

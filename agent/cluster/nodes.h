@@ -31,7 +31,7 @@ void cluster_nodes_free(ClusterNodes *nodes);
 
 /* Updates the documents. Call after a change, or when the store is writable again. leads: this
  * agent is the store's leader or its only member. */
-void cluster_nodes_review(ClusterNodes *nodes, const ClusterFacts *facts, gboolean leads);
+void cluster_nodes_update(ClusterNodes *nodes, const ClusterFacts *facts, gboolean leads);
 
 /* Returns the names of the nodes that were unreachable when they were removed. */
 GPtrArray *cluster_nodes_dead(const Store *store);

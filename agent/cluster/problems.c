@@ -20,12 +20,12 @@ static void problem_free(gpointer data)
     g_free(problem);
 }
 
-static void add(GPtrArray *list, EventSeverity severity, char *key, const char *object,
-                const char *format, ...) G_GNUC_PRINTF(5, 6);
+static void add_problem(GPtrArray *list, EventSeverity severity, char *key, const char *object,
+                        const char *format, ...) G_GNUC_PRINTF(5, 6);
 
 /* Takes ownership of key. */
-static void add(GPtrArray *list, EventSeverity severity, char *key, const char *object,
-                const char *format, ...)
+static void add_problem(GPtrArray *list, EventSeverity severity, char *key, const char *object,
+                        const char *format, ...)
 {
     va_list values;
     ClusterProblem *problem = g_new0(ClusterProblem, 1);
@@ -40,21 +40,23 @@ static void add(GPtrArray *list, EventSeverity severity, char *key, const char *
 
 /* ---- corosync itself ---- */
 
-static void judge_engine(const ClusterFacts *facts, GPtrArray *list)
+static void check_corosync(const ClusterFacts *facts, GPtrArray *list)
 {
     if (facts->conf_trouble)
-        add(list, EVENT_ERROR, g_strdup("cluster/conf"), facts->node,
-            "%s's corosync.conf can't be used: %s", facts->node, facts->conf_trouble);
+        add_problem(list, EVENT_ERROR, g_strdup("cluster/conf"), facts->node,
+                    "%s's corosync.conf can't be used: %s", facts->node, facts->conf_trouble);
     if (!facts->conf)
         return;
     if (facts->state == MEMBERSHIP_ABSENT)
-        add(list, EVENT_ERROR, g_strdup("cluster/corosync"), facts->node,
+        add_problem(
+            list, EVENT_ERROR, g_strdup("cluster/corosync"), facts->node,
             "corosync does not run on %s, so it takes no part in the cluster; its guests go on "
             "running. Start it with: systemctl start corosync; why it ended is in journalctl "
             "-u corosync",
             facts->node);
     if (facts->state == MEMBERSHIP_SILENT)
-        add(list, EVENT_ERROR, g_strdup("cluster/corosync"), facts->node,
+        add_problem(
+            list, EVENT_ERROR, g_strdup("cluster/corosync"), facts->node,
             "corosync on %s does not answer: it is stopped or gets no CPU time, and the "
             "cluster state shown is stale. If this persists: systemctl restart corosync",
             facts->node);
@@ -62,7 +64,7 @@ static void judge_engine(const ClusterFacts *facts, GPtrArray *list)
 
 /* ---- votes and nodes ---- */
 
-static char *join_lost(const MembershipView *view, const char *between)
+static char *join_lost_names(const MembershipView *view, const char *between)
 {
     GString *names = g_string_new(NULL);
     PTR_EACH (const MembershipNode, node, view->nodes)
@@ -71,13 +73,13 @@ static char *join_lost(const MembershipView *view, const char *between)
     return g_string_free(names, FALSE);
 }
 
-static void judge_quorum(const ClusterFacts *facts, GPtrArray *list)
+static void check_quorum(const ClusterFacts *facts, GPtrArray *list)
 {
     const MembershipView *view = facts->view;
     if (view->quorate)
         return;
-    g_autofree char *lost = join_lost(view, ", ");
-    g_autofree char *confirm = join_lost(view, ",");
+    g_autofree char *lost = join_lost_names(view, ", ");
+    g_autofree char *confirm = join_lost_names(view, ",");
     g_autofree char *instead =
         *lost && view->total
             ? g_strdup_printf(
@@ -85,7 +87,8 @@ static void judge_quorum(const ClusterFacts *facts, GPtrArray *list)
                   "will stay off: gantry cluster expected %u --confirm %s",
                   lost, view->total, confirm)
             : g_strdup("; wait until the other nodes have started corosync");
-    add(list, EVENT_ERROR, g_strdup("cluster/quorum"), facts->node,
+    add_problem(
+        list, EVENT_ERROR, g_strdup("cluster/quorum"), facts->node,
         "cluster %s is not quorate on %s: %u of %u votes, %u are needed. Guests keep running, "
         "but the cluster is read-only%s",
         view->cluster ? view->cluster : "?", facts->node, view->total, view->expected,
@@ -104,7 +107,7 @@ static char *addresses_of(const ClusterFacts *facts, const MembershipNode *node)
 }
 
 /* If no link is up, the node is about to be reported as lost, so no link alarm is raised. */
-static void judge_links(const MembershipNode *node, GPtrArray *list)
+static void check_links(const MembershipNode *node, GPtrArray *list)
 {
     guint up = 0;
     for (guint i = 0; i < node->links->len; i++)
@@ -113,7 +116,8 @@ static void judge_links(const MembershipNode *node, GPtrArray *list)
         const MembershipLink *link = &g_array_index(node->links, MembershipLink, i);
         if (link->connected)
             continue;
-        add(list, EVENT_WARNING, g_strdup_printf("cluster/link/%s/%u", node->name, link->link),
+        add_problem(
+            list, EVENT_WARNING, g_strdup_printf("cluster/link/%s/%u", node->name, link->link),
             node->name,
             "link %u to %s (%s) is down, and the cluster uses the remaining links: check that "
             "node's cable, switch and address",
@@ -121,14 +125,15 @@ static void judge_links(const MembershipNode *node, GPtrArray *list)
     }
 }
 
-static void judge_clock(const ClusterFacts *facts, const MembershipNode *node, GPtrArray *list)
+static void check_clock(const ClusterFacts *facts, const MembershipNode *node, GPtrArray *list)
 {
     const ClusterVital *vital =
         facts->clocks ? g_hash_table_lookup(facts->clocks, GUINT_TO_POINTER(node->id)) : NULL;
     if (!vital || !vital->taken || node->id == facts->view->own ||
         ABS(vital->offset) - vital->uncertainty < CLUSTER_CLOCKS_APART)
         return;
-    add(list, EVENT_WARNING, g_strdup_printf("cluster/clock/%s", node->name), node->name,
+    add_problem(
+        list, EVENT_WARNING, g_strdup_printf("cluster/clock/%s", node->name), node->name,
         "the clock of %s is %.1f s %s that of %s (+/- %.1f s): synchronize both with NTP, see "
         "timedatectl",
         node->name, (double)ABS(vital->offset) / G_USEC_PER_SEC,
@@ -137,11 +142,13 @@ static void judge_clock(const ClusterFacts *facts, const MembershipNode *node, G
 }
 
 /* Files with the same version are identical unless one was edited by hand. */
-static void judge_text(const ClusterFacts *facts, const MembershipNode *node, GPtrArray *list)
+static void check_conf_differs(const ClusterFacts *facts, const MembershipNode *node,
+                               GPtrArray *list)
 {
-    if (!facts->follow || !cluster_follow_is_stray(facts->follow, node->id))
+    if (!facts->follow || !cluster_follow_conf_differs(facts->follow, node->id))
         return;
-    add(list, EVENT_WARNING, g_strdup_printf("cluster/text/%s", node->name), node->name,
+    add_problem(
+        list, EVENT_WARNING, g_strdup_printf("cluster/text/%s", node->name), node->name,
         "corosync.conf on %s is not the same as on %s, although the versions are equal: one "
         "was edited by hand. Raise config_version in the correct file, and the other nodes "
         "adopt it; until then no node can join",
@@ -149,31 +156,34 @@ static void judge_text(const ClusterFacts *facts, const MembershipNode *node, GP
 }
 
 /* Warns about two nodes with the same host UUID, once per pair. */
-static void judge_host(const ClusterFacts *facts, const MembershipNode *node, GPtrArray *list)
+static void check_shared_host(const ClusterFacts *facts, const MembershipNode *node,
+                              GPtrArray *list)
 {
     const char *twin =
         facts->documents ? cluster_nodes_twin(facts->documents, node->name) : NULL;
     if (!twin || strcmp(twin, node->name) > 0)
         return;
-    add(list, EVENT_WARNING, g_strdup_printf("cluster/host/%s", node->name), node->name,
+    add_problem(
+        list, EVENT_WARNING, g_strdup_printf("cluster/host/%s", node->name), node->name,
         "%s and %s have the same host UUID, so libvirt refuses live migration between them. On "
         "one of them set host_uuid in /etc/libvirt/libvirtd.conf to the output of uuidgen, and "
         "restart libvirtd and gantryd",
         twin, node->name);
 }
 
-static void judge_nodes(const ClusterFacts *facts, GPtrArray *list)
+static void check_nodes(const ClusterFacts *facts, GPtrArray *list)
 {
     const MembershipView *view = facts->view;
     PTR_EACH (const MembershipNode, node, view->nodes) {
         g_autofree char *addresses = addresses_of(facts, node);
-        judge_links(node, list);
-        judge_clock(facts, node, list);
-        judge_text(facts, node, list);
-        judge_host(facts, node, list);
+        check_links(node, list);
+        check_clock(facts, node, list);
+        check_conf_differs(facts, node, list);
+        check_shared_host(facts, node, list);
         /* Recovery is refused without quorum, so the advice depends on it. */
         if (!node->member)
-            add(list, EVENT_ERROR, g_strdup_printf("cluster/node/%s", node->name), node->name,
+            add_problem(
+                list, EVENT_ERROR, g_strdup_printf("cluster/node/%s", node->name), node->name,
                 "%s is not seen in the cluster: is the machine on, does corosync run there, "
                 "and is it reached at %s? When it is off%s, 'gantry guest recover %s' starts "
                 "its "
@@ -181,7 +191,8 @@ static void judge_nodes(const ClusterFacts *facts, GPtrArray *list)
                 node->name, *addresses ? addresses : "its addresses",
                 view->quorate ? "" : " and the cluster has quorum again", node->name);
         else if (node->config_version && node->config_version != view->config_version)
-            add(list, EVENT_WARNING, g_strdup_printf("cluster/version/%s", node->name),
+            add_problem(
+                list, EVENT_WARNING, g_strdup_printf("cluster/version/%s", node->name),
                 node->name,
                 "%s has version %" G_GUINT64_FORMAT
                 " of corosync.conf, this node %" G_GUINT64_FORMAT
@@ -216,7 +227,7 @@ static gboolean gather_orphan(const StoreDocument *document, gpointer user)
     return TRUE;
 }
 
-static void judge_orphans(const ClusterFacts *facts, GPtrArray *list)
+static void check_orphans(const ClusterFacts *facts, GPtrArray *list)
 {
     g_autoptr(GPtrArray) dead =
         facts->documents && facts->conf ? cluster_nodes_dead(facts->documents) : NULL;
@@ -226,7 +237,8 @@ static void judge_orphans(const ClusterFacts *facts, GPtrArray *list)
         store_each(facts->documents, GUEST_DOCUMENTS_FOLDER, gather_orphan, &orphans);
         if (orphans.count == 0)
             continue;
-        add(list, EVENT_WARNING, g_strdup_printf("cluster/guests/%s", node), node,
+        add_problem(
+            list, EVENT_WARNING, g_strdup_printf("cluster/guests/%s", node), node,
             "%s was removed, and its guests are orphaned (%s%s). Take over each on a node that "
             "can access its disks: gantry -H NODE guest take GUEST --confirm %s; or drop its "
             "record: gantry guest delete GUEST --confirm NAME",
@@ -236,27 +248,29 @@ static void judge_orphans(const ClusterFacts *facts, GPtrArray *list)
 
 /* ---- configuration ---- */
 
-static void judge_conf(const ClusterFacts *facts, GPtrArray *list)
+static void check_conf(const ClusterFacts *facts, GPtrArray *list)
 {
     if (!facts->conf)
         return;
     guint64 version = corosync_conf_version(facts->conf);
     if (!corosync_conf_is_encrypted(facts->conf))
-        add(list, EVENT_WARNING, g_strdup("cluster/encryption"), facts->node,
-            "corosync traffic is not encrypted: set crypto_cipher and crypto_hash in "
-            "corosync.conf");
+        add_problem(list, EVENT_WARNING, g_strdup("cluster/encryption"), facts->node,
+                    "corosync traffic is not encrypted: set crypto_cipher and crypto_hash in "
+                    "corosync.conf");
     if (corosync_conf_is_two_node(facts->conf))
-        add(list, EVENT_WARNING, g_strdup("cluster/two-node"), facts->node,
+        add_problem(
+            list, EVENT_WARNING, g_strdup("cluster/two-node"), facts->node,
             "corosync.conf has two_node: if the nodes lose contact, both stay quorate (split "
             "brain). Use a third node or a quorum device instead");
     if (facts->view && facts->view->config_version != version)
-        add(list, EVENT_WARNING, g_strdup("cluster/loaded"), facts->node,
-            "corosync.conf on %s has version %" G_GUINT64_FORMAT
-            ", corosync has loaded %" G_GUINT64_FORMAT ": run corosync-cfgtool -R",
-            facts->node, version, facts->view->config_version);
+        add_problem(list, EVENT_WARNING, g_strdup("cluster/loaded"), facts->node,
+                    "corosync.conf on %s has version %" G_GUINT64_FORMAT
+                    ", corosync has loaded %" G_GUINT64_FORMAT ": run corosync-cfgtool -R",
+                    facts->node, version, facts->view->config_version);
     if (facts->view && facts->view->cluster &&
         !g_str_equal(facts->view->cluster, corosync_conf_cluster(facts->conf)))
-        add(list, EVENT_WARNING, g_strdup("cluster/name"), facts->node,
+        add_problem(
+            list, EVENT_WARNING, g_strdup("cluster/name"), facts->node,
             "corosync on %s runs under the cluster's earlier name %s: gantry -H %s cluster "
             "restart",
             facts->node, facts->view->cluster, facts->node);
@@ -264,7 +278,7 @@ static void judge_conf(const ClusterFacts *facts, GPtrArray *list)
 
 /* ---- the quorum device ---- */
 
-static void judge_device(const ClusterFacts *facts, GPtrArray *list)
+static void check_quorum_device(const ClusterFacts *facts, GPtrArray *list)
 {
     const MembershipView *view = facts->view;
     g_autoptr(CorosyncQuorumDevice) device = corosync_quorum_device_read(facts->conf);
@@ -274,13 +288,15 @@ static void judge_device(const ClusterFacts *facts, GPtrArray *list)
     if (!device || !own || facts->state != MEMBERSHIP_UP || own->qdevice_votes)
         return;
     if (!own->qdevice_alive)
-        add(list, EVENT_WARNING, g_strdup("cluster/device"), facts->node,
+        add_problem(
+            list, EVENT_WARNING, g_strdup("cluster/device"), facts->node,
             "corosync-qdevice does not run on %s, so the quorum device %s gives it no vote: "
             "%s%sstart it with: systemctl start corosync-qdevice",
             facts->node, device->host, facts->qdevice_trouble ? facts->qdevice_trouble : "",
             facts->qdevice_trouble ? "; " : "");
     else if (g_strcmp0(state, "Connected") == 0)
-        add(list, EVENT_WARNING, g_strdup("cluster/device"), facts->node,
+        add_problem(
+            list, EVENT_WARNING, g_strdup("cluster/device"), facts->node,
             "the quorum device %s is connected, but gives %s no vote%s", device->host,
             facts->node,
             membership_view_members(view) < view->nodes->len
@@ -288,7 +304,8 @@ static void judge_device(const ClusterFacts *facts, GPtrArray *list)
                   "network to them"
                 : ": it has not decided yet. If this persists: corosync-qdevice-tool -sv");
     else
-        add(list, EVENT_WARNING, g_strdup("cluster/device"), facts->node,
+        add_problem(
+            list, EVENT_WARNING, g_strdup("cluster/device"), facts->node,
             "the quorum device %s gives no vote on %s%s%s: is that machine on, does "
             "corosync-qnetd run there, and is its TCP port 5403 open? Until it is back the "
             "loss of a node can cost the cluster its quorum",
@@ -297,13 +314,14 @@ static void judge_device(const ClusterFacts *facts, GPtrArray *list)
 
 /* ---- the store ---- */
 
-static void judge_minority(const ClusterFacts *facts, GPtrArray *list)
+static void check_store_minority(const ClusterFacts *facts, GPtrArray *list)
 {
     g_auto(GStrv) missing =
         facts->store_part ? cluster_recover_missing(facts->store_part) : g_new0(char *, 1);
     g_autofree char *names = g_strjoinv(", ", missing);
     g_autofree char *confirm = g_strjoinv(",", missing);
-    add(list, EVENT_ERROR, g_strdup("cluster/store"), facts->node,
+    add_problem(
+        list, EVENT_ERROR, g_strdup("cluster/store"), facts->node,
         "%s reaches too few of the store's members, so the store is read-only. Start the "
         "missing nodes and their gantryd (%s). Only if that is impossible, or their store file "
         "was lost: gantry -H %s cluster recover --confirm %s continues from this node's data, "
@@ -312,14 +330,15 @@ static void judge_minority(const ClusterFacts *facts, GPtrArray *list)
         *confirm ? confirm : "NODE,...");
 }
 
-static void judge_protocols(const ClusterFacts *facts, GPtrArray *list)
+static void check_protocols(const ClusterFacts *facts, GPtrArray *list)
 {
     g_autoptr(GPtrArray) nodes = corosync_conf_nodes(facts->conf);
     for (guint i = 0; facts->store_part && i < nodes->len; i++) {
         const CorosyncNode *node = nodes->pdata[i];
         guint version = cluster_store_other_version(facts->store_part, node->id);
         if (version && node->name)
-            add(list, EVENT_ERROR, g_strdup_printf("cluster/protocol/%s", node->name),
+            add_problem(
+                list, EVENT_ERROR, g_strdup_printf("cluster/protocol/%s", node->name),
                 node->name,
                 "%s speaks version %u of the store's protocol and %s version %d, so they share "
                 "no "
@@ -330,43 +349,48 @@ static void judge_protocols(const ClusterFacts *facts, GPtrArray *list)
 }
 
 /* Loss of quorum is reported separately. */
-static void judge_store(const ClusterFacts *facts, GPtrArray *list)
+static void check_store(const ClusterFacts *facts, GPtrArray *list)
 {
     const StoreStatus *store = &facts->store;
     gboolean quorate = facts->view && facts->view->quorate;
     if (!facts->conf)
         return;
     if (corosync_conf_store(facts->conf) == 0) {
-        add(list, EVENT_WARNING, g_strdup("cluster/store"), facts->node,
+        add_problem(
+            list, EVENT_WARNING, g_strdup("cluster/store"), facts->node,
             "corosync.conf was not created by gantry, so each node keeps its own tags, guest "
             "numbers and roles: to share them, add a section gantry with a line store: NUMBER "
             "(any number, the same on all nodes)");
         return;
     }
-    judge_protocols(facts, list);
+    check_protocols(facts, list);
     if (!facts->store_settled)
         return;
     if (store->state == STORE_DIVERGED)
-        add(list, EVENT_ERROR, g_strdup("cluster/store"), facts->node,
+        add_problem(
+            list, EVENT_ERROR, g_strdup("cluster/store"), facts->node,
             "the store of %s differs from the other nodes' and accepts no changes: its file or "
             "its memory was damaged. Replace it with their copy: gantry -H %s cluster resync "
             "--confirm %s",
             facts->node, facts->node, facts->node);
     else if (store->state == STORE_FOREIGN)
-        add(list, EVENT_ERROR, g_strdup("cluster/store"), facts->node,
+        add_problem(
+            list, EVENT_ERROR, g_strdup("cluster/store"), facts->node,
             "the store of %s belongs to another cluster: gantry -H %s cluster resync --confirm "
             "%s replaces it with this cluster's store",
             facts->node, facts->node, facts->node);
     else if (store->state == STORE_FAILING)
-        add(list, EVENT_ERROR, g_strdup("cluster/store"), facts->node,
+        add_problem(
+            list, EVENT_ERROR, g_strdup("cluster/store"), facts->node,
             "%s cannot save changes to the cluster's store, and the other nodes can continue "
             "only if they are a majority%s%s",
             facts->node, facts->store_trouble ? ": " : "",
             facts->store_trouble ? facts->store_trouble : "");
     else if (store->state == STORE_NO_MAJORITY && quorate)
-        judge_minority(facts, list);
+        check_store_minority(facts, list);
     else if (store->state == STORE_JOINING && quorate)
-        add(list, EVENT_WARNING, g_strdup("cluster/store"), facts->node,
+        add_problem(
+            list, EVENT_WARNING, g_strdup("cluster/store"), facts->node,
             "%s has not been taken into the cluster's store yet: gantryd has to run on a "
             "majority of the nodes",
             facts->node);
@@ -383,7 +407,7 @@ static gint by_severity(gconstpointer a, gconstpointer b)
 
 /* Reports that this node was removed or is outdated. Other problems are then only symptoms, and
  * their remedies would create a second cluster. */
-static gboolean judge_standing(const ClusterFacts *facts, GPtrArray *list)
+static gboolean check_own_membership(const ClusterFacts *facts, GPtrArray *list)
 {
     const ClusterWord *word = facts->word;
     if (!word || !facts->conf)
@@ -398,7 +422,8 @@ static gboolean judge_standing(const ClusterFacts *facts, GPtrArray *list)
                 : g_strdup_printf("%s rejects %s: the cluster %s has changed its key, or has "
                                   "removed this node",
                                   word->teller, node, cluster);
-        add(list, EVENT_ERROR, g_strdup("cluster/standing"), node,
+        add_problem(
+            list, EVENT_ERROR, g_strdup("cluster/standing"), node,
             "%s. Its guests go on running. To join again: gantry -H %s cluster join %s. To "
             "leave "
             "for good: gantry -H %s cluster leave --alone --confirm %s",
@@ -407,7 +432,8 @@ static gboolean judge_standing(const ClusterFacts *facts, GPtrArray *list)
     }
     if (word->version <= corosync_conf_version(facts->conf))
         return FALSE;
-    add(list, EVENT_ERROR, g_strdup("cluster/standing"), facts->node,
+    add_problem(
+        list, EVENT_ERROR, g_strdup("cluster/standing"), facts->node,
         "cluster %s was changed while %s was off, so its corosync does not find the others: %s "
         "has version %" G_GUINT64_FORMAT " of corosync.conf, %s %" G_GUINT64_FORMAT
         ". Joining once more brings it up to date: gantry -H %s cluster join %s",
@@ -419,17 +445,17 @@ static gboolean judge_standing(const ClusterFacts *facts, GPtrArray *list)
 GPtrArray *cluster_problems(const ClusterFacts *facts)
 {
     GPtrArray *list = g_ptr_array_new_with_free_func(problem_free);
-    if (judge_standing(facts, list))
+    if (check_own_membership(facts, list))
         return list;
-    judge_engine(facts, list);
+    check_corosync(facts, list);
     if (facts->view) {
-        judge_quorum(facts, list);
-        judge_nodes(facts, list);
+        check_quorum(facts, list);
+        check_nodes(facts, list);
     }
-    judge_conf(facts, list);
-    judge_device(facts, list);
-    judge_store(facts, list);
-    judge_orphans(facts, list);
+    check_conf(facts, list);
+    check_quorum_device(facts, list);
+    check_store(facts, list);
+    check_orphans(facts, list);
     g_ptr_array_sort(list, by_severity);
     return list;
 }

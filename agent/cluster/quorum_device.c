@@ -56,7 +56,7 @@ static void on_service(gpointer result, const GError *error, gpointer user)
     g_warning("quorum device: %s", error->message);
 }
 
-static void let_run(QuorumDevice *self, gboolean start)
+static void set_service_running(QuorumDevice *self, gboolean start)
 {
     const AgentConfig *config = self->agent->config;
     Service *service = g_new(Service, 1);
@@ -89,13 +89,13 @@ void quorum_device_follow(QuorumDevice *self, const CorosyncText *conf,
         g_clear_pointer(&self->trouble, g_free);
         g_clear_pointer(&self->report, json_decref);
         if (self->started || (alive && !recent))
-            let_run(self, FALSE);
+            set_service_running(self, FALSE);
         return;
     }
     /* corosync must have loaded the device's configuration first, or the daemon exits. */
     gboolean loaded = view && view->config_version == corosync_conf_version(conf);
     if (strcmp(device->model, "net") == 0 && loaded && !alive && (!self->started || !recent))
-        let_run(self, TRUE);
+        set_service_running(self, TRUE);
 }
 
 /* ---- querying the status ---- */
@@ -104,7 +104,7 @@ typedef struct {
     QuorumDevice *device;
     void (*done)(gpointer user);
     gpointer user;
-} Asked;
+} StatusQuery;
 
 /* Maps the keys of the tool's "Key:<tabs>Value" lines to report fields. */
 static const struct {
@@ -115,7 +115,7 @@ static const struct {
              {"TLS active", "tls"},
              {"Connected since", "since"}};
 
-static gpointer run_ask(gpointer data, GError **error)
+static gpointer run_status_query(gpointer data, GError **error)
 {
     static const char *const words[] = {"corosync-qdevice-tool", "-s", "-v", NULL};
     g_autofree char *said = NULL;
@@ -140,24 +140,24 @@ static void release_report(gpointer report)
     json_decref(report);
 }
 
-static void on_asked(gpointer result, const GError *error, gpointer user)
+static void on_status_queried(gpointer result, const GError *error, gpointer user)
 {
-    Asked *asked = user;
+    StatusQuery *asked = user;
     g_clear_pointer(&asked->device->report, json_decref);
     asked->device->report = result;
     asked->done(asked->user);
     g_free(asked);
 }
 
-void quorum_device_ask(QuorumDevice *self, void (*done)(gpointer user), gpointer user)
+void quorum_device_query(QuorumDevice *self, void (*done)(gpointer user), gpointer user)
 {
-    Asked *asked = g_new(Asked, 1);
-    *asked = (Asked){self, done, user};
+    StatusQuery *asked = g_new(StatusQuery, 1);
+    *asked = (StatusQuery){self, done, user};
     worker_submit(self->agent->workers, &(WorkerJob){.key = "qdevice-tool",
                                                      .deadline = ASK_DEADLINE,
-                                                     .run = run_ask,
+                                                     .run = run_status_query,
                                                      .free_result = release_report,
-                                                     .done = on_asked,
+                                                     .done = on_status_queried,
                                                      .user = asked});
 }
 
@@ -166,7 +166,7 @@ const json_t *quorum_device_report(const QuorumDevice *self)
     return self->report;
 }
 
-const char *quorum_device_trouble(const QuorumDevice *self)
+const char *quorum_device_error(const QuorumDevice *self)
 {
     return self->trouble;
 }

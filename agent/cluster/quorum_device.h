@@ -22,10 +22,10 @@ void quorum_device_free(QuorumDevice *device);
 void quorum_device_follow(QuorumDevice *device, const CorosyncText *conf,
                           const MembershipView *view);
 /* Queries the daemon's status; done is called once, within a few seconds. */
-void quorum_device_ask(QuorumDevice *device, void (*done)(gpointer user), gpointer user);
+void quorum_device_query(QuorumDevice *device, void (*done)(gpointer user), gpointer user);
 
 /* Returns the last queried status: state ("Connected"), tls, algorithm, tie_breaker, since; or
  * NULL if unknown. Borrowed. */
 const json_t *quorum_device_report(const QuorumDevice *device);
 /* Why it could not be started, or NULL. */
-const char *quorum_device_trouble(const QuorumDevice *device);
+const char *quorum_device_error(const QuorumDevice *device);

@@ -36,7 +36,7 @@ static gpointer run_prepare(gpointer data, GError **error)
 static gpointer run_certify(gpointer data, GError **error)
 {
     const Step *step = data;
-    g_autofree char *made = cluster_certificates_take(
+    g_autofree char *made = cluster_certificates_import(
         cluster_device_certify_params(step->params).certificate, error);
     return made ? json_pack("{s:s}", "bundle", made) : NULL;
 }
@@ -79,7 +79,7 @@ static void serve_step(Request *request, gpointer (*run)(gpointer step, GError *
                                                         .data = step,
                                                         .free_data = step_free,
                                                         .free_result = wire_json_free,
-                                                        .done = request_on_worked,
+                                                        .done = request_on_worker_done,
                                                         .user = request});
 }
 

@@ -19,8 +19,8 @@ static const ClusterCandidate *find_candidate(const ClusterCandidate *candidates
     return NULL;
 }
 
-static gboolean must_go(const ReplicaMember *member, const GPtrArray *nodes,
-                        const ClusterCandidate *candidate)
+static gboolean must_remove_member(const ReplicaMember *member, const GPtrArray *nodes,
+                                   const ClusterCandidate *candidate)
 {
     if (member->removed)
         return FALSE;
@@ -39,8 +39,8 @@ static guint next_votes(const ReplicaMember *member, const ClusterCandidate *can
 
 /* Sets the next change for an online node: add it, or adjust its votes. Returns FALSE if none
  * is needed. */
-static gboolean take_in(const ReplicaMembers *members, const CorosyncNode *node,
-                        const ClusterCandidate *candidate, ReplicaChange *change)
+static gboolean plan_member_change(const ReplicaMembers *members, const CorosyncNode *node,
+                                   const ClusterCandidate *candidate, ReplicaChange *change)
 {
     const ReplicaMember *member =
         replica_members_find((ReplicaMembers *)(gintptr)members, node->id);
@@ -52,8 +52,9 @@ static gboolean take_in(const ReplicaMembers *members, const CorosyncNode *node,
 }
 
 /* Takes one vote from an absent member, if the present members lack a majority. */
-static gboolean take_vote(const ReplicaMembers *members, const ClusterCandidate *candidates,
-                          guint count, ReplicaChange *change)
+static gboolean revoke_absent_vote(const ReplicaMembers *members,
+                                   const ClusterCandidate *candidates, guint count,
+                                   ReplicaChange *change)
 {
     const ReplicaMember *absent = NULL;
     guint here = 0;
@@ -76,18 +77,18 @@ gboolean cluster_reconcile_next(const ReplicaMembers *members, const GPtrArray *
                                 const ClusterCandidate *candidates, guint count,
                                 gboolean outlive, ReplicaChange *change)
 {
-    if (outlive && take_vote(members, candidates, count, change))
+    if (outlive && revoke_absent_vote(members, candidates, count, change))
         return TRUE;
     for (guint i = 0; i < members->count; i++) {
         const ReplicaMember *member = &members->list[i];
-        if (!must_go(member, nodes, find_candidate(candidates, count, member->node)))
+        if (!must_remove_member(member, nodes, find_candidate(candidates, count, member->node)))
             continue;
         *change = (ReplicaChange){.node = member->node, .birth = member->birth, .remove = TRUE};
         return TRUE;
     }
     PTR_EACH (const CorosyncNode, node, nodes) {
         const ClusterCandidate *candidate = find_candidate(candidates, count, node->id);
-        if (candidate && take_in(members, node, candidate, change))
+        if (candidate && plan_member_change(members, node, candidate, change))
             return TRUE;
     }
     return FALSE;

@@ -30,7 +30,7 @@ GStrv cluster_recover_missing(const ClusterStore *part)
     g_autoptr(GStrvBuilder) names = g_strv_builder_new();
     for (guint i = 0; members && i < members->count; i++) {
         const ReplicaMember *member = &members->list[i];
-        if (member->votes == 0 || cluster_store_has(part, member))
+        if (member->votes == 0 || cluster_store_member_present(part, member))
             continue;
         g_autofree char *name = name_of(part, member->node);
         g_strv_builder_add(names, name);
@@ -40,7 +40,7 @@ GStrv cluster_recover_missing(const ClusterStore *part)
 
 /* ---- the method ---- */
 
-static gboolean names_all(const Request *request, GStrv missing, GError **error)
+static gboolean check_missing_nodes_named(const Request *request, GStrv missing, GError **error)
 {
     WireStrings confirm = cluster_recover_params(request->params).confirm;
     size_t named = 0;
@@ -59,7 +59,7 @@ static gboolean may_recover(const Request *request, GError **error)
 {
     const ClusterStore *part = cluster_part_store(request->agent->cluster);
     StoreStatus status;
-    guint total, here = cluster_store_count_here(part, &total);
+    guint total, here = cluster_store_count_present(part, &total);
     store_status(request->agent->store, &status);
     if (!cluster_needs_quorum(request, error))
         return FALSE;
@@ -92,7 +92,7 @@ static void answer(ClusterStore *part, GError *error)
         g_clear_error(&error);
 }
 
-static gboolean on_late(gpointer user)
+static gboolean on_timeout(gpointer user)
 {
     ClusterStore *part = user;
     GError *error = NULL;
@@ -109,15 +109,16 @@ void cluster_serve_recover(Request *request)
     GError *error = NULL;
     ClusterStore *part = cluster_part_store(request->agent->cluster);
     g_auto(GStrv) missing = cluster_recover_missing(part);
-    if (may_recover(request, &error) && names_all(request, missing, &error) && part->recovering)
+    if (may_recover(request, &error) && check_missing_nodes_named(request, missing, &error) &&
+        part->recovering)
         wire_error_set(&error, WIRE_ERROR_STATE, "a recovery is already in progress");
     if (error) {
         request_fail(request, error);
         return;
     }
     part->recovering = request;
-    part->recover_timer = g_timeout_add_seconds(WITHIN, on_late, part);
-    cluster_store_say_hello(part, STORE_HELLO_RENEW | STORE_HELLO_RECOVER);
+    part->recover_timer = g_timeout_add_seconds(WITHIN, on_timeout, part);
+    cluster_store_send_hello(part, STORE_HELLO_RENEW | STORE_HELLO_RECOVER);
 }
 
 void cluster_recover_end(ClusterStore *part)

@@ -14,7 +14,7 @@ const CorosyncText *cluster_conf_of(const Request *request);
 const MembershipView *cluster_view_of(const Request *request);
 
 /* Precondition checks; they fail with WIRE_ERROR_STATE or WIRE_ERROR_UNAVAILABLE. */
-gboolean cluster_needs_none(const Request *request, GError **error);
+gboolean cluster_needs_standalone(const Request *request, GError **error);
 gboolean cluster_needs_view(const Request *request, GError **error);
 gboolean cluster_needs_quorum(const Request *request, GError **error);
 

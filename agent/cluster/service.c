@@ -28,7 +28,7 @@ static gboolean run(const char *const *words, const Job *job, GError **error)
 }
 
 /* Returns the argv configured under key, or NULL. */
-static GPtrArray *configured(const json_t *settings, const char *key)
+static GPtrArray *configured_command(const json_t *settings, const char *key)
 {
     const json_t *list = json_object_get(settings, key);
     if (json_array_size(list) == 0)
@@ -55,7 +55,7 @@ gboolean cluster_service_start(const json_t *settings, const Job *job, GError **
 {
     static const char *const enable[] = {"systemctl", "enable", "corosync.service", NULL};
     static const char *const restart[] = {"systemctl", "restart", "corosync.service", NULL};
-    g_autoptr(GPtrArray) words = configured(settings, "cluster_start");
+    g_autoptr(GPtrArray) words = configured_command(settings, "cluster_start");
     if (words)
         return run((const char *const *)words->pdata, job, error);
     return has_systemd("start", error) && run(enable, job, error) && run(restart, job, error);
@@ -65,7 +65,7 @@ gboolean cluster_service_stop(const json_t *settings, const Job *job, GError **e
 {
     static const char *const disable[] = {"systemctl", "disable", "--now", "corosync.service",
                                           NULL};
-    g_autoptr(GPtrArray) words = configured(settings, "cluster_stop");
+    g_autoptr(GPtrArray) words = configured_command(settings, "cluster_stop");
     if (words)
         return run((const char *const *)words->pdata, job, error);
     return has_systemd("stop", error) && run(disable, job, error);

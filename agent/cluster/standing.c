@@ -18,23 +18,23 @@ struct ClusterStanding {
     gboolean doubts, asking;
     guint timer;
     ClusterWord word; /* teller NULL: none */
-    struct Asked *asked;
+    struct PendingQuery *asked;
 };
 
 /* ClusterStanding may be freed before the callback runs. */
-typedef struct Asked {
+typedef struct PendingQuery {
     ClusterStanding *standing; /* NULL once freed */
-} Asked;
+} PendingQuery;
 
-static void word_clear(ClusterWord *word)
+static void verdict_clear(ClusterWord *word)
 {
     g_free(word->teller);
     *word = (ClusterWord){0};
 }
 
-static void word_free(gpointer word)
+static void verdict_free(gpointer word)
 {
-    word_clear(word);
+    verdict_clear(word);
     g_free(word);
 }
 
@@ -43,16 +43,16 @@ static void word_free(gpointer word)
 typedef struct {
     char *own;
     guint port;
-} Question;
+} PeerQuery;
 
-static void question_free(gpointer data)
+static void peer_query_free(gpointer data)
 {
-    Question *question = data;
+    PeerQuery *question = data;
     g_free(question->own);
     g_free(question);
 }
 
-static ClusterWord *understand(const json_t *answer, const char *teller)
+static ClusterWord *parse_verdict(const json_t *answer, const char *teller)
 {
     ClusterWord *word = g_new0(ClusterWord, 1);
     word->teller = g_strdup(teller);
@@ -63,9 +63,9 @@ static ClusterWord *understand(const json_t *answer, const char *teller)
 
 /* Asks the peers about this node's membership. An authentication failure counts as an answer
  * too: it means that the key has changed. */
-static gpointer ask_others(gpointer data, GError **error)
+static gpointer query_peers(gpointer data, GError **error)
 {
-    const Question *question = data;
+    const PeerQuery *question = data;
     g_autoptr(PeerBook) book = peer_book_read(error);
     ClusterWord *locked = NULL;
     gint64 end = g_get_monotonic_time() + PATIENCE * G_TIME_SPAN_SECOND;
@@ -80,8 +80,8 @@ static gpointer ask_others(gpointer data, GError **error)
                               json_pack("{s:s}", "want", "standing"), &failure);
         if (answer) {
             if (locked)
-                word_free(locked);
-            return understand(answer, node->name);
+                verdict_free(locked);
+            return parse_verdict(answer, node->name);
         }
         if (!locked && wire_error_code(failure) == WIRE_ERROR_AUTH) {
             locked = g_new0(ClusterWord, 1);
@@ -93,7 +93,7 @@ static gpointer ask_others(gpointer data, GError **error)
 
 static void on_answer(gpointer result, const GError *error, gpointer user)
 {
-    g_autofree Asked *asked = user;
+    g_autofree PendingQuery *asked = user;
     ClusterWord *word = result;
     ClusterStanding *standing = asked->standing;
     if (standing) {
@@ -105,14 +105,14 @@ static void on_answer(gpointer result, const GError *error, gpointer user)
                         standing->word.removed == word->removed &&
                         standing->word.locked == word->locked &&
                         standing->word.version == word->version;
-        word_clear(&standing->word);
+        verdict_clear(&standing->word);
         standing->word = *word;
         *word = (ClusterWord){0};
         if (!same)
             standing->changed(standing->user);
     }
     if (word)
-        word_free(word);
+        verdict_free(word);
 }
 
 static gboolean on_timer(gpointer user)
@@ -122,17 +122,17 @@ static gboolean on_timer(gpointer user)
     if (standing->asking)
         return G_SOURCE_REMOVE;
     standing->asking = TRUE;
-    standing->asked = g_new(Asked, 1);
+    standing->asked = g_new(PendingQuery, 1);
     standing->asked->standing = standing;
-    Question *question = g_new(Question, 1);
+    PeerQuery *question = g_new(PeerQuery, 1);
     *question =
-        (Question){g_strdup(standing->agent->node), standing->agent->config->cluster_port};
+        (PeerQuery){g_strdup(standing->agent->node), standing->agent->config->cluster_port};
     worker_submit(standing->agent->workers, &(WorkerJob){.key = "standing in the cluster",
                                                          .deadline = DEADLINE,
-                                                         .run = ask_others,
+                                                         .run = query_peers,
                                                          .data = question,
-                                                         .free_data = question_free,
-                                                         .free_result = word_free,
+                                                         .free_data = peer_query_free,
+                                                         .free_result = verdict_free,
                                                          .done = on_answer,
                                                          .user = standing->asked});
     return G_SOURCE_REMOVE;
@@ -140,7 +140,7 @@ static gboolean on_timer(gpointer user)
 
 /* ---- when to poll ---- */
 
-static gboolean is_alone(const ClusterFacts *facts)
+static gboolean is_isolated(const ClusterFacts *facts)
 {
     if (!facts->conf || corosync_text_count(facts->conf, "nodelist.node") < 2)
         return FALSE;
@@ -148,19 +148,19 @@ static gboolean is_alone(const ClusterFacts *facts)
                                                  membership_view_members(facts->view) < 2);
 }
 
-void cluster_standing_review(ClusterStanding *standing, const ClusterFacts *facts)
+void cluster_standing_update(ClusterStanding *standing, const ClusterFacts *facts)
 {
-    gboolean doubts = is_alone(facts);
+    gboolean doubts = is_isolated(facts);
     if (doubts == standing->doubts)
         return;
     standing->doubts = doubts;
     g_clear_handle_id(&standing->timer, g_source_remove);
-    word_clear(&standing->word);
+    verdict_clear(&standing->word);
     if (doubts)
         standing->timer = g_timeout_add_seconds(FIRST, on_timer, standing);
 }
 
-const ClusterWord *cluster_standing_word(const ClusterStanding *standing)
+const ClusterWord *cluster_standing_verdict(const ClusterStanding *standing)
 {
     return standing->word.teller ? &standing->word : NULL;
 }
@@ -182,6 +182,6 @@ void cluster_standing_free(ClusterStanding *standing)
     if (standing->asked)
         standing->asked->standing = NULL;
     g_clear_handle_id(&standing->timer, g_source_remove);
-    word_clear(&standing->word);
+    verdict_clear(&standing->word);
     g_free(standing);
 }

@@ -16,7 +16,7 @@ ClusterStanding *cluster_standing_new(Agent *agent, void (*changed)(gpointer use
 void cluster_standing_free(ClusterStanding *standing);
 
 /* Starts or stops polling, depending on whether this node is isolated. */
-void cluster_standing_review(ClusterStanding *standing, const ClusterFacts *facts);
+void cluster_standing_update(ClusterStanding *standing, const ClusterFacts *facts);
 /* Returns the last report, borrowed; NULL if no peer has replied or this node is not
  * isolated. */
-const ClusterWord *cluster_standing_word(const ClusterStanding *standing);
+const ClusterWord *cluster_standing_verdict(const ClusterStanding *standing);

@@ -32,7 +32,8 @@ static json_t *store_json(const ClusterFacts *facts, guint node)
 }
 
 /* Adds the clock offset, which only other nodes have: this node is the reference. */
-static void add_vital(json_t *object, const ClusterFacts *facts, const MembershipNode *node)
+static void add_clock_and_version(json_t *object, const ClusterFacts *facts,
+                                  const MembershipNode *node)
 {
     const ClusterVital *vital =
         facts->clocks ? g_hash_table_lookup(facts->clocks, GUINT_TO_POINTER(node->id)) : NULL;
@@ -65,7 +66,7 @@ static json_t *node_json(const ClusterFacts *facts, const MembershipNode *node)
                                "config_version", version, "addresses", addresses);
     gint64 since = cluster_lost_since(facts->lost, node->name);
     json_object_set_new(object, "lost_since", since ? json_integer(since) : json_null());
-    add_vital(object, facts, node);
+    add_clock_and_version(object, facts, node);
     json_object_set_new(object, "store", store_json(facts, node->id));
     return object;
 }

@@ -31,7 +31,7 @@ static gboolean is_quorate(gpointer user)
 
 static gboolean wait_quorate(ClusterWork *work, guint least, guint seconds, GError **error)
 {
-    static const MembershipEvents events = {.changed = cluster_wait_nothing};
+    static const MembershipEvents events = {.changed = cluster_wait_noop};
     work->least = least;
     cluster_wait_begin(&work->wait, NULL, &events, work, work->job);
     gboolean good = cluster_wait(
@@ -49,7 +49,7 @@ static gboolean wait_quorate(ClusterWork *work, guint least, guint seconds, GErr
  * ---- */
 
 /* Restores the previous state: no cluster, or the packaged default files. */
-static void put_back(const ClusterWork *work)
+static void restore_previous_config(const ClusterWork *work)
 {
     g_autoptr(GError) error = NULL;
     job_log(work->job, "restoring the previous configuration");
@@ -73,13 +73,13 @@ static void put_back(const ClusterWork *work)
         job_log(work->job, "%s", error->message);
 }
 
-static gboolean leave_note(const ClusterWork *work, GError **error)
+static gboolean write_journal(const ClusterWork *work, GError **error)
 {
     g_autoptr(json_t) note = json_pack("{s:s}", "began", work->request->method);
     return job_note(work->job, note, error);
 }
 
-static gboolean keep_key(const ClusterWork *work, GError **error)
+static gboolean back_up_key(const ClusterWork *work, GError **error)
 {
     if (!corosync_file_exists(work->directory, COROSYNC_KEY))
         return corosync_file_remove(work->directory, COROSYNC_KEY_OLD, error);
@@ -92,10 +92,10 @@ static gboolean keep_key(const ClusterWork *work, GError **error)
 
 /* Backs up the existing files, from the package or the same cluster, until the task
  * succeeds. */
-static gboolean keep_present(const ClusterWork *work, GError **error)
+static gboolean back_up_current_files(const ClusterWork *work, GError **error)
 {
     g_autoptr(GError) none = NULL;
-    if (!keep_key(work, error))
+    if (!back_up_key(work, error))
         return FALSE;
     g_autoptr(CorosyncText) present = corosync_file_load(work->directory, COROSYNC_CONF, &none);
     if (present)
@@ -103,13 +103,14 @@ static gboolean keep_present(const ClusterWork *work, GError **error)
     return corosync_file_remove(work->directory, COROSYNC_CONF_OLD, error);
 }
 
-static gboolean forget_kept(const ClusterWork *work, GError **error)
+static gboolean remove_backup_files(const ClusterWork *work, GError **error)
 {
     return corosync_file_remove(work->directory, COROSYNC_KEY_OLD, error) &&
            corosync_file_remove(work->directory, COROSYNC_CONF_OLD, error);
 }
 
-static gboolean start_with(ClusterWork *work, guint least, guint seconds, GError **error)
+static gboolean start_corosync_and_wait(ClusterWork *work, guint least, guint seconds,
+                                        GError **error)
 {
     job_progress(work->job, 40, "starting corosync");
     if (!cluster_service_start(work->request->settings, work->job, error))
@@ -118,7 +119,7 @@ static gboolean start_with(ClusterWork *work, guint least, guint seconds, GError
     return wait_quorate(work, least, seconds, error);
 }
 
-static gboolean make_files(ClusterWork *work, GError **error)
+static gboolean create_config_files(ClusterWork *work, GError **error)
 {
     const ClusterCreateParams params = cluster_create_params(work->request->params);
     CorosyncNode node = {
@@ -130,31 +131,33 @@ static gboolean make_files(ClusterWork *work, GError **error)
     corosync_conf_set_store(
         conf, g_ascii_strtoull(cluster_founding(work->request->params).store, NULL, 10));
     job_progress(work->job, 10, "writing a key and corosync.conf");
-    return corosync_conf_add_node(conf, &node, error) && keep_present(work, error) &&
+    return corosync_conf_add_node(conf, &node, error) && back_up_current_files(work, error) &&
            corosync_key_make(work->directory, error) &&
            corosync_file_save(work->directory, COROSYNC_CONF, conf, error);
 }
 
 static gboolean run_create(ClusterWork *work, GError **error)
 {
-    return leave_note(work, error) && make_files(work, error) &&
-           start_with(work, 1, QUORATE_WITHIN, error) && forget_kept(work, error);
+    return write_journal(work, error) && create_config_files(work, error) &&
+           start_corosync_and_wait(work, 1, QUORATE_WITHIN, error) &&
+           remove_backup_files(work, error);
 }
 
 static gboolean run_accept(ClusterWork *work, GError **error)
 {
     job_progress(work->job, 10, "writing the key and corosync.conf");
-    return leave_note(work, error) && keep_present(work, error) &&
+    return write_journal(work, error) && back_up_current_files(work, error) &&
            corosync_file_rename(work->directory, CLUSTER_KEY_ACCEPTED, COROSYNC_KEY, error) &&
            corosync_file_rename(work->directory, CLUSTER_CONF_ACCEPTED, COROSYNC_CONF, error) &&
-           start_with(work, 2, JOINED_WITHIN, error) && forget_kept(work, error);
+           start_corosync_and_wait(work, 2, JOINED_WITHIN, error) &&
+           remove_backup_files(work, error);
 }
 
 /* ---- leave ---- */
 
 /* Removes this node from the other nodes' corosync.conf, unless there are none or `alone` is
  * set. */
-static gboolean tell_others(const ClusterWork *work, GError **error)
+static gboolean remove_self_from_cluster(const ClusterWork *work, GError **error)
 {
     g_autoptr(CorosyncText) base = NULL, target = NULL;
     if (cluster_leave_params(work->request->params).alone)
@@ -174,7 +177,7 @@ static gboolean tell_others(const ClusterWork *work, GError **error)
 
 static gboolean run_leave(ClusterWork *work, GError **error)
 {
-    if (!tell_others(work, error) || !leave_note(work, error))
+    if (!remove_self_from_cluster(work, error) || !write_journal(work, error))
         return FALSE;
     job_progress(work->job, 70, "stopping corosync");
     if (!cluster_service_stop(work->request->settings, work->job, error))
@@ -186,7 +189,7 @@ static gboolean run_leave(ClusterWork *work, GError **error)
 
 /* ---- restart ---- */
 
-static gboolean see_present(gpointer user)
+static gboolean record_current_ring(gpointer user)
 {
     ClusterWork *work = user;
     const MembershipView *view = membership_view(work->wait.membership);
@@ -200,9 +203,9 @@ static gboolean see_present(gpointer user)
 /* A new ring sequence shows that corosync has left and rejoined. */
 static gboolean run_restart(ClusterWork *work, GError **error)
 {
-    static const MembershipEvents events = {.changed = cluster_wait_nothing};
+    static const MembershipEvents events = {.changed = cluster_wait_noop};
     cluster_wait_begin(&work->wait, NULL, &events, work, work->job);
-    gboolean good = cluster_wait(&work->wait, see_present, GONE_WITHIN,
+    gboolean good = cluster_wait(&work->wait, record_current_ring, GONE_WITHIN,
                                  "corosync does not answer here", error);
     cluster_wait_end(&work->wait);
     job_progress(work->job, 30, "restarting corosync");
@@ -212,29 +215,29 @@ static gboolean run_restart(ClusterWork *work, GError **error)
 
 /* ---- expected votes ---- */
 
-static void on_commanded(const GError *error, gpointer user)
+static void on_command_done(const GError *error, gpointer user)
 {
     ClusterWork *work = user;
     work->commanded = TRUE;
     work->failure = error ? g_error_copy(error) : NULL;
 }
 
-static gboolean is_commanded(gpointer user)
+static gboolean is_command_done(gpointer user)
 {
     return ((ClusterWork *)user)->commanded;
 }
 
 static gboolean run_expected(ClusterWork *work, GError **error)
 {
-    static const MembershipEvents events = {.changed = cluster_wait_nothing};
+    static const MembershipEvents events = {.changed = cluster_wait_noop};
     guint votes = (guint)cluster_expected_params(work->request->params).votes;
     cluster_wait_begin(&work->wait, NULL, &events, work, work->job);
     gboolean good =
         cluster_wait(&work->wait, is_up, GONE_WITHIN, "corosync does not answer here", error);
     if (good) {
-        membership_expect(work->wait.membership, votes, on_commanded, work);
-        good = cluster_wait(&work->wait, is_commanded, GONE_WITHIN, "corosync does not answer",
-                            error);
+        membership_expect(work->wait.membership, votes, on_command_done, work);
+        good = cluster_wait(&work->wait, is_command_done, GONE_WITHIN,
+                            "corosync does not answer", error);
     }
     cluster_wait_end(&work->wait);
     if (!work->failure)
@@ -278,7 +281,7 @@ static gboolean recover_cluster(const TaskRequest *request, const json_t *note, 
     if (((const Variant *)request->variant)->run == cluster_work_address) {
         *outcome = cluster_work_address_recover(&work, note);
     } else if (!leaving) {
-        put_back(&work);
+        restore_previous_config(&work);
     } else {
         good = cluster_service_stop(request->settings, job, error);
         if (good && corosync_file_exists(work.directory, COROSYNC_CONF))

@@ -4,7 +4,7 @@
 
 enum { LOOK_EVERY = 100 /* ms between checks for cancellation */ };
 
-void cluster_wait_nothing(gpointer user)
+void cluster_wait_noop(gpointer user)
 {
 }
 

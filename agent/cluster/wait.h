@@ -25,4 +25,4 @@ gboolean cluster_wait(ClusterWait *wait, gboolean (*done)(gpointer user), guint 
                       const char *what, GError **error);
 
 /* A no-op event callback, for events that only need the condition rechecked. */
-void cluster_wait_nothing(gpointer user);
+void cluster_wait_noop(gpointer user);

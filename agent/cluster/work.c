@@ -29,8 +29,8 @@ static gboolean is_member(const MembershipView *view, gconstpointer user)
     return node && node->member;
 }
 
-gboolean cluster_work_place(CorosyncText *conf, const char *name,
-                            const char *const addresses[static 2], GError **error)
+gboolean cluster_work_add_to_conf(CorosyncText *conf, const char *name,
+                                  const char *const addresses[static 2], GError **error)
 {
     CorosyncNode node = {
         .id = corosync_conf_free_id(conf), .name = (char *)(gintptr)name, .votes = 1};
@@ -51,7 +51,7 @@ gboolean cluster_work_add(ClusterWork *work, GError **error)
     const char *name = params.node;
     const char *const addresses[] = {params.link0, params.link1};
     if (!cluster_work_load(work, &base, &target, error) ||
-        !cluster_work_place(target, name, addresses, error))
+        !cluster_work_add_to_conf(target, name, addresses, error))
         return FALSE;
     g_autofree char *missing = g_strdup_printf("%s did not become a member", name);
     ClusterChange change = {.base = base,
@@ -132,8 +132,8 @@ static gboolean is_connected(const MembershipView *view, gconstpointer user)
 }
 
 /* Runs a change that succeeds only if this link then connects all members. */
-static gboolean lead_link(const ClusterWork *work, const CorosyncText *base,
-                          const CorosyncText *target, guint link, GError **error)
+static gboolean lead_link_change(const ClusterWork *work, const CorosyncText *base,
+                                 const CorosyncText *target, guint link, GError **error)
 {
     g_autofree char *missing = g_strdup_printf(
         "link %u did not connect all members: are its addresses right, and is UDP port %u open "
@@ -223,7 +223,7 @@ static gboolean replace_link(const ClusterWork *work, const CorosyncText *base,
         !cluster_change_lead(&removal, work->job, error))
         return FALSE;
     job_log(work->job, "adding the link again with the new addresses");
-    return lead_link(work, without, target, link, error);
+    return lead_link_change(work, without, target, link, error);
 }
 
 gboolean cluster_work_address(ClusterWork *work, GError **error)
@@ -265,7 +265,7 @@ static gboolean has_no_pending_change(gpointer user)
 char *cluster_work_address_recover(ClusterWork *work, const json_t *journal)
 {
     enum { ATTEMPTS = 3, UNDONE_WITHIN = 40 /* seconds */ };
-    static const MembershipEvents events = {.changed = cluster_wait_nothing};
+    static const MembershipEvents events = {.changed = cluster_wait_noop};
     g_autoptr(GError) error = NULL;
     /* Retry: other nodes may take longer to roll back, and refuse changes meanwhile. */
     Waiter waiter = wait_tries(NULL, ATTEMPTS, 1500 * G_TIME_SPAN_MILLISECOND);
@@ -295,7 +295,7 @@ gboolean cluster_work_link_add(ClusterWork *work, GError **error)
                          COROSYNC_LINKS_MAX);
     g_autoptr(GPtrArray) addresses = addresses_of(base, link, (const char *const *)given);
     return set_link(target, link, addresses, error) &&
-           lead_link(work, base, target, link, error);
+           lead_link_change(work, base, target, link, error);
 }
 
 gboolean cluster_work_link_remove(ClusterWork *work, GError **error)

@@ -25,8 +25,8 @@ gboolean cluster_work_load(const ClusterWork *work, CorosyncText **base, Corosyn
 
 /* Adds a node with a free number to the file. addresses: one per cluster link, in link order;
  * NULL where none is given. */
-gboolean cluster_work_place(CorosyncText *conf, const char *name,
-                            const char *const addresses[static 2], GError **error);
+gboolean cluster_work_add_to_conf(CorosyncText *conf, const char *name,
+                                  const char *const addresses[static 2], GError **error);
 gboolean cluster_work_add(ClusterWork *work, GError **error);
 gboolean cluster_work_remove(ClusterWork *work, GError **error);
 /* Each node's agent starts corosync-qdevice once corosync has loaded the file

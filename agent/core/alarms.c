@@ -72,8 +72,8 @@ void alarms_raise(AlarmTable *alarms, EventSeverity severity, const char *key,
     va_end(arguments);
 }
 
-void alarms_raise_told(AlarmTable *alarms, EventSeverity severity, const char *key,
-                       const char *object, gboolean told, const char *format, ...)
+void alarms_raise_reported(AlarmTable *alarms, EventSeverity severity, const char *key,
+                           const char *object, gboolean told, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);

@@ -20,8 +20,8 @@ void alarms_raise(AlarmTable *alarms, EventSeverity severity, const char *key,
                   const char *object, const char *format, ...) G_GNUC_PRINTF(5, 6);
 /* Like alarms_raise(). told: log no events, because others log the condition's start and
  * end. */
-void alarms_raise_told(AlarmTable *alarms, EventSeverity severity, const char *key,
-                       const char *object, gboolean told, const char *format, ...)
+void alarms_raise_reported(AlarmTable *alarms, EventSeverity severity, const char *key,
+                           const char *object, gboolean told, const char *format, ...)
     G_GNUC_PRINTF(6, 7);
 void alarms_clear(AlarmTable *alarms, const char *key);
 

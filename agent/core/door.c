@@ -27,7 +27,7 @@ static gboolean on_pause_over(gpointer user)
 
 /* Stops accepting for a while: the connection stays in the backlog, so the descriptor would
  * remain readable forever. */
-static void pause_door(Door *door, int reason)
+static void pause_accepting(Door *door, int reason)
 {
     if (!door->is_short)
         g_warning("temporarily not accepting connections on %s: %s", door->name,
@@ -47,7 +47,7 @@ static gboolean on_incoming(int descriptor, GIOCondition condition, gpointer use
         } else if (errno == EAGAIN) {
             break;
         } else if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
-            pause_door(door, errno);
+            pause_accepting(door, errno);
             return G_SOURCE_REMOVE;
         } /* Any other error concerns only that connection (accept(2)). */
     }

@@ -27,7 +27,7 @@ void event_log_free(EventLog *log)
     g_free(log);
 }
 
-static void show(EventLog *log, char *id, json_t *fields)
+static void publish_event(EventLog *log, char *id, json_t *fields)
 {
     inventory_update(log->agent->inventory, OBJECT_EVENT, id, fields);
     g_queue_push_tail(&log->shown, id);
@@ -78,8 +78,9 @@ void event_log_add(EventLog *log, EventSeverity severity, const char *object, co
         g_warning("%s%s%s", prefix, colon, text);
     local_event_add(log->agent->local, &(LocalEvent){severities[severity], object, text, who},
                     NULL, NULL);
-    show(log, g_strdup_printf("%016" G_GINT64_MODIFIER "x-%s", log->last, log->agent->node),
-         json_pack("{s:s,s:f,s:s,s:o,s:o,s:o}", "node", log->agent->node, "time",
-                   (double)now / G_USEC_PER_SEC, "severity", severities[severity], "object",
-                   wire_string(object), "text", wire_string(text), "who", wire_string(who)));
+    publish_event(
+        log, g_strdup_printf("%016" G_GINT64_MODIFIER "x-%s", log->last, log->agent->node),
+        json_pack("{s:s,s:f,s:s,s:o,s:o,s:o}", "node", log->agent->node, "time",
+                  (double)now / G_USEC_PER_SEC, "severity", severities[severity], "object",
+                  wire_string(object), "text", wire_string(text), "who", wire_string(who)));
 }

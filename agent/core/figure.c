@@ -10,7 +10,7 @@ json_t *figure_json(double value, double step)
                     : json_integer((json_int_t)llround(value / step) * (json_int_t)step);
 }
 
-json_t *figure_known(long long value)
+json_t *figure_nonzero_or_null(long long value)
 {
     return value ? json_integer(value) : json_null();
 }

@@ -6,4 +6,4 @@
 
 json_t *figure_json(double value, double step);
 /* Returns null for 0: for values where 0 means unknown. */
-json_t *figure_known(long long value);
+json_t *figure_nonzero_or_null(long long value);

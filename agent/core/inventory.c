@@ -94,25 +94,25 @@ static void append_value(GString *text, const json_t *value)
 typedef struct {
     GPtrArray *done; /* finished pieces, as strings */
     GString *text;   /* the piece being written */
-} Pieces;
+} DeltaChunks;
 
-static void piece_begin(Pieces *pieces, const char *gone)
+static void chunk_begin(DeltaChunks *pieces, const char *gone)
 {
     pieces->text = g_string_new(NULL);
     g_string_append_printf(pieces->text, "\"gone\":[%s],\"objects\":[", gone);
 }
 
-static void piece_end(Pieces *pieces)
+static void chunk_end(DeltaChunks *pieces)
 {
     g_string_append_c(pieces->text, ']');
     g_ptr_array_add(pieces->done, g_string_free(pieces->text, FALSE));
 }
 
-static void pieces_add(Pieces *pieces, const json_t *object)
+static void chunks_add(DeltaChunks *pieces, const json_t *object)
 {
     if (pieces->text->len >= PIECE_SIZE) {
-        piece_end(pieces);
-        piece_begin(pieces, "");
+        chunk_end(pieces);
+        chunk_begin(pieces, "");
     }
     if (pieces->text->str[pieces->text->len - 1] != '[')
         g_string_append_c(pieces->text, ',');
@@ -120,7 +120,7 @@ static void pieces_add(Pieces *pieces, const json_t *object)
 }
 
 /* Returns the elements of the "gone" array for these kinds, as JSON text. */
-static char *gone_text(const Inventory *inventory, unsigned kinds)
+static char *format_removed_ids(const Inventory *inventory, unsigned kinds)
 {
     GString *text = g_string_new(NULL);
     for (int kind = 0; kind < OBJECT_KIND_COUNT; kind++) {
@@ -137,23 +137,23 @@ static char *gone_text(const Inventory *inventory, unsigned kinds)
 }
 
 /* Returns the pending changes of these kinds as delta pieces; empty if nothing changed. */
-static GPtrArray *changes_of(const Inventory *inventory, unsigned kinds)
+static GPtrArray *build_delta_chunks(const Inventory *inventory, unsigned kinds)
 {
-    Pieces pieces = {.done = g_ptr_array_new_with_free_func(g_free)};
-    g_autofree char *gone = gone_text(inventory, kinds);
+    DeltaChunks pieces = {.done = g_ptr_array_new_with_free_func(g_free)};
+    g_autofree char *gone = format_removed_ids(inventory, kinds);
     gboolean any = *gone != '\0';
-    piece_begin(&pieces, gone);
+    chunk_begin(&pieces, gone);
     for (int kind = 0; kind < OBJECT_KIND_COUNT; kind++) {
         const GPtrArray *ids = inventory->changed[kind];
         for (guint i = 0; kinds & (1u << kind) && i < ids->len; i++) {
             const Object *object = g_hash_table_lookup(inventory->objects[kind], ids->pdata[i]);
             if (!object || !object->changed)
                 continue;
-            pieces_add(&pieces, object->changed);
+            chunks_add(&pieces, object->changed);
             any = TRUE;
         }
     }
-    piece_end(&pieces);
+    chunk_end(&pieces);
     if (!any)
         g_ptr_array_set_size(pieces.done, 0);
     return pieces.done;
@@ -171,7 +171,7 @@ static void send_delta(InventoryWatch *watch, const char *piece, gboolean ready)
     watch->watcher.send(line, strlen(line), watch->user);
 }
 
-static void forget_changes(Inventory *inventory)
+static void clear_changes(Inventory *inventory)
 {
     for (int kind = 0; kind < OBJECT_KIND_COUNT; kind++) {
         for (guint i = 0; i < inventory->changed[kind]->len; i++) {
@@ -193,13 +193,13 @@ static void flush_now(Inventory *inventory)
     PTR_EACH (InventoryWatch, watch, inventory->watches) {
         if (!pieces || kinds != watch->kinds) {
             g_clear_pointer(&pieces, g_ptr_array_unref);
-            pieces = changes_of(inventory, watch->kinds);
+            pieces = build_delta_chunks(inventory, watch->kinds);
             kinds = watch->kinds;
         }
         for (guint piece = 0; piece < pieces->len; piece++)
             send_delta(watch, pieces->pdata[piece], FALSE);
     }
-    forget_changes(inventory);
+    clear_changes(inventory);
 }
 
 static gboolean on_flush(gpointer user)
@@ -359,8 +359,8 @@ static char *row_text(const json_t *document, const json_t *fields)
 
 /* Clients list the same fields repeatedly and few objects change in between, so each object's
  * JSON is cached. Clears the cache if the fields or the format differ from the last call. */
-static void keep_texts_of(Inventory *inventory, ObjectKind kind, const json_t *fields,
-                          gboolean as_rows)
+static void set_cached_fields(Inventory *inventory, ObjectKind kind, const json_t *fields,
+                              gboolean as_rows)
 {
     if (json_equal(inventory->listed[kind], fields) && inventory->listed_rows[kind] == as_rows)
         return;
@@ -378,7 +378,7 @@ GString *inventory_list(Inventory *inventory, ObjectKind kind, const json_t *fie
                         gboolean as_rows)
 {
     if (fields)
-        keep_texts_of(inventory, kind, fields, as_rows);
+        set_cached_fields(inventory, kind, fields, as_rows);
     g_autoptr(GArray) entries = sorted_entries(inventory, kind);
     GString *text = g_string_sized_new(entries->len * (gsize)(fields ? 160 : 400) + 2);
     g_string_append_c(text, '[');
@@ -421,16 +421,16 @@ void inventory_refresh(const Inventory *inventory, ObjectKind kind)
 static void send_snapshot(const Inventory *inventory, InventoryWatch *watch)
 {
     g_autoptr(GPtrArray) done = g_ptr_array_new_with_free_func(g_free);
-    Pieces pieces = {.done = done};
-    piece_begin(&pieces, "");
+    DeltaChunks pieces = {.done = done};
+    chunk_begin(&pieces, "");
     for (int kind = 0; kind < OBJECT_KIND_COUNT; kind++) {
         if (!(watch->kinds & (1u << kind)))
             continue;
         g_autoptr(GArray) entries = sorted_entries(inventory, (ObjectKind)kind);
         for (guint i = 0; i < entries->len; i++)
-            pieces_add(&pieces, g_array_index(entries, Entry, i).object->document);
+            chunks_add(&pieces, g_array_index(entries, Entry, i).object->document);
     }
-    piece_end(&pieces);
+    chunk_end(&pieces);
     for (guint i = 0; i < done->len; i++)
         send_delta(watch, done->pdata[i], i + 1 == done->len);
 }
@@ -467,5 +467,5 @@ void inventory_unwatch(Inventory *inventory, InventoryWatch *watch)
 {
     g_ptr_array_remove(inventory->watches, watch);
     if (inventory->watches->len == 0)
-        forget_changes(inventory);
+        clear_changes(inventory);
 }

@@ -27,7 +27,7 @@ enum { REQUEST_MAX = 8192, WORDS_MAX = 16, BACKLOG = 64, ROOM = 200 };
 
 /* Returns a pidfd for the child, which is not reaped yet, so its PID cannot have been reused.
  * On failure, kills the child and returns -1 with errno. */
-static int hold_child(pid_t pid)
+static int open_child_pidfd(pid_t pid)
 {
     int pidfd = (int)syscall(SYS_pidfd_open, pid, 0), reason = errno;
     if (pidfd < 0) {
@@ -53,7 +53,8 @@ static void set_attributes(posix_spawnattr_t *attributes)
 }
 
 /* Duplicates all descriptors above the target range first, so that dup2() overwrites none. */
-static void place_files(posix_spawn_file_actions_t *actions, const Launch *launch, int *moved)
+static void add_fd_actions(posix_spawn_file_actions_t *actions, const Launch *launch,
+                           int *moved)
 {
     (void)posix_spawn_file_actions_init(actions);
     for (guint i = 0; i < launch->file_count; i++) {
@@ -64,7 +65,7 @@ static void place_files(posix_spawn_file_actions_t *actions, const Launch *launc
 }
 
 /* Returns a pidfd, or -1 with errno. */
-static int start_here(const Launch *launch)
+static int spawn_directly(const Launch *launch)
 {
     g_auto(GStrv) environment = g_get_environ();
     const char *equals = launch->variable ? strchr(launch->variable, '=') : NULL;
@@ -77,7 +78,7 @@ static int start_here(const Launch *launch)
     int moved[LAUNCH_FILES];
     pid_t pid;
     set_attributes(&attributes);
-    place_files(&actions, launch, moved);
+    add_fd_actions(&actions, launch, moved);
     int code = posix_spawn(&pid, PROGRAM, &actions, &attributes,
                            (char *const *)(gintptr)launch->arguments, environment);
     (void)posix_spawn_file_actions_destroy(&actions);
@@ -85,7 +86,7 @@ static int start_here(const Launch *launch)
     for (guint i = 0; i < launch->file_count; i++)
         (void)close(moved[i]);
     errno = code;
-    return code ? -1 : hold_child(pid);
+    return code ? -1 : open_child_pidfd(pid);
 }
 
 /* ---- launcher protocol: NUL-terminated strings, first the variable (may be empty), then the
@@ -172,7 +173,7 @@ static int connect_to(const char *path)
     return -1;
 }
 
-static int ask_launcher(const char *path, const Launch *launch)
+static int spawn_via_launcher(const char *path, const Launch *launch)
 {
     char request[REQUEST_MAX];
     int code = EPROTO, files[LAUNCH_FILES];
@@ -193,7 +194,7 @@ static int ask_launcher(const char *path, const Launch *launch)
 gboolean launch_start(const Launch *launch, int *pidfd, GError **error)
 {
     const char *launcher = g_getenv(LAUNCH_VARIABLE);
-    int started = launcher ? ask_launcher(launcher, launch) : start_here(launch);
+    int started = launcher ? spawn_via_launcher(launcher, launch) : spawn_directly(launch);
     if (started >= 0) {
         *pidfd = started;
         return TRUE;
@@ -214,7 +215,7 @@ typedef struct {
 
 /* Sets the command line and variable shown in /proc. Users identify a task by its arguments;
  * the agent finds a task's orphaned processes by the variable. */
-static void show_as(const Launcher *launcher, const Launch *launch)
+static void set_process_title(const Launcher *launcher, const Launch *launch)
 {
     memset(launcher->arguments, 0, launcher->arguments_size);
     for (size_t i = 0, at = 0; launch->arguments[i] && at < launcher->arguments_size; i++)
@@ -227,7 +228,7 @@ static void show_as(const Launcher *launcher, const Launch *launch)
         g_unsetenv(ROOM_VARIABLE);
 }
 
-/* Sets up the forked child as start_here() would, then runs the subcommand. */
+/* Sets up the forked child as spawn_directly() would, then runs the subcommand. */
 G_NORETURN static void become(const Launcher *launcher, const Launch *launch)
 {
     int moved[LAUNCH_FILES];
@@ -242,7 +243,7 @@ G_NORETURN static void become(const Launcher *launcher, const Launch *launch)
         if (moved[i] < 0 || dup2(moved[i], (int)i) < 0)
             _exit(EXIT_FAILURE);
     closefrom((int)launch->file_count);
-    show_as(launcher, launch);
+    set_process_title(launcher, launch);
     char **arguments = (char **)(gintptr)launch->arguments;
     exit(launcher->run((int)g_strv_length(arguments), arguments));
 }
@@ -262,7 +263,7 @@ static void serve(const Launcher *launcher, int agent)
         pid_t pid = fork();
         if (pid == 0)
             become(launcher, &launch);
-        pidfd = pid < 0 ? -1 : hold_child(pid);
+        pidfd = pid < 0 ? -1 : open_child_pidfd(pid);
         code = pidfd < 0 ? errno : 0;
     }
     (void)send_files(agent, &code, sizeof code, &pidfd, pidfd < 0 ? 0 : 1);
@@ -296,7 +297,7 @@ static int listen_at(const char *path)
 /* Re-executes the launcher from a copy in memory (backend/guest/lxc/act.h says why), with a
  * blank argument and a blank variable for its children to overwrite. Returns only on failure,
  * with errno set. */
-static void start_again(const char *path)
+static void reexec_launcher(const char *path)
 {
     g_autofree char *room = g_strnfill(ROOM, ' ');
     (void)g_setenv(COPY_VARIABLE, "1", TRUE);
@@ -311,7 +312,7 @@ int launcher_main(int argc, char **argv, LaunchMain run)
     char *room = getenv(ROOM_VARIABLE);
     errno = EINVAL;
     if (argc == 2)
-        start_again(argv[1]);
+        reexec_launcher(argv[1]);
     int door = argc == 3 && room && strlen(room) == ROOM ? listen_at(argv[1]) : -1;
     if (door < 0) {
         (void)fprintf(stderr, "gantryd launcher: %s: %s\n", argc > 1 ? argv[1] : "no socket",

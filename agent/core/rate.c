@@ -16,7 +16,7 @@ struct RateTable {
 typedef struct {
     const RateLimit *limit;
     gint64 now;
-} Look;
+} RefillContext;
 
 RateTable *rate_table_new(void)
 {
@@ -43,7 +43,7 @@ static void refill(Bucket *bucket, const RateLimit *limit, gint64 now)
 
 static gboolean is_full(gpointer who, gpointer data, gpointer user)
 {
-    const Look *look = user;
+    const RefillContext *look = user;
     Bucket *bucket = data;
     refill(bucket, look->limit, look->now);
     return bucket->tokens >= look->limit->burst;
@@ -54,7 +54,7 @@ static Bucket *find_bucket(RateTable *table, guint who, const RateLimit *limit, 
     Bucket *bucket = g_hash_table_lookup(table->buckets, GUINT_TO_POINTER(who));
     if (bucket)
         return bucket;
-    Look look = {limit, now};
+    RefillContext look = {limit, now};
     if (g_hash_table_size(table->buckets) >= SWEEP_ABOVE)
         g_hash_table_foreach_remove(table->buckets, is_full, &look);
     bucket = g_new(Bucket, 1);

@@ -53,7 +53,7 @@ static void job_free(Job *job)
     g_free(job);
 }
 
-static void answer(Job *job, gpointer result, const GError *error)
+static void complete_job(Job *job, gpointer result, const GError *error)
 {
     if (job->answered)
         return;
@@ -81,8 +81,8 @@ static gboolean on_finished(gpointer data)
         Key *key = job->key;
         g_queue_remove(&key->running, job);
         if (!job->answered)
-            answer(job, g_steal_pointer(&job->result), job->error);
-        /* answer() may have submitted to this key, which keeps it alive. */
+            complete_job(job, g_steal_pointer(&job->result), job->error);
+        /* complete_job() may have submitted to this key, which keeps it alive. */
         start_next(key);
         key_release(pool, key);
     }
@@ -120,7 +120,7 @@ static void start_next(Key *key)
     }
 }
 
-static double silence_of(Key *key)
+static double oldest_job_age(Key *key)
 {
     const Job *oldest = key ? g_queue_peek_head(&key->running) : NULL;
     if (!oldest)
@@ -136,7 +136,7 @@ static gboolean on_deadline(gpointer data)
     wire_error_set(&error, WIRE_ERROR_TIMEOUT, "%s has not answered for %.0f s", job->ask.key,
                    (double)(g_get_monotonic_time() - job->began) / G_USEC_PER_SEC);
     g_clear_pointer(&job->deadline, g_source_unref);
-    answer(job, NULL, error);
+    complete_job(job, NULL, error);
     if (!job->started) {
         Key *key = job->key;
         g_queue_remove(&key->waiting, job);
@@ -194,7 +194,7 @@ void worker_submit(WorkerPool *pool, const WorkerJob *ask)
 
 double worker_silence(const WorkerPool *pool, const char *key)
 {
-    return silence_of(g_hash_table_lookup(pool->keys, key));
+    return oldest_job_age(g_hash_table_lookup(pool->keys, key));
 }
 
 WorkerPool *worker_pool_new(void)

@@ -70,7 +70,7 @@ static gboolean has_smart(const json_t *row)
            !g_str_equal(wire_get_string(row, "kind", ""), "lun");
 }
 
-static json_t *read_due(const Work *work, const json_t *rows)
+static json_t *read_due_smart(const Work *work, const json_t *rows)
 {
     const json_t *fresh = work->fresh ? disk_usage_find(rows, work->fresh, NULL) : NULL;
     gint64 end = g_get_monotonic_time() + (gint64)SMART_BUDGET * G_USEC_PER_SEC;
@@ -103,7 +103,8 @@ static gpointer run_survey(gpointer data, GError **error)
             g_get_host_name());
     if (!survey)
         return wire_pass_null(error, &failure);
-    json_object_set_new(survey, "readings", read_due(work, json_object_get(survey, "disks")));
+    json_object_set_new(survey, "readings",
+                        read_due_smart(work, json_object_get(survey, "disks")));
     return survey;
 }
 
@@ -114,11 +115,11 @@ typedef struct {
     guint64 number;
     Request *request; /* NULL: a periodic survey */
     json_t *(*answer)(const Request *request, json_t *survey, GError **error);
-} Round;
+} SurveyRound;
 
 /* Merges the survey's SMART readings. Drops those of removed disks, and never replaces a
  * reading from a later survey. */
-static void take_readings(DiskMonitor *monitor, json_t *survey, json_int_t number)
+static void store_smart_readings(DiskMonitor *monitor, json_t *survey, json_int_t number)
 {
     json_t *kept = json_object();
     JSON_EACH (row, json_object_get(survey, "disks")) {
@@ -164,7 +165,7 @@ static void update_alarms(DiskMonitor *monitor, const json_t *survey)
 
 static void on_surveyed(gpointer result, const GError *error, gpointer user)
 {
-    g_autofree Round *round = user;
+    g_autofree SurveyRound *round = user;
     g_autoptr(json_t) survey = result;
     Agent *agent = round->agent;
     DiskMonitor *monitor = agent->disks;
@@ -173,7 +174,7 @@ static void on_surveyed(gpointer result, const GError *error, gpointer user)
         (void)g_ptr_array_steal_index(monitor->rounds, index);
     GError *failure = error ? g_error_copy(error) : NULL;
     if (survey)
-        take_readings(monitor, survey, (json_int_t)round->number);
+        store_smart_readings(monitor, survey, (json_int_t)round->number);
     if (survey && round->number > monitor->judged) {
         monitor->judged = round->number;
         update_alarms(monitor, survey);
@@ -227,8 +228,8 @@ static void begin_survey(DiskMonitor *monitor, Request *request, const DiskQuery
         work->uri = g_strdup(agent->config->libvirt_uri);
         work->lxc_paths = g_strdupv(agent->config->lxc_paths);
     }
-    Round *round = g_new(Round, 1);
-    *round = (Round){agent, ++monitor->begun, request, query->answer};
+    SurveyRound *round = g_new(SurveyRound, 1);
+    *round = (SurveyRound){agent, ++monitor->begun, request, query->answer};
     g_ptr_array_add(monitor->rounds, round);
     worker_submit(agent->workers,
                   &(WorkerJob){.key = request ? "the node's disks" : "the health of the disks",

@@ -36,15 +36,15 @@ typedef struct {
     GPtrArray *pins; /* DiskPin, in the order of rows */
     json_t *survey;
     json_t *rows; /* of the disks that are held */
-} Held;
+} PinnedDisks;
 
-static void held_clear(Held *held)
+static void held_clear(PinnedDisks *held)
 {
     g_clear_pointer(&held->pins, g_ptr_array_unref);
     json_decref(held->survey);
     json_decref(held->rows);
 }
-G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Held, held_clear)
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(PinnedDisks, held_clear)
 
 static json_t *scan(const TaskRequest *request, json_t *probe, GError **error)
 {
@@ -53,7 +53,7 @@ static json_t *scan(const TaskRequest *request, json_t *probe, GError **error)
 }
 
 /* Surveys the disks that are held, again. */
-static gboolean look_again(const TaskRequest *request, Held *held, GError **error)
+static gboolean rescan_pinned(const TaskRequest *request, PinnedDisks *held, GError **error)
 {
     g_autoptr(json_t) names = json_array();
     JSON_EACH (row, held->rows)
@@ -77,16 +77,18 @@ static gboolean look_again(const TaskRequest *request, Held *held, GError **erro
 }
 
 /* Pins and resurveys the disks. Takes ownership of rows, which come from an earlier survey. */
-static gboolean hold(const TaskRequest *request, json_t *rows, Held *held, GError **error)
+static gboolean pin_disks(const TaskRequest *request, json_t *rows, PinnedDisks *held,
+                          GError **error)
 {
-    *held = (Held){g_ptr_array_new_with_free_func((GDestroyNotify)disk_pin_free), NULL, rows};
+    *held = (PinnedDisks){g_ptr_array_new_with_free_func((GDestroyNotify)disk_pin_free), NULL,
+                          rows};
     JSON_EACH (row, rows) {
         DiskPin *pin = disk_pin(text_of(row, "disk"), error);
         if (!pin)
             return FALSE;
         g_ptr_array_add(held->pins, pin);
     }
-    return look_again(request, held, error);
+    return rescan_pinned(request, held, error);
 }
 
 static gboolean check_free(const json_t *row, GError **error)
@@ -96,8 +98,8 @@ static gboolean check_free(const json_t *row, GError **error)
                      text_of(row, "refusal"));
 }
 
-static gboolean hold_named(const TaskRequest *request, const json_t *names, Held *held,
-                           GError **error)
+static gboolean pin_named_disks(const TaskRequest *request, const json_t *names,
+                                PinnedDisks *held, GError **error)
 {
     g_autoptr(json_t) survey = scan(request, NULL, error), rows = json_array();
     if (!survey)
@@ -117,7 +119,7 @@ static gboolean hold_named(const TaskRequest *request, const json_t *names, Held
             return FALSE;
         json_array_append(rows, row);
     }
-    return hold(request, g_steal_pointer(&rows), held, error);
+    return pin_disks(request, g_steal_pointer(&rows), held, error);
 }
 
 static gboolean is_partition_of(const json_t *row, const json_t *disk)
@@ -125,7 +127,8 @@ static gboolean is_partition_of(const json_t *row, const json_t *disk)
     return g_str_equal(text_of(row, "parent"), text_of(disk, "disk"));
 }
 
-static gboolean wipe_held(const Held *held, guint index, const Job *job, GError **error)
+static gboolean wipe_pinned_disk(const PinnedDisks *held, guint index, const Job *job,
+                                 GError **error)
 {
     const json_t *disk = json_array_get(held->rows, index);
     g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
@@ -138,7 +141,7 @@ static gboolean wipe_held(const Held *held, guint index, const Job *job, GError 
 
 /* ---- disk.wipe ---- */
 
-static const char *last_of(const char *name)
+static const char *base_name(const char *name)
 {
     return strrchr(name, '/') ? strrchr(name, '/') + 1 : name;
 }
@@ -146,11 +149,11 @@ static const char *last_of(const char *name)
 static gboolean check_wipe(TaskStart *start, GError **error)
 {
     const DiskWipeParams params = disk_wipe_params(start->params);
-    if (!g_str_equal(last_of(params.confirm), last_of(params.disk)))
+    if (!g_str_equal(base_name(params.confirm), base_name(params.disk)))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "confirm",
                                "the disk is %s, not %s: nothing was wiped",
-                               last_of(params.disk), params.confirm);
-    task_start_set_object(start, "", last_of(params.disk), "");
+                               base_name(params.disk), params.confirm);
+    task_start_set_object(start, "", base_name(params.disk), "");
     return TRUE;
 }
 
@@ -160,8 +163,8 @@ static gboolean run_wipe(const TaskRequest *request, const Job *job, json_t **re
     const DiskWipeParams params = disk_wipe_params(request->params);
     g_autoptr(json_t) names = json_pack("[s]", params.disk);
     g_autoptr(StorageLock) lock = storage_lock_take(LOCK, FALSE, error);
-    g_auto(Held) held = {0};
-    if (!lock || !hold_named(request, names, &held, error))
+    g_auto(PinnedDisks) held = {0};
+    if (!lock || !pin_named_disks(request, names, &held, error))
         return FALSE;
     const json_t *disk = json_array_get(held.rows, 0);
     if (!g_str_equal(text_of(disk, "id"), params.id))
@@ -174,7 +177,7 @@ static gboolean run_wipe(const TaskRequest *request, const Job *job, json_t **re
             wire_get_string(disk, "model", "no model"),
             wire_get_string(disk, "serial", "unknown"), text_of(disk, "use"));
     return check_free(disk, error) && job_continue(job, error) &&
-           wipe_held(&held, 0, job, error);
+           wipe_pinned_disk(&held, 0, job, error);
 }
 
 /* ---- disk.create_storage ---- */
@@ -269,7 +272,7 @@ static gboolean add_storage(const TaskRequest *request, const DiskLayout *layout
 
 /* Accepts an empty partition table: scripts for Proxmox write one before creating a storage on
  * a disk. */
-static gboolean check_blank(const Held *held, GError **error)
+static gboolean check_blank(const PinnedDisks *held, GError **error)
 {
     for (guint i = 0; i < held->pins->len; i++) {
         const json_t *row = json_array_get(held->rows, i);
@@ -289,11 +292,11 @@ static gboolean check_blank(const Held *held, GError **error)
 }
 
 /* Call only after check_blank(). */
-static gboolean wipe_tables(const Held *held, const Job *job, GError **error)
+static gboolean wipe_tables(const PinnedDisks *held, const Job *job, GError **error)
 {
     for (guint i = 0; i < held->pins->len; i++)
         if (!wire_get_boolean(json_array_get(held->rows, i), "unused", FALSE) &&
-            !wipe_held(held, i, job, error))
+            !wipe_pinned_disk(held, i, job, error))
             return FALSE;
     return TRUE;
 }
@@ -304,8 +307,8 @@ static gboolean run_create(const TaskRequest *request, const Job *job, json_t **
     const DiskCreateStorageParams params = disk_create_storage_params(request->params);
     g_autofree char *uuid = g_uuid_string_random();
     g_autoptr(StorageLock) lock = storage_lock_take(LOCK, FALSE, error);
-    g_auto(Held) held = {0};
-    if (!lock || !hold_named(request, params.disks.items, &held, error) ||
+    g_auto(PinnedDisks) held = {0};
+    if (!lock || !pin_named_disks(request, params.disks.items, &held, error) ||
         !check_blank(&held, error))
         return FALSE;
     const DiskLayout layout = layout_of(request->params, uuid, held.rows);
@@ -327,8 +330,8 @@ static gboolean run_create(const TaskRequest *request, const Job *job, json_t **
 }
 
 /* Holds the journaled disks, looked up by id: their names may change across a reboot. */
-static gboolean hold_noted(const TaskRequest *request, const json_t *note, const Job *job,
-                           Held *held, GError **error)
+static gboolean pin_journaled_disks(const TaskRequest *request, const json_t *note,
+                                    const Job *job, PinnedDisks *held, GError **error)
 {
     g_autoptr(json_t) survey = scan(request, NULL, error), rows = json_array();
     if (!survey)
@@ -342,10 +345,11 @@ static gboolean hold_noted(const TaskRequest *request, const json_t *note, const
             job_warn(job, "the disk formerly named %s was not found, and is left unchanged",
                      text_of(noted, "disk"));
     }
-    return hold(request, g_steal_pointer(&rows), held, error);
+    return pin_disks(request, g_steal_pointer(&rows), held, error);
 }
 
-static gboolean is_ours(const DiskLayout *layout, const Held *held, const json_t *disk)
+static gboolean layout_owns_disk(const DiskLayout *layout, const PinnedDisks *held,
+                                 const json_t *disk)
 {
     JSON_EACH (row, json_object_get(held->survey, "disks"))
         if (is_partition_of(row, disk) && !disk_layout_owns(layout, row))
@@ -364,7 +368,7 @@ static gboolean check_left_over(const DiskLayout *layout, const json_t *row, GEr
 
 /* Recovery may run late, after a user has added the created pool or file system as a
  * storage. */
-static const char *find_other_storage(const Held *held, const char *name)
+static const char *find_other_storage(const PinnedDisks *held, const char *name)
 {
     JSON_EACH (row, held->rows)
         if (json_object_get(row, "storage") && g_strcmp0(text_of(row, "storage"), name) != 0)
@@ -378,13 +382,13 @@ static gboolean recover_create(const TaskRequest *request, const json_t *note, c
     const DiskCreateStorageParams params = disk_create_storage_params(request->params);
     g_autoptr(StorageLock) lock = storage_lock_take(LOCK, FALSE, error);
     g_autoptr(json_t) stored = NULL;
-    g_auto(Held) held = {0};
+    g_auto(PinnedDisks) held = {0};
     if (!lock || (!params.no_storage && !read_storage(request, params.storage, &stored, error)))
         return FALSE;
     const char *user = has_node(stored, node_of(request)) ? params.storage : NULL;
     if (!user) {
         lvm_await_changes();
-        if (!hold_noted(request, note, job, &held, error))
+        if (!pin_journaled_disks(request, note, job, &held, error))
             return FALSE;
         user = find_other_storage(&held, params.storage);
     }
@@ -393,15 +397,15 @@ static gboolean recover_create(const TaskRequest *request, const json_t *note, c
         return TRUE;
     }
     const DiskLayout layout = layout_of(request->params, text_of(note, "uuid"), held.rows);
-    if (!disk_layout_undo(&layout, error) || !look_again(request, &held, error))
+    if (!disk_layout_undo(&layout, error) || !rescan_pinned(request, &held, error))
         return FALSE;
     size_t blank = 0;
     for (guint i = 0; i < held.pins->len; i++) {
         const json_t *row = json_array_get(held.rows, i);
         g_autoptr(GError) failure = NULL;
         if (wire_get_boolean(row, "unused", FALSE) ||
-            (is_ours(&layout, &held, row) && check_left_over(&layout, row, &failure) &&
-             wipe_held(&held, i, job, &failure)))
+            (layout_owns_disk(&layout, &held, row) && check_left_over(&layout, row, &failure) &&
+             wipe_pinned_disk(&held, i, job, &failure)))
             blank++;
         else
             job_warn(job, "%s is left unchanged: %s", text_of(row, "disk"),
@@ -418,7 +422,7 @@ static gboolean recover_create(const TaskRequest *request, const json_t *note, c
 static gboolean check_gpt(TaskStart *start, GError **error)
 {
     const DiskInitGptParams params = disk_init_gpt_params(start->params);
-    task_start_set_object(start, "", last_of(params.disk), "");
+    task_start_set_object(start, "", base_name(params.disk), "");
     return !params.uuid || g_uuid_string_is_valid(params.uuid) ||
            wire_fail_field(error, WIRE_ERROR_PARAMS, "uuid", "'%s' is not a valid UUID",
                            params.uuid);
@@ -430,8 +434,8 @@ static gboolean run_gpt(const TaskRequest *request, const Job *job, json_t **res
     const DiskInitGptParams params = disk_init_gpt_params(request->params);
     g_autoptr(json_t) names = json_pack("[s]", params.disk);
     g_autoptr(StorageLock) lock = storage_lock_take(LOCK, FALSE, error);
-    g_auto(Held) held = {0};
-    if (!lock || !hold_named(request, names, &held, error))
+    g_auto(PinnedDisks) held = {0};
+    if (!lock || !pin_named_disks(request, names, &held, error))
         return FALSE;
     if (json_object_get(json_array_get(held.rows, 0), "parent"))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "disk",
@@ -454,7 +458,7 @@ static DiskLayout layout_to_remove(const json_t *object)
 
 /* Returns whether the removal destroys that storage. A wipe destroys a thin pool's whole volume
  * group. */
-static gboolean takes_storage(const json_t *params, const json_t *storage)
+static gboolean removal_affects_storage(const json_t *params, const json_t *storage)
 {
     DiskLayout layout = layout_to_remove(params);
     if (disk_remove_storage_params(params).wipe)
@@ -484,7 +488,8 @@ static gboolean check_remove(TaskStart *start, GError **error)
     g_autoptr(json_t) storages = storage_catalog_documents(start->agent);
     task_start_set_object(start, "", disk_remove_storage_params(start->params).name, "");
     JSON_MEMBERS (name, storage, storages)
-        if (takes_storage(start->params, storage) && !check_can_leave(start, name, error))
+        if (removal_affects_storage(start->params, storage) &&
+            !check_can_leave(start, name, error))
             return FALSE;
     return TRUE;
 }
@@ -511,12 +516,12 @@ static gboolean check_no_guest(const TaskRequest *request, const DiskLayout *lay
 }
 
 /* Returns a new array with the names of this node's storages that the removal destroys. */
-static json_t *find_carried(const TaskRequest *request, GError **error)
+static json_t *find_affected_storages(const TaskRequest *request, GError **error)
 {
     const DiskRemoveStorageParams params = disk_remove_storage_params(request->params);
     g_autoptr(json_t) names = json_array();
     JSON_MEMBERS (name, storage, json_object_get(request->settings, "storages")) {
-        if (!takes_storage(request->params, storage))
+        if (!removal_affects_storage(request->params, storage))
             continue;
         if (wire_get_boolean(json_object_get(storage, "parameters"), "shared", FALSE))
             return wire_fail_null(error, WIRE_ERROR_STATE,
@@ -588,17 +593,17 @@ static gboolean leave_storages(const TaskRequest *request, const json_t *note, c
 }
 
 /* ZFS lists a missing disk under its old name, which may belong to another disk by now. */
-static gboolean wipe_freed(const TaskRequest *request, const DiskLayout *layout, Held *held,
-                           const Job *job, GError **error)
+static gboolean wipe_freed(const TaskRequest *request, const DiskLayout *layout,
+                           PinnedDisks *held, const Job *job, GError **error)
 {
-    if (!look_again(request, held, error))
+    if (!rescan_pinned(request, held, error))
         return FALSE;
     for (guint i = 0; i < held->pins->len; i++) {
         const json_t *row = json_array_get(held->rows, i);
-        if (!is_ours(layout, held, row))
+        if (!layout_owns_disk(layout, held, row))
             job_warn(job, "%s is not wiped: it holds something else (%s)", text_of(row, "disk"),
                      text_of(row, "use"));
-        else if (!check_left_over(layout, row, error) || !wipe_held(held, i, job, error))
+        else if (!check_left_over(layout, row, error) || !wipe_pinned_disk(held, i, job, error))
             return FALSE;
     }
     return TRUE;
@@ -614,13 +619,13 @@ static gboolean run_remove(const TaskRequest *request, const Job *job, json_t **
     g_autoptr(StorageLock) lock = storage_lock_take(LOCK, FALSE, error);
     g_autoptr(json_t) survey = lock ? scan(request, NULL, error) : NULL;
     json_t *rows = survey ? disk_layout_find(&layout, survey, error) : NULL;
-    g_auto(Held) held = {0};
-    if (!rows || !hold(request, rows, &held, error))
+    g_auto(PinnedDisks) held = {0};
+    if (!rows || !pin_disks(request, rows, &held, error))
         return FALSE;
     g_autofree char *uuid = g_strdup(text_of(json_array_get(held.rows, 0), "uuid"));
     layout.disks = held.rows;
     layout.uuid = uuid;
-    g_autoptr(json_t) storages = find_carried(request, error);
+    g_autoptr(json_t) storages = find_affected_storages(request, error);
     g_autoptr(json_t) note = json_pack("{s:s,s:O?}", "uuid", uuid, "storages", storages);
     return storages && disk_layout_check_empty(&layout, held.survey, params.wipe, error) &&
            check_no_guest(request, &layout, error) && job_continue(job, error) &&

@@ -229,7 +229,7 @@ typedef struct {
     Gathering *gathering;
     const struct Source *source;
     gboolean waits;
-} Asked;
+} SourceQuery;
 
 /* Reference-counted: the timer and each pending source hold a reference. */
 struct Gathering {
@@ -238,7 +238,7 @@ struct Gathering {
     DoctorGathered done; /* NULL once it was called */
     gpointer user;
     guint timer, waiting;
-    Asked asked[G_N_ELEMENTS(sources)];
+    SourceQuery asked[G_N_ELEMENTS(sources)];
 };
 
 static void gathering_clear(gpointer data)
@@ -274,7 +274,7 @@ static gboolean finish(gpointer user)
     return G_SOURCE_REMOVE;
 }
 
-static void finish_in(Gathering *gathering, guint seconds)
+static void set_finish_timeout(Gathering *gathering, guint seconds)
 {
     guint before = gathering->timer;
     gathering->timer = g_timeout_add_full(G_PRIORITY_DEFAULT, seconds * 1000, finish,
@@ -285,7 +285,7 @@ static void finish_in(Gathering *gathering, guint seconds)
 
 static void on_answer(const json_t *result, const GError *error, gpointer user)
 {
-    Asked *asked = user;
+    SourceQuery *asked = user;
     Gathering *gathering = asked->gathering;
     asked->waits = FALSE;
     if (error)
@@ -294,7 +294,7 @@ static void on_answer(const json_t *result, const GError *error, gpointer user)
     else if (result)
         json_object_set(gathering->facts, asked->source->name, (json_t *)(gintptr)result);
     if (--gathering->waiting == 0 && gathering->done)
-        finish_in(gathering, 0);
+        set_finish_timeout(gathering, 0);
     gathering_release(gathering);
 }
 
@@ -304,7 +304,7 @@ static void on_probed(gpointer result, const GError *error, gpointer user)
     on_answer(answer, error, user);
 }
 
-static void ask(Agent *agent, Asked *asked)
+static void query_source(Agent *agent, SourceQuery *asked)
 {
     const struct Source *source = asked->source;
     if (source->method) {
@@ -329,17 +329,17 @@ void doctor_gather(Agent *agent, DoctorGathered done, gpointer user)
                              json_pack("{s:s,s:I,s:{}}", "name", agent->node, "now",
                                        (json_int_t)wire_now(), "failed"),
                              done, user};
-    finish_in(gathering, DOCTOR_DEADLINE);
+    set_finish_timeout(gathering, DOCTOR_DEADLINE);
     /* Count all sources before querying the first, since a method may reply synchronously. */
     for (size_t i = 0; i < G_N_ELEMENTS(sources); i++) {
         const struct Source *source = &sources[i];
         if ((!source->method && !source->probe) || (source->applies && !source->applies(agent)))
             continue;
-        gathering->asked[i] = (Asked){g_rc_box_acquire(gathering), source, TRUE};
+        gathering->asked[i] = (SourceQuery){g_rc_box_acquire(gathering), source, TRUE};
         gathering->waiting++;
     }
     for (size_t i = 0; i < G_N_ELEMENTS(sources); i++)
         if (gathering->asked[i].waits)
-            ask(agent, &gathering->asked[i]);
+            query_source(agent, &gathering->asked[i]);
     gathering_release(gathering);
 }

@@ -17,7 +17,7 @@
 
 enum { DAY = 86400, ACCEPTED_MAX = 1000 };
 
-static gboolean holds(const json_t *acceptance)
+static gboolean is_unexpired(const json_t *acceptance)
 {
     return wire_get_integer(acceptance, "until", G_MAXINT64) > wire_now();
 }
@@ -25,11 +25,11 @@ static gboolean holds(const json_t *acceptance)
 static json_t *accepted_list(const Agent *agent)
 {
     json_t *list = json_array();
-    if (!request_is_known(agent, wire_method_find("doctor.accepted"), NULL))
+    if (!request_check_store_ready(agent, wire_method_find("doctor.accepted"), NULL))
         return list;
     g_autoptr(json_t) document = document_read(agent->store, PATH, NULL);
     JSON_MEMBERS (finding, acceptance, document) {
-        if (!json_is_object(acceptance) || !holds(acceptance))
+        if (!json_is_object(acceptance) || !is_unexpired(acceptance))
             continue;
         json_object_set_new(acceptance, "finding", json_string(finding));
         json_array_append(list, acceptance);
@@ -71,7 +71,7 @@ static StoreTransaction *build_accept(const Store *store, gpointer user, GError 
     g_autoptr(json_t) before = document_read(store, PATH, NULL);
     g_autoptr(json_t) document = json_object();
     JSON_MEMBERS (finding, acceptance, before)
-        if (holds(acceptance) && !g_str_equal(finding, params.finding))
+        if (is_unexpired(acceptance) && !g_str_equal(finding, params.finding))
             json_object_set(document, finding, acceptance);
     if (json_object_size(document) >= ACCEPTED_MAX)
         return wire_fail_null(
@@ -96,7 +96,7 @@ static StoreTransaction *build_revoke(const Store *store, gpointer user, GError 
     if (json_object_del(document, finding) == 0)
         return document_replace(store, PATH, document);
     JSON_MEMBERS (id, acceptance, document)
-        if (holds(acceptance) && g_str_has_prefix(id, finding) &&
+        if (is_unexpired(acceptance) && g_str_has_prefix(id, finding) &&
             strspn(id + strlen(finding), ":@"))
             return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "finding",
                                         "'%s' is not accepted as a whole. Did you mean %s?",

@@ -8,14 +8,14 @@
 
 enum { ROUNDS = 20 };
 
-static json_t *ask_moves(Drain *drain, const json_t *except, GError **error)
+static json_t *query_moves(Drain *drain, const json_t *except, GError **error)
 {
     ClusterMovesParams params = cluster_moves_params(drain->request->params);
     params.aim = drain->aim;
     params.except = wire_strings(except);
     params.to_run = !drain->params.plan;
-    return drain_ask(drain, drain->own, "cluster.moves", cluster_moves_params_json(&params),
-                     error);
+    return drain_call_with_retry(drain, drain->own, "cluster.moves",
+                                 cluster_moves_params_json(&params), error);
 }
 
 /* Plans each move. Stops at the first guest with an obstacle, which is then last in
@@ -43,7 +43,7 @@ gboolean drain_arrange(Drain *drain, GError **error)
     for (guint blocked = 0; blocked < ROUNDS; blocked++) {
         job_progress(drain->job, -1, "planning");
         json_decref(drain->arrangement);
-        drain->arrangement = ask_moves(drain, except, error);
+        drain->arrangement = query_moves(drain, except, error);
         if (!drain->arrangement ||
             !check_moves(drain, json_object_get(drain->arrangement, "moves"), except, error))
             return FALSE;

@@ -89,7 +89,7 @@ DrainGuest *drain_add(Drain *drain, const json_t *object, const char *from)
     return guest;
 }
 
-const char *drain_doer(const Drain *drain, const DrainGuest *guest)
+const char *drain_executing_node(const Drain *drain, const DrainGuest *guest)
 {
     return drain->lost ? guest->to : guest->from;
 }
@@ -186,7 +186,7 @@ static void append_named(GString *text, const DrainGuest *guest)
 
 /* Fails with a list of the guests that did not migrate and the reasons. Skipped guests do not
  * count. */
-static gboolean tell_failures(const Drain *drain, GError **error)
+static gboolean report_failures(const Drain *drain, GError **error)
 {
     g_autoptr(GString) named = g_string_new(NULL);
     guint failed = 0;
@@ -203,7 +203,7 @@ static gboolean tell_failures(const Drain *drain, GError **error)
                      named->str, failed > NAMED_MAX ? "; and more" : "");
 }
 
-static gboolean tell_blocked(const Drain *drain, GError **error)
+static gboolean report_blocked(const Drain *drain, GError **error)
 {
     guint blocked = drain_count_blocked(drain);
     g_autoptr(GString) named = g_string_new(NULL);
@@ -249,10 +249,10 @@ gboolean drain_run(const TaskRequest *request, const Job *job, json_t **result, 
         *result = plans_json(&drain);
         return TRUE;
     }
-    if (!tell_blocked(&drain, error))
+    if (!report_blocked(&drain, error))
         return FALSE;
     set_maintenance(&drain);
-    if (!drain_move_all(&drain, error) || !tell_failures(&drain, error))
+    if (!drain_move_all(&drain, error) || !report_failures(&drain, error))
         return FALSE;
     *result = result_json(&drain);
     return TRUE;

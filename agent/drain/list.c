@@ -56,7 +56,7 @@ const json_t *drain_list_find(const json_t *guests, const json_t *guest)
     return NULL;
 }
 
-static json_t *without(const json_t *guests, const json_t *guest)
+static json_t *copy_without_guest(const json_t *guests, const json_t *guest)
 {
     json_t *rest = json_array();
     JSON_EACH (one, guests)
@@ -71,7 +71,7 @@ gboolean drain_list_add(const char *state, const json_t *guest, GError **error)
     g_autoptr(json_t) guests = drain_list_read(state, error);
     if (!guests)
         return FALSE;
-    g_autoptr(json_t) list = without(guests, guest);
+    g_autoptr(json_t) list = copy_without_guest(guests, guest);
     json_t *entry = json_object();
     for (size_t i = 0; i < G_N_ELEMENTS(kept); i++)
         json_object_set(entry, kept[i], json_object_get(guest, kept[i]));
@@ -84,6 +84,6 @@ gboolean drain_list_remove(const char *state, const json_t *guest, GError **erro
     g_autoptr(json_t) guests = drain_list_read(state, error);
     if (!guests)
         return FALSE;
-    g_autoptr(json_t) list = without(guests, guest);
+    g_autoptr(json_t) list = copy_without_guest(guests, guest);
     return json_array_size(list) == json_array_size(guests) || save(state, list, error);
 }

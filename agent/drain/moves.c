@@ -26,21 +26,21 @@ guint drain_count(const Drain *drain, DrainState state)
 
 /* ---- journal and progress ---- */
 
-static gboolean note_moves(const Drain *drain, GError **error)
+static gboolean journal_migrations(const Drain *drain, GError **error)
 {
     json_t *moves = json_array();
     PTR_EACH (const DrainGuest, guest, drain->guests)
         if (guest->state == DRAIN_MOVES && guest->task)
             json_array_append_new(moves,
                                   json_pack("{s:O,s:o,s:o}", "object", guest->object, "node",
-                                            wire_string(drain_doer(drain, guest)), "task",
-                                            wire_string(guest->task)));
+                                            wire_string(drain_executing_node(drain, guest)),
+                                            "task", wire_string(guest->task)));
     g_autoptr(json_t) note = json_pack("{s:o}", "moves", moves);
     return job_note(drain->job, json_array_size(moves) ? note : NULL, error);
 }
 
 /* "3 of 8 guests, 12.0 GiB of 40.0 GiB"; those that stay are not counted. */
-static void say_progress(const Drain *drain)
+static void report_progress(const Drain *drain)
 {
     guint64 total = 0, moved = 0;
     guint count = 0, done = 0;
@@ -64,7 +64,7 @@ static void say_progress(const Drain *drain)
     job_progress(drain->job, 100 * part, doing);
 }
 
-static void fail(const Drain *drain, DrainGuest *guest, const char *why)
+static void mark_guest_failed(const Drain *drain, DrainGuest *guest, const char *why)
 {
     guest->state = DRAIN_FAILED;
     g_free(guest->error);
@@ -75,7 +75,7 @@ static void fail(const Drain *drain, DrainGuest *guest, const char *why)
 
 /* Returns TRUE once the guest's node has been unresponsive or not ready for that many
  * seconds. */
-static gboolean is_given_up(DrainGuest *guest, guint seconds)
+static gboolean silence_timed_out(DrainGuest *guest, guint seconds)
 {
     gint64 now = g_get_monotonic_time();
     if (!guest->silent)
@@ -87,7 +87,7 @@ static gboolean is_given_up(DrainGuest *guest, guint seconds)
 
 /* Handles the end of the guest's task. A guest taken from a lost node may still have to be
  * started. */
-static void arrive(Drain *drain, DrainGuest *guest)
+static void handle_arrival(Drain *drain, DrainGuest *guest)
 {
     const char *name = wire_get_string(guest->object, "name", "");
     gboolean starts = drain->lost && guest->runs && !guest->taken;
@@ -107,17 +107,17 @@ static void arrive(Drain *drain, DrainGuest *guest)
 }
 
 /* Polls the guest's task once. Returns TRUE if it has ended. */
-static gboolean look(Drain *drain, DrainGuest *guest)
+static gboolean poll_guest_task(Drain *drain, DrainGuest *guest)
 {
     g_autoptr(GError) failure = NULL;
     if (!guest->watch.id)
-        guest->watch =
-            drain_watch(drain, drain_doer(drain, guest), guest->task, SILENCE_SECONDS);
+        guest->watch = drain_watch(drain, drain_executing_node(drain, guest), guest->task,
+                                   SILENCE_SECONDS);
     TaskState state = task_poll(&guest->watch, &failure);
     if (state == TASK_DONE)
-        arrive(drain, guest);
+        handle_arrival(drain, guest);
     else if (failure)
-        fail(drain, guest, failure->message);
+        mark_guest_failed(drain, guest, failure->message);
     return task_state_has_ended(state);
 }
 
@@ -144,7 +144,7 @@ static char *find_task(Drain *drain, const DrainGuest *guest, const char *method
                        GError **error)
 {
     g_autoptr(json_t) list =
-        drain_call(drain, drain_doer(drain, guest), "task.list",
+        drain_call(drain, drain_executing_node(drain, guest), "task.list",
                    json_pack("{s:i}", "limit", TASKS_LOOKED_AT), NULL, error);
     JSON_EACH (task, json_object_get(list, "tasks"))
         if (strcmp(wire_get_string(task, "object", ""), guest->id) == 0 &&
@@ -154,7 +154,7 @@ static char *find_task(Drain *drain, const DrainGuest *guest, const char *method
     return NULL;
 }
 
-static void begin(Drain *drain, DrainGuest *guest)
+static void start_guest_task(Drain *drain, DrainGuest *guest)
 {
     g_autoptr(GError) failure = NULL;
     gboolean refused = FALSE;
@@ -167,7 +167,7 @@ static void begin(Drain *drain, DrainGuest *guest)
     if (guest->unsure)
         guest->task = find_task(drain, guest, work, &failure);
     if (!guest->task && !failure) {
-        g_autoptr(json_t) begun = drain_call(drain, drain_doer(drain, guest), method,
+        g_autoptr(json_t) begun = drain_call(drain, drain_executing_node(drain, guest), method,
                                              json_incref(params), &refused, &failure);
         guest->task = g_strdup(wire_get_string(begun, "task", NULL));
     }
@@ -177,24 +177,25 @@ static void begin(Drain *drain, DrainGuest *guest)
         guest->silent = 0;
         job_log(drain->job, "%s %s goes to %s by the task %s of %s", guest->id,
                 wire_get_string(guest->object, "name", ""), guest->to, guest->task,
-                drain_doer(drain, guest));
+                drain_executing_node(drain, guest));
         return;
     }
     guest->unsure = !refused;
     /* The node owns the guest's number only shortly after it has taken the guest. */
     if (guest->taken && failure && wire_error_code(failure) == WIRE_ERROR_BUSY)
-        refused = is_given_up(guest, CLAIM_SECONDS);
-    if (refused || is_given_up(guest, SILENCE_SECONDS)) {
-        fail(drain, guest, failure ? failure->message : "the task was not started");
+        refused = silence_timed_out(guest, CLAIM_SECONDS);
+    if (refused || silence_timed_out(guest, SILENCE_SECONDS)) {
+        mark_guest_failed(drain, guest,
+                          failure ? failure->message : "the task was not started");
     }
 }
 
 gboolean drain_follow(Drain *drain, DrainGuest *guest)
 {
     if (guest->state == DRAIN_WAITS)
-        begin(drain, guest);
+        start_guest_task(drain, guest);
     else if (guest->state == DRAIN_MOVES)
-        (void)look(drain, guest);
+        (void)poll_guest_task(drain, guest);
     return guest->state == DRAIN_MOVED || guest->state == DRAIN_FAILED;
 }
 
@@ -218,7 +219,7 @@ gboolean drain_update_list(Drain *drain, const DrainGuest *guest, GError **error
 
 /* ---- all moves ---- */
 
-static gboolean begin_some(Drain *drain, GError **error)
+static gboolean start_waiting_guests(Drain *drain, GError **error)
 {
     guint moving = drain_count(drain, DRAIN_MOVES);
     for (guint i = 0; i < drain->guests->len && moving < drain->parallel; i++) {
@@ -228,19 +229,19 @@ static gboolean begin_some(Drain *drain, GError **error)
         if (!drain->back && !drain->lost && !drain->aim &&
             !drain_list_add(drain->state, guest->object, error))
             return FALSE;
-        begin(drain, guest);
+        start_guest_task(drain, guest);
         moving++;
-        if (!note_moves(drain, error) || !drain_update_list(drain, guest, error))
+        if (!journal_migrations(drain, error) || !drain_update_list(drain, guest, error))
             return FALSE;
     }
     return TRUE;
 }
 
-static gboolean look_at_all(Drain *drain, GError **error)
+static gboolean poll_all_tasks(Drain *drain, GError **error)
 {
     PTR_EACH (DrainGuest, guest, drain->guests)
-        if (guest->state == DRAIN_MOVES && look(drain, guest) &&
-            (!drain_update_list(drain, guest, error) || !note_moves(drain, error)))
+        if (guest->state == DRAIN_MOVES && poll_guest_task(drain, guest) &&
+            (!drain_update_list(drain, guest, error) || !journal_migrations(drain, error)))
             return FALSE;
     return TRUE;
 }
@@ -254,7 +255,7 @@ static void cancel_all(Drain *drain)
             json_decref(drain_call(drain, guest->from, "migration.cancel",
                                    json_pack("{s:o}", "task", wire_string(guest->task)), NULL,
                                    NULL));
-    while (look_at_all(drain, NULL) && drain_count(drain, DRAIN_MOVES) && wait_next(&waiter))
+    while (poll_all_tasks(drain, NULL) && drain_count(drain, DRAIN_MOVES) && wait_next(&waiter))
         continue;
 }
 
@@ -268,9 +269,9 @@ gboolean drain_move_all(Drain *drain, GError **error)
                              "%u of %u guests had moved when it was cancelled",
                              drain_count(drain, DRAIN_MOVED), drain->guests->len);
         }
-        if (!begin_some(drain, error) || !look_at_all(drain, error))
+        if (!start_waiting_guests(drain, error) || !poll_all_tasks(drain, error))
             return FALSE;
-        say_progress(drain);
+        report_progress(drain);
     }
     return TRUE;
 }

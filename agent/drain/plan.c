@@ -21,8 +21,8 @@ enum {
 
 /* ---- nodes ---- */
 
-json_t *drain_ask(Drain *drain, const char *node, const char *method, json_t *params,
-                  GError **error)
+json_t *drain_call_with_retry(Drain *drain, const char *node, const char *method,
+                              json_t *params, GError **error)
 {
     Waiter waiter = wait_seconds(drain->job, SILENCE_SECONDS, LOOK_US);
     g_autoptr(json_t) given = params ? params : json_object();
@@ -67,8 +67,8 @@ static json_t *place_all(Drain *drain, const char *from, GError **error)
                                      .guests = wire_strings(ids),
                                      .targets = drain->params.targets,
                                      .places = drain->params.places};
-    g_autoptr(json_t) answer =
-        drain_ask(drain, drain->own, "guest.place", guest_place_params_json(&params), error);
+    g_autoptr(json_t) answer = drain_call_with_retry(drain, drain->own, "guest.place",
+                                                     guest_place_params_json(&params), error);
     return json_incref(json_object_get(answer, "guests"));
 }
 
@@ -140,7 +140,7 @@ static const char *first_obstacle(const DrainGuest *guest)
 }
 
 /* Sets the guest's byte count and state from its final plan. */
-static void settle(DrainGuest *guest)
+static void finalize_plan(DrainGuest *guest)
 {
     guest->bytes = (guint64)MAX(wire_get_integer(guest->plan, "disk_bytes", 0), 0);
     if (strcmp(wire_get_string(guest->plan, "mode", ""), "live") == 0)
@@ -164,14 +164,14 @@ gboolean drain_plan_guest(Drain *drain, DrainGuest *guest, const char *to, const
         json_decref(guest->plan);
         guest->plan = plan_of_failure(guest, reason);
     }
-    settle(guest);
+    finalize_plan(guest);
     return TRUE;
 }
 
 /* ---- drain ---- */
 
 /* Guests that rules keep together all go to one node, or all stay. */
-static void keep_groups(Drain *drain, const json_t *answers)
+static void keep_groups_together(Drain *drain, const json_t *answers)
 {
     for (guint i = 0; i < drain->guests->len; i++) {
         const DrainGuest *guest = drain->guests->pdata[i];
@@ -191,8 +191,8 @@ static void keep_groups(Drain *drain, const json_t *answers)
 
 /* Picks the best node whose own check finds no obstacle. If there is none, reports the
  * obstacles of the best node. */
-static gboolean plan_best(Drain *drain, DrainGuest *guest, PlacementAnswer placed,
-                          GError **error)
+static gboolean plan_best_node(Drain *drain, DrainGuest *guest, PlacementAnswer placed,
+                               GError **error)
 {
     g_autoptr(json_t) first = NULL;
     g_autoptr(GString) passed = g_string_new(NULL);
@@ -216,9 +216,10 @@ static gboolean plan_best(Drain *drain, DrainGuest *guest, PlacementAnswer place
     return TRUE;
 }
 
-static gboolean plan_away(Drain *drain, GError **error)
+static gboolean plan_evacuation(Drain *drain, GError **error)
 {
-    g_autoptr(json_t) list = drain_ask(drain, drain->own, "guest.list", NULL, error);
+    g_autoptr(json_t) list =
+        drain_call_with_retry(drain, drain->own, "guest.list", NULL, error);
     const json_t *objects = json_object_get(list, "guests");
     const WireStrings only = drain->params.guests;
     JSON_EACH (object, objects)
@@ -238,15 +239,15 @@ static gboolean plan_away(Drain *drain, GError **error)
         g_autofree char *doing =
             g_strdup_printf("planning, %u of %u guests", i + 1, drain->guests->len);
         job_progress(drain->job, -1, doing);
-        if (!plan_best(drain, drain->guests->pdata[i],
-                       placement_answer(json_array_get(answers, i)), error))
+        if (!plan_best_node(drain, drain->guests->pdata[i],
+                            placement_answer(json_array_get(answers, i)), error))
             return FALSE;
         DrainGuest *guest = drain->guests->pdata[i];
-        settle(guest);
+        finalize_plan(guest);
         if (guest->error)
             job_log(drain->job, "%s cannot migrate: %s", guest->id, guest->error);
     }
-    keep_groups(drain, answers);
+    keep_groups_together(drain, answers);
     return answers != NULL;
 }
 
@@ -258,7 +259,8 @@ static json_t *list_cluster(Drain *drain, const GPtrArray *names, gboolean *sile
     json_t *lists = json_object();
     PTR_EACH (const char, name, names) {
         g_autoptr(GError) failure = NULL;
-        g_autoptr(json_t) list = drain_ask(drain, name, "guest.list", NULL, &failure);
+        g_autoptr(json_t) list =
+            drain_call_with_retry(drain, name, "guest.list", NULL, &failure);
         if (list) {
             json_object_set(lists, name, json_object_get(list, "guests"));
             continue;
@@ -286,7 +288,7 @@ static gboolean plan_return(Drain *drain, const json_t *entry, json_t *lists, gb
         DrainGuest *guest = drain_add(drain, object, node);
         if (!plan_one(drain, guest, drain->own, error))
             return FALSE;
-        settle(guest);
+        finalize_plan(guest);
         return TRUE;
     }
     if (!silent) {
@@ -296,18 +298,18 @@ static gboolean plan_return(Drain *drain, const json_t *entry, json_t *lists, gb
     DrainGuest *guest = drain_add(drain, entry, "?");
     guest->to = g_strdup(drain->own);
     guest->plan = plan_of_failure(guest, "it is not found, and not all nodes answer");
-    settle(guest);
+    finalize_plan(guest);
     return TRUE;
 }
 
-static gboolean plan_back(Drain *drain, GError **error)
+static gboolean plan_return_all(Drain *drain, GError **error)
 {
     gboolean silent = FALSE;
     g_autoptr(json_t) wanted = drain_list_read(drain->state, error);
     g_autoptr(GPtrArray) names = wanted ? other_nodes(drain, error) : NULL;
     if (!names)
         return FALSE;
-    g_autoptr(json_t) own = drain_ask(drain, drain->own, "guest.list", NULL, error);
+    g_autoptr(json_t) own = drain_call_with_retry(drain, drain->own, "guest.list", NULL, error);
     if (!own)
         return FALSE;
     g_autoptr(json_t) lists = list_cluster(drain, names, &silent);
@@ -324,14 +326,14 @@ static gboolean plan_back(Drain *drain, GError **error)
 
 /* Fails if the lost node responds. Only the administrator can confirm that a silent host is
  * off, but a running one can be detected. */
-static gboolean is_silent(Drain *drain, GError **error)
+static gboolean check_node_unreachable(Drain *drain, GError **error)
 {
     g_autoptr(PeerBook) book = peer_book_read(error);
     guint port = (guint)wire_get_integer(drain->request->settings, "cluster_port", PEER_PORT);
     job_progress(drain->job, -1, "checking whether the node is off");
     if (!book)
         return FALSE;
-    if (!peer_book_sees(book, drain->lost, port))
+    if (!peer_book_is_reachable(book, drain->lost, port))
         return TRUE;
     return wire_fail(
         error, WIRE_ERROR_STATE,
@@ -340,7 +342,7 @@ static gboolean is_silent(Drain *drain, GError **error)
         drain->lost, drain->own);
 }
 
-static void take_placement(DrainGuest *guest, PlacementAnswer placed)
+static void apply_placement(DrainGuest *guest, PlacementAnswer placed)
 {
     const char *disks = placement_option(json_array_get(placed.nodes, 0)).unreached;
     gboolean is_all = TRUE; /* FALSE: a node with access is unsuitable */
@@ -367,10 +369,11 @@ static void take_placement(DrainGuest *guest, PlacementAnswer placed)
 static gboolean plan_recovery(Drain *drain, GError **error)
 {
     const RecoveryLookParams params = {.node = drain->lost};
-    g_autoptr(json_t) list = is_silent(drain, error)
-                                 ? drain_ask(drain, drain->own, "recovery.look",
-                                             recovery_look_params_json(&params), error)
-                                 : NULL;
+    g_autoptr(json_t) list =
+        check_node_unreachable(drain, error)
+            ? drain_call_with_retry(drain, drain->own, "recovery.look",
+                                    recovery_look_params_json(&params), error)
+            : NULL;
     JSON_MEMBERS (id, object, json_object_get(list, "guests")) {
         DrainGuest *guest = drain_add(drain, object, drain->lost);
         guest->error = g_strdup(wire_get_string(object, "obstacle", NULL));
@@ -380,7 +383,7 @@ static gboolean plan_recovery(Drain *drain, GError **error)
     for (guint i = 0, next = 0; answers && i < drain->guests->len; i++) {
         DrainGuest *guest = drain->guests->pdata[i];
         if (guest->state == DRAIN_WAITS)
-            take_placement(guest, placement_answer(json_array_get(answers, next++)));
+            apply_placement(guest, placement_answer(json_array_get(answers, next++)));
     }
     return answers != NULL;
 }
@@ -393,7 +396,7 @@ static gint by_size(gconstpointer a, gconstpointer b)
     return one->bytes < two->bytes ? -1 : one->bytes > two->bytes ? 1 : 0;
 }
 
-static gint by_size_down(gconstpointer a, gconstpointer b)
+static gint by_size_descending(gconstpointer a, gconstpointer b)
 {
     return by_size(b, a);
 }
@@ -403,13 +406,13 @@ gboolean drain_plan(Drain *drain, GError **error)
     const char *order = drain->params.order;
     gboolean planned = drain->aim    ? drain_arrange(drain, error)
                        : drain->lost ? plan_recovery(drain, error)
-                       : drain->back ? plan_back(drain, error)
-                                     : plan_away(drain, error);
+                       : drain->back ? plan_return_all(drain, error)
+                                     : plan_evacuation(drain, error);
     if (!planned)
         return FALSE;
     if (g_strcmp0(order, "small-first") == 0)
         g_ptr_array_sort(drain->guests, by_size);
     else if (g_strcmp0(order, "large-first") == 0)
-        g_ptr_array_sort(drain->guests, by_size_down);
+        g_ptr_array_sort(drain->guests, by_size_descending);
     return TRUE;
 }

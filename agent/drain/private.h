@@ -62,14 +62,14 @@ json_t *drain_migration(const Drain *drain, const DrainGuest *guest, gboolean pl
 DrainGuest *drain_add(Drain *drain, const json_t *object, const char *from);
 /* Returns the node that runs the guest's task: its source, or its target when recovering from a
  * lost node. */
-const char *drain_doer(const Drain *drain, const DrainGuest *guest);
+const char *drain_executing_node(const Drain *drain, const DrainGuest *guest);
 
 /* plan.c */
 /* Determines the guests, their sources and targets, and each one's obstacles. */
 gboolean drain_plan(Drain *drain, GError **error);
 /* Like drain_call(), but waits while the local agent is starting or busy. */
-json_t *drain_ask(Drain *drain, const char *node, const char *method, json_t *params,
-                  GError **error);
+json_t *drain_call_with_retry(Drain *drain, const char *node, const char *method,
+                              json_t *params, GError **error);
 /* Checks the guest's migration to `to`. If to is NULL, the guest stays, for the given reason.
  * Returns FALSE only if the task was cancelled. */
 gboolean drain_plan_guest(Drain *drain, DrainGuest *guest, const char *to, const char *reason,

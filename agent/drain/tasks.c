@@ -28,7 +28,7 @@ static gboolean check_arrangement(TaskStart *start, GError **error)
     return TRUE;
 }
 
-static void end_mending(Agent *agent, const TaskInfo *info)
+static void on_mend_ended(Agent *agent, const TaskInfo *info)
 {
     ha_manager_note_mending(agent->ha, info);
 }
@@ -69,7 +69,7 @@ const TaskKind drain_task_kinds[] = {
      .migrates = TRUE,
      .run = drain_run,
      .recover = drain_recover,
-     .ended = end_mending},
+     .ended = on_mend_ended},
     {.method = "rule.move",
      .variant = &(const DrainWay){DRAIN_GROUP},
      .lane = TASK_LANE_FREE,

@@ -26,7 +26,7 @@ typedef struct {
     GError *unable; /* why this node cannot filter the target; NULL: it can, or not probed */
     json_t *warnings;
     gboolean on_trial;
-    json_t *to_ask, *ways; /* nodes to query; the result of firewall_ways_ask() */
+    json_t *to_ask, *ways; /* nodes to query; the result of firewall_ways_query() */
 } Change;
 
 static void change_free(Change *change)
@@ -39,13 +39,13 @@ static void change_free(Change *change)
     g_free(change);
 }
 
-static GPtrArray *sentences_new(void)
+static GPtrArray *message_list_new(void)
 {
     return g_ptr_array_new_with_free_func(g_free);
 }
 
-static gboolean object_to(const FirewallEdit *edit, WireErrorCode code, const char *why,
-                          GError **error)
+static gboolean refuse_or_warn(const FirewallEdit *edit, WireErrorCode code, const char *why,
+                               GError **error)
 {
     if (edit->lenient)
         json_array_append_new(edit->warnings, wire_string(why));
@@ -55,11 +55,11 @@ static gboolean object_to(const FirewallEdit *edit, WireErrorCode code, const ch
 /* ---- names ---- */
 
 /* Adds the references that the change breaks to broken, each with the prefix. */
-static void compare_names(const FirewallFile *old_cluster, const FirewallFile *old,
-                          const FirewallFile *cluster, const FirewallFile *file,
-                          const char *prefix, GPtrArray *broken)
+static void find_broken_references(const FirewallFile *old_cluster, const FirewallFile *old,
+                                   const FirewallFile *cluster, const FirewallFile *file,
+                                   const char *prefix, GPtrArray *broken)
 {
-    g_autoptr(GPtrArray) before = sentences_new(), after = sentences_new();
+    g_autoptr(GPtrArray) before = message_list_new(), after = message_list_new();
     firewall_check_names(cluster, file, after);
     if (after->len)
         firewall_check_names(old_cluster, old, before);
@@ -71,17 +71,17 @@ static void compare_names(const FirewallFile *old_cluster, const FirewallFile *o
 typedef struct {
     const FirewallFile *old, *cluster;
     GPtrArray *broken;
-} Users;
+} ReferenceCheck;
 
-static void compare_guest(int number, const char *text, gpointer user)
+static void check_guest_references(int number, const char *text, gpointer user)
 {
-    const Users *users = user;
+    const ReferenceCheck *users = user;
     g_autoptr(FirewallFile) file = firewall_file_parse(text, FIREWALL_GUEST, NULL);
     g_autofree char *prefix = g_strdup_printf("guest %d would be left with the ", number);
-    compare_names(users->old, file, users->cluster, file, prefix, users->broken);
+    find_broken_references(users->old, file, users->cluster, file, prefix, users->broken);
 }
 
-static gboolean loses_names(const FirewallFile *old, const FirewallFile *file)
+static gboolean removes_names(const FirewallFile *old, const FirewallFile *file)
 {
     const FirewallSection *aliases = firewall_section_find(file, FIREWALL_ALIASES, NULL);
     PTR_EACH (const FirewallSection, section, old->sections)
@@ -104,7 +104,7 @@ static json_t *node_names(const Agent *agent)
     return names;
 }
 
-static void compare_users(const Agent *agent, const Users *users)
+static void check_all_references(const Agent *agent, const ReferenceCheck *users)
 {
     g_autoptr(json_t) nodes = node_names(agent);
     JSON_EACH (name, nodes) {
@@ -112,34 +112,35 @@ static void compare_users(const Agent *agent, const Users *users)
             agent->store, firewall_open_trial(agent->firewall), json_string_value(name));
         g_autofree char *prefix =
             g_strdup_printf("%s would be left with the ", json_string_value(name));
-        compare_names(users->old, host, users->cluster, host, prefix, users->broken);
+        find_broken_references(users->old, host, users->cluster, host, prefix, users->broken);
     }
-    firewall_each_guest(agent->firewall, compare_guest, (gpointer)(gintptr)users);
+    firewall_each_guest(agent->firewall, check_guest_references, (gpointer)(gintptr)users);
 }
 
 static gboolean check_names(const Agent *agent, const FirewallEdit *edit,
                             const FirewallFile *old, const FirewallFile *cluster,
                             GError **error)
 {
-    g_autoptr(GPtrArray) broken = sentences_new();
+    g_autoptr(GPtrArray) broken = message_list_new();
     g_autofree char *prefix =
         g_strdup_printf(edit->lenient ? "not in force for %s until that is added: "
                                       : "%s would be left with the ",
                         edit->target->id);
     gboolean of_cluster = edit->target->scope == FIREWALL_CLUSTER;
-    compare_names(of_cluster ? old : cluster, old, cluster, edit->file, prefix, broken);
-    if (of_cluster && loses_names(old, edit->file))
-        compare_users(agent, &(Users){old, cluster, broken});
+    find_broken_references(of_cluster ? old : cluster, old, cluster, edit->file, prefix,
+                           broken);
+    if (of_cluster && removes_names(old, edit->file))
+        check_all_references(agent, &(ReferenceCheck){old, cluster, broken});
     for (guint i = 0; i < broken->len; i++)
-        if (!object_to(edit, WIRE_ERROR_STATE, broken->pdata[i], error))
+        if (!refuse_or_warn(edit, WIRE_ERROR_STATE, broken->pdata[i], error))
             return FALSE;
     return TRUE;
 }
 
 /* ---- enabling ---- */
 
-static gboolean check_able(const Change *change, const FirewallEdit *edit,
-                           const FirewallFile *old, GError **error)
+static gboolean check_can_enable(const Change *change, const FirewallEdit *edit,
+                                 const FirewallFile *old, GError **error)
 {
     FirewallScope scope = change->target.scope;
     if (firewall_option_is_on(old, scope, "enable") ||
@@ -154,8 +155,8 @@ static gboolean check_able(const Change *change, const FirewallEdit *edit,
         : change->unable ? g_strdup_printf("%s cannot be filtered: %s", change->target.id,
                                            change->unable->message)
                          : NULL;
-    return !why ||
-           object_to(edit, older ? WIRE_ERROR_VERSION : WIRE_ERROR_UNAVAILABLE, why, error);
+    return !why || refuse_or_warn(edit, older ? WIRE_ERROR_VERSION : WIRE_ERROR_UNAVAILABLE,
+                                  why, error);
 }
 
 /* ---- the trial ---- */
@@ -200,7 +201,7 @@ static gboolean check_client(Change *change, const json_t *trial, const char *cl
         return wire_fail(error, WIRE_ERROR_BUSY,
                          "an earlier change to the firewall of nodes awaits its confirmation");
     if (change->ways)
-        return firewall_ways_stay_for_program(agent, change->ways, trial, client, error) ||
+        return firewall_ways_check_unattended(agent, change->ways, trial, client, error) ||
                wire_fail_prefix(error, "nothing is changed: ");
     change->to_ask = json_incref(json_object_get(trial, "nodes"));
     return wire_fail(error, WIRE_ERROR_BUSY, "the nodes have not been queried yet");
@@ -264,7 +265,7 @@ static char *edit_text(Change *change, const char *before, GError **error)
                             FIREWALL_CLUSTER_PATH, FIREWALL_CLUSTER);
     const FirewallFile *cluster = other ? other : file;
     if (!edited || !check_names(agent, &edit, old, cluster, error) ||
-        !check_able(change, &edit, old, error))
+        !check_can_enable(change, &edit, old, error))
         return NULL;
     firewall_add_remarks(agent, target, cluster, file, change->warnings);
     g_autofree char *text = firewall_file_print(file);
@@ -320,7 +321,7 @@ static void on_applied(const GError *error, gpointer user)
 
 static void on_stored(guint64 revision, const GError *error, gpointer user);
 
-static void on_ways(gpointer ways, const GError *error, gpointer user)
+static void on_access_paths(gpointer ways, const GError *error, gpointer user)
 {
     Change *change = user;
     change->ways = ways ? ways : json_object();
@@ -331,7 +332,8 @@ static void on_stored(guint64 revision, const GError *error, gpointer user)
 {
     Change *change = user;
     if (change->to_ask && !change->ways) {
-        firewall_ways_ask(change->request->agent, NULL, change->to_ask, on_ways, change);
+        firewall_ways_query(change->request->agent, NULL, change->to_ask, on_access_paths,
+                            change);
         return;
     }
     if (!error) {
@@ -371,9 +373,9 @@ void firewall_change_serve(Request *request, const FirewallChange *kind)
     }
     request->object = g_strdup(target->scope == FIREWALL_NODE ? target->name : target->id);
     if (kind->switches_on && (!target->node || g_str_equal(target->node, agent->node)))
-        firewall_child_ask(agent, "probe",
-                           firewall_ask_json(&(FirewallAsk){target->scope == FIREWALL_GUEST}),
-                           on_probed, change);
+        firewall_child_request(
+            agent, "probe", firewall_ask_json(&(FirewallAsk){target->scope == FIREWALL_GUEST}),
+            on_probed, change);
     else
         on_probed(NULL, NULL, change);
 }
@@ -448,13 +450,13 @@ static void on_trial_ended(guint64 revision, const GError *error, gpointer user)
         firewall_when_applied(request->agent->firewall, on_trial_applied, request);
 }
 
-static void on_confirmed_ways(gpointer result, const GError *unused, gpointer user)
+static void on_confirm_access_paths(gpointer result, const GError *unused, gpointer user)
 {
     Request *request = user;
     g_autoptr(json_t) ways = result;
     GError *error = NULL;
     const json_t *trial = find_confirmed(request, &error);
-    if (trial && firewall_ways_stay_for_person(request->agent, ways, trial, &error))
+    if (trial && firewall_ways_check_interactive(request->agent, ways, trial, &error))
         audit_change(request, build_confirm, on_trial_ended);
     else
         request_fail(request, error);
@@ -467,8 +469,8 @@ void firewall_confirm_serve(Request *request)
     GError *error = NULL;
     const json_t *trial = find_confirmed(request, &error);
     if (trial)
-        firewall_ways_ask(request->agent, firewall_confirm_params(request->params).origin,
-                          json_object_get(trial, "nodes"), on_confirmed_ways, request);
+        firewall_ways_query(request->agent, firewall_confirm_params(request->params).origin,
+                            json_object_get(trial, "nodes"), on_confirm_access_paths, request);
     else
         request_fail(request, error);
 }

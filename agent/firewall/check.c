@@ -18,18 +18,18 @@ typedef struct {
     FirewallTarget target;
     char *iface, *address;
     json_t *nic; /* of a guest: a FirewallNic */
-} End;
+} Endpoint;
 
-static void end_clear(End *end)
+static void end_clear(Endpoint *end)
 {
     firewall_target_clear(&end->target);
     g_free(end->iface);
     g_free(end->address);
     json_decref(end->nic);
 }
-G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(End, end_clear)
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Endpoint, end_clear)
 
-static gboolean is_node(const End *end)
+static gboolean is_node(const Endpoint *end)
 {
     return end->target.id && end->target.scope == FIREWALL_NODE;
 }
@@ -44,10 +44,11 @@ static int family_of(const char *text)
 
 /* ---- the endpoints ---- */
 
-static gboolean find_nic(const Agent *agent, End *end, const char *field, GError **error)
+static gboolean find_nic(const Agent *agent, Endpoint *end, const char *field, GError **error)
 {
     g_autoptr(GuestSpec) spec = firewall_guest_spec(agent->store, &end->target);
-    g_autoptr(json_t) nics = json_array(), allotted = firewall_allotted(agent->store);
+    g_autoptr(json_t) nics = json_array(),
+                      allotted = firewall_allocated_addresses(agent->store);
     g_autofree char *number = g_strdup_printf("%d", end->target.number);
     if (spec)
         firewall_add_nics(nics, "", spec);
@@ -66,8 +67,8 @@ static gboolean find_nic(const Agent *agent, End *end, const char *field, GError
 }
 
 /* address is the one given explicitly for this end, or NULL. */
-static gboolean find_end(const Agent *agent, const char *field, const char *text,
-                         const char *address, End *end, GError **error)
+static gboolean resolve_endpoint(const Agent *agent, const char *field, const char *text,
+                                 const char *address, Endpoint *end, GError **error)
 {
     g_auto(GStrv) halves = g_strsplit(text, ":", 2);
     end->address = g_strdup(address ? address : family_of(text) ? text : NULL);
@@ -84,23 +85,24 @@ static gboolean find_end(const Agent *agent, const char *field, const char *text
     return is_node(end) || find_nic(agent, end, field, error);
 }
 
-static void take_address(End *end, const json_t *texts, int family)
+static void pick_address(Endpoint *end, const json_t *texts, int family)
 {
     JSON_EACH (text, texts)
         if (!end->address && family_of(json_string_value(text)) == family)
             end->address = g_strdup(json_string_value(text));
 }
 
-static void address_guest(const Agent *agent, End *end, int family)
+static void resolve_guest_address(const Agent *agent, Endpoint *end, int family)
 {
     const Guest *guest = end->nic ? guest_table_find(agent->guests, end->target.id) : NULL;
     g_autoptr(json_t) seen = wire_array_of(guest ? guest->summary->addresses : NULL);
-    take_address(end, json_object_get(end->nic, "addresses"), family);
-    take_address(end, seen, family);
+    pick_address(end, json_object_get(end->nic, "addresses"), family);
+    pick_address(end, seen, family);
 }
 
 /* Other nodes are assumed to have the same interfaces as this one. */
-static void address_node(const Agent *agent, End *end, const End *other, int family)
+static void resolve_node_address(const Agent *agent, Endpoint *end, const Endpoint *other,
+                                 int family)
 {
     g_autofree char *iface = NULL, *own = NULL;
     if (!is_node(end))
@@ -110,13 +112,13 @@ static void address_node(const Agent *agent, End *end, const End *other, int fam
     firewall_site_facing(agent, other->address, family, &iface, &own);
     if (!end->address && g_str_equal(end->target.name, agent->node))
         end->address = g_steal_pointer(&own);
-    take_address(end, json_object_get(node, "addresses"), family);
+    pick_address(end, json_object_get(node, "addresses"), family);
     if (!end->iface)
         end->iface = g_strdup(
             bridge && g_str_equal(other->target.node, end->target.name) ? bridge : iface);
 }
 
-static gboolean put_address(End *end, int family, const char *option, FirewallRange *range,
+static gboolean put_address(Endpoint *end, int family, const char *option, FirewallRange *range,
                             json_t *remarks, GError **error)
 {
     if (!end->address) {
@@ -165,11 +167,11 @@ typedef struct {
     json_t *steps;
     json_t *deciding; /* the last step that filters, else the first */
     gboolean rejects_incoming;
-} Walk;
+} PacketTrace;
 
 /* If step is NULL, nothing filters there and reason says why. Returns whether the packet
  * passes. */
-static gboolean add_step(Walk *walk, const char *at, FirewallDirection direction,
+static gboolean add_step(PacketTrace *walk, const char *at, FirewallDirection direction,
                          const FirewallStep *step, const char *reason)
 {
     const FirewallOrigin *origin = step ? step->origin : NULL;
@@ -188,8 +190,8 @@ static gboolean add_step(Walk *walk, const char *at, FirewallDirection direction
     return !step || step->verdict == FIREWALL_ACCEPT;
 }
 
-static gboolean pass_node(Walk *walk, const char *node, const char *iface,
-                          FirewallDirection direction)
+static gboolean trace_node(PacketTrace *walk, const char *node, const char *iface,
+                           FirewallDirection direction)
 {
     g_autofree char *path = firewall_node_path(node), *at = g_strconcat("node/", node, NULL);
     g_autoptr(FirewallFile) host = firewall_file(
@@ -202,10 +204,11 @@ static gboolean pass_node(Walk *walk, const char *node, const char *iface,
                     policy->node[FIREWALL_IN] ? "no FORWARD rules" : "its firewall is off");
 }
 
-static gboolean pass(Walk *walk, const End *end, FirewallDirection direction)
+static gboolean trace_endpoint(PacketTrace *walk, const Endpoint *end,
+                               FirewallDirection direction)
 {
     if (!end->nic)
-        return !is_node(end) || pass_node(walk, end->target.name, end->iface, direction);
+        return !is_node(end) || trace_node(walk, end->target.name, end->iface, direction);
     g_autoptr(FirewallFile) file =
         firewall_file(walk->agent->store, NULL, end->target.path, FIREWALL_GUEST);
     const FirewallNic nic = firewall_nic(end->nic);
@@ -220,12 +223,13 @@ static gboolean pass(Walk *walk, const End *end, FirewallDirection direction)
                     firewall_chain_decide(port.chains[direction], &walk->packet), "");
 }
 
-static json_t *walk_between(Walk *walk, const End *from, const End *to, gboolean routed)
+static json_t *trace_between(PacketTrace *walk, const Endpoint *from, const Endpoint *to,
+                             gboolean routed)
 {
-    if (pass(walk, from, FIREWALL_OUT) &&
+    if (trace_endpoint(walk, from, FIREWALL_OUT) &&
         (!routed ||
-         pass_node(walk, walk->agent->node, firewall_nic(from->nic).bridge, FIREWALL_FORWARD)))
-        (void)pass(walk, to, FIREWALL_IN);
+         trace_node(walk, walk->agent->node, firewall_nic(from->nic).bridge, FIREWALL_FORWARD)))
+        (void)trace_endpoint(walk, to, FIREWALL_IN);
     json_t *answer = json_pack("{s:s,s:s,s:O}", "source", from->address, "dest", to->address,
                                "steps", walk->steps);
     (void)json_object_update(answer, walk->deciding);
@@ -234,16 +238,16 @@ static json_t *walk_between(Walk *walk, const End *from, const End *to, gboolean
 
 static json_t *check(const Agent *agent, const FirewallCheckParams *params, GError **error)
 {
-    g_auto(End) from = {0}, to = {0};
+    g_auto(Endpoint) from = {0}, to = {0};
     g_autoptr(json_t) site = firewall_site_read(agent), steps = json_array(),
                       remarks = json_array();
     g_autoptr(FirewallFile) cluster =
         firewall_file(agent->store, firewall_open_trial(agent->firewall), FIREWALL_CLUSTER_PATH,
                       FIREWALL_CLUSTER);
-    Walk walk = {agent, cluster, firewall_site(site), .steps = steps};
+    PacketTrace walk = {agent, cluster, firewall_site(site), .steps = steps};
     if (!read_service(params->service, &walk.packet, error) ||
-        !find_end(agent, "from", params->from, params->source, &from, error) ||
-        !find_end(agent, "to", params->to, params->dest, &to, error))
+        !resolve_endpoint(agent, "from", params->from, params->source, &from, error) ||
+        !resolve_endpoint(agent, "to", params->to, params->dest, &to, error))
         return NULL;
     if (!from.target.id && !to.target.id && !params->routed)
         return wire_fail_field_null(
@@ -253,14 +257,14 @@ static json_t *check(const Agent *agent, const FirewallCheckParams *params, GErr
     int family = family_of(from.address ? from.address : to.address);
     if (!family || firewall_protocol_is_icmp(walk.packet.protocol))
         family = walk.packet.protocol == IPPROTO_ICMPV6 ? 6 : 4;
-    address_guest(agent, &from, family);
-    address_guest(agent, &to, family);
-    address_node(agent, &from, &to, family);
-    address_node(agent, &to, &from, family);
+    resolve_guest_address(agent, &from, family);
+    resolve_guest_address(agent, &to, family);
+    resolve_node_address(agent, &from, &to, family);
+    resolve_node_address(agent, &to, &from, family);
     if (!put_address(&from, family, "source", &walk.packet.source, remarks, error) ||
         !put_address(&to, family, "dest", &walk.packet.dest, remarks, error))
         return NULL;
-    json_t *answer = walk_between(&walk, &from, &to, params->routed);
+    json_t *answer = trace_between(&walk, &from, &to, params->routed);
     if (to.nic && walk.rejects_incoming)
         json_array_append_new(remarks, json_string(FIREWALL_NO_ANSWER));
     json_object_set(answer, "remarks", remarks);

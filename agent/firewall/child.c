@@ -23,15 +23,15 @@ enum { DEADLINE = 150000 /* ms */, REQUEST_MAX = 1 << 28, UNDO_TRIES = 30 };
 typedef struct {
     const char *what;
     char *params;
-} Question;
+} ChildRequest;
 
-static void question_free(gpointer data)
+static void child_request_free(gpointer data)
 {
-    g_free(((Question *)data)->params);
+    g_free(((ChildRequest *)data)->params);
     g_free(data);
 }
 
-static gboolean run_child(const Question *question, int input, int output, GError **error)
+static gboolean run_child(const ChildRequest *question, int input, int output, GError **error)
 {
     const char *const arguments[] = {"gantryd", "firewall", question->what, NULL};
     struct pollfd end = {.events = POLLIN};
@@ -49,9 +49,9 @@ static gboolean run_child(const Question *question, int input, int output, GErro
     return TRUE;
 }
 
-static gpointer ask(gpointer data, GError **error)
+static gpointer run_request(gpointer data, GError **error)
 {
-    const Question *question = data;
+    const ChildRequest *question = data;
     int input = io_memory_file("request", question->params),
         output = io_memory_file("answer", "");
     gboolean ended = run_child(question, input, output, error);
@@ -70,18 +70,19 @@ static gpointer ask(gpointer data, GError **error)
     return answer->error ? wire_pass_null(error, &answer->error) : json_incref(answer->result);
 }
 
-void firewall_child_ask(Agent *agent, const char *what, json_t *params, WorkerDone done,
-                        gpointer user)
+void firewall_child_request(Agent *agent, const char *what, json_t *params, WorkerDone done,
+                            gpointer user)
 {
     g_autofree char *key = g_strconcat("the firewall's ", what, NULL);
-    Question *question = g_new(Question, 1);
-    *question = (Question){what, params ? json_dumps(params, JSON_COMPACT) : g_strdup("{}")};
+    ChildRequest *question = g_new(ChildRequest, 1);
+    *question =
+        (ChildRequest){what, params ? json_dumps(params, JSON_COMPACT) : g_strdup("{}")};
     json_decref(params);
     worker_submit(agent->workers, &(WorkerJob){.key = key,
                                                .deadline = DEADLINE,
-                                               .run = ask,
+                                               .run = run_request,
                                                .data = question,
-                                               .free_data = question_free,
+                                               .free_data = child_request_free,
                                                .free_result = wire_json_free,
                                                .done = done,
                                                .user = user});

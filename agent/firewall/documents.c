@@ -35,7 +35,8 @@ static gboolean is_node(const Agent *agent, const char *name)
            (json_object_size(node) && !json_object_get(node, "removed"));
 }
 
-static FirewallTarget of_guest(GuestKind kind, int number, const char *name, const char *node)
+static FirewallTarget guest_target(GuestKind kind, int number, const char *name,
+                                   const char *node)
 {
     return (FirewallTarget){FIREWALL_GUEST,
                             g_strdup_printf("%s/%d", guest_kind_name(kind), number),
@@ -47,8 +48,8 @@ static FirewallTarget of_guest(GuestKind kind, int number, const char *name, con
 }
 
 /* Finds a guest in the store: one on another node, or one still being created. */
-static gboolean find_stored(const Agent *agent, const char *text, FirewallTarget *target,
-                            GError **error)
+static gboolean find_stored_guest(const Agent *agent, const char *text, FirewallTarget *target,
+                                  GError **error)
 {
     g_autoptr(json_t) all = guest_table_all(agent->guests, NULL);
     const json_t *found = NULL;
@@ -68,8 +69,8 @@ static gboolean find_stored(const Agent *agent, const char *text, FirewallTarget
     if (!guest_id_parse(wire_get_string(found, "id", ""), &kind, &number))
         return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "target",
                                "there is no guest or node '%s'", text);
-    *target = of_guest(kind, number, wire_get_string(found, "name", ""),
-                       wire_get_string(found, "node", ""));
+    *target = guest_target(kind, number, wire_get_string(found, "name", ""),
+                           wire_get_string(found, "node", ""));
     return TRUE;
 }
 
@@ -78,8 +79,9 @@ static gboolean find_guest(const Agent *agent, const char *text, FirewallTarget 
 {
     const Guest *guest = guest_table_resolve(agent->guests, text, NULL);
     if (!guest)
-        return find_stored(agent, text, target, error);
-    *target = of_guest(guest->summary->kind, guest->number, guest->summary->name, agent->node);
+        return find_stored_guest(agent, text, target, error);
+    *target =
+        guest_target(guest->summary->kind, guest->number, guest->summary->name, agent->node);
     return TRUE;
 }
 
@@ -109,7 +111,7 @@ gboolean firewall_target_find(const Agent *agent, const char *text, FirewallTarg
 
 /* ---- texts ---- */
 
-static const char *member_at(const char *path)
+static const char *text_member_for_path(const char *path)
 {
     return g_str_has_prefix(path, FIREWALL_FOLDER "/") ? "text" : FIREWALL_GUEST_MEMBER;
 }
@@ -118,7 +120,7 @@ char *firewall_text(const Store *store, const json_t *trial, const char *path)
 {
     g_autoptr(json_t) document = document_read(store, path, NULL);
     return g_strdup(wire_get_string(firewall_trial(trial).texts, path,
-                                    wire_get_string(document, member_at(path), "")));
+                                    wire_get_string(document, text_member_for_path(path), "")));
 }
 
 FirewallFile *firewall_file(const Store *store, const json_t *trial, const char *path,
@@ -144,9 +146,9 @@ void firewall_put(const Store *store, StoreTransaction *transaction, const char 
 {
     g_autoptr(json_t) document = document_read(store, path, NULL);
     if (*text)
-        json_object_set_new(document, member_at(path), wire_string(text));
+        json_object_set_new(document, text_member_for_path(path), wire_string(text));
     else
-        (void)json_object_del(document, member_at(path));
+        (void)json_object_del(document, text_member_for_path(path));
     if (!g_str_has_prefix(path, FIREWALL_FOLDER "/")) {
         g_autofree char *claim = g_path_get_dirname(path); /* the guest may be being deleted */
         document_require(store, transaction, claim);
@@ -173,7 +175,7 @@ GuestSpec *firewall_guest_spec(const Store *store, const FirewallTarget *guest)
     return text ? guest_driver_of(guest->kind)->read_spec(text, NULL) : NULL;
 }
 
-static json_t *member_or(json_t *object, const char *name, json_t *empty)
+static json_t *ensure_member(json_t *object, const char *name, json_t *empty)
 {
     if (json_object_get(object, name))
         json_decref(empty);
@@ -183,19 +185,19 @@ static json_t *member_or(json_t *object, const char *name, json_t *empty)
 }
 
 /* The document's path ends with the address. */
-static gboolean add_allotted(const StoreDocument *document, gpointer all)
+static gboolean add_allocated_address(const StoreDocument *document, gpointer all)
 {
     g_autoptr(json_t) entry = document_parse(document->content);
     g_autofree char *number = g_strdup_printf("%d", (int)wire_get_integer(entry, "guest", 0));
-    json_array_append_new(member_or(member_or(all, number, json_object()),
-                                    wire_get_string(entry, "mac", ""), json_array()),
+    json_array_append_new(ensure_member(ensure_member(all, number, json_object()),
+                                        wire_get_string(entry, "mac", ""), json_array()),
                           wire_string(strrchr(document->path, '/') + 1));
     return TRUE;
 }
 
-json_t *firewall_allotted(const Store *store)
+json_t *firewall_allocated_addresses(const Store *store)
 {
     json_t *all = json_object();
-    store_each(store, FIREWALL_ALLOTTED_FOLDER, add_allotted, all);
+    store_each(store, FIREWALL_ALLOTTED_FOLDER, add_allocated_address, all);
     return all;
 }

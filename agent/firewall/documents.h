@@ -58,7 +58,7 @@ char *firewall_digest(const char *text);
 GuestSpec *firewall_guest_spec(const Store *store, const FirewallTarget *guest);
 /* Returns the addresses allocated by virtual networks as a new object keyed by guest number, as
  * in FirewallPlanned. */
-json_t *firewall_allotted(const Store *store);
+json_t *firewall_allocated_addresses(const Store *store);
 
 /* Adds a write of text to the transaction, conditional on the document being unchanged from the
  * local copy. */

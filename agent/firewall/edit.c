@@ -11,7 +11,8 @@
 enum { PROBLEMS_TOLD = 5 };
 
 /* Attributes the error to that parameter. */
-static gboolean blame(const char *field, const char *text, GError **failure, GError **error)
+static gboolean fail_for_field(const char *field, const char *text, GError **failure,
+                               GError **error)
 {
     return wire_fail_field(error, wire_error_code(*failure), field, "'%s': %s", text,
                            (*failure)->message);
@@ -22,7 +23,7 @@ static gboolean parse(const FirewallEdit *edit, FirewallSectionKind kind, const 
 {
     g_autoptr(GError) failure = NULL;
     return firewall_line_parse(edit->file, kind, text, line, &failure) ||
-           blame(field, text, &failure, error);
+           fail_for_field(field, text, &failure, error);
 }
 
 /* ---- rules ---- */

@@ -25,8 +25,8 @@ enum { VERIFY_SECONDS = 10, ASK_PORTION = 1000, ASK_DEADLINE = 10000 /* ms */ };
 typedef struct {
     char *text;
     gboolean enabled;
-    char *asked; /* its state at the last port query; see stamp_of() */
-} Ruled;
+    char *asked; /* its state at the last port query; see ports_fingerprint() */
+} GuestRules;
 
 typedef struct {
     FirewallApplied done;
@@ -55,24 +55,24 @@ struct Firewall {
     guint trial_timer;
 };
 
-static void ruled_free(gpointer data)
+static void guest_rules_free(gpointer data)
 {
-    Ruled *ruled = data;
+    GuestRules *ruled = data;
     g_free(ruled->text);
     g_free(ruled->asked);
     g_free(ruled);
 }
 
-static void go_on(Firewall *firewall);
+static void apply_if_dirty(Firewall *firewall);
 
 static gboolean on_idle(gpointer user)
 {
     ((Firewall *)user)->idle = 0;
-    go_on(user);
+    apply_if_dirty(user);
     return G_SOURCE_REMOVE;
 }
 
-static void changed(Firewall *firewall)
+static void schedule_apply(Firewall *firewall)
 {
     firewall->dirty = TRUE;
     if (!firewall->idle)
@@ -108,7 +108,7 @@ static gboolean on_trial_over(gpointer user)
             "rules are back",
             agent->node, FIREWALL_TRIAL_SECONDS);
     if (firewall->trial_in_force || firewall->busy)
-        changed(firewall);
+        schedule_apply(firewall);
     firewall->trial_in_force = firewall->trial_end = 0;
     store_commit(agent->store, document_replace(agent->store, FIREWALL_TRIAL_PATH, NULL), NULL,
                  NULL);
@@ -148,13 +148,13 @@ static gboolean read_guest(Firewall *firewall, int number, const StoreDocument *
 {
     g_autoptr(json_t) words = document ? document_parse(document->content) : NULL;
     const char *text = wire_get_string(words, FIREWALL_GUEST_MEMBER, NULL);
-    Ruled *old = g_tree_lookup(firewall->guests, GINT_TO_POINTER(number));
+    GuestRules *old = g_tree_lookup(firewall->guests, GINT_TO_POINTER(number));
     if (!text || (old && g_str_equal(old->text, text)))
         return !text && g_tree_remove(firewall->guests, GINT_TO_POINTER(number));
     g_autoptr(FirewallFile) file = firewall_file_parse(text, FIREWALL_GUEST, NULL);
-    Ruled *ruled = g_new(Ruled, 1);
-    *ruled = (Ruled){g_strdup(text), firewall_guest_is_on(NULL, file),
-                     old ? g_steal_pointer(&old->asked) : NULL};
+    GuestRules *ruled = g_new(GuestRules, 1);
+    *ruled = (GuestRules){g_strdup(text), firewall_guest_is_on(NULL, file),
+                          old ? g_steal_pointer(&old->asked) : NULL};
     g_tree_insert(firewall->guests, GINT_TO_POINTER(number), ruled);
     return TRUE;
 }
@@ -168,7 +168,7 @@ static void on_guest_document(const char *path, const StoreDocument *document, g
     if (number && (g_str_equal(rest, "/gantry")
                        ? read_guest(firewall, number, document)
                        : g_tree_lookup(firewall->guests, GINT_TO_POINTER(number)) != NULL))
-        changed(firewall);
+        schedule_apply(firewall);
 }
 
 static gboolean add_guest_document(const StoreDocument *document, gpointer user)
@@ -183,14 +183,14 @@ static void on_rules(const char *path, const StoreDocument *document, guint64 re
 {
     g_clear_pointer(&((Firewall *)user)->site, wire_json_free);
     read_trial(user);
-    changed(user);
+    schedule_apply(user);
 }
 
-static void on_allotted(const char *path, const StoreDocument *document, guint64 revision,
-                        gpointer user)
+static void on_addresses_changed(const char *path, const StoreDocument *document,
+                                 guint64 revision, gpointer user)
 {
     if (((Firewall *)user)->filtered)
-        changed(user);
+        schedule_apply(user);
 }
 
 void firewall_each_guest(const Firewall *firewall,
@@ -199,8 +199,8 @@ void firewall_each_guest(const Firewall *firewall,
 {
     for (GTreeNode *node = g_tree_node_first(firewall->guests); node;
          node = g_tree_node_next(node))
-        each(GPOINTER_TO_INT(g_tree_node_key(node)), ((Ruled *)g_tree_node_value(node))->text,
-             user);
+        each(GPOINTER_TO_INT(g_tree_node_key(node)),
+             ((GuestRules *)g_tree_node_value(node))->text, user);
 }
 
 /* ---- the plan ---- */
@@ -260,10 +260,10 @@ static json_t *make_update(Firewall *firewall)
     g_auto(Texts) stored = read_texts(agent, NULL), tried = read_texts(agent, open);
     g_autoptr(json_t) guests = json_object(), others = json_array();
     g_autoptr(json_t) allotted =
-        g_tree_nnodes(firewall->guests) ? firewall_allotted(agent->store) : NULL;
+        g_tree_nnodes(firewall->guests) ? firewall_allocated_addresses(agent->store) : NULL;
     for (GTreeNode *node = g_tree_node_first(firewall->guests); node;
          node = g_tree_node_next(node)) {
-        Ruled *ruled = g_tree_node_value(node);
+        GuestRules *ruled = g_tree_node_value(node);
         if (ruled->enabled && (stored.guests || tried.guests))
             plan_guest(agent, GPOINTER_TO_INT(g_tree_node_key(node)), ruled->text, allotted,
                        guests, others);
@@ -286,7 +286,7 @@ static json_t *make_update(Firewall *firewall)
 
 /* ---- applying ---- */
 
-static void answer(GArray **waiters, const GError *error)
+static void notify_waiters(GArray **waiters, const GError *error)
 {
     g_autoptr(GArray) these = *waiters;
     *waiters = g_array_new(FALSE, FALSE, sizeof(Waiter));
@@ -294,7 +294,7 @@ static void answer(GArray **waiters, const GError *error)
         g_array_index(these, Waiter, i).done(error, g_array_index(these, Waiter, i).user);
 }
 
-static void tell_problems(Firewall *firewall, const GError *error)
+static void report_problems(Firewall *firewall, const GError *error)
 {
     Agent *agent = firewall->agent;
     json_array_clear(firewall->problems);
@@ -315,14 +315,14 @@ static void tell_problems(Firewall *firewall, const GError *error)
 static void on_links(gpointer user)
 {
     g_clear_pointer(&((Firewall *)user)->site, wire_json_free);
-    changed(user);
+    schedule_apply(user);
 }
 
 static void on_verified(gpointer result, const GError *error, gpointer user)
 {
     json_decref(result);
     if (error)
-        changed(user);
+        schedule_apply(user);
 }
 
 static gboolean needs_ports(Firewall *firewall, GPtrArray *asks);
@@ -335,9 +335,9 @@ static gboolean on_verify(gpointer user)
     if (firewall->failed || !json_equal(site, firewall->site))
         on_links(firewall);
     else if (needs_ports(firewall, NULL))
-        changed(firewall);
+        schedule_apply(firewall);
     else if (!firewall->busy)
-        firewall_child_ask(firewall->agent, "verify", NULL, on_verified, firewall);
+        firewall_child_request(firewall->agent, "verify", NULL, on_verified, firewall);
     return G_SOURCE_CONTINUE;
 }
 
@@ -357,9 +357,9 @@ static void set_active(Firewall *firewall, gboolean active)
 static void end_round(Firewall *firewall, const GError *error)
 {
     firewall->busy = FALSE;
-    answer(&firewall->served, error);
+    notify_waiters(&firewall->served, error);
     if (firewall->dirty)
-        changed(firewall);
+        schedule_apply(firewall);
 }
 
 static void on_applied(gpointer result, const GError *error, gpointer user)
@@ -375,7 +375,7 @@ static void on_applied(gpointer result, const GError *error, gpointer user)
     if (in_force && !firewall->trial_in_force &&
         g_strcmp0(in_force, firewall_trial(firewall->trial).id) == 0)
         firewall->trial_in_force = g_get_monotonic_time();
-    tell_problems(firewall, error);
+    report_problems(firewall, error);
     end_round(firewall, error);
 }
 
@@ -389,7 +389,7 @@ static void apply(Firewall *firewall)
         return;
     }
     set_active(firewall, TRUE);
-    firewall_child_ask(firewall->agent, "apply", update, on_applied, firewall);
+    firewall_child_request(firewall->agent, "apply", update, on_applied, firewall);
 }
 
 /* ---- ports of running guests: hooks also report them, but only at start ---- */
@@ -406,7 +406,7 @@ typedef struct {
     GStrv lxc_paths;
 } Asking;
 
-static void ask_free(gpointer data)
+static void port_query_free(gpointer data)
 {
     Ask *ask = data;
     g_free(ask->native);
@@ -414,7 +414,7 @@ static void ask_free(gpointer data)
     g_free(ask);
 }
 
-static void asking_free(gpointer data)
+static void port_query_batch_free(gpointer data)
 {
     Asking *asking = data;
     g_ptr_array_unref(asking->asks);
@@ -424,7 +424,7 @@ static void asking_free(gpointer data)
 }
 
 /* Returns a stamp that changes whenever the guest's ports may have changed. */
-static char *stamp_of(const GuestSummary *summary)
+static char *ports_fingerprint(const GuestSummary *summary)
 {
     return g_strdup_printf("%" G_GINT64_FORMAT " %" G_GUINT64_FORMAT " %d %d", summary->started,
                            summary->definition, summary->state, summary->pending);
@@ -437,14 +437,14 @@ static gboolean needs_ports(Firewall *firewall, GPtrArray *asks)
     const GuestTable *table = firewall->agent->guests;
     for (GTreeNode *node = g_tree_node_first(firewall->guests); node;
          node = g_tree_node_next(node)) {
-        const Ruled *ruled = g_tree_node_value(node);
+        const GuestRules *ruled = g_tree_node_value(node);
         int number = GPOINTER_TO_INT(g_tree_node_key(node));
         GuestKind kind;
         const char *native = ruled->enabled ? guest_table_native(table, number, &kind) : NULL;
         const Guest *guest = native ? guest_table_find_native(table, native) : NULL;
         if (!guest || guest->stale_since || !guest_state_is_active(guest->summary->state))
             continue;
-        g_autofree char *stamp = stamp_of(guest->summary);
+        g_autofree char *stamp = ports_fingerprint(guest->summary);
         if (g_strcmp0(stamp, ruled->asked) == 0)
             continue;
         if (!asks)
@@ -488,8 +488,8 @@ static void on_ports(gpointer result, const GError *error, gpointer user)
     g_autoptr(json_t) ports = result;
     (void)json_array_extend(firewall->nics, json_object_get(ports, "nics"));
     JSON_MEMBERS (number, stamp, ports_of(ports).stamps) {
-        Ruled *ruled = g_tree_lookup(firewall->guests,
-                                     GINT_TO_POINTER((int)g_ascii_strtoll(number, NULL, 10)));
+        GuestRules *ruled = g_tree_lookup(
+            firewall->guests, GINT_TO_POINTER((int)g_ascii_strtoll(number, NULL, 10)));
         if (ruled) {
             g_free(ruled->asked);
             ruled->asked = g_strdup(json_string_value(stamp));
@@ -508,7 +508,7 @@ static void on_ports(gpointer result, const GError *error, gpointer user)
 }
 
 /* Starts the next apply. If the store cannot be read, the kernel keeps its current rules. */
-static void go_on(Firewall *firewall)
+static void apply_if_dirty(Firewall *firewall)
 {
     const Agent *agent = firewall->agent;
     g_autoptr(GError) error = NULL;
@@ -524,7 +524,7 @@ static void go_on(Firewall *firewall)
         end_round(firewall, error);
         return;
     }
-    g_autoptr(GPtrArray) asks = g_ptr_array_new_with_free_func(ask_free);
+    g_autoptr(GPtrArray) asks = g_ptr_array_new_with_free_func(port_query_free);
     g_auto(Texts) texts = read_texts(agent, firewall_open_trial(firewall));
     if (!texts.guests || !needs_ports(firewall, asks)) {
         apply(firewall);
@@ -537,7 +537,7 @@ static void go_on(Firewall *firewall)
                                                .deadline = ASK_DEADLINE,
                                                .run = ask_ports,
                                                .data = asking,
-                                               .free_data = asking_free,
+                                               .free_data = port_query_batch_free,
                                                .free_result = wire_json_free,
                                                .done = on_ports,
                                                .user = firewall});
@@ -549,7 +549,7 @@ void firewall_when_applied(Firewall *firewall, FirewallApplied done, gpointer us
 {
     const Waiter waiter = {done, user};
     g_array_append_val(firewall->waiting, waiter);
-    changed(firewall);
+    schedule_apply(firewall);
 }
 
 gboolean firewall_is_active(const Firewall *firewall)
@@ -590,9 +590,9 @@ Firewall *firewall_new(Agent *agent)
         .watches = {store_watch(agent->store, FIREWALL_FOLDER, on_rules, firewall, NULL),
                     store_watch(agent->store, GUEST_DOCUMENTS_FOLDER, on_guest_document,
                                 firewall, NULL),
-                    store_watch(agent->store, FIREWALL_ALLOTTED_FOLDER, on_allotted, firewall,
-                                NULL)},
-        .guests = g_tree_new_full(by_number, NULL, NULL, ruled_free),
+                    store_watch(agent->store, FIREWALL_ALLOTTED_FOLDER, on_addresses_changed,
+                                firewall, NULL)},
+        .guests = g_tree_new_full(by_number, NULL, NULL, guest_rules_free),
         .nics = json_array(),
         .problems = json_array(),
         .waiting = g_array_new(FALSE, FALSE, sizeof(Waiter)),
@@ -609,8 +609,8 @@ void firewall_free(Firewall *firewall)
     if (!firewall)
         return;
     wire_error_set(&error, WIRE_ERROR_CANCELLED, "the agent is stopping");
-    answer(&firewall->served, error);
-    answer(&firewall->waiting, error);
+    notify_waiters(&firewall->served, error);
+    notify_waiters(&firewall->waiting, error);
     for (size_t i = 0; i < G_N_ELEMENTS(firewall->watches); i++)
         store_unwatch(firewall->agent->store, firewall->watches[i]);
     set_active(firewall, FALSE);

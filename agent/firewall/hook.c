@@ -33,7 +33,8 @@ static gboolean fetch_rules(const char *native, const char *name, GError **error
 }
 
 /* name is set for a guest whose native identifier differs between nodes, otherwise NULL. */
-static gboolean hold(const char *native, const char *name, gboolean *held, GError **error)
+static gboolean hold_guest_traffic(const char *native, const char *name, gboolean *held,
+                                   GError **error)
 {
     if (!fetch_rules(native, name, error))
         return FALSE;
@@ -41,7 +42,7 @@ static gboolean hold(const char *native, const char *name, gboolean *held, GErro
     return !*held || firewall_hold(native, error);
 }
 
-static gboolean for_vm(const GuestDriver *driver, const char *what, GError **error)
+static gboolean run_vm_hook(const GuestDriver *driver, const char *what, GError **error)
 {
     g_autoptr(GString) xml = io_read_rest(STDIN_FILENO, XML_MAX);
     g_autoptr(GuestSpec) spec = driver->read_spec(xml ? xml->str : "", error);
@@ -49,18 +50,18 @@ static gboolean for_vm(const GuestDriver *driver, const char *what, GError **err
     if (!spec || !spec->uuid)
         return spec != NULL;
     if (g_str_equal(what, "hold"))
-        return !spec->nics || hold(spec->uuid, NULL, &held, error);
+        return !spec->nics || hold_guest_traffic(spec->uuid, NULL, &held, error);
     return firewall_release(spec->uuid, g_str_equal(what, "release") ? spec : NULL, error);
 }
 
-static gboolean for_container(const GuestDriver *driver, GError **error)
+static gboolean run_container_hook(const GuestDriver *driver, GError **error)
 {
     const char *config = g_getenv("LXC_CONFIG_FILE");
     g_autofree char *native = g_path_get_dirname(config ? config : "");
     g_autofree char *name = g_path_get_basename(native), *path = g_path_get_dirname(native);
     const GuestSettings settings = {.lxc_paths = (const char *const[]){path, NULL}};
     gboolean held;
-    if (!hold(native, name, &held, error))
+    if (!hold_guest_traffic(native, name, &held, error))
         return FALSE;
     if (!held || !firewall_detach())
         return TRUE;
@@ -76,7 +77,8 @@ int firewall_hook_main(const char *what, const char *kind)
     if (!guest_kind_from_name(kind, &which))
         return 2;
     const GuestDriver *driver = guest_driver_of(which);
-    if (driver->native_is_unique ? for_vm(driver, what, &error) : for_container(driver, &error))
+    if (driver->native_is_unique ? run_vm_hook(driver, what, &error)
+                                 : run_container_hook(driver, &error))
         return 0;
     (void)fprintf(stderr, "gantry: cannot apply the guest's firewall rules: %s\n",
                   error->message);

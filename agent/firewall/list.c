@@ -246,7 +246,7 @@ static void on_counted(gpointer counts, const GError *error, gpointer request)
 }
 
 /* Makes the target the request's object, or fails the request. text may be NULL. */
-static gboolean take_target(Request *request, const char *text)
+static gboolean resolve_request_target(Request *request, const char *text)
 {
     GError *error = NULL;
     g_auto(FirewallTarget) target = {0};
@@ -261,13 +261,13 @@ static gboolean take_target(Request *request, const char *text)
 void firewall_list_serve(Request *request)
 {
     const FirewallListParams params = firewall_list_params(request->params);
-    if (!take_target(request,
-                     params.target && *params.target ? params.target : FIREWALL_CLUSTER_TARGET))
+    if (!resolve_request_target(
+            request, params.target && *params.target ? params.target : FIREWALL_CLUSTER_TARGET))
         return;
     if (params.hits && firewall_is_active(request->agent->firewall))
-        firewall_child_ask(request->agent, "counters",
-                           firewall_ask_json(&(FirewallAsk){.target = request->object}),
-                           on_counted, request);
+        firewall_child_request(request->agent, "counters",
+                               firewall_ask_json(&(FirewallAsk){.target = request->object}),
+                               on_counted, request);
     else
         answer_list(request, NULL);
 }
@@ -282,7 +282,7 @@ static gint newest_first(gconstpointer a, gconstpointer b)
 }
 
 /* A node's drops include those caused by the cluster's rules and policy. */
-static gboolean is_of(const Request *request, const char *target)
+static gboolean matches_target(const Request *request, const char *target)
 {
     const char *wanted = request->object;
     if (!wanted || g_str_equal(wanted, target))
@@ -301,7 +301,7 @@ static void on_drops(gpointer result, const GError *error, gpointer user)
         return;
     }
     JSON_EACH (drop, all)
-        if (is_of(request, wire_get_string(drop, "target", "")))
+        if (matches_target(request, wire_get_string(drop, "target", "")))
             g_ptr_array_add(chosen, drop);
     g_ptr_array_sort(chosen, newest_first);
     json_t *drops = json_array();
@@ -314,10 +314,10 @@ static void on_drops(gpointer result, const GError *error, gpointer user)
 
 void firewall_drops_serve(Request *request)
 {
-    if (!take_target(request, firewall_drops_params(request->params).target))
+    if (!resolve_request_target(request, firewall_drops_params(request->params).target))
         return;
     if (firewall_is_active(request->agent->firewall))
-        firewall_child_ask(request->agent, "drops", NULL, on_drops, request);
+        firewall_child_request(request->agent, "drops", NULL, on_drops, request);
     else
         on_drops(NULL, NULL, request);
 }

@@ -23,7 +23,7 @@ static void serve_status(Request *request)
     if (!firewall_status_params(request->params).ways)
         request_answer(request, firewall_status(request->agent->firewall));
     else if (request->role == WIRE_ROLE_ADMIN)
-        firewall_child_ask(request->agent, "logins", NULL, on_logins, request);
+        firewall_child_request(request->agent, "logins", NULL, on_logins, request);
     else
         request_refuse(request, WIRE_ERROR_NOT_ALLOWED, "ways",
                        "only an admin may see who is logged in");

@@ -26,7 +26,7 @@ static json_t *member_addresses(const Agent *agent)
     return members;
 }
 
-static gboolean is_in(const char *network, const char *address)
+static gboolean network_contains(const char *network, const char *address)
 {
     g_autoptr(GArray) ranges = firewall_ranges_new();
     FirewallRange range, one;
@@ -42,7 +42,7 @@ static const NetLink *find_link(const GPtrArray *links, const char *address,
     for (guint i = 0; links && address && i < links->len; i++) {
         const NetLink *link = links->pdata[i];
         for (char **own = link->addresses; *own && link->type != NET_LINK_LOOPBACK; own++)
-            if (is_in(*own, address)) {
+            if (network_contains(*own, address)) {
                 *network = *own;
                 return link;
             }
@@ -138,7 +138,7 @@ json_t *firewall_site_read(const Agent *agent)
 }
 
 /* Returns the local source address for routing to address, or NULL. No packet is sent. */
-static char *routed_from(const char *address)
+static char *source_address_for(const char *address)
 {
     g_autoptr(GSocketAddress) far =
         address ? g_inet_socket_address_new_from_string(address, DISCARD_PORT) : NULL;
@@ -159,7 +159,7 @@ void firewall_site_facing(const Agent *agent, const char *near, int family, char
     g_autoptr(GPtrArray) links = net_links_read(NULL);
     const char *network = NULL;
     const NetLink *link = find_link(links, near, &network);
-    g_autofree char *routed = link ? NULL : routed_from(near);
+    g_autofree char *routed = link ? NULL : source_address_for(near);
     if (!link && !(link = find_link(links, routed, &network))) {
         link = find_own_link(agent, links);
         network = address_of(link, family);

@@ -23,7 +23,8 @@ WIRE_STRUCT(Ways, ways_of, WAYS)
 /* ---- querying the nodes ---- */
 
 /* dest may be NULL. A dual-stack socket shows IPv4 addresses with the prefix ::ffff:. */
-static json_t *login_here(const Agent *agent, const char *source, const char *dest, gint64 port)
+static json_t *describe_local_login(const Agent *agent, const char *source, const char *dest,
+                                    gint64 port)
 {
     g_autofree char *iface = NULL, *own = NULL;
     if (g_str_has_prefix(source, "::ffff:") && strchr(source, '.'))
@@ -50,7 +51,7 @@ json_t *firewall_ways_describe(const Agent *agent, const json_t *logins)
             json_array_append_new(
                 wire_strings_contain(firewall_site(site).members, login.source) ? detours
                                                                                 : direct,
-                login_here(agent, login.source, login.dest, login.port));
+                describe_local_login(agent, login.source, login.dest, login.port));
     }
     return ways_of_json(&(Ways){site, json_array_size(direct) ? direct : detours});
 }
@@ -74,8 +75,8 @@ static gpointer ask_nodes(gpointer data, GError **error)
     return ways;
 }
 
-void firewall_ways_ask(const Agent *agent, const char *origin, const json_t *nodes,
-                       WorkerDone done, gpointer user)
+void firewall_ways_query(const Agent *agent, const char *origin, const json_t *nodes,
+                         WorkerDone done, gpointer user)
 {
     origin = origin ? origin : agent->node;
     g_autoptr(json_t) known = cluster_part_nodes(agent->cluster),
@@ -123,7 +124,7 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Node, node_clear)
 
 /* Returns a new object with the same login on that node, assuming that its interfaces have the
  * same names. */
-static json_t *move_login(const Node *node, const json_t *here)
+static json_t *translate_login(const Node *node, const json_t *here)
 {
     FirewallLogin login = firewall_login(here);
     const WireStrings local = firewall_site(node->site).local;
@@ -146,7 +147,7 @@ static Node node_of(const Agent *agent, const json_t *ways, const json_t *trial,
     (void)json_array_extend(node.logins, json_object_get(its, "logins"));
     if (!json_array_size(node.logins))
         JSON_EACH (login, ways_of(json_object_get(ways, ORIGIN)).logins)
-            json_array_append_new(node.logins, move_login(&node, login));
+            json_array_append_new(node.logins, translate_login(&node, login));
     const FirewallSite site = firewall_site(node.site);
     for (int time = 0; time < TIMES; time++) {
         const json_t *texts = time == AFTER ? trial : NULL;
@@ -159,7 +160,7 @@ static Node node_of(const Agent *agent, const json_t *ways, const json_t *trial,
 }
 
 /* Returns the step that refuses this login BEFORE or AFTER the change, or NULL. */
-static const FirewallStep *refusal(const Node *node, int time, const json_t *json)
+static const FirewallStep *find_blocking_step(const Node *node, int time, const json_t *json)
 {
     const FirewallLogin login = firewall_login(json);
     FirewallPacket packet = {.protocol = IPPROTO_TCP,
@@ -175,9 +176,9 @@ static const FirewallStep *refusal(const Node *node, int time, const json_t *jso
     return step && step->verdict != FIREWALL_ACCEPT ? step : NULL;
 }
 
-static gboolean is_shut_out(const Node *node, const json_t *login)
+static gboolean is_newly_blocked(const Node *node, const json_t *login)
 {
-    return refusal(node, AFTER, login) && !refusal(node, BEFORE, login);
+    return find_blocking_step(node, AFTER, login) && !find_blocking_step(node, BEFORE, login);
 }
 
 /* ---- for an interactive user ---- */
@@ -186,18 +187,18 @@ static gboolean keeps_a_login(const Node *node, GError **error)
 {
     const json_t *lost = NULL;
     JSON_EACH (login, node->logins) {
-        if (!refusal(node, AFTER, login))
+        if (!find_blocking_step(node, AFTER, login))
             return TRUE;
-        lost = is_shut_out(node, login) ? login : lost;
+        lost = is_newly_blocked(node, login) ? login : lost;
     }
     return !lost || wire_fail(error, WIRE_ERROR_UNREACHABLE,
                               "%s could not log in to %s again, because of '%s'",
                               firewall_login(lost).source, node->name,
-                              refusal(node, AFTER, lost)->origin->text);
+                              find_blocking_step(node, AFTER, lost)->origin->text);
 }
 
-gboolean firewall_ways_stay_for_person(const Agent *agent, const json_t *ways,
-                                       const json_t *trial, GError **error)
+gboolean firewall_ways_check_interactive(const Agent *agent, const json_t *ways,
+                                         const json_t *trial, GError **error)
 {
     JSON_EACH (name, json_object_get(trial, "nodes")) {
         g_auto(Node) node = node_of(agent, ways, trial, json_string_value(name));
@@ -209,21 +210,22 @@ gboolean firewall_ways_stay_for_person(const Agent *agent, const json_t *ways,
 
 /* ---- for a program ---- */
 
-static gboolean keeps(const Node *node, const json_t *login, const char *who, GError **error)
+static gboolean check_login_allowed(const Node *node, const json_t *login, const char *who,
+                                    GError **error)
 {
-    return !is_shut_out(node, login) ||
+    return !is_newly_blocked(node, login) ||
            wire_fail(error, WIRE_ERROR_STATE,
                      "%s%s would no longer reach port %d of %s, because of '%s'. " ADVICE,
                      firewall_login(login).source, who, (int)firewall_login(login).port,
-                     node->name, refusal(node, AFTER, login)->origin->text);
+                     node->name, find_blocking_step(node, AFTER, login)->origin->text);
 }
 
-static gboolean keeps_people(const Node *node, GError **error)
+static gboolean check_ssh_logins_allowed(const Node *node, GError **error)
 {
     JSON_EACH (login, node->logins) {
-        const FirewallStep *step = refusal(node, AFTER, login);
+        const FirewallStep *step = find_blocking_step(node, AFTER, login);
         if (step && !g_str_equal(step->origin->text, FIREWALL_BLACKLISTED) &&
-            !keeps(node, login, ", from which somebody is logged in,", error))
+            !check_login_allowed(node, login, ", from which somebody is logged in,", error))
             return FALSE;
     }
     return firewall_chain_is_open(node->policy[AFTER]->node[FIREWALL_IN], SSH_PORT) ||
@@ -235,20 +237,22 @@ static gboolean keeps_people(const Node *node, GError **error)
                SSH_PORT, node->name);
 }
 
-gboolean firewall_ways_stay_for_program(const Agent *agent, const json_t *ways,
+gboolean firewall_ways_check_unattended(const Agent *agent, const json_t *ways,
                                         const json_t *trial, const char *client, GError **error)
 {
     g_auto(GStrv) words = g_strsplit(client, " ", 2);
     g_autoptr(json_t) here =
         g_strv_length(words) == 2
-            ? login_here(agent, words[0], NULL, g_ascii_strtoll(words[1], NULL, 10))
+            ? describe_local_login(agent, words[0], NULL, g_ascii_strtoll(words[1], NULL, 10))
             : NULL;
     JSON_EACH (name, json_object_get(trial, "nodes")) {
         g_auto(Node) node = node_of(agent, ways, trial, json_string_value(name));
-        g_autoptr(json_t) own = !here || is_loopback(here)            ? NULL
-                                : g_str_equal(node.name, agent->node) ? json_incref(here)
-                                                                      : move_login(&node, here);
-        if ((own && !keeps(&node, own, "", error)) || !keeps_people(&node, error))
+        g_autoptr(json_t) own = !here || is_loopback(here) ? NULL
+                                : g_str_equal(node.name, agent->node)
+                                    ? json_incref(here)
+                                    : translate_login(&node, here);
+        if ((own && !check_login_allowed(&node, own, "", error)) ||
+            !check_ssh_logins_allowed(&node, error))
             return FALSE;
     }
     return TRUE;

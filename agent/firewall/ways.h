@@ -13,17 +13,17 @@
 json_t *firewall_ways_describe(const Agent *agent, const json_t *logins);
 /* Queries the origin (NULL: this node) and the nodes in the array. done gets the `ways` for the
  * functions below: a json_t, or NULL, which they also accept. */
-void firewall_ways_ask(const Agent *agent, const char *origin, const json_t *nodes,
-                       WorkerDone done, gpointer user);
+void firewall_ways_query(const Agent *agent, const char *origin, const json_t *nodes,
+                         WorkerDone done, gpointer user);
 
 /* Compares trial, a FirewallTrial, with the stored rules. A user who confirms may be trading
  * one access path for another, so only one login per node must remain allowed; otherwise fails
  * with WIRE_ERROR_UNREACHABLE. */
-gboolean firewall_ways_stay_for_person(const Agent *agent, const json_t *ways,
-                                       const json_t *trial, GError **error);
+gboolean firewall_ways_check_interactive(const Agent *agent, const json_t *ways,
+                                         const json_t *trial, GError **error);
 /* A program confirms nothing, so its own connection, every login that it does not blacklist,
  * and SSH from somewhere must remain allowed; otherwise fails with WIRE_ERROR_STATE. client:
  * "ADDRESS PORT" or "local". */
-gboolean firewall_ways_stay_for_program(const Agent *agent, const json_t *ways,
+gboolean firewall_ways_check_unattended(const Agent *agent, const json_t *ways,
                                         const json_t *trial, const char *client,
                                         GError **error);

@@ -27,7 +27,7 @@ enum { DRIVERS_PATIENCE = 300 /* s */ };
 typedef struct {
     char *id;
     gint64 order, delay;
-} Due;
+} PendingStart;
 
 struct GuestBoot {
     Agent *agent;
@@ -71,7 +71,7 @@ static void write_list(const GuestBoot *boot, const char *text)
 /* Writes the boot list after a new boot. If no earlier boot is recorded, the agent was just
  * installed on a running node, so a stopped guest with the autostart flag was stopped on
  * purpose. */
-static void note_boot(const GuestBoot *boot)
+static void record_boot_id(const GuestBoot *boot)
 {
     g_autofree char *path = g_build_filename(boot->agent->config->state, "boot", NULL);
     g_autofree char *now = read_boot(), *before = NULL;
@@ -97,19 +97,19 @@ gboolean guest_boot_is_under_way(void)
 
 static gint compare_due(gconstpointer a, gconstpointer b)
 {
-    const Due *one = a, *other = b;
+    const PendingStart *one = a, *other = b;
     return one->order != other->order ? (one->order > other->order ? 1 : -1)
                                       : strcmp(one->id, other->id);
 }
 
 static void due_clear(gpointer data)
 {
-    g_free(((Due *)data)->id);
+    g_free(((PendingStart *)data)->id);
 }
 
 /* Returns TRUE if the guest is set to start at boot, is not running and is not managed by HA.
  * Sets order and delay in due. */
-static gboolean is_due(const Agent *agent, const Guest *guest, Due *due)
+static gboolean is_due(const Agent *agent, const Guest *guest, PendingStart *due)
 {
     if (!guest || guest_state_is_active(guest_state(guest)) ||
         guest_state(guest) == GUEST_STATE_TEMPLATE || agent->supervisor->has(agent, guest))
@@ -125,12 +125,12 @@ static GArray *find_due(const GuestBoot *boot)
 {
     const Agent *agent = boot->agent;
     const char *const *listed = (const char *const *)boot->listed;
-    GArray *found = g_array_new(FALSE, FALSE, sizeof(Due));
+    GArray *found = g_array_new(FALSE, FALSE, sizeof(PendingStart));
     g_autoptr(json_t) all = guest_table_all(agent->guests, agent->node);
     g_array_set_clear_func(found, due_clear);
     JSON_EACH (entry, all) {
         const char *id = wire_get_string(entry, "id", "");
-        Due due;
+        PendingStart due;
         if (is_due(agent, guest_table_find(agent->guests, id), &due) &&
             (g_strv_contains(listed, DUE_ALL) || g_strv_contains(listed, id) ||
              (g_strv_contains(listed, DUE_ORDERED) && due.order != UNORDERED))) {
@@ -146,13 +146,13 @@ static void save_due(const GuestBoot *boot)
 {
     g_autoptr(GString) text = g_string_new(NULL);
     for (guint i = 0; i < boot->due->len; i++)
-        g_string_append_printf(text, "%s\n", g_array_index(boot->due, Due, i).id);
+        g_string_append_printf(text, "%s\n", g_array_index(boot->due, PendingStart, i).id);
     write_list(boot, text->str);
 }
 
 /* ---- what a guest waits for ---- */
 
-static gboolean holds_any(const json_t *catalog, const char *storage, GStrv paths)
+static gboolean storage_holds_any_path(const json_t *catalog, const char *storage, GStrv paths)
 {
     StoragePlace place;
     const StorageDriver *driver = storage_place_name(catalog, storage, &place, NULL);
@@ -173,12 +173,13 @@ static char *find_obstacle(const GuestBoot *boot, const Guest *guest)
     g_autofree char *files = guest_table_files(agent->guests, guest->number);
     g_auto(GStrv) paths = g_strsplit(files ? files : "", "\n", -1);
     StoreStatus store;
-    if (!guest_replicas_let_start(guest->summary->native, FALSE, NULL))
+    if (!guest_replicas_check_start(guest->summary->native, FALSE, NULL))
         return g_strdup("this node has quorum");
     store_status(agent->store, &store);
     JSON_MEMBERS (name, document, catalog) {
         const json_t *storage = inventory_find(agent->inventory, OBJECT_STORAGE, name);
-        if (files ? !holds_any(catalog, name, paths) : boot->held >= GUEST_BOOT_PATIENCE)
+        if (files ? !storage_holds_any_path(catalog, name, paths)
+                  : boot->held >= GUEST_BOOT_PATIENCE)
             continue;
         if (!g_str_equal(wire_get_string(storage, "state", ""),
                          storage_state_name(STORAGE_AVAILABLE)))
@@ -210,9 +211,9 @@ static gboolean has_task(const GuestBoot *boot, const char *id)
     return task_engine_find_object(task_board_engine(boot->agent->tasks), id) != NULL;
 }
 
-static void drop(GuestBoot *boot, guint index)
+static void remove_pending_start(GuestBoot *boot, guint index)
 {
-    g_autofree char *key = alarm_key(g_array_index(boot->due, Due, index).id);
+    g_autofree char *key = alarm_key(g_array_index(boot->due, PendingStart, index).id);
     alarms_clear(boot->agent->alarms, key);
     g_array_remove_index(boot->due, index);
     save_due(boot);
@@ -227,7 +228,7 @@ static void on_answer(const json_t *result, const GError *error, gpointer user)
                       "a guest has not started at boot: %s", error->message);
 }
 
-static void start(GuestBoot *boot, const Due *due)
+static void start(GuestBoot *boot, const PendingStart *due)
 {
     request_call(boot->agent, OWNER, "guest.start", json_pack("{s:s}", "guest", due->id),
                  on_answer, boot->agent);
@@ -246,17 +247,17 @@ static void start_next(GuestBoot *boot)
     const Agent *agent = boot->agent;
     gboolean waits = FALSE;
     for (guint i = 0; i < boot->due->len && !boot->starting;) {
-        Due *due = &g_array_index(boot->due, Due, i);
+        PendingStart *due = &g_array_index(boot->due, PendingStart, i);
         const Guest *guest = guest_table_find(agent->guests, due->id);
         if (!is_due(agent, guest, due)) {
-            drop(boot, i);
+            remove_pending_start(boot, i);
             continue;
         }
         g_autofree char *obstacle = has_task(boot, due->id) ? g_strdup("its task has ended")
                                                             : find_obstacle(boot, guest);
         if (!obstacle) {
             start(boot, due);
-            drop(boot, i);
+            remove_pending_start(boot, i);
             continue;
         }
         waits = TRUE;
@@ -270,7 +271,7 @@ static void start_next(GuestBoot *boot)
 }
 
 /* Whether the last start, or the delay after it, is still going on. */
-static gboolean pauses(GuestBoot *boot)
+static gboolean is_waiting_on_last_start(GuestBoot *boot)
 {
     if (boot->starting > 0 && has_task(boot, boot->started)) {
         boot->starting--;
@@ -292,7 +293,7 @@ static gboolean on_tick(gpointer user)
         boot->due = find_due(boot);
         save_due(boot);
     }
-    if (!boot->agent->supervisor->node_is_leaving() && !pauses(boot))
+    if (!boot->agent->supervisor->node_is_leaving() && !is_waiting_on_last_start(boot))
         start_next(boot);
     if (boot->due->len > 0)
         return G_SOURCE_CONTINUE;
@@ -306,7 +307,7 @@ GuestBoot *guest_boot_new(Agent *agent)
     g_autofree char *text = NULL;
     boot->agent = agent;
     boot->path = g_strconcat(agent->config->socket, DUE_LIST, NULL);
-    note_boot(boot);
+    record_boot_id(boot);
     if (g_file_get_contents(boot->path, &text, NULL, NULL)) {
         boot->listed = g_strsplit(text, "\n", -1);
         boot->timer = g_timeout_add_seconds(1, on_tick, boot);

@@ -25,7 +25,7 @@ static char *read_definition(const TaskRequest *request, const GuestDriver **dri
 static json_t *make_plan(const TaskRequest *request, GError **error)
 {
     GuestSettings settings = {0};
-    GuestNeedsDoor door = task_needs_door(request);
+    GuestNeedsDoor door = task_needs_callback(request);
     g_autoptr(GPtrArray) lxc_paths = guest_task_settings_read(request->settings, &settings);
     settings.needs = &door;
     const GuestOwner guest = {guest_driver_of_id(request->object), &settings,
@@ -35,8 +35,8 @@ static json_t *make_plan(const TaskRequest *request, GError **error)
 }
 
 /* Releases the volume even if it no longer exists, because it may have left snapshots. */
-static gboolean release(const TaskRequest *request, const json_t *volume, const Job *job,
-                        GError **error)
+static gboolean release_volume(const TaskRequest *request, const json_t *volume, const Job *job,
+                               GError **error)
 {
     StoragePlace place;
     const char *name = wire_get_string(volume, "volume", "");
@@ -61,11 +61,11 @@ static gboolean release(const TaskRequest *request, const json_t *volume, const 
     return TRUE;
 }
 
-static void release_all(const TaskRequest *request, const json_t *owned, const Job *job)
+static void release_volumes(const TaskRequest *request, const json_t *owned, const Job *job)
 {
     JSON_EACH (volume, owned) {
         g_autoptr(GError) failure = NULL;
-        if (!release(request, volume, job, &failure))
+        if (!release_volume(request, volume, job, &failure))
             job_warn(job, "%s:%s could not be deleted, and stays: %s",
                      wire_get_string(volume, "storage", ""),
                      wire_get_string(volume, "volume", ""), failure->message);
@@ -94,22 +94,22 @@ typedef struct {
     gboolean begun; /* the journal has an entry of the driver */
 } Deletion;
 
-static void pass_progress(double percent, const char *doing, gpointer user)
+static void forward_progress(double percent, const char *doing, gpointer user)
 {
     job_progress(((const Deletion *)user)->job, percent, doing);
 }
 
-static void pass_log(const char *line, gpointer user)
+static void forward_log(const char *line, gpointer user)
 {
     job_log(((const Deletion *)user)->job, "%s", line);
 }
 
-static gboolean pass_cancelled(gpointer user)
+static gboolean forward_cancelled(gpointer user)
 {
     return !job_continue(((const Deletion *)user)->job, NULL);
 }
 
-static gboolean keep_note(const json_t *part, gpointer user, GError **error)
+static gboolean forward_journal(const json_t *part, gpointer user, GError **error)
 {
     Deletion *deletion = user;
     g_autoptr(json_t) note = part ? json_deep_copy(part) : json_object();
@@ -119,7 +119,8 @@ static gboolean keep_note(const json_t *part, gpointer user, GError **error)
     return job_note(deletion->job, note, part ? error : NULL) || !part;
 }
 
-static const JobEvents driver_events = {pass_progress, pass_log, pass_cancelled, keep_note};
+static const JobEvents driver_events = {forward_progress, forward_log, forward_cancelled,
+                                        forward_journal};
 
 /* ---- the task ---- */
 
@@ -139,14 +140,14 @@ gboolean guest_delete_run(const TaskRequest *request, const Job *job, json_t **r
     TaskRequest for_driver = *request;
     for_driver.params = json_object_get(plan, "params");
     Deletion deletion = {.job = job, .owned = json_object_get(plan, "volumes")};
-    (void)keep_note(NULL, &deletion, NULL);
+    (void)forward_journal(NULL, &deletion, NULL);
     if (!guest_task_run(guest_drivers, &for_driver, &(Job){&driver_events, &deletion}, result,
                         error)) {
         if (!deletion.begun)
             (void)job_note(job, NULL, NULL);
         return FALSE;
     }
-    release_all(request, deletion.owned, job);
+    release_volumes(request, deletion.owned, job);
     report_kept(json_object_get(plan, "kept"), job, result);
     return TRUE;
 }
@@ -171,7 +172,7 @@ gboolean guest_delete_recover(const TaskRequest *request, const json_t *note, co
     }
     if (!g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND))
         return wire_pass(error, &failure);
-    release_all(request, deletion.owned, job);
+    release_volumes(request, deletion.owned, job);
     *outcome = g_strdup(GONE);
     return TRUE;
 }

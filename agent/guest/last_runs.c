@@ -29,7 +29,7 @@ static json_t *call_agent(const TaskWatch *watch, const char *method, json_t *pa
     return agent_ask(watch->user, method, params, error);
 }
 
-static gboolean gets_runs(const json_t *replicas, const char *id)
+static gboolean has_active_replica(const json_t *replicas, const char *id)
 {
     JSON_EACH (row, json_object_get(replicas, "replicas"))
         if (g_str_equal(wire_get_string(row, "guest", ""), id) &&
@@ -94,7 +94,7 @@ void guest_make_last_runs(const char *socket, const char *program)
         const Run run = {
             wire_get_string(guest, "id", ""), wire_get_string(guest, "name", ""),
             .watch = {.call = call_agent, .user = socket, .patience = AGENT_PATIENCE}};
-        if (gets_runs(replicas, run.id))
+        if (has_active_replica(replicas, run.id))
             g_array_append_val(runs, run);
     }
     finish_all(runs, program);

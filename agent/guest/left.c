@@ -89,7 +89,7 @@ static gboolean has_replica(const char *id)
     return g_file_test(claim, G_FILE_TEST_EXISTS);
 }
 
-static void put(char **place, const char *text)
+static void replace_string(char **place, const char *text)
 {
     g_free(*place);
     *place = g_strdup(text);
@@ -97,9 +97,9 @@ static void put(char **place, const char *text)
 
 static void set_object(TaskStart *start, const json_t *other)
 {
-    put(&start->object, wire_get_string(other, "id", ""));
-    put(&start->name, wire_get_string(other, "name", ""));
-    put(&start->native, wire_get_string(other, "native", ""));
+    replace_string(&start->object, wire_get_string(other, "id", ""));
+    replace_string(&start->name, wire_get_string(other, "name", ""));
+    replace_string(&start->native, wire_get_string(other, "native", ""));
 }
 
 static gboolean may_take(const TaskStart *start, const json_t *other, GError **error)
@@ -217,15 +217,15 @@ void guest_take_changed(Agent *agent, const TaskInfo *info)
     GuestKind kind;
     int number;
     if (!task_info_ended(info) && guest_id_parse(info->object, &kind, &number))
-        guest_table_expect_move(agent->guests, kind, number, info->native, info->name);
+        guest_table_expect_migration(agent->guests, kind, number, info->native, info->name);
 }
 
 void guest_take_ended(Agent *agent, const TaskInfo *info)
 {
     if (info->state == TASK_DONE)
-        guest_table_take(agent->guests, info->object);
+        guest_table_take_ownership(agent->guests, info->object);
     else if (!guest_table_find(agent->guests, info->object))
-        guest_table_part(agent->guests, info->object);
+        guest_table_disown(agent->guests, info->object);
 }
 
 /* ---- recovering all guests of a node ---- */
@@ -263,8 +263,8 @@ gboolean guest_recover_check(TaskStart *start, GError **error)
     const char *node = guest_recover_params(start->params).node;
     if (!may_recover(start, node, error))
         return FALSE;
-    put(&start->object, node);
-    put(&start->name, node);
+    replace_string(&start->object, node);
+    replace_string(&start->name, node);
     return TRUE;
 }
 

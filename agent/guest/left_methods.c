@@ -25,11 +25,11 @@ typedef struct {
     char *uri;
     GStrv paths;
     json_t *mappings;
-} Look;
+} RecoveryProbe;
 
-static void look_free(gpointer data)
+static void recovery_probe_free(gpointer data)
 {
-    Look *look = data;
+    RecoveryProbe *look = data;
     json_decref(look->guests);
     json_decref(look->definitions);
     json_decref(look->mappings);
@@ -45,9 +45,9 @@ static void set_list(json_t *guest, const char *key, GPtrArray *paths)
         json_object_set_new(guest, key, wire_string(text));
 }
 
-static gpointer run_look(gpointer data, GError **error)
+static gpointer run_recovery_probe(gpointer data, GError **error)
 {
-    const Look *look = data;
+    const RecoveryProbe *look = data;
     const GuestSettings settings = {look->uri, (const char *const *)look->paths,
                                     .mappings = look->mappings};
     g_autoptr(GuestNeeds) here = guest_needs_here(&settings, NULL, GUEST_KIND_VM, NULL, error);
@@ -85,7 +85,7 @@ static gboolean is_managed(const Agent *agent, const char *id)
 
 /* Returns FALSE if the request does not cover this guest. Sets *obstacle to a reason why no
  * node can take it, or NULL. */
-static gboolean is_meant(const Request *request, const char *id, const char **obstacle)
+static gboolean matches_request(const Request *request, const char *id, const char **obstacle)
 {
     const char *one = recovery_look_params(request->params).guest;
     gboolean managed = is_managed(request->agent, id);
@@ -106,12 +106,12 @@ static void serve_look(Request *request)
     const RecoveryLookParams params = recovery_look_params(request->params);
     const char *of = WIRE_OR(params, node, "");
     g_autoptr(json_t) all = guest_table_all(agent->guests, g_str_equal(of, "*") ? NULL : of);
-    Look *look = g_new0(Look, 1);
-    *look = (Look){json_object(), json_object(), g_strdup(agent->config->libvirt_uri),
-                   g_strdupv(agent->config->lxc_paths), mappings_here(agent)};
+    RecoveryProbe *look = g_new0(RecoveryProbe, 1);
+    *look = (RecoveryProbe){json_object(), json_object(), g_strdup(agent->config->libvirt_uri),
+                            g_strdupv(agent->config->lxc_paths), mappings_for_this_node(agent)};
     JSON_EACH (guest, all) {
         const char *id = wire_get_string(guest, "id", ""), *obstacle;
-        if (!is_meant(request, id, &obstacle))
+        if (!matches_request(request, id, &obstacle))
             continue;
         g_autofree char *node = NULL;
         g_autofree char *definition = guest_table_definition(agent->guests, id, &node);
@@ -125,11 +125,11 @@ static void serve_look(Request *request)
     }
     worker_submit(agent->workers, &(WorkerJob){.key = "guests of a lost node",
                                                .deadline = LOOK_DEADLINE,
-                                               .run = run_look,
+                                               .run = run_recovery_probe,
                                                .data = look,
-                                               .free_data = look_free,
+                                               .free_data = recovery_probe_free,
                                                .free_result = wire_json_free,
-                                               .done = request_on_worked,
+                                               .done = request_on_worker_done,
                                                .user = request});
 }
 

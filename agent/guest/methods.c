@@ -26,7 +26,7 @@
 
 enum { READ_DEADLINE = 5000, SECONDS_EXEC = 60 };
 
-static Guest *asked_guest(Request *request, GError **error)
+static Guest *resolve_guest(Request *request, GError **error)
 {
     Guest *guest = guest_table_resolve(request->agent->guests,
                                        guest_show_params(request->params).guest, error);
@@ -62,7 +62,7 @@ static void serve_list(Request *request)
         request_fail(request, error);
         return;
     }
-    guest_table_publish_figures(request->agent->guests);
+    guest_table_publish_metrics(request->agent->guests);
     GString *list = inventory_list(request->agent->inventory, OBJECT_GUEST, fields,
                                    guest_list_params(request->params).rows);
     g_autoptr(json_t) warnings = guest_table_warnings(request->agent->guests);
@@ -90,11 +90,11 @@ typedef struct {
     char *native, *id;
     gboolean saved, runs, differs, is_admin;
     json_t *params, *catalog;
-} Reading;
+} ReadJob;
 
-static void reading_free(gpointer data)
+static void read_job_free(gpointer data)
 {
-    Reading *reading = data;
+    ReadJob *reading = data;
     g_free(reading->uri);
     g_strfreev(reading->paths);
     g_free(reading->native);
@@ -110,7 +110,7 @@ static void read_in_worker(Request *request, const Guest *guest, WorkerFunction 
                            WorkerDone done)
 {
     const AgentConfig *config = request->agent->config;
-    Reading *reading = g_new0(Reading, 1);
+    ReadJob *reading = g_new0(ReadJob, 1);
     /* Copies: a reload may replace the configuration while the worker reads. */
     reading->uri = g_strdup(config->libvirt_uri);
     reading->paths = g_strdupv(config->lxc_paths);
@@ -136,14 +136,14 @@ static void read_in_worker(Request *request, const Guest *guest, WorkerFunction 
                                                         .deadline = READ_DEADLINE,
                                                         .run = run,
                                                         .data = reading,
-                                                        .free_data = reading_free,
+                                                        .free_data = read_job_free,
                                                         .free_result = wire_json_free,
                                                         .done = done,
                                                         .user = request});
 }
 
 /* Lists pending changes. The definition may also differ in ways that a spec cannot express. */
-static json_t *read_pending(const Reading *reading, GError **error)
+static json_t *read_pending(const ReadJob *reading, GError **error)
 {
     const GuestDriver *driver = reading->driver;
     g_autoptr(GuestSpec) saved = driver->spec(&reading->settings, reading->native, TRUE, error);
@@ -159,7 +159,7 @@ static json_t *read_pending(const Reading *reading, GError **error)
 
 static gpointer run_describe(gpointer data, GError **error)
 {
-    const Reading *reading = data;
+    const ReadJob *reading = data;
     json_t *detail = reading->driver->describe(&reading->settings, reading->native, error);
     if (json_is_true(json_object_get(detail, "pending")))
         (void)json_object_set_new(detail, "pending_changes", read_pending(reading, NULL));
@@ -168,7 +168,7 @@ static gpointer run_describe(gpointer data, GError **error)
 
 static gpointer run_definition(gpointer data, GError **error)
 {
-    const Reading *reading = data;
+    const ReadJob *reading = data;
     g_autofree char *text =
         reading->driver->definition(&reading->settings, reading->native, reading->saved, error);
     if (!text)
@@ -189,7 +189,7 @@ static void on_described(gpointer result, const GError *error, gpointer user)
 {
     Request *request = user;
     GError *gone = NULL;
-    const Guest *guest = asked_guest(request, &gone);
+    const Guest *guest = resolve_guest(request, &gone);
     if (!guest) {
         json_decref(result);
         request_fail(request, gone);
@@ -228,18 +228,18 @@ static void on_described(gpointer result, const GError *error, gpointer user)
 static void serve_show(Request *request)
 {
     GError *error = NULL;
-    const Guest *guest = asked_guest(request, &error);
+    const Guest *guest = resolve_guest(request, &error);
     if (!guest) {
         request_fail(request, error);
         return;
     }
-    guest_table_publish_figures(request->agent->guests);
+    guest_table_publish_metrics(request->agent->guests);
     if (guest_show_params(request->params).brief) {
         on_described(NULL, NULL, request);
         return;
     }
-    guest_table_look(request->agent->guests, guest);
-    if (guest_answers(guest, &error)) {
+    guest_table_refresh(request->agent->guests, guest);
+    if (guest_check_reachable(guest, &error)) {
         read_in_worker(request, guest, run_describe, on_described);
         return;
     }
@@ -262,7 +262,7 @@ static void hide_secrets(json_t *fields, gboolean is_admin)
 
 static gpointer run_fields(gpointer data, GError **error)
 {
-    const Reading *reading = data;
+    const ReadJob *reading = data;
     g_autoptr(GuestSpec) saved =
         reading->driver->spec(&reading->settings, reading->native, TRUE, error);
     g_autoptr(GuestSpec) running =
@@ -280,7 +280,7 @@ static void on_fields(gpointer result, const GError *error, gpointer user)
 {
     Request *request = user;
     GError *gone = NULL;
-    const Guest *guest = error ? NULL : asked_guest(request, &gone);
+    const Guest *guest = error ? NULL : resolve_guest(request, &gone);
     if (guest) {
         g_autofree char *digest = guest_digest(guest);
         json_object_set_new(result, "digest", json_string(digest));
@@ -294,8 +294,8 @@ static void on_fields(gpointer result, const GError *error, gpointer user)
 static void serve_fields(Request *request)
 {
     GError *error = NULL;
-    const Guest *guest = asked_guest(request, &error);
-    if (guest && guest_answers(guest, &error))
+    const Guest *guest = resolve_guest(request, &error);
+    if (guest && guest_check_reachable(guest, &error))
         read_in_worker(request, guest, run_fields, on_fields);
     else
         request_fail(request, error);
@@ -313,7 +313,7 @@ static json_t *list_with_offers(const char *key, json_t *list, const char *membe
 
 static gpointer run_devices(gpointer data, GError **error)
 {
-    const Reading *reading = data;
+    const ReadJob *reading = data;
     g_autoptr(GuestSpec) spec =
         reading->driver->spec(&reading->settings, reading->native, TRUE, error);
     return spec ? list_with_offers("devices", guest_passthrough_list(spec), "device", "device")
@@ -329,9 +329,9 @@ static gpointer run_pending(gpointer data, GError **error)
 static void serve_list_of(Request *request, WorkerFunction run)
 {
     GError *error = NULL;
-    const Guest *guest = asked_guest(request, &error);
-    if (guest && guest_answers(guest, &error))
-        read_in_worker(request, guest, run, request_on_worked);
+    const Guest *guest = resolve_guest(request, &error);
+    if (guest && guest_check_reachable(guest, &error))
+        read_in_worker(request, guest, run, request_on_worker_done);
     else
         request_fail(request, error);
 }
@@ -378,7 +378,7 @@ static gboolean copy_spec(GuestSpec *spec, const GArray *origins, gpointer copy,
 }
 
 /* A snapshot's volumes are not measured, because they may have grown since. */
-static json_t *read_snapshot(const Reading *reading, const char *snapshot, GError **error)
+static json_t *read_snapshot(const ReadJob *reading, const char *snapshot, GError **error)
 {
     g_autoptr(GuestSpec) spec = NULL;
     GuestSettings settings = reading->settings;
@@ -392,7 +392,7 @@ static json_t *read_snapshot(const Reading *reading, const char *snapshot, GErro
 
 static gpointer run_spec(gpointer data, GError **error)
 {
-    const Reading *reading = data;
+    const ReadJob *reading = data;
     if (guest_spec_params(reading->params).snapshot)
         return read_snapshot(reading, guest_spec_params(reading->params).snapshot, error);
     const GuestDriver *driver = reading->driver;
@@ -414,7 +414,7 @@ static gpointer run_spec(gpointer data, GError **error)
 static void on_spec(gpointer result, const GError *error, gpointer user)
 {
     Request *request = user;
-    const Guest *guest = error ? NULL : asked_guest(request, NULL);
+    const Guest *guest = error ? NULL : resolve_guest(request, NULL);
     g_autoptr(json_t) fields = guest ? guest_marks_show(request->agent, guest) : NULL;
     (void)json_object_update(json_object_get(result, "spec"), fields);
     (void)json_object_update(json_object_get(result, "running"), fields);
@@ -426,7 +426,7 @@ static void serve_spec(Request *request)
 {
     GError *error = NULL;
     g_autofree char *node = NULL;
-    const Guest *guest = asked_guest(request, &error);
+    const Guest *guest = resolve_guest(request, &error);
     const GuestTable *table = request->agent->guests;
     const char *asked = guest_spec_params(request->params).guest;
     const GuestDriver *driver = guest || guest_spec_params(request->params).snapshot
@@ -441,7 +441,7 @@ static void serve_spec(Request *request)
         request_answer(request, json_pack("{s:s,s:o,s:o}", "type", guest_kind_name(spec->kind),
                                           "spec", show_spec(driver, spec, catalog, is_admin),
                                           "node", wire_string(node)));
-    } else if (guest && guest_answers(guest, &error)) {
+    } else if (guest && guest_check_reachable(guest, &error)) {
         read_in_worker(request, guest, run_spec, on_spec);
     } else {
         request_fail(request, error);
@@ -460,8 +460,8 @@ static void on_snapshots(gpointer result, const GError *error, gpointer user)
 static void serve_snapshots(Request *request)
 {
     GError *error = NULL;
-    const Guest *guest = asked_guest(request, &error);
-    if (guest && guest_answers(guest, &error))
+    const Guest *guest = resolve_guest(request, &error);
+    if (guest && guest_check_reachable(guest, &error))
         read_in_worker(request, guest, run_describe, on_snapshots);
     else
         request_fail(request, error);
@@ -487,7 +487,7 @@ static void on_definition(gpointer result, const GError *error, gpointer user)
     json_t *answer =
         driver ? definition_answer(request, driver, wire_get_string(result, "text", "")) : NULL;
     json_decref(result);
-    const Guest *guest = answer ? asked_guest(request, NULL) : NULL;
+    const Guest *guest = answer ? resolve_guest(request, NULL) : NULL;
     if (guest) {
         g_autofree char *digest = guest_digest(guest);
         json_object_set_new(answer, "digest", json_string(digest));
@@ -499,7 +499,7 @@ static void serve_definition(Request *request)
 {
     GError *error = NULL;
     g_autofree char *node = NULL;
-    const Guest *guest = asked_guest(request, &error);
+    const Guest *guest = resolve_guest(request, &error);
     const GuestTable *table = request->agent->guests;
     const char *asked = guest_show_params(request->params).guest;
     const GuestDriver *driver = guest ? NULL : guest_table_driver_elsewhere(table, asked);
@@ -509,7 +509,7 @@ static void serve_definition(Request *request)
         json_t *answer = definition_answer(request, driver, copy);
         json_object_set_new(answer, "node", wire_string(node));
         request_answer(request, answer);
-    } else if (guest && guest_answers(guest, &error)) {
+    } else if (guest && guest_check_reachable(guest, &error)) {
         read_in_worker(request, guest, run_definition, on_definition);
     } else {
         request_fail(request, error);
@@ -520,7 +520,7 @@ static void serve_definition(Request *request)
 
 static gpointer run_agent(gpointer data, GError **error)
 {
-    const Reading *reading = data;
+    const ReadJob *reading = data;
     g_autofree char *command =
         g_strconcat("guest-", guest_agent_params(reading->params).command, NULL);
     g_autoptr(json_t) arguments =
@@ -536,13 +536,14 @@ static gpointer run_agent(gpointer data, GError **error)
 static void serve_agent(Request *request)
 {
     GError *error = NULL;
-    const Guest *guest = asked_guest(request, &error);
-    if (guest && guest_answers(guest, &error) && guest_permits(guest, GUEST_ACT_EXEC, &error) &&
+    const Guest *guest = resolve_guest(request, &error);
+    if (guest && guest_check_reachable(guest, &error) &&
+        guest_permits(guest, GUEST_ACT_EXEC, &error) &&
         (!guest->driver->ask_agent || !guest->summary->agent))
         wire_error_set(&error, WIRE_ERROR_STATE, "QEMU guest agent is not running in %s %s",
                        guest->id, guest->summary->name);
     if (guest && !error)
-        read_in_worker(request, guest, run_agent, request_on_worked);
+        read_in_worker(request, guest, run_agent, request_on_worker_done);
     else
         request_fail(request, error);
 }
@@ -552,7 +553,7 @@ static void serve_agent(Request *request)
 static void open_stream(Request *request, GuestStreamKind kind)
 {
     GError *error = NULL;
-    const Guest *guest = asked_guest(request, &error);
+    const Guest *guest = resolve_guest(request, &error);
     GuestConsoleParams console = guest_console_params(request->params);
     GuestExecParams exec = guest_exec_params(request->params);
     GuestAct act = kind == GUEST_STREAM_EXEC ? GUEST_ACT_EXEC : GUEST_ACT_CONSOLE;
@@ -614,7 +615,7 @@ static void serve_exec(Request *request)
 static void serve_attach(Request *request)
 {
     GError *error = NULL;
-    const Guest *guest = asked_guest(request, &error);
+    const Guest *guest = resolve_guest(request, &error);
     if (guest && !request_is_root(request))
         request_refuse(request, WIRE_ERROR_NOT_ALLOWED, NULL,
                        "only root may attach to a container directly: use 'gantry guest exec'");

@@ -18,7 +18,7 @@ typedef struct {
     const char *id, *name; /* borrowed from the agent's list */
     gint64 order;
     gboolean asked, finished;
-} Stopping;
+} GuestStop;
 
 typedef struct {
     const char *socket;
@@ -26,7 +26,7 @@ typedef struct {
     gboolean failed;
 } StopAll;
 
-static json_t *show(const StopAll *all, const char *id, GError **error)
+static json_t *fetch_guest(const StopAll *all, const char *id, GError **error)
 {
     return agent_ask(all->socket, "guest.show",
                      json_pack("{s:s,s:b}", "guest", id, "brief", TRUE), error);
@@ -51,21 +51,21 @@ static gboolean is_listed(const json_t *list, const char *id)
 
 static gint compare_last_first(gconstpointer a, gconstpointer b)
 {
-    const Stopping *one = a, *other = b;
+    const GuestStop *one = a, *other = b;
     return (one->order < other->order) - (one->order > other->order);
 }
 
 /* A stopped guest with a task may be about to run. */
 static GArray *find_guests(const StopAll *all, const json_t *list, const json_t *ha)
 {
-    GArray *guests = g_array_new(FALSE, FALSE, sizeof(Stopping));
+    GArray *guests = g_array_new(FALSE, FALSE, sizeof(GuestStop));
     JSON_EACH (guest, json_object_get(list, "guests")) {
-        Stopping one = {.id = wire_get_string(guest, "id", ""),
-                        .name = wire_get_string(guest, "name", "")};
+        GuestStop one = {.id = wire_get_string(guest, "id", ""),
+                         .name = wire_get_string(guest, "name", "")};
         if (is_listed(ha, one.id) ||
             !(guest_state_is_active(state_of(guest)) || wire_get_string(guest, "task", NULL)))
             continue;
-        g_autoptr(json_t) shown = show(all, one.id, NULL);
+        g_autoptr(json_t) shown = fetch_guest(all, one.id, NULL);
         one.order = wire_get_integer(shown, "start_order", UNORDERED);
         g_array_append_val(guests, one);
     }
@@ -76,7 +76,8 @@ static GArray *find_guests(const StopAll *all, const json_t *list, const json_t 
 /* ---- stopping them ---- */
 
 /* A paused guest cannot react to a shutdown request, so it is resumed first. */
-static gboolean request(const StopAll *all, Stopping *one, GuestState state, GError **error)
+static gboolean request_stop(const StopAll *all, GuestStop *one, GuestState state,
+                             GError **error)
 {
     g_autoptr(json_t) answer =
         state == GUEST_STATE_PAUSED
@@ -95,16 +96,16 @@ static gboolean request(const StopAll *all, Stopping *one, GuestState state, GEr
 
 /* Advances the shutdown of one guest. Returns FALSE on a permanent error. A refusal due to
  * another task or a recent state change is retried. */
-static gboolean advance(const StopAll *all, Stopping *one, GError **error)
+static gboolean advance(const StopAll *all, GuestStop *one, GError **error)
 {
     g_autoptr(GError) failure = NULL;
-    g_autoptr(json_t) guest = show(all, one->id, &failure);
+    g_autoptr(json_t) guest = fetch_guest(all, one->id, &failure);
     const char *task = wire_get_string(guest, "task", NULL);
     if (guest && !guest_state_is_active(state_of(guest))) {
         one->finished = !task;
         return TRUE;
     }
-    if (guest && (one->asked || request(all, one, state_of(guest), &failure)))
+    if (guest && (one->asked || request_stop(all, one, state_of(guest), &failure)))
         return TRUE;
     WireErrorCode code = wire_error_code(failure);
     one->finished = code == WIRE_ERROR_NOT_FOUND; /* a transient VM vanishes on stop */
@@ -113,19 +114,19 @@ static gboolean advance(const StopAll *all, Stopping *one, GError **error)
     return wire_pass(error, &failure);
 }
 
-static void give_up(StopAll *all, Stopping *one, const char *reason)
+static void give_up(StopAll *all, GuestStop *one, const char *reason)
 {
     (void)fprintf(stderr, "gantryd stop-guests: %s %s is not stopped: %s\n", one->id, one->name,
                   reason);
     one->finished = all->failed = TRUE;
 }
 
-static void stop_together(StopAll *all, Stopping *guests, guint count)
+static void stop_together(StopAll *all, GuestStop *guests, guint count)
 {
     Waiter waiter = wait_seconds(NULL, all->timeout + FORCE_SECONDS, LOOK_US);
     for (gboolean late = FALSE;; late = !wait_next(&waiter)) {
         gboolean waits = FALSE;
-        for (Stopping *one = guests; one < guests + count; one++) {
+        for (GuestStop *one = guests; one < guests + count; one++) {
             g_autoptr(GError) error = NULL;
             if (!one->finished && !advance(all, one, &error))
                 give_up(all, one, error->message);
@@ -159,8 +160,9 @@ int guest_stop_all_main(int argc, char **argv)
     }
     g_autoptr(GArray) found = find_guests(&all, list, ha);
     for (guint first = 0, next = 0; first < found->len; first = next) {
-        Stopping *guests = &g_array_index(found, Stopping, first);
-        while (next < found->len && g_array_index(found, Stopping, next).order == guests->order)
+        GuestStop *guests = &g_array_index(found, GuestStop, first);
+        while (next < found->len &&
+               g_array_index(found, GuestStop, next).order == guests->order)
             next++;
         stop_together(&all, guests, next - first);
     }

@@ -2,7 +2,7 @@
 
 #include "backend/wire/params/guest.h"
 
-static gboolean asks_for_guest(const WireMethod *method)
+static gboolean has_guest_parameter(const WireMethod *method)
 {
     for (const WireParameter *p = method->parameters; p && p->name; p++)
         if (p->type == WIRE_TYPE_GUEST && g_str_equal(p->name, "guest"))
@@ -14,7 +14,7 @@ gboolean guest_find_subject(TaskStart *start, GError **error)
 {
     const char *name = guest_show_params(start->params).guest;
     gboolean needed = !start->kind->elsewhere;
-    if (!name || !asks_for_guest(start->request->method))
+    if (!name || !has_guest_parameter(start->request->method))
         return TRUE;
     const Guest *guest = guest_table_resolve(start->agent->guests, name, needed ? error : NULL);
     start->subject = guest;

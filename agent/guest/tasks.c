@@ -93,7 +93,7 @@ static gboolean prepare(const GuestDriver *const *drivers, const TaskRequest *re
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "this gantryd has no driver for %s",
                          request->object);
     task->lxc_paths = guest_task_settings_read(request->settings, &task->settings);
-    task->door = task_needs_door(request);
+    task->door = task_needs_callback(request);
     task->settings.needs = &task->door;
     return TRUE;
 }
@@ -112,7 +112,7 @@ gboolean guest_start(const GuestDriver *driver, const GuestSettings *settings,
                      json_t **result, GError **error)
 {
     const GuestHooked guest = guest_task_hooked(request, driver, settings);
-    return keeper_lets_start(request->native, error) &&
+    return keeper_allows_start(request->native, error) &&
            guest_hookscript_act(&guest, GUEST_ACT_START, params, job, result, error);
 }
 
@@ -153,7 +153,7 @@ gboolean guest_task_run(const GuestDriver *const *drivers, const TaskRequest *re
         task.act == GUEST_ACT_ROLLBACK
             ? task.driver->spec(&task.settings, request->native, TRUE, NULL)
             : NULL;
-    if ((!starts || keeper_lets_start(request->native, &failure)) &&
+    if ((!starts || keeper_allows_start(request->native, &failure)) &&
         guest_hookscript_act(&guest, task.act, request->params, job, result, &failure)) {
         if (task.act == GUEST_ACT_REBOOT)
             warn_of_pending(&task, request, job);
@@ -232,7 +232,7 @@ static gboolean check_stop(TaskStart *start, GError **error)
     if (!start->agent->supervisor->wants(start->agent, guest_of_task(start)))
         return check_act(start, error);
     json_object_set_new(start->params, "managed", json_true());
-    return guest_answers(guest_of_task(start), error);
+    return guest_check_reachable(guest_of_task(start), error);
 }
 
 /* Handles both stop and shutdown. */
@@ -253,12 +253,12 @@ static gboolean run_stop(const TaskRequest *request, const Job *job, json_t **re
     return TRUE;
 }
 
-static void note_start(Agent *agent, const TaskInfo *info)
+static void notify_start(Agent *agent, const TaskInfo *info)
 {
     agent->supervisor->power_task(agent, info, TRUE);
 }
 
-static void note_stop(Agent *agent, const TaskInfo *info)
+static void notify_stop(Agent *agent, const TaskInfo *info)
 {
     agent->supervisor->power_task(agent, info, FALSE);
 }
@@ -302,9 +302,9 @@ const TaskKind guest_task_kinds[] = {
      .ended = guest_template_ended},
     {.method = "guest.autostart",
      .lane = TASK_LANE_POWER,
-     .check = guest_turn_check,
+     .check = guest_autostart_check,
      .run = run_act,
-     .ended = guest_turn_ended},
+     .ended = guest_autostart_ended},
     {.method = "guest.delete",
      .lane = TASK_LANE_BULK,
      .elsewhere = TRUE,
@@ -319,7 +319,7 @@ const TaskKind guest_task_kinds[] = {
     ACT("reboot", PATIENT, .power = TRUE),
     ACT("reset", POWER, .power = TRUE),
     ACT("resume", POWER, .power = TRUE, .helps = TRUE),
-    ACT("save", BULK, .changed = note_stop),
+    ACT("save", BULK, .changed = notify_stop),
     ACT("rollback", BULK, ),
     ACT("sendkey", POWER, .power = TRUE),
     {.method = "guest.shutdown",
@@ -329,11 +329,11 @@ const TaskKind guest_task_kinds[] = {
      .check = check_act,
      .run = run_stop,
      .recover = recover_act,
-     .changed = note_stop},
+     .changed = notify_stop},
     ACT("snapshot", BULK, ),
     ACT("snapshot_delete", BULK, .helps = TRUE),
     ACT("snapshot_set", POWER, ),
-    ACT("start", POWER, .power = TRUE, .changed = note_start),
+    ACT("start", POWER, .power = TRUE, .changed = notify_start),
     {.method = "guest.stop",
      .lane = TASK_LANE_POWER,
      .power = TRUE,
@@ -342,6 +342,6 @@ const TaskKind guest_task_kinds[] = {
      .check = check_stop,
      .run = run_stop,
      .recover = recover_act,
-     .changed = note_stop},
+     .changed = notify_stop},
     {.method = NULL},
 };

@@ -30,7 +30,7 @@ typedef struct {
     guint64 revision;
     gint64 end;
     gboolean has_span;
-} Seen;
+} CachedHold;
 
 struct HaAlone {
     GHashTable *seen; /* node -> Seen */
@@ -47,25 +47,25 @@ static char *hold_path(const char *node)
 /* ---- other nodes' holds ---- */
 
 /* Returns the node's hold, or NULL if it has never had one. */
-static const Seen *see(const HaManager *manager, const char *node)
+static const CachedHold *lookup_hold(const HaManager *manager, const char *node)
 {
     const Store *store = manager->agent->store;
     g_autofree char *path = hold_path(node);
     guint64 revision = document_revision(store, path);
-    Seen *seen = g_hash_table_lookup(manager->alone->seen, node);
+    CachedHold *seen = g_hash_table_lookup(manager->alone->seen, node);
     if (!revision || (seen && seen->revision == revision))
         return seen;
     g_autoptr(json_t) object = document_read(store, path, NULL);
     gint64 span = LEASE_S(CLAMP(hold(object).seconds, 0, G_MAXINT32));
-    seen = g_new(Seen, 1);
-    *seen = (Seen){revision, ha_hold_end(ha_clock_now(), span), span > 0};
+    seen = g_new(CachedHold, 1);
+    *seen = (CachedHold){revision, ha_hold_end(ha_clock_now(), span), span > 0};
     g_hash_table_insert(manager->alone->seen, g_strdup(node), seen);
     return seen;
 }
 
 gint64 ha_alone_out_at(const HaManager *manager, const char *node)
 {
-    const Seen *seen = see(manager, node);
+    const CachedHold *seen = lookup_hold(manager, node);
     gint64 out_at = wire_get_integer(json_object_get(manager->answer, "out"), node, 0);
     return !seen || out_at > seen->end ? out_at : 0;
 }
@@ -77,9 +77,9 @@ void ha_alone_require(const HaManager *manager, const char *node, StoreTransacti
         document_require(manager->agent->store, transaction, path);
 }
 
-gint64 ha_alone_waits(const HaManager *manager, const char *node)
+gint64 ha_alone_hold_seconds_left(const HaManager *manager, const char *node)
 {
-    const Seen *seen = see(manager, node);
+    const CachedHold *seen = lookup_hold(manager, node);
     gint64 left = seen && seen->has_span ? seen->end - ha_clock_now() : 0;
     return MAX(left, 0) / LEASE_S(1);
 }
@@ -102,7 +102,7 @@ gboolean ha_alone_has_device(const HaManager *manager)
 /* A sole voter that has left the cluster counts as none. */
 static HaSole find_sole(const HaManager *manager, const char *name)
 {
-    if (!name || ha_manager_place(manager, name) == LEASE_NODES_MAX)
+    if (!name || ha_manager_node_index(manager, name) == LEASE_NODES_MAX)
         return HA_SOLE_NOBODY;
     return g_str_equal(name, manager->agent->node) ? HA_SOLE_OWN : HA_SOLE_OTHER;
 }
@@ -132,7 +132,7 @@ const char *ha_alone_obstacle(const HaManager *manager)
     return NULL;
 }
 
-static void tell_sole(HaManager *manager, gboolean is_sole)
+static void log_sole_change(HaManager *manager, gboolean is_sole)
 {
     const Agent *agent = manager->agent;
     if (is_sole == manager->alone->was_sole)
@@ -157,7 +157,7 @@ static void on_written(guint64 revision, const GError *error, gpointer user)
     if (error)
         g_clear_pointer(&manager->alone->grant, json_decref);
     else
-        ha_manager_ask_soon(manager);
+        ha_manager_query_keeper_soon(manager);
 }
 
 /* Takes ownership of content and grant, which may be NULL. */
@@ -185,7 +185,7 @@ static void write_hold(HaManager *manager, const HaAloneView *view, gint64 span)
            span ? json_pack("{s:I}", "hold", (json_int_t)view->now + span) : NULL);
 }
 
-void ha_alone_review(HaManager *manager)
+void ha_alone_update(HaManager *manager)
 {
     const Agent *agent = manager->agent;
     const Standing said = standing(json_object_get(manager->answer, "standing"));
@@ -193,7 +193,7 @@ void ha_alone_review(HaManager *manager)
     if (!said.version || manager->alone->is_writing || manager->alone->grant ||
         !ha_manager_is_current(manager))
         return;
-    tell_sole(manager, said.sole);
+    log_sole_change(manager, said.sole);
     g_autofree char *path = hold_path(agent->node);
     g_autoptr(json_t) own = document_read(agent->store, path, NULL);
     g_autoptr(json_t) object = document_read(agent->store, PAIR_PATH, NULL);
@@ -205,7 +205,7 @@ void ha_alone_review(HaManager *manager)
                                          .is_sole = said.sole,
                                          .hold = said.hold,
                                          .time = said.time},
-                              .is_able = !ha_manager_trouble(manager),
+                              .is_able = !ha_manager_keeper_error(manager),
                               .sole = find_sole(manager, stored.sole),
                               .is_listed = stored.version == said.version,
                               .has_hold = hold(own).seconds > 0,
@@ -232,12 +232,12 @@ void ha_alone_review(HaManager *manager)
     case HA_ALONE_SHORTEN:
         manager->alone->grant =
             json_pack("{s:I}", "hold", (json_int_t)(span ? view.now + span : 0));
-        ha_manager_ask_soon(manager);
+        ha_manager_query_keeper_soon(manager);
         break;
     }
 }
 
-void ha_alone_tell(const HaManager *manager, json_t *question)
+void ha_alone_add_grant(const HaManager *manager, json_t *question)
 {
     if (manager->alone->grant && !manager->alone->is_writing)
         json_object_update(question, manager->alone->grant);
@@ -245,7 +245,7 @@ void ha_alone_tell(const HaManager *manager, json_t *question)
 
 /* Drops the grant once sent. If it is lost, the keeper's next answer shows that and the write
  * is repeated. */
-void ha_alone_told(HaManager *manager)
+void ha_alone_grant_sent(HaManager *manager)
 {
     if (!manager->alone->is_writing)
         g_clear_pointer(&manager->alone->grant, json_decref);

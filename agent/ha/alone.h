@@ -17,11 +17,11 @@ HaAlone *ha_alone_new(void);
 void ha_alone_free(HaAlone *alone);
 
 /* Call after each up-to-date reply from the keeper. */
-void ha_alone_review(HaManager *manager);
-/* ha_alone_tell() adds one-time information to a keeper request; ha_alone_told() records that
- * the request was sent. */
-void ha_alone_tell(const HaManager *manager, json_t *question);
-void ha_alone_told(HaManager *manager);
+void ha_alone_update(HaManager *manager);
+/* ha_alone_add_grant() adds one-time information to a keeper request; ha_alone_grant_sent()
+ * records that the request was sent. */
+void ha_alone_add_grant(const HaManager *manager, json_t *question);
+void ha_alone_grant_sent(HaManager *manager);
 
 /* Returns a time at which the node certainly held no lease, granted or self-renewed, or 0 if
  * none is known. A write that relies on this needs ha_alone_require() in the same main loop
@@ -30,7 +30,7 @@ gint64 ha_alone_out_at(const HaManager *manager, const char *node);
 void ha_alone_require(const HaManager *manager, const char *node,
                       StoreTransaction *transaction);
 /* Returns for how many more seconds the node may keep its guests on its own, or 0. */
-gint64 ha_alone_waits(const HaManager *manager, const char *node);
+gint64 ha_alone_hold_seconds_left(const HaManager *manager, const char *node);
 /* Returns TRUE if the node keeps its lease until the current freeze ends. */
 gboolean ha_alone_is_frozen(const Store *store, const char *node);
 

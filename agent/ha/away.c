@@ -57,7 +57,7 @@ static gboolean has_policy(const Agent *agent, const char *policy)
 
 /* Returns TRUE if the guests should wait for this node, by the ha_shutdown policy. By default
  * they do for a reboot, which is short, but not for a shutdown, which may last long. */
-static gboolean returns(const Agent *agent, const char *how)
+static gboolean is_expected_back(const Agent *agent, const char *how)
 {
     return has_policy(agent, "freeze") ||
            (!has_policy(agent, "failover") && g_str_equal(how, "reboot"));
@@ -73,17 +73,17 @@ static StoreTransaction *build(const Store *store, gpointer user, GError **error
         return document_replace(store, path, NULL);
     g_autoptr(json_t) object =
         json_pack("{s:I,s:b}", "since", (json_int_t)(g_get_real_time() / G_USEC_PER_SEC),
-                  "returns", returns(agent, how));
+                  "returns", is_expected_back(agent, how));
     return document_replace(store, path, object);
 }
 
-static void on_said(guint64 revision, const GError *error, gpointer user)
+static void on_stored(guint64 revision, const GError *error, gpointer user)
 {
     Request *request = user;
     const Agent *agent = request->agent;
     HaAway away = error ? HA_STAYS : ha_away_find(agent->store, agent->node);
     if (away != HA_STAYS && has_policy(agent, "migrate"))
-        ha_away_tell_left(agent, away);
+        ha_away_log_remaining(agent, away);
     if (away == HA_LEAVES)
         ha_manager_shut_down(agent->ha);
     request_finish(request, error ? NULL : json_object(), error ? g_error_copy(error) : NULL);
@@ -99,7 +99,7 @@ void ha_away_serve(Request *request)
     if (stays)
         (void)unlink(HA_AWAY_MARK);
     if (!g_str_equal(how, "prepare"))
-        document_change(request->agent->store, NULL, build, on_said, request);
+        document_change(request->agent->store, NULL, build, on_stored, request);
     else if (has_policy(request->agent, "migrate"))
         ha_away_drain(request);
     else
@@ -113,7 +113,7 @@ typedef struct {
     int number;
 } Asking;
 
-static void on_run_asked(const json_t *result, const GError *error, gpointer user)
+static void on_last_run_requested(const json_t *result, const GError *error, gpointer user)
 {
     g_autofree Asking *asking = user;
     HaEntry *entry = ha_manager_entry(asking->manager, asking->number);
@@ -149,7 +149,7 @@ gboolean ha_away_awaits_run(HaEntry *entry)
     entry->last_run.is_asked = TRUE;
     request_call(agent, "ha", "replica.run",
                  replica_run_params_json(&(ReplicaRunParams){.guest = document->id}),
-                 on_run_asked, asking);
+                 on_last_run_requested, asking);
     return TRUE;
 }
 
@@ -161,7 +161,7 @@ static void on_back(const json_t *result, const GError *error, gpointer user)
         ha_away_undrain(user);
 }
 
-void ha_away_review(Agent *agent)
+void ha_away_update(Agent *agent)
 {
     g_autofree char *path = path_of(agent->node);
     if (ha_away_is_marked())

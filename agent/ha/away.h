@@ -27,7 +27,7 @@ gboolean ha_away_all_others(const Agent *agent);
 /* Handles ha.leave: writes the document and replies. */
 void ha_away_serve(Request *request);
 /* Withdraws an announcement made before the last boot, if any. Idempotent. */
-void ha_away_review(Agent *agent);
+void ha_away_update(Agent *agent);
 
 /* ---- away_drain.c: for ha_shutdown=migrate ---- */
 
@@ -35,7 +35,7 @@ void ha_away_review(Agent *agent);
  * needed. */
 void ha_away_drain(Request *request);
 /* Logs an event for each guest that is still on this node. */
-void ha_away_tell_left(const Agent *agent, HaAway away);
+void ha_away_log_remaining(const Agent *agent, HaAway away);
 /* Migrates the guests back, if that is due. Idempotent. */
 void ha_away_undrain(Agent *agent);
 

@@ -51,7 +51,7 @@ static void on_drain_begun(const json_t *result, const GError *error, gpointer u
                    error ? g_error_copy(error) : NULL);
 }
 
-static void on_noted(guint64 revision, const GError *error, gpointer user)
+static void on_return_stored(guint64 revision, const GError *error, gpointer user)
 {
     Request *request = user;
     if (error) {
@@ -65,7 +65,7 @@ static void on_noted(guint64 revision, const GError *error, gpointer user)
                  on_drain_begun, request);
 }
 
-static StoreTransaction *build_note(const Store *store, gpointer user, GError **error)
+static StoreTransaction *build_return_record(const Store *store, gpointer user, GError **error)
 {
     g_autofree char *path = return_path(((const Request *)user)->agent);
     g_autoptr(json_t) note = way_back_json(&(Return){.given.tries = true});
@@ -79,12 +79,12 @@ void ha_away_drain(Request *request)
     if (json_array_size(ids) == 0 || ha_freeze_left(agent->store) > 0)
         request_answer(request, json_object());
     else if (ha_maintenance_since(agent->store, agent->node))
-        on_noted(0, NULL, request); /* a user's maintenance: do not undrain later */
+        on_return_stored(0, NULL, request); /* a user's maintenance: do not undrain later */
     else
-        document_change(agent->store, NULL, build_note, on_noted, request);
+        document_change(agent->store, NULL, build_return_record, on_return_stored, request);
 }
 
-void ha_away_tell_left(const Agent *agent, HaAway away)
+void ha_away_log_remaining(const Agent *agent, HaAway away)
 {
     g_autoptr(json_t) ids = list_running(agent);
     JSON_EACH (id, ids)
@@ -99,7 +99,7 @@ void ha_away_tell_left(const Agent *agent, HaAway away)
 
 /* ---- undraining ---- */
 
-static void forget(const Agent *agent)
+static void delete_return_record(const Agent *agent)
 {
     g_autofree char *path = return_path(agent);
     store_commit(agent->store, document_replace(agent->store, path, NULL), NULL, NULL);
@@ -133,7 +133,7 @@ static void try_again(Agent *agent)
                       "undrain %s' says why",
                       agent->node, agent->node);
     if (is_overruled || last.tries >= TRIES)
-        forget(agent);
+        delete_return_record(agent);
     else
         request_call(agent, "ha", "node.undrain",
                      node_undrain_params_json(&(NodeUndrainParams){.skip = true}),
@@ -148,7 +148,7 @@ static void on_task(const json_t *task, const GError *error, gpointer user)
         return;
     if (wire_get_integer(result, "moved", -1) ==
         (gint64)json_array_size(json_object_get(result, "guests")))
-        forget(user);
+        delete_return_record(user);
     else
         try_again(user);
 }

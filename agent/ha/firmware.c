@@ -79,7 +79,7 @@ static gboolean has_newest(const HaEntry *entry, const json_t *saved)
            g_str_equal(wire_get_string(saved, "node", ""), entry->manager->agent->node);
 }
 
-static gint64 modified(const struct stat *status)
+static gint64 mtime_usec(const struct stat *status)
 {
     return status->st_mtim.tv_sec * G_USEC_PER_SEC + status->st_mtim.tv_nsec / 1000;
 }
@@ -103,7 +103,7 @@ static json_t *list_files(const json_t *paths)
         if (stat(json_string_value(path), &status) == 0 && S_ISREG(status.st_mode))
             json_array_append_new(files, json_pack("{s:O,s:I,s:I,s:I}", "path", path, "inode",
                                                    (json_int_t)status.st_ino, "mtime",
-                                                   (json_int_t)modified(&status), "size",
+                                                   (json_int_t)mtime_usec(&status), "size",
                                                    (json_int_t)status.st_size));
     return files;
 }
@@ -150,7 +150,7 @@ static void read_guest(json_t *guest)
         json_object_set(guest, "files", files);
 }
 
-static gpointer run_reading(gpointer data, GError **error)
+static gpointer run_read(gpointer data, GError **error)
 {
     json_t *guests = json_deep_copy(data);
     for (size_t i = 0; i < json_array_size(guests); i++)
@@ -161,11 +161,11 @@ static gpointer run_reading(gpointer data, GError **error)
 typedef struct {
     HaManager *manager;
     int number;
-} Saving;
+} SaveContext;
 
 static void on_saved(guint64 revision, const GError *error, gpointer user)
 {
-    g_autofree Saving *saving = user;
+    g_autofree SaveContext *saving = user;
     HaEntry *entry = error && wire_error_code(error) != WIRE_ERROR_CANCELLED
                          ? ha_manager_entry(saving->manager, saving->number)
                          : NULL;
@@ -203,8 +203,8 @@ static void save(HaEntry *entry, const json_t *guest)
     document_keep_unknown(agent->store, path, saved, "");
     StoreTransaction *transaction = document_replace(agent->store, path, saved);
     store_transaction_require(transaction, owner, entry->document->revision);
-    Saving *saving = g_new(Saving, 1);
-    *saving = (Saving){entry->manager, entry->document->number};
+    SaveContext *saving = g_new(SaveContext, 1);
+    *saving = (SaveContext){entry->manager, entry->document->number};
     store_commit(agent->store, transaction, on_saved, saving);
 }
 
@@ -271,7 +271,7 @@ void ha_firmware_save(HaManager *manager)
     manager->is_saving = TRUE;
     worker_submit(manager->agent->workers, &(WorkerJob){.key = "ha: state files",
                                                         .deadline = DEADLINE,
-                                                        .run = run_reading,
+                                                        .run = run_read,
                                                         .data = g_steal_pointer(&guests),
                                                         .free_data = wire_json_free,
                                                         .free_result = wire_json_free,
@@ -309,12 +309,12 @@ static gboolean put_file(const json_t *file, GError **error)
 static gboolean is_same_file(const json_t *file, const struct stat *status)
 {
     return (gint64)status->st_ino == wire_get_integer(file, "inode", 0) &&
-           modified(status) >= wire_get_integer(file, "mtime", 0) &&
+           mtime_usec(status) >= wire_get_integer(file, "mtime", 0) &&
            !g_str_has_prefix(wire_get_string(file, "path", ""), "/var/lib/libvirt/");
 }
 
 /* The result is TRUE if the guest has state files of which there is no saved copy. */
-static gpointer run_restoring(gpointer guest, GError **error)
+static gpointer run_restore(gpointer guest, GError **error)
 {
     const json_t *files = json_object_get(guest, "files");
     struct stat status;
@@ -334,11 +334,11 @@ typedef struct {
     int number;
     HaFirmwareDone done;
     gpointer user;
-} Restoring;
+} RestoreContext;
 
 static void on_restored(gpointer result, const GError *error, gpointer user)
 {
-    g_autofree Restoring *restoring = user;
+    g_autofree RestoreContext *restoring = user;
     const Agent *agent = restoring->manager->agent;
     const HaEntry *entry = ha_manager_entry(restoring->manager, restoring->number);
     if (result && entry)
@@ -360,11 +360,11 @@ void ha_firmware_restore(const HaEntry *entry, HaFirmwareDone done, gpointer use
     json_t *guest = describe(entry, definition);
     json_object_set_new(guest, "files", json_deep_copy(json_object_get(saved, "files")));
     json_object_set_new(guest, "newest", json_boolean(has_newest(entry, saved)));
-    Restoring *restoring = g_new(Restoring, 1);
-    *restoring = (Restoring){entry->manager, entry->document->number, done, user};
+    RestoreContext *restoring = g_new(RestoreContext, 1);
+    *restoring = (RestoreContext){entry->manager, entry->document->number, done, user};
     worker_submit(entry->manager->agent->workers, &(WorkerJob){.key = "ha: state files",
                                                                .deadline = DEADLINE,
-                                                               .run = run_restoring,
+                                                               .run = run_restore,
                                                                .data = guest,
                                                                .free_data = wire_json_free,
                                                                .done = on_restored,

@@ -50,7 +50,7 @@ static gboolean may_freeze(const Agent *agent, GError **error)
         return wire_fail(error, WIRE_ERROR_STATE,
                          "%s runs version 0.1.0, which can't be frozen: upgrade it first",
                          older);
-    for (guint i = 0; *(node = ha_manager_name(agent->ha, i)); i++)
+    for (guint i = 0; *(node = ha_manager_node_name(agent->ha, i)); i++)
         if (g_hash_table_contains(cluster_part_lost(agent->cluster), node) &&
             ha_manager_counts_on(agent->ha, node))
             return wire_fail(error, WIRE_ERROR_STATE,
@@ -103,11 +103,11 @@ void ha_freeze_serve(Request *request)
 
 /* Returns the first node that has not confirmed, or NULL. Skips a node that is down and has no
  * guests to keep. */
-static const char *find_laggard(const HaManager *manager)
+static const char *find_unconfirmed_node(const HaManager *manager)
 {
     const Agent *agent = manager->agent;
     const char *node;
-    for (guint i = 0; *(node = ha_manager_name(manager, i)); i++)
+    for (guint i = 0; *(node = ha_manager_node_name(manager, i)); i++)
         if (!ha_alone_is_frozen(agent->store, node) &&
             (ha_manager_counts_on(manager, node) ||
              !g_hash_table_contains(cluster_part_lost(agent->cluster), node)))
@@ -119,7 +119,7 @@ static void answer_freeze(HaManager *manager)
 {
     Store *store = manager->agent->store;
     g_autoptr(json_t) freeze = ha_freeze_describe(store);
-    const char *laggard = find_laggard(manager);
+    const char *laggard = find_unconfirmed_node(manager);
     if (!freeze) {
         request_refuse(take_request(manager), WIRE_ERROR_STATE, NULL,
                        "another request ended the freeze while it was starting");
@@ -135,14 +135,14 @@ static void answer_freeze(HaManager *manager)
     }
 }
 
-void ha_freeze_review(HaManager *manager)
+void ha_freeze_update(HaManager *manager)
 {
     const Agent *agent = manager->agent;
     if (manager->freezing.deadline)
         answer_freeze(manager);
     g_autoptr(json_t) freeze = ha_freeze_describe(agent->store);
     /* Without a majority there is no leader, so each node raises the alarm itself. */
-    if (freeze && (cluster_store_leads(cluster_part_store(agent->cluster)) ||
+    if (freeze && (cluster_store_is_leader(cluster_part_store(agent->cluster)) ||
                    !ha_manager_is_current(manager)))
         alarms_raise(agent->alarms, EVENT_WARNING, "ha/freeze", agent->node,
                      "%s. No guest fails over; 'gantry ha thaw' ends it sooner",

@@ -23,7 +23,7 @@ gboolean ha_gate_await(const char *native, GError **error)
     Waiter waiter = wait_tries(NULL, TRIES, AGAIN_US);
     for (;;) {
         g_autoptr(GError) failure = NULL;
-        if (keeper_lets_start(native, &failure))
+        if (keeper_allows_start(native, &failure))
             return TRUE;
         if (wire_error_code(failure) != WIRE_ERROR_STATE || !wait_next(&waiter))
             return wire_pass(error, &failure);
@@ -58,7 +58,7 @@ int ha_gate_main(int argc, char **argv)
         argc > 1 && strcmp(argv[1], "vm") == 0 ? read_uuid() : read_directory();
     if (!native ||
         (ha_gate_await(native, &error) &&
-         (ha_gate_is_open(native) || guest_replicas_let_start(native, TRUE, &error))))
+         (ha_gate_is_open(native) || guest_replicas_check_start(native, TRUE, &error))))
         return 0;
     (void)fprintf(stderr, "gantry: %s\n", error->message);
     return 1;
@@ -76,15 +76,15 @@ static const char *find_listed(const json_t *list, const char *text)
     return NULL;
 }
 
-static gboolean waits_as_replicated(const char *native)
+static gboolean is_blocked_by_replication(const char *native)
 {
-    return native && !guest_replicas_let_start(native, FALSE, NULL);
+    return native && !guest_replicas_check_start(native, FALSE, NULL);
 }
 
 /* Resolves a guest's name, id or native identifier to the native identifier. */
 static char *find_native(const char *text, GError **error)
 {
-    if (ha_roll_has(text) || waits_as_replicated(text))
+    if (ha_roll_has(text) || is_blocked_by_replication(text))
         return g_strdup(text);
     g_autoptr(AgentConfig) config = conf_agent_load(NULL, NULL);
     const char *socket = config ? config->socket : "/run/gantry.sock";
@@ -94,7 +94,7 @@ static char *find_native(const char *text, GError **error)
         return g_strdup(native);
     g_autoptr(json_t) here = agent_ask(socket, "guest.list", json_object(), error);
     native = find_listed(here, text);
-    if (waits_as_replicated(native))
+    if (is_blocked_by_replication(native))
         return g_strdup(native);
     if (here)
         wire_error_set(error, WIRE_ERROR_NOT_FOUND,

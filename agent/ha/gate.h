@@ -11,8 +11,8 @@
 
 #include <glib.h>
 
-/* Like keeper_lets_start(), but retries for two seconds, since the keeper may be about to learn
- * that a guest arriving from another node may run here. */
+/* Like keeper_allows_start(), but retries for two seconds, since the keeper may be about to
+ * learn that a guest arriving from another node may run here. */
 gboolean ha_gate_await(const char *native, GError **error);
 
 int ha_gate_main(int argc, char **argv);

@@ -28,7 +28,7 @@ static json_t *read_names(const json_t *object, const char *key)
 }
 
 /* Version 0.1.0 keeps only the names of the nodes. */
-static json_t *read_lacks(const json_t *object)
+static json_t *read_missing_resources(const json_t *object)
 {
     WireStrings unfit = wire_strings(json_object_get(object, "unfit"));
     json_t *lacks = json_object();
@@ -62,7 +62,7 @@ static HaGuestDocument *read_object(GuestKind kind, int number, json_t *object)
         .moves = (guint)CLAMP(wire_get_integer(object, "moves", 1), 0, 100),
         .moved = (guint)MAX(wire_get_integer(object, "moved", 0), 0),
         .memory = (guint64)MAX(wire_get_integer(object, "memory", 0), 0),
-        .lacks = read_lacks(object),
+        .lacks = read_missing_resources(object),
         .tried = read_names(object, "tried"),
         .relocations = (guint)CLAMP(wire_get_integer(object, "relocations", 0), 0, 100),
         .failure = g_strdup(wire_get_string(object, "failure", "")),

@@ -28,8 +28,8 @@ static HaHealth verdict(const char *state, gboolean alarms, const char *format, 
 }
 
 /* Evaluates a guest whose node is lost or cannot run it. */
-static HaHealth judge_stranded(const HaEntry *entry, const HaView *view, const HaGuest *guest,
-                               const char *what)
+static HaHealth assess_stranded(const HaEntry *entry, const HaView *view, const HaGuest *guest,
+                                const char *what)
 {
     const char *node = entry->document->node, *state = guest->needs.runs ? FAILED : UNPROTECTED;
     if (view->nodes[guest->node].away == HA_RETURNS)
@@ -37,7 +37,7 @@ static HaHealth judge_stranded(const HaEntry *entry, const HaView *view, const H
     if (view->cluster.count < HA_NODES_LEAST && !ha_alone_has_device(entry->manager))
         return verdict(state, TRUE, "%s %s, and two nodes need a quorum device for a failover",
                        node, what);
-    gint64 waits = ha_alone_waits(entry->manager, node);
+    gint64 waits = ha_alone_hold_seconds_left(entry->manager, node);
     if (waits > 0 && !ha_freeze_left(entry->manager->agent->store))
         return verdict(
             RECOVERING, TRUE,
@@ -52,7 +52,7 @@ static HaHealth judge_stranded(const HaEntry *entry, const HaView *view, const H
 }
 
 /* Evaluates what would happen to the guest if its node were lost now. */
-static HaHealth judge_protection(const HaEntry *entry, const HaView *view, HaGuest guest)
+static HaHealth assess_protection(const HaEntry *entry, const HaView *view, HaGuest guest)
 {
     guint present = 0;
     for (guint place = 0; place < view->cluster.count; place++)
@@ -78,7 +78,7 @@ static HaHealth judge_protection(const HaEntry *entry, const HaView *view, HaGue
     return verdict(PROTECTED, FALSE, "%s", "");
 }
 
-HaHealth ha_health_judge(const HaEntry *entry, const HaView *view)
+HaHealth ha_health_assess(const HaEntry *entry, const HaView *view)
 {
     const HaManager *manager = entry->manager;
     const HaGuestDocument *document = entry->document;
@@ -99,7 +99,7 @@ HaHealth ha_health_judge(const HaEntry *entry, const HaView *view)
         return verdict(UNKNOWN, FALSE,
                        "%s is not seen, and keeps the guest until the freeze ends", node);
     if (is_lost(manager, node))
-        return judge_stranded(entry, view, &guest, "is not seen");
+        return assess_stranded(entry, view, &guest, "is not seen");
     if (document->failed)
         return verdict(FAILED, TRUE, "%s. Fix that, then retry with 'gantry ha set %s'",
                        document->failure, document->id);
@@ -115,9 +115,9 @@ HaHealth ha_health_judge(const HaEntry *entry, const HaView *view)
     gboolean runs =
         ha_entry_is_here(entry) ? guest.runs : owner && guest_state_is_active(owner->state);
     if (!document->wanted || runs || *document->to)
-        return judge_protection(entry, view, guest);
+        return assess_protection(entry, view, guest);
     if (view->cluster.nodes[guest.node].ha_trouble)
-        return judge_stranded(entry, view, &guest, "has no working keeper or watchdog");
+        return assess_stranded(entry, view, &guest, "has no working keeper or watchdog");
     if (ha_clock_now() > entry->down + STUCK * G_TIME_SPAN_SECOND && entry->down)
         return verdict(RECOVERING, TRUE,
                        "%s has not started it for a minute: see the tasks and alarms there",
@@ -132,16 +132,16 @@ static char *alarm_key(const HaEntry *entry)
 
 /* Returns TRUE if this node raises the guest's alarm: as its owner, or as the leader if the
  * owner cannot. */
-static gboolean is_speaker(const HaEntry *entry, const HaView *view)
+static gboolean is_reporting_node(const HaEntry *entry, const HaView *view)
 {
-    guint place = ha_manager_place(entry->manager, entry->document->node);
+    guint place = ha_manager_node_index(entry->manager, entry->document->node);
     return ha_entry_is_here(entry) ||
            (view->manages &&
             (place == LEASE_NODES_MAX || view->cluster.nodes[place].ha_only_running ||
              is_lost(entry->manager, entry->document->node)));
 }
 
-void ha_health_review(HaManager *manager, const HaView *view)
+void ha_health_update(HaManager *manager, const HaView *view)
 {
     gboolean changed = FALSE;
     GHashTableIter iterator;
@@ -151,12 +151,12 @@ void ha_health_review(HaManager *manager, const HaView *view)
         HaEntry *entry = value;
         const HaGuestDocument *document = entry->document;
         g_autofree char *key = alarm_key(entry);
-        if (entry->adding || !is_speaker(entry, view)) {
+        if (entry->adding || !is_reporting_node(entry, view)) {
             entry->down = 0;
             alarms_clear(manager->agent->alarms, key);
             continue;
         }
-        HaHealth health = ha_health_judge(entry, view);
+        HaHealth health = ha_health_assess(entry, view);
         /* Clear the alarm when the state changes: only a new alarm logs an event and
          * notifies. */
         if (health.state != UNKNOWN && (!health.alarms || health.state != entry->state))

@@ -126,7 +126,7 @@ gboolean ha_entry_is_shadowed(const HaEntry *entry)
            ha_entry_namesake(entry, agent->node);
 }
 
-gboolean ha_manager_lets_define(const HaManager *manager, int number, GError **error)
+gboolean ha_manager_may_define(const HaManager *manager, int number, GError **error)
 {
     const HaEntry *entry = ha_manager_entry(manager, number);
     if (!entry || !ha_entry_is_shadowed(entry))
@@ -141,10 +141,10 @@ static char *held_line(const HaEntry *entry)
     return g_strdup_printf("held %d %s", entry->document->number, entry->document->native);
 }
 
-void ha_identity_recall(HaEntry *entry)
+void ha_identity_load(HaEntry *entry)
 {
     g_autofree char *line = held_line(entry);
-    entry->copy.is_held = ha_roll_holds(entry->manager->roll, line);
+    entry->copy.is_held = ha_roll_contains(entry->manager->roll, line);
 }
 
 static void set_held(HaEntry *entry, gboolean is_held)
@@ -168,11 +168,11 @@ static gboolean was_taken_from_here(const HaEntry *entry, const GuestSummary *su
 }
 
 /* Reserves the guest's number again: a failed migration may have released it. */
-static void expect(const HaEntry *entry)
+static void expect_guest_number(const HaEntry *entry)
 {
     const HaGuestDocument *document = entry->document;
-    guest_table_expect_move(entry->manager->agent->guests, document->kind, document->number,
-                            document->native, document->name);
+    guest_table_expect_migration(entry->manager->agent->guests, document->kind,
+                                 document->number, document->native, document->name);
 }
 
 gboolean ha_manager_takes_leftover(HaManager *manager, const GuestSummary *summary)
@@ -184,7 +184,7 @@ gboolean ha_manager_takes_leftover(HaManager *manager, const GuestSummary *summa
             ha_entry_is_shadowed(entry))
             continue;
         if (ha_entry_is_ours(entry)) {
-            expect(entry);
+            expect_guest_number(entry);
             return FALSE;
         }
         if (!is_unique(entry) && !entry->copy.is_held && !was_taken_from_here(entry, summary))
@@ -215,7 +215,7 @@ gboolean ha_entry_is_stray(const HaEntry *entry)
 
 /* Returns TRUE if another node's guest runs here. Exempts migration cleanup, and a guest whose
  * node is gone, which an administrator may have started here (gate.h). */
-static gboolean runs_astray(const HaEntry *entry, const Guest *guest)
+static gboolean runs_on_wrong_node(const HaEntry *entry, const Guest *guest)
 {
     const Agent *agent = entry->manager->agent;
     const HaGuestDocument *document = entry->document;
@@ -248,13 +248,13 @@ static void stop_stray(HaEntry *entry, const Guest *guest)
         "%s %s ran on %s although it belongs to %s, and is stopped on %s. If it ran on "
         "both, its disks may be damaged: check its file systems",
         document->id, document->name, agent->node, document->node, agent->node);
-    ha_manager_ask_soon(entry->manager);
+    ha_manager_query_keeper_soon(entry->manager);
     if (guest)
         request_call(agent, "ha", "guest.stop", json_pack("{s:s}", "guest", guest->id), NULL,
                      NULL);
 }
 
-static void review_other(HaEntry *entry, gboolean current)
+static void reconcile_remote_guest(HaEntry *entry, gboolean current)
 {
     HaManager *manager = entry->manager;
     const Guest *guest = ha_entry_guest(entry);
@@ -262,7 +262,7 @@ static void review_other(HaEntry *entry, gboolean current)
         set_held(entry, TRUE);
     else if (!entry->copy.is_leftover && guest_table_is_complete(manager->agent->guests))
         set_held(entry, FALSE);
-    if (!current || !runs_astray(entry, guest))
+    if (!current || !runs_on_wrong_node(entry, guest))
         entry->copy.astray = 0;
     else if (!entry->copy.astray)
         entry->copy.astray = ha_clock_now();
@@ -277,7 +277,7 @@ static void review_other(HaEntry *entry, gboolean current)
     }
 }
 
-static void review_own(HaEntry *entry, gboolean current)
+static void reconcile_local_guest(HaEntry *entry, gboolean current)
 {
     GuestTable *guests = entry->manager->agent->guests;
     const HaGuestDocument *document = entry->document;
@@ -288,8 +288,8 @@ static void review_own(HaEntry *entry, gboolean current)
     set_held(entry, TRUE);
     if (current && ha_entry_is_here(entry) && !*document->to && ha_entry_owner(entry) &&
         !guest_table_is_busy(guests, document->id)) {
-        expect(entry);
-        guest_table_take(guests, document->id);
+        expect_guest_number(entry);
+        guest_table_take_ownership(guests, document->id);
     }
 }
 
@@ -328,16 +328,16 @@ static void write_roll(HaManager *manager)
     manager->is_other = FALSE;
 }
 
-void ha_identity_review(HaManager *manager)
+void ha_identity_reconcile(HaManager *manager)
 {
     gboolean current = ha_manager_is_current(manager);
     g_autoptr(GList) entries = g_hash_table_get_values(manager->entries);
     for (const GList *item = entries; item; item = item->next) {
         HaEntry *entry = item->data;
         if (ha_entry_is_ours(entry))
-            review_own(entry, current);
+            reconcile_local_guest(entry, current);
         else
-            review_other(entry, current);
+            reconcile_remote_guest(entry, current);
         if (entry->copy.astray || entry->copy.stopped)
             stop_stray(entry, ha_entry_guest(entry));
     }

@@ -23,7 +23,7 @@ struct HaLeaseTime {
 
 /* Returns the minimum lease. In a two-node cluster it must last until the quorum device has
  * voted for this node and the store has recorded that. */
-static gint64 least(const HaLeaseTime *time)
+static gint64 minimum_seconds(const HaLeaseTime *time)
 {
     const CorosyncText *conf = cluster_part_conf(time->agent->cluster);
     if (!corosync_conf_is_pair(conf))
@@ -32,24 +32,24 @@ static gint64 least(const HaLeaseTime *time)
     return MIN(seconds, LONGEST);
 }
 
-static gint64 wanted(const HaLeaseTime *time)
+static gint64 wanted_seconds(const HaLeaseTime *time)
 {
     gint64 setting = cluster_settings_integer(time->agent->store, "ha_lease");
-    gint64 floor = least(time);
+    gint64 floor = minimum_seconds(time);
     return MAX(setting ? setting : time->agent->config->ha_lease, floor);
 }
 
 /* Nodes of version 0.1.0 still request the lease time from gantryd.yaml. */
-static gint64 allowed(const HaLeaseTime *time)
+static gint64 allowed_seconds(const HaLeaseTime *time)
 {
-    gint64 seconds = wanted(time);
+    gint64 seconds = wanted_seconds(time);
     return MAX(seconds, time->agent->config->ha_lease);
 }
 
 json_t *ha_lease_time_json(const HaLeaseTime *time)
 {
-    gint64 seconds = allowed(time);
-    return json_pack("{s:I,s:I,s:I,s:I}", "wanted", (json_int_t)wanted(time), "usual",
+    gint64 seconds = allowed_seconds(time);
+    return json_pack("{s:I,s:I,s:I,s:I}", "wanted", (json_int_t)wanted_seconds(time), "usual",
                      (json_int_t)time->agent->config->ha_lease, "allowed",
                      (json_int_t)MIN(seconds, time->stored), "before",
                      (json_int_t)time->stored);
@@ -76,7 +76,7 @@ static void on_written(gpointer result, const GError *error, gpointer user)
     time->writing = 0;
 }
 
-static void store(HaLeaseTime *time, gint64 seconds)
+static void save_lease_time(HaLeaseTime *time, gint64 seconds)
 {
     if (time->writing || (time->has_file && seconds == time->stored) ||
         g_get_monotonic_time() < time->retry)
@@ -93,10 +93,10 @@ static void store(HaLeaseTime *time, gint64 seconds)
                                .user = time});
 }
 
-static void warn(HaLeaseTime *time, const json_t *answer)
+static void update_lease_alarm(HaLeaseTime *time, const json_t *answer)
 {
     const Agent *agent = time->agent;
-    gint64 now = g_get_monotonic_time(), seconds = wanted(time);
+    gint64 now = g_get_monotonic_time(), seconds = wanted_seconds(time);
     gint64 held = wire_get_integer(answer, "lease", agent->config->ha_lease);
     if (!wire_get_boolean(answer, "held", FALSE) || held == seconds) {
         time->differs = 0;
@@ -117,12 +117,13 @@ static void warn(HaLeaseTime *time, const json_t *answer)
                  why);
 }
 
-void ha_lease_time_review(HaLeaseTime *time, const json_t *answer, gboolean has_guests)
+void ha_lease_time_update(HaLeaseTime *time, const json_t *answer, gboolean has_guests)
 {
-    gint64 seconds = allowed(time), longest = wire_get_integer(answer, "longest", time->stored);
+    gint64 seconds = allowed_seconds(time),
+           longest = wire_get_integer(answer, "longest", time->stored);
     if (answer && (has_guests || seconds > time->stored))
-        store(time, MAX(seconds, longest));
-    warn(time, answer);
+        save_lease_time(time, MAX(seconds, longest));
+    update_lease_alarm(time, answer);
 }
 
 HaLeaseTime *ha_lease_time_new(Agent *agent)

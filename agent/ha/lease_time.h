@@ -20,4 +20,4 @@ void ha_lease_time_free(HaLeaseTime *time);
 json_t *ha_lease_time_json(const HaLeaseTime *time);
 /* Call with each reply from the keeper, or NULL. Updates the file, and raises an alarm while
  * this node's lease duration differs from the configured one. */
-void ha_lease_time_review(HaLeaseTime *time, const json_t *answer, gboolean has_guests);
+void ha_lease_time_update(HaLeaseTime *time, const json_t *answer, gboolean has_guests);

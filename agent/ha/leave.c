@@ -22,7 +22,7 @@ enum {
     LOOK_US = 500000
 };
 
-static char *ask_systemd(const char *verb)
+static char *run_systemctl(const char *verb)
 {
     enum { SYSTEMCTL_SECONDS = 60 };
     const char *const words[] = {"systemctl", verb, NULL};
@@ -31,10 +31,10 @@ static char *ask_systemd(const char *verb)
 }
 
 /* Returns "reboot" or "shutdown", or NULL if the machine is not stopping. */
-static const char *find_out(void)
+static const char *detect_shutdown_kind(void)
 {
-    g_autofree char *state = ask_systemd("is-system-running");
-    g_autofree char *jobs = ask_systemd("list-jobs");
+    g_autofree char *state = run_systemctl("is-system-running");
+    g_autofree char *jobs = run_systemctl("list-jobs");
     if (!g_str_has_prefix(state, "stopping"))
         return NULL;
     return strstr(jobs, "reboot.target") || strstr(jobs, "kexec.target") ? "reboot"
@@ -42,7 +42,7 @@ static const char *find_out(void)
 }
 
 /* Counts the guests that should run and are not yet assigned to another node. */
-static guint count_left(const json_t *list, const char *node)
+static guint count_remaining_guests(const json_t *list, const char *node)
 {
     guint count = 0;
     JSON_EACH (guest, json_object_get(list, "guests"))
@@ -58,7 +58,7 @@ static gboolean await_guests(const char *socket, GError **error)
         g_autoptr(json_t) list = agent_ask(socket, "ha.list", json_object(), error);
         if (!list)
             return FALSE;
-        guint left = count_left(list, wire_get_string(list, "leaves", ""));
+        guint left = count_remaining_guests(list, wire_get_string(list, "leaves", ""));
         /* When the whole cluster shuts down, as on a UPS, waiting only drains the battery. */
         if (left == 0 || wire_get_boolean(list, "stranded", FALSE))
             return TRUE;
@@ -104,7 +104,7 @@ static void migrate_guests(const char *socket)
 int ha_leave_main(int argc, char **argv)
 {
     g_autoptr(GError) error = NULL;
-    const char *how = argc > 1 ? argv[1] : find_out();
+    const char *how = argc > 1 ? argv[1] : detect_shutdown_kind();
     g_autoptr(AgentConfig) config = conf_agent_load(NULL, NULL);
     const char *socket = config ? config->socket : "/run/gantry.sock";
     if (!how)

@@ -14,11 +14,11 @@ enum { DEADLINE = 20000 /* ms */ };
 typedef struct {
     GPtrArray *nodes; /* of CorosyncNode */
     json_t *members;  /* all but the key and the nodes */
-} Question;
+} MembersQuery;
 
-static void question_free(gpointer data)
+static void members_query_free(gpointer data)
 {
-    Question *question = data;
+    MembersQuery *question = data;
     g_ptr_array_unref(question->nodes);
     json_decref(question->members);
     g_free(question);
@@ -50,7 +50,7 @@ static void keep_lease(json_t *members)
 
 static gpointer run(gpointer data, GError **error)
 {
-    const Question *question = data;
+    const MembersQuery *question = data;
     int directory = corosync_directory_open(COROSYNC_DIRECTORY, error);
     g_autoptr(GBytes) key = directory < 0 ? NULL : corosync_key_load(directory, error);
     if (directory >= 0)
@@ -74,7 +74,7 @@ static gpointer run(gpointer data, GError **error)
 void ha_members_read(Agent *agent, const CorosyncText *conf, WorkerDone done, gpointer user)
 {
     const AgentConfig *config = agent->config;
-    Question *question = g_new(Question, 1);
+    MembersQuery *question = g_new(MembersQuery, 1);
     question->nodes = corosync_conf_nodes(conf);
     question->members = json_pack(
         "{s:I,s:s,s:i,s:i,s:i,s:s,s:b}", "version", (json_int_t)corosync_conf_version(conf),
@@ -85,7 +85,7 @@ void ha_members_read(Agent *agent, const CorosyncText *conf, WorkerDone done, gp
                                                .deadline = DEADLINE,
                                                .run = run,
                                                .data = question,
-                                               .free_data = question_free,
+                                               .free_data = members_query_free,
                                                .free_result = wire_json_free,
                                                .done = done,
                                                .user = user});

@@ -45,13 +45,13 @@ static void serve_add(Request *request)
         ha_manager_add(request->agent->ha, request, guest);
 }
 
-/* Called by this node's migration task: see ha_manager_let_move(). */
+/* Called by this node's migration task: see ha_manager_prepare_migration(). */
 static void serve_move(Request *request)
 {
     GError *error = NULL;
     const Guest *guest = find_guest(request, ha_move_params(request->params).guest, &error);
     if (guest)
-        ha_manager_let_move(request->agent->ha, request, guest);
+        ha_manager_prepare_migration(request->agent->ha, request, guest);
     else
         request_fail(request, error);
 }

@@ -19,7 +19,7 @@ static gpointer run(gpointer text, GError **error)
     return NULL;
 }
 
-static void write_wished(HaRoll *roll);
+static void write_if_changed(HaRoll *roll);
 
 static void on_written(gpointer result, const GError *error, gpointer user)
 {
@@ -33,10 +33,10 @@ static void on_written(gpointer result, const GError *error, gpointer user)
     }
     g_free(roll->written);
     roll->written = text;
-    write_wished(roll);
+    write_if_changed(roll);
 }
 
-static void write_wished(HaRoll *roll)
+static void write_if_changed(HaRoll *roll)
 {
     if (roll->writing || g_strcmp0(roll->wished, roll->written) == 0)
         return;
@@ -59,10 +59,10 @@ void ha_roll_set(HaRoll *roll, const GPtrArray *natives)
         g_string_append_printf(text, "%s\n", (const char *)sorted->pdata[i]);
     g_free(roll->wished);
     roll->wished = g_string_free(text, FALSE);
-    write_wished(roll);
+    write_if_changed(roll);
 }
 
-gboolean ha_roll_holds(const HaRoll *roll, const char *native)
+gboolean ha_roll_contains(const HaRoll *roll, const char *native)
 {
     return roll->written && ha_roll_text_has(roll->written, native);
 }

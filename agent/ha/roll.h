@@ -1,8 +1,8 @@
 /* ha/roll - a local file that lists the HA guests.
  *
  * At boot, libvirt and LXC may start guests before the agent and the keeper know their current
- * owners. So every start checks this list first (keeper_lets_start(), and conf/before-start for
- * other programs). A guest is listed here before the cluster learns that it is under HA.
+ * owners. So every start checks this list first (keeper_allows_start(), and conf/before-start
+ * for other programs). A guest is listed here before the cluster learns that it is under HA.
  *
  * The file has one native identifier per line; a missing file is an empty list. A line "held
  * NUMBER NATIVE" says that the local guest with that identifier is guest NUMBER: see
@@ -21,4 +21,4 @@ void ha_roll_set(HaRoll *roll, const GPtrArray *natives);
 /* Returns the entries that are on disk. The caller frees them. */
 GStrv ha_roll_list(const HaRoll *roll);
 /* Returns TRUE if the identifier is in the list on disk. */
-gboolean ha_roll_holds(const HaRoll *roll, const char *native);
+gboolean ha_roll_contains(const HaRoll *roll, const char *native);

@@ -32,17 +32,17 @@ static gboolean takes_leftover(Agent *agent, const GuestSummary *summary)
 
 static gboolean lets_go(const Agent *agent, const Guest *guest, GError **error)
 {
-    return ha_manager_lets_go(agent->ha, guest, error);
+    return ha_manager_check_unmanaged(agent->ha, guest, error);
 }
 
 static gboolean lets_take(const Agent *agent, const char *id, GError **error)
 {
-    return ha_manager_lets_place(agent->ha, id, agent->node, PLACEMENT_WITH_NODE, error);
+    return ha_manager_may_place(agent->ha, id, agent->node, PLACEMENT_WITH_NODE, error);
 }
 
 static void power_task(Agent *agent, const TaskInfo *info, gboolean run)
 {
-    ha_manager_note_wish(agent->ha, info, run);
+    ha_manager_note_power_task(agent->ha, info, run);
 }
 
 const GuestSupervisor ha_supervisor = {

@@ -28,7 +28,7 @@ static gboolean check_start(TaskStart *start, GError **error)
                          guest ? "the store has no definition of guest %d"
                                : "guest %d is not under high availability",
                          number);
-    if (!ha_manager_lets_define(start->agent->ha, number, error))
+    if (!ha_manager_may_define(start->agent->ha, number, error))
         return FALSE;
     g_autoptr(GBytes) bytes = store_content_bytes(copy->content);
     g_autofree char *text = g_strndup(g_bytes_get_data(bytes, NULL), g_bytes_get_size(bytes));

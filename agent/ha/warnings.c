@@ -3,7 +3,7 @@
 #include "agent/core/alarms.h"
 #include "agent/ha/maintenance.h"
 
-void ha_warnings_tell(const Agent *agent, const char *trouble, gboolean has_guests)
+void ha_warnings_update(const Agent *agent, const char *trouble, gboolean has_guests)
 {
     if (trouble && has_guests)
         alarms_raise(agent->alarms, EVENT_ERROR, "ha", agent->node,

@@ -5,4 +5,4 @@
 
 /* trouble: why this node cannot run HA guests, or NULL. has_guests: the cluster has HA guests;
  * without any, no alarm is raised. */
-void ha_warnings_tell(const Agent *agent, const char *trouble, gboolean has_guests);
+void ha_warnings_update(const Agent *agent, const char *trouble, gboolean has_guests);

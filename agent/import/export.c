@@ -102,7 +102,7 @@ static gboolean fail_writing(const Export *export, GError **error)
                      g_strerror(errno));
 }
 
-static gboolean choose_places(Export *export, GError **error)
+static gboolean choose_paths(Export *export, GError **error)
 {
     const TaskRequest *request = export->request;
     const ExportGuestParams params = export_guest_params(request->params);
@@ -147,7 +147,7 @@ static gboolean write_piece(gpointer user, guint64 offset, const void *data, siz
            fail_writing(export, error);
 }
 
-static gboolean name_file(const Export *export, GError **error)
+static gboolean commit_file(const Export *export, GError **error)
 {
     g_autofree char *folder = g_path_get_dirname(export->path);
     if (fsync(export->file) != 0)
@@ -185,7 +185,7 @@ static gboolean reading_cancelled(gpointer job)
     return !job_continue(job, NULL);
 }
 
-static gboolean reading_note(const json_t *note, gpointer job, GError **error)
+static gboolean reading_journal(const json_t *note, gpointer job, GError **error)
 {
     return job_note(job, note, error);
 }
@@ -195,7 +195,7 @@ static char *read_vm(const Export *export, BackupStore *stage, const json_t *jou
                      GError **error)
 {
     static const JobEvents events = {reading_progress, reading_log, reading_cancelled,
-                                     reading_note};
+                                     reading_journal};
     const Job job = {&events, (gpointer)(gintptr) export->job};
     const TaskRequest *request = export->request;
     GuestSettings settings;
@@ -310,7 +310,7 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
     g_auto(Export) export = {request, job, .file = -1};
     const char *file = export_guest_params(request->params).file;
     guint64 size = 0;
-    if (!choose_places(&export, error))
+    if (!choose_paths(&export, error))
         return FALSE;
     g_autoptr(json_t) journal =
         export_journal_json(&(ExportJournal){.stage = export.stage, .part = export.part});
@@ -323,7 +323,7 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
         return wire_fail(error, WIRE_ERROR_STORAGE, "cannot create %s: %s", export.stage,
                          g_strerror(errno));
     if (!write_ova(&export, journal, &size, error) || !tree_remove(export.stage, error) ||
-        (export.part && !name_file(&export, error)) || !job_note(job, NULL, error))
+        (export.part && !commit_file(&export, error)) || !job_note(job, NULL, error))
         return FALSE;
     g_autofree char *amount = g_format_size_full(size, G_FORMAT_SIZE_IEC_UNITS);
     *result = json_pack("{s:o,s:o*,s:I,s:[o]}", "file", wire_string(file), "path",
@@ -358,7 +358,7 @@ static gboolean check(TaskStart *start, GError **error)
             "%s --format vzdump' writes a tar of its files, which Proxmox VE "
             "restores",
             guest->id, guest->summary->name);
-    if (!guest_answers(guest, error))
+    if (!guest_check_reachable(guest, error))
         return FALSE;
     g_autoptr(json_t) document = guest_table_document(start->agent->guests, guest);
     g_autoptr(json_t) marks = guest_marks_show(start->agent, guest);

@@ -17,7 +17,7 @@ static char *key_of(const char *kind, const char *value)
     return g_strconcat(kind, " ", lower, NULL);
 }
 
-static void take(json_t *taken, const char *kind, const char *value, const char *id)
+static void mark_taken(json_t *taken, const char *kind, const char *value, const char *id)
 {
     g_autofree char *key = key_of(kind, value);
     (void)json_object_set_new(taken, key, json_string(id));
@@ -42,10 +42,10 @@ const char *import_taken_number(const json_t *taken, gint64 number)
 
 void import_taken_reserve(json_t *taken, const char *number)
 {
-    take(taken, "reserved", number, "");
+    mark_taken(taken, "reserved", number, "");
 }
 
-static char *name_import(const ImportGuestParams *params)
+static char *import_key(const ImportGuestParams *params)
 {
     return g_strconcat(params->relay ? params->relay : params->source, " ", params->entry,
                        NULL);
@@ -53,7 +53,7 @@ static char *name_import(const ImportGuestParams *params)
 
 const char *import_taken_task(const json_t *taken, const ImportGuestParams *params)
 {
-    g_autofree char *name = name_import(params);
+    g_autofree char *name = import_key(params);
     return import_taken_by(taken, "task", name);
 }
 
@@ -78,12 +78,12 @@ static gboolean search_definition(const StoreDocument *document, gpointer user)
     for ((void)g_regex_match(search->mac, text ? text : "", 0, &match);
          g_match_info_matches(match); (void)g_match_info_next(match, NULL)) {
         g_autofree char *mac = g_match_info_fetch(match, 1);
-        take(search->taken, "mac", mac, id);
+        mark_taken(search->taken, "mac", mac, id);
     }
     return TRUE;
 }
 
-static void take_tasks(const Agent *agent, json_t *taken)
+static void mark_running_imports(const Agent *agent, json_t *taken)
 {
     const WireMethod *method = wire_method_find("import.guest");
     g_autoptr(GPtrArray) tasks =
@@ -92,8 +92,8 @@ static void take_tasks(const Agent *agent, json_t *taken)
         if (task_info_ended(task) || wire_method_find(task->method) != method)
             continue;
         const ImportGuestParams params = import_guest_params(task->params);
-        g_autofree char *name = name_import(&params);
-        take(taken, "task", name, task->id);
+        g_autofree char *name = import_key(&params);
+        mark_taken(taken, "task", name, task->id);
     }
 }
 
@@ -106,12 +106,12 @@ json_t *import_taken(const Agent *agent)
     Search search = {json_object(), mac};
     JSON_EACH (guest, guests) {
         const char *id = wire_get_string(guest, "id", "/");
-        take(search.taken, "number", strchr(id, '/') + 1, id);
-        take(search.taken, "name", wire_get_string(guest, "name", ""), id);
-        take(search.taken, "uuid", wire_get_string(guest, "native", ""), id);
+        mark_taken(search.taken, "number", strchr(id, '/') + 1, id);
+        mark_taken(search.taken, "name", wire_get_string(guest, "name", ""), id);
+        mark_taken(search.taken, "uuid", wire_get_string(guest, "native", ""), id);
     }
     store_each(agent->store, GUEST_DOCUMENTS_FOLDER, search_definition, &search);
-    take_tasks(agent, search.taken);
+    mark_running_imports(agent, search.taken);
     return search.taken;
 }
 
@@ -127,7 +127,7 @@ const char *import_identity_holder(const json_t *taken, const GuestSpec *spec)
     return id && *id ? id : NULL;
 }
 
-static const char *who(const char *id)
+static const char *describe_holder(const char *id)
 {
     return *id ? id : "another guest of this import";
 }
@@ -161,8 +161,8 @@ static const char *choose_name(const json_t *taken, GuestSource *source)
     for (int count = 2; import_taken_by(taken, "name", name); count++)
         name = guest_spec_take(spec, g_strdup_printf("%.*s-%d", NAME_MAX_LENGTH, stem, count));
     if (holder)
-        guest_source_change(source, "it is named %s, since %s is named %s", name, who(holder),
-                            stem);
+        guest_source_change(source, "it is named %s, since %s is named %s", name,
+                            describe_holder(holder), stem);
     else if (!g_str_equal(name, own))
         guest_source_change(source, "it is named %s, since '%s' is not a valid host name", name,
                             own);
@@ -181,7 +181,7 @@ static gint64 choose_number(const json_t *taken, GuestSource *source)
     if (holder)
         guest_source_change(source,
                             "it gets the number %d, since its original number is used by %s",
-                            (int)number, who(holder));
+                            (int)number, describe_holder(holder));
     return number;
 }
 
@@ -191,11 +191,11 @@ static void choose_uuid(json_t *taken, GuestSource *source, ImportGuestParams *p
     const char *holder = import_taken_by(taken, "uuid", spec->uuid);
     if (holder)
         guest_source_change(source, "it gets a new UUID, since %s has the same UUID",
-                            who(holder));
+                            describe_holder(holder));
     if (holder || !spec->uuid || !g_uuid_string_is_valid(spec->uuid))
         return;
     params->uuid = guest_spec_take(spec, g_ascii_strdown(spec->uuid, -1));
-    take(taken, "uuid", spec->uuid, "");
+    mark_taken(taken, "uuid", spec->uuid, "");
 }
 
 static void choose_macs(json_t *taken, GuestSource *source, ImportGuestParams *params)
@@ -204,14 +204,14 @@ static void choose_macs(json_t *taken, GuestSource *source, ImportGuestParams *p
         const char *holder = import_taken_by(taken, "mac", nic->mac);
         if (!holder)
             continue;
-        guest_source_change(source, "it gets new MAC addresses, since %s has %s", who(holder),
-                            nic->mac);
+        guest_source_change(source, "it gets new MAC addresses, since %s has %s",
+                            describe_holder(holder), nic->mac);
         params->new_macs = true;
         return;
     }
     for (const GuestNicSpec *nic = source->spec->nics; nic; nic = nic->next)
         if (nic->mac)
-            take(taken, "mac", nic->mac, "");
+            mark_taken(taken, "mac", nic->mac, "");
 }
 
 void import_identity_choose(json_t *taken, GuestSource *source, ImportGuestParams *params)
@@ -223,17 +223,17 @@ void import_identity_choose(json_t *taken, GuestSource *source, ImportGuestParam
     if (holder)
         g_ptr_array_add(source->refusals,
                         g_strdup_printf("%s is named %s already: choose another name",
-                                        who(holder), params->name));
+                                        describe_holder(holder), params->name));
     if (params->number && (holder = import_taken_number(taken, params->number)))
         g_ptr_array_add(source->refusals,
                         g_strdup_printf("the number %d is used by %s: choose another",
-                                        (int)params->number, who(holder)));
+                                        (int)params->number, describe_holder(holder)));
     if (!params->name)
         params->name = choose_name(taken, source);
     params->preferred_number = params->number ? params->number : choose_number(taken, source);
     g_autofree char *number = g_strdup_printf("%d", (int)params->preferred_number);
-    take(taken, "name", params->name, "");
-    take(taken, "number", number, "");
+    mark_taken(taken, "name", params->name, "");
+    mark_taken(taken, "number", number, "");
     choose_uuid(taken, source, params);
     choose_macs(taken, source, params);
 }

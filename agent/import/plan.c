@@ -174,7 +174,7 @@ static void plan_disk(const Planning *plan, GuestDiskSpec *disk)
 
 /* Updates the label to match the disk's bus: a label such as scsi0 is its key in Proxmox VE's
  * API. Returns whether the bus has changed. */
-static gboolean follow_bus(const Planning *plan, GuestDiskSpec *disk)
+static gboolean relabel_for_bus(const Planning *plan, GuestDiskSpec *disk)
 {
     GuestSpec *spec = plan->spec;
     const char *old = disk->label, *label = NULL, *name;
@@ -196,7 +196,7 @@ static gboolean follow_bus(const Planning *plan, GuestDiskSpec *disk)
 
 /* Only warns about free space: on most storages only data takes space, and few sources know how
  * much they have. */
-static void check_room(const Planning *plan, const json_t *disks)
+static void check_free_space(const Planning *plan, const json_t *disks)
 {
     g_autoptr(json_t) sums = json_object();
     JSON_EACH (row, disks) {
@@ -226,7 +226,7 @@ static void check_room(const Planning *plan, const json_t *disks)
 
 /* ---- NICs ---- */
 
-static const char *usual_bridge(const Planning *plan)
+static const char *default_bridge(const Planning *plan)
 {
     g_autoptr(GError) failure = NULL;
     g_autoptr(json_t) params = json_object();
@@ -259,7 +259,7 @@ static void plan_nic(const Planning *plan, GuestNicSpec *nic)
     const char *target = find_mapping(plan->params->bridges, row);
     target = target ? target : plan->params->bridge;
     if (!target && !(was && !g_str_equal(was, "none") && guest_bridge_check(was, NULL))) {
-        nic->bridge = usual_bridge(plan);
+        nic->bridge = default_bridge(plan);
         (void)json_object_set_new(row, "guessed", json_true());
     } else if (target)
         connect_nic(plan, nic, target);
@@ -355,7 +355,7 @@ static void plan_conversion(const Planning *plan)
 }
 
 /* Reports problems that the user would otherwise discover only when the guest fails to boot. */
-static void tell_cautions(const Planning *plan)
+static void add_cautions(const Planning *plan)
 {
     GuestSource *source = plan->source;
     const GuestSpec *spec = plan->spec;
@@ -464,13 +464,13 @@ static void prepare(const Planning *plan)
         plan_conversion(plan);
     apply_settings(plan);
     for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
-        moved |= follow_bus(plan, disk);
+        moved |= relabel_for_bus(plan, disk);
     if (moved && !plan->params->convert)
         guest_source_change(plan->source, "--set moves its disks to another bus: the guest "
                                           "does not boot without a driver for that bus");
     for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
         finish_nic(plan, nic);
-    tell_cautions(plan);
+    add_cautions(plan);
     if (plan->source->firewall)
         firewall_file_review(plan->source->firewall, plan->source->warnings);
 }
@@ -498,7 +498,7 @@ json_t *import_plan_make(const GuestRestore *restore, const TaskRequest *request
           g_str_has_suffix(wire_error_field(failure), ".bridge")))
         refuse(&plan, "%s", failure->message);
     json_t *disks = list_disks(&plan, &size);
-    check_room(&plan, disks);
+    check_free_space(&plan, disks);
     return json_pack(
         "{s:I,s:o*,s:b,s:b,s:b,s:b,s:b,s:o,s:o,s:o,s:o,s:o,s:o}", "size", (json_int_t)size,
         "copy", source->stored ? json_integer((json_int_t)source->stored) : NULL, "running",

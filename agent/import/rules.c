@@ -42,7 +42,7 @@ static gboolean is_special(FirewallSectionKind kind, const char *name)
 
 /* Returns the section's lines without comments; the caller frees the result. section may be
  * NULL. */
-static char *meaning_of(const FirewallSection *section)
+static char *canonical_text(const FirewallSection *section)
 {
     GString *text = g_string_new(NULL);
     FIREWALL_EACH_LINE (line, section) {
@@ -52,7 +52,7 @@ static char *meaning_of(const FirewallSection *section)
     return g_string_free(text, FALSE);
 }
 
-static void need_alias(Merge *merge, const char *name)
+static void require_alias(Merge *merge, const char *name)
 {
     FirewallLine *theirs =
         firewall_line_find(firewall_section_find(merge->there, FIREWALL_ALIASES, NULL), name);
@@ -71,16 +71,16 @@ static void need_alias(Merge *merge, const char *name)
                     g_strconcat("alias ", theirs->name, NULL));
 }
 
-static void need_names_of(Merge *merge, const FirewallFile *own,
-                          const FirewallSection *section);
+static void require_references(Merge *merge, const FirewallFile *own,
+                               const FirewallSection *section);
 
-static void need_section(Merge *merge, FirewallSectionKind kind, const char *name)
+static void require_section(Merge *merge, FirewallSectionKind kind, const char *name)
 {
     FirewallSection *theirs = firewall_section_find(merge->there, kind, name);
     const FirewallSection *ours = firewall_section_find(merge->here, kind, name);
     if (!theirs || !g_hash_table_add(merge->seen, theirs))
         return;
-    g_autofree char *before = meaning_of(theirs), *now = meaning_of(ours);
+    g_autofree char *before = canonical_text(theirs), *now = canonical_text(ours);
     const char *noun = kind == FIREWALL_GROUP ? "security group " : "IP set ";
     FirewallSection *copy = ours || is_special(kind, name)
                                 ? NULL
@@ -94,11 +94,11 @@ static void need_section(Merge *merge, FirewallSectionKind kind, const char *nam
         g_array_append_vals(copy->lines, theirs->lines->data, theirs->lines->len);
         g_ptr_array_add(merge->added, g_strconcat(noun, theirs->name, NULL));
     }
-    need_names_of(merge, NULL, theirs);
+    require_references(merge, NULL, theirs);
 }
 
 /* word is an address, an alias or a +set. own is the file searched first, or NULL. */
-static void need_word(Merge *merge, const FirewallFile *own, const char *word)
+static void require_reference(Merge *merge, const FirewallFile *own, const char *word)
 {
     if (!word)
         return;
@@ -111,20 +111,21 @@ static void need_word(Merge *merge, const FirewallFile *own, const char *word)
                                          name) != NULL)
         return;
     if (is_set)
-        need_section(merge, FIREWALL_IPSET, name);
+        require_section(merge, FIREWALL_IPSET, name);
     else
-        need_alias(merge, name);
+        require_alias(merge, name);
 }
 
-static void need_names_of(Merge *merge, const FirewallFile *own, const FirewallSection *section)
+static void require_references(Merge *merge, const FirewallFile *own,
+                               const FirewallSection *section)
 {
     FIREWALL_EACH_LINE (line, section) {
         if (section->kind == FIREWALL_IPSET)
-            need_word(merge, own, line->name);
+            require_reference(merge, own, line->name);
         if (g_strcmp0(line->type, "group") == 0)
-            need_section(merge, FIREWALL_GROUP, line->action);
-        need_word(merge, own, line->source);
-        need_word(merge, own, line->dest);
+            require_section(merge, FIREWALL_GROUP, line->action);
+        require_reference(merge, own, line->source);
+        require_reference(merge, own, line->dest);
     }
 }
 
@@ -146,9 +147,9 @@ static gboolean merge_make(Merge *merge, const TaskRequest *request, const Guest
         g_ptr_array_new_null_terminated(0, g_free, TRUE),
         g_ptr_array_new_null_terminated(0, g_free, TRUE)};
     for (guint i = 0; i < merge->own->sections->len; i++)
-        need_names_of(merge, merge->own, merge->own->sections->pdata[i]);
+        require_references(merge, merge->own, merge->own->sections->pdata[i]);
     if (firewall_option_is_on(merge->own, FIREWALL_GUEST, "enable"))
-        need_section(merge, FIREWALL_IPSET, "blacklist");
+        require_section(merge, FIREWALL_IPSET, "blacklist");
     return TRUE;
 }
 
@@ -213,7 +214,7 @@ static gboolean add_names(const TaskRequest *request, const GuestSource *source,
     return TRUE;
 }
 
-gboolean import_rules_bring(const TaskRequest *request, const GuestSource *source,
+gboolean import_rules_apply(const TaskRequest *request, const GuestSource *source,
                             const Job *job, GError **error)
 {
     g_autoptr(GError) failure = NULL;
@@ -222,5 +223,5 @@ gboolean import_rules_bring(const TaskRequest *request, const GuestSource *sourc
     for (int tries = TRIES; !add_names(request, source, job, &failure); g_clear_error(&failure))
         if (--tries == 0 || wire_error_code(failure) != WIRE_ERROR_CONFLICT)
             return wire_pass(error, &failure);
-    return backup_bring_rules(request, source, job, error);
+    return backup_restore_firewall_rules(request, source, job, error);
 }

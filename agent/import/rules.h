@@ -12,5 +12,5 @@
 /* Notes in the source which objects would be added, and which are defined differently here. */
 void import_rules_plan(const TaskRequest *request, GuestSource *source);
 /* Adds those objects, then sets the rules of the task's guest. */
-gboolean import_rules_bring(const TaskRequest *request, const GuestSource *source,
+gboolean import_rules_apply(const TaskRequest *request, const GuestSource *source,
                             const Job *job, GError **error);

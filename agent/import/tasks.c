@@ -56,7 +56,7 @@ static void serve_guest(Request *request)
         check_identity(taken, &asked, &error)
             ? guest_spec_from_json(kind, asked.document ? asked.document : none, &error)
             : NULL;
-    if (!marks || !guest_marks_take(request->agent, NULL, marks, params, &error)) {
+    if (!marks || !guest_marks_extract(request->agent, NULL, marks, params, &error)) {
         request_fail(request, error);
         return;
     }
@@ -77,26 +77,26 @@ typedef struct {
     ImportGuestParams params;
     json_t *plan;
     ImportOrigin *files; /* borrowed; NULL for a host */
-} Importing;
+} ImportState;
 
-static void importing_clear(Importing *importing)
+static void importing_clear(ImportState *importing)
 {
     guest_creation_clear(&importing->creation);
     json_decref(importing->plan);
 }
-G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Importing, importing_clear)
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(ImportState, importing_clear)
 
 static const char *planned(const GuestRestore *restore, const GuestDiskSpec *disk,
                            const char *member)
 {
-    const Importing *importing = restore->user;
+    const ImportState *importing = restore->user;
     return wire_get_string(import_plan_disk(importing->plan, disk->name), member, NULL);
 }
 
 static gboolean make_volume(const GuestRestore *restore, const GuestDiskSpec *disk,
                             VolumeSpec volume, StorageAddress *address, GError **error)
 {
-    Importing *importing = restore->user;
+    ImportState *importing = restore->user;
     const GuestSpec *spec = restore->source->spec;
     importing->creation.volumes.in_folder = spec && spec->remembered;
     return guest_volumes_make(&importing->creation.volumes, planned(restore, disk, "storage"),
@@ -105,7 +105,7 @@ static gboolean make_volume(const GuestRestore *restore, const GuestDiskSpec *di
 
 static gboolean complete(const GuestRestore *restore, GuestSpec *spec, GError **error)
 {
-    Importing *importing = restore->user;
+    ImportState *importing = restore->user;
     if ((importing->files && !import_origin_check_unchanged(importing->files, error)) ||
         !guest_vnets_assign(&importing->creation, spec, NULL, error))
         return FALSE;
@@ -125,7 +125,7 @@ static gboolean complete(const GuestRestore *restore, GuestSpec *spec, GError **
         !import_convert_run(spec, restore->job, error))
         return FALSE;
     /* Last, because additions to the cluster's firewall are not rolled back. */
-    return import_rules_bring(importing->creation.request, restore->source, restore->job,
+    return import_rules_apply(importing->creation.request, restore->source, restore->job,
                               error);
 }
 
@@ -145,7 +145,7 @@ GuestRestore import_restore(const GuestSettings *settings, GuestSource *source,
 }
 
 /* Notes already shown in the plan go into the log. Only later findings are warnings. */
-static gboolean follow_plan(Importing *importing, const GuestRestore *restore, GError **error)
+static gboolean follow_plan(ImportState *importing, const GuestRestore *restore, GError **error)
 {
     GuestSource *source = restore->source;
     g_autofree char *fingerprint = import_fingerprint(source);
@@ -171,7 +171,7 @@ static gboolean follow_plan(Importing *importing, const GuestRestore *restore, G
 
 /* Reserves the addresses early: a conflict must stop the import before the copy, and before the
  * original is shut down. complete() writes them into the guest and logs them. */
-static gboolean reserve_addresses(const Importing *importing, const GuestSpec *spec,
+static gboolean reserve_addresses(const ImportState *importing, const GuestSpec *spec,
                                   GError **error)
 {
     GuestCreation quiet = importing->creation;
@@ -185,7 +185,7 @@ static gboolean reserve_addresses(const Importing *importing, const GuestSpec *s
 static gboolean run(const TaskRequest *request, const Job *job, json_t **result, GError **error)
 {
     g_auto(ImportPlace) place = {0};
-    g_auto(Importing) importing = {.params = import_guest_params(request->params)};
+    g_auto(ImportState) importing = {.params = import_guest_params(request->params)};
     GuestCreation *creation = &importing.creation;
     g_autoptr(json_t) remarks = json_array();
     if (!guest_creation_begin(creation, request, job, error) ||
@@ -208,7 +208,8 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
      * adds those names. */
     if (!follow_plan(&importing, &restore, error) ||
         !reserve_addresses(&importing, source->spec, error) ||
-        (!source->cluster_firewall && !backup_bring_rules(request, source, job, error)) ||
+        (!source->cluster_firewall &&
+         !backup_restore_firewall_rules(request, source, job, error)) ||
         !guest_restore(&restore, error))
         return FALSE;
     JSON_EACH (remark, remarks)

@@ -49,7 +49,7 @@ gboolean local_close(Local *local)
     return ended;
 }
 
-const GError *local_reason(const Local *local)
+const GError *local_database_error(const Local *local)
 {
     return database_reason(local->database);
 }

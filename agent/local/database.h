@@ -27,7 +27,7 @@ extern const char *const local_migrations[];
 Local *local_open(const char *path, DatabaseHealthChanged changed, gpointer user);
 gboolean local_close(Local *local); /* as database_close() */
 /* Returns why the database is not writable, or NULL. */
-const GError *local_reason(const Local *local);
+const GError *local_database_error(const Local *local);
 
 /* Inserts or updates a task's record. done may be NULL. */
 void local_task_save(Local *local, const TaskInfo *info, DatabaseDone done, gpointer user);

@@ -107,7 +107,7 @@ static void query_free(gpointer data)
     g_free(query);
 }
 
-static void take_text(char **field, sqlite3_stmt *statement, int column)
+static void set_text_from_column(char **field, sqlite3_stmt *statement, int column)
 {
     g_free(*field);
     *field = g_strdup(database_column_text(statement, column));
@@ -125,7 +125,7 @@ static TaskInfo *read_task(sqlite3_stmt *statement)
     char **const texts[] = {&info->id,   &info->method, &info->object,
                             &info->name, &info->native, &info->owner};
     for (int i = 0; i < (int)G_N_ELEMENTS(texts); i++)
-        take_text(texts[i], statement, i);
+        set_text_from_column(texts[i], statement, i);
     g_autoptr(json_t) caller = column_json(statement, 18);
     info->caller =
         caller_from_json(caller, info->owner, (uid_t)sqlite3_column_int64(statement, 6));
@@ -134,14 +134,14 @@ static TaskInfo *read_task(sqlite3_stmt *statement)
         json_decref(info->params);
         info->params = params;
     }
-    take_text(&info->boot, statement, 8);
+    set_text_from_column(&info->boot, statement, 8);
     (void)task_state_from_name(database_column_text(statement, 9), &info->state);
     info->created = sqlite3_column_double(statement, 10);
     info->started = sqlite3_column_double(statement, 11);
     info->ended = sqlite3_column_double(statement, 12);
-    take_text(&info->error, statement, 13);
+    set_text_from_column(&info->error, statement, 13);
     info->code = wire_error_from_name(database_column_text(statement, 14));
-    take_text(&info->field, statement, 15);
+    set_text_from_column(&info->field, statement, 15);
     info->result = column_json(statement, 16);
     info->unrecovered = sqlite3_column_int(statement, 17) != 0;
     if (info->state == TASK_DONE)

@@ -33,14 +33,14 @@ static void end_message(MoveCalls *calls, MoveCallsWay *way)
         calls->waiting--;
 }
 
-static void begin_rest(MoveCalls *calls, MoveCallsWay *way)
+static void begin_message_body(MoveCalls *calls, MoveCallsWay *way)
 {
     guint32 length = read_number(way, 0);
     calls->strange = length < MOVE_CALLS_HEAD || length > LENGTH_MAX;
     way->left = calls->strange ? 0 : length - MOVE_CALLS_HEAD;
 }
 
-void move_calls_pass(MoveCalls *calls, gboolean asked, const void *data, gsize size)
+void move_calls_track(MoveCalls *calls, gboolean asked, const void *data, gsize size)
 {
     MoveCallsWay *way = asked ? &calls->asked : &calls->answered;
     const guint8 *bytes = data;
@@ -52,7 +52,7 @@ void move_calls_pass(MoveCalls *calls, gboolean asked, const void *data, gsize s
             memcpy(way->head + way->got, bytes, taken);
             way->got += taken;
             if (way->got == MOVE_CALLS_HEAD)
-                begin_rest(calls, way);
+                begin_message_body(calls, way);
         } else {
             way->left -= taken;
         }

@@ -25,7 +25,7 @@ typedef struct {
 } MoveCalls;
 
 /* Parses bytes that were sent to libvirt (asked) or received from it. */
-void move_calls_pass(MoveCalls *calls, gboolean asked, const void *data, gsize size);
+void move_calls_track(MoveCalls *calls, gboolean asked, const void *data, gsize size);
 /* How many calls wait for an answer. */
 guint move_calls_waiting(const MoveCalls *calls);
 /* Answers a keepalive ping for a client that has disconnected. Otherwise libvirt would close

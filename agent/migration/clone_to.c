@@ -49,15 +49,15 @@ static gboolean run_step(const TaskRequest *request, const char *method, json_t 
     return done;
 }
 
-static json_t *call_there(const TaskWatch *watch, const char *method, json_t *params,
-                          GError **error)
+static json_t *call_target(const TaskWatch *watch, const char *method, json_t *params,
+                           GError **error)
 {
     return move_route_call(watch->user, method, params, error);
 }
 
 /* Starts the clone on the target, which reports busy until the cluster records it as the
  * guest's owner. */
-static gboolean start_there(const MoveRoute *route, const char *guest, GError **error)
+static gboolean start_on_target(const MoveRoute *route, const char *guest, GError **error)
 {
     g_autoptr(json_t) answer = NULL;
     Waiter waiter = wait_tries(NULL, CLAIM_TRIES, CLAIM_PAUSE);
@@ -68,7 +68,7 @@ static gboolean start_there(const MoveRoute *route, const char *guest, GError **
         if (!answer && (wire_error_code(failure) != WIRE_ERROR_BUSY || !wait_next(&waiter)))
             return wire_pass(error, &failure);
     }
-    g_auto(TaskWatch) watch = {.call = call_there,
+    g_auto(TaskWatch) watch = {.call = call_target,
                                .user = route,
                                .id = made_from(answer).task,
                                .patience = SILENCE_SECONDS};
@@ -134,7 +134,7 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
     if (!migrate(&route, &params, guest, error))
         return FALSE;
     *result = made_from_json(&(Made){.guest = guest, .node = params.target});
-    if (!params.start || start_there(&route, guest, error))
+    if (!params.start || start_on_target(&route, guest, error))
         return TRUE;
     g_prefix_error(error, "%s %s was created on %s, but not started: ", guest, params.name,
                    params.target);

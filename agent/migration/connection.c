@@ -33,14 +33,14 @@ static int open_libvirt(const PeerPurpose *purpose, GError **error)
     static const char *const sockets[] = {"/run/libvirt/libvirt-sock",
                                           "/run/libvirt/virtqemud-sock"};
     /* The lock is held until this process exits. */
-    if (move_place_hold(purpose->id) < 0)
+    if (move_place_lock_shared(purpose->id) < 0)
         return wire_fail_negative(error, WIRE_ERROR_NOT_FOUND,
                                   "there is no incoming migration %s (any more)", purpose->id);
     int made = peer_socket_connect(sockets[0], NULL);
     return made >= 0 ? made : peer_socket_connect(sockets[1], error);
 }
 
-static int open_wanted(const PeerPurpose *purpose, GError **error)
+static int open_for_purpose(const PeerPurpose *purpose, GError **error)
 {
     if (purpose->kind == PEER_PURPOSE_RECEPTION)
         return open_incoming(purpose, error);
@@ -53,9 +53,9 @@ static int open_wanted(const PeerPurpose *purpose, GError **error)
     return move_place_connect(purpose->id, purpose->name, error);
 }
 
-static void on_passed(gboolean in, const void *data, gsize size, gpointer calls)
+static void on_data_relayed(gboolean in, const void *data, gsize size, gpointer calls)
 {
-    move_calls_pass(calls, in, data, size);
+    move_calls_track(calls, in, data, size);
 }
 
 /* Waits for libvirt's outstanding replies: it completes a call even after the client has
@@ -69,7 +69,7 @@ static void await_answers(MoveCalls *calls, int libvirt)
         (void)poll(&one, 1, LOOK_MS);
         ssize_t got = read(libvirt, piece, sizeof piece);
         if (got > 0) {
-            move_calls_pass(calls, FALSE, piece, (gsize)got);
+            move_calls_track(calls, FALSE, piece, (gsize)got);
             move_calls_keep_alive(calls, libvirt);
         } else if (got == 0 || (errno != EAGAIN && errno != EINTR)) {
             return;
@@ -77,11 +77,11 @@ static void await_answers(MoveCalls *calls, int libvirt)
     }
 }
 
-static gboolean join(const PeerPurpose *purpose, PeerStream *stream, int descriptor,
-                     GError **error)
+static gboolean relay_connection(const PeerPurpose *purpose, PeerStream *stream, int descriptor,
+                                 GError **error)
 {
     MoveCalls calls = {0};
-    const PeerPumpWatch watch = {on_passed, &calls};
+    const PeerPumpWatch watch = {on_data_relayed, &calls};
     if (purpose->kind != PEER_PURPOSE_LIBVIRT)
         return peer_stream_pump(stream, descriptor, NULL, error);
     gboolean good = peer_stream_pump(stream, descriptor, &watch, error);
@@ -89,4 +89,4 @@ static gboolean join(const PeerPurpose *purpose, PeerStream *stream, int descrip
     return good;
 }
 
-const PeerService move_connections = {open_wanted, join};
+const PeerService move_connections = {open_for_purpose, relay_connection};

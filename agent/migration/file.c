@@ -154,7 +154,7 @@ static gboolean put_record(Transfer *transfer, MoveRecord record, const guint8 *
            put_bytes(transfer, data, record.length, error);
 }
 
-static void tell_progress(const Transfer *transfer, guint64 position, guint64 size)
+static void report_progress(const Transfer *transfer, guint64 position, guint64 size)
 {
     const MoveFile *file = transfer->file;
     double part = size ? (double)position / (double)size : 1;
@@ -182,7 +182,7 @@ static gboolean send_piece(Transfer *transfer, int from, guint64 begin, guint64 
             return FALSE;
         begin += (guint64)got;
         transfer->bytes += (guint64)got;
-        tell_progress(transfer, begin, size);
+        report_progress(transfer, begin, size);
         if (!wait_for_rate(transfer->file->job, &transfer->limit, (guint64)got, error))
             return FALSE;
     }
@@ -231,13 +231,14 @@ gboolean move_file_send(const MoveFile *file, int stream, guint64 *bytes, GError
 
 /* ---- receiving ---- */
 
-static gboolean set_unwritten(const Transfer *transfer, GError **error)
+static gboolean fail_write(const Transfer *transfer, GError **error)
 {
     return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be written: %s", transfer->file->path,
                      g_strerror(errno));
 }
 
-static gboolean take_data(Transfer *transfer, const MoveRecord *record, int to, GError **error)
+static gboolean receive_data_record(Transfer *transfer, const MoveRecord *record, int to,
+                                    GError **error)
 {
     if (!get_bytes(transfer, transfer->buffer, record->length, error))
         return FALSE;
@@ -246,13 +247,14 @@ static gboolean take_data(Transfer *transfer, const MoveRecord *record, int to, 
         ssize_t put = pwrite(to, transfer->buffer + done, record->length - done,
                              (off_t)(record->offset + done));
         if (put < 0 && errno != EINTR)
-            return set_unwritten(transfer, error);
+            return fail_write(transfer, error);
         done += (size_t)MAX(put, 0);
     }
     return TRUE;
 }
 
-static gboolean take_end(Transfer *transfer, const MoveRecord *record, int to, GError **error)
+static gboolean receive_end_record(Transfer *transfer, const MoveRecord *record, int to,
+                                   GError **error)
 {
     guint8 sent[HASH_BYTES], hash[EVP_MAX_MD_SIZE];
     if (!get_bytes(transfer, sent, sizeof sent, error))
@@ -262,7 +264,7 @@ static gboolean take_end(Transfer *transfer, const MoveRecord *record, int to, G
         return wire_fail(error, WIRE_ERROR_FAILED, "copying %s: it arrived damaged",
                          transfer->file->what);
     if (ftruncate(to, (off_t)record->offset) < 0 || fsync(to) < 0)
-        return set_unwritten(transfer, error);
+        return fail_write(transfer, error);
     return TRUE;
 }
 
@@ -279,9 +281,9 @@ gboolean move_file_receive(const MoveFile *file, int stream, int to, GError **er
             !move_record_parse(head, position, &record, error))
             return FALSE;
         if (record.kind == 'E')
-            return take_end(&transfer, &record, to, error);
+            return receive_end_record(&transfer, &record, to, error);
         (void)EVP_DigestUpdate(transfer.hash, head, sizeof head);
-        if (!take_data(&transfer, &record, to, error))
+        if (!receive_data_record(&transfer, &record, to, error))
             return FALSE;
         position = record.offset + record.length;
     }

@@ -15,8 +15,8 @@
 
 /* The preview release has its sockets elsewhere, and supports neither container volumes nor a
  * VM's auxiliary files. */
-gboolean legacy_preview_takes(const MigrationOffer *offer, const char *node,
-                              MigrationVerdict *verdict)
+gboolean legacy_preview_accepts(const MigrationOffer *offer, const char *node,
+                                MigrationVerdict *verdict)
 {
     gboolean takes = offer->mode != MIGRATION_LIVE;
     for (guint i = 0; takes && i < offer->disks->len; i++) {
@@ -46,7 +46,7 @@ void legacy_check_target(const GuestDriver *driver, const MigrationOffer *offer,
     PTR_EACH (const MigrationDisk, disk, offer->disks) {
         if (!migration_verdict_copy(verdict, disk->target))
             continue;
-        loses_snapshots |= (has_snapshots && !migration_target_goes_along(disk->target)) ||
+        loses_snapshots |= (has_snapshots && !migration_target_is_state(disk->target)) ||
                            (disk->snapshots->len && disk->address.format != STORAGE_QCOW2);
         if (disk->address.kind != STORAGE_AT_FILE ||
             (disk->linked && offer->mode != MIGRATION_LIVE))

@@ -13,8 +13,8 @@
 /* ---- an older target ---- */
 
 /* Returns FALSE and adds an obstacle if the preview would drop some of the guest's parts. */
-gboolean legacy_preview_takes(const MigrationOffer *offer, const char *node,
-                              MigrationVerdict *verdict);
+gboolean legacy_preview_accepts(const MigrationOffer *offer, const char *node,
+                                MigrationVerdict *verdict);
 /* Adds obstacles to a verdict without `streams` for what that node cannot receive. */
 void legacy_check_target(const GuestDriver *driver, const MigrationOffer *offer,
                          const char *node, MigrationVerdict *verdict);

@@ -25,7 +25,7 @@ static void send_guest(Request *request, PlacementCompany company)
 {
     const MigrationSendParams params = migration_send_params(request->params);
     GError *error = NULL;
-    if (ha_manager_lets_place(request->agent->ha, params.guest, params.node, company, &error))
+    if (ha_manager_may_place(request->agent->ha, params.guest, params.node, company, &error))
         task_start_serve_as(request, params.plan ? "guest.plan" : "guest.migrate");
     else
         request_fail(request, error);
@@ -82,21 +82,21 @@ typedef struct {
     json_t *catalog, *mappings;
     GuestKind kind; /* for migration.outcome */
     char *native, *state, *migration;
-} Question;
+} MigrationQuery;
 
-static Question *question_new(const Request *request)
+static MigrationQuery *migration_query_new(const Request *request)
 {
     const AgentConfig *config = request->agent->config;
-    Question *question = g_new0(Question, 1);
+    MigrationQuery *question = g_new0(MigrationQuery, 1);
     question->uri = g_strdup(config->libvirt_uri);
     question->paths = g_strdupv(config->lxc_paths);
     question->settings = (GuestSettings){question->uri, (const char *const *)question->paths};
     return question;
 }
 
-static void question_free(gpointer data)
+static void migration_query_free(gpointer data)
 {
-    Question *question = data;
+    MigrationQuery *question = data;
     migration_offer_free(question->offer);
     g_strfreev(question->paths);
     g_free(question->uri);
@@ -108,14 +108,14 @@ static void question_free(gpointer data)
     g_free(question);
 }
 
-static void ask(Request *request, Question *question, WorkerFunction run, guint deadline,
-                WorkerDone done)
+static void submit_query(Request *request, MigrationQuery *question, WorkerFunction run,
+                         guint deadline, WorkerDone done)
 {
     worker_submit(request->agent->workers, &(WorkerJob){.key = "moves of other nodes",
                                                         .deadline = deadline,
                                                         .run = run,
                                                         .data = question,
-                                                        .free_data = question_free,
+                                                        .free_data = migration_query_free,
                                                         .free_result = wire_json_free,
                                                         .done = done,
                                                         .user = request});
@@ -129,7 +129,7 @@ static MigrationOffer *read_offer(const Request *request, GError **error)
 
 static gpointer run_check(gpointer data, GError **error)
 {
-    const Question *question = data;
+    const MigrationQuery *question = data;
     g_autoptr(MigrationVerdict) verdict =
         incoming_plan(&question->settings, question->offer, error);
     return verdict ? migration_verdict_json(verdict) : NULL;
@@ -143,17 +143,17 @@ static void serve_check(Request *request)
         request_fail(request, error);
         return;
     }
-    Question *question = question_new(request);
+    MigrationQuery *question = migration_query_new(request);
     question->offer = offer;
     g_autoptr(json_t) catalog = storage_catalog(request->agent);
     question->settings.storages = question->catalog = json_deep_copy(catalog);
-    question->settings.mappings = question->mappings = mappings_here(request->agent);
-    ask(request, question, run_check, CHECK_DEADLINE, request_on_worked);
+    question->settings.mappings = question->mappings = mappings_for_this_node(request->agent);
+    submit_query(request, question, run_check, CHECK_DEADLINE, request_on_worker_done);
 }
 
-static gpointer run_look(gpointer data, GError **error)
+static gpointer run_probe(gpointer data, GError **error)
 {
-    const Question *question = data;
+    const MigrationQuery *question = data;
     GuestPresence here;
     if (!guest_driver_of(question->kind)
              ->mover->look(&question->settings, question->native, &here, error))
@@ -167,7 +167,7 @@ static gpointer run_look(gpointer data, GError **error)
 
 /* Checks for a running task only after the guest's presence has been probed: see
  * incoming/incoming.c. */
-static void on_looked(gpointer result, const GError *error, gpointer user)
+static void on_probed(gpointer result, const GError *error, gpointer user)
 {
     Request *request = user;
     const TaskEngine *engine = task_board_engine(request->agent->tasks);
@@ -189,24 +189,24 @@ static void on_looked(gpointer result, const GError *error, gpointer user)
 
 static void serve_outcome(Request *request)
 {
-    Question *question = question_new(request);
+    MigrationQuery *question = migration_query_new(request);
     const MigrationOutcomeParams params = migration_outcome_params(request->params);
     (void)guest_kind_from_name(params.kind, &question->kind);
     question->native = g_strdup(params.native);
     question->state = g_strdup(request->agent->config->state);
     if (params.migration && peer_id_is_valid(params.migration))
         question->migration = g_strdup(params.migration);
-    ask(request, question, run_look, LOOK_DEADLINE, on_looked);
+    submit_query(request, question, run_probe, LOOK_DEADLINE, on_probed);
 }
 
 typedef struct {
     Request *request;
     int number;
-} Receiving;
+} ReceiveRequest;
 
-static void on_receiving(const char *task, const GError *error, gpointer user)
+static void on_receive_submitted(const char *task, const GError *error, gpointer user)
 {
-    g_autofree Receiving *receiving = user;
+    g_autofree ReceiveRequest *receiving = user;
     request_finish(receiving->request,
                    task ? migration_receipt_json(&(MigrationReceipt){task, receiving->number})
                         : NULL,
@@ -225,11 +225,11 @@ static void serve_receive(Request *request)
         return;
     }
     /* Register the guest's number before it arrives, or it would be assigned a new one. */
-    Receiving *receiving = g_new(Receiving, 1);
+    ReceiveRequest *receiving = g_new(ReceiveRequest, 1);
     receiving->request = request;
     receiving->number = offer->number;
-    guest_table_expect_move(request->agent->guests, offer->kind, offer->number, offer->native,
-                            offer->name);
+    guest_table_expect_migration(request->agent->guests, offer->kind, offer->number,
+                                 offer->native, offer->name);
     request->object = g_strdup_printf("%s/%d", guest_kind_name(offer->kind), receiving->number);
     task_engine_submit(task_board_engine(request->agent->tasks),
                        &(TaskSubmission){.method = request->method->name,
@@ -238,7 +238,7 @@ static void serve_receive(Request *request)
                                          .native = offer->native,
                                          .params = request->params,
                                          .caller = request->caller},
-                       on_receiving, receiving);
+                       on_receive_submitted, receiving);
 }
 
 const HandlerRow handlers_move[] = {

@@ -45,7 +45,7 @@ static guint64 get_number(const guint8 *bytes, int count)
     return value;
 }
 
-static void cut(const Connection *connection)
+static void shutdown_connection(const Connection *connection)
 {
     (void)shutdown(connection->client, SHUT_RDWR);
     (void)shutdown(connection->server, SHUT_RDWR);
@@ -76,7 +76,7 @@ static void mark_written(const Connection *connection, guint64 first, guint64 la
 
 /* Returns whether this write would leave the disk unchanged. Its data is in
  * connection->payload. */
-static gboolean is_needless(Connection *connection, guint64 offset, guint64 length)
+static gboolean is_redundant_write(Connection *connection, guint64 offset, guint64 length)
 {
     const GByteArray *data = connection->payload;
     if ((offset | length | (offset + length)) >> DISK_BITS)
@@ -105,7 +105,7 @@ static gboolean forward(const Connection *connection, const guint8 *head, size_t
 }
 
 /* magic 8, option 4, length 4 */
-static gboolean pass_option(Connection *connection, guint8 *head)
+static gboolean relay_option(Connection *connection, guint8 *head)
 {
     MirrorFilter *filter = connection->filter;
     if (!io_read_all(connection->client, head + 4, 12) ||
@@ -122,7 +122,7 @@ static gboolean pass_option(Connection *connection, guint8 *head)
 }
 
 /* magic 4, flags 2, type 2, cookie 8, offset 8, length 4 or 8 */
-static gboolean pass_request(Connection *connection, guint8 *head, int length_bytes)
+static gboolean relay_request(Connection *connection, guint8 *head, int length_bytes)
 {
     size_t size = 24 + (size_t)length_bytes;
     if (!io_read_all(connection->client, head + 4, size - 4))
@@ -131,14 +131,14 @@ static gboolean pass_request(Connection *connection, guint8 *head, int length_by
     if (!read_payload(connection, type == WRITE ? length : 0))
         return FALSE;
     if ((type == WRITE || type == WRITE_ZEROES) &&
-        is_needless(connection, get_number(head + 16, 8), length)) {
+        is_redundant_write(connection, get_number(head + 16, 8), length)) {
         memcpy(head + 4, (const guint8[]){0, 0, 0, TRIM}, 4);
         g_byte_array_set_size(connection->payload, 0);
     }
     return forward(connection, head, size);
 }
 
-static gpointer pass_requests(gpointer data)
+static gpointer relay_requests(gpointer data)
 {
     Connection *connection = data;
     guint8 head[32];
@@ -146,9 +146,9 @@ static gpointer pass_requests(gpointer data)
     gboolean good = io_read_all(connection->client, head, 4) && forward(connection, head, 4);
     while (good && io_read_all(connection->client, head, 4)) {
         guint64 magic = get_number(head, 4);
-        good = magic == OPTION             ? pass_option(connection, head)
-               : magic == REQUEST          ? pass_request(connection, head, 4)
-               : magic == EXTENDED_REQUEST ? pass_request(connection, head, 8)
+        good = magic == OPTION             ? relay_option(connection, head)
+               : magic == REQUEST          ? relay_request(connection, head, 4)
+               : magic == EXTENDED_REQUEST ? relay_request(connection, head, 8)
                                            : FALSE;
     }
     (void)shutdown(connection->server, SHUT_WR);
@@ -157,14 +157,14 @@ static gpointer pass_requests(gpointer data)
 
 /* ---- from the server ---- */
 
-static gpointer pass_replies(gpointer data)
+static gpointer relay_replies(gpointer data)
 {
     const Connection *connection = data;
     guint8 piece[1 << 14];
     for (ssize_t got; (got = read(connection->server, piece, sizeof piece)) != 0;)
         if (got < 0 ? errno != EINTR : !io_send_all(connection->client, piece, (size_t)got))
             break;
-    cut(connection);
+    shutdown_connection(connection);
     return NULL;
 }
 
@@ -173,7 +173,7 @@ static gpointer pass_replies(gpointer data)
 static void connection_free(gpointer data)
 {
     Connection *connection = data;
-    cut(connection);
+    shutdown_connection(connection);
     g_thread_join(connection->requests);
     g_thread_join(connection->replies);
     (void)close(connection->client);
@@ -199,8 +199,8 @@ static gpointer accept_connections(gpointer data)
         Connection *connection = g_new(Connection, 1);
         *connection = (Connection){filter, client, server, .written = g_byte_array_new(),
                                    .payload = g_byte_array_sized_new(1)};
-        connection->requests = g_thread_new("mirror-requests", pass_requests, connection);
-        connection->replies = g_thread_new("mirror-replies", pass_replies, connection);
+        connection->requests = g_thread_new("mirror-requests", relay_requests, connection);
+        connection->replies = g_thread_new("mirror-replies", relay_replies, connection);
         g_ptr_array_add(filter->connections, connection);
     }
     (void)shutdown(filter->listening, SHUT_RDWR);

@@ -17,15 +17,15 @@
 #define DISKS  "disks"
 
 /* Recognizes QEMU's sockets by the kind that move_place_socket() puts first in the name. */
-static gboolean is_of_qemu(const char *name)
+static gboolean is_qemu_socket(const char *name)
 {
     return name && (g_str_has_prefix(name, MEMORY) || g_str_has_prefix(name, DISKS));
 }
 
 char *move_place_path(const char *id, const char *name)
 {
-    return is_of_qemu(name) ? g_build_filename(MOVE_DIRECTORY, id, QEMU, name, NULL)
-                            : g_build_filename(MOVE_DIRECTORY, id, name, NULL);
+    return is_qemu_socket(name) ? g_build_filename(MOVE_DIRECTORY, id, QEMU, name, NULL)
+                                : g_build_filename(MOVE_DIRECTORY, id, name, NULL);
 }
 
 char *move_place_socket(const char *kind, const char *guest)
@@ -59,7 +59,7 @@ gboolean move_place_share(const char *id, gid_t gid, GError **error)
                      g_strerror(errno));
 }
 
-static int open_place(const char *id)
+static int open_migration_directory(const char *id)
 {
     g_autofree char *path = move_place_path(id, NULL);
     return open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
@@ -68,8 +68,8 @@ static int open_place(const char *id)
 int move_place_connect(const char *id, const char *name, GError **error)
 {
     struct stat owner, found;
-    int place = open_place(id), made = -1;
-    int within = place >= 0 && is_of_qemu(name)
+    int place = open_migration_directory(id), made = -1;
+    int within = place >= 0 && is_qemu_socket(name)
                      ? openat(place, QEMU, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
                      : fcntl(place, F_DUPFD_CLOEXEC, 0);
     gboolean shared = place >= 0 && fstat(place, &owner) == 0 && owner.st_mode & S_ISVTX;
@@ -92,9 +92,9 @@ int move_place_connect(const char *id, const char *name, GError **error)
     return made;
 }
 
-int move_place_hold(const char *id)
+int move_place_lock_shared(const char *id)
 {
-    int place = open_place(id);
+    int place = open_migration_directory(id);
     /* Check for the socket only after locking: move_place_shut() unlinks it first and then
      * tests the lock. */
     if (place >= 0 && lock_descriptor(place, LOCK_SH | LOCK_NB) &&
@@ -107,7 +107,7 @@ int move_place_hold(const char *id)
 
 gboolean move_place_shut(const char *id)
 {
-    int place = open_place(id);
+    int place = open_migration_directory(id);
     if (place < 0)
         return TRUE;
     (void)unlinkat(place, MOVE_DOOR, 0);

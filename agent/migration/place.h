@@ -36,7 +36,7 @@ int move_place_connect(const char *id, const char *name, GError **error);
 /* Takes a hold on the directory for a libvirt client, to be kept until libvirt has answered.
  * Returns a descriptor to close, or -1 if the incoming migration does not exist or admits no
  * more connections. */
-int move_place_hold(const char *id);
+int move_place_lock_shared(const char *id);
 /* Stops admitting connections. Returns TRUE if no holds remain, or the directory does not
  * exist. */
 gboolean move_place_shut(const char *id);

@@ -26,7 +26,7 @@ gboolean move_route_open(MoveRoute *route, const TaskRequest *request, const Job
     route->settings.lxc_paths = (const char *const *)route->lxc_paths->pdata;
     route->settings.storages = json_object_get(settings, "storages");
     route->settings.mappings = json_object_get(settings, "mappings");
-    route->door = task_needs_door(request);
+    route->door = task_needs_callback(request);
     route->settings.needs = &route->door;
     route->book = peer_book_read(error);
     if (route->book)
@@ -72,17 +72,17 @@ gboolean move_route_outcome(const MoveRoute *route, GuestKind kind, const char *
 }
 
 /* Like move_route_call(), but calls this node's agent. */
-static json_t *call_own(const MoveRoute *route, const char *method, json_t *params,
-                        GError **error)
+static json_t *call_local_agent(const MoveRoute *route, const char *method, json_t *params,
+                                GError **error)
 {
     MoveRoute own = *route;
     own.node = (char *)(gintptr)route->own;
     return move_route_call(&own, method, params, error);
 }
 
-gboolean move_route_let_move(const MoveRoute *route, const char *guest, GError **error)
+gboolean move_route_prepare_ha(const MoveRoute *route, const char *guest, GError **error)
 {
-    g_autoptr(json_t) done = call_own(
+    g_autoptr(json_t) done = call_local_agent(
         route, "ha.move",
         json_pack("{s:o,s:o}", "guest", wire_string(guest), "node", wire_string(route->node)),
         error);
@@ -91,7 +91,7 @@ gboolean move_route_let_move(const MoveRoute *route, const char *guest, GError *
 
 gboolean move_route_is_given(const MoveRoute *route, const char *native)
 {
-    g_autoptr(json_t) list = call_own(route, "ha.list", json_object(), NULL);
+    g_autoptr(json_t) list = call_local_agent(route, "ha.list", json_object(), NULL);
     JSON_EACH (guest, json_object_get(list, "guests"))
         if (g_strcmp0(wire_get_string(guest, "native", ""), native) == 0)
             return g_strcmp0(wire_get_string(guest, "node", ""), route->own) == 0 &&

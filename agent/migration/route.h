@@ -40,7 +40,7 @@ gboolean move_route_outcome(const MoveRoute *route, GuestKind kind, const char *
                             const char *id, MigrationOutcome *outcome, GError **error);
 
 /* Allows the other node to hold a lease for the guest, and waits until it does. */
-gboolean move_route_let_move(const MoveRoute *route, const char *guest, GError **error);
+gboolean move_route_prepare_ha(const MoveRoute *route, const char *guest, GError **error);
 /* Returns TRUE if the other node has failed, so that this node owns the guest regardless of the
  * migration's progress. */
 gboolean move_route_is_given(const MoveRoute *route, const char *native);

@@ -22,7 +22,7 @@ struct Switchover {
     GError *failure;
 };
 
-static void cut(const Switchover *switchover)
+static void shutdown_connection(const Switchover *switchover)
 {
     (void)shutdown(switchover->client, SHUT_RDWR);
     (void)shutdown(switchover->server, SHUT_RDWR);
@@ -34,23 +34,23 @@ static gboolean forward(Switchover *switchover, const GByteArray *message)
     return io_send_all(switchover->server, message->data, message->len);
 }
 
-static gpointer take_step(gpointer data)
+static gpointer run_step_and_forward(gpointer data)
 {
     Switchover *switchover = data;
     if (!switchover->step(switchover->user, &switchover->failure) ||
         !forward(switchover, switchover->held))
-        cut(switchover);
+        shutdown_connection(switchover);
     return NULL;
 }
 
-static gpointer pass_replies(gpointer data)
+static gpointer relay_replies(gpointer data)
 {
     const Switchover *switchover = data;
     guint8 piece[1 << 14];
     for (ssize_t got; (got = read(switchover->server, piece, sizeof piece)) != 0;)
         if (got < 0 ? errno != EINTR : !io_send_all(switchover->client, piece, (size_t)got))
             break;
-    cut(switchover);
+    shutdown_connection(switchover);
     return NULL;
 }
 
@@ -76,23 +76,23 @@ static GByteArray *read_message(int client, gboolean *finishes)
 
 /* Forwards the client's calls. Keepalive pings overtake the held call, or both ends would drop
  * the connection. */
-static gpointer pass_calls(gpointer data)
+static gpointer relay_calls(gpointer data)
 {
     Switchover *switchover = data;
     switchover->client = accept4(switchover->listening, NULL, NULL, SOCK_CLOEXEC);
     if (switchover->client < 0)
         return NULL;
-    GThread *replies = g_thread_new("switchover-replies", pass_replies, switchover);
+    GThread *replies = g_thread_new("switchover-replies", relay_replies, switchover);
     for (gboolean good = TRUE, finishes = FALSE; good;) {
         g_autoptr(GByteArray) message = read_message(switchover->client, &finishes);
         if (message && finishes && !switchover->held) {
             switchover->held = g_steal_pointer(&message);
-            switchover->stepping = g_thread_new("switchover", take_step, switchover);
+            switchover->stepping = g_thread_new("switchover", run_step_and_forward, switchover);
         } else {
             good = message && forward(switchover, message);
         }
     }
-    cut(switchover);
+    shutdown_connection(switchover);
     g_thread_join(replies);
     return NULL;
 }
@@ -110,7 +110,7 @@ Switchover *switchover_new(const char *path, const char *upstream, SwitchoverSte
     Switchover *switchover = g_new(Switchover, 1);
     *switchover = (Switchover){listening, -1, server, step, user};
     g_mutex_init(&switchover->writing);
-    switchover->calls = g_thread_new("switchover-calls", pass_calls, switchover);
+    switchover->calls = g_thread_new("switchover-calls", relay_calls, switchover);
     return switchover;
 }
 

@@ -18,7 +18,7 @@ enum { PACE_TASKS = 200, PACE_BYTES = 1 << 20 /* minimum for a useful measuremen
 
 /* Returns the rate in bytes per second of the last migration to that node over the same link
  * that transferred enough data and had no bandwidth limit, or 0 if there was none. */
-static double measured_pace(const TaskStart *start, const GuestMigrateParams *params)
+static double measured_throughput(const TaskStart *start, const GuestMigrateParams *params)
 {
     const TaskEngine *engine = task_board_engine(start->agent->tasks);
     g_autoptr(GPtrArray) tasks = task_engine_list(engine, PACE_TASKS);
@@ -45,8 +45,8 @@ static gboolean check_migration(TaskStart *start, GError **error)
     if (!guest_permits(guest, GUEST_ACT_MIGRATE, error))
         return FALSE;
     /* A peer's request is part of a larger plan: see methods.c. */
-    if (!start->request->peer && !ha_manager_lets_place(start->agent->ha, guest->id,
-                                                        params.node, PLACEMENT_ALONE, error))
+    if (!start->request->peer &&
+        !ha_manager_may_place(start->agent->ha, guest->id, params.node, PLACEMENT_ALONE, error))
         return FALSE;
     params.bandwidth = WIRE_OR(params, bandwidth,
                                cluster_settings_integer(start->agent->store, "move_bandwidth"));
@@ -56,7 +56,7 @@ static gboolean check_migration(TaskStart *start, GError **error)
     g_autoptr(json_t) document = guest_table_document(start->agent->guests, guest);
     g_autoptr(json_t) replica = replica_document_read(start->agent->store, guest->number);
     const MigrationContext context = {
-        ha_manager_has(start->agent->ha, guest), measured_pace(start, &params), document,
+        ha_manager_has(start->agent->ha, guest), measured_throughput(start, &params), document,
         replica_document_copy(replica, params.node).state ? replica : NULL};
     json_object_update_new(start->params, guest_migrate_params_json(&params));
     json_object_update_new(start->params, migration_context_json(&context));
@@ -68,13 +68,13 @@ static gboolean check_migration(TaskStart *start, GError **error)
 static void end_outgoing(Agent *agent, const TaskInfo *info)
 {
     if (!guest_table_find(agent->guests, info->object))
-        guest_table_part(agent->guests, info->object);
+        guest_table_disown(agent->guests, info->object);
 }
 
 static void end_incoming(Agent *agent, const TaskInfo *info)
 {
     if (info->state == TASK_DONE)
-        guest_table_take(agent->guests, info->object);
+        guest_table_take_ownership(agent->guests, info->object);
     else
         end_outgoing(agent, info);
 }

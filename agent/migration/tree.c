@@ -37,7 +37,7 @@ typedef struct {
     GString *said;
 } Child;
 
-static void read_said(Child *child)
+static void read_stderr(Child *child)
 {
     char piece[4096];
     ssize_t got = read(child->errors, piece, sizeof piece);
@@ -70,7 +70,8 @@ static void read_progress(Child *child, const MoveTree *tree)
     job_progress(tree->job, tree->from + (tree->to - tree->from) * MIN(part, 1), tree->doing);
 }
 
-static gboolean follow(Child *child, const MoveTree *tree, const Job *job, GError **error)
+static gboolean wait_for_rsync(Child *child, const MoveTree *tree, const Job *job,
+                               GError **error)
 {
     gboolean cancelled = FALSE;
     int status = 0;
@@ -80,14 +81,14 @@ static gboolean follow(Child *child, const MoveTree *tree, const Job *job, GErro
         if (tree && child->output >= 0 && polls[0].revents)
             read_progress(child, tree);
         if (child->errors >= 0 && polls[1].revents)
-            read_said(child);
+            read_stderr(child);
         if (!cancelled && !job_continue(job, error)) {
             cancelled = TRUE;
             (void)kill(child->pid, SIGTERM);
         }
     }
     while (child->errors >= 0)
-        read_said(child);
+        read_stderr(child);
     if (child->output >= 0)
         (void)close(child->output);
     if (cancelled)
@@ -106,7 +107,7 @@ static gboolean follow(Child *child, const MoveTree *tree, const Job *job, GErro
 
 /* Returns the argv of a sandbox that sees path as /tree and has its own /proc: rsync sets the
  * modes of device nodes through /proc/self/fd. */
-static GPtrArray *cell_new(const char *path)
+static GPtrArray *sandbox_argv_new(const char *path)
 {
     static const char *const words[] = {"bwrap",
                                         "--die-with-parent",
@@ -139,7 +140,7 @@ static GPtrArray *cell_new(const char *path)
 }
 
 /* Appends the arguments, including the terminating NULL. */
-static void cell_add(GPtrArray *argv, const char *const *words)
+static void sandbox_argv_add(GPtrArray *argv, const char *const *words)
 {
     for (; *words; words++)
         g_ptr_array_add(argv, g_strdup(*words));
@@ -174,8 +175,8 @@ gboolean move_tree_send(const MoveTree *tree, GError **error)
                                  "/tree/",
                                  "peer:tree/",
                                  NULL};
-    g_autoptr(GPtrArray) argv = cell_new(tree->path);
-    cell_add(argv, words);
+    g_autoptr(GPtrArray) argv = sandbox_argv_new(tree->path);
+    sandbox_argv_add(argv, words);
     if (!storage_rsync_check(error))
         return FALSE;
     /* This executable is run as /join; it need not re-execute a copy of itself for that
@@ -187,7 +188,7 @@ gboolean move_tree_send(const MoveTree *tree, GError **error)
     g_autoptr(GString) said = g_string_new(NULL);
     Child child = {
         .pid = rsync.pid, .output = rsync.pipes[1], .errors = rsync.pipes[2], .said = said};
-    return started && follow(&child, tree, tree->job, error);
+    return started && wait_for_rsync(&child, tree, tree->job, error);
 }
 
 int move_join_main(int argc, char **argv)
@@ -239,12 +240,12 @@ gboolean move_tree_receive(const char *path, const json_t *extras, int stream, c
     const char *const words[] = {"rsync",    "--server",      options,
                                  "--delete", "--numeric-ids", "--modify-window=-1",
                                  ".",        "/tree/",        NULL};
-    g_autoptr(GPtrArray) argv = cell_new(path);
-    cell_add(argv, words);
+    g_autoptr(GPtrArray) argv = sandbox_argv_new(path);
+    sandbox_argv_add(argv, words);
     Subprocess rsync = {.errors = SUBPROCESS_ERRORS_PIPE};
     if (!subprocess_start(&rsync, (const char *const *)argv->pdata, stream, stream, error))
         return FALSE;
     g_autoptr(GString) said = g_string_new(NULL);
     Child child = {.pid = rsync.pid, .output = -1, .errors = rsync.pipes[2], .said = said};
-    return follow(&child, NULL, job, error);
+    return wait_for_rsync(&child, NULL, job, error);
 }

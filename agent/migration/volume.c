@@ -17,8 +17,8 @@ void journal_volume_identify(JournalVolume *volume)
 
 /* Builds a handle without querying the storage, since the volume need not exist. handle->driver
  * stays NULL if its directory is gone. */
-static gboolean find(const json_t *catalog, JournalVolume volume, StorageHandle *handle,
-                     GError **error)
+static gboolean find_volume_handle(const json_t *catalog, JournalVolume volume,
+                                   StorageHandle *handle, GError **error)
 {
     const StorageAddress tree = {.path = (char *)(gintptr)volume.path, .format = STORAGE_TREE};
     g_autofree char *directory = g_path_get_dirname(volume.path);
@@ -41,7 +41,7 @@ gboolean journal_volume_release(const json_t *catalog, JournalVolume volume, GEr
     const char *snapshot;
     if (!volume.path || *volume.path != '/')
         return TRUE;
-    if (!(volume.volume ? find(catalog, volume, &handle, error)
+    if (!(volume.volume ? find_volume_handle(catalog, volume, &handle, error)
                         : legacy_find_volume(catalog, volume, &handle, error)))
         return FALSE;
     if (!handle.driver)

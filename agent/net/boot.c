@@ -44,7 +44,7 @@ static gboolean is_first_of_boot(const char *state)
 }
 
 /* Runs one check in a worker. Returns non-NULL if the check should be repeated. */
-static gpointer judge(gpointer data, GError **error)
+static gpointer run_check(gpointer data, GError **error)
 {
     static const char *const words[] = {"ip", "-json", "neighbour", NULL};
     NetBoot *boot = data;
@@ -72,9 +72,9 @@ static gpointer judge(gpointer data, GError **error)
     return NULL;
 }
 
-static gboolean look(gpointer user);
+static gboolean submit_check(gpointer user);
 
-static void on_judged(gpointer again, const GError *error, gpointer user)
+static void on_checked(gpointer again, const GError *error, gpointer user)
 {
     NetBoot *boot = user;
     if (error)
@@ -82,19 +82,19 @@ static void on_judged(gpointer again, const GError *error, gpointer user)
             "cannot save this boot's network configuration for gantry network restore: %s",
             error->message);
     if (again && boot->agent && ++boot->looks < LOOKS)
-        boot->timer = g_timeout_add_seconds(LOOK_EVERY, look, boot);
+        boot->timer = g_timeout_add_seconds(LOOK_EVERY, submit_check, boot);
 }
 
-static gboolean look(gpointer user)
+static gboolean submit_check(gpointer user)
 {
     NetBoot *boot = user;
     boot->timer = 0;
     worker_submit(boot->agent->workers, &(WorkerJob){.key = "the interfaces files",
                                                      .deadline = 3 * SECONDS * 1000,
-                                                     .run = judge,
+                                                     .run = run_check,
                                                      .data = g_atomic_rc_box_acquire(boot),
                                                      .free_data = boot_release,
-                                                     .done = on_judged,
+                                                     .done = on_checked,
                                                      .user = boot});
     return G_SOURCE_REMOVE;
 }
@@ -103,7 +103,7 @@ NetBoot *net_boot_new(Agent *agent)
 {
     NetBoot *boot = g_atomic_rc_box_new0(NetBoot);
     *boot = (NetBoot){.agent = agent, .state = g_strdup(agent->config->state)};
-    boot->timer = g_idle_add(look, boot);
+    boot->timer = g_idle_add(submit_check, boot);
     return boot;
 }
 

@@ -19,7 +19,7 @@
 
 enum { LOOK_EVERY = 200 /* ms */ };
 
-static const char *state_of(const TaskRequest *request)
+static const char *state_directory(const TaskRequest *request)
 {
     return wire_get_string(request->settings, "state", "/var/lib/gantry");
 }
@@ -86,13 +86,13 @@ static gboolean write_files(const NetPlan *plan, GError **error)
 
 /* The journal says how to undo the change. Before the first link is touched it gets "kernel",
  * the state to return to; "applied", the new stanzas; and "boot", for which these two hold. */
-static gboolean put_in_force(const TaskRequest *request, const NetPlan *plan, json_t *journal,
-                             const Job *job, GError **error)
+static gboolean apply_plan(const TaskRequest *request, const NetPlan *plan, json_t *journal,
+                           const Job *job, GError **error)
 {
     const NetTransition step = {plan->manager, plan->before, plan->after, plan->kernel, job};
     json_object_set_new(journal, "began", json_string(request->method));
     if (!job_note(job, journal, error) ||
-        !net_trial_begin(state_of(request), request->id, plan->files, error) ||
+        !net_trial_begin(state_directory(request), request->id, plan->files, error) ||
         !write_files(plan, error))
         return FALSE;
     g_autofree char *applied = net_config_render(plan->after, NULL, NULL),
@@ -107,18 +107,18 @@ static gboolean put_in_force(const TaskRequest *request, const NetPlan *plan, js
         return FALSE;
     net_carry_over(&step);
     net_firewall_warn(&step);
-    return net_trial_open(state_of(request), NET_CONFIRM, error);
+    return net_trial_open(state_directory(request), NET_CONFIRM, error);
 }
 
 /* Returns when the trial is over or must be ended. The error says why nobody has confirmed the
  * change; a confirmation may still overtake it. */
-static void wait_for_person(const TaskRequest *request, const Job *job, GError **error)
+static void wait_for_confirmation(const TaskRequest *request, const Job *job, GError **error)
 {
     NetTrial trial;
     char doing[96];
     for (gint64 pause = 0; wait_pause(job, pause, error);
          pause = LOOK_EVERY * G_TIME_SPAN_MILLISECOND) {
-        if (!net_trial_find(state_of(request), &trial)) {
+        if (!net_trial_find(state_directory(request), &trial)) {
             wire_error_set(error, WIRE_ERROR_STATE,
                            "another program has restored the previous files");
             return;
@@ -175,22 +175,22 @@ static gboolean restore_links(const NetConfig *applied, const json_t *journal, c
 static gboolean undo(const TaskRequest *request, const json_t *journal, const Job *job,
                      gboolean *undone, GError **error)
 {
-    if (!net_trial_withdraw(state_of(request), undone, error))
+    if (!net_trial_withdraw(state_directory(request), undone, error))
         return FALSE;
-    if (net_trial_is_confirmed(state_of(request), request->id))
+    if (net_trial_is_confirmed(state_directory(request), request->id))
         return TRUE;
     g_autoptr(NetConfig) applied = applied_config(journal, *undone);
     *undone |= applied != NULL;
     if (*undone)
         job_progress(job, -1, "restoring the previous network configuration");
-    gboolean files = net_trial_undo(state_of(request), NULL, error);
+    gboolean files = net_trial_undo(state_directory(request), NULL, error);
     return (!applied || restore_links(applied, journal, job, files ? error : NULL)) && files;
 }
 
-static void keep_as_good(const TaskRequest *request, const NetConfig *config, const Job *job)
+static void save_known_good(const TaskRequest *request, const NetConfig *config, const Job *job)
 {
     g_autoptr(GError) failure = NULL;
-    if (!net_good_keep(state_of(request), config, &failure))
+    if (!net_good_keep(state_directory(request), config, &failure))
         job_warn(job, "cannot save this configuration for gantry network restore: %s",
                  failure->message);
 }
@@ -201,15 +201,15 @@ static gboolean try_plan(const TaskRequest *request, const NetPlan *plan, const 
     g_autoptr(GError) failure = NULL, worse = NULL;
     gboolean undone = FALSE;
     g_autoptr(json_t) journal = json_object();
-    if (put_in_force(request, plan, journal, job, &failure))
-        wait_for_person(request, job, &failure);
+    if (apply_plan(request, plan, journal, job, &failure))
+        wait_for_confirmation(request, job, &failure);
     /* A change that could not begin has nothing of its own to undo. */
     if (wire_error_code(failure) == WIRE_ERROR_BUSY)
         return wire_pass(error, &failure);
     gboolean ended = undo(request, journal, job, &undone, &worse);
     /* The rename that ended the trial decides, whatever this process saw before it. */
-    if (net_trial_is_confirmed(state_of(request), request->id)) {
-        keep_as_good(request, plan->after, job);
+    if (net_trial_is_confirmed(state_directory(request), request->id)) {
+        save_known_good(request, plan->after, job);
         *result = json_pack("{s:o}", "network", wire_string(plan->network));
         return TRUE;
     }
@@ -252,7 +252,7 @@ static gboolean run_restore(const TaskRequest *request, const Job *job, json_t *
                             GError **error)
 {
     gint64 kept;
-    g_autoptr(NetPlan) plan = net_good_plan(state_of(request), &kept, error);
+    g_autoptr(NetPlan) plan = net_good_plan(state_directory(request), &kept, error);
     if (!plan || !try_plan(request, plan, job, result, error))
         return FALSE;
     g_auto(GStrv) bridges = net_good_lost_bridges(plan);
@@ -268,14 +268,14 @@ static gboolean recover(const TaskRequest *request, const json_t *note, const Jo
                         char **outcome, GError **error)
 {
     gboolean undone = FALSE;
-    if (!net_trial_is_confirmed(state_of(request), request->id) &&
+    if (!net_trial_is_confirmed(state_directory(request), request->id) &&
         !undo(request, note, job, &undone, error))
         return FALSE;
     /* A confirmation may have come just before the undoing. */
-    const gboolean confirmed = net_trial_is_confirmed(state_of(request), request->id);
+    const gboolean confirmed = net_trial_is_confirmed(state_directory(request), request->id);
     g_autoptr(NetConfig) config = confirmed ? net_config_load(NET_INTERFACES, NULL) : NULL;
     if (config)
-        keep_as_good(request, config, job);
+        save_known_good(request, config, job);
     *outcome = g_strdup(confirmed ? "the new network was confirmed, and stays"
                         : undone  ? "the earlier network is back"
                                   : "the network is as it was");

@@ -28,7 +28,7 @@ static const NetLink *find_link(const GPtrArray *links, const char *name)
 
 /* Returns a key such as "node1 vmbr0 bond0 eno1", which sorts as a tree. The caller frees
  * it. */
-static char *place_of(const LinkTable *table, const GPtrArray *links, const NetLink *link)
+static char *tree_sort_key(const LinkTable *table, const GPtrArray *links, const NetLink *link)
 {
     char *place = g_strdup(link->name);
     for (int depth = 0; link && depth < PLACE_DEPTH; depth++) {
@@ -42,14 +42,14 @@ static char *place_of(const LinkTable *table, const GPtrArray *links, const NetL
 
 static json_t *link_json(const LinkTable *table, const GPtrArray *links, const NetLink *link)
 {
-    g_autofree char *place = place_of(table, links, link);
+    g_autofree char *place = tree_sort_key(table, links, link);
     json_t *addresses = wire_array_of(link->addresses);
     return json_pack("{s:s,s:s,s:s,s:o,s:o,s:o,s:o,s:o,s:o}", "node", table->agent->node,
                      "type", net_link_type_name(link->type), "state",
                      net_link_state_name(link->state), "mac", wire_string(link->mac), "mtu",
-                     figure_known(link->mtu), "master", wire_string(link->master), "place",
-                     wire_string(place), "addresses", addresses, "speed",
-                     figure_known(link->speed));
+                     figure_nonzero_or_null(link->mtu), "master", wire_string(link->master),
+                     "place", wire_string(place), "addresses", addresses, "speed",
+                     figure_nonzero_or_null(link->speed));
 }
 
 /* Raises an alarm for a NIC that is up but has no carrier, but not for a bridge without

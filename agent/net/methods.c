@@ -19,7 +19,7 @@ typedef struct {
     gboolean is_admin;
 } Ask;
 
-static void ask_free(gpointer data)
+static void net_query_free(gpointer data)
 {
     Ask *ask = data;
     g_free(ask->state);
@@ -38,9 +38,9 @@ static void serve_in_worker(Request *request, WorkerFunction run)
                                                         .deadline = DEADLINE,
                                                         .run = run,
                                                         .data = ask,
-                                                        .free_data = ask_free,
+                                                        .free_data = net_query_free,
                                                         .free_result = wire_json_free,
-                                                        .done = request_on_worked,
+                                                        .done = request_on_worker_done,
                                                         .user = request});
 }
 

@@ -20,7 +20,7 @@ void node_identity_free(NodeIdentity *identity)
 
 /* ---- the name in the cluster ---- */
 
-static gboolean is_at(const CorosyncNode *node, const char *const *addresses)
+static gboolean node_has_any_address(const CorosyncNode *node, const char *const *addresses)
 {
     for (guint i = 0; i < corosync_node_links(node); i++)
         if (node->addresses[i] && g_strv_contains(addresses, node->addresses[i]))
@@ -36,7 +36,7 @@ char *node_identity_name(const CorosyncText *conf, const char *wanted, const cha
     g_autoptr(GPtrArray) nodes = conf ? corosync_conf_nodes(conf) : NULL;
     const char *name = wanted;
     PTR_EACH (const CorosyncNode, node, nodes) {
-        if (node->name && *node->name && is_at(node, addresses))
+        if (node->name && *node->name && node_has_any_address(node, addresses))
             return g_strdup(node->name);
         if (known && g_strcmp0(node->name, known) == 0)
             name = known;

@@ -75,7 +75,7 @@ static void serve_syslog(Request *request)
                                                         .run = read_log,
                                                         .data = GUINT_TO_POINTER(count),
                                                         .free_result = wire_json_free,
-                                                        .done = request_on_worked,
+                                                        .done = request_on_worker_done,
                                                         .user = request});
 }
 

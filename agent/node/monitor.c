@@ -21,15 +21,15 @@ struct NodeMonitor {
     guint ticks;
 };
 
-static json_t *figures_json(const NodeFigures *f)
+static json_t *metrics_json(const NodeFigures *f)
 {
     json_t *load = json_array();
     for (int i = 0; i < 3; i++)
         json_array_append_new(load, figure_json(f->load[i], 0.01));
     return json_pack("{s:I,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o}", "boot",
-                     (json_int_t)f->boot, "cpus", figure_known((long long)f->cpus), "cpu",
-                     figure_json(f->cpu, 0.1), "load", load, "mem_total",
-                     figure_known((long long)f->mem_total), "mem_used",
+                     (json_int_t)f->boot, "cpus", figure_nonzero_or_null((long long)f->cpus),
+                     "cpu", figure_json(f->cpu, 0.1), "load", load, "mem_total",
+                     figure_nonzero_or_null((long long)f->mem_total), "mem_used",
                      figure_json((double)f->mem_used, 1 << 20), "swap_total",
                      json_integer((json_int_t)f->swap_total), "swap_used",
                      json_integer((json_int_t)f->swap_used), "psi_cpu",
@@ -43,7 +43,7 @@ void node_monitor_publish(NodeMonitor *monitor)
 {
     if (monitor->known)
         inventory_update(monitor->agent->inventory, OBJECT_NODE, monitor->agent->node,
-                         figures_json(&monitor->figures));
+                         metrics_json(&monitor->figures));
 }
 
 /* Percent at which an alarm is raised, and below which it is cleared. */

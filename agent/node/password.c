@@ -25,7 +25,7 @@ const char *root_password_state(void)
     return !hash ? NULL : !*hash ? "empty" : *hash == '!' || *hash == '*' ? "locked" : "set";
 }
 
-static gboolean opens_root(const char *password)
+static gboolean matches_root_password(const char *password)
 {
     g_autofree char *hash = read_hash();
     g_autofree struct crypt_data *scratch = g_new0(struct crypt_data, 1);
@@ -57,7 +57,7 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
     g_autofree char *line = g_strconcat("root:", password, "\n", NULL);
     gboolean good = program_feed(words, line, SECONDS, NULL, error);
     explicit_bzero(line, strlen(line));
-    return good && (opens_root(password) ||
+    return good && (matches_root_password(password) ||
                     wire_fail(error, WIRE_ERROR_FAILED,
                               "chpasswd has succeeded, but /etc/shadow does not have the new "
                               "password: see /etc/pam.d/chpasswd"));

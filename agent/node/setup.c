@@ -101,7 +101,7 @@ static gpointer remove_key(gpointer data, GError **error)
 
 /* ---- serving ---- */
 
-static void in_worker(Request *request, WorkerFunction run, WorkerDone done)
+static void serve_in_worker(Request *request, WorkerFunction run, WorkerDone done)
 {
     worker_submit(request->agent->workers, &(WorkerJob){.key = "the machine's settings",
                                                         .deadline = DEADLINE,
@@ -113,7 +113,7 @@ static void in_worker(Request *request, WorkerFunction run, WorkerDone done)
                                                         .user = request});
 }
 
-static gboolean on_answered(gpointer user)
+static gboolean on_restart_due(gpointer user)
 {
     Agent *agent = user;
     agent->again = TRUE;
@@ -125,8 +125,8 @@ static gboolean on_answered(gpointer user)
 static void on_renamed(gpointer result, const GError *error, gpointer user)
 {
     if (!error)
-        g_timeout_add(ANSWER, on_answered, ((Request *)user)->agent);
-    request_on_worked(result, error, user);
+        g_timeout_add(ANSWER, on_restart_due, ((Request *)user)->agent);
+    request_on_worker_done(result, error, user);
 }
 
 static void serve_rename(Request *request)
@@ -137,42 +137,42 @@ static void serve_rename(Request *request)
                        "leave before renaming it",
                        request->agent->node);
     else
-        in_worker(request, rename_machine, on_renamed);
+        serve_in_worker(request, rename_machine, on_renamed);
 }
 
 static void serve_setup(Request *request)
 {
-    in_worker(request, read_setup, request_on_worked);
+    serve_in_worker(request, read_setup, request_on_worker_done);
 }
 
 static void serve_zones(Request *request)
 {
-    in_worker(request, offer_zones, request_on_worked);
+    serve_in_worker(request, offer_zones, request_on_worker_done);
 }
 
 static void serve_keyboards(Request *request)
 {
-    in_worker(request, offer_keyboards, request_on_worked);
+    serve_in_worker(request, offer_keyboards, request_on_worker_done);
 }
 
 static void serve_keys(Request *request)
 {
-    in_worker(request, offer_keys, request_on_worked);
+    serve_in_worker(request, offer_keys, request_on_worker_done);
 }
 
 static void serve_time(Request *request)
 {
-    in_worker(request, set_time, request_on_worked);
+    serve_in_worker(request, set_time, request_on_worker_done);
 }
 
 static void serve_key_add(Request *request)
 {
-    in_worker(request, add_key, request_on_worked);
+    serve_in_worker(request, add_key, request_on_worker_done);
 }
 
 static void serve_key_remove(Request *request)
 {
-    in_worker(request, remove_key, request_on_worked);
+    serve_in_worker(request, remove_key, request_on_worker_done);
 }
 
 const HandlerRow handlers_node_setup[] = {

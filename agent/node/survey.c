@@ -17,14 +17,14 @@ typedef struct {
     gboolean shown; /* in the inventory; else in node.show only */
     WorkerFunction ask;
     gboolean costly; /* not run during the busy startup */
-} Question;
+} Probe;
 
 typedef struct {
     Survey *survey;
-    const Question *question;
+    const Probe *question;
     guint timer;
     gboolean waiting;
-} Round;
+} ProbeTimer;
 
 typedef struct {
     Survey *survey;
@@ -55,27 +55,27 @@ enum {
 
 /* ---- the queries, each run in a worker ---- */
 
-static gpointer ask_machine(gpointer data, GError **error)
+static gpointer probe_machine(gpointer data, GError **error)
 {
     NodeFacts facts = {0};
     node_facts_read(&facts);
     json_t *answer =
         json_pack("{s:o,s:o,s:o,s:o,s:o,s:s}", "kernel", wire_string(facts.kernel), "system",
                   wire_string(facts.system), "cpu_model", wire_string(facts.cpu_model),
-                  "sockets", figure_known(facts.sockets), "physical_cores",
-                  figure_known(facts.cores), "agent", GANTRY_VERSION);
+                  "sockets", figure_nonzero_or_null(facts.sockets), "physical_cores",
+                  figure_nonzero_or_null(facts.cores), "agent", GANTRY_VERSION);
     node_facts_clear(&facts);
     return answer;
 }
 
-static gpointer ask_kvm(gpointer data, GError **error)
+static gpointer probe_kvm(gpointer data, GError **error)
 {
     g_autofree char *reason = NULL;
     gboolean usable = node_kvm_probe(&reason);
     return json_pack("{s:b,s:o}", "kvm", usable, "kvm_reason", wire_string(reason));
 }
 
-static gpointer ask_clock(gpointer data, GError **error)
+static gpointer probe_clock(gpointer data, GError **error)
 {
     NodeClock clock;
     if (!node_clock_read(CLOCK_DEADLINE / 1000, &clock, error))
@@ -84,13 +84,13 @@ static gpointer ask_clock(gpointer data, GError **error)
                      figure_json(clock.offset, 0.000001), "time_source", clock.source);
 }
 
-static gpointer ask_updates(gpointer data, GError **error)
+static gpointer probe_updates(gpointer data, GError **error)
 {
     g_autoptr(json_t) survey = node_packages_survey(TRUE, error);
     return survey ? node_packages_fields(survey) : NULL;
 }
 
-static gpointer ask_disks(gpointer data, GError **error)
+static gpointer probe_disks(gpointer data, GError **error)
 {
     g_autoptr(GPtrArray) disks = node_disks_read();
     json_t *list = json_array();
@@ -106,7 +106,7 @@ static gpointer ask_disks(gpointer data, GError **error)
 
 /* Measures the root file system, which every node table shows, whatever its type: the list
  * below omits some. */
-static gpointer ask_root(gpointer data, GError **error)
+static gpointer probe_root_filesystem(gpointer data, GError **error)
 {
     NodeUse use;
     if (!node_mount_measure("/", &use, error))
@@ -115,18 +115,18 @@ static gpointer ask_root(gpointer data, GError **error)
                      (json_int_t)use.used);
 }
 
-static const Question questions[] = {
-    {"the root file system", MEASURE_EVERY, MEASURE_DEADLINE, TRUE, ask_root},
-    {"facts of the machine", 0, 5000, TRUE, ask_machine},
-    {"/dev/kvm", 300, 5000, TRUE, ask_kvm},
-    {"the time service", 60, CLOCK_DEADLINE + 1000, TRUE, ask_clock},
-    {"the package system", 600, NODE_PACKAGES_DEADLINE, TRUE, ask_updates, .costly = TRUE},
-    {"the disks", 60, 5000, FALSE, ask_disks},
+static const Probe questions[] = {
+    {"the root file system", MEASURE_EVERY, MEASURE_DEADLINE, TRUE, probe_root_filesystem},
+    {"facts of the machine", 0, 5000, TRUE, probe_machine},
+    {"/dev/kvm", 300, 5000, TRUE, probe_kvm},
+    {"the time service", 60, CLOCK_DEADLINE + 1000, TRUE, probe_clock},
+    {"the package system", 600, NODE_PACKAGES_DEADLINE, TRUE, probe_updates, .costly = TRUE},
+    {"the disks", 60, 5000, FALSE, probe_disks},
 };
 
 static void on_answer(gpointer result, const GError *error, gpointer user)
 {
-    Round *round = user;
+    ProbeTimer *round = user;
     Survey *survey = round->survey;
     round->waiting = FALSE;
     if (!result)
@@ -139,9 +139,9 @@ static void on_answer(gpointer result, const GError *error, gpointer user)
     }
 }
 
-static gboolean on_round(gpointer user)
+static gboolean on_probe_due(gpointer user)
 {
-    Round *round = user;
+    ProbeTimer *round = user;
     if (round->waiting)
         return G_SOURCE_CONTINUE;
     round->waiting = TRUE;
@@ -168,11 +168,11 @@ static void filesystem_free(gpointer data)
 typedef struct {
     Survey *survey;
     char *path;
-} Measuring;
+} MeasureJob;
 
-static void measuring_free(gpointer data)
+static void measure_job_free(gpointer data)
 {
-    Measuring *measuring = data;
+    MeasureJob *measuring = data;
     g_free(measuring->path);
     g_free(measuring);
 }
@@ -180,7 +180,7 @@ static void measuring_free(gpointer data)
 static gpointer measure(gpointer data, GError **error)
 {
     NodeUse *use = g_new0(NodeUse, 1);
-    if (node_mount_measure(((const Measuring *)data)->path, use, error))
+    if (node_mount_measure(((const MeasureJob *)data)->path, use, error))
         return use;
     g_free(use);
     return NULL;
@@ -188,7 +188,7 @@ static gpointer measure(gpointer data, GError **error)
 
 static void on_measured(gpointer result, const GError *error, gpointer user)
 {
-    const Measuring *measuring = user;
+    const MeasureJob *measuring = user;
     Survey *survey = measuring->survey;
     g_autofree NodeUse *use = result;
     FileSystem *filesystem = g_hash_table_lookup(survey->filesystems, measuring->path);
@@ -212,13 +212,13 @@ static void measure_soon(Survey *survey, FileSystem *filesystem)
         return;
     filesystem->waiting = TRUE;
     g_autofree char *key = g_strdup_printf("file system %s", filesystem->path);
-    Measuring *measuring = g_new(Measuring, 1);
-    *measuring = (Measuring){survey, g_strdup(filesystem->path)};
+    MeasureJob *measuring = g_new(MeasureJob, 1);
+    *measuring = (MeasureJob){survey, g_strdup(filesystem->path)};
     worker_submit(survey->agent->workers, &(WorkerJob){.key = key,
                                                        .deadline = MEASURE_DEADLINE,
                                                        .run = measure,
                                                        .data = measuring,
-                                                       .free_data = measuring_free,
+                                                       .free_data = measure_job_free,
                                                        .free_result = g_free,
                                                        .done = on_measured,
                                                        .user = measuring});
@@ -262,7 +262,7 @@ static json_t *filesystems_json(const Survey *survey)
         json_t *one = json_pack("{s:o,s:o,s:o,s:b,s:o}", "path", wire_string(f->path), "source",
                                 wire_string(f->mount->source), "type",
                                 wire_string(f->mount->type), "read_only", f->mount->read_only,
-                                "silent", figure_known((gint64)silence));
+                                "silent", figure_nonzero_or_null((gint64)silence));
         json_object_set_new(one, "total",
                             f->known ? json_integer((json_int_t)f->use.total) : json_null());
         json_object_set_new(one, "used",
@@ -277,18 +277,18 @@ static json_t *filesystems_json(const Survey *survey)
 
 /* ---- the survey ---- */
 
-static void round_free(gpointer data)
+static void probe_timer_free(gpointer data)
 {
-    Round *round = data;
+    ProbeTimer *round = data;
     g_clear_handle_id(&round->timer, g_source_remove);
     g_free(round);
 }
 
-static gboolean on_first_round(gpointer user)
+static gboolean on_first_probe(gpointer user)
 {
-    Round *round = user;
-    round->timer = g_timeout_add_seconds(round->question->period, on_round, round);
-    (void)on_round(round);
+    ProbeTimer *round = user;
+    round->timer = g_timeout_add_seconds(round->question->period, on_probe_due, round);
+    (void)on_probe_due(round);
     return G_SOURCE_REMOVE;
 }
 
@@ -297,21 +297,21 @@ Survey *survey_new(Agent *agent)
     Survey *survey = g_new0(Survey, 1);
     survey->agent = agent;
     survey->detail = json_object();
-    survey->rounds = g_ptr_array_new_with_free_func(round_free);
+    survey->rounds = g_ptr_array_new_with_free_func(probe_timer_free);
     survey->filesystems = g_hash_table_new_full(g_str_hash, g_str_equal, NULL, filesystem_free);
     for (size_t i = 0; i < G_N_ELEMENTS(questions); i++) {
-        Round *round = g_new0(Round, 1);
+        ProbeTimer *round = g_new0(ProbeTimer, 1);
         round->survey = survey;
         round->question = &questions[i];
         g_ptr_array_add(survey->rounds, round);
         if (questions[i].costly) {
             guint after = COSTLY_AFTER + (guint)g_random_int_range(0, COSTLY_SPREAD);
-            round->timer = g_timeout_add_seconds(after, on_first_round, round);
+            round->timer = g_timeout_add_seconds(after, on_first_probe, round);
             continue;
         }
         if (questions[i].period)
-            round->timer = g_timeout_add_seconds(questions[i].period, on_round, round);
-        (void)on_round(round);
+            round->timer = g_timeout_add_seconds(questions[i].period, on_probe_due, round);
+        (void)on_probe_due(round);
     }
     survey->filesystem_timer = g_timeout_add_seconds(MEASURE_EVERY, on_measure_all, survey);
     (void)on_measure_all(survey);

@@ -16,7 +16,7 @@ struct NotifyFormat {
 
 /* Returns the length of the longest prefix of text that has whole characters and at most `most`
  * bytes. */
-static gsize whole_characters(const char *text, gsize most)
+static gsize utf8_prefix_length(const char *text, gsize most)
 {
     gsize length = strnlen(text, most);
     while (length && (text[length] & 0xc0) == 0x80)
@@ -30,7 +30,8 @@ static char *encode_header(const char *text, const char *between)
     if (g_str_is_ascii(text) && !strstr(text, "=?"))
         return g_strdup(text);
     GString *out = g_string_new(NULL);
-    for (gsize length; (length = whole_characters(text, ENCODED_WORD_BYTES)); text += length) {
+    for (gsize length; (length = utf8_prefix_length(text, ENCODED_WORD_BYTES));
+         text += length) {
         g_autofree char *coded = g_base64_encode((const guchar *)text, length);
         g_string_append_printf(out, "%s=?UTF-8?B?%s?=", out->len ? between : "", coded);
     }
@@ -147,7 +148,7 @@ char *notify_subject(const char *node, const char *text)
     for (char *p = line; *p; p++)
         if (g_ascii_iscntrl(*p))
             *p = ' ';
-    gsize length = whole_characters(line, SUBJECT_MAX);
+    gsize length = utf8_prefix_length(line, SUBJECT_MAX);
     return g_strchomp(g_strdup_printf("%.*s%s", (int)length, line, line[length] ? "..." : ""));
 }
 
@@ -171,7 +172,7 @@ gsize notify_message_fit(const NotifyFormat *format, const NotifyMessage *messag
     for (; text[length]; length++) {
         append_escaped(out, format, text + length, 1);
         if (out->len > format->limit)
-            return lines ? lines : whole_characters(text, length);
+            return lines ? lines : utf8_prefix_length(text, length);
         if (text[length] == '\n')
             lines = length + 1;
     }
@@ -222,7 +223,8 @@ char *notify_message_mail(const char *to, const NotifyMessage *message)
         gsize length = strcspn(text, "\n");
         if (length > MAIL_LINE_MAX) {
             const char *space = g_strrstr_len(text, MAIL_LINE_MAX, " ");
-            length = space ? (gsize)(space - text) + 1 : whole_characters(text, MAIL_LINE_MAX);
+            length =
+                space ? (gsize)(space - text) + 1 : utf8_prefix_length(text, MAIL_LINE_MAX);
         }
         g_string_append_printf(out, "%.*s\n", (int)length, text);
         text += length + (text[length] == '\n');

@@ -11,7 +11,7 @@
 #include <string.h>
 
 /* Shortens a URL to https://host/..., since its user, path or query may be a credential. */
-static char *show_address(const char *to)
+static char *redact_address(const char *to)
 {
     const char *start = strstr(to, "://");
     if (!start)
@@ -29,7 +29,7 @@ static gboolean add_row(const StoreDocument *document, gpointer user)
     const char *address = wire_get_string(content, "to", "");
     const NotifyFormat *format =
         notify_format_find(wire_get_string(content, "format", NULL), address);
-    g_autofree char *to = show_address(address);
+    g_autofree char *to = redact_address(address);
     json_array_append_new(
         user, json_pack("{s:s,s:o,s:o,s:s}", "name", document->path + strlen(NOTIFY_FOLDER "/"),
                         "to", wire_string(to), "severity",

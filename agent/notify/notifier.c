@@ -64,7 +64,7 @@ static char *state_path(const Notifier *notifier, const char *file)
 
 /* ---- inventory changes ---- */
 
-static gboolean note_one(const StoreDocument *document, gpointer user)
+static gboolean mark_found(const StoreDocument *document, gpointer user)
 {
     *(gboolean *)user = TRUE;
     return FALSE;
@@ -73,12 +73,12 @@ static gboolean note_one(const StoreDocument *document, gpointer user)
 static gboolean has_recipients(const Notifier *notifier)
 {
     gboolean found = FALSE;
-    store_each(notifier->agent->store, NOTIFY_FOLDER, note_one, &found);
+    store_each(notifier->agent->store, NOTIFY_FOLDER, mark_found, &found);
     return found;
 }
 
 /* Reports a failed task only to the current recipients, not to ones added later. */
-static void take_task(const Notifier *notifier, const json_t *task)
+static void handle_task(const Notifier *notifier, const json_t *task)
 {
     const char *method = wire_get_string(task, "method", "");
     const char *object = wire_get_string(task, "object", "");
@@ -94,7 +94,7 @@ static void take_task(const Notifier *notifier, const json_t *task)
     outbox_fail(notifier->outbox, key, text);
 }
 
-static void take_alarm(const Notifier *notifier, const char *id, const json_t *alarm)
+static void handle_alarm(const Notifier *notifier, const char *id, const json_t *alarm)
 {
     gboolean grave = strcmp(wire_get_string(alarm, "severity", ""), "error") == 0;
     outbox_raise(notifier->outbox, id, grave, wire_get_string(alarm, "text", id));
@@ -114,9 +114,9 @@ static void on_line(const char *line, size_t length, gpointer user)
         const json_t *whole = inventory_find(notifier->agent->inventory,
                                              is_task ? OBJECT_TASK : OBJECT_ALARM, id);
         if (!is_task && whole)
-            take_alarm(notifier, id, whole);
+            handle_alarm(notifier, id, whole);
         else if (is_task && whole && notifier->is_ready && json_object_get(entry, "state"))
-            take_task(notifier, whole);
+            handle_task(notifier, whole);
     }
     notifier->is_ready |= wire_get_boolean(delta, "ready", FALSE);
 }
@@ -136,14 +136,14 @@ static size_t no_backlog(gpointer user)
 
 /* Returns whether this node reports the key. Cluster-wide alarms are reported by one node only;
  * a node reports its own. */
-static gboolean is_ours(const Notifier *notifier, const char *key)
+static gboolean should_report_alarm(const Notifier *notifier, const char *key)
 {
     static const char *const own[] = {"cluster/conf",  "cluster/corosync", "cluster/quorum",
                                       "cluster/store", "cluster/loaded",   NULL};
     const MembershipView *view =
         membership_view(cluster_part_membership(notifier->agent->cluster));
     return !g_str_has_prefix(key, "cluster/") || g_strv_contains(own, key) ||
-           cluster_store_leads(cluster_part_store(notifier->agent->cluster)) || !view ||
+           cluster_store_is_leader(cluster_part_store(notifier->agent->cluster)) || !view ||
            !view->quorate;
 }
 
@@ -161,8 +161,8 @@ static void add_lines(const Notifier *notifier, Target *target, gboolean grave_o
     g_autofree char *clock = g_date_time_format(now, "%Y-%m-%d %H:%M");
     g_autofree char *own = alarm_key(target);
     PTR_EACH (const OutboxLine, line, lines) {
-        if ((grave_only && !line->grave && !line->info) || !is_ours(notifier, line->key) ||
-            strcmp(line->key, own) == 0)
+        if ((grave_only && !line->grave && !line->info) ||
+            !should_report_alarm(notifier, line->key) || strcmp(line->key, own) == 0)
             continue;
         const char *word = line->over    ? "over"
                            : line->grave ? "error"
@@ -177,7 +177,7 @@ static void add_lines(const Notifier *notifier, Target *target, gboolean grave_o
         json_array_remove(target->lines, target->sent);
 }
 
-static Target *take_target(const Notifier *notifier, const char *name)
+static Target *ensure_target(const Notifier *notifier, const char *name)
 {
     Target *target = g_hash_table_lookup(notifier->targets, name);
     if (!target) {
@@ -232,7 +232,7 @@ typedef struct {
     char *target;
 } Asking;
 
-static void on_asked(const json_t *result, const GError *error, gpointer user)
+static void on_send_requested(const json_t *result, const GError *error, gpointer user)
 {
     g_autofree Asking *asking = user;
     g_autofree char *name = asking->target;
@@ -275,7 +275,7 @@ static void send_lines(Notifier *notifier, Target *target, const NotifyFormat *f
     request_call(notifier->agent, "notifier", "notify.send",
                  json_pack("{s:s,s:o,s:o}", "name", target->name, "subject",
                            wire_string(heading), "text", wire_string(text->str)),
-                 on_asked, asking);
+                 on_send_requested, asking);
 }
 
 void notifier_note_sent(Notifier *notifier, const TaskInfo *info)
@@ -297,11 +297,11 @@ typedef struct {
     const GPtrArray *lines;
 } Round;
 
-static gboolean tell_target(const StoreDocument *document, gpointer user)
+static gboolean notify_target(const StoreDocument *document, gpointer user)
 {
     const Round *round = user;
     g_autoptr(json_t) content = document_parse(document->content);
-    Target *target = take_target(round->notifier, document->path + strlen(NOTIFY_FOLDER "/"));
+    Target *target = ensure_target(round->notifier, document->path + strlen(NOTIFY_FOLDER "/"));
     gboolean grave_only = strcmp(wire_get_string(content, "severity", "error"), "error") == 0;
     guint64 revision = document_revision(round->notifier->agent->store, document->path);
     if (revision != target->revision) /* a corrected address is tried at once */
@@ -330,38 +330,38 @@ static gboolean forget_if_removed(gpointer name, gpointer value, gpointer user)
 
 typedef struct {
     char *path, *text;
-} Memory;
+} StateFile;
 
-static void memory_free(gpointer data)
+static void state_file_free(gpointer data)
 {
-    Memory *memory = data;
+    StateFile *memory = data;
     g_free(memory->path);
     free(memory->text);
     g_free(memory);
 }
 
-static gpointer write_memory(gpointer data, GError **error)
+static gpointer write_state_file(gpointer data, GError **error)
 {
-    const Memory *memory = data;
+    const StateFile *memory = data;
     (void)g_file_set_contents(memory->path, memory->text, -1, error);
     return NULL;
 }
 
 static void write_state(const Notifier *notifier, const char *file, const json_t *content)
 {
-    Memory *memory = g_new(Memory, 1);
-    *memory = (Memory){state_path(notifier, file), json_dumps(content, JSON_COMPACT)};
+    StateFile *memory = g_new(StateFile, 1);
+    *memory = (StateFile){state_path(notifier, file), json_dumps(content, JSON_COMPACT)};
     worker_submit(notifier->agent->workers, &(WorkerJob){.key = "notified",
                                                          .deadline = 10000,
-                                                         .run = write_memory,
+                                                         .run = write_state_file,
                                                          .data = memory,
-                                                         .free_data = memory_free});
+                                                         .free_data = state_file_free});
 }
 
-/* notified.json: outbox_told(). unsent.json: {RECIPIENT: [LINE, ...]}. */
-static void remember(Notifier *notifier)
+/* notified.json: outbox_sent_state(). unsent.json: {RECIPIENT: [LINE, ...]}. */
+static void save_state(Notifier *notifier)
 {
-    g_autoptr(json_t) told = outbox_told(notifier->outbox), unsent = json_object();
+    g_autoptr(json_t) told = outbox_sent_state(notifier->outbox), unsent = json_object();
     GHashTableIter iterator;
     gpointer name, target;
     g_hash_table_iter_init(&iterator, notifier->targets);
@@ -380,12 +380,12 @@ static gboolean on_tick(gpointer user)
     if (has_recipients(notifier)) {
         g_autoptr(GPtrArray) lines =
             outbox_take(notifier->outbox, g_get_real_time() / G_USEC_PER_SEC);
-        store_each(notifier->agent->store, NOTIFY_FOLDER, tell_target,
+        store_each(notifier->agent->store, NOTIFY_FOLDER, notify_target,
                    &(Round){notifier, lines});
         notifier->is_changed |= lines->len > 0;
     }
     if (notifier->is_changed)
-        remember(notifier);
+        save_state(notifier);
     return G_SOURCE_CONTINUE;
 }
 
@@ -396,14 +396,14 @@ static json_t *read_state(const Notifier *notifier, const char *file)
     return json_load_file(path, JSON_REJECT_DUPLICATES, NULL);
 }
 
-static void recall_unsent(const Notifier *notifier)
+static void load_unsent(const Notifier *notifier)
 {
     g_autoptr(json_t) unsent = read_state(notifier, "unsent.json");
     JSON_MEMBERS (name, lines, unsent)
         JSON_EACH (line, lines)
             if (json_is_string(line) &&
                 g_utf8_strlen(json_string_value(line), -1) > (glong)CLOCK_LENGTH)
-                json_array_append(take_target(notifier, name)->lines, line);
+                json_array_append(ensure_target(notifier, name)->lines, line);
 }
 
 Notifier *notifier_new(Agent *agent)
@@ -415,7 +415,7 @@ Notifier *notifier_new(Agent *agent)
     notifier->outbox =
         outbox_new(NOTIFY_PAUSE, told, g_get_real_time() / G_USEC_PER_SEC + SETTLE);
     notifier->targets = g_hash_table_new_full(g_str_hash, g_str_equal, NULL, target_free);
-    recall_unsent(notifier);
+    load_unsent(notifier);
     notifier->watch = inventory_watch(agent->inventory, 1U << OBJECT_ALARM | 1U << OBJECT_TASK,
                                       0, &watcher, notifier);
     notifier->timer = g_timeout_add_seconds(LOOK, on_tick, notifier);

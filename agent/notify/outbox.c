@@ -9,7 +9,7 @@ typedef struct {
     char *said; /* last reported; NULL: cleared or unreported */
     gboolean grave, is_failure;
     gint64 last; /* time of the last report; 0: never */
-} Thing;
+} Condition;
 
 struct Outbox {
     GHashTable *things; /* key -> Thing */
@@ -17,9 +17,9 @@ struct Outbox {
     gint64 pause, settled;
 };
 
-static void thing_free(gpointer data)
+static void condition_free(gpointer data)
 {
-    Thing *thing = data;
+    Condition *thing = data;
     g_free(thing->text);
     g_free(thing->said);
     g_free(thing);
@@ -33,11 +33,11 @@ static void line_free(gpointer data)
     g_free(line);
 }
 
-static Thing *take_thing(Outbox *outbox, const char *key)
+static Condition *ensure_condition(Outbox *outbox, const char *key)
 {
-    Thing *thing = g_hash_table_lookup(outbox->things, key);
+    Condition *thing = g_hash_table_lookup(outbox->things, key);
     if (!thing) {
-        thing = g_new0(Thing, 1);
+        thing = g_new0(Condition, 1);
         g_hash_table_insert(outbox->things, g_strdup(key), thing);
     }
     return thing;
@@ -48,13 +48,13 @@ Outbox *outbox_new(guint pause, const json_t *told, gint64 settled)
     Outbox *outbox = g_new0(Outbox, 1);
     const char *key;
     const json_t *entry;
-    outbox->things = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, thing_free);
+    outbox->things = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, condition_free);
     outbox->reports = g_ptr_array_new_with_free_func(line_free);
     outbox->pause = pause;
     outbox->settled = settled;
     json_object_foreach((json_t *)(gintptr)told, key, entry)
     {
-        Thing *thing = take_thing(outbox, key);
+        Condition *thing = ensure_condition(outbox, key);
         thing->said = g_strdup(wire_get_string(entry, "text", ""));
         thing->grave = wire_get_boolean(entry, "grave", FALSE);
     }
@@ -70,7 +70,7 @@ void outbox_free(Outbox *outbox)
 
 void outbox_raise(Outbox *outbox, const char *key, gboolean grave, const char *text)
 {
-    Thing *thing = take_thing(outbox, key);
+    Condition *thing = ensure_condition(outbox, key);
     g_free(thing->text);
     thing->text = g_strdup(text);
     if (grave && !thing->grave) /* report again when it gets worse */
@@ -80,7 +80,7 @@ void outbox_raise(Outbox *outbox, const char *key, gboolean grave, const char *t
 
 void outbox_clear(Outbox *outbox, const char *key)
 {
-    Thing *thing = g_hash_table_lookup(outbox->things, key);
+    Condition *thing = g_hash_table_lookup(outbox->things, key);
     if (thing)
         g_clear_pointer(&thing->text, g_free);
 }
@@ -88,7 +88,7 @@ void outbox_clear(Outbox *outbox, const char *key)
 void outbox_fail(Outbox *outbox, const char *key, const char *text)
 {
     outbox_raise(outbox, key, TRUE, text);
-    take_thing(outbox, key)->is_failure = TRUE;
+    ensure_condition(outbox, key)->is_failure = TRUE;
 }
 
 void outbox_report(Outbox *outbox, OutboxLevel level, const char *key, const char *text,
@@ -102,14 +102,14 @@ void outbox_report(Outbox *outbox, OutboxLevel level, const char *key, const cha
     g_ptr_array_add(outbox->reports, line);
     if (!key)
         return;
-    Thing *thing = take_thing(outbox, key);
+    Condition *thing = ensure_condition(outbox, key);
     g_free(thing->said);
     thing->said = g_strdup(text);
     thing->grave = line->grave;
     thing->last = now;
 }
 
-static int gravest_first(gconstpointer a, gconstpointer b)
+static int by_severity(gconstpointer a, gconstpointer b)
 {
     const OutboxLine *x = *(OutboxLine *const *)a, *y = *(OutboxLine *const *)b;
     int left = x->over * 2 + !x->grave, right = y->over * 2 + !y->grave;
@@ -123,7 +123,7 @@ GPtrArray *outbox_take(Outbox *outbox, gint64 now)
     gpointer key, value;
     g_hash_table_iter_init(&iterator, outbox->things);
     while (g_hash_table_iter_next(&iterator, &key, &value)) {
-        Thing *thing = value;
+        Condition *thing = value;
         gboolean is_news = !thing->text != !thing->said;
         if (!is_news && !thing->text && now - thing->last > FORGET_S) {
             g_hash_table_iter_remove(&iterator);
@@ -144,21 +144,21 @@ GPtrArray *outbox_take(Outbox *outbox, gint64 now)
         if (thing->is_failure)
             g_clear_pointer(&thing->text, g_free);
     }
-    g_ptr_array_sort(lines, gravest_first);
+    g_ptr_array_sort(lines, by_severity);
     GPtrArray *all = outbox->reports;
     outbox->reports = g_ptr_array_new_with_free_func(line_free);
     g_ptr_array_extend_and_steal(all, lines);
     return all;
 }
 
-json_t *outbox_told(const Outbox *outbox)
+json_t *outbox_sent_state(const Outbox *outbox)
 {
     json_t *told = json_object();
     GHashTableIter iterator;
     gpointer key, value;
     g_hash_table_iter_init(&iterator, outbox->things);
     while (g_hash_table_iter_next(&iterator, &key, &value)) {
-        const Thing *thing = value;
+        const Condition *thing = value;
         if (thing->said)
             json_object_set_new(told, key,
                                 json_pack("{s:o,s:b}", "text", wire_string(thing->said),

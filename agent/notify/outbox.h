@@ -20,8 +20,8 @@ typedef struct {
     char *key, *text;
 } OutboxLine;
 
-/* told: the result of outbox_told() before the agent restarted, or NULL. Its items count as
- * cleared unless they are raised again by `settled` (seconds). */
+/* told: the result of outbox_sent_state() before the agent restarted, or NULL. Its items count
+ * as cleared unless they are raised again by `settled` (seconds). */
 Outbox *outbox_new(guint pause, const json_t *told, gint64 settled);
 void outbox_free(Outbox *outbox);
 
@@ -39,4 +39,4 @@ void outbox_report(Outbox *outbox, OutboxLevel level, const char *key, const cha
  * then the rest, most severe first. */
 GPtrArray *outbox_take(Outbox *outbox, gint64 now);
 /* Returns a new object with the items that were last reported as active. */
-json_t *outbox_told(const Outbox *outbox);
+json_t *outbox_sent_state(const Outbox *outbox);

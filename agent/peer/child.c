@@ -28,7 +28,7 @@ typedef struct {
     const PeerService *service; /* for all but sessions */
 } Connection;
 
-static gboolean is_former(const Connection *caller, const char *client)
+static gboolean is_removed_member(const Connection *caller, const char *client)
 {
     return wire_array_has(caller->removed, client);
 }
@@ -36,7 +36,7 @@ static gboolean is_former(const Connection *caller, const char *client)
 static gboolean find_key(const char *client, PeerKey *key, gpointer user)
 {
     const Connection *caller = user;
-    return (peer_book_knows(caller->book, client) || is_former(caller, client)) &&
+    return (peer_book_knows(caller->book, client) || is_removed_member(caller, client)) &&
            peer_key_derive(caller->book->authkey, client, caller->node, key, NULL);
 }
 
@@ -60,7 +60,7 @@ static int open_rpc(Connection *caller, GError **error)
 }
 
 /* Also returns -1, without setting *error, for a query that needs only the reply. */
-static int open_wanted(Connection *caller, const json_t *line, GError **error)
+static int open_for_purpose(Connection *caller, const json_t *line, GError **error)
 {
     if (!peer_purpose_parse(line, &caller->purpose, error) ||
         caller->purpose.kind == PEER_PURPOSE_STANDING)
@@ -88,7 +88,7 @@ static json_t *answer_of(const Connection *caller, const GError *refusal)
     return answer;
 }
 
-static gboolean join(const Connection *caller, int descriptor, GError **error)
+static gboolean relay_connection(const Connection *caller, int descriptor, GError **error)
 {
     return caller->purpose.kind == PEER_PURPOSE_RPC
                ? peer_stream_pump(caller->stream, descriptor, NULL, error)
@@ -107,10 +107,10 @@ static gboolean serve(Connection *caller, GError **error)
     if (!line)
         return FALSE;
     g_autoptr(GError) refusal = NULL;
-    int descriptor = open_wanted(caller, line, &refusal);
+    int descriptor = open_for_purpose(caller, line, &refusal);
     g_autoptr(json_t) answer = answer_of(caller, refusal);
     gboolean good = peer_stream_send(caller->stream, answer, PEER_HANDSHAKE, error) &&
-                    (descriptor < 0 || join(caller, descriptor, error));
+                    (descriptor < 0 || relay_connection(caller, descriptor, error));
     if (descriptor >= 0)
         (void)close(descriptor);
     return good;

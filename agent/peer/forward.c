@@ -8,8 +8,8 @@
 
 #include <unistd.h>
 
-static PeerStream *reach(const PeerBook *book, const char *own, const json_t *settings,
-                         GError **error)
+static PeerStream *connect_to_peer(const PeerBook *book, const char *own,
+                                   const json_t *settings, GError **error)
 {
     json_t *purpose = peer_purpose_line(&(PeerPurpose){
         .kind = PEER_PURPOSE_RPC,
@@ -26,7 +26,7 @@ int peer_forward(PeerBook *book, const char *own, const json_t *settings, int cl
 {
     g_autoptr(GError) error = NULL;
     gint64 hello = wire_get_integer(settings, "hello", 0);
-    g_autoptr(PeerStream) stream = reach(book, own, settings, &error);
+    g_autoptr(PeerStream) stream = connect_to_peer(book, own, settings, &error);
     g_autoptr(json_t) greeting =
         stream ? peer_stream_receive(stream, PEER_HANDSHAKE, NULL, &error) : NULL;
     if (greeting) {

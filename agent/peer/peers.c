@@ -48,14 +48,14 @@ typedef struct {
     guint process, proof_source, release;
 } Child;
 
-static guint count_strangers(const Peers *peers, const char *place)
+static guint count_unauthenticated(const Peers *peers, const char *place)
 {
     return GPOINTER_TO_UINT(g_hash_table_lookup(peers->strangers, place));
 }
 
-static void change_strangers(Peers *peers, const char *place, int by)
+static void adjust_unauthenticated(Peers *peers, const char *place, int by)
 {
-    guint count = count_strangers(peers, place) + (guint)by;
+    guint count = count_unauthenticated(peers, place) + (guint)by;
     if (count > 0)
         g_hash_table_insert(peers->strangers, g_strdup(place), GUINT_TO_POINTER(count));
     else
@@ -70,20 +70,20 @@ static void child_free(gpointer data)
     g_clear_handle_id(&child->release, g_source_remove);
     (void)close(child->proof);
     if (child->place)
-        change_strangers(child->peers, child->place, -1);
+        adjust_unauthenticated(child->peers, child->place, -1);
     else
         (*child->counted)--;
     g_free(child->place);
     g_free(child);
 }
 
-static gboolean on_proof(int descriptor, GIOCondition condition, gpointer user)
+static gboolean on_auth_result(int descriptor, GIOCondition condition, gpointer user)
 {
     Child *child = user;
     char byte;
     child->proof_source = 0;
     if (read(descriptor, &byte, 1) == 1) {
-        change_strangers(child->peers, child->place, -1);
+        adjust_unauthenticated(child->peers, child->place, -1);
         g_clear_pointer(&child->place, g_free);
         (*child->counted)++;
     }
@@ -153,9 +153,10 @@ static void spawn_child(Peers *peers, int connection, const char *place,
                          .place = g_strdup(place),
                          .proof = process.pipes[STDOUT_FILENO]};
         child->process = g_child_watch_add(process.pid, on_child_ended, child);
-        child->proof_source = g_unix_fd_add(child->proof, G_IO_IN | G_IO_HUP, on_proof, child);
+        child->proof_source =
+            g_unix_fd_add(child->proof, G_IO_IN | G_IO_HUP, on_auth_result, child);
         if (place)
-            change_strangers(peers, place, 1);
+            adjust_unauthenticated(peers, place, 1);
         else
             (*child->counted)++;
         g_hash_table_add(peers->children, child);
@@ -187,7 +188,7 @@ void peers_forward(Peers *peers, const PeersForward *forward, int descriptor)
 /* Returns the connection's origin, or NULL if the address is not a member's. Agents connect
  * from a privileged port (backend/peer/book.c), so that other users of their host cannot use up
  * their slots. */
-static char *place_of(const Peers *peers, int connection)
+static char *client_limit_key(const Peers *peers, int connection)
 {
     PeerAddress from = {.size = sizeof from.bytes};
     if (getpeername(connection, (struct sockaddr *)&from.bytes, &from.size) < 0)
@@ -205,14 +206,14 @@ static char *place_of(const Peers *peers, int connection)
 static void on_opened(int connection, gpointer user)
 {
     Peers *peers = user;
-    g_autofree char *place = place_of(peers, connection);
+    g_autofree char *place = client_limit_key(peers, connection);
     guint limit =
         place && g_str_has_suffix(place, ANY_USER) ? PEERS_STRANGERS_MAX : PEERS_AGENTS_MAX;
     if (place && peers->incoming >= PEERS_MAX)
         g_warning("%d connections of other nodes are open, which is the limit: one from %s "
                   "was closed",
                   PEERS_MAX, place);
-    else if (place && count_strangers(peers, place) < limit)
+    else if (place && count_unauthenticated(peers, place) < limit)
         spawn_child(peers, connection, place, NULL);
     (void)close(connection);
 }
@@ -237,7 +238,7 @@ static int listen_on(const PeerAddress *address)
 
 static gboolean on_retry(gpointer user);
 
-static void open_doors(Peers *peers)
+static void open_listeners(Peers *peers)
 {
     g_ptr_array_set_size(peers->doors, 0);
     for (guint i = 0; i < peers->wanted->len; i++) {
@@ -260,7 +261,7 @@ static gboolean on_retry(gpointer user)
 {
     Peers *peers = user;
     peers->retry = 0;
-    open_doors(peers);
+    open_listeners(peers);
     return G_SOURCE_REMOVE;
 }
 
@@ -269,11 +270,11 @@ static gboolean on_retry(gpointer user)
 typedef struct {
     GPtrArray *nodes; /* of CorosyncNode */
     guint port;
-} Question;
+} LookupJob;
 
-static void question_free(gpointer data)
+static void lookup_job_free(gpointer data)
 {
-    Question *question = data;
+    LookupJob *question = data;
     g_ptr_array_unref(question->nodes);
     g_free(question);
 }
@@ -285,7 +286,7 @@ static void ring_free(gpointer ring)
 
 static gpointer look_up_in_worker(gpointer data, GError **error)
 {
-    const Question *question = data;
+    const LookupJob *question = data;
     return peer_ring_look_up(question->nodes, question->port);
 }
 
@@ -299,7 +300,7 @@ static gboolean same_addresses(const GArray *a, const GArray *b)
 }
 
 /* Updates the addresses allowed to connect, and listens on all addresses of this node. */
-static void take_ring(Peers *peers, const GPtrArray *ring)
+static void apply_member_addresses(Peers *peers, const GPtrArray *ring)
 {
     GArray *wanted = g_array_new(FALSE, TRUE, sizeof(PeerAddress));
     g_hash_table_remove_all(peers->known);
@@ -318,34 +319,34 @@ static void take_ring(Peers *peers, const GPtrArray *ring)
     g_array_unref(peers->wanted);
     peers->wanted = wanted;
     if (!same)
-        open_doors(peers);
+        open_listeners(peers);
 }
 
 typedef struct {
     Peers *peers;
     guint serial;
-} Asked;
+} LookupContext;
 
 static void on_looked_up(gpointer result, const GError *error, gpointer user)
 {
-    g_autofree Asked *asked = user;
+    g_autofree LookupContext *asked = user;
     g_autoptr(GPtrArray) ring = result;
     if (ring && asked->serial == asked->peers->serial)
-        take_ring(asked->peers, ring);
+        apply_member_addresses(asked->peers, ring);
 }
 
 /* Resolves the nodes' addresses in a worker. Takes ownership of nodes. */
-static void ask(Peers *peers, GPtrArray *nodes)
+static void start_lookup(Peers *peers, GPtrArray *nodes)
 {
-    Question *question = g_new(Question, 1);
-    *question = (Question){nodes, peers->agent->config->cluster_port};
-    Asked *asked = g_new(Asked, 1);
-    *asked = (Asked){peers, peers->serial};
+    LookupJob *question = g_new(LookupJob, 1);
+    *question = (LookupJob){nodes, peers->agent->config->cluster_port};
+    LookupContext *asked = g_new(LookupContext, 1);
+    *asked = (LookupContext){peers, peers->serial};
     worker_submit(peers->agent->workers, &(WorkerJob){.key = "addresses of the cluster",
                                                       .deadline = RESOLVE_DEADLINE,
                                                       .run = look_up_in_worker,
                                                       .data = question,
-                                                      .free_data = question_free,
+                                                      .free_data = lookup_job_free,
                                                       .free_result = ring_free,
                                                       .done = on_looked_up,
                                                       .user = asked});
@@ -361,7 +362,7 @@ void peers_follow(Peers *peers, const CorosyncText *conf, GPtrArray *removed)
             json_array_append_new(peers->removed,
                                   wire_string(((const CorosyncNode *)removed->pdata[i])->name));
         g_ptr_array_extend_and_steal(nodes, removed);
-        ask(peers, nodes);
+        start_lookup(peers, nodes);
         return;
     }
     g_ptr_array_unref(removed);

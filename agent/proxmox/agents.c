@@ -148,7 +148,7 @@ static Session *find_session(ApiAgents *agents, const char *node, GError **error
 
 /* ---- requests ---- */
 
-static void answer(Pending *pending, json_t *result, const GError *error)
+static void complete_pending(Pending *pending, json_t *result, const GError *error)
 {
     pending->question->result = result;
     pending->question->error = error ? g_error_copy(error) : NULL;
@@ -161,11 +161,11 @@ static void drop_session(ApiAgents *agents, Session *session, const GError *erro
 {
     for (guint i = 0; i < count; i++)
         if (pending[i].session == session)
-            answer(&pending[i], NULL, error);
+            complete_pending(&pending[i], NULL, error);
     g_ptr_array_remove_fast(agents->sessions, session);
 }
 
-static gboolean send_questions(Session *session, Pending *pending, guint count)
+static gboolean send_requests(Session *session, Pending *pending, guint count)
 {
     for (guint i = 0; i < count; i++) {
         if (pending[i].session != session || pending[i].number)
@@ -180,8 +180,8 @@ static gboolean send_questions(Session *session, Pending *pending, guint count)
 }
 
 /* Handles one message. Returns whether the session is still usable. */
-static gboolean take_message(Session *session, const WireMessage *message, Pending *pending,
-                             guint count, GError **error)
+static gboolean handle_message(Session *session, const WireMessage *message, Pending *pending,
+                               guint count, GError **error)
 {
     if (!session->greeting) {
         if (message->kind != WIRE_RESPONSE) {
@@ -191,13 +191,14 @@ static gboolean take_message(Session *session, const WireMessage *message, Pendi
         session->greeting = json_incref(message->result);
         if (session->node)
             api_silence_end(session->node);
-        return send_questions(session, pending, count);
+        return send_requests(session, pending, count);
     }
     for (guint i = 0; i < count; i++)
         if (pending[i].session == session && pending[i].number == message->id && message->id)
-            answer(&pending[i],
-                   message->kind == WIRE_RESPONSE ? json_incref(message->result) : NULL,
-                   message->error);
+            complete_pending(&pending[i],
+                             message->kind == WIRE_RESPONSE ? json_incref(message->result)
+                                                            : NULL,
+                             message->error);
     return TRUE;
 }
 
@@ -221,14 +222,14 @@ static gboolean read_session(Session *session, Pending *pending, guint count, GE
             wire_message_parse(session->received->str + begin, length, error);
         begin += length + 1;
         if (!message || (message->kind != WIRE_RESPONSE && message->kind != WIRE_FAILURE) ||
-            !take_message(session, message, pending, count, error))
+            !handle_message(session, message, pending, count, error))
             return FALSE;
     }
     g_string_erase(session->received, 0, (gssize)begin);
     return TRUE;
 }
 
-static guint waiting(const Pending *pending, guint count)
+static guint count_pending(const Pending *pending, guint count)
 {
     guint number = 0;
     for (guint i = 0; i < count; i++)
@@ -237,7 +238,7 @@ static guint waiting(const Pending *pending, guint count)
 }
 
 /* Reads available replies, waiting no longer than `until`. */
-static void await_some(ApiAgents *agents, Pending *pending, guint count, gint64 until)
+static void poll_sessions(ApiAgents *agents, Pending *pending, guint count, gint64 until)
 {
     g_autoptr(GArray) polls = g_array_new(FALSE, FALSE, sizeof(struct pollfd));
     g_autoptr(GPtrArray) sessions = g_ptr_array_new();
@@ -263,7 +264,7 @@ static void await_some(ApiAgents *agents, Pending *pending, guint count, gint64 
 
 /* Drops sessions with unanswered requests at the deadline, and earlier those of nodes that do
  * not answer hello. */
-static void drop_late(ApiAgents *agents, Pending *pending, guint count, gint64 deadline)
+static void drop_timed_out(ApiAgents *agents, Pending *pending, guint count, gint64 deadline)
 {
     gint64 now = g_get_monotonic_time();
     gint64 patience = agents->listing ? API_GREETING_SECONDS : SILENCE_HUNG_SECONDS;
@@ -303,7 +304,7 @@ static void send_all(ApiAgents *agents, Pending *pending, guint count)
     for (guint i = 0; i < count; i++) {
         Session *session = pending[i].session;
         g_autoptr(GError) error = NULL;
-        if (session && session->greeting && !send_questions(session, pending, count)) {
+        if (session && session->greeting && !send_requests(session, pending, count)) {
             wire_error_set(&error, WIRE_ERROR_UNREACHABLE, "the agent hung up");
             drop_session(agents, session, error, pending, count);
         }
@@ -316,9 +317,9 @@ static void await_all(ApiAgents *agents, Pending *pending, guint count, gint64 d
 {
     Pending *look = &pending[count];
     gint64 next = g_get_monotonic_time() + G_USEC_PER_SEC;
-    while (waiting(pending, count + 1) > 0) {
-        await_some(agents, pending, count + 1, MIN(deadline, next));
-        drop_late(agents, pending, count + 1, deadline);
+    while (count_pending(pending, count + 1) > 0) {
+        poll_sessions(agents, pending, count + 1, MIN(deadline, next));
+        drop_timed_out(agents, pending, count + 1, deadline);
         if (look->question->result)
             drop_lost(agents, pending, count, json_object_get(look->question->result, "nodes"));
         if (!look->session)
@@ -326,7 +327,7 @@ static void await_all(ApiAgents *agents, Pending *pending, guint count, gint64 d
         if (g_get_monotonic_time() < next)
             continue;
         next += G_USEC_PER_SEC;
-        if (look->session || waiting(pending, count) == 0)
+        if (look->session || count_pending(pending, count) == 0)
             continue;
         *look->question = (ProxmoxQuestion){.method = "node.list"};
         *look = (Pending){look->question, (Session *)(gintptr)own_session(agents), 0};
@@ -415,12 +416,12 @@ void api_agents_free(ApiAgents *agents)
     g_free(agents);
 }
 
-void api_agents_hurry(ApiAgents *agents, gboolean hurry)
+void api_agents_set_hurry(ApiAgents *agents, gboolean hurry)
 {
     agents->hurry = hurry;
 }
 
-const ProxmoxAgents *api_agents_way(ApiAgents *agents)
+const ProxmoxAgents *api_agents_interface(ApiAgents *agents)
 {
     return &agents->way;
 }

@@ -24,13 +24,13 @@ void api_agents_free(ApiAgents *agents);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(ApiAgents, api_agents_free)
 
 /* Limits single-node calls to the multi-node timeout. */
-void api_agents_hurry(ApiAgents *agents, gboolean hurry);
+void api_agents_set_hurry(ApiAgents *agents, gboolean hurry);
 
 /* Seconds since it was made. */
 gint64 api_agents_age(const ApiAgents *agents);
 
 /* Borrowed. */
-const ProxmoxAgents *api_agents_way(ApiAgents *agents);
+const ProxmoxAgents *api_agents_interface(ApiAgents *agents);
 
 /* Attaches to a stream on that node. Returns its descriptor, or -1. Reads and writes fail after
  * API_STREAM_SECONDS without progress. */

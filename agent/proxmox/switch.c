@@ -91,7 +91,7 @@ static void submit(Request *request, const char *const *command, gboolean on)
                                .data = wanted,
                                .free_data = switch_free,
                                .free_result = wire_json_free,
-                               .done = request_on_worked,
+                               .done = request_on_worker_done,
                                .user = request});
 }
 

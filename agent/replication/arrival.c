@@ -35,7 +35,7 @@ static gboolean roll_back(const ReplicaSite *site, ReplicatedDisk disk, const ch
 
 gboolean replica_roll_back(ReplicaSite *site, GError **error)
 {
-    if (!replica_settle(site, error) || !replica_weed(site, error))
+    if (!replica_replay_journal(site, error) || !replica_prune(site, error))
         return FALSE;
     const ReplicaMoment moment = replica_moment(replica_record(site->record).moment);
     for (size_t i = 0; i < json_array_size(moment.disks); i++)
@@ -47,7 +47,7 @@ gboolean replica_roll_back(ReplicaSite *site, GError **error)
 
 /* Checks that no other guest uses path: a VM of the same name has the same path for its UEFI
  * variables. */
-static gboolean is_free(const ReplicaSite *site, const char *path, GError **error)
+static gboolean is_path_free(const ReplicaSite *site, const char *path, GError **error)
 {
     const json_t *moment = replica_record(site->record).moment;
     if (access(path, F_OK) != 0)
@@ -68,7 +68,7 @@ static gboolean put_file(const ReplicaSite *site, ReplicaFile file, GError **err
     gsize length = 0;
     if (access(copy, F_OK) != 0)
         return TRUE;
-    if (!is_free(site, file.path, error))
+    if (!is_path_free(site, file.path, error))
         return FALSE;
     gboolean good = guest_directories_make(directory) &&
                     (file.size > REPLICA_FILE_SMALL
@@ -104,7 +104,7 @@ static gboolean define(const ReplicaSite *site, const json_t *moment, GError **e
                          error);
 }
 
-gboolean replica_arrive(ReplicaSite *site, gboolean defined, GError **error)
+gboolean replica_promote(ReplicaSite *site, gboolean defined, GError **error)
 {
     g_autoptr(json_t) before = json_incref(site->record);
     const ReplicaRecord was = replica_record(before);

@@ -32,7 +32,7 @@ struct ReplicaChild {
     gpointer user;
 };
 
-void replica_child_leave(ReplicaChild *child)
+void replica_child_detach(ReplicaChild *child)
 {
     g_clear_handle_id(&child->source, g_source_remove);
     if (child->socket)
@@ -54,7 +54,7 @@ static gboolean on_ended(int process, GIOCondition condition, gpointer user)
     const RunReport killed = {.error = "its process was killed", .busy = true};
     const RunReport outcome = said ? run_report(said) : killed;
     child->done(child, &outcome, child->user);
-    replica_child_leave(child);
+    replica_child_detach(child);
     return G_SOURCE_REMOVE;
 }
 
@@ -90,7 +90,7 @@ static void on_launched(gpointer process, const GError *error, gpointer user)
     }
     child->done(child, &(RunReport){.error = error ? error->message : "it did not start"},
                 child->user);
-    replica_child_leave(child);
+    replica_child_detach(child);
 }
 
 static int write_order(const Agent *agent, ChildOrder order)
@@ -158,7 +158,7 @@ static int accept_source(GError **error)
 }
 
 /* Executes the order. Reads the record only after taking the lock. */
-static gboolean obey(const ChildOrder *order, ReplicaRun *run, GError **error)
+static gboolean execute_order(const ChildOrder *order, ReplicaRun *run, GError **error)
 {
     static const JobEvents events = {.cancelled = job_is_cancelled};
     gboolean receives = g_strcmp0(order->act, "receive") == 0;
@@ -204,7 +204,7 @@ int replica_child_main(int argc, char **argv)
     int output = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, LISTENING + 1);
     (void)dup2(STDERR_FILENO, STDOUT_FILENO);
     (void)sigaction(SIGTERM, &terminate, NULL);
-    (void)obey(&order, &run, &error);
+    (void)execute_order(&order, &run, &error);
     g_autoptr(json_t) outcome = run_report_json(&(RunReport){
         .error = !error         ? NULL
                  : is_cancelled ? "it was interrupted by a task"

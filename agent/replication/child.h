@@ -32,7 +32,7 @@ typedef void (*ReplicaChildDone)(ReplicaChild *child, const RunReport *outcome, 
 ReplicaChild *replica_child_start(Agent *agent, ChildOrder order, const char *socket,
                                   ReplicaChildDone done, gpointer user, GError **error);
 /* Detaches at agent shutdown only: the process continues, and done is not called. */
-void replica_child_leave(ReplicaChild *child);
+void replica_child_detach(ReplicaChild *child);
 
 /* Returns its exit status. */
 int replica_child_main(int argc, char **argv);

@@ -75,7 +75,8 @@ void replica_document_update(json_t *document, const char *node, ReplicaCopy cha
     (void)json_object_update_recursive(document, part);
 }
 
-void replica_document_turn(json_t *document, const char *node, const char *state, gint64 moment)
+void replica_document_switch_source(json_t *document, const char *node, const char *state,
+                                    gint64 moment)
 {
     json_t *copies = json_object_get(document, "copies");
     const char *source = replica_document(document).source;

@@ -65,8 +65,8 @@ gboolean replica_document_has_runs(const json_t *document);
 void replica_document_update(json_t *document, const char *node, ReplicaCopy change);
 /* Makes node the source. If node had a copy, that entry passes to the old source, with the
  * given state. */
-void replica_document_turn(json_t *document, const char *node, const char *state,
-                           gint64 moment);
+void replica_document_switch_source(json_t *document, const char *node, const char *state,
+                                    gint64 moment);
 
 /* Edits the document in place; one left without copies is deleted. May be called more than
  * once. */

@@ -26,11 +26,11 @@ typedef struct {
     char *own, *node, *person;
     guint port;
     json_t *status;
-} Visit;
+} StatusQuery;
 
-static void visit_free(gpointer data)
+static void status_query_free(gpointer data)
 {
-    Visit *visit = data;
+    StatusQuery *visit = data;
     g_free(visit->own);
     g_free(visit->node);
     g_free(visit->person);
@@ -38,9 +38,9 @@ static void visit_free(gpointer data)
     g_free(visit);
 }
 
-static gpointer run_visit(gpointer data, GError **error)
+static gpointer run_status_query(gpointer data, GError **error)
 {
-    Visit *visit = data;
+    StatusQuery *visit = data;
     if (visit->status) {
         json_object_set_new(visit->status, "holdings", replica_holdings_read());
         return g_steal_pointer(&visit->status);
@@ -52,20 +52,21 @@ static gpointer run_visit(gpointer data, GError **error)
                 : NULL;
 }
 
-static void ask(const Request *request, const char *node, WorkerDone done, gpointer user)
+static void query_node_status(const Request *request, const char *node, WorkerDone done,
+                              gpointer user)
 {
     const Agent *agent = request->agent;
     g_autofree char *key = g_strconcat("the replicas of ", node, NULL);
-    Visit *visit = g_new(Visit, 1);
-    *visit = (Visit){g_strdup(agent->node), g_strdup(node), g_strdup(request->user),
-                     agent->config->cluster_port};
+    StatusQuery *visit = g_new(StatusQuery, 1);
+    *visit = (StatusQuery){g_strdup(agent->node), g_strdup(node), g_strdup(request->user),
+                           agent->config->cluster_port};
     if (g_str_equal(node, agent->node))
         visit->status = json_pack("{s:o}", "runs", replica_manager_runs(agent->replicas));
     worker_submit(agent->workers, &(WorkerJob){.key = key,
                                                .deadline = ASK_MS,
-                                               .run = run_visit,
+                                               .run = run_status_query,
                                                .data = visit,
-                                               .free_data = visit_free,
+                                               .free_data = status_query_free,
                                                .free_result = wire_json_free,
                                                .done = done,
                                                .user = user});
@@ -73,7 +74,7 @@ static void ask(const Request *request, const char *node, WorkerDone done, gpoin
 
 void replica_serve_status(Request *request)
 {
-    ask(request, request->agent->node, request_on_worked, request);
+    query_node_status(request, request->agent->node, request_on_worker_done, request);
 }
 
 /* ---- all nodes ---- */
@@ -215,7 +216,7 @@ void replica_serve_list(Request *request)
         Reply *reply = g_new(Reply, 1);
         *reply = (Reply){round, node};
         round->open++;
-        ask(request, node, on_answer, reply);
+        query_node_status(request, node, on_answer, reply);
     }
     round_release(round);
 }

@@ -29,18 +29,18 @@ static int open_lock(int number)
     return file;
 }
 
-static struct flock range(short type, off_t byte)
+static struct flock byte_lock(short type, off_t byte)
 {
     return (struct flock){.l_type = type, .l_whence = SEEK_SET, .l_start = byte, .l_len = 1};
 }
 
 /* Takes the guest's lock, terminating a run that still holds it after patience ms. Returns
  * FALSE immediately if tasks hold it. */
-static gboolean take(int file, short type, guint patience)
+static gboolean acquire_lock(int file, short type, guint patience)
 {
     gint64 began = g_get_monotonic_time();
     for (;; g_usleep(LOOK_US)) {
-        struct flock lock = range(type, GUEST_BYTE);
+        struct flock lock = byte_lock(type, GUEST_BYTE);
         gint64 waited = (g_get_monotonic_time() - began) / 1000;
         if (fcntl(file, F_SETLK, &lock) == 0)
             return TRUE;
@@ -55,11 +55,11 @@ static gboolean take(int file, short type, guint patience)
 gboolean replica_lock_run(int number, gboolean ousts, GError **error)
 {
     int file = open_lock(number);
-    struct flock lock = range(F_WRLCK, GUEST_BYTE);
+    struct flock lock = byte_lock(F_WRLCK, GUEST_BYTE);
     if (file < 0)
         return wire_fail(error, WIRE_ERROR_STORAGE, "cannot create a lock in %s: %s",
                          REPLICA_RUN, g_strerror(errno));
-    return (ousts ? take(file, F_WRLCK, 0) : fcntl(file, F_SETLK, &lock) == 0) ||
+    return (ousts ? acquire_lock(file, F_WRLCK, 0) : fcntl(file, F_SETLK, &lock) == 0) ||
            wire_fail(error, WIRE_ERROR_BUSY,
                      "the guest is busy with a task or another replication run");
 }
@@ -68,11 +68,11 @@ gboolean replica_lock_run(int number, gboolean ousts, GError **error)
 gboolean replica_lock_task(int number, guint patience, const Job *job, GError **error)
 {
     int file = open_lock(number);
-    struct flock lock = range(F_RDLCK, GUEST_BYTE);
+    struct flock lock = byte_lock(F_RDLCK, GUEST_BYTE);
     if (file < 0 || fcntl(file, F_SETLK, &lock) == 0)
         return TRUE;
     job_progress(job, -1, "waiting for its replication");
-    return take(file, F_RDLCK, patience) ||
+    return acquire_lock(file, F_RDLCK, patience) ||
            wire_fail(error, WIRE_ERROR_BUSY,
                      "a replication run of the guest hangs and cannot be stopped: check "
                      "whether its storage responds");
@@ -80,6 +80,6 @@ gboolean replica_lock_task(int number, guint patience, const Job *job, GError **
 
 gboolean replica_lock_work(int number, gboolean take_it)
 {
-    struct flock lock = range(take_it ? F_WRLCK : F_UNLCK, WORK_BYTE);
+    struct flock lock = byte_lock(take_it ? F_WRLCK : F_UNLCK, WORK_BYTE);
     return fcntl(open_lock(number), F_SETLK, &lock) == 0;
 }

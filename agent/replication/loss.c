@@ -61,8 +61,8 @@ static gboolean keep_copies(ReplicaSite *site, GuestKind kind, ReplicatedDisk di
     return record_lost(site, NULL, error);
 }
 
-gboolean replica_review_disks(ReplicaSite *site, GuestKind kind, const char *native,
-                              gboolean replaces, char **problem, GError **error)
+gboolean replica_check_lost_disks(ReplicaSite *site, GuestKind kind, const char *native,
+                                  gboolean replaces, char **problem, GError **error)
 {
     const ReplicaRecord record = replica_record(site->record);
     g_autoptr(json_t) lost = json_object();
@@ -106,7 +106,7 @@ gboolean replica_require_disks(ReplicaSite *site, GuestKind kind, const char *na
                                GError **error)
 {
     g_autofree char *problem = NULL;
-    return replica_review_disks(site, kind, native, FALSE, &problem, error) &&
+    return replica_check_lost_disks(site, kind, native, FALSE, &problem, error) &&
            (!problem || wire_fail(error, WIRE_ERROR_STATE, "%s", problem));
 }
 
@@ -123,7 +123,7 @@ gboolean replica_release(ReplicaSite *site, GuestKind kind, const char *native,
 {
     g_autofree char *problem = NULL, *id = guest_id(site, kind);
     GuestPresence here = {0};
-    if (!replica_review_disks(site, kind, native, FALSE, &problem, error) ||
+    if (!replica_check_lost_disks(site, kind, native, FALSE, &problem, error) ||
         !guest_driver_of(kind)->mover->look(&site->settings, native, &here, error))
         return FALSE;
     if (!problem && !replica_copy_is_last(replica_document_copy(site->document, node)))

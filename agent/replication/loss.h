@@ -16,9 +16,9 @@
  * nothing on other nodes. replaces: the caller is about to replace the guest's disks. *problem,
  * which the caller frees, is set if a disk is missing or the copies were kept. FALSE if that
  * could not be recorded: the guest's disks must not be changed then. */
-gboolean replica_review_disks(ReplicaSite *site, GuestKind kind, const char *native,
-                              gboolean replaces, char **problem, GError **error);
-/* Like replica_review_disks(), before a run; any problem is a WIRE_ERROR_STATE. */
+gboolean replica_check_lost_disks(ReplicaSite *site, GuestKind kind, const char *native,
+                                  gboolean replaces, char **problem, GError **error);
+/* Like replica_check_lost_disks(), before a run; any problem is a WIRE_ERROR_STATE. */
 gboolean replica_require_disks(ReplicaSite *site, GuestKind kind, const char *native,
                                GError **error);
 

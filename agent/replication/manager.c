@@ -53,7 +53,7 @@ struct ReplicaManager {
     gboolean is_scanning;
 };
 
-static void wake(ReplicaManager *manager);
+static void ensure_timer(ReplicaManager *manager);
 
 static gint64 seconds(gint64 count)
 {
@@ -71,7 +71,7 @@ static void runs_free(gpointer data)
 static void entry_free(gpointer data)
 {
     Entry *entry = data;
-    g_clear_pointer(&entry->child, replica_child_leave);
+    g_clear_pointer(&entry->child, replica_child_detach);
     json_decref(entry->document);
     json_decref(entry->holding);
     g_hash_table_unref(entry->runs);
@@ -115,7 +115,7 @@ static gboolean is_source(const Entry *entry)
 
 /* ---- the document ---- */
 
-static gboolean counts_as_whole(ReplicaCopy copy)
+static gboolean is_complete_copy(ReplicaCopy copy)
 {
     return replica_copy_is(copy, REPLICA_READY) || replica_copy_is(copy, REPLICA_LATE);
 }
@@ -135,7 +135,7 @@ static gboolean edit(json_t *document, gpointer user, GError **error)
     const char *own = write->entry->manager->agent->node;
     gboolean is_of_copy = write->what == SET_STATE || write->what == REMOVE;
     if (g_strcmp0(replica_document(document).id, write->id) != 0 ||
-        (write->what == DISOWN && !counts_as_whole(copy)) ||
+        (write->what == DISOWN && !is_complete_copy(copy)) ||
         (is_of_copy && (!copy.state || replica_copy_is(copy, REPLICA_KEPT) ||
                         g_strcmp0(replica_document(document).source, own) != 0)))
         return wire_fail(error, WIRE_ERROR_CONFLICT, "the replication has changed");
@@ -144,7 +144,7 @@ static gboolean edit(json_t *document, gpointer user, GError **error)
     else if (write->what == REMOVE)
         (void)json_object_del(json_object_get(document, "copies"), write->node);
     else if (write->what == ADOPT)
-        replica_document_turn(document, own, REPLICA_NEW, 0);
+        replica_document_switch_source(document, own, REPLICA_NEW, 0);
     else
         (void)json_object_clear(document);
     return TRUE;
@@ -209,7 +209,7 @@ static void clear_alarm(const Entry *entry, Runs *runs)
     g_clear_pointer(&runs->alarm, g_free);
 }
 
-static void judge(Entry *entry, const Guest *guest, const char *node)
+static void check_lateness(Entry *entry, const Guest *guest, const char *node)
 {
     AlarmTable *alarms = entry->manager->agent->alarms;
     const ReplicaCopy copy = replica_document_copy(entry->document, node);
@@ -259,7 +259,7 @@ static void judge(Entry *entry, const Guest *guest, const char *node)
 
 /* ---- runs ---- */
 
-static void note_run(Entry *entry, const char *node, gint64 began, const RunReport *outcome)
+static void record_run(Entry *entry, const char *node, gint64 began, const RunReport *outcome)
 {
     Runs *runs = runs_of(entry, node);
     gint64 every = replica_document_copy(entry->document, node).every;
@@ -288,11 +288,11 @@ static void on_sent(ReplicaChild *child, const RunReport *outcome, gpointer user
     entry->child = NULL;
     replica_set_steady(entry->manager->agent, replica_document(entry->document).guest, FALSE);
     if (is_source(entry) && replica_document_copy(entry->document, node).state)
-        note_run(entry, node, runs_of(entry, node)->began, outcome);
+        record_run(entry, node, runs_of(entry, node)->began, outcome);
 }
 
 /* Returns when the next run is due: one tick early, so that the interval is never exceeded. */
-static gint64 due_of(Entry *entry, const char *node)
+static gint64 next_run_time(Entry *entry, const char *node)
 {
     const Runs *runs = runs_of(entry, node);
     const ReplicaCopy copy = replica_document_copy(entry->document, node);
@@ -317,9 +317,9 @@ typedef struct {
     const Guest *guest;
     const char *node;
     gint64 due;
-} Due;
+} DueRun;
 
-static void start_run(const Due *due)
+static void start_run(const DueRun *due)
 {
     Entry *entry = due->entry;
     const ChildOrder order = {"send",
@@ -345,21 +345,21 @@ static gboolean is_obsolete(gpointer node, gpointer runs, gpointer user)
     return TRUE;
 }
 
-static void review_source(Entry *entry, const Guest *guest, GArray *dues)
+static void reconcile_source(Entry *entry, const Guest *guest, GArray *dues)
 {
     const char *node;
     json_t *copy;
     /* A write may replace entry->document. */
     g_autoptr(json_t) document = json_incref(entry->document);
     json_object_foreach(json_object_get(document, "copies"), node, copy)
-        judge(entry, guest, node);
+        check_lateness(entry, guest, node);
     if (entry->child || guest_table_is_busy(entry->manager->agent->guests, guest->id))
         return;
-    Due first = {entry, guest, NULL, g_get_monotonic_time()};
+    DueRun first = {entry, guest, NULL, g_get_monotonic_time()};
     json_object_foreach(json_object_get(entry->document, "copies"), node, copy)
     {
-        if (due_of(entry, node) <= first.due)
-            first = (Due){entry, guest, node, due_of(entry, node)};
+        if (next_run_time(entry, node) <= first.due)
+            first = (DueRun){entry, guest, node, next_run_time(entry, node)};
     }
     if (first.node)
         g_array_append_val(dues, first);
@@ -367,7 +367,7 @@ static void review_source(Entry *entry, const Guest *guest, GArray *dues)
 
 /* ---- local holdings ---- */
 
-static void on_tidied(ReplicaChild *child, const RunReport *outcome, gpointer user)
+static void on_cleaned_up(ReplicaChild *child, const RunReport *outcome, gpointer user)
 {
     Entry *entry = user;
     Agent *agent = entry->manager->agent;
@@ -392,18 +392,18 @@ static void on_tidied(ReplicaChild *child, const RunReport *outcome, gpointer us
 
 /* Resets the local replica to "new" if it is incomplete, as after a failed run that had to
  * replace a volume. Only this node can detect that. */
-static void review_copy(Entry *entry)
+static void reconcile_copy(Entry *entry)
 {
     const char *own = entry->manager->agent->node;
     const ReplicaHolding holding = replica_holding(entry->holding);
-    if (counts_as_whole(replica_document_copy(entry->document, own)) && !holding.source &&
+    if (is_complete_copy(replica_document_copy(entry->document, own)) && !holding.source &&
         !holding.given.age)
         write_document(entry, DISOWN, own, (ReplicaCopy){REPLICA_NEW});
 }
 
 /* Retires or removes a holding that is out of date. A node that has left its cluster keeps its
  * replicas, which may be the only remaining copies. */
-static void review_holding(Entry *entry, gboolean owns_guest)
+static void reconcile_holding(Entry *entry, gboolean owns_guest)
 {
     Agent *agent = entry->manager->agent;
     const ReplicaHolding holding = replica_holding(entry->holding);
@@ -418,8 +418,8 @@ static void review_holding(Entry *entry, gboolean owns_guest)
     if (is_over ? holding.source || cluster_part_conf(agent->cluster)
                 : holding.source && has_copy && !owns_guest)
         entry->child = replica_child_start(
-            agent, (ChildOrder){is_over ? "forget" : "retire", entry->number}, NULL, on_tidied,
-            entry, NULL);
+            agent, (ChildOrder){is_over ? "forget" : "retire", entry->number}, NULL,
+            on_cleaned_up, entry, NULL);
 }
 
 static gpointer run_scan(gpointer data, GError **error)
@@ -440,7 +440,7 @@ static void on_scanned(gpointer result, const GError *error, gpointer user)
         json_decref(g_steal_pointer(&((Entry *)item->data)->holding));
     json_object_foreach(holdings, key, holding) entry_of(manager, (int)strtol(key, NULL, 10))
         ->holding = json_incref(holding);
-    wake(manager);
+    ensure_timer(manager);
 }
 
 static void scan(ReplicaManager *manager)
@@ -468,7 +468,7 @@ static gboolean has_migrated_here(const Entry *entry)
            (!replica_copy_is(copy, REPLICA_KEPT) && g_file_test(mark, G_FILE_TEST_EXISTS));
 }
 
-static void review(Entry *entry, gboolean knows_holding, GArray *dues)
+static void reconcile_entry(Entry *entry, gboolean knows_holding, GArray *dues)
 {
     const Agent *agent = entry->manager->agent;
     const ReplicaDocument document = replica_document(entry->document);
@@ -479,8 +479,8 @@ static void review(Entry *entry, gboolean knows_holding, GArray *dues)
     g_autoptr(json_t) owner = document_read(agent->store, path, NULL);
     gboolean owns_guest = g_str_equal(wire_get_string(owner, "node", ""), agent->node);
     if (knows_holding) {
-        review_copy(entry);
-        review_holding(entry, owns_guest);
+        reconcile_copy(entry);
+        reconcile_holding(entry, owns_guest);
     }
     if (!document.id)
         return;
@@ -494,7 +494,7 @@ static void review(Entry *entry, gboolean knows_holding, GArray *dues)
         return;
     if (is_source(entry)) {
         replica_set_open(entry->number, TRUE);
-        review_source(entry, guest, dues);
+        reconcile_source(entry, guest, dues);
     } else if (has_migrated_here(entry) && !guest_table_is_busy(agent->guests, guest->id)) {
         write_document(entry, ADOPT, "", (ReplicaCopy){0});
     }
@@ -502,7 +502,7 @@ static void review(Entry *entry, gboolean knows_holding, GArray *dues)
 
 static gint compare_dues(gconstpointer a, gconstpointer b)
 {
-    const Due *one = a, *other = b;
+    const DueRun *one = a, *other = b;
     return one->due < other->due ? -1 : one->due > other->due;
 }
 
@@ -527,7 +527,7 @@ static gboolean on_tick(gpointer user)
 {
     ReplicaManager *manager = user;
     g_autoptr(GList) entries = g_hash_table_get_values(manager->entries);
-    g_autoptr(GArray) dues = g_array_new(FALSE, FALSE, sizeof(Due));
+    g_autoptr(GArray) dues = g_array_new(FALSE, FALSE, sizeof(DueRun));
     if (!manager->is_scanning && manager->scanned != manager->changes)
         scan(manager);
     StoreStatus store;
@@ -535,14 +535,14 @@ static gboolean on_tick(gpointer user)
     for (const GList *item = entries; item; item = item->next) {
         Entry *entry = item->data;
         if (store.state == STORE_WORKING)
-            review(entry, !manager->is_scanning, dues);
+            reconcile_entry(entry, !manager->is_scanning, dues);
         else if (store.state == STORE_NO_MAJORITY && is_source(entry))
             replica_set_open(entry->number, FALSE); /* another node may start the replica */
     }
     g_array_sort(dues, compare_dues);
     for (guint i = 0; i < dues->len; i++)
-        if (count_runs_to(entries, g_array_index(dues, Due, i).node) < RUNS_AT_ONCE)
-            start_run(&g_array_index(dues, Due, i));
+        if (count_runs_to(entries, g_array_index(dues, DueRun, i).node) < RUNS_AT_ONCE)
+            start_run(&g_array_index(dues, DueRun, i));
     g_hash_table_foreach_remove(manager->entries, is_done, NULL);
     if (g_hash_table_size(manager->entries) > 0)
         return G_SOURCE_CONTINUE;
@@ -550,7 +550,7 @@ static gboolean on_tick(gpointer user)
     return G_SOURCE_REMOVE;
 }
 
-static void wake(ReplicaManager *manager)
+static void ensure_timer(ReplicaManager *manager)
 {
     if (!manager->timer &&
         (g_hash_table_size(manager->entries) > 0 || manager->scanned != manager->changes))
@@ -561,7 +561,7 @@ static void wake(ReplicaManager *manager)
 
 /* Records a failed task for replica.list. A task for several replicas is ignored, since it is
  * unknown which of them failed. */
-static void note_failed_task(Entry *entry, const TaskInfo *info)
+static void record_failed_task(Entry *entry, const TaskInfo *info)
 {
     const json_t *copies = replica_document(entry->document).copies;
     const char *only = replica_run_params(info->params).node;
@@ -581,15 +581,15 @@ void replica_manager_note_task(ReplicaManager *manager, const TaskInfo *info)
     Entry *entry =
         guest ? g_hash_table_lookup(manager->entries, GINT_TO_POINTER(guest->number)) : NULL;
     manager->changes++;
-    wake(manager);
+    ensure_timer(manager);
     if (entry && is_source(entry) && info->state == TASK_FAILED && info->error)
-        note_failed_task(entry, info);
+        record_failed_task(entry, info);
     for (size_t i = 0; entry && is_source(entry) && i < json_array_size(runs); i++) {
         const RunReport outcome = run_report(json_array_get(runs, i));
         if (!outcome.node || !replica_document_copy(entry->document, outcome.node).state)
             continue;
-        note_run(entry, outcome.node, g_get_monotonic_time() - outcome.ms * 1000, &outcome);
-        judge(entry, guest, outcome.node);
+        record_run(entry, outcome.node, g_get_monotonic_time() - outcome.ms * 1000, &outcome);
+        check_lateness(entry, guest, outcome.node);
     }
 }
 
@@ -600,7 +600,7 @@ static void on_received(ReplicaChild *child, const RunReport *outcome, gpointer 
     /* The child may have written its record after the replication ended. */
     if (outcome->error) {
         manager->changes++;
-        wake(manager);
+        ensure_timer(manager);
     }
 }
 
@@ -717,7 +717,7 @@ static void on_changed(const char *path, const StoreDocument *document, guint64 
     JSON_MEMBERS (node, copy, replica_document(entry->document).copies) {
         Runs *runs = g_hash_table_lookup(entry->runs, node);
         if (!runs || !replica_copy_is(replica_copy(copy), REPLICA_NEW) ||
-            !counts_as_whole(replica_document_copy(before, node)))
+            !is_complete_copy(replica_document_copy(before, node)))
             continue;
         /* The replica's node has reported it incomplete, so an earlier success no longer
          * counts. */
@@ -726,7 +726,7 @@ static void on_changed(const char *path, const StoreDocument *document, guint64 
         runs->is_behind = TRUE;
     }
     manager->changes++;
-    wake(manager);
+    ensure_timer(manager);
 }
 
 /* Notes deletions at once: a deleted guest's number may be reused before the next tick. */
@@ -778,7 +778,7 @@ void replica_manager_free(ReplicaManager *manager)
     for (guint i = 0; i < G_N_ELEMENTS(manager->watches); i++)
         store_unwatch(manager->agent->store, manager->watches[i]);
     for (guint i = 0; i < manager->receivers->len; i++)
-        replica_child_leave(manager->receivers->pdata[i]);
+        replica_child_detach(manager->receivers->pdata[i]);
     g_ptr_array_unref(manager->receivers);
     g_hash_table_unref(manager->entries);
     g_free(manager);

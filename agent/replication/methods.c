@@ -237,8 +237,8 @@ static gboolean note_take(json_t *document, const Note *note, GError **error)
                          replicated.guest);
     json_object_set_new(note->answer, "lost", json_integer(lost));
     json_object_set_new(note->answer, "from", wire_string(replicated.source));
-    replica_document_turn(document, node, REPLICA_KEPT,
-                          g_get_real_time() / G_USEC_PER_SEC - params->age);
+    replica_document_switch_source(document, node, REPLICA_KEPT,
+                                   g_get_real_time() / G_USEC_PER_SEC - params->age);
     return TRUE;
 }
 
@@ -258,10 +258,10 @@ static void turn_after_migration(json_t *document, const Agent *agent)
 {
     const char *source = replica_document(document).source;
     if (source && g_hash_table_contains(cluster_part_lost(agent->cluster), source))
-        replica_document_turn(document, agent->node, REPLICA_KEPT,
-                              g_get_real_time() / G_USEC_PER_SEC);
+        replica_document_switch_source(document, agent->node, REPLICA_KEPT,
+                                       g_get_real_time() / G_USEC_PER_SEC);
     else
-        replica_document_turn(document, agent->node, REPLICA_NEW, 0);
+        replica_document_switch_source(document, agent->node, REPLICA_NEW, 0);
 }
 
 static gboolean edit_note(json_t *document, gpointer user, GError **error)

@@ -112,7 +112,7 @@ static void on_published(guint64 revision, const GError *error, gpointer user)
 }
 
 /* Returns the fault text for this node's volumes, or NULL. The caller frees it. */
-static char *describe(const ReplicaProbe *probe, const json_t *document, Finding found)
+static char *describe_fault(const ReplicaProbe *probe, const json_t *document, Finding found)
 {
     const char *own = probe->agent->node, *guest = replica_document(document).guest;
     const ReplicaCopy copy = replica_document_copy(document, own);
@@ -131,7 +131,7 @@ static void publish(const ReplicaProbe *probe, int number, Finding found, json_t
     const Agent *agent = probe->agent;
     g_autoptr(json_t) document = replica_document_read(agent->store, number);
     const ReplicaDocument replicated = replica_document(document);
-    g_autofree char *fault = describe(probe, document, found);
+    g_autofree char *fault = describe_fault(probe, document, found);
     g_autofree char *key = g_strdup_printf("replica-volumes/%d", number);
     if (found.disk && found.source && !found.lost && !found.unknown)
         probe->suspect(number, probe->user);
@@ -162,7 +162,7 @@ static void on_probed(gpointer result, const GError *error, gpointer user)
             alarms_clear(probe->agent->alarms, key);
 }
 
-static gboolean gather(const StoreDocument *document, gpointer numbers)
+static gboolean collect_number(const StoreDocument *document, gpointer numbers)
 {
     json_array_append_new(numbers, json_sprintf("%d", replica_document_number(document->path)));
     return TRUE;
@@ -172,7 +172,7 @@ static gboolean on_timer(gpointer user)
 {
     ReplicaProbe *probe = user;
     g_autoptr(json_t) numbers = json_array();
-    store_each(probe->agent->store, REPLICA_FOLDER, gather, numbers);
+    store_each(probe->agent->store, REPLICA_FOLDER, collect_number, numbers);
     if (probe->is_running || (!json_array_size(numbers) && !json_object_size(probe->alarms)))
         return G_SOURCE_CONTINUE;
     g_autoptr(json_t) catalog = storage_catalog(probe->agent);

@@ -52,7 +52,7 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Receiver, receiver_clear)
 
 /* Returns the replica's entry for the disk, or NULL if the replica is incomplete or lacks that
  * disk. */
-static const json_t *find_held(const ReplicaSite *site, ReplicatedDisk disk)
+static const json_t *find_disk_in_copy(const ReplicaSite *site, ReplicatedDisk disk)
 {
     const ReplicaRecord record = replica_record(site->record);
     return record.whole ? replica_disks_find(replica_moment(record.moment).disks, disk) : NULL;
@@ -60,10 +60,10 @@ static const json_t *find_held(const ReplicaSite *site, ReplicatedDisk disk)
 
 /* Marks the replica incomplete. Call it before any change to a volume that no journal or
  * snapshot can undo. */
-static gboolean give_up(ReplicaSite *site, ReplicatedDisk disk, GError **error)
+static gboolean mark_copy_incomplete(ReplicaSite *site, ReplicatedDisk disk, GError **error)
 {
     ReplicaRecord record = replica_record(site->record);
-    if (!find_held(site, disk))
+    if (!find_disk_in_copy(site, disk))
         return TRUE;
     record.whole = record.given.whole = false;
     return replica_site_write(site, &record, error);
@@ -76,7 +76,7 @@ static gboolean is_path(const char *text)
     return text && *text == '/' && !strstr(text, "/../");
 }
 
-static gboolean makes_sense(const json_t *moment)
+static gboolean is_valid_offer(const json_t *moment)
 {
     const ReplicaMoment offer = replica_moment(moment);
     GuestKind kind;
@@ -105,8 +105,8 @@ static VolumeSpec spec_of(ReplicatedDisk disk, char **stem)
     return spec;
 }
 
-static const StorageDriver *find_place(const ReplicaSite *site, ReplicatedDisk disk,
-                                       StoragePlace *place, GError **error)
+static const StorageDriver *find_storage(const ReplicaSite *site, ReplicatedDisk disk,
+                                         StoragePlace *place, GError **error)
 {
     if (!json_object_get(site->settings.storages, disk.storage))
         return wire_fail_null(
@@ -134,7 +134,7 @@ static const StorageDriver *find_place(const ReplicaSite *site, ReplicatedDisk d
 
 /* Records every volume and file that the run may create, before creating any. Refuses volumes
  * that belong to someone else. */
-static gboolean claim(Receiver *receiver, GError **error)
+static gboolean claim_volumes(Receiver *receiver, GError **error)
 {
     ReplicaSite *site = receiver->site;
     const ReplicaMoment offer = receiver->offer;
@@ -145,7 +145,7 @@ static gboolean claim(Receiver *receiver, GError **error)
     for (size_t i = 0; i < json_array_size(offer.disks); i++) {
         const ReplicatedDisk disk = replicated_disk(json_array_get(offer.disks, i));
         StoragePlace place;
-        const StorageDriver *driver = find_place(site, disk, &place, error);
+        const StorageDriver *driver = find_storage(site, disk, &place, error);
         g_autoptr(GError) failure = NULL;
         if (!driver)
             return FALSE;
@@ -191,7 +191,7 @@ static json_t *list_snapshots(const Receiver *receiver, const StorageHandle *vol
 static gboolean allocate(const ReplicaSite *site, ReplicatedDisk disk, GError **error)
 {
     StoragePlace place;
-    const StorageDriver *driver = find_place(site, disk, &place, error);
+    const StorageDriver *driver = find_storage(site, disk, &place, error);
     g_autofree char *stem = NULL;
     const VolumeSpec spec = spec_of(disk, &stem);
     g_auto(StorageHandle) part = {0};
@@ -212,7 +212,7 @@ static gboolean release_snapshots(const StorageHandle *volume, GError **error)
 
 /* Returns whether the volume is unchanged since the last run. It is not if a file system was
  * mounted over it or an older version was restored. */
-static gboolean is_as_left(const ReplicaSite *site, ReplicatedDisk disk)
+static gboolean is_unmodified(const ReplicaSite *site, ReplicatedDisk disk)
 {
     const char *left = wire_get_string(replica_record(site->record).stamps, disk.where, NULL);
     g_autofree char *now = replica_file_stamp(disk.where, NULL);
@@ -220,14 +220,14 @@ static gboolean is_as_left(const ReplicaSite *site, ReplicatedDisk disk)
 }
 
 /* Ensures that a block-replicated volume exists and is not much larger than the disk. */
-static gboolean make_ready(ReplicaSite *site, ReplicatedDisk disk, StorageHandle *volume,
-                           RunHave *have, GError **error)
+static gboolean prepare_volume(ReplicaSite *site, ReplicatedDisk disk, StorageHandle *volume,
+                               RunHave *have, GError **error)
 {
-    const ReplicatedDisk held = replicated_disk(find_held(site, disk));
+    const ReplicatedDisk held = replicated_disk(find_disk_in_copy(site, disk));
     guint64 size = 0;
     gboolean fits = volume->driver && held.volume && !held.stream && held.size <= disk.size &&
                     g_strcmp0(held.format, disk.format) == 0;
-    have->known = fits && is_as_left(site, disk);
+    have->known = fits && is_unmodified(site, disk);
     /* A kill or power failure can also invalidate the stamp. The volume is then compared, and
      * the replica stays complete. */
     if (have->known || (fits && storage_image_size(&volume->address, &size, NULL) &&
@@ -236,7 +236,7 @@ static gboolean make_ready(ReplicaSite *site, ReplicatedDisk disk, StorageHandle
         have->stamp = held.stamp;
         return TRUE;
     }
-    if (!give_up(site, disk, error))
+    if (!mark_copy_incomplete(site, disk, error))
         return FALSE;
     if (volume->driver && storage_image_size(&volume->address, &size, NULL) &&
         size == (guint64)disk.size)
@@ -246,7 +246,7 @@ static gboolean make_ready(ReplicaSite *site, ReplicatedDisk disk, StorageHandle
            allocate(site, disk, error);
 }
 
-static gboolean look_at_disk(Receiver *receiver, ReplicatedDisk disk, GError **error)
+static gboolean inspect_disk(Receiver *receiver, ReplicatedDisk disk, GError **error)
 {
     ReplicaSite *site = receiver->site;
     g_auto(StorageHandle) volume = {0};
@@ -262,10 +262,10 @@ static gboolean look_at_disk(Receiver *receiver, ReplicatedDisk disk, GError **e
     if (disk.stream && volume.driver) {
         snapshots = list_snapshots(receiver, &volume, error);
         have.snapshots = wire_strings(snapshots);
-        have.known = find_held(site, disk) != NULL;
+        have.known = find_disk_in_copy(site, disk) != NULL;
         if (!snapshots)
             return FALSE;
-    } else if (!disk.stream && !make_ready(site, disk, &volume, &have, error)) {
+    } else if (!disk.stream && !prepare_volume(site, disk, &volume, &have, error)) {
         return FALSE;
     }
     json_array_append_new(receiver->haves, run_have_json(&have));
@@ -300,13 +300,13 @@ static gboolean answer_offer(Receiver *receiver, gboolean migrates, GError **err
     receiver->last = offer.last && migrates;
     if (!receiver->message)
         return FALSE;
-    if (!makes_sense(offer.moment))
+    if (!is_valid_offer(offer.moment))
         return storage_stream_refuse(&receiver->in, error);
-    if (!may_receive(site, offer.moment, migrates, error) || !replica_settle(site, error) ||
-        !claim(receiver, error))
+    if (!may_receive(site, offer.moment, migrates, error) ||
+        !replica_replay_journal(site, error) || !claim_volumes(receiver, error))
         return FALSE;
     for (size_t i = 0; i < json_array_size(receiver->offer.disks); i++)
-        if (!look_at_disk(receiver, replicated_disk(json_array_get(receiver->offer.disks, i)),
+        if (!inspect_disk(receiver, replicated_disk(json_array_get(receiver->offer.disks, i)),
                           error))
             return FALSE;
     const ReplicaRecord record = replica_record(site->record);
@@ -318,7 +318,7 @@ static gboolean answer_offer(Receiver *receiver, gboolean migrates, GError **err
 
 /* ---- files ---- */
 
-static gboolean unwritten(const char *path, GError **error)
+static gboolean fail_write(const char *path, GError **error)
 {
     return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be written: %s", path,
                      g_strerror(errno));
@@ -333,13 +333,14 @@ static gboolean receive_file(Receiver *receiver, ReplicaFile file, GError **erro
     int descriptor = guest_directories_make(directory)
                          ? open(part, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600)
                          : -1;
-    gboolean good = descriptor >= 0 || unwritten(copy, error);
+    gboolean good = descriptor >= 0 || fail_write(copy, error);
     for (size_t length = 1; good && length;)
-        good = storage_stream_get(&receiver->in, &length, error) &&
-               (io_write_all(descriptor, receiver->in.frame, length) || unwritten(copy, error));
+        good =
+            storage_stream_get(&receiver->in, &length, error) &&
+            (io_write_all(descriptor, receiver->in.frame, length) || fail_write(copy, error));
     good = good &&
            ((fsync(descriptor) == 0 && rename(part, copy) == 0 && io_sync_path(directory)) ||
-            unwritten(copy, error));
+            fail_write(copy, error));
     if (descriptor >= 0)
         (void)close(descriptor);
     (void)unlink(part);
@@ -360,7 +361,7 @@ static gboolean open_journal(Receiver *receiver, GError **error)
                          .what = receiver->journal_path,
                          .job = receiver->site->job};
     receiver->journal = storage_stream_open(&receiver->spooled);
-    return receiver->spooled.descriptor >= 0 || unwritten(receiver->journal_path, error);
+    return receiver->spooled.descriptor >= 0 || fail_write(receiver->journal_path, error);
 }
 
 static gboolean journal_has_room(const Receiver *receiver, GError **error)
@@ -376,7 +377,7 @@ static gboolean journal_has_room(const Receiver *receiver, GError **error)
 
 static gboolean spool(Receiver *receiver, ReplicatedDisk disk, GError **error)
 {
-    disk.extent = replicated_disk(find_held(receiver->site, disk)).extent;
+    disk.extent = replicated_disk(find_disk_in_copy(receiver->site, disk)).extent;
     gboolean good = open_journal(receiver, error) &&
                     replica_say(&receiver->journal, replicated_disk_json(&disk), error);
     for (size_t length = 1; good && length;)
@@ -401,7 +402,7 @@ static gboolean receive_blocks(Receiver *receiver, ReplicatedDisk disk, gboolean
     }
     if (compares && !storage_digests_send(&volume.address, &receiver->out, error))
         return FALSE;
-    return find_held(receiver->site, disk) && !disk.stream
+    return find_disk_in_copy(receiver->site, disk) && !disk.stream
                ? spool(receiver, disk, error)
                : replica_write_blocks(&volume, &receiver->in, error);
 }
@@ -424,12 +425,13 @@ static gboolean receive_whole(Receiver *receiver, ReplicatedDisk disk, RunStep s
 {
     ReplicaSite *site = receiver->site;
     StoragePlace place;
-    const StorageDriver *driver = find_place(site, disk, &place, error);
+    const StorageDriver *driver = find_storage(site, disk, &place, error);
     g_autofree char *stem = NULL;
     VolumeSpec spec = spec_of(disk, &stem);
     g_auto(StorageHandle) part = {0};
     spec.size = spec.format == STORAGE_TREE ? 0 : MAX(spec.size, 1); /* the limit is set last */
-    if (!driver || !give_up(site, disk, error) || !replica_release_volume(site, disk, error))
+    if (!driver || !mark_copy_incomplete(site, disk, error) ||
+        !replica_release_volume(site, disk, error))
         return FALSE;
     if (driver->begin(&place, &spec, &part, error) &&
         receive_snapshots(receiver, &part, step, error) && driver->commit(&part, &spec, error))
@@ -455,10 +457,12 @@ static gboolean receive_increments(Receiver *receiver, ReplicatedDisk disk, RunS
     for (gsize i = 0; (name = wire_strings_at(step.snapshots, i)); i++)
         if (i + 1 < step.snapshots.count) /* the last one cannot exist yet */
             g_ptr_array_add(doomed, g_strdup(name));
-    if (!replicated_disk(find_held(site, disk)).stream && !give_up(site, disk, error))
+    if (!replicated_disk(find_disk_in_copy(site, disk)).stream &&
+        !mark_copy_incomplete(site, disk, error))
         return FALSE;
     for (guint i = 0; i < doomed->len; i++)
-        if ((g_strcmp0(doomed->pdata[i], held) == 0 && !give_up(site, disk, error)) ||
+        if ((g_strcmp0(doomed->pdata[i], held) == 0 &&
+             !mark_copy_incomplete(site, disk, error)) ||
             !volume.driver->snapshot_release(&volume, doomed->pdata[i], error))
             return FALSE;
     return receive_snapshots(receiver, &volume, step, error);
@@ -489,7 +493,7 @@ static gboolean close_journal(Receiver *receiver, GError **error)
     g_autofree char *directory = g_path_get_dirname(receiver->journal_path);
     return replica_say(&receiver->journal, json_object(), error) &&
            ((fsync(receiver->spooled.descriptor) == 0 && io_sync_path(directory)) ||
-            unwritten(receiver->journal_path, error));
+            fail_write(receiver->journal_path, error));
 }
 
 static gboolean commit(Receiver *receiver, GError **error)
@@ -500,7 +504,7 @@ static gboolean commit(Receiver *receiver, GError **error)
     ReplicaRecord record = replica_record(site->record);
     if (!message || (receiver->journal_path && !close_journal(receiver, error)))
         return FALSE;
-    if (!makes_sense(done.moment))
+    if (!is_valid_offer(done.moment))
         return storage_stream_refuse(&receiver->in, error);
     /* A migration's last run takes no snapshots, so the replica's recorded state is
      * unchanged. */
@@ -513,8 +517,8 @@ static gboolean commit(Receiver *receiver, GError **error)
     /* Keep the journal file: if the write fails halfway, the record may already refer to it. */
     g_autofree char *journal = g_steal_pointer(&receiver->journal_path);
     record.journal = journal;
-    return replica_site_write(site, &record, error) && replica_settle(site, error) &&
-           replica_weed(site, error);
+    return replica_site_write(site, &record, error) && replica_replay_journal(site, error) &&
+           replica_prune(site, error);
 }
 
 static gboolean receive_all(Receiver *receiver, gboolean migrates, GError **error)

@@ -12,7 +12,7 @@ gboolean replica_receive(ReplicaSite *site, int connection, gboolean migrates, G
 /* ---- volumes.c ---- */
 
 /* Applies the journal of a committed run, if one remains. */
-gboolean replica_settle(ReplicaSite *site, GError **error);
+gboolean replica_replay_journal(ReplicaSite *site, GError **error);
 /* Where a journal for these ReplicatedDisks is kept. The caller frees it. */
 char *replica_journal_path(int number, const json_t *disks);
 /* Reads a section of delta.h into the volume, which grows to its size. */
@@ -21,7 +21,7 @@ gboolean replica_write_blocks(const StorageHandle *volume, struct StorageStream 
 /* Releases a copy's volume with its snapshots; one that is gone is no error. */
 gboolean replica_release_volume(const ReplicaSite *site, ReplicatedDisk disk, GError **error);
 /* Releases everything in the record that its moment does not name, and stamps the rest. */
-gboolean replica_weed(ReplicaSite *site, GError **error);
+gboolean replica_prune(ReplicaSite *site, GError **error);
 
 /* ---- arrival.c ---- */
 
@@ -29,7 +29,7 @@ gboolean replica_weed(ReplicaSite *site, GError **error);
 gboolean replica_roll_back(ReplicaSite *site, GError **error);
 /* Promotes the copy's volumes to the guest's own, installs its files, and defines the guest
  * unless `defined`. Calling it again completes an interrupted call. */
-gboolean replica_arrive(ReplicaSite *site, gboolean defined, GError **error);
+gboolean replica_promote(ReplicaSite *site, gboolean defined, GError **error);
 /* Demotes the guest's volumes to an incomplete copy, and undefines the guest on this node. */
 gboolean replica_retire(ReplicaSite *site, GError **error);
 /* Ends this node's part in the replication: releases its copy, if any, and deletes the

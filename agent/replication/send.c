@@ -34,7 +34,7 @@ const StorageHandle *sender_volume(const Sender *sender, guint index)
     return &g_array_index(sender->survey.volumes, StorageHandle, index);
 }
 
-void sender_note_disk(const Sender *sender, guint index, ReplicatedDisk found)
+void sender_update_disk(const Sender *sender, guint index, ReplicatedDisk found)
 {
     json_object_update_new(
         json_array_get(json_object_get(sender->survey.moment, "disks"), index),
@@ -46,22 +46,22 @@ void sender_note_disk(const Sender *sender, guint index, ReplicatedDisk found)
 #define RUN_NOTE(X) X(STRING, kind) X(STRING, native) X(JSON, note)
 WIRE_STRUCT(RunNote, run_note, RUN_NOTE)
 
-static void pass_progress(double percent, const char *doing, gpointer user)
+static void forward_progress(double percent, const char *doing, gpointer user)
 {
     job_progress(((const Sender *)user)->site->job, percent, doing);
 }
 
-static void pass_log(const char *line, gpointer user)
+static void forward_log(const char *line, gpointer user)
 {
     job_log(((const Sender *)user)->site->job, "%s", line);
 }
 
-static gboolean pass_cancelled(gpointer user)
+static gboolean forward_cancelled(gpointer user)
 {
     return !job_continue(((const Sender *)user)->site->job, NULL);
 }
 
-static gboolean keep_note(const json_t *note, gpointer user, GError **error)
+static gboolean save_journal(const json_t *note, gpointer user, GError **error)
 {
     const Sender *sender = user;
     g_autofree char *path = replica_path(REPLICA_RUN, sender->site->number, "note");
@@ -76,7 +76,8 @@ static gboolean keep_note(const json_t *note, gpointer user, GError **error)
            wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be written", path);
 }
 
-static const JobEvents run_events = {pass_progress, pass_log, pass_cancelled, keep_note};
+static const JobEvents run_events = {forward_progress, forward_log, forward_cancelled,
+                                     save_journal};
 
 gboolean replica_repair(const ReplicaSite *site, GError **error)
 {
@@ -125,7 +126,7 @@ gboolean replica_unmark(const ReplicaSite *site, GError **error)
 
 /* ---- files ---- */
 
-static gboolean changed_meanwhile(const char *what, GError **error)
+static gboolean fail_changed_during_run(const char *what, GError **error)
 {
     return wire_fail(error, WIRE_ERROR_BUSY, "%s has changed during the run", what);
 }
@@ -159,7 +160,7 @@ static gboolean send_files(Sender *sender, GError **error)
             return FALSE;
         g_autofree char *stamp = replica_file_stamp(file.path, NULL);
         if (g_strcmp0(stamp, file.stamp) != 0)
-            return changed_meanwhile(file.path, error);
+            return fail_changed_during_run(file.path, error);
     }
     return TRUE;
 }
@@ -168,7 +169,7 @@ static gboolean send_files(Sender *sender, GError **error)
 
 /* Returns a token that stays the same until a task operates on the guest or the guest starts.
  * Returns NULL on error. */
-static char *read_rest(const ReplicaSite *site)
+static char *read_idle_token(const ReplicaSite *site)
 {
     g_autofree char *path = replica_path(REPLICA_RUN, site->number, "rest");
     char *word = NULL;
@@ -180,16 +181,16 @@ static char *read_rest(const ReplicaSite *site)
     return word;
 }
 
-/* Returns the volume's change stamp. A block device has no modification time, so read_rest() is
- * used. */
+/* Returns the volume's change stamp. A block device has no modification time, so
+ * read_idle_token() is used. */
 static char *read_stamp(const Sender *sender, const StorageHandle *volume)
 {
     return volume->address.kind == STORAGE_AT_FILE
                ? replica_file_stamp(volume->address.path, NULL)
-               : read_rest(sender->site);
+               : read_idle_token(sender->site);
 }
 
-static gboolean say_step(Sender *sender, const char *how, GError **error)
+static gboolean send_step(Sender *sender, const char *how, GError **error)
 {
     return replica_say(&sender->out, run_step_json(&(RunStep){how}), error);
 }
@@ -203,40 +204,40 @@ static gboolean send_blocks(Sender *sender, guint index, StorageDelta delta, gui
             delta.bitmap ? "what has changed"
             : compares   ? "what differs, by a comparison"
                          : "all of it");
-    if (!say_step(sender, compares ? "compare" : "blocks", error))
+    if (!send_step(sender, compares ? "compare" : "blocks", error))
         return FALSE;
     guint64 there = have.extent ? (guint64)have.extent : size;
     g_autoptr(GByteArray) digests =
         compares ? storage_digests_receive(MIN(size, there), &sender->in, error) : NULL;
     delta.digests = digests;
     delta.grows = there < size;
-    sender_note_disk(sender, index, (ReplicatedDisk){.extent = (gint64)size});
+    sender_update_disk(sender, index, (ReplicatedDisk){.extent = (gint64)size});
     return (!compares || digests) && storage_delta_send(&delta, &sender->out, error);
 }
 
 /* Sends a disk that no QEMU is writing to. */
-static gboolean send_resting(Sender *sender, guint index, GError **error)
+static gboolean send_idle_disk(Sender *sender, guint index, GError **error)
 {
     const StorageHandle *volume = sender_volume(sender, index);
     const RunHave have = sender_have(sender, index);
     g_autofree char *stamp = read_stamp(sender, volume);
     ImageServer server = {0};
     guint64 size = 0;
-    sender_note_disk(sender, index, (ReplicatedDisk){.stamp = stamp, .extent = have.extent});
+    sender_update_disk(sender, index, (ReplicatedDisk){.stamp = stamp, .extent = have.extent});
     if (have.known && stamp && g_strcmp0(have.stamp, stamp) == 0)
-        return say_step(sender, "same", error);
+        return send_step(sender, "same", error);
     gboolean good = storage_image_size(&volume->address, &size, error) &&
                     image_server_start_snapshot(&server, &volume->address, NULL, error) &&
                     send_blocks(sender, index, (StorageDelta){server.socket, ""}, size, error);
     (void)image_server_stop(&server, NULL);
     g_autofree char *after = read_stamp(sender, volume);
     return good &&
-           (g_strcmp0(stamp, after) == 0 || changed_meanwhile(sender->sent.what, error));
+           (g_strcmp0(stamp, after) == 0 || fail_changed_during_run(sender->sent.what, error));
 }
 
 /* ---- one point in time ---- */
 
-static gboolean hear(Sender *sender, json_t **answer, GError **error)
+static gboolean receive_answer(Sender *sender, json_t **answer, GError **error)
 {
     g_autoptr(json_t) heard = storage_stream_get_json(&sender->in, error);
     const RunAnswer said = run_answer(heard);
@@ -263,20 +264,20 @@ static gboolean send_disk(Sender *sender, guint index, const GuestTracking *trac
             (StorageDelta){socket, disk->name, disk->tracked ? tracking->before : NULL},
             disk->size, error);
     if (disk && disk->open)
-        sender_note_disk(sender, index, (ReplicatedDisk){.extent = (gint64)disk->size});
+        sender_update_disk(sender, index, (ReplicatedDisk){.extent = (gint64)disk->size});
     else if (!sender_disk(sender, index).stream)
-        return send_resting(sender, index, error);
+        return send_idle_disk(sender, index, error);
     else if (!tracking)
         return sender_stream_disk(sender, index, error);
-    return say_step(sender, "same", error);
+    return send_step(sender, "same", error);
 }
 
-/* Checks that the token is unchanged. rest is the value of read_rest() from before the guest
- * was surveyed. */
-static gboolean has_rested(const Sender *sender, const char *rest, GError **error)
+/* Checks that the token is unchanged. rest is the value of read_idle_token() from before the
+ * guest was surveyed. */
+static gboolean check_stayed_idle(const Sender *sender, const char *rest, GError **error)
 {
-    g_autofree char *now = read_rest(sender->site);
-    return g_strcmp0(rest, now) == 0 || changed_meanwhile("the guest", error);
+    g_autofree char *now = read_idle_token(sender->site);
+    return g_strcmp0(rest, now) == 0 || fail_changed_during_run("the guest", error);
 }
 
 /* tracking is set for a bitmap-based run, otherwise NULL. */
@@ -291,7 +292,7 @@ static gboolean send_moment(Sender *sender, const GuestTracking *tracking, const
             return FALSE;
         rests = rests || (tracking && !tracking->disks[i].open);
     }
-    if (rests && !has_rested(sender, sender->rest, error))
+    if (rests && !check_stayed_idle(sender, sender->rest, error))
         return FALSE;
     /* Also list the older bitmap, which stays in use if this process never receives the
      * acknowledgement. */
@@ -304,7 +305,7 @@ static gboolean send_moment(Sender *sender, const GuestTracking *tracking, const
     job_progress(sender->job, 99, "flushing the replica to disk");
     sender->sent.what = sender->heard.what = "the guest";
     return replica_say(&sender->out, run_commit_json(&commit), error) &&
-           hear(sender, NULL, error);
+           receive_answer(sender, NULL, error);
 }
 
 static gboolean read_tracked(const GuestTracking *tracking, const char *socket, const Job *job,
@@ -364,7 +365,8 @@ static gboolean begin_tracking(const Sender *sender, GError **error)
 static gboolean send_by_streams(Sender *sender, GError **error)
 {
     return (!sender->run->tracks || begin_tracking(sender, error)) &&
-           sender_take_snapshots(sender, error) && has_rested(sender, sender->rest, error) &&
+           sender_take_snapshots(sender, error) &&
+           check_stayed_idle(sender, sender->rest, error) &&
            send_moment(sender, NULL, NULL, error);
 }
 
@@ -414,16 +416,17 @@ static gboolean prepare(Sender *sender, GuestKind kind, const char *native, GErr
     g_autofree char *id = peer_id_new();
     sender->family = g_strconcat(REPLICA_BITMAP, sender->run->node, ":", NULL);
     sender->mark = g_strconcat(sender->family, id, NULL);
-    sender->rest = read_rest(sender->site);
+    sender->rest = read_idle_token(sender->site);
     return replica_repair(sender->site, error) && survey_guest(sender, kind, native, error) &&
            write_record(sender, error);
 }
 
 /* If the connection broke, prefers an error that the target sent before that. */
-static gboolean explain(Sender *sender, GError *failure, GError **error)
+static gboolean fail_with_target_reason(Sender *sender, GError *failure, GError **error)
 {
     GError *reason = NULL;
-    if (wire_error_code(failure) == WIRE_ERROR_UNREACHABLE && !hear(sender, NULL, &reason) &&
+    if (wire_error_code(failure) == WIRE_ERROR_UNREACHABLE &&
+        !receive_answer(sender, NULL, &reason) &&
         wire_error_code(reason) != WIRE_ERROR_UNREACHABLE &&
         wire_error_code(reason) != WIRE_ERROR_PARSE) {
         g_error_free(failure);
@@ -438,7 +441,7 @@ static gboolean explain(Sender *sender, GError *failure, GError **error)
     return FALSE;
 }
 
-static gboolean converse(Sender *sender, int connection, GError **error)
+static gboolean run_protocol(Sender *sender, int connection, GError **error)
 {
     const ReplicaRun *run = sender->run;
     const RunOffer offer = {sender->survey.moment, run->last};
@@ -450,14 +453,14 @@ static gboolean converse(Sender *sender, int connection, GError **error)
     sender->in = storage_stream_open(&sender->heard);
     gboolean streams = sender->survey.streams && !run->last;
     gboolean good = replica_say(&sender->out, run_offer_json(&offer), &failure) &&
-                    hear(sender, &sender->answer, &failure) &&
+                    receive_answer(sender, &sender->answer, &failure) &&
                     (streams ? send_by_streams : send_by_bitmaps)(sender, &failure);
     sender->run->bytes += sender->sent.bytes;
     if (!good) {
         (void)replica_repair(sender->site, NULL);
-        return explain(sender, failure, error);
+        return fail_with_target_reason(sender, failure, error);
     }
-    return run->last || sender_weed_snapshots(sender, error);
+    return run->last || sender_prune_snapshots(sender, error);
 }
 
 gboolean replica_send_over(ReplicaSite *site, GuestKind kind, const char *native,
@@ -466,7 +469,7 @@ gboolean replica_send_over(ReplicaSite *site, GuestKind kind, const char *native
     g_auto(Sender) sender = {site, run};
     const Job job = {&run_events, &sender};
     sender.job = &job;
-    return prepare(&sender, kind, native, error) && converse(&sender, connection, error);
+    return prepare(&sender, kind, native, error) && run_protocol(&sender, connection, error);
 }
 
 enum { HANG_UP_US = 1000000 };
@@ -491,7 +494,8 @@ static gpointer run_pump(gpointer data)
     return NULL;
 }
 
-static int dial(const ReplicaSite *site, const char *node, GAsyncQueue *ended, GError **error)
+static int connect_to_target(const ReplicaSite *site, const char *node, GAsyncQueue *ended,
+                             GError **error)
 {
     g_autofree char *id = peer_id_new();
     const ReplicaReceiveParams params = {.number = site->number, .id = id};
@@ -525,11 +529,12 @@ gboolean replica_send_run(ReplicaSite *site, GuestKind kind, const char *native,
     const Job job = {&run_events, &sender};
     sender.job = &job;
     g_autoptr(GAsyncQueue) ended = g_async_queue_new();
-    int connection =
-        prepare(&sender, kind, native, error) ? dial(site, run->node, ended, error) : -1;
+    int connection = prepare(&sender, kind, native, error)
+                         ? connect_to_target(site, run->node, ended, error)
+                         : -1;
     if (connection < 0)
         return FALSE;
-    gboolean good = converse(&sender, connection, error);
+    gboolean good = run_protocol(&sender, connection, error);
     (void)close(connection);
     /* OpenSSL must not be in use when the process exits. */
     (void)g_async_queue_timeout_pop(ended, HANG_UP_US);

@@ -21,7 +21,7 @@ ReplicatedDisk sender_disk(const Sender *sender, guint index);
 RunHave sender_have(const Sender *sender, guint index);
 const StorageHandle *sender_volume(const Sender *sender, guint index);
 /* Adds a disk's findings to the moment. */
-void sender_note_disk(const Sender *sender, guint index, ReplicatedDisk found);
+void sender_update_disk(const Sender *sender, guint index, ReplicatedDisk found);
 
 /* ---- send_streams.c: disks sent in their storage kind's native stream format ---- */
 
@@ -29,6 +29,6 @@ void sender_note_disk(const Sender *sender, guint index, ReplicatedDisk found);
 gboolean sender_take_snapshots(Sender *sender, GError **error);
 gboolean sender_stream_disk(Sender *sender, guint index, GError **error);
 /* After the commit, releases the snapshots that no copy needs any more. */
-gboolean sender_weed_snapshots(const Sender *sender, GError **error);
+gboolean sender_prune_snapshots(const Sender *sender, GError **error);
 /* Releases all replication snapshots of one volume. */
 gboolean replica_release_snapshots(const StorageHandle *volume, GError **error);

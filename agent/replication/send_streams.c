@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-static gboolean is_of_run(const char *snapshot)
+static gboolean is_replication_snapshot(const char *snapshot)
 {
     return g_str_has_prefix(snapshot, STORAGE_REPLICA_SNAPSHOT);
 }
@@ -36,13 +36,15 @@ static gboolean is_needed(const Sender *sender, const char *snapshot)
 /* ---- taking and releasing ---- */
 
 /* If keeps is NULL, releases all replication snapshots. */
-static gboolean release(const StorageHandle *volume, const Sender *sender, guint index,
-                        gboolean (*keeps)(const Sender *sender, guint index, const char *name),
-                        GError **error)
+static gboolean
+delete_run_snapshots(const StorageHandle *volume, const Sender *sender, guint index,
+                     gboolean (*keeps)(const Sender *sender, guint index, const char *name),
+                     GError **error)
 {
     g_autoptr(GPtrArray) names = volume->driver->snapshots(volume, error);
     for (guint i = 0; names && i < names->len; i++)
-        if (is_of_run(names->pdata[i]) && !(keeps && keeps(sender, index, names->pdata[i])) &&
+        if (is_replication_snapshot(names->pdata[i]) &&
+            !(keeps && keeps(sender, index, names->pdata[i])) &&
             !volume->driver->snapshot_release(volume, names->pdata[i], error))
             return FALSE;
     return names != NULL;
@@ -50,7 +52,7 @@ static gboolean release(const StorageHandle *volume, const Sender *sender, guint
 
 gboolean replica_release_snapshots(const StorageHandle *volume, GError **error)
 {
-    return !volume->driver->stream || release(volume, NULL, 0, NULL, error);
+    return !volume->driver->stream || delete_run_snapshots(volume, NULL, 0, NULL, error);
 }
 
 static gboolean has_arrived(const Sender *sender, guint index, const char *name)
@@ -59,21 +61,21 @@ static gboolean has_arrived(const Sender *sender, guint index, const char *name)
            wire_strings_contain(sender_have(sender, index).snapshots, name);
 }
 
-static gboolean stays(const Sender *sender, guint index, const char *name)
+static gboolean should_keep(const Sender *sender, guint index, const char *name)
 {
     return is_needed(sender, name);
 }
 
-gboolean sender_weed_snapshots(const Sender *sender, GError **error)
+gboolean sender_prune_snapshots(const Sender *sender, GError **error)
 {
     for (guint i = 0; i < sender->survey.volumes->len; i++)
         if (sender_volume(sender, i)->driver->stream &&
-            !release(sender_volume(sender, i), sender, i, stays, error))
+            !delete_run_snapshots(sender_volume(sender, i), sender, i, should_keep, error))
             return FALSE;
     return TRUE;
 }
 
-static gboolean take_all(gpointer user, GError **error)
+static gboolean snapshot_all_volumes(gpointer user, GError **error)
 {
     const Sender *sender = user;
     for (guint i = 0; i < sender->survey.volumes->len; i++) {
@@ -94,20 +96,21 @@ gboolean sender_take_snapshots(Sender *sender, GError **error)
     for (guint i = 0; i < survey->volumes->len; i++) {
         const ReplicatedDisk disk = sender_disk(sender, i);
         const GuestDiskSpec *spec = guest_spec_disk(survey->spec, disk.name);
-        if (disk.stream && !release(sender_volume(sender, i), sender, i, has_arrived, error))
+        if (disk.stream &&
+            !delete_run_snapshots(sender_volume(sender, i), sender, i, has_arrived, error))
             return FALSE;
         written += disk.stream && !(spec && spec->seed);
     }
     json_object_set_new(survey->moment, "snapshot", json_string(sender->mark));
-    return written < 2 ? take_all(sender, error)
+    return written < 2 ? snapshot_all_volumes(sender, error)
                        : guest_replicator_of(survey->kind)
                              ->hold(&sender->site->settings, survey->native, sender->job,
-                                    take_all, sender, error);
+                                    snapshot_all_volumes, sender, error);
 }
 
 /* ---- sending ---- */
 
-static gboolean is_guests(const Sender *sender, const char *snapshot)
+static gboolean is_guest_snapshot(const Sender *sender, const char *snapshot)
 {
     return json_object_get(replica_moment(sender->survey.moment).snapshots, snapshot) != NULL;
 }
@@ -119,7 +122,7 @@ static int rank_of(const Sender *sender, WireStrings there, const char *name)
 {
     if (!wire_strings_contain(there, name))
         return g_str_equal(name, sender->mark) ? 4 : 3;
-    return !is_of_run(name) ? 0 : g_str_has_prefix(name, sender->family) ? 2 : 1;
+    return !is_replication_snapshot(name) ? 0 : g_str_has_prefix(name, sender->family) ? 2 : 1;
 }
 
 /* Returns the relevant snapshots in an order in which they can be sent. ZFS allows only one
@@ -133,8 +136,9 @@ static GPtrArray *list_snapshots(const Sender *sender, guint index, GError **err
     for (int rank = 0; all && rank <= (volume->driver->discards ? 0 : 4); rank++)
         PTR_EACH (const char, name, all) {
             gboolean matters =
-                is_of_run(name) ? is_needed(sender, name) || wire_strings_contain(there, name)
-                                : is_guests(sender, name);
+                is_replication_snapshot(name)
+                    ? is_needed(sender, name) || wire_strings_contain(there, name)
+                    : is_guest_snapshot(sender, name);
             if (matters && (volume->driver->discards || rank_of(sender, there, name) == rank))
                 g_ptr_array_add(names, g_strdup(name));
         }
@@ -154,8 +158,8 @@ gboolean sender_stream_disk(Sender *sender, guint index, GError **error)
     for (guint i = 0; i < names->len; i++) {
         name = names->pdata[i];
         gboolean has = wire_strings_contain(there, name);
-        gboolean is_wanted = !is_of_run(name) || is_needed(sender, name);
-        lacks = lacks || (!has && !is_of_run(name));
+        gboolean is_wanted = !is_replication_snapshot(name) || is_needed(sender, name);
+        lacks = lacks || (!has && !is_replication_snapshot(name));
         if (is_wanted)
             json_array_append_new(wanted, wire_string(name));
         if (has && !lacks) {
@@ -166,7 +170,7 @@ gboolean sender_stream_disk(Sender *sender, guint index, GError **error)
         }
     }
     const RunStep step = {"stream", base, wire_strings(sent)};
-    sender_note_disk(sender, index, (ReplicatedDisk){.snapshots = wire_strings(wanted)});
+    sender_update_disk(sender, index, (ReplicatedDisk){.snapshots = wire_strings(wanted)});
     job_log(sender->job, "%s: sending %s", sender->sent.what,
             base ? "what has changed" : "all of it");
     if (!replica_say(&sender->out, run_step_json(&step), error))

@@ -48,7 +48,7 @@ json_t *replica_task_note(const ReplicaSite *site, ReplicaNoteParams params, GEr
 
 /* ---- all tasks ---- */
 
-static void tell_loss(const ReplicaSite *site, NoteAnswer taken)
+static void report_data_loss(const ReplicaSite *site, NoteAnswer taken)
 {
     const ReplicaRecord record = replica_record(site->record);
     g_autoptr(GDateTime) moment = g_date_time_new_from_unix_local((gint64)record.time);
@@ -65,8 +65,8 @@ static void tell_loss(const ReplicaSite *site, NoteAnswer taken)
 
 /* Asks the running owner node to release the guest, so that it cannot start the guest in the
  * meantime. */
-static gboolean ask_owner(const ReplicaSite *site, const char *owner, gint64 age,
-                          GError **error)
+static gboolean request_release(const ReplicaSite *site, const char *owner, gint64 age,
+                                GError **error)
 {
     const ReplicaRecord record = replica_record(site->record);
     const ReplicaReleaseParams params = {.number = site->number, .id = record.id, .age = age};
@@ -82,7 +82,7 @@ static gboolean ask_owner(const ReplicaSite *site, const char *owner, gint64 age
 
 /* Takes over the guest from its replica. The cluster is updated first, so that the old node
  * never considers the guest its own. */
-static gboolean take(const TaskRequest *request, const Job *job, GError **error)
+static gboolean take_over_guest(const TaskRequest *request, const Job *job, GError **error)
 {
     g_auto(ReplicaSite) site = replica_task_site(request, NULL, job);
     const ReplicaRecord record = replica_record(site.record);
@@ -97,7 +97,7 @@ static gboolean take(const TaskRequest *request, const Job *job, GError **error)
                                       .source = record.source,
                                       .age = record.whole ? (gint64)MAX(age, 0) + 1 : 0};
     if ((record.whole && !replica_check_copy(&site, error)) ||
-        (owner && !ask_owner(&site, owner, params.age, error)))
+        (owner && !request_release(&site, owner, params.age, error)))
         return FALSE;
     g_autoptr(json_t) answer = replica_task_note(&site, params, error);
     if (!answer)
@@ -107,18 +107,18 @@ static gboolean take(const TaskRequest *request, const Job *job, GError **error)
         return TRUE;
     }
     if (record.source)
-        return replica_arrive(&site, FALSE, error);
+        return replica_promote(&site, FALSE, error);
     if (!guest_driver_of_id(request->object)
              ->mover->look(&site.settings, request->native, &here, error))
         return FALSE;
     /* The guest migrated here and may have written since; the record is out of date. */
     if (here.defined)
-        return replica_arrive(&site, TRUE, error);
+        return replica_promote(&site, TRUE, error);
     if (!record.whole)
         return wire_fail(error, WIRE_ERROR_STATE, "%s has no complete replica of the guest",
                          site.own);
-    tell_loss(&site, note_answer(answer));
-    return replica_roll_back(&site, error) && replica_arrive(&site, FALSE, error);
+    report_data_loss(&site, note_answer(answer));
+    return replica_roll_back(&site, error) && replica_promote(&site, FALSE, error);
 }
 
 static void follow_runs(Agent *agent, const TaskInfo *info)
@@ -132,8 +132,8 @@ static void end_runs(Agent *agent, const TaskInfo *info)
     replica_manager_note_task(agent->replicas, info);
 }
 
-static gboolean make_way(const TaskKind *kind, const TaskRequest *request, const char *object,
-                         const Job *job, GError **error)
+static gboolean lock_out_replication(const TaskKind *kind, const TaskRequest *request,
+                                     const char *object, const Job *job, GError **error)
 {
     GuestKind guest;
     int number;
@@ -164,7 +164,7 @@ gboolean replica_task_review(const TaskRequest *request, gboolean replaces, cons
         return TRUE;
     g_auto(ReplicaSite) site = replica_task_site(request, NULL, job);
     g_autofree char *problem = NULL;
-    if (!replica_review_disks(&site, kind, request->native, replaces, &problem, error))
+    if (!replica_check_lost_disks(&site, kind, request->native, replaces, &problem, error))
         return FALSE;
     if (problem)
         job_warn(job, "%s", problem);
@@ -183,10 +183,10 @@ gboolean replica_task_begin(const TaskKind *kind, const TaskRequest *request, co
     if (kind->locks)
         kind->locks(info, objects);
     for (guint i = 0; i < objects->len; i++)
-        if (!make_way(kind, request, objects->pdata[i], job, error))
+        if (!lock_out_replication(kind, request, objects->pdata[i], job, error))
             return FALSE;
     if (kind->takes_over)
-        return take(request, job, error);
+        return take_over_guest(request, job, error);
     /* Review now: afterwards a lost disk would be indistinguishable from one that the task
      * deleted. */
     return kind->power || kind->lets_power || replica_task_review(request, FALSE, job, error);

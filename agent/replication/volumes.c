@@ -45,7 +45,7 @@ gboolean replica_write_blocks(const StorageHandle *volume, StorageStream *stream
                                   error);
 }
 
-static gboolean apply(const ReplicaSite *site, int file, GError **error)
+static gboolean apply_journal(const ReplicaSite *site, int file, GError **error)
 {
     StorageChannel channel = {.descriptor = file, .what = "the journal", .job = site->job};
     g_auto(StorageStream) stream = storage_stream_open(&channel);
@@ -63,7 +63,7 @@ static gboolean apply(const ReplicaSite *site, int file, GError **error)
     }
 }
 
-gboolean replica_settle(ReplicaSite *site, GError **error)
+gboolean replica_replay_journal(ReplicaSite *site, GError **error)
 {
     ReplicaRecord record = replica_record(site->record);
     g_autofree char *path = g_strdup(record.journal);
@@ -83,7 +83,7 @@ gboolean replica_settle(ReplicaSite *site, GError **error)
     /* Retry, since a killed process's qemu-nbd keeps its image locked a little longer. */
     Waiter waiter = wait_tries(site->job, APPLY_TRIES, APPLY_PAUSE_US);
     g_autoptr(GError) failure = NULL;
-    while (!apply(site, file, &failure) && wait_next(&waiter))
+    while (!apply_journal(site, file, &failure) && wait_next(&waiter))
         g_clear_error(&failure);
     gboolean good = !failure || wait_pass(&waiter, error, &failure);
     (void)close(file);
@@ -115,7 +115,7 @@ gboolean replica_release_volume(const ReplicaSite *site, ReplicatedDisk disk, GE
            driver->release(&place, disk.volume, error);
 }
 
-static gboolean weed_snapshots(const ReplicaSite *site, ReplicatedDisk disk, GError **error)
+static gboolean prune_snapshots(const ReplicaSite *site, ReplicatedDisk disk, GError **error)
 {
     g_auto(StorageHandle) volume = {0};
     g_autoptr(GPtrArray) names = replica_disk_open(site, disk, &volume, error)
@@ -142,7 +142,7 @@ static json_t *read_stamps(const json_t *disks)
     return stamps;
 }
 
-gboolean replica_weed(ReplicaSite *site, GError **error)
+gboolean replica_prune(ReplicaSite *site, GError **error)
 {
     ReplicaRecord record = replica_record(site->record);
     const ReplicaMoment moment = replica_moment(record.moment);
@@ -152,7 +152,7 @@ gboolean replica_weed(ReplicaSite *site, GError **error)
         json_t *made = json_array_get(record.volumes, i);
         const json_t *named = replica_disks_find(moment.disks, replicated_disk(made));
         if (named ? replicated_disk(named).stream &&
-                        !weed_snapshots(site, replicated_disk(named), error)
+                        !prune_snapshots(site, replicated_disk(named), error)
                   : !replica_release_volume(site, replicated_disk(made), error))
             return FALSE;
         if (named)

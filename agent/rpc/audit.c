@@ -16,7 +16,7 @@ WIRE_STRUCT(AuditedParams, audited_params, AUDITED_PARAMS)
 
 /* Returns params redacted for the audit log. Long strings are replaced by their size, and guest
  * commands lose their arguments, which may hold secrets. */
-static json_t *fit_for_record(const WireMethod *method, const json_t *params)
+static json_t *sanitize_params(const WireMethod *method, const json_t *params)
 {
     g_autoptr(json_t) redacted = wire_method_redact(method->name, params);
     json_t *fit = json_object();
@@ -35,9 +35,9 @@ static json_t *fit_for_record(const WireMethod *method, const json_t *params)
 
 /* Filters the parameters of a refused call. They are unvalidated, so they may be large or hold
  * a secret under a mistyped name. */
-static json_t *fit_for_refusal(const WireMethod *method, const json_t *params)
+static json_t *sanitize_refused_params(const WireMethod *method, const json_t *params)
 {
-    g_autoptr(json_t) all = fit_for_record(method, params);
+    g_autoptr(json_t) all = sanitize_params(method, params);
     json_t *fit = json_object();
     size_t total = 0;
     JSON_MEMBERS (key, value, all) {
@@ -57,7 +57,7 @@ static json_t *fit_for_refusal(const WireMethod *method, const json_t *params)
 /* Returns TRUE if the call belongs in the cluster's audit log: admin-only changes and long
  * tasks such as migrations. Starts and stops are frequent, and are logged only on their
  * node. */
-static gboolean is_for_cluster(const Request *request)
+static gboolean needs_cluster_audit(const Request *request)
 {
     const WireMethod *method = request->method;
     return method->audited &&
@@ -90,13 +90,13 @@ static LocalAudit entry_of(const Request *request, const json_t *recorded, const
 void audit_record(const Request *request, const json_t *result, const GError *error)
 {
     g_autoptr(json_t) recorded =
-        (error ? fit_for_refusal : fit_for_record)(request->method, request->params);
+        (error ? sanitize_refused_params : sanitize_params)(request->method, request->params);
     g_autofree char *reason = error ? g_strndup(error->message, REFUSAL_MAX) : NULL;
     LocalAudit audit =
         entry_of(request, recorded, error ? reason : wire_get_string(result, "task", "ok"));
     audit.refused = error != NULL;
     local_audit_add(request->agent->local, &audit, NULL, NULL);
-    if (error || request->recorded || !is_for_cluster(request))
+    if (error || request->recorded || !needs_cluster_audit(request))
         return;
     g_autoptr(json_t) entry = entry_for_cluster(request->agent, &audit);
     cluster_audit_add(request->agent, entry);
@@ -115,9 +115,9 @@ static StoreTransaction *build_audited(const Store *store, gpointer user, GError
     const AuditedChange *change = user;
     Request *request = change->request;
     StoreTransaction *transaction = change->build(store, request, error);
-    request->recorded = transaction && is_for_cluster(request);
+    request->recorded = transaction && needs_cluster_audit(request);
     if (request->recorded) {
-        g_autoptr(json_t) params = fit_for_record(request->method, request->params);
+        g_autoptr(json_t) params = sanitize_params(request->method, request->params);
         const LocalAudit audit = entry_of(request, params, "ok");
         g_autoptr(json_t) entry = entry_for_cluster(request->agent, &audit);
         cluster_audit_put(store, transaction, entry);

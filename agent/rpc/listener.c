@@ -31,7 +31,7 @@ static gboolean fill_address(struct sockaddr_un *address, const char *path, GErr
     return TRUE;
 }
 
-static gboolean somebody_answers(const struct sockaddr_un *address)
+static gboolean socket_is_in_use(const struct sockaddr_un *address)
 {
     int probe = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     gboolean answers =
@@ -85,7 +85,7 @@ Listener *listener_new(const char *path, const char *group, DoorOpened opened, g
     gid_t gid;
     if (!fill_address(&address, path, error) || !find_group(group, &gid, error))
         return NULL;
-    if (somebody_answers(&address))
+    if (socket_is_in_use(&address))
         return wire_fail_null(error, WIRE_ERROR_BUSY, "another agent answers on %s already",
                               path);
     int descriptor = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);

@@ -37,7 +37,7 @@ gboolean request_is_root(const Request *request)
     return caller_is_root(request->caller);
 }
 
-gboolean request_is_known(const Agent *agent, const WireMethod *method, GError **error)
+gboolean request_check_store_ready(const Agent *agent, const WireMethod *method, GError **error)
 {
     return !method->documents || store_knows(agent->store, error);
 }
@@ -65,7 +65,7 @@ void request_call_for(Agent *agent, const Caller *caller, const char *method, js
     request->role = WIRE_ROLE_ADMIN;
     request->done = done;
     request->done_user = user;
-    if (wire_method_check(row, params, &error) && request_is_known(agent, row, &error))
+    if (wire_method_check(row, params, &error) && request_check_store_ready(agent, row, &error))
         handler(request);
     else
         request_fail(request, error);
@@ -131,12 +131,12 @@ void request_refuse(Request *request, WireErrorCode code, const char *field, con
     request_fail(request, error);
 }
 
-void request_on_worked(gpointer answer, const GError *error, gpointer request)
+void request_on_worker_done(gpointer answer, const GError *error, gpointer request)
 {
     request_finish(request, answer, error ? g_error_copy(error) : NULL);
 }
 
 void request_on_stored(guint64 revision, const GError *error, gpointer request)
 {
-    request_on_worked(error ? NULL : json_object(), error, request);
+    request_on_worker_done(error ? NULL : json_object(), error, request);
 }

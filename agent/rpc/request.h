@@ -61,7 +61,8 @@ Request *request_new(Agent *agent, RequestClient *client, const Identity *who,
 /* Returns caller_is_root() for the request's caller. */
 gboolean request_is_root(const Request *request);
 /* Checks that the store's content is known, if the method needs store documents. */
-gboolean request_is_known(const Agent *agent, const WireMethod *method, GError **error);
+gboolean request_check_store_ready(const Agent *agent, const WireMethod *method,
+                                   GError **error);
 /* Calls a method internally with admin rights, for schedules and the HA manager. Validation,
  * tasks and auditing work as for any client, with who ("ha", "schedule nightly") as the user
  * name. Steals params. done may be called before this returns; user must stay valid until done
@@ -88,5 +89,5 @@ void request_refuse(Request *request, WireErrorCode code, const char *field, con
 
 /* Callbacks that take a request as user data and reply to it: a WorkerDone that replies with
  * its result, and a StoreDone that replies with an empty object. */
-void request_on_worked(gpointer answer, const GError *error, gpointer request);
+void request_on_worker_done(gpointer answer, const GError *error, gpointer request);
 void request_on_stored(guint64 revision, const GError *error, gpointer request);

@@ -84,7 +84,7 @@ json_t *roles_list(const Store *store)
     return list;
 }
 
-void roles_note_revocation(StoreTransaction *transaction)
+void roles_record_revocation(StoreTransaction *transaction)
 {
     g_autofree char *text =
         g_strdup_printf("{\"time\":%" G_GINT64_FORMAT "}", (gint64)wire_now());

@@ -30,7 +30,7 @@ json_t *roles_list(const Store *store);
 /* When a role or a token was last removed: {"time": seconds since 1970}. Restoring the settings
  * of an older backup could bring it back. */
 #define ROLES_REVOKED_PATH "access/revoked"
-void roles_note_revocation(StoreTransaction *transaction);
+void roles_record_revocation(StoreTransaction *transaction);
 /* Returns 0 if nothing was ever revoked. */
 gint64 roles_last_revocation(const Store *store);
 

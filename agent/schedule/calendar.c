@@ -97,7 +97,7 @@ static gboolean read_time(const char *line, gint64 *next)
     return time != NULL;
 }
 
-static gboolean ask_systemd(const char *words, gint64 after, gint64 *next, GError **error)
+static gboolean query_next_elapse(const char *words, gint64 after, gint64 *next, GError **error)
 {
     g_autoptr(GError) failure = NULL;
     g_autofree char *base = g_strdup_printf("--base-time=@%" G_GINT64_FORMAT, after);
@@ -120,7 +120,7 @@ static gboolean ask_systemd(const char *words, gint64 after, gint64 *next, GErro
 }
 
 /* Removes a trailing time zone from event and returns it. Without one, returns the node's. */
-static GTimeZone *take_zone(char *event)
+static GTimeZone *extract_time_zone(char *event)
 {
     char *space = strrchr(event, ' ');
     if (!space || !g_ascii_isalpha(space[1]))
@@ -134,14 +134,14 @@ static GTimeZone *take_zone(char *event)
 static gint64 next_skipped(const char *event, gint64 after)
 {
     g_autofree char *bare = g_strdup(event);
-    g_autoptr(GTimeZone) zone = *event == '@' ? NULL : take_zone(bare);
+    g_autoptr(GTimeZone) zone = *event == '@' ? NULL : extract_time_zone(bare);
     int now = zone ? g_time_zone_find_interval(zone, G_TIME_TYPE_UNIVERSAL, after) : -1;
     if (now < 0 ||
         now == g_time_zone_find_interval(zone, G_TIME_TYPE_UNIVERSAL, G_MAXINT64 / 2))
         return CALENDAR_NEVER; /* no more clock changes in this zone */
     g_autofree char *in_utc = g_strconcat(bare, " UTC", NULL);
     gint64 wall;
-    if (!ask_systemd(in_utc, after + g_time_zone_get_offset(zone, now), &wall, NULL) ||
+    if (!query_next_elapse(in_utc, after + g_time_zone_get_offset(zone, now), &wall, NULL) ||
         wall == CALENDAR_NEVER ||
         g_time_zone_find_interval(zone, G_TIME_TYPE_STANDARD, wall) >= 0)
         return CALENDAR_NEVER;
@@ -154,7 +154,7 @@ gboolean calendar_next(const char *event, gint64 after, gint64 *next, GError **e
     g_autoptr(GError) failure = NULL;
     g_autofree char *spelled = calendar_to_systemd(event);
     gint64 regular;
-    if (ask_systemd(spelled, after, &regular, &failure)) {
+    if (query_next_elapse(spelled, after, &regular, &failure)) {
         gint64 skipped = next_skipped(spelled, after);
         *next = MIN(regular, skipped);
         return TRUE;

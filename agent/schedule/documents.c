@@ -43,7 +43,7 @@ static void set_or_remove(json_t *object, const char *key, json_t *value)
 
 /* Applies the settings common to all schedules. "since" becomes now, so earlier times are not
  * caught up. */
-static void take_common(json_t *schedule, const Request *request)
+static void apply_common_params(json_t *schedule, const Request *request)
 {
     const ScheduleSetParams params = schedule_set_params(request->params);
     if (params.when) {
@@ -129,7 +129,7 @@ StoreTransaction *schedule_build_new(const Request *request, const char *method,
         json_pack("{s:s,s:O,s:o,s:I}", "method", method, "params", params, "owner",
                   wire_string(request->user), "since", (json_int_t)wire_now());
     json_object_set_new(schedule, "caller", caller_to_json(request->caller));
-    take_common(schedule, request);
+    apply_common_params(schedule, request);
     return check_call(store, schedule, error) ? document_replace(store, path, schedule) : NULL;
 }
 
@@ -149,7 +149,7 @@ StoreTransaction *schedule_build_change(const Request *request, const char *meth
                                     method ? "there is no backup job %s"
                                            : "there is no schedule %s",
                                     strchr(path, '/') + 1);
-    take_common(schedule, request);
+    apply_common_params(schedule, request);
     json_t *own = json_object_get(schedule, "params");
     g_autoptr(json_t) before = json_copy(own);
     json_object_foreach((json_t *)(gintptr)params, name, value)

@@ -131,7 +131,7 @@ static void on_run(guint64 revision, const GError *error, gpointer user)
     json_t *answer = error ? NULL
                            : json_pack("{s:s,s:O*}", "name", request->object, "method",
                                        json_object_get(schedule, "method"));
-    request_on_worked(answer, error, request);
+    request_on_worker_done(answer, error, request);
 }
 
 static void serve_run(Request *request)

@@ -22,24 +22,24 @@ typedef struct {
     gint64 due;   /* seconds since 1970; 0: there is none */
     gint64 since; /* monotonic: when this agent noticed it */
     gboolean is_reported;
-} Awaited;
+} ExpectedRun;
 
 /* A schedule as this node sees it. */
 typedef struct {
     ScheduleTable *table;
     char *name;
     json_t *document;
-    json_t *run;         /* last local run: schedule/NAME/NODE */
-    gint64 next;         /* seconds since 1970; 0: not known yet */
-    gint64 after;        /* base time for next; 0: the last run */
-    Awaited own, others; /* this node's run, and those of the other nodes */
-    char *obstacle;      /* why the local run cannot start, or NULL */
-    char *progress;      /* last seen task progress, or NULL */
-    gint64 progressed;   /* monotonic: last change; 0: stall reported */
-    gint64 not_before;   /* monotonic */
-    gint64 ask_again;    /* monotonic */
-    gboolean is_asking;  /* computing the next time */
-    gboolean is_lost;    /* failure to compute it was reported */
+    json_t *run;             /* last local run: schedule/NAME/NODE */
+    gint64 next;             /* seconds since 1970; 0: not known yet */
+    gint64 after;            /* base time for next; 0: the last run */
+    ExpectedRun own, others; /* this node's run, and those of the other nodes */
+    char *obstacle;          /* why the local run cannot start, or NULL */
+    char *progress;          /* last seen task progress, or NULL */
+    gint64 progressed;       /* monotonic: last change; 0: stall reported */
+    gint64 not_before;       /* monotonic */
+    gint64 ask_again;        /* monotonic */
+    gboolean is_asking;      /* computing the next time */
+    gboolean is_lost;        /* failure to compute it was reported */
     gboolean is_calling;
     gboolean wants_ping; /* once run is in the store */
     gboolean is_unsaved; /* run is not in the store yet */
@@ -80,19 +80,19 @@ typedef struct {
     ScheduleTable *table;
     char *name, *when;
     gint64 after, since;
-} Question;
+} ScheduleCall;
 
-static Question *question_new(const Schedule *schedule)
+static ScheduleCall *schedule_call_new(const Schedule *schedule)
 {
-    Question *question = g_new0(Question, 1);
+    ScheduleCall *question = g_new0(ScheduleCall, 1);
     question->table = schedule->table;
     question->name = g_strdup(schedule->name);
     return question;
 }
 
-static void question_free(gpointer data)
+static void schedule_call_free(gpointer data)
 {
-    Question *question = data;
+    ScheduleCall *question = data;
     g_free(question->name);
     g_free(question->when);
     g_free(question);
@@ -194,7 +194,7 @@ static GPtrArray *nodes_of(const Schedule *schedule)
     return names;
 }
 
-static void on_ping_asked(const json_t *result, const GError *error, gpointer user)
+static void on_ping_requested(const json_t *result, const GError *error, gpointer user)
 {
     if (error)
         g_warning("a schedule's monitor is not pinged: %s", error->message);
@@ -215,7 +215,7 @@ static void ping_if_all_done(const Schedule *schedule)
     }
     g_autofree char *who = g_strdup_printf("schedule %s", schedule->name);
     request_call(schedule->table->agent, who, "notify.ping",
-                 json_pack("{s:s}", "schedule", schedule->name), on_ping_asked, NULL);
+                 json_pack("{s:s}", "schedule", schedule->name), on_ping_requested, NULL);
 }
 
 /* ---- the result of the last run ---- */
@@ -228,8 +228,8 @@ static char *run_path(const Schedule *schedule)
 
 static void on_saved(guint64 revision, const GError *error, gpointer user)
 {
-    g_autofree char *name = ((Question *)user)->name;
-    ScheduleTable *table = ((Question *)user)->table;
+    g_autofree char *name = ((ScheduleCall *)user)->name;
+    ScheduleTable *table = ((ScheduleCall *)user)->table;
     g_free(user);
     Schedule *schedule =
         error && wire_error_code(error) == WIRE_ERROR_CANCELLED ? NULL : find(table, name);
@@ -248,7 +248,7 @@ static void save(Schedule *schedule)
     g_autofree char *path = run_path(schedule);
     schedule->is_unsaved = FALSE;
     store_commit(schedule->table->agent->store, document_replace(store, path, schedule->run),
-                 on_saved, question_new(schedule));
+                 on_saved, schedule_call_new(schedule));
 }
 
 static void report_success(const Schedule *schedule, const TaskInfo *task)
@@ -335,9 +335,9 @@ static gboolean is_running(Schedule *schedule)
 static void on_called(const json_t *result, const GError *error, gpointer user)
 {
     g_autoptr(GError) refusal = error ? g_error_copy(error) : NULL;
-    Question *question = user;
+    ScheduleCall *question = user;
     Schedule *schedule = find(question->table, question->name);
-    question_free(question);
+    schedule_call_free(question);
     if (!schedule)
         return;
     schedule->is_calling = FALSE;
@@ -355,7 +355,7 @@ static void on_called(const json_t *result, const GError *error, gpointer user)
         report(schedule, OUTBOX_ERROR, NULL,
                "missed its run of %s on this node, and makes up for it now", time);
     }
-    schedule->own = (Awaited){0};
+    schedule->own = (ExpectedRun){0};
     schedule->wants_ping = FALSE;
     clear_alarm(schedule, STUCK);
     json_decref(schedule->run);
@@ -369,12 +369,12 @@ static void on_called(const json_t *result, const GError *error, gpointer user)
         save(schedule);
 }
 
-static void call(Schedule *schedule)
+static void start_run(Schedule *schedule)
 {
     const char *method = wire_get_string(schedule->document, "method", "");
     const json_t *params = json_object_get(schedule->document, "params");
     g_autofree char *who = g_strdup_printf("schedule %s", schedule->name);
-    Question *question = question_new(schedule);
+    ScheduleCall *question = schedule_call_new(schedule);
     schedule->is_calling = TRUE;
     if (wire_method_find(method)) {
         g_autoptr(Caller) caller =
@@ -391,7 +391,7 @@ static void call(Schedule *schedule)
 
 /* ---- timing ---- */
 
-static gboolean concerns_us(const Schedule *schedule)
+static gboolean runs_on_this_node(const Schedule *schedule)
 {
     const Agent *agent = schedule->table->agent;
     const char *node = wire_get_string(schedule->document, "node", NULL);
@@ -406,7 +406,7 @@ static gboolean concerns_us(const Schedule *schedule)
 
 /* Returns the time after which runs are due. For a migrated guest, runs on its previous node
  * count. */
-static gint64 counts_from(const Schedule *schedule)
+static gint64 due_base_time(const Schedule *schedule)
 {
     gint64 from = wire_get_integer(schedule->document, "since", 0);
     const json_t *params = json_object_get(schedule->document, "params");
@@ -419,9 +419,9 @@ static gint64 counts_from(const Schedule *schedule)
     return MIN(from, wire_now()); /* a formerly wrong clock must not block runs */
 }
 
-static gpointer run_question(gpointer data, GError **error)
+static gpointer run_calendar_next(gpointer data, GError **error)
 {
-    const Question *question = data;
+    const ScheduleCall *question = data;
     gint64 next;
     return calendar_next(question->when, question->after, &next, error)
                ? g_memdup2(&next, sizeof next)
@@ -430,7 +430,7 @@ static gpointer run_question(gpointer data, GError **error)
 
 static void on_next(gpointer result, const GError *error, gpointer user)
 {
-    const Question *question = user;
+    const ScheduleCall *question = user;
     g_autofree gint64 *next = result;
     Schedule *schedule = find(question->table, question->name);
     if (!schedule)
@@ -448,7 +448,7 @@ static void on_next(gpointer result, const GError *error, gpointer user)
         return;
     }
     /* One failure may be transient; after the second in a row, report that nothing will run. */
-    if (schedule->ask_again && !schedule->is_lost && concerns_us(schedule)) {
+    if (schedule->ask_again && !schedule->is_lost && runs_on_this_node(schedule)) {
         schedule->is_lost = TRUE;
         report(schedule, OUTBOX_ERROR, STUCK, "does not run, as its next time is not known: %s",
                error ? error->message : "no answer");
@@ -456,29 +456,29 @@ static void on_next(gpointer result, const GError *error, gpointer user)
     schedule->ask_again = monotonic_in(AGAIN);
 }
 
-static void ask_next(Schedule *schedule)
+static void compute_next_time(Schedule *schedule)
 {
-    Question *question = question_new(schedule);
+    ScheduleCall *question = schedule_call_new(schedule);
     question->when = g_strdup(wire_get_string(schedule->document, "when", ""));
-    question->after = schedule->after ? schedule->after : counts_from(schedule);
+    question->after = schedule->after ? schedule->after : due_base_time(schedule);
     question->since = wire_get_integer(schedule->document, "since", 0);
     schedule->is_asking = TRUE;
     worker_submit(schedule->table->agent->workers, &(WorkerJob){.key = "calendar",
                                                                 .deadline = DEADLINE,
-                                                                .run = run_question,
+                                                                .run = run_calendar_next,
                                                                 .data = question,
-                                                                .free_data = question_free,
+                                                                .free_data = schedule_call_free,
                                                                 .free_result = g_free,
                                                                 .done = on_next,
                                                                 .user = question});
 }
 
-static Awaited awaited_from(gint64 due)
+static ExpectedRun expected_run_at(gint64 due)
 {
-    return (Awaited){.due = due, .since = g_get_monotonic_time()};
+    return (ExpectedRun){.due = due, .since = g_get_monotonic_time()};
 }
 
-static gboolean becomes_overdue(const Schedule *schedule, Awaited *awaited)
+static gboolean becomes_overdue(const Schedule *schedule, ExpectedRun *awaited)
 {
     if (!awaited->due || awaited->is_reported ||
         awaited->since > monotonic_in(-MIN(grace_of(schedule), OVERDUE)))
@@ -489,14 +489,14 @@ static gboolean becomes_overdue(const Schedule *schedule, Awaited *awaited)
 
 /* Handles a due time. Runs that cannot start are merged into one, which starts as soon as
  * possible. */
-static void take_due(Schedule *schedule, gboolean running)
+static void handle_due_time(Schedule *schedule, gboolean running)
 {
     g_autofree char *time = format_time(schedule->next);
     gboolean is_skipped = running || (schedule->own.due && schedule->obstacle);
     if (!schedule->others.due || schedule->others.is_reported)
-        schedule->others = awaited_from(schedule->next);
-    if (concerns_us(schedule)) {
-        schedule->own = awaited_from(schedule->next);
+        schedule->others = expected_run_at(schedule->next);
+    if (runs_on_this_node(schedule)) {
+        schedule->own = expected_run_at(schedule->next);
         schedule->own.is_reported = is_skipped;
     }
     if (running)
@@ -551,30 +551,30 @@ static char *find_missing(const Schedule *schedule)
         followed_guest(schedule));
 }
 
-static void watch_others(Schedule *schedule)
+static void check_other_nodes(Schedule *schedule)
 {
-    Awaited *others = &schedule->others;
+    ExpectedRun *others = &schedule->others;
     const ClusterStore *store = cluster_part_store(schedule->table->agent->cluster);
     if (!others->due)
         return;
     g_autofree char *missing = find_missing(schedule);
-    gboolean has_guest = missing && followed_guest(schedule) && concerns_us(schedule);
+    gboolean has_guest = missing && followed_guest(schedule) && runs_on_this_node(schedule);
     if (has_guest && !schedule->own.due) /* the guest arrived after the run was due */
         schedule->own = *others;
     if (!missing || has_guest) {
-        *others = (Awaited){0};
+        *others = (ExpectedRun){0};
         clear_alarm(schedule, MISSED);
-    } else if (cluster_store_leads(store) && becomes_overdue(schedule, others)) {
+    } else if (cluster_store_is_leader(store) && becomes_overdue(schedule, others)) {
         g_autofree char *time = format_time(others->due);
         report(schedule, OUTBOX_ERROR, MISSED, "is overdue: its run of %s has not begun %s",
                time, missing);
     }
 }
 
-static void watch_own(Schedule *schedule)
+static void check_own_run(Schedule *schedule)
 {
-    if (schedule->own.due && !concerns_us(schedule)) { /* its guest has migrated */
-        schedule->own = (Awaited){0};
+    if (schedule->own.due && !runs_on_this_node(schedule)) { /* its guest has migrated */
+        schedule->own = (ExpectedRun){0};
         clear_alarm(schedule, STUCK);
     } else if (schedule->obstacle && becomes_overdue(schedule, &schedule->own)) {
         g_autofree char *time = format_time(schedule->own.due);
@@ -583,7 +583,7 @@ static void watch_own(Schedule *schedule)
     }
 }
 
-static gboolean look(gpointer name, gpointer value, gpointer user)
+static gboolean tick_schedule(gpointer name, gpointer value, gpointer user)
 {
     Schedule *schedule = value;
     gint64 now = g_get_monotonic_time();
@@ -596,23 +596,23 @@ static gboolean look(gpointer name, gpointer value, gpointer user)
     if (!wire_get_boolean(document, "off", FALSE)) {
         if (schedule->next && schedule->next <= wire_now() &&
             now - schedule->table->began >= (gint64)SETTLE * G_USEC_PER_SEC)
-            take_due(schedule, running);
+            handle_due_time(schedule, running);
         if (!schedule->next && !schedule->is_asking && now >= schedule->ask_again)
-            ask_next(schedule);
-        watch_own(schedule);
-        watch_others(schedule);
+            compute_next_time(schedule);
+        check_own_run(schedule);
+        check_other_nodes(schedule);
     }
     gboolean is_asked =
         wire_get_integer(document, "asked", 0) > wire_get_integer(schedule->run, "asked", 0);
     if (!running && now >= schedule->not_before &&
-        (schedule->own.due || (is_asked && concerns_us(schedule))))
-        call(schedule);
+        (schedule->own.due || (is_asked && runs_on_this_node(schedule))))
+        start_run(schedule);
     return FALSE;
 }
 
 static gboolean on_tick(gpointer user)
 {
-    g_tree_foreach(((ScheduleTable *)user)->schedules, look, NULL);
+    g_tree_foreach(((ScheduleTable *)user)->schedules, tick_schedule, NULL);
     return G_SOURCE_CONTINUE;
 }
 
@@ -629,7 +629,7 @@ static gboolean has_same_times(const json_t *a, const json_t *b)
     return TRUE;
 }
 
-static void take(ScheduleTable *table, const StoreDocument *document)
+static void load_schedule(ScheduleTable *table, const StoreDocument *document)
 {
     const char *name = document->path + strlen(SCHEDULE_FOLDER "/");
     json_t *content = strchr(name, '/') ? NULL : document_parse(document->content);
@@ -651,7 +651,7 @@ static void take(ScheduleTable *table, const StoreDocument *document)
     }
     if (!has_same_times(schedule->document, content)) {
         schedule->next = schedule->after = schedule->ask_again = 0;
-        schedule->own = schedule->others = (Awaited){0};
+        schedule->own = schedule->others = (ExpectedRun){0};
         schedule->is_lost = FALSE;
         clear_alarm(schedule, MISSED);
         if (!schedule->progress)
@@ -668,7 +668,7 @@ static void on_changed(const char *path, const StoreDocument *document, guint64 
     ScheduleTable *table = user;
     const char *name = path + strlen(SCHEDULE_FOLDER "/");
     if (document) {
-        take(table, document);
+        load_schedule(table, document);
     } else if (!strchr(name, '/') && find(table, name)) {
         clear_alarm(find(table, name), FAILED);
         clear_alarm(find(table, name), STUCK);
@@ -677,9 +677,9 @@ static void on_changed(const char *path, const StoreDocument *document, guint64 
     }
 }
 
-static gboolean take_each(const StoreDocument *document, gpointer user)
+static gboolean load_each(const StoreDocument *document, gpointer user)
 {
-    take(user, document);
+    load_schedule(user, document);
     return TRUE;
 }
 
@@ -696,7 +696,7 @@ ScheduleTable *schedule_table_new(Agent *agent)
     table->schedules = g_tree_new_full(compare_names, NULL, NULL, schedule_free);
     table->watch = store_watch(agent->store, SCHEDULE_FOLDER, on_changed, table, NULL);
     table->timer = g_timeout_add_seconds(1, on_tick, table);
-    store_each(agent->store, SCHEDULE_FOLDER, take_each, table);
+    store_each(agent->store, SCHEDULE_FOLDER, load_each, table);
     return table;
 }
 
@@ -713,7 +713,7 @@ void schedule_table_free(ScheduleTable *table)
 /* ---- the list ---- */
 
 /* Summarizes the runs: the state is the worst of all nodes, and errors read "node2: ...". */
-static void sum_up(json_t *row, const json_t *runs)
+static void summarize_runs(json_t *row, const json_t *runs)
 {
     gint64 last = 0;
     const char *state = NULL;
@@ -764,7 +764,7 @@ static gboolean add_row(gpointer name, gpointer value, gpointer user)
                                           wire_get_string(document, "notify", "failure"),
                                           "grace", (json_int_t)grace_of(schedule), "pings",
                                           json_object_get(document, "ping") != NULL));
-    sum_up(row, runs);
+    summarize_runs(row, runs);
     json_array_append_new(listing->rows, row);
     return FALSE;
 }

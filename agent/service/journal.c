@@ -29,7 +29,7 @@ static void serve_journal(Request *request)
                                                         .data = json_deep_copy(request->params),
                                                         .free_data = wire_json_free,
                                                         .free_result = wire_json_free,
-                                                        .done = request_on_worked,
+                                                        .done = request_on_worker_done,
                                                         .user = request});
 }
 

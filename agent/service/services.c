@@ -54,7 +54,7 @@ static char *harm_to_guests(const Agent *agent, const char *type, const char *wh
 }
 
 /* node: NULL for all. */
-static guint count_protected(const Agent *agent, const char *node)
+static guint count_ha_guests(const Agent *agent, const char *node)
 {
     g_autoptr(json_t) guests = agent->ha ? ha_manager_list(agent->ha) : NULL;
     guint count = 0;
@@ -65,7 +65,7 @@ static guint count_protected(const Agent *agent, const char *node)
 
 static char *harm_to_lease(const Agent *agent)
 {
-    if (!count_protected(agent, agent->node))
+    if (!count_ha_guests(agent, agent->node))
         return NULL;
     return g_strdup_printf("%s has guests under high availability, and its watchdog resets it "
                            "if it loses its lease meanwhile. Drain the node first",
@@ -83,7 +83,7 @@ static gboolean others_are_majority(const Agent *agent)
 
 static char *harm_to_quorum(const Agent *agent)
 {
-    if (count_protected(agent, agent->node) || !count_protected(agent, NULL) ||
+    if (count_ha_guests(agent, agent->node) || !count_ha_guests(agent, NULL) ||
         others_are_majority(agent))
         return harm_to_lease(agent);
     return g_strdup(
@@ -189,7 +189,7 @@ static void on_services(gpointer result, const GError *error, gpointer user)
         json_object_set_new(row, "node", json_string(request->agent->node));
         json_object_set_new(row, "harm", wire_string(harm));
     }
-    request_on_worked(rows ? json_pack("{s:o}", "services", rows) : NULL, error, request);
+    request_on_worker_done(rows ? json_pack("{s:o}", "services", rows) : NULL, error, request);
 }
 
 static void serve_services(Request *request)
@@ -285,7 +285,7 @@ static gboolean is_allowed(const TaskRequest *request, const json_t *unit, const
 
 /* systemd remembers the failure of a unit whose file is gone, that has since been masked, or
  * that never had a file, such as a scope. After reset-failed there is nothing to start. */
-static gboolean is_only_memory(const char *name, const char *unit)
+static gboolean is_stale_failure(const char *name, const char *unit)
 {
     g_autoptr(GError) failure = NULL;
     g_autoptr(json_t) now = read_unit(unit, &failure);
@@ -307,7 +307,7 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
                       !g_str_equal(action, "reload");
     if (resets && !program_run(reset, ACTION_SECONDS, NULL, error))
         return FALSE;
-    if (resets && is_only_memory(request->name, unit)) {
+    if (resets && is_stale_failure(request->name, unit)) {
         job_warn(job,
                  "%s is masked or has no file, so nothing was started; its failure is cleared",
                  unit);

@@ -64,7 +64,7 @@ static void become_stream(Session *session, gint64 id, const char *stream)
 
 /* Forwards the connection to another node. From then on the client talks to that node's
  * agent. */
-static void go_on(Session *session, gint64 id, const char *node, const char *stream)
+static void forward_to_node(Session *session, gint64 id, const char *node, const char *stream)
 {
     GError *error = NULL;
     const Identity *identity = session->identity;
@@ -128,8 +128,8 @@ void session_expect_hello(Session *session)
 /* `gantryd peer` names the remote node, and the user there, on whose behalf it connects. Only
  * root may claim this. If a role is given too, the call is that user's own, and identity
  * already describes the user. */
-static gboolean speak_for_peer(Identity *identity, uid_t connected, const char *own,
-                               const HelloParams *params, GError **error)
+static gboolean assume_peer_identity(Identity *identity, uid_t connected, const char *own,
+                                     const HelloParams *params, GError **error)
 {
     const char *peer = params->peer, *person = params->person, *role = params->role;
     if ((!peer && !person && !role) || login_is_wanted(params))
@@ -171,8 +171,8 @@ static gboolean calls_as_owner(const Agent *agent, const TaskInfo *task)
 
 /* Attributes a task's calls to the task's caller. A task that calls as its owner already has
  * the owner's identity; any other keeps root's role, but not root's privileges. */
-static gboolean speak_for_task(Session *session, Identity *identity, const HelloParams *params,
-                               GError **error)
+static gboolean assume_task_identity(Session *session, Identity *identity,
+                                     const HelloParams *params, GError **error)
 {
     const TaskInfo *task = find_task(session, params);
     if (!params->task)
@@ -215,8 +215,8 @@ static void on_identity(gpointer result, const GError *failure, gpointer user)
     }
     const char *own = session->table->agent->node;
     const HelloParams params = hello_params(hello->params);
-    if (!speak_for_peer(identity, session->uid, own, &params, &error) ||
-        !speak_for_task(session, identity, &params, &error)) {
+    if (!assume_peer_identity(identity, session->uid, own, &params, &error) ||
+        !assume_task_identity(session, identity, &params, &error)) {
         refuse_hello(hello, error);
         return;
     }
@@ -236,7 +236,7 @@ static void on_identity(gpointer result, const GError *failure, gpointer user)
     }
     session->identity = g_steal_pointer(&identity);
     session->most_on_pools = session->identity->most;
-    /* With a role and no login, only root can have passed speak_for_peer(). */
+    /* With a role and no login, only root can have passed assume_peer_identity(). */
     if (params.role && params.pool_role && !login_is_wanted(&params))
         (void)wire_role_from_name(params.pool_role, &session->most_on_pools);
     session->uid = session->task_caller ? session->task_caller->uid : session->identity->uid;
@@ -250,7 +250,7 @@ static void on_identity(gpointer result, const GError *failure, gpointer user)
         g_autofree char *name = g_strdup(node), *its_stream = g_strdup(stream);
         gint64 id = hello->id;
         request_free(hello);
-        go_on(session, id, name, its_stream);
+        forward_to_node(session, id, name, its_stream);
         return;
     }
     if (stream) {

@@ -85,7 +85,7 @@ void login_free(Login *login)
 /* ---- tickets ---- */
 
 /* Reads the ticket key of a standalone node, creating it on first use. */
-static gboolean own_key(const char *state, guint8 *key, GError **error)
+static gboolean standalone_ticket_key(const char *state, guint8 *key, GError **error)
 {
     g_autofree char *path = g_build_filename(state, "ticket.key", NULL);
     int file = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
@@ -116,7 +116,7 @@ static gboolean find_key(const char *state, guint8 *key, GError **error)
     g_autoptr(PeerBook) book = peer_book_read(NULL);
     PeerKey derived;
     if (!book)
-        return own_key(state, key, error);
+        return standalone_ticket_key(state, key, error);
     if (!peer_key_derive(book->authkey, "!api", "!ticket", &derived, error))
         return FALSE;
     memcpy(key, derived.bytes, KEY_BYTES);
@@ -143,7 +143,7 @@ static char *make_ticket(const guint8 *key, const char *user)
 }
 
 /* Compares in constant time. */
-static gboolean is_same(const char *a, const char *b)
+static gboolean equal_constant_time(const char *a, const char *b)
 {
     return strlen(a) == strlen(b) && CRYPTO_memcmp(a, b, strlen(a)) == 0;
 }
@@ -159,8 +159,8 @@ static char *read_ticket(const guint8 *key, const char *ticket)
     g_autofree char *user = user_of(parts[1]);
     g_autofree char *signature = user ? sign(key, user, time) : NULL;
     /* Allow for clock skew between nodes. */
-    gboolean good = signature && is_same(signature, parts[4]) && time <= now + 300 &&
-                    now <= time + LOGIN_TICKET_SECONDS;
+    gboolean good = signature && equal_constant_time(signature, parts[4]) &&
+                    time <= now + 300 && now <= time + LOGIN_TICKET_SECONDS;
     return good ? g_steal_pointer(&user) : NULL;
 }
 
@@ -218,7 +218,7 @@ int login_password_main(int argc, char **argv)
 
 /* PAM checks only password logins, so check here: a ticket becomes invalid when its account
  * expires or is deleted, or the password is locked. See shadow(5). */
-static gboolean is_shut_out(const char *user)
+static gboolean is_account_locked(const char *user)
 {
     char room[4096];
     struct spwd entry, *found = NULL;
@@ -288,7 +288,7 @@ Identity *login_resolve(const Login *login, GError **error)
     /* A client renews a ticket by sending it as the password. */
     const char *ticket = login->ticket ? login->ticket : login->password;
     g_autofree char *user = read_ticket(key, ticket);
-    if (user && ((login->user && strcmp(user, login->user) != 0) || is_shut_out(user)))
+    if (user && ((login->user && strcmp(user, login->user) != 0) || is_account_locked(user)))
         g_clear_pointer(&user, g_free);
     if (!user && login->password && !g_str_has_prefix(login->password, "PVE:") &&
         check_password(login->user, login->password))

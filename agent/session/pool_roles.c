@@ -17,11 +17,11 @@ typedef struct {
     gboolean creates;
     gboolean
         tells_task; /* the task gets its limits (guest/change/tenant.h), as for NIC changes */
-} Pooled;
+} PoolMethod;
 
 /* The allowlist for tenants. A method is denied to them until it has been reviewed and added
  * here. */
-static const Pooled pooled[] = {
+static const PoolMethod pooled[] = {
     {"guest.create", .needs_bridge = TRUE, .creates = TRUE, .tells_task = TRUE},
     {"guest.nic_add", .needs_bridge = TRUE},
     {.method = "guest.nic_set"},
@@ -48,7 +48,7 @@ static const Pooled pooled[] = {
     {.method = "guest.snapshot_set"},
 };
 
-static const Pooled *find_row(const WireMethod *method)
+static const PoolMethod *find_row(const WireMethod *method)
 {
     for (size_t i = 0; i < G_N_ELEMENTS(pooled); i++)
         if (g_str_equal(pooled[i].method, method->name))
@@ -94,7 +94,7 @@ char *pool_roles_find(const Request *request)
     const Agent *agent = request->agent;
     const WireMethod *method = request->method;
     const json_t *params = request->params;
-    const Pooled *row = find_row(method);
+    const PoolMethod *row = find_row(method);
     json_t *own = request->caller->pools;
     if (!row || json_object_size(own) == 0)
         return NULL;
@@ -118,7 +118,7 @@ char *pool_roles_explain(const Request *request)
                                wire_role_name((WireRole)json_integer_value(role)), pool);
     if (!roles->len)
         return NULL;
-    const Pooled *row = find_row(method);
+    const PoolMethod *row = find_row(method);
     const char *named = row && !row->creates ? guest_show_params(params).guest : NULL;
     const Guest *guest = named ? guest_table_resolve(agent->guests, named, NULL) : NULL;
     g_autofree char *pool = guest ? pool_of_guest(agent, method->role, named) : NULL;
@@ -136,7 +136,7 @@ char *pool_roles_explain(const Request *request)
 
 /* ---- the parameters ---- */
 
-static gboolean reaches_node(const char *name, const json_t *value)
+static gboolean exposes_host(const char *name, const json_t *value)
 {
     static const char *const closed[] = {"spec",     "vlan",      "revert",      "hugepages",
                                          "affinity", "hostnodes", "nesting",     "fuse",
@@ -146,7 +146,7 @@ static gboolean reaches_node(const char *name, const json_t *value)
                : g_strv_contains(closed, name) && !json_is_false(value);
 }
 
-static gboolean is_of_nic(const char *name)
+static gboolean is_nic_field(const char *name)
 {
     return guest_spec_field(&guest_spec_part_nic, guest_field_base(name)) != NULL;
 }
@@ -159,12 +159,12 @@ static gboolean check_parameters(const Request *request, const char *pool, gbool
     const WireStrings unset = guest_configure_params(request->params).unset;
     const char *refused = NULL, *field;
     JSON_MEMBERS (name, value, request->params) {
-        refused = reaches_node(name, value) ? name : refused;
-        *of_nic |= is_of_nic(name);
+        refused = exposes_host(name, value) ? name : refused;
+        *of_nic |= is_nic_field(name);
     }
     for (gsize i = 0; (field = wire_strings_at(unset, i)); i++) {
         refused = strchr(field, '.') || g_str_equal(field, "vlan") ? "unset" : refused;
-        *of_nic |= is_of_nic(field);
+        *of_nic |= is_nic_field(field);
     }
     return !refused ||
            wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, refused,
@@ -226,7 +226,7 @@ static gboolean check_new_name(const Request *request, GError **error)
 
 gboolean pool_roles_confine(Request *request, const char *pool, GError **error)
 {
-    const Pooled *row = find_row(request->method);
+    const PoolMethod *row = find_row(request->method);
     const char *bridge = guest_nic_add_params(request->params).bridge;
     g_autoptr(json_t) config = vnet_config_read(request->agent->store);
     g_autoptr(GString) own = g_string_new(NULL);

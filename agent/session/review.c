@@ -151,7 +151,7 @@ static gboolean on_timer(gpointer user)
     review->in_use = json_object();
     for (guint i = sessions->len; i > 0; i--)
         review_session(review, sessions->pdata[i - 1]);
-    stream_table_review(review->table->agent->streams, is_permitted, review);
+    stream_table_check_access(review->table->agent->streams, is_permitted, review);
     g_hash_table_foreach_remove(review->accounts, is_unused, review->in_use);
     if (!review->is_looking_up)
         look_up(review);

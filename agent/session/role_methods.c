@@ -43,8 +43,8 @@ static gboolean stays_admin(const Request *request, const char *path, WireRole r
                      request->user);
 }
 
-static gboolean is_as_read(const Store *store, const Request *request, const char *path,
-                           GError **error)
+static gboolean check_revision(const Store *store, const Request *request, const char *path,
+                               GError **error)
 {
     g_autofree char *what = g_strdup_printf("the role of %s", request->object);
     return document_check(store, path, request->params, what, error);
@@ -55,7 +55,7 @@ static StoreTransaction *build_set(const Store *store, gpointer user, GError **e
     const Request *request = user;
     const char *name = role_set_params(request->params).role;
     g_autofree char *path = path_of(request, error);
-    if (!path || !is_as_read(store, request, path, error))
+    if (!path || !check_revision(store, request, path, error))
         return NULL;
     g_autoptr(json_t) content = json_pack("{s:s}", "role", name);
     document_keep_unknown(store, path, content, "");
@@ -69,10 +69,10 @@ static StoreTransaction *build_remove(const Store *store, gpointer user, GError 
     if (path && !store_get(store, path))
         return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "who",
                                     "%s has no role in the cluster's store", request->object);
-    if (!path || !is_as_read(store, request, path, error))
+    if (!path || !check_revision(store, request, path, error))
         return NULL;
     StoreTransaction *transaction = document_replace(store, path, NULL);
-    roles_note_revocation(transaction);
+    roles_record_revocation(transaction);
     return transaction;
 }
 

@@ -7,7 +7,7 @@
 #include "backend/wire/phrase.h"
 
 /* Describes the method for messages, e.g. "starting a guest". */
-static char *name_call(const WireMethod *method)
+static char *describe_call(const WireMethod *method)
 {
     g_autofree char *title = phrase_title(&(PhraseFacts){.method = method->name});
     g_autofree char *ongoing = phrase_ongoing(title);
@@ -20,7 +20,7 @@ gboolean session_explain_lockout(const Agent *agent, const Identity *identity, G
         return wire_fail(error, WIRE_ERROR_AUTH,
                          "the account %s has expired or was deleted on %s", identity->user,
                          agent->node);
-    return !identity->token || tokens_hold(agent->store, identity->token) ||
+    return !identity->token || tokens_is_valid(agent->store, identity->token) ||
            wire_fail(error, WIRE_ERROR_AUTH,
                      "the API token of this session is no longer valid");
 }
@@ -35,7 +35,7 @@ static gboolean may_call(const Session *session, const Request *request, GError 
     if (session->identity->token && session->identity->role == WIRE_ROLE_NONE)
         return wire_fail(error, WIRE_ERROR_AUTH,
                          "the API token of this session is no longer valid");
-    g_autofree char *call = name_call(method);
+    g_autofree char *call = describe_call(method);
     g_autofree char *on_pools =
         session->most_on_pools > session->identity->role ? pool_roles_explain(request) : NULL;
     if (method->role == WIRE_ROLE_PEER || session->identity->role == WIRE_ROLE_PEER)
@@ -62,14 +62,14 @@ static gboolean may_call(const Session *session, const Request *request, GError 
     return FALSE;
 }
 
-static gboolean may_give(const Session *session, const WireMethod *method, const json_t *params,
-                         GError **error)
+static gboolean may_pass_params(const Session *session, const WireMethod *method,
+                                const json_t *params, GError **error)
 {
     const Identity *identity = session->identity;
     for (const WireParameter *row = method->parameters; row && row->name; row++)
         if (row->admin && identity->role != WIRE_ROLE_ADMIN &&
             json_object_get(params, row->name)) {
-            g_autofree char *call = name_call(method);
+            g_autofree char *call = describe_call(method);
             return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, row->name,
                                    "%s with %s needs the role admin, %s is %s", call, row->name,
                                    identity->user, wire_role_name(identity->role));
@@ -79,8 +79,8 @@ static gboolean may_give(const Session *session, const WireMethod *method, const
 
 /* Rate-limits changes to the store. Peers are exempt: they act only on a user's request at
  * their own node. */
-static gboolean may_change_again(const Session *session, const WireMethod *method,
-                                 GError **error)
+static gboolean check_change_rate(const Session *session, const WireMethod *method,
+                                  GError **error)
 {
     const AgentConfig *config = session->table->agent->config;
     const RateLimit limit = {config->session_changes, config->session_changes_at_once};
@@ -139,11 +139,11 @@ void session_serve(Session *session, const WireMessage *message)
             ? pool_roles_find(request)
             : NULL;
     if ((!pool && !may_call(session, request, &error)) ||
-        !may_give(session, method, message->params, &error) ||
+        !may_pass_params(session, method, message->params, &error) ||
         !wire_method_check(method, message->params, &error) ||
         (pool && !pool_roles_confine(request, pool, &error)) ||
-        !request_is_known(request->agent, method, &error) ||
-        !may_change_again(session, method, &error)) {
+        !request_check_store_ready(request->agent, method, &error) ||
+        !check_change_rate(session, method, &error)) {
         request_fail(request, error);
         return;
     }

@@ -107,7 +107,7 @@ static void on_closed(const GError *error, gpointer user)
 /* ---- session limits ---- */
 
 /* Counts the sessions of root, or of all other users together. */
-static guint places_taken(const SessionTable *table, gboolean root)
+static guint count_sessions(const SessionTable *table, gboolean root)
 {
     guint count = 0;
     for (guint i = 0; i < table->sessions->len; i++)
@@ -115,7 +115,7 @@ static guint places_taken(const SessionTable *table, gboolean root)
     return count;
 }
 
-static guint sessions_of(const SessionTable *table, uid_t uid)
+static guint count_user_sessions(const SessionTable *table, uid_t uid)
 {
     guint count = 0;
     for (guint i = 0; i < table->sessions->len; i++)
@@ -125,7 +125,7 @@ static guint sessions_of(const SessionTable *table, uid_t uid)
 
 /* Picks a session to evict: the oldest without a successful hello, of the user who has the most
  * such sessions. Returns NULL unless that user has more of them than the newcomer would. */
-static Session *find_displaced(const SessionTable *table, uid_t newcomer)
+static Session *find_session_to_evict(const SessionTable *table, uid_t newcomer)
 {
     g_autoptr(GHashTable) counts = g_hash_table_new(NULL, NULL);
     Session *found = NULL;
@@ -147,7 +147,7 @@ static Session *find_displaced(const SessionTable *table, uid_t newcomer)
     return most > own ? found : NULL;
 }
 
-static void displace(Session *session)
+static void evict_session(Session *session)
 {
     GError *error = NULL;
     wire_error_set(&error, WIRE_ERROR_LIMIT,
@@ -158,19 +158,19 @@ static void displace(Session *session)
     session_end(session);
 }
 
-static gboolean make_room(const SessionTable *table, uid_t uid, GError **error)
+static gboolean reserve_session_slot(const SessionTable *table, uid_t uid, GError **error)
 {
     const AgentConfig *config = table->agent->config;
-    if (uid != 0 && sessions_of(table, uid) >= config->session_max_per_user)
+    if (uid != 0 && count_user_sessions(table, uid) >= config->session_max_per_user)
         return wire_fail(error, WIRE_ERROR_LIMIT,
                          "this user has %u sessions open on %s, which is the limit "
                          "(sessions.max_per_user)",
                          config->session_max_per_user, table->agent->node);
-    if (places_taken(table, uid == 0) < config->session_max)
+    if (count_sessions(table, uid == 0) < config->session_max)
         return TRUE;
-    Session *displaced = uid == 0 ? NULL : find_displaced(table, uid);
+    Session *displaced = uid == 0 ? NULL : find_session_to_evict(table, uid);
     if (displaced) {
-        displace(displaced);
+        evict_session(displaced);
         return TRUE;
     }
     return wire_fail(error, WIRE_ERROR_LIMIT,
@@ -179,7 +179,7 @@ static gboolean make_room(const SessionTable *table, uid_t uid, GError **error)
 }
 
 /* Sends the error and closes the connection. The short message fits any socket buffer. */
-static void turn_away(int descriptor, GError *error)
+static void reject_connection(int descriptor, GError *error)
 {
     char *line = wire_message_failure(0, error);
     struct iovec parts[] = {{line, strlen(line)}, {(char[]){'\n'}, 1}};
@@ -200,8 +200,8 @@ void session_table_accept(SessionTable *table, int descriptor)
         close(descriptor);
         return;
     }
-    if (!make_room(table, uid, &error)) {
-        turn_away(descriptor, error);
+    if (!reserve_session_slot(table, uid, &error)) {
+        reject_connection(descriptor, error);
         return;
     }
     Session *session = g_new0(Session, 1);

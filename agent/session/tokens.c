@@ -66,7 +66,7 @@ static json_t *read_token(const Store *store, const char *path)
 }
 
 /* The mark includes the role, so that a role change ends the token's open sessions. */
-static char *make_mark(const char *path, const json_t *token)
+static char *make_token_fingerprint(const char *path, const json_t *token)
 {
     return g_strdup_printf("%s/%s-%s", path, wire_get_string(token, "hash", ""),
                            wire_get_string(token, "role", ""));
@@ -88,14 +88,14 @@ char *tokens_find(const Store *store, const char *shown, char **user, WireRole *
         !wire_role_from_name(wire_get_string(token, "role", ""), role))
         return NULL;
     *user = g_steal_pointer(&id);
-    return make_mark(path, token);
+    return make_token_fingerprint(path, token);
 }
 
-gboolean tokens_hold(const Store *store, const char *mark)
+gboolean tokens_is_valid(const Store *store, const char *mark)
 {
     g_autofree char *path = g_path_get_dirname(mark);
     g_autoptr(json_t) token = read_token(store, path);
-    g_autofree char *present = token ? make_mark(path, token) : NULL;
+    g_autofree char *present = token ? make_token_fingerprint(path, token) : NULL;
     return g_strcmp0(mark, present) == 0;
 }
 
@@ -208,7 +208,7 @@ static StoreTransaction *build_removal(const Store *store, const char *path)
 {
     StoreTransaction *transaction = document_replace(store, path, NULL);
     store_each(store, FOLDER, remove_child, &(Removal){store, transaction, path, 0});
-    roles_note_revocation(transaction);
+    roles_record_revocation(transaction);
     return transaction;
 }
 
@@ -218,7 +218,7 @@ static gboolean count_one(const StoreDocument *document, gpointer count)
     return TRUE;
 }
 
-static gboolean has_room(const Store *store, const Change *change, GError **error)
+static gboolean is_below_token_limit(const Store *store, const Change *change, GError **error)
 {
     g_autofree char *folder = g_path_get_dirname(change->path);
     guint count = 0;
@@ -252,7 +252,7 @@ static StoreTransaction *build(const Store *store, gpointer user, GError **error
             change->path + strlen(FOLDER "/"));
     if (!change->secret)
         return build_removal(store, change->path);
-    if (!has_room(store, change, error))
+    if (!is_below_token_limit(store, change, error))
         return NULL;
     gint64 days = change->token.days;
     g_autofree char *hash =

@@ -23,7 +23,7 @@
 char *tokens_find(const Store *store, const char *shown, char **user, WireRole *role);
 /* Returns TRUE if the token with this mark is still valid. A new token with the same name does
  * not match. */
-gboolean tokens_hold(const Store *store, const char *mark);
+gboolean tokens_is_valid(const Store *store, const char *mark);
 /* Returns the hash part of a mark. The caller frees it. */
 char *tokens_hash_of(const char *mark);
 /* Returns a new object that maps each token's hash to its user. */

@@ -35,14 +35,14 @@ typedef struct {
     char *name;
     int pidfd;
     gint64 since; /* monotonic microseconds */
-} Stuck;
+} StuckHelper;
 
 G_LOCK_DEFINE_STATIC(stuck);
 static GPtrArray *stuck;
 
-static void stuck_free(gpointer data)
+static void stuck_helper_free(gpointer data)
 {
-    Stuck *one = data;
+    StuckHelper *one = data;
     (void)waitid(P_PIDFD, (id_t)one->pidfd, &(siginfo_t){0}, WEXITED | WNOHANG);
     (void)close(one->pidfd);
     g_free(one->name);
@@ -50,12 +50,12 @@ static void stuck_free(gpointer data)
 }
 
 /* Returns for how many seconds a helper has been stuck on that storage, or 0 if none is. */
-static double silence_of(const char *name)
+static double stuck_seconds(const char *name)
 {
     double longest = 0;
     G_LOCK(stuck);
     for (guint i = stuck ? stuck->len : 0; i > 0; i--) {
-        const Stuck *one = stuck->pdata[i - 1];
+        const StuckHelper *one = stuck->pdata[i - 1];
         struct pollfd end = {.fd = one->pidfd, .events = POLLIN};
         if (poll(&end, 1, 0) > 0)
             g_ptr_array_remove_index_fast(stuck, i - 1);
@@ -70,9 +70,9 @@ static double silence_of(const char *name)
 /* A helper process that answers queries one at a time. */
 typedef struct {
     int question, answer, pidfd;
-} Asker;
+} Helper;
 
-static void asker_end(Asker *asker)
+static void helper_end(Helper *asker)
 {
     /* The helper exits at the end of its input. */
     (void)close(asker->question);
@@ -86,17 +86,17 @@ static void asker_end(Asker *asker)
 
 /* Kills and abandons the helper. One that is blocked in the kernel dies only when its storage
  * responds. */
-static void asker_leave(Asker *asker, const char *name, gint64 since)
+static void helper_abandon(Helper *asker, const char *name, gint64 since)
 {
     (void)syscall(SYS_pidfd_send_signal, asker->pidfd, SIGKILL, NULL, 0);
     (void)close(asker->question);
     (void)close(asker->answer);
-    Stuck *one = g_new(Stuck, 1);
-    *one = (Stuck){g_strdup(name), asker->pidfd, since};
+    StuckHelper *one = g_new(StuckHelper, 1);
+    *one = (StuckHelper){g_strdup(name), asker->pidfd, since};
     g_free(asker);
     G_LOCK(stuck);
     if (!stuck)
-        stuck = g_ptr_array_new_with_free_func(stuck_free);
+        stuck = g_ptr_array_new_with_free_func(stuck_helper_free);
     g_ptr_array_add(stuck, one);
     G_UNLOCK(stuck);
 }
@@ -107,12 +107,12 @@ static void close_file(int file)
         (void)close(file);
 }
 
-static Asker *asker_start(const char *name, GError **error)
+static Helper *helper_start(const char *name, GError **error)
 {
     static const char *const words[] = {"gantryd", "storage", NULL};
     int to[2] = {-1, -1}, from[2] = {-1, -1};
     int complaints = open("/dev/null", O_WRONLY | O_CLOEXEC);
-    Asker *asker = g_new0(Asker, 1);
+    Helper *asker = g_new0(Helper, 1);
     gboolean good = complaints >= 0 && pipe2(to, O_CLOEXEC) == 0 && pipe2(from, O_CLOEXEC) == 0;
     if (!good)
         wire_error_set(error, WIRE_ERROR_FAILED, "cannot query storage %s: %s", name,
@@ -139,23 +139,23 @@ static Asker *asker_start(const char *name, GError **error)
  * caller that finds it busy waits briefly, since a healthy storage answers quickly. */
 static GMutex lending;
 static GCond returned;
-static Asker *idle;
+static Helper *idle;
 static guint lent;
 
-static Asker *asker_take(void)
+static Helper *helper_acquire(void)
 {
     gint64 end = g_get_monotonic_time() + (gint64)WAIT_MS * 1000;
     g_mutex_lock(&lending);
     while (!idle && lent > 0 && g_cond_wait_until(&returned, &lending, end))
         ;
-    Asker *asker = g_steal_pointer(&idle);
+    Helper *asker = g_steal_pointer(&idle);
     lent++;
     g_mutex_unlock(&lending);
     return asker;
 }
 
 /* asker is a reusable helper, or NULL if there is none to return. */
-static void asker_return(Asker *asker)
+static void helper_release(Helper *asker)
 {
     g_mutex_lock(&lending);
     lent--;
@@ -164,13 +164,13 @@ static void asker_return(Asker *asker)
     g_cond_signal(&returned);
     g_mutex_unlock(&lending);
     if (asker)
-        asker_end(asker);
+        helper_end(asker);
 }
 
 /* The helper reads the whole query before accessing any storage, so this write cannot block on
  * one. */
-static gboolean write_question(const Asker *asker, const char *act, const char *name,
-                               const json_t *catalog)
+static gboolean write_request(const Helper *asker, const char *act, const char *name,
+                              const json_t *catalog)
 {
     g_autoptr(json_t) question =
         json_pack("{s:s,s:s,s:O}", "act", act, "name", name, "catalog", catalog);
@@ -180,7 +180,7 @@ static gboolean write_question(const Asker *asker, const char *act, const char *
 typedef enum { ANSWERED, HUNG_UP, SILENT } Answer;
 
 /* Reads one line, without the newline. */
-static Answer read_answer(const Asker *asker, guint seconds, GString *text)
+static Answer read_answer(const Helper *asker, guint seconds, GString *text)
 {
     gint64 end = g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC;
     g_autofree char *piece = g_malloc(PIECE);
@@ -202,7 +202,7 @@ static Answer read_answer(const Asker *asker, guint seconds, GString *text)
     }
 }
 
-static json_t *take_answer(const char *name, const GString *text, GError **error)
+static json_t *parse_answer(const char *name, const GString *text, GError **error)
 {
     g_autoptr(WireMessage) message = wire_message_parse(text->str, text->len, NULL);
     if (message && message->kind == WIRE_RESPONSE)
@@ -216,16 +216,16 @@ static json_t *take_answer(const char *name, const GString *text, GError **error
 }
 
 /* Sends the query. If the idle helper has been killed in the meantime, starts a new one. */
-static Answer ask(Asker **asker, const char *act, const char *name, const json_t *catalog,
-                  guint seconds, GString *text, GError **error)
+static Answer query_helper(Helper **asker, const char *act, const char *name,
+                           const json_t *catalog, guint seconds, GString *text, GError **error)
 {
-    Answer answer = *asker && write_question(*asker, act, name, catalog)
+    Answer answer = *asker && write_request(*asker, act, name, catalog)
                         ? read_answer(*asker, seconds, text)
                         : HUNG_UP;
     if (answer != HUNG_UP)
         return answer;
-    g_clear_pointer(asker, asker_end);
-    *asker = asker_start(name, error);
+    g_clear_pointer(asker, helper_end);
+    *asker = helper_start(name, error);
     if (!*asker)
         return HUNG_UP;
     /* The storage timeout starts only after the helper's greeting. Otherwise a node that is
@@ -233,10 +233,10 @@ static Answer ask(Asker **asker, const char *act, const char *name, const json_t
      * dead. */
     answer = read_answer(*asker, START_SECONDS, text);
     if (answer == ANSWERED)
-        answer = write_question(*asker, act, name, catalog) ? read_answer(*asker, seconds, text)
-                                                            : HUNG_UP;
+        answer = write_request(*asker, act, name, catalog) ? read_answer(*asker, seconds, text)
+                                                           : HUNG_UP;
     if (answer == HUNG_UP) {
-        g_clear_pointer(asker, asker_end);
+        g_clear_pointer(asker, helper_end);
         wire_error_set(error, WIRE_ERROR_FAILED, "the process that queried storage %s has died",
                        name);
     }
@@ -246,19 +246,19 @@ static Answer ask(Asker **asker, const char *act, const char *name, const json_t
 json_t *storage_ask(const char *act, const char *name, const json_t *catalog, guint seconds,
                     GError **error)
 {
-    double silent = silence_of(name);
+    double silent = stuck_seconds(name);
     if (silent > 0)
         return wire_fail_null(error, WIRE_ERROR_TIMEOUT, SILENCE, name, silent);
     g_autoptr(GString) text = g_string_new(NULL);
     gint64 began = g_get_monotonic_time();
-    Asker *asker = asker_take();
-    Answer answer = ask(&asker, act, name, catalog, seconds, text, error);
+    Helper *asker = helper_acquire();
+    Answer answer = query_helper(&asker, act, name, catalog, seconds, text, error);
     if (answer == SILENT) {
-        asker_leave(g_steal_pointer(&asker), name, began);
+        helper_abandon(g_steal_pointer(&asker), name, began);
         wire_error_set(error, WIRE_ERROR_TIMEOUT, SILENCE, name, (double)seconds);
     }
-    asker_return(asker);
-    return answer == ANSWERED ? take_answer(name, text, error) : NULL;
+    helper_release(asker);
+    return answer == ANSWERED ? parse_answer(name, text, error) : NULL;
 }
 
 /* ---- in the helper process ---- */
@@ -276,8 +276,8 @@ static char *read_marker(const StorageDriver *driver, const StoragePlace *place)
 /* Creates the snippets folder. Snippets cannot be uploaded: users and Terraform write them over
  * SSH into a folder that Proxmox creates. Only storages with explicit content types get it, so
  * that others stay empty. Failure on a read-only storage is ignored. */
-static void offer_snippets(const json_t *document, const StorageDriver *driver,
-                           const StoragePlace *place)
+static void create_snippets_folder(const json_t *document, const StorageDriver *driver,
+                                   const StoragePlace *place)
 {
     if (!json_object_get(document, "content") ||
         !storage_holds(document, driver, STORAGE_IMPORT))
@@ -297,7 +297,7 @@ static json_t *measure(const json_t *catalog, const char *name, GError **error)
         !driver->measure(&place, &room, error))
         return NULL;
     storage_mount_record(&place);
-    offer_snippets(json_object_get(catalog, name), driver, &place);
+    create_snippets_folder(json_object_get(catalog, name), driver, &place);
     g_autofree char *filesystem = room.filesystem, *marker = read_marker(driver, &place);
     double used = (double)room.used / (double)MAX(room.total, 1);
     double fullness = driver->thin ? MAX(room.fullness, used) : 0;
@@ -357,7 +357,7 @@ json_t *storage_listing_json(const StorageListing *listing)
             json_pack("{s:o,s:o,s:I,s:I,s:o,s:o,s:b,s:b,s:I}", "name",
                       wire_string(volume->name), "format", wire_string(volume->format), "size",
                       (json_int_t)volume->size, "allocation", (json_int_t)volume->allocation,
-                      "modified", figure_known(volume->modified), "backing",
+                      "modified", figure_nonzero_or_null(volume->modified), "backing",
                       wire_string(volume->backing), "damaged", volume->damaged, "encrypted",
                       volume->encrypted, "file_size", (json_int_t)volume->file_size));
     return json_pack("{s:o,s:b}", "volumes", volumes, "more", listing->more);
@@ -400,7 +400,7 @@ static json_t *read_smart(const json_t *question, const char *name, GError **err
     return disk_smart_read(wire_get_string(question, "disk", ""));
 }
 
-static json_t *leave_storage(const json_t *catalog, const char *name, GError **error)
+static json_t *deactivate_storage(const json_t *catalog, const char *name, GError **error)
 {
     StoragePlace place = {0};
     const StorageDriver *driver = storage_place_find(catalog, name, &place, error);
@@ -413,13 +413,17 @@ static json_t *leave_storage(const json_t *catalog, const char *name, GError **e
 static const struct {
     const char *name;
     json_t *(*run)(const json_t *catalog, const char *name, GError **error);
-} acts[] = {{"leave", leave_storage}, {"measure", measure},
-            {"prepare", prepare},     {"add", add},
-            {"list", list},           {"scan", scan},
-            {"media", list_media},    {"disks", survey_disks},
+} acts[] = {{"leave", deactivate_storage},
+            {"measure", measure},
+            {"prepare", prepare},
+            {"add", add},
+            {"list", list},
+            {"scan", scan},
+            {"media", list_media},
+            {"disks", survey_disks},
             {"smart", read_smart}};
 
-static char *answer_question(const json_t *question)
+static char *handle_request(const json_t *question)
 {
     g_autoptr(GError) error = NULL;
     const char *word = wire_get_string(question, "act", "");
@@ -443,7 +447,7 @@ int storage_ask_main(int argc, char **argv)
         g_autoptr(json_t) question = json_loadf(stdin, JSON_DISABLE_EOF_CHECK, NULL);
         if (!question)
             return 0;
-        char *line = answer_question(question);
+        char *line = handle_request(question);
         gboolean told = puts(line) >= 0 && fflush(stdout) == 0;
         free(line);
         if (!told)

@@ -21,11 +21,11 @@ gboolean storage_catalog_has_node(const json_t *document, const char *name)
 typedef struct {
     const Agent *agent;
     json_t *catalog;
-} Reading;
+} CatalogScan;
 
 static gboolean add_document(const StoreDocument *document, gpointer user)
 {
-    const Reading *reading = user;
+    const CatalogScan *reading = user;
     g_autoptr(json_t) storage = document_parse(document->content);
     if (storage && storage_catalog_has_node(storage, reading->agent->node))
         json_object_set(reading->catalog, document->path + strlen(STORAGE_CATALOG_PATH "/"),
@@ -44,7 +44,7 @@ json_t *storage_catalog_documents(const Agent *agent)
     }
     if (agent->store)
         store_each(agent->store, STORAGE_CATALOG_PATH, add_document,
-                   &(Reading){agent, catalog});
+                   &(CatalogScan){agent, catalog});
     if (agent->storages)
         storage_table_add_held(agent->storages, catalog);
     return catalog;
@@ -76,7 +76,7 @@ json_t *storage_catalog(const Agent *agent)
     g_autoptr(json_t) documents = storage_catalog_documents(agent);
     json_t *catalog = json_object();
     JSON_MEMBERS (name, document, documents) {
-        const char *trouble = storage_table_trouble(agent->storages, name);
+        const char *trouble = storage_table_error(agent->storages, name);
         json_t *copy = json_copy(document);
         if (trouble)
             json_object_set_new(copy, "trouble", json_string(trouble));

@@ -37,7 +37,7 @@ static gboolean moves(const json_t *old, const json_t *new)
 
 /* Returns whether any value or word in a guest's definition, XML or not, names a volume of the
  * storage. */
-static gboolean names_volume(const Change *change, const StoreDocument *definition)
+static gboolean references_volume(const Change *change, const StoreDocument *definition)
 {
     static const char *const separators[] = {"'\"<>:\n", "'\"<>:\n= \t"};
     g_autoptr(GBytes) bytes = store_content_bytes(definition->content);
@@ -63,7 +63,7 @@ static gboolean check_guest(const StoreDocument *document, gpointer user)
     const char *node = wire_get_string(guest, "node", "");
     if (storage_catalog_has_node(change->old, node) &&
         (change->moves || !storage_catalog_has_node(change->new, node)) &&
-        names_volume(change, document) && change->count++ < NAMED_MAX)
+        references_volume(change, document) && change->count++ < NAMED_MAX)
         g_string_append_printf(change->names, "%s%s", change->names->len ? ", " : "",
                                wire_get_string(guest, "name", "?"));
     return TRUE;
@@ -164,7 +164,7 @@ typedef struct {
     char *prefix, *found;
 } BaseSearch;
 
-static gboolean find_based(const StoreDocument *document, gpointer user)
+static gboolean find_dependent_storage(const StoreDocument *document, gpointer user)
 {
     BaseSearch *search = user;
     g_autoptr(json_t) storage = document_parse(document->content);
@@ -178,7 +178,7 @@ gboolean storage_change_check_removal(const Store *store, const char *name, GErr
 {
     g_autofree char *prefix = g_strconcat(name, ":", NULL);
     BaseSearch search = {prefix, NULL};
-    store_each(store, STORAGE_CATALOG_PATH, find_based, &search);
+    store_each(store, STORAGE_CATALOG_PATH, find_dependent_storage, &search);
     g_autofree char *based = search.found;
     return !based ||
            wire_fail(error, WIRE_ERROR_BUSY,

@@ -11,7 +11,7 @@ enum {
     FAR = 100 * DAY
 };
 
-gint64 storage_fill_left(StorageFill *fill, double fullness, gint64 now)
+gint64 storage_fill_seconds_left(StorageFill *fill, double fullness, gint64 now)
 {
     if (fill->newer.time == 0 || now - fill->newer.time >= APART) {
         fill->older = fill->newer;
@@ -26,7 +26,7 @@ gint64 storage_fill_left(StorageFill *fill, double fullness, gint64 now)
     return left < FAR ? MAX((gint64)left, 1) : 0;
 }
 
-static char *words_of(gint64 left)
+static char *format_time_left(gint64 left)
 {
     if (left == 0)
         return g_strdup("");
@@ -42,8 +42,8 @@ void storage_fill_check(StorageFill *fill, AlarmTable *alarms, const char *node,
 {
     g_autofree char *key = g_strdup_printf("full/%s", name);
     double percent = 100 * fullness;
-    g_autofree char *left =
-        words_of(storage_fill_left(fill, fullness, g_get_real_time() / G_USEC_PER_SEC));
+    g_autofree char *left = format_time_left(
+        storage_fill_seconds_left(fill, fullness, g_get_real_time() / G_USEC_PER_SEC));
     if (percent >= RAISE)
         alarms_raise(alarms, percent >= RAISE_ERROR ? EVENT_ERROR : EVENT_WARNING, key, name,
                      "storage %s on %s is %.0f%% full%s: guests stop when it fills up; delete "

@@ -29,15 +29,15 @@ enum {
 
 /* Returns the file name in the URL; the caller frees it. Some servers put it in the query
  * string. */
-static char *file_of(const char *url)
+static char *url_file_name(const char *url)
 {
     g_autofree char *path = image_name_of_url(url);
     return g_path_get_basename(image_name_kind(path, NULL) ? path : url);
 }
 
-static ImageKind kind_at(const char *url)
+static ImageKind image_kind_of_url(const char *url)
 {
-    g_autofree char *file = file_of(url);
+    g_autofree char *file = url_file_name(url);
     return image_name_kind(file, NULL);
 }
 
@@ -54,14 +54,14 @@ static gboolean refuse_name(const char *field, const char *name, GError **error)
         name);
 }
 
-static bool is_address(const char *text)
+static bool is_url(const char *text)
 {
     return g_str_has_prefix(text, "https://") || g_str_has_prefix(text, "http://");
 }
 
-static bool is_image_address(const char *text)
+static bool is_image_url(const char *text)
 {
-    return is_address(text) && kind_at(text) != IMAGE_UNKNOWN;
+    return is_url(text) && image_kind_of_url(text) != IMAGE_UNKNOWN;
 }
 
 static bool is_cpu_level(const char *text)
@@ -82,9 +82,9 @@ static const ConfEntry image_entries[] = {
     {"name", CONF_STRING, .required = true, .max = 64, .check = conf_check_name,
      .expected = "a name of letters, digits, dot, dash and underscore"},
     {"about", CONF_STRING, .max = 256},
-    {"url", CONF_STRING, .required = true, .check = is_image_address, .max = 2048,
+    {"url", CONF_STRING, .required = true, .check = is_image_url, .max = 2048,
      .expected = "an address (https://...) that ends in " IMAGE_NAME_ENDINGS},
-    {"checksums", CONF_STRING, .check = is_address, ADDRESS},
+    {"checksums", CONF_STRING, .check = is_url, ADDRESS},
     {"checksum", CONF_STRING, .min = 64, .max = 256},
     {"cpu", CONF_STRING, .max = 16, .check = is_cpu_level,
      .expected = "x86-64-v2, x86-64-v2-AES, x86-64-v3 or x86-64-v4"},
@@ -106,8 +106,8 @@ static void add_image(json_t *images, const ConfNode *node)
         json_pack("{s:s,s:s?,s:s,s:s?,s:s?,s:s,s:s*,s:s*}", "name", conf_string(node, "name"),
                   "about", conf_string(node, "about"), "url", url, "checksums",
                   conf_string(node, "checksums"), "checksum", conf_string(node, "checksum"),
-                  "content", storage_content_name(media_kinds[kind_at(url)].content), "cpu",
-                  conf_string(node, "cpu"), "shell", conf_string(node, "shell")));
+                  "content", storage_content_name(media_kinds[image_kind_of_url(url)].content),
+                  "cpu", conf_string(node, "cpu"), "shell", conf_string(node, "shell")));
 }
 
 static gboolean read_list(const char *path, json_t *images, GError **error)
@@ -165,7 +165,7 @@ void images_serve(Request *request)
                                                         .deadline = DEADLINE,
                                                         .run = run_list,
                                                         .free_result = wire_json_free,
-                                                        .done = request_on_worked,
+                                                        .done = request_on_worker_done,
                                                         .user = request});
 }
 
@@ -183,8 +183,8 @@ static json_t *find_image(const ImageGetParams *params, GError **error)
     const char *name = params->image;
     if (params->url)
         return json_pack("{s:s,s:s*}", "url", params->url,
-                         params->checksum && is_address(params->checksum) ? "checksums"
-                                                                          : "checksum",
+                         params->checksum && is_url(params->checksum) ? "checksums"
+                                                                      : "checksum",
                          params->checksum);
     g_autoptr(json_t) images = images_read(error);
     JSON_EACH (image, images)
@@ -210,10 +210,10 @@ static gboolean refuse_unchecked(GError **error)
 static gboolean check_image(const ImageGetParams *params, const json_t *image, GError **error)
 {
     const char *url = wire_get_string(image, "url", "");
-    if (!is_address(url))
+    if (!is_url(url))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "url",
                                "the URL must begin with https:// or http://");
-    if (!kind_at(url) && !image_name_kind(params->image, NULL))
+    if (!image_kind_of_url(url) && !image_name_kind(params->image, NULL))
         return refuse_name("url", url, error);
     return field(image, "checksum") || field(image, "checksums") || params->unchecked ||
            refuse_unchecked(error);
@@ -253,7 +253,7 @@ gboolean images_place(const json_t *catalog, const char *storage, const char *gi
     return TRUE;
 }
 
-static gboolean cannot_write(const char *path, GError **error)
+static gboolean fail_write(const char *path, GError **error)
 {
     return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be written: %s", path,
                      g_strerror(errno));
@@ -278,7 +278,7 @@ static gboolean unpack(const StoragePlace *place, const char *packed, int file,
                        const char *path, const Job *job, GError **error)
 {
     if (ftruncate(file, 0) < 0)
-        return cannot_write(path, error);
+        return fail_write(path, error);
     int source = open(packed, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     if (source < 0)
         return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be read: %s", packed,
@@ -291,12 +291,12 @@ static gboolean unpack(const StoragePlace *place, const char *packed, int file,
         gssize got = read_unpacked(input, piece, error);
         if (got <= 0)
             return got == 0 && ((ftruncate(file, done) == 0 && fchmod(file, 0644) == 0) ||
-                                cannot_write(path, error));
+                                fail_write(path, error));
         if (*piece || memcmp(piece, piece + 1, (size_t)got - 1) != 0) {
             if (!storage_files_has_room(place, &(VolumeSpec){.size = SPARE}, error))
                 return FALSE;
             if (!io_write_all_at(file, piece, (size_t)got, done))
-                return cannot_write(path, error);
+                return fail_write(path, error);
         }
         done += got;
         job_progress(job, import_input_percent(input), "unpacking it");
@@ -307,8 +307,8 @@ static gboolean unpack(const StoragePlace *place, const char *packed, int file,
 /* Both temporary files have hidden names, and the lock on the unpacked one covers both: another
  * node may download the same file to a shared storage. A killed task may have left them
  * behind. */
-static gboolean download_packed(const StoragePlace *place, const StorageDownload *download,
-                                const char *path, const Job *job, GError **error)
+static gboolean download_compressed(const StoragePlace *place, const StorageDownload *download,
+                                    const char *path, const Job *job, GError **error)
 {
     g_autofree char *part = storage_files_temporary(path);
     g_autofree char *packed = g_strconcat(part, ".packed", NULL);
@@ -340,9 +340,10 @@ static gboolean get_image(const TaskRequest *request, const ImageGetParams *para
         return FALSE;
     const char *url = field(image, "url");
     g_autofree char *volume = NULL, *path = NULL;
-    g_autofree char *file = file_of(url), *name = image_name_kind(params->image, NULL)
-                                                      ? g_strdup(params->image)
-                                                      : image_name_clean(params->image, file);
+    g_autofree char *file = url_file_name(url),
+                    *name = image_name_kind(params->image, NULL)
+                                ? g_strdup(params->image)
+                                : image_name_clean(params->image, file);
     if (!images_place(json_object_get(request->settings, "storages"), params->storage, name,
                       params->keep_case, &place, &volume, &path, error))
         return FALSE;
@@ -353,8 +354,8 @@ static gboolean get_image(const TaskRequest *request, const ImageGetParams *para
                                       .weak = params->unchecked,
                                       .insecure = params->insecure,
                                       .reuse = params->reuse};
-    if (!(params->unpack ? download_packed : storage_download)(&place, &download, path, job,
-                                                               error))
+    if (!(params->unpack ? download_compressed : storage_download)(&place, &download, path, job,
+                                                                   error))
         return FALSE;
     *result = json_pack("{s:o}", "volume", json_sprintf("%s:%s", place.name, volume));
     return TRUE;

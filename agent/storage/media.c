@@ -17,7 +17,7 @@
 
 enum { LAYERS_MAX = 64 };
 
-static gboolean takes_new(const StorageDriver *driver, GError **error)
+static gboolean can_create_volumes(const StorageDriver *driver, GError **error)
 {
     return storage_driver_permits(driver, driver->abilities[0].format, STORAGE_CAN_CREATE,
                                   FALSE, error);
@@ -30,7 +30,7 @@ const StorageDriver *guest_volumes_place(const json_t *catalog, const char *name
     if (name) {
         const StorageDriver *driver = storage_place_find(catalog, name, place, error);
         if (!driver || !storage_driver_holds(driver, content, "storage", error) ||
-            !takes_new(driver, error))
+            !can_create_volumes(driver, error))
             return NULL;
         if (storage_holds(json_object_get(catalog, name), driver, content))
             return driver;
@@ -42,7 +42,7 @@ const StorageDriver *guest_volumes_place(const json_t *catalog, const char *name
     g_autoptr(GPtrArray) names = storage_names(catalog);
     for (guint i = 0; i < names->len; i++) {
         const StorageDriver *driver = storage_place_find(catalog, names->pdata[i], place, NULL);
-        if (driver && takes_new(driver, NULL) &&
+        if (driver && can_create_volumes(driver, NULL) &&
             storage_holds(json_object_get(catalog, names->pdata[i]), driver, content) &&
             driver->activate(place, NULL))
             return driver;
@@ -89,7 +89,7 @@ static gboolean read_image(const char *path, StorageImage *image, const char **p
     return TRUE;
 }
 
-static const char *judge_cd(const StorageImage *image)
+static const char *cd_problem(const StorageImage *image)
 {
     return image->damaged     ? "its header is damaged"
            : image->dependent ? STORAGE_IMAGE_DEPENDENT
@@ -97,7 +97,7 @@ static const char *judge_cd(const StorageImage *image)
                            : NULL;
 }
 
-static const char *judge_template(const StorageImage *image)
+static const char *template_problem(const StorageImage *image)
 {
     return image->packed || g_str_equal(image->format, "raw") ? NULL
            : g_str_equal(image->format, "iso")
@@ -113,14 +113,14 @@ static gboolean probe(StorageAddress *address, StorageContent content, GError **
         return FALSE;
     address->format = g_str_equal(image.format, "qcow2") ? STORAGE_QCOW2 : STORAGE_RAW;
     if (!why && content != STORAGE_IMPORT)
-        why = content == STORAGE_ISO ? judge_cd(&image) : judge_template(&image);
+        why = content == STORAGE_ISO ? cd_problem(&image) : template_problem(&image);
     return !why || wire_fail(error, WIRE_ERROR_PARAMS, refusal, address->path, why);
 }
 
 /* Returns whether text refers to the volume. "import/debian-13.qcow2" matches its full name and
  * its base name, with or without the extension; an upload also matches its original file
  * name. */
-static gboolean is_meant(const char *volume, const char *text, StorageContent content)
+static gboolean volume_matches(const char *volume, const char *text, StorageContent content)
 {
     const char *slash = strrchr(volume, '/'), *last = slash ? slash + 1 : volume;
     size_t stem;
@@ -153,7 +153,7 @@ static void search_storage(Search *search, const StorageDriver *driver,
         return;
     PTR_EACH (const StorageVolume, volume, listing.volumes) {
         g_auto(StorageAddress) at = {0};
-        if (!is_meant(volume->name, search->text, search->content) ||
+        if (!volume_matches(volume->name, search->text, search->content) ||
             !driver->locate(place, volume->name, &at, NULL) || at.format == STORAGE_TREE)
             continue;
         search->several |= search->found != NULL;
@@ -303,7 +303,7 @@ static gboolean locate_disk(const StorageDriver *driver, const StoragePlace *pla
 
 /* Probes the content only if the name does not show the format, since a guest can write any
  * header into a raw disk. For the same reason a probed file must not depend on another. */
-gboolean guest_volumes_settle_format(StorageAddress *address, GError **error)
+gboolean guest_volumes_detect_format(StorageAddress *address, GError **error)
 {
     StorageImage image = {.format = "raw"};
     if (address->format != STORAGE_RAW || !volume_name_folder(address->path) ||
@@ -344,7 +344,7 @@ gboolean guest_volumes_find_disk(const json_t *catalog, const char *text,
         !locate_disk(driver, &place, volume, &found, error) ||
         !storage_device_take(found.path, error) ||
         (found.kind == STORAGE_AT_FILE && found.format != STORAGE_TREE &&
-         (!guest_volumes_settle_format(&found, error) ||
+         (!guest_volumes_detect_format(&found, error) ||
           !check_layers(catalog, &place, found.path, error))))
         return FALSE;
     if (found.kind == STORAGE_AT_FILE && volume_name_folder(found.path))

@@ -44,4 +44,4 @@ gboolean guest_volumes_find(const json_t *catalog, const char *text, StorageCont
 /* Detects and sets the format of a disk in a VM's directory, since a script may have given it
  * any name. Returns FALSE, leaving the format unchanged, if it is neither raw nor qcow2, or
  * depends on another file. */
-gboolean guest_volumes_settle_format(StorageAddress *address, GError **error);
+gboolean guest_volumes_detect_format(StorageAddress *address, GError **error);

@@ -22,7 +22,7 @@ enum { SCAN_SECONDS = 20, SCAN_DEADLINE = 25000 /* ms */ };
 /* Covers waiting for a lock and creating a volume group. */
 enum { SET_UP_SECONDS = 50 };
 
-static const char *asked(const Request *request)
+static const char *requested_storage(const Request *request)
 {
     return storage_show_params(request->params).storage;
 }
@@ -40,7 +40,7 @@ static void serve_kinds(Request *request)
 
 static void serve_show(Request *request)
 {
-    storage_table_show(request->agent->storages, asked(request), request);
+    storage_table_show(request->agent->storages, requested_storage(request), request);
 }
 
 /* ---- scanning ---- */
@@ -65,7 +65,7 @@ static void serve_scan(Request *request)
                                                         .data = json_incref(request->params),
                                                         .free_data = wire_json_free,
                                                         .free_result = wire_json_free,
-                                                        .done = request_on_worked,
+                                                        .done = request_on_worker_done,
                                                         .user = request});
 }
 
@@ -117,8 +117,9 @@ static json_t *read_document(const Request *request, GError **error)
     const StorageAddParams params = storage_add_params(request->params);
     const StorageDriver *driver = storage_driver_find(params.kind);
     const json_t *content = params.content.items;
-    if (!name_is_good(asked(request), error) || !check_content(driver, content, error) ||
-        !check_nodes(request, params.nodes, error) || !check_path(params.path, error))
+    if (!name_is_good(requested_storage(request), error) ||
+        !check_content(driver, content, error) || !check_nodes(request, params.nodes, error) ||
+        !check_path(params.path, error))
         return NULL;
     json_t *parameters = storage_driver_parameters(driver, request->params, error);
     if (parameters)
@@ -142,16 +143,17 @@ static gboolean find_newest(const StoreDocument *document, gpointer user)
 static StoreTransaction *build_add(const Store *store, gpointer user, GError **error)
 {
     const Request *request = user;
-    g_autofree char *path = g_strdup_printf(STORAGE_CATALOG_PATH "/%s", asked(request));
+    g_autofree char *path =
+        g_strdup_printf(STORAGE_CATALOG_PATH "/%s", requested_storage(request));
     g_autoptr(json_t) document = read_document(request, error);
     g_autoptr(json_t) stored = document_read(store, path, NULL);
     g_autoptr(json_t) own = storage_catalog_documents(request->agent);
     const json_t *old =
-        json_object_size(stored) ? stored : json_object_get(own, asked(request));
+        json_object_size(stored) ? stored : json_object_get(own, requested_storage(request));
     if (!document || !storage_change_check_base(store, document, error) ||
-        !storage_change_check_group(store, asked(request), document, error) ||
+        !storage_change_check_group(store, requested_storage(request), document, error) ||
         (old && !storage_add_params(request->params).replace &&
-         !storage_change_check(store, asked(request), old, document, error)))
+         !storage_change_check(store, requested_storage(request), old, document, error)))
         return NULL;
     gint64 added = g_get_real_time() / G_USEC_PER_SEC;
     store_each(store, STORAGE_CATALOG_PATH, find_newest, &added);
@@ -167,20 +169,23 @@ static StoreTransaction *build_add(const Store *store, gpointer user, GError **e
 static StoreTransaction *build_remove(const Store *store, gpointer user, GError **error)
 {
     const Request *request = user;
-    g_autofree char *path = g_strdup_printf(STORAGE_CATALOG_PATH "/%s", asked(request));
-    const TaskInfo *task = storage_find_user(request->agent, asked(request));
-    g_autofree char *busy = task ? task_info_busy(task, asked(request)) : NULL;
-    if (!g_str_equal(asked(request), storage_remove_params(request->params).confirm))
+    g_autofree char *path =
+        g_strdup_printf(STORAGE_CATALOG_PATH "/%s", requested_storage(request));
+    const TaskInfo *task = storage_find_user(request->agent, requested_storage(request));
+    g_autofree char *busy = task ? task_info_busy(task, requested_storage(request)) : NULL;
+    if (!g_str_equal(requested_storage(request),
+                     storage_remove_params(request->params).confirm))
         wire_error_set_field(error, WIRE_ERROR_PARAMS, "confirm",
-                             "the storage is named %s: nothing was removed", asked(request));
+                             "the storage is named %s: nothing was removed",
+                             requested_storage(request));
     else if (!store_get(store, path))
         wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "storage",
                              "the cluster has no storage %s (if it is defined in gantryd.yaml, "
                              "remove it from that file)",
-                             asked(request));
+                             requested_storage(request));
     else if (busy)
         wire_error_set(error, WIRE_ERROR_BUSY, "the storage %s", busy);
-    else if (storage_change_check_removal(store, asked(request), error))
+    else if (storage_change_check_removal(store, requested_storage(request), error))
         return document_replace(store, path, NULL);
     return NULL;
 }
@@ -220,7 +225,8 @@ static void on_prepared(gpointer result, const GError *error, gpointer user)
 /* Returns whether the storage is to be created on a device that it does not use yet. */
 static gboolean has_new_base(const Request *request, const json_t *document)
 {
-    g_autofree char *path = g_strdup_printf(STORAGE_CATALOG_PATH "/%s", asked(request));
+    g_autofree char *path =
+        g_strdup_printf(STORAGE_CATALOG_PATH "/%s", requested_storage(request));
     g_autoptr(json_t) stored = document_read(request->agent->store, path, NULL);
     const json_t *base = json_object_get(json_object_get(document, "parameters"), "base");
     return base &&
@@ -251,12 +257,12 @@ static void add_sealed(Request *request)
         request_fail(request, error);
         return;
     }
-    g_autofree char *key = g_strdup_printf("new storage %s", asked(request));
+    g_autofree char *key = g_strdup_printf("new storage %s", requested_storage(request));
     worker_submit(request->agent->workers,
                   &(WorkerJob){.key = key,
                                .deadline = (seconds_to_add(document) + 5) * 1000,
                                .run = run_prepare,
-                               .data = json_pack("{s:O}", asked(request), document),
+                               .data = json_pack("{s:O}", requested_storage(request), document),
                                .free_data = wire_json_free,
                                .free_result = wire_json_free,
                                .done = on_prepared,
@@ -265,17 +271,18 @@ static void add_sealed(Request *request)
 
 static void serve_add(Request *request)
 {
-    request->object = g_strdup(asked(request));
+    request->object = g_strdup(requested_storage(request));
     storage_secrets_seal(request, add_sealed);
 }
 
 static void serve_settings(Request *request)
 {
-    g_autofree char *path = g_strdup_printf(STORAGE_CATALOG_PATH "/%s", asked(request));
+    g_autofree char *path =
+        g_strdup_printf(STORAGE_CATALOG_PATH "/%s", requested_storage(request));
     g_autoptr(json_t) stored = document_read(request->agent->store, path, NULL);
     g_autoptr(json_t) own = storage_catalog_documents(request->agent);
     const json_t *document =
-        json_object_size(stored) ? stored : json_object_get(own, asked(request));
+        json_object_size(stored) ? stored : json_object_get(own, requested_storage(request));
     json_t *settings = document ? json_object() : NULL;
     GError *error = NULL;
     for (const WireParameter *row = wire_method_find("storage.add")->parameters;
@@ -287,13 +294,13 @@ static void serve_settings(Request *request)
     }
     if (!document)
         wire_error_set_field(&error, WIRE_ERROR_NOT_FOUND, "storage",
-                             "the cluster has no storage %s", asked(request));
+                             "the cluster has no storage %s", requested_storage(request));
     request_finish(request, settings, error);
 }
 
 static void serve_remove(Request *request)
 {
-    request->object = g_strdup(asked(request));
+    request->object = g_strdup(requested_storage(request));
     document_change(request->agent->store, request->params, build_remove, request_on_stored,
                     request);
 }

@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-void volume_note_owner(const Agent *agent, json_t *volume)
+void volume_add_owner(const Agent *agent, json_t *volume)
 {
     GuestKind kind;
     int number = volume_name_owner(wire_get_string(volume, "name", ""), &kind);

@@ -10,4 +10,4 @@
 #include <jansson.h>
 
 /* Adds "owner", and "orphan" where the store can tell, to a volume that has a "name". */
-void volume_note_owner(const Agent *agent, json_t *volume);
+void volume_add_owner(const Agent *agent, json_t *volume);

@@ -40,7 +40,7 @@ static void load_key(Agent *agent, WorkerDone done, gpointer user)
 typedef struct {
     Request *request;
     RequestHandler next;
-} Sealing;
+} SealRequest;
 
 /* Returns the first non-empty secret parameter from row onwards, or NULL. */
 static const WireParameter *next_secret(const WireParameter *row, const json_t *params)
@@ -60,7 +60,7 @@ static json_t *read_stored(const Request *request)
 
 static void on_key_to_seal(gpointer result, const GError *error, gpointer user)
 {
-    g_autofree Sealing *sealing = user;
+    g_autofree SealRequest *sealing = user;
     g_autoptr(SecretKey) key = result;
     Request *request = sealing->request;
     if (!key) {
@@ -87,7 +87,7 @@ void storage_secrets_seal(Request *request, RequestHandler next)
                        "unencrypted: use --user and --password");
     else if (next_secret(request->method->parameters, request->params))
         load_key(request->agent, on_key_to_seal,
-                 g_memdup2(&(Sealing){request, next}, sizeof(Sealing)));
+                 g_memdup2(&(SealRequest){request, next}, sizeof(SealRequest)));
     else
         next(request);
 }

@@ -35,7 +35,7 @@ enum {
 typedef struct {
     char *name;
     json_t *document; /* of the catalog; NULL: a libvirt pool */
-    char *trouble;    /* see storage_table_trouble() */
+    char *trouble;    /* see storage_table_error() */
     gint64 answered;  /* seconds since 1970 */
     StorageFill fill;
     gboolean waiting, measured;
@@ -125,7 +125,7 @@ static void publish(StorageTable *table, Entry *entry, const Storage *storage)
                   "type", wire_string(storage->type), "path", wire_string(storage->path),
                   "filesystem", wire_string(storage->filesystem), "state",
                   storage_state_name(storage->state), "reason", wire_string(storage->reason),
-                  "total", figure_known((gint64)storage->total), "used",
+                  "total", figure_nonzero_or_null((gint64)storage->total), "used",
                   known ? json_integer((json_int_t)storage->used) : json_null(), "stale_since",
                   "shared", is_shared(entry->document)));
     alarms_clear(table->agent->alarms, key);
@@ -138,7 +138,7 @@ static void publish(StorageTable *table, Entry *entry, const Storage *storage)
         alarms_clear(table->agent->alarms, failed);
 }
 
-static void publish_silence(StorageTable *table, const Entry *entry, const GError *error)
+static void publish_unresponsive(StorageTable *table, const Entry *entry, const GError *error)
 {
     g_autofree char *key = silent_key(entry->name);
     inventory_update(table->agent->inventory, OBJECT_STORAGE, entry->name,
@@ -150,7 +150,7 @@ static void publish_silence(StorageTable *table, const Entry *entry, const GErro
     g_autofree char *failed = g_strdup_printf("storage/%s", entry->name);
     alarms_clear(table->agent->alarms, failed);
     if (!entry->document)
-        return; /* see alarm_pools() */
+        return; /* see update_pools_alarm() */
     alarms_raise(table->agent->alarms, EVENT_ERROR, key, entry->name,
                  "storage %s on %s does not answer: check its server or disk", entry->name,
                  table->agent->node);
@@ -159,7 +159,7 @@ static void publish_silence(StorageTable *table, const Entry *entry, const GErro
 /* ---- storages of the catalog ---- */
 
 /* Also informs tasks, so that none blocks on the storage. */
-static void set_trouble(StorageTable *table, Entry *entry, const char *trouble)
+static void set_storage_error(StorageTable *table, Entry *entry, const char *trouble)
 {
     if (g_strcmp0(entry->trouble, trouble) == 0)
         return;
@@ -173,11 +173,11 @@ static void set_trouble(StorageTable *table, Entry *entry, const char *trouble)
 
 typedef struct {
     char *path, *marker;
-} Marking;
+} MarkerWrite;
 
 static StoreTransaction *build_marker(const Store *store, gpointer user, GError **error)
 {
-    const Marking *marking = user;
+    const MarkerWrite *marking = user;
     g_autoptr(json_t) document = document_read(store, marking->path, NULL);
     if (json_object_size(document) == 0 || json_object_get(document, "marker"))
         return wire_fail_null(error, WIRE_ERROR_STATE,
@@ -188,7 +188,7 @@ static StoreTransaction *build_marker(const Store *store, gpointer user, GError 
 
 static void on_marked(guint64 revision, const GError *error, gpointer user)
 {
-    Marking *marking = user;
+    MarkerWrite *marking = user;
     g_free(marking->path);
     g_free(marking->marker);
     g_free(marking);
@@ -196,15 +196,16 @@ static void on_marked(guint64 revision, const GError *error, gpointer user)
 
 /* Checks the marker. The first node to find one stores it in the cluster; the others must find
  * the same. */
-static gboolean is_the_same(const StorageTable *table, const Entry *entry, const char *marker)
+static gboolean marker_matches_cluster(const StorageTable *table, const Entry *entry,
+                                       const char *marker)
 {
     const char *agreed = wire_get_string(entry->document, "marker", NULL);
     g_autofree char *path = g_strdup_printf(STORAGE_CATALOG_PATH "/%s", entry->name);
     if (!marker || agreed)
         return !marker || strcmp(marker, agreed) == 0;
     if (table->agent->store && store_get(table->agent->store, path)) {
-        Marking *marking = g_new(Marking, 1);
-        *marking = (Marking){g_steal_pointer(&path), g_strdup(marker)};
+        MarkerWrite *marking = g_new(MarkerWrite, 1);
+        *marking = (MarkerWrite){g_steal_pointer(&path), g_strdup(marker)};
         document_change(table->agent->store, NULL, build_marker, on_marked, marking);
     }
     return TRUE;
@@ -216,9 +217,10 @@ static void publish_answer(StorageTable *table, Entry *entry, const json_t *answ
     static const char other[] =
         "this is not the storage that the other nodes have, as its marker differs: check what "
         "this node has at that location; if the storage was recreated, add it again";
-    if (!problem && !is_the_same(table, entry, wire_get_string(answer, "marker", NULL)))
+    if (!problem &&
+        !marker_matches_cluster(table, entry, wire_get_string(answer, "marker", NULL)))
         problem = other;
-    set_trouble(table, entry, problem == other ? other : NULL);
+    set_storage_error(table, entry, problem == other ? other : NULL);
     if (answer)
         storage_fill_check(&entry->fill, table->agent->alarms, table->agent->node, entry->name,
                            wire_get_number(answer, "fullness", 0));
@@ -266,8 +268,8 @@ static void on_measured(gpointer result, const GError *error, gpointer user)
         g_autofree char *trouble = g_strdup_printf(
             "storage %s does not answer: check its server or disk", entry->name);
         if (now() - entry->answered >= DEAD_SECONDS)
-            set_trouble(work->table, entry, trouble);
-        publish_silence(work->table, entry, error);
+            set_storage_error(work->table, entry, trouble);
+        publish_unresponsive(work->table, entry, error);
     }
 }
 
@@ -343,7 +345,7 @@ static void drop_lost_pools(StorageTable *table)
 
 /* All pools are queried together, so they share one alarm. It is not raised if libvirt has its
  * own. */
-static void alarm_pools(const StorageTable *table, gboolean silent)
+static void update_pools_alarm(const StorageTable *table, gboolean silent)
 {
     const Agent *agent = table->agent;
     if (silent && !inventory_find(agent->inventory, OBJECT_ALARM, "driver/kvm"))
@@ -370,13 +372,13 @@ static void on_pools(gpointer result, const GError *error, gpointer user)
         gboolean any = FALSE;
         while (g_hash_table_iter_next(&iterator, NULL, &value))
             if (is_pool(value)) {
-                publish_silence(table, value, error);
+                publish_unresponsive(table, value, error);
                 any = TRUE;
             }
-        alarm_pools(table, any && wire_error_code(error) == WIRE_ERROR_TIMEOUT);
+        update_pools_alarm(table, any && wire_error_code(error) == WIRE_ERROR_TIMEOUT);
         return;
     }
-    alarm_pools(table, FALSE);
+    update_pools_alarm(table, FALSE);
     PTR_EACH (const Storage, pool, pools) {
         const Entry *present = g_hash_table_lookup(table->entries, pool->name);
         /* A catalog storage hides a pool of the same name. */
@@ -461,7 +463,7 @@ void storage_table_add_held(const StorageTable *table, json_t *catalog)
 
 /* ---- the table ---- */
 
-static gpointer run_leave(gpointer data, GError **error)
+static gpointer run_deactivate(gpointer data, GError **error)
 {
     const Work *work = data;
     g_autoptr(json_t) catalog = json_pack("{s:O}", work->name, work->document);
@@ -479,7 +481,7 @@ static void forget(StorageTable *table, const Entry *entry)
     Work *work = g_new0(Work, 1);
     work->name = g_strdup(entry->name);
     work->document = json_incref(entry->document);
-    submit(table, entry->name, VOLUMES_DEADLINE, work, run_leave, wire_json_free, NULL);
+    submit(table, entry->name, VOLUMES_DEADLINE, work, run_deactivate, wire_json_free, NULL);
 }
 
 /* Forgets the storages that the last round did not find in the catalog. Returns FALSE if there
@@ -529,7 +531,7 @@ StorageTable *storage_table_new(Agent *agent)
     return table;
 }
 
-const char *storage_table_trouble(const StorageTable *table, const char *name)
+const char *storage_table_error(const StorageTable *table, const char *name)
 {
     const Entry *entry = table ? g_hash_table_lookup(table->entries, name) : NULL;
     return entry ? entry->trouble : NULL;
@@ -590,7 +592,7 @@ static void on_volumes(gpointer result, const GError *error, gpointer user)
     size_t index;
     json_t *volume;
     json_array_foreach(json_object_get(result, "volumes"), index, volume)
-        volume_note_owner(work->table->agent, volume);
+        volume_add_owner(work->table->agent, volume);
     if (result)
         json_object_set(result, "storage",
                         (json_t *)(gintptr)inventory_find(work->table->agent->inventory,

@@ -38,7 +38,7 @@ void storage_table_add_held(const StorageTable *table, json_t *catalog);
 
 /* Returns why the storage must not be accessed now (it is unresponsive, or differs from the one
  * that other nodes see), or NULL if no problem is known. */
-const char *storage_table_trouble(const StorageTable *table, const char *name);
+const char *storage_table_error(const StorageTable *table, const char *name);
 
 /* Answers with the storage and its volumes, read in a worker. */
 void storage_table_show(StorageTable *table, const char *name, Request *request);

@@ -14,7 +14,7 @@ enum { TRIM_MAX = 8 };
 typedef struct {
     StoreTransaction *transaction;
     guint more; /* excess entries still to delete */
-} Trimming;
+} TrimContext;
 
 static gboolean count_one(const StoreDocument *document, gpointer count)
 {
@@ -25,7 +25,7 @@ static gboolean count_one(const StoreDocument *document, gpointer count)
 /* Entries are visited in path order, which is oldest first. */
 static gboolean delete_one(const StoreDocument *document, gpointer user)
 {
-    Trimming *trimming = user;
+    TrimContext *trimming = user;
     store_transaction_delete(trimming->transaction, document->path);
     return --trimming->more > 0;
 }
@@ -36,7 +36,8 @@ static void trim(const Store *store, StoreTransaction *transaction)
 {
     guint count = 0;
     store_each(store, FOLDER, count_one, &count);
-    Trimming trimming = {transaction, MIN(count - MIN(count, CLUSTER_AUDIT_MAX - 1), TRIM_MAX)};
+    TrimContext trimming = {transaction,
+                            MIN(count - MIN(count, CLUSTER_AUDIT_MAX - 1), TRIM_MAX)};
     if (trimming.more > 0)
         store_each(store, FOLDER, delete_one, &trimming);
 }
@@ -71,11 +72,11 @@ void cluster_audit_add(Agent *agent, const json_t *entry)
 typedef struct {
     const char *own;
     GPtrArray *entries; /* of json_t */
-} Gathering;
+} AuditScan;
 
 static gboolean gather(const StoreDocument *document, gpointer user)
 {
-    const Gathering *gathering = user;
+    const AuditScan *gathering = user;
     g_autoptr(GBytes) bytes = store_content_bytes(document->content);
     gsize size;
     const char *data = g_bytes_get_data(bytes, &size);
@@ -105,7 +106,7 @@ static void release(gpointer entry)
 json_t *cluster_audit_merge(const Agent *agent, const json_t *rows, guint limit)
 {
     g_autoptr(GPtrArray) others = g_ptr_array_new_with_free_func(release);
-    Gathering gathering = {agent->node, others};
+    AuditScan gathering = {agent->node, others};
     store_each(agent->store, FOLDER, gather, &gathering);
     g_ptr_array_sort(others, newest_first);
     json_t *merged = json_array();

@@ -109,7 +109,7 @@ static Stream *console_holder(const StreamTable *table, const char *id)
     return NULL;
 }
 
-static void last_words(const Stream *stream, const char *words)
+static void send_closing_message(const Stream *stream, const char *words)
 {
     if (stream->data < 0)
         return;
@@ -138,8 +138,8 @@ static gboolean is_below_limits(const StreamTable *table, const Caller *caller, 
                      STREAMS_MAX_PER_USER);
 }
 
-static gboolean make_room(StreamTable *table, const StreamAsk *ask, const Caller *caller,
-                          GError **error)
+static gboolean reserve_stream_slot(StreamTable *table, const StreamAsk *ask,
+                                    const Caller *caller, GError **error)
 {
     if (!is_below_limits(table, caller, error))
         return FALSE;
@@ -192,7 +192,7 @@ static json_t *child_request(const StreamTable *table, const StreamAsk *ask)
 const char *stream_open(const Request *request, const StreamAsk *ask, GError **error)
 {
     StreamTable *table = request->agent->streams;
-    if (!make_room(table, ask, request->caller, error))
+    if (!reserve_stream_slot(table, ask, request->caller, error))
         return NULL;
     g_autofree char *name = random_name();
     if (!name)
@@ -256,7 +256,7 @@ static void end_stream(Stream *stream, json_t *outcome)
 {
     const char *error = wire_get_string(outcome, "error", NULL);
     if (error && stream->kind != GUEST_STREAM_EXEC)
-        last_words(stream, error);
+        send_closing_message(stream, error);
     stream->ended = TRUE;
     stream->outcome = outcome;
     for (guint i = 0; i < stream->waiting->len; i++)
@@ -284,7 +284,7 @@ static void revoke_stream(Stream *stream)
     end_stream(stream, read_outcome(stream));
 }
 
-void stream_table_review(StreamTable *table, StreamPermitted permitted, gpointer user)
+void stream_table_check_access(StreamTable *table, StreamPermitted permitted, gpointer user)
 {
     GHashTableIter iterator;
     gpointer value;

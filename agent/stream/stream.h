@@ -44,7 +44,7 @@ const char *stream_open(const Request *request, const StreamAsk *ask, GError **e
 typedef gboolean (*StreamPermitted)(const Caller *caller, const char *guest, WireRole needed,
                                     gpointer user);
 /* Ends the streams that are no longer permitted. */
-void stream_table_review(StreamTable *table, StreamPermitted permitted, gpointer user);
+void stream_table_check_access(StreamTable *table, StreamPermitted permitted, gpointer user);
 /* Checks that this user may attach a session to the stream. */
 gboolean stream_claim(StreamTable *table, const char *stream, uid_t uid, GError **error);
 /* Starts the child process on the descriptor, and takes ownership of the descriptor. */

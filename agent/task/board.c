@@ -47,7 +47,7 @@ static void waiter_free(gpointer data)
     g_free(waiter);
 }
 
-static gboolean on_waited_too_long(gpointer user)
+static gboolean on_wait_timeout(gpointer user)
 {
     Waiter *waiter = user;
     request_refuse(g_steal_pointer(&waiter->request), WIRE_ERROR_TIMEOUT, NULL,
@@ -98,13 +98,13 @@ void task_board_wait(TaskBoard *board, const char *id, guint timeout, Request *r
     waiter->id = g_strdup(id);
     waiter->request = request;
     if (timeout)
-        waiter->deadline = g_timeout_add_seconds(timeout, on_waited_too_long, waiter);
+        waiter->deadline = g_timeout_add_seconds(timeout, on_wait_timeout, waiter);
     g_ptr_array_add(board->waiters, waiter);
 }
 
 /* ---- publishing task state ---- */
 
-static void tell_end(const TaskBoard *board, const TaskInfo *info)
+static void log_task_end(const TaskBoard *board, const TaskInfo *info)
 {
     EventLog *events = board->agent->events;
     g_autofree char *title = task_info_title(info), *wanted = phrase_lower(title);
@@ -125,7 +125,7 @@ static gboolean is_plan(const TaskKind *kind, const TaskInfo *info)
     return (kind && kind->plans) || task_common(info->params).plan;
 }
 
-static void show(TaskBoard *board, const TaskInfo *info)
+static void publish_task(TaskBoard *board, const TaskInfo *info)
 {
     const TaskKind *kind = board->hooks->find(info->method);
     if (kind && kind->changed)
@@ -163,14 +163,14 @@ static const TaskInfo *ending_find_task(const Ending *ending)
     return ending->board->engine ? task_engine_find(ending->board->engine, ending->id) : NULL;
 }
 
-static void ending_tell(gpointer user)
+static void ending_publish(gpointer user)
 {
     Ending *ending = user;
     const TaskInfo *info = ending_find_task(ending);
     g_hash_table_remove(ending->board->ending, ending->id);
     if (info) {
-        tell_end(ending->board, info);
-        show(ending->board, info);
+        log_task_end(ending->board, info);
+        publish_task(ending->board, info);
     }
     ending_free(ending);
 }
@@ -186,11 +186,11 @@ static void on_object_seen(gpointer user)
     const TaskKind *kind = info ? seen->board->hooks->find(info->method) : NULL;
     Ending *ending = ending_new(seen->board, seen->id);
     if (!kind || !kind->ended) {
-        ending_tell(ending);
+        ending_publish(ending);
         return;
     }
     kind->ended(agent, info);
-    store_flush(agent->store, STORE_PATIENCE, ending_tell, ending);
+    store_flush(agent->store, STORE_PATIENCE, ending_publish, ending);
 }
 
 static void end_task(TaskBoard *board, const TaskInfo *info)
@@ -219,7 +219,7 @@ static void on_task_changed(const TaskInfo *info, gpointer user)
     if (ended && !task_state_has_ended(task_state_of(before)))
         end_task(board, info);
     else
-        show(board, info);
+        publish_task(board, info);
 }
 
 static void on_task_removed(const char *id, gpointer user)

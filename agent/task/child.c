@@ -127,7 +127,7 @@ static gboolean job_is_cancelled(gpointer user)
     return is_cancelled != 0;
 }
 
-static gboolean job_keep_note(const json_t *note, gpointer user, GError **error)
+static gboolean job_write_journal(const json_t *note, gpointer user, GError **error)
 {
     Child *child = user;
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&child->mutex);
@@ -140,7 +140,7 @@ static gboolean job_keep_note(const json_t *note, gpointer user, GError **error)
 }
 
 static const JobEvents job_events = {job_set_progress, job_add_log, job_is_cancelled,
-                                     job_keep_note};
+                                     job_write_journal};
 
 /* Results. */
 

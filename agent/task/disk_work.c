@@ -40,7 +40,7 @@ static void disk_work_free(gpointer data)
     g_free(work);
 }
 
-static gboolean tell_done(gpointer data)
+static gboolean notify_done(gpointer data)
 {
     DiskWork *work = data;
     if (work->done && !work->engine->closed)
@@ -54,7 +54,7 @@ static void run_disk_work(gpointer data, gpointer user)
     work->run(work);
     GSource *source = g_idle_source_new();
     g_source_set_priority(source, G_PRIORITY_DEFAULT);
-    g_source_set_callback(source, tell_done, work, disk_work_free);
+    g_source_set_callback(source, notify_done, work, disk_work_free);
     g_source_attach(source, work->engine->context);
     g_source_unref(source);
 }
@@ -96,7 +96,7 @@ int disk_work_directory(TaskEngine *engine, const char *id, GError **error)
 
 /* ---- a full disk ---- */
 
-static gboolean has_plenty(int directory)
+static gboolean has_space_for_reserve(int directory)
 {
     struct statvfs room;
     return fstatvfs(directory, &room) == 0 &&
@@ -105,7 +105,7 @@ static gboolean has_plenty(int directory)
 
 /* Tests with a real allocation, because the free space that a file system reports is not always
  * available. */
-static gboolean has_room(int directory)
+static gboolean can_allocate(int directory)
 {
     int file = openat(directory, ".", O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
     if (file < 0)
@@ -115,7 +115,7 @@ static gboolean has_room(int directory)
     return code != ENOSPC && code != EDQUOT;
 }
 
-static void keep_reserve(int directory)
+static void create_reserve_file(int directory)
 {
     int file =
         openat(directory, RESERVE, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
@@ -126,14 +126,15 @@ static void keep_reserve(int directory)
     (void)close(file);
 }
 
-void disk_work_make_room(TaskEngine *engine, const char *id)
+void disk_work_ensure_space(TaskEngine *engine, const char *id)
 {
     int directory = disk_work_directory(engine, NULL, NULL);
     if (directory < 0)
         return; /* later users of the directory report the error */
-    if (has_plenty(directory))
-        keep_reserve(directory);
-    if (has_room(directory) || (unlinkat(directory, RESERVE, 0) == 0 && has_room(directory)))
+    if (has_space_for_reserve(directory))
+        create_reserve_file(directory);
+    if (can_allocate(directory) ||
+        (unlinkat(directory, RESERVE, 0) == 0 && can_allocate(directory)))
         return;
     g_autofree char *spare = g_build_filename(SPARE, id, NULL);
     (void)g_mkdir_with_parents(spare, 0700);

@@ -127,7 +127,7 @@ void queue_clear(TaskEngine *engine);
 
 /* follow.c */
 void follow_launch(Task *task, gboolean recover);
-void follow_settle(Task *task);
+void follow_finalize(Task *task);
 void follow_terminate(Task *task);
 void follow_watch_events(TaskEngine *engine);
 void follow_forget(Task *task); /* closes and detaches everything */
@@ -166,4 +166,4 @@ int disk_work_directory(TaskEngine *engine, const char *id, GError **error);
 const char *disk_work_path(const TaskEngine *engine, const char *id);
 /* Call before a task starts. Releases reserved disk space if the disk is full; if that is not
  * enough, puts the task's directory in memory. */
-void disk_work_make_room(TaskEngine *engine, const char *id);
+void disk_work_ensure_space(TaskEngine *engine, const char *id);

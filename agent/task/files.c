@@ -94,7 +94,7 @@ static pid_t lock_holder(int fd)
 
 /* The lock holder may exit and its PID be reused before the pidfd is opened, so the lock is
  * checked again afterwards. */
-static void look_at_lock(int directory, TaskOnDisk *on_disk)
+static void probe_lock(int directory, TaskOnDisk *on_disk)
 {
     int fd = openat(directory, "lock", O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
     if (fd < 0)
@@ -127,7 +127,7 @@ void task_files_find(int tasks, const char *id, TaskOnDisk *on_disk)
     if (directory < 0)
         return;
     /* Check the lock first: if the process has exited, the files read below are final. */
-    look_at_lock(directory, on_disk);
+    probe_lock(directory, on_disk);
     /* A process that has just started may finish meanwhile. It removes its note last, so if the
      * note is gone, the files read below exist. */
     on_disk->has_note = fstatat(directory, "note.json", &info, AT_SYMLINK_NOFOLLOW) == 0;
@@ -159,7 +159,7 @@ gboolean task_files_log(int directory, guint64 max, const char *line)
 }
 
 /* Returns the number of trailing bytes that belong to an incomplete UTF-8 character. */
-static size_t cut_character(const char *text, size_t size)
+static size_t partial_utf8_length(const char *text, size_t size)
 {
     for (size_t back = 1; back <= MIN(size, 3); back++) {
         unsigned char byte = (unsigned char)text[size - back];
@@ -189,7 +189,7 @@ char *task_files_log_piece(int tasks, const char *id, guint64 offset, guint64 *n
     size_t length = got > 0 ? (size_t)got : 0;
     offset = MIN(offset, (guint64)info.st_size);
     if (offset + length < (guint64)info.st_size)
-        length -= cut_character(text, length);
+        length -= partial_utf8_length(text, length);
     *next = offset + length;
     *size = (guint64)info.st_size;
     /* Sanitize: programs that the task runs also write to the log. */
@@ -198,7 +198,7 @@ char *task_files_log_piece(int tasks, const char *id, guint64 offset, guint64 *n
 
 /* Orphaned processes. */
 
-static gboolean is_of_session(int process, pid_t session)
+static gboolean is_in_session(int process, pid_t session)
 {
     int fd = openat(process, "stat", O_RDONLY | O_CLOEXEC);
     if (fd < 0)
@@ -249,7 +249,7 @@ static gboolean kill_once(pid_t session, const char *id)
             /* A dead process's /proc directory is unreadable, so if both checks pass, the pidfd
              * refers to the same process. */
             gboolean blank = FALSE;
-            gboolean its = is_of_session(process, session) && has_variable(process, id, &blank);
+            gboolean its = is_in_session(process, session) && has_variable(process, id, &blank);
             any = any || its || blank;
             if (its)
                 (void)syscall(SYS_pidfd_send_signal, pidfd, SIGKILL, NULL, 0);

@@ -39,7 +39,7 @@ void follow_forget(Task *task)
 
 /* Progress. */
 
-static gboolean take_on_disk(Task *task, const TaskOnDisk *on_disk)
+static gboolean apply_disk_state(Task *task, const TaskOnDisk *on_disk)
 {
     TaskInfo *info = task->info;
     const char *doing = wire_get_string(on_disk->status, "doing", NULL);
@@ -59,9 +59,9 @@ static gboolean take_on_disk(Task *task, const TaskOnDisk *on_disk)
     return differs;
 }
 
-static void request_look(Task *task);
+static void request_poll(Task *task);
 
-static gboolean look_is_due(gpointer data)
+static gboolean on_poll_due(gpointer data)
 {
     Task *task = data;
     g_clear_pointer(&task->look_source, g_source_unref);
@@ -72,18 +72,18 @@ static gboolean look_is_due(gpointer data)
         engine_save(task);
     task->is_saved = TRUE;
     if (task->look_again)
-        request_look(task);
+        request_poll(task);
     return G_SOURCE_REMOVE;
 }
 
-static void run_look(DiskWork *work)
+static void run_poll(DiskWork *work)
 {
     int tasks = disk_work_directory(work->engine, work->id, NULL);
     if (tasks >= 0)
         task_files_find(tasks, work->id, &work->on_disk);
 }
 
-static void look_done(DiskWork *work)
+static void poll_done(DiskWork *work)
 {
     Task *task = engine_find(work->engine, work->id);
     if (!task)
@@ -91,20 +91,20 @@ static void look_done(DiskWork *work)
     task->is_looking = FALSE;
     if (task->phase != PHASE_RUNNING)
         return;
-    if (take_on_disk(task, &work->on_disk))
+    if (apply_disk_state(task, &work->on_disk))
         engine_changed(task);
     task->look_source =
-        engine_attach(task->engine, g_timeout_source_new(LOOK_INTERVAL_MS), look_is_due, task);
+        engine_attach(task->engine, g_timeout_source_new(LOOK_INTERVAL_MS), on_poll_due, task);
 }
 
 /* Polls the task's directory: one poll at a time, at most ten per second. */
-static void request_look(Task *task)
+static void request_poll(Task *task)
 {
     task->look_again = task->is_looking || task->look_source;
     if (task->look_again)
         return;
     task->is_looking = TRUE;
-    disk_work_start(disk_work_new(task->engine, task->info->id, run_look, look_done));
+    disk_work_start(disk_work_new(task->engine, task->info->id, run_poll, poll_done));
 }
 
 static gboolean on_inotify(gint fd, GIOCondition condition, gpointer data)
@@ -118,7 +118,7 @@ static gboolean on_inotify(gint fd, GIOCondition condition, gpointer data)
             p += sizeof *event + event->len;
             Task *task = g_hash_table_lookup(engine->watches, GINT_TO_POINTER(event->wd));
             if (task && task->phase == PHASE_RUNNING)
-                request_look(task);
+                request_poll(task);
         }
     }
     return G_SOURCE_CONTINUE;
@@ -156,11 +156,11 @@ static gboolean on_process_end(gint fd, GIOCondition condition, gpointer data)
                                      info.si_status);
     follow_forget(task);
     task->phase = PHASE_SETTLING;
-    follow_settle(task);
+    follow_finalize(task);
     return G_SOURCE_REMOVE;
 }
 
-static gboolean grace_is_over(gpointer data)
+static gboolean on_grace_expired(gpointer data)
 {
     Task *task = data;
     g_clear_pointer(&task->grace_source, g_source_unref);
@@ -179,7 +179,7 @@ void follow_terminate(Task *task)
     send_signal(task, SIGTERM);
     if (!task->grace_source)
         task->grace_source = engine_attach(
-            task->engine, g_timeout_source_new_seconds(grace_of(task)), grace_is_over, task);
+            task->engine, g_timeout_source_new_seconds(grace_of(task)), on_grace_expired, task);
 }
 
 static void follow_process(Task *task, int pidfd, int watch)
@@ -197,7 +197,7 @@ static void follow_process(Task *task, int pidfd, int watch)
     engine_changed(task);
     if (task->is_cancelling)
         follow_terminate(task);
-    request_look(task);
+    request_poll(task);
 }
 
 /* Starting. */
@@ -224,7 +224,7 @@ static json_t *make_request(const Task *task)
 static void run_launch(DiskWork *work)
 {
     if (!work->recover)
-        disk_work_make_room(work->engine, work->id);
+        disk_work_ensure_space(work->engine, work->id);
     int tasks = disk_work_directory(work->engine, work->id, &work->error);
     int directory = tasks < 0 ? -1 : task_files_open(tasks, work->id, TRUE, &work->error);
     if (directory < 0)
@@ -300,7 +300,7 @@ void follow_launch(Task *task, gboolean recover)
 
 /* Finalizing: determines the state of a task without a known process from its directory. */
 
-static void run_settle(DiskWork *work)
+static void run_finalize(DiskWork *work)
 {
     TaskOnDisk *on_disk = &work->on_disk;
     int tasks = disk_work_directory(work->engine, work->id, &work->error);
@@ -327,7 +327,7 @@ static gboolean is_of_this_boot(const Task *task)
     return g_str_equal(task->info->boot, task->engine->boot);
 }
 
-static void explain_unbegun(Task *task)
+static void explain_never_started(Task *task)
 {
     /* SIGTERM can arrive before the process has installed its handler. */
     if (task->is_cancelling && is_of_this_boot(task))
@@ -369,7 +369,7 @@ static void explain_result(Task *task, const json_t *error)
 }
 
 /* Adds the warnings of the task and of its recovery to the result, however the task ended. */
-static void take_warnings(TaskInfo *info, const TaskOnDisk *on_disk)
+static void merge_warnings(TaskInfo *info, const TaskOnDisk *on_disk)
 {
     g_autoptr(json_t) warnings = json_array();
     (void)json_array_extend(warnings, json_object_get(on_disk->result, "warnings"));
@@ -385,7 +385,7 @@ static void end_done(Task *task, json_t *result, const TaskOnDisk *on_disk)
 {
     json_decref(task->info->result);
     task->info->result = json_copy(result);
-    take_warnings(task->info, on_disk);
+    merge_warnings(task->info, on_disk);
     if (task->unrecorded)
         json_object_set_new(task->info->result, "unrecorded", wire_string(task->unrecorded));
     task->info->state = TASK_DONE;
@@ -407,7 +407,7 @@ static void begin_recovery(Task *task)
 
 /* Finalizes a failed task, whose error is already set, or starts its recovery if it left a
  * note. */
-static void settle_failed(Task *task, const TaskOnDisk *on_disk)
+static void finalize_failed(Task *task, const TaskOnDisk *on_disk)
 {
     const json_t *error = json_object_get(on_disk->outcome, "error");
     const char *outcome =
@@ -427,11 +427,11 @@ static void settle_failed(Task *task, const TaskOnDisk *on_disk)
         json_decref(task->info->result);
         task->info->result = json_pack("{s:s}", "outcome", outcome);
     }
-    take_warnings(task->info, on_disk);
+    merge_warnings(task->info, on_disk);
     end_failed(task);
 }
 
-static void settle_done(DiskWork *work)
+static void finalize_done(DiskWork *work)
 {
     Task *task = engine_find(work->engine, work->id);
     TaskOnDisk *on_disk = &work->on_disk;
@@ -448,7 +448,7 @@ static void settle_done(DiskWork *work)
         on_disk->pidfd = -1;
         return;
     }
-    (void)take_on_disk(task, on_disk);
+    (void)apply_disk_state(task, on_disk);
     json_t *result = json_object_get(on_disk->result, "result");
     if (result) {
         end_done(task, result, on_disk);
@@ -465,16 +465,16 @@ static void settle_done(DiskWork *work)
         if (on_disk->result)
             explain_result(task, json_object_get(on_disk->result, "error"));
         else if (on_disk->life == TASK_LIFE_FRESH)
-            explain_unbegun(task);
+            explain_never_started(task);
         else
             explain_gone(task);
     }
-    settle_failed(task, on_disk);
+    finalize_failed(task, on_disk);
 }
 
-void follow_settle(Task *task)
+void follow_finalize(Task *task)
 {
-    DiskWork *work = disk_work_new(task->engine, task->info->id, run_settle, settle_done);
+    DiskWork *work = disk_work_new(task->engine, task->info->id, run_finalize, finalize_done);
     /* Distinguishes a process that this agent saw exit from a task found after a restart. */
     work->has_ended = task->has_ended;
     const char *failure = wire_get_string(task->info->result, FAILURE, NULL);

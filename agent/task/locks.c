@@ -1,21 +1,21 @@
 /* Object locks, which a task holds from submission until it ends. */
 #include "agent/task/engine_private.h"
 
-static gboolean lets(const TaskKind *holder, const TaskKind *other)
+static gboolean allows_power_task(const TaskKind *holder, const TaskKind *other)
 {
     return holder && other && holder->lets_power && other->power;
 }
 
-static gboolean reads(const TaskKind *kind, const TaskInfo *info, const char *object)
+static gboolean only_reads(const TaskKind *kind, const TaskInfo *info, const char *object)
 {
     return kind && kind->reads && g_strcmp0(kind->reads(info), object) == 0;
 }
 
-static gboolean is_in_way(const Task *holder, const TaskKind *kind, const TaskInfo *info,
-                          const char *object)
+static gboolean conflicts_with(const Task *holder, const TaskKind *kind, const TaskInfo *info,
+                               const char *object)
 {
-    return !lets(holder->kind, kind) && !lets(kind, holder->kind) &&
-           !(reads(holder->kind, holder->info, object) && reads(kind, info, object));
+    return !allows_power_task(holder->kind, kind) && !allows_power_task(kind, holder->kind) &&
+           !(only_reads(holder->kind, holder->info, object) && only_reads(kind, info, object));
 }
 
 static gboolean overtakes(const TaskKind *kind, const Task *holder)
@@ -75,7 +75,8 @@ const Task *locks_find_conflict(const TaskEngine *engine, const TaskKind *kind,
     for (guint i = 0; i < objects->len; i++) {
         const GPtrArray *holders = g_hash_table_lookup(engine->holders, objects->pdata[i]);
         PTR_EACH (Task, holder, holders) {
-            if (!is_in_way(holder, kind, info, objects->pdata[i]) || overtakes(kind, holder))
+            if (!conflicts_with(holder, kind, info, objects->pdata[i]) ||
+                overtakes(kind, holder))
                 continue;
             *contested = objects->pdata[i];
             if (!overrules(kind, holder->info->method))
@@ -103,7 +104,7 @@ gboolean locks_are_free(const Task *task)
             g_hash_table_lookup(task->engine->holders, task->locks->pdata[i]);
         PTR_EACH (const Task, other, holders)
             if (other != task &&
-                is_in_way(other, task->kind, task->info, task->locks->pdata[i]) &&
+                conflicts_with(other, task->kind, task->info, task->locks->pdata[i]) &&
                 is_before(other, task))
                 return FALSE;
     }

@@ -75,7 +75,7 @@ static gboolean load_again(gpointer data)
 }
 
 /* Adds a task loaded from the database. An unfinished one is queued again or finalized. */
-static void take_task(TaskEngine *engine, const TaskInfo *record)
+static void restore_task(TaskEngine *engine, const TaskInfo *record)
 {
     gboolean ended = task_info_ended(record) && !record->unrecovered;
     gint64 time = task_id_check(record->id) ? task_id_time(record->id) : 0;
@@ -92,7 +92,7 @@ static void take_task(TaskEngine *engine, const TaskInfo *record)
         queue_add(task);
     } else {
         queue_occupy(task);
-        follow_settle(task);
+        follow_finalize(task);
     }
 }
 
@@ -104,7 +104,7 @@ static void loaded(GPtrArray *tasks, const GError *error, gpointer data)
         return;
     }
     for (guint i = 0; tasks && i < tasks->len; i++)
-        take_task(engine, g_ptr_array_index(tasks, i));
+        restore_task(engine, g_ptr_array_index(tasks, i));
     engine->is_loaded = tasks != NULL;
     if (engine->events.loaded)
         engine->events.loaded(error, engine->user);

@@ -29,7 +29,7 @@ static void token_free(gpointer data)
     g_free(token);
 }
 
-static gboolean tell_refused(gpointer data)
+static gboolean notify_refused(gpointer data)
 {
     const Token *token = data;
     if (!token->engine->closed)
@@ -45,7 +45,7 @@ static void refuse(TaskEngine *engine, TaskSubmitted done, gpointer user, GError
     token->error = error;
     GSource *source = g_idle_source_new();
     g_source_set_priority(source, G_PRIORITY_DEFAULT);
-    g_source_set_callback(source, tell_refused, token, token_free);
+    g_source_set_callback(source, notify_refused, token, token_free);
     g_source_attach(source, engine->context);
     g_source_unref(source);
 }
@@ -54,7 +54,7 @@ static void refuse(TaskEngine *engine, TaskSubmitted done, gpointer user, GError
 static gboolean check_submission(const TaskEngine *engine, const TaskInfo *info,
                                  GPtrArray *overruled, GError **error)
 {
-    const GError *reason = local_reason(engine->local);
+    const GError *reason = local_database_error(engine->local);
     const TaskKind *kind = engine->find(info->method);
     g_autoptr(GPtrArray) wanted = locks_wanted(kind, info);
     const char *contested = NULL;
@@ -106,7 +106,7 @@ static TaskInfo *make_info(TaskEngine *engine, const TaskSubmission *submission)
     return info;
 }
 
-static void end_unbegun(Task *task)
+static void cancel_unstarted(Task *task)
 {
     task->info->state = TASK_CANCELLED;
     task->info->code = WIRE_ERROR_CANCELLED;
@@ -117,7 +117,7 @@ static void end_unbegun(Task *task)
 
 /* Returns TRUE if the task may run although it could not be recorded: stop, resume and delete
  * must work on a full disk. */
-static gboolean goes_on(Task *task, const GError *error)
+static gboolean may_run_unrecorded(Task *task, const GError *error)
 {
     if (!task->kind || !task->kind->helps ||
         !g_error_matches(error, WIRE_ERROR, WIRE_ERROR_STORAGE))
@@ -131,7 +131,7 @@ static void recorded(const GError *error, gpointer data)
     Token *token = data;
     TaskEngine *engine = token->engine;
     Task *task = engine->closed ? NULL : engine_find(engine, token->id);
-    if (task && error && !goes_on(task, error)) {
+    if (task && error && !may_run_unrecorded(task, error)) {
         TaskSubmitted done = task->done;
         gpointer user = task->user;
         engine_remove(task);
@@ -145,7 +145,7 @@ static void recorded(const GError *error, gpointer data)
         if (task)
             engine_changed(task);
         if (task && task->is_cancelling && task->phase == PHASE_QUEUED)
-            end_unbegun(task);
+            cancel_unstarted(task);
         else if (task)
             queue_start(engine);
     }
@@ -192,7 +192,7 @@ gboolean task_engine_cancel(TaskEngine *engine, const char *id, const char *who,
     g_free(task->canceller);
     task->canceller = g_strdup(who);
     if (task->phase == PHASE_QUEUED)
-        end_unbegun(task);
+        cancel_unstarted(task);
     else if (task->phase == PHASE_RUNNING)
         follow_terminate(task);
     return TRUE;

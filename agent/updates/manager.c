@@ -43,7 +43,7 @@ static void on_stopped(guint64 revision, const GError *error, gpointer user)
 }
 
 /* Stops the run unless it has changed in the store; in that case the next review decides. */
-static void stop(Agent *agent, json_t *run, const char *why)
+static void stop_rolling_upgrade(Agent *agent, json_t *run, const char *why)
 {
     if (rolling_stop(run, why, wire_now(), NULL))
         store_commit(agent->store, document_replace(agent->store, ROLLING_PATH, run),
@@ -59,7 +59,7 @@ static void on_begun(const json_t *result, const GError *error, gpointer user)
 
 /* Returns TRUE if this node is working on its turn, or has just started it or stopped the
  * run. */
-static gboolean review_own_turn(UpdateManager *manager, const TaskEngine *engine, json_t *run)
+static gboolean advance_own_step(UpdateManager *manager, const TaskEngine *engine, json_t *run)
 {
     const RollingNode entry = rolling_node(rolling_current(run));
     const TaskInfo *last = entry.task ? task_engine_find(engine, entry.task) : NULL;
@@ -73,12 +73,12 @@ static gboolean review_own_turn(UpdateManager *manager, const TaskEngine *engine
     }
     if (boots || !last || !last->error)
         return FALSE;
-    stop(manager->agent, run, last->error);
+    stop_rolling_upgrade(manager->agent, run, last->error);
     return TRUE;
 }
 
 /* Returns TRUE while a rolling upgrade is running. */
-static gboolean review(UpdateManager *manager)
+static gboolean advance_rolling_upgrade(UpdateManager *manager)
 {
     Agent *agent = manager->agent;
     const TaskEngine *engine = task_board_engine(agent->tasks);
@@ -89,11 +89,11 @@ static gboolean review(UpdateManager *manager)
         return FALSE;
     if (store.state != STORE_WORKING ||
         (g_strcmp0(rolling_node(rolling_current(run)).node, agent->node) == 0 &&
-         review_own_turn(manager, engine, run)))
+         advance_own_step(manager, engine, run)))
         return TRUE;
     g_autofree char *overdue = update_rolling_overdue(agent, run);
     if (overdue)
-        stop(agent, run, overdue);
+        stop_rolling_upgrade(agent, run, overdue);
     return TRUE;
 }
 
@@ -124,7 +124,7 @@ static void on_return_read(gpointer due, const GError *error, gpointer agent)
 static gboolean on_timer(gpointer user)
 {
     UpdateManager *manager = user;
-    if (review(manager))
+    if (advance_rolling_upgrade(manager))
         return G_SOURCE_CONTINUE;
     manager->timer = 0;
     return G_SOURCE_REMOVE;
@@ -134,12 +134,12 @@ static gboolean on_idle(gpointer user)
 {
     UpdateManager *manager = user;
     manager->idle = 0;
-    if (review(manager) && !manager->timer)
+    if (advance_rolling_upgrade(manager) && !manager->timer)
         manager->timer = g_timeout_add_seconds(REVIEW_SECONDS, on_timer, manager);
     return G_SOURCE_REMOVE;
 }
 
-static void review_soon(UpdateManager *manager)
+static void schedule_advance(UpdateManager *manager)
 {
     if (!manager->idle)
         manager->idle = g_idle_add(on_idle, manager);
@@ -148,7 +148,7 @@ static void review_soon(UpdateManager *manager)
 static void on_changed(const char *path, const StoreDocument *document, guint64 revision,
                        gpointer user)
 {
-    review_soon(user);
+    schedule_advance(user);
 }
 
 UpdateManager *update_manager_new(Agent *agent)
@@ -164,7 +164,7 @@ UpdateManager *update_manager_new(Agent *agent)
                                                .free_data = g_free,
                                                .done = on_return_read,
                                                .user = agent});
-    review_soon(manager);
+    schedule_advance(manager);
     return manager;
 }
 

@@ -26,7 +26,7 @@ static void on_surveyed(gpointer result, const GError *error, gpointer user)
                          node_packages_fields(result));
         json_object_set_new(result, "node", wire_string(agent->node));
     }
-    request_on_worked(result, error, request);
+    request_on_worker_done(result, error, request);
 }
 
 static void serve_updates(Request *request)

@@ -24,7 +24,7 @@ WIRE_STRUCT(Return, way_back, RETURN)
 
 /* ---- bringing guests back ---- */
 
-static const char *state_of(const UpdateTask *task)
+static const char *state_directory(const UpdateTask *task)
 {
     return wire_get_string(task->request->settings, "state", "/var/lib/gantry");
 }
@@ -37,7 +37,7 @@ static json_t *read_return(const char *state)
 
 static void forget_return(const UpdateTask *task)
 {
-    g_autofree char *path = g_build_filename(state_of(task), RETURN_FILE, NULL);
+    g_autofree char *path = g_build_filename(state_directory(task), RETURN_FILE, NULL);
     (void)unlink(path);
 }
 
@@ -49,12 +49,12 @@ static gboolean write_return(const UpdateTask *task, gboolean with_disks, GError
         return FALSE;
     g_autoptr(json_t) note = way_back_json(&(Return){boot, with_disks, baseline});
     g_autofree char *text = json_dumps(note, JSON_COMPACT);
-    int state = open(state_of(task), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int state = open(state_directory(task), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     gboolean good =
         state >= 0 && io_replace_file(state, RETURN_FILE, text, strlen(text), 0600, TRUE);
     if (!good)
         wire_error_set(error, WIRE_ERROR_STORAGE, "%s/" RETURN_FILE " can't be written: %s",
-                       state_of(task), g_strerror(errno));
+                       state_directory(task), g_strerror(errno));
     if (state >= 0)
         (void)close(state);
     return good;
@@ -71,7 +71,7 @@ gboolean power_return_run(const TaskRequest *request, const Job *job, json_t **r
                           GError **error)
 {
     const UpdateTask task = update_task(request, job);
-    g_autoptr(json_t) note = read_return(state_of(&task));
+    g_autoptr(json_t) note = read_return(state_directory(&task));
     if (!note)
         return wire_fail(error, WIRE_ERROR_STATE, "no guest has left %s for a reboot",
                          task.node);
@@ -102,7 +102,7 @@ static gboolean migrate(const UpdateTask *task, const json_t *plan, gboolean wit
            update_drain(task, plan, with_disks, error);
 }
 
-static gboolean go_down(const UpdateTask *task, gboolean reboots, GError **error)
+static gboolean reboot_or_power_off(const UpdateTask *task, gboolean reboots, GError **error)
 {
     const char *const systemd[] = {"systemctl", "--no-block", reboots ? "reboot" : "poweroff",
                                    NULL};
@@ -128,19 +128,20 @@ static gboolean check(const json_t *plan, gboolean reboots, GError **error)
 /* Checks again, since another task may have started during the migrations. */
 static gboolean check_again(const UpdateTask *task, gboolean reboots, GError **error)
 {
-    g_autoptr(json_t) plan = update_foretell(task, reboots, FALSE, FALSE, error);
+    g_autoptr(json_t) plan = update_plan_downtime(task, reboots, FALSE, FALSE, error);
     return plan && check(plan, reboots, error);
 }
 
-static gboolean carry_out(const UpdateTask *task, const json_t *plan, gboolean reboots,
-                          GError **error)
+static gboolean execute_plan(const UpdateTask *task, const json_t *plan, gboolean reboots,
+                             GError **error)
 {
     const NodeRebootParams params = node_reboot_params(task->request->params);
     gboolean returns = FALSE;
     if (!params.migrate)
-        return go_down(task, reboots, error);
+        return reboot_or_power_off(task, reboots, error);
     if (migrate(task, plan, params.with_disks, &returns, error) &&
-        (params.force || check_again(task, reboots, error)) && go_down(task, reboots, error))
+        (params.force || check_again(task, reboots, error)) &&
+        reboot_or_power_off(task, reboots, error))
         return TRUE;
     if (returns)
         forget_return(task);
@@ -156,12 +157,12 @@ gboolean power_run(const TaskRequest *request, const Job *job, json_t **result, 
     g_autoptr(GError) refusal = NULL;
     g_autofree char *boot = proc_boot_id();
     g_autoptr(json_t) plan =
-        update_foretell(&task, reboots, params.migrate, params.with_disks, error);
+        update_plan_downtime(&task, reboots, params.migrate, params.with_disks, error);
     if (!plan)
         return FALSE;
     if (!params.force && !check(plan, reboots, &refusal) && !params.plan)
         return wire_pass(error, &refusal);
-    if (!params.plan && !carry_out(&task, plan, reboots, error))
+    if (!params.plan && !execute_plan(&task, plan, reboots, error))
         return FALSE;
     wire_set_text(plan, "boot", boot);
     wire_set_text(plan, "refusal", refusal ? refusal->message : NULL);

@@ -15,7 +15,8 @@ UpdateTask update_task(const TaskRequest *request, const Job *job)
     return (UpdateTask){request, job, wire_get_string(request->settings, "node", "")};
 }
 
-json_t *update_do(const UpdateTask *task, const char *method, json_t *params, GError **error)
+json_t *update_run_task(const UpdateTask *task, const char *method, json_t *params,
+                        GError **error)
 {
     g_autoptr(json_t) begun = task_ask(task->request, method, params, error);
     if (!begun)
@@ -44,8 +45,8 @@ json_t *update_list(const UpdateTask *task, const char *method, const char *memb
 
 /* ---- guests ---- */
 
-json_t *update_foretell(const UpdateTask *task, gboolean reboots, gboolean migrates,
-                        gboolean with_disks, GError **error)
+json_t *update_plan_downtime(const UpdateTask *task, gboolean reboots, gboolean migrates,
+                             gboolean with_disks, GError **error)
 {
     g_autoptr(json_t) cluster = ask(task, "cluster.status", error);
     g_autoptr(json_t) guests =
@@ -57,14 +58,14 @@ json_t *update_foretell(const UpdateTask *task, gboolean reboots, gboolean migra
     g_autoptr(json_t) managed = update_list(task, "ha.list", "guests", NULL);
     DowntimeFacts facts = {task->node, reboots, migrates, guests,
                            managed,    cluster, tasks,    task->request->id};
-    g_autoptr(json_t) ids = downtime_migrants(&facts), moves = NULL;
+    g_autoptr(json_t) ids = downtime_guests_to_migrate(&facts), moves = NULL;
     const NodeDrainParams params = {
         .guests = wire_strings(ids), .with_disks = with_disks, .skip = true, .plan = true};
     if (params.guests.count &&
-        !(moves = update_do(task, "node.drain", node_drain_params_json(&params), error)))
+        !(moves = update_run_task(task, "node.drain", node_drain_params_json(&params), error)))
         return NULL;
     facts.moves = json_object_get(moves, "guests");
-    return downtime_foretell(&facts);
+    return downtime_predict(&facts);
 }
 
 /* A drain enters maintenance by itself, but does not accept an empty list of guests. */
@@ -98,7 +99,7 @@ gboolean update_drain(const UpdateTask *task, const json_t *plan, gboolean with_
                (!clustered || begin_maintenance(task, error));
     const NodeDrainParams params = {.guests = wire_strings(ids), .with_disks = with_disks};
     g_autoptr(json_t) done =
-        update_do(task, "node.drain", node_drain_params_json(&params), error);
+        update_run_task(task, "node.drain", node_drain_params_json(&params), error);
     return done != NULL;
 }
 
@@ -111,7 +112,7 @@ gboolean update_undrain(const UpdateTask *task, gboolean with_disks, GError **er
     if (!clustered)
         return TRUE;
     g_autoptr(json_t) done =
-        update_do(task, "node.undrain", node_undrain_params_json(&params), error);
+        update_run_task(task, "node.undrain", node_undrain_params_json(&params), error);
     JSON_EACH (row, json_object_get(done, "guests"))
         if (!wire_get_boolean(row, "moved", FALSE))
             return wire_fail(error, WIRE_ERROR_STATE, "%s %s did not come back from %s: %s",

@@ -15,14 +15,15 @@ UpdateTask update_task(const TaskRequest *request, const Job *job);
 
 /* Runs a task to its end and returns its result, a new object. Its warnings become the job's.
  * Steals params. */
-json_t *update_do(const UpdateTask *task, const char *method, json_t *params, GError **error);
+json_t *update_run_task(const UpdateTask *task, const char *method, json_t *params,
+                        GError **error);
 /* Calls a method and returns one member of its result, as a new reference. */
 json_t *update_list(const UpdateTask *task, const char *method, const char *member,
                     GError **error);
 
 /* The plan of backend/updates/downtime.h for this node. */
-json_t *update_foretell(const UpdateTask *task, gboolean reboots, gboolean migrates,
-                        gboolean with_disks, GError **error);
+json_t *update_plan_downtime(const UpdateTask *task, gboolean reboots, gboolean migrates,
+                             gboolean with_disks, GError **error);
 /* Migrates the guests that the plan selects, and puts the node into maintenance. */
 gboolean update_drain(const UpdateTask *task, const json_t *plan, gboolean with_disks,
                       GError **error);

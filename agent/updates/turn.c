@@ -25,7 +25,7 @@ typedef struct {
     gboolean pauses;  /* until the next boot */
 } Turn;
 
-static void remember(Turn *turn, const RollingNode *facts)
+static void update_entry(Turn *turn, const RollingNode *facts)
 {
     json_object_update_new(turn->entry, rolling_node_json(facts));
 }
@@ -97,10 +97,11 @@ static json_t *run_apt(Turn *turn, gboolean plan, GError **error)
                                       .allow_removal = turn->options.allow_removal,
                                       .force = turn->options.force,
                                       .plan = plan};
-    return update_do(&turn->task, "node.upgrade", node_upgrade_params_json(&params), error);
+    return update_run_task(&turn->task, "node.upgrade", node_upgrade_params_json(&params),
+                           error);
 }
 
-static gboolean refuse_stay(const DowntimeGuest *guest, GError **error)
+static gboolean fail_cannot_migrate(const DowntimeGuest *guest, GError **error)
 {
     return wire_fail(error, WIRE_ERROR_STATE,
                      "%s %s can't migrate: %s. Shut it down, or resume with --skip",
@@ -127,11 +128,11 @@ static gboolean check(Turn *turn, GError **error)
         warn(turn, "%s is unhealthy, and the upgrade does not wait for it: see 'gantry doctor'",
              json_string_value(pool));
     gboolean reboots = wants_reboot(turn, wire_get_boolean(plan, "reboot_expected", FALSE));
-    remember(turn, &(RollingNode){.baseline = baseline,
-                                  .maintained = maintained,
-                                  .reboots = reboots,
-                                  .planned = wire_get_integer(plan, "count", 0),
-                                  .given = {.maintained = true, .reboots = true}});
+    update_entry(turn, &(RollingNode){.baseline = baseline,
+                                      .maintained = maintained,
+                                      .reboots = reboots,
+                                      .planned = wire_get_integer(plan, "count", 0),
+                                      .given = {.maintained = true, .reboots = true}});
     if (json_array_size(json_object_get(plan, "packages")) == 0 && !reboots &&
         !wire_get_boolean(plan, "interrupted", FALSE))
         turn->next = "done";
@@ -142,14 +143,14 @@ static gboolean drain(Turn *turn, GError **error)
 {
     const gboolean reboots = rolling_node(turn->entry).reboots;
     g_autoptr(json_t) plan =
-        update_foretell(&turn->task, TRUE, TRUE, turn->options.with_disks, error);
+        update_plan_downtime(&turn->task, TRUE, TRUE, turn->options.with_disks, error);
     const char *obstacle = wire_strings_at(wire_strings(downtime_plan(plan).obstacles), 0);
     if (obstacle && reboots)
         return wire_fail(error, WIRE_ERROR_STATE, "%s", obstacle);
     JSON_EACH (row, downtime_plan(plan).guests) {
         const DowntimeGuest guest = downtime_guest(row);
         if (guest.obstacle && reboots && !turn->options.skip)
-            return refuse_stay(&guest, error);
+            return fail_cannot_migrate(&guest, error);
     }
     return plan && update_drain(&turn->task, plan, turn->options.with_disks, error);
 }
@@ -164,7 +165,7 @@ static gboolean upgrade(Turn *turn, GError **error)
     /* An attempt that failed may have installed some of them. */
     gint64 count = wire_get_integer(done, "count", 0),
            planned = rolling_node(turn->entry).planned;
-    remember(turn, &(RollingNode){.upgraded = MAX(count, planned)});
+    update_entry(turn, &(RollingNode){.upgraded = MAX(count, planned)});
     return TRUE;
 }
 
@@ -196,16 +197,17 @@ static gboolean prepare_reboot(Turn *turn, GError **error)
         !await_other_tasks(turn, error) || !await_apt(turn, error))
         return FALSE;
     g_autoptr(json_t) plan =
-        update_foretell(&turn->task, TRUE, TRUE, turn->options.with_disks, error);
+        update_plan_downtime(&turn->task, TRUE, TRUE, turn->options.with_disks, error);
     JSON_EACH (row, downtime_plan(plan).guests) {
         const DowntimeGuest guest = downtime_guest(row);
         if (guest.obstacle && !turn->options.skip)
-            return refuse_stay(&guest, error);
+            return fail_cannot_migrate(&guest, error);
         if (guest.obstacle && !guest.ha)
             json_array_append_new(stopped, wire_string(guest.guest));
     }
-    remember(turn, &(RollingNode){
-                       .boot = id, .stopped = wire_strings(stopped), .given.stopped = true});
+    update_entry(
+        turn,
+        &(RollingNode){.boot = id, .stopped = wire_strings(stopped), .given.stopped = true});
     /* Guests that were started here since the drain. */
     return plan && update_drain(&turn->task, plan, turn->options.with_disks, error);
 }
@@ -214,10 +216,10 @@ static gboolean boot(Turn *turn, GError **error)
 {
     g_autofree char *id = proc_boot_id();
     if (g_strcmp0(id, rolling_node(turn->entry).boot) != 0) {
-        remember(turn, &(RollingNode){.rebooted = true});
+        update_entry(turn, &(RollingNode){.rebooted = true});
         return TRUE;
     }
-    g_autoptr(json_t) done = update_do(&turn->task, "node.reboot", json_object(), error);
+    g_autoptr(json_t) done = update_run_task(&turn->task, "node.reboot", json_object(), error);
     /* The shutdown may end this task first. */
     if (!done && !job_continue(turn->task.job, NULL)) {
         g_clear_error(error);
@@ -249,14 +251,14 @@ static gboolean start_stopped(Turn *turn, GError **error)
             !g_str_equal(wire_get_string(guest, "state", ""), "stopped"))
             continue;
         g_autoptr(json_t) done =
-            update_do(&turn->task, "guest.start", json_pack("{s:s}", "guest", id), error);
+            update_run_task(&turn->task, "guest.start", json_pack("{s:s}", "guest", id), error);
         if (!done)
             return wire_fail_prefix(error, "%s did not start again: ", id);
     }
     return guests != NULL;
 }
 
-static gboolean bring_back(Turn *turn, GError **error)
+static gboolean restore_guests(Turn *turn, GError **error)
 {
     if (!start_stopped(turn, error))
         return FALSE;
@@ -272,10 +274,10 @@ typedef struct {
     gboolean (*run)(Turn *turn, GError **error);
 } Step;
 
-static const Step steps[] = {{"check", check},       {"drain", drain},
-                             {"upgrade", upgrade},   {"reboot", prepare_reboot},
-                             {"boot", boot},         {"health", await_health},
-                             {"return", bring_back}, {"done", NULL}};
+static const Step steps[] = {
+    {"check", check},           {"drain", drain}, {"upgrade", upgrade},
+    {"reboot", prepare_reboot}, {"boot", boot},   {"health", await_health},
+    {"return", restore_guests}, {"done", NULL}};
 
 /* An unknown name, such as "waiting", is the first step. */
 static const Step *find_step(const char *name)
@@ -297,10 +299,10 @@ static const Step *find_first_step(const Turn *turn)
     return find_step(not_rebooted ? "reboot" : entry.step);
 }
 
-static gboolean go_through(Turn *turn, GError **error)
+static gboolean run_steps(Turn *turn, GError **error)
 {
     for (const Step *step = find_first_step(turn); !turn->pauses;) {
-        remember(turn, &(RollingNode){.step = step->name});
+        update_entry(turn, &(RollingNode){.step = step->name});
         if (!record(turn, NULL, error))
             return FALSE;
         if (!step->run)
@@ -328,8 +330,8 @@ gboolean turn_run(const TaskRequest *request, const Job *job, json_t **result, G
                  .timeout = rolling_timeout(request->params),
                  .entry = entry};
     turn.task.no_ceph = turn.options.no_ceph;
-    remember(&turn, &(RollingNode){.task = request->id});
-    if (!go_through(&turn, error))
+    update_entry(&turn, &(RollingNode){.task = request->id});
+    if (!run_steps(&turn, error))
         return FALSE;
     *result = json_pack("{s:b}", "reboots", turn.pauses);
     return TRUE;

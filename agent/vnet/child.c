@@ -102,8 +102,8 @@ static int write_plan(const char *state, const GString *text)
 }
 
 /* A full disk must not keep the networks from working now. */
-static void keep_for_boot(const char *state, const GString *text, json_t *outcome,
-                          const VnetPlan *plan)
+static void save_plan_for_boot(const char *state, const GString *text, json_t *outcome,
+                               const VnetPlan *plan)
 {
     json_t *problems = json_object_get(outcome, "problems");
     const json_t *networks = vnet_networks(plan->config);
@@ -124,7 +124,7 @@ static json_t *apply_text(const GString *text, const char *keep, GError **error)
                               "the plan of the networks can't be read");
     json_t *outcome = vnet_apply(&plan, error);
     if (outcome && keep)
-        keep_for_boot(keep, text, outcome, &plan);
+        save_plan_for_boot(keep, text, outcome, &plan);
     return outcome;
 }
 
@@ -152,7 +152,7 @@ static json_t *apply_file(const char *path, GError **error)
     return outcome;
 }
 
-static int apply_kept(void)
+static int apply_saved_plan(void)
 {
     g_autoptr(GError) error = NULL;
     g_autoptr(AgentConfig) config = conf_agent_load(NULL, NULL);
@@ -174,7 +174,7 @@ int vnet_child_main(int argc, char **argv)
     (void)program_reset_umask();
     (void)alarm(VNET_CHILD_SECONDS);
     if (argc < 2)
-        return apply_kept();
+        return apply_saved_plan();
     g_autoptr(GError) error = NULL;
     g_autoptr(GString) text = io_read_rest(STDIN_FILENO, PLAN_MAX);
     json_t *outcome = NULL;

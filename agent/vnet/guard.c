@@ -22,7 +22,7 @@ static gboolean is_routed(const json_t *config, const char *part)
 }
 
 /* Returns the addresses that the node depends on, as a new {ADDRESS: description} object. */
-static json_t *read_needed(const Agent *agent)
+static json_t *read_needed_addresses(const Agent *agent)
 {
     json_t *needed = json_object();
     g_autoptr(json_t) peers = vnet_connected_peers(), none = json_array();
@@ -43,9 +43,9 @@ static json_t *read_needed(const Agent *agent)
 
 /* Returns the reason why the node cannot have a route to the subnet, or NULL. The caller frees
  * it. */
-static char *find_loss(const Agent *agent, const json_t *before, const char *subnet)
+static char *find_route_conflict(const Agent *agent, const json_t *before, const char *subnet)
 {
-    g_autoptr(json_t) needed = read_needed(agent), routes = vnet_own_routes();
+    g_autoptr(json_t) needed = read_needed_addresses(agent), routes = vnet_own_routes();
     JSON_MEMBERS (address, what, needed)
         if (subnet_overlaps(subnet, address) && !is_routed(before, address))
             return g_strdup_printf("%s %s", json_string_value(what), address);
@@ -68,7 +68,7 @@ gboolean vnet_guard_check(const Agent *agent, const json_t *before, const json_t
                 (g_strcmp0(subnet, vnet_subnet(&old, family)) == 0 &&
                  vnet_is_exposed(before, &old)))
                 continue;
-            g_autofree char *loss = find_loss(agent, before, subnet);
+            g_autofree char *loss = find_route_conflict(agent, before, subnet);
             if (loss)
                 return wire_fail_field(error, WIRE_ERROR_STATE, fields[family],
                                        "%s %s, which a route to %s of %s would cut off: choose "

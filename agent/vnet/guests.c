@@ -18,7 +18,7 @@ typedef struct {
     json_t *nics;     /* {"net0": VnetNic}; NULL: unreadable */
     guint64 settled;  /* the configuration revision that its addresses match; 0: none */
     gint64 started;   /* the guest's start time when the definition was first reviewed */
-} Known;
+} CachedGuest;
 
 struct VnetGuests {
     Agent *agent;
@@ -27,16 +27,16 @@ struct VnetGuests {
     gboolean writing;
 };
 
-static void known_free(gpointer known)
+static void cached_guest_free(gpointer known)
 {
-    json_decref(((Known *)known)->nics);
+    json_decref(((CachedGuest *)known)->nics);
     g_free(known);
 }
 
 VnetGuests *vnet_guests_new(Agent *agent)
 {
     VnetGuests *guests = g_new(VnetGuests, 1);
-    *guests = (VnetGuests){agent, g_hash_table_new_full(NULL, NULL, NULL, known_free),
+    *guests = (VnetGuests){agent, g_hash_table_new_full(NULL, NULL, NULL, cached_guest_free),
                            g_hash_table_new(NULL, NULL)};
     return guests;
 }
@@ -66,24 +66,24 @@ static json_t *read_nics(const GuestDriver *driver, StoreContent *content)
 }
 
 /* Returns the guest's cache entry, or NULL if the store has no definition of it yet. */
-static Known *know(VnetGuests *guests, const char *id, int *number)
+static CachedGuest *lookup_cached_guest(VnetGuests *guests, const char *id, int *number)
 {
     GuestKind kind;
     if (!guest_id_parse(id, &kind, number))
         return NULL;
     g_autofree char *path = g_strdup_printf(GUEST_DOCUMENTS_FOLDER "/%d/definition", *number);
     const StoreDocument *definition = store_get(guests->agent->store, path);
-    Known *known = g_hash_table_lookup(guests->known, GINT_TO_POINTER(*number));
+    CachedGuest *known = g_hash_table_lookup(guests->known, GINT_TO_POINTER(*number));
     if (!definition || (known && known->revision == definition->revision))
         return definition ? known : NULL;
-    known = g_new(Known, 1);
-    *known =
-        (Known){definition->revision, read_nics(guest_driver_of(kind), definition->content)};
+    known = g_new(CachedGuest, 1);
+    *known = (CachedGuest){definition->revision,
+                           read_nics(guest_driver_of(kind), definition->content)};
     g_hash_table_insert(guests->known, GINT_TO_POINTER(*number), known);
     return known;
 }
 
-void vnet_guests_doubt(VnetGuests *guests, int number)
+void vnet_guests_invalidate(VnetGuests *guests, int number)
 {
     g_hash_table_remove(guests->known, GINT_TO_POINTER(number));
 }
@@ -95,7 +95,7 @@ json_t *vnet_guests_by_bridge(VnetGuests *guests)
     JSON_EACH (guest, all) {
         int number;
         const char *id = wire_get_string(guest, "id", "");
-        const Known *known = know(guests, id, &number);
+        const CachedGuest *known = lookup_cached_guest(guests, id, &number);
         g_autofree char *label = g_strconcat(id, " ", wire_get_string(guest, "name", ""), NULL);
         JSON_MEMBERS (name, nic, known ? known->nics : NULL) {
             const char *bridge = vnet_nic_of(nic).bridge;
@@ -114,14 +114,16 @@ typedef gboolean (*NicTest)(const json_t *guest, const VnetNic *nic, const Vnet 
 
 /* Lists the network's NICs that pass the test, as "net0 of web, net1 of db". Returns NULL if
  * there are none. The caller frees the string. */
-static char *name_nics(VnetGuests *guests, const char *network, const Vnet *vnet, NicTest test)
+static char *list_matching_nics(VnetGuests *guests, const char *network, const Vnet *vnet,
+                                NicTest test)
 {
     g_autoptr(json_t) all = guest_table_all(guests->agent->guests, NULL);
     g_autoptr(GString) names = g_string_new(NULL);
     guint count = 0;
     JSON_EACH (guest, all) {
         int number;
-        const Known *known = know(guests, wire_get_string(guest, "id", ""), &number);
+        const CachedGuest *known =
+            lookup_cached_guest(guests, wire_get_string(guest, "id", ""), &number);
         JSON_MEMBERS (name, json, known ? known->nics : NULL) {
             const VnetNic nic = vnet_nic_of(json);
             if (g_str_equal(nic.bridge, network) && test(guest, &nic, vnet) &&
@@ -140,7 +142,7 @@ static gboolean is_behind(const json_t *guest, const VnetNic *nic, const Vnet *v
 
 char *vnet_guests_behind(VnetGuests *guests, const char *network, const Vnet *vnet)
 {
-    g_autofree char *names = name_nics(guests, network, vnet, is_behind);
+    g_autofree char *names = list_matching_nics(guests, network, vnet, is_behind);
     return names
                ? g_strdup_printf("the new subnet is not written into %s: 'gantry guest nic-set "
                                  "GUEST NIC --bridge %s' does that",
@@ -148,14 +150,14 @@ char *vnet_guests_behind(VnetGuests *guests, const char *network, const Vnet *vn
                : NULL;
 }
 
-static gboolean is_stranger(const json_t *guest, const VnetNic *nic, const Vnet *vnet)
+static gboolean is_outside_pool(const json_t *guest, const VnetNic *nic, const Vnet *vnet)
 {
     return vnet->pool && g_strcmp0(wire_get_string(guest, "pool", NULL), vnet->pool) != 0;
 }
 
-char *vnet_guests_strangers(VnetGuests *guests, const char *network, const Vnet *vnet)
+char *vnet_guests_outside_pool(VnetGuests *guests, const char *network, const Vnet *vnet)
 {
-    g_autofree char *names = name_nics(guests, network, vnet, is_stranger);
+    g_autofree char *names = list_matching_nics(guests, network, vnet, is_outside_pool);
     return names
                ? g_strdup_printf("the users of the pool %s can now reach guests outside of it "
                                  "in %s: %s",
@@ -175,7 +177,7 @@ static gboolean clear_alarm(gpointer number, gpointer unused, gpointer user)
     const VnetGuests *guests = user;
     g_autoptr(json_t) guest = vnet_guest_read(guests->agent, GPOINTER_TO_INT(number));
     g_autofree char *key = alarm_key(GPOINTER_TO_INT(number));
-    const Known *known = g_hash_table_lookup(guests->known, number);
+    const CachedGuest *known = g_hash_table_lookup(guests->known, number);
     gboolean is_over = (known && known->settled) ||
                        !g_str_equal(wire_get_string(guest, "node", ""), guests->agent->node);
     if (is_over)
@@ -185,8 +187,8 @@ static gboolean clear_alarm(gpointer number, gpointer unused, gpointer user)
 
 /* Updates a guest's leases. A running guest keeps an address until it is seen without it.
  * Returns TRUE if nothing remains to be done for the guest. */
-static gboolean settle(VnetGuests *guests, VnetLeases *leases, const Guest *guest,
-                       const Known *known)
+static gboolean sync_guest_leases(VnetGuests *guests, VnetLeases *leases, const Guest *guest,
+                                  const CachedGuest *known)
 {
     static const char *const none[] = {NULL};
     const GuestSummary *summary = guest->summary;
@@ -236,7 +238,7 @@ static StoreTransaction *drop_forwards(const Agent *agent, const json_t *config)
                : document_replace(agent->store, VNET_CONFIG_PATH, changed);
 }
 
-static gboolean settle_all(VnetGuests *guests, VnetLeases *leases)
+static gboolean sync_all_leases(VnetGuests *guests, VnetLeases *leases)
 {
     const Agent *agent = guests->agent;
     g_autoptr(json_t) here = guest_table_all(agent->guests, agent->node);
@@ -247,13 +249,13 @@ static gboolean settle_all(VnetGuests *guests, VnetLeases *leases)
         int number;
         const char *id = wire_get_string(one, "id", "");
         const Guest *guest = guest_table_find(agent->guests, id);
-        Known *known = know(guests, id, &number);
+        CachedGuest *known = lookup_cached_guest(guests, id, &number);
         if (!known || !known->nics || known->settled == revision)
             continue;
         if (guest && !known->started)
             known->started = guest->summary->started;
         if (guest && guest_is_settled(guest) && !guest_table_is_busy(agent->guests, id) &&
-            fresh < GUESTS_AT_ONCE && settle(guests, leases, guest, known)) {
+            fresh < GUESTS_AT_ONCE && sync_guest_leases(guests, leases, guest, known)) {
             g_autoptr(StoreTransaction) due = vnet_leases_transaction(leases);
             known->settled = revision;
             fresh += due != NULL;
@@ -264,7 +266,7 @@ static gboolean settle_all(VnetGuests *guests, VnetLeases *leases)
     return again;
 }
 
-gboolean vnet_guests_review(VnetGuests *guests, const json_t *config)
+gboolean vnet_guests_sync(VnetGuests *guests, const json_t *config)
 {
     Store *store = guests->agent->store;
     StoreStatus status;
@@ -275,7 +277,7 @@ gboolean vnet_guests_review(VnetGuests *guests, const json_t *config)
     StoreTransaction *transaction = drop_forwards(guests->agent, config);
     if (!transaction) {
         g_autoptr(VnetLeases) leases = vnet_leases_read(guests->agent, config);
-        again = settle_all(guests, leases);
+        again = sync_all_leases(guests, leases);
         transaction = vnet_leases_transaction(leases);
     }
     g_hash_table_foreach_remove(guests->alarmed, clear_alarm, guests);

@@ -14,9 +14,9 @@ void vnet_guests_free(VnetGuests *guests); /* after store_finish() */
 
 /* Commits the necessary changes, if the store is working. Returns TRUE if a guest could not be
  * reviewed yet, in which case it should be called again soon. */
-gboolean vnet_guests_review(VnetGuests *guests, const json_t *config);
+gboolean vnet_guests_sync(VnetGuests *guests, const json_t *config);
 /* Marks the guest for review: it was assigned addresses that may not reach its definition. */
-void vnet_guests_doubt(VnetGuests *guests, int number);
+void vnet_guests_invalidate(VnetGuests *guests, int number);
 
 /* Returns the cluster's guests by the bridges of their NICs: a new {BRIDGE: ["ct/100 web"]}. */
 json_t *vnet_guests_by_bridge(VnetGuests *guests);
@@ -24,4 +24,4 @@ json_t *vnet_guests_by_bridge(VnetGuests *guests);
  * are not configured for its current subnets. The second lists its guests that are not in its
  * pool. */
 char *vnet_guests_behind(VnetGuests *guests, const char *network, const Vnet *vnet);
-char *vnet_guests_strangers(VnetGuests *guests, const char *network, const Vnet *vnet);
+char *vnet_guests_outside_pool(VnetGuests *guests, const char *network, const Vnet *vnet);

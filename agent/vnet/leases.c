@@ -174,7 +174,7 @@ static gboolean refuse_taken(const Asking *asking, const VnetLease *lease, const
                            wire_get_string(other, "name", ""), remedy);
 }
 
-static VnetLease *take(const Asking *asking, VnetLease *lease)
+static VnetLease *claim_lease(const Asking *asking, VnetLease *lease)
 {
     gboolean is_own = lease->guest == asking->guest,
              fits = g_str_equal(lease->mac, asking->mac);
@@ -189,7 +189,7 @@ static VnetLease *take(const Asking *asking, VnetLease *lease)
     return lease;
 }
 
-static VnetLease *take_named(const Asking *asking, const char *address, GError **error)
+static VnetLease *claim_address(const Asking *asking, const char *address, GError **error)
 {
     VnetFamily family = family_of(address);
     VnetLease *lease = find(asking->leases, asking->nic.bridge, address);
@@ -201,7 +201,8 @@ static VnetLease *take_named(const Asking *asking, const char *address, GError *
         (void)refuse_taken(asking, lease, address, address_keys[family], error);
         return NULL;
     }
-    return take(asking, lease ? lease : add(asking->leases, asking->nic.bridge, address));
+    return claim_lease(asking,
+                       lease ? lease : add(asking->leases, asking->nic.bridge, address));
 }
 
 /* Returns whether the guest holds the lease but no NIC has its MAC address or names it any
@@ -243,7 +244,7 @@ static VnetLease *find_own(const Asking *asking, VnetFamily family)
     return orphan ? orphan : former;
 }
 
-static VnetLease *take_free(const Asking *asking, VnetFamily family, GError **error)
+static VnetLease *claim_free_address(const Asking *asking, VnetFamily family, GError **error)
 {
     const char *subnet = vnet_subnet(&asking->vnet, family);
     VnetLease *lease = find_own(asking, family);
@@ -259,7 +260,7 @@ static VnetLease *take_free(const Asking *asking, VnetFamily family, GError **er
             !(present && present->guest))
             lease = present ? present : add(asking->leases, asking->nic.bridge, address);
     }
-    return take(asking, lease);
+    return claim_lease(asking, lease);
 }
 
 static gboolean assign_family(const Asking *asking, VnetFamily family, json_t *answer,
@@ -282,7 +283,7 @@ static gboolean assign_family(const Asking *asking, VnetFamily family, json_t *a
     if (!named && !vnet_is_served(&asking->vnet) && (setting || !asking->nic.writable))
         return TRUE;
     const VnetLease *lease =
-        named ? take_named(asking, named, error) : take_free(asking, family, error);
+        named ? claim_address(asking, named, error) : claim_free_address(asking, family, error);
     if (lease)
         wire_set_text(answer, address_keys[family], lease->address);
     return lease != NULL;

@@ -73,7 +73,7 @@ static void serve_list(Request *request)
 
 /* Returns the configuration. If the request names an unknown network, fails it and returns
  * NULL. */
-static json_t *read_for(Request *request, const char *only)
+static json_t *read_config_or_fail(Request *request, const char *only)
 {
     GError *error = NULL;
     g_autoptr(json_t) config = vnet_config_read(request->agent->store);
@@ -86,7 +86,7 @@ static json_t *read_for(Request *request, const char *only)
 static void serve_addresses(Request *request)
 {
     const char *only = vnet_addresses_params(request->params).vnet;
-    g_autoptr(json_t) config = read_for(request, only);
+    g_autoptr(json_t) config = read_config_or_fail(request, only);
     if (!config)
         return;
     g_autoptr(json_t) hosts = vnet_hosts_read(request->agent, config);
@@ -121,7 +121,7 @@ static gboolean has_address(const json_t *hosts, const VnetForward *forward)
 static void serve_forwards(Request *request)
 {
     const char *only = vnet_forwards_params(request->params).vnet;
-    g_autoptr(json_t) config = read_for(request, only);
+    g_autoptr(json_t) config = read_config_or_fail(request, only);
     if (!config)
         return;
     g_autoptr(json_t) hosts = vnet_hosts_read(request->agent, config);

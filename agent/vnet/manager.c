@@ -56,9 +56,9 @@ struct VnetManager {
     json_t *left_over;  /* networks from before the node joined its cluster */
 };
 
-static void review(VnetManager *manager);
+static void reconcile(VnetManager *manager);
 
-static gint64 after(int seconds)
+static gint64 monotonic_in(int seconds)
 {
     return g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC;
 }
@@ -158,7 +158,7 @@ static void advance_waiters(const VnetManager *manager, guint from, guint to)
         Waiter *waiter = link->data;
         if (waiter->stage == from) {
             waiter->stage = to;
-            waiter->deadline = after(OTHERS_SECONDS);
+            waiter->deadline = monotonic_in(OTHERS_SECONDS);
         }
     }
 }
@@ -168,7 +168,7 @@ static void add_waiter(VnetManager *manager, gboolean again, Waiter waiter)
     waiter.revision = document_revision(manager->agent->store, VNET_CONFIG_PATH);
     manager->waiters = g_list_append(manager->waiters, g_memdup2(&waiter, sizeof waiter));
     manager->again |= again;
-    review(manager);
+    reconcile(manager);
 }
 
 void vnet_manager_await_here(VnetManager *manager, gboolean again, RequestHandler applied,
@@ -206,7 +206,7 @@ static void report(VnetManager *manager)
     store_commit(store, document_replace(store, path, wanted), on_reported, manager);
 }
 
-static void tell_problems(const VnetManager *manager, const json_t *before)
+static void update_alarms(const VnetManager *manager, const json_t *before)
 {
     const Agent *agent = manager->agent;
     JSON_MEMBERS (name, unused, before) {
@@ -255,9 +255,9 @@ static void on_applied(gpointer outcome, const GError *error, gpointer user)
     manager->running = FALSE;
     manager->ran = manager->restored = g_get_monotonic_time();
     manager->has_any = !outcome || json_object_size(networks) || json_object_size(problems);
-    tell_problems(manager, vnet_outcome_of(before).problems);
+    update_alarms(manager, vnet_outcome_of(before).problems);
     advance_waiters(manager, IN_RUN, AFTER_RUN);
-    review(manager);
+    reconcile(manager);
 }
 
 static void apply(VnetManager *manager, const json_t *config)
@@ -290,7 +290,7 @@ static void apply(VnetManager *manager, const json_t *config)
 
 /* ---- importing the networks of a node that joins a cluster ---- */
 
-static gboolean bring_network(const VnetManager *manager, json_t *config, const char *name,
+static gboolean merge_network(const VnetManager *manager, json_t *config, const char *name,
                               const json_t *network, GError **error)
 {
     g_autofree char *older = cluster_nodes_older(manager->agent->store, "0.2.0", NULL);
@@ -309,7 +309,7 @@ static StoreTransaction *build_joined(const Store *store, gpointer user, GError 
     JSON_MEMBERS (name, network, vnet_networks(manager->left_over)) {
         g_autoptr(GError) failure = NULL;
         if (!vnet_find(config, name, NULL) &&
-            !bring_network(manager, config, name, network, &failure))
+            !merge_network(manager, config, name, network, &failure))
             alarms_raise(agent->alarms, EVENT_ERROR, "vnet/joined", agent->node,
                          "the cluster could not take over the virtual network %s of %s: %s",
                          name, agent->node, failure->message);
@@ -383,7 +383,7 @@ static void on_restored(gpointer answer, const GError *error, gpointer user)
 static void restore_rules(VnetManager *manager)
 {
     if (manager->running || manager->restoring || !manager->has_any ||
-        manager->restored > after(-RULES_SECONDS))
+        manager->restored > monotonic_in(-RULES_SECONDS))
         return;
     manager->restoring = TRUE;
     worker_submit(manager->agent->workers,
@@ -400,16 +400,16 @@ static gboolean on_tick(gpointer user)
     VnetManager *manager = user;
     int period = json_object_size(problems_of(manager)) ? RETRY_SECONDS : COMPARE_SECONDS;
     manager->again |=
-        !manager->running && (manager->ran < after(-period) || !is_intact(manager));
+        !manager->running && (manager->ran < monotonic_in(-period) || !is_intact(manager));
     if (manager->again || manager->unsure || manager->waiters)
-        review(manager);
+        reconcile(manager);
     else
         report(manager);
     restore_rules(manager);
     return G_SOURCE_CONTINUE;
 }
 
-static void review(VnetManager *manager)
+static void reconcile(VnetManager *manager)
 {
     Store *store = manager->agent->store;
     g_autoptr(json_t) config = vnet_config_read(store);
@@ -418,7 +418,7 @@ static void review(VnetManager *manager)
     g_clear_handle_id(&manager->soon, g_source_remove);
     manager->unsure = !is_known && manager->has_any;
     if (is_known && (has_networks || manager->has_any)) {
-        manager->unsure = vnet_guests_review(manager->guests, config);
+        manager->unsure = vnet_guests_sync(manager->guests, config);
         if (!manager->running)
             apply(manager, config);
     }
@@ -433,11 +433,11 @@ static void review(VnetManager *manager)
         manager->tick = g_timeout_add_seconds(TICK_SECONDS, on_tick, manager);
 }
 
-static gboolean on_soon(gpointer user)
+static gboolean on_idle(gpointer user)
 {
     VnetManager *manager = user;
     manager->soon = 0;
-    review(manager);
+    reconcile(manager);
     return G_SOURCE_REMOVE;
 }
 
@@ -448,7 +448,7 @@ static void on_changed(const char *path, const StoreDocument *document, guint64 
     if (g_str_equal(path, VNET_CONFIG_PATH))
         task_board_reload(manager->agent->tasks);
     if (!manager->soon && (manager->has_any || g_str_has_prefix(path, VNET_FOLDER "/")))
-        manager->soon = g_timeout_add(GATHER_MS, on_soon, manager);
+        manager->soon = g_timeout_add(GATHER_MS, on_idle, manager);
 }
 
 VnetManager *vnet_manager_new(Agent *agent)
@@ -461,7 +461,7 @@ VnetManager *vnet_manager_new(Agent *agent)
         .agent = agent, .guests = vnet_guests_new(agent), .has_any = access(kept, F_OK) == 0};
     for (size_t i = 0; i < G_N_ELEMENTS(folders); i++)
         manager->watches[i] = store_watch(agent->store, folders[i], on_changed, manager, NULL);
-    review(manager);
+    reconcile(manager);
     return manager;
 }
 

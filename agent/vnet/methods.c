@@ -79,7 +79,7 @@ static void note_network(json_t *notes, const Request *request, const json_t *co
         add_note(notes, vnet_guard_note(request->agent, config, params.vnet));
     }
     if (params.pool)
-        add_note(notes, vnet_guests_strangers(guests, params.vnet, &vnet));
+        add_note(notes, vnet_guests_outside_pool(guests, params.vnet, &vnet));
 }
 
 static void note_open(json_t *notes, const Request *request)
@@ -260,7 +260,7 @@ static gboolean check_port(const Agent *agent, const VnetForward *forward, GErro
                            forward->protocol, (int)port);
 }
 
-static gboolean is_meant(const json_t *json, const char *text)
+static gboolean host_matches(const json_t *json, const char *text)
 {
     const VnetHost host = vnet_host_of(json);
     g_autofree char *number = g_strdup_printf("%d", (int)host.guest);
@@ -276,7 +276,7 @@ static gboolean find_guest(const json_t *hosts, const char *name, const char *on
 {
     JSON_EACH (json, hosts) {
         const VnetHost host = vnet_host_of(json);
-        if ((only && !g_str_equal(host.vnet, only)) || !is_meant(json, name))
+        if ((only && !g_str_equal(host.vnet, only)) || !host_matches(json, name))
             continue;
         if (forward->guest && forward->guest != host.guest)
             return wire_fail_field(error, WIRE_ERROR_AMBIGUOUS, "to",
@@ -398,7 +398,7 @@ static json_t *assign(const Request *request, StoreTransaction **due, GError **e
         if (problem)
             wire_set_text(nic, "problem", problem);
     }
-    vnet_guests_doubt(vnet_manager_guests(agent->vnets), number);
+    vnet_guests_invalidate(vnet_manager_guests(agent->vnets), number);
     if (nics && due)
         *due = vnet_leases_transaction(leases);
     return nics;

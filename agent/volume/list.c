@@ -67,7 +67,7 @@ static void list_storage(const Work *work, const char *name, json_t *volumes, js
 }
 
 /* Sets "users" on the volumes that have "where", querying in batches. */
-static gboolean note_users(const Work *work, const json_t *volumes, GError **error)
+static gboolean add_volume_users(const Work *work, const json_t *volumes, GError **error)
 {
     g_autoptr(GPtrArray) paths = g_ptr_array_new(), asked = g_ptr_array_new();
     size_t index, count = json_array_size(volumes);
@@ -111,7 +111,7 @@ static gpointer run_list(gpointer data, GError **error)
         if (!work->storage || strcmp(work->storage, name) == 0)
             list_storage(work, name, volumes, silent);
     }
-    if (!note_users(work, volumes, error))
+    if (!add_volume_users(work, volumes, error))
         return NULL;
     if (work->unused)
         keep_unused(volumes);
@@ -125,7 +125,7 @@ static void on_listed(gpointer result, const GError *error, gpointer user)
     json_t *volume;
     json_array_foreach(json_object_get(result, "volumes"), index, volume)
     {
-        volume_note_owner(request->agent, volume);
+        volume_add_owner(request->agent, volume);
         (void)json_object_del(volume, "where");
         json_object_set_new(volume, "node", wire_string(request->agent->node));
     }

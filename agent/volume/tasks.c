@@ -40,15 +40,16 @@ static gboolean open_volume(const TaskRequest *request, StorageHandle *volume, G
                                "%s is not a volume, it belongs to the backups: see 'gantry "
                                "backup ls' and 'gantry backup delete'",
                                text);
-    (void)guest_volumes_settle_format(&volume->address, NULL); /* any file can be deleted */
+    (void)guest_volumes_detect_format(&volume->address, NULL); /* any file can be deleted */
     return TRUE;
 }
 
 /* ---- creating volumes ---- */
 
 /* Journals the volume before creating it, so that a killed task leaves no partial volume. */
-static gboolean make(const TaskRequest *request, const VolumeCreateParams *params,
-                     const StorageHandle *from, const Job *job, json_t **result, GError **error)
+static gboolean create_volume(const TaskRequest *request, const VolumeCreateParams *params,
+                              const StorageHandle *from, const Job *job, json_t **result,
+                              GError **error)
 {
     StoragePlace place;
     const StorageDriver *driver =
@@ -92,7 +93,7 @@ static gboolean run_create(const TaskRequest *request, const Job *job, json_t **
                            GError **error)
 {
     const VolumeCreateParams params = volume_create_params(request->params);
-    return make(request, &params, NULL, job, result, error);
+    return create_volume(request, &params, NULL, job, result, error);
 }
 
 static gboolean run_copy(const TaskRequest *request, const Job *job, json_t **result,
@@ -108,14 +109,14 @@ static gboolean run_copy(const TaskRequest *request, const Job *job, json_t **re
            guest_volumes_allow(request, &volume.address, error) &&
            (volume.address.format != STORAGE_TREE ||
             storage_activate_tree(catalog_of(request), volume.address.path, error)) &&
-           make(request, &copy, &volume, job, result, error);
+           create_volume(request, &copy, &volume, job, result, error);
 }
 
 /* Cleans up after a killed task. Volumes are created atomically, so only unfinished parts are
  * removed. A complete volume stays: on shared storage another node may have created it while
  * this one was down. Sets *there if the volume exists. */
-static gboolean sweep(const TaskRequest *request, const char *storage, const char *volume,
-                      gboolean *there, GError **error)
+static gboolean remove_partial_volume(const TaskRequest *request, const char *storage,
+                                      const char *volume, gboolean *there, GError **error)
 {
     StoragePlace place;
     g_autoptr(GError) failure = NULL;
@@ -138,7 +139,8 @@ static gboolean recover_new(const TaskRequest *request, const json_t *journal, c
     g_auto(GStrv) origin = g_strsplit(WIRE_OR(asked, volume, ""), ":", 2);
     if (origin[0] && origin[1])
         guest_volumes_sweep_origin(catalog_of(request), origin[0], origin[1], asked.name, job);
-    if (!sweep(request, asked.storage, WIRE_OR(made, volume, ""), &there, error))
+    if (!remove_partial_volume(request, asked.storage, WIRE_OR(made, volume, ""), &there,
+                               error))
         return FALSE;
     *outcome = g_strdup(there ? "finished: the volume exists"
                               : "the volume was not created, and nothing is left of it");
@@ -227,7 +229,7 @@ static gboolean recover_delete(const TaskRequest *request, const json_t *journal
 {
     gboolean there = FALSE;
     g_auto(GStrv) names = g_strsplit(volume_delete_params(request->params).volume, ":", 2);
-    if (!sweep(request, names[0], names[1], &there, error))
+    if (!remove_partial_volume(request, names[0], names[1], &there, error))
         return FALSE;
     *outcome = g_strdup(there ? "the volume still exists: delete it again"
                               : "finished: the volume is gone");

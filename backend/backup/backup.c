@@ -47,8 +47,8 @@ const char *backup_writer_name(const BackupWriter *writer)
     return writer->session->name;
 }
 
-static void list_file(BackupWriter *writer, const char *name, guint64 size,
-                      const ChunkDigest *sum)
+static void add_manifest_entry(BackupWriter *writer, const char *name, guint64 size,
+                               const ChunkDigest *sum)
 {
     char text[CHUNK_DIGEST_TEXT];
     chunk_digest_print(sum, text);
@@ -58,7 +58,7 @@ static void list_file(BackupWriter *writer, const char *name, guint64 size,
                                     (json_int_t)size, "csum", text));
 }
 
-static GBytes *wrap(const BackupKey *key, const void *data, size_t length)
+static GBytes *seal_blob(const BackupKey *key, const void *data, size_t length)
 {
     guint8 *blob = g_malloc(blob_bound(length));
     return g_bytes_new_take(blob, blob_seal(key, blob, data, length));
@@ -71,11 +71,11 @@ static gboolean add_blob(BackupWriter *writer, const char *name, const void *dat
     if (length > BACKUP_FILE_MAX)
         return wire_fail(error, WIRE_ERROR_LIMIT, "%s is too large for a backup: %zu bytes",
                          name, length);
-    g_autoptr(GBytes) blob = wrap(writer->session->key, data, length);
+    g_autoptr(GBytes) blob = seal_blob(writer->session->key, data, length);
     if (!writer->session->store->ops->put_blob(writer->session, name, blob, secret, error))
         return FALSE;
     chunk_digest_make(g_bytes_get_data(blob, NULL), g_bytes_get_size(blob), &sum);
-    list_file(writer, name, g_bytes_get_size(blob), &sum);
+    add_manifest_entry(writer, name, g_bytes_get_size(blob), &sum);
     return TRUE;
 }
 
@@ -105,14 +105,14 @@ gboolean backup_writer_add_index(BackupWriter *writer, const char *name,
     if (!writer->session->store->ops->put_index(writer->session, name, index, error))
         return FALSE;
     backup_index_sum(index, &sum);
-    list_file(writer, name, index->size, &sum);
+    add_manifest_entry(writer, name, index->size, &sum);
     return TRUE;
 }
 
 GBytes *backup_manifest_print(const json_t *manifest)
 {
     g_autofree char *text = json_dumps(manifest, JSON_COMPACT);
-    return wrap(NULL, text, strlen(text));
+    return seal_blob(NULL, text, strlen(text));
 }
 
 static void sign(json_t *manifest, const BackupKey *key)

@@ -17,8 +17,8 @@ void backup_store_close(BackupStore *store)
 
 /* ---- manifests ---- */
 
-static GBytes *unwrap(const BackupKey *key, GBytes *blob, const char *name, const char *file,
-                      GError **error)
+static GBytes *open_blob(const BackupKey *key, GBytes *blob, const char *name, const char *file,
+                         GError **error)
 {
     size_t size;
     guint8 usual[16 << 10]; /* fast path: a listing reads thousands of manifests */
@@ -54,7 +54,7 @@ static gboolean manifest_is_good(const json_t *manifest, const char *name)
 
 json_t *backup_manifest_parse(GBytes *blob, const char *name, GError **error)
 {
-    g_autoptr(GBytes) text = unwrap(NULL, blob, name, BACKUP_MANIFEST, error);
+    g_autoptr(GBytes) text = open_blob(NULL, blob, name, BACKUP_MANIFEST, error);
     if (!text)
         return NULL;
     json_t *manifest = json_loadb(g_bytes_get_data(text, NULL), g_bytes_get_size(text),
@@ -152,7 +152,7 @@ void backup_free(Backup *backup)
     g_free(backup);
 }
 
-static gboolean has_present_key(const BackupStore *store, const json_t *manifest)
+static gboolean uses_current_key(const BackupStore *store, const json_t *manifest)
 {
     if (!backup_is_encrypted(manifest))
         return !store->key;
@@ -166,8 +166,8 @@ Backup *backup_find_last(BackupStore *store, const char *group)
         const Backup *backup = all->pdata[i];
         if (backup->manifest && !backup->future &&
             g_strcmp0(backup_verify_state(backup->manifest), "failed") != 0)
-            return has_present_key(store, backup->manifest) ? g_ptr_array_steal_index(all, i)
-                                                            : NULL;
+            return uses_current_key(store, backup->manifest) ? g_ptr_array_steal_index(all, i)
+                                                             : NULL;
     }
     return NULL;
 }
@@ -291,7 +291,8 @@ GBytes *backup_reader_stored_blob(const BackupReader *reader, const char *file, 
 GBytes *backup_reader_blob(const BackupReader *reader, const char *file, GError **error)
 {
     g_autoptr(GBytes) blob = backup_reader_stored_blob(reader, file, error);
-    return blob ? unwrap(reader->session->key, blob, reader->session->name, file, error) : NULL;
+    return blob ? open_blob(reader->session->key, blob, reader->session->name, file, error)
+                : NULL;
 }
 
 BackupIndex *backup_reader_index(const BackupReader *reader, const char *file, GError **error)

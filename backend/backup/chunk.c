@@ -3,7 +3,8 @@
 #include "backend/backup/blob.h"
 #include "backend/base/error.h"
 
-gboolean backup_store_takes(const BackupStore *store, const BackupIndex *index, GError **error)
+gboolean backup_store_check_chunk_size(const BackupStore *store, const BackupIndex *index,
+                                       GError **error)
 {
     return !index->fixed || !store->chunk_size || index->chunk_size == store->chunk_size ||
            wire_fail_field(error, WIRE_ERROR_PARAMS, "chunk_size",
@@ -12,8 +13,8 @@ gboolean backup_store_takes(const BackupStore *store, const BackupIndex *index, 
                            store->label, store->chunk_size >> 20, store->chunk_size >> 20);
 }
 
-static gboolean name_chunk(const BackupSession *session, const ChunkDigest *digest,
-                           GError **error)
+static gboolean prefix_chunk_error(const BackupSession *session, const ChunkDigest *digest,
+                                   GError **error)
 {
     char text[CHUNK_DIGEST_TEXT];
     chunk_digest_print(digest, text);
@@ -22,8 +23,9 @@ static gboolean name_chunk(const BackupSession *session, const ChunkDigest *dige
 }
 
 /* A backup that is signed but not encrypted has a key, yet its chunks are plaintext. */
-static gboolean unwrap(const BackupSession *session, GBytes *wrapped, const ChunkDigest *digest,
-                       void *data, size_t length, GError **error)
+static gboolean decode_chunk(const BackupSession *session, GBytes *wrapped,
+                             const ChunkDigest *digest, void *data, size_t length,
+                             GError **error)
 {
     gsize stored;
     size_t size = 0;
@@ -42,8 +44,8 @@ gboolean backup_chunk_read(BackupSession *session, const ChunkDigest *digest, vo
                            size_t length, GError **error)
 {
     g_autoptr(GBytes) blob = session->store->ops->get_chunk(session, digest, error);
-    return (blob && unwrap(session, blob, digest, data, length, error)) ||
-           name_chunk(session, digest, error);
+    return (blob && decode_chunk(session, blob, digest, data, length, error)) ||
+           prefix_chunk_error(session, digest, error);
 }
 
 /* Verifies a chunk so that corruption does not spread to a copy. Without the key, only the
@@ -56,7 +58,7 @@ static gboolean check_copy(const BackupChunk *chunk, GBytes *wrapped, GError **e
         return blob_is_whole(blob, stored) ||
                wire_fail(error, WIRE_ERROR_PARSE, "it is damaged: its checksum is wrong");
     g_autofree guint8 *data = g_malloc(chunk->length);
-    return unwrap(chunk->from, wrapped, &chunk->digest, data, chunk->length, error);
+    return decode_chunk(chunk->from, wrapped, &chunk->digest, data, chunk->length, error);
 }
 
 GBytes *backup_chunk_blob(const BackupSession *session, const BackupChunk *chunk,
@@ -72,7 +74,7 @@ GBytes *backup_chunk_blob(const BackupSession *session, const BackupChunk *chunk
         chunk->from->store->ops->get_chunk(chunk->from, &chunk->digest, error);
     if (blob && check_copy(chunk, blob, error))
         return g_steal_pointer(&blob);
-    (void)name_chunk(chunk->from, &chunk->digest, error);
+    (void)prefix_chunk_error(chunk->from, &chunk->digest, error);
     return NULL;
 }
 

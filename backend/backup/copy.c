@@ -23,7 +23,7 @@ typedef struct {
     double done;        /* bytes of data */
     BackupCopyStats stats;
     GError *failure;
-} Copying;
+} CopyState;
 
 static const char *file_name(const BackupReader *reader, size_t place)
 {
@@ -57,7 +57,7 @@ static gboolean is_original(const BackupReader *original, const BackupReader *en
 
 /* Loads the chunk mapping of the previous backup. This is only an optimization, so read errors
  * are ignored. */
-static void learn_previous(const Copying *copying)
+static void load_previous_chunks(const CopyState *copying)
 {
     const BackupCopy *copy = copying->copy;
     const BackupKey *key = copying->writer.session->key;
@@ -83,7 +83,7 @@ static void learn_previous(const Copying *copying)
 
 /* ---- chunks ---- */
 
-static gboolean find_copied(Copying *copying, ChunkDigest *digest)
+static gboolean find_copied(CopyState *copying, ChunkDigest *digest)
 {
     BackupSession *session = copying->writer.session;
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&copying->mutex);
@@ -94,7 +94,8 @@ static gboolean find_copied(Copying *copying, ChunkDigest *digest)
     return TRUE;
 }
 
-static gboolean send_chunk(Copying *copying, ChunkDigest *digest, size_t length, GError **error)
+static gboolean send_chunk(CopyState *copying, ChunkDigest *digest, size_t length,
+                           GError **error)
 {
     BackupSession *session = copying->writer.session;
     g_autofree guint8 *data = session->key ? g_malloc(length) : NULL;
@@ -116,7 +117,7 @@ static gboolean send_chunk(Copying *copying, ChunkDigest *digest, size_t length,
     return TRUE;
 }
 
-static gboolean go_on(Copying *copying, size_t length, GError **error)
+static gboolean report_and_check_cancel(CopyState *copying, size_t length, GError **error)
 {
     const BackupCopy *copy = copying->copy;
     g_mutex_lock(&copying->mutex);
@@ -130,7 +131,7 @@ static gboolean go_on(Copying *copying, size_t length, GError **error)
 
 static gpointer run_thread(gpointer data)
 {
-    Copying *copying = data;
+    CopyState *copying = data;
     const BackupIndex *index = copying->index;
     g_autoptr(GError) error = NULL;
     for (guint place;
@@ -138,7 +139,7 @@ static gpointer run_thread(gpointer data)
         ChunkDigest *digest = backup_index_digest(index, place);
         const size_t length = backup_index_length(index, place);
         if (find_copied(copying, digest) || send_chunk(copying, digest, length, &error))
-            (void)go_on(copying, length, &error);
+            (void)report_and_check_cancel(copying, length, &error);
     }
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&copying->mutex);
     if (error && !copying->failure) {
@@ -150,11 +151,11 @@ static gpointer run_thread(gpointer data)
 
 /* ---- files ---- */
 
-static gboolean copy_index(Copying *copying, const char *file, GError **error)
+static gboolean copy_index(CopyState *copying, const char *file, GError **error)
 {
     GThread *threads[THREADS];
     g_autoptr(BackupIndex) index = backup_reader_index(copying->reader, file, error);
-    if (!index || !backup_store_takes(copying->copy->to, index, error))
+    if (!index || !backup_store_check_chunk_size(copying->copy->to, index, error))
         return FALSE;
     backup_writer_begin_index(&copying->writer, file);
     copying->index = index;
@@ -169,7 +170,7 @@ static gboolean copy_index(Copying *copying, const char *file, GError **error)
 }
 
 /* It is not known here which blobs hold secrets, so all are stored as secret. */
-static gboolean copy_blob(Copying *copying, const char *file, GError **error)
+static gboolean copy_blob(CopyState *copying, const char *file, GError **error)
 {
     BackupSession *session = copying->writer.session;
     g_autoptr(GBytes) bytes = session->key
@@ -184,7 +185,7 @@ static gboolean copy_blob(Copying *copying, const char *file, GError **error)
 }
 
 /* Drops the verify state: verifying the original says nothing about the copy. */
-static gboolean finish(Copying *copying, GError **error)
+static gboolean finish(CopyState *copying, GError **error)
 {
     char signature[CHUNK_DIGEST_TEXT];
     BackupSession *session = copying->writer.session;
@@ -201,11 +202,11 @@ static gboolean finish(Copying *copying, GError **error)
     return session->store->ops->finish(session, blob, error);
 }
 
-static gboolean copy_files(Copying *copying, GError **error)
+static gboolean copy_files(CopyState *copying, GError **error)
 {
     const char *file;
     if (copying->copy->previous)
-        learn_previous(copying);
+        load_previous_chunks(copying);
     for (size_t i = 0; (file = file_name(copying->reader, i)); i++)
         if (!(g_str_has_suffix(file, ".blob") ? copy_blob : copy_index)(copying, file, error))
             return FALSE;
@@ -223,7 +224,8 @@ gboolean backup_copy(const BackupCopy *copy, BackupCopyStats *stats, GError **er
     session->key = backup_is_encrypted(reader->manifest) ? NULL : copy->to->key;
     g_autoptr(json_t) files = json_array();
     g_autoptr(GHashTable) copied = chunk_table_new();
-    Copying copying = {copy, reader, {session, files}, {.rate = copy->limit}, .copied = copied};
+    CopyState copying = {
+        copy, reader, {session, files}, {.rate = copy->limit}, .copied = copied};
     g_mutex_init(&copying.mutex);
     gboolean good = copy_files(&copying, error);
     g_mutex_clear(&copying.mutex);

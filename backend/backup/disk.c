@@ -31,7 +31,7 @@ static void close_disk(Nbd *nbd)
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(Nbd, close_disk)
 
 /* reason is an errno, or 0 to use libnbd's last error. */
-static gboolean refuse(const DiskServer *server, const char *what, int reason, GError **error)
+static gboolean fail_nbd(const DiskServer *server, const char *what, int reason, GError **error)
 {
     const char *said = reason ? g_strerror(reason) : nbd_get_error();
     reason = reason ? reason : nbd_get_errno();
@@ -58,7 +58,7 @@ static Nbd *open_disk(const DiskServer *server, const char *context, GError **er
             return g_steal_pointer(&nbd);
         }
         if (--tries == 0) {
-            (void)refuse(server, "opened", 0, error);
+            (void)fail_nbd(server, "opened", 0, error);
             return NULL;
         }
     }
@@ -74,8 +74,8 @@ static int on_transferred(void *user, int *error)
     return 1;
 }
 
-static gint64 begin_piece(Nbd *nbd, gboolean write, guint8 *data, size_t length, guint64 offset,
-                          int *reason)
+static gint64 start_async_transfer(Nbd *nbd, gboolean write, guint8 *data, size_t length,
+                                   guint64 offset, int *reason)
 {
     const nbd_completion_callback done = {.callback = on_transferred, .user_data = reason};
     return write ? nbd_aio_pwrite(nbd, data, length, offset, done, 0)
@@ -94,7 +94,8 @@ static gboolean transfer(Nbd *nbd, gboolean write, guint8 *data, size_t length, 
         if (good && done < length &&
             nbd_aio_in_flight(nbd) < (write ? WRITES_AT_ONCE : READS_AT_ONCE)) {
             size_t piece = MIN(length - done, write ? WRITE_PIECE : READ_PIECE);
-            good = begin_piece(nbd, write, data + done, piece, offset + done, reason) >= 0;
+            good = start_async_transfer(nbd, write, data + done, piece, offset + done,
+                                        reason) >= 0;
             done += piece;
         } else if (nbd_poll(nbd, -1) < 0) {
             return FALSE;
@@ -133,7 +134,7 @@ static int on_extents(void *user, const char *context, uint64_t offset, uint32_t
     return 0;
 }
 
-static gboolean ask(Nbd *nbd, const DiskServer *server, Map *map, GError **error)
+static gboolean query_block_status(Nbd *nbd, const DiskServer *server, Map *map, GError **error)
 {
     nbd_extent_callback callback = {.callback = on_extents, .user_data = map};
     for (guint64 offset = 0; offset < map->size; offset = map->answered) {
@@ -142,7 +143,7 @@ static gboolean ask(Nbd *nbd, const DiskServer *server, Map *map, GError **error
             return FALSE;
         if (nbd_block_status(nbd, MIN(map->size - offset, ASK_AT_ONCE), offset, callback, 0) <
             0)
-            return refuse(server, "queried for its block status", 0, error);
+            return fail_nbd(server, "queried for its block status", 0, error);
         if (map->answered == offset)
             return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
                              "%s: no reply to the block status request", server->what);
@@ -152,8 +153,8 @@ static gboolean ask(Nbd *nbd, const DiskServer *server, Map *map, GError **error
 
 /* ---- backing up ---- */
 
-static void tell_progress(const DiskServer *server, const char *doing, guint64 done,
-                          guint64 size)
+static void report_progress(const DiskServer *server, const char *doing, guint64 done,
+                            guint64 size)
 {
     double part = size > 0 ? (double)done / (double)size : 1;
     g_autofree char *words = g_strdup_printf("%s %s", doing, server->what);
@@ -171,7 +172,7 @@ static gboolean read_chunk(Nbd *nbd, const DiskServer *server, Packer *packer,
     int reason;
     if (!transfer(nbd, FALSE, buffer, length, backup_index_start(index, place), &reason)) {
         packer_return(packer, buffer);
-        return refuse(server, "read", reason, error);
+        return fail_nbd(server, "read", reason, error);
     }
     packer_put(packer, index, place, buffer, length, before);
     job_pace(server->job, length);
@@ -180,8 +181,8 @@ static gboolean read_chunk(Nbd *nbd, const DiskServer *server, Packer *packer,
 
 /* Returns the previous backup's digest for the chunk at place, or NULL if it has no matching
  * chunk. */
-static const ChunkDigest *known(const BackupIndex *index, const BackupIndex *before,
-                                guint place)
+static const ChunkDigest *previous_digest(const BackupIndex *index, const BackupIndex *before,
+                                          guint place)
 {
     return before && before->fixed && before->chunk_size == index->chunk_size &&
                    place < before->count &&
@@ -195,7 +196,7 @@ static gboolean read_chunks(Nbd *nbd, const DiskServer *server, Packer *packer, 
                             GError **error)
 {
     for (guint i = 0; i < index->count; i++) {
-        const ChunkDigest *last = known(index, before, i);
+        const ChunkDigest *last = previous_digest(index, before, i);
         if (!job_continue(server->job, error))
             return FALSE;
         if (map->chunks[i] == SOME) {
@@ -207,7 +208,7 @@ static gboolean read_chunks(Nbd *nbd, const DiskServer *server, Packer *packer, 
         } else if (!packer_put_zeros(packer, index, i, error)) {
             return FALSE;
         }
-        tell_progress(server, "saving", backup_index_start(index, i), index->size);
+        report_progress(server, "saving", backup_index_start(index, i), index->size);
     }
     return TRUE;
 }
@@ -244,7 +245,7 @@ BackupIndex *disk_save(const DiskServer *server, Packer *packer, const BackupInd
     DiskStats found = {.size = (guint64)size};
     if (!can_tell)
         memset(chunks, SOME, index->count);
-    if ((can_tell && !ask(nbd, server, &map, error)) ||
+    if ((can_tell && !query_block_status(nbd, server, &map, error)) ||
         !read_chunks(nbd, server, packer, &map, before, index, &found, error)) {
         /* Chunks still in flight write to the index, so wait before freeing it. */
         (void)packer_wait(packer, NULL);
@@ -322,7 +323,7 @@ gboolean disk_writer_write(DiskWriter *writer, guint64 offset, const void *data,
         return FALSE;
     if ((writer->stale_block && !zero_around(writer, nbd, offset, offset + length)) ||
         !transfer(nbd, TRUE, (guint8 *)(gintptr)data, length, offset, &reason))
-        return refuse(&writer->server, "written", reason, error);
+        return fail_nbd(&writer->server, "written", reason, error);
     g_async_queue_push(writer->idle, g_steal_pointer(&nbd));
     job_pace(writer->server.job, length);
     return TRUE;
@@ -335,7 +336,7 @@ gboolean disk_writer_flush(DiskWriter *writer, GError **error)
         if (!nbd)
             return TRUE;
         if (nbd_flush(nbd, 0) < 0)
-            return refuse(&writer->server, "written", 0, error);
+            return fail_nbd(&writer->server, "written", 0, error);
     }
 }
 
@@ -374,11 +375,11 @@ static gboolean restore_chunk(Restore *restore, guint8 *buffer, guint place, GEr
 }
 
 /* Reports progress and checks for cancellation under the mutex: a Job is not thread-safe. */
-static gboolean goes_on(Restore *restore, guint place, GError **error)
+static gboolean report_and_check_cancel(Restore *restore, guint place, GError **error)
 {
     g_mutex_lock(&restore->mutex);
-    tell_progress(restore->server, "restoring", backup_index_start(restore->index, place),
-                  restore->index->size);
+    report_progress(restore->server, "restoring", backup_index_start(restore->index, place),
+                    restore->index->size);
     gboolean good = job_continue(restore->server->job, error);
     g_mutex_unlock(&restore->mutex);
     return good;
@@ -392,7 +393,7 @@ static gpointer run_restore(gpointer data)
     guint place;
     while (!error &&
            (place = (guint)g_atomic_int_add(&restore->next, 1)) < restore->index->count)
-        (void)(goes_on(restore, place, &error) &&
+        (void)(report_and_check_cancel(restore, place, &error) &&
                restore_chunk(restore, buffer, place, &error));
     if (error) {
         g_atomic_int_set(&restore->next, (gint)restore->index->count);

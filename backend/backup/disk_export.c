@@ -42,7 +42,7 @@ struct DiskExport {
     GError *failure;
 };
 
-static guint64 take(const guint8 *bytes, size_t length)
+static guint64 get_be(const guint8 *bytes, size_t length)
 {
     guint64 number = 0;
     for (size_t i = 0; i < length; i++)
@@ -50,7 +50,7 @@ static guint64 take(const guint8 *bytes, size_t length)
     return number;
 }
 
-static void put(guint8 *bytes, size_t length, guint64 number)
+static void put_be(guint8 *bytes, size_t length, guint64 number)
 {
     for (size_t i = length; i-- > 0; number >>= 8)
         bytes[i] = (guint8)number;
@@ -62,18 +62,19 @@ static gboolean negotiate(const DiskExport *export, int client)
     guint8 flags[4], head[16], data[OPTION_MAX], reply[134] = {0};
     if (!io_send_all(client, "NBDMAGICIHAVEOPT\0\3", 18) || !io_read_all(client, flags, 4))
         return FALSE;
-    while (io_read_all(client, head, sizeof head) && take(head, 8) == OPTION_MAGIC &&
-           take(head + 12, 4) <= OPTION_MAX && io_read_all(client, data, take(head + 12, 4))) {
-        const guint64 option = take(head + 8, 4);
+    while (io_read_all(client, head, sizeof head) && get_be(head, 8) == OPTION_MAGIC &&
+           get_be(head + 12, 4) <= OPTION_MAX &&
+           io_read_all(client, data, get_be(head + 12, 4))) {
+        const guint64 option = get_be(head + 8, 4);
         if (option == OPTION_EXPORT_NAME) {
             memset(reply, 0, sizeof reply);
-            put(reply, 8, export->size);
-            put(reply + 8, 2, 3); /* has flags, read-only */
+            put_be(reply, 8, export->size);
+            put_be(reply + 8, 2, 3); /* has flags, read-only */
             return io_send_all(client, reply, flags[3] & FLAG_NO_ZEROES ? 10 : sizeof reply);
         }
-        put(reply, 8, OPTION_REPLY_MAGIC);
-        put(reply + 8, 4, option);
-        put(reply + 12, 4, REPLY_UNSUPPORTED);
+        put_be(reply, 8, OPTION_REPLY_MAGIC);
+        put_be(reply + 8, 4, option);
+        put_be(reply + 12, 4, REPLY_UNSUPPORTED);
         if (option == OPTION_ABORT || !io_send_all(client, reply, 20))
             break;
     }
@@ -93,19 +94,20 @@ static gboolean read_disk(DiskExport *export, guint64 offset, guint8 *data, size
 
 /* Serves reads. Any other request ends the connection: it is a disconnect, or invalid for a
  * read-only disk. */
-static void transmit(DiskExport *export, int client)
+static void serve_read_requests(DiskExport *export, int client)
 {
     guint8 request[28], reply[16];
-    while (io_read_all(client, request, sizeof request) && take(request, 4) == REQUEST_MAGIC &&
-           take(request + 6, 2) == COMMAND_READ && take(request + 24, 4) <= READ_MAX) {
-        const guint64 offset = take(request + 16, 8), size = export->size;
-        const size_t length = take(request + 24, 4);
+    while (io_read_all(client, request, sizeof request) &&
+           get_be(request, 4) == REQUEST_MAGIC && get_be(request + 6, 2) == COMMAND_READ &&
+           get_be(request + 24, 4) <= READ_MAX) {
+        const guint64 offset = get_be(request + 16, 8), size = export->size;
+        const size_t length = get_be(request + 24, 4);
         g_autofree guint8 *data = g_malloc(length);
         const int problem = offset > size || length > size - offset   ? EINVAL
                             : read_disk(export, offset, data, length) ? 0
                                                                       : EIO;
-        put(reply, 4, REPLY_MAGIC);
-        put(reply + 4, 4, (guint64)problem);
+        put_be(reply, 4, REPLY_MAGIC);
+        put_be(reply + 4, 4, (guint64)problem);
         memcpy(reply + 8, request + 8, 8);
         if (!io_send_all(client, reply, sizeof reply) ||
             (!problem && !io_send_all(client, data, length)))
@@ -119,7 +121,7 @@ static gpointer serve(gpointer data)
     for (int client; (client = accept4(export->listener, NULL, NULL, SOCK_CLOEXEC)) >= 0 ||
                      errno == EINTR;) {
         if (client >= 0 && negotiate(export, client))
-            transmit(export, client);
+            serve_read_requests(export, client);
         if (client >= 0)
             (void)close(client);
     }

@@ -218,7 +218,7 @@ static gboolean fixed_head_is_good(const guint8 *file, guint64 count)
            (size - 1) / unit + 1 == count;
 }
 
-static gboolean take_entries(BackupIndex *index, const guint8 *at)
+static gboolean parse_entries(BackupIndex *index, const guint8 *at)
 {
     for (guint i = 0; i < index->count; i++) {
         if (!index->fixed) {
@@ -254,7 +254,7 @@ static BackupIndex *parse(const guint8 *file, size_t length)
         index->size = get_number(file + SIZE);
         index->chunk_size = get_number(file + UNIT);
     }
-    return take_entries(index, file + HEAD) ? g_steal_pointer(&index) : NULL;
+    return parse_entries(index, file + HEAD) ? g_steal_pointer(&index) : NULL;
 }
 
 BackupIndex *backup_index_read(const void *data, size_t length, GError **error)

@@ -138,7 +138,7 @@ gboolean backup_key_decrypt(const BackupKey *key, const guint8 *box, size_t leng
 
 /* Derives a key from a passphrase. Returns NULL if the file specifies no KDF, or one that
  * exceeds the limits. */
-static BackupKey *derive(const json_t *kdf, const char *passphrase)
+static BackupKey *derive_from_passphrase(const json_t *kdf, const char *passphrase)
 {
     const json_t *scrypt = json_object_get(kdf, "Scrypt");
     const Derivation how = derivation_of(scrypt ? scrypt : json_object_get(kdf, "PBKDF2"));
@@ -174,7 +174,7 @@ static BackupKey *unlock(const KeyFile *file, const guint8 *box, const char *pas
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "passphrase",
                                     "the key file needs its passphrase%s: add '--passphrase -'",
                                     hint);
-    g_autoptr(BackupKey) lock = derive(file->kdf, passphrase);
+    g_autoptr(BackupKey) lock = derive_from_passphrase(file->kdf, passphrase);
     if (!lock)
         return refuse_file(error);
     if (!backup_key_decrypt(lock, box, sizeof bytes, bytes))
@@ -226,7 +226,7 @@ char *backup_key_print(const BackupKey *key, const char *passphrase, GError **er
                                     "a passphrase has at least %d characters",
                                     BACKUP_PASSPHRASE_MIN);
     g_autoptr(json_t) kdf = passphrase ? new_derivation() : json_null();
-    g_autoptr(BackupKey) lock = passphrase ? derive(kdf, passphrase) : NULL;
+    g_autoptr(BackupKey) lock = passphrase ? derive_from_passphrase(kdf, passphrase) : NULL;
     if (passphrase && !lock)
         return wire_fail_null(error, WIRE_ERROR_FAILED,
                               "the node lacks the memory to protect the key file");

@@ -37,7 +37,7 @@ struct Packer {
 static gboolean store_piece(const Packer *packer, const Piece *piece, ChunkDigest *digest,
                             ChunkPut *put, GError **error)
 {
-    if (!backup_store_takes(packer->session->store, piece->index, error))
+    if (!backup_store_check_chunk_size(packer->session->store, piece->index, error))
         return FALSE;
     if (piece->has_digest)
         *digest = piece->digest;
@@ -52,7 +52,7 @@ static gboolean store_piece(const Packer *packer, const Piece *piece, ChunkDiges
 }
 
 /* Queues each piece of a batch separately. */
-static void scatter(Packer *packer, Piece *pieces)
+static void dispatch_pieces(Packer *packer, Piece *pieces)
 {
     while (pieces) {
         Piece *piece = pieces;
@@ -62,7 +62,7 @@ static void scatter(Packer *packer, Piece *pieces)
 }
 
 /* pieces: one for each lane. */
-static void hash_together(const Packer *packer, Piece *pieces)
+static void hash_batch(const Packer *packer, Piece *pieces)
 {
     const guint8 *chunks[SHA256_LANES];
     ChunkDigest digests[SHA256_LANES];
@@ -82,8 +82,8 @@ static void run_piece(gpointer data, gpointer user)
     Piece *piece = data;
     Packer *packer = user;
     if (piece->next) {
-        hash_together(packer, piece);
-        scatter(packer, g_steal_pointer(&piece->next));
+        hash_batch(packer, piece);
+        dispatch_pieces(packer, g_steal_pointer(&piece->next));
     }
     ChunkDigest digest;
     ChunkPut put = {0};
@@ -174,10 +174,10 @@ void packer_return(Packer *packer, guint8 *buffer)
 
 /* Batches pieces until they fill the SHA-256 lanes. All chunks of a disk but the last have the
  * same length. */
-static void gather(Packer *packer, Piece *piece)
+static void batch_for_hashing(Packer *packer, Piece *piece)
 {
     if (packer->gathered && packer->gathered->length != piece->length)
-        scatter(packer, g_steal_pointer(&packer->gathered));
+        dispatch_pieces(packer, g_steal_pointer(&packer->gathered));
     piece->next = packer->gathered;
     packer->gathered = piece;
     size_t count = 0;
@@ -200,7 +200,7 @@ static void push(Packer *packer, Piece piece, gboolean append)
     packer->busy++;
     g_mutex_unlock(&packer->mutex);
     if (gathers)
-        gather(packer, g_memdup2(&piece, sizeof piece));
+        batch_for_hashing(packer, g_memdup2(&piece, sizeof piece));
     else
         g_thread_pool_push(packer->pool, g_memdup2(&piece, sizeof piece), NULL);
 }
@@ -267,7 +267,7 @@ gboolean packer_append_zeros(Packer *packer, BackupIndex *index, size_t length, 
 
 gboolean packer_wait(Packer *packer, GError **error)
 {
-    scatter(packer, g_steal_pointer(&packer->gathered));
+    dispatch_pieces(packer, g_steal_pointer(&packer->gathered));
     g_mutex_lock(&packer->mutex);
     while (packer->busy > 0)
         g_cond_wait(&packer->changed, &packer->mutex);

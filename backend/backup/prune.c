@@ -7,7 +7,7 @@ static const char *const names[] = {"last", "hourly", "daily", "weekly", "monthl
 
 /* Returns why a backup is kept without counting towards any rule, or NULL if the rules
  * decide. */
-static const char *kept_anyway(const Backup *backup)
+static const char *forced_keep_reason(const Backup *backup)
 {
     if (backup->is_protected)
         return "protected";
@@ -38,8 +38,8 @@ static gboolean has_failed_test(const Backup *backup)
 }
 
 /* places: the indexes, as guint, of the backups that count. */
-static void choose_by(const char *format, const char *name, guint count,
-                      const GPtrArray *backups, const GArray *places, const char **why)
+static void keep_by_period(const char *format, const char *name, guint count,
+                           const GPtrArray *backups, const GArray *places, const char **why)
 {
     g_autoptr(GHashTable) covered =
         g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
@@ -57,15 +57,15 @@ static void choose_by(const char *format, const char *name, guint count,
     }
 }
 
-static void choose_among(const PruneKeep *keep, const GPtrArray *backups, const GArray *places,
-                         const char **why)
+static void apply_keep_rules(const PruneKeep *keep, const GPtrArray *backups,
+                             const GArray *places, const char **why)
 {
     const guint numbers[] = {keep->last,   keep->hourly,  keep->daily,
                              keep->weekly, keep->monthly, keep->yearly};
     for (guint k = 0; k < places->len; k++)
         why[g_array_index(places, guint, k)] = prune_keeps_all(keep) ? "no rule" : NULL;
     for (size_t i = 0; i < G_N_ELEMENTS(numbers); i++)
-        choose_by(formats[i], names[i], numbers[i], backups, places, why);
+        keep_by_period(formats[i], names[i], numbers[i], backups, places, why);
 }
 
 void prune_choose(const PruneKeep *keep, const GPtrArray *backups, const char **why)
@@ -73,12 +73,12 @@ void prune_choose(const PruneKeep *keep, const GPtrArray *backups, const char **
     g_autoptr(GArray) counted = g_array_new(FALSE, FALSE, sizeof(guint));
     g_autoptr(GArray) sound = g_array_new(FALSE, FALSE, sizeof(guint));
     for (guint i = 0; i < backups->len; i++) {
-        if ((why[i] = kept_anyway(backups->pdata[i])))
+        if ((why[i] = forced_keep_reason(backups->pdata[i])))
             continue;
         g_array_append_val(counted, i);
         if (!has_failed_test(backups->pdata[i]))
             g_array_append_val(sound, i);
     }
-    choose_among(keep, backups, counted, why);
-    choose_among(keep, backups, sound, why);
+    apply_keep_rules(keep, backups, counted, why);
+    apply_keep_rules(keep, backups, sound, why);
 }

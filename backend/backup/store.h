@@ -156,7 +156,8 @@ typedef struct BackupStoreOps {
 void backup_store_close(BackupStore *store); /* accepts NULL */
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(BackupStore, backup_store_close)
 /* Whether the index's chunks have a size that the store takes. WIRE_ERROR_PARAMS. */
-gboolean backup_store_takes(const BackupStore *store, const BackupIndex *index, GError **error);
+gboolean backup_store_check_chunk_size(const BackupStore *store, const BackupIndex *index,
+                                       GError **error);
 
 /* ---- for the stores ---- */
 

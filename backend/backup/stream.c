@@ -12,7 +12,7 @@ static const guint64 CUT_MASK = 0x3fffffull << 42;
 
 /* The gear hash table: 256 arbitrary numbers (splitmix64). They must never change, or each run
  * would cut equal data differently. */
-static const guint64 *gear(void)
+static const guint64 *gear_table(void)
 {
     static guint64 table[256];
     static gsize once;
@@ -64,7 +64,7 @@ guint64 chunk_stream_position(const ChunkStream *stream)
 /* Returns the end of the chunk in the buffer, or 0 if more data is needed. */
 static size_t find_cut(ChunkStream *stream)
 {
-    const guint64 *table = gear();
+    const guint64 *table = gear_table();
     size_t at = MAX(stream->looked, SMALLEST - WINDOW);
     guint64 hash = stream->hash;
     while (at < stream->length) {
@@ -78,7 +78,7 @@ static size_t find_cut(ChunkStream *stream)
 }
 
 /* Submits the first length bytes of the buffer as a chunk; the rest starts the next one. */
-static gboolean send(ChunkStream *stream, size_t length, GError **error)
+static gboolean emit_chunk(ChunkStream *stream, size_t length, GError **error)
 {
     size_t rest = stream->length - length;
     guint8 *next = NULL;
@@ -101,7 +101,7 @@ guint8 *chunk_stream_room(ChunkStream *stream, size_t *length, GError **error)
 {
     size_t cut;
     while (stream->buffer && (cut = find_cut(stream)) > 0)
-        if (!send(stream, cut, error))
+        if (!emit_chunk(stream, cut, error))
             return NULL;
     if (!stream->buffer) {
         stream->buffer = packer_take(stream->packer, error);
@@ -141,9 +141,9 @@ gboolean chunk_stream_cut(ChunkStream *stream, GError **error)
     if (!stream->buffer)
         return TRUE;
     while ((length = find_cut(stream)) > 0 && length < stream->length)
-        if (!send(stream, length, error))
+        if (!emit_chunk(stream, length, error))
             return FALSE;
-    return stream->length == 0 || send(stream, stream->length, error);
+    return stream->length == 0 || emit_chunk(stream, stream->length, error);
 }
 
 gboolean chunk_stream_write_zeros(ChunkStream *stream, guint64 length, GError **error)

@@ -14,7 +14,7 @@ void task_watch_clear(TaskWatch *watch)
     watch->result = NULL;
 }
 
-static gboolean is_given_up(TaskWatch *watch, const GError *failure)
+static gboolean should_give_up(TaskWatch *watch, const GError *failure)
 {
     WireErrorCode code = wire_error_code(failure);
     gint64 now = g_get_monotonic_time();
@@ -26,9 +26,10 @@ static gboolean is_given_up(TaskWatch *watch, const GError *failure)
 }
 
 /* Takes ownership of the agent's answer, which is either task or failure. */
-static TaskState take(TaskWatch *watch, json_t *task, GError *failure, GError **error)
+static TaskState apply_task_reply(TaskWatch *watch, json_t *task, GError *failure,
+                                  GError **error)
 {
-    if (!task && !is_given_up(watch, failure)) {
+    if (!task && !should_give_up(watch, failure)) {
         g_error_free(failure);
         return watch->state;
     }
@@ -59,7 +60,7 @@ TaskState task_poll(TaskWatch *watch, GError **error)
     json_t *task =
         watch->call(watch, "task.show",
                     task_show_params_json(&(TaskShowParams){.task = watch->id}), &failure);
-    return take(watch, task, failure, error);
+    return apply_task_reply(watch, task, failure, error);
 }
 
 gboolean task_await(TaskWatch *watch, guint seconds, const Job *job, GError **error)
@@ -73,7 +74,7 @@ gboolean task_await(TaskWatch *watch, guint seconds, const Job *job, GError **er
         if (!task && wire_error_code(failure) == WIRE_ERROR_TIMEOUT) {
             g_error_free(failure); /* it still runs */
             watch->silent_since = 0;
-        } else if (task_state_has_ended(take(watch, task, failure, error))) {
+        } else if (task_state_has_ended(apply_task_reply(watch, task, failure, error))) {
             return watch->state == TASK_DONE;
         }
         if (seconds && g_get_monotonic_time() >= deadline)

@@ -8,7 +8,7 @@
 
 /* Parses the new text and checks that it lists this node. The cluster name may differ: the text
  * comes from a member of this same cluster, which was renamed. */
-static CorosyncText *judge(const char *node, const char *text, GError **error)
+static CorosyncText *parse_and_check_conf(const char *node, const char *text, GError **error)
 {
     g_autoptr(CorosyncText) fresh = corosync_conf_parse(text, strlen(text), error);
     if (!fresh)
@@ -25,7 +25,7 @@ gboolean change_files_prepare(int directory, const char *node, const char *text,
                               const char *base, GError **error)
 {
     g_autoptr(CorosyncText) present = corosync_file_load(directory, COROSYNC_CONF, error);
-    g_autoptr(CorosyncText) fresh = present ? judge(node, text, error) : NULL;
+    g_autoptr(CorosyncText) fresh = present ? parse_and_check_conf(node, text, error) : NULL;
     if (!fresh)
         return FALSE;
     g_autofree char *dump = corosync_text_dump(present);
@@ -91,7 +91,7 @@ gboolean change_files_undo(int directory, guint64 version, gboolean *undone, GEr
 gboolean change_files_adopt(int directory, const char *node, const char *text, GError **error)
 {
     g_autoptr(CorosyncText) present = corosync_file_load(directory, COROSYNC_CONF, error);
-    g_autoptr(CorosyncText) fresh = present ? judge(node, text, error) : NULL;
+    g_autoptr(CorosyncText) fresh = present ? parse_and_check_conf(node, text, error) : NULL;
     if (!fresh)
         return FALSE;
     if (corosync_conf_version(fresh) <= corosync_conf_version(present))

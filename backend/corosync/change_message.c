@@ -45,7 +45,8 @@ static gboolean read_kind(const char *name, ChangeKind *kind)
     return FALSE;
 }
 
-static gboolean take(const json_t *object, const char *key, size_t max, char **out)
+static gboolean read_string_member(const json_t *object, const char *key, size_t max,
+                                   char **out)
 {
     const char *text = wire_get_string(object, key, NULL);
     if (!text || strlen(text) > max)
@@ -61,11 +62,11 @@ ChangeMessage *change_message_read(const void *data, size_t size, GError **error
     gint64 version = wire_get_integer(object, "version", -1);
     gint64 without = wire_get_integer(object, "without", -1);
     if (object && read_kind(wire_get_string(object, "kind", ""), &message->kind) &&
-        take(object, "change", CHANGE_ID_MAX, &message->change) &&
-        take(object, "hash", CHANGE_ID_MAX, &message->hash) &&
-        take(object, "text", COROSYNC_TEXT_MAX, &message->text) &&
-        take(object, "reason", CHANGE_REASON_MAX, &message->reason) && version >= 0 &&
-        without >= 0 && without <= G_MAXINT32) {
+        read_string_member(object, "change", CHANGE_ID_MAX, &message->change) &&
+        read_string_member(object, "hash", CHANGE_ID_MAX, &message->hash) &&
+        read_string_member(object, "text", COROSYNC_TEXT_MAX, &message->text) &&
+        read_string_member(object, "reason", CHANGE_REASON_MAX, &message->reason) &&
+        version >= 0 && without >= 0 && without <= G_MAXINT32) {
         message->version = (guint64)version;
         message->without = (guint)without;
         message->restores = wire_get_boolean(object, "restores", FALSE);

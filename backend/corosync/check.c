@@ -53,10 +53,10 @@ typedef struct {
     GError **error;
 } Check;
 
-static gboolean wrong(const Check *check, guint line, const char *format, ...)
+static gboolean fail_at_line(const Check *check, guint line, const char *format, ...)
     G_GNUC_PRINTF(3, 4);
 
-static gboolean wrong(const Check *check, guint line, const char *format, ...)
+static gboolean fail_at_line(const Check *check, guint line, const char *format, ...)
 {
     va_list values;
     va_start(values, format);
@@ -76,13 +76,13 @@ static gboolean check_number(const Check *check, const char *section, guint inde
     guint64 number;
     const char *text = corosync_text_get(check->conf, section, index, key, &line);
     if (!text)
-        return !required || wrong(check, 0, "%s.%s is missing", section, key);
+        return !required || fail_at_line(check, 0, "%s.%s is missing", section, key);
     if (g_ascii_string_to_unsigned(text, 10, min, max, &number, NULL))
         return TRUE;
-    return wrong(check, line,
-                 "%s.%s: expected a whole number from %" G_GUINT64_FORMAT
-                 " to %" G_GUINT64_FORMAT ", found \"%s\"",
-                 section, key, min, max, text);
+    return fail_at_line(check, line,
+                        "%s.%s: expected a whole number from %" G_GUINT64_FORMAT
+                        " to %" G_GUINT64_FORMAT ", found \"%s\"",
+                        section, key, min, max, text);
 }
 
 static gboolean check_choice(const Check *check, const char *section, const char *key,
@@ -92,11 +92,12 @@ static gboolean check_choice(const Check *check, const char *section, const char
     const char *text = corosync_text_get(check->conf, section, 0, key, &line);
     g_auto(GStrv) words = g_strsplit(choices, "|", -1);
     if (!text)
-        return !required || wrong(check, 0, "%s.%s is missing", section, key);
+        return !required || fail_at_line(check, 0, "%s.%s is missing", section, key);
     if (g_strv_contains((const char *const *)words, text))
         return TRUE;
     g_autofree char *all = g_strjoinv(" or ", words);
-    return wrong(check, line, "%s.%s: expected %s, found \"%s\"", section, key, all, text);
+    return fail_at_line(check, line, "%s.%s: expected %s, found \"%s\"", section, key, all,
+                        text);
 }
 
 /* ---- checking ---- */
@@ -106,12 +107,13 @@ static gboolean check_totem(const Check *check)
     guint line = 0;
     const char *name = corosync_text_get(check->conf, "totem", 0, "cluster_name", &line);
     if (!name)
-        return wrong(check, 0, "totem.cluster_name is missing");
+        return fail_at_line(check, 0, "totem.cluster_name is missing");
     if (!corosync_name_is_valid(name))
-        return wrong(check, line,
-                     "totem.cluster_name: expected 1 to 32 letters, digits, dots, dashes and "
-                     "underscores, found \"%s\"",
-                     name);
+        return fail_at_line(
+            check, line,
+            "totem.cluster_name: expected 1 to 32 letters, digits, dots, dashes and "
+            "underscores, found \"%s\"",
+            name);
     return check_choice(check, "totem", "version", "2", TRUE) &&
            check_choice(check, "totem", "transport", "knet", FALSE) &&
            check_choice(check, "totem", "crypto_cipher", "none|aes256|aes192|aes128", FALSE) &&
@@ -133,20 +135,21 @@ static gboolean check_addresses(const Check *check, const CorosyncNode *node,
                                 const CorosyncNode *first, GHashTable *seen)
 {
     if (corosync_node_links(node) == 0)
-        return wrong(check, 0, "node %s has no address: ring0_addr is missing", node->name);
+        return fail_at_line(check, 0, "node %s has no address: ring0_addr is missing",
+                            node->name);
     for (guint i = 0; i < COROSYNC_LINKS_MAX; i++) {
         if ((node->addresses[i] != NULL) != (first->addresses[i] != NULL))
-            return wrong(check, 0,
-                         "node %s: every node needs the same links, but some lack ring%u_addr",
-                         node->name, i);
+            return fail_at_line(
+                check, 0, "node %s: every node needs the same links, but some lack ring%u_addr",
+                node->name, i);
         if (!node->addresses[i])
             continue;
         if (!corosync_address_is_valid(node->addresses[i]))
-            return wrong(check, 0, "node %s: ring%u_addr: \"%s\" is not a valid address",
-                         node->name, i, node->addresses[i]);
+            return fail_at_line(check, 0, "node %s: ring%u_addr: \"%s\" is not a valid address",
+                                node->name, i, node->addresses[i]);
         if (!g_hash_table_add(seen, node->addresses[i]))
-            return wrong(check, 0, "node %s: ring%u_addr: %s is there already", node->name, i,
-                         node->addresses[i]);
+            return fail_at_line(check, 0, "node %s: ring%u_addr: %s is there already",
+                                node->name, i, node->addresses[i]);
     }
     return TRUE;
 }
@@ -159,8 +162,8 @@ static gboolean check_nodes(const Check *check)
     g_autoptr(GPtrArray) nodes = NULL;
     guint count = corosync_text_count(check->conf, "nodelist.node");
     if (count == 0 || count > COROSYNC_NODES_MAX)
-        return wrong(check, 0, "a cluster has 1 to %d nodes, this one %u", COROSYNC_NODES_MAX,
-                     count);
+        return fail_at_line(check, 0, "a cluster has 1 to %d nodes, this one %u",
+                            COROSYNC_NODES_MAX, count);
     nodes = corosync_conf_nodes(check->conf);
     for (guint i = 0; i < count; i++) {
         const CorosyncNode *node = nodes->pdata[i];
@@ -168,11 +171,12 @@ static gboolean check_nodes(const Check *check)
             !check_number(check, "nodelist.node", i, "quorum_votes", 0, VOTES_MAX, FALSE))
             return FALSE;
         if (!corosync_node_name_is_valid(node->name))
-            return wrong(check, 0, "node %u has no name, or an invalid host name", node->id);
+            return fail_at_line(check, 0, "node %u has no name, or an invalid host name",
+                                node->id);
         if (!g_hash_table_add(names, node->name))
-            return wrong(check, 0, "two nodes have the name %s", node->name);
+            return fail_at_line(check, 0, "two nodes have the name %s", node->name);
         if (!g_hash_table_add(ids, GUINT_TO_POINTER(node->id)))
-            return wrong(check, 0, "two nodes have the nodeid %u", node->id);
+            return fail_at_line(check, 0, "two nodes have the nodeid %u", node->id);
         if (!check_addresses(check, node, nodes->pdata[0], addresses))
             return FALSE;
     }

@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static gboolean failed(GError **error, const char *doing, const char *name)
+static gboolean fail_with_errno(GError **error, const char *doing, const char *name)
 {
     int code = errno;
     return wire_fail(error, code == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_STORAGE,
@@ -38,7 +38,7 @@ static GBytes *load(int directory, const char *name, size_t max, GError **error)
     if (errno == EFBIG)
         return wire_fail_null(error, WIRE_ERROR_LIMIT, "%s is larger than %zu bytes", name,
                               max);
-    (void)failed(error, "reading", name);
+    (void)fail_with_errno(error, "reading", name);
     return NULL;
 }
 
@@ -59,7 +59,7 @@ gboolean corosync_file_exists(int directory, const char *name)
 
 static gboolean sync_directory(int directory, const char *name, GError **error)
 {
-    return fsync(directory) == 0 || failed(error, "writing the directory of", name);
+    return fsync(directory) == 0 || fail_with_errno(error, "writing the directory of", name);
 }
 
 gboolean corosync_file_write(int directory, const char *name, const void *data, size_t size,
@@ -70,7 +70,7 @@ gboolean corosync_file_write(int directory, const char *name, const void *data, 
     int file =
         openat(directory, beside, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (file < 0)
-        return failed(error, "writing", name);
+        return fail_with_errno(error, "writing", name);
     gboolean good =
         fchmod(file, mode) == 0 && io_write_all(file, data, size) && fsync(file) == 0;
     int code = errno;
@@ -86,7 +86,7 @@ gboolean corosync_file_write(int directory, const char *name, const void *data, 
         return sync_directory(directory, name, error);
     (void)unlinkat(directory, beside, 0);
     errno = code;
-    return failed(error, "writing", name);
+    return fail_with_errno(error, "writing", name);
 }
 
 gboolean corosync_file_save(int directory, const char *name, const CorosyncText *conf,
@@ -99,14 +99,14 @@ gboolean corosync_file_save(int directory, const char *name, const CorosyncText 
 gboolean corosync_file_rename(int directory, const char *from, const char *to, GError **error)
 {
     if (renameat(directory, from, directory, to) < 0)
-        return failed(error, "renaming", from);
+        return fail_with_errno(error, "renaming", from);
     return sync_directory(directory, to, error);
 }
 
 gboolean corosync_file_remove(int directory, const char *name, GError **error)
 {
     if (unlinkat(directory, name, 0) < 0)
-        return errno == ENOENT || failed(error, "removing", name);
+        return errno == ENOENT || fail_with_errno(error, "removing", name);
     return sync_directory(directory, name, error);
 }
 
@@ -123,7 +123,7 @@ gboolean corosync_key_make(int directory, GError **error)
     return good;
 }
 
-static gboolean fits(size_t size, GError **error)
+static gboolean check_key_size(size_t size, GError **error)
 {
     if (size >= COROSYNC_KEY_MIN && size <= COROSYNC_KEY_MAX)
         return TRUE;
@@ -134,7 +134,7 @@ static gboolean fits(size_t size, GError **error)
 GBytes *corosync_key_load_from(int directory, const char *name, GError **error)
 {
     g_autoptr(GBytes) key = load(directory, name, COROSYNC_KEY_MAX, error);
-    return key && fits(g_bytes_get_size(key), error) ? g_steal_pointer(&key) : NULL;
+    return key && check_key_size(g_bytes_get_size(key), error) ? g_steal_pointer(&key) : NULL;
 }
 
 GBytes *corosync_key_load(int directory, GError **error)
@@ -144,6 +144,6 @@ GBytes *corosync_key_load(int directory, GError **error)
 
 gboolean corosync_key_save(int directory, const void *data, size_t size, GError **error)
 {
-    return fits(size, error) &&
+    return check_key_size(size, error) &&
            corosync_file_write(directory, COROSYNC_KEY, data, size, 0400, error);
 }

@@ -22,7 +22,7 @@ void corosync_conf_set_key(CorosyncText *conf, const char *name)
     corosync_text_set(conf, "gantry", 0, "key", name);
 }
 
-static gboolean is_named(int directory, const char *file, const char *name)
+static gboolean key_has_digest(int directory, const char *file, const char *name)
 {
     g_autoptr(GBytes) key = corosync_key_load_from(directory, file, NULL);
     g_autofree char *found = key ? corosync_key_name(key) : NULL;
@@ -32,8 +32,8 @@ static gboolean is_named(int directory, const char *file, const char *name)
 gboolean corosync_key_check(int directory, const CorosyncText *conf, GError **error)
 {
     const char *name = corosync_conf_key(conf);
-    if (!name || is_named(directory, COROSYNC_KEY, name) ||
-        is_named(directory, COROSYNC_KEY_BESIDE, name))
+    if (!name || key_has_digest(directory, COROSYNC_KEY, name) ||
+        key_has_digest(directory, COROSYNC_KEY_BESIDE, name))
         return TRUE;
     return wire_fail(
         error, WIRE_ERROR_NOT_FOUND,
@@ -44,7 +44,7 @@ gboolean corosync_key_check(int directory, const CorosyncText *conf, GError **er
 gboolean corosync_key_follow(int directory, const CorosyncText *conf, GError **error)
 {
     const char *name = corosync_conf_key(conf);
-    if (!name || is_named(directory, COROSYNC_KEY, name))
+    if (!name || key_has_digest(directory, COROSYNC_KEY, name))
         return TRUE;
     if (!corosync_key_check(directory, conf, error))
         return FALSE;

@@ -41,7 +41,7 @@ void membership_shared_unref(MembershipShared *shared)
 
 /* ---- events from the thread ---- */
 
-static void enter(Membership *self, MembershipState state)
+static void set_state(Membership *self, MembershipState state)
 {
     if (self->state == state)
         return;
@@ -56,35 +56,35 @@ static void clear_groups(Membership *self)
             self->events.members(i, NULL, 0, self->user);
 }
 
-static void take_absent(Membership *self)
+static void handle_corosync_gone(Membership *self)
 {
     MembershipShared *shared = self->shared;
     gboolean was_up = self->state != MEMBERSHIP_ABSENT;
     g_clear_pointer(&self->view, membership_view_unref);
-    enter(self, MEMBERSHIP_ABSENT);
+    set_state(self, MEMBERSHIP_ABSENT);
     if (was_up)
         clear_groups(self);
     if (shared->owner && was_up)
         self->events.changed(self->user);
 }
 
-static void take_view(Membership *self, MembershipNews *news)
+static void handle_new_view(Membership *self, MembershipNews *news)
 {
     g_clear_pointer(&self->view, membership_view_unref);
     self->view = g_steal_pointer(&news->view);
-    enter(self, MEMBERSHIP_UP);
+    set_state(self, MEMBERSHIP_UP);
     self->events.changed(self->user);
 }
 
-static void take(Membership *self, MembershipNews *news)
+static void handle_event(Membership *self, MembershipNews *news)
 {
     gsize size;
     switch (news->kind) {
     case TOLD_ABSENT:
-        take_absent(self);
+        handle_corosync_gone(self);
         break;
     case TOLD_VIEW:
-        take_view(self, news);
+        handle_new_view(self, news);
         break;
     case TOLD_MEMBERS:
         self->lost[news->group] += news->lost;
@@ -116,21 +116,21 @@ static void news_free(gpointer data)
     g_free(news);
 }
 
-static gboolean on_news(gpointer data)
+static gboolean on_event(gpointer data)
 {
     MembershipNews *news = data;
     if (news->shared->owner)
-        take(news->shared->owner, news);
+        handle_event(news->shared->owner, news);
     return G_SOURCE_REMOVE;
 }
 
-void membership_take(MembershipNews *news)
+void membership_post_event(MembershipNews *news)
 {
     MembershipShared *shared = news->shared;
     GSource *source = g_idle_source_new();
     g_atomic_int_inc(&shared->references);
     g_source_set_priority(source, G_PRIORITY_DEFAULT);
-    g_source_set_callback(source, on_news, news, news_free);
+    g_source_set_callback(source, on_event, news, news_free);
     g_source_attach(source, shared->context);
     g_source_unref(source);
 }
@@ -259,7 +259,7 @@ gboolean membership_send(Membership *self, guint group, const void *data, size_t
 }
 
 /* Reports a full queue through the command's callback, like any other failure. */
-static gboolean on_no_place(gpointer data)
+static gboolean report_queue_full(gpointer data)
 {
     Order *order = data;
     g_autoptr(GError) error = NULL;
@@ -268,8 +268,8 @@ static gboolean on_no_place(gpointer data)
     return G_SOURCE_REMOVE;
 }
 
-static void command(Membership *self, OrderKind kind, guint votes, MembershipDone done,
-                    gpointer user)
+static void submit_command(Membership *self, OrderKind kind, guint votes, MembershipDone done,
+                           gpointer user)
 {
     Order *order = g_new0(Order, 1);
     *order = (Order){.kind = kind, .votes = votes, .done = done, .user = user};
@@ -278,17 +278,17 @@ static void command(Membership *self, OrderKind kind, guint votes, MembershipDon
     order = g_new0(Order, 1);
     *order = (Order){.done = done, .user = user};
     GSource *source = g_idle_source_new();
-    g_source_set_callback(source, on_no_place, order, membership_order_free);
+    g_source_set_callback(source, report_queue_full, order, membership_order_free);
     g_source_attach(source, self->shared->context);
     g_source_unref(source);
 }
 
 void membership_reload(Membership *self, MembershipDone done, gpointer user)
 {
-    command(self, ORDER_RELOAD, 0, done, user);
+    submit_command(self, ORDER_RELOAD, 0, done, user);
 }
 
 void membership_expect(Membership *self, guint votes, MembershipDone done, gpointer user)
 {
-    command(self, ORDER_EXPECT, votes, done, user);
+    submit_command(self, ORDER_EXPECT, votes, done, user);
 }

@@ -10,11 +10,11 @@
 #include <corosync/votequorum.h>
 
 /* Returns a readable message for a corosync error code. */
-const char *membership_error_words(cs_error_t code);
+const char *membership_error_text(cs_error_t code);
 
 /* ---- membership_view.c ---- */
 
-/* The connections that membership_look() needs. */
+/* The connections that membership_read_view() needs. */
 typedef struct {
     corosync_cfg_handle_t cfg;
     cmap_handle_t cmap, stats;
@@ -32,8 +32,8 @@ typedef struct {
 
 /* Queries corosync for a complete view. Returns NULL and sets *code if a query fails.
  * Blocks. */
-MembershipView *membership_look(const MembershipHandles *handles, const MembershipTold *told,
-                                cs_error_t *code);
+MembershipView *membership_read_view(const MembershipHandles *handles,
+                                     const MembershipTold *told, cs_error_t *code);
 
 /* ---- membership_thread.c ---- */
 
@@ -80,4 +80,4 @@ typedef struct {
     Order *order;
 } MembershipNews;
 
-void membership_take(MembershipNews *news);
+void membership_post_event(MembershipNews *news);

@@ -100,7 +100,7 @@ static void on_message(cpg_handle_t handle, const struct cpg_name *group, uint32
     news->group = group_of(self, handle);
     news->from = (MembershipPeer){node, process};
     news->data = g_bytes_new(data, size);
-    membership_take(news);
+    membership_post_event(news);
 }
 
 static void on_members(cpg_handle_t handle, const struct cpg_name *group,
@@ -119,7 +119,7 @@ static void on_members(cpg_handle_t handle, const struct cpg_name *group,
     for (size_t i = 0; i < left_count; i++)
         news->lost +=
             left[i].reason == CPG_REASON_LEAVE || left[i].reason == CPG_REASON_PROCDOWN ? 0 : 1;
-    membership_take(news);
+    membership_post_event(news);
 }
 
 /* ---- connecting ---- */
@@ -196,18 +196,19 @@ static cs_error_t connect_all(Thread *self)
 
 /* ---- orders ---- */
 
-static void tell_done(const Thread *self, Order *order, cs_error_t code, const char *doing)
+static void report_command_done(const Thread *self, Order *order, cs_error_t code,
+                                const char *doing)
 {
     if (code != CS_OK)
         wire_error_set(&order->error,
                        code == CS_ERR_LIBRARY ? WIRE_ERROR_UNAVAILABLE : WIRE_ERROR_FAILED,
-                       "%s: %s", doing, membership_error_words(code));
+                       "%s: %s", doing, membership_error_text(code));
     MembershipNews *news = news_new(self, TOLD_DONE);
     news->order = order;
-    membership_take(news);
+    membership_post_event(news);
 }
 
-static cs_error_t carry_out(const Thread *self, const Order *order)
+static cs_error_t execute_command(const Thread *self, const Order *order)
 {
     switch (order->kind) {
     case ORDER_RELOAD:
@@ -227,7 +228,7 @@ static cs_error_t send_message(const Thread *self, const Order *order)
     return cpg_mcast_joined(self->groups[order->group], CPG_TYPE_AGREED, &piece, 1);
 }
 
-static Order *next_order(const Thread *self)
+static Order *next_command(const Thread *self)
 {
     g_mutex_lock(&self->shared->mutex);
     Order *order = g_queue_pop_head(&self->shared->orders);
@@ -235,29 +236,29 @@ static Order *next_order(const Thread *self)
     return order;
 }
 
-static void put_back(const Thread *self, Order *order)
+static void requeue_command(const Thread *self, Order *order)
 {
     g_mutex_lock(&self->shared->mutex);
     g_queue_push_head(&self->shared->orders, order);
     g_mutex_unlock(&self->shared->mutex);
 }
 
-static cs_error_t carry_out_orders(Thread *self)
+static cs_error_t execute_commands(Thread *self)
 {
     static const char *const doing[] = {"", "reading corosync.conf again",
                                         "setting the expected votes", "ending corosync"};
     Order *order;
     self->full = FALSE;
-    while ((order = next_order(self))) {
+    while ((order = next_command(self))) {
         if (order->kind != ORDER_SEND) {
-            cs_error_t code = carry_out(self, order);
+            cs_error_t code = execute_command(self, order);
             self->changed = TRUE;
-            tell_done(self, order, code, doing[order->kind]);
+            report_command_done(self, order, code, doing[order->kind]);
             continue;
         }
         cs_error_t code = send_message(self, order);
         if (code == CS_ERR_TRY_AGAIN) {
-            put_back(self, order);
+            requeue_command(self, order);
             self->full = TRUE;
             return CS_OK;
         }
@@ -268,30 +269,30 @@ static cs_error_t carry_out_orders(Thread *self)
     return CS_OK;
 }
 
-static void refuse_orders(const Thread *self)
+static void fail_queued_commands(const Thread *self)
 {
     Order *order;
-    while ((order = next_order(self))) {
+    while ((order = next_command(self))) {
         if (order->kind == ORDER_SEND)
             membership_order_free(order);
         else
-            tell_done(self, order, CS_ERR_LIBRARY, "asking corosync");
+            report_command_done(self, order, CS_ERR_LIBRARY, "asking corosync");
     }
 }
 
 /* ---- the loop ---- */
 
-static cs_error_t look(Thread *self)
+static cs_error_t refresh_view(Thread *self)
 {
     cs_error_t code;
-    MembershipView *view = membership_look(&self->handles, &self->told, &code);
+    MembershipView *view = membership_read_view(&self->handles, &self->told, &code);
     self->changed = FALSE;
     self->looked = g_get_monotonic_time();
     if (!view)
         return code == CS_ERR_TRY_AGAIN ? CS_OK : code;
     MembershipNews *news = news_new(self, TOLD_VIEW);
     news->view = view;
-    membership_take(news);
+    membership_post_event(news);
     return CS_OK;
 }
 
@@ -312,7 +313,7 @@ static void drain(int wake)
     (void)!read(wake, &count, sizeof count);
 }
 
-static gboolean take_poke(const Thread *self)
+static gboolean consume_wakeup(const Thread *self)
 {
     drain(self->shared->wake);
     g_mutex_lock(&self->shared->mutex);
@@ -342,26 +343,26 @@ static void serve(Thread *self)
         set_busy(self, FALSE);
         (void)poll(fds, 2 + self->group_count, timeout);
         set_busy(self, TRUE);
-        if (fds[0].revents && take_poke(self))
+        if (fds[0].revents && consume_wakeup(self))
             self->changed |= self->told.members->len > 0;
         code = dispatch(self, fds);
         if (code == CS_OK)
-            code = carry_out_orders(self);
+            code = execute_commands(self);
         age = (g_get_monotonic_time() - self->looked) / 1000;
         gboolean due = self->told.members->len > 0 && age >= LOOK_EVERY;
         if (code == CS_OK && (self->changed || due))
-            code = look(self);
+            code = refresh_view(self);
     }
 }
 
 /* Sleeps before reconnecting. Wakes early when poked or told to exit. */
-static void rest(Thread *self, int *pause)
+static void wait_before_reconnect(Thread *self, int *pause)
 {
     struct pollfd wake = {.fd = self->shared->wake, .events = POLLIN};
     set_busy(self, FALSE);
     (void)poll(&wake, 1, *pause);
     *pause = MIN(*pause * 2, PAUSE_MAX);
-    if (take_poke(self))
+    if (consume_wakeup(self))
         *pause = PAUSE_FIRST;
 }
 
@@ -377,10 +378,10 @@ gpointer membership_thread(gpointer data)
             serve(&self);
         }
         disconnect(&self);
-        membership_take(news_new(&self, TOLD_ABSENT));
-        refuse_orders(&self);
+        membership_post_event(news_new(&self, TOLD_ABSENT));
+        fail_queued_commands(&self);
         if (!has_ended(&self))
-            rest(&self, &pause);
+            wait_before_reconnect(&self, &pause);
     }
     g_array_unref(self.told.members);
     membership_shared_unref(self.shared);

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-const char *membership_error_words(cs_error_t code)
+const char *membership_error_text(cs_error_t code)
 {
     switch (code) {
     case CS_ERR_LIBRARY:
@@ -137,7 +137,7 @@ static MembershipNode *find_or_add(MembershipView *view, guint id)
 }
 
 /* Reads the nodes of the loaded corosync.conf: nodelist.node.POSITION.KEY, without gaps. */
-static void look_at_list(MembershipView *view, cmap_handle_t cmap)
+static void read_node_list(MembershipView *view, cmap_handle_t cmap)
 {
     char key[64];
     for (guint i = 0; i < COROSYNC_NODES_MAX * 2; i++) {
@@ -168,7 +168,7 @@ static guint64 link_number(const MembershipHandles *handles, guint node, guint l
     return get_number(handles->stats, key);
 }
 
-static void look_at_traffic(MembershipLink *link, guint node, const MembershipHandles *handles)
+static void read_link_stats(MembershipLink *link, guint node, const MembershipHandles *handles)
 {
     link->latency = (guint)link_number(handles, node, link->link, "latency_ave");
     link->latency_max = (guint)link_number(handles, node, link->link, "latency_max");
@@ -183,7 +183,7 @@ static void look_at_traffic(MembershipLink *link, guint node, const MembershipHa
     link->mtu = (guint)link_number(handles, node, link->link, "mtu");
 }
 
-static void look_at_links(MembershipNode *node, const MembershipHandles *handles)
+static void read_links(MembershipNode *node, const MembershipHandles *handles)
 {
     struct corosync_cfg_node_status_v1 status = {0};
     if (corosync_cfg_node_status_get(handles->cfg, node->id, CFG_NODE_STATUS_V1, &status) !=
@@ -195,13 +195,13 @@ static void look_at_links(MembershipNode *node, const MembershipHandles *handles
             continue;
         MembershipLink link = {.link = i, .enabled = TRUE, .connected = from->connected};
         g_strlcpy(link.address, from->dst_ipaddr, sizeof link.address);
-        look_at_traffic(&link, node->id, handles);
+        read_link_stats(&link, node->id, handles);
         g_array_append_val(node->links, link);
     }
 }
 
-static void look_at_node(MembershipView *view, MembershipNode *node,
-                         const MembershipHandles *handles)
+static void read_node(MembershipView *view, MembershipNode *node,
+                      const MembershipHandles *handles)
 {
     struct votequorum_info info;
     char key[64];
@@ -213,7 +213,7 @@ static void look_at_node(MembershipView *view, MembershipNode *node,
     g_snprintf(key, sizeof key, "runtime.members.%u.config_version", node->id);
     node->config_version = node->member ? get_number(handles->cmap, key) : 0;
     if (node->id != view->own)
-        look_at_links(node, handles);
+        read_links(node, handles);
 }
 
 static gint by_id(gconstpointer a, gconstpointer b)
@@ -224,7 +224,7 @@ static gint by_id(gconstpointer a, gconstpointer b)
 }
 
 /* The first query fails if corosync is gone or not ready. */
-static cs_error_t look_at_votes(MembershipView *view, const MembershipHandles *handles)
+static cs_error_t read_votes(MembershipView *view, const MembershipHandles *handles)
 {
     struct votequorum_info info;
     unsigned int own = 0;
@@ -245,7 +245,7 @@ static cs_error_t look_at_votes(MembershipView *view, const MembershipHandles *h
     return CS_OK;
 }
 
-static void look_at_ring(MembershipRing *ring, const MembershipHandles *handles)
+static void read_ring(MembershipRing *ring, const MembershipHandles *handles)
 {
     ring->token_timeout = (guint)get_number(handles->cmap, "runtime.config.totem.token");
     ring->token_mean = (guint)get_number(handles->stats, "stats.srp.mtt_rx_token");
@@ -255,11 +255,11 @@ static void look_at_ring(MembershipRing *ring, const MembershipHandles *handles)
     ring->gathers = get_number(handles->stats, "stats.srp.gather_entered");
 }
 
-MembershipView *membership_look(const MembershipHandles *handles, const MembershipTold *told,
-                                cs_error_t *code)
+MembershipView *membership_read_view(const MembershipHandles *handles,
+                                     const MembershipTold *told, cs_error_t *code)
 {
     MembershipView *view = view_new();
-    *code = look_at_votes(view, handles);
+    *code = read_votes(view, handles);
     if (*code != CS_OK) {
         membership_view_unref(view);
         return NULL;
@@ -270,12 +270,12 @@ MembershipView *membership_look(const MembershipHandles *handles, const Membersh
     view->ring_sequence = told->ring.seq;
     view->cluster = get_string(handles->cmap, "totem.cluster_name");
     view->config_version = get_number(handles->cmap, "totem.config_version");
-    look_at_ring(&view->statistics, handles);
-    look_at_list(view, handles->cmap);
+    read_ring(&view->statistics, handles);
+    read_node_list(view, handles->cmap);
     for (guint i = 0; i < told->members->len; i++)
         find_or_add(view, g_array_index(told->members, guint, i))->member = TRUE;
     for (guint i = 0; i < view->nodes->len; i++)
-        look_at_node(view, view->nodes->pdata[i], handles);
+        read_node(view, view->nodes->pdata[i], handles);
     g_ptr_array_sort(view->nodes, by_id);
     return view;
 }

@@ -48,7 +48,7 @@ static const Line *line_at(const CorosyncText *self, guint index)
 
 /* ---- reading ---- */
 
-static gboolean wrong(GError **error, guint number, const char *what)
+static gboolean fail_at_line(GError **error, guint number, const char *what)
 {
     return wire_fail(error, WIRE_ERROR_CONFIG, "corosync.conf:%u: %s", number, what);
 }
@@ -81,17 +81,18 @@ static gboolean read_line(Line *line, guint number, GError **error)
         line->kind = LINE_OPEN;
         line->key = g_strdup(g_strchomp(bare));
         return is_word(line->key) ||
-               wrong(error, number, "a section needs a name before its {");
+               fail_at_line(error, number, "a section needs a name before its {");
     }
     if (strpbrk(bare, "{}"))
-        return wrong(error, number, "a brace must stand at the end of its line");
+        return fail_at_line(error, number, "a brace must stand at the end of its line");
     if (!colon)
-        return wrong(error, number, "expected \"key: value\", \"name {\" or \"}\"");
+        return fail_at_line(error, number, "expected \"key: value\", \"name {\" or \"}\"");
     *colon = '\0';
     line->kind = LINE_PAIR;
     line->key = g_strdup(g_strchomp(bare));
     line->value = g_strdup(g_strchug(colon + 1));
-    return is_word(line->key) || wrong(error, number, "a value needs a key before its colon");
+    return is_word(line->key) ||
+           fail_at_line(error, number, "a value needs a key before its colon");
 }
 
 static gboolean is_printable(const char *text, size_t length)
@@ -109,20 +110,21 @@ static gboolean add_line(CorosyncText *self, const char *begin, size_t length, g
     if (length && begin[length - 1] == '\r')
         length--;
     if (length > COROSYNC_LINE_MAX)
-        return wrong(error, number, "the line is longer than the 511 bytes corosync reads");
+        return fail_at_line(error, number,
+                            "the line is longer than the 511 bytes corosync reads");
     if (!is_printable(begin, length))
-        return wrong(error, number, "the line is not UTF-8 text");
+        return fail_at_line(error, number, "the line is not UTF-8 text");
     Line *line = g_new0(Line, 1);
     line->raw = g_strndup(begin, length);
     g_ptr_array_add(self->lines, line);
     if (!read_line(line, number, error))
         return FALSE;
     if (line->kind == LINE_OPEN && ++*depth > COROSYNC_DEPTH_MAX)
-        return wrong(error, number, "sections are nested too deeply");
+        return fail_at_line(error, number, "sections are nested too deeply");
     if (line->kind == LINE_CLOSE && (*depth)-- == 0)
-        return wrong(error, number, "this } closes no section");
+        return fail_at_line(error, number, "this } closes no section");
     if (line->kind == LINE_PAIR && *depth == 0)
-        return wrong(error, number, "a value must be inside a section");
+        return fail_at_line(error, number, "a value must be inside a section");
     return TRUE;
 }
 
@@ -144,7 +146,7 @@ CorosyncText *corosync_text_parse(const char *text, size_t length, GError **erro
         length -= size;
     }
     if (depth) {
-        wrong(error, self->lines->len, "a section is not closed");
+        fail_at_line(error, self->lines->len, "a section is not closed");
         return NULL;
     }
     return g_steal_pointer(&self);

@@ -147,7 +147,7 @@ static char *read_attribute(const char *directory, const char *name)
     return proc_attribute_read(AT_FDCWD, path);
 }
 
-static GStrv find(const char *pattern)
+static GStrv glob_paths(const char *pattern)
 {
     glob_t found = {0};
     GStrv paths =
@@ -179,7 +179,7 @@ static void describe_disk(json_t *disk)
     g_autofree char *boot = proc_boot_id();
     /* With native NVMe multipath, a disk is below its subsystem, which links to the
      * controllers. */
-    g_auto(GStrv) controllers = find(pattern);
+    g_auto(GStrv) controllers = glob_paths(pattern);
     json_t *hardware = json_array();
     add_hardware(hardware, entry);
     for (char **controller = controllers; *controller; controller++)
@@ -197,7 +197,7 @@ static void describe_disk(json_t *disk)
 static json_t *index_paths(const char *pattern, gboolean read)
 {
     json_t *index = json_object();
-    g_auto(GStrv) paths = find(pattern);
+    g_auto(GStrv) paths = glob_paths(pattern);
     for (char **path = paths; *path; path++) {
         g_autofree char *device =
             read ? proc_attribute_read(AT_FDCWD, *path) : realpath(*path, NULL);
@@ -211,7 +211,7 @@ static json_t *index_paths(const char *pattern, gboolean read)
     return index;
 }
 
-static gboolean shares_number(const json_t *devices, const json_t *disk, const char *key)
+static gboolean has_duplicate_id(const json_t *devices, const json_t *disk, const char *key)
 {
     const char *number = wire_get_string(disk, key, "");
     JSON_EACH (other, devices)
@@ -234,7 +234,7 @@ const char *disk_device_stable_path(const json_t *devices, const json_t *disk,
                  {"/by-partuuid/"},
                  {"/by-path/"}};
     for (size_t i = 0; i < G_N_ELEMENTS(ranks); i++) {
-        if (ranks[i].number && shares_number(devices, disk, ranks[i].number))
+        if (ranks[i].number && has_duplicate_id(devices, disk, ranks[i].number))
             continue;
         JSON_EACH (link, json_object_get(device, "links"))
             if (g_regex_match_simple(ranks[i].pattern, json_string_value(link), 0, 0))

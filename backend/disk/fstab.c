@@ -71,7 +71,7 @@ char *disk_fstab_find(const char *text, const json_t *device)
 
 /* Returns whether a key or header is on device. It is a device, or a file on one: FILE:DEVICE
  * for systemd, DEVICE:FILE for Debian's passdev. A device name may itself contain colons. */
-static gboolean lies_on(const char *place, const json_t *device)
+static gboolean refers_to_device(const char *place, const json_t *device)
 {
     for (const char *colon = place; (colon = strchr(colon, ':')); colon++) {
         g_autofree char *before = g_strndup(place, (gsize)(colon - place));
@@ -88,10 +88,10 @@ char *disk_crypttab_find(const char *text, const json_t *device)
         g_autofree char *source = field_of(*line, 1), *key = field_of(*line, 2),
                         *all = field_of(*line, 3);
         g_auto(GStrv) options = g_strsplit(all, ",", -1);
-        gboolean needed = names_device(source, device) || lies_on(key, device);
+        gboolean needed = names_device(source, device) || refers_to_device(key, device);
         for (char **option = options; *option; option++)
             needed |= g_str_has_prefix(*option, "header=") &&
-                      lies_on(*option + strlen("header="), device);
+                      refers_to_device(*option + strlen("header="), device);
         if (needed)
             return field_of(*line, 0);
     }
@@ -144,7 +144,7 @@ char *disk_fstab_find_user(const char *text, const char *uuid, const char *place
     return NULL;
 }
 
-char *disk_mount_find_doubt(const GPtrArray *mounts, const char *place)
+char *disk_mount_find_problem(const GPtrArray *mounts, const char *place)
 {
     const Mount *own = NULL;
     PTR_EACH (const Mount, mount, mounts)

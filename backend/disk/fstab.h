@@ -29,7 +29,7 @@ char *disk_fstab_find_user(const char *text, const char *uuid, const char *place
 /* Why, according to mounts_read(), the place does not show all of a file system, or is not the
  * only way to it: words that follow its name. NULL: it does, and is. Pure. The caller frees it.
  */
-char *disk_mount_find_doubt(const GPtrArray *mounts, const char *place);
+char *disk_mount_find_problem(const GPtrArray *mounts, const char *place);
 /* Whether a path or a dataset's name is top, or below it. Pure. */
 gboolean disk_is_at_or_below(const char *path, const char *top);
 

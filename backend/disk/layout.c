@@ -43,14 +43,14 @@ static gboolean has_pool(const DiskLayout *layout)
 
 /* ---- a directory ---- */
 
-static char *place_of(const DiskLayout *layout)
+static char *mount_point_of(const DiskLayout *layout)
 {
     return g_build_filename(DISK_MOUNTS, layout->name, NULL);
 }
 
 static json_t *dir_parameters(const DiskLayout *layout)
 {
-    g_autofree char *place = place_of(layout);
+    g_autofree char *place = mount_point_of(layout);
     return json_pack("{s:s,s:b}", "path", place, "mountpoint", TRUE);
 }
 
@@ -63,7 +63,8 @@ static gboolean is_mount_point(const char *place)
 
 static gboolean dir_prepare(const DiskLayout *layout, GError **error)
 {
-    g_autofree char *place = place_of(layout), *fstab = disk_fstab_read(DISK_FSTAB, error);
+    g_autofree char *place = mount_point_of(layout),
+                    *fstab = disk_fstab_read(DISK_FSTAB, error);
     g_autofree char *program = g_strconcat("mkfs.", layout->filesystem, NULL);
     if (!fstab || !check_program(program, error))
         return FALSE;
@@ -87,7 +88,8 @@ static void reload_fstab(void)
 static gboolean dir_make(const DiskLayout *layout, const Job *job, GError **error)
 {
     const char *device = text_of(json_array_get(layout->disks, 0), "path");
-    g_autofree char *place = place_of(layout), *uuid = g_strconcat("uuid=", layout->uuid, NULL);
+    g_autofree char *place = mount_point_of(layout),
+                    *uuid = g_strconcat("uuid=", layout->uuid, NULL);
     /* No blocks are reserved for root: QEMU, which writes the data, does not run as root. */
     const char *ext4[] = {"mkfs.ext4", "-q", "-m", "0", "-U", layout->uuid, device, NULL};
     const char *xfs[] = {"mkfs.xfs", "-q", "-m", uuid, device, NULL};
@@ -107,7 +109,7 @@ static gboolean dir_make(const DiskLayout *layout, const Job *job, GError **erro
 
 /* Retries a command: a new pool or file system may be busy briefly while udev and the agent
  * probe it. */
-static gboolean run_until_free(const char *const *argv, GError **error)
+static gboolean run_retrying_busy(const char *const *argv, GError **error)
 {
     Waiter waiter = wait_tries(NULL, 10, G_USEC_PER_SEC);
     for (;;) {
@@ -121,11 +123,11 @@ static gboolean run_until_free(const char *const *argv, GError **error)
 
 static gboolean dir_undo(const DiskLayout *layout, GError **error)
 {
-    g_autofree char *place = place_of(layout);
+    g_autofree char *place = mount_point_of(layout);
     const json_t *disk = json_array_get(layout->disks, 0);
     const char *argv[] = {"umount", place, NULL};
     if ((g_str_equal(text_of(disk, "uuid"), layout->uuid) &&
-         g_str_equal(text_of(disk, "mountpoint"), place) && !run_until_free(argv, error)) ||
+         g_str_equal(text_of(disk, "mountpoint"), place) && !run_retrying_busy(argv, error)) ||
         !disk_fstab_remove(DISK_FSTAB, layout->uuid, error))
         return FALSE;
     reload_fstab();
@@ -135,7 +137,7 @@ static gboolean dir_undo(const DiskLayout *layout, GError **error)
 
 /* Matches a storage's own files: its marker, and the lock file that remains after its last
  * backup is deleted. */
-static gboolean is_own(const char *name, const struct stat *status)
+static gboolean is_storage_metadata(const char *name, const struct stat *status)
 {
     return g_str_equal(name, MARKER) ||
            (g_str_equal(name, ".lock") && S_ISREG(status->st_mode) && status->st_size == 0);
@@ -152,7 +154,7 @@ static char *find_file(const char *directory)
         g_autofree char *path = g_build_filename(directory, name, NULL);
         struct stat status = {0};
         char *found = lstat(path, &status) == 0 && S_ISDIR(status.st_mode) ? find_file(path)
-                      : is_own(name, &status)                              ? NULL
+                      : is_storage_metadata(name, &status)                 ? NULL
                                                                            : g_strdup(path);
         if (found)
             return found;
@@ -176,7 +178,7 @@ static gboolean check_no_files(const DiskLayout *layout, const char *uuid, const
     g_autoptr(GPtrArray) mounts = fstab ? mounts_read(error) : NULL;
     if (!mounts)
         return FALSE;
-    g_autofree char *doubt = disk_mount_find_doubt(mounts, place);
+    g_autofree char *doubt = disk_mount_find_problem(mounts, place);
     g_autofree char *user = disk_fstab_find_user(fstab, uuid, place);
     if (doubt)
         return wire_fail(error, WIRE_ERROR_STATE, "%s %s, so it is not removed: see 'findmnt'",
@@ -192,7 +194,7 @@ static gboolean check_no_files(const DiskLayout *layout, const char *uuid, const
 
 static gboolean dir_check_empty(const DiskLayout *layout, gboolean whole, GError **error)
 {
-    g_autofree char *place = place_of(layout);
+    g_autofree char *place = mount_point_of(layout);
     return check_no_files(layout, layout->uuid, place, error);
 }
 
@@ -398,7 +400,7 @@ static gboolean zfs_make(const DiskLayout *layout, const Job *job, GError **erro
 static gboolean zfs_undo(const DiskLayout *layout, GError **error)
 {
     const char *argv[] = {"zpool", "destroy", layout->name, NULL};
-    return !has_pool(layout) || run_until_free(argv, error);
+    return !has_pool(layout) || run_retrying_busy(argv, error);
 }
 
 static gboolean zfs_check_empty(const DiskLayout *layout, gboolean whole, GError **error)
@@ -548,7 +550,7 @@ json_t *disk_layout_find(const DiskLayout *layout, const json_t *survey, GError 
     const char *doubt =
         kind ? wire_get_string(json_object_get(survey, "unknown"), kind, NULL) : NULL;
     const json_t *members = json_object_get(find_pool(layout, survey), "disks");
-    g_autofree char *place = place_of(layout);
+    g_autofree char *place = mount_point_of(layout);
     g_autoptr(json_t) rows = json_array();
     if (doubt)
         return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE, "cannot search for %s: %s",
@@ -580,7 +582,7 @@ json_t *disk_layout_find(const DiskLayout *layout, const json_t *survey, GError 
 char *disk_layout_place(const DiskLayout *layout)
 {
     const char *kind = kind_of(layout)->pool;
-    return !kind                      ? place_of(layout)
+    return !kind                      ? mount_point_of(layout)
            : g_str_equal(kind, "zfs") ? g_strconcat("/", layout->name, NULL)
                                       : NULL;
 }

@@ -46,7 +46,7 @@ static gboolean mount_place(const char *place, GError **error)
                      failure->message);
 }
 
-static gboolean ensure(const char *place, const char *uuid, GError **error)
+static gboolean ensure_mounted(const char *place, const char *uuid, GError **error)
 {
     g_autofree char *seen = g_build_filename(SEEN, uuid, NULL);
     gboolean was_seen = access(seen, F_OK) == 0;
@@ -71,7 +71,7 @@ gboolean disk_mount_ensure(const char *path, GError **error)
     g_autoptr(json_t) own = read_own_lines(NULL);
     JSON_MEMBERS (place, uuid, own)
         if (disk_is_at_or_below(path, place))
-            return ensure(place, json_string_value(uuid), error);
+            return ensure_mounted(place, json_string_value(uuid), error);
     return TRUE;
 }
 

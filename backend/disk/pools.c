@@ -49,7 +49,7 @@ static void set_problem(json_t *pool, const char *state, char *problem, char *re
 }
 
 /* zpool omits a device's directory, and the partition that it created itself. */
-static gboolean is_called(const json_t *device, const char *name)
+static gboolean matches_zpool_name(const json_t *device, const char *name)
 {
     g_autofree char *ending = g_strconcat("/", name, NULL);
     JSON_EACH (link, json_object_get(device, "links"))
@@ -65,7 +65,7 @@ static void add_member(json_t *pool, const GPtrArray *all, const char *name)
 {
     json_t *disks = json_object_get(pool, "disks");
     for (guint i = 0; i < all->len; i++)
-        if (is_called(all->pdata[i], name) &&
+        if (matches_zpool_name(all->pdata[i], name) &&
             !wire_array_has(disks, disk_device_name(all->pdata[i])))
             json_array_append_new(disks, wire_string(disk_device_name(all->pdata[i])));
 }
@@ -297,7 +297,7 @@ static json_t *list_names(const char *above, const char *directory)
 
 /* Returns whether an inactive array should be running. A firmware RAID container is always
  * inactive, and an array on a guest's volumes belongs to the guest. */
-static gboolean should_run(const char *entry, const GPtrArray *all, const json_t *members)
+static gboolean should_be_active(const char *entry, const GPtrArray *all, const json_t *members)
 {
     g_autofree char *format = read_attribute(entry, "md/metadata_version");
     if (g_str_has_prefix(format, "external:") && !strchr(format, '/'))
@@ -318,7 +318,7 @@ static void read_array(const char *entry, const char *name, const GPtrArray *all
     g_autoptr(json_t) members = list_names(entry, "slaves");
     gboolean inactive = g_str_equal(state, "inactive");
     if (!*state || g_str_equal(state, "clear") ||
-        (inactive && !should_run(entry, all, members)))
+        (inactive && !should_be_active(entry, all, members)))
         return;
     json_t *pool = add_pool(pools, "md", name);
     gboolean broken = g_str_equal(state, "broken");

@@ -15,7 +15,8 @@ typedef struct {
     GString *findings;
 } Verdict;
 
-G_GNUC_PRINTF(3, 4) static void find(Verdict *verdict, Health health, const char *format, ...)
+G_GNUC_PRINTF(3, 4)
+static void add_finding(Verdict *verdict, Health health, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
@@ -26,7 +27,7 @@ G_GNUC_PRINTF(3, 4) static void find(Verdict *verdict, Health health, const char
     verdict->health = MAX(verdict->health, health);
 }
 
-static gint64 nested(const json_t *object, const char *outer, const char *inner)
+static gint64 nested_integer(const json_t *object, const char *outer, const char *inner)
 {
     return wire_get_integer(json_object_get(object, outer), inner, -1);
 }
@@ -71,7 +72,7 @@ static const struct {
 /* Returns whether value is the remaining life. smartctl uses the names of 177 and 233 for any
  * unknown disk, where 0 indicates a plain counter. In 231, one vendor stores both the remaining
  * and the used life, in either order. */
-static gboolean tells_life(int id, gint64 value, gint64 raw)
+static gboolean is_remaining_life(int id, gint64 value, gint64 raw)
 {
     if (id == 177 || id == 233)
         return value > 0 && value <= 100;
@@ -88,17 +89,18 @@ static void judge_attribute(Verdict *verdict, const json_t *attribute)
     gint64 count = g_ascii_strtoll(raw, NULL, 10),
            value = wire_get_integer(attribute, "value", -1);
     if (g_str_equal(wire_get_string(attribute, "when_failed", ""), "now"))
-        find(verdict, wire_get_boolean(flags, "prefailure", FALSE) ? FAILING : WARNING,
-             "%s is past its threshold", name);
+        add_finding(verdict, wire_get_boolean(flags, "prefailure", FALSE) ? FAILING : WARNING,
+                    "%s is past its threshold", name);
     for (size_t i = 0; i < G_N_ELEMENTS(known_attributes); i++) {
         if (known_attributes[i].id != wire_get_integer(attribute, "id", 0) ||
             !g_str_equal(known_attributes[i].name, name))
             continue;
-        if (!known_attributes[i].limit && tells_life(known_attributes[i].id, value, count))
+        if (!known_attributes[i].limit &&
+            is_remaining_life(known_attributes[i].id, value, count))
             put(verdict, "wear", 100 - value);
         else if (known_attributes[i].limit && count >= known_attributes[i].limit)
-            find(verdict, WARNING, "%" G_GINT64_FORMAT " %s sector%s", count,
-                 known_attributes[i].words, count == 1 ? "" : "s");
+            add_finding(verdict, WARNING, "%" G_GINT64_FORMAT " %s sector%s", count,
+                        known_attributes[i].words, count == 1 ? "" : "s");
     }
     json_t *row =
         json_pack("{s:O*,s:s,s:O*,s:O*,s:O*,s:s}", "id", json_object_get(attribute, "id"),
@@ -134,7 +136,7 @@ static void judge_nvme(Verdict *verdict, const json_t *log)
     guint64 warnings = (guint64)wire_get_integer(log, "critical_warning", 0);
     for (size_t i = 0; i < G_N_ELEMENTS(bits); i++)
         if (warnings & (1u << i))
-            find(verdict, 1u << i == NVME_TOO_HOT ? WARNING : FAILING, "%s", bits[i]);
+            add_finding(verdict, 1u << i == NVME_TOO_HOT ? WARNING : FAILING, "%s", bits[i]);
     put(verdict, "wear", wire_get_integer(log, "percentage_used", -1));
     JSON_MEMBERS (name, count, log)
         add_count(verdict, name, count);
@@ -147,8 +149,8 @@ static void judge_scsi(Verdict *verdict, const json_t *answer)
         wire_get_integer(answer, "scsi_percentage_used_endurance_indicator", -1));
     add_count(verdict, "grown_defects", defects);
     if (json_integer_value(defects) >= SMART_REPLACED_WARNING)
-        find(verdict, WARNING, "%" JSON_INTEGER_FORMAT " replaced sectors",
-             json_integer_value(defects));
+        add_finding(verdict, WARNING, "%" JSON_INTEGER_FORMAT " replaced sectors",
+                    json_integer_value(defects));
 }
 
 /* ---- all disk types ---- */
@@ -158,7 +160,7 @@ json_t *disk_smart_unknown(const char *why)
     return json_pack("{s:s,s:o}", "health", "unknown", "finding", wire_string(why));
 }
 
-static json_t *explain_silence(const json_t *answer)
+static json_t *explain_missing_data(const json_t *answer)
 {
     const json_t *support = json_object_get(answer, "smart_support");
     const char *complaint = NULL;
@@ -187,32 +189,33 @@ json_t *disk_smart_parse(const char *text)
     g_autoptr(json_t) reading = json_object(), attributes = json_array();
     g_autoptr(GString) findings = g_string_new(NULL);
     Verdict verdict = {reading, attributes, GOOD, findings};
-    put(&verdict, "wear", nested(answer, "endurance_used", "current_percent"));
+    put(&verdict, "wear", nested_integer(answer, "endurance_used", "current_percent"));
     judge_nvme(&verdict, json_object_get(answer, "nvme_smart_health_information_log"));
     /* smartctl reports an NVMe disk as failed for any critical warning, and those were
      * evaluated above. */
     if (json_is_false(passed) && !findings->len)
-        find(&verdict, FAILING, "%s",
-             wire_get_string(json_object_get(status, "scsi"), "ie_string",
-                             "it reports that it is about to fail"));
+        add_finding(&verdict, FAILING, "%s",
+                    wire_get_string(json_object_get(status, "scsi"), "ie_string",
+                                    "it reports that it is about to fail"));
     judge_ata(&verdict, answer);
     judge_scsi(&verdict, answer);
     /* Some USB bridges pass on the attributes, but not the overall health status. */
     if (!json_is_boolean(passed) && json_array_size(attributes) == 0)
-        return explain_silence(answer);
+        return explain_missing_data(answer);
     gint64 wear = wire_get_integer(reading, "wear", 0);
     if (wear >= SMART_WEAR_WARNING)
-        find(&verdict, WARNING, "%" G_GINT64_FORMAT "%% of its rated life is used", wear);
-    if (nested(answer, "temperature", "current") > 0)
-        put(&verdict, "temperature", nested(answer, "temperature", "current"));
-    put(&verdict, "hours", nested(answer, "power_on_time", "hours"));
+        add_finding(&verdict, WARNING, "%" G_GINT64_FORMAT "%% of its rated life is used",
+                    wear);
+    if (nested_integer(answer, "temperature", "current") > 0)
+        put(&verdict, "temperature", nested_integer(answer, "temperature", "current"));
+    put(&verdict, "hours", nested_integer(answer, "power_on_time", "hours"));
     wire_set_text(reading, "health", verdicts[verdict.health]);
     wire_set_text(reading, "finding", findings->str);
     json_object_set(reading, "attributes", attributes);
     return g_steal_pointer(&reading);
 }
 
-static json_t *read_as(const char *path, const char *type)
+static json_t *run_smartctl(const char *path, const char *type)
 {
     const char *argv[] = {"smartctl",
                           "--json=c",
@@ -235,10 +238,10 @@ static json_t *read_as(const char *path, const char *type)
 json_t *disk_smart_read(const char *name)
 {
     g_autofree char *path = g_strconcat("/dev/", name, NULL);
-    g_autoptr(json_t) reading = read_as(path, "--device=auto");
+    g_autoptr(json_t) reading = run_smartctl(path, "--device=auto");
     /* Nearly all USB bridges newer than smartctl's database support standard SAT. */
     if (strstr(wire_get_string(reading, "finding", ""), "Unknown USB bridge"))
-        return read_as(path, "--device=sat");
+        return run_smartctl(path, "--device=sat");
     return g_steal_pointer(&reading);
 }
 

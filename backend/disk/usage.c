@@ -54,7 +54,7 @@ static const json_t *find_pool(const json_t *facts, const json_t *device)
 }
 
 /* Returns whether a storage exists only on other nodes, each with its own disks. */
-static gboolean is_elsewhere(const json_t *facts, const char *name)
+static gboolean is_on_other_nodes(const json_t *facts, const char *name)
 {
     const json_t *storage = json_object_get(json_object_get(facts, "storages"), name);
     const json_t *nodes = json_object_get(storage, "nodes");
@@ -71,7 +71,7 @@ static const char *find_storage(const json_t *facts, const char *kinds, const ch
     JSON_MEMBERS (name, storage, json_object_get(facts, "storages")) {
         const char *own = text_of(json_object_get(storage, "parameters"), parameter);
         if (*value && strstr(kinds, text_of(storage, "kind")) && g_str_has_prefix(own, value) &&
-            strchr("/", own[strlen(value)]) && (!found || is_elsewhere(facts, found)))
+            strchr("/", own[strlen(value)]) && (!found || is_on_other_nodes(facts, found)))
             found = name;
     }
     return found;
@@ -128,7 +128,7 @@ static gboolean in_group(const json_t *facts, const json_t *device, Usage *usage
     const char *group = text_of(pool, "pool"), *whom = find_guest_of_group(facts, group);
     const char *storage = find_storage(facts, "lvm lvmthin", "group", group);
     g_autofree char *title = disk_pool_title(pool);
-    if (storage && !is_elsewhere(facts, storage))
+    if (storage && !is_on_other_nodes(facts, storage))
         return refuse_storage(facts, usage, title, storage);
     if (whom)
         return refuse(usage, g_strdup(title),
@@ -175,7 +175,7 @@ static gboolean in_zfs(const json_t *facts, const json_t *device, Usage *usage)
     const char *state = imported ? "" : zpool_state(facts, name);
     if (g_str_equal(state, "online") || g_str_equal(state, "damaged"))
         return FALSE;
-    if (storage && !imported && (*state || is_elsewhere(facts, storage))) {
+    if (storage && !imported && (*state || is_on_other_nodes(facts, storage))) {
         usage->storage = storage;
         return refuse(usage, g_strconcat("label of ", title, NULL),
                       "has the label of %s, and may be a disk that storage %s %s: if it is not "
@@ -183,7 +183,7 @@ static gboolean in_zfs(const json_t *facts, const json_t *device, Usage *usage)
                       title, storage, *state ? "lacks" : "has on another node",
                       disk_device_name(device));
     }
-    if (storage && !is_elsewhere(facts, storage))
+    if (storage && !is_on_other_nodes(facts, storage))
         return refuse_storage(facts, usage, title, storage);
     if (whom)
         return refuse(usage, g_strdup(title),
@@ -216,7 +216,7 @@ static gboolean is_mounted(const json_t *facts, const json_t *device, Usage *usa
     const char *line = listed ? " and remove its line from " DISK_FSTAB : "";
     JSON_MEMBERS (name, storage, json_object_get(facts, "storages"))
         if (g_str_equal(text_of(json_object_get(storage, "parameters"), "path"), place) &&
-            !is_elsewhere(facts, name)) {
+            !is_on_other_nodes(facts, name)) {
             g_autofree char *command = release_command(facts, name);
             usage->storage = name;
             return refuse(usage, g_strdup_printf("storage %s (%s)", name, place),
@@ -283,7 +283,7 @@ static gboolean in_crypttab(const json_t *facts, const json_t *device, Usage *us
 }
 
 /* Applies the rules to one device. The first that matches determines its use. */
-static gboolean judge(const json_t *facts, const json_t *device, Usage *usage)
+static gboolean find_usage(const json_t *facts, const json_t *device, Usage *usage)
 {
     static gboolean (*const rules[])(const json_t *, const json_t *, Usage *) = {
         is_mounted, in_guest, in_group, in_zfs,     in_other_pool,
@@ -297,29 +297,29 @@ static gboolean judge(const json_t *facts, const json_t *device, Usage *usage)
 /* ---- a device with its related devices ---- */
 
 /* `relation` describes how the queried device relates to other, e.g. "has the partition". */
-static gboolean judge_relative(const json_t *facts, const json_t *other, const char *relation,
-                               Usage *usage)
+static gboolean find_related_usage(const json_t *facts, const json_t *other,
+                                   const char *relation, Usage *usage)
 {
-    if (!judge(facts, other, usage))
+    if (!find_usage(facts, other, usage))
         return FALSE;
     g_autofree char *own = usage->refusal;
     usage->refusal = g_strdup_printf("%s %s, which %s", relation, disk_device_name(other), own);
     return TRUE;
 }
 
-static gboolean judge_partitions(const json_t *facts, const json_t *disk, const char *relation,
-                                 Usage *usage)
+static gboolean find_partition_usage(const json_t *facts, const json_t *disk,
+                                     const char *relation, Usage *usage)
 {
     /* Start with the last partition, which is usually the largest and the most informative. */
     const json_t *children = json_object_get(disk, "children");
     for (size_t i = json_array_size(children); i-- > 0;)
         if (disk_device_is(json_array_get(children, i), "part") &&
-            judge_relative(facts, json_array_get(children, i), relation, usage))
+            find_related_usage(facts, json_array_get(children, i), relation, usage))
             return TRUE;
     return FALSE;
 }
 
-static gboolean has_same_numbers(const json_t *disk, const json_t *other)
+static gboolean has_same_wwn_and_serial(const json_t *disk, const json_t *other)
 {
     return g_str_equal(text_of(disk, "wwn"), text_of(other, "wwn")) &&
            g_str_equal(text_of(disk, "serial"), text_of(other, "serial")) &&
@@ -327,20 +327,20 @@ static gboolean has_same_numbers(const json_t *disk, const json_t *other)
 }
 
 /* Checks other paths to the same disk, when multipath is not in use. */
-static gboolean judge_twins(const json_t *facts, const json_t *disk, Usage *usage)
+static gboolean find_other_path_usage(const json_t *facts, const json_t *disk, Usage *usage)
 {
     JSON_EACH (other, json_object_get(facts, "devices"))
-        if (other != disk && *text_of(disk, "wwn") && has_same_numbers(disk, other) &&
-            (judge_relative(facts, other, "is also the disk", usage) ||
-             judge_partitions(facts, other, "has, by another path, the partition", usage)))
+        if (other != disk && *text_of(disk, "wwn") && has_same_wwn_and_serial(disk, other) &&
+            (find_related_usage(facts, other, "is also the disk", usage) ||
+             find_partition_usage(facts, other, "has, by another path, the partition", usage)))
             return TRUE;
     return FALSE;
 }
 
 /* Detects extended and boot partitions, which the disk's other partitions need although no
  * signature or mount shows it. */
-static gboolean serves_others(const json_t *facts, const json_t *disk, const json_t *partition,
-                              Usage *usage)
+static gboolean is_support_partition(const json_t *facts, const json_t *disk,
+                                     const json_t *partition, Usage *usage)
 {
     static const char *const extended[] = {"0x5", "0xf", "0x85", NULL};
     static const char *const boot[] = {"21686148-6449-6e6f-744e-656564454649",
@@ -353,14 +353,14 @@ static gboolean serves_others(const json_t *facts, const json_t *disk, const jso
         return refuse(usage, g_strdup("extended partition"),
                       "holds the table of other partitions: wipe those, or all of %s",
                       disk_device_name(disk));
-    return g_strv_contains(boot, type) && judge_partitions(facts, disk, "", &sibling) &&
+    return g_strv_contains(boot, type) && find_partition_usage(facts, disk, "", &sibling) &&
            refuse(
                usage, g_strdup("boot partition"),
                "is the boot partition of a disk that is in use: the node may need it to start");
 }
 
 /* Returns why it is unknown whether the device or one of its partitions is in use, or NULL. */
-static const char *find_doubt(const json_t *facts, const json_t *device)
+static const char *unknown_usage_reason(const json_t *facts, const json_t *device)
 {
     const json_t *unknown = json_object_get(facts, "unknown");
     const char *type = text_of(device, "fstype");
@@ -370,7 +370,7 @@ static const char *find_doubt(const json_t *facts, const json_t *device)
     if (!doubt && g_str_equal(type, "zfs_member"))
         doubt = wire_get_string(unknown, "zfs", NULL);
     JSON_EACH (child, json_object_get(device, "children"))
-        doubt = doubt ? doubt : find_doubt(facts, child);
+        doubt = doubt ? doubt : unknown_usage_reason(facts, child);
     return doubt ? doubt : wire_get_string(unknown, "guests", NULL);
 }
 
@@ -402,16 +402,16 @@ static char *describe_content(const json_t *facts, const json_t *device)
     return *text_of(device, "pttype") ? g_strdup("a partition table") : NULL;
 }
 
-static void judge_family(const json_t *facts, const json_t *disk, const json_t *device,
-                         Usage *usage)
+static void find_overall_usage(const json_t *facts, const json_t *disk, const json_t *device,
+                               Usage *usage)
 {
-    if (judge(facts, device, usage) ||
-        (device == disk ? judge_partitions(facts, disk, "has the partition", usage)
-                        : judge_relative(facts, disk, "is on", usage) ||
-                              serves_others(facts, disk, device, usage)) ||
-        judge_twins(facts, disk, usage))
+    if (find_usage(facts, device, usage) ||
+        (device == disk ? find_partition_usage(facts, disk, "has the partition", usage)
+                        : find_related_usage(facts, disk, "is on", usage) ||
+                              is_support_partition(facts, disk, device, usage)) ||
+        find_other_path_usage(facts, disk, usage))
         return;
-    const char *doubt = find_doubt(facts, device);
+    const char *doubt = unknown_usage_reason(facts, device);
     char *content = describe_content(facts, device);
     if (doubt)
         refuse(usage, content ? content : g_strdup("unknown"),
@@ -424,10 +424,10 @@ static void judge_family(const json_t *facts, const json_t *disk, const json_t *
 
 /* Returns why this node must not remove the pool or file system on a device, or NULL. The
  * caller frees it. */
-static char *find_outsider(const json_t *facts, const json_t *disk, const json_t *device)
+static char *find_external_user(const json_t *facts, const json_t *disk, const json_t *device)
 {
     g_auto(Usage) usage = {0};
-    const char *doubt = find_doubt(facts, device);
+    const char *doubt = unknown_usage_reason(facts, device);
     if (in_guest(facts, device, &usage) || in_guest(facts, disk, &usage) ||
         is_remote(facts, disk, &usage))
         return g_steal_pointer(&usage.refusal);
@@ -437,17 +437,17 @@ static char *find_outsider(const json_t *facts, const json_t *disk, const json_t
 /* ---- rows ---- */
 
 /* Cheap enclosures report the same serial number for all their disks. */
-static gboolean has_own_number(const json_t *facts, const json_t *disk)
+static gboolean has_unique_serial(const json_t *facts, const json_t *disk)
 {
     JSON_EACH (other, json_object_get(facts, "devices"))
-        if (other != disk && has_same_numbers(disk, other))
+        if (other != disk && has_same_wwn_and_serial(disk, other))
             return FALSE;
     return *text_of(disk, "wwn") || *text_of(disk, "serial");
 }
 
-static char *identify(const json_t *facts, const json_t *disk, const json_t *device)
+static char *device_fingerprint(const json_t *facts, const json_t *disk, const json_t *device)
 {
-    gboolean unique = has_own_number(facts, disk);
+    gboolean unique = has_unique_serial(facts, disk);
     g_autofree char *all =
         g_strdup_printf("%s\n%s\n%s\n%s\n%" G_GINT64_FORMAT "\n%s\n%s", text_of(disk, "wwn"),
                         text_of(disk, "serial"), text_of(disk, "model"),
@@ -477,9 +477,9 @@ static json_t *make_row(const json_t *facts, const json_t *disk, const json_t *d
                                             {"serial", "serial"},  {"wwn", "wwn"},
                                             {"transport", "tran"}, {"table", "pttype"}};
     g_auto(Usage) usage = {0};
-    g_autofree char *id = identify(facts, disk, device);
+    g_autofree char *id = device_fingerprint(facts, disk, device);
     g_autofree char *path = g_strconcat("/dev/", disk_device_name(device), NULL);
-    judge_family(facts, disk, device, &usage);
+    find_overall_usage(facts, disk, device, &usage);
     json_t *row =
         json_pack("{s:s,s:s,s:s,s:s,s:I,s:o,s:b,s:O*}", "disk", disk_device_name(device),
                   "path", path, "id", id, "kind", kind_of(disk, device), "size",
@@ -498,7 +498,7 @@ static json_t *make_row(const json_t *facts, const json_t *disk, const json_t *d
     wire_set_text(row, "mountpoint", mount_of(device));
     wire_set_text(row, "storage", usage.storage);
     wire_set_text(row, "refusal", usage.refusal);
-    g_autofree char *outsider = find_outsider(facts, disk, device);
+    g_autofree char *outsider = find_external_user(facts, disk, device);
     wire_set_text(row, "outsider", outsider);
     return row;
 }

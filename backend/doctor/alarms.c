@@ -119,7 +119,8 @@ static void advise_mount(const Exam *exam, json_t *finding, const json_t *storag
     }
 }
 
-static void relate(const Exam *exam, json_t *finding, const char *key, const char *object)
+static void add_causes_and_advice(const Exam *exam, json_t *finding, const char *key,
+                                  const char *object)
 {
     const json_t *storage = wire_array_find(exam_fact(exam, "storages", NULL), "id", object);
     const char *package = doctor_storage_package(exam, wire_get_string(storage, "type", ""));
@@ -154,10 +155,11 @@ void doctor_judge_alarms(Exam *exam)
         else if (g_str_equal(object, exam->node) && exam->check->about == ABOUT_NODE_OBJECT &&
                  strchr(key, '/'))
             object = strchr(key, '/') + 1;
-        relate(exam,
-               exam_find(exam, member_is(alarm, "severity", "error") ? ERROR : WARNING, object,
-                         "%s", wire_get_string(alarm, "text", key)),
-               key, object);
+        add_causes_and_advice(
+            exam,
+            exam_add_finding(exam, member_is(alarm, "severity", "error") ? ERROR : WARNING,
+                             object, "%s", wire_get_string(alarm, "text", key)),
+            key, object);
         exam->check = NULL;
     }
 }

@@ -40,8 +40,8 @@ typedef enum { WARNING, ERROR } Severity;
 
 /* Adds a finding for the current check, or finds the existing one with the same id. object is
  * NULL if the row has none. Returns the finding, borrowed, for the functions below. */
-json_t *exam_find(Exam *exam, Severity severity, const char *object, const char *format, ...)
-    G_GNUC_PRINTF(4, 5);
+json_t *exam_add_finding(Exam *exam, Severity severity, const char *object, const char *format,
+                         ...) G_GNUC_PRINTF(4, 5);
 /* Overrides the row's command. {object} is replaced by argument, shell-quoted if necessary. */
 void exam_set_command(const Exam *exam, json_t *finding, const char *command,
                       const char *argument);

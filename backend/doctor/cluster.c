@@ -23,10 +23,11 @@ static void judge_versions(Exam *exam)
     const char *behind = wire_get_string(oldest, "name", "?");
     if (oldest != newest)
         exam_set_command(exam,
-                         exam_find(exam, WARNING, NULL, "%s runs Gantry %s, and %s runs %s",
-                                   behind, wire_get_string(oldest, "agent", "?"),
-                                   wire_get_string(newest, "name", "?"),
-                                   wire_get_string(newest, "agent", "?")),
+                         exam_add_finding(exam, WARNING, NULL,
+                                          "%s runs Gantry %s, and %s runs %s", behind,
+                                          wire_get_string(oldest, "agent", "?"),
+                                          wire_get_string(newest, "name", "?"),
+                                          wire_get_string(newest, "agent", "?")),
                          "gantry install {object}", behind);
 }
 
@@ -34,9 +35,10 @@ static void judge_two_nodes(Exam *exam)
 {
     if (json_array_size(nodes_of(exam)) == 2 &&
         !json_is_object(exam_fact(exam, "cluster", "device")))
-        exam_find(exam, WARNING, NULL,
-                  "the cluster has two nodes and no quorum device: when either is off, the "
-                  "other loses quorum and cannot make changes");
+        exam_add_finding(
+            exam, WARNING, NULL,
+            "the cluster has two nodes and no quorum device: when either is off, the "
+            "other loses quorum and cannot make changes");
 }
 
 static void judge_links(Exam *exam)
@@ -49,19 +51,20 @@ static void judge_links(Exam *exam)
         most = MAX(most, links);
     }
     if (json_array_size(nodes_of(exam)) > 1 && most == 1)
-        exam_find(exam, WARNING, NULL,
-                  "the cluster has only one link: a failed switch or a busy network splits it");
+        exam_add_finding(
+            exam, WARNING, NULL,
+            "the cluster has only one link: a failed switch or a busy network splits it");
 }
 
 static void judge_watchdog(Exam *exam)
 {
     const char *missing = json_string_value(exam_fact(exam, "watchdog", "missing"));
     if (missing && exam_is_in_cluster(exam))
-        exam_find(exam, json_array_size(exam_fact(exam, "ha", "guests")) ? ERROR : WARNING,
-                  NULL,
-                  "%s has no watchdog (%s is missing), so it cannot run guests under high "
-                  "availability",
-                  exam->node, missing);
+        exam_add_finding(
+            exam, json_array_size(exam_fact(exam, "ha", "guests")) ? ERROR : WARNING, NULL,
+            "%s has no watchdog (%s is missing), so it cannot run guests under high "
+            "availability",
+            exam->node, missing);
 }
 
 static void judge_maintenance(Exam *exam)
@@ -69,8 +72,9 @@ static void judge_maintenance(Exam *exam)
     const json_t *entry =
         wire_array_find(exam_fact(exam, "ha", "maintenance"), "node", exam->node);
     if (entry)
-        exam_find(exam, WARNING, NULL, "%s was drained by %s and is still in maintenance",
-                  exam->node, wire_get_string(entry, "by", "somebody"));
+        exam_add_finding(exam, WARNING, NULL,
+                         "%s was drained by %s and is still in maintenance", exam->node,
+                         wire_get_string(entry, "by", "somebody"));
 }
 
 static void judge_capacity(Exam *exam)
@@ -78,22 +82,23 @@ static void judge_capacity(Exam *exam)
     const json_t *loss =
         wire_array_find(exam_fact(exam, "losses", "nodes"), "node", exam->node);
     if (json_array_size(exam_fact(exam, "ha", "guests")) && member_is(loss, "borne", "no"))
-        exam_find(exam, WARNING, NULL,
-                  "high availability could not tolerate the loss of %s: %s", exam->node,
-                  wire_get_string(loss, "reason", "see the preview"));
+        exam_add_finding(exam, WARNING, NULL,
+                         "high availability could not tolerate the loss of %s: %s", exam->node,
+                         wire_get_string(loss, "reason", "see the preview"));
 }
 
 static void judge_firewall_trial(Exam *exam)
 {
     if (json_is_object(exam_fact(exam, "firewall", "trial")))
-        exam_find(exam, WARNING, NULL,
-                  "a change of the firewall is not confirmed, and will be undone");
+        exam_add_finding(exam, WARNING, NULL,
+                         "a change of the firewall is not confirmed, and will be undone");
 }
 
 static void judge_recipients(Exam *exam)
 {
     if (!json_array_size(exam_fact(exam, "recipients", "targets")))
-        exam_find(exam, WARNING, NULL, "nobody is notified of alarms and failed backups");
+        exam_add_finding(exam, WARNING, NULL,
+                         "nobody is notified of alarms and failed backups");
 }
 
 const Check doctor_checks_cluster[] = {

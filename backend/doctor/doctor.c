@@ -52,7 +52,8 @@ static char *as_id(const char *word)
 }
 
 /* Expands placeholders in a single pass, since an object's name may itself contain braces. */
-static json_t *fill(const Exam *exam, const char *form, const char *object, Escape *escape)
+static json_t *expand_template(const Exam *exam, const char *form, const char *object,
+                               Escape *escape)
 {
     if (!form)
         return json_null();
@@ -72,7 +73,8 @@ static json_t *fill(const Exam *exam, const char *form, const char *object, Esca
 void exam_set_command(const Exam *exam, json_t *finding, const char *command,
                       const char *argument)
 {
-    json_object_set_new(finding, "command", fill(exam, command, argument, as_argument));
+    json_object_set_new(finding, "command",
+                        expand_template(exam, command, argument, as_argument));
 }
 
 void exam_add_causes(const Exam *exam, json_t *finding, const char *causes, const char *object)
@@ -80,10 +82,11 @@ void exam_add_causes(const Exam *exam, json_t *finding, const char *causes, cons
     g_auto(GStrv) forms = g_strsplit(causes ? causes : "", " ", -1);
     for (char **form = forms; *form; form++)
         json_array_append_new(json_object_get(finding, "causes"),
-                              fill(exam, *form, object, as_id));
+                              expand_template(exam, *form, object, as_id));
 }
 
-json_t *exam_find(Exam *exam, Severity severity, const char *object, const char *format, ...)
+json_t *exam_add_finding(Exam *exam, Severity severity, const char *object, const char *format,
+                         ...)
 {
     static const char *const forms[] = {[ABOUT_NODE] = "@{node}",
                                         [ABOUT_NODE_OBJECT] = ":{object}@{node}",
@@ -91,7 +94,7 @@ json_t *exam_find(Exam *exam, Severity severity, const char *object, const char 
                                         [ABOUT_OBJECT] = ":{object}"};
     const Check *check = exam->check;
     g_autofree char *form = g_strconcat(check->name, forms[check->about], NULL);
-    g_autoptr(json_t) id = fill(exam, form, object, as_id);
+    g_autoptr(json_t) id = expand_template(exam, form, object, as_id);
     json_t *finding = wire_array_find(exam->findings, "id", json_string_value(id));
     if (finding && (severity == WARNING || member_is(finding, "severity", "error")))
         return finding;
@@ -108,9 +111,9 @@ json_t *exam_find(Exam *exam, Severity severity, const char *object, const char 
         finding, json_pack("{s:O,s:s,s:s,s:s?,s:s,s:o,s:o,s:o,s:[]}", "id", id, "check",
                            check->name, "severity", severity == ERROR ? "error" : "warning",
                            "node", is_here ? exam->node : NULL, "text", text, "remedy",
-                           fill(exam, check->remedy, object, as_text), "command",
-                           fill(exam, check->command, object, as_argument), "run_on",
-                           fill(exam, check->run_on, object, as_text), "causes"));
+                           expand_template(exam, check->remedy, object, as_text), "command",
+                           expand_template(exam, check->command, object, as_argument), "run_on",
+                           expand_template(exam, check->run_on, object, as_text), "causes"));
     exam_add_causes(exam, finding, check->causes, object);
     return finding;
 }
@@ -131,15 +134,16 @@ static void run_check(Exam *exam, const Check *check, json_t *skipped)
         check->judge(exam);
 }
 
-static void tell_unchecked(Exam *exam, const char *source, const json_t *names)
+static void report_skipped_checks(Exam *exam, const char *source, const json_t *names)
 {
     g_autoptr(GString) list = g_string_new(NULL);
     JSON_EACH (name, names)
         g_string_append_printf(list, "%s%s", list->len ? ", " : "", json_string_value(name));
     exam->check = checks_own;
-    json_t *finding = exam_find(exam, WARNING, source, "%s could not check %s: %s", exam->node,
-                                list->len ? list->str : source,
-                                wire_get_string(exam_fact(exam, "failed", NULL), source, "?"));
+    json_t *finding =
+        exam_add_finding(exam, WARNING, source, "%s could not check %s: %s", exam->node,
+                         list->len ? list->str : source,
+                         wire_get_string(exam_fact(exam, "failed", NULL), source, "?"));
     exam_add_causes(exam, finding, "database@{node}", NULL);
     JSON_EACH (storage,
                g_str_equal(source, "backups") ? exam_fact(exam, "storages", NULL) : NULL)
@@ -162,7 +166,7 @@ json_t *doctor_judge(const json_t *facts)
             if (check->judge)
                 run_check(&exam, check, skipped);
     JSON_MEMBERS (source, names, skipped)
-        tell_unchecked(&exam, source, names);
+        report_skipped_checks(&exam, source, names);
     return exam.findings;
 }
 

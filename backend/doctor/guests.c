@@ -5,13 +5,13 @@ enum { DAY = 86400, BACKUP_AGE_MIN = 2 * DAY };
 
 /* The finding's id includes the guest's name, so that an accepted finding does not carry over
  * to a later guest with the same number. */
-static json_t *find_of_guest(Exam *exam, Severity severity, const json_t *guest,
-                             const char *what, const char *command)
+static json_t *add_guest_finding(Exam *exam, Severity severity, const json_t *guest,
+                                 const char *what, const char *command)
 {
     const char *id = wire_get_string(guest, "id", "?"),
                *name = wire_get_string(guest, "name", "");
     g_autofree char *object = g_strconcat(id, "/", name, NULL);
-    json_t *finding = exam_find(exam, severity, object, "%s %s %s", id, name, what);
+    json_t *finding = exam_add_finding(exam, severity, object, "%s %s %s", id, name, what);
     json_object_set_new(finding, "node", json_string(exam->node));
     exam_set_command(exam, finding, command, id);
     return finding;
@@ -23,7 +23,7 @@ static gboolean is_uncovered(const Exam *exam, const json_t *guest)
                            wire_get_string(guest, "id", "")) != NULL;
 }
 
-static void judge_cover(Exam *exam)
+static void judge_backup_coverage(Exam *exam)
 {
     gboolean has_jobs = json_array_size(exam_fact(exam, "jobs", "jobs")) > 0;
     JSON_EACH (guest, exam_fact(exam, "guests", NULL)) {
@@ -36,7 +36,7 @@ static void judge_cover(Exam *exam)
         g_autofree char *command =
             g_strdup_printf("gantry backup job-add %s 02:30 --keep-daily 7%s",
                             has_jobs ? name : "nightly", has_jobs ? " --guests {object}" : "");
-        find_of_guest(exam, WARNING, guest, "is in no backup job", command);
+        add_guest_finding(exam, WARNING, guest, "is in no backup job", command);
     }
 }
 
@@ -67,7 +67,7 @@ static json_t *newest_backups(const Exam *exam)
     return newest;
 }
 
-static void judge_age(Exam *exam)
+static void judge_backup_age(Exam *exam)
 {
     g_autoptr(json_t) newest = newest_backups(exam);
     gint64 allowed = allowed_age(exam);
@@ -83,7 +83,7 @@ static void judge_age(Exam *exam)
                                    (int)((exam->now - time) / DAY))
                  : g_strdup_printf("has no backup yet in the storages of %s", exam->node);
         json_t *finding =
-            find_of_guest(exam, WARNING, guest, what, "gantry backup run {object}");
+            add_guest_finding(exam, WARNING, guest, what, "gantry backup run {object}");
         JSON_EACH (job, exam_fact(exam, "jobs", "jobs"))
             exam_add_causes(exam, finding, "schedule:{object}@{node}",
                             wire_get_string(job, "name", ""));
@@ -96,10 +96,10 @@ static void judge_crashes(Exam *exam)
 {
     JSON_EACH (guest, exam_fact(exam, "guests", NULL))
         if (member_is(guest, "state", "crashed"))
-            exam_add_causes(
-                exam,
-                find_of_guest(exam, ERROR, guest, "has crashed", "gantry guest start {object}"),
-                "ha-guest:{object}", wire_get_string(guest, "id", ""));
+            exam_add_causes(exam,
+                            add_guest_finding(exam, ERROR, guest, "has crashed",
+                                              "gantry guest start {object}"),
+                            "ha-guest:{object}", wire_get_string(guest, "id", ""));
 }
 
 static void judge_nesting(Exam *exam)
@@ -107,10 +107,11 @@ static void judge_nesting(Exam *exam)
     JSON_EACH (guest, exam_fact(exam, "guests", NULL))
         if (wire_get_boolean(guest, "privileged", FALSE) &&
             wire_get_boolean(guest, "nesting", FALSE))
-            find_of_guest(exam, WARNING, guest,
-                          "is privileged and has nesting, so its root can change the node's "
-                          "kernel settings",
-                          "gantry guest set {object} nesting=no");
+            add_guest_finding(
+                exam, WARNING, guest,
+                "is privileged and has nesting, so its root can change the node's "
+                "kernel settings",
+                "gantry guest set {object} nesting=no");
 }
 
 /* Only VMs count: a container's limit is not a reservation, and one without a limit may use all
@@ -133,17 +134,18 @@ static void judge_memory(Exam *exam)
         return;
     g_autofree char *asked = g_format_size_full((guint64)given, G_FORMAT_SIZE_IEC_UNITS);
     g_autofree char *there = g_format_size_full((guint64)total, G_FORMAT_SIZE_IEC_UNITS);
-    exam_find(exam, WARNING, NULL,
-              "the VMs that run or start with %s have %s of memory, but the node has %s: the "
-              "kernel kills a VM if they use it all. The largest is %s %s",
-              exam->node, asked, there, wire_get_string(largest, "id", "?"),
-              wire_get_string(largest, "name", ""));
+    exam_add_finding(
+        exam, WARNING, NULL,
+        "the VMs that run or start with %s have %s of memory, but the node has %s: the "
+        "kernel kills a VM if they use it all. The largest is %s %s",
+        exam->node, asked, there, wire_get_string(largest, "id", "?"),
+        wire_get_string(largest, "name", ""));
 }
 
 const Check doctor_checks_guests[] = {
-    {"no-backup", "guests jobs", judge_cover, .about = ABOUT_OBJECT,
+    {"no-backup", "guests jobs", judge_backup_coverage, .about = ABOUT_OBJECT,
      .remedy = "add it to a job, or add a job"},
-    {"old-backup", "guests jobs backups", judge_age, .about = ABOUT_OBJECT,
+    {"old-backup", "guests jobs backups", judge_backup_age, .about = ABOUT_OBJECT,
      .remedy = "back it up now; 'gantry backup jobs' shows its job's last result"},
     {"crashed", "guests", judge_crashes, .about = ABOUT_OBJECT, .remedy = "start it again"},
     {"privileged-nesting", "guests", judge_nesting, .about = ABOUT_OBJECT,

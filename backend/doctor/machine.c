@@ -9,8 +9,8 @@ static void judge_kvm(Exam *exam)
 {
     const char *reason = json_string_value(exam_fact(exam, "kvm", "reason"));
     if (reason)
-        exam_find(exam, WARNING, NULL, "%s has no KVM, so VMs are emulated and slow: %s",
-                  exam->node, reason);
+        exam_add_finding(exam, WARNING, NULL, "%s has no KVM, so VMs are emulated and slow: %s",
+                         exam->node, reason);
 }
 
 static void judge_clock(Exam *exam)
@@ -18,8 +18,8 @@ static void judge_clock(Exam *exam)
     if (!json_is_false(exam_fact(exam, "clock", "synchronised")))
         return;
     json_t *finding =
-        exam_find(exam, WARNING, NULL, "the clock of %s is not synchronised with a time server",
-                  exam->node);
+        exam_add_finding(exam, WARNING, NULL,
+                         "the clock of %s is not synchronised with a time server", exam->node);
     const char *service = wire_get_string(exam_fact(exam, "clock", NULL), "source", "kernel");
     if (g_str_equal(service, "kernel"))
         return;
@@ -57,8 +57,8 @@ static void need_program(Exam *exam, Severity severity, const char *program, con
     const char *package =
         program ? json_string_value(exam_fact(exam, "programs", program)) : NULL;
     if (package)
-        exam_find(exam, severity, package, "%s lacks the program %s, which %s", exam->node,
-                  program, use);
+        exam_add_finding(exam, severity, package, "%s lacks the program %s, which %s",
+                         exam->node, program, use);
 }
 
 static void judge_packages(Exam *exam)
@@ -90,8 +90,9 @@ static void judge_updates(Exam *exam)
 {
     gint64 count = json_integer_value(exam_fact(exam, "updates", "security"));
     if (count > 0)
-        exam_find(exam, WARNING, NULL, "%s has %" G_GINT64_FORMAT " security update%s waiting",
-                  exam->node, count, count == 1 ? "" : "s");
+        exam_add_finding(exam, WARNING, NULL,
+                         "%s has %" G_GINT64_FORMAT " security update%s waiting", exam->node,
+                         count, count == 1 ? "" : "s");
 }
 
 static void judge_reboot(Exam *exam)
@@ -99,8 +100,8 @@ static void judge_reboot(Exam *exam)
     const char *reason =
         json_string_value(json_array_get(exam_fact(exam, "updates", "reboot_reasons"), 0));
     if (json_is_true(exam_fact(exam, "updates", "reboot_needed")))
-        exam_find(exam, WARNING, NULL, "%s needs a reboot%s%s", exam->node, reason ? ": " : "",
-                  reason ? reason : "");
+        exam_add_finding(exam, WARNING, NULL, "%s needs a reboot%s%s", exam->node,
+                         reason ? ": " : "", reason ? reason : "");
 }
 
 /* ---- services and files ---- */
@@ -115,8 +116,8 @@ static void judge_units(Exam *exam)
     };
     JSON_EACH (name, exam_fact(exam, "units", NULL)) {
         const char *unit = json_is_string(name) ? json_string_value(name) : "?";
-        json_t *finding =
-            exam_find(exam, WARNING, unit, "the unit %s has failed on %s", unit, exam->node);
+        json_t *finding = exam_add_finding(exam, WARNING, unit, "the unit %s has failed on %s",
+                                           unit, exam->node);
         for (size_t i = 0; i < G_N_ELEMENTS(explained); i++)
             if (g_str_equal(explained[i][0], unit))
                 exam_add_causes(exam, finding, explained[i][1], NULL);
@@ -130,8 +131,9 @@ static void judge_root(Exam *exam)
     double percent =
         total > 0 ? 100 * json_number_value(exam_fact(exam, "node", "root_used")) / total : 0;
     if (percent >= ROOT_WARNING)
-        exam_find(exam, percent >= ROOT_ERROR ? ERROR : WARNING, "/",
-                  "/ on %s is %.0f%% full: free space or make it larger", exam->node, percent);
+        exam_add_finding(exam, percent >= ROOT_ERROR ? ERROR : WARNING, "/",
+                         "/ on %s is %.0f%% full: free space or make it larger", exam->node,
+                         percent);
 }
 
 static void judge_mounts(Exam *exam)
@@ -140,8 +142,9 @@ static void judge_mounts(Exam *exam)
         const char *path = wire_get_string(mount, "path", "?");
         if (wire_get_integer(mount, "silent", 0) <= 0)
             continue;
-        json_t *finding = exam_find(exam, ERROR, path, "%s on %s (%s) does not answer", path,
-                                    exam->node, wire_get_string(mount, "source", "?"));
+        json_t *finding =
+            exam_add_finding(exam, ERROR, path, "%s on %s (%s) does not answer", path,
+                             exam->node, wire_get_string(mount, "source", "?"));
         g_autofree char *below = g_strconcat(path, "/", NULL);
         JSON_EACH (storage, exam_fact(exam, "storages", NULL))
             if (member_is(storage, "path", path) ||
@@ -162,8 +165,9 @@ static void judge_certificate(Exam *exam)
                             : left < 2 * (gint64)DAY
                                 ? g_strdup("expires within two days")
                                 : g_strdup_printf("expires in %d days", (int)(left / DAY));
-    json_t *finding = exam_find(exam, left <= 0 ? ERROR : WARNING, NULL,
-                                "the API's certificate on %s, %s, %s", exam->node, path, when);
+    json_t *finding =
+        exam_add_finding(exam, left <= 0 ? ERROR : WARNING, NULL,
+                         "the API's certificate on %s, %s, %s", exam->node, path, when);
     exam_set_command(exam, finding,
                      "mv {object} {object}.old && gantry node restart gantry-api", path);
 }
@@ -191,10 +195,11 @@ static void judge_name(Exam *exam)
     const char *name = json_string_value(exam_fact(exam, "address", "name"));
     if (!address || !name || !is_link_address(exam, name))
         return;
-    json_t *finding = exam_find(exam, WARNING, NULL,
-                                "corosync.conf names %s, which resolves to %s on that node: "
-                                "other nodes cannot reach this address",
-                                name, address);
+    json_t *finding =
+        exam_add_finding(exam, WARNING, NULL,
+                         "corosync.conf names %s, which resolves to %s on that node: "
+                         "other nodes cannot reach this address",
+                         name, address);
     /* Pick the first address that is not loopback or link-local, preferring that of vmbr0. */
     const char *best = NULL;
     JSON_EACH (link, exam_fact(exam, "links", NULL)) {
@@ -218,11 +223,12 @@ static void judge_port(Exam *exam, const char *master, const char *port)
     g_autofree char *both = g_strconcat(master, "/", port, NULL);
     if (link && member_is(link, "master", master) && !member_is(link, "state", "down"))
         return;
-    json_t *finding = exam_find(exam, ERROR, both, "%s on %s is missing its port %s, which %s",
-                                master, exam->node, port,
-                                !link                               ? "does not exist"
-                                : member_is(link, "master", master) ? "is down"
-                                                                    : "is not attached to it");
+    json_t *finding =
+        exam_add_finding(exam, ERROR, both, "%s on %s is missing its port %s, which %s", master,
+                         exam->node, port,
+                         !link                               ? "does not exist"
+                         : member_is(link, "master", master) ? "is down"
+                                                             : "is not attached to it");
     if (!link) {
         json_object_set_new(finding, "remedy",
                             json_sprintf("the NIC may have been renamed: find its new name, "
@@ -249,11 +255,12 @@ static void judge_ports(Exam *exam)
     JSON_MEMBERS (master, ports, exam_fact(exam, "ports", NULL)) {
         if (!wire_array_find(exam_fact(exam, "links", NULL), "id", master)) {
             /* Without --force, ifup does nothing if its state says that the link is up. */
-            exam_set_command(exam,
-                             exam_find(exam, ERROR, master,
-                                       "%s of /etc/network/interfaces does not exist on %s",
-                                       master, exam->node),
-                             "ifup --force {object}", master);
+            exam_set_command(
+                exam,
+                exam_add_finding(exam, ERROR, master,
+                                 "%s of /etc/network/interfaces does not exist on %s", master,
+                                 exam->node),
+                "ifup --force {object}", master);
             continue;
         }
         JSON_EACH (port, ports)
@@ -265,9 +272,9 @@ static void judge_ports(Exam *exam)
 static void judge_network_trial(Exam *exam)
 {
     if (json_is_object(exam_fact(exam, "networks", "trial")))
-        exam_find(exam, WARNING, NULL,
-                  "a change of the network of %s is not confirmed, and will be undone",
-                  exam->node);
+        exam_add_finding(exam, WARNING, NULL,
+                         "a change of the network of %s is not confirmed, and will be undone",
+                         exam->node);
 }
 
 const Check doctor_checks_machine[] = {

@@ -93,7 +93,7 @@ GArray *firewall_ranges_new(void)
 }
 
 /* Sorts a network before those it contains. Of two equal ranges, the excluded one is last. */
-static int by_nesting(gconstpointer one, gconstpointer other)
+static int compare_by_nesting(gconstpointer one, gconstpointer other)
 {
     const FirewallRange *a = one, *b = other;
     int order = a->family != b->family ? a->family - b->family : compare(&a->first, &b->first);
@@ -104,8 +104,8 @@ static int by_nesting(gconstpointer one, gconstpointer other)
 
 /* Adds the addresses from *cursor up to end unless `around` is excluded, and advances the
  * cursor to end. */
-static void cover(GArray *flat, const FirewallRange *around, FirewallAddress *cursor,
-                  const FirewallAddress *end)
+static void append_flat_range(GArray *flat, const FirewallRange *around,
+                              FirewallAddress *cursor, const FirewallAddress *end)
 {
     FirewallRange *last = flat->len ? &g_array_index(flat, FirewallRange, flat->len - 1) : NULL;
     const FirewallRange piece = {around->family, *cursor, *end};
@@ -125,14 +125,14 @@ void firewall_ranges_flatten(GArray *ranges)
     g_autoptr(GArray) flat = firewall_ranges_new();
     g_autoptr(GPtrArray) open = g_ptr_array_new(); /* enclosing ranges, outermost first */
     FirewallAddress cursor = {{0}};
-    g_array_sort(ranges, by_nesting);
+    g_array_sort(ranges, compare_by_nesting);
     for (guint i = 0; i <= ranges->len; i++) {
         FirewallRange *next = i < ranges->len ? &g_array_index(ranges, FirewallRange, i) : NULL;
         while (open->len > 0) {
             const FirewallRange *inner = open->pdata[open->len - 1];
             gboolean ends = !next || next->family != inner->family ||
                             compare(&inner->end, &next->first) <= 0;
-            cover(flat, inner, &cursor, ends ? &inner->end : &next->first);
+            append_flat_range(flat, inner, &cursor, ends ? &inner->end : &next->first);
             if (!ends)
                 break;
             (void)g_ptr_array_remove_index(open, open->len - 1);

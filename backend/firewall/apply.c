@@ -91,7 +91,7 @@ static gboolean write_json(const char *path, const json_t *value, gboolean durab
     return written;
 }
 
-static json_t *member(json_t *object, const char *name)
+static json_t *ensure_object(json_t *object, const char *name)
 {
     if (!json_is_object(json_object_get(object, name)))
         json_object_set_new(object, name, json_object());
@@ -106,7 +106,7 @@ static gboolean read_plan(Work *work, GError **error)
                      FIREWALL_PLAN " is damaged: gantryd writes it anew when it starts");
 }
 
-static gboolean begin(Work *work, GError **error)
+static gboolean lock_and_read_state(Work *work, GError **error)
 {
     (void)mkdir(FIREWALL_RUN, 0700);
     work->lock = lock_directory(FIREWALL_RUN, LOCK_EX);
@@ -116,8 +116,8 @@ static gboolean begin(Work *work, GError **error)
     work->state = read_json(STATE_FILE);
     if (!work->state)
         work->state = json_object();
-    work->nics = member(work->state, "nics");
-    work->holds = member(work->state, "holds");
+    work->nics = ensure_object(work->state, "nics");
+    work->holds = ensure_object(work->state, "holds");
     return TRUE;
 }
 
@@ -129,14 +129,14 @@ static gboolean has_netfilter(void)
            proc_attribute_number(AT_FDCWD, "/proc/sys/net/bridge/bridge-nf-call-ip6tables", 0);
 }
 
-static gboolean tracks(NftFamily family, GError **error)
+static gboolean probe_conntrack(NftFamily family, GError **error)
 {
     g_autoptr(NftRules) rules = nft_rules_new();
     nft_add(nft_chain(rules, family, "probe", NULL), "ct state established accept");
     return nft_try(rules, error);
 }
 
-static gboolean bridges_take(const char *rule)
+static gboolean probe_bridge_rule(const char *rule)
 {
     g_autoptr(NftRules) rules = nft_rules_new();
     nft_add(nft_chain(rules, NFT_BRIDGE, "probe", "type filter hook prerouting priority 0"),
@@ -148,11 +148,12 @@ static gboolean bridges_take(const char *rule)
 static FirewallTracking find_tracking(Work *work)
 {
     if (!state_of(work->state).given.by_bridge) {
-        gboolean by_bridge = tracks(NFT_BRIDGE, NULL);
-        if (by_bridge || tracks(NFT_INET, NULL))
+        gboolean by_bridge = probe_conntrack(NFT_BRIDGE, NULL);
+        if (by_bridge || probe_conntrack(NFT_INET, NULL))
             json_object_set_new(work->state, "by_bridge", json_boolean(by_bridge));
-        gboolean lean = by_bridge && !bridges_take("meta ibrname \"a\" ct zone set 1 reject");
-        gboolean labels = by_bridge && bridges_take("ct label set 1");
+        gboolean lean =
+            by_bridge && !probe_bridge_rule("meta ibrname \"a\" ct zone set 1 reject");
+        gboolean labels = by_bridge && probe_bridge_rule("ct label set 1");
         json_object_set_new(work->state, "lean", json_boolean(lean));
         json_object_set_new(work->state, "labels", json_boolean(labels));
     }
@@ -169,9 +170,9 @@ static FirewallTracking find_tracking(Work *work)
 gboolean firewall_probe(gboolean for_guests, GError **error)
 {
     g_autoptr(GError) failure = NULL;
-    if (for_guests && tracks(NFT_BRIDGE, NULL))
+    if (for_guests && probe_conntrack(NFT_BRIDGE, NULL))
         return TRUE;
-    if (!tracks(NFT_INET, &failure))
+    if (!probe_conntrack(NFT_INET, &failure))
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "this node cannot filter packets: %s",
                          failure->message);
     return !for_guests || has_netfilter() ||
@@ -232,7 +233,7 @@ static gboolean has_upper(const char *bridge)
     return has;
 }
 
-static gboolean is_apart(const NetLink *bridge)
+static gboolean is_isolated_bridge(const NetLink *bridge)
 {
     for (char **address = bridge->addresses; *address; address++)
         if (!g_str_has_prefix(*address, "fe80:"))
@@ -250,7 +251,7 @@ static GArray *find_bridges(const Work *work)
     PTR_EACH (const NetLink, link, work->links) {
         if (link->type != NET_LINK_BRIDGE)
             continue;
-        const FirewallBridge bridge = {link->name, link->index, is_apart(link)};
+        const FirewallBridge bridge = {link->name, link->index, is_isolated_bridge(link)};
         g_array_append_val(bridges, bridge);
     }
     return bridges;
@@ -258,7 +259,7 @@ static GArray *find_bridges(const Work *work)
 
 /* Returns the ports that may pass traffic during holds: those that predate every hold, and
  * those whose guests are now known. */
-static GArray *find_open(const Work *work)
+static GArray *find_open_ports(const Work *work)
 {
     GArray *open =
         json_object_size(work->holds) ? g_array_new(FALSE, FALSE, sizeof(int)) : NULL;
@@ -275,19 +276,19 @@ static GArray *find_open(const Work *work)
     return open;
 }
 
-static gboolean is_over(const json_t *hold_or_trial)
+static gboolean has_expired(const json_t *hold_or_trial)
 {
     return hold_of(hold_or_trial).deadline <= now();
 }
 
-static void forget_the_past(const Work *work, const json_t *present)
+static void prune_stale_state(const Work *work, const json_t *present)
 {
     g_autoptr(json_t) nics = json_copy(work->nics), holds = json_copy(work->holds);
     JSON_MEMBERS (key, unused, nics)
         if (!json_object_get(present, key))
             (void)json_object_del(work->nics, key);
     JSON_MEMBERS (native, hold, holds)
-        if (is_over(hold))
+        if (has_expired(hold))
             (void)json_object_del(work->holds, native);
 }
 
@@ -335,7 +336,7 @@ static const FirewallFile *parse(const Work *work, const char *text, FirewallSco
 static FirewallTrialRules trial_in_force(const Work *work)
 {
     const json_t *trial = state_of(work->state).trial;
-    return firewall_trial_rules(trial && !is_over(trial) ? trial : NULL);
+    return firewall_trial_rules(trial && !has_expired(trial) ? trial : NULL);
 }
 
 static void build_policy(Work *work)
@@ -374,9 +375,9 @@ static gboolean load(Work *work, FirewallTracking *tracking, GError **error)
     if (!(work->links = net_links_read(error)))
         return FALSE;
     g_autoptr(json_t) present = index_links(work->links);
-    forget_the_past(work, present);
+    prune_stale_state(work, present);
     build_policy(work);
-    g_autoptr(GArray) bridges = find_bridges(work), open = find_open(work);
+    g_autoptr(GArray) bridges = find_bridges(work), open = find_open_ports(work);
     FirewallKernel kernel = {work->policy->guests->len ? find_tracking(work)
                                                        : FIREWALL_UNTRACKED,
                              has_netfilter(), bridges, open};
@@ -392,7 +393,7 @@ static gboolean load(Work *work, FirewallTracking *tracking, GError **error)
 /* ---- public functions ---- */
 
 /* Returns the trial's duration in seconds if it begins now, else 0. */
-static gint64 take_trial(const Work *work, const json_t *wanted)
+static gint64 update_trial(const Work *work, const json_t *wanted)
 {
     FirewallTrialRules trial = firewall_trial_rules(wanted);
     if (!trial.id) {
@@ -412,9 +413,9 @@ json_t *firewall_apply(const FirewallUpdate *update, GError **error)
     g_auto(Work) work = {0};
     g_autoptr(GError) unsaved = NULL;
     FirewallTracking tracking;
-    if (!begin(&work, error) || (!update && !read_plan(&work, error)))
+    if (!lock_and_read_state(&work, error) || (!update && !read_plan(&work, error)))
         return NULL;
-    gint64 undo_in = update ? take_trial(&work, update->trial) : 0;
+    gint64 undo_in = update ? update_trial(&work, update->trial) : 0;
     if (update) {
         work.plan = json_incref((json_t *)(gintptr)update->plan);
         add_nics(&work, update->nics);
@@ -447,14 +448,14 @@ gboolean firewall_unload(GError **error)
 {
     g_auto(Work) work = {0};
     g_autoptr(NftRules) none = nft_rules_new();
-    return begin(&work, error) && nft_load(PART, none, error);
+    return lock_and_read_state(&work, error) && nft_load(PART, none, error);
 }
 
 gboolean firewall_verify(GError **error)
 {
     g_autoptr(json_t) state = read_json(STATE_FILE);
     JSON_MEMBERS (native, hold, state_of(state).holds)
-        if (is_over(hold)) {
+        if (has_expired(hold)) {
             g_autoptr(json_t) report = firewall_apply(NULL, error);
             return report != NULL;
         }
@@ -477,7 +478,7 @@ FirewallPlace firewall_place(const char *native, const char *name)
 gboolean firewall_hold(const char *native, GError **error)
 {
     g_auto(Work) work = {0};
-    if (!begin(&work, error) || !read_plan(&work, error))
+    if (!lock_and_read_state(&work, error) || !read_plan(&work, error))
         return FALSE;
     if (find_tracking(&work) == FIREWALL_UNTRACKED)
         return firewall_probe(FALSE, error) &&
@@ -499,7 +500,7 @@ gboolean firewall_release(const char *native, const GuestSpec *running, GError *
 {
     g_auto(Work) work = {0};
     g_autoptr(json_t) nics = json_array();
-    if (!begin(&work, error) || !read_plan(&work, error))
+    if (!lock_and_read_state(&work, error) || !read_plan(&work, error))
         return FALSE;
     gboolean held = json_object_del(work.holds, native) == 0;
     if (running && (held || json_object_get(firewall_plan(work.plan).guests, native)))

@@ -50,14 +50,14 @@ static void accept_with(const Builder *builder, const char *text, const char *tr
     policy_append_traffic(builder->policy, builder->chain, step, traffic);
 }
 
-static void add_known(const Builder *builder)
+static void accept_established(const Builder *builder)
 {
     FirewallStep step = step_of(builder, "a known connection", FIREWALL_ACCEPT);
     step.state = FIREWALL_KNOWN;
     policy_append(builder->chain, step);
 }
 
-static void add_invalid(const Builder *builder)
+static void drop_invalid(const Builder *builder)
 {
     FirewallStep step = step_of(builder, "fits no connection", FIREWALL_DROP);
     step.state = FIREWALL_INVALID;
@@ -117,8 +117,8 @@ static void add_cluster_traffic(const Builder *builder)
         accept_traffic(builder, text, "tcp/5403"); /* the quorum device */
 }
 
-static void add_guarded(const Builder *builder, const char *option, const char *level_option,
-                        const char *const *specials)
+static void add_protection(const Builder *builder, const char *option, const char *level_option,
+                           const char *const *specials)
 {
     const FirewallFile *host = builder->policy->host;
     const char *level =
@@ -131,7 +131,7 @@ static void add_guarded(const Builder *builder, const char *option, const char *
         policy_append(builder->chain, step);
 }
 
-static void add_node_guards(const Builder *builder)
+static void add_node_protections(const Builder *builder)
 {
     static const char *const smurfs[] = {"ip saddr 224.0.0.0/4", "ip saddr 255.255.255.255",
                                          NULL};
@@ -153,9 +153,9 @@ static void add_node_guards(const Builder *builder)
             sources[i],
             firewall_option(policy->host, FIREWALL_NODE, "protection_synflood_rate"),
             firewall_option(policy->host, FIREWALL_NODE, "protection_synflood_burst"));
-    add_guarded(builder, "nosmurfs", "smurf_log_level", smurfs);
-    add_guarded(builder, "tcpflags", "tcp_flags_log_level", flags);
-    add_guarded(builder, "protection_synflood", NULL, floods);
+    add_protection(builder, "nosmurfs", "smurf_log_level", smurfs);
+    add_protection(builder, "tcpflags", "tcp_flags_log_level", flags);
+    add_protection(builder, "protection_synflood", NULL, floods);
 }
 
 static void add_node_start(const Builder *builder)
@@ -166,12 +166,12 @@ static void add_node_start(const Builder *builder)
     policy_append(builder->chain, loopback);
     add_cluster_traffic(builder);
     add_special(builder, "a virtual network", FIREWALL_ACCEPT, VNET_MARKED);
-    add_invalid(builder);
+    drop_invalid(builder);
     if (firewall_option_is_on(builder->policy->host, FIREWALL_NODE, "ndp"))
         accept_traffic(builder, "option ndp", NDP " " ROUTERS);
     add_blacklist(builder);
     if (in)
-        add_node_guards(builder);
+        add_node_protections(builder);
     accept_traffic(builder, "multicast membership", MULTICAST);
 }
 
@@ -194,7 +194,7 @@ void policy_build_node(FirewallPolicy *policy)
                                  target};
         const char *verdict = default_verdict(policy->cluster, FIREWALL_CLUSTER, direction);
         gboolean routes = direction == FIREWALL_FORWARD;
-        add_known(&builder);
+        accept_established(&builder);
         (routes ? add_blacklist : add_node_start)(&builder);
         policy_append_rules(policy, builder.chain, target,
                             firewall_section_find(policy->host, FIREWALL_RULES, NULL));
@@ -247,7 +247,7 @@ static void add_jump(const Builder *builder, const FirewallChain *to)
 }
 
 /* An option allows the same traffic for all guests, so they share one chain. */
-static void add_allowed(const Builder *builder, const char *option, const char *traffic)
+static void add_option_chain(const Builder *builder, const char *option, const char *traffic)
 {
     g_autofree char *stem = g_strconcat("fw-option-", option, NULL);
     g_autofree char *text = g_strconcat("option ", option, NULL);
@@ -312,7 +312,7 @@ static void add_advertisements(const Builder *builder, const FirewallStep *filte
 
 /* Drops packets from the unspecified address, except those that a guest sends to request an
  * address, to detect duplicates, or to join the multicast groups for the replies. */
-static void add_unaddressed(const Builder *builder, const char *text)
+static void add_no_address_rules(const Builder *builder, const char *text)
 {
     static const char *const others[] = {
         "ip saddr 0.0.0.0 meta l4proto != 2 meta l4proto != 17",
@@ -348,12 +348,12 @@ static void add_ip_filter(const Builder *builder, const FirewallNic *nic)
     step.arp = TRUE;
     policy_append(builder->chain, step);
     add_advertisements(builder, &step);
-    add_unaddressed(builder, step.origin->text);
+    add_no_address_rules(builder, step.origin->text);
 }
 
 /* Filters non-IP frames. The kernel has stripped one VLAN tag; behind a second one, IP would
  * pass unfiltered. QEMU announces a migrated VM by RARP. */
-static void add_frames(const Builder *builder)
+static void add_layer2_rules(const Builder *builder)
 {
     const char *list =
         firewall_option(builder->chain->guest->file, FIREWALL_GUEST, "layer2_protocols");
@@ -379,15 +379,15 @@ static void add_outgoing(const Builder *builder)
         policy_append_traffic(builder->policy, builder->chain,
                               step_of(builder, "option radv", FIREWALL_DROP),
                               ROUTERS " icmpv6/137");
-    add_allowed(builder, "radv", ROUTERS);
-    add_allowed(builder, "dhcp", DHCP_ASK);
-    add_allowed(builder, "ndp", NDP " icmpv6/131 icmpv6/132 icmpv6/143");
+    add_option_chain(builder, "radv", ROUTERS);
+    add_option_chain(builder, "dhcp", DHCP_ASK);
+    add_option_chain(builder, "ndp", NDP " icmpv6/131 icmpv6/132 icmpv6/143");
 }
 
 static void add_incoming(const Builder *builder)
 {
-    add_allowed(builder, "dhcp", DHCP_ANSWER);
-    add_allowed(builder, "ndp", NDP " " ROUTERS " icmpv6/130");
+    add_option_chain(builder, "dhcp", DHCP_ANSWER);
+    add_option_chain(builder, "ndp", NDP " " ROUTERS " icmpv6/130");
     add_blacklist(builder);
 }
 
@@ -404,10 +404,10 @@ FirewallPort firewall_policy_add_port(FirewallPolicy *policy, FirewallGuest *gue
             add_mac_filter(&builder, nic);
             add_ip_filter(&builder, nic);
         }
-        add_known(&builder);
-        add_frames(&builder);
+        accept_established(&builder);
+        add_layer2_rules(&builder);
         if (!firewall_option_is_on(policy->host, FIREWALL_NODE, "nf_conntrack_allow_invalid"))
-            add_invalid(&builder);
+            drop_invalid(&builder);
         (direction == FIREWALL_OUT ? add_outgoing : add_incoming)(&builder);
         add_jump(&builder, guest->chains[direction]);
         port.chains[direction] = builder.chain;

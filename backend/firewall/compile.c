@@ -181,7 +181,7 @@ static gboolean match_interface(const Compiler *compiler, GString *rule,
 
 /* ---- verdicts ---- */
 
-static void add_answers(NftBlock *chain)
+static void add_reject_rules(NftBlock *chain)
 {
     nft_add(chain, "meta pkttype { broadcast, multicast } drop");
     nft_add(chain, "meta l4proto tcp reject with tcp reset");
@@ -190,7 +190,7 @@ static void add_answers(NftBlock *chain)
     nft_add(chain, "drop");
 }
 
-static const char *refusing_chain(const Compiler *compiler, gboolean answers)
+static const char *drop_or_reject_chain(const Compiler *compiler, gboolean answers)
 {
     const char *name = answers ? "fw-reject" : "fw-drop";
     if (nft_has(compiler->rules, compiler->family, name))
@@ -205,7 +205,7 @@ static const char *refusing_chain(const Compiler *compiler, gboolean answers)
     } else {
         if (compiler->family == NFT_BRIDGE)
             nft_add(chain, "update @" REFUSED " { iif }");
-        add_answers(chain);
+        add_reject_rules(chain);
     }
     return name;
 }
@@ -260,7 +260,7 @@ static void add_rule(const Compiler *compiler, NftBlock *block, const FirewallCh
     } else {
         nft_add(block,
                 "%scounter meta mark set 0x%x goto %s comment \"" FIREWALL_KEY_FORMAT "\"",
-                match, key, refusing_chain(compiler, answers), key);
+                match, key, drop_or_reject_chain(compiler, answers), key);
     }
 }
 
@@ -350,8 +350,8 @@ static void add_chain(const Compiler *compiler, const FirewallChain *chain)
     }
 }
 
-static NftBlock *hook(const Compiler *compiler, NftFamily family, const char *name,
-                      const char *where, int priority)
+static NftBlock *add_hook_chain(const Compiler *compiler, NftFamily family, const char *name,
+                                const char *where, int priority)
 {
     g_autofree char *head = g_strdup_printf("type filter hook %s priority %d", where, priority);
     return nft_chain(compiler->rules, family, name, head);
@@ -368,7 +368,7 @@ static void add_node(const Compiler *compiler)
         g_autofree char *name = g_strconcat("fw-", hooks[direction], NULL);
         if (!policy->node[direction])
             continue;
-        NftBlock *block = hook(compiler, NFT_INET, name, hooks[direction], 0);
+        NftBlock *block = add_hook_chain(compiler, NFT_INET, name, hooks[direction], 0);
         /* With br_netfilter this hook also sees traffic that is only bridged. */
         for (guint i = 0; direction == FIREWALL_FORWARD && bridges && i < bridges->len; i++) {
             int ifindex = g_array_index(bridges, FirewallBridge, i).ifindex;
@@ -394,8 +394,8 @@ static void add_zones(const Compiler *compiler)
     for (guint i = 0; bridges && i < bridges->len; i++) {
         const FirewallBridge *bridge = &g_array_index(bridges, FirewallBridge, i);
         if (bridge->apart && !compiler->kernel->lean)
-            nft_add(hook(compiler, uses_marks(compiler) ? NFT_INET : NFT_BRIDGE, "fw-zones",
-                         "prerouting", -300),
+            nft_add(add_hook_chain(compiler, uses_marks(compiler) ? NFT_INET : NFT_BRIDGE,
+                                   "fw-zones", "prerouting", -300),
                     "%s %s ct zone set %d", uses_marks(compiler) ? "iifname" : "meta ibrname",
                     nft_interface(compiler->rules, bridge->name),
                     FIRST_ZONE + bridge->ifindex % FIRST_ZONE);
@@ -411,23 +411,23 @@ static void add_marks(const Compiler *compiler)
             "ct state established,related meta mark set meta mark | " MARK_KNOWN " return");
     nft_add(state, MARK_CLEAR);
     nft_add(state, "ct state invalid meta mark set meta mark | " MARK_INVALID);
-    nft_add(hook(compiler, NFT_BRIDGE, "fw-unmark", "prerouting", -300), MARK_CLEAR);
-    nft_add(hook(compiler, NFT_INET, "fw-state-bridged", "prerouting", -150),
+    nft_add(add_hook_chain(compiler, NFT_BRIDGE, "fw-unmark", "prerouting", -300), MARK_CLEAR);
+    nft_add(add_hook_chain(compiler, NFT_INET, "fw-state-bridged", "prerouting", -150),
             "meta iifkind \"bridge\" goto fw-state");
-    nft_add(hook(compiler, NFT_INET, "fw-state-routed", "postrouting", -150),
+    nft_add(add_hook_chain(compiler, NFT_INET, "fw-state-routed", "postrouting", -150),
             "meta oifkind \"bridge\" goto fw-state");
-    add_answers(nft_chain(compiler->rules, NFT_INET, "fw-answer", NULL));
-    nft_add(hook(compiler, NFT_INET, "fw-answer-input", "input", -20),
+    add_reject_rules(nft_chain(compiler->rules, NFT_INET, "fw-answer", NULL));
+    nft_add(add_hook_chain(compiler, NFT_INET, "fw-answer-input", "input", -20),
             "meta mark " MARK_REJECT " goto fw-answer");
-    nft_add(hook(compiler, NFT_INET, "fw-answer-forward", "forward", -20),
+    nft_add(add_hook_chain(compiler, NFT_INET, "fw-answer-forward", "forward", -20),
             "meta mark " MARK_REJECT " goto fw-answer");
-    nft_add(hook(compiler, NFT_BRIDGE, "fw-guests-in", "postrouting", 0),
+    nft_add(add_hook_chain(compiler, NFT_BRIDGE, "fw-guests-in", "postrouting", 0),
             "meta mark " MARK_REJECT " drop");
 }
 
 /* Accepts the reject replies of the bridge family: they belong to no connection, so the guest's
  * rules would drop them. */
-static void pass_answers(const Compiler *compiler, NftBlock *block)
+static void pass_reject_replies(const Compiler *compiler, NftBlock *block)
 {
     (void)nft_set(compiler->rules, NFT_BRIDGE, REFUSED,
                   "type iface_index; flags dynamic,timeout; timeout 1s; size 65535");
@@ -443,15 +443,16 @@ static void add_ports(const Compiler *compiler, FirewallDirection direction)
     gboolean in = direction == FIREWALL_IN;
     const char *name = in ? "fw-ports-in" : "fw-ports-out", *port = in ? "oif" : "iif";
     /* After connection tracking, which br_netfilter does at 0. */
-    NftBlock *block = in ? hook(compiler, NFT_BRIDGE, "fw-guests-in", "postrouting", 0)
-                         : hook(compiler, NFT_BRIDGE, "fw-guests-out", "prerouting",
-                                uses_marks(compiler) ? 10 : -100);
+    NftBlock *block =
+        in ? add_hook_chain(compiler, NFT_BRIDGE, "fw-guests-in", "postrouting", 0)
+           : add_hook_chain(compiler, NFT_BRIDGE, "fw-guests-out", "prerouting",
+                            uses_marks(compiler) ? 10 : -100);
     NftBlock *map = nft_map(compiler->rules, NFT_BRIDGE, name, "type iface_index : verdict");
     if (compiler->kernel->labels)
-        nft_add(in ? hook(compiler, NFT_BRIDGE, "fw-bridged", "forward", 0) : block,
+        nft_add(in ? add_hook_chain(compiler, NFT_BRIDGE, "fw-bridged", "forward", 0) : block,
                 "ct state new ct label set %d", in ? LABEL_BRIDGED : LABEL_OF_PORT);
     if (in && !uses_marks(compiler) && !compiler->kernel->lean)
-        pass_answers(compiler, block);
+        pass_reject_replies(compiler, block);
     nft_add(block, "%s vmap @%s", port, name);
     if (compiler->kernel->open)
         nft_add(block, "%s != @fw-open drop", port);

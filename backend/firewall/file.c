@@ -137,7 +137,7 @@ static gboolean check_network(const char *text, GError **error)
 }
 
 /* Cuts the text at the first of these characters, and returns the rest, trimmed. */
-static char *cut(char *text, const char *characters)
+static char *split_at(char *text, const char *characters)
 {
     char *rest = text + strcspn(text, characters);
     if (*rest)
@@ -152,11 +152,11 @@ static gboolean parse_line(FirewallFile *file, FirewallSectionKind kind, char *t
     if (kind == FIREWALL_RULES || kind == FIREWALL_GROUP)
         return firewall_rule_parse(file, kind == FIREWALL_GROUP, text, line, error);
     if (kind == FIREWALL_OPTIONS) {
-        const char *value = cut(text, ":");
+        const char *value = split_at(text, ":");
         return firewall_option_parse(file, text, value, line, error);
     }
     if (kind == FIREWALL_ALIASES) {
-        const char *value = cut(text, FIREWALL_BLANKS);
+        const char *value = split_at(text, FIREWALL_BLANKS);
         line->name = firewall_file_keep(file, text);
         line->value = firewall_file_keep(file, value);
         return check_name(text, error) && check_network(value, error);
@@ -173,7 +173,7 @@ gboolean firewall_line_parse(FirewallFile *file, FirewallSectionKind kind, const
     g_autofree char *copy = g_strstrip(g_strdup(text));
     if (strpbrk(copy, "\n\r"))
         return REFUSE("this must be a single line");
-    const char *comment = cut(copy, "#");
+    const char *comment = split_at(copy, "#");
     FirewallLine made = {.comment =
                              *comment ? firewall_file_keep_comment(file, comment) : NULL};
     if (!parse_line(file, kind, copy, &made, error))
@@ -188,7 +188,7 @@ typedef struct {
     GString *above;
 } Reader;
 
-static const char *take_above(Reader *reader, const char *earlier)
+static const char *take_leading_comments(Reader *reader, const char *earlier)
 {
     const char *above = firewall_file_keep(
         reader->file, g_string_prepend(reader->above, earlier ? earlier : "")->str);
@@ -199,9 +199,9 @@ static const char *take_above(Reader *reader, const char *earlier)
 static gboolean read_heading(Reader *reader, const char *text, GError **error)
 {
     g_autofree char *word = g_strdup(text + 1);
-    const char *comment = cut(word, "#");
-    gboolean closed = g_str_has_suffix(word, "]") && !*cut(word, "]");
-    const char *name = cut(g_strchug(word), FIREWALL_BLANKS);
+    const char *comment = split_at(word, "#");
+    gboolean closed = g_str_has_suffix(word, "]") && !*split_at(word, "]");
+    const char *name = split_at(g_strchug(word), FIREWALL_BLANKS);
     reader->section = NULL;
     for (FirewallSectionKind kind = 0; closed && kind < FIREWALL_SECTION_KINDS; kind++) {
         if (g_ascii_strcasecmp(word, kinds[kind].word) != 0 || kinds[kind].named != !!*name)
@@ -210,7 +210,7 @@ static gboolean read_heading(Reader *reader, const char *text, GError **error)
             return FALSE;
         if (*comment)
             reader->section->comment = firewall_file_keep_comment(reader->file, comment);
-        reader->section->above = take_above(reader, reader->section->above);
+        reader->section->above = take_leading_comments(reader, reader->section->above);
         return TRUE;
     }
     return REFUSE("a section is [OPTIONS], [ALIASES], [IPSET name], [RULES] or [group name]");
@@ -235,7 +235,7 @@ static gboolean read_line(Reader *reader, const char *text, GError **error)
     FirewallLine *same = section->kind == FIREWALL_OPTIONS || section->kind == FIREWALL_ALIASES
                              ? firewall_line_find(section, line.name)
                              : NULL;
-    line.above = take_above(reader, same ? same->above : NULL);
+    line.above = take_leading_comments(reader, same ? same->above : NULL);
     if (same)
         *same = line;
     else
@@ -270,7 +270,7 @@ FirewallFile *firewall_file_parse(const char *text, FirewallScope scope, GPtrArr
             add_problem(problems, number, line, error);
         text += length + (text[length] != '\0');
     }
-    file->below = take_above(&reader, NULL);
+    file->below = take_leading_comments(&reader, NULL);
     return file;
 }
 

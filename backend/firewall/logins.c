@@ -10,13 +10,13 @@
 
 enum { FILE_MAX = 1 << 20, LOGINS_MAX = 256 };
 
-static GString *read_of(const char *pid, const char *name)
+static GString *read_proc_file(const char *pid, const char *name)
 {
     g_autofree char *path = g_build_filename("/proc", pid, name, NULL);
     return io_read_file(AT_FDCWD, path, FILE_MAX);
 }
 
-static char *network_of(const char *pid)
+static char *netns_of(const char *pid)
 {
     g_autofree char *path = g_build_filename("/proc", pid, "ns/net", NULL);
     return g_file_read_link(path, NULL);
@@ -26,12 +26,13 @@ static char *network_of(const char *pid)
  * namespace. */
 static gboolean is_child_of_sshd(const char *pid, const char *network)
 {
-    g_autoptr(GString) stat = read_of(pid, "stat");
+    g_autoptr(GString) stat = read_proc_file(pid, "stat");
     const char *rest = stat ? strrchr(stat->str, ')') : NULL;
     g_auto(GStrv) fields = g_strsplit(rest ? rest : "", " ", 4);
-    g_autoptr(GString) name = g_strv_length(fields) == 4 ? read_of(fields[2], "comm") : NULL;
+    g_autoptr(GString) name =
+        g_strv_length(fields) == 4 ? read_proc_file(fields[2], "comm") : NULL;
     g_autofree char *its =
-        name && g_str_has_prefix(name->str, "sshd") ? network_of(fields[2]) : NULL;
+        name && g_str_has_prefix(name->str, "sshd") ? netns_of(fields[2]) : NULL;
     return its && g_strcmp0(its, network) == 0;
 }
 
@@ -55,12 +56,12 @@ static void add_login(json_t *logins, const char *value)
 json_t *firewall_logins_read(void)
 {
     g_autoptr(GDir) all = g_dir_open("/proc", 0, NULL);
-    g_autofree char *network = network_of("self");
+    g_autofree char *network = netns_of("self");
     json_t *logins = json_array();
     for (const char *pid;
          all && json_array_size(logins) < LOGINS_MAX && (pid = g_dir_read_name(all));) {
         g_autoptr(GString) variables = g_ascii_isdigit(*pid) && is_child_of_sshd(pid, network)
-                                           ? read_of(pid, "environ")
+                                           ? read_proc_file(pid, "environ")
                                            : NULL;
         for (gsize at = 0; variables && at < variables->len;
              at += strlen(variables->str + at) + 1)

@@ -17,8 +17,8 @@ typedef struct {
     gboolean local; /* includes the node's own network */
 } Named;
 
-static gboolean find_in(const FirewallFile *file, gboolean is_set, const char *name,
-                        Named *found)
+static gboolean find_name_in_file(const FirewallFile *file, gboolean is_set, const char *name,
+                                  Named *found)
 {
     *found = (Named){file};
     if (is_set)
@@ -29,18 +29,18 @@ static gboolean find_in(const FirewallFile *file, gboolean is_set, const char *n
     return found->set || found->alias;
 }
 
-static gboolean find(const FirewallFile *cluster, const FirewallFile *file, const char *text,
-                     Named *found)
+static gboolean resolve_name(const FirewallFile *cluster, const FirewallFile *file,
+                             const char *text, Named *found)
 {
     gboolean is_set = *text == '+';
     const char *scope = text + is_set, *name = firewall_name_without_scope(scope);
     if (file && file->scope == FIREWALL_GUEST &&
         (name == scope || g_str_has_prefix(scope, "guest/")) &&
-        find_in(file, is_set, name, found))
+        find_name_in_file(file, is_set, name, found))
         return TRUE;
     if (name != scope && !g_str_has_prefix(scope, "dc/"))
         return FALSE;
-    gboolean written = find_in(cluster, is_set, name, found);
+    gboolean written = find_name_in_file(cluster, is_set, name, found);
     found->local = is_set ? g_ascii_strcasecmp(name, MANAGEMENT_SET) == 0
                           : !written && g_ascii_strcasecmp(name, LOCAL_ALIAS) == 0;
     return written || found->local;
@@ -57,7 +57,7 @@ static char *name_problem(const FirewallFile *cluster, const FirewallFile *file,
                           const char *text)
 {
     Named found;
-    return !is_named(text) || find(cluster, file, text, &found)
+    return !is_named(text) || resolve_name(cluster, file, text, &found)
                ? NULL
                : g_strdup_printf("there is no %s '%s'", *text == '+' ? "IP set" : "alias",
                                  text + (*text == '+'));
@@ -115,7 +115,7 @@ static void add_word(const FirewallPolicy *policy, const FirewallFile *file, con
     Named found = {0};
     if (!is_named(word))
         add_text(ranges, word, excluded);
-    else if (find(policy->cluster, file, word, &found) && found.alias)
+    else if (resolve_name(policy->cluster, file, word, &found) && found.alias)
         add_text(ranges, found.alias->value, excluded);
     for (gsize i = 0; found.local && i < policy->site.local.count; i++)
         add_text(ranges, wire_strings_at(policy->site.local, i), excluded);
@@ -138,7 +138,7 @@ const FirewallAddresses *policy_addresses_of(FirewallPolicy *policy, const char 
     return addresses;
 }
 
-static const FirewallAddresses *of_list(FirewallPolicy *policy, const char *text)
+static const FirewallAddresses *addresses_from_list(FirewallPolicy *policy, const char *text)
 {
     g_auto(GStrv) items = g_strsplit(text, ",", -1);
     GArray *ranges = firewall_ranges_new();
@@ -153,12 +153,12 @@ const FirewallAddresses *policy_addresses(FirewallPolicy *policy, const Firewall
 {
     Named found;
     if (!is_named(text))
-        return of_list(policy, text);
-    if (!find(policy->cluster, guest ? guest->file : NULL, text, &found))
+        return addresses_from_list(policy, text);
+    if (!resolve_name(policy->cluster, guest ? guest->file : NULL, text, &found))
         return NULL;
     gboolean own = guest && found.file == guest->file, is_set = *text == '+';
     if (own && found.alias)
-        return of_list(policy, found.alias->value);
+        return addresses_from_list(policy, found.alias->value);
     g_autofree char *lower = g_ascii_strdown(firewall_name_without_scope(text + is_set), -1);
     const char *name = policy_text(policy, "%s-%s-%s", own ? guest->prefix : "fw",
                                    is_set ? "set" : "alias", lower);

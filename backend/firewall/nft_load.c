@@ -108,7 +108,7 @@ static gboolean is_same_block(const json_t *old, const json_t *block)
 }
 
 /* A block whose type or hook changes cannot be changed in place. */
-static gboolean can_change(const json_t *old, const json_t *blocks)
+static gboolean can_update_in_place(const json_t *old, const json_t *blocks)
 {
     JSON_MEMBERS (key, block, blocks)
         if (json_object_get(old, key) && !is_same_block(json_object_get(old, key), block))
@@ -196,7 +196,7 @@ static gboolean load_locked(int directory, const char *part, json_t *records, GE
     g_autoptr(json_t) after = record_of_json(&(Record){stamp, parts});
     g_autoptr(json_t) blocks = all_blocks(after);
     g_autofree char *commands =
-        print_transaction(old, blocks, !intact || !can_change(old, blocks));
+        print_transaction(old, blocks, !intact || !can_update_in_place(old, blocks));
     if (json_object_size(parts) && !write_record(directory, after, error))
         return FALSE;
     if (run_nft("-f", commands, error))

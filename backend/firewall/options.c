@@ -98,7 +98,7 @@ static gboolean is_plain_value(const FirewallOption *option, const char *value)
     return !strpbrk(option->values, "[(") && g_strv_contains((const char *const *)words, value);
 }
 
-static gboolean takes(const FirewallOption *option, const char *value)
+static gboolean accepts_value(const FirewallOption *option, const char *value)
 {
     if (is_plain_value(option, value))
         return TRUE;
@@ -119,7 +119,7 @@ gboolean firewall_option_parse(FirewallFile *file, const char *name, const char 
     if (!option)
         return wire_fail(error, WIRE_ERROR_PARAMS, "the firewall of %s has no option '%s'",
                          scopes[file->scope], name);
-    if (*value && !takes(option, value))
+    if (*value && !accepts_value(option, value))
         return wire_fail(error, WIRE_ERROR_PARAMS, "%s must be %s, not '%s'", option->name,
                          option->expected, value);
     g_autofree char *spelt = g_str_has_prefix(option->name, "policy") ? g_ascii_strup(value, -1)

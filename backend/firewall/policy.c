@@ -364,15 +364,15 @@ static gboolean is_reached(const FirewallChain *root, const FirewallStep *step,
     return FALSE;
 }
 
-static gboolean has_way_in(const FirewallChain *root, const FirewallChain *chain,
-                           const FirewallPacket *outer)
+static gboolean can_accept_inbound(const FirewallChain *root, const FirewallChain *chain,
+                                   const FirewallPacket *outer)
 {
     for (guint i = 0; i < chain->steps->len; i++) {
         const FirewallStep *step = &g_array_index(chain->steps, FirewallStep, i);
         FirewallPacket packet = *outer;
         packet.iface = step->iface ? step->iface : outer->iface;
         if (g_strcmp0(packet.iface, "lo") != 0 &&
-            (step->jump ? has_way_in(root, step->jump, &packet)
+            (step->jump ? can_accept_inbound(root, step->jump, &packet)
                         : step->verdict == FIREWALL_ACCEPT && is_reached(root, step, packet)))
             return TRUE;
     }
@@ -383,5 +383,5 @@ gboolean firewall_chain_is_open(const FirewallChain *chain, int port)
 {
     const FirewallPacket packet = {
         .protocol = IPPROTO_TCP, .sport = FIREWALL_CLIENT_PORT, .dport = port};
-    return !chain || has_way_in(chain, chain, &packet);
+    return !chain || can_accept_inbound(chain, chain, &packet);
 }

@@ -58,7 +58,7 @@ static gboolean is_named(const Variable *variable, const char *guid, const char 
 }
 
 /* Collects boot variables and shim's key lists. A later duplicate replaces the earlier one. */
-static void collect(GArray *variables, Variable variable)
+static void collect_boot_variable(GArray *variables, Variable variable)
 {
     if (!is_named(&variable, GLOBAL_GUID, "Boot####") &&
         !is_named(&variable, GLOBAL_GUID, "BootOrder") &&
@@ -81,9 +81,10 @@ static void read_records(const guint8 *at, size_t left, GArray *variables)
                      name = import_little_endian(at + RECORD_NAME_LENGTH, 4);
         if (length > left - RECORD_NAME || name > length)
             return;
-        collect(variables,
-                (Variable){at, at + RECORD_NAME, at + RECORD_NAME + name, name, length - name,
-                           import_little_endian(at + RECORD_ATTRIBUTES, 4)});
+        collect_boot_variable(variables,
+                              (Variable){at, at + RECORD_NAME, at + RECORD_NAME + name, name,
+                                         length - name,
+                                         import_little_endian(at + RECORD_ATTRIBUTES, 4)});
         at += RECORD_NAME + length;
         left -= RECORD_NAME + length;
     }
@@ -195,7 +196,7 @@ static guint16 number_of(const Variable *entry)
     return (guint16)number;
 }
 
-static GBytes *choose(const GArray *variables)
+static GBytes *select_boot_records(const GArray *variables)
 {
     GByteArray *records = g_byte_array_new();
     g_autofree guint8 *taken = g_malloc0(G_MAXUINT16 + 1);
@@ -232,8 +233,8 @@ GBytes *efi_boot_read(GBytes *store)
         Variable variable;
         for (size_t length; (length = read_slot(bytes, at, end, &variable)); at += length)
             if (bytes[at + SLOT_STATE] == SLOT_ADDED)
-                collect(variables, variable);
-        return choose(variables);
+                collect_boot_variable(variables, variable);
+        return select_boot_records(variables);
     }
     const guint8 *head = size ? memmem(bytes, size, "VMWNVRAM", strlen("VMWNVRAM")) : NULL;
     const size_t left = head ? size - (size_t)(head - bytes) : 0;
@@ -241,7 +242,7 @@ GBytes *efi_boot_read(GBytes *store)
         return NULL;
     end = CLAMP(import_little_endian(head + VMWARE_LENGTH, 4), VMWARE_FIRST, left);
     read_records(head + VMWARE_FIRST, end - VMWARE_FIRST, variables);
-    return choose(variables);
+    return select_boot_records(variables);
 }
 
 GBytes *efi_boot_write(GBytes *store, GBytes *records)

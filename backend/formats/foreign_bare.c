@@ -35,8 +35,8 @@ static gboolean has_virtualbox_snapshots(const ImportFile *file)
 
 /* Refuses an image that has newer snapshots. After the first snapshot a hypervisor writes to
  * other files, so the file with the obvious name still boots but lacks all later writes. */
-static void check_newest(GuestSource *source, const ImportFile *file, const ForeignDisk *disk,
-                         GStrv names)
+static void check_for_snapshots(GuestSource *source, const ImportFile *file,
+                                const ForeignDisk *disk, GStrv names)
 {
     g_autofree char *name = g_path_get_basename(file->name);
     g_auto(GStrv) parts = g_regex_split_simple("(?:-flat|-\\d{6})?\\.[^.]*$", name,
@@ -66,11 +66,12 @@ static void check_newest(GuestSource *source, const ImportFile *file, const Fore
                             shown, remedy));
 }
 
-static void look_around(GuestSource *source, const ImportFile *file, const ForeignDisk *disk)
+static void check_sibling_files(GuestSource *source, const ImportFile *file,
+                                const ForeignDisk *disk)
 {
     g_auto(GStrv) names = import_file_list_beside(file);
     g_autofree char *shown = wire_text_clean(file->name, -1, FALSE);
-    check_newest(source, file, disk, names);
+    check_for_snapshots(source, file, disk, names);
     if (g_str_equal(disk->format, "raw") && matches("-f\\d{3}\\.vmdk$", file->name))
         g_ptr_array_add(source->refusals,
                         g_strdup_printf("%s is one piece of a split disk: use the small .vmdk "
@@ -105,7 +106,7 @@ static GuestSource *open_disk(const ImportFrom *from, const char *id, const Job 
                             from->file, 0, job, error);
     if (!disk)
         return NULL;
-    look_around(source, from->file, foreign_vm_disk(source, disk));
+    check_sibling_files(source, from->file, foreign_vm_disk(source, disk));
     guest_spec_add_nic(spec, 0)->model = foreign ? "e1000e" : "virtio";
     g_auto(GStrv) stem = g_regex_split_simple("(?<=.)(?:-flat)?(?:\\.[a-z][a-z0-9]{1,4}){1,2}$",
                                               name, G_REGEX_CASELESS | G_REGEX_RAW, 0);

@@ -34,23 +34,24 @@ typedef struct {
     ImportFile *file;
     ImportInput *input; /* may be NULL */
     guint64 at;
-} Bytes;
+} ByteReader;
 
-static void bytes_clear(Bytes *bytes)
+static void bytes_clear(ByteReader *bytes)
 {
     g_clear_pointer(&bytes->input, import_input_close);
 }
-G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Bytes, bytes_clear)
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(ByteReader, bytes_clear)
 
-static gboolean bytes_open(Bytes *bytes, const Disk *disk, gboolean trusted, GError **error)
+static gboolean bytes_open(ByteReader *bytes, const Disk *disk, gboolean trusted,
+                           GError **error)
 {
-    *bytes = (Bytes){disk->file};
+    *bytes = (ByteReader){disk->file};
     return !disk->packed || (bytes->input = import_input_open_file(disk->file, trusted, error));
 }
 
 static gssize bytes_read(gpointer user, void *data, size_t length, GError **error)
 {
-    Bytes *bytes = user;
+    ByteReader *bytes = user;
     gssize got = (gssize)MIN(length, bytes->file->size - bytes->at);
     if (bytes->input && (got = import_input_read(bytes->input, data, length, error)) < 0)
         g_prefix_error(error, "%s: ", bytes->file->name);
@@ -61,14 +62,14 @@ static gssize bytes_read(gpointer user, void *data, size_t length, GError **erro
     return got;
 }
 
-static double bytes_part(const Bytes *bytes)
+static double bytes_fraction_read(const ByteReader *bytes)
 {
     return bytes->input ? import_input_percent(bytes->input) / 100
                         : (double)bytes->at / (double)MAX(bytes->file->size, 1);
 }
 
 /* Reads to the end, where a compressor's checksum is. to: a descriptor, or -1. */
-static gboolean bytes_drain(Bytes *bytes, int to, const Job *job, GError **error)
+static gboolean bytes_drain(ByteReader *bytes, int to, const Job *job, GError **error)
 {
     g_autofree guint8 *piece = g_malloc(VMDK_BATCH);
     g_autofree char *doing = g_strconcat("unpacking ", bytes->file->name, NULL);
@@ -90,7 +91,7 @@ static gboolean bytes_drain(Bytes *bytes, int to, const Job *job, GError **error
 
 static gboolean read_head(Disk *disk, GError **error)
 {
-    g_auto(Bytes) bytes = {0};
+    g_auto(ByteReader) bytes = {0};
     const gssize got = bytes_open(&bytes, disk, FALSE, error)
                            ? bytes_read(&bytes, disk->head, sizeof disk->head, error)
                            : -1;
@@ -98,13 +99,13 @@ static gboolean read_head(Disk *disk, GError **error)
     return got >= 0;
 }
 
-static ImportFile *decode(const Disk *disk, GError **error)
+static ImportFile *open_with_qemu(const Disk *disk, GError **error)
 {
     return foreign_qemu_open(disk->file, disk->base.format, disk->head, disk->head_length,
                              error);
 }
 
-static gboolean judge(Disk *disk, StorageImage *image, GError **error)
+static gboolean validate_image(Disk *disk, StorageImage *image, GError **error)
 {
     const ImportFile *file = disk->file;
     guint8 tail[STORAGE_IMAGE_TAIL] = {0};
@@ -117,14 +118,14 @@ static gboolean judge(Disk *disk, StorageImage *image, GError **error)
     else if (size >= sizeof tail &&
              !import_file_read(disk->file, size - sizeof tail, tail, sizeof tail, error))
         return FALSE;
-    const char *why = storage_image_judge(
+    const char *why = storage_image_validate(
         &(StorageImageFile){disk->head, disk->head_length, tail, size}, image);
     return !why || wire_fail(error, WIRE_ERROR_PARSE, "%s can't be used: %s", file->name, why);
 }
 
 static gboolean measure_packed(Disk *disk, const Job *job, GError **error)
 {
-    g_auto(Bytes) bytes = {0};
+    g_auto(ByteReader) bytes = {0};
     if (disk->kind != RAW)
         return wire_fail(error, WIRE_ERROR_PARSE, "%s is compressed: unpack it first",
                          disk->file->name);
@@ -137,7 +138,7 @@ static gboolean measure_packed(Disk *disk, const Job *job, GError **error)
 static gboolean examine_image(Disk *disk, guint64 capacity, const Job *job, GError **error)
 {
     StorageImage image;
-    if (!judge(disk, &image, error))
+    if (!validate_image(disk, &image, error))
         return FALSE;
     const gboolean raw = g_str_equal(image.format, "raw"),
                    fixed = g_str_equal(image.format, "vpc") &&
@@ -153,7 +154,7 @@ static gboolean examine_image(Disk *disk, guint64 capacity, const Job *job, GErr
     if (fixed && image.size > disk->file->size - STORAGE_IMAGE_TAIL)
         return wire_fail(error, WIRE_ERROR_PARSE, "%s is cut short: copy it again",
                          disk->file->name);
-    g_autoptr(ImportFile) decoded = disk->kind == DECODED ? decode(disk, error) : NULL;
+    g_autoptr(ImportFile) decoded = disk->kind == DECODED ? open_with_qemu(disk, error) : NULL;
     disk->base.size = decoded ? decoded->size : fixed ? image.size : disk->file->size;
     return disk->kind == RAW || decoded;
 }
@@ -223,7 +224,7 @@ typedef struct {
      * itself. */
     ImportFile *view;
     VmdkStream *stream;
-    Bytes bytes;
+    ByteReader bytes;
     GMutex mutex;    /* protects the sources, the job and the fields below */
     guint64 at, end; /* unread part of the view's current data extent */
     gboolean over;
@@ -250,7 +251,7 @@ static gboolean copy_open(Copy *copy, ForeignPart part, gboolean trusted, GError
     if (disk->kind == LAYERS)
         copy->view = vmdk_view(disk->vmdk, part == FOREIGN_BELOW, copy->zeros);
     else if (disk->kind == DECODED)
-        copy->view = decode(disk, error);
+        copy->view = open_with_qemu(disk, error);
     else if (disk->kind == RAW && !disk->packed)
         copy->view = import_file_ref(disk->file);
     else
@@ -328,11 +329,11 @@ static gboolean write_piece(const Copy *copy, const Piece *piece, GError **error
     return TRUE;
 }
 
-static gboolean goes_on(const Copy *copy, GError **error)
+static gboolean report_and_check_cancel(const Copy *copy, GError **error)
 {
     const ForeignSink *sink = copy->sink;
-    const double part =
-        copy->view ? (double)copy->at / (double)copy->view->size : bytes_part(&copy->bytes);
+    const double part = copy->view ? (double)copy->at / (double)copy->view->size
+                                   : bytes_fraction_read(&copy->bytes);
     job_progress(sink->job, sink->from + (sink->to - sink->from) * part, sink->doing);
     return job_continue(sink->job, error);
 }
@@ -344,7 +345,7 @@ static gpointer run_copy(gpointer data)
     g_autoptr(GError) error = NULL;
     for (gboolean more = TRUE; more;) {
         g_mutex_lock(&copy->mutex);
-        more = !copy->over && !error && goes_on(copy, &error) &&
+        more = !copy->over && !error && report_and_check_cancel(copy, &error) &&
                next_piece(copy, piece, &error) && piece->batch.length;
         copy->over = !more;
         if (error && !copy->failure)
@@ -359,7 +360,7 @@ static gpointer run_copy(gpointer data)
 
 static gboolean copy_unpacked(const Disk *disk, const ForeignSink *sink, GError **error)
 {
-    g_auto(Bytes) bytes = {0};
+    g_auto(ByteReader) bytes = {0};
     const char *name = disk->file->name;
     int scratch = open(FOREIGN_SCRATCH, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
     if (scratch < 0)

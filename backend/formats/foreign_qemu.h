@@ -2,8 +2,8 @@
  * knows.
  *
  * qemu-nbd decodes the image, which it reads from this process over NBD, so the image may be in
- * any origin. It always sees the header that storage_image_judge() approved, even if the file
- * changes, and so opens no other file. Blocks. */
+ * any origin. It always sees the header that storage_image_validate() approved, even if the
+ * file changes, and so opens no other file. Blocks. */
 #pragma once
 
 #include "backend/formats/origin.h"

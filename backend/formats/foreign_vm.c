@@ -103,7 +103,7 @@ ForeignDisk *foreign_vm_disk(const GuestSource *source, const GuestDiskSpec *dis
     return NULL;
 }
 
-static void warn_of_variables(GuestSource *source, const char *why)
+static void warn_uefi_vars_dropped(GuestSource *source, const char *why)
 {
     guest_source_warn(source,
                       "its UEFI variables are left out, since %s. If it does not start, choose "
@@ -125,9 +125,9 @@ void foreign_vm_read_state(GuestSource *source, const Job *job)
     g_autoptr(GMappedFile) file = g_mapped_file_new(path, FALSE, NULL);
     g_autoptr(GBytes) defaults = file ? g_mapped_file_get_bytes(file) : NULL;
     if (!variables)
-        warn_of_variables(source, "their file can't be read");
+        warn_uefi_vars_dropped(source, "their file can't be read");
     else if (!defaults || !(source->nvram = efi_boot_write(defaults, variables)))
-        warn_of_variables(source, "this node has no OVMF with 4 MiB");
+        warn_uefi_vars_dropped(source, "this node has no OVMF with 4 MiB");
     else
         job_log(job, "its UEFI boot entries are imported");
 }
@@ -274,7 +274,7 @@ void foreign_uuid_swap(char uuid[37])
 
 /* Returns form with each x replaced by the next hex digit of text, or NULL if text does not
  * fit. */
-static char *fill_form(const char *form, const char *text)
+static char *fill_hex_template(const char *form, const char *text)
 {
     g_autofree char *filled = g_strdup(form);
     for (; *text; text++) {
@@ -289,7 +289,7 @@ static char *fill_form(const char *form, const char *text)
 
 void foreign_vm_set_uuid(ForeignVm *vm, const char *text, guint64 version)
 {
-    char *uuid = text ? fill_form("xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx", text) : NULL;
+    char *uuid = text ? fill_hex_template("xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx", text) : NULL;
     if (text && !uuid)
         guest_source_warn(&vm->base, "it gets a new UUID, since its own is malformed");
     if (!uuid)
@@ -313,7 +313,7 @@ static Drive *add_drive(ForeignVm *vm, const char *place, ForeignController cont
 
 /* Warns of a raw disk that may be damaged. Any file is a valid raw disk, so only its name and
  * the VM's declared capacity can reveal that. */
-static void doubt_raw(ForeignVm *vm, const char *name, guint64 size, guint64 capacity)
+static void warn_if_suspect_raw(ForeignVm *vm, const char *name, guint64 size, guint64 capacity)
 {
     if (matches("(?<!-flat|-f\\d{3})\\.vmdk$|\\.(vhdx?|vdi|qcow2)$", name))
         guest_source_warn(&vm->base,
@@ -359,7 +359,7 @@ GuestDiskSpec *foreign_vm_add_disk(ForeignVm *vm, const char *place,
                           "the snapshots of %s are left out: it is copied as it is now",
                           drive->place);
     if (g_str_equal(content->format, "raw"))
-        doubt_raw(vm, name, content->size, capacity);
+        warn_if_suspect_raw(vm, name, content->size, capacity);
     return drive->disk;
 }
 
@@ -402,7 +402,7 @@ GuestNicSpec *foreign_vm_add_nic(ForeignVm *vm, const char *place, const char *m
                             other ? other : "");
     }
     nic->bridge = network ? guest_spec_take(spec, clean(network)) : NULL;
-    g_autofree char *address = mac ? fill_form("xx:xx:xx:xx:xx:xx", mac) : NULL;
+    g_autofree char *address = mac ? fill_hex_template("xx:xx:xx:xx:xx:xx", mac) : NULL;
     if (address && !(g_ascii_xdigit_value(address[1]) & 1) &&
         !g_str_equal(address, "00:00:00:00:00:00"))
         nic->mac = guest_spec_keep(spec, address);
@@ -531,7 +531,7 @@ static const char *find_obstacle(const ForeignVm *vm, ForeignController controll
 /* Picks a replacement controller. Every VMware and VirtualBox VM has IDE, so even a host-only
  * initramfs has that driver, and Windows loads it at boot. For SATA this holds only if the VM
  * had a SATA controller. */
-static ForeignController find_substitute(const ForeignVm *vm)
+static ForeignController substitute_controller(const ForeignVm *vm)
 {
     const Drive *first = vm->drives->pdata[0];
     if (g_strcmp0(first->disk->bus, "scsi") == 0 && controllers[first->controller].model)
@@ -553,7 +553,7 @@ static void place_disks(ForeignVm *vm)
         if (drive->disk->bus)
             continue;
         const char *why = find_obstacle(vm, drive->controller);
-        ForeignController now = why ? find_substitute(vm) : drive->controller;
+        ForeignController now = why ? substitute_controller(vm) : drive->controller;
         if (now == FOREIGN_IDE && ++on_ide > IDE_DRIVES) {
             why = "IDE takes only four";
             now = FOREIGN_SATA;
@@ -586,7 +586,7 @@ static void label_drives(GuestSpec *spec)
 
 /* Reports that the boot disk is a guess. VMware stores the order of controller types in its
  * BIOS settings. */
-static void doubt_boot(ForeignVm *vm)
+static void warn_if_boot_uncertain(ForeignVm *vm)
 {
     const guint count = count_disks(vm);
     const Drive *first = count ? vm->drives->pdata[0] : NULL;
@@ -634,13 +634,13 @@ void foreign_vm_finish(ForeignVm *vm)
     place_disks(vm);
     label_drives(spec);
     order_boot(vm);
-    doubt_boot(vm);
+    warn_if_boot_uncertain(vm);
     source->has_nvram = uefi && (vm->nvram || vm->efi_boot);
     if (source->has_nvram)
         guest_source_change(source, "its UEFI boot entries and shim's keys are kept; its "
                                     "Secure Boot keys are replaced by OVMF's");
     else if (uefi)
-        warn_of_variables(source, "they are not among its files");
+        warn_uefi_vars_dropped(source, "they are not among its files");
     if (*devices)
         guest_source_warn(source, "these devices are left out: %s", devices);
     if (*settings)

@@ -134,7 +134,7 @@ static gboolean examine(Work *work, const char **why, GError **error)
     (void)close(file);
     if (length < 0)
         return wire_fail(error, WIRE_ERROR_STORAGE, "%s", g_strerror(problem));
-    *why = storage_image_judge(
+    *why = storage_image_validate(
         &(StorageImageFile){head, (size_t)length, tail, (guint64)status.st_size},
         &work->header);
     return TRUE;

@@ -41,7 +41,7 @@ struct ImportInput {
 };
 
 /* Returns the decompressor's argv, or NULL if the data is not compressed. */
-static const char *const *find_program(const void *head, size_t length)
+static const char *const *find_decompressor(const void *head, size_t length)
 {
     for (size_t i = 0; i < G_N_ELEMENTS(compressors); i++)
         if (length >= strlen(compressors[i].magic) &&
@@ -52,10 +52,11 @@ static const char *const *find_program(const void *head, size_t length)
 
 gboolean import_input_is_packed(const guint8 *head, size_t length)
 {
-    return find_program(head, length) != NULL;
+    return find_decompressor(head, length) != NULL;
 }
 
-static gboolean start(ImportInput *input, const char *const *argv, int packed, GError **error)
+static gboolean start_decompressor(ImportInput *input, const char *const *argv, int packed,
+                                   GError **error)
 {
     int ends[2];
     if (pipe2(ends, O_CLOEXEC) != 0)
@@ -91,8 +92,9 @@ ImportInput *import_input_open(int file, gboolean trusted, GError **error)
         return wire_fail_null(error, WIRE_ERROR_STORAGE, "it can't be read: %s",
                               g_strerror(errno));
     set_size(input, (guint64)status.st_size, trusted);
-    const char *const *argv = find_program(head, sizeof head);
-    return !argv || start(input, argv, file, error) ? g_steal_pointer(&input) : NULL;
+    const char *const *argv = find_decompressor(head, sizeof head);
+    return !argv || start_decompressor(input, argv, file, error) ? g_steal_pointer(&input)
+                                                                 : NULL;
 }
 
 /* ---- a file of an origin ---- */
@@ -107,7 +109,7 @@ static gssize read_source(ImportInput *input, void *data, size_t length, GError 
 }
 
 /* Sends the file to the child until EOF or until the child exits. */
-static gpointer feed(gpointer data)
+static gpointer feed_decompressor(gpointer data)
 {
     ImportInput *input = data;
     g_autofree guint8 *piece = g_malloc(PIPE_SIZE);
@@ -128,18 +130,18 @@ ImportInput *import_input_open_file(ImportFile *file, gboolean trusted, GError *
     set_size(input, file->size, trusted);
     if (!import_file_read(file, 0, head, (size_t)MIN(sizeof head, file->size), error))
         return NULL;
-    const char *const *argv = find_program(head, sizeof head);
+    const char *const *argv = find_decompressor(head, sizeof head);
     if (!argv)
         return g_steal_pointer(&input);
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
         return wire_fail_null(error, WIRE_ERROR_FAILED, "no socket can be made: %s",
                               g_strerror(errno));
     input->file = ends[1];
-    gboolean good = start(input, argv, ends[0], error);
+    gboolean good = start_decompressor(input, argv, ends[0], error);
     (void)close(ends[0]);
     if (!good)
         return NULL;
-    input->feeder = g_thread_new("input", feed, input);
+    input->feeder = g_thread_new("input", feed_decompressor, input);
     return g_steal_pointer(&input);
 }
 

@@ -63,7 +63,7 @@ char *import_name_clean(const char *name)
 }
 
 /* Looks up name case-insensitively. Returns the origin's spelling, or NULL. */
-static char *find_spelling(ImportOrigin *origin, const char *name)
+static char *find_actual_name(ImportOrigin *origin, const char *name)
 {
     g_auto(GStrv) parts = g_strsplit(name, "/", -1);
     g_autoptr(GString) found = g_string_new(NULL);
@@ -96,13 +96,13 @@ static ImportFile *open_inside(ImportOrigin *origin, const char *name, GError **
         return file;
     g_autofree char *spelling =
         wire_error_code(failure) == WIRE_ERROR_NOT_FOUND && origin->ops->list
-            ? find_spelling(origin, clean)
+            ? find_actual_name(origin, clean)
             : NULL;
     return spelling ? origin->ops->open(origin, spelling, error)
                     : wire_pass_null(error, &failure);
 }
 
-static gboolean keep_stamp(ImportOrigin *origin, const char *name, GError **error)
+static gboolean record_stamp(ImportOrigin *origin, const char *name, GError **error)
 {
     if (!origin->ops->stamp || g_hash_table_contains(origin->stamps, name))
         return TRUE;
@@ -122,7 +122,7 @@ ImportFile *import_origin_open(ImportOrigin *origin, const char *name, GError **
                                       : open_inside(origin, name, error);
     if (file && !file->origin)
         file->origin = import_origin_ref(origin);
-    return file && keep_stamp(origin, file->name, error) ? g_steal_pointer(&file) : NULL;
+    return file && record_stamp(origin, file->name, error) ? g_steal_pointer(&file) : NULL;
 }
 
 gboolean import_origin_check_unchanged(ImportOrigin *origin, GError **error)

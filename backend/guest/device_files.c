@@ -60,7 +60,7 @@ static gboolean make_file(int root, const GuestSpec *spec, const GuestDeviceSpec
            fail(device, error);
 }
 
-static gboolean has_own_file(const GuestDeviceSpec *device)
+static gboolean needs_device_node(const GuestDeviceSpec *device)
 {
     return device->mode && g_regex_match_simple("^dev[0-9]+$", device->name, G_REGEX_RAW, 0);
 }
@@ -78,7 +78,7 @@ static gboolean make_files(const GuestSpec *spec, int pid, GArray *trees, GError
         root >= 0 || wire_fail(error, WIRE_ERROR_FAILED,
                                "cannot create a tmpfs for its devices: %s", g_strerror(errno));
     for (const GuestDeviceSpec *device = spec->devices; good && device; device = device->next) {
-        if (!has_own_file(device))
+        if (!needs_device_node(device))
             continue;
         int tree = -1;
         good =
@@ -112,7 +112,7 @@ static gboolean mount_files(const GuestSpec *spec, int pid, GError **error)
                   g_strerror(errno));
     guint next = 0;
     for (const GuestDeviceSpec *device = spec->devices; good && device; device = device->next)
-        good = !has_own_file(device) ||
+        good = !needs_device_node(device) ||
                move_mount(g_array_index(trees, int, next++), "", AT_FDCWD, device->target,
                           MOVE_MOUNT_F_EMPTY_PATH) == 0 ||
                fail(device, error);
@@ -125,18 +125,18 @@ typedef struct {
     const GuestSpec *spec;
     int pid;
     GError **error;
-} Visit;
+} MountRequest;
 
 /* Runs in its own thread, which exits in the container's namespace and so need not switch
  * back. */
-static gpointer visit(gpointer data)
+static gpointer mount_files_thread(gpointer data)
 {
-    const Visit *work = data;
+    const MountRequest *work = data;
     return GINT_TO_POINTER(mount_files(work->spec, work->pid, work->error));
 }
 
 gboolean guest_device_files_make(const GuestSpec *spec, int pid, GError **error)
 {
-    Visit work = {spec, pid, error};
-    return g_thread_join(g_thread_new("device-files", visit, &work)) != NULL;
+    MountRequest work = {spec, pid, error};
+    return g_thread_join(g_thread_new("device-files", mount_files_thread, &work)) != NULL;
 }

@@ -103,8 +103,8 @@ static gboolean read_output(int descriptor, GString *output)
 }
 
 /* Waits for the process to exit, not for EOF: its children may keep the output open. */
-static gboolean await(GPid pid, int descriptor, guint seconds, const Job *job, GString *output,
-                      GError **error)
+static gboolean wait_for_script(GPid pid, int descriptor, guint seconds, const Job *job,
+                                GString *output, GError **error)
 {
     gint64 end = g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC;
     struct pollfd readable = {.fd = descriptor, .events = POLLIN};
@@ -143,7 +143,7 @@ static gboolean spawn(const char *const *words, guint seconds, const Job *job, G
     (void)g_unix_set_fd_nonblocking(ends[0], TRUE, NULL);
     gboolean started = subprocess_start(&child, words, SUBPROCESS_NULL, ends[1], &failure);
     (void)close(ends[1]);
-    gboolean good = started ? await(child.pid, ends[0], seconds, job, output, error)
+    gboolean good = started ? wait_for_script(child.pid, ends[0], seconds, job, output, error)
                             : wire_fail(error, WIRE_ERROR_FAILED, "%s", failure->message);
     (void)close(ends[0]);
     return good;
@@ -253,7 +253,7 @@ static void run_post_stop(const Mark *mark, const Job *job)
     mark_remove(mark);
 }
 
-gboolean guest_hookscript_is_owed(const char *native)
+gboolean guest_hookscript_is_pending(const char *native)
 {
     g_auto(Mark) mark = mark_open(native);
     return mark.file >= 0;
@@ -295,12 +295,12 @@ static gboolean is_active(const GuestHooked *guest)
 }
 
 /* Runs a post-stop left over from the last run, then pre-start. volume may be NULL. */
-static gboolean prepare(const GuestHooked *guest, const char *volume, Mark *mark,
-                        const Job *job, GError **error)
+static gboolean run_pre_start(const GuestHooked *guest, const char *volume, Mark *mark,
+                              const Job *job, GError **error)
 {
     if (mark_lock(mark, LOCK_SECONDS))
         mark_run(mark, "post-stop", job);
-    else if (guest_hookscript_is_owed(guest->native))
+    else if (guest_hookscript_is_pending(guest->native))
         job_warn(
             job,
             "the post-stop hookscript is still running after %d s; continuing without waiting",
@@ -341,12 +341,12 @@ static gboolean start(const Act *act, Mark *mark, GError **error)
     g_autofree char *volume = script_of(act->guest);
     if ((!volume && mark->file < 0) || is_active(act->guest))
         return do_act(act, error);
-    if (!prepare(act->guest, volume, mark, act->job, error))
+    if (!run_pre_start(act->guest, volume, mark, act->job, error))
         return wire_fail_prefix(error, "%s/%d is not started: ",
                                 guest_kind_name(act->guest->driver->kind), act->guest->number);
     /* The script may have taken minutes, during which another node may have taken over the
      * guest. */
-    if (!keeper_lets_start(act->guest->native, error) || !do_act(act, error)) {
+    if (!keeper_allows_start(act->guest->native, error) || !do_act(act, error)) {
         /* post-stop releases what pre-start acquired, such as the node's GPU. */
         if (volume && !is_active(act->guest))
             run_post_stop(mark, act->job);
@@ -389,7 +389,7 @@ static gboolean roll_back(const Act *act, Mark *mark, GError **error)
     g_autofree char *path =
         owed ? guest_hookscript_find(act->guest->settings->storages, volume, &failure) : NULL;
     if (owed ? !path || !mark_make(mark, act->guest->number, path, &failure)
-             : !prepare(act->guest, volume, mark, act->job, &failure)) {
+             : !run_pre_start(act->guest, volume, mark, act->job, &failure)) {
         job_warn(act->job, "%s", failure->message);
         mark_remove(mark);
     } else if (done) {
@@ -422,15 +422,15 @@ int guest_hookscript_start_seconds(const GuestDriver *driver, const char *defini
     return spec && spec->hookscript ? 3 * GUEST_HOOKSCRIPT_SECONDS : 0;
 }
 
-gboolean guest_hookscript_expect(const GuestHooked *guest, const char *definition,
-                                 const Job *job, GError **error)
+gboolean guest_hookscript_pre_start(const GuestHooked *guest, const char *definition,
+                                    const Job *job, GError **error)
 {
     g_autoptr(GuestSpec) spec = guest->driver->read_spec(definition, NULL);
     g_auto(Mark) mark = mark_open(guest->native);
-    return prepare(guest, spec ? spec->hookscript : NULL, &mark, job, error);
+    return run_pre_start(guest, spec ? spec->hookscript : NULL, &mark, job, error);
 }
 
-void guest_hookscript_welcome(const GuestHooked *guest, const Job *job)
+void guest_hookscript_post_start(const GuestHooked *guest, const Job *job)
 {
     g_auto(Mark) mark = mark_open(guest->native);
     if (mark_lock(&mark, 0))

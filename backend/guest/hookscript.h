@@ -36,9 +36,9 @@ gboolean guest_hookscript_act(const GuestHooked *guest, GuestAct act, const json
  * two phases. Returns 0 if there is no hookscript or definition is NULL. */
 int guest_hookscript_start_seconds(const GuestDriver *driver, const char *definition);
 /* For an incoming live migration: called before the VM's QEMU starts here, and once it runs. */
-gboolean guest_hookscript_expect(const GuestHooked *guest, const char *definition,
-                                 const Job *job, GError **error);
-void guest_hookscript_welcome(const GuestHooked *guest, const Job *job);
+gboolean guest_hookscript_pre_start(const GuestHooked *guest, const char *definition,
+                                    const Job *job, GError **error);
+void guest_hookscript_post_start(const GuestHooked *guest, const Job *job);
 /* Records that the guest's hookscript has changed (NULL: removed). If the guest is running, the
  * new script is the one called when it stops. */
 void guest_hookscript_follow(const GuestHooked *guest, const char *volume, const Job *job);
@@ -52,7 +52,7 @@ gboolean guest_hookscript_run(const char *path, int number, const char *phase, g
                               const Job *job, GError **error);
 
 /* Whether pre-start has run for the guest, and post-stop not yet. */
-gboolean guest_hookscript_is_owed(const char *native);
+gboolean guest_hookscript_is_pending(const char *native);
 /* For the hook that runs when a guest stops: returns at once and runs post-stop in a detached
  * process, which logs to syslog. The caller must be single-threaded. */
 void guest_hookscript_detach(const char *native);

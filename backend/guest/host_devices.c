@@ -105,7 +105,7 @@ static gboolean is_claimed(const char *path, const char *in_sysfs)
 
 /* Describes how the node uses a device's disks or network interfaces. Returns NULL if
  * unused. */
-static char *find_use(const char *root, const char *device)
+static char *describe_host_use(const char *root, const char *device)
 {
     g_auto(GStrv) links = list_names(root, NET), disks = list_names(root, BLOCK);
     g_autoptr(GRegex) nvme_path = g_regex_new("^(nvme\\d+)c\\d+(n\\d+)$", G_REGEX_RAW, 0, NULL);
@@ -132,7 +132,7 @@ static gboolean is_bridge(const char *device)
     return read_hex(device, "class") >> 16 == 0x06;
 }
 
-static gboolean is_set_aside(const char *device)
+static gboolean is_bound_to_vfio_or_stub(const char *device)
 {
     g_autofree char *driver = read_link(device, "driver");
     return driver && (strstr(driver, "vfio") || g_str_equal(driver, "pci-stub"));
@@ -141,11 +141,11 @@ static gboolean is_set_aside(const char *device)
 static char *find_pci_use(const char *root, const char *device)
 {
     g_autofree char *driver = read_link(device, "driver");
-    if (driver && !is_set_aside(device) && read_hex(device, "boot_vga"))
+    if (driver && !is_bound_to_vfio_or_stub(device) && read_hex(device, "boot_vga"))
         return g_strdup("it shows the node's console");
     if (read_hex(device, "sriov_numvfs"))
         return g_strdup("its virtual functions are switched on");
-    return find_use(root, device);
+    return describe_host_use(root, device);
 }
 
 static gboolean find_pci(const char *root, const char *text, HostDevice *device, GError **error)
@@ -189,7 +189,7 @@ static gboolean check_group(const char *root, const char *address, const char *c
     for (char **member = members; *member; member++) {
         g_autofree char *other = path_of(root, PCI, *member);
         if (!g_str_equal(*member, address) && !g_strv_contains(together, *member) &&
-            !is_bridge(other) && !is_set_aside(other))
+            !is_bridge(other) && !is_bound_to_vfio_or_stub(other))
             return wire_fail(
                 error, WIRE_ERROR_STATE,
                 "the PCI device %s shares IOMMU group %s with %s, which is not passed through: "
@@ -298,7 +298,7 @@ static gboolean find_usb(const char *root, const char *text, HostDevice *device,
 static gboolean check_usb(const char *root, const char *id, GError **error)
 {
     g_autoptr(GPtrArray) found = find_usb_devices(root, id);
-    g_autofree char *use = found->len == 1 ? find_use(root, found->pdata[0]) : NULL;
+    g_autofree char *use = found->len == 1 ? describe_host_use(root, found->pdata[0]) : NULL;
     if (found->len > 1)
         return wire_fail(error, WIRE_ERROR_STATE,
                          "this node has %u USB devices %s, which libvirt cannot tell apart: "
@@ -312,7 +312,7 @@ static gboolean check_usb(const char *root, const char *id, GError **error)
 
 /* Returns a stable path, since sdb may be another disk after a reboot. Keeps a /dev/disk link
  * that the user chose. */
-static char *name_disk(const char *root, const char *path)
+static char *stable_disk_path(const char *root, const char *path)
 {
     if (*root || g_str_has_prefix(path, "/dev/disk/"))
         return g_strdup(path);
@@ -341,7 +341,7 @@ static gboolean find_path(const char *root, const char *text, HostDevice *device
         *device = (HostDevice){"directory", g_steal_pointer(&path), NULL};
     else if ((block || S_ISCHR(status.st_mode)) && g_str_has_prefix(path, "/dev/"))
         *device = (HostDevice){block ? "disk" : "device",
-                               block ? name_disk(root, path) : g_strdup(path),
+                               block ? stable_disk_path(root, path) : g_strdup(path),
                                g_strdup_printf("%c %u:%u", block ? 'b' : 'c',
                                                major(status.st_rdev), minor(status.st_rdev))};
     else
@@ -461,7 +461,7 @@ static void list_usb(const char *root, json_t *list)
         g_autofree char *maker = read_value(device, "manufacturer");
         g_autofree char *product = read_value(device, "product");
         g_autofree char *description = g_strjoin(" ", maker, product, NULL);
-        g_autofree char *use = find_use(root, device);
+        g_autofree char *use = describe_host_use(root, device);
         (void)add_entry(list, "usb", id ? id : "", id, g_strstrip(description), use);
     }
 }

@@ -10,7 +10,7 @@
 #include <net/if.h>
 #include <unistd.h>
 
-static void add(GString *lacks, const char *what, const char *name)
+static void add_missing(GString *lacks, const char *what, const char *name)
 {
     g_string_append_printf(lacks, "%s%s%s", lacks->len ? ", " : "", what, name);
 }
@@ -38,15 +38,16 @@ static void check_vm(const GuestSettings *settings, const GuestSpec *spec, GStri
 {
     g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, NULL);
     if (!spec->emulated && access("/dev/kvm", F_OK) != 0)
-        add(lacks, "KVM", "");
+        add_missing(lacks, "KVM", "");
     else if (connection && lacks_cpu(connection, spec->definition))
-        add(lacks, "features of the CPU model ", spec->cpu ? spec->cpu : "in its definition");
+        add_missing(lacks, "features of the CPU model ",
+                    spec->cpu ? spec->cpu : "in its definition");
     for (const GuestNicSpec *nic = spec->nics; connection && nic; nic = nic->next) {
         virNetworkPtr network =
             nic->network ? virNetworkLookupByName(connection, nic->network) : NULL;
         if (nic->network && (network ? virNetworkIsActive(network) == 0
                                      : virGetLastErrorCode() == VIR_ERR_NO_NETWORK))
-            add(lacks, "the libvirt network ", nic->network);
+            add_missing(lacks, "the libvirt network ", nic->network);
         if (network)
             (void)virNetworkFree(network);
     }
@@ -59,7 +60,7 @@ static void check_container(const GuestSpec *spec, GString *lacks)
     int missing = lxc_cpuset_find_missing(spec->definition, &cpus);
     g_autofree char *number = g_strdup_printf("%d", missing);
     if (missing >= 0)
-        add(lacks, "the CPU ", number);
+        add_missing(lacks, "the CPU ", number);
 }
 
 char *guest_lacks(const GuestSettings *settings, GuestKind kind, const char *definition,
@@ -73,14 +74,14 @@ char *guest_lacks(const GuestSettings *settings, GuestKind kind, const char *def
         if (disk->source && *disk->source == '/' && !disk->optional && !disk->passthrough &&
             !g_ptr_array_find_with_equal_func(unreached, disk->source, g_str_equal, NULL) &&
             !guest_needs_reaches(NULL, disk->source))
-            add(lacks, "", disk->source);
+            add_missing(lacks, "", disk->source);
     for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
         if (nic->bridge && *nic->bridge && !nic->network && !if_nametoindex(nic->bridge))
-            add(lacks, "the bridge ", nic->bridge);
+            add_missing(lacks, "the bridge ", nic->bridge);
     g_autoptr(GPtrArray) devices = g_ptr_array_new_with_free_func(g_free);
     guest_passthrough_lacks(settings, spec, devices);
     for (guint i = 0; i < devices->len; i++)
-        add(lacks, "", devices->pdata[i]);
+        add_missing(lacks, "", devices->pdata[i]);
     if (kind == GUEST_KIND_VM)
         check_vm(settings, spec, lacks);
     else

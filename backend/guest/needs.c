@@ -143,7 +143,7 @@ static char *resolve(const char *path)
     return resolved;
 }
 
-static void note(const GuestNeeds *needs, GHashTable *table, const char *key)
+static void add_user(const GuestNeeds *needs, GHashTable *table, const char *key)
 {
     GPtrArray *people = g_hash_table_lookup(table, key);
     if (!people) {
@@ -155,20 +155,20 @@ static void note(const GuestNeeds *needs, GHashTable *table, const char *key)
         g_ptr_array_add(people, needs->whom);
 }
 
-static void note_file(const GuestNeeds *needs, GHashTable *table, const char *path)
+static void add_file_user(const GuestNeeds *needs, GHashTable *table, const char *path)
 {
     g_autofree char *key = file_key(path);
-    note(needs, table, path);
+    add_user(needs, table, path);
     if (key)
-        note(needs, table, key);
+        add_user(needs, table, key);
 }
 
 /* Records the path and all its parent directories except the root. */
-static void note_with_above(const GuestNeeds *needs, const char *path)
+static void add_user_with_parents(const GuestNeeds *needs, const char *path)
 {
     g_autofree char *at = g_strdup(path);
     while (strcmp(at, "/") != 0) {
-        note_file(needs, needs->needed, at);
+        add_file_user(needs, needs->needed, at);
         char *above = g_path_get_dirname(at);
         g_free(at);
         at = above;
@@ -180,13 +180,13 @@ void guest_needs_add(GuestNeeds *needs, const char *path)
     g_hash_table_add(needs->added, g_strdup(path));
     if (*path != '/') {
         if (*path)
-            note(needs, needs->needed, path);
+            add_user(needs, needs->needed, path);
         return;
     }
     g_autofree char *clean = g_canonicalize_filename(path, "/"), *resolved = resolve(path);
-    note_with_above(needs, clean);
+    add_user_with_parents(needs, clean);
     if (strcmp(clean, resolved) != 0)
-        note_with_above(needs, resolved);
+        add_user_with_parents(needs, resolved);
 }
 
 void guest_needs_add_tree(GuestNeeds *needs, const char *path)
@@ -195,8 +195,8 @@ void guest_needs_add_tree(GuestNeeds *needs, const char *path)
     if (*path != '/')
         return;
     g_autofree char *clean = g_canonicalize_filename(path, "/"), *resolved = resolve(path);
-    note_file(needs, needs->trees, clean);
-    note_file(needs, needs->trees, resolved);
+    add_file_user(needs, needs->trees, clean);
+    add_file_user(needs, needs->trees, resolved);
 }
 
 void guest_needs_add_value(GuestNeeds *needs, const char *value)
@@ -233,7 +233,7 @@ void guest_needs_add_text(GuestNeeds *needs, const char *text)
 
 /* ---- finding ---- */
 
-static void gather(GHashTable *table, const char *key, GPtrArray *found)
+static void collect_users(GHashTable *table, const char *key, GPtrArray *found)
 {
     const GPtrArray *people = key ? g_hash_table_lookup(table, key) : NULL;
     for (guint i = 0; people && i < people->len; i++)
@@ -241,14 +241,14 @@ static void gather(GHashTable *table, const char *key, GPtrArray *found)
             g_ptr_array_add(found, people->pdata[i]);
 }
 
-static void gather_file(GHashTable *table, const char *path, GPtrArray *found)
+static void collect_file_users(GHashTable *table, const char *path, GPtrArray *found)
 {
     g_autofree char *key = file_key(path);
-    gather(table, path, found);
-    gather(table, key, found);
+    collect_users(table, path, found);
+    collect_users(table, key, found);
 }
 
-static char *in_words(const GPtrArray *found)
+static char *format_users(const GPtrArray *found)
 {
     if (found->len == 0)
         return NULL;
@@ -264,18 +264,18 @@ char *guest_needs_find(const GuestNeeds *needs, const char *path)
 {
     g_autoptr(GPtrArray) found = g_ptr_array_new();
     if (*path != '/') {
-        gather(needs->needed, path, found);
-        return in_words(found);
+        collect_users(needs->needed, path, found);
+        return format_users(found);
     }
     g_autofree char *clean = g_canonicalize_filename(path, "/"), *at = resolve(path);
     g_autofree char *base = g_path_get_basename(clean);
-    gather(needs->needed, clean, found);
-    gather_file(needs->needed, at, found);
-    gather(needs->needed, base, found);
+    collect_users(needs->needed, clean, found);
+    collect_file_users(needs->needed, at, found);
+    collect_users(needs->needed, base, found);
     for (;;) {
-        gather_file(needs->trees, at, found);
+        collect_file_users(needs->trees, at, found);
         if (strcmp(at, "/") == 0)
-            return in_words(found);
+            return format_users(found);
         char *above = g_path_get_dirname(at);
         g_free(at);
         at = above;

@@ -55,7 +55,7 @@ static GArray *list_items(const GuestSpec *spec)
     for (Item *item = (gpointer)(items)->data; item && item->kind; item++)
 /* NOLINTEND(bugprone-macro-parentheses) */
 
-static gboolean is(const char *kind, const char *which)
+static gboolean str_equal(const char *kind, const char *which)
 {
     return g_strcmp0(kind, which) == 0;
 }
@@ -79,7 +79,7 @@ static void put_source(GuestSpec *spec, Item *item, const HostDevice *found)
 /* Compares the ID: PCI addresses shift when a card is added, and differ between nodes. */
 static gboolean check_id(const HostDevice *found, const char *id, GError **error)
 {
-    return !is(found->kind, "pci") || !id || is(found->id, id) ||
+    return !str_equal(found->kind, "pci") || !id || str_equal(found->id, id) ||
            wire_fail(error, WIRE_ERROR_STATE,
                      "the PCI device at %s is %s, not the %s that was chosen: look for it with "
                      "'gantry node devices', and choose it again",
@@ -118,8 +118,8 @@ static gboolean find_item(const GuestSettings *settings, const Item *item, gbool
     if (!guest_passthrough_find(settings, text, by_root, found, error))
         return FALSE;
     /* To a container a disk is a device file like any other. */
-    return is(found->kind, item->kind) ||
-           (is(found->kind, "disk") && is(item->kind, "device")) ||
+    return str_equal(found->kind, item->kind) ||
+           (str_equal(found->kind, "disk") && str_equal(item->kind, "device")) ||
            wire_fail_field(error, WIRE_ERROR_PARAMS, "source",
                            "%s needs a %s source, and %s is a %s one", item->name, item->kind,
                            text, found->kind);
@@ -153,11 +153,11 @@ static const char *find_collision(const GuestSpec *spec, const char *kind, const
                                   const void *except)
 {
     for (const GuestDeviceSpec *one = spec->devices; one; one = one->next)
-        if (one != except && is(one->kind, kind) && one->source &&
+        if (one != except && str_equal(one->kind, kind) && one->source &&
             host_devices_collide("", kind, source, one->source))
             return one->name;
     for (const GuestDiskSpec *one = spec->disks; one; one = one->next)
-        if (one != except && is(kind, "disk") && one->address.kind == STORAGE_AT_BLOCK &&
+        if (one != except && str_equal(kind, "disk") && one->address.kind == STORAGE_AT_BLOCK &&
             one->source && host_devices_collide("", kind, source, one->source))
             return one->name ? one->name : "another disk";
     return NULL;
@@ -167,7 +167,7 @@ static const GuestSpec *find_user(const GPtrArray *running, const char *kind,
                                   const char *source, const char *except_uuid)
 {
     PTR_EACH (const GuestSpec, spec, running)
-        if (!is(spec->uuid, except_uuid) && find_collision(spec, kind, source, NULL))
+        if (!str_equal(spec->uuid, except_uuid) && find_collision(spec, kind, source, NULL))
             return spec;
     return NULL;
 }
@@ -176,7 +176,7 @@ static GStrv list_functions(const GuestSpec *spec)
 {
     g_autoptr(GString) all = g_string_new(NULL);
     for (const GuestDeviceSpec *one = spec->devices; one; one = one->next)
-        if (is(one->kind, "pci") && one->source)
+        if (str_equal(one->kind, "pci") && one->source)
             g_string_append_printf(all, "%s;", one->source);
     return g_strsplit(all->str, ";", -1);
 }
@@ -190,7 +190,7 @@ static gboolean check_virtiofsd(GError **error)
     (void)glob("/{usr/share,etc}/qemu/vhost-user/*.json", GLOB_BRACE, NULL, &files);
     for (size_t i = 0; i < files.gl_pathc; i++) {
         g_autoptr(json_t) backend = json_load_file(files.gl_pathv[i], 0, NULL);
-        found |= is(wire_get_string(backend, "type", NULL), "fs") &&
+        found |= str_equal(wire_get_string(backend, "type", NULL), "fs") &&
                  g_file_test(wire_get_string(backend, "binary", ""), G_FILE_TEST_IS_EXECUTABLE);
     }
     globfree(&files);
@@ -207,7 +207,7 @@ static gboolean check_free(const GuestSettings *settings, const GuestSpec *spec,
 {
     if (spec->kind != GUEST_KIND_VM)
         return TRUE;
-    if (is(item->kind, "directory"))
+    if (str_equal(item->kind, "directory"))
         return check_virtiofsd(error);
     g_auto(GStrv) together = list_functions(spec);
     g_autofree char *source = g_strdup(item->source);
@@ -216,7 +216,8 @@ static gboolean check_free(const GuestSettings *settings, const GuestSpec *spec,
     if (user)
         return wire_fail(error, WIRE_ERROR_BUSY,
                          "the running vm %s has %s%s: shut it down first", user->name, source,
-                         is(item->kind, "pci") ? ", or a device of its IOMMU group" : "");
+                         str_equal(item->kind, "pci") ? ", or a device of its IOMMU group"
+                                                      : "");
     return host_device_check("", &(HostDevice){item->kind, source, NULL},
                              (const char *const *)together, error);
 }
@@ -228,30 +229,30 @@ static gboolean is_new(const Item *item, const GuestSpec *old)
     if (item->disk)
         return !item->disk->source;
     const GuestDeviceSpec *before = guest_spec_device(old, item->name);
-    return !item->device->located &&
-           !(before && is(before->kind, item->kind) && is(before->source, item->source) &&
-             g_strcmp0(before->mapping, item->mapping) == 0);
+    return !item->device->located && !(before && str_equal(before->kind, item->kind) &&
+                                       str_equal(before->source, item->source) &&
+                                       g_strcmp0(before->mapping, item->mapping) == 0);
 }
 
 /* Rejects a storage's volume: it belongs to one guest, whose snapshots and deletion rely on
  * that. */
-static gboolean check_place(const GuestSettings *settings, const GuestSpec *spec,
-                            const Item *item, GError **error)
+static gboolean check_item_source(const GuestSettings *settings, const GuestSpec *spec,
+                                  const Item *item, GError **error)
 {
     g_autofree char *volume = NULL;
-    const char *storage = is(item->kind, "disk") && settings->storages
+    const char *storage = str_equal(item->kind, "disk") && settings->storages
                               ? storage_name_at(settings->storages, item->source, &volume)
                               : NULL;
     const void *self = item->disk ? (void *)item->disk : (void *)item->device;
     const char *twin = find_collision(spec, item->kind, item->source, self);
     const GuestDeviceSpec *other = guest_spec_device(spec, twin);
-    if (storage || (is(item->kind, "directory") && lxc_mounts_is_volume(item->source)))
+    if (storage || (str_equal(item->kind, "directory") && lxc_mounts_is_volume(item->source)))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "source",
                                "%s is a volume of a storage: use 'gantry guest disk-attach'",
                                item->source);
     /* One VM may have two devices of the same IOMMU group. */
-    if (twin && (!other || !is(item->kind, "pci") || strstr(other->source, item->source) ||
-                 strstr(item->source, other->source)))
+    if (twin && (!other || !str_equal(item->kind, "pci") ||
+                 strstr(other->source, item->source) || strstr(item->source, other->source)))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "source", "%s has %s already, as %s",
                                spec->name, item->source, twin);
     return TRUE;
@@ -284,9 +285,9 @@ static void choose_target(const Item *item)
     GuestDeviceSpec *device = item->device;
     if (!device || device->target)
         return;
-    if (is(item->kind, "device"))
+    if (str_equal(item->kind, "device"))
         device->target = item->source;
-    else if (is(item->kind, "directory"))
+    else if (str_equal(item->kind, "directory"))
         device->target = item->mapping ? item->mapping : item->name;
 }
 
@@ -308,7 +309,7 @@ gboolean guest_passthrough_provide(const GuestSettings *settings, GuestSpec *spe
     }
     EACH_ITEM(item, added)
     {
-        if (!check_place(settings, spec, item, error) ||
+        if (!check_item_source(settings, spec, item, error) ||
             !check_free(settings, spec, item, error))
             return FALSE;
         warn_of_owner(spec, item, job);
@@ -351,21 +352,21 @@ static void add_missing_resources(const GuestSpec *spec, const char *pages, GPtr
 
 /* Returns whether Gantry manages the item. Devices added by other tools are left to libvirt and
  * LXC, since users pass through the node's only GPU with their own hooks. */
-static gboolean is_ours(const Item *item)
+static gboolean is_managed(const Item *item)
 {
     return item->source &&
-           (item->mapping || item->id || (is(item->kind, "disk") && !item->readonly));
+           (item->mapping || item->id || (str_equal(item->kind, "disk") && !item->readonly));
 }
 
-static gboolean follow_item(const GuestSettings *settings, GuestSpec *spec, Item *item,
-                            gboolean *changed, GError **error)
+static gboolean update_item_source(const GuestSettings *settings, GuestSpec *spec, Item *item,
+                                   gboolean *changed, GError **error)
 {
     g_auto(HostDevice) found = {0};
     if (!find_item(settings, item, TRUE, &found, error) ||
         (!item->mapping && !check_id(&found, item->id, error)))
         return FALSE;
     /* A device file's major and minor numbers may change with each boot. */
-    if ((item->mapping && !is(found.source, item->source)) ||
+    if ((item->mapping && !str_equal(found.source, item->source)) ||
         (item->device && g_strcmp0(found.id, item->id) != 0)) {
         put_source(spec, item, &found);
         *changed = TRUE;
@@ -379,7 +380,7 @@ static gboolean check_start(const GuestSettings *settings, const GuestSpec *spec
     g_autoptr(GArray) items = list_items(spec);
     g_autoptr(GPtrArray) lacks = g_ptr_array_new_with_free_func(g_free);
     EACH_ITEM(item, items)
-    if (is_ours(item) && !check_free(settings, spec, item, error))
+    if (is_managed(item) && !check_free(settings, spec, item, error))
         return FALSE;
     add_missing_resources(spec, "free", lacks);
     return lacks->len == 0 ||
@@ -396,8 +397,9 @@ gboolean guest_passthrough_follow(const GuestSettings *settings, const char *nat
     EACH_ITEM(item, items)
     {
         gboolean needed = starts && !item->optional;
-        if (is_ours(item) &&
-            !follow_item(settings, spec, item, &changed, needed ? error : NULL) && needed)
+        if (is_managed(item) &&
+            !update_item_source(settings, spec, item, &changed, needed ? error : NULL) &&
+            needed)
             return FALSE;
     }
     if (starts)
@@ -419,7 +421,7 @@ void guest_passthrough_arrive(const GuestDriver *driver, const GuestSettings *se
 
 /* ---- other nodes ---- */
 
-static gboolean is_here(const GuestSettings *settings, const Item *item)
+static gboolean is_available(const GuestSettings *settings, const Item *item)
 {
     g_auto(HostDevice) found = {0};
     const char *source =
@@ -437,12 +439,12 @@ void guest_passthrough_lacks(const GuestSettings *settings, const GuestSpec *spe
     g_autoptr(GArray) items = list_items(spec);
     EACH_ITEM(item, items)
     {
-        const char *noun = is(item->kind, "pci")   ? "the PCI device "
-                           : is(item->kind, "usb") ? "the USB device "
-                                                   : "";
+        const char *noun = str_equal(item->kind, "pci")   ? "the PCI device "
+                           : str_equal(item->kind, "usb") ? "the USB device "
+                                                          : "";
         if (item->optional || !item->source || (!*noun && *item->source != '/'))
             continue;
-        if (!is_here(settings, item))
+        if (!is_available(settings, item))
             g_ptr_array_add(lacks, item->mapping
                                        ? g_strconcat("the mapping ", item->mapping, NULL)
                                        : g_strconcat(noun, item->source, NULL));
@@ -455,10 +457,10 @@ void guest_passthrough_offer(const GuestSpec *spec, gboolean live, MigrationVerd
     g_autoptr(GArray) items = list_items(spec);
     EACH_ITEM(item, items)
     {
-        const char *what = is(item->kind, "directory")
+        const char *what = str_equal(item->kind, "directory")
                                ? "it shares a directory of this node"
                                : "a device of this node is passed through to it";
-        if (!item->mapping && !is(item->kind, "directory"))
+        if (!item->mapping && !str_equal(item->kind, "directory"))
             migration_verdict_add(
                 verdict, "remove it, or pass it through a mapping that both nodes have",
                 "%s (%s)", what, item->name);
@@ -483,10 +485,10 @@ void guest_passthrough_accept(const GuestSettings *settings, const MigrationOffe
 
 /* ---- snapshots, clones and backups ---- */
 
-gboolean guest_passthrough_lets_save(const GuestSpec *running, GError **error)
+gboolean guest_passthrough_check_save(const GuestSpec *running, GError **error)
 {
     for (const GuestDeviceSpec *one = running->devices; one; one = one->next)
-        if (is(one->kind, "pci") || is(one->kind, "directory"))
+        if (str_equal(one->kind, "pci") || str_equal(one->kind, "directory"))
             return wire_fail(error, WIRE_ERROR_STATE,
                              "the memory of vm %s can't be saved while it has the node's %s "
                              "(%s): leave out the memory, or remove the device",
@@ -499,7 +501,8 @@ void guest_passthrough_warn(const GuestSpec *spec, gboolean only_data, const cha
 {
     g_autoptr(GArray) items = list_items(spec);
     EACH_ITEM(item, items)
-    if (item->source && (!only_data || is(item->kind, "disk") || is(item->kind, "directory")))
+    if (item->source &&
+        (!only_data || str_equal(item->kind, "disk") || str_equal(item->kind, "directory")))
         job_warn(job, "%s is the node's %s: %s", item->name, item->source, consequence);
 }
 

@@ -52,7 +52,7 @@ void guest_passthrough_accept(const GuestSettings *settings, const MigrationOffe
                               MigrationVerdict *verdict);
 
 /* WIRE_ERROR_STATE when the running VM has a device whose state QEMU cannot save. */
-gboolean guest_passthrough_lets_save(const GuestSpec *running, GError **error);
+gboolean guest_passthrough_check_save(const GuestSpec *running, GError **error);
 /* Warns about each host resource: "sdb is the node's /dev/sdx: " plus the consequence. With
  * only_data, only about disks and directories. */
 void guest_passthrough_warn(const GuestSpec *spec, gboolean only_data, const char *consequence,

@@ -23,7 +23,7 @@ struct KeeperClient {
     gboolean is_waiting;
 };
 
-static int dial(int flags)
+static int connect_to_keeper(int flags)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX, .sun_path = KEEPER_SOCKET};
     int made = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | flags, 0);
@@ -66,7 +66,7 @@ gboolean keeper_client_ask(KeeperClient *client, json_t *question)
     if (client->is_waiting)
         return FALSE;
     if (client->socket < 0) {
-        client->socket = dial(SOCK_NONBLOCK);
+        client->socket = connect_to_keeper(SOCK_NONBLOCK);
         if (client->socket >= 0)
             client->source =
                 g_unix_fd_add(client->socket, G_IO_IN | G_IO_HUP, on_answer, client);
@@ -99,11 +99,11 @@ void keeper_client_free(KeeperClient *client)
 
 /* Sends one blocking request. Returns NULL if there is no reply; *runs tells whether a keeper
  * is running. */
-static json_t *ask_once(const char *native, gboolean *runs)
+static json_t *request_blocking(const char *native, gboolean *runs)
 {
     const struct timeval patience = {PATIENCE, 0};
     char packet[4096];
-    int keeper = dial(0);
+    int keeper = connect_to_keeper(0);
     *runs = keeper >= 0;
     if (keeper < 0)
         return NULL;
@@ -117,10 +117,10 @@ static json_t *ask_once(const char *native, gboolean *runs)
     return size > 0 ? json_loadb(packet, (size_t)size, 0, NULL) : NULL;
 }
 
-gboolean keeper_lets_start(const char *native, GError **error)
+gboolean keeper_allows_start(const char *native, GError **error)
 {
     gboolean runs;
-    g_autoptr(json_t) answer = ask_once(native, &runs);
+    g_autoptr(json_t) answer = request_blocking(native, &runs);
     gboolean known = wire_get_boolean(answer, "known", FALSE);
     /* The keeper does not know non-HA guests. A new keeper knows none until the agent tells
      * it. */

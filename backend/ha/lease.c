@@ -43,7 +43,7 @@ gboolean lease_is_held(const Lease *lease, gint64 now)
 
 /* Runs first for every event. If the lease expired while the keeper was not scheduled, the
  * event must not renew it. */
-static void notice_end(Lease *lease, gint64 now)
+static void check_expiry(Lease *lease, gint64 now)
 {
     if (lease->phase == LEASE_HELD && now >= lease_end(lease))
         lease->phase = LEASE_ENDING;
@@ -107,7 +107,7 @@ LeaseStanding lease_standing(const Lease *lease, gint64 now)
                            .time = MAX(lease->time, lease->times.wanted)};
 }
 
-static void need(Lease *lease, gboolean needed)
+static void set_lease_needed(Lease *lease, gboolean needed)
 {
     if (needed && lease->phase == LEASE_REST)
         lease->phase = LEASE_SEEK;
@@ -122,7 +122,7 @@ static gboolean wants_lease(const Lease *lease)
 
 /* Returns a lease time that all voters allow, not only a majority. Otherwise losing one voter
  * would end the lease. */
-static gint64 time_to_ask(const Lease *lease, gint64 now)
+static gint64 lease_time_to_request(const Lease *lease, gint64 now)
 {
     gint64 time = lease->times.wanted;
     if (lease->is_pinned)
@@ -135,9 +135,9 @@ static gint64 time_to_ask(const Lease *lease, gint64 now)
 
 /* Updates the requested lease time. A reply does not name the time it renews, so replies to
  * earlier requests no longer count. */
-static void adapt(Lease *lease, gint64 now)
+static void update_requested_time(Lease *lease, gint64 now)
 {
-    gint64 time = wants_lease(lease) ? time_to_ask(lease, now) : 0;
+    gint64 time = wants_lease(lease) ? lease_time_to_request(lease, now) : 0;
     if (time == lease->asking)
         return;
     lease->asking = time;
@@ -170,7 +170,7 @@ static guint32 nodes_out(const Lease *lease, gint64 now)
     return out;
 }
 
-static void answer(Lease *lease, const LeaseEvent *event, LeaseActs *acts)
+static void answer_request(Lease *lease, const LeaseEvent *event, LeaseActs *acts)
 {
     const LeaseMessage *question = event->message;
     gint64 margin = ha_has_fault(HA_FAULT_IMPATIENT) ? -LEASE_KILLING : LEASE_AFTER;
@@ -201,7 +201,7 @@ gint64 lease_out_at(const Lease *lease, guint node)
 
 /* Updates the node's out_at. If a majority reports within LEASE_SPREAD that the node cannot
  * hold a lease granted by them, it held none when the oldest of these requests was sent. */
-static void prove(Lease *lease, guint node, gint64 now)
+static void update_out_time(Lease *lease, guint node, gint64 now)
 {
     gint64 asked[LEASE_NODES_MAX] = {0};
     gint64 last = 0;
@@ -220,14 +220,14 @@ static void prove(Lease *lease, guint node, gint64 now)
         lease->nodes[node].out_at = oldest;
 }
 
-static void prove_all(Lease *lease, gint64 now)
+static void update_out_times(Lease *lease, gint64 now)
 {
     for (guint node = 0; node < lease->voters.count; node++)
         if (lease->sought & 1U << node)
-            prove(lease, node, now);
+            update_out_time(lease, node, now);
 }
 
-static void hear_answer(Lease *lease, const LeaseEvent *event, LeaseActs *acts)
+static void handle_reply(Lease *lease, const LeaseEvent *event, LeaseActs *acts)
 {
     const LeaseMessage *message = event->message;
     if (message->run != lease->run || message->at > event->now ||
@@ -251,18 +251,18 @@ static void hear_answer(Lease *lease, const LeaseEvent *event, LeaseActs *acts)
         if (wants_lease(lease))
             renew(lease, event->now, acts);
     }
-    prove_all(lease, event->now);
+    update_out_times(lease, event->now);
 }
 
-static void hear(Lease *lease, const LeaseEvent *event, LeaseActs *acts)
+static void handle_message(Lease *lease, const LeaseEvent *event, LeaseActs *acts)
 {
     if (event->from >= lease->voters.count || event->from == lease->voters.own ||
         event->message->version != lease->voters.version)
         return;
     if (event->message->is_answer)
-        hear_answer(lease, event, acts);
+        handle_reply(lease, event, acts);
     else
-        answer(lease, event, acts);
+        answer_request(lease, event, acts);
 }
 
 /* ---- requests ---- */
@@ -277,7 +277,7 @@ static gboolean is_waiting(const Lease *lease)
 }
 
 /* Returns TRUE if a watched node is about to be out, so replies must arrive close together. */
-static gboolean is_close(const Lease *lease)
+static gboolean is_expiry_near(const Lease *lease)
 {
     for (guint node = 0; node < lease->voters.count; node++)
         if (lease->sought & 1U << node &&
@@ -288,7 +288,7 @@ static gboolean is_close(const Lease *lease)
 }
 
 /* Returns the earliest time at which this voter may report a watched node as out. */
-static gint64 first_out(const Lease *lease)
+static gint64 earliest_out_time(const Lease *lease)
 {
     gint64 first = G_MAXINT64;
     for (guint node = 0; node < lease->voters.count; node++)
@@ -300,13 +300,14 @@ static gint64 first_out(const Lease *lease)
 /* Returns when the next request is due. A node that needs no lease sends none while all watched
  * nodes renew theirs here. A node of a pair does: it must notice when its peer goes silent and
  * when it returns. */
-static gint64 next_question(const Lease *lease)
+static gint64 next_request_time(const Lease *lease)
 {
-    gboolean hurries = lease->phase == LEASE_SEEK || is_waiting(lease) || is_close(lease) ||
+    gboolean hurries = lease->phase == LEASE_SEEK || is_waiting(lease) ||
+                       is_expiry_near(lease) ||
                        (lease->asking && lease->asked <= lease->changed);
     gint64 next = lease->asked + (hurries ? LEASE_HURRY : LEASE_EVERY);
     gboolean watches = lease->voters.is_pair && (lease->sought || lease->is_sole);
-    gint64 out = wants_lease(lease) || watches ? 0 : first_out(lease);
+    gint64 out = wants_lease(lease) || watches ? 0 : earliest_out_time(lease);
     return out == G_MAXINT64 ? out : MAX(next, out - LEASE_EVERY);
 }
 
@@ -314,10 +315,10 @@ gboolean lease_is_calm(const Lease *lease, gint64 now)
 {
     return lease->phase != LEASE_SEEK && lease->phase != LEASE_ENDING &&
            (lease->is_sole || !lease_standing(lease, now).is_unanswered) &&
-           first_out(lease) > now + LEASE_CALM;
+           earliest_out_time(lease) > now + LEASE_CALM;
 }
 
-static void ask(Lease *lease, gint64 now, LeaseActs *acts)
+static void send_request(Lease *lease, gint64 now, LeaseActs *acts)
 {
     lease->asked = now;
     acts->ask = TRUE;
@@ -328,12 +329,12 @@ static void ask(Lease *lease, gint64 now, LeaseActs *acts)
     if (wants_lease(lease) && is_alone(lease, now) && extend(lease, now, now, acts))
         lease->is_backed = FALSE;
     if (lease->is_sole)
-        prove_all(lease, now);
+        update_out_times(lease, now);
 }
 
 gint64 lease_next(const Lease *lease)
 {
-    gint64 next = next_question(lease);
+    gint64 next = next_request_time(lease);
     if (lease->phase == LEASE_HELD)
         next = MIN(next, lease_end(lease));
     if (lease->phase == LEASE_ENDING)
@@ -346,15 +347,15 @@ gint64 lease_next(const Lease *lease)
 void lease_step(Lease *lease, const LeaseEvent *event, LeaseActs *acts)
 {
     memset(acts, 0, sizeof *acts);
-    notice_end(lease, event->now);
+    check_expiry(lease, event->now);
     switch (event->kind) {
     case LEASE_TICK:
         break;
     case LEASE_HEARD:
-        hear(lease, event, acts);
+        handle_message(lease, event, acts);
         break;
     case LEASE_NEED:
-        need(lease, event->need);
+        set_lease_needed(lease, event->need);
         break;
     case LEASE_ENDED:
         if (lease->phase == LEASE_ENDING)
@@ -370,11 +371,11 @@ void lease_step(Lease *lease, const LeaseEvent *event, LeaseActs *acts)
         lease->hold = event->until;
         break;
     }
-    adapt(lease, event->now);
+    update_requested_time(lease, event->now);
     if (lease->voters.count == 1 && wants_lease(lease))
         renew(lease, event->now, acts);
-    if (event->now >= next_question(lease))
-        ask(lease, event->now, acts);
+    if (event->now >= next_request_time(lease))
+        send_request(lease, event->now, acts);
     if (lease->phase == LEASE_ENDING && event->now >= lease->ending + LEASE_HURRY) {
         lease->ending = event->now;
         acts->end = TRUE;

@@ -4,14 +4,14 @@
 
 enum { QUESTION = 1, ANSWER = 2, SHORTEST = 38 };
 
-static guint8 *put(guint8 *at, guint64 value)
+static guint8 *put_be64(guint8 *at, guint64 value)
 {
     value = GUINT64_TO_BE(value);
     memcpy(at, &value, sizeof value);
     return at + sizeof value;
 }
 
-static guint64 take(const guint8 **at)
+static guint64 get_be64(const guint8 **at)
 {
     guint64 value;
     memcpy(&value, *at, sizeof value);
@@ -24,10 +24,10 @@ void ha_message_write(const LeaseMessage *message, guint8 bytes[HA_MESSAGE_SIZE]
     guint32 out = GUINT32_TO_BE(message->out);
     bytes[0] = message->is_answer ? ANSWER : QUESTION;
     bytes[1] = message->renewed ? 1 : 0;
-    guint8 *at = put(bytes + 2, message->version);
-    at = put(at, message->run);
-    at = put(at, (guint64)message->at);
-    at = put(at, (guint64)message->time);
+    guint8 *at = put_be64(bytes + 2, message->version);
+    at = put_be64(at, message->run);
+    at = put_be64(at, (guint64)message->at);
+    at = put_be64(at, (guint64)message->time);
     memcpy(at, &out, sizeof out);
     bytes[SHORTEST] = message->is_settled ? 1 : 0;
 }
@@ -38,10 +38,10 @@ gboolean ha_message_read(const guint8 *bytes, gsize size, LeaseMessage *message)
         return FALSE;
     const guint8 *at = bytes + 2;
     guint32 out;
-    message->version = take(&at);
-    message->run = take(&at);
-    message->at = (gint64)take(&at);
-    message->time = (gint64)take(&at);
+    message->version = get_be64(&at);
+    message->run = get_be64(&at);
+    message->at = (gint64)get_be64(&at);
+    message->time = (gint64)get_be64(&at);
     memcpy(&out, at, sizeof out);
     message->out = GUINT32_FROM_BE(out);
     message->is_answer = bytes[0] == ANSWER;

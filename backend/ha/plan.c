@@ -53,7 +53,7 @@ static gboolean place(Plan *plan, const HaGuest *guest, HaAct *act)
 /* Plans for a migrating guest whose source or target is this node. While the migration task
  * runs, only the task knows where the guest is, unless the other node is out: then the guest
  * can only be here. */
-static gboolean plan_end_of_move(const HaView *view, const HaGuest *guest, HaAct *act)
+static gboolean plan_migrating_guest(const HaView *view, const HaGuest *guest, HaAct *act)
 {
     guint own = view->own, other = own == guest->to ? guest->node : guest->to;
     if (!view->leased)
@@ -103,7 +103,7 @@ static gboolean plan_guest(Plan *plan, const HaGuest *guest, HaAct *act)
     if (guest->busy)
         return FALSE;
     if (guest->to != LEASE_NODES_MAX && (guest->node == view->own || guest->to == view->own))
-        return plan_end_of_move(view, guest, act);
+        return plan_migrating_guest(view, guest, act);
     if (guest->node == view->own)
         return plan_own(plan, guest, act);
     return view->manages && !view->frozen && is_lost(view, guest) && place(plan, guest, act);

@@ -75,7 +75,7 @@ static char *write_domain(const GuestSpec *spec)
     return g_string_free(g_string_append(xml, "</devices></domain>"), FALSE);
 }
 
-static void pass_on(const char *line, gssize length, const Job *job)
+static void log_v2v_line(const char *line, gssize length, const Job *job)
 {
     static const char warning[] = PROGRAM ": warning: ";
     g_autofree char *clean = wire_text_clean(line, length, FALSE);
@@ -87,7 +87,7 @@ static void pass_on(const char *line, gssize length, const Job *job)
 
 /* Reads virt-v2v's output until EOF. It runs for minutes, so each line is logged as it
  * arrives. */
-static gboolean follow(int output, GString *said, const Job *job, GError **error)
+static gboolean read_v2v_output(int output, GString *said, const Job *job, GError **error)
 {
     char piece[4096];
     size_t told = 0;
@@ -97,14 +97,14 @@ static gboolean follow(int output, GString *said, const Job *job, GError **error
             continue;
         const ssize_t got = read(output, piece, sizeof piece);
         if (got <= 0) {
-            pass_on(said->str + told, -1, job);
+            log_v2v_line(said->str + told, -1, job);
             return TRUE;
         }
         if (said->len < SAID_MAX)
             g_string_append_len(said, piece, got);
         for (const char *end; (end = strchr(said->str + told, '\n'));
              told = (size_t)(end + 1 - said->str))
-            pass_on(said->str + told, end - (said->str + told), job);
+            log_v2v_line(said->str + told, end - (said->str + told), job);
     }
     return FALSE;
 }
@@ -141,7 +141,7 @@ gboolean import_convert_run(const GuestSpec *spec, const Job *job, GError **erro
                          g_strerror(errno));
     gboolean good = start(&child, spec, ends[1], error);
     (void)close(ends[1]);
-    good = good && follow(ends[0], said, job, error);
+    good = good && read_v2v_output(ends[0], said, job, error);
     (void)close(ends[0]);
     if (!good)
         return FALSE;

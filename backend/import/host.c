@@ -46,8 +46,8 @@ gboolean host_write_zeros(DiskWriter *image, guint64 offset, guint64 length, GEr
 /* Requests a shutdown. *told: the host received the request, though *failure may say that the
  * guest ignores it. A client refuses until its user has approved this guest, and it may belong
  * to another import. */
-static gboolean tell_to_stop(const HostGuest *guest, const Job *job, gboolean *told,
-                             GError **failure)
+static gboolean request_shutdown(const HostGuest *guest, const Job *job, gboolean *told,
+                                 GError **failure)
 {
     g_clear_error(failure);
     job_progress(job, LIVE_PART, "shutting the source guest down");
@@ -78,7 +78,7 @@ static gboolean shut_down(const HostGuest *guest, GuestSource *source, const Job
     job_log(job, "shutting down %s; '%s' on the source host starts it again", source->name,
             guest->start);
     for (gboolean told = FALSE, running;;) {
-        if (!told && !tell_to_stop(guest, job, &told, &failure))
+        if (!told && !request_shutdown(guest, job, &told, &failure))
             return wire_pass(error, &failure);
         if (!guest->ops->is_running(source, &running, error))
             return FALSE;
@@ -116,8 +116,8 @@ static gboolean check_untouched(const HostGuest *guest, GuestSource *source,
 }
 
 /* Runs the final pass, with retries. Sets *mark before copying anything. */
-static gboolean copy_rest(const HostGuest *guest, GuestSource *source,
-                          const GuestSourceRead *read, GString **mark, GError **error)
+static gboolean copy_final_pass(const HostGuest *guest, GuestSource *source,
+                                const GuestSourceRead *read, GString **mark, GError **error)
 {
     for (int tries = LAST_TRIES;;) {
         g_autoptr(GError) failure = NULL;
@@ -150,7 +150,7 @@ static gboolean copy_running(const HostGuest *guest, GuestSource *source,
         return FALSE;
     *stage = STAGE_SHUT_DOWN;
     const gint64 off = g_get_monotonic_time();
-    if (!ops->check(source, error) || !copy_rest(guest, source, read, &mark, error) ||
+    if (!ops->check(source, error) || !copy_final_pass(guest, source, read, &mark, error) ||
         !check_untouched(guest, source, mark, stage, error))
         return FALSE;
     job_log(read->job, "the rest was copied within %.0f s of the shutdown",

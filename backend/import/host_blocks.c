@@ -53,13 +53,13 @@ static gboolean fail_garbled(const Pass *pass, GError **error)
                      import_relay_name(pass->guest->relay), pass->blocks->key);
 }
 
-static gboolean take(const Pass *pass, void *data, size_t length, GError **error)
+static gboolean read_exact(const Pass *pass, void *data, size_t length, GError **error)
 {
     const gssize got = import_relay_read(pass->guest->relay, data, length, error);
     return got >= 0 && ((size_t)got == length || fail_garbled(pass, error));
 }
 
-static gboolean begin(const Pass *pass, HostPass which, GError **error)
+static gboolean begin_pass(const Pass *pass, HostPass which, GError **error)
 {
     const HostBlocks *blocks = pass->blocks;
     const HostGuest *guest = pass->guest;
@@ -79,14 +79,14 @@ static gboolean begin(const Pass *pass, HostPass which, GError **error)
     guint64 size;
     if (!import_relay_begin(guest->relay, words, error) ||
         !import_relay_send(guest->relay, blocks->sums->data, blocks->sums->len, error) ||
-        !take(pass, &size, sizeof size, error))
+        !read_exact(pass, &size, sizeof size, error))
         return FALSE;
     return GUINT64_FROM_BE(size) == blocks->size ||
            wire_fail(error, WIRE_ERROR_CONFLICT,
                      "its disk %s has been resized during the import", blocks->key);
 }
 
-static gboolean take_block(Pass *pass, guint32 index, gboolean has_data, GError **error)
+static gboolean receive_block(Pass *pass, guint32 index, gboolean has_data, GError **error)
 {
     const HostBlocks *blocks = pass->blocks;
     const HostBlocksTarget *target = pass->target;
@@ -94,7 +94,7 @@ static gboolean take_block(Pass *pass, guint32 index, gboolean has_data, GError 
     const size_t length = MIN(blocks->block, blocks->size - offset);
     if (!has_data)
         memset(pass->data, 0, SUM + length);
-    else if (!take(pass, pass->data, SUM + length, error))
+    else if (!read_exact(pass, pass->data, SUM + length, error))
         return FALSE;
     if (target->image &&
         !disk_writer_write(target->image, offset, pass->data + SUM, length, error))
@@ -109,13 +109,13 @@ static gboolean take_block(Pass *pass, guint32 index, gboolean has_data, GError 
     return TRUE;
 }
 
-static gboolean take_records(Pass *pass, HostPass which, GError **error)
+static gboolean receive_records(Pass *pass, HostPass which, GError **error)
 {
     const HostBlocks *blocks = pass->blocks;
     const HostBlocksTarget *target = pass->target;
     g_autofree char *doing = g_strdup_printf(
         which == HOST_LAST ? "copying the changes to %s" : "copying %s", blocks->key);
-    for (guint8 record[5]; take(pass, record, sizeof record, error);) {
+    for (guint8 record[5]; read_exact(pass, record, sizeof record, error);) {
         guint32 index;
         memcpy(&index, record + 1, sizeof index);
         index = GUINT32_FROM_BE(index);
@@ -124,7 +124,7 @@ static gboolean take_records(Pass *pass, HostPass which, GError **error)
             return import_relay_read(pass->guest->relay, record, 1, error) >= 0;
         if (!*record || !strchr("DZS", *record) || index < pass->next || index >= blocks->count)
             return fail_garbled(pass, error);
-        if (*record != 'S' && !take_block(pass, index, *record == 'D', error))
+        if (*record != 'S' && !receive_block(pass, index, *record == 'D', error))
             return FALSE;
         pass->next = index + 1;
         job_progress(target->job,
@@ -139,8 +139,8 @@ gboolean host_blocks_copy(HostBlocks *blocks, const HostGuest *guest, HostPass w
     g_autofree guint8 *data = g_malloc(SUM + blocks->block);
     g_autoptr(GError) failure = NULL;
     Pass pass = {blocks, guest, target, .data = data};
-    while (!begin(&pass, which, &failure) || !take_records(&pass, which, &failure))
-        if (!import_relay_again(guest->relay, &failure))
+    while (!begin_pass(&pass, which, &failure) || !receive_records(&pass, which, &failure))
+        if (!import_relay_should_retry(guest->relay, &failure))
             return wire_pass(error, &failure);
     job_log(target->job, "%s: %" G_GUINT64_FORMAT " KiB %s", blocks->key, pass.sent >> 10,
             which == HOST_LAST ? "have changed" : "are copied");

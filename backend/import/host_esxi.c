@@ -81,7 +81,7 @@ static Row *read_row(const GMatchInfo *match)
 /* Skipping invalid VM '3'
  * Vmid  Name  File  Guest OS  Version  Annotation, whose further lines are no rows:
  * 12    web   [datastore1] web/web.vmx   debian12_64Guest   vmx-19   the shop */
-static GPtrArray *ask_rows(ImportRelay *relay, GError **error)
+static GPtrArray *query_vm_list(ImportRelay *relay, GError **error)
 {
     g_autoptr(GString) answer =
         import_relay_ask(relay, (const char *const[]){"esxi", "guests", NULL}, error);
@@ -109,8 +109,8 @@ static GPtrArray *ask_rows(ImportRelay *relay, GError **error)
 }
 
 /* *problem: static text that says why the VM cannot be imported in this state. */
-static gboolean ask_state(ImportRelay *relay, const char *id, gboolean *running,
-                          const char **problem, GError **error)
+static gboolean query_power_state(ImportRelay *relay, const char *id, gboolean *running,
+                                  const char **problem, GError **error)
 {
     g_autoptr(GString) state =
         import_relay_ask(relay, (const char *const[]){"esxi", "state", id, NULL}, error);
@@ -148,12 +148,13 @@ static void describe_entry(ImportEntry *entry, ImportRelay *relay, const Row *ro
 
 static gboolean list(const ImportFrom *from, GPtrArray *entries, const Job *job, GError **error)
 {
-    g_autoptr(GPtrArray) rows = ask_rows(from->relay, error);
+    g_autoptr(GPtrArray) rows = query_vm_list(from->relay, error);
     PTR_EACH (const Row, row, rows) {
         const char *problem = row->problem;
         g_autoptr(GError) failure = NULL;
         ImportEntry *entry = import_entry_add(entries, row->id, row->name, GUEST_KIND_VM);
-        if (row->vmx && !ask_state(from->relay, row->id, &entry->running, &problem, &failure) &&
+        if (row->vmx &&
+            !query_power_state(from->relay, row->id, &entry->running, &problem, &failure) &&
             wire_error_code(failure) != WIRE_ERROR_FAILED)
             return wire_pass(error, &failure);
         entry->problem = g_strdup(failure ? failure->message : problem);
@@ -316,7 +317,7 @@ static gboolean is_running(GuestSource *source, gboolean *running, GError **erro
 {
     const HostGuest *guest = &esxi_of(source)->guest;
     const char *problem = NULL;
-    return ask_state(guest->relay, guest->id, running, &problem, error) &&
+    return query_power_state(guest->relay, guest->id, running, &problem, error) &&
            (!problem || wire_fail(error, WIRE_ERROR_STATE, "%s", problem));
 }
 
@@ -442,7 +443,7 @@ static GuestSource *open_row(ImportRelay *relay, const Row *row, const Job *job,
     source->ops = &esxi->ops;
     g_free(source->name);
     source->name = g_strdup_printf("VM %s on %s", row->id, import_relay_name(relay));
-    if (!ask_state(relay, row->id, &source->running, &problem, error) ||
+    if (!query_power_state(relay, row->id, &source->running, &problem, error) ||
         !find_vlans(source, error))
         return NULL;
     if (failure && source->running && wire_error_code(failure) == WIRE_ERROR_FAILED)
@@ -461,7 +462,7 @@ static GuestSource *open_row(ImportRelay *relay, const Row *row, const Job *job,
 static GuestSource *open_guest(const ImportFrom *from, const char *id, const Job *job,
                                GError **error)
 {
-    g_autoptr(GPtrArray) rows = ask_rows(from->relay, error);
+    g_autoptr(GPtrArray) rows = query_vm_list(from->relay, error);
     const Row *row = rows ? find_row(rows, id) : NULL;
     if (rows && !row)
         return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "%s has no VM %s",

@@ -26,8 +26,8 @@ typedef struct {
 
 /* ---- the host's replies ---- */
 
-static GHashTable *ask_pairs(ImportRelay *relay, const char *operation, const char *id,
-                             GError **error)
+static GHashTable *query_facts(ImportRelay *relay, const char *operation, const char *id,
+                               GError **error)
 {
     g_autoptr(GString) answer =
         import_relay_ask(relay, (const char *const[]){"proxmox", operation, id, NULL}, error);
@@ -116,7 +116,7 @@ static void add_entry(GPtrArray *entries, GHashTable *facts, GuestKind kind, con
 static gboolean list(const ImportFrom *from, GPtrArray *entries, const Job *job, GError **error)
 {
     static const GuestKind kinds[] = {GUEST_KIND_VM, GUEST_KIND_CT};
-    g_autoptr(GHashTable) facts = ask_pairs(from->relay, "guests", NULL, error);
+    g_autoptr(GHashTable) facts = query_facts(from->relay, "guests", NULL, error);
     if (!facts)
         return FALSE;
     g_autofree const char **keys = (const char **)g_hash_table_get_keys_as_array(facts, NULL);
@@ -165,7 +165,7 @@ static gboolean check(GuestSource *base, GError **error)
 {
     Source *source = (Source *)base;
     g_autoptr(GHashTable) now =
-        ask_pairs(source->guest.relay, "config", source->guest.id, error);
+        query_facts(source->guest.relay, "config", source->guest.id, error);
     if (!now)
         return FALSE;
     if (!has_volumes_of(now, source->facts) || !has_volumes_of(source->facts, now))
@@ -289,7 +289,7 @@ static gboolean has_volume(Source *source, const char *key)
     return volume != NULL;
 }
 
-static gboolean fill(Source *source, GuestKind kind, const char *config, GError **error)
+static gboolean fill_source(Source *source, GuestKind kind, const char *config, GError **error)
 {
     GuestSource *base = &source->base;
     g_autofree char *group = g_strconcat(guest_kind_name(kind), "/", source->guest.id, NULL);
@@ -323,7 +323,7 @@ static gboolean fill(Source *source, GuestKind kind, const char *config, GError 
 /* ---- what is not imported ---- */
 
 /* Proxmox applies a VM's pending changes when it stops, and a container's when it starts. */
-static void tell_of_volumes(Source *source)
+static void report_volumes(Source *source)
 {
     GuestSource *base = &source->base;
     g_autofree const char **keys =
@@ -342,7 +342,7 @@ static void tell_of_volumes(Source *source)
     }
 }
 
-static void tell_of_rest(Source *source)
+static void report_other_settings(Source *source)
 {
     GuestSource *base = &source->base;
     const char *host = import_relay_name(source->guest.relay),
@@ -361,7 +361,7 @@ static void tell_of_rest(Source *source)
                             host, guest_kind_name(base->spec->kind), source->guest.id);
 }
 
-static void take_firewall(Source *source)
+static void import_firewall(Source *source)
 {
     GuestSource *base = &source->base;
     const char *rules = g_hash_table_lookup(source->facts, "firewall"),
@@ -388,7 +388,7 @@ static GuestSource *open_guest(const ImportFrom *from, const char *id, const Job
     if (!is_number(id))
         return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "%s has no guest %s",
                               import_relay_name(from->relay), id ? id : "");
-    GHashTable *facts = ask_pairs(from->relay, "guest", id, error);
+    GHashTable *facts = query_facts(from->relay, "guest", id, error);
     if (!facts)
         return NULL;
     const GuestKind kind = g_hash_table_contains(facts, "ct") ? GUEST_KIND_CT : GUEST_KIND_VM;
@@ -405,15 +405,15 @@ static GuestSource *open_guest(const ImportFrom *from, const char *id, const Job
     source->blocks = g_hash_table_new_full(NULL, NULL, NULL, (GDestroyNotify)host_blocks_free);
     if (!config)
         return wire_fail_null(error, WIRE_ERROR_PARSE, "%s has no configuration", name);
-    if (!fill(source, kind, config, error))
+    if (!fill_source(source, kind, config, error))
         return NULL;
     base->running = g_hash_table_contains(facts, "running");
     char *problem = find_problem(kind, id, config, base->running && fact(facts, "ha", id));
     if (problem)
         g_ptr_array_add(base->refusals, problem);
-    tell_of_volumes(source);
-    tell_of_rest(source);
-    take_firewall(source);
+    report_volumes(source);
+    report_other_settings(source);
+    import_firewall(source);
     return g_steal_pointer(&base);
 }
 

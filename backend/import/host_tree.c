@@ -26,13 +26,13 @@ typedef struct {
     guint64 sent;
 } Progress;
 
-static GStrv command(const char *key, HostPass pass, const char *directory,
-                     const ArchiveIds *ids)
+static GStrv build_rsync_argv(const char *key, HostPass pass, const char *directory,
+                              const ArchiveIds *ids)
 {
     static const char *const mounts[] = {"--proc",    "/proc",     "--dev-bind",
                                          "/dev/null", "/dev/null", NULL};
     g_autoptr(GStrvBuilder) argv = g_strv_builder_new();
-    tar_cell(argv, &(TarVolume){"/", directory}, 1, ids, mounts);
+    tar_add_sandbox_argv(argv, &(TarVolume){"/", directory}, 1, ids, mounts);
     g_strv_builder_add_many(argv, "/usr/bin/sh", "-c", START, "sh", SHELL, "-aHAXS",
                             "--numeric-ids", "--delete", "--partial", "--blocking-io",
                             "--modify-window=-1", "--filter=-x security.selinux",
@@ -102,7 +102,7 @@ gboolean host_tree_copy(const HostGuest *guest, const char *key, HostPass pass,
                         const char *directory, const GuestSourceRead *read, double percent,
                         GError **error)
 {
-    g_auto(GStrv) argv = command(key, pass, directory, &read->ids);
+    g_auto(GStrv) argv = build_rsync_argv(key, pass, directory, &read->ids);
     g_autoptr(GError) failure = NULL;
     Progress progress = {key, pass, read->job, percent, 1};
     if (!storage_rsync_check(error))
@@ -112,7 +112,7 @@ gboolean host_tree_copy(const HostGuest *guest, const char *key, HostPass pass,
             progress.try++ < LIVE_TRIES) {
             job_log(read->job, "%s; trying again", failure->message);
             g_clear_error(&failure);
-        } else if (!import_relay_again(guest->relay, &failure)) {
+        } else if (!import_relay_should_retry(guest->relay, &failure)) {
             return wire_pass(error, &failure);
         }
     }

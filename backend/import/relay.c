@@ -130,7 +130,7 @@ gboolean import_relay_offer(const char *id, int stream, GError **error)
     return TRUE;
 }
 
-static gboolean take_offer(ImportRelay *relay)
+static gboolean connect_to_offer(ImportRelay *relay)
 {
     for (guint tried = 0; tried < OFFERS_MAX; tried++) {
         struct sockaddr_un address;
@@ -166,7 +166,7 @@ void import_relay_change_client(ImportRelay *relay)
     drop_stream(relay);
 }
 
-static gboolean fail_cut(GError **error)
+static gboolean fail_connection_lost(GError **error)
 {
     return wire_fail(error, WIRE_ERROR_UNREACHABLE,
                      "lost the connection to the gantry client that began this import");
@@ -175,15 +175,15 @@ static gboolean fail_cut(GError **error)
 static gboolean connect_stream(ImportRelay *relay, GError **error)
 {
     Waiter waiter = wait_seconds(relay->job, RELAY_PULSE, SLICE * G_TIME_SPAN_MILLISECOND);
-    while (relay->stream < 0 && !(relay->id && take_offer(relay)))
+    while (relay->stream < 0 && !(relay->id && connect_to_offer(relay)))
         if (!relay->id || !wait_next(&waiter))
-            return job_continue(relay->job, error) && fail_cut(error);
+            return job_continue(relay->job, error) && fail_connection_lost(error);
     return TRUE;
 }
 
 /* events: POLLIN to receive, POLLOUT to send. Does not modify the relay. */
-static gboolean move(const ImportRelay *relay, short events, guint8 *data, size_t length,
-                     GError **error)
+static gboolean transfer_bytes(const ImportRelay *relay, short events, guint8 *data,
+                               size_t length, GError **error)
 {
     for (int waited = 0; length > 0;) {
         ssize_t moved = events == POLLIN
@@ -194,7 +194,7 @@ static gboolean move(const ImportRelay *relay, short events, guint8 *data, size_
             length -= (size_t)moved;
             waited = 0;
         } else if (moved == 0 || errno != EAGAIN || waited >= RELAY_SILENCE * 1000) {
-            return fail_cut(error);
+            return fail_connection_lost(error);
         } else if (poll(&(struct pollfd){relay->stream, events, 0}, 1, SLICE) == 0) {
             waited += SLICE;
             if (!job_continue(relay->job, error))
@@ -209,14 +209,14 @@ static gboolean send_frame(ImportRelay *relay, RelayType type, const void *data,
 {
     g_autoptr(GByteArray) frame = g_byte_array_new();
     relay_frame_append(frame, type, data, length);
-    if (move(relay, POLLOUT, frame->data, frame->len, error))
+    if (transfer_bytes(relay, POLLOUT, frame->data, frame->len, error))
         return TRUE;
     drop_stream(relay);
     return FALSE;
 }
 
 /* Turns the text of a RELAY_END into a one-line error, if it reports a failure. */
-static gboolean judge_end(char *text, GError **error)
+static gboolean parse_end_frame(char *text, GError **error)
 {
     char *space = strchr(text, ' ');
     if (!space)
@@ -241,7 +241,8 @@ static gboolean next_frame(ImportRelay *relay, gboolean *broken, GError **error)
     RelayType type;
     size_t length;
     *broken = TRUE;
-    if (!job_continue(relay->job, error) || !move(relay, POLLIN, head, sizeof head, error))
+    if (!job_continue(relay->job, error) ||
+        !transfer_bytes(relay, POLLIN, head, sizeof head, error))
         return FALSE;
     if (!relay_head_read(head, &type, &length) || type == RELAY_ASK)
         return wire_fail(error, WIRE_ERROR_PARSE, "the client's answer is not understood");
@@ -252,13 +253,13 @@ static gboolean next_frame(ImportRelay *relay, gboolean *broken, GError **error)
         return TRUE;
     }
     g_autofree char *text = g_malloc0(length + 1);
-    if (!move(relay, POLLIN, (guint8 *)text, length, error))
+    if (!transfer_bytes(relay, POLLIN, (guint8 *)text, length, error))
         return FALSE;
     *broken = FALSE;
     relay->unended -= type == RELAY_END;
     if (type != RELAY_END || !present)
         return TRUE;
-    if (!judge_end(text, error))
+    if (!parse_end_frame(text, error))
         return FALSE;
     relay->cut_time = 0;
     return TRUE;
@@ -272,7 +273,7 @@ static gssize read_some(ImportRelay *relay, guint8 *data, size_t length, gboolea
         if (!next_frame(relay, broken, error))
             return -1;
     length = MIN(length, relay->left);
-    *broken = !move(relay, POLLIN, data, length, error);
+    *broken = !transfer_bytes(relay, POLLIN, data, length, error);
     relay->left -= length;
     return *broken ? -1 : (gssize)length;
 }
@@ -292,7 +293,7 @@ guint import_relay_begin(ImportRelay *relay, const char *const *words, GError **
         return 0;
     }
     g_autofree guint8 *unwanted = g_malloc(relay->left);
-    if (!move(relay, POLLIN, unwanted, relay->left, NULL))
+    if (!transfer_bytes(relay, POLLIN, unwanted, relay->left, NULL))
         drop_stream(relay);
     relay->left = 0;
     if (!connect_stream(relay, error) ||
@@ -375,7 +376,7 @@ gboolean import_relay_join(ImportRelay *relay, int socket,
     return got == 0;
 }
 
-gboolean import_relay_again(ImportRelay *relay, GError **failure)
+gboolean import_relay_should_retry(ImportRelay *relay, GError **failure)
 {
     const gint64 now = g_get_monotonic_time();
     const int patience = relay->name ? IMPORT_RELAY_PATIENCE : FIRST_PATIENCE;
@@ -421,7 +422,7 @@ GString *import_relay_ask(ImportRelay *relay, const char *const *words, GError *
     g_autoptr(GString) answer = g_string_new(NULL);
     g_autoptr(GError) failure = NULL;
     while (!ask_once(relay, words, answer, &failure))
-        if (!import_relay_again(relay, &failure))
+        if (!import_relay_should_retry(relay, &failure))
             return wire_pass_null(error, &failure);
     return g_steal_pointer(&answer);
 }

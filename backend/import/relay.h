@@ -4,7 +4,7 @@
  * them can be repeated, so their callers loop:
  *
  *     while (!copy_from(position, &failure))
- *         if (!import_relay_again(relay, &failure)) ...
+ *         if (!import_relay_should_retry(relay, &failure)) ...
  *
  * Nothing that comes through it is trusted. Calls block, and end when the job is cancelled. One
  * thread at a time.
@@ -51,7 +51,7 @@ gboolean import_relay_join(ImportRelay *relay, int socket,
 
 /* If *failure is a disconnect and the retry period has not expired, clears it, waits briefly
  * and returns TRUE. Otherwise leaves it set. */
-gboolean import_relay_again(ImportRelay *relay, GError **failure);
+gboolean import_relay_should_retry(ImportRelay *relay, GError **failure);
 
 /* The next operation goes to another client that offers the source, if there is one. */
 void import_relay_change_client(ImportRelay *relay);

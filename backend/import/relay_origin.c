@@ -39,8 +39,8 @@ typedef struct {
     guint64 zero_run; /* consecutive zero blocks just received */
 } File;
 
-static GString *ask(const Origin *origin, const char *operation, const char *name,
-                    const char *more, GError **error)
+static GString *relay_request(const Origin *origin, const char *operation, const char *name,
+                              const char *more, GError **error)
 {
     return import_relay_ask(origin->relay,
                             (const char *const[]){origin->system, operation, name, more, NULL},
@@ -56,7 +56,8 @@ static gboolean read_number(const Origin *origin, char *text, guint64 *number, G
 
 /* ---- reading ---- */
 
-static gboolean ask_ahead(Origin *origin, const File *file, guint64 index, GError **error)
+static gboolean request_readahead(Origin *origin, const File *file, guint64 index,
+                                  GError **error)
 {
     const gboolean same = origin->ahead.file == file->number && index >= origin->ahead.next;
     if (same && index < MIN(origin->ahead.end, origin->ahead.next + SKIP_MAX) &&
@@ -78,7 +79,7 @@ static gboolean ask_ahead(Origin *origin, const File *file, guint64 index, GErro
 
 static gboolean fetch(Origin *origin, File *file, guint64 index, guint8 *data, GError **error)
 {
-    if (!ask_ahead(origin, file, index, error))
+    if (!request_readahead(origin, file, index, error))
         return FALSE;
     for (; origin->ahead.next <= index; origin->ahead.next++) {
         const size_t length =
@@ -110,7 +111,7 @@ static const guint8 *get_block(Origin *origin, File *file, guint64 index, GError
     if (!oldest->data)
         oldest->data = g_malloc(RELAY_BLOCK);
     while (!fetch(origin, file, index, oldest->data, &failure))
-        if (!import_relay_again(origin->relay, &failure))
+        if (!import_relay_should_retry(origin->relay, &failure))
             return wire_pass_null(error, &failure);
     *oldest = (Block){file->number, index, ++origin->clock, oldest->data};
     return oldest->data;
@@ -137,7 +138,7 @@ static gboolean file_read(ImportFile *file, guint64 offset, void *data, size_t l
 static gboolean load_map(File *file, GError **error)
 {
     const Origin *origin = (Origin *)file->base.origin;
-    g_autoptr(GString) answer = ask(origin, "map", file->base.name, NULL, error);
+    g_autoptr(GString) answer = relay_request(origin, "map", file->base.name, NULL, error);
     if (!answer)
         return FALSE;
     g_auto(GStrv) lines = g_strsplit(g_strchomp(answer->str), "\n", -1);
@@ -182,7 +183,7 @@ static gboolean find_by_reading(ImportFile *base, guint64 offset, guint64 *begin
     if (file->zero_run >= ZERO_RUN) {
         g_autofree char *from = g_strdup_printf("%" G_GUINT64_FORMAT, offset / RELAY_BLOCK);
         const Origin *origin = (Origin *)base->origin;
-        g_autoptr(GString) answer = ask(origin, "zeros", base->name, from, error);
+        g_autoptr(GString) answer = relay_request(origin, "zeros", base->name, from, error);
         if (!answer || !read_number(origin, answer->str, &index, error))
             return FALSE;
         file->zero_run = 0;
@@ -204,7 +205,7 @@ static ImportFile *open_with(const ImportFileOps *ops, ImportOrigin *base, const
 {
     Origin *origin = (Origin *)base;
     guint64 size;
-    g_autoptr(GString) answer = ask(origin, "size", name, NULL, error);
+    g_autoptr(GString) answer = relay_request(origin, "size", name, NULL, error);
     if (!answer || !read_number(origin, answer->str, &size, error))
         return NULL;
     File *file = import_file_new(sizeof *file, ops, name, size);
@@ -233,13 +234,13 @@ static ImportFile *open_absolute(ImportOrigin *origin, const char *path, GError 
 
 static GStrv list(ImportOrigin *origin, const char *folder, GError **error)
 {
-    g_autoptr(GString) answer = ask((Origin *)origin, "list", folder, NULL, error);
+    g_autoptr(GString) answer = relay_request((Origin *)origin, "list", folder, NULL, error);
     return answer ? g_strsplit(g_strchomp(answer->str), "\n", -1) : NULL;
 }
 
 static char *stamp(ImportOrigin *origin, const char *name, GError **error)
 {
-    g_autoptr(GString) answer = ask((Origin *)origin, "stamp", name, NULL, error);
+    g_autoptr(GString) answer = relay_request((Origin *)origin, "stamp", name, NULL, error);
     return answer ? g_strdup(answer->str) : NULL;
 }
 

@@ -17,7 +17,7 @@
 
 static const char *const families[] = {"inet", "inet6"};
 
-static gboolean is_classic(const NetTransition *step)
+static gboolean uses_ifupdown(const NetTransition *step)
 {
     return step->manager == NET_MANAGER_IFUPDOWN;
 }
@@ -48,7 +48,7 @@ static gboolean run_manager(const NetTransition *step, const char *const *comman
     for (; *command; command++)
         g_ptr_array_add(argv, g_strdup(*command));
     PTR_EACH (const char, name, names)
-        g_ptr_array_add(argv, g_strndup(name, strcspn(name, is_classic(step) ? "" : ":")));
+        g_ptr_array_add(argv, g_strndup(name, strcspn(name, uses_ifupdown(step) ? "" : ":")));
     if (names->len && !program_feed((const char *const *)argv->pdata, input, NET_APPLY_SECONDS,
                                     &output, error))
         return FALSE;
@@ -73,7 +73,7 @@ static char *render_for_ifupdown2(const NetConfig *config, gboolean (*keep)(cons
     return net_config_render(copy, NULL, keep);
 }
 
-static gboolean is_not_of_bridge(const char *option)
+static gboolean is_non_bridge_option(const char *option)
 {
     return !g_str_has_prefix(option, "bridge-");
 }
@@ -104,7 +104,7 @@ static gboolean must_delete(const NetTransition *step, const char *name)
     g_autofree char *was = link_definition(step->from, name),
                     *is = link_definition(step->to, name);
     return strcmp(kind, "bridge") != 0 &&
-           (strcmp(was, is) != 0 || (is_classic(step) && strcmp(kind, "bond") == 0));
+           (strcmp(was, is) != 0 || (uses_ifupdown(step) && strcmp(kind, "bond") == 0));
 }
 
 /* ifupdown2 changes a network in place, but leaves a DHCP client running. */
@@ -113,12 +113,13 @@ static gboolean must_stop(const NetTransition *step, const char *name)
     if (!net_config_has(step->from, name) || !net_kernel_link(step->kernel, name))
         return FALSE;
     if (!net_config_has(step->to, name))
-        return !net_config_master(step->to, name) && (is_classic(step) || !strchr(name, ':'));
+        return !net_config_master(step->to, name) &&
+               (uses_ifupdown(step) || !strchr(name, ':'));
     gboolean dhcp_ends = FALSE;
     for (size_t i = 0; i < G_N_ELEMENTS(families); i++)
         dhcp_ends |= net_config_uses_method(step->from, name, families[i], "dhcp") &&
                      !net_config_uses_method(step->to, name, families[i], "dhcp");
-    return is_classic(step) || dhcp_ends || must_delete(step, name);
+    return uses_ifupdown(step) || dhcp_ends || must_delete(step, name);
 }
 
 /* Runs ifdown without ifupdown's scripts and ifupdown2's bridge options, which would delete a
@@ -135,10 +136,10 @@ static void stop_networks(const NetTransition *step, GStrv names)
     for (guint i = g_strv_length(names); i-- > 0;)
         if (must_stop(step, names[i]))
             g_ptr_array_add(stopped, names[i]);
-    g_autofree char *input = is_classic(step)
+    g_autofree char *input = uses_ifupdown(step)
                                  ? net_config_render(step->from, NULL, NULL)
-                                 : render_for_ifupdown2(step->from, is_not_of_bridge);
-    if (!run_manager(step, is_classic(step) ? classic : second, stopped, input, &error))
+                                 : render_for_ifupdown2(step->from, is_non_bridge_option);
+    if (!run_manager(step, uses_ifupdown(step) ? classic : second, stopped, input, &error))
         job_log(step->job, "%s", error->message);
 }
 
@@ -148,7 +149,7 @@ static gboolean start_networks(const NetTransition *step, GStrv names, GError **
     for (; *names; names++)
         if (net_config_has(step->to, *names))
             g_ptr_array_add(started, *names);
-    if (is_classic(step))
+    if (uses_ifupdown(step))
         return run_manager(step, (const char *[]){"ifup", "--force", NULL}, started, NULL,
                            error);
     g_autofree char *input = render_for_ifupdown2(step->to, NULL);
@@ -160,7 +161,7 @@ static gboolean start_networks(const NetTransition *step, GStrv names, GError **
 /* Copies the port's lease files to its master. dhclient stores its client identifier per link;
  * without it the DHCP server would not recognize the bridge and would assign another
  * address. */
-static void hand_over_lease(const NetTransition *step, const char *port)
+static void copy_lease_to_master(const NetTransition *step, const char *port)
 {
     const char *master = net_config_master(step->to, port);
     if (!master || !net_config_uses_method(step->from, port, NULL, "dhcp"))
@@ -192,7 +193,7 @@ static void remove_addresses(const NetTransition *step, const json_t *link, cons
         if (address && !contains(new, *text))
             (void)net_kernel_run(net_kernel_address_command("del", address, device), step->job);
     }
-    for (char **text = new; *text &&is_classic(step); text++) {
+    for (char **text = new; *text &&uses_ifupdown(step); text++) {
         const json_t *address = net_kernel_address(link, *text);
         if (address)
             (void)net_kernel_run(net_kernel_address_command("del", address, device), step->job);
@@ -201,8 +202,8 @@ static void remove_addresses(const NetTransition *step, const json_t *link, cons
 
 /* Removes default routes that are in no file and have the metric of the configured one. They
  * would block it, because ifup only adds routes. */
-static void remove_rivals(const NetTransition *step, const json_t *state, const char *name,
-                          const char *family)
+static void remove_conflicting_routes(const NetTransition *step, const json_t *state,
+                                      const char *name, const char *family)
 {
     const char *metric = net_config_value(step->to, name, family, "metric");
     const char *old = net_config_value(step->from, name, family, "gateway");
@@ -227,13 +228,13 @@ static void remove_gateways(const NetTransition *step, const json_t *state, cons
             g_strcmp0(old, net_config_value(step->to, name, families[i], "gateway")) == 0 &&
             g_strcmp0(net_config_value(step->from, name, families[i], "metric"),
                       net_config_value(step->to, name, families[i], "metric")) == 0;
-        if (old && (!same || is_classic(step)) &&
+        if (old && (!same || uses_ifupdown(step)) &&
             net_kernel_has_default_route(state, name, old))
             (void)net_kernel_run(NET_IP("-family", families[i], "route", "del", "default",
                                         "via", old, "dev", name),
                                  step->job);
         if (net_config_value(step->to, name, families[i], "gateway"))
-            remove_rivals(step, state, name, families[i]);
+            remove_conflicting_routes(step, state, name, families[i]);
     }
 }
 
@@ -276,7 +277,7 @@ static void change_ports(const NetTransition *step, const json_t *state, const c
     }
 }
 
-static gboolean clear_the_way(const NetTransition *step, GStrv names, GError **error)
+static gboolean remove_obsolete_state(const NetTransition *step, GStrv names, GError **error)
 {
     g_autoptr(json_t) state = net_kernel_read(error);
     for (guint i = g_strv_length(names); state && i-- > 0;) {
@@ -296,9 +297,9 @@ gboolean net_apply(const NetTransition *transition, GError **error)
 {
     g_auto(GStrv) names = net_config_affected(transition->from, transition->to);
     for (char **name = names; *name; name++)
-        hand_over_lease(transition, *name);
+        copy_lease_to_master(transition, *name);
     stop_networks(transition, names);
-    return clear_the_way(transition, names, error) &&
+    return remove_obsolete_state(transition, names, error) &&
            start_networks(transition, names, error) &&
            net_verify(transition, (const char *const *)names, error);
 }
@@ -307,7 +308,7 @@ gboolean net_apply(const NetTransition *transition, GError **error)
 
 /* Returns the link that took over this link's addresses, or NULL if they were dropped on
  * purpose. */
-static const char *heir_of(const NetTransition *step, const char *name)
+static const char *find_successor_link(const NetTransition *step, const char *name)
 {
     const char *master = net_config_master(step->to, name);
     if (master && !net_config_master(step->from, name))
@@ -326,15 +327,16 @@ static gboolean is_mentioned(const NetConfig *config, const char *address)
     return FALSE;
 }
 
-static void carry(const NetTransition *step, GStrv command, const char *what, const char *link)
+static void reapply_and_warn(const NetTransition *step, GStrv command, const char *what,
+                             const char *link)
 {
     gboolean kept = net_kernel_run(command, step->job);
     job_warn(step->job, "%s is in no interfaces file: it %s on %s", what,
              kept ? "stays until the next boot" : "could not be kept", link);
 }
 
-static void carry_addresses(const NetTransition *step, const json_t *state, const char *name,
-                            const char *heir)
+static void reapply_addresses(const NetTransition *step, const json_t *state, const char *name,
+                              const char *heir)
 {
     const json_t *link = net_kernel_link(step->kernel, name);
     g_auto(GStrv) addresses = net_kernel_addresses(link, NULL);
@@ -343,7 +345,8 @@ static void carry_addresses(const NetTransition *step, const json_t *state, cons
         if (!wire_get_boolean(address, "dynamic", FALSE) && !is_mentioned(step->from, *text) &&
             !net_config_uses_method(step->from, name, net_address_family(*text), "dhcp") &&
             !net_kernel_address(net_kernel_link(state, heir), *text))
-            carry(step, net_kernel_address_command("add", address, heir), *text, heir);
+            reapply_and_warn(step, net_kernel_address_command("add", address, heir), *text,
+                             heir);
     }
 }
 
@@ -362,8 +365,8 @@ static gboolean has_destination(const json_t *state, const json_t *wanted)
     return FALSE;
 }
 
-static void carry_routes(const NetTransition *step, const json_t *state, const char *name,
-                         const char *heir)
+static void reapply_routes(const NetTransition *step, const json_t *state, const char *name,
+                           const char *heir)
 {
     size_t index;
     const json_t *route;
@@ -381,7 +384,7 @@ static void carry_routes(const NetTransition *step, const json_t *state, const c
                 : is_mentioned(step->from, destination);
         g_autofree char *what = g_strconcat("the route to ", destination, NULL);
         if (!configured)
-            carry(step, net_kernel_route_command("add", route, heir), what, heir);
+            reapply_and_warn(step, net_kernel_route_command("add", route, heir), what, heir);
     }
 }
 
@@ -411,11 +414,11 @@ void net_carry_over(const NetTransition *transition)
     g_autoptr(json_t) state = net_kernel_read(NULL);
     g_auto(GStrv) names = involved_links(transition);
     for (char **name = names; state && *name; name++) {
-        const char *heir = heir_of(transition, *name);
+        const char *heir = find_successor_link(transition, *name);
         if (!heir)
             continue;
-        carry_addresses(transition, state, *name, heir);
-        carry_routes(transition, state, *name, heir);
+        reapply_addresses(transition, state, *name, heir);
+        reapply_routes(transition, state, *name, heir);
     }
 }
 

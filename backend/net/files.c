@@ -22,7 +22,7 @@
 #define TASK     "task"     /* the task that makes the change */
 #define DEADLINE "deadline" /* written once the change is applied */
 
-static gboolean failed(GError **error, const char *doing, const char *path)
+static gboolean fail_with_errno(GError **error, const char *doing, const char *path)
 {
     int code = errno;
     return wire_fail(error, code == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_STORAGE,
@@ -52,7 +52,7 @@ static char *read_bytes(const char *path, gsize *length, GError **error)
     g_autoptr(GError) failure = NULL;
     char *bytes = NULL;
     if (stat(path, &status) < 0) {
-        failed(error, "reading", path);
+        fail_with_errno(error, "reading", path);
         return NULL;
     }
     if (!S_ISREG(status.st_mode) || status.st_size > INTERFACES_MAX)
@@ -81,8 +81,8 @@ mode_t net_file_mode(const char *path, mode_t absent)
 }
 
 /* Replaces a file atomically. length is -1 for a C string. mode applies if the file is new. */
-static gboolean write_whole(const char *path, const char *bytes, gssize length, mode_t mode,
-                            GError **error)
+static gboolean write_atomically(const char *path, const char *bytes, gssize length,
+                                 mode_t mode, GError **error)
 {
     g_autoptr(GError) failure = NULL;
     g_autofree char *place = realpath(path, NULL);
@@ -95,27 +95,28 @@ static gboolean write_whole(const char *path, const char *bytes, gssize length, 
         return wire_fail(error, WIRE_ERROR_STORAGE, "%s", failure->message);
     /* Override the umask: users expect to be able to read these files. */
     if (chmod(real, mode) < 0)
-        return failed(error, "writing", real);
-    return io_sync_path(parent) || failed(error, "writing", parent);
+        return fail_with_errno(error, "writing", real);
+    return io_sync_path(parent) || fail_with_errno(error, "writing", parent);
 }
 
 gboolean net_file_write(const char *path, const char *text, GError **error)
 {
-    return text ? write_whole(path, text, -1, NET_FILE_MODE, error)
-                : g_unlink(path) == 0 || errno == ENOENT || failed(error, "removing", path);
+    return text ? write_atomically(path, text, -1, NET_FILE_MODE, error)
+                : g_unlink(path) == 0 || errno == ENOENT ||
+                      fail_with_errno(error, "removing", path);
 }
 
 gboolean net_file_put(const NetFile *file, GError **error)
 {
     g_autofree char *parent = g_path_get_dirname(file->path);
     return file->text ? directory_make(parent, error) &&
-                            write_whole(file->path, file->text, -1, file->mode, error)
+                            write_atomically(file->path, file->text, -1, file->mode, error)
                       : net_file_write(file->path, NULL, error);
 }
 
 /* ---- a trial ---- */
 
-static char *place_of(const char *state, const char *name)
+static char *state_path(const char *state, const char *name)
 {
     return g_build_filename(state, "network", name, NULL);
 }
@@ -131,7 +132,7 @@ static gboolean write_in(const char *directory, const char *name, const char *te
                          GError **error)
 {
     g_autofree char *path = g_build_filename(directory, name, NULL);
-    return write_whole(path, text, -1, 0600, error);
+    return write_atomically(path, text, -1, 0600, error);
 }
 
 /* Returns NULL if the file is missing or unreadable. */
@@ -146,7 +147,8 @@ static gboolean copy_file(const char *from, const char *to, GError **error)
 {
     gsize length = 0;
     g_autofree char *bytes = read_bytes(from, &length, error);
-    return bytes && write_whole(to, bytes, (gssize)length, net_file_mode(from, 0600), error);
+    return bytes &&
+           write_atomically(to, bytes, (gssize)length, net_file_mode(from, 0600), error);
 }
 
 static gboolean copy_files(const char *directory, const GPtrArray *files, GError **error)
@@ -158,35 +160,35 @@ static gboolean copy_files(const char *directory, const GPtrArray *files, GError
         g_autofree char *target = file->text ? NULL : g_file_read_link(file->path, NULL);
         g_autofree char *copy = g_strdup_printf("%s/%u", directory, i);
         g_string_append_printf(list, "%s%s\n", target ? "@" : there ? "" : "-", file->path);
-        if (target ? !write_whole(copy, target, -1, 0600, error)
+        if (target ? !write_atomically(copy, target, -1, 0600, error)
                    : there && !copy_file(file->path, copy, error))
             return FALSE;
     }
     return write_in(directory, LIST, list->str, error);
 }
 
-static gboolean rename_place(const char *from, const char *to, GError **error)
+static gboolean rename_durably(const char *from, const char *to, GError **error)
 {
     g_autofree char *parent = g_path_get_dirname(to);
-    return (g_rename(from, to) == 0 || failed(error, "writing", to)) &&
-           (io_sync_path(parent) || failed(error, "writing", parent));
+    return (g_rename(from, to) == 0 || fail_with_errno(error, "writing", to)) &&
+           (io_sync_path(parent) || fail_with_errno(error, "writing", parent));
 }
 
 gboolean net_trial_begin(const char *state, const char *task, const GPtrArray *files,
                          GError **error)
 {
-    g_autofree char *pending = place_of(state, "pending");
-    g_autofree char *fresh = place_of(state, "new");
-    g_autofree char *undoing = place_of(state, "undoing");
+    g_autofree char *pending = state_path(state, "pending");
+    g_autofree char *fresh = state_path(state, "new");
+    g_autofree char *undoing = state_path(state, "undoing");
     if (g_file_test(pending, G_FILE_TEST_EXISTS) || g_file_test(undoing, G_FILE_TEST_EXISTS))
         return wire_fail(
             error, WIRE_ERROR_BUSY,
             "another network change is waiting to be confirmed or undone: see gantry task ls");
     (void)tree_remove(fresh, NULL);
     if (g_mkdir_with_parents(fresh, 0700) < 0)
-        return failed(error, "making", fresh);
+        return fail_with_errno(error, "making", fresh);
     return copy_files(fresh, files, error) && write_in(fresh, TASK, task, error) &&
-           rename_place(fresh, pending, error);
+           rename_durably(fresh, pending, error);
 }
 
 /* A confirmation may rename the directory as soon as the deadline is in it, so the deadline's
@@ -195,7 +197,7 @@ gboolean net_trial_open(const char *state, guint seconds, GError **error)
 {
     char text[32];
     g_autoptr(GError) failure = NULL;
-    g_autofree char *path = place_of(state, "pending/" DEADLINE);
+    g_autofree char *path = state_path(state, "pending/" DEADLINE);
     g_snprintf(text, sizeof text, "%" G_GINT64_FORMAT, net_trial_now() + seconds);
     if (g_file_set_contents_full(path, text, -1, G_FILE_SET_CONTENTS_CONSISTENT, 0600,
                                  &failure))
@@ -205,7 +207,7 @@ gboolean net_trial_open(const char *state, guint seconds, GError **error)
 
 gboolean net_trial_find(const char *state, NetTrial *trial)
 {
-    g_autofree char *pending = place_of(state, "pending");
+    g_autofree char *pending = state_path(state, "pending");
     char *task = read_in(pending, TASK);
     if (!task)
         return FALSE;
@@ -217,8 +219,8 @@ gboolean net_trial_find(const char *state, NetTrial *trial)
 gboolean net_trial_confirm(const char *state, const char *task, GError **error)
 {
     NetTrial trial;
-    g_autofree char *pending = place_of(state, "pending");
-    g_autofree char *confirmed = place_of(state, "confirmed");
+    g_autofree char *pending = state_path(state, "pending");
+    g_autofree char *confirmed = state_path(state, "confirmed");
     gboolean found = net_trial_find(state, &trial);
     gboolean same = found && (!task || strcmp(trial.task, task) == 0);
     if (found)
@@ -231,25 +233,25 @@ gboolean net_trial_confirm(const char *state, const char *task, GError **error)
     if (!trial.deadline)
         return wire_fail(error, WIRE_ERROR_STATE, "the new network is not in force yet");
     (void)tree_remove(confirmed, NULL);
-    return rename_place(pending, confirmed, error);
+    return rename_durably(pending, confirmed, error);
 }
 
 gboolean net_trial_is_confirmed(const char *state, const char *task)
 {
-    g_autofree char *confirmed = place_of(state, "confirmed");
+    g_autofree char *confirmed = state_path(state, "confirmed");
     g_autofree char *maker = read_in(confirmed, TASK);
     return g_strcmp0(maker, task) == 0;
 }
 
-static gboolean put_link_back(const char *copy, const char *path, GError **error)
+static gboolean restore_symlink(const char *copy, const char *path, GError **error)
 {
     g_autofree char *target = net_file_read(copy, error), *parent = g_path_get_dirname(path);
     return target && net_file_write(path, NULL, error) &&
            ((symlink(target, path) == 0 && io_sync_path(parent)) ||
-            failed(error, "writing", path));
+            fail_with_errno(error, "writing", path));
 }
 
-static gboolean put_back(const char *directory, GError **error)
+static gboolean restore_files(const char *directory, GError **error)
 {
     g_autofree char *path = g_build_filename(directory, LIST, NULL);
     g_autofree char *list = net_file_read(path, error);
@@ -258,7 +260,7 @@ static gboolean put_back(const char *directory, GError **error)
         const char *line = lines[i];
         g_autofree char *copy = g_strdup_printf("%s/%u", directory, i);
         if (!(*line == '-'   ? net_file_write(line + 1, NULL, error)
-              : *line == '@' ? put_link_back(copy, line + 1, error)
+              : *line == '@' ? restore_symlink(copy, line + 1, error)
                              : copy_file(copy, line, error)))
             return FALSE;
     }
@@ -267,10 +269,10 @@ static gboolean put_back(const char *directory, GError **error)
 
 gboolean net_trial_withdraw(const char *state, gboolean *there, GError **error)
 {
-    g_autofree char *pending = place_of(state, "pending");
-    g_autofree char *undoing = place_of(state, "undoing");
+    g_autofree char *pending = state_path(state, "pending");
+    g_autofree char *undoing = state_path(state, "undoing");
     if (g_rename(pending, undoing) < 0 && errno != ENOENT)
-        return failed(error, "undoing the change in", pending);
+        return fail_with_errno(error, "undoing the change in", pending);
     *there = g_file_test(undoing, G_FILE_TEST_EXISTS);
     return TRUE;
 }
@@ -278,12 +280,12 @@ gboolean net_trial_withdraw(const char *state, gboolean *there, GError **error)
 gboolean net_trial_undo(const char *state, gboolean *undone, GError **error)
 {
     gboolean there;
-    g_autofree char *undoing = place_of(state, "undoing");
-    g_autofree char *done = place_of(state, "undone");
+    g_autofree char *undoing = state_path(state, "undoing");
+    g_autofree char *done = state_path(state, "undone");
     if (!net_trial_withdraw(state, &there, error))
         return FALSE;
     (void)tree_remove(done, NULL);
-    if (there && (!put_back(undoing, error) || !rename_place(undoing, done, error)))
+    if (there && (!restore_files(undoing, error) || !rename_durably(undoing, done, error)))
         return FALSE;
     (void)tree_remove(done, NULL);
     if (undone)

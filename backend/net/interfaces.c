@@ -365,7 +365,7 @@ static GPtrArray *split_lines(const char *text)
 }
 
 /* Returns the longest-common-subsequence table of all suffixes, in rows of b_count + 1. */
-static guint16 *count_common(char *const *a, gsize a_count, char *const *b, gsize b_count)
+static guint16 *build_lcs_table(char *const *a, gsize a_count, char *const *b, gsize b_count)
 {
     gsize row = b_count + 1;
     guint16 *common = g_new0(guint16, (a_count + 1) * row);
@@ -389,7 +389,7 @@ char *interfaces_difference(const char *before, const char *after)
     while (n && m && strcmp(a[n - 1], b[m - 1]) == 0)
         n--, m--;
     g_autofree guint16 *common =
-        n * m <= DIFFERENCE_CELLS_MAX ? count_common(a, n, b, m) : NULL;
+        n * m <= DIFFERENCE_CELLS_MAX ? build_lcs_table(a, n, b, m) : NULL;
     for (gsize i = 0, j = 0; i < n || j < m;) {
         const guint16 *cell = common ? &common[i * (m + 1) + j] : NULL;
         if (i < n && j < m && cell && strcmp(a[i], b[j]) == 0) {

@@ -13,7 +13,7 @@ enum { IP_SECONDS = 20, REPAIR_ROUNDS = 4, POLL_MS = 250 };
 
 /* ---- reading ---- */
 
-static json_t *ask_ip(const char *const *argv, GError **error)
+static json_t *run_ip_json(const char *const *argv, GError **error)
 {
     g_autofree char *output = NULL;
     if (!program_run(argv, IP_SECONDS, &output, error))
@@ -26,12 +26,12 @@ static json_t *ask_ip(const char *const *argv, GError **error)
 
 json_t *net_kernel_read(GError **error)
 {
-    g_autoptr(json_t) list =
-        ask_ip((const char *[]){"ip", "-json", "-details", "address", "show", NULL}, error);
-    json_t *routes =
-        list ? ask_ip((const char *[]){"ip", "-json", "route", "show", "table", "all", NULL},
-                      error)
-             : NULL;
+    g_autoptr(json_t) list = run_ip_json(
+        (const char *[]){"ip", "-json", "-details", "address", "show", NULL}, error);
+    json_t *routes = list ? run_ip_json((const char *[]){"ip", "-json", "route", "show",
+                                                         "table", "all", NULL},
+                                        error)
+                          : NULL;
     if (!routes)
         return NULL;
     json_t *links = json_object(), *link;

@@ -90,7 +90,7 @@ NetLinkState net_link_state_from(unsigned flags)
     return flags & IFF_RUNNING ? NET_LINK_UP : NET_LINK_NO_CARRIER;
 }
 
-static gboolean refuse(GError **error, const char *what, int code)
+static gboolean fail_netlink(GError **error, const char *what, int code)
 {
     return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "can't %s: %s", what, nl_geterror(code));
 }
@@ -159,7 +159,7 @@ static NetLink *make_link(struct rtnl_link *source, NetCache *links, GStrv addre
 }
 
 /* Returns a table of link index -> GPtrArray of "address/prefix". */
-static GHashTable *sort_addresses(NetCache *cache)
+static GHashTable *group_addresses_by_link(NetCache *cache)
 {
     GHashTable *by_index =
         g_hash_table_new_full(NULL, NULL, NULL, (GDestroyNotify)g_ptr_array_unref);
@@ -211,11 +211,11 @@ GPtrArray *net_links_read(GError **error)
     if (code == 0)
         code = rtnl_addr_alloc_cache(socket, &addresses);
     if (code < 0) {
-        (void)refuse(error, "read the links over netlink", code);
+        (void)fail_netlink(error, "read the links over netlink", code);
         return NULL;
     }
     int sysfs = open("/sys/class/net", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    g_autoptr(GHashTable) by_index = sort_addresses(addresses);
+    g_autoptr(GHashTable) by_index = group_addresses_by_link(addresses);
     GPtrArray *list = g_ptr_array_new_with_free_func((GDestroyNotify)net_link_free);
     for (struct nl_object *object = nl_cache_get_first(links);
          object && list->len < NET_LINKS_MAX; object = nl_cache_get_next(object)) {

@@ -58,7 +58,7 @@ static gboolean file_matches(const char *path, const char *pattern)
     return text && g_regex_match_simple(pattern, text, G_REGEX_MULTILINE | G_REGEX_RAW, 0);
 }
 
-static gboolean netplan_names(const char *name)
+static gboolean netplan_mentions(const char *name)
 {
     g_autofree char *escaped = g_regex_escape_string(name, -1);
     g_autofree char *key = g_strdup_printf("^[^#\\n]*[\\s{\"']%s[\"']?:", escaped);
@@ -72,7 +72,7 @@ static gboolean netplan_names(const char *name)
 }
 
 /* NetworkManager also lists links configured by others, with a profile marked as external. */
-static gboolean is_network_managers(const char *name, int index)
+static gboolean is_managed_by_nm(const char *name, int index)
 {
     g_autofree char *device = g_strdup_printf("/run/NetworkManager/devices/%d", index);
     g_autofree char *profile =
@@ -89,14 +89,14 @@ gboolean net_manager_check_link(const json_t *kernel, const char *name, GError *
                            !file_matches(networkd, "^ADMIN_STATE=unmanaged") &&
                            runs_here("systemd-network");
     const char *manager, *how;
-    if (netplan_names(name) ||
+    if (netplan_mentions(name) ||
         (by_networkd && file_matches(networkd, "^NETWORK_FILE=.*netplan"))) {
         manager = "netplan";
         how = "edit /etc/netplan and run 'netplan try'";
     } else if (by_networkd) {
         manager = "systemd-networkd";
         how = "edit /etc/systemd/network (see systemd.netdev(5)) and run 'networkctl reload'";
-    } else if (is_network_managers(name, index)) {
+    } else if (is_managed_by_nm(name, index)) {
         manager = "NetworkManager";
         how = "use nmtui or nmcli";
     } else {
@@ -139,8 +139,8 @@ NetConfig *net_manager_load(const json_t *kernel, GError **error)
 
 /* ---- features of the installed manager ---- */
 
-static gboolean need(gboolean present, const char *name, const char *what, const char *remedy,
-                     GError **error)
+static gboolean require(gboolean present, const char *name, const char *what,
+                        const char *remedy, GError **error)
 {
     return present || wire_fail(error, WIRE_ERROR_UNAVAILABLE, "%s cannot be set up: %s; %s",
                                 name, what, remedy);
@@ -155,17 +155,18 @@ static gboolean has_script(const char *name)
 static gboolean check_ifupdown(const NetConfig *config, const char *name, GError **error)
 {
     const char *kind = net_config_kind(config, name);
-    return need(g_strcmp0(kind, "bridge") != 0 ||
-                    (has_script("bridge") && has_program("brctl")),
-                name, "ifupdown needs brctl for bridges", "install the package bridge-utils",
-                error) &&
-           need(g_strcmp0(kind, "bond") != 0 || has_script("ifenslave"), name,
-                "ifupdown needs a script for bonds", "install the package ifenslave", error) &&
-           need(g_strcmp0(kind, "vlan") != 0 || strchr(name, '.') || has_script("vlan"), name,
-                "ifupdown knows a VLAN by its name",
-                "name it LINK.TAG, as eth0.20, or install the package vlan", error) &&
-           need(g_strcmp0(kind, "vxlan") != 0, name, "ifupdown does not know VXLANs",
-                "install the package ifupdown2", error);
+    return require(g_strcmp0(kind, "bridge") != 0 ||
+                       (has_script("bridge") && has_program("brctl")),
+                   name, "ifupdown needs brctl for bridges", "install the package bridge-utils",
+                   error) &&
+           require(g_strcmp0(kind, "bond") != 0 || has_script("ifenslave"), name,
+                   "ifupdown needs a script for bonds", "install the package ifenslave",
+                   error) &&
+           require(g_strcmp0(kind, "vlan") != 0 || strchr(name, '.') || has_script("vlan"),
+                   name, "ifupdown knows a VLAN by its name",
+                   "name it LINK.TAG, as eth0.20, or install the package vlan", error) &&
+           require(g_strcmp0(kind, "vxlan") != 0, name, "ifupdown does not know VXLANs",
+                   "install the package ifupdown2", error);
 }
 
 gboolean net_manager_check_support(NetManager manager, const NetConfig *config,
@@ -173,7 +174,7 @@ gboolean net_manager_check_support(NetManager manager, const NetConfig *config,
 {
     if (manager == NET_MANAGER_IFUPDOWN)
         return check_ifupdown(config, name, error);
-    return need(
+    return require(
         !net_config_file_of(config, net_config_stanza(config, name, NULL, 0))->by_directory,
         name, "ifupdown2 does not follow the source-directory line that leads to it",
         "write 'source DIRECTORY/*' instead", error);
@@ -183,7 +184,7 @@ gboolean net_manager_check_dhcp(NetManager manager, const NetConfig *config, con
                                 GError **error)
 {
     gboolean any = manager == NET_MANAGER_IFUPDOWN; /* ifupdown2 knows only dhclient */
-    return need(
+    return require(
         !net_config_uses_method(config, name, NULL, "dhcp") || has_program("dhclient") ||
             (any && (has_program("dhcpcd") || has_program("udhcpc"))),
         name, "its DHCP client is missing",

@@ -21,7 +21,7 @@ struct NetMonitor {
     gpointer user;
 };
 
-static gboolean gathered(gpointer user)
+static gboolean on_debounce_timeout(gpointer user)
 {
     NetMonitor *monitor = user;
     g_clear_pointer(&monitor->gather, g_source_unref);
@@ -42,13 +42,13 @@ static gboolean drain(int descriptor)
     }
 }
 
-static gboolean news_came(gint descriptor, GIOCondition condition, gpointer user)
+static gboolean on_netlink_readable(gint descriptor, GIOCondition condition, gpointer user)
 {
     NetMonitor *monitor = user;
     gboolean sound = drain(descriptor);
     if (!monitor->gather) {
         monitor->gather = g_timeout_source_new(GATHER_MS);
-        g_source_set_callback(monitor->gather, gathered, monitor, NULL);
+        g_source_set_callback(monitor->gather, on_debounce_timeout, monitor, NULL);
         (void)g_source_attach(monitor->gather, monitor->context);
     }
     return sound ? G_SOURCE_CONTINUE : G_SOURCE_REMOVE;
@@ -87,7 +87,7 @@ NetMonitor *net_monitor_new(GMainContext *context, NetMonitorChanged changed, gp
         .changed = changed,
         .user = user,
     };
-    g_source_set_callback(monitor->news, G_SOURCE_FUNC(news_came), monitor, NULL);
+    g_source_set_callback(monitor->news, G_SOURCE_FUNC(on_netlink_readable), monitor, NULL);
     (void)g_source_attach(monitor->news, monitor->context);
     return monitor;
 }

@@ -61,7 +61,7 @@ static GStrv values_of(const json_t *options, const char *name, const char *fami
     return g_strv_builder_end(values);
 }
 
-static gboolean is_of_a_family(const char *option)
+static gboolean is_per_family_option(const char *option)
 {
     return strcmp(option, "address") == 0 || strcmp(option, "gateway") == 0;
 }
@@ -78,7 +78,7 @@ static gboolean read_options(NetPlan *plan, const NetChange *change, json_t *opt
         g_autofree char *value = g_strstrip(g_strdup(equals + 1));
         if (!net_plan_check_option(plan, g_strdelimit(name, "_", '-'), value, error))
             return FALSE;
-        if (*value && change->family && is_of_a_family(name) &&
+        if (*value && change->family && is_per_family_option(name) &&
             strcmp(net_address_family(value), change->family) != 0)
             return wire_fail_field(error, WIRE_ERROR_PARAMS, "options",
                                    "%s %s is not of the family %s", name, value,
@@ -217,8 +217,8 @@ static gboolean set_method(NetPlan *plan, const char *family, const json_t *opti
     return TRUE;
 }
 
-static void set_of_families(NetPlan *plan, const char *main, const json_t *options,
-                            const char *name)
+static void set_per_family_option(NetPlan *plan, const char *main, const json_t *options,
+                                  const char *name)
 {
     for (size_t i = 0; i < G_N_ELEMENTS(families); i++) {
         g_auto(GStrv) values = values_of(options, name, families[i]);
@@ -232,7 +232,7 @@ static void set_of_families(NetPlan *plan, const char *main, const json_t *optio
 }
 
 /* Returns whether the change itself configures the network's addresses of that family. */
-static gboolean configures(const json_t *options, const char *main, const char *family)
+static gboolean configures_family(const json_t *options, const char *main, const char *family)
 {
     const char *method = first_value(options, "method");
     g_auto(GStrv) addresses = values_of(options, "address", family);
@@ -252,16 +252,16 @@ static gboolean edit_network(NetPlan *plan, const NetChange *change, json_t *opt
     json_object_foreach(options, name, unused)
     {
         g_auto(GStrv) values = values_of(options, name, NULL);
-        if (is_of_a_family(name))
-            set_of_families(plan, main, options, name);
+        if (is_per_family_option(name))
+            set_per_family_option(plan, main, options, name);
         else if (strcmp(name, "method") != 0)
             set_option(plan, change->family, name, (const char *const *)values);
     }
-    if (!net_plan_adopt_ports(plan, configures(options, main, "inet"),
-                              configures(options, main, "inet6"), error))
+    if (!net_plan_adopt_ports(plan, configures_family(options, main, "inet"),
+                              configures_family(options, main, "inet6"), error))
         return FALSE;
     net_plan_keep_slaac(plan);
-    net_plan_spread_mtu(plan);
+    net_plan_propagate_mtu(plan);
     return net_plan_check_result(plan, error);
 }
 

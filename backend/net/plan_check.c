@@ -115,7 +115,7 @@ static gboolean check_known(NetPlan *plan, const char *option, GError **error)
 }
 
 /* Returns the reason why the value is invalid, or NULL. */
-static const char *fault_of(const char *option, const char *value)
+static const char *value_error(const char *option, const char *value)
 {
     static const char *const methods[] = {"static", "dhcp", "manual", "auto", NULL};
     int family;
@@ -150,7 +150,7 @@ gboolean net_plan_check_option(NetPlan *plan, const char *option, const char *va
         return FALSE;
     if (!*value)
         return TRUE;
-    const char *fault = fault_of(option, value);
+    const char *fault = value_error(option, value);
     if (fault)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "options", "%s %s: %s", option, value,
                                fault);
@@ -307,7 +307,7 @@ static void warn_of_directives(NetPlan *plan, const NetConfigFile *file)
                           line->name);
 }
 
-static void warn_of_oddities(NetPlan *plan)
+static void warn_of_unusual_config(NetPlan *plan)
 {
     const char *name = plan->network;
     g_auto(GStrv) ports = net_config_ports(plan->after, name);
@@ -339,7 +339,7 @@ gboolean net_plan_check_result(NetPlan *plan, GError **error)
     for (guint i = 0; i < stanzas->len; i++)
         if (!check_gateway(plan, stanzas->pdata[i], error))
             return FALSE;
-    warn_of_oddities(plan);
+    warn_of_unusual_config(plan);
     return TRUE;
 }
 

@@ -60,7 +60,7 @@ static void append_option(NetPlan *plan, const char *family, guint nth, const ch
 
 /* Returns the index of the master's first stanza of that family without addresses; adds one if
  * needed. */
-static guint find_vacancy(NetPlan *plan, const char *family)
+static guint find_free_stanza(NetPlan *plan, const char *family)
 {
     const InterfaceStanza *stanza;
     guint nth = 0;
@@ -72,7 +72,7 @@ static guint find_vacancy(NetPlan *plan, const char *family)
     return nth;
 }
 
-static gboolean reaches(const NetPlan *plan, const char *gateway)
+static gboolean is_gateway_reachable(const NetPlan *plan, const char *gateway)
 {
     g_auto(GStrv) addresses = net_config_addresses(plan->after, plan->network, NULL);
     for (char **address = addresses; *address; address++)
@@ -89,7 +89,7 @@ static void copy_stanza(NetPlan *plan, const InterfaceStanza *from, const char *
     const char *family = from->family, *master = plan->network;
     gboolean dynamic = !interface_stanza_value(from, "address");
     replaced |= dynamic && net_config_uses_method(plan->after, master, family, from->method);
-    guint nth = replaced ? 0 : find_vacancy(plan, family);
+    guint nth = replaced ? 0 : find_free_stanza(plan, family);
     if (!replaced)
         net_config_set_method(plan->after, net_config_stanza(plan->after, master, family, nth),
                               *from->method ? from->method : "static");
@@ -102,8 +102,9 @@ static void copy_stanza(NetPlan *plan, const InterfaceStanza *from, const char *
             net_plan_warn(plan, "'%s %s' of %s is dropped: add it to %s.", line->name,
                           line->value, from->name, port);
         gboolean obsolete =
-            replaced && (is_address_option(line->name) ||
-                         (strcmp(line->name, "gateway") == 0 && !reaches(plan, line->value)));
+            replaced &&
+            (is_address_option(line->name) ||
+             (strcmp(line->name, "gateway") == 0 && !is_gateway_reachable(plan, line->value)));
         if (stays_on_port(line) || given || obsolete || !*line->value)
             continue;
         g_autofree char *value = moved_value(plan, line, port);
@@ -148,7 +149,7 @@ static void keep_mac(NetPlan *plan, const char *port)
                        "bridge-hw", mac);
 }
 
-static void warn_of_losses(NetPlan *plan, const char *port)
+static void warn_of_lost_addresses(NetPlan *plan, const char *port)
 {
     g_auto(GStrv) old = net_config_addresses(plan->before, port, NULL);
     g_auto(GStrv) now = net_config_addresses(plan->after, plan->network, NULL);
@@ -167,8 +168,8 @@ static void warn_of_losses(NetPlan *plan, const char *port)
         net_plan_warn(plan, "%s gives up the address that it has from DHCP.", port);
 }
 
-static gboolean adopt(NetPlan *plan, const char *port, gboolean inet, gboolean inet6,
-                      GError **error)
+static gboolean adopt_port(NetPlan *plan, const char *port, gboolean inet, gboolean inet6,
+                           GError **error)
 {
     g_autoptr(GPtrArray) all = net_config_stanzas(plan->before, NULL, NULL);
     g_autofree char *alias = g_strconcat(port, ":", NULL);
@@ -195,7 +196,7 @@ static gboolean adopt(NetPlan *plan, const char *port, gboolean inet, gboolean i
                          port, *live, own->len ? "set" : "add", port, *live);
     if (moved || *live)
         keep_mac(plan, port);
-    warn_of_losses(plan, port);
+    warn_of_lost_addresses(plan, port);
     /* ifupdown follows the order of `auto`, and a bridge skips a port that does not exist
      * yet. */
     g_autofree char *parent = net_config_parent(plan->after, port);
@@ -239,7 +240,7 @@ gboolean net_plan_adopt_ports(NetPlan *plan, gboolean inet, gboolean inet6, GErr
     g_auto(GStrv) ports = net_config_ports(plan->after, plan->network);
     for (char **port = ports; *port; port++)
         if (!g_strv_contains((const char *const *)old, *port) &&
-            (!check_port(plan, *port, error) || !adopt(plan, *port, inet, inet6, error)))
+            (!check_port(plan, *port, error) || !adopt_port(plan, *port, inet, inet6, error)))
             return FALSE;
     return TRUE;
 }
@@ -248,7 +249,7 @@ gboolean net_plan_adopt_ports(NetPlan *plan, gboolean inet, gboolean inet6, GErr
 
 /* Returns whether the link has an address or route from a router advertisement, which needs no
  * stanza. */
-static gboolean hears_routers(const NetPlan *plan, const char *name)
+static gboolean uses_router_adverts(const NetPlan *plan, const char *name)
 {
     size_t index;
     const json_t *entry;
@@ -287,9 +288,9 @@ void net_plan_keep_slaac(NetPlan *plan)
     g_auto(GStrv) ports = net_config_ports(plan->after, name);
     gboolean needed = gains_method_auto(plan);
     if (!net_config_value(plan->before, name, NULL, "address")) {
-        needed |= hears_routers(plan, name);
+        needed |= uses_router_adverts(plan, name);
         for (char **port = ports; *port; port++)
-            needed |= hears_routers(plan, *port);
+            needed |= uses_router_adverts(plan, *port);
     }
     if (needed)
         append_option(plan, NULL, 0, "post-up",
@@ -322,7 +323,7 @@ static void write_mtu(NetConfig *config, const char *name, const char *mtu)
 }
 
 /* Ports get the same MTU. The link below a VLAN has other users, so its MTU is only raised. */
-void net_plan_spread_mtu(NetPlan *plan)
+void net_plan_propagate_mtu(NetPlan *plan)
 {
     g_autofree char *mtu = g_strdup(net_config_value(plan->after, plan->network, NULL, "mtu"));
     g_autoptr(GPtrArray) level = g_ptr_array_new_with_free_func(g_free);

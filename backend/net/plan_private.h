@@ -26,4 +26,4 @@ gboolean net_plan_adopt_ports(NetPlan *plan, gboolean inet, gboolean inet6, GErr
  * one. */
 void net_plan_keep_slaac(NetPlan *plan);
 /* Writes a changed MTU to the links below the network. */
-void net_plan_spread_mtu(NetPlan *plan);
+void net_plan_propagate_mtu(NetPlan *plan);

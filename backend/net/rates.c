@@ -109,7 +109,7 @@ gboolean net_stats_parse(const void *body, size_t length, int *index, NetCounter
 }
 
 /* Looks up the link's name. Returns FALSE if the link no longer exists. */
-static gboolean name_link(const NetRates *rates, NetRate *link)
+static gboolean lookup_link_name(const NetRates *rates, NetRate *link)
 {
     struct ifreq request = {.ifr_ifindex = link->index};
     char path[NET_NAME_MAX + sizeof "/device"];
@@ -145,7 +145,7 @@ static void update(NetRate *link, const NetCounters *counters, gint64 now)
     link->read = now;
 }
 
-static void take(NetRates *rates, gint64 now, const struct nlmsghdr *message)
+static void handle_stats_message(NetRates *rates, gint64 now, const struct nlmsghdr *message)
 {
     int index;
     NetCounters counters;
@@ -160,14 +160,14 @@ static void take(NetRates *rates, gint64 now, const struct nlmsghdr *message)
 typedef enum { MORE, DONE, REFUSED } Piece;
 
 /* Processes the receive buffer. The reply to a single-link request is one message. */
-static Piece take_piece(NetRates *rates, gint64 now, size_t length)
+static Piece process_received(NetRates *rates, gint64 now, size_t length)
 {
     const struct nlmsghdr *message = (const struct nlmsghdr *)(const void *)rates->piece;
     for (; NLMSG_OK(message, length); message = NLMSG_NEXT(message, length)) {
         if (message->nlmsg_seq != rates->sequence)
             rates->renamed = TRUE; /* a change notification */
         else if (message->nlmsg_type == RTM_NEWSTATS)
-            take(rates, now, message);
+            handle_stats_message(rates, now, message);
         else
             return message->nlmsg_type == NLMSG_DONE ? DONE : REFUSED;
         if (message->nlmsg_seq == rates->sequence && !(message->nlmsg_flags & NLM_F_MULTI))
@@ -188,7 +188,7 @@ static ssize_t receive(NetRates *rates)
 }
 
 /* Requests the counters of one link, or of all (index 0), into the spare array. */
-static gboolean ask(NetRates *rates, int index, gint64 now)
+static gboolean request_stats(NetRates *rates, int index, gint64 now)
 {
     struct {
         struct nlmsghdr header;
@@ -204,16 +204,16 @@ static gboolean ask(NetRates *rates, int index, gint64 now)
     Piece piece = send(rates->socket, &question, sizeof question, 0) < 0 ? REFUSED : MORE;
     while (piece == MORE) {
         ssize_t got = receive(rates);
-        piece = got > 0 ? take_piece(rates, now, (size_t)got) : REFUSED;
+        piece = got > 0 ? process_received(rates, now, (size_t)got) : REFUSED;
     }
     return piece == DONE;
 }
 
-static void name_links(NetRates *rates)
+static void lookup_link_names(NetRates *rates)
 {
     for (guint i = rates->spare->len; i-- > 0;) {
         NetRate *link = &g_array_index(rates->spare, NetRate, i);
-        if ((rates->renamed || !link->name[0]) && !name_link(rates, link))
+        if ((rates->renamed || !link->name[0]) && !lookup_link_name(rates, link))
             g_array_remove_index(rates->spare, i);
     }
     rates->renamed = FALSE;
@@ -222,10 +222,10 @@ static void name_links(NetRates *rates)
 static gboolean read_all(NetRates *rates, gint64 now, GError **error)
 {
     g_array_set_size(rates->spare, 0);
-    if (!ask(rates, 0, now))
+    if (!request_stats(rates, 0, now))
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
                          "the kernel does not report the links' counters over netlink");
-    name_links(rates);
+    lookup_link_names(rates);
     GArray *last = rates->links;
     rates->links = rates->spare;
     rates->spare = last;
@@ -233,14 +233,14 @@ static gboolean read_all(NetRates *rates, gint64 now, GError **error)
     return TRUE;
 }
 
-static void read_outward(NetRates *rates, gint64 now)
+static void read_external_links(NetRates *rates, gint64 now)
 {
     for (guint i = 0; i < rates->links->len; i++) {
         NetRate *link = &g_array_index(rates->links, NetRate, i);
         if (!link->physical && !link->outer)
             continue;
         g_array_set_size(rates->spare, 0);
-        if (ask(rates, link->index, now) && rates->spare->len == 1)
+        if (request_stats(rates, link->index, now) && rates->spare->len == 1)
             *link = g_array_index(rates->spare, NetRate, 0);
         else
             link->in = link->out = NAN;
@@ -255,7 +255,7 @@ gboolean net_rates_read(NetRates *rates, gint64 now, gboolean all, GError **erro
     if (!rates->read || rates->renamed || (all && now - rates->read >= FRESH))
         return read_all(rates, now, error);
     if (!all)
-        read_outward(rates, now);
+        read_external_links(rates, now);
     return TRUE;
 }
 

@@ -26,12 +26,12 @@ typedef struct {
     NetMismatches *list;
 } Subject;
 
-static const char *wanted(const Subject *subject, const char *option)
+static const char *new_value(const Subject *subject, const char *option)
 {
     return net_config_value(subject->step->to, subject->name, NULL, option);
 }
 
-static const char *former(const Subject *subject, const char *option)
+static const char *old_value(const Subject *subject, const char *option)
 {
     return net_config_value(subject->step->from, subject->name, NULL, option);
 }
@@ -58,10 +58,10 @@ static void compare_mtu_of(const Subject *subject, const char *name, const char 
 /* Guests' ports follow the bridge, unless they have an MTU of their own. */
 static void compare_mtu(const Subject *subject)
 {
-    const char *mtu = wanted(subject, "mtu"), *port;
+    const char *mtu = new_value(subject, "mtu"), *port;
     const json_t *before = net_kernel_link(subject->step->kernel, subject->name);
     json_t *link;
-    if (!mtu && !former(subject, "mtu"))
+    if (!mtu && !old_value(subject, "mtu"))
         return;
     json_object_foreach(json_object_get(subject->step->kernel, "links"), port, link)
     {
@@ -98,8 +98,8 @@ static void compare_bridge(const Subject *subject)
                                               {"bridge-stp", "stp_state"}};
     for (size_t i = 0; i < G_N_ELEMENTS(switches); i++) {
         const char *option = switches[i][0], *setting = switches[i][1];
-        gboolean on = net_value_is_true(wanted(subject, option));
-        if ((wanted(subject, option) || former(subject, option)) &&
+        gboolean on = net_value_is_true(new_value(subject, option));
+        if ((new_value(subject, option) || old_value(subject, option)) &&
             on != (wire_get_integer(net_kernel_settings(subject->link), setting, 0) != 0))
             net_mismatch(subject->list,
                          NET_IP("link", "set", "dev", subject->name, "type", "bridge", setting,
@@ -113,7 +113,7 @@ static void compare_bond(const Subject *subject)
     static const char *const modes[] = {"balance-rr", "active-backup", "balance-xor",
                                         "broadcast",  "802.3ad",       "balance-tlb",
                                         "balance-alb"};
-    const char *mode = wanted(subject, "bond-mode");
+    const char *mode = new_value(subject, "bond-mode");
     guint64 number;
     if (mode && g_ascii_string_to_unsigned(mode, 10, 0, G_N_ELEMENTS(modes) - 1, &number, NULL))
         mode = modes[number];
@@ -134,7 +134,7 @@ static void compare_kind(const Subject *subject)
     } else if (strcmp(kind, "bond") == 0) {
         compare_bond(subject);
     } else {
-        const char *id = wanted(subject, strcmp(kind, "vlan") == 0 ? "vlan-id" : "vxlan-id");
+        const char *id = new_value(subject, strcmp(kind, "vlan") == 0 ? "vlan-id" : "vxlan-id");
         id = id || !strchr(name, '.') ? id : strrchr(name, '.') + 1;
         if (id && !has_number(net_kernel_settings(subject->link), "id", id))
             net_mismatch(subject->list, NULL, "%s does not have the ID %s", name, id);
@@ -144,7 +144,7 @@ static void compare_kind(const Subject *subject)
 
 static void compare_mac(const Subject *subject)
 {
-    const char *value = wanted(subject, "hwaddress");
+    const char *value = new_value(subject, "hwaddress");
     const char *mac = value && strrchr(value, ' ') ? strrchr(value, ' ') + 1 : value;
     if (mac && strchr(mac, ':') && !json_object_get(subject->link, "master") &&
         g_ascii_strcasecmp(mac, wire_get_string(subject->link, "address", "")) != 0)
@@ -220,7 +220,7 @@ static void compare(const json_t *state, gconstpointer data, NetMismatches *list
 
 /* Returns whether the port carries the VLAN or, if vlan is NULL, any besides the untagged
  * one. */
-static gboolean carries(const char *port, const char *vlan)
+static gboolean port_carries_vlan(const char *port, const char *vlan)
 {
     const char *argv[] = {"bridge", "-json", "vlan", "show", "dev", port, vlan ? "vid" : NULL,
                           vlan,     NULL};
@@ -245,7 +245,7 @@ static void warn_of_vlans(const NetTransition *step, const char *bridge)
     for (char **number = numbers; *number; number++)
         last = **number ? *number : last;
     for (char **port = ports; *port; port++)
-        if (!carries(*port, last))
+        if (!port_carries_vlan(*port, last))
             job_warn(step->job,
                      "%s lacks VLANs of %s, so guests in those VLANs reach only this node: %s",
                      *port, bridge,

@@ -103,7 +103,7 @@ static double percent_iowait(const NodeTicks *old, const NodeTicks *now)
     return MIN(100 * iowait / all, 100);
 }
 
-static void make_room(NodeReader *reader, size_t room)
+static void grow_core_arrays(NodeReader *reader, size_t room)
 {
     reader->cores = g_renew(NodeTicks, reader->cores, room);
     reader->cores_now = g_renew(NodeTicks, reader->cores_now, room);
@@ -126,7 +126,7 @@ static gboolean read_processors(NodeReader *reader, NodeFigures *figures, GError
     if (!count)
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "/proc/stat has no processors");
     if (count > reader->core_room) { /* the first read, or processors were added */
-        make_room(reader, count);
+        grow_core_arrays(reader, count);
         (void)node_parse_stat(reader->stat.text, &total, reader->cores_now, count,
                               &figures->cpus);
     }

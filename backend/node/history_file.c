@@ -45,7 +45,7 @@ guint64 history_checksum(const guint8 *data, size_t length)
     return hash;
 }
 
-static void put(GByteArray *bytes, guint64 number, guint size)
+static void put_le(GByteArray *bytes, guint64 number, guint size)
 {
     number = GUINT64_TO_LE(number);
     g_byte_array_append(bytes, (const guint8 *)&number, size);
@@ -59,7 +59,7 @@ static void put_floats(GByteArray *bytes, const float *values, size_t count)
     for (size_t i = 0; i < count; i++) {
         guint32 bits;
         memcpy(&bits, &values[i], sizeof bits);
-        put(bytes, bits, 4);
+        put_le(bytes, bits, 4);
     }
 #endif
 }
@@ -68,18 +68,18 @@ static void put_double(GByteArray *bytes, double value)
 {
     guint64 bits;
     memcpy(&bits, &value, sizeof bits);
-    put(bytes, bits, 8);
+    put_le(bytes, bits, 8);
 }
 
 static void put_ring(GByteArray *bytes, const HistoryRing *ring, HistoryShape shape,
                      size_t series_count)
 {
-    put(bytes, (guint64)shape.step, 4);
-    put(bytes, (guint64)shape.length, 4);
-    put(bytes, (guint64)ring->current, 8);
+    put_le(bytes, (guint64)shape.step, 4);
+    put_le(bytes, (guint64)shape.length, 4);
+    put_le(bytes, (guint64)ring->current, 8);
     for (size_t series = 0; series < series_count; series++) {
         put_double(bytes, ring->sums[series]);
-        put(bytes, ring->counts[series], 4);
+        put_le(bytes, ring->counts[series], 4);
         put_floats(bytes, ring->values + series * (size_t)shape.length, (size_t)shape.length);
     }
 }
@@ -87,14 +87,14 @@ static void put_ring(GByteArray *bytes, const HistoryRing *ring, HistoryShape sh
 static void put_object(GByteArray *bytes, const char *name, const HistoryObject *object)
 {
     size_t length = strlen(name), series_count = history_series_count(object->kind);
-    put(bytes, object->kind, 1);
-    put(bytes, series_count, 1);
-    put(bytes, length, 2);
+    put_le(bytes, object->kind, 1);
+    put_le(bytes, series_count, 1);
+    put_le(bytes, length, 2);
     g_byte_array_append(bytes, (const guint8 *)name, (guint)length);
-    put(bytes, (guint64)object->added, 8);
+    put_le(bytes, (guint64)object->added, 8);
     for (size_t series = 0; series < series_count; series++) {
         const char *series_name = history_series_name(object->kind, series);
-        put(bytes, strlen(series_name), 1);
+        put_le(bytes, strlen(series_name), 1);
         g_byte_array_append(bytes, (const guint8 *)series_name, (guint)strlen(series_name));
     }
     for (int span = 0; span < HISTORY_SPAN_COUNT; span++)
@@ -102,14 +102,14 @@ static void put_object(GByteArray *bytes, const char *name, const HistoryObject 
                  series_count);
 }
 
-static gboolean is_forgotten(const HistoryObject *object, gint64 time)
+static gboolean has_expired(const HistoryObject *object, gint64 time)
 {
     HistoryShape shape = history_shape(object->kind, HISTORY_MONTH);
     return time - object->added > (gint64)shape.step * shape.length * 1000;
 }
 
 /* Slightly overestimates the file size, so that the buffer is never reallocated. */
-static guint size_about(const History *history)
+static guint estimate_size(const History *history)
 {
     GHashTableIter iter;
     gpointer value;
@@ -132,21 +132,21 @@ GBytes *history_save_bytes(History *history, HistoryTime now, const char *boot_i
     gpointer name, value;
     g_hash_table_iter_init(&iter, history->objects);
     while (g_hash_table_iter_next(&iter, NULL, &value)) {
-        if (is_forgotten(value, time)) {
+        if (has_expired(value, time)) {
             g_hash_table_iter_remove(&iter);
             history->removals++;
         }
     }
 
-    GByteArray *bytes = g_byte_array_sized_new(size_about(history));
+    GByteArray *bytes = g_byte_array_sized_new(estimate_size(history));
     g_byte_array_append(bytes, (const guint8 *)magic, sizeof magic);
-    put(bytes, VERSION, 4);
-    put(bytes, g_hash_table_size(history->objects), 4);
-    put(bytes, 0, 8); /* length and checksum, filled in last */
-    put(bytes, 0, 8);
-    put(bytes, (guint64)time, 8);
-    put(bytes, (guint64)now.up, 8);
-    put(bytes, (guint64)now.wall, 8);
+    put_le(bytes, VERSION, 4);
+    put_le(bytes, g_hash_table_size(history->objects), 4);
+    put_le(bytes, 0, 8); /* length and checksum, filled in last */
+    put_le(bytes, 0, 8);
+    put_le(bytes, (guint64)time, 8);
+    put_le(bytes, (guint64)now.up, 8);
+    put_le(bytes, (guint64)now.wall, 8);
     char id[BOOT_ID_SIZE] = {0};
     memcpy(id, boot_id, strnlen(boot_id, BOOT_ID_SIZE));
     g_byte_array_append(bytes, (const guint8 *)id, BOOT_ID_SIZE);
@@ -168,7 +168,7 @@ typedef struct {
     gboolean broken;
 } Reader;
 
-static const guint8 *take_bytes(Reader *reader, size_t size)
+static const guint8 *consume_bytes(Reader *reader, size_t size)
 {
     if (reader->broken || reader->left < size) {
         reader->broken = TRUE;
@@ -180,26 +180,26 @@ static const guint8 *take_bytes(Reader *reader, size_t size)
     return bytes;
 }
 
-static guint64 take(Reader *reader, size_t size)
+static guint64 read_le(Reader *reader, size_t size)
 {
-    const guint8 *bytes = take_bytes(reader, size);
+    const guint8 *bytes = consume_bytes(reader, size);
     guint64 number = 0;
     if (bytes)
         memcpy(&number, bytes, size);
     return GUINT64_FROM_LE(number);
 }
 
-static gboolean damaged(GError **error, const char *what)
+static gboolean fail_damaged(GError **error, const char *what)
 {
     return wire_fail(error, WIRE_ERROR_STORAGE, "the history is damaged: %s", what);
 }
 
 /* Reads the points of one series into the ring, or skips them if series is -1. */
-static void take_series(Reader *reader, HistoryRing *ring, HistoryShape shape, int series)
+static void parse_series(Reader *reader, HistoryRing *ring, HistoryShape shape, int series)
 {
-    guint64 sum_bits = take(reader, 8);
-    guint32 count = (guint32)take(reader, 4);
-    const guint8 *points = take_bytes(reader, (size_t)shape.length * 4);
+    guint64 sum_bits = read_le(reader, 8);
+    guint32 count = (guint32)read_le(reader, 4);
+    const guint8 *points = consume_bytes(reader, (size_t)shape.length * 4);
     if (!points || series < 0)
         return;
     double sum;
@@ -219,23 +219,23 @@ static void take_series(Reader *reader, HistoryRing *ring, HistoryShape shape, i
     }
 }
 
-static gboolean take_rings(Reader *reader, HistoryObject *object, const int *series,
-                           size_t series_count, GError **error)
+static gboolean parse_rings(Reader *reader, HistoryObject *object, const int *series,
+                            size_t series_count, GError **error)
 {
     for (int span = 0; span < HISTORY_SPAN_COUNT; span++) {
         HistoryShape shape = history_shape(object->kind, (HistorySpan)span);
         HistoryRing *ring = &object->rings[span];
-        guint64 step = take(reader, 4), length = take(reader, 4);
+        guint64 step = read_le(reader, 4), length = read_le(reader, 4);
         if (step != (guint64)shape.step || length != (guint64)shape.length)
-            return damaged(error, "a ring has another size");
+            return fail_damaged(error, "a ring has another size");
         /* The current slot is that of the last sample. */
         ring->current = history_slot(shape, object->added);
-        if ((gint64)take(reader, 8) != ring->current)
-            return damaged(error, "a ring's position does not match its time");
+        if ((gint64)read_le(reader, 8) != ring->current)
+            return fail_damaged(error, "a ring's position does not match its time");
         for (size_t i = 0; i < series_count; i++)
-            take_series(reader, ring, shape, series[i]);
+            parse_series(reader, ring, shape, series[i]);
     }
-    return !reader->broken || damaged(error, "it is truncated");
+    return !reader->broken || fail_damaged(error, "it is truncated");
 }
 
 static int series_from_name(HistoryKind kind, const guint8 *name, size_t length)
@@ -248,31 +248,31 @@ static int series_from_name(HistoryKind kind, const guint8 *name, size_t length)
     return -1;
 }
 
-static gboolean take_object(Reader *reader, History *history, gint64 time, GError **error)
+static gboolean parse_object(Reader *reader, History *history, gint64 time, GError **error)
 {
-    guint64 kind = take(reader, 1);
-    size_t series_count = take(reader, 1), length = take(reader, 2);
-    const guint8 *name = take_bytes(reader, length);
-    gint64 added = (gint64)take(reader, 8);
+    guint64 kind = read_le(reader, 1);
+    size_t series_count = read_le(reader, 1), length = read_le(reader, 2);
+    const guint8 *name = consume_bytes(reader, length);
+    gint64 added = (gint64)read_le(reader, 8);
     if (!name || kind >= HISTORY_KIND_COUNT || series_count > SERIES_IN_FILE_MAX ||
         length == 0 || length > HISTORY_NAME_MAX || memchr(name, 0, length))
-        return damaged(error, "a record's header is invalid");
+        return fail_damaged(error, "a record's header is invalid");
     if (added < HISTORY_TIME_MIN || added > time)
-        return damaged(error, "a record is from the future");
+        return fail_damaged(error, "a record is from the future");
     int series[SERIES_IN_FILE_MAX];
     for (size_t i = 0; i < series_count; i++) {
-        size_t name_length = take(reader, 1);
-        const guint8 *series_name = take_bytes(reader, name_length);
+        size_t name_length = read_le(reader, 1);
+        const guint8 *series_name = consume_bytes(reader, name_length);
         if (!series_name)
-            return damaged(error, "it is truncated");
+            return fail_damaged(error, "it is truncated");
         series[i] = series_from_name((HistoryKind)kind, series_name, name_length);
     }
     g_autofree char *key = g_strndup((const char *)name, length);
     if (g_hash_table_contains(history->objects, key))
-        return damaged(error, "an object is there twice");
+        return fail_damaged(error, "an object is there twice");
     HistoryObject *object = history_object_new((HistoryKind)kind, added);
     g_hash_table_insert(history->objects, g_steal_pointer(&key), object);
-    return take_rings(reader, object, series, series_count, error);
+    return parse_rings(reader, object, series, series_count, error);
 }
 
 /* Returns the ms since the history was saved; see the header for the rule. */
@@ -287,20 +287,20 @@ static gint64 time_since(gint64 saved_up, gint64 saved_wall, gboolean same_boot,
 static gboolean check_header(const guint8 *data, size_t length, GError **error)
 {
     if (length < HEADER_SIZE || memcmp(data, magic, sizeof magic) != 0)
-        return damaged(error, "it has no valid header");
+        return fail_damaged(error, "it has no valid header");
     Reader reader = {.at = data + sizeof magic, .left = length - sizeof magic};
-    guint64 version = take(&reader, 4);
+    guint64 version = read_le(&reader, 4);
     if (version != VERSION)
         return wire_fail(error, WIRE_ERROR_STORAGE,
                          "the history is of version %" G_GUINT64_FORMAT
                          ", this program reads %d",
                          version, VERSION);
-    if (take(&reader, 4) > HISTORY_OBJECTS_MAX)
-        return damaged(error, "it has too many records");
-    if (take(&reader, 8) != length || length > HISTORY_FILE_MAX)
-        return damaged(error, "it is truncated or too long");
-    if (take(&reader, 8) != history_checksum(data, length))
-        return damaged(error, "its checksum is wrong");
+    if (read_le(&reader, 4) > HISTORY_OBJECTS_MAX)
+        return fail_damaged(error, "it has too many records");
+    if (read_le(&reader, 8) != length || length > HISTORY_FILE_MAX)
+        return fail_damaged(error, "it is truncated or too long");
+    if (read_le(&reader, 8) != history_checksum(data, length))
+        return fail_damaged(error, "its checksum is wrong");
     return TRUE;
 }
 
@@ -310,13 +310,13 @@ History *history_load_bytes(const guint8 *data, size_t length, HistoryTime now,
     if (!check_header(data, length, error))
         return NULL;
     Reader reader = {.at = data + 12, .left = length - 12};
-    guint64 records = take(&reader, 4);
-    (void)take_bytes(&reader, 16);
-    gint64 time = (gint64)take(&reader, 8);
-    gint64 saved_up = (gint64)take(&reader, 8), saved_wall = (gint64)take(&reader, 8);
-    const guint8 *id = take_bytes(&reader, BOOT_ID_SIZE);
+    guint64 records = read_le(&reader, 4);
+    (void)consume_bytes(&reader, 16);
+    gint64 time = (gint64)read_le(&reader, 8);
+    gint64 saved_up = (gint64)read_le(&reader, 8), saved_wall = (gint64)read_le(&reader, 8);
+    const guint8 *id = consume_bytes(&reader, BOOT_ID_SIZE);
     if (!id || time < HISTORY_TIME_MIN || time > HISTORY_TIME_MAX / 2) {
-        (void)damaged(error, "its timestamp is invalid");
+        (void)fail_damaged(error, "its timestamp is invalid");
         return NULL;
     }
     size_t id_length = strnlen((const char *)id, BOOT_ID_SIZE);
@@ -324,17 +324,17 @@ History *history_load_bytes(const guint8 *data, size_t length, HistoryTime now,
                          memcmp(id, boot_id, id_length) == 0 && now.up >= saved_up;
     g_autoptr(History) history = history_new(now);
     for (guint64 i = 0; i < records; i++)
-        if (!take_object(&reader, history, time, error))
+        if (!parse_object(&reader, history, time, error))
             return NULL;
     if (reader.left) {
-        (void)damaged(error, "it has data after its last record");
+        (void)fail_damaged(error, "it has data after its last record");
         return NULL;
     }
     history->base = time + time_since(saved_up, saved_wall, same_boot, now) - now.up;
     return g_steal_pointer(&history);
 }
 
-static gboolean refuse_file(GError **error, const char *doing, const char *name)
+static gboolean fail_with_errno(GError **error, const char *doing, const char *name)
 {
     return wire_fail(error, errno == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_STORAGE,
                      "can't %s the history %s: %s", doing, name, g_strerror(errno));
@@ -345,7 +345,7 @@ gboolean history_file_write(int directory, const char *name, GBytes *bytes, GErr
     size_t length;
     const guint8 *data = g_bytes_get_data(bytes, &length);
     return io_replace_file(directory, name, data, length, 0640, TRUE) ||
-           refuse_file(error, "write", name);
+           fail_with_errno(error, "write", name);
 }
 
 GBytes *history_file_read(int directory, const char *name, GError **error)
@@ -357,6 +357,6 @@ GBytes *history_file_read(int directory, const char *name, GError **error)
         return wire_fail_null(error, WIRE_ERROR_STORAGE,
                               "%s is not a regular file, or is larger than %u bytes", name,
                               HISTORY_FILE_MAX);
-    (void)refuse_file(error, "read", name);
+    (void)fail_with_errno(error, "read", name);
     return NULL;
 }

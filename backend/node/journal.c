@@ -303,8 +303,8 @@ static char *newest_cursor(GError **error)
 }
 
 /* Returns the entries oldest first. Sets *more if the limits omitted some. */
-static json_t *take_entries(const char *output, const JournalQuery *query, gboolean backwards,
-                            gboolean *more)
+static json_t *parse_entries(const char *output, const JournalQuery *query, gboolean backwards,
+                             gboolean *more)
 {
     json_t *entries = json_array();
     size_t bytes = 0;
@@ -325,8 +325,8 @@ static json_t *take_entries(const char *output, const JournalQuery *query, gbool
     return entries;
 }
 
-static json_t *read_other_log(const JournalQuery *query, const GPtrArray *options,
-                              GError **error)
+static json_t *read_log_without_journald(const JournalQuery *query, const GPtrArray *options,
+                                         GError **error)
 {
     if (options->len || is_set(query->after))
         return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE,
@@ -351,7 +351,7 @@ json_t *journal_read(const JournalQuery *query, GError **error)
     if (!options)
         return NULL;
     if (access(JOURNAL_SOCKET, F_OK) != 0)
-        return read_other_log(query, options, error);
+        return read_log_without_journald(query, options, error);
     /* Read the newest cursor first, so that a follower misses nothing even if no entry matches
      * yet. */
     g_autofree char *end = is_set(query->after) ? g_strdup(query->after) : newest_cursor(error);
@@ -367,7 +367,7 @@ json_t *journal_read(const JournalQuery *query, GError **error)
         output = run_journalctl(options, lines, backwards, FALSE, error);
     if (!output)
         return NULL;
-    json_t *entries = take_entries(output, query, backwards, &more);
+    json_t *entries = parse_entries(output, query, backwards, &more);
     const json_t *last = json_array_get(entries, json_array_size(entries) - 1);
     return json_pack("{s:s,s:s,s:b,s:o}", "source", "journal", "cursor",
                      wire_get_string(last, "cursor", end), "more", more, "entries", entries);

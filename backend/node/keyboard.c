@@ -79,7 +79,7 @@ gboolean keyboard_is_latin(const char *keymap)
 /* ---- the configuration file, in shell syntax ---- */
 
 /* Returns the text after "VARIABLE=" in line, or NULL. */
-static const char *assigned(const char *line, const char *variable)
+static const char *assignment_value(const char *line, const char *variable)
 {
     line += strspn(line, " \t");
     return g_str_has_prefix(line, variable) && line[strlen(variable)] == '='
@@ -92,25 +92,25 @@ char *keyboard_value(const char *text, const char *variable)
     g_auto(GStrv) lines = g_strsplit(text, "\n", -1);
     const char *last = NULL;
     for (char **line = lines; *line; line++)
-        last = assigned(*line, variable) ? assigned(*line, variable) : last;
+        last = assignment_value(*line, variable) ? assignment_value(*line, variable) : last;
     g_auto(GStrv) words = NULL;
     return last && g_shell_parse_argv(last, NULL, &words, NULL) && **words ? g_strdup(*words)
                                                                            : NULL;
 }
 
 /* Returns text with the variable set. Takes ownership of text. */
-static char *assign(char *text, const char *variable, const char *value)
+static char *set_assignment(char *text, const char *variable, const char *value)
 {
     g_auto(GStrv) lines = g_strsplit(text, "\n", -1);
     GString *out = g_string_new(NULL);
     gboolean written = FALSE;
     g_free(text);
     for (char **line = lines; *line && (**line || line[1]); line++) {
-        if (!assigned(*line, variable))
+        if (!assignment_value(*line, variable))
             g_string_append_printf(out, "%s\n", *line);
         else if (!written)
             g_string_append_printf(out, "%s=\"%s\"\n", variable, value);
-        written |= assigned(*line, variable) != NULL;
+        written |= assignment_value(*line, variable) != NULL;
     }
     if (!written)
         g_string_append_printf(out, "%s=\"%s\"\n", variable, value);
@@ -120,8 +120,8 @@ static char *assign(char *text, const char *variable, const char *value)
 char *keyboard_edit(const char *text, const char *layout, const char *variant)
 {
     g_autofree char *model = keyboard_value(text, "XKBMODEL");
-    char *edited = model ? g_strdup(text) : assign(g_strdup(text), "XKBMODEL", "pc105");
-    return assign(assign(edited, "XKBLAYOUT", layout), "XKBVARIANT", variant);
+    char *edited = model ? g_strdup(text) : set_assignment(g_strdup(text), "XKBMODEL", "pc105");
+    return set_assignment(set_assignment(edited, "XKBLAYOUT", layout), "XKBVARIANT", variant);
 }
 
 char *keyboard_edit_second(const char *text, const char *layout, const char *variant)
@@ -131,7 +131,8 @@ char *keyboard_edit_second(const char *text, const char *layout, const char *var
     g_autofree char *options = keyboard_value(text, "XKBOPTIONS");
     g_autofree char *more = g_strjoin(",", TOGGLE, options, NULL);
     char *edited = keyboard_edit(text, layouts, variants);
-    return options && strstr(options, "grp:") ? edited : assign(edited, "XKBOPTIONS", more);
+    return options && strstr(options, "grp:") ? edited
+                                              : set_assignment(edited, "XKBOPTIONS", more);
 }
 
 /* ---- changing the layout ---- */

@@ -23,7 +23,7 @@ static gboolean has_systemd(void)
     return access("/run/systemd/system", F_OK) == 0;
 }
 
-static gboolean failed(GError **error, const char *doing, const char *path)
+static gboolean fail_with_errno(GError **error, const char *doing, const char *path)
 {
     return wire_fail(error, WIRE_ERROR_STORAGE, "%s %s: %s", doing, path, g_strerror(errno));
 }
@@ -90,7 +90,7 @@ gboolean node_name_set(const char *name, GError **error)
         if (!net_file_write("/etc/hostname", line, error))
             return FALSE;
         if (sethostname(name, strlen(name)) < 0)
-            return failed(error, "setting the host name from", "/etc/hostname");
+            return fail_with_errno(error, "setting the host name from", "/etc/hostname");
     }
     return rename_in_hosts(old, name, error);
 }
@@ -143,7 +143,7 @@ static gboolean link_zone(const char *zone, GError **error)
     (void)g_unlink("/etc/localtime.gantry");
     if (symlink(target, "/etc/localtime.gantry") < 0 ||
         g_rename("/etc/localtime.gantry", "/etc/localtime") < 0)
-        return failed(error, "writing", "/etc/localtime");
+        return fail_with_errno(error, "writing", "/etc/localtime");
     return net_file_write("/etc/timezone", line, error);
 }
 
@@ -177,7 +177,7 @@ static gboolean write_in(const char *directory, const char *name, const char *te
     return directory_make(directory, error) && net_file_write(path, *text ? text : NULL, error);
 }
 
-static gboolean tell_chrony(const char *const *servers, GError **error)
+static gboolean configure_chrony(const char *const *servers, GError **error)
 {
     static const char *const reload[] = {"chronyc", "reload", "sources", NULL};
     g_autoptr(GString) text = g_string_new(NULL);
@@ -187,7 +187,7 @@ static gboolean tell_chrony(const char *const *servers, GError **error)
            program_run(reload, SECONDS, NULL, error);
 }
 
-static gboolean tell_timesyncd(const char *const *servers, GError **error)
+static gboolean configure_timesyncd(const char *const *servers, GError **error)
 {
     static const char *const on[] = {"timedatectl", "set-ntp", "true", NULL};
     static const char *const restart[] = {"systemctl", "try-restart",
@@ -204,9 +204,9 @@ gboolean node_time_servers_set(const char *const *servers, GError **error)
     if (!check_servers(servers, error))
         return FALSE;
     if (chrony)
-        return tell_chrony(servers, error);
+        return configure_chrony(servers, error);
     if (has_systemd() && access("/usr/lib/systemd/systemd-timesyncd", X_OK) == 0)
-        return tell_timesyncd(servers, error);
+        return configure_timesyncd(servers, error);
     return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
                      "no time synchronization service is installed: run apt install chrony");
 }

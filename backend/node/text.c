@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-static gboolean is_unfit(gunichar c)
+static gboolean is_unsafe_char(gunichar c)
 {
     return c < 0x20 || (c >= 0x7f && c < 0xa0) || c == 0x2028 || c == 0x2029 ||
            (c >= 0x200e && c <= 0x200f) || (c >= 0x202a && c <= 0x202e) ||
@@ -15,7 +15,7 @@ char *node_text_clean(const char *text, gssize length)
     GString *clean = g_string_sized_new(strlen(valid));
     for (const char *at = valid; *at; at = g_utf8_next_char(at)) {
         gunichar c = g_utf8_get_char(at);
-        g_string_append_unichar(clean, c == '\t' ? ' ' : is_unfit(c) ? 0xfffd : c);
+        g_string_append_unichar(clean, c == '\t' ? ' ' : is_unsafe_char(c) ? 0xfffd : c);
     }
     return g_string_free(clean, FALSE);
 }

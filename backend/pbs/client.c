@@ -13,8 +13,8 @@ enum { JSON_MAX = 16 << 20, QUOTED_MAX = 400, CONNECT_S = 10, SLOW = 20 };
 /* The server releases a session's locks shortly after the session ends. */
 enum { LOCK_TRIES = 20, LOCK_PAUSE_US = 250000 };
 
-static gboolean has_form(const char *field, const char *text, const char *pattern,
-                         const char *form, GError **error)
+static gboolean check_format(const char *field, const char *text, const char *pattern,
+                             const char *form, GError **error)
 {
     g_autofree char *whole = g_strconcat("^(", pattern, ")\\z", NULL);
     return g_regex_match_simple(whole, text ? text : "", 0, 0) ||
@@ -23,17 +23,18 @@ static gboolean has_form(const char *field, const char *text, const char *patter
 
 PbsClient *pbs_client_new(const PbsSettings *settings, GError **error)
 {
-    if (!has_form("server", settings->server, "[][A-Za-z0-9_.:-]+", "HOST or HOST:PORT",
-                  error) ||
-        !has_form("datastore", settings->datastore, NAME, "its name on the server", error) ||
-        !has_form("namespace", settings->namespace, "|" NAME "(/" NAME "){0,6}",
-                  "like berlin or berlin/test", error) ||
-        !has_form("token", settings->token, "[^\\s:/[:cntrl:]]+@" NAME "!" NAME,
-                  "USER@REALM!NAME, in single quotes for the shell", error) ||
-        !has_form("secret", settings->secret, ".+", "given with the token", error) ||
-        !has_form("fingerprint", settings->fingerprint,
-                  "|([[:xdigit:]]{2}:){31}[[:xdigit:]]{2}",
-                  "32 pairs of hexadecimal digits with colons between", error))
+    if (!check_format("server", settings->server, "[][A-Za-z0-9_.:-]+", "HOST or HOST:PORT",
+                      error) ||
+        !check_format("datastore", settings->datastore, NAME, "its name on the server",
+                      error) ||
+        !check_format("namespace", settings->namespace, "|" NAME "(/" NAME "){0,6}",
+                      "like berlin or berlin/test", error) ||
+        !check_format("token", settings->token, "[^\\s:/[:cntrl:]]+@" NAME "!" NAME,
+                      "USER@REALM!NAME, in single quotes for the shell", error) ||
+        !check_format("secret", settings->secret, ".+", "given with the token", error) ||
+        !check_format("fingerprint", settings->fingerprint,
+                      "|([[:xdigit:]]{2}:){31}[[:xdigit:]]{2}",
+                      "32 pairs of hexadecimal digits with colons between", error))
         return NULL;
     g_autofree char *secret = g_uri_escape_string(settings->secret, NULL, FALSE);
     const gboolean pinned = settings->fingerprint && *settings->fingerprint;
@@ -89,17 +90,17 @@ static GBytes *as_body(const json_t *params)
 
 /* ---- responses ---- */
 
-static void name_server(const PbsClient *client, GError **error)
+static void prefix_error_with_server(const PbsClient *client, GError **error)
 {
     if (error && *error && wire_error_code(*error) != WIRE_ERROR_CANCELLED)
         g_prefix_error(error, "backup server %s: ", client->server);
 }
 
-gboolean pbs_client_refuse_answer(const PbsClient *client, GError **error)
+gboolean pbs_client_fail_invalid_reply(const PbsClient *client, GError **error)
 {
     wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
                    "its reply is invalid: is this a Proxmox Backup Server?");
-    name_server(client, error);
+    prefix_error_with_server(client, error);
     return FALSE;
 }
 
@@ -159,7 +160,7 @@ json_t *pbs_client_parse(const PbsClient *client, GBytes *body, GError **error)
     g_autoptr(json_t) answer = json_loadb(text ? text : "", length, 0, NULL);
     json_t *data = json_object_get(answer, "data");
     if (!data)
-        (void)pbs_client_refuse_answer(client, error);
+        (void)pbs_client_fail_invalid_reply(client, error);
     return json_incref(data);
 }
 
@@ -186,8 +187,8 @@ static gboolean exchange(PbsClient *client, const PbsRequest *request, const cha
 }
 
 /* protocol is the one to upgrade to, or NULL for a plain request. */
-static GBytes *ask(PbsClient *client, PbsRequest request, const char *protocol, const Job *job,
-                   GError **error)
+static GBytes *send_request(PbsClient *client, PbsRequest request, const char *protocol,
+                            const Job *job, GError **error)
 {
     g_autofree char *headers = protocol
                                    ? g_strdup_printf("%sConnection: upgrade\r\nUpgrade: %s\r\n",
@@ -204,7 +205,7 @@ static GBytes *ask(PbsClient *client, PbsRequest request, const char *protocol, 
             return take_body(&answer);
         if (wire_error_code(failure) != WIRE_ERROR_BUSY || !wait_next(&waiter)) {
             g_propagate_error(error, g_steal_pointer(&failure));
-            name_server(client, error);
+            prefix_error_with_server(client, error);
             return NULL;
         }
     }
@@ -220,8 +221,9 @@ static GBytes *call_api(PbsClient *client, const char *method, const char *path,
                      : g_strconcat(API "/admin/datastore/", client->datastore, "/", path, NULL);
     g_autofree char *target = with_query(whole, in_body ? NULL : taken);
     g_autoptr(GBytes) body = in_body ? as_body(taken) : NULL;
-    return ask(client, (PbsRequest){method, NULL, target, "application/json", body, max}, NULL,
-               NULL, error);
+    return send_request(client,
+                        (PbsRequest){method, NULL, target, "application/json", body, max}, NULL,
+                        NULL, error);
 }
 
 json_t *pbs_client_call(PbsClient *client, const char *method, const char *path, json_t *params,
@@ -234,7 +236,7 @@ json_t *pbs_client_call(PbsClient *client, const char *method, const char *path,
 json_t *pbs_client_list(PbsClient *client, const char *path, json_t *params, GError **error)
 {
     g_autoptr(json_t) rows = pbs_client_call(client, "GET", path, params, error);
-    return rows && (json_is_array(rows) || pbs_client_refuse_answer(client, error))
+    return rows && (json_is_array(rows) || pbs_client_fail_invalid_reply(client, error))
                ? g_steal_pointer(&rows)
                : NULL;
 }
@@ -253,10 +255,10 @@ PbsHttp2 *pbs_session_open(PbsClient *client, gboolean writes, json_t *params, c
     g_autoptr(json_t) taken = params;
     json_object_set_new(taken, "store", json_string(client->datastore));
     g_autofree char *path = with_query(writes ? API "/backup" : API "/reader", taken);
-    g_autoptr(GBytes) nothing =
-        ask(client, (PbsRequest){"GET", .path = path, .max = JSON_MAX},
-            writes ? "proxmox-backup-protocol-v1" : "proxmox-backup-reader-protocol-v1", job,
-            error);
+    g_autoptr(GBytes) nothing = send_request(
+        client, (PbsRequest){"GET", .path = path, .max = JSON_MAX},
+        writes ? "proxmox-backup-protocol-v1" : "proxmox-backup-reader-protocol-v1", job,
+        error);
     return nothing ? pbs_http2_new(g_steal_pointer(&client->link), job) : NULL;
 }
 
@@ -277,6 +279,6 @@ GBytes *pbs_session_call(const PbsClient *client, PbsHttp2 *session, PbsSessionC
     g_auto(PbsAnswer) answer = {0};
     if (pbs_http2_call(session, &request, &answer, error) && check_status(&answer, 200, error))
         return take_body(&answer);
-    name_server(client, error);
+    prefix_error_with_server(client, error);
     return NULL;
 }

@@ -50,7 +50,7 @@ json_t *pbs_client_list(PbsClient *client, const char *path, json_t *params, GEr
 GBytes *pbs_client_download(PbsClient *client, const char *path, json_t *params, size_t max,
                             GError **error);
 /* Fails for an answer that lacks what the protocol promises. Returns FALSE. */
-gboolean pbs_client_refuse_answer(const PbsClient *client, GError **error);
+gboolean pbs_client_fail_invalid_reply(const PbsClient *client, GError **error);
 
 /* Opens a writer or reader session for the backup that params identify. Takes ownership of
  * params. The job must outlive the session. */

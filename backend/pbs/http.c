@@ -32,7 +32,7 @@ typedef struct {
     char line[LINE_BYTES];
 } Exchange;
 
-static gboolean refuse(GError **error)
+static gboolean fail_not_http(GError **error)
 {
     return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
                      "its answer is not HTTP: is this a Proxmox Backup Server's port?");
@@ -67,7 +67,7 @@ static gboolean read_line(Exchange *exchange, GError **error)
             return TRUE;
         }
     }
-    return refuse(error);
+    return fail_not_http(error);
 }
 
 /* The buffer grows with the data received, not with the announced length. */
@@ -77,7 +77,7 @@ static gboolean read_body(Exchange *exchange, guint64 length, GError **error)
         guint8 *room = pbs_answer_extend(exchange->answer, exchange->request, piece, error);
         if (!room || !transfer(exchange, FALSE, room, piece, error))
             return FALSE;
-        pbs_wait_earn(&exchange->wait, piece);
+        pbs_wait_extend(&exchange->wait, piece);
     }
     return TRUE;
 }
@@ -92,7 +92,7 @@ static gboolean read_headers(Exchange *exchange, guint64 *length, gboolean *chun
             return FALSE;
         char *value = strchr(name, ':');
         if (!value)
-            return !*name || refuse(error);
+            return !*name || fail_not_http(error);
         *value++ = '\0';
         (void)g_strstrip(value);
         if (g_ascii_strcasecmp(name, "Transfer-Encoding") == 0)
@@ -101,7 +101,7 @@ static gboolean read_headers(Exchange *exchange, guint64 *length, gboolean *chun
                  !g_ascii_string_to_unsigned(value, 10, 0, G_MAXUINT64, length, NULL))
             break;
     }
-    return refuse(error);
+    return fail_not_http(error);
 }
 
 static gboolean read_chunks(Exchange *exchange, GError **error)
@@ -111,13 +111,13 @@ static gboolean read_chunks(Exchange *exchange, GError **error)
     while (read_line(exchange, error)) {
         *strchrnul(exchange->line, ';') = '\0';
         if (!g_ascii_string_to_unsigned(exchange->line, 16, 0, G_MAXUINT64, &length, NULL))
-            return refuse(error);
+            return fail_not_http(error);
         if (length == 0)
             return read_headers(exchange, &length, &chunked, error);
         if (!read_body(exchange, length, error) || !read_line(exchange, error))
             return FALSE;
         if (*exchange->line)
-            return refuse(error);
+            return fail_not_http(error);
     }
     return FALSE;
 }
@@ -130,7 +130,7 @@ static gboolean read_answer(Exchange *exchange, GError **error)
         return FALSE;
     if (!g_regex_match_simple("^HTTP/1\\.[01] [1-5]\\d\\d( |$)", exchange->line, G_REGEX_RAW,
                               0))
-        return refuse(error);
+        return fail_not_http(error);
     exchange->answer->status = (guint)g_ascii_strtoull(strchr(exchange->line, ' '), NULL, 10);
     if (!read_headers(exchange, &length, &chunked, error))
         return FALSE;

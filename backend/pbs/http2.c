@@ -56,7 +56,7 @@ static ssize_t on_body_wanted(nghttp2_session *session, int32_t stream, uint8_t 
     call->sent += length;
     if (call->sent == size)
         *flags |= NGHTTP2_DATA_FLAG_EOF;
-    pbs_wait_earn(&((PbsHttp2 *)user)->wait, length);
+    pbs_wait_extend(&((PbsHttp2 *)user)->wait, length);
     return (ssize_t)length;
 }
 
@@ -81,7 +81,7 @@ static int on_data(nghttp2_session *session, uint8_t flags, int32_t stream, cons
     if (!room)
         return NGHTTP2_ERR_CALLBACK_FAILURE;
     memcpy(room, data, length);
-    pbs_wait_earn(&connection->wait, length);
+    pbs_wait_extend(&connection->wait, length);
     return 0;
 }
 

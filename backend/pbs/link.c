@@ -20,7 +20,7 @@ PbsWait pbs_wait_start(guint seconds, const Job *job)
     return (PbsWait){job, seconds, g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC};
 }
 
-void pbs_wait_earn(PbsWait *wait, size_t bytes)
+void pbs_wait_extend(PbsWait *wait, size_t bytes)
 {
     gint64 most = pbs_wait_start(wait->seconds, NULL).deadline;
     wait->deadline = MIN(wait->deadline + (gint64)bytes * G_USEC_PER_SEC / SLOWEST, most);
@@ -51,7 +51,7 @@ typedef struct {
 
 /* Converts an OpenSSL result to a byte count, 0 if the call would block, or -1 with error
  * set. */
-static gssize finish_call(Tls *tls, int result, GError **error)
+static gssize map_ssl_result(Tls *tls, int result, GError **error)
 {
     int reason = errno, state = SSL_get_error(tls->ssl, result);
     if (result > 0)
@@ -76,14 +76,14 @@ static gssize tls_read(PbsLink *link, void *data, size_t length, GError **error)
 {
     Tls *tls = (Tls *)link;
     ERR_clear_error();
-    return finish_call(tls, SSL_read(tls->ssl, data, (int)MIN(length, G_MAXINT)), error);
+    return map_ssl_result(tls, SSL_read(tls->ssl, data, (int)MIN(length, G_MAXINT)), error);
 }
 
 static gssize tls_write(PbsLink *link, const void *data, size_t length, GError **error)
 {
     Tls *tls = (Tls *)link;
     ERR_clear_error();
-    return finish_call(tls, SSL_write(tls->ssl, data, (int)MIN(length, G_MAXINT)), error);
+    return map_ssl_result(tls, SSL_write(tls->ssl, data, (int)MIN(length, G_MAXINT)), error);
 }
 
 static void tls_close(PbsLink *link)
@@ -145,7 +145,7 @@ static gboolean check_certificate(const SSL *ssl, const char *fingerprint, GErro
 
 /* Limits unsent data in the kernel, so that write() progress reflects what the network has
  * carried. Keepalives stop routers from dropping a session that is idle for hours. */
-static void tune(GSocket *socket)
+static void set_socket_options(GSocket *socket)
 {
     g_socket_set_keepalive(socket, TRUE);
     (void)g_socket_set_option(socket, IPPROTO_TCP, TCP_KEEPIDLE, KEEPALIVE_S, NULL);
@@ -167,7 +167,7 @@ PbsLink *pbs_link_open(const char *server, const char *fingerprint, guint second
         return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE, "it can't be reached: %s",
                               failure ? failure->message : "no address");
     GSocket *socket = g_socket_connection_get_socket(connection);
-    tune(socket);
+    set_socket_options(socket);
     Tls *tls = g_new(Tls, 1);
     *tls = (Tls){{tls_read, tls_write, tls_close, g_socket_get_fd(socket)}, connection};
     g_autoptr(PbsLink) link = &tls->base;
@@ -178,7 +178,7 @@ PbsLink *pbs_link_open(const char *server, const char *fingerprint, guint second
     const PbsWait wait = pbs_wait_start(seconds, job);
     gssize done;
     ERR_clear_error();
-    while ((done = finish_call(tls, SSL_connect(tls->ssl), error)) == 0 &&
+    while ((done = map_ssl_result(tls, SSL_connect(tls->ssl), error)) == 0 &&
            pbs_wait_check(&wait, error))
         pbs_link_sleep(link, link->events, -1);
     return done > 0 && check_certificate(tls->ssl, fingerprint, error) ? g_steal_pointer(&link)

@@ -37,7 +37,7 @@ typedef struct {
 } PbsWait;
 
 PbsWait pbs_wait_start(guint seconds, const Job *job);
-void pbs_wait_earn(PbsWait *wait, size_t bytes);
+void pbs_wait_extend(PbsWait *wait, size_t bytes);
 /* FALSE when the time is over, or the job is cancelled. */
 gboolean pbs_wait_check(const PbsWait *wait, GError **error);
 /* Sleeps until the socket has one of the events or `wake` (may be -1) can be read, but only for

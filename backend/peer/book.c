@@ -65,7 +65,7 @@ gboolean peer_book_knows(const PeerBook *book, const char *node)
 
 /* Binds to an unassigned privileged port, so that the peer can tell an agent from other users
  * of this host before authentication. */
-static void take_root_port(int socket, sa_family_t family)
+static void bind_privileged_port(int socket, sa_family_t family)
 {
     int on = 1;
     in_port_t port = htons((in_port_t)g_random_int_range(ROOT_PORT_FIRST, ROOT_PORT_LAST + 1));
@@ -85,7 +85,7 @@ static int connect_within(const PeerAddress *to, gboolean as_root, int *reason)
     if (made < 0)
         return -1;
     if (as_root)
-        take_root_port(made, to->bytes.ss_family);
+        bind_privileged_port(made, to->bytes.ss_family);
     *reason = connect(made, (const struct sockaddr *)&to->bytes, to->size) == 0 ? 0 : errno;
     if (*reason == EINPROGRESS) {
         struct pollfd wait = {made, POLLOUT, 0};
@@ -117,7 +117,8 @@ static int connect_link(const char *text, guint port, int *reason)
 }
 
 /* Starts a connection to each resolvable address of the node. Returns their number. */
-static guint knock(const CorosyncNode *node, guint port, struct pollfd *waits, guint room)
+static guint start_connections(const CorosyncNode *node, guint port, struct pollfd *waits,
+                               guint room)
 {
     guint count = 0;
     for (guint link = 0; link < COROSYNC_LINKS_MAX; link++) {
@@ -148,11 +149,11 @@ static gboolean has_answered(const struct pollfd *wait)
            (reason == 0 || reason == ECONNREFUSED);
 }
 
-gboolean peer_book_sees(const PeerBook *book, const char *name, guint port)
+gboolean peer_book_is_reachable(const PeerBook *book, const char *name, guint port)
 {
     struct pollfd waits[4 * COROSYNC_LINKS_MAX];
     const CorosyncNode *node = find(book, name);
-    guint count = node ? knock(node, port, waits, G_N_ELEMENTS(waits)) : 0;
+    guint count = node ? start_connections(node, port, waits, G_N_ELEMENTS(waits)) : 0;
     gint64 end = g_get_monotonic_time() + CONNECT_MS * G_GINT64_CONSTANT(1000), left;
     gboolean seen = FALSE;
     for (guint open = count;

@@ -42,7 +42,7 @@ json_t *peer_book_inquire(const PeerBook *book, const char *own, const char *nod
 
 /* Returns TRUE if the node's host is up: one of its addresses accepts or refuses a connection.
  * Takes several seconds if none responds. */
-gboolean peer_book_sees(const PeerBook *book, const char *node, guint port);
+gboolean peer_book_is_reachable(const PeerBook *book, const char *node, guint port);
 
 /* Returns TRUE if the server's reply grants the purpose. Otherwise sets the error to the
  * refusal, prefixed with the node's name. Pure; the reply comes from the network. */

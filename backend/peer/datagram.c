@@ -137,7 +137,8 @@ static gboolean open_with(EVP_CIPHER_CTX *cipher, const guint8 *datagram, gsize 
 
 /* Handles a new salt: the sender restarted, or the datagram is forged. The salt is adopted only
  * if the datagram authenticates. */
-static gboolean open_anew(PeerOpener *opener, const guint8 *datagram, gsize size, guint8 *data)
+static gboolean open_with_new_salt(PeerOpener *opener, const guint8 *datagram, gsize size,
+                                   guint8 *data)
 {
     PeerKey key;
     if (!peer_key_derive_salted(opener->authkey, datagram + SALT_AT, SALT, opener->from,
@@ -163,7 +164,7 @@ gboolean peer_open(PeerOpener *opener, const void *datagram, gsize size,
     *data_size = size - HEAD - TAG;
     if (opener->cipher && memcmp(opener->salt, bytes + SALT_AT, SALT) == 0)
         return open_with(opener->cipher, bytes, *data_size, data);
-    return open_anew(opener, bytes, *data_size, data);
+    return open_with_new_salt(opener, bytes, *data_size, data);
 }
 
 static gboolean is_retired(const PeerOpener *opener, const guint8 *salt)

@@ -26,7 +26,7 @@ struct PeerRelay {
     GHashTable *open; /* descriptors of the active connections */
 };
 
-static gboolean fill(struct sockaddr_un *address, const char *path, GError **error)
+static gboolean fill_unix_address(struct sockaddr_un *address, const char *path, GError **error)
 {
     *address = (struct sockaddr_un){.sun_family = AF_UNIX};
     if (strlen(path) >= sizeof address->sun_path)
@@ -38,7 +38,7 @@ static gboolean fill(struct sockaddr_un *address, const char *path, GError **err
 int peer_socket_listen(const char *path, uid_t uid, gid_t gid, GError **error)
 {
     struct sockaddr_un address;
-    if (!fill(&address, path, error))
+    if (!fill_unix_address(&address, path, error))
         return -1;
     int made = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     mode_t before = umask(0177);
@@ -56,7 +56,7 @@ int peer_socket_listen(const char *path, uid_t uid, gid_t gid, GError **error)
 int peer_socket_connect(const char *path, GError **error)
 {
     struct sockaddr_un address;
-    if (!fill(&address, path, error))
+    if (!fill_unix_address(&address, path, error))
         return -1;
     int made = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (made >= 0 && connect(made, (struct sockaddr *)&address, sizeof address) == 0)
@@ -71,11 +71,11 @@ int peer_socket_connect(const char *path, GError **error)
 typedef struct {
     PeerRelay *relay;
     int local;
-} Carriage;
+} RelayedConnection;
 
-static gpointer carry(gpointer data)
+static gpointer relay_connection(gpointer data)
 {
-    Carriage *carriage = data;
+    RelayedConnection *carriage = data;
     PeerRelay *relay = carriage->relay;
     g_autoptr(GError) error = NULL;
     PeerStream *stream = peer_book_ask(relay->book, relay->own, relay->node, relay->port,
@@ -92,7 +92,7 @@ static gpointer carry(gpointer data)
     return NULL;
 }
 
-static void take(PeerRelay *relay, int local)
+static void start_relay_thread(PeerRelay *relay, int local)
 {
     g_mutex_lock(&relay->lock);
     gboolean room = g_hash_table_size(relay->open) < CONNECTIONS_MAX;
@@ -103,12 +103,12 @@ static void take(PeerRelay *relay, int local)
         (void)close(local);
         return;
     }
-    Carriage *carriage = g_new(Carriage, 1);
-    *carriage = (Carriage){relay, local};
-    g_thread_unref(g_thread_new("peer-relay", carry, carriage));
+    RelayedConnection *carriage = g_new(RelayedConnection, 1);
+    *carriage = (RelayedConnection){relay, local};
+    g_thread_unref(g_thread_new("peer-relay", relay_connection, carriage));
 }
 
-static gpointer listen_on(gpointer data)
+static gpointer accept_loop(gpointer data)
 {
     PeerRelay *relay = data;
     for (;;) {
@@ -119,7 +119,7 @@ static gpointer listen_on(gpointer data)
             return NULL;
         int local = polls[0].revents ? accept4(relay->listening, NULL, NULL, SOCK_CLOEXEC) : -1;
         if (local >= 0)
-            take(relay, local);
+            start_relay_thread(relay, local);
     }
 }
 
@@ -147,7 +147,7 @@ PeerRelay *peer_relay_new(const PeerBook *book, const PeerRelayAsk *ask, const c
                          .open = g_hash_table_new(NULL, NULL)};
     g_mutex_init(&relay->lock);
     g_cond_init(&relay->ended);
-    relay->thread = g_thread_new("peer-listen", listen_on, relay);
+    relay->thread = g_thread_new("peer-listen", accept_loop, relay);
     return relay;
 }
 

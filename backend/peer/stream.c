@@ -146,7 +146,7 @@ static gint64 deadline_in(guint seconds)
 
 /* ---- setup and teardown ---- */
 
-static void set_socket(int socket)
+static void set_socket_options(int socket)
 {
     int on = 1, idle = PEER_SILENCE / 4, count = 3;
     unsigned silence = PEER_SILENCE * 1000;
@@ -166,7 +166,7 @@ static PeerStream *stream_new(int socket, gboolean server, GError **error)
     stream->input = g_string_new(NULL);
     stream->context = make_context(server);
     stream->ssl = stream->context ? SSL_new(stream->context) : NULL;
-    set_socket(socket);
+    set_socket_options(socket);
     if (stream->ssl && SSL_set_fd(stream->ssl, socket) == 1) {
         SSL_set_app_data(stream->ssl, stream);
         return stream;
@@ -342,12 +342,12 @@ typedef struct {
     char out[PIECE], in[PIECE];
 } Pump;
 
-static gboolean gone(int number)
+static gboolean is_disconnect_errno(int number)
 {
     return number == EPIPE || number == ECONNRESET || number == EIO;
 }
 
-static void tell_passed(const Pump *pump, gboolean in, const char *data, ssize_t size)
+static void notify_watch(const Pump *pump, gboolean in, const char *data, ssize_t size)
 {
     if (pump->watch)
         pump->watch->passed(in, data, (gsize)size, pump->watch->user);
@@ -357,10 +357,10 @@ static gboolean read_descriptor(Pump *pump, GError **error)
 {
     ssize_t got = read(pump->descriptor, pump->out, sizeof pump->out);
     if (got > 0) {
-        tell_passed(pump, FALSE, pump->out, got);
+        notify_watch(pump, FALSE, pump->out, got);
         pump->out_begin = 0;
         pump->out_end = (size_t)got;
-    } else if (got == 0 || gone(errno)) {
+    } else if (got == 0 || is_disconnect_errno(errno)) {
         pump->out_ended = TRUE;
     } else if (errno != EAGAIN && errno != EINTR) {
         return wire_fail(error, WIRE_ERROR_FAILED, "reading: %s", g_strerror(errno));
@@ -374,7 +374,7 @@ static gboolean write_descriptor(Pump *pump)
         write(pump->descriptor, pump->in + pump->in_begin, pump->in_end - pump->in_begin);
     if (put < 0)
         return errno == EAGAIN || errno == EINTR; /* otherwise the local reader has gone */
-    tell_passed(pump, TRUE, pump->in + pump->in_begin, put);
+    notify_watch(pump, TRUE, pump->in + pump->in_begin, put);
     pump->in_begin += (size_t)put;
     return TRUE;
 }
@@ -425,7 +425,7 @@ static void read_tls(Pump *pump)
 }
 
 /* Moves data read beyond the last line into the byte stream. */
-static void take_rest(Pump *pump)
+static void flush_buffered_input(Pump *pump)
 {
     GString *input = pump->stream->input;
     pump->in_end = MIN(input->len, sizeof pump->in);
@@ -434,7 +434,7 @@ static void take_rest(Pump *pump)
 }
 
 /* Forwards a half-close from either side to the other. */
-static void pass_ends(Pump *pump)
+static void forward_half_close(Pump *pump)
 {
     if (pump->out_ended && pump->out_begin == pump->out_end && !pump->out_closed) {
         (void)SSL_shutdown(pump->stream->ssl);
@@ -487,9 +487,9 @@ gboolean peer_stream_pump(PeerStream *stream, int descriptor, const PeerPumpWatc
     pump->descriptor = descriptor;
     pump->watch = watch;
     g_unix_set_fd_nonblocking(descriptor, TRUE, NULL);
-    take_rest(pump);
+    flush_buffered_input(pump);
     for (;;) {
-        pass_ends(pump);
+        forward_half_close(pump);
         if (pump->out_closed && pump->in_closed)
             return TRUE;
         if (!pump_once(pump, error))

@@ -33,48 +33,52 @@ typedef struct {
     guint looked;
 } Search;
 
-static gboolean takes_part(const PlacementCluster *cluster, const PlacementBalance *balance,
-                           guint node)
+static gboolean is_balanced_node(const PlacementCluster *cluster,
+                                 const PlacementBalance *balance, guint node)
 {
     return balance->capacity[node] > 0 && !placement_node_absence(&cluster->nodes[node]);
 }
 
-static double share(const PlacementBalance *balance, guint node)
+static double utilization(const PlacementBalance *balance, guint node)
 {
     return balance->load[node] / balance->capacity[node];
 }
 
-static double find_ends(const PlacementCluster *cluster, const PlacementBalance *balance,
-                        guint *fullest, guint *emptiest)
+static double find_load_extremes(const PlacementCluster *cluster,
+                                 const PlacementBalance *balance, guint *fullest,
+                                 guint *emptiest)
 {
     *fullest = *emptiest = PLACEMENT_NONE;
     for (guint node = 0; node < cluster->count; node++) {
-        if (!takes_part(cluster, balance, node))
+        if (!is_balanced_node(cluster, balance, node))
             continue;
-        if (*fullest == PLACEMENT_NONE || share(balance, node) > share(balance, *fullest))
+        if (*fullest == PLACEMENT_NONE ||
+            utilization(balance, node) > utilization(balance, *fullest))
             *fullest = node;
-        if (*emptiest == PLACEMENT_NONE || share(balance, node) < share(balance, *emptiest))
+        if (*emptiest == PLACEMENT_NONE ||
+            utilization(balance, node) < utilization(balance, *emptiest))
             *emptiest = node;
     }
-    return *fullest == PLACEMENT_NONE ? 0
-                                      : share(balance, *fullest) - share(balance, *emptiest);
+    return *fullest == PLACEMENT_NONE
+               ? 0
+               : utilization(balance, *fullest) - utilization(balance, *emptiest);
 }
 
 double placement_balance_spread(const PlacementCluster *cluster,
                                 const PlacementBalance *balance)
 {
     guint fullest, emptiest;
-    return find_ends(cluster, balance, &fullest, &emptiest);
+    return find_load_extremes(cluster, balance, &fullest, &emptiest);
 }
 
-static gboolean is_within(const Search *search, double goal)
+static gboolean is_spread_within(const Search *search, double goal)
 {
     return placement_balance_spread(search->cluster, search->balance) <= goal + ROUNDING;
 }
 
 /* ---- moves ---- */
 
-static guint32 ask_targets(const Search *search, const Candidate *candidate)
+static guint32 compute_targets(const Search *search, const Candidate *candidate)
 {
     const PlacementCluster *cluster = search->cluster;
     const PlacementGuest *guest = &candidate->unit->whole;
@@ -84,7 +88,7 @@ static guint32 ask_targets(const Search *search, const Candidate *candidate)
     for (const PlacementRank *rank = placement.ranks; rank < placement.ranks + cluster->count;
          rank++)
         if (placement_rank_is_ready(rank, search->balance->copies) &&
-            rank->preference >= least && takes_part(cluster, search->balance, rank->node))
+            rank->preference >= least && is_balanced_node(cluster, search->balance, rank->node))
             targets |= 1U << rank->node;
     return targets & ~(1U << candidate->home);
 }
@@ -94,7 +98,7 @@ static guint32 targets_of(const Search *search, const Candidate *candidate)
 {
     if (candidate->node != candidate->home)
         return 0;
-    return candidate->is_ruled ? ask_targets(search, candidate) : candidate->targets;
+    return candidate->is_ruled ? compute_targets(search, candidate) : candidate->targets;
 }
 
 /* If the source is overcommitted, the target may become overcommitted too, but less so. */
@@ -112,8 +116,8 @@ static guint cost_of(const Candidate *candidate)
     return candidate->unit->members->len;
 }
 
-static void shift(Search *search, Candidate *candidate, guint to, GArray *moves,
-                  const char *reason)
+static void move_candidate(Search *search, Candidate *candidate, guint to, GArray *moves,
+                           const char *reason)
 {
     search->balance->load[candidate->node] -= candidate->unit->load;
     search->balance->load[to] += candidate->unit->load;
@@ -121,9 +125,9 @@ static void shift(Search *search, Candidate *candidate, guint to, GArray *moves,
     candidate->node = to;
 }
 
-static void take(Search *search, Step step)
+static void apply_step(Search *search, Step step)
 {
-    shift(search, step.candidate, step.to, NULL, NULL);
+    move_candidate(search, step.candidate, step.to, NULL, NULL);
     g_array_append_val(search->steps, step);
 }
 
@@ -131,7 +135,7 @@ static void undo_to(Search *search, guint length)
 {
     while (search->steps->len > length) {
         Candidate *last = g_array_index(search->steps, Step, search->steps->len - 1).candidate;
-        shift(search, last, last->home, NULL, NULL);
+        move_candidate(search, last, last->home, NULL, NULL);
         g_array_set_size(search->steps, search->steps->len - 1);
     }
 }
@@ -144,7 +148,7 @@ static double gain_of(const PlacementBalance *balance, const Candidate *candidat
 {
     double load = candidate->unit->load;
     guint from = candidate->node;
-    return load * (2 * (share(balance, from) - share(balance, to)) -
+    return load * (2 * (utilization(balance, from) - utilization(balance, to)) -
                    load / balance->capacity[from] - load / balance->capacity[to]);
 }
 
@@ -174,13 +178,13 @@ static guint plan_greedily(Search *search)
     const PlacementBalance *balance = search->balance;
     double reached = placement_balance_spread(search->cluster, balance);
     guint cost = 0, kept = 0, kept_cost = 0;
-    while (!is_within(search, balance->tolerance)) {
+    while (!is_spread_within(search, balance->tolerance)) {
         const Step step = find_best_step(search, balance->limit - cost);
         if (!step.candidate)
             break;
-        take(search, step);
+        apply_step(search, step);
         cost += cost_of(step.candidate);
-        if (is_within(search, MAX(reached - WORTHWHILE, balance->tolerance))) {
+        if (is_spread_within(search, MAX(reached - WORTHWHILE, balance->tolerance))) {
             reached = placement_balance_spread(search->cluster, balance);
             kept = search->steps->len;
             kept_cost = cost;
@@ -197,7 +201,8 @@ static guint plan_greedily(Search *search)
 static gboolean search_plan(Search *search, double goal, guint left)
 {
     guint fullest, emptiest, length = search->steps->len;
-    if (find_ends(search->cluster, search->balance, &fullest, &emptiest) <= goal + ROUNDING ||
+    if (find_load_extremes(search->cluster, search->balance, &fullest, &emptiest) <=
+            goal + ROUNDING ||
         emptiest == PLACEMENT_NONE)
         return TRUE;
     const Candidate *tried[PLACEMENT_NODES_MAX] = {0};
@@ -216,7 +221,7 @@ static gboolean search_plan(Search *search, double goal, guint left)
             search->looked++;
             if (!has_memory(search, candidate, step.to))
                 continue;
-            take(search, step);
+            apply_step(search, step);
             if (search_plan(search, goal, left - cost_of(candidate)))
                 return TRUE;
             undo_to(search, length);
@@ -272,12 +277,12 @@ static void find_candidates(Search *search, GPtrArray *units)
         guint32 nodes = placement_unit_nodes(unit);
         guint home = (guint)__builtin_ctz(nodes);
         if (unit->pinned || unit->load <= 0 || nodes != 1U << home ||
-            !takes_part(search->cluster, search->balance, home))
+            !is_balanced_node(search->cluster, search->balance, home))
             continue;
         Candidate candidate = {
             unit, home, home,
             placement_rules_find(search->cluster->rules, unit->whole.number) >= 0};
-        candidate.targets = ask_targets(search, &candidate);
+        candidate.targets = compute_targets(search, &candidate);
         g_array_append_val(search->candidates, candidate);
     }
 }
@@ -298,11 +303,11 @@ GArray *placement_balance(PlacementCluster *cluster, const PlacementMover *guest
         double load = step->candidate->unit->load;
         g_autofree char *reason = g_strdup_printf(
             "%s goes from %.0f%% to %.0f%%, %s from %.0f%% to %.0f%%",
-            cluster->nodes[from].name, 100 * share(balance, from),
+            cluster->nodes[from].name, 100 * utilization(balance, from),
             100 * MAX(balance->load[from] - load, 0) / balance->capacity[from],
-            cluster->nodes[step->to].name, 100 * share(balance, step->to),
+            cluster->nodes[step->to].name, 100 * utilization(balance, step->to),
             100 * (balance->load[step->to] + load) / balance->capacity[step->to]);
-        shift(&search, step->candidate, step->to, moves, reason);
+        move_candidate(&search, step->candidate, step->to, moves, reason);
     }
     return moves;
 }

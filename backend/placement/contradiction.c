@@ -21,7 +21,8 @@ static const PlacementMember *group_of(const PlacementRules *rules, const Placem
 }
 
 /* Adds the group's rules of that kind. */
-static void blame(GPtrArray *blamed, const PlacementMember *group, PlacementRuleKind kind)
+static void add_blamed_rules(GPtrArray *blamed, const PlacementMember *group,
+                             PlacementRuleKind kind)
 {
     PTR_EACH (PlacementRule, rule, group->rules)
         if (rule->kind == kind && !g_ptr_array_find(blamed, rule, NULL))
@@ -29,7 +30,7 @@ static void blame(GPtrArray *blamed, const PlacementMember *group, PlacementRule
 }
 
 /* Returns a message that names the conflicting rules. Frees why. */
-static char *tell(const GPtrArray *blamed, char *why)
+static char *format_contradiction(const GPtrArray *blamed, char *why)
 {
     GString *text = g_string_new(blamed->len > 1 ? "the rules" : "the rule");
     for (guint i = 0; i < blamed->len; i++)
@@ -64,14 +65,15 @@ static char *check_nodes(const PlacementCluster *cluster, const PlacementMember 
     if (best)
         return NULL;
     g_autoptr(GPtrArray) blamed = g_ptr_array_new();
-    blame(blamed, group, PLACEMENT_REQUIRE);
+    add_blamed_rules(blamed, group, PLACEMENT_REQUIRE);
     if (allowed)
-        blame(blamed, group, PLACEMENT_PREFER);
-    blame(blamed, group, PLACEMENT_TOGETHER);
-    return tell(blamed, g_strdup_printf(
-                            "they %s different nodes for %s%s", allowed ? "want" : "require",
-                            group->name,
-                            group->mates->len > 1 ? " and the guests that stay with it" : ""));
+        add_blamed_rules(blamed, group, PLACEMENT_PREFER);
+    add_blamed_rules(blamed, group, PLACEMENT_TOGETHER);
+    return format_contradiction(
+        blamed,
+        g_strdup_printf("they %s different nodes for %s%s", allowed ? "want" : "require",
+                        group->name,
+                        group->mates->len > 1 ? " and the guests that stay with it" : ""));
 }
 
 static char *check_apart(const PlacementRules *rules, const PlacementMember *group,
@@ -86,10 +88,11 @@ static char *check_apart(const PlacementRules *rules, const PlacementMember *gro
             continue;
         }
         g_autoptr(GPtrArray) blamed = g_ptr_array_new();
-        blame(blamed, group, PLACEMENT_TOGETHER);
+        add_blamed_rules(blamed, group, PLACEMENT_TOGETHER);
         g_ptr_array_add(blamed, rule);
-        return tell(blamed, g_strdup_printf("they keep %s and %s both together and apart",
-                                            first, name_of(rules, rule, i)));
+        return format_contradiction(
+            blamed, g_strdup_printf("they keep %s and %s both together and apart", first,
+                                    name_of(rules, rule, i)));
     }
     return NULL;
 }
@@ -109,7 +112,7 @@ static void add_group(GPtrArray *groups, const PlacementMember *group)
         g_ptr_array_add(groups, (gpointer)(gintptr)group);
 }
 
-static void add_rivals(Colouring *colouring)
+static void add_conflicting_groups(Colouring *colouring)
 {
     PTR_EACH (const PlacementMember, group, colouring->groups) {
         PTR_EACH (const PlacementRule, rule, group->rules) {
@@ -141,8 +144,8 @@ static gboolean colour(Colouring *colouring, guint next)
 
 static void blame_limits(GPtrArray *blamed, const PlacementMember *group)
 {
-    blame(blamed, group, PLACEMENT_REQUIRE);
-    blame(blamed, group, PLACEMENT_TOGETHER);
+    add_blamed_rules(blamed, group, PLACEMENT_REQUIRE);
+    add_blamed_rules(blamed, group, PLACEMENT_TOGETHER);
 }
 
 /* More guests than nodes: the usual case, and the slowest one for colour(). */
@@ -160,7 +163,7 @@ static char *check_count(const PlacementCluster *cluster, PlacementRule *rule)
     g_ptr_array_add(blamed, rule);
     for (guint i = 0; count < cluster->count && i < rule->members->len; i++)
         blame_limits(blamed, group_of(cluster->rules, rule, i));
-    return tell(
+    return format_contradiction(
         blamed,
         g_strdup_printf(
             "%u guests must run on separate nodes, and only %u node%s available to them",
@@ -188,12 +191,13 @@ char *placement_rule_contradiction(const PlacementCluster *cluster, const Placem
         why = check_group(cluster, groups->pdata[i]);
     if (why || rule->kind == PLACEMENT_PREFER)
         return why;
-    add_rivals(&colouring);
+    add_conflicting_groups(&colouring);
     if (colour(&colouring, 0))
         return NULL;
     for (guint i = 0; i < groups->len; i++) {
-        blame(blamed, groups->pdata[i], PLACEMENT_APART);
+        add_blamed_rules(blamed, groups->pdata[i], PLACEMENT_APART);
         blame_limits(blamed, groups->pdata[i]);
     }
-    return tell(blamed, g_strdup("there are too few nodes to keep all their guests apart"));
+    return format_contradiction(
+        blamed, g_strdup("there are too few nodes to keep all their guests apart"));
 }

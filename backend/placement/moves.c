@@ -11,7 +11,7 @@ static void unit_free(gpointer data)
     g_free(unit);
 }
 
-static void join(PlacementUnit *unit, guint index)
+static void add_to_unit(PlacementUnit *unit, guint index)
 {
     const PlacementMover *guest = &unit->all[index];
     g_array_append_val(unit->members, index);
@@ -60,7 +60,7 @@ GPtrArray *placement_units(const PlacementCluster *cluster, const PlacementMover
             g_ptr_array_add(units, unit);
             g_hash_table_insert(of_group, (gpointer)(gintptr)group, unit);
         }
-        join(unit, i);
+        add_to_unit(unit, i);
     }
     return units;
 }
@@ -161,7 +161,7 @@ typedef struct {
     MendRound round; /* the first in which it may move */
     gboolean must;   /* FALSE: only a failback */
     int preference;  /* of its present node */
-} Urge;
+} MoveNeed;
 
 static char *why_split(const PlacementCluster *cluster, const PlacementUnit *unit)
 {
@@ -176,23 +176,24 @@ static char *why_split(const PlacementCluster *cluster, const PlacementUnit *uni
     return g_strdup("its group is split");
 }
 
-static Urge find_urge(const PlacementCluster *cluster, const PlacementUnit *unit)
+static MoveNeed find_move_need(const PlacementCluster *cluster, const PlacementUnit *unit)
 {
     guint32 nodes = placement_unit_nodes(unit);
     if (nodes & (nodes - 1))
-        return (Urge){why_split(cluster, unit), MEND_OWN, TRUE, 0};
+        return (MoveNeed){why_split(cluster, unit), MEND_OWN, TRUE, 0};
     const PlacementRuling now = placement_rules_judge(cluster, &unit->whole, node_of(unit, 0));
     if (now.refusal)
-        return (Urge){placement_ruling_text(cluster, &now), now.other ? MEND_APART : MEND_OWN,
-                      TRUE, now.other ? now.preference : 0};
+        return (MoveNeed){placement_ruling_text(cluster, &now),
+                          now.other ? MEND_APART : MEND_OWN, TRUE,
+                          now.other ? now.preference : 0};
     const PlacementRule *rule = placement_rules_failback(cluster->rules, unit->whole.number);
     for (guint node = 0; rule && node < cluster->count; node++) {
         const PlacementRuling there = placement_rules_judge(cluster, &unit->whole, node);
         if (there.preference > now.preference && (!there.refusal || there.other))
-            return (Urge){g_strdup_printf("it fails back, by the rule %s", rule->name),
-                          MEND_OWN, FALSE, now.preference};
+            return (MoveNeed){g_strdup_printf("it fails back, by the rule %s", rule->name),
+                              MEND_OWN, FALSE, now.preference};
     }
-    return (Urge){0};
+    return (MoveNeed){0};
 }
 
 static guint count_elsewhere(const PlacementUnit *unit, guint node)
@@ -205,8 +206,8 @@ static guint count_elsewhere(const PlacementUnit *unit, guint node)
 
 /* Returns the node that placement chooses, unless another needs fewer migrations and failback
  * would not undo them. */
-static guint choose_home(const PlacementCluster *cluster, const PlacementUnit *unit, int least,
-                         gboolean copies)
+static guint choose_target_node(const PlacementCluster *cluster, const PlacementUnit *unit,
+                                int least, gboolean copies)
 {
     const Placement placement = placement_choose(cluster, &unit->whole);
     gboolean returns = placement_rules_failback(cluster->rules, unit->whole.number) != NULL;
@@ -224,10 +225,11 @@ static guint choose_home(const PlacementCluster *cluster, const PlacementUnit *u
     return best ? best->node : PLACEMENT_NONE;
 }
 
-static gboolean try_mending(PlacementCluster *cluster, PlacementUnit *unit, MendRound round,
-                            gboolean copies, GArray *moves)
+static gboolean try_fixing_violation(PlacementCluster *cluster, PlacementUnit *unit,
+                                     MendRound round, gboolean copies, GArray *moves)
 {
-    const Urge urge = unit->moved == PLACEMENT_NONE ? find_urge(cluster, unit) : (Urge){0};
+    const MoveNeed urge =
+        unit->moved == PLACEMENT_NONE ? find_move_need(cluster, unit) : (MoveNeed){0};
     g_autofree char *reason = urge.reason;
     g_autofree char *obstacle = reason ? find_obstacle(cluster, unit, FALSE) : NULL;
     if (!reason || obstacle || urge.round > round)
@@ -235,15 +237,15 @@ static gboolean try_mending(PlacementCluster *cluster, PlacementUnit *unit, Mend
     int least = !urge.must                     ? urge.preference + 1
                 : round < MEND_APART_AT_A_COST ? urge.preference
                                                : 0;
-    guint node = choose_home(cluster, unit, least, copies);
+    guint node = choose_target_node(cluster, unit, least, copies);
     if (node != PLACEMENT_NONE)
         placement_unit_move(unit, cluster, node, moves, reason);
     return node != PLACEMENT_NONE;
 }
 
 /* Returns the objections to each node that would satisfy the rules. */
-static char *why_not_mended(const PlacementCluster *cluster, const PlacementUnit *unit,
-                            const Urge *urge)
+static char *why_not_fixed(const PlacementCluster *cluster, const PlacementUnit *unit,
+                           const MoveNeed *urge)
 {
     char *obstacle = find_obstacle(cluster, unit, FALSE);
     if (obstacle)
@@ -282,8 +284,9 @@ static gint compare_cost_down(gconstpointer a, gconstpointer b)
 }
 
 /* *stays: the number of units that should move but cannot. */
-static GArray *mend_in_order(PlacementCluster *cluster, const PlacementMover *guests,
-                             guint count, gboolean copies, GCompareFunc order, guint *stays)
+static GArray *fix_violations_in_order(PlacementCluster *cluster, const PlacementMover *guests,
+                                       guint count, gboolean copies, GCompareFunc order,
+                                       guint *stays)
 {
     g_autoptr(GPtrArray) units = placement_units(cluster, guests, count);
     GArray *moves = placement_moves_new();
@@ -292,13 +295,13 @@ static GArray *mend_in_order(PlacementCluster *cluster, const PlacementMover *gu
     for (guint round = MEND_OWN; round < MEND_ROUNDS;) {
         gboolean moved = FALSE;
         for (guint i = 0; i < units->len; i++)
-            moved |= try_mending(cluster, units->pdata[i], round, copies, moves);
+            moved |= try_fixing_violation(cluster, units->pdata[i], round, copies, moves);
         round = moved ? MEND_OWN : round + 1;
     }
     for (guint i = 0; i < units->len; i++) {
-        const Urge urge = find_urge(cluster, units->pdata[i]);
+        const MoveNeed urge = find_move_need(cluster, units->pdata[i]);
         if (urge.reason)
-            add_stay(moves, units->pdata[i], why_not_mended(cluster, units->pdata[i], &urge));
+            add_stay(moves, units->pdata[i], why_not_fixed(cluster, units->pdata[i], &urge));
         *stays += urge.reason != NULL;
         g_free(urge.reason);
     }
@@ -313,9 +316,10 @@ GArray *placement_mend(PlacementCluster *cluster, const PlacementMover *guests, 
     PlacementCluster other = *cluster;
     guint stays = 0, other_stays = 0;
     g_autoptr(GArray) moves =
-        mend_in_order(cluster, guests, count, copies, compare_cost, &stays);
+        fix_violations_in_order(cluster, guests, count, copies, compare_cost, &stays);
     g_autoptr(GArray) other_moves =
-        stays ? mend_in_order(&other, guests, count, copies, compare_cost_down, &other_stays)
+        stays ? fix_violations_in_order(&other, guests, count, copies, compare_cost_down,
+                                        &other_stays)
               : NULL;
     if (other_stays >= stays)
         return g_steal_pointer(&moves);
@@ -325,8 +329,8 @@ GArray *placement_mend(PlacementCluster *cluster, const PlacementMover *guests, 
 
 /* ---- migrations that users request ---- */
 
-static char *refuse(const PlacementCluster *cluster, const PlacementGuest *guest, guint node,
-                    gboolean heeds_failback)
+static char *refusal_reason(const PlacementCluster *cluster, const PlacementGuest *guest,
+                            guint node, gboolean heeds_failback)
 {
     const PlacementRuling there = placement_rules_judge(cluster, guest, node);
     if (there.refusal) {
@@ -357,14 +361,14 @@ static char *refuse(const PlacementCluster *cluster, const PlacementGuest *guest
 char *placement_refuse_migration(const PlacementCluster *cluster, const PlacementGuest *guest,
                                  guint node)
 {
-    return refuse(cluster, guest, node, guest->company == PLACEMENT_ALONE);
+    return refusal_reason(cluster, guest, node, guest->company == PLACEMENT_ALONE);
 }
 
 static void move_group(PlacementCluster *cluster, PlacementUnit *unit, guint node,
                        gboolean copies, GArray *moves)
 {
     char *why = find_obstacle(cluster, unit, TRUE);
-    why = why ? why : refuse(cluster, &unit->whole, node, TRUE);
+    why = why ? why : refusal_reason(cluster, &unit->whole, node, TRUE);
     unit->whole.named = 1U << node;
     const PlacementRank rank = placement_choose(cluster, &unit->whole).ranks[0];
     if (!why && !placement_rank_is_ready(&rank, copies)) {

@@ -6,8 +6,8 @@ enum { NAMED_MAX = 8 /* nodes in one explanation */ };
 
 /* ---- the choice ---- */
 
-static PlacementVerdict judge_gaps(const PlacementGuest *guest, const PlacementRuling *ruling,
-                                   guint index)
+static PlacementVerdict verdict_from_gaps(const PlacementGuest *guest,
+                                          const PlacementRuling *ruling, guint index)
 {
     const PlacementGaps *gaps = &guest->gaps[index];
     gboolean copies = guest->purpose == PLACEMENT_MIGRATION;
@@ -25,8 +25,8 @@ static PlacementVerdict judge_gaps(const PlacementGuest *guest, const PlacementR
     return gaps->disks ? PLACEMENT_COPIES : PLACEMENT_FITS;
 }
 
-static PlacementVerdict judge(const PlacementNode *node, const PlacementGuest *guest,
-                              const PlacementRuling *ruling, guint index)
+static PlacementVerdict node_verdict(const PlacementNode *node, const PlacementGuest *guest,
+                                     const PlacementRuling *ruling, guint index)
 {
     if (guest->here & 1U << index || (guest->named && !(guest->named & 1U << index)))
         return PLACEMENT_EXCLUDED;
@@ -44,7 +44,7 @@ static PlacementVerdict judge(const PlacementNode *node, const PlacementGuest *g
         return PLACEMENT_MAINTENANCE;
     if (node->ha_only_running && guest->purpose == PLACEMENT_FAILOVER && !guest->runs)
         return PLACEMENT_ONLY_RUNNING;
-    return ruling->refusal ? PLACEMENT_RULED_OUT : judge_gaps(guest, ruling, index);
+    return ruling->refusal ? PLACEMENT_RULED_OUT : verdict_from_gaps(guest, ruling, index);
 }
 
 static gboolean is_better(const PlacementGuest *guest, const PlacementRank *rank,
@@ -65,7 +65,7 @@ Placement placement_choose(const PlacementCluster *cluster, const PlacementGuest
     for (guint index = 0; index < cluster->count; index++) {
         const PlacementNode *node = &cluster->nodes[index];
         const PlacementRuling ruling = placement_rules_judge(cluster, guest, index);
-        PlacementRank rank = {index, judge(node, guest, &ruling, index),
+        PlacementRank rank = {index, node_verdict(node, guest, &ruling, index),
                               node->memory - node->running - (guest->runs ? 0 : node->stopped),
                               ruling.preference};
         guint at = index;
@@ -99,7 +99,7 @@ int placement_compare(const PlacementGuest *first, const PlacementGuest *second)
 /* ---- explanations ---- */
 
 /* Picks the verb: a node "does not reach" a specific disk, but "lacks" "a replica". */
-static const char *misses(const char *disks)
+static const char *missing_verb(const char *disks)
 {
     return disks && g_str_has_prefix(disks, "a ") ? "lacks" : "does not reach";
 }
@@ -129,10 +129,10 @@ char *placement_objection(const PlacementCluster *cluster, const PlacementGuest 
     case PLACEMENT_INCOMPLETE:
     case PLACEMENT_LACKS:
         if (gaps->disks && gaps->others && rank->verdict == PLACEMENT_LACKS)
-            return g_strdup_printf("%s %s, and lacks %s", misses(gaps->disks), gaps->disks,
-                                   gaps->others);
+            return g_strdup_printf("%s %s, and lacks %s", missing_verb(gaps->disks),
+                                   gaps->disks, gaps->others);
         return gaps->others ? g_strdup_printf("lacks %s", gaps->others)
-                            : g_strdup_printf("%s %s", misses(gaps->disks), gaps->disks);
+                            : g_strdup_printf("%s %s", missing_verb(gaps->disks), gaps->disks);
     case PLACEMENT_NAMESAKE:
         return g_strdup_printf("has another %s, %s", guest->name, gaps->namesake);
     case PLACEMENT_HA_TROUBLE:

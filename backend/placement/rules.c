@@ -171,8 +171,9 @@ const PlacementMember *placement_rules_group(const PlacementRules *rules, guint 
 /* ---- one guest on one node ---- */
 
 /* Returns a guest on the node that the rule keeps apart from this group, or NULL. */
-static const PlacementMember *find_rival(const PlacementCluster *cluster,
-                                         const PlacementRule *rule, guint group, guint node)
+static const PlacementMember *find_conflicting_guest(const PlacementCluster *cluster,
+                                                     const PlacementRule *rule, guint group,
+                                                     guint node)
 {
     for (guint i = 0; i < rule->members->len; i++) {
         const PlacementMember *first =
@@ -188,7 +189,8 @@ static const PlacementMember *find_rival(const PlacementCluster *cluster,
 
 /* Whether that member of the guest's group stays where it is, so that the guest must join it.
  */
-static gboolean stays(const PlacementCluster *cluster, const PlacementGuest *guest, guint mate)
+static gboolean member_stays_put(const PlacementCluster *cluster, const PlacementGuest *guest,
+                                 guint mate)
 {
     guint at = cluster->at[mate];
     if (at >= cluster->count || guest->company == PLACEMENT_WITH_GROUP ||
@@ -216,7 +218,7 @@ static void judge_group(const PlacementCluster *cluster, const PlacementGuest *g
     for (guint i = 0; i < first->mates->len; i++) {
         guint mate = g_array_index(first->mates, guint, i);
         const PlacementMember *member = member_at(cluster->rules, mate);
-        if (!stays(cluster, guest, mate)) {
+        if (!member_stays_put(cluster, guest, mate)) {
             if (mate != index && guest->company == PLACEMENT_WITH_NODE &&
                 member->unfit & 1U << node && cluster->at[mate] != node)
                 ruling->unfit = member;
@@ -242,9 +244,10 @@ PlacementRuling placement_rules_judge(const PlacementCluster *cluster,
         return ruling;
     const PlacementMember *first = placement_rules_group(cluster->rules, (guint)index);
     PTR_EACH (const PlacementRule, rule, first->rules) {
-        const PlacementMember *rival = rule->kind == PLACEMENT_APART
-                                           ? find_rival(cluster, rule, first->group, node)
-                                           : NULL;
+        const PlacementMember *rival =
+            rule->kind == PLACEMENT_APART
+                ? find_conflicting_guest(cluster, rule, first->group, node)
+                : NULL;
         if (rule->nodes & 1U << node) {
             ruling.preference += 1 + rule->priorities[node];
             ruling.wish = ruling.wish && rule->kind == PLACEMENT_REQUIRE ? ruling.wish : rule;
@@ -285,7 +288,7 @@ const PlacementRule *placement_rules_failback(const PlacementRules *rules, int n
 
 /* ---- explanations ---- */
 
-static char *name_nodes(const PlacementCluster *cluster, guint32 nodes)
+static char *format_node_names(const PlacementCluster *cluster, guint32 nodes)
 {
     GString *text = g_string_new(NULL);
     for (guint node = 0; node < cluster->count; node++)
@@ -301,7 +304,7 @@ char *placement_ruling_text(const PlacementCluster *cluster, const PlacementRuli
 {
     const PlacementRule *rule = ruling->refusal;
     if (!ruling->other) {
-        g_autofree char *nodes = name_nodes(cluster, rule->nodes);
+        g_autofree char *nodes = format_node_names(cluster, rule->nodes);
         return g_strdup_printf("the rule %s requires %s", rule->name, nodes);
     }
     guint at = cluster->at[placement_rules_find(cluster->rules, ruling->other->number)];
@@ -322,7 +325,7 @@ static char *breach_of_nodes(const PlacementCluster *cluster, const PlacementRul
         *is_hard = rule->kind == PLACEMENT_REQUIRE && !(rule->nodes & 1U << at);
         if (text && !*is_hard)
             continue;
-        g_autofree char *nodes = name_nodes(cluster, *is_hard ? rule->nodes : best);
+        g_autofree char *nodes = format_node_names(cluster, *is_hard ? rule->nodes : best);
         g_free(text);
         text =
             g_strdup_printf("%s is on %s, not on %s", member_at(cluster->rules, member)->name,

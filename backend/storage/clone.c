@@ -38,9 +38,9 @@ static gpointer run_sender(gpointer user)
 
 /* Sends and receives through a pipe. When one side fails, so does the other; the first error is
  * reported. */
-static gboolean stream(const StorageDriver *driver, const StoragePlace *place,
-                       const VolumeSpec *spec, const StorageOrigin *origin, const Job *job,
-                       GError **error)
+static gboolean copy_via_stream(const StorageDriver *driver, const StoragePlace *place,
+                                const VolumeSpec *spec, const StorageOrigin *origin,
+                                const Job *job, GError **error)
 {
     int ends[2];
     if (!g_unix_open_pipe(ends, FD_CLOEXEC, error))
@@ -69,7 +69,7 @@ static gboolean stream_snapshot(const StorageDriver *driver, const StoragePlace 
                                 const Job *job, GError **error)
 {
     g_auto(StorageHandle) copy = {driver, *place, driver->name(spec)};
-    return stream(driver, place, spec, origin, job, error) &&
+    return copy_via_stream(driver, place, spec, origin, job, error) &&
            driver->locate(place, copy.volume, &copy.address, error) &&
            driver->snapshot_release(&copy, origin->snapshot, error);
 }
@@ -151,8 +151,8 @@ static GArray *read_extents(const StorageDriver *driver, const StoragePlace *pla
 }
 
 /* extents may be NULL. */
-static gboolean fill(const StorageAddress *from, const GArray *extents, const StorageHandle *to,
-                     const Job *job, GError **error)
+static gboolean fill_volume(const StorageAddress *from, const GArray *extents,
+                            const StorageHandle *to, const Job *job, GError **error)
 {
     if (extents && !to->address.stale_block)
         return storage_extents_copy(from, extents, to, job, error);
@@ -165,7 +165,7 @@ gboolean storage_fill(const StorageHandle *from, const StorageHandle *to, const 
                       GError **error)
 {
     g_autoptr(GArray) extents = storage_extents_read(from, NULL);
-    return fill(&from->address, extents, to, job, error);
+    return fill_volume(&from->address, extents, to, job, error);
 }
 
 static gboolean copy_extents(const StorageDriver *driver, const StoragePlace *place,
@@ -178,8 +178,8 @@ static gboolean copy_extents(const StorageDriver *driver, const StoragePlace *pl
     if (!storage_image_size(from, &size, error))
         return FALSE;
     spec.size = MAX(spec.size, size);
-    if (driver->begin(place, &spec, &part, error) && fill(from, extents, &part, job, error) &&
-        driver->commit(&part, &spec, error))
+    if (driver->begin(place, &spec, &part, error) &&
+        fill_volume(from, extents, &part, job, error) && driver->commit(&part, &spec, error))
         return TRUE;
     (void)driver->sweep(place, name, NULL);
     return FALSE;
@@ -210,9 +210,9 @@ static gboolean copy_content(const StorageDriver *driver, const StoragePlace *pl
            good;
 }
 
-static gboolean make(const StorageDriver *driver, const StoragePlace *place, VolumeSpec *spec,
-                     const StorageOrigin *origin, const GArray *extents, const Job *job,
-                     GError **error)
+static gboolean create_or_copy(const StorageDriver *driver, const StoragePlace *place,
+                               VolumeSpec *spec, const StorageOrigin *origin,
+                               const GArray *extents, const Job *job, GError **error)
 {
     g_autofree char *made = NULL;
     if (origin && origin->linked && spec->format == STORAGE_QCOW2)
@@ -220,7 +220,7 @@ static gboolean make(const StorageDriver *driver, const StoragePlace *place, Vol
     if (!origin || spec->backing)
         return driver->allocate(place, spec, &made, error);
     if (origin->history)
-        return stream(driver, place, spec, origin, job, error);
+        return copy_via_stream(driver, place, spec, origin, job, error);
     /* Ceph's stream takes and releases snapshots, each of which waits for the monitors. */
     gboolean native = driver == origin->volume->driver && driver->link &&
                       origin->volume->address.format == spec->format &&
@@ -231,8 +231,8 @@ static gboolean make(const StorageDriver *driver, const StoragePlace *place, Vol
 
 /* ---- free space ---- */
 
-static gboolean read_free(const StorageDriver *driver, const StoragePlace *place,
-                          guint64 *bytes, GError **error)
+static gboolean read_free_space(const StorageDriver *driver, const StoragePlace *place,
+                                guint64 *bytes, GError **error)
 {
     StorageRoom room = {0};
     if (!driver->measure(place, &room, error))
@@ -267,7 +267,7 @@ gboolean storage_check_room(const StorageDriver *driver, const StoragePlace *pla
                             guint64 bytes, GError **error)
 {
     guint64 left = 0;
-    return read_free(driver, place, &left, error) &&
+    return read_free_space(driver, place, &left, error) &&
            storage_room_suffices(place, left, &(VolumeSpec){.size = bytes}, error);
 }
 
@@ -288,7 +288,7 @@ void storage_warn_grown(const StorageHandle *volume, guint64 before, guint64 siz
     guint64 left = 0;
     if ((volume->driver->thin || volume->address.kind == STORAGE_AT_FILE) &&
         volume->address.format != STORAGE_TREE &&
-        read_free(volume->driver, &volume->place, &left, NULL) &&
+        read_free_space(volume->driver, &volume->place, &left, NULL) &&
         size - MIN(before, size) > left)
         warn_thin(name, size, left, job);
 }
@@ -302,7 +302,7 @@ gboolean storage_make(const StorageDriver *driver, const StoragePlace *place,
     const StorageHandle *from = origin ? origin->volume : NULL;
     VolumeSpec thin = *spec;
     guint64 size = origin ? from->size : 0, left = G_MAXUINT64, data = 0;
-    if (spec->format != STORAGE_TREE && (!read_free(driver, place, &left, error) ||
+    if (spec->format != STORAGE_TREE && (!read_free_space(driver, place, &left, error) ||
                                          (origin && !size && driver->thin &&
                                           !storage_image_size(&from->address, &size, error))))
         return FALSE;
@@ -315,7 +315,7 @@ gboolean storage_make(const StorageDriver *driver, const StoragePlace *place,
         return FALSE;
     if (!thin.reserve)
         thin.reserve = MAX(MIN(data, size), 1);
-    if (!make(driver, place, &thin, origin, extents, job, error))
+    if (!create_or_copy(driver, place, &thin, origin, extents, job, error))
         return FALSE;
     g_autofree char *volume = driver->name(spec);
     g_autofree char *name = g_strdup_printf("%s:%s", place->name, volume);

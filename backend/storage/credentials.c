@@ -31,7 +31,7 @@ static char *read_key(const char *storage)
     return key;
 }
 
-static json_t *read_about(const char *storage)
+static json_t *read_metadata(const char *storage)
 {
     g_autofree char *path = path_of(storage, ABOUT);
     return json_load_file(path, 0, NULL);
@@ -46,12 +46,12 @@ static json_t *read_all(void)
         if (!g_str_has_suffix(name, ABOUT))
             continue;
         g_autofree char *storage = g_strndup(name, strlen(name) - strlen(ABOUT));
-        (void)json_object_set_new(all, storage, read_about(storage));
+        (void)json_object_set_new(all, storage, read_metadata(storage));
     }
     return all;
 }
 
-static gboolean says(const json_t *about, const char *name, const char *value)
+static gboolean field_equals(const json_t *about, const char *name, const char *value)
 {
     return g_strcmp0(wire_get_string(about, name, NULL), value) == 0;
 }
@@ -72,9 +72,11 @@ gboolean storage_credential_put(const char *storage, const StorageCredential *cr
                                 GError **error)
 {
     g_autofree char *key = read_key(storage);
-    g_autoptr(json_t) old = read_about(storage);
-    if (g_strcmp0(key, credential->key) == 0 && says(old, "config", credential->config) &&
-        says(old, "pool", credential->pool) && says(old, "user", credential->user))
+    g_autoptr(json_t) old = read_metadata(storage);
+    if (g_strcmp0(key, credential->key) == 0 &&
+        field_equals(old, "config", credential->config) &&
+        field_equals(old, "pool", credential->pool) &&
+        field_equals(old, "user", credential->user))
         return TRUE;
     g_autofree char *version = g_uuid_string_random(), *path = path_of(storage, ABOUT);
     g_autoptr(json_t) about =
@@ -112,7 +114,7 @@ char *storage_credential_find(const char *config, const char *image, char **user
     json_t *about;
     json_object_foreach(all, storage, about)
     {
-        if (says(about, "config", config) && says(about, "pool", pool)) {
+        if (field_equals(about, "config", config) && field_equals(about, "pool", pool)) {
             *user = g_strdup(wire_get_string(about, "user", NULL));
             return g_strdup(storage);
         }
@@ -136,7 +138,7 @@ static LibvirtSecret *define(virConnectPtr connection, const char *uuid, const c
     return virSecretDefineXML(connection, text, 0);
 }
 
-static gboolean set_refused(const char *storage, GError **error)
+static gboolean fail_key_rejected(const char *storage, GError **error)
 {
     return wire_fail(error, WIRE_ERROR_FAILED,
                      "storage %s: libvirt rejects its key, which VMs on this storage need: %s",
@@ -162,9 +164,9 @@ static gboolean publish(virConnectPtr connection, const char *storage, const cha
     gsize size = 0;
     g_autofree guchar *key = g_base64_decode(encoded, &size);
     if (!secret || virSecretSetValue(secret, key, size, 0) != 0)
-        return set_refused(storage, error);
+        return fail_key_rejected(storage, error);
     g_autoptr(LibvirtSecret) done = define(connection, uuid, usage, version);
-    return done || set_refused(storage, error);
+    return done || fail_key_rejected(storage, error);
 }
 
 gboolean storage_credentials_publish(virConnectPtr connection, GError **error)

@@ -46,20 +46,20 @@ const char *storage_act_name(StorageAct act)
     return "";
 }
 
-static gboolean can(const StorageAbility *ability, StorageAct act, gboolean running)
+static gboolean has_ability(const StorageAbility *ability, StorageAct act, gboolean running)
 {
     return ability && ((running ? ability->running : ability->stopped) & (unsigned)act) != 0;
 }
 
 /* Returns a hint at what would work instead: stopping the guest, or another format. */
-static char *way_out(const StorageDriver *driver, const StorageAbility *ability, StorageAct act,
-                     gboolean running)
+static char *suggest_alternative(const StorageDriver *driver, const StorageAbility *ability,
+                                 StorageAct act, gboolean running)
 {
     GString *text = g_string_new(NULL);
-    if (running && can(ability, act, FALSE))
+    if (running && has_ability(ability, act, FALSE))
         return g_string_free(g_string_assign(text, ": stop its guest first"), FALSE);
     for (size_t i = 0; i < driver->ability_count; i++)
-        if (can(&driver->abilities[i], act, running))
+        if (has_ability(&driver->abilities[i], act, running))
             g_string_append_printf(text, "%s%s", text->len ? " or " : ": supported with ",
                                    storage_format_name(driver->abilities[i].format));
     return g_string_free(text, FALSE);
@@ -85,14 +85,14 @@ gboolean storage_driver_permits(const StorageDriver *driver, StorageFormat forma
                                 StorageAct act, gboolean running, GError **error)
 {
     const StorageAbility *ability = storage_driver_ability(driver, format);
-    if (can(ability, act, running))
+    if (has_ability(ability, act, running))
         return TRUE;
     if (format == STORAGE_TREE && (driver->contents & STORAGE_ISO) &&
         !storage_driver_holds(driver, STORAGE_ROOTDIR, "storage", error))
         return FALSE;
     const char *why = driver->refusal ? driver->refusal(act) : NULL;
     g_autofree char *instead =
-        why ? g_strconcat(": ", why, NULL) : way_out(driver, ability, act, running);
+        why ? g_strconcat(": ", why, NULL) : suggest_alternative(driver, ability, act, running);
     return wire_fail(error, WIRE_ERROR_STATE,
                      "a storage of the kind %s can't %s a %s volume%s%s", driver->kind,
                      storage_act_name(act), storage_format_name(format),

@@ -29,7 +29,7 @@ void storage_lock_connect(StorageLockCall call)
     call_agent = call;
 }
 
-static gboolean ask(const StorageLock *lock, const char *method, GError **error)
+static gboolean call_lock_method(const StorageLock *lock, const char *method, GError **error)
 {
     if (!call_agent)
         return wire_fail(error, WIRE_ERROR_INTERNAL, "this process has no agent to ask");
@@ -45,7 +45,7 @@ static gboolean try_once(StorageLock *lock, gboolean cluster, GError **error)
         return wire_fail(error, WIRE_ERROR_BUSY, "another task of this node holds it");
     if (!cluster)
         return TRUE;
-    if (!ask(lock, "storage.lock", error))
+    if (!call_lock_method(lock, "storage.lock", error))
         return FALSE;
     lock->end = asked + (gint64)STORAGE_LOCK_SECONDS * G_USEC_PER_SEC;
     return TRUE;
@@ -85,7 +85,7 @@ void storage_lock_release(StorageLock *lock)
     if (!lock)
         return;
     if (lock->end)
-        (void)ask(lock, "storage.unlock", NULL);
+        (void)call_lock_method(lock, "storage.unlock", NULL);
     (void)close(lock->file);
     g_free(lock->name);
     g_free(lock->token);
@@ -110,14 +110,14 @@ static gpointer renew_kept(gpointer user)
         g_usleep((gulong)RENEW_SECONDS * G_USEC_PER_SEC);
         G_LOCK(kept);
         for (const GSList *one = kept; one; one = one->next)
-            (void)ask(one->data, "storage.lock", NULL);
+            (void)call_lock_method(one->data, "storage.lock", NULL);
         more = kept != NULL;
         G_UNLOCK(kept);
     }
     return NULL;
 }
 
-static gboolean keep(const char *name, GError **error)
+static gboolean hold_lock(const char *name, GError **error)
 {
     for (const GSList *one = kept; one; one = one->next)
         if (g_str_equal(((const StorageLock *)one->data)->name, name))
@@ -137,7 +137,7 @@ static gboolean keep(const char *name, GError **error)
 gboolean storage_lock_keep(const char *name, GError **error)
 {
     G_LOCK(kept);
-    gboolean good = keep(name, error);
+    gboolean good = hold_lock(name, error);
     G_UNLOCK(kept);
     return good;
 }

@@ -12,13 +12,13 @@
 enum { XML_MAX = 1 << 20, POOLS_MAX = 1000 };
 
 /* libvirt prints each error to stderr unless told otherwise. */
-static void keep_silent(void *user, virErrorPtr error)
+static void ignore_libvirt_error(void *user, virErrorPtr error)
 {
 }
 
 static virConnectPtr connect_to(const char *uri, GError **error)
 {
-    virSetErrorFunc(NULL, keep_silent);
+    virSetErrorFunc(NULL, ignore_libvirt_error);
     virConnectPtr connection = virConnectOpenReadOnly(uri);
     if (!connection)
         wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "libvirt at %s can't be reached: %s", uri,

@@ -89,7 +89,7 @@ gboolean secret_has_box(const json_t *sealed, const char *node)
 }
 
 /* Seals text for the entry's public key. An entry with an invalid key gets no box. */
-static void fill(json_t *entry, const char *text)
+static void seal_entry(json_t *entry, const char *text)
 {
     gsize key_size = 0, length = strlen(text);
     g_autofree guchar *public = g_base64_decode(wire_get_string(entry, "to", ""), &key_size);
@@ -101,7 +101,7 @@ static void fill(json_t *entry, const char *text)
     json_object_set_new(entry, "box", json_string(encoded));
 }
 
-static gboolean is_for(const SecretKey *key, const json_t *entry)
+static gboolean is_sealed_for_key(const SecretKey *key, const json_t *entry)
 {
     return g_str_equal(wire_get_string(entry, "to", ""), key->address);
 }
@@ -110,7 +110,7 @@ static char *open_entry(const SecretKey *key, const json_t *entry)
 {
     gsize size = 0;
     g_autofree guchar *box = g_base64_decode(wire_get_string(entry, "box", ""), &size);
-    if (!is_for(key, entry) || size < crypto_box_SEALBYTES)
+    if (!is_sealed_for_key(key, entry) || size < crypto_box_SEALBYTES)
         return NULL;
     g_autofree guchar *text = g_malloc0(size - crypto_box_SEALBYTES + 1);
     return crypto_box_seal_open(text, box, size, key->public, key->private) == 0
@@ -137,7 +137,7 @@ json_t *secret_seal(const SecretKey *key, const char *node, const char *text,
     json_object_foreach(entries_of(before), name, entry) json_object_set_new(
         entries, name, json_pack("{s:s}", "to", wire_get_string(entry, "to", "")));
     json_object_set_new(entries, node, json_pack("{s:s}", "to", key->address));
-    json_object_foreach(entries, name, entry) fill(entry, text);
+    json_object_foreach(entries, name, entry) seal_entry(entry, text);
     return json_pack("{s:o}", "sealed", entries);
 }
 
@@ -152,7 +152,7 @@ void secret_share(const SecretKey *key, const char *node, const char *const *mem
      * restored. */
     if (!text && json_object_size(entries) == 1 && entry)
         return;
-    if (!text || !is_for(key, entry))
+    if (!text || !is_sealed_for_key(key, entry))
         json_object_set_new(entries, node, json_pack("{s:s}", "to", key->address));
     if (!text)
         return;
@@ -164,7 +164,7 @@ void secret_share(const SecretKey *key, const char *node, const char *const *mem
         if (!member && json_object_get(entry, "box"))
             (void)json_object_del(entries, name);
         else if (member && !json_object_get(entry, "box"))
-            fill(entry, text);
+            seal_entry(entry, text);
     }
 }
 

@@ -19,7 +19,7 @@ enum { SLICE_MS = 200, JSON_MAX = 64 << 20 };
 
 typedef struct {
     guint32 length, sum;
-} Head;
+} FrameHeader;
 
 StorageStream storage_stream_open(StorageChannel *channel)
 {
@@ -50,7 +50,8 @@ void storage_stream_progress(const StorageStream *stream, double done)
 
 /* ---- frames ---- */
 
-static gboolean await(const StorageStream *stream, int descriptor, short events, GError **error)
+static gboolean wait_for_descriptor(const StorageStream *stream, int descriptor, short events,
+                                    GError **error)
 {
     struct pollfd one = {descriptor, events, 0};
     while (job_continue(stream->channel->job, error))
@@ -60,11 +61,11 @@ static gboolean await(const StorageStream *stream, int descriptor, short events,
 }
 
 /* Reads or writes all the bytes; cancelling the job interrupts it. */
-static gboolean move_bytes(const StorageStream *stream, int descriptor, short direction,
-                           guint8 *bytes, size_t length, GError **error)
+static gboolean transfer_bytes(const StorageStream *stream, int descriptor, short direction,
+                               guint8 *bytes, size_t length, GError **error)
 {
     while (length) {
-        if (!await(stream, descriptor, direction, error))
+        if (!wait_for_descriptor(stream, descriptor, direction, error))
             return FALSE;
         ssize_t done = direction == POLLIN
                            ? read(descriptor, bytes, length)
@@ -83,10 +84,10 @@ static gboolean move_bytes(const StorageStream *stream, int descriptor, short di
     return TRUE;
 }
 
-static Head head_of(StorageStream *stream, const void *bytes, size_t length)
+static FrameHeader make_frame_header(StorageStream *stream, const void *bytes, size_t length)
 {
     const guint32 sum = libdeflate_crc32((guint32)++stream->number, bytes, length);
-    const Head head = {GUINT32_TO_BE((guint32)length), GUINT32_TO_BE(sum)};
+    const FrameHeader head = {GUINT32_TO_BE((guint32)length), GUINT32_TO_BE(sum)};
     stream->bytes += sizeof head + length;
     stream->channel->bytes += sizeof head + length;
     return head;
@@ -96,24 +97,25 @@ gboolean storage_stream_put(StorageStream *stream, const void *bytes, size_t len
                             GError **error)
 {
     int descriptor = stream->channel->descriptor;
-    Head head = head_of(stream, length ? bytes : "", length);
-    return move_bytes(stream, descriptor, POLLOUT, (guint8 *)&head, sizeof head, error) &&
-           move_bytes(stream, descriptor, POLLOUT, (guint8 *)(gintptr)bytes, length, error) &&
+    FrameHeader head = make_frame_header(stream, length ? bytes : "", length);
+    return transfer_bytes(stream, descriptor, POLLOUT, (guint8 *)&head, sizeof head, error) &&
+           transfer_bytes(stream, descriptor, POLLOUT, (guint8 *)(gintptr)bytes, length,
+                          error) &&
            wait_for_rate(stream->channel->job, &stream->limit, length, error);
 }
 
 gboolean storage_stream_get(StorageStream *stream, size_t *length, GError **error)
 {
     int descriptor = stream->channel->descriptor;
-    Head sent = {0};
-    if (!move_bytes(stream, descriptor, POLLIN, (guint8 *)&sent, sizeof sent, error))
+    FrameHeader sent = {0};
+    if (!transfer_bytes(stream, descriptor, POLLIN, (guint8 *)&sent, sizeof sent, error))
         return FALSE;
     *length = GUINT32_FROM_BE(sent.length);
     if (*length > STORAGE_FRAME_MAX)
         return storage_stream_refuse(stream, error);
-    if (!move_bytes(stream, descriptor, POLLIN, stream->frame, *length, error))
+    if (!transfer_bytes(stream, descriptor, POLLIN, stream->frame, *length, error))
         return FALSE;
-    Head found = head_of(stream, stream->frame, *length);
+    FrameHeader found = make_frame_header(stream, stream->frame, *length);
     return found.sum == sent.sum
                ? wait_for_rate(stream->channel->job, &stream->limit, *length, error)
                : storage_stream_refuse(stream, error);
@@ -186,7 +188,7 @@ static gboolean child_end(Child *child, gboolean strict, GError *failure, GError
                      *reason ? g_strdelimit(reason, "\n", ' ') : "it gives no reason");
 }
 
-static void report(const StorageStream *stream)
+static void report_progress(const StorageStream *stream)
 {
     storage_stream_progress(
         stream, stream->expected ? (double)stream->bytes / (double)stream->expected : 0);
@@ -199,12 +201,12 @@ gboolean storage_stream_from_program(StorageStream *stream, const char *const *a
     GError *failure = NULL;
     if (!child_start(&child, FALSE, error))
         return FALSE;
-    while (await(stream, child.pipe, POLLIN, &failure)) {
+    while (wait_for_descriptor(stream, child.pipe, POLLIN, &failure)) {
         ssize_t got = read(child.pipe, stream->frame, STORAGE_FRAME_MAX);
         if (got == 0 ||
             (got > 0 && !storage_stream_put(stream, stream->frame, (size_t)got, &failure)))
             break;
-        report(stream);
+        report_progress(stream);
     }
     return child_end(&child, strict, failure, error) &&
            storage_stream_put(stream, NULL, 0, error);
@@ -221,14 +223,15 @@ gboolean storage_stream_to_program(StorageStream *stream, const char *const *arg
         return FALSE;
     while (storage_stream_get(stream, &length, &failure) && length) {
         siginfo_t end = {0};
-        reads = reads && move_bytes(stream, child.pipe, POLLOUT, stream->frame, length, NULL);
+        reads =
+            reads && transfer_bytes(stream, child.pipe, POLLOUT, stream->frame, length, NULL);
         /* The program stopped reading. Either it failed, and reports why, or it has all it
          * needs and the rest is padding. */
         if (!reads && job_continue(stream->channel->job, NULL) &&
             waitid(P_PID, (id_t)child.process.pid, &end, WEXITED | WNOWAIT) == 0 &&
             end.si_status)
             break;
-        report(stream);
+        report_progress(stream);
     }
     return child_end(&child, strict, failure, error);
 }

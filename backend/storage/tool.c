@@ -12,8 +12,8 @@
 enum { DEVICE_LOOKS = 200, DEVICE_PAUSE = 50000 /* microseconds */ };
 
 /* Takes ownership of failure. */
-static void explain(const StoragePlace *place, const StorageToolWord *known, GError *failure,
-                    GError **error)
+static void translate_tool_error(const StoragePlace *place, const StorageToolWord *known,
+                                 GError *failure, GError **error)
 {
     for (; known->words; known++)
         if (strstr(failure->message, known->words)) {
@@ -38,7 +38,7 @@ gboolean storage_tool_feed(const StoragePlace *place, const StorageToolWord *kno
     GError *failure = NULL;
     if (program_feed(words, input, seconds, said, &failure))
         return TRUE;
-    explain(place, known, failure, error);
+    translate_tool_error(place, known, failure, error);
     return FALSE;
 }
 
@@ -77,8 +77,8 @@ gboolean storage_tool_await_device(const char *device, GError **error)
     return TRUE;
 }
 
-static gboolean fill(const StorageHandle *part, const StorageAddress *from,
-                     const char *snapshot, const Job *job, GError **error)
+static gboolean copy_into_part(const StorageHandle *part, const StorageAddress *from,
+                               const char *snapshot, const Job *job, GError **error)
 {
     const StorageAddress *to = &part->address;
     if (to->format == STORAGE_TREE)
@@ -100,7 +100,7 @@ gboolean storage_tool_make(const StorageDriver *driver, const StoragePlace *plac
         return FALSE;
     sized.size = MAX(sized.size, spec->size);
     if (!driver->begin(place, &sized, &part, error) ||
-        (from && !fill(&part, from, snapshot, job, error)) ||
+        (from && !copy_into_part(&part, from, snapshot, job, error)) ||
         !driver->commit(&part, &sized, error)) {
         (void)driver->sweep(place, name, NULL);
         return FALSE;

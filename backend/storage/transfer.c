@@ -65,7 +65,7 @@ static gboolean locate(const StorageHandle *volume, const char *snapshot,
 }
 
 /* Returns whether no state has nested subvolumes or file flags, which a btrfs stream omits. */
-static gboolean is_plain(const StorageHandle *volume, const GPtrArray *snapshots)
+static gboolean fits_native_stream(const StorageHandle *volume, const GPtrArray *snapshots)
 {
     gboolean plain = TRUE;
     for (guint i = 0; plain && i < snapshots->len; i++) {
@@ -79,13 +79,14 @@ static gboolean is_plain(const StorageHandle *volume, const GPtrArray *snapshots
     return plain;
 }
 
-static gboolean is_native(const StorageHandle *volume, const StorageDriver *to,
-                          const GPtrArray *snapshots)
+static gboolean can_send_natively(const StorageHandle *volume, const StorageDriver *to,
+                                  const GPtrArray *snapshots)
 {
     const StorageDriver *from = volume->driver;
     return from->stream && g_strcmp0(from->stream, to->stream) == 0 &&
            storage_snapshot_check(volume, TRUE, NULL) &&
-           (!is_tree(volume) || !from->snapshot_locate || is_plain(volume, snapshots));
+           (!is_tree(volume) || !from->snapshot_locate ||
+            fits_native_stream(volume, snapshots));
 }
 
 GPtrArray *storage_history(const StorageHandle *volume, GError **error)
@@ -125,7 +126,7 @@ static gboolean make_plan(const StorageHandle *volume, const StorageSendOptions 
         return FALSE;
     gboolean present = plan->snapshots->len == 1 && !options->snapshot && !options->base;
     const char *why = NULL;
-    if (!options->in_use && is_native(volume, to, plan->snapshots)) {
+    if (!options->in_use && can_send_natively(volume, to, plan->snapshots)) {
         plan->encoding = to->stream;
     } else if (options->history && !options->in_use &&
                volume->address.kind == STORAGE_AT_FILE &&
@@ -239,7 +240,7 @@ typedef struct {
     const StorageDriver *driver;
     const StoragePlace *place;
     const VolumeSpec *spec; /* of a new volume; NULL when receiving an increment */
-    StorageHandle volume;   /* for a new volume, no driver until begin() */
+    StorageHandle volume;   /* for a new volume, no driver until begin_volume() */
     StorageStream stream;
     gboolean as_file; /* the incoming blocks are those of the qcow2 file */
     char *last;       /* the snapshot that the volume matches; NULL: none yet */
@@ -254,7 +255,7 @@ static void receiver_clear(Receiver *receiver)
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Receiver, receiver_clear)
 
-static gboolean begin(Receiver *receiver, guint64 size, GError **error)
+static gboolean begin_volume(Receiver *receiver, guint64 size, GError **error)
 {
     if (receiver->volume.driver || !receiver->spec) /* already begun, or an existing volume */
         return TRUE;
@@ -266,7 +267,7 @@ static gboolean begin(Receiver *receiver, guint64 size, GError **error)
     return receiver->driver->begin(receiver->place, &spec, &receiver->volume, error);
 }
 
-static gboolean grow(guint64 size, gpointer user, GError **error)
+static gboolean grow_volume(guint64 size, gpointer user, GError **error)
 {
     Receiver *receiver = user;
     StorageHandle *volume = &receiver->volume;
@@ -274,7 +275,7 @@ static gboolean grow(guint64 size, gpointer user, GError **error)
     if (volume->driver)
         return storage_image_size(&volume->address, &now, error) &&
                (now >= size || volume->driver->resize(volume, size, error));
-    if (!begin(receiver, size, error))
+    if (!begin_volume(receiver, size, error))
         return FALSE;
     if (!receiver->as_file)
         return TRUE;
@@ -322,7 +323,7 @@ static gboolean receive_state(Receiver *receiver, const Step *step, GError **err
     StorageFormat format = receiver->spec ? receiver->spec->format : volume->address.format;
     gboolean alone = receiver->spec && !step->snapshot && !step->base;
     if (g_strcmp0(step->encoding, driver->stream) == 0 && step->snapshot)
-        return begin(receiver, MAX((guint64)step->size, 1), error) &&
+        return begin_volume(receiver, MAX((guint64)step->size, 1), error) &&
                driver->receive(volume, step->snapshot, step->base, stream, error) &&
                (!g_str_equal(step->snapshot, STORAGE_SEND_SNAPSHOT) ||
                 driver->snapshot_release(volume, step->snapshot, error));
@@ -332,9 +333,10 @@ static gboolean receive_state(Receiver *receiver, const Step *step, GError **err
         return wire_fail(error, WIRE_ERROR_STATE,
                          "storage %s cannot make a %s volume of a stream in the encoding %s",
                          receiver->place->name, storage_format_name(format), step->encoding);
-    return (format == STORAGE_TREE
-                ? begin(receiver, 0, error) && receive_tree(volume->address.path, stream, error)
-                : storage_blocks_receive(&volume->address, grow, receiver, stream, error)) &&
+    return (format == STORAGE_TREE ? begin_volume(receiver, 0, error) &&
+                                         receive_tree(volume->address.path, stream, error)
+                                   : storage_blocks_receive(&volume->address, grow_volume,
+                                                            receiver, stream, error)) &&
            (!step->snapshot ||
             driver->snapshot(volume, step->snapshot, stream->channel->job, error));
 }

@@ -91,7 +91,7 @@ static void add_file(Walk *walk, int directory, const char *name, const char *pr
     g_ptr_array_add(walk->listing.volumes, volume);
 }
 
-static gboolean is_left_out(const char *name)
+static gboolean is_skipped_name(const char *name)
 {
     return name[0] == '.' || strcmp(name, "rootfs") == 0 || strcmp(name, "rootdir") == 0 ||
            strcmp(name, "lost+found") == 0 || g_str_has_prefix(name, "subvol-");
@@ -127,7 +127,7 @@ static void walk_directory(Walk *walk, int descriptor, const char *prefix, int d
     }
     const struct dirent *entry;
     while (!walk->listing.more && (entry = readdir(directory))) {
-        if (is_left_out(entry->d_name))
+        if (is_skipped_name(entry->d_name))
             continue;
         if (++walk->entries > ENTRIES_MAX)
             walk->listing.more = TRUE;

@@ -19,7 +19,7 @@ typedef struct {
     Database *database;
     DatabaseHealth health;
     GError *reason;
-} Notice;
+} HealthNotice;
 
 struct Database {
     gatomicrefcount references; /* the owner, the thread, each source */
@@ -62,7 +62,7 @@ static void database_unref(Database *database)
 }
 
 /* Main context. */
-static gboolean tell_finished(gpointer data)
+static gboolean dispatch_finished_jobs(gpointer data)
 {
     Database *database = data;
     g_mutex_lock(&database->lock);
@@ -89,22 +89,23 @@ static void finish_job(Database *database, Job *job)
     g_atomic_ref_count_inc(&database->references);
     GSource *source = g_idle_source_new();
     g_source_set_priority(source, G_PRIORITY_DEFAULT);
-    g_source_set_callback(source, tell_finished, database, (GDestroyNotify)database_unref);
+    g_source_set_callback(source, dispatch_finished_jobs, database,
+                          (GDestroyNotify)database_unref);
     g_source_attach(source, database->context);
     g_source_unref(source);
 }
 
 static void notice_free(gpointer data)
 {
-    Notice *notice = data;
+    HealthNotice *notice = data;
     g_clear_error(&notice->reason);
     g_free(notice);
 }
 
 /* Main context. */
-static void tell_health(const GError *error, gpointer data)
+static void deliver_health(const GError *error, gpointer data)
 {
-    Notice *notice = data;
+    HealthNotice *notice = data;
     Database *database = notice->database;
     database->health = notice->health;
     g_clear_error(&database->reason);
@@ -117,13 +118,13 @@ static void tell_health(const GError *error, gpointer data)
 
 static void report_health(Database *database)
 {
-    Notice *notice = g_new0(Notice, 1);
-    *notice =
-        (Notice){.database = database,
-                 .health = database->file.health,
-                 .reason = database->file.reason ? g_error_copy(database->file.reason) : NULL};
+    HealthNotice *notice = g_new0(HealthNotice, 1);
+    *notice = (HealthNotice){
+        .database = database,
+        .health = database->file.health,
+        .reason = database->file.reason ? g_error_copy(database->file.reason) : NULL};
     Job *job = g_new0(Job, 1);
-    *job = (Job){.done = tell_health, .data = notice, .release = notice_free};
+    *job = (Job){.done = deliver_health, .data = notice, .release = notice_free};
     g_mutex_lock(&database->lock);
     finish_job(database, job);
     g_mutex_unlock(&database->lock);
@@ -358,7 +359,7 @@ gboolean database_close(Database *database)
     gboolean ended = database->has_ended;
     database->is_abandoned = !ended;
     g_mutex_unlock(&database->lock);
-    (void)tell_finished(database);
+    (void)dispatch_finished_jobs(database);
     database_unref(database);
     return ended;
 }

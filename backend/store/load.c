@@ -18,7 +18,7 @@ static guint64 random_number(void)
 /* ---- reinitializing ---- */
 
 /* Takes ownership of documents, which may be NULL. */
-static StoreBeginning *begin_alone(GArray *documents, guint64 revision)
+static StoreBeginning *standalone_beginning(GArray *documents, guint64 revision)
 {
     StoreBeginning *beginning = g_new0(StoreBeginning, 1);
     *beginning = (StoreBeginning){.node = ALONE,
@@ -33,7 +33,7 @@ static StoreBeginning *begin_alone(GArray *documents, guint64 revision)
 }
 
 /* Returns an empty initial state in the group's cluster. */
-static StoreBeginning *begin_joining(const StoreGroup *group, GArray *alone)
+static StoreBeginning *joining_beginning(const StoreGroup *group, GArray *alone)
 {
     StoreBeginning *beginning = g_new0(StoreBeginning, 1);
     *beginning = (StoreBeginning){.node = group->node,
@@ -46,24 +46,24 @@ static StoreBeginning *begin_joining(const StoreGroup *group, GArray *alone)
 typedef struct {
     Store *store;
     StoreBeginning *beginning;
-} Begin;
+} InitJob;
 
-static void begin_free(gpointer data)
+static void init_job_free(gpointer data)
 {
-    Begin *begin = data;
+    InitJob *begin = data;
     store_beginning_free(begin->beginning);
     g_free(begin);
 }
 
-static gboolean run_begin(sqlite3 *handle, gpointer data, GError **error)
+static gboolean run_init(sqlite3 *handle, gpointer data, GError **error)
 {
-    return store_disk_begin(handle, ((Begin *)data)->beginning, error);
+    return store_disk_begin(handle, ((InitJob *)data)->beginning, error);
 }
 
 /* If the file cannot be reinitialized, it stays unused until the database recovers. */
-static void on_begun(const GError *error, gpointer data)
+static void on_initialized(const GError *error, gpointer data)
 {
-    Store *store = ((Begin *)data)->store;
+    Store *store = ((InitJob *)data)->store;
     store->reading = FALSE;
     if (store->closing)
         return;
@@ -76,20 +76,20 @@ static void on_begun(const GError *error, gpointer data)
     g_clear_error(&store->unreadable);
     store->unreadable = g_error_copy(error);
     store_answer_all(store, error);
-    store_tell_loaded(store);
+    store_notify_loaded(store);
 }
 
 static void begin(Store *store, StoreBeginning *beginning)
 {
-    Begin *begin = g_new(Begin, 1);
-    *begin = (Begin){store, beginning};
+    InitJob *begin = g_new(InitJob, 1);
+    *begin = (InitJob){store, beginning};
     store_machine_stop(store);
     store_reject_taken(store);
     store->reading = TRUE;
-    database_write(store->database, run_begin, on_begun, begin, begin_free);
+    database_write(store->database, run_init, on_initialized, begin, init_job_free);
 }
 
-static gboolean run_begin_first(sqlite3 *handle, gpointer data, GError **error)
+static gboolean run_first_init(sqlite3 *handle, gpointer data, GError **error)
 {
     return store_disk_begin_first(handle, data, error);
 }
@@ -97,7 +97,7 @@ static gboolean run_begin_first(sqlite3 *handle, gpointer data, GError **error)
 /* ---- the group ---- */
 
 /* Returns TRUE if no other node is or ever was a member of this store. */
-static gboolean is_own(const Store *store)
+static gboolean never_had_other_members(const Store *store)
 {
     const ReplicaMembers *members = store_members(store);
     for (guint i = 0; members && i < members->count; i++)
@@ -141,18 +141,18 @@ static void refuse_foreign(Store *store)
 }
 
 /* Checks that the store belongs to the group. If not, reinitializes it or marks it foreign. */
-static void settle_in_group(Store *store)
+static void check_group_identity(Store *store)
 {
     g_clear_error(&store->foreign);
     if (!store->grouped || !store->replica ||
         (store->cluster == store->group.cluster && store->node == store->group.node))
         return;
-    if (!is_own(store))
+    if (!never_had_other_members(store))
         refuse_foreign(store);
     else
-        begin(store,
-              begin_joining(&store->group,
-                            is_blank(store) ? NULL : store_documents_list(&store->documents)));
+        begin(store, joining_beginning(
+                         &store->group,
+                         is_blank(store) ? NULL : store_documents_list(&store->documents)));
 }
 
 void store_join(Store *store, const StoreGroup *group)
@@ -166,7 +166,7 @@ void store_join(Store *store, const StoreGroup *group)
     /* A founder's requests wait from this empty view until the group's first view. */
     if (!alone)
         store_view(store, 0, NULL, 0, 0, FALSE);
-    settle_in_group(store);
+    check_group_identity(store);
     store_drain(store);
 }
 
@@ -177,7 +177,7 @@ void store_part(Store *store)
     g_clear_error(&store->foreign);
     if (store->reading || (!store->replica && !was_foreign))
         return;
-    if (store->replica && is_own(store) && !is_blank(store)) {
+    if (store->replica && never_had_other_members(store) && !is_blank(store)) {
         guint64 view = random_number();
         store_feed(store, &(ReplicaEvent){.kind = REPLICA_VIEW_CHANGED,
                                           .view = view,
@@ -186,8 +186,8 @@ void store_part(Store *store)
         store_drain(store);
         return;
     }
-    begin(store,
-          begin_alone(store_documents_list(&store->documents), store->documents.revision));
+    begin(store, standalone_beginning(store_documents_list(&store->documents),
+                                      store->documents.revision));
 }
 
 gboolean store_resync(Store *store, GError **error)
@@ -207,7 +207,7 @@ gboolean store_resync(Store *store, GError **error)
     /* Set a foreign store's documents aside. A damaged store's are the cluster's anyway. */
     GArray *alone = store->foreign ? store_documents_list(&store->documents) : NULL;
     g_clear_error(&store->foreign);
-    begin(store, begin_joining(&store->group, alone));
+    begin(store, joining_beginning(&store->group, alone));
     return TRUE;
 }
 
@@ -232,7 +232,7 @@ static gboolean run_read(sqlite3 *handle, gpointer data, GError **error)
 
 /* Loads the snapshot's documents. Keeps those in memory that a damaged file lacks, and keeps
  * this node's standalone documents until the group's arrive. */
-static void take_documents(Store *store, const StoreSnapshot *snapshot, gboolean complete)
+static void load_documents(Store *store, const StoreSnapshot *snapshot, gboolean complete)
 {
     gboolean joining = snapshot->node != 0 && snapshot->durable.base.members.count == 0;
     const GArray *documents =
@@ -257,20 +257,20 @@ static void on_read(const GError *error, gpointer data)
     store->unreadable = error ? g_error_copy(error) : NULL;
     store->whole = snapshot->whole;
     store->partial = error || database_health(store->database) != DATABASE_WRITABLE;
-    take_documents(store, snapshot, error == NULL);
+    load_documents(store, snapshot, error == NULL);
     store->node = snapshot->node;
     store->cluster = snapshot->durable.cluster;
     store->birth = snapshot->durable.birth;
     store->read = TRUE;
     if (store->partial) {
         store_answer_all(store, store_reason(store));
-        store_tell_loaded(store);
+        store_notify_loaded(store);
         return;
     }
     store_machine_start(store, &snapshot->durable);
-    settle_in_group(store);
+    check_group_identity(store);
     if (!store_is_alone(store))
-        store_tell_loaded(store);
+        store_notify_loaded(store);
     store_drain(store);
 }
 
@@ -281,7 +281,7 @@ void store_load(Store *store)
     store->reading = TRUE;
     store_machine_stop(store);
     if (database_health(store->database) == DATABASE_WRITABLE)
-        database_write(store->database, run_begin_first, NULL, begin_alone(NULL, 0),
+        database_write(store->database, run_first_init, NULL, standalone_beginning(NULL, 0),
                        store_beginning_free);
     database_read(store->database, run_read, on_read, load, load_free);
 }

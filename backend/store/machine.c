@@ -57,14 +57,14 @@ static gboolean on_tick(gpointer user)
     Store *store = user;
     store->ticks++;
     if (store->ticks == LOADED_TICKS)
-        store_tell_loaded(store);
+        store_notify_loaded(store);
     store_feed(store, &(ReplicaEvent){.kind = REPLICA_TICKED});
     store_drain(store);
     return G_SOURCE_CONTINUE;
 }
 
 /* Starts or stops the tick timer. A healthy single-node cluster needs no ticks. */
-static void keep_ticking(Store *store)
+static void update_tick_timer(Store *store)
 {
     gboolean needed = store->replica && !store->closing &&
                       (!store_is_alone(store) || store->health != REPLICA_WORKING);
@@ -86,7 +86,7 @@ static void keep_ticking(Store *store)
 typedef struct {
     Store *store;
     StoreBatch batch;
-} Writing;
+} WriteJob;
 
 static void change_free(gpointer data)
 {
@@ -95,9 +95,9 @@ static void change_free(gpointer data)
     g_free(change);
 }
 
-static void writing_free(gpointer data)
+static void write_job_free(gpointer data)
 {
-    Writing *writing = data;
+    WriteJob *writing = data;
     replica_batch_free(writing->batch.replica);
     g_clear_pointer(&writing->batch.install, g_array_unref);
     g_ptr_array_unref(writing->batch.changes);
@@ -106,11 +106,11 @@ static void writing_free(gpointer data)
 
 static gboolean run_write(sqlite3 *handle, gpointer data, GError **error)
 {
-    return store_disk_write(handle, &((Writing *)data)->batch, error);
+    return store_disk_write(handle, &((WriteJob *)data)->batch, error);
 }
 
 /* Frees the pending changes that are now in the file. */
-static void forget_written(Store *store, const StoreBatch *batch)
+static void free_written_changes(Store *store, const StoreBatch *batch)
 {
     if (batch->install == store->install)
         g_clear_pointer(&store->install, g_array_unref);
@@ -122,12 +122,12 @@ static void forget_written(Store *store, const StoreBatch *batch)
 
 static void on_written(const GError *error, gpointer data)
 {
-    const Writing *writing = data;
+    const WriteJob *writing = data;
     Store *store = writing->store;
     if (!store->replica)
         return;
     if (!error)
-        forget_written(store, &writing->batch);
+        free_written_changes(store, &writing->batch);
     ReplicaEvent event = {.kind = error ? REPLICA_WRITE_FAILED : REPLICA_WRITTEN,
                           .token = writing->batch.replica->token};
     store_feed(store, &event);
@@ -138,7 +138,7 @@ static void on_written(const GError *error, gpointer data)
  * index, also those of batches that failed. */
 static void do_write(Store *store, ReplicaBatch *replica)
 {
-    Writing *writing = g_new0(Writing, 1);
+    WriteJob *writing = g_new0(WriteJob, 1);
     writing->store = store;
     StoreBatch *batch = &writing->batch;
     batch->replica = replica;
@@ -156,12 +156,12 @@ static void do_write(Store *store, ReplicaBatch *replica)
         batch->has_revision = TRUE;
         batch->revision = change->revision;
     }
-    database_write(store->database, run_write, on_written, writing, writing_free);
+    database_write(store->database, run_write, on_written, writing, write_job_free);
 }
 
 /* ---- applying ---- */
 
-static void note_verdict(Store *store, guint64 index, guint64 revision, GError *error)
+static void record_verdict(Store *store, guint64 index, guint64 revision, GError *error)
 {
     g_clear_error(&store->verdict);
     store->verdict_index = index;
@@ -169,10 +169,10 @@ static void note_verdict(Store *store, guint64 index, guint64 revision, GError *
     store->verdict = error;
 }
 
-static void tell_changes(Store *store, const GArray *writes, guint64 revision)
+static void notify_changes(Store *store, const GArray *writes, guint64 revision)
 {
     for (guint i = 0; i < writes->len; i++)
-        store_tell_watches(store, g_array_index(writes, StoreWrite, i).path, revision);
+        store_notify_watches(store, g_array_index(writes, StoreWrite, i).path, revision);
 }
 
 static void apply_transaction(Store *store, const ReplicaEntry *entry)
@@ -182,20 +182,20 @@ static void apply_transaction(Store *store, const ReplicaEntry *entry)
     g_autoptr(GArray) writes = store_writes_new();
     if (!transaction ||
         !store_documents_apply(&store->documents, transaction, writes, &error)) {
-        note_verdict(store, entry->index, 0, error);
+        record_verdict(store, entry->index, 0, error);
         return;
     }
     guint64 revision = store->documents.revision;
     StoreChange *change = g_new0(StoreChange, 1);
     *change = (StoreChange){entry->index, revision, g_array_ref(writes)};
     g_queue_push_tail(&store->changes, change);
-    note_verdict(store, entry->index, revision, NULL);
-    tell_changes(store, writes, revision);
+    record_verdict(store, entry->index, revision, NULL);
+    notify_changes(store, writes, revision);
 }
 
 static void do_apply(Store *store, const ReplicaEntry *entry)
 {
-    note_verdict(store, entry->index, store->documents.revision, NULL);
+    record_verdict(store, entry->index, store->documents.revision, NULL);
     if (entry->kind == REPLICA_TRANSACTION)
         apply_transaction(store, entry);
     if (entry->index % REPLICA_CHECK_INTERVAL != 0)
@@ -208,7 +208,7 @@ static void do_apply(Store *store, const ReplicaEntry *entry)
 
 /* ---- answering ---- */
 
-static GError *refusal(const Store *store, WireErrorCode code)
+static GError *refusal_error(const Store *store, WireErrorCode code)
 {
     GError *error = NULL;
     switch (code) {
@@ -240,7 +240,7 @@ static GError *refusal(const Store *store, WireErrorCode code)
     return error;
 }
 
-static GError *doubt(void)
+static GError *outcome_unknown_error(void)
 {
     GError *error = NULL;
     wire_error_set(&error, WIRE_ERROR_TIMEOUT,
@@ -256,17 +256,18 @@ static void do_answer(Store *store, const ReplicaAction *action)
     switch (action->outcome) {
     case REPLICA_APPLIED_AT:
         if (action->index != store->verdict_index)
-            error = doubt();
+            error = outcome_unknown_error();
         else if (store->verdict)
             error = g_error_copy(store->verdict);
         else
             revision = store->verdict_revision;
         break;
     case REPLICA_REFUSED:
-        error = refusal(store, action->code);
+        error = refusal_error(store, action->code);
         break;
     case REPLICA_IN_DOUBT:
-        error = action->code == WIRE_ERROR_STORAGE ? refusal(store, action->code) : doubt();
+        error = action->code == WIRE_ERROR_STORAGE ? refusal_error(store, action->code)
+                                                   : outcome_unknown_error();
         break;
     }
     store_answer(store, action->ticket, revision, error);
@@ -274,14 +275,14 @@ static void do_answer(Store *store, const ReplicaAction *action)
 
 /* ---- sending and receiving snapshots ---- */
 
-static void let_go(Store *store)
+static void release_snapshot(Store *store)
 {
     g_clear_pointer(&store->held.pieces, store_pieces_free);
 }
 
-static void hold(Store *store, const ReplicaBase *base)
+static void hold_snapshot(Store *store, const ReplicaBase *base)
 {
-    let_go(store);
+    release_snapshot(store);
     store->held = (StoreHeld){.pieces = store_pieces_new(&store->documents),
                               .base = *base,
                               .digest = store_documents_digest(&store->documents)};
@@ -292,7 +293,7 @@ static void do_read_piece(Store *store, const ReplicaAction *action)
     StoreHeld *held = &store->held;
     guint64 offset = action->offset;
     if (offset == 0 || !held->pieces || held->base.index != action->index) {
-        hold(store, action->base);
+        hold_snapshot(store, action->base);
         offset = 0;
     }
     gboolean last;
@@ -306,7 +307,7 @@ static void do_read_piece(Store *store, const ReplicaAction *action)
                                       .last = last,
                                       .bytes = bytes});
     if (last)
-        let_go(store);
+        release_snapshot(store);
 }
 
 static void do_keep_piece(Store *store, const ReplicaAction *action)
@@ -328,7 +329,7 @@ typedef struct {
     GPtrArray *gone;
 } Comparison;
 
-static gboolean note_if_gone(gpointer path, gpointer value, gpointer data)
+static gboolean collect_if_removed(gpointer path, gpointer value, gpointer data)
 {
     const Comparison *comparison = data;
     if (!g_hash_table_contains(comparison->found, path))
@@ -351,13 +352,13 @@ void store_adopt(Store *store, const GArray *documents, guint64 revision, gboole
             store_content_equal(have->content, read->content))
             continue;
         store_documents_put(&store->documents, read->path, read->content, read->revision);
-        store_tell_watches(store, read->path, read->revision);
+        store_notify_watches(store, read->path, read->revision);
     }
     if (!keep)
-        g_tree_foreach(store->documents.tree, note_if_gone, &(Comparison){found, gone});
+        g_tree_foreach(store->documents.tree, collect_if_removed, &(Comparison){found, gone});
     for (guint i = 0; i < gone->len; i++) {
         (void)store_documents_remove(&store->documents, gone->pdata[i]);
-        store_tell_watches(store, gone->pdata[i], store->documents.revision);
+        store_notify_watches(store, gone->pdata[i], store->documents.revision);
     }
 }
 
@@ -391,14 +392,14 @@ static void do_send(Store *store, GBytes *bytes)
 static void do_report(Store *store, ReplicaHealth health)
 {
     store->health = health;
-    keep_ticking(store);
+    update_tick_timer(store);
     if (health == REPLICA_WORKING || health == REPLICA_DISK || health == REPLICA_DIVERGED)
-        store_tell_loaded(store);
+        store_notify_loaded(store);
     if (store->events.group && !store->closing)
         store->events.group(store->user);
 }
 
-static void carry_out(Store *store, ReplicaAction *action)
+static void execute_action(Store *store, ReplicaAction *action)
 {
     switch (action->kind) {
     case REPLICA_SEND:
@@ -439,7 +440,7 @@ void store_drain(Store *store)
         replica_step(store->replica, &input->event, actions);
         input_free(input);
         for (guint i = 0; i < actions->len; i++)
-            carry_out(store, &g_array_index(actions, ReplicaAction, i));
+            execute_action(store, &g_array_index(actions, ReplicaAction, i));
     }
     store->feeding = FALSE;
 }
@@ -451,7 +452,7 @@ void store_machine_start(Store *store, const ReplicaDurable *durable)
     store->replica = replica_new(&own, durable);
     store->health = REPLICA_ELECTING;
     store->ticks = 0;
-    keep_ticking(store);
+    update_tick_timer(store);
     if (!store->grouped)
         store->view = (ReplicaEvent){.view = (guint64)g_random_int() << 32 | g_random_int(),
                                      .nodes = &store->node,
@@ -481,8 +482,8 @@ void store_machine_stop(Store *store)
     g_queue_clear_full(&store->changes, change_free);
     g_clear_pointer(&store->install, g_array_unref);
     g_clear_pointer(&store->kept, g_byte_array_unref);
-    let_go(store);
-    keep_ticking(store);
+    release_snapshot(store);
+    update_tick_timer(store);
 }
 
 void store_machine_close(Store *store)

@@ -90,7 +90,7 @@ struct Store {
 };
 
 /* store.c */
-void store_tell_watches(Store *store, const char *path, guint64 revision);
+void store_notify_watches(Store *store, const char *path, guint64 revision);
 /* Completes the ticket. Takes ownership of error. */
 void store_answer(Store *store, guint64 ticket, guint64 revision, GError *error);
 /* Fails all pending tickets. */
@@ -98,7 +98,7 @@ void store_answer_all(Store *store, const GError *error);
 /* After store_machine_stop(): fails, from the main loop, the changes that the replica had
  * accepted. Those in the inbox wait for the next replica. */
 void store_reject_taken(Store *store);
-void store_tell_loaded(Store *store);
+void store_notify_loaded(Store *store);
 
 /* machine.c */
 /* Queues an event, with a copy of nodes and base and a reference to bytes. */

@@ -46,7 +46,7 @@ static gboolean is_covered(gpointer ticket, gpointer pending, gpointer data)
 }
 
 /* Flushes are queued in ticket order, so the first one ends first. */
-static void flushes_end_due(Store *store)
+static void complete_due_flushes(Store *store)
 {
     Flush *first;
     while ((first = g_queue_peek_head(&store->flushes)) &&
@@ -101,7 +101,7 @@ void store_answer(Store *store, guint64 ticket, guint64 revision, GError *error)
     pending_free(pending);
     if (store->last_ticket != last_before)
         flushes_extend(store, ticket);
-    flushes_end_due(store);
+    complete_due_flushes(store);
 }
 
 static int compare_tickets(gconstpointer a, gconstpointer b)
@@ -133,7 +133,7 @@ static gboolean answer_rejected(gpointer data)
             pending->done(0, pending->error, pending->user);
         pending_free(pending);
     }
-    flushes_end_due(store);
+    complete_due_flushes(store);
     return G_SOURCE_REMOVE;
 }
 
@@ -182,7 +182,7 @@ void store_reject_taken(Store *store)
 /* Checks whether a request of this size can be accepted now. While there is a log, a failing
  * disk is no reason to refuse: the write is retried, and in a group the others continue without
  * it. */
-static gboolean can_take(const Store *store, gsize size, GError **error)
+static gboolean can_accept_request(const Store *store, gsize size, GError **error)
 {
     const GError *reason = store->replica || store->reading ? NULL : store_reason(store);
     if (reason && store->read) {
@@ -207,7 +207,7 @@ static void submit(Store *store, ReplicaEvent *event, gsize size, StoreDone done
     if (!error && store->closing)
         wire_error_set(&error, WIRE_ERROR_CANCELLED, "the store is being closed");
     if (!error)
-        (void)can_take(store, size, &error);
+        (void)can_accept_request(store, size, &error);
     if (error) {
         reject(store, pending, error);
         return;
@@ -301,7 +301,7 @@ void store_forget_alone(Store *store)
     database_write(store->database, run_forget, NULL, NULL, NULL);
 }
 
-static StoreState judge_state(const Store *store)
+static StoreState compute_state(const Store *store)
 {
     static const StoreState states[] = {
         [REPLICA_NO_MAJORITY] = STORE_NO_MAJORITY, [REPLICA_ELECTING] = STORE_ELECTING,
@@ -322,7 +322,7 @@ static StoreState judge_state(const Store *store)
 
 void store_status(const Store *store, StoreStatus *status)
 {
-    *status = (StoreStatus){.state = judge_state(store),
+    *status = (StoreStatus){.state = compute_state(store),
                             .grouped = store->grouped,
                             .revision = store->documents.revision};
     if (store->replica)
@@ -347,7 +347,7 @@ static void on_health(DatabaseHealth health, const GError *reason, gpointer user
         store->events.health(health, reason, store->user);
 }
 
-void store_tell_loaded(Store *store)
+void store_notify_loaded(Store *store)
 {
     if (store->loaded || store->closing)
         return;
@@ -459,7 +459,7 @@ void store_each(const Store *store, const char *path,
 
 /* ---- watches ---- */
 
-void store_tell_watches(Store *store, const char *path, guint64 revision)
+void store_notify_watches(Store *store, const char *path, guint64 revision)
 {
     const StoreDocument *document = store_get(store, path);
     store->telling++;

@@ -105,7 +105,7 @@ gsize store_packer_waiting(const StorePacker *packer)
 }
 
 /* Puts as much of the first message into the chunk as fits. */
-static void put_some(StorePacker *packer, GByteArray *chunk)
+static void append_message_part(StorePacker *packer, GByteArray *chunk)
 {
     GBytes *message = g_queue_peek_head(&packer->messages);
     gsize size;
@@ -141,7 +141,7 @@ GBytes *store_packer_take(StorePacker *packer)
     while (packer->messages.length > 0 && chunk->len < STORE_CHUNK_MAX) {
         if (begins == NO_BEGIN && packer->sent == 0)
             begins = chunk->len - CHUNK_HEAD;
-        put_some(packer, chunk);
+        append_message_part(packer, chunk);
     }
     guint32 little = GUINT32_TO_LE(begins);
     memcpy(chunk->data + CHUNK_HEAD - sizeof little, &little, sizeof little);
@@ -173,8 +173,8 @@ void store_unpacker_free(gpointer data)
 }
 
 /* Delivers the complete messages at the front. Returns FALSE if a length is over the limit. */
-static gboolean take_messages(StoreUnpacker *unpacker,
-                              void (*take)(GBytes *message, gpointer user), gpointer user)
+static gboolean deliver_messages(StoreUnpacker *unpacker,
+                                 void (*take)(GBytes *message, gpointer user), gpointer user)
 {
     guint at = 0;
     const GByteArray *part = unpacker->part;
@@ -218,6 +218,6 @@ gboolean store_unpacker_feed(StoreUnpacker *unpacker, const void *data, gsize si
     if (!unpacker->in_step)
         return TRUE;
     g_byte_array_append(unpacker->part, (const guint8 *)data + skip, (guint)(size - skip));
-    unpacker->in_step = take_messages(unpacker, take, user);
+    unpacker->in_step = deliver_messages(unpacker, take, user);
     return TRUE;
 }

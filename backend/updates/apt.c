@@ -31,7 +31,7 @@ void apt_report_clear(AptReport *report)
     g_free(report->file);
 }
 
-static const char *after(const char *line, const char *prefix)
+static const char *skip_prefix(const char *line, const char *prefix)
 {
     return g_str_has_prefix(line, prefix) ? line + strlen(prefix) : NULL;
 }
@@ -63,16 +63,17 @@ static void add_error(AptReport *report, const char *text)
 void apt_report_read(AptReport *report, const char *line)
 {
     const char *rest;
-    if ((rest = after(line, "Configuration file '"))) {
+    if ((rest = skip_prefix(line, "Configuration file '"))) {
         g_free(report->file);
         report->file = g_strndup(rest, strcspn(rest, "'"));
-    } else if (report->file && (after(line, " ==> Keeping old config file") ||
-                                after(line, " ==> Using current old file"))) {
+    } else if (report->file && (skip_prefix(line, " ==> Keeping old config file") ||
+                                skip_prefix(line, " ==> Using current old file"))) {
         json_array_append_new(report->kept, wire_string(report->file));
-    } else if ((rest = after(line, "After this operation, "))) {
+    } else if ((rest = skip_prefix(line, "After this operation, "))) {
         report->grows = parse_growth(rest);
-    } else if ((rest = after(line, "E: ")) || (rest = after(line, "dpkg: error "))) {
-        if (!after(rest, "Some index files failed")) /* already reported individually */
+    } else if ((rest = skip_prefix(line, "E: ")) ||
+               (rest = skip_prefix(line, "dpkg: error "))) {
+        if (!skip_prefix(rest, "Some index files failed")) /* already reported individually */
             add_error(report, rest);
     }
 }
@@ -92,7 +93,7 @@ static void end_line(Output *output)
     g_autofree char *line = g_utf8_make_valid(output->line->str, (gssize)output->line->len);
     g_string_truncate(output->line, 0);
     /* "Reading database" is a progress bar of twenty lines. */
-    if (!*g_strchomp(line) || after(line, "(Reading database ..."))
+    if (!*g_strchomp(line) || skip_prefix(line, "(Reading database ..."))
         return;
     job_log(output->job, "%s", line);
     apt_report_read(output->report, line);
@@ -135,7 +136,7 @@ static GStrv make_environment(void)
 
 /* Runs between fork and exec. Package scripts expect a login shell's process state, not a
  * task's. */
-static void set_up(void)
+static void set_up_child(void)
 {
     (void)setsid();
     (void)program_reset_umask();
@@ -149,14 +150,14 @@ static gboolean start(const char *const *words, int file, GPid *process, GError 
     g_auto(GStrv) environment = make_environment();
     Subprocess child = {.errors = SUBPROCESS_ERRORS_TO_OUTPUT,
                         .environment = (const char *const *)environment,
-                        .set_up = set_up};
+                        .set_up = set_up_child};
     gboolean started = subprocess_start(&child, words, SUBPROCESS_NULL, file, error);
     *process = child.pid;
     return started;
 }
 
 /* Logs the output until the process exits. Returns its wait() status. */
-static int follow(const AptCall *call, GPid process, Output *output)
+static int wait_for_apt(const AptCall *call, GPid process, Output *output)
 {
     int status = -1;
     gboolean asked = FALSE;
@@ -189,7 +190,7 @@ gboolean apt_run(const AptCall *call, const Job *job, AptReport *report, GError 
     g_string_truncate(report->errors, 0);
     job_progress(job, -1, call->doing);
     gboolean started = start(call->words, output.file, &process, error);
-    int status = started ? follow(call, process, &output) : -1;
+    int status = started ? wait_for_apt(call, process, &output) : -1;
     (void)close(output.file);
     if (!started || status == 0)
         return started;

@@ -23,7 +23,7 @@ static gboolean is_managed(const DowntimeFacts *facts, const json_t *guest)
     return wire_array_find(facts->managed, "id", wire_get_string(guest, "id", "")) != NULL;
 }
 
-json_t *downtime_migrants(const DowntimeFacts *facts)
+json_t *downtime_guests_to_migrate(const DowntimeFacts *facts)
 {
     json_t *ids = json_array();
     if (json_array_size(json_object_get(facts->cluster, "nodes")) < 2)
@@ -55,22 +55,24 @@ json_t *downtime_tasks(const json_t *tasks, const char *asking)
 
 typedef struct {
     const char *after, *text;
-} Fate;
+} GuestOutcome;
 
-static Fate fate_of_stopped(const DowntimeFacts *facts, const json_t *guest)
+static GuestOutcome outcome_when_stopped(const DowntimeFacts *facts, const json_t *guest)
 {
     gboolean waits =
         has_policy(facts, "freeze") || (facts->reboots && !has_policy(facts, "failover"));
     if (is_managed(facts, guest))
-        return waits ? (Fate){"starts", "high availability starts it when the node is back, "
-                                        "or elsewhere after 10 minutes"}
-                     : (Fate){"fails-over", "high availability starts it on another node"};
+        return waits ? (GuestOutcome){"starts",
+                                      "high availability starts it when the node is back, "
+                                      "or elsewhere after 10 minutes"}
+                     : (GuestOutcome){"fails-over",
+                                      "high availability starts it on another node"};
     if (wire_get_boolean(guest, "autostart", FALSE))
-        return (Fate){"starts", "starts with the node"};
-    return (Fate){"stays-off", "stays off, as it has no autostart"};
+        return (GuestOutcome){"starts", "starts with the node"};
+    return (GuestOutcome){"stays-off", "stays off, as it has no autostart"};
 }
 
-static json_t *foretell_guest(const DowntimeFacts *facts, const json_t *guest)
+static json_t *predict_guest(const DowntimeFacts *facts, const json_t *guest)
 {
     DowntimeGuest row = {.guest = wire_get_string(guest, "id", ""),
                          .name = wire_get_string(guest, "name", ""),
@@ -90,7 +92,7 @@ static json_t *foretell_guest(const DowntimeFacts *facts, const json_t *guest)
         text = g_strdup_printf("migrates to %s %s, and comes back", row.to,
                                g_str_equal(row.mode, "live") ? "live" : "with a restart");
     } else {
-        const Fate fate = fate_of_stopped(facts, guest);
+        const GuestOutcome fate = outcome_when_stopped(facts, guest);
         row.action = "shutdown";
         row.after = fate.after;
         text = g_strconcat("is shut down; ", fate.text, NULL);
@@ -127,13 +129,13 @@ static guint count_endangered(const DowntimeFacts *facts, const json_t *rows)
     return count;
 }
 
-json_t *downtime_foretell(const DowntimeFacts *facts)
+json_t *downtime_predict(const DowntimeFacts *facts)
 {
     g_autoptr(json_t) rows = json_array(), notices = json_array(), obstacles = json_array();
     g_autoptr(json_t) tasks = downtime_tasks(facts->tasks, facts->task);
     JSON_EACH (guest, facts->guests)
         if (runs(guest))
-            json_array_append_new(rows, foretell_guest(facts, guest));
+            json_array_append_new(rows, predict_guest(facts, guest));
     gboolean lost = loses_quorum(facts->cluster);
     guint endangered = lost ? count_endangered(facts, rows) : 0;
     if (endangered)

@@ -18,7 +18,8 @@ typedef struct {
     const json_t *cluster; /* cluster.status */
     const json_t *tasks;   /* the array of task.list */
     const char *task;      /* the calling task */
-    const json_t *moves;   /* the plans of node.drain for downtime_migrants(); may be NULL */
+    const json_t
+        *moves; /* the plans of node.drain for downtime_guests_to_migrate(); may be NULL */
 } DowntimeFacts;
 
 /* action: migrate or shutdown. after: returns (it migrates back), starts (with the node),
@@ -38,11 +39,11 @@ WIRE_STRUCT(DowntimeGuest, downtime_guest, DOWNTIME_GUEST)
 WIRE_STRUCT(DowntimePlan, downtime_plan, DOWNTIME_PLAN)
 
 /* The ids of the guests that are to migrate: a new array. */
-json_t *downtime_migrants(const DowntimeFacts *facts);
+json_t *downtime_guests_to_migrate(const DowntimeFacts *facts);
 /* The tasks that would be cut off, as {task, title}: a new array. Those that repeat by
  * themselves are left out. */
 json_t *downtime_tasks(const json_t *tasks, const char *asking);
 /* A new DowntimePlan. */
-json_t *downtime_foretell(const DowntimeFacts *facts);
+json_t *downtime_predict(const DowntimeFacts *facts);
 /* WIRE_ERROR_STATE for a plan with an obstacle, WIRE_ERROR_BUSY for one with a task. */
 gboolean downtime_check(const json_t *plan, GError **error);

@@ -30,7 +30,7 @@ json_t *health_read_pools(void)
     return pools;
 }
 
-static json_t *list_ailing(const json_t *pools)
+static json_t *list_degraded_pools(const json_t *pools)
 {
     json_t *titles = json_array();
     JSON_EACH (pool, pools) {
@@ -43,13 +43,13 @@ static json_t *list_ailing(const json_t *pools)
 
 json_t *health_baseline(const HealthFacts *facts)
 {
-    return json_pack("{s:o,s:o,s:o}", "ailing", list_ailing(facts->pools), "storages",
+    return json_pack("{s:o,s:o,s:o}", "ailing", list_degraded_pools(facts->pools), "storages",
                      list_with_state(facts->storages, "id", "available"), "drivers",
                      list_with_state(json_object_get(facts->node, "drivers"), "name", "ok"));
 }
 
-static char *find_lapsed(const char *what, const json_t *names, const json_t *objects,
-                         const char *key, const char *state)
+static char *find_state_regression(const char *what, const json_t *names, const json_t *objects,
+                                   const char *key, const char *state)
 {
     JSON_EACH (name, names) {
         const char *text = json_is_string(name) ? json_string_value(name) : "";
@@ -109,11 +109,12 @@ char *health_problem(const HealthFacts *facts, const json_t *baseline, gboolean 
 {
     char *problem = find_cluster_problem(facts->cluster, whole);
     if (!problem)
-        problem = find_lapsed("the guest driver", json_object_get(baseline, "drivers"),
-                              json_object_get(facts->node, "drivers"), "name", "ok");
+        problem =
+            find_state_regression("the guest driver", json_object_get(baseline, "drivers"),
+                                  json_object_get(facts->node, "drivers"), "name", "ok");
     if (!problem)
-        problem = find_lapsed("storage", json_object_get(baseline, "storages"), facts->storages,
-                              "id", "available");
+        problem = find_state_regression("storage", json_object_get(baseline, "storages"),
+                                        facts->storages, "id", "available");
     return problem ? problem : find_pool_problem(facts->pools, baseline, whole);
 }
 

@@ -29,7 +29,7 @@ static const char *const vital[] = {"gantry",
 static const char *const notable[] = {KERNEL,       "ceph-common", "ifupdown*", "nftables",
                                       "open-iscsi", "qemu-utils",  NULL};
 
-static gboolean fits(const char *name, const char *const *patterns)
+static gboolean matches_any_pattern(const char *name, const char *const *patterns)
 {
     for (; *patterns; patterns++)
         if (fnmatch(*patterns, name, 0) == 0)
@@ -131,7 +131,8 @@ json_t *packages_parse_installed(const char *text)
         const char *status = fields[0], *name = fields[1];
         if (strchr("HUFWt", status[1]) || status[2] == 'R')
             json_array_append_new(unfinished, wire_string(name));
-        else if (status[1] == 'i' && (fits(name, vital) || fits(name, notable)))
+        else if (status[1] == 'i' &&
+                 (matches_any_pattern(name, vital) || matches_any_pattern(name, notable)))
             json_array_append_new(
                 versions, json_pack("{s:o,s:o,s:o}", "package", wire_string(name), "version",
                                     wire_string(fields[2]), "arch", wire_string(fields[3])));
@@ -168,8 +169,8 @@ char *packages_vital_removals(const json_t *pending, const char *release)
     g_autoptr(json_t) names = json_array();
     JSON_EACH (row, json_object_get(pending, "packages")) {
         const PackageChange change = package_change(row);
-        if (!change.new &&
-            (fits(change.package, vital) || g_str_equal(change.package, running)))
+        if (!change.new && (matches_any_pattern(change.package, vital) ||
+                            g_str_equal(change.package, running)))
             json_array_append_new(names, wire_string(change.package));
     }
     return json_array_size(names) ? packages_join(names) : NULL;

@@ -215,7 +215,7 @@ static gboolean is_stopping(void)
            g_str_equal(state, "stopping");
 }
 
-gboolean reboot_check_staying(GError **error)
+gboolean reboot_check_not_in_progress(GError **error)
 {
     return (!is_announced() && !is_stopping()) ||
            wire_fail(error, WIRE_ERROR_STATE,

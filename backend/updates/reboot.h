@@ -35,7 +35,7 @@ char *reboot_kernel_release(void);
 void reboot_announce(gboolean going);
 /* Fails with WIRE_ERROR_STATE while the machine is going down, according to that record or
  * systemd. */
-gboolean reboot_check_staying(GError **error);
+gboolean reboot_check_not_in_progress(GError **error);
 
 /* WIRE_ERROR_STORAGE when the directory can't take a kernel like the largest that it has. */
 gboolean reboot_check_room(const char *boot, GError **error);

@@ -136,7 +136,7 @@ static json_t *find_notices(const json_t *survey)
 
 json_t *upgrade_plan(const UpgradeOptions *options, const Job *job, GError **error)
 {
-    if (!reboot_check_staying(error) || !apt_check_unlocked(error) ||
+    if (!reboot_check_not_in_progress(error) || !apt_check_unlocked(error) ||
         (options->refresh && !upgrade_refresh(job, error)))
         return NULL;
     job_progress(job, -1, "comparing versions");
@@ -154,7 +154,7 @@ json_t *upgrade_plan(const UpgradeOptions *options, const Job *job, GError **err
 
 /* ---- installation ---- */
 
-static gboolean note_begun(const Job *job, GError **error)
+static gboolean journal_install_start(const Job *job, GError **error)
 {
     g_autoptr(json_t) note = json_pack("{s:b}", "installing", TRUE);
     return job_continue(job, error) && job_note(job, note, error);
@@ -195,9 +195,9 @@ static gboolean install(const json_t *plan, const char *node, const Job *job, Ap
                                  "dist-upgrade", guard,       NULL};
     const char *const words[] = {"apt-get", APT_OPTIONS, "dist-upgrade", guard, NULL};
     if (!apt_run(&(AptCall){fetch, "downloading", TRUE}, job, report, error) ||
-        !check_room(report->grows, error) || !reboot_check_staying(error))
+        !check_room(report->grows, error) || !reboot_check_not_in_progress(error))
         return wire_fail_prefix(error, "nothing was installed: ");
-    return note_begun(job, error) &&
+    return journal_install_start(job, error) &&
            (apt_run(&(AptCall){words, "installing"}, job, report, error) ||
             wire_fail_prefix(error, "the installation on %s failed: ", node));
 }
@@ -221,7 +221,7 @@ static gboolean verify(const json_t *plan, GError **error)
                      "apt has ended without upgrading %s: see the task's log", names);
 }
 
-static void tell_kept(const AptReport *report, const Job *job)
+static void warn_of_kept_conffiles(const AptReport *report, const Job *job)
 {
     JSON_EACH (path, report->kept)
         job_warn(job, "%s keeps its local changes; the package's new version is %s.dpkg-dist",
@@ -236,7 +236,7 @@ static json_t *prepare(const UpgradeOptions *options, const Job *job, AptReport 
         const UpgradeOptions then = {
             .node = options->node, .remove = options->remove, .force = options->force};
         g_clear_pointer(&plan, json_decref);
-        plan = reboot_check_staying(error) && repair(job, report, error)
+        plan = reboot_check_not_in_progress(error) && repair(job, report, error)
                    ? upgrade_plan(&then, job, error)
                    : NULL;
     }
@@ -255,7 +255,7 @@ json_t *upgrade_run(const UpgradeOptions *options, const Job *job, GError **erro
     gboolean good =
         plan && (json_array_size(packages) == 0 ||
                  (install(plan, options->node, job, &report, error) && verify(plan, error)));
-    tell_kept(&report, job);
+    warn_of_kept_conffiles(&report, job);
     if (!good)
         return NULL;
     json_t *result = json_pack("{s:O,s:O,s:O}", "packages", packages, "count",
@@ -287,6 +287,6 @@ gboolean upgrade_finish(const char *node, const Job *job, char **outcome, GError
         *outcome = g_strdup_printf("no package is left half installed; 'gantry node updates "
                                    "%s' shows the remaining updates",
                                    node);
-    tell_kept(&report, job);
+    warn_of_kept_conffiles(&report, job);
     return TRUE;
 }

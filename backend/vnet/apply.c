@@ -70,7 +70,8 @@ static gboolean spans_nodes(const VnetPlan *plan, const char *network, const cha
 
 /* Installs permanent neighbour entries for all guests. A gateway cannot resolve a guest on
  * another node, because the reply would go to that node's gateway. */
-static gboolean tell_neighbours(const VnetWork *work, const char *zone, GError **error)
+static gboolean install_neighbour_entries(const VnetWork *work, const char *zone,
+                                          GError **error)
 {
     const char *argv[] = {"ip", "-json", "neighbour", "show", "nud", "permanent", NULL};
     g_autoptr(json_t) missing = json_object(), networks = json_object();
@@ -87,7 +88,7 @@ static gboolean tell_neighbours(const VnetWork *work, const char *zone, GError *
         if (json_object_get(networks, host.vnet))
             wire_set_text(missing, key, host.mac);
     }
-    g_autoptr(VnetVisit) visit = vnet_visit(zone, error);
+    g_autoptr(VnetVisit) visit = vnet_enter_namespace(zone, error);
     if (!visit || !program_run(argv, VNET_PROGRAM_SECONDS, &output, error))
         return FALSE;
     g_autoptr(json_t) present = json_loads(output, 0, NULL);
@@ -151,7 +152,7 @@ static void serve_zone(VnetWork *work, const char *zone, guint64 identity)
     g_autoptr(GError) error = NULL;
     int process = 0;
     if (!vnet_dnsmasq_run(zone, config, identity, &process, &error) ||
-        !tell_neighbours(work, zone, &error) ||
+        !install_neighbour_entries(work, zone, &error) ||
         (use.exposed[VNET_IPV4] && !vnet_forwarding_enable(VNET_IPV4, &error)) ||
         (use.exposed[VNET_IPV6] && !vnet_forwarding_enable(VNET_IPV6, &error)))
         vnet_work_fail_zone(work, zone, error);
@@ -170,7 +171,7 @@ static gboolean has_address(const NetLink *link, VnetFamily family)
     return FALSE;
 }
 
-static gboolean is_of_tool(const char *name)
+static gboolean is_other_tools_bridge(const char *name)
 {
     static const char *const tools[] = {VNET_TOOL_BRIDGES};
     for (size_t i = 0; i < G_N_ELEMENTS(tools); i++)
@@ -184,7 +185,7 @@ gboolean vnet_link_has_plain_name(const NetLink *link)
     return g_regex_match_simple("^[A-Za-z][\\w.-]*$", link->name, G_REGEX_RAW, 0);
 }
 
-static void sort_links(VnetLocal *local, const GPtrArray *links, VnetFamily family)
+static void classify_links(VnetLocal *local, const GPtrArray *links, VnetFamily family)
 {
     guint count = vnet_forwarding_is_ours(family) ? links->len : 0;
     local->guarded[family] = json_array();
@@ -192,14 +193,14 @@ static void sort_links(VnetLocal *local, const GPtrArray *links, VnetFamily fami
         const NetLink *link = links->pdata[i];
         if (link->vnet || link->type == NET_LINK_LOOPBACK || !has_address(link, family))
             continue;
-        if (is_of_tool(link->name))
+        if (is_other_tools_bridge(link->name))
             local->has_tools[family] = TRUE;
         else if (vnet_link_has_plain_name(link))
             json_array_append_new(local->guarded[family], json_string(link->name));
     }
 }
 
-static gboolean leads_here(const VnetPlan *plan, const VnetForward *forward)
+static gboolean targets_local_guest(const VnetPlan *plan, const VnetForward *forward)
 {
     JSON_EACH (one, plan->hosts) {
         if (wire_get_integer(one, "guest", 0) != forward->guest)
@@ -212,15 +213,15 @@ static gboolean leads_here(const VnetPlan *plan, const VnetForward *forward)
 }
 
 /* Splits the forwards to local guests by whether the node itself listens on their port. */
-static void sort_forwards(const VnetPlan *plan, const GPtrArray *links, const json_t *all,
-                          json_t *free, json_t *taken)
+static void partition_forwards(const VnetPlan *plan, const GPtrArray *links, const json_t *all,
+                               json_t *free, json_t *taken)
 {
     g_autoptr(GHashTable) tcp = NULL, udp = NULL;
     JSON_EACH (json, all) {
         const VnetForward forward = vnet_forward_of(json);
         gboolean is_udp = vnet_forward_is_udp(&forward);
         GHashTable **ports = is_udp ? &udp : &tcp;
-        if (!leads_here(plan, &forward))
+        if (!targets_local_guest(plan, &forward))
             continue;
         if (!*ports)
             *ports = vnet_ports_in_use(is_udp, links);
@@ -232,16 +233,16 @@ static void sort_forwards(const VnetPlan *plan, const GPtrArray *links, const js
 
 /* Probes the node. Forwards that are skipped are added to `taken`. Ports in use are checked
  * twice, because a resolver's query socket briefly looks like a server's. */
-static VnetLocal look_here(const VnetPlan *plan, const GPtrArray *links, json_t *taken)
+static VnetLocal probe_local_node(const VnetPlan *plan, const GPtrArray *links, json_t *taken)
 {
     VnetLocal local = {.forwards = json_array()};
     g_autoptr(json_t) doubtful = json_array();
-    sort_forwards(plan, links, vnet_forwards(plan->config), local.forwards, doubtful);
+    partition_forwards(plan, links, vnet_forwards(plan->config), local.forwards, doubtful);
     if (json_array_size(doubtful))
         g_usleep(SECOND_LOOK_MS * 1000UL);
-    sort_forwards(plan, links, doubtful, local.forwards, taken);
+    partition_forwards(plan, links, doubtful, local.forwards, taken);
     for (VnetFamily family = 0; family < VNET_FAMILIES; family++)
-        sort_links(&local, links, family);
+        classify_links(&local, links, family);
     return local;
 }
 
@@ -285,8 +286,8 @@ static gboolean load_rules(const VnetPlan *plan, const VnetLocal *local, GError 
 
 /* Reports skipped forwards and renews NAT flows. Runs last: the rest of such a network
  * works. */
-static void finish_translation(VnetWork *work, const VnetLocal *local, const GPtrArray *links,
-                               const json_t *taken)
+static void finish_nat(VnetWork *work, const VnetLocal *local, const GPtrArray *links,
+                       const json_t *taken)
 {
     g_autoptr(GError) failure = NULL;
     JSON_EACH (json, taken) {
@@ -311,7 +312,7 @@ json_t *vnet_apply(const VnetPlan *plan, GError **error)
     VnetWork work = {plan, problems, links, processes};
     if (!present)
         return NULL;
-    g_auto(VnetLocal) local = look_here(plan, present, taken);
+    g_auto(VnetLocal) local = probe_local_node(plan, present, taken);
     g_autoptr(json_t) ports = vnet_hairpins_find(plan, &local, present);
     release_forwarding(plan, &local);
     if (has_any && !load_rules(plan, &local, error))
@@ -326,7 +327,7 @@ json_t *vnet_apply(const VnetPlan *plan, GError **error)
     if (!has_any && !load_rules(plan, &local, error))
         return NULL;
     vnet_hairpins_set(&local);
-    finish_translation(&work, &local, present, taken);
+    finish_nat(&work, &local, present, taken);
     return vnet_outcome_of_json(&(VnetOutcome){.problems = problems,
                                                .links = wire_strings(links),
                                                .processes = processes,

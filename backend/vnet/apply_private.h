@@ -26,9 +26,9 @@ gboolean vnet_link_has_plain_name(const NetLink *link);
 /* Enters the namespace of the zone's router. This process and its new children stay there until
  * the handle is freed. */
 typedef struct VnetVisit VnetVisit;
-VnetVisit *vnet_visit(const char *zone, GError **error);
-void vnet_visit_free(VnetVisit *visit);
-G_DEFINE_AUTOPTR_CLEANUP_FUNC(VnetVisit, vnet_visit_free)
+VnetVisit *vnet_enter_namespace(const char *zone, GError **error);
+void vnet_leave_namespace(VnetVisit *visit);
+G_DEFINE_AUTOPTR_CLEANUP_FUNC(VnetVisit, vnet_leave_namespace)
 
 /* Runs the lines through `ip -batch` or `bridge -batch`. An empty batch succeeds. */
 gboolean vnet_run_batch(const char *program, const GString *lines, GError **error);

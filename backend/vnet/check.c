@@ -102,7 +102,7 @@ static gboolean check_routing(const json_t *config, const char *name, const Vnet
     return TRUE;
 }
 
-static gboolean is_ad(const Vnet *vnet)
+static gboolean is_802_1ad(const Vnet *vnet)
 {
     return g_strcmp0(vnet->service_protocol, "802.1ad") == 0;
 }
@@ -110,7 +110,8 @@ static gboolean is_ad(const Vnet *vnet)
 /* A plain VLAN clashes with a service VLAN of its own protocol, too. */
 static gboolean shares_tag(const Vnet *a, const Vnet *b)
 {
-    if (!a->tag || !b->tag || g_strcmp0(a->parent, b->parent) != 0 || is_ad(a) != is_ad(b))
+    if (!a->tag || !b->tag || g_strcmp0(a->parent, b->parent) != 0 ||
+        is_802_1ad(a) != is_802_1ad(b))
         return FALSE;
     if (a->service_tag && b->service_tag)
         return a->service_tag == b->service_tag && a->tag == b->tag;
@@ -118,8 +119,8 @@ static gboolean shares_tag(const Vnet *a, const Vnet *b)
            (b->service_tag ? b->service_tag : b->tag);
 }
 
-static gboolean check_beside(const json_t *config, const char *name, const Vnet *vnet,
-                             const char *other_name, const Vnet *other, GError **error)
+static gboolean check_no_conflict(const json_t *config, const char *name, const Vnet *vnet,
+                                  const char *other_name, const Vnet *other, GError **error)
 {
     if (shares_tag(vnet, other))
         return wire_fail_field(error, WIRE_ERROR_STATE, "tag",
@@ -154,7 +155,7 @@ gboolean vnet_config_check(const json_t *config, const char *name, GError **erro
     JSON_MEMBERS (other_name, json, vnet_networks(config)) {
         const Vnet other = vnet_of(json);
         if (!g_str_equal(other_name, name) &&
-            !check_beside(config, name, &vnet, other_name, &other, error))
+            !check_no_conflict(config, name, &vnet, other_name, &other, error))
             return FALSE;
     }
     return TRUE;

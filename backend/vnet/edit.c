@@ -13,7 +13,7 @@ enum { VNI_BASE = 10000, FORWARDS_MAX = 4000 };
 static const char *const inherited[] = {"kind", "parent", "service_tag", "service_protocol",
                                         "mtu"};
 
-static json_t *part_of(json_t *config, const char *key, json_t *(*make)(void))
+static json_t *ensure_member(json_t *config, const char *key, json_t *(*make)(void))
 {
     if (!json_object_get(config, key))
         json_object_set_new(config, key, make());
@@ -27,7 +27,7 @@ static gboolean matches(const char *pattern, const char *text)
 
 /* Returns the lowest value of the member, starting at `first`, that none of the objects
  * uses. */
-static json_t *free_number(const json_t *objects, const char *member, gint64 first)
+static json_t *lowest_unused_number(const json_t *objects, const char *member, gint64 first)
 {
     g_autoptr(GHashTable) used = g_hash_table_new(NULL, NULL);
     JSON_MEMBERS (name, one, objects)
@@ -61,7 +61,7 @@ static void put_default(json_t *object, const char *key, const char *text)
 
 static json_t *add_zone(json_t *config, const char *name, GError **error)
 {
-    json_t *zones = part_of(config, "zones", json_object);
+    json_t *zones = ensure_member(config, "zones", json_object);
     if (json_object_get(zones, name))
         return json_object_get(zones, name);
     if (!matches("^\\w[\\w.-]{0,63}$", name))
@@ -71,7 +71,8 @@ static json_t *add_zone(json_t *config, const char *name, GError **error)
     if (json_object_size(zones) >= VNET_MAX)
         return wire_fail_null(error, WIRE_ERROR_LIMIT, "a cluster has at most %d zones",
                               VNET_MAX);
-    json_t *zone = json_pack("{s:o,s:b}", "id", free_number(zones, "id", 1), "implicit", 1);
+    json_t *zone =
+        json_pack("{s:o,s:b}", "id", lowest_unused_number(zones, "id", 1), "implicit", 1);
     return json_object_set_new(zones, name, zone) == 0 ? zone : NULL;
 }
 
@@ -102,7 +103,7 @@ static gboolean check_zone(const json_t *config, const char *zone, GError **erro
 
 static void set_allowed(json_t *zone, const char *other, gboolean allowed)
 {
-    json_t *list = part_of(zone, "allow", json_array);
+    json_t *list = ensure_member(zone, "allow", json_array);
     for (size_t i = json_array_size(list); i-- > 0;)
         if (g_strcmp0(json_string_value(json_array_get(list, i)), other) == 0)
             json_array_remove(list, i);
@@ -135,7 +136,7 @@ gboolean vnet_config_allow(json_t *config, const char *zone, const char *other,
     return check_zone(config, zone, error) && check_zone(config, other, error);
 }
 
-static void hand_down(json_t *network, const json_t *before, const json_t *zone)
+static void inherit_zone_settings(json_t *network, const json_t *before, const json_t *zone)
 {
     for (size_t i = 0; i < G_N_ELEMENTS(inherited); i++) {
         const json_t *own = json_object_get(network, inherited[i]);
@@ -178,7 +179,7 @@ gboolean vnet_config_put_zone(json_t *config, const char *name, const json_t *se
     (void)json_object_del(zone, "implicit");
     JSON_MEMBERS (unused, network, vnet_networks(config))
         if (g_strcmp0(vnet_of(network).zone, name) == 0)
-            hand_down(network, before, zone);
+            inherit_zone_settings(network, before, zone);
     return check_open(name, vnet_zone_of(zone).open, error) && check_zone(config, name, error);
 }
 
@@ -205,7 +206,7 @@ static const char *const subnet_keys[] = {"subnet", "subnet6"};
 static const char *const gateway_keys[] = {"gateway", "gateway6"};
 
 /* Files each subnet and gateway under its actual family, whichever option it was given with. */
-static json_t *sort_families(const json_t *settings)
+static json_t *assign_address_families(const json_t *settings)
 {
     json_t *sorted = json_deep_copy(settings);
     const char *const *pairs[] = {subnet_keys, gateway_keys};
@@ -248,7 +249,7 @@ static gboolean complete_subnet(json_t *network, VnetFamily family, GError **err
 
 /* Fills in defaults. A VLAN usually has a router already, so the nodes route it only on
  * request. */
-static gboolean complete(json_t *config, json_t *network, GError **error)
+static gboolean fill_defaults(json_t *config, json_t *network, GError **error)
 {
     put_default(network, "kind", "local");
     put_default(network, "zone", VNET_DEFAULT_ZONE);
@@ -262,7 +263,7 @@ static gboolean complete(json_t *config, json_t *network, GError **error)
         put_default(network, "service_protocol", "802.1q");
     if (kind && kind->is_tunneled && !vnet.tag)
         json_object_set_new(network, "tag",
-                            free_number(vnet_networks(config), "tag", VNI_BASE + 1));
+                            lowest_unused_number(vnet_networks(config), "tag", VNI_BASE + 1));
     return add_zone(config, vnet.zone, error) && complete_subnet(network, VNET_IPV4, error) &&
            complete_subnet(network, VNET_IPV6, error);
 }
@@ -293,18 +294,19 @@ gboolean vnet_config_add(json_t *config, const char *name, const json_t *setting
 {
     if (!check_new_name(config, name, error))
         return FALSE;
-    g_autoptr(json_t) sorted = sort_families(settings);
-    json_t *networks = part_of(config, "networks", json_object);
-    g_autoptr(json_t) network = json_pack("{s:o}", "id", free_number(networks, "id", 1));
+    g_autoptr(json_t) sorted = assign_address_families(settings);
+    json_t *networks = ensure_member(config, "networks", json_object);
+    g_autoptr(json_t) network =
+        json_pack("{s:o}", "id", lowest_unused_number(networks, "id", 1));
     put_settings(network, vnet_of_members(), sorted);
     const Vnet given = vnet_of(network);
     put_default(network, "zone", given.pool ? given.pool : VNET_DEFAULT_ZONE);
     const json_t *zone = json_object_get(vnet_zones(config), vnet_of(network).zone);
     if (!given.kind ||
         g_strcmp0(given.kind, WIRE_OR(vnet_zone_of(zone), kind, given.kind)) == 0)
-        hand_down(network, NULL, zone);
+        inherit_zone_settings(network, NULL, zone);
     json_object_set(networks, name, network);
-    return complete(config, network, error) && vnet_config_check(config, name, error);
+    return fill_defaults(config, network, error) && vnet_config_check(config, name, error);
 }
 
 gboolean vnet_config_set(json_t *config, const char *name, const json_t *settings,
@@ -315,7 +317,7 @@ gboolean vnet_config_set(json_t *config, const char *name, const json_t *setting
     json_t *network = vnet_find(config, name, error);
     if (!network)
         return FALSE;
-    g_autoptr(json_t) sorted = sort_families(settings), before = json_copy(network);
+    g_autoptr(json_t) sorted = assign_address_families(settings), before = json_copy(network);
     const Vnet old = vnet_of(before), asked = vnet_of(sorted);
     for (size_t i = 0; i < G_N_ELEMENTS(of_kind); i++)
         if (asked.kind && g_strcmp0(asked.kind, old.kind) != 0)
@@ -329,7 +331,7 @@ gboolean vnet_config_set(json_t *config, const char *name, const json_t *setting
     if (asked.pool && *asked.pool && !asked.zone &&
         vnet_is_in(&old, old.pool ? old.pool : VNET_DEFAULT_ZONE))
         wire_set_text(network, "zone", asked.pool);
-    if (!complete(config, network, error))
+    if (!fill_defaults(config, network, error))
         return FALSE;
     drop_if_unused(config, old.zone);
     return vnet_config_check(config, name, error);
@@ -349,7 +351,7 @@ gboolean vnet_config_remove(json_t *config, const char *name, GError **error)
 
 /* ---- forwards ---- */
 
-static gboolean leads_alike(VnetForward a, VnetForward b)
+static gboolean has_same_target(VnetForward a, VnetForward b)
 {
     return g_strcmp0(a.vnet, b.vnet) == 0 && a.guest == b.guest && a.to == b.to;
 }
@@ -358,7 +360,7 @@ gboolean vnet_config_forward(json_t *config, const VnetForward *forward, GError 
 {
     const json_t *network = vnet_find(config, forward->vnet, error);
     const Vnet vnet = vnet_of(network);
-    json_t *forwards = part_of(config, "forwards", json_array);
+    json_t *forwards = ensure_member(config, "forwards", json_array);
     const json_t *present = vnet_find_forward(config, forward);
     if (!network)
         return FALSE;
@@ -369,7 +371,7 @@ gboolean vnet_config_forward(json_t *config, const VnetForward *forward, GError 
                          forward->vnet, forward->vnet);
     g_autoptr(json_t) added = vnet_forward_of_json(forward);
     if (present)
-        return leads_alike(vnet_forward_of(present), *forward) ||
+        return has_same_target(vnet_forward_of(present), *forward) ||
                wire_fail_field(error, WIRE_ERROR_STATE, "port",
                                "%s port %d is already forwarded into %s: 'gantry vnet "
                                "unforward' ends that",

@@ -88,9 +88,9 @@ static void tune_ipv6(const char *name, gboolean has_ipv6)
     (void)vnet_sysctl(has_ipv6 ? "0" : "1", NULL, "ipv6/conf/%s/disable_ipv6", name);
 }
 
-static gboolean set_up_inside(const Link *link, gboolean has_ipv6, GError **error)
+static gboolean configure_in_namespace(const Link *link, gboolean has_ipv6, GError **error)
 {
-    g_autoptr(VnetVisit) visit = vnet_visit(link->zone, error);
+    g_autoptr(VnetVisit) visit = vnet_enter_namespace(link->zone, error);
     if (!visit)
         return FALSE;
     tune_ipv6(link->peer, has_ipv6);
@@ -99,7 +99,7 @@ static gboolean set_up_inside(const Link *link, gboolean has_ipv6, GError **erro
            vnet_run_batch("ip", link->inside, error);
 }
 
-static char *sign(const Links *links, const Link *link)
+static char *link_signature(const Links *links, const Link *link)
 {
     g_autofree char *all = g_strdup_printf(
         "%s%s%s%s%" G_GINT64_FORMAT, link->create->str, link->set_up->str, link->bridge->str,
@@ -182,7 +182,7 @@ static gboolean create(const Link *link, GError **error)
 
 static gboolean ensure(Links *links, const Link *link, GError **error)
 {
-    g_autofree char *signature = sign(links, link);
+    g_autofree char *signature = link_signature(links, link);
     gboolean exists = if_nametoindex(link->name) != 0;
     const char *alias =
         wire_get_string(net_kernel_link(links->kernel, link->name), "ifalias", "");
@@ -204,7 +204,7 @@ static gboolean ensure(Links *links, const Link *link, GError **error)
             return FALSE;
         if (!vnet_run_batch("ip", link->set_up, error) ||
             !vnet_run_batch("bridge", link->bridge, error) ||
-            (link->zone && !set_up_inside(link, link->has_ipv6, error)) ||
+            (link->zone && !configure_in_namespace(link, link->has_ipv6, error)) ||
             !run_ip("set", link->name, signature, error))
             return FALSE;
         alias = signature;
@@ -434,7 +434,7 @@ static const char *find_guest_port(const Links *links, const char *bridge)
     return NULL;
 }
 
-static void remove_others(Links *links)
+static void remove_unwanted_links(Links *links)
 {
     PTR_EACH (const NetLink, link, links->links) {
         if (!link->vnet || g_hash_table_contains(links->wanted, link->name) ||
@@ -455,7 +455,7 @@ static void remove_others(Links *links)
 }
 
 /* Keeps the links of a network that cannot be applied now: they may still carry traffic. */
-static void keep(Links *links, const char *name, const Vnet *vnet)
+static void keep_existing_links(Links *links, const char *name, const Vnet *vnet)
 {
     const VnetPorts ports = vnet_ports(vnet);
     const char *below =
@@ -473,7 +473,7 @@ static void ensure_all(Links *links)
         if (ensure_network(links, name, &vnet, &error))
             continue;
         vnet_work_fail(links->work, name, error);
-        keep(links, name, &vnet);
+        keep_existing_links(links, name, &vnet);
     }
     JSON_MEMBERS (zone, unused, links->identities) {
         const VnetZoneUse use = vnet_zone_use(links->plan, zone);
@@ -493,7 +493,7 @@ static gboolean apply_once(VnetWork *work, const json_t *identities, GError **er
     if (!kernel)
         return FALSE;
     ensure_all(&links);
-    remove_others(&links);
+    remove_unwanted_links(&links);
     return TRUE;
 }
 

@@ -66,18 +66,18 @@ G_GNUC_PRINTF(2, 3) static void rule(NftBlock *out, const char *format, ...)
 
 #define CHAIN(nft, family, name, hook) nft_chain(nft, family, "vnet_" name, "type " hook)
 
-static gboolean is_door(const Vnet *vnet)
+static gboolean has_gateway_on_node(const Vnet *vnet)
 {
     return vnet_is_served(vnet) && vnet_is_in(vnet, VNET_DEFAULT_ZONE);
 }
 
-static void gather_network(Rules *rules, const char *name, const Vnet *vnet)
+static void collect_network(Rules *rules, const char *name, const Vnet *vnet)
 {
     const char *bridge = nft_interface(rules->nft, name);
     add(rules->ours, "%s", bridge);
     add(rules->bridged, "%s . %s", bridge, bridge);
-    add(is_door(vnet) ? rules->gateways : rules->closed, "%s", bridge);
-    if (is_door(vnet))
+    add(has_gateway_on_node(vnet) ? rules->gateways : rules->closed, "%s", bridge);
+    if (has_gateway_on_node(vnet))
         add(rules->doors, "%s", bridge);
     if (vnet_kind(vnet) && vnet_kind(vnet)->is_tunneled)
         add(rules->vnis, "%d", (int)vnet->tag);
@@ -92,7 +92,7 @@ static void gather_network(Rules *rules, const char *name, const Vnet *vnet)
     }
 }
 
-static void gather(Rules *rules)
+static void collect_lists(Rules *rules)
 {
     GString **lists[] = {&rules->ours,     &rules->bridged, &rules->closed, &rules->doors,
                          &rules->gateways, &rules->tenants, &rules->vnis};
@@ -105,7 +105,7 @@ static void gather(Rules *rules)
     }
     JSON_MEMBERS (name, json, vnet_networks(rules->plan->config)) {
         const Vnet vnet = vnet_of(json);
-        gather_network(rules, name, &vnet);
+        collect_network(rules, name, &vnet);
     }
     JSON_MEMBERS (zone, unused, vnet_zones(rules->plan->config)) {
         if (!vnet_zone_use(rules->plan, zone).linked)
@@ -117,7 +117,7 @@ static void gather(Rules *rules)
     }
 }
 
-static const char *doors_of(Rules *rules, const char *zone)
+static const char *zone_interfaces(Rules *rules, const char *zone)
 {
     if (g_str_equal(zone, VNET_DEFAULT_ZONE))
         return rules->gateways->str;
@@ -188,7 +188,7 @@ static void write_input(Rules *rules)
 
 /* A DHCP offer goes to an address that has sent nothing, so the firewall sees it as no
  * reply. */
-static void write_answers(const Rules *rules)
+static void write_gateway_replies(const Rules *rules)
 {
     if (!rules->doors->len)
         return;
@@ -239,7 +239,7 @@ static void add_addresses(Rules *rules, GString *list, WireStrings texts, VnetFa
 
 /* Behind NAT a tenant has the node's address, which other nodes, storages and much of the site
  * trust. So a tenant may reach only the Internet and the subnets that its zone opens. */
-static void close_site(Rules *rules, NftBlock *out, VnetFamily family)
+static void block_site_networks(Rules *rules, NftBlock *out, VnetFamily family)
 {
     static const char *const private[] = {
         "10.0.0.0/8, 100.64.0.0/10, 169.254.0.0/16, 172.16.0.0/12, 192.168.0.0/16",
@@ -255,8 +255,9 @@ static void close_site(Rules *rules, NftBlock *out, VnetFamily family)
         GString *open = new_list(rules);
         add_addresses(rules, open, vnet_zone_of(json).open, family, subnet_of);
         if (open->len)
-            rule(out, "iifname {%s} %s saddr {%s} %s daddr {%s} accept", doors_of(rules, zone),
-                 ip[family], rules->outbound[family]->str, ip[family], open->str);
+            rule(out, "iifname {%s} %s saddr {%s} %s daddr {%s} accept",
+                 zone_interfaces(rules, zone), ip[family], rules->outbound[family]->str,
+                 ip[family], open->str);
     }
     rule(out, "iifname {%s} %s daddr {%s} drop", tenants, ip[family], private[family]);
     rule(out, "iifname {%s} %s daddr {%s} drop", tenants, ip[family], subnets->str);
@@ -264,8 +265,8 @@ static void close_site(Rules *rules, NftBlock *out, VnetFamily family)
 
 /* Drops spoofed source addresses, with which a tenant could pose as a more privileged network.
  * only: one network, or NULL. */
-static void drop_strangers(Rules *rules, NftBlock *out, const char *door, const char *zone,
-                           const char *only)
+static void drop_spoofed_sources(Rules *rules, NftBlock *out, const char *door,
+                                 const char *zone, const char *only)
 {
     for (VnetFamily family = 0; family < VNET_FAMILIES; family++) {
         GString *own = new_list(rules);
@@ -292,8 +293,8 @@ static void pass_between_zones(Rules *rules, NftBlock *out)
     JSON_MEMBERS (zone, json, vnet_zones(rules->plan->config)) {
         const char *other;
         for (gsize i = 0; (other = wire_strings_at(vnet_zone_of(json).allow, i)); i++)
-            rule(out, "iifname {%s} oifname {%s} accept", doors_of(rules, zone),
-                 doors_of(rules, other));
+            rule(out, "iifname {%s} oifname {%s} accept", zone_interfaces(rules, zone),
+                 zone_interfaces(rules, other));
     }
     rule(out, "iifname {%s} oifname {%s} drop", rules->doors->str, rules->doors->str);
 }
@@ -312,13 +313,13 @@ static void write_forward(Rules *rules)
     rule(out, "ct state related meta l4proto { icmp, ipv6-icmp } accept");
     JSON_MEMBERS (name, json, vnet_networks(rules->plan->config)) {
         const Vnet vnet = vnet_of(json);
-        if (is_door(&vnet))
-            drop_strangers(rules, out, name, VNET_DEFAULT_ZONE, name);
+        if (has_gateway_on_node(&vnet))
+            drop_spoofed_sources(rules, out, name, VNET_DEFAULT_ZONE, name);
     }
     JSON_MEMBERS (zone, unused, vnet_zones(rules->plan->config)) {
         const VnetTransit transit = vnet_transit(rules->plan, zone);
         if (vnet_zone_use(rules->plan, zone).linked)
-            drop_strangers(rules, out, transit.link, zone, NULL);
+            drop_spoofed_sources(rules, out, transit.link, zone, NULL);
     }
     rule(out, "ct status dnat accept");
     pass_between_zones(rules, out);
@@ -330,7 +331,7 @@ static void write_forward(Rules *rules)
              rules->masked[family]->str);
         rule(out, "iifname {%s} %s saddr {%s} ct direction reply accept", rules->tenants->str,
              ip[family], rules->routed[family]->str);
-        close_site(rules, out, family);
+        block_site_networks(rules, out, family);
         rule(out, "iifname {%s} %s saddr {%s} accept", doors, ip[family],
              rules->outbound[family]->str);
         rule(out, "oifname {%s} %s daddr {%s} accept", doors, ip[family],
@@ -363,11 +364,11 @@ static void add_forward(const Rules *rules, const VnetForward *forward, NftBlock
  * connection as it crosses such a bridge, and would treat it as known, without NAT, when it
  * leaves the zone's router. The firewall does the same slightly earlier, and the first zone set
  * wins. */
-static void track_apart(const Rules *rules)
+static void assign_conntrack_zones(const Rules *rules)
 {
     JSON_MEMBERS (name, json, rules->doors->len ? vnet_networks(rules->plan->config) : NULL) {
         const Vnet vnet = vnet_of(json);
-        if (!is_door(&vnet))
+        if (!has_gateway_on_node(&vnet))
             rule(
                 CHAIN(rules->nft, NFT_INET, "tracking", "filter hook prerouting priority -290"),
                 "iifname %s ct zone set %d", nft_interface(rules->nft, name),
@@ -377,7 +378,7 @@ static void track_apart(const Rules *rules)
 
 /* Masquerades hairpin traffic, because a guest would drop a packet from its own address. With
  * br_netfilter such a packet is bridged and has no iifname here. */
-static void mask_from_itself(Rules *rules, NftBlock *out)
+static void masquerade_hairpin(Rules *rules, NftBlock *out)
 {
     GString *pairs[] = {new_list(rules), new_list(rules)};
     JSON_EACH (one, json_array_size(rules->local->hairpins) ? rules->plan->hosts : NULL) {
@@ -393,7 +394,7 @@ static void mask_from_itself(Rules *rules, NftBlock *out)
 }
 
 /* A forward of port 53 must not capture DNS queries addressed to the gateways. */
-static void spare_dns(Rules *rules, NftBlock *out)
+static void exempt_gateway_dns(Rules *rules, NftBlock *out)
 {
     static const char *const link_local[] = {"169.254.0.0/16", "fe80::/10"};
     for (VnetFamily family = 0; family < VNET_FAMILIES; family++) {
@@ -401,7 +402,7 @@ static void spare_dns(Rules *rules, NftBlock *out)
         add(gateways, "%s", link_local[family]);
         JSON_MEMBERS (name, json, vnet_networks(rules->plan->config)) {
             const Vnet vnet = vnet_of(json);
-            if (is_door(&vnet) && vnet_gateway(&vnet, family))
+            if (has_gateway_on_node(&vnet) && vnet_gateway(&vnet, family))
                 add(gateways, "%s", nft_address(rules->nft, vnet_gateway(&vnet, family)));
         }
         rule(out, "%s daddr {%s} meta l4proto { tcp, udp } th dport %d accept", ip[family],
@@ -409,7 +410,7 @@ static void spare_dns(Rules *rules, NftBlock *out)
     }
 }
 
-static void write_translation(Rules *rules)
+static void write_nat(Rules *rules)
 {
     const json_t *forwards = rules->local->forwards;
     if (json_array_size(forwards) > 0) {
@@ -417,8 +418,8 @@ static void write_translation(Rules *rules)
             CHAIN(rules->nft, NFT_INET, "prerouting", "nat hook prerouting priority -100");
         NftBlock *own = CHAIN(rules->nft, NFT_INET, "output", "nat hook output priority -100");
         rule(arriving, "iifname {%s} accept", rules->closed->str);
-        spare_dns(rules, arriving);
-        spare_dns(rules, own);
+        exempt_gateway_dns(rules, arriving);
+        exempt_gateway_dns(rules, own);
         JSON_EACH (one, forwards) {
             const VnetForward forward = vnet_forward_of(one);
             add_forward(rules, &forward, arriving);
@@ -441,7 +442,7 @@ static void write_translation(Rules *rules)
     g_auto(GStrv) doors = g_strsplit(rules->doors->str, ", ", -1);
     for (char **door = doors; json_array_size(forwards) && *door; door++)
         rule(out, "iifname %s oifname %s ct status dnat masquerade", *door, *door);
-    mask_from_itself(rules, out);
+    masquerade_hairpin(rules, out);
 }
 
 /* A guest that receives its own address probe concludes that the address is in use. */
@@ -494,13 +495,13 @@ NftRules *vnet_rules(const VnetPlan *plan, const VnetLocal *local)
     Rules rules = {.plan = plan, .local = local, .nft = nft_rules_new(), .lists = lists};
     if (json_object_size(vnet_networks(plan->config)) == 0)
         return rules.nft;
-    gather(&rules);
+    collect_lists(&rules);
     write_input(&rules);
-    write_answers(&rules);
+    write_gateway_replies(&rules);
     write_forward(&rules);
     write_transit(&rules);
-    track_apart(&rules);
-    write_translation(&rules);
+    assign_conntrack_zones(&rules);
+    write_nat(&rules);
     write_hairpins(&rules);
     write_uplinks(plan, rules.nft);
     return rules.nft;
@@ -511,7 +512,7 @@ NftRules *vnet_rules_for_bridges(const VnetPlan *plan)
     g_autoptr(GPtrArray) lists = g_ptr_array_new_with_free_func(free_list);
     g_autoptr(NftRules) nft = nft_rules_new();
     Rules rules = {.plan = plan, .nft = nft, .lists = lists};
-    gather(&rules);
+    collect_lists(&rules);
     if (rules.doors->len || rules.vnis->len)
         return NULL;
     write_uplinks(plan, nft);

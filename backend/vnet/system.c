@@ -64,14 +64,14 @@ static const char *const forwarding[] = {"ipv4/ip_forward", "ipv6/conf/all/forwa
 static const char *const turned_on[] = {VNET_RUN "/forwarding-ipv4",
                                         VNET_RUN "/forwarding-ipv6"};
 
-static gboolean is_off(VnetFamily family)
+static gboolean is_forwarding_off(VnetFamily family)
 {
     g_autofree char *path = g_strconcat(SYSCTLS, forwarding[family], NULL);
     return proc_attribute_number(AT_FDCWD, path, 1) == 0;
 }
 
 /* IPv4 can be forwarded for single links, as with ifupdown2's ip-forward. */
-static gboolean is_on_for_some(VnetFamily family)
+static gboolean any_link_forwards(VnetFamily family)
 {
     g_autoptr(GDir) links =
         family == VNET_IPV4 ? g_dir_open(SYSCTLS "ipv4/conf", 0, NULL) : NULL;
@@ -85,14 +85,15 @@ static gboolean is_on_for_some(VnetFamily family)
 
 gboolean vnet_forwarding_is_ours(VnetFamily family)
 {
-    return (is_off(family) && !is_on_for_some(family)) || access(turned_on[family], F_OK) == 0;
+    return (is_forwarding_off(family) && !any_link_forwards(family)) ||
+           access(turned_on[family], F_OK) == 0;
 }
 
 gboolean vnet_forwarding_enable(VnetFamily family, GError **error)
 {
-    if (!is_off(family))
+    if (!is_forwarding_off(family))
         return TRUE;
-    if (!is_on_for_some(family) &&
+    if (!any_link_forwards(family) &&
         !io_replace_file(AT_FDCWD, turned_on[family], "", 0, 0644, FALSE))
         return wire_fail(error, WIRE_ERROR_STORAGE, "%s: %s", turned_on[family],
                          g_strerror(errno));
@@ -114,7 +115,7 @@ struct VnetVisit {
     int home; /* the original namespace; -1: never left */
 };
 
-VnetVisit *vnet_visit(const char *zone, GError **error)
+VnetVisit *vnet_enter_namespace(const char *zone, GError **error)
 {
     g_autoptr(VnetVisit) visit = g_new(VnetVisit, 1);
     visit->home = -1;
@@ -131,7 +132,7 @@ VnetVisit *vnet_visit(const char *zone, GError **error)
                    : g_steal_pointer(&visit);
 }
 
-void vnet_visit_free(VnetVisit *visit)
+void vnet_leave_namespace(VnetVisit *visit)
 {
     /* Abort: continuing would apply the node's changes to a tenant's router. */
     if (visit->home >= 0 && (setns(visit->home, CLONE_NEWNET) < 0 || close(visit->home) < 0))
@@ -208,7 +209,7 @@ gboolean vnet_dnsmasq_run(const char *zone, const char *config, guint64 identity
     if (!io_replace_file(AT_FDCWD, path, text, strlen(text), 0600, FALSE))
         return wire_fail(error, WIRE_ERROR_STORAGE, "%s: %s", path, g_strerror(errno));
     const char *argv[] = {"dnsmasq", option, NULL};
-    g_autoptr(VnetVisit) visit = vnet_visit(zone, error);
+    g_autoptr(VnetVisit) visit = vnet_enter_namespace(zone, error);
     if (!visit || !program_run(argv, VNET_PROGRAM_SECONDS, NULL, error))
         return FALSE;
     *process = find_process(pid_file, option);

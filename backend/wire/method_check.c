@@ -12,7 +12,7 @@
 
 enum { STRINGS_MAX = 1024, LINE_MAX_BYTES = 1024, MIB = 1 << 20 };
 
-static void limits(const WireParameter *parameter, gint64 *min, gint64 *max)
+static void get_limits(const WireParameter *parameter, gint64 *min, gint64 *max)
 {
     *min = parameter->min;
     *max = parameter->max;
@@ -92,7 +92,7 @@ char *wire_parameter_describe(const WireParameter *parameter)
     gint64 min, max;
     if (parameter->choices)
         return describe_choices(parameter);
-    limits(parameter, &min, &max);
+    get_limits(parameter, &min, &max);
     switch (parameter->type) {
     case WIRE_TYPE_INTEGER:
         if (max == G_MAXINT64)
@@ -127,7 +127,7 @@ char *wire_parameter_describe(const WireParameter *parameter)
 static gboolean value_fits(const WireParameter *parameter, const json_t *value)
 {
     gint64 min, max;
-    limits(parameter, &min, &max);
+    get_limits(parameter, &min, &max);
     if (takes_fraction(parameter) && json_is_real(value))
         return json_real_value(value) == 0 || (json_real_value(value) >= FRACTION_MIN &&
                                                json_real_value(value) <= (double)max);
@@ -179,7 +179,7 @@ static gboolean check_lines(const char *subject, const WireParameter *parameter,
 {
     gint64 min, max;
     gboolean good = TRUE;
-    limits(parameter, &min, &max);
+    get_limits(parameter, &min, &max);
     if (json_is_string(value) && max <= LINE_MAX_BYTES)
         good = is_line(json_string_value(value));
     JSON_EACH (word, value)
@@ -191,7 +191,8 @@ static gboolean check_lines(const char *subject, const WireParameter *parameter,
     return good;
 }
 
-static gboolean refuse(const char *subject, const WireParameter *parameter, GError **error)
+static gboolean fail_invalid_value(const char *subject, const WireParameter *parameter,
+                                   GError **error)
 {
     g_autofree char *expected = wire_parameter_describe(parameter);
     return wire_fail_field(error, WIRE_ERROR_PARAMS, parameter->name,
@@ -213,7 +214,7 @@ const WireParameter *wire_parameter_find(const WireMethod *method, const char *n
 
 /* Evaluates a condition such as "kind=dir|btrfs". Returns unsaid if params lack that
  * parameter. */
-static gboolean holds(const char *condition, const json_t *params, gboolean unsaid)
+static gboolean condition_holds(const char *condition, const json_t *params, gboolean unsaid)
 {
     const char *equals = condition ? strchr(condition, '=') : NULL;
     if (!equals)
@@ -225,13 +226,13 @@ static gboolean holds(const char *condition, const json_t *params, gboolean unsa
 
 gboolean wire_parameter_applies(const WireParameter *parameter, const json_t *params)
 {
-    return holds(parameter->when, params, TRUE);
+    return condition_holds(parameter->when, params, TRUE);
 }
 
 const char *wire_parameter_initial(const WireParameter *parameter, const json_t *params)
 {
-    return holds(parameter->unless.when, params, FALSE) ? parameter->unless.initial
-                                                        : parameter->initial;
+    return condition_holds(parameter->unless.when, params, FALSE) ? parameter->unless.initial
+                                                                  : parameter->initial;
 }
 
 static gboolean check_applies(const char *subject, const WireParameter *parameter,
@@ -268,7 +269,7 @@ gboolean wire_parameters_check(const char *subject, const WireParameter *paramet
             return wire_fail_field(error, WIRE_ERROR_PARAMS, key, "%s has no parameter '%s'",
                                    subject, key);
         if (!value_fits(parameter, value))
-            return refuse(subject, parameter, error);
+            return fail_invalid_value(subject, parameter, error);
         if (!check_lines(subject, parameter, value, error) ||
             !check_applies(subject, parameter, params, error))
             return FALSE;
@@ -287,7 +288,7 @@ gboolean wire_parameters_check(const char *subject, const WireParameter *paramet
 
 /* Returns the unit that Proxmox VE assumes for a plain number: below 1 MiB, the number cannot
  * be meant as bytes. */
-static double plain_unit(const WireParameter *parameter, double number)
+static double default_size_unit(const WireParameter *parameter, double number)
 {
     static const char *const memory[] = {"memory", "balloon", "swap", NULL};
     if (number >= MIB || (parameter->min > 0 && parameter->min < MIB))
@@ -319,7 +320,7 @@ static json_t *bytes_from_text(const WireParameter *parameter, const char *text)
         end++;
         end += g_ascii_tolower(*end) == 'i';
     } else if (!*end) {
-        number *= plain_unit(parameter, number);
+        number *= default_size_unit(parameter, number);
     }
     end += g_ascii_tolower(*end) == 'b';
     return *end || number >= 9e18 ? NULL : json_integer((json_int_t)number);
@@ -334,7 +335,7 @@ static json_t *boolean_from_text(const char *text)
 }
 
 /* Normalizes 52-54-00-12-34-56, 5254.0012.3456 or 525400123456 to the form with colons. */
-static char *spell_mac(const char *text)
+static char *normalize_mac(const char *text)
 {
     g_autofree char *digits = replace(text, "[-.:]", "");
     return g_regex_match_simple("^[[:xdigit:]]{12}$", digits, 0, 0)
@@ -343,7 +344,7 @@ static char *spell_mac(const char *text)
 }
 
 /* Normalizes an address to lower case, with a prefix length instead of a netmask. */
-static char *spell_address(const char *text)
+static char *normalize_address(const char *text)
 {
     const char *mask = strpbrk(text, "/ ");
     struct in_addr bits;
@@ -363,11 +364,11 @@ static json_t *string_from_text(const WireParameter *parameter, const char *text
     for (char **choice = choices; *choice; choice++)
         if (g_ascii_strcasecmp(*choice, bare) == 0)
             return json_string(*choice);
-    g_autofree char *spelled = parameter->names == WIRE_NAMES_MAC       ? spell_mac(bare)
-                               : parameter->names == WIRE_NAMES_ADDRESS ? spell_address(bare)
-                               : parameter->names == WIRE_NAMES_SERVERS
-                                   ? replace(bare, "[\\s,;]+", " ")
-                                   : NULL;
+    g_autofree char *spelled =
+        parameter->names == WIRE_NAMES_MAC       ? normalize_mac(bare)
+        : parameter->names == WIRE_NAMES_ADDRESS ? normalize_address(bare)
+        : parameter->names == WIRE_NAMES_SERVERS ? replace(bare, "[\\s,;]+", " ")
+                                                 : NULL;
     return json_string(spelled ? spelled : text);
 }
 

@@ -106,7 +106,7 @@ static void append_settings(GString *text, const PhraseFacts *facts)
 
 /* ---- the table ---- */
 
-static gboolean holds(const char *condition, const PhraseFacts *facts)
+static gboolean condition_holds(const char *condition, const PhraseFacts *facts)
 {
     if (!condition)
         return TRUE;
@@ -120,7 +120,8 @@ static gboolean holds(const char *condition, const PhraseFacts *facts)
 static const Phrase *find_phrase(const PhraseFacts *facts)
 {
     for (const Phrase *phrase = phrases; phrase->method; phrase++)
-        if (g_str_equal(phrase->method, facts->method) && holds(phrase->condition, facts))
+        if (g_str_equal(phrase->method, facts->method) &&
+            condition_holds(phrase->condition, facts))
             return phrase;
     return NULL;
 }

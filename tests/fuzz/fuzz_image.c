@@ -18,7 +18,7 @@ int LLVMFuzzerTestOneInput(const guint8 *data, size_t size)
     if (size >= sizeof tail)
         memcpy(tail, data + size - sizeof tail, sizeof tail);
     if (size &&
-        !storage_image_judge(
+        !storage_image_validate(
             &(StorageImageFile){head, MIN(size, STORAGE_IMAGE_HEAD), tail, size}, &image))
         g_assert_false(image.dependent || image.packed);
     g_free(head);

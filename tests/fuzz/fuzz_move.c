@@ -41,12 +41,12 @@ static void try_offer(const char *text, size_t size)
 static void try_calls(const uint8_t *data, size_t size)
 {
     MoveCalls whole = {0}, one_by_one = {0};
-    move_calls_pass(&whole, TRUE, data, size);
-    move_calls_pass(&whole, FALSE, data, size / 2);
+    move_calls_track(&whole, TRUE, data, size);
+    move_calls_track(&whole, FALSE, data, size / 2);
     for (size_t i = 0; i < size; i++)
-        move_calls_pass(&one_by_one, TRUE, data + i, 1);
+        move_calls_track(&one_by_one, TRUE, data + i, 1);
     for (size_t i = 0; i < size / 2; i++)
-        move_calls_pass(&one_by_one, FALSE, data + i, 1);
+        move_calls_track(&one_by_one, FALSE, data + i, 1);
     if (move_calls_waiting(&whole) != move_calls_waiting(&one_by_one))
         __builtin_trap();
 }

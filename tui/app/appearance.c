@@ -7,7 +7,7 @@ bool look_has_skin(const ConsoleConfig *config)
     return strcmp(config->skin, "terminal") != 0 || config->styles->name;
 }
 
-static void put_styles(Skin *skin, const ConsoleWords *styles)
+static void apply_styles(Skin *skin, const ConsoleWords *styles)
 {
     for (; styles && styles->name; styles++) {
         Role role;
@@ -22,8 +22,8 @@ Skin *look_skin(const char *name, const ConsoleWords *first, const ConsoleWords 
     Skin *skin = skin_builtin(name);
     if (!skin)
         skin = skin_builtin("terminal");
-    put_styles(skin, first);
-    put_styles(skin, second);
+    apply_styles(skin, first);
+    apply_styles(skin, second);
     return skin;
 }
 

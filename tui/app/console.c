@@ -100,7 +100,7 @@ void console_remove(Console *console, const Overlay *overlay)
     console_changed(console);
 }
 
-static View take_view(Console *console, guint at)
+static View pop_view(Console *console, guint at)
 {
     View view = console->views[at];
     memmove(&console->views[at], &console->views[at + 1],
@@ -112,7 +112,7 @@ static View take_view(Console *console, guint at)
 /* A top-level view is kept, so that it reopens with its cursor on the same object. */
 static void leave_view(Console *console, guint at)
 {
-    View view = take_view(console, at);
+    View view = pop_view(console, at);
     if (view.class->top)
         g_array_append_val(console->left, view);
     else
@@ -124,7 +124,7 @@ static bool find_view(Console *console, const ViewClass *class, View *out)
 {
     for (guint i = 0; i < console->view_count; i++)
         if (console->views[i].class == class) {
-            *out = take_view(console, i);
+            *out = pop_view(console, i);
             return true;
         }
     for (guint i = 0; i < console->left->len; i++)
@@ -192,7 +192,7 @@ void console_close_views(Console *console)
 void console_restore_views(Console *console, const View *views, guint count)
 {
     while (console->view_count > 0) {
-        View view = take_view(console, console->view_count - 1);
+        View view = pop_view(console, console->view_count - 1);
         g_array_append_val(console->left, view);
     }
     for (guint i = 0; i < count; i++) {
@@ -204,7 +204,7 @@ void console_restore_views(Console *console, const View *views, guint count)
     console_changed(console);
 }
 
-static bool are_figures(ObjectKind kind, guint64 fields)
+static bool are_only_metrics(ObjectKind kind, guint64 fields)
 {
     const ModelField *field = model_fields(kind);
     for (; fields && field->name; fields >>= 1, field++)
@@ -219,7 +219,8 @@ static bool are_figures(ObjectKind kind, guint64 fields)
 static void on_model(ModelChange change, ModelObject *object, guint64 fields, gpointer user)
 {
     Console *console = user;
-    if (change != MODEL_CHANGED || !fields || !are_figures((ObjectKind)object->kind, fields))
+    if (change != MODEL_CHANGED || !fields ||
+        !are_only_metrics((ObjectKind)object->kind, fields))
         console_changed(console);
     if (object->kind == OBJECT_TASK && change != MODEL_GONE)
         results_task_changed(console, (const ModelTask *)object);
@@ -238,7 +239,7 @@ static void on_cluster_changed(Cluster *cluster, guint node, gpointer user)
 
 static void on_cluster_settings(Cluster *cluster, const char *text, gpointer user)
 {
-    shared_take(user, cluster, text);
+    shared_load(user, cluster, text);
 }
 
 static void on_cluster_warned(const char *text, gpointer user)
@@ -265,7 +266,7 @@ void console_go_to_cluster(Console *console, guint index)
 }
 
 /* An unattended console exits, so that nobody else can use it to access the machine. */
-static bool is_idle_for_long(const Console *console)
+static bool idle_timeout_expired(const Console *console)
 {
     gint64 limit = (gint64)console->options->idle * 60 * G_USEC_PER_SEC;
     return limit && g_get_monotonic_time() - console->last_key > limit;
@@ -274,13 +275,13 @@ static bool is_idle_for_long(const Console *console)
 static gboolean on_second(gpointer user)
 {
     Console *console = user;
-    if (is_idle_for_long(console))
+    if (idle_timeout_expired(console))
         g_main_loop_quit(console->loop);
     const View *view = console_view(console);
     model_expire(console_model(console), g_get_monotonic_time());
     if (view->class->tick)
         view->class->tick(view->self);
-    console_ask_next(console);
+    console_show_next_prompt(console);
     console_changed(console);
     return G_SOURCE_CONTINUE;
 }
@@ -311,7 +312,7 @@ static void on_input(gpointer user)
     /* Handle all pending keys, then draw one frame. */
     for (int i = 0; i < 256 && (key = read_key(console)) != KEY_NOTHING; i++)
         console_key(console, key);
-    console_ask_next(console);
+    console_show_next_prompt(console);
     console_draw(console);
 }
 
@@ -370,7 +371,7 @@ static void on_warning(const char *domain, GLogLevelFlags level, const char *tex
         g_async_queue_push(warnings, g_strdup_printf("%s: %s", domain ? domain : "", text));
 }
 
-static void say_warnings(GAsyncQueue *warnings)
+static void print_warnings(GAsyncQueue *warnings)
 {
     for (char *text; (text = g_async_queue_try_pop(warnings)); g_free(text))
         g_printerr("gantry: %s\n", text);
@@ -480,7 +481,7 @@ gboolean console_run(const ConsoleOptions *options, GError **error)
         g_autofree char *unsaved = state_save(console.state);
         console_clear(&console);
         (void)g_log_set_default_handler(before, NULL);
-        say_warnings(warnings);
+        print_warnings(warnings);
         if (unsaved)
             g_printerr("gantry: cannot save the layout: %s\n", unsaved);
     } else {

@@ -114,7 +114,7 @@ unsigned console_where(Console *console);
 /* Returns the user's "columns" or "sort" setting for a kind of table, or NULL. */
 const char *console_layout(const Console *console, ObjectKind kind, const char *what);
 /* Saves the user's layout for this kind of table. */
-void console_keep_layout(Console *console, const Table *table);
+void console_save_layout(Console *console, const Table *table);
 /* Returns the action targets: the marked objects, or the one under the cursor. To be
  * unreffed. */
 GPtrArray *console_targets(Console *console);
@@ -135,7 +135,7 @@ void console_show_error(Console *console, const char *title, const char *text);
 void console_refuse(Console *console, const Action *action, const char *name, const char *why);
 
 /* action/call.c: shows the action's form and confirmation, and calls it for the targets. */
-void console_fill_in(Console *console, const Action *action, const GPtrArray *targets);
+void console_open_action_form(Console *console, const Action *action, const GPtrArray *targets);
 /* Returns why the action is unavailable now; free it with g_free. */
 char *console_run_refusal(Console *console, const Action *action, const GPtrArray *targets);
 void console_drop_draft(Console *console);
@@ -175,9 +175,9 @@ void panes_free(Panes *panes);
 /* prompts.c */
 void console_on_asking(Cluster *cluster, guint node, gpointer user);
 /* Shows the next queued SSH prompt, unless the user is typing. */
-void console_ask_next(Console *console);
+void console_show_next_prompt(Console *console);
 /* Returns the title of a prompt that is waiting for the user to finish typing, or NULL. */
-const char *console_question_waiting(const Console *console);
+const char *console_pending_prompt_title(const Console *console);
 
 /* state.c: state that persists between runs, as strings by key ("guests.columns"). An
  * unreadable file is reported in *trouble (to be g_freed) and ignored. */

@@ -8,7 +8,7 @@
 enum { MESSAGE_LINES = 6 };
 
 /* Draws text at *column and advances *column. */
-static void piece(Console *console, int row, int *column, Role role, const char *text)
+static void draw_segment(Console *console, int row, int *column, Role role, const char *text)
 {
     *column += draw_text(console->screen, row, *column,
                          screen_columns(console->screen) - *column, role, text);
@@ -33,20 +33,20 @@ static const struct {
 };
 
 /* Draws a key and its label. Returns FALSE if they do not fit. */
-static bool key_hint(Console *console, int row, int *column, int end, const char *key,
-                     const char *label)
+static bool draw_key_hint(Console *console, int row, int *column, int end, const char *key,
+                          const char *label)
 {
     int needed = (int)g_utf8_strlen(key, -1) + 1 + (int)g_utf8_strlen(label, -1) + 2;
     if (*column + needed > end)
         return false;
-    piece(console, row, column, ROLE_ACCENT, key);
-    piece(console, row, column, ROLE_KEYS, " ");
-    piece(console, row, column, ROLE_KEYS, label);
+    draw_segment(console, row, column, ROLE_ACCENT, key);
+    draw_segment(console, row, column, ROLE_KEYS, " ");
+    draw_segment(console, row, column, ROLE_KEYS, label);
     *column += 2;
     return true;
 }
 
-static bool is_own(const char *const *own, const char *key)
+static bool is_view_key(const char *const *own, const char *key)
 {
     for (; own && *own; own += 2)
         if (strcmp(*own, key) == 0)
@@ -60,18 +60,18 @@ static void draw_hints(Console *console, int row, int *column, int end)
     const char *const *own = console_view_keys(console);
     bool top = console_view(console)->class->top;
     for (const char *const *each = own; each && *each; each += 2)
-        key_hint(console, row, column, end, each[0], each[1]);
+        draw_key_hint(console, row, column, end, each[0], each[1]);
     for (size_t i = 0; i < G_N_ELEMENTS(hints); i++) {
         const Action *action = action_find(hints[i].action);
         char key[32];
         action_key_text(console->keys, action, key, sizeof key);
         if (*key && action->where & where && (!hints[i].needs || hints[i].needs & where) &&
-            !is_own(own, key) && (top || action->command != DO_FORM) &&
+            !is_view_key(own, key) && (top || action->command != DO_FORM) &&
             !(where & IN_DASHBOARD && action->where == IN_TABLE) &&
-            !key_hint(console, row, column, end, key, hints[i].label))
+            !draw_key_hint(console, row, column, end, key, hints[i].label))
             return;
         if (action->command == DO_MENU && where & IN_DASHBOARD)
-            key_hint(console, row, column, end, "Tab", "panels");
+            draw_key_hint(console, row, column, end, "Tab", "panels");
     }
 }
 
@@ -92,7 +92,7 @@ static void draw_keys(Console *console)
     draw_hints(console, row, &column, end);
     for (size_t i = 0; i < G_N_ELEMENTS(last); i++)
         if (*keys[i])
-            key_hint(console, row, &column, columns + 2, keys[i], last[i][1]);
+            draw_key_hint(console, row, &column, columns + 2, keys[i], last[i][1]);
 }
 
 static void draw_dialog_keys(Console *console, Overlay *overlay)
@@ -103,7 +103,7 @@ static void draw_dialog_keys(Console *console, Overlay *overlay)
     draw_fill(console->screen, (Box){row, 0, 1, columns}, ROLE_KEYS);
     const char *const *keys = overlay->class->keys ? overlay->class->keys(overlay) : usual;
     for (; keys && *keys; keys += 2)
-        key_hint(console, row, &column, columns + 1, keys[0], keys[1]);
+        draw_key_hint(console, row, &column, columns + 1, keys[0], keys[1]);
 }
 
 static void draw_filter(Console *console)
@@ -111,11 +111,11 @@ static void draw_filter(Console *console)
     int row = screen_rows(console->screen) - 1, columns = screen_columns(console->screen);
     const char *note = console->filter_error ? console->filter_error : "Enter keep  Esc cancel";
     int column = 1;
-    piece(console, row, &column, ROLE_ACCENT, "/");
+    draw_segment(console, row, &column, ROLE_ACCENT, "/");
     int room = MAX(columns - column - 2 - text_columns(note, TRUE), 20);
     input_draw(&console->filter, console->screen, row, column, room);
     column += room + 1;
-    piece(console, row, &column, console->filter_error ? ROLE_ERROR : ROLE_DIM, note);
+    draw_segment(console, row, &column, console->filter_error ? ROLE_ERROR : ROLE_DIM, note);
 }
 
 /* Draws the message so that its last line is at `row`. */
@@ -135,7 +135,7 @@ static void draw_message(Console *console, int row)
     int column = columns - (int)strlen("M messages") - 2;
     action_key_text(console->keys, action_find("view.messages"), key, sizeof key);
     if (*key && !console->overlays->len && text_columns(lines[count - 1], TRUE) + 3 < column)
-        key_hint(console, row, &column, columns + 1, key, "messages");
+        draw_key_hint(console, row, &column, columns + 1, key, "messages");
 }
 
 void footer_draw(Console *console)

@@ -7,7 +7,7 @@
 #include <string.h>
 
 /* Draws text at *column and advances *column. */
-static void piece(Console *console, int row, int *column, Role role, const char *text)
+static void draw_segment(Console *console, int row, int *column, Role role, const char *text)
 {
     *column += draw_text(console->screen, row, *column,
                          screen_columns(console->screen) - *column, role, text);
@@ -26,22 +26,22 @@ static void draw_quorum_part(Console *console, int *column, const ModelCounts *c
     Role role = whole ? ROLE_STATUS : counts->quorate ? ROLE_WARNING : ROLE_ERROR;
     if (!counts->cluster_size)
         return;
-    piece(console, 0, column, whole ? ROLE_RUNNING : role,
-          sign(console, whole ? GLYPH_RUNNING : GLYPH_ATTENTION));
+    draw_segment(console, 0, column, whole ? ROLE_RUNNING : role,
+                 sign(console, whole ? GLYPH_RUNNING : GLYPH_ATTENTION));
     g_snprintf(text, sizeof text, " %s %d/%d   ", counts->quorate ? "quorate" : "not quorate",
                counts->members, counts->cluster_size);
-    piece(console, 0, column, role, text);
+    draw_segment(console, 0, column, role, text);
 }
 
 static void draw_nodes_part(Console *console, int *column, const ModelCounts *counts)
 {
     char text[96];
     bool whole = counts->nodes_ready == counts->nodes;
-    piece(console, 0, column, whole ? ROLE_RUNNING : ROLE_ERROR,
-          sign(console, whole ? GLYPH_RUNNING : GLYPH_ATTENTION));
+    draw_segment(console, 0, column, whole ? ROLE_RUNNING : ROLE_ERROR,
+                 sign(console, whole ? GLYPH_RUNNING : GLYPH_ATTENTION));
     g_snprintf(text, sizeof text, " %u/%u node%s", counts->nodes_up, counts->nodes,
                counts->nodes == 1 ? "" : "s");
-    piece(console, 0, column, whole ? ROLE_STATUS : ROLE_ERROR, text);
+    draw_segment(console, 0, column, whole ? ROLE_STATUS : ROLE_ERROR, text);
 }
 
 /* Draws "14 guests: 12 ● 2 ○". A template never runs, so it counts as stopped. */
@@ -51,22 +51,23 @@ static void draw_guests_part(Console *console, int *column, const ModelCounts *c
     char text[96];
     guint templates = 0;
     if (!counts->guests) {
-        piece(console, 0, column, ROLE_STATUS, counts->nodes_ready ? "   no guests" : "");
+        draw_segment(console, 0, column, ROLE_STATUS,
+                     counts->nodes_ready ? "   no guests" : "");
         return;
     }
     for (guint i = 0; counts->other && i < guests->len; i++)
         templates += ((const ModelGuest *)guests->pdata[i])->state == GUEST_STATE_TEMPLATE;
     g_snprintf(text, sizeof text, "   %u guest%s: %u ", counts->guests,
                counts->guests == 1 ? "" : "s", counts->running);
-    piece(console, 0, column, ROLE_STATUS, text);
-    piece(console, 0, column, ROLE_RUNNING, sign(console, GLYPH_RUNNING));
+    draw_segment(console, 0, column, ROLE_STATUS, text);
+    draw_segment(console, 0, column, ROLE_RUNNING, sign(console, GLYPH_RUNNING));
     g_snprintf(text, sizeof text, " %u %s", counts->stopped + templates,
                sign(console, GLYPH_STOPPED));
-    piece(console, 0, column, ROLE_STATUS, text);
+    draw_segment(console, 0, column, ROLE_STATUS, text);
     if (counts->other > templates) {
         g_snprintf(text, sizeof text, " %u %s", counts->other - templates,
                    sign(console, GLYPH_PAUSED));
-        piece(console, 0, column, ROLE_WARNING, text);
+        draw_segment(console, 0, column, ROLE_WARNING, text);
     }
 }
 
@@ -75,7 +76,7 @@ static void draw_guests_part(Console *console, int *column, const ModelCounts *c
 static const char *name_of(const Console *console)
 {
     const ClusterSetup *setup = &console->options->clusters[console->cluster];
-    const ModelNode *node = action_member(console_model(console), NULL);
+    const ModelNode *node = action_choose_member(console_model(console), NULL);
     if (node && node->cluster && strcmp(setup->targets[0].target, setup->name) == 0)
         return node->cluster;
     return cluster_name(console_cluster(console));
@@ -88,26 +89,26 @@ void health_draw(Console *console)
     int column = 1, columns = screen_columns(console->screen);
     model_counts(console_model(console), &counts);
     draw_fill(console->screen, (Box){0, 0, 1, columns}, ROLE_STATUS);
-    piece(console, 0, &column, ROLE_TITLE, name_of(console));
-    piece(console, 0, &column, ROLE_STATUS, " ");
+    draw_segment(console, 0, &column, ROLE_TITLE, name_of(console));
+    draw_segment(console, 0, &column, ROLE_STATUS, " ");
     draw_quorum_part(console, &column, &counts);
     draw_nodes_part(console, &column, &counts);
     draw_guests_part(console, &column, &counts);
     if (counts.alarms) {
         g_snprintf(text, sizeof text, "   %s %u", sign(console, GLYPH_ATTENTION),
                    counts.alarms);
-        piece(console, 0, &column, counts.errors ? ROLE_ERROR : ROLE_WARNING, text);
+        draw_segment(console, 0, &column, counts.errors ? ROLE_ERROR : ROLE_WARNING, text);
     }
     if (counts.tasks) {
         g_snprintf(text, sizeof text, "   %s %u", sign(console, GLYPH_TASK), counts.tasks);
-        piece(console, 0, &column, ROLE_ACCENT, text);
+        draw_segment(console, 0, &column, ROLE_ACCENT, text);
     }
     if (console->options->readonly)
-        piece(console, 0, &column, ROLE_WARNING, "   readonly");
+        draw_segment(console, 0, &column, ROLE_WARNING, "   readonly");
     units_clock((double)g_get_real_time() / G_USEC_PER_SEC, FALSE, clock, sizeof clock);
     if (column + 7 < columns)
         draw_text(console->screen, 0, columns - 6, 5, ROLE_STATUS, clock);
-    const char *question = console_question_waiting(console);
+    const char *question = console_pending_prompt_title(console);
     if (question) {
         g_autofree char *waits = g_strdup_printf("   waits for an answer: %s ", question);
         int room = MIN(text_columns(waits, screen_utf8(console->screen)), columns);

@@ -44,7 +44,7 @@ const char *console_layout(const Console *console, ObjectKind kind, const char *
     return state_get(console->state, key);
 }
 
-void console_keep_layout(Console *console, const Table *table)
+void console_save_layout(Console *console, const Table *table)
 {
     const ViewClass *class = console_view(console)->class;
     /* Tables embedded in other views have their own columns, which are not saved. */
@@ -143,7 +143,7 @@ static void table_command(Console *console, Table *table, ActionDo command)
     default:
         return;
     }
-    console_keep_layout(console, table);
+    console_save_layout(console, table);
 }
 
 /* Backs out one step at a time: the range, the filter, the marks, then the view. */
@@ -329,7 +329,7 @@ void console_do(Console *console, const Action *action, GPtrArray *targets)
 {
     if (list_page_do(console, action, targets))
         return;
-    if (action_is_act(action))
+    if (action_is_operation(action))
         console_act(console, action, targets);
     else if (!action_opens_object(action))
         run_command(console, action);
@@ -339,7 +339,7 @@ void console_do(Console *console, const Action *action, GPtrArray *targets)
 
 /* Operations apply to the marked rows, if there are any. Actions that open something apply only
  * to the row at the cursor. */
-static void do_here(Console *console, const Action *action)
+static void run_on_selection(Console *console, const Action *action)
 {
     g_autoptr(GPtrArray) targets = console_targets(console);
     Table *table = current_table(console);
@@ -352,11 +352,11 @@ static void do_here(Console *console, const Action *action)
 }
 
 /* The wheel and a double click are mapped to keys, so they work wherever those keys do. */
-static void press(Console *console, Key key, const char *action)
+static void simulate_key(Console *console, Key key, const char *action)
 {
     const View *view = console_view(console);
     if (!view->class->key || !view->class->key(view->self, key))
-        do_here(console, action_find(action));
+        run_on_selection(console, action_find(action));
 }
 
 static void mouse_key(Console *console)
@@ -368,7 +368,7 @@ static void mouse_key(Console *console)
     if (mouse.what == MOUSE_WHEEL_UP || mouse.what == MOUSE_WHEEL_DOWN) {
         bool up = mouse.what == MOUSE_WHEEL_UP;
         for (int i = 0; i < 3; i++)
-            press(console, up ? K_UP : K_DOWN, up ? "up" : "down");
+            simulate_key(console, up ? K_UP : K_DOWN, up ? "up" : "down");
         return;
     }
     if (frame_click(console, mouse.row, mouse.column))
@@ -377,7 +377,7 @@ static void mouse_key(Console *console)
     Table *table = current_table(console);
     hit = hit || (table && table_click(table, mouse.row, mouse.column));
     if (hit && mouse.what == MOUSE_DOUBLE)
-        press(console, K_ENTER, "open");
+        simulate_key(console, K_ENTER, "open");
 }
 
 /* Pasted input is text: it goes to fields and panes, and never triggers key bindings. */
@@ -402,7 +402,7 @@ static bool paste_key(Console *console, const View *view, Key key)
 
 /* A dialog that is not drawn because the screen is too small can be cancelled, but not
  * answered. */
-static bool is_blind(const Console *console, Key key)
+static bool is_dialog_hidden(const Console *console, Key key)
 {
     return console->screen && screen_is_too_small(console->screen) && key != K_ESC &&
            key != K_CTRL('c');
@@ -423,7 +423,7 @@ void console_key(Console *console, Key key)
     if (console->overlays->len) {
         Overlay *overlay = console->overlays->pdata[console->overlays->len - 1];
         overlay->pasted = console->pasting;
-        if (!is_blind(console, key) && !overlay->class->key(overlay, key))
+        if (!is_dialog_hidden(console, key) && !overlay->class->key(overlay, key))
             console_remove(console, overlay);
         return;
     }
@@ -451,5 +451,5 @@ void console_key(Console *console, Key key)
         return;
     if (action->command == DO_VIEW)
         console_count_digit(console, key);
-    do_here(console, action);
+    run_on_selection(console, action);
 }

@@ -29,7 +29,7 @@ static void mark(json_t *item, bool marked)
         json_object_set_new(item, "marked", json_boolean(marked));
 }
 
-static bool has_all(const Marks *marks)
+static bool all_marked(const Marks *marks)
 {
     JSON_EACH (item, marks->items)
         if (!is_marked(item) && !json_object_get(item, "refusal"))
@@ -48,7 +48,7 @@ static GPtrArray *list_items(const char *typed, gpointer user)
         item->checked = is_marked(one);
     }
     if (items->len > 1)
-        picker_add(items, ALL, "all", NULL)->checked = has_all(marks);
+        picker_add(items, ALL, "all", NULL)->checked = all_marked(marks);
     return items;
 }
 

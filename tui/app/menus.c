@@ -43,7 +43,7 @@ static bool sort_picked(PickerWhat what, const PickerItem *item, gpointer user)
     /* Choosing the same column again reverses the order; numbers start in descending order. */
     table_set_sort(table, item->id,
                    item->id == sort ? !descending : model_field_is_number(field));
-    console_keep_layout(console, table);
+    console_save_layout(console, table);
     return true;
 }
 
@@ -82,7 +82,7 @@ static bool columns_picked(PickerWhat what, const PickerItem *item, gpointer use
     Table *table = current_table(console);
     if (table && item && item->id == USUAL_COLUMNS) {
         table_set_columns(table, shared_columns(console, table_kind(table)));
-        console_keep_layout(console, table);
+        console_save_layout(console, table);
         return true;
     }
     if (!table || !item || what == PICKER_CHOSEN || what == PICKER_LEFT)
@@ -108,7 +108,7 @@ static bool columns_picked(PickerWhat what, const PickerItem *item, gpointer use
     g_ptr_array_add(order, NULL);
     g_autofree char *joined = g_strjoinv(" ", (char **)order->pdata);
     table_set_columns(table, joined);
-    console_keep_layout(console, table);
+    console_save_layout(console, table);
     return true;
 }
 

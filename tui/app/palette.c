@@ -59,7 +59,7 @@ static void offer_objects(GArray *hits, const Model *model, const char *typed,
             Hit hit = {group, match_object(model, typed, objects->pdata[i]),
                        action ? (int)(action - actions()) : ID_OBJECT, objects->pdata[i]};
             if (hit.match != MATCH_NONE &&
-                (!action || action_is_for(action, objects->pdata[i])))
+                (!action || action_applies_to(action, objects->pdata[i])))
                 g_array_append_val(hits, hit);
         }
     }
@@ -76,9 +76,9 @@ static bool is_offered(const Action *action, unsigned where, const char *typed)
 
 static HitGroup group_of(const Action *action)
 {
-    return action_is_dangerous(action) ? HIT_DANGER
-           : action_is_act(action)     ? HIT_ACT
-                                       : HIT_PLACE;
+    return action_is_dangerous(action)   ? HIT_DANGER
+           : action_is_operation(action) ? HIT_ACT
+                                         : HIT_PLACE;
 }
 
 static void offer_actions(GArray *hits, Console *console, const char *typed)
@@ -116,7 +116,7 @@ static void offer_tabs(GArray *hits, const char *typed)
     }
 }
 
-static void offer_own(GArray *hits, Console *console, const char *typed)
+static void offer_user_commands(GArray *hits, Console *console, const char *typed)
 {
     const ConsoleCommand *all = console->options->commands;
     unsigned where = console_where(console);
@@ -129,14 +129,14 @@ static void offer_own(GArray *hits, Console *console, const char *typed)
 }
 
 /* Matches input such as "start web1": a prefix of an action, then an object. */
-static void offer_acts_on(GArray *hits, const Model *model, const char *typed)
+static void offer_object_actions(GArray *hits, const Model *model, const char *typed)
 {
     const char *space = strchr(typed, ' ');
     if (!space || !space[1] || space == typed)
         return;
     for (guint i = 0; i < action_count(); i++) {
         const Action *action = &actions()[i];
-        if ((action_is_act(action) || action_opens_object(action)) &&
+        if ((action_is_operation(action) || action_opens_object(action)) &&
             g_ascii_strncasecmp(action->label, typed, (gsize)(space - typed)) == 0)
             offer_objects(hits, model, space + 1, action,
                           action_is_dangerous(action) ? HIT_DANGER : HIT_OBJECT);
@@ -214,10 +214,10 @@ static GPtrArray *palette_items(const char *typed, gpointer user)
     Model *model = console_model(palette->console);
     offer_actions(hits, palette->console, typed);
     offer_tabs(hits, typed);
-    offer_own(hits, palette->console, typed);
+    offer_user_commands(hits, palette->console, typed);
     if (*typed) {
         offer_objects(hits, model, typed, NULL, HIT_OBJECT);
-        offer_acts_on(hits, model, typed);
+        offer_object_actions(hits, model, typed);
     }
     put_related_last(hits, console_where(palette->console));
     g_array_sort(hits, compare_hits);

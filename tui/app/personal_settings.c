@@ -32,15 +32,15 @@ static bool edit(Console *console, const char *path, GError **error)
 {
     if (!g_file_test(path, G_FILE_TEST_EXISTS) && !create(path, error))
         return false;
-    screen_lend(console->screen);
+    screen_suspend(console->screen);
     bool edited = edit_file(path, error);
-    screen_take_back(console->screen);
+    screen_resume(console->screen);
     return edited;
 }
 
 /* Applies the new settings. Command-line options are kept, and so are the clusters, which are
  * already connected. */
-static void take(Console *console, ConsoleSetup *setup)
+static void apply_settings(Console *console, ConsoleSetup *setup)
 {
     const ConsoleOptions *said = console_setup_options(setup);
     ConsoleOptions options = *console->options;
@@ -74,7 +74,7 @@ void console_edit_settings(Console *console)
     g_autoptr(ActionKeys) keys =
         said ? action_keys_new(said->bindings, said->binding_count, &error) : NULL;
     if (keys) {
-        take(console, setup);
+        apply_settings(console, setup);
         console_say(console, ROLE_TEXT, "Your settings are applied");
         console_warn_all(console, said->warnings);
         return;

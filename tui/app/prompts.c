@@ -45,7 +45,7 @@ static gboolean on_awake(gpointer user)
     return G_SOURCE_REMOVE;
 }
 
-static void ask(Console *console, Cluster *cluster, guint node, const Prompt *prompt)
+static void show_prompt(Console *console, Cluster *cluster, guint node, const Prompt *prompt)
 {
     Question *question = g_new(Question, 1);
     *question = (Question){console, cluster, node};
@@ -68,7 +68,7 @@ static void ask(Console *console, Cluster *cluster, guint node, const Prompt *pr
 }
 
 /* Returns the first prompt that has not been shown yet, or NULL. */
-static const Prompt *find_waiting(const Console *console, Cluster **cluster, guint *node)
+static const Prompt *find_pending_prompt(const Console *console, Cluster **cluster, guint *node)
 {
     for (guint i = 0; i < console->clusters->len; i++) {
         *cluster = console->clusters->pdata[i];
@@ -82,24 +82,24 @@ static const Prompt *find_waiting(const Console *console, Cluster **cluster, gui
     return NULL;
 }
 
-const char *console_question_waiting(const Console *console)
+const char *console_pending_prompt_title(const Console *console)
 {
     Cluster *cluster;
     guint node;
-    const Prompt *prompt = find_waiting(console, &cluster, &node);
+    const Prompt *prompt = find_pending_prompt(console, &cluster, &node);
     return prompt ? prompt->title : NULL;
 }
 
-void console_ask_next(Console *console)
+void console_show_next_prompt(Console *console)
 {
     Cluster *cluster;
     guint node;
     if (console->overlays->len || console->filtering || console->pasting ||
         console_view(console)->class->whole)
         return;
-    const Prompt *prompt = find_waiting(console, &cluster, &node);
+    const Prompt *prompt = find_pending_prompt(console, &cluster, &node);
     if (prompt)
-        ask(console, cluster, node, prompt);
+        show_prompt(console, cluster, node, prompt);
 }
 
 void console_on_asking(Cluster *cluster, guint node, gpointer user)
@@ -109,6 +109,6 @@ void console_on_asking(Cluster *cluster, guint node, gpointer user)
         g_hash_table_lookup(console->prompts, key_of(console, cluster, node));
     if (shown)
         console_remove(console, shown);
-    console_ask_next(console);
+    console_show_next_prompt(console);
     console_changed(console);
 }

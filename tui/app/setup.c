@@ -17,7 +17,7 @@ struct ConsoleSetup {
     ConsoleOptions options;
 };
 
-static const char *keep_text(ConsoleSetup *setup, char *text)
+static const char *own_string(ConsoleSetup *setup, char *text)
 {
     g_ptr_array_add(setup->texts, text);
     return text;
@@ -29,13 +29,13 @@ static void add_cluster(ConsoleSetup *setup, const char *name, const char *const
 {
     GArray *members = g_array_new(FALSE, TRUE, sizeof(ClusterMember));
     for (; *targets; targets++) {
-        ClusterMember member = {keep_text(setup, g_strdup(*targets)), NULL};
+        ClusterMember member = {own_string(setup, g_strdup(*targets)), NULL};
         for (const ConsoleWords *one = via; one && one->name; one++)
             if (strcmp(one->name, *targets) == 0)
-                member.via = keep_text(setup, g_strdup(one->words[0]));
+                member.via = own_string(setup, g_strdup(one->words[0]));
         g_array_append_val(members, member);
     }
-    ClusterSetup cluster = {keep_text(setup, g_strdup(name)),
+    ClusterSetup cluster = {own_string(setup, g_strdup(name)),
                             (const ClusterMember *)(gpointer)members->data, members->len,
                             FALSE};
     g_ptr_array_add(setup->members, members);
@@ -74,7 +74,7 @@ static void add_clusters(ConsoleSetup *setup, const char *const *words)
         add_cluster(setup, "local", local, NULL);
 }
 
-static void apply_look(ConsoleSetup *setup)
+static void apply_appearance(ConsoleSetup *setup)
 {
     static const int colours[] = {0, 8, 16, 256, SKIN_EXACT};
     const ConsoleConfig *config = setup->config;
@@ -96,13 +96,13 @@ static void apply_words(ConsoleSetup *setup)
 {
     const ConsoleConfig *config = setup->config;
     for (const ConsoleWords *keys = config->keys; keys && keys->name; keys++) {
-        ActionBinding binding = {keys->name, keep_text(setup, g_strjoinv(" ", keys->words))};
+        ActionBinding binding = {keys->name, own_string(setup, g_strjoinv(" ", keys->words))};
         g_array_append_val(setup->bindings, binding);
     }
     for (const ConsoleWords *columns = config->columns; columns && columns->name; columns++) {
         ObjectKind kind;
         if (console_view_kind(columns->name, &kind))
-            setup->options.columns[kind] = keep_text(setup, g_strjoinv(" ", columns->words));
+            setup->options.columns[kind] = own_string(setup, g_strjoinv(" ", columns->words));
     }
     setup->options.bindings = (const ActionBinding *)(gpointer)setup->bindings->data;
     setup->options.binding_count = setup->bindings->len;
@@ -134,7 +134,7 @@ ConsoleSetup *console_setup_new(const char *const *words, GError **error)
         return NULL;
     }
     add_clusters(setup, words);
-    apply_look(setup);
+    apply_appearance(setup);
     apply_words(setup);
     setup->options.clusters = (const ClusterSetup *)(gpointer)setup->clusters->data;
     setup->options.cluster_count = setup->clusters->len;

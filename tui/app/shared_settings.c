@@ -93,7 +93,7 @@ static void apply_columns(Console *console, const ConsoleConfig *config)
     }
 }
 
-static void refuse(Console *console, const GError *error)
+static void warn_invalid_settings(Console *console, const GError *error)
 {
     console_say(console, ROLE_WARNING, "ignoring the console defaults of %s: %s",
                 cluster_name(console_cluster(console)), error->message);
@@ -104,7 +104,7 @@ void shared_apply(Console *console)
     g_autoptr(GError) error = NULL;
     const ConsoleConfig *config = current(console);
     if (!apply_keys(console, config, &error)) {
-        refuse(console, error);
+        warn_invalid_settings(console, error);
         return;
     }
     apply_columns(console, config);
@@ -125,7 +125,7 @@ GPtrArray *shared_new(guint clusters)
     return shared;
 }
 
-void shared_take(Console *console, const Cluster *cluster, const char *text)
+void shared_load(Console *console, const Cluster *cluster, const char *text)
 {
     g_autoptr(GError) error = NULL;
     guint index;
@@ -142,5 +142,5 @@ void shared_take(Console *console, const Cluster *cluster, const char *text)
         shared_apply(console);
     console_warn_all(console, warnings);
     if (error)
-        refuse(console, error);
+        warn_invalid_settings(console, error);
 }

@@ -11,7 +11,7 @@
 /* Allocates the settings array for so many clusters. */
 GPtrArray *shared_new(guint clusters);
 /* Sets a cluster's settings from the document's text; NULL if it has none. */
-void shared_take(Console *console, const Cluster *cluster, const char *text);
+void shared_load(Console *console, const Cluster *cluster, const char *text);
 /* Call after switching to another cluster. */
 void shared_apply(Console *console);
 /* Returns a table's initial columns: the user's, else the cluster's; NULL for the default. */

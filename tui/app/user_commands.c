@@ -30,9 +30,9 @@ typedef struct {
     GPid pid;   /* 0 if no command is running */
     int output; /* the command's output pipe, or -1 */
     guint reading, waiting;
-} OwnView;
+} OutputView;
 
-static void order_free(gpointer data)
+static void command_run_free(gpointer data)
 {
     Order *order = data;
     g_ptr_array_unref(order->argvs);
@@ -40,10 +40,10 @@ static void order_free(gpointer data)
     g_free(order);
 }
 
-static void run_next(OwnView *view);
+static void run_next(OutputView *view);
 
 /* Reads one chunk of output. Returns FALSE at end of file or on an error. */
-static bool read_some(const OwnView *view)
+static bool read_output(const OutputView *view)
 {
     char piece[PIECE];
     ssize_t got = read(view->output, piece, sizeof piece);
@@ -54,21 +54,21 @@ static bool read_some(const OwnView *view)
 
 static gboolean on_output(gint descriptor, GIOCondition condition, gpointer user)
 {
-    OwnView *view = user;
+    OutputView *view = user;
     console_changed(view->order->console);
-    if (read_some(view))
+    if (read_output(view))
         return G_SOURCE_CONTINUE;
     view->reading = 0;
     return G_SOURCE_REMOVE;
 }
 
-static void say(const OwnView *view, Role role, const char *text)
+static void add_output_line(const OutputView *view, Role role, const char *text)
 {
     PagerLook look = {.role = (guint8)role};
     pager_add_line(view->pager, text, &look);
 }
 
-static void close_output(OwnView *view)
+static void close_output(OutputView *view)
 {
     if (view->reading)
         (void)g_source_remove(view->reading);
@@ -78,17 +78,17 @@ static void close_output(OwnView *view)
     view->output = -1;
 }
 
-static void drain(const OwnView *view)
+static void drain(const OutputView *view)
 {
     struct pollfd there = {.fd = view->output, .events = POLLIN};
     for (int i = 0; view->reading && i < PIECES && poll(&there, 1, 0) > 0; i++)
-        if (!read_some(view))
+        if (!read_output(view))
             return;
 }
 
 static void on_ended(GPid pid, gint status, gpointer user)
 {
-    OwnView *view = user;
+    OutputView *view = user;
     g_autofree char *text = NULL;
     /* Read only what is in the pipe now: a child of the command may keep it open. */
     drain(view);
@@ -100,7 +100,7 @@ static void on_ended(GPid pid, gint status, gpointer user)
     else if (WEXITSTATUS(status) != 0)
         text = g_strdup_printf("exit status %d", WEXITSTATUS(status));
     if (text)
-        say(view, ROLE_ERROR, text);
+        add_output_line(view, ROLE_ERROR, text);
     run_next(view);
     console_changed(view->order->console);
 }
@@ -113,19 +113,19 @@ static void set_up_child(gpointer user)
     (void)signal(SIGPIPE, SIG_DFL);
 }
 
-static void run_next(OwnView *view)
+static void run_next(OutputView *view)
 {
     while (view->next < view->order->argvs->len) {
         char **argv = view->order->argvs->pdata[view->next++];
         g_autofree char *words = g_strjoinv(" ", argv);
         g_autoptr(GError) error = NULL;
         if (view->next > 1)
-            say(view, ROLE_TEXT, "");
-        say(view, ROLE_TITLE, words);
+            add_output_line(view, ROLE_TEXT, "");
+        add_output_line(view, ROLE_TITLE, words);
         if (!g_spawn_async_with_pipes(
                 NULL, argv, NULL, G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD, set_up_child,
                 NULL, &view->pid, NULL, &view->output, NULL, &error)) {
-            say(view, ROLE_ERROR, error->message);
+            add_output_line(view, ROLE_ERROR, error->message);
             view->pid = 0;
             view->output = -1;
             continue;
@@ -145,7 +145,7 @@ static void on_reaped(GPid pid, gint status, gpointer user)
 
 static gpointer own_open(Console *console, const Subject *subject)
 {
-    OwnView *view = g_new0(OwnView, 1);
+    OutputView *view = g_new0(OutputView, 1);
     view->order = g_steal_pointer(&console->handed);
     view->pager = pager_new(true);
     view->output = -1;
@@ -155,7 +155,7 @@ static gpointer own_open(Console *console, const Subject *subject)
 
 static void own_close(gpointer data)
 {
-    OwnView *view = data;
+    OutputView *view = data;
     close_output(view);
     if (view->waiting)
         (void)g_source_remove(view->waiting);
@@ -164,25 +164,25 @@ static void own_close(gpointer data)
         (void)g_child_watch_add(view->pid, on_reaped, NULL);
     }
     pager_free(view->pager);
-    order_free(view->order);
+    command_run_free(view->order);
     g_free(view);
 }
 
 static void own_draw(gpointer data, Screen *screen, Box box)
 {
-    const OwnView *view = data;
+    const OutputView *view = data;
     pager_draw(view->pager, screen, (Box){box.row, box.column + 1, box.rows, box.columns - 2});
 }
 
 static bool own_key(gpointer data, Key key)
 {
-    const OwnView *view = data;
+    const OutputView *view = data;
     return pager_key(view->pager, key);
 }
 
 static void own_describe(gpointer data, GString *out)
 {
-    const OwnView *view = data;
+    const OutputView *view = data;
     g_string_append_printf(out, " %s   ", view->order->name);
     if (view->pid > 0)
         g_string_append_printf(out, "running %u of %u (Esc stops)", view->next,
@@ -221,20 +221,20 @@ const ConsoleCommand *console_user_command_for_key(Console *console, Key key)
     return NULL;
 }
 
-static void on_consent(const char *const *answers, gpointer user)
+static void on_confirmed(const char *const *answers, gpointer user)
 {
     Order *order = user;
     Console *console = order->console;
     if (!answers) {
         console_say(console, ROLE_TEXT, "%s: nothing was done", order->name);
-        order_free(order);
+        command_run_free(order);
         return;
     }
     console->handed = order;
     console_open(console, &view_own, NULL);
 }
 
-static void ask_person(Order *order)
+static void ask_confirmation(Order *order)
 {
     g_autoptr(GString) text = g_string_new("This runs on this machine:");
     for (guint i = 0; i < order->argvs->len; i++) {
@@ -250,7 +250,7 @@ static void ask_person(Order *order)
                       .text = text->str,
                       .consent = order->argvs->len == 1 ? "run it" : consent,
                       .danger = true,
-                      .answer = on_consent,
+                      .answer = on_confirmed,
                       .user = order};
     console_push(order->console, form_new(&form));
 }
@@ -278,15 +278,15 @@ void console_user_command_run(Console *console, const ConsoleCommand *command,
         if (!argv) {
             console_say(console, ROLE_WARNING, "Can't run %s: %s", command->name,
                         error->message);
-            order_free(order);
+            command_run_free(order);
             return;
         }
         g_ptr_array_add(order->argvs, argv);
     }
     if (order->argvs->len == 0)
-        order_free(order);
+        command_run_free(order);
     else if (command->dangerous || order->argvs->len > 1)
-        ask_person(order);
+        ask_confirmation(order);
     else
-        on_consent((const char *const[]){NULL}, order);
+        on_confirmed((const char *const[]){NULL}, order);
 }

@@ -95,7 +95,7 @@ static void on_settings(const json_t *result, const GError *error, gpointer user
 }
 
 /* All nodes report the same revision, so fetch the settings from the first that reports it. */
-static void take_settings(Member *member, const json_t *revision)
+static void update_settings(Member *member, const json_t *revision)
 {
     Cluster *cluster = member->cluster;
     gint64 told = json_integer_value(revision);
@@ -109,7 +109,7 @@ static void take_settings(Member *member, const json_t *revision)
 
 /* Handles the fields that are not for display: the peer list, used for connections, and the
  * settings. */
-static void take_own(Member *member, const json_t *params)
+static void handle_cluster_fields(Member *member, const json_t *params)
 {
     size_t index;
     const json_t *object;
@@ -119,8 +119,8 @@ static void take_own(Member *member, const json_t *params)
         if (!g_str_equal(wire_get_string(object, "kind", ""), "node"))
             continue;
         if (peers)
-            members_heard(member, peers);
-        take_settings(member, json_object_get(object, "console_settings"));
+            members_update_peers(member, peers);
+        update_settings(member, json_object_get(object, "console_settings"));
     }
 }
 
@@ -138,7 +138,7 @@ static void on_notified(Connection *connection, const char *method, const json_t
                           NULL);
         open_watch(member);
     }
-    take_own(member, params);
+    handle_cluster_fields(member, params);
     if (ready)
         cluster->events.changed(cluster, member->index, cluster->user);
 }
@@ -147,7 +147,7 @@ static void on_connected(Member *member)
 {
     const RpcPeer *peer = connection_peer(member->connection);
     WireRole role = WIRE_ROLE_NONE;
-    if (peer && !members_met(member, peer)) {
+    if (peer && !members_connected(member, peer)) {
         g_autofree char *why =
             g_strdup_printf("connected to %s instead of %s", peer->node, member->name);
         connection_drop(member->connection, why);
@@ -166,7 +166,8 @@ static void on_connection(Connection *connection, gpointer user)
     Member *member = user;
     Cluster *cluster = member->cluster;
     ConnectionState state = connection_state(connection);
-    if ((state == CONNECTION_WAITING || state == CONNECTION_REFUSED) && members_missed(member))
+    if ((state == CONNECTION_WAITING || state == CONNECTION_REFUSED) &&
+        members_connect_failed(member))
         return;
     const GError *error = connection_error(connection);
     const char *trouble = error ? error->message : NULL;
@@ -176,13 +177,13 @@ static void on_connection(Connection *connection, gpointer user)
         break;
     case CONNECTION_WAITING:
         model_node_connection(cluster->model, member->index, MODEL_CONNECTION_DOWN, trouble);
-        members_recall(member);
+        members_fetch_guests(member);
         break;
     case CONNECTION_REFUSED:
         model_node_connection(cluster->model, member->index,
                               member->pause ? MODEL_CONNECTION_DOWN : MODEL_CONNECTION_FAILED,
                               trouble);
-        members_recall(member);
+        members_fetch_guests(member);
         break;
     case CONNECTION_CONNECTING:
     case CONNECTION_ASKING:
@@ -328,13 +329,13 @@ void cluster_retry(Cluster *cluster)
                             connection_state(connection) != CONNECTION_REFUSED))
             continue;
         if (cluster_member(cluster, i)->ways)
-            members_try(cluster_member(cluster, i));
+            members_connect(cluster_member(cluster, i));
         else
             connection_retry(connection);
     }
 }
 
-gboolean cluster_settled(const Cluster *cluster)
+gboolean cluster_is_loaded(const Cluster *cluster)
 {
     for (guint i = 0; i < cluster->members->len; i++) {
         const ModelNode *node = model_node(cluster->model, i);

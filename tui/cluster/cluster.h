@@ -53,7 +53,7 @@ char *cluster_target(const Cluster *cluster, guint node);
 /* Retries all lost connections now. */
 void cluster_retry(Cluster *cluster);
 /* Returns TRUE once every node has sent its full state or has failed. */
-gboolean cluster_settled(const Cluster *cluster);
+gboolean cluster_is_loaded(const Cluster *cluster);
 
 /* Calls a method of a node. The reply comes exactly once, never from inside this
  * call, unless the ask is dropped first. Steals params. */

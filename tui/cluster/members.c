@@ -74,7 +74,7 @@ static const json_t *peer_named(const Member *member, const char *name)
 /* ---- connecting ---- */
 
 /* Returns the session to tunnel through: one to a configured node that reported the member. */
-static Connection *session_to(const Member *member)
+static Connection *find_jump_connection(const Member *member)
 {
     const Cluster *cluster = member->cluster;
     for (guint i = 0; i < cluster->members->len; i++) {
@@ -87,11 +87,11 @@ static Connection *session_to(const Member *member)
 }
 
 /* Starts connecting over the next usable route. Returns FALSE if none is left. */
-static gboolean try_way(Member *member)
+static gboolean try_next_route(Member *member)
 {
     for (; member->way < member->ways->len; member->way++) {
         const Way *way = &g_array_index(member->ways, Way, member->way);
-        Connection *via = way->through ? session_to(member) : NULL;
+        Connection *via = way->through ? find_jump_connection(member) : NULL;
         if (way->through && !via)
             continue;
         ConnectionOptions options = {
@@ -104,40 +104,40 @@ static gboolean try_way(Member *member)
     return FALSE;
 }
 
-void members_try(Member *member)
+void members_connect(Member *member)
 {
     g_clear_handle_id(&member->pause, g_source_remove);
     if (!member->ways)
         return;
     member->way = 0;
-    (void)try_way(member);
+    (void)try_next_route(member);
 }
 
-static gboolean on_pause(gpointer user)
+static gboolean on_retry_timer(gpointer user)
 {
     Member *member = user;
     member->pause = 0;
-    members_try(member);
+    members_connect(member);
     return G_SOURCE_REMOVE;
 }
 
 /* Another route can help if nothing replied or the wrong node did, but not if access was
  * refused. */
-static gboolean other_way_helps(const Member *member)
+static gboolean should_try_other_route(const Member *member)
 {
     WireErrorCode code = wire_error_code(connection_error(member->connection));
     return code == WIRE_ERROR_UNREACHABLE || code == WIRE_ERROR_TIMEOUT ||
            code == WIRE_ERROR_NOT_FOUND;
 }
 
-gboolean members_missed(Member *member)
+gboolean members_connect_failed(Member *member)
 {
     if (!member->ways || member->pause || !connection_error(member->connection) ||
-        !other_way_helps(member))
+        !should_try_other_route(member))
         return FALSE;
     if (!member->reached) {
         member->way++;
-        if (try_way(member))
+        if (try_next_route(member))
             return TRUE;
     }
     /* A node that was connected before is retried soon. */
@@ -146,7 +146,7 @@ gboolean members_missed(Member *member)
                       ? 1
                       : ROUND_PAUSE + (guint)g_random_int_range(0, ROUND_JITTER);
     if (!member->cluster->once)
-        member->pause = g_timeout_add_seconds(pause, on_pause, member);
+        member->pause = g_timeout_add_seconds(pause, on_retry_timer, member);
     return FALSE;
 }
 
@@ -167,7 +167,7 @@ static void add_member(Cluster *cluster, const Member *teller, const json_t *pee
     if (member->index >= cluster->members->len)
         g_ptr_array_set_size(cluster->members, (gint)member->index + 1);
     cluster->members->pdata[member->index] = member;
-    (void)try_way(member);
+    (void)try_next_route(member);
     cluster->events.changed(cluster, member->index, cluster->user);
 }
 
@@ -185,7 +185,7 @@ static void remove_member(Member *member)
 /* Returns whether the member duplicates another. A configured target wins over a discovered
  * one, and an earlier configured target over a later one. Two standalone machines with the same
  * name are distinct. */
-static gboolean is_double(const Member *member)
+static gboolean is_duplicate(const Member *member)
 {
     const Cluster *cluster = member->cluster;
     const char *name = name_of(member);
@@ -201,7 +201,7 @@ static gboolean is_double(const Member *member)
 }
 
 /* Returns whether a connected node lists the member, or no other node is connected. */
-static gboolean is_told(const Member *member)
+static gboolean is_still_reported(const Member *member)
 {
     const Cluster *cluster = member->cluster;
     gboolean heard = FALSE;
@@ -228,13 +228,13 @@ static void review_members(Cluster *cluster)
             if (!known)
                 add_member(cluster, teller, peer);
             else if (!name_of(known))
-                model_node_named(cluster->model, known->index,
-                                 wire_get_string(peer, "name", ""));
+                model_node_set_name(cluster->model, known->index,
+                                    wire_get_string(peer, "name", ""));
         }
     }
     for (guint i = 0; i < cluster->members->len; i++) {
         Member *member = cluster_member(cluster, i);
-        if (member && (is_double(member) || (member->name && !is_told(member))))
+        if (member && (is_duplicate(member) || (member->name && !is_still_reported(member))))
             remove_member(member);
     }
 }
@@ -243,7 +243,7 @@ static void review_members(Cluster *cluster)
 
 /* Returns the names of the nodes that report this node as lost; NULL if any node sees it, or
  * none knows. since: the earliest reported time of the loss, or 0. */
-static char *losers_of(const Member *member, gint64 *since)
+static char *nodes_reporting_loss(const Member *member, gint64 *since)
 {
     const Cluster *cluster = member->cluster;
     const ModelNode *node = model_node(cluster->model, member->index);
@@ -267,7 +267,7 @@ static char *losers_of(const Member *member, gint64 *since)
     return names->len ? g_strdup(names->str) : NULL;
 }
 
-static void on_knock(const json_t *result, const GError *error, gpointer user)
+static void on_ping_reply(const json_t *result, const GError *error, gpointer user)
 {
     Member *member = user;
     member->knock = NULL;
@@ -276,7 +276,7 @@ static void on_knock(const json_t *result, const GError *error, gpointer user)
                         "it dropped out of its cluster and does not answer");
 }
 
-static void tell_lost(Member *member, const char *losers, gint64 since)
+static void mark_lost(Member *member, const char *losers, gint64 since)
 {
     g_autofree char *trouble =
         g_strdup_printf("dropped out of the cluster: not seen by %s", losers);
@@ -285,17 +285,17 @@ static void tell_lost(Member *member, const char *losers, gint64 since)
     ask_drop(&member->knock);
     if (is_up(member))
         member->knock = cluster_ask(member->cluster, member->index, "session.ping", NULL,
-                                    KNOCK_DEADLINE, on_knock, member);
+                                    KNOCK_DEADLINE, on_ping_reply, member);
 }
 
-static void tell_back(Member *member)
+static void handle_node_return(Member *member)
 {
     /* Do not interrupt a connection that is waiting for the user's answer to a prompt. */
     if (is_up(member) ||
         (member->connection && connection_state(member->connection) == CONNECTION_ASKING))
         return;
     if (member->ways && !member->reached)
-        members_try(member);
+        members_connect(member);
     else if (member->connection)
         connection_retry(member->connection);
 }
@@ -305,20 +305,20 @@ static void review_losses(const Cluster *cluster)
     for (guint i = 0; i < cluster->members->len; i++) {
         Member *member = cluster_member(cluster, i);
         gint64 since = 0;
-        g_autofree char *losers = member ? losers_of(member, &since) : NULL;
+        g_autofree char *losers = member ? nodes_reporting_loss(member, &since) : NULL;
         if (!member || member->lost == (losers != NULL))
             continue;
         member->lost = losers != NULL;
         if (losers)
-            tell_lost(member, losers, since);
+            mark_lost(member, losers, since);
         else
-            tell_back(member);
+            handle_node_return(member);
     }
 }
 
 /* ---- guests of an unreachable node ---- */
 
-static void on_recalled(const json_t *result, const GError *error, gpointer user)
+static void on_recorded_guests(const json_t *result, const GError *error, gpointer user)
 {
     Member *member = user;
     size_t index;
@@ -326,11 +326,11 @@ static void on_recalled(const json_t *result, const GError *error, gpointer user
     member->recall = NULL;
     json_array_foreach(error ? NULL : json_object_get(result, "guests"), index, guest)
     {
-        model_recall(member->cluster->model, member->teller, guest);
+        model_add_lost_guest(member->cluster->model, member->teller, guest);
     }
 }
 
-void members_recall(Member *member)
+void members_fetch_guests(Member *member)
 {
     const Cluster *cluster = member->cluster;
     const ModelNode *node = model_node(cluster->model, member->index);
@@ -342,7 +342,7 @@ void members_recall(Member *member)
         member->teller = i;
         member->recall = cluster_ask(member->cluster, i, "cluster.guests",
                                      json_pack("{s:s}", "node", node->name), RECALL_DEADLINE,
-                                     on_recalled, member);
+                                     on_recorded_guests, member);
     }
 }
 
@@ -365,7 +365,7 @@ static void review_soon(Cluster *cluster)
 }
 
 /* All nodes usually report the same peer list, so share one copy. */
-static json_t *share(const Cluster *cluster, const json_t *peers)
+static json_t *intern_peers(const Cluster *cluster, const json_t *peers)
 {
     for (guint i = 0; i < cluster->members->len; i++) {
         const Member *member = cluster_member(cluster, i);
@@ -375,21 +375,21 @@ static json_t *share(const Cluster *cluster, const json_t *peers)
     return json_incref((json_t *)(gintptr)peers);
 }
 
-void members_heard(Member *member, const json_t *peers)
+void members_update_peers(Member *member, const json_t *peers)
 {
-    json_t *told = json_is_array(peers) ? share(member->cluster, peers) : NULL;
+    json_t *told = json_is_array(peers) ? intern_peers(member->cluster, peers) : NULL;
     json_decref(member->peers);
     member->peers = told;
     if (!member->cluster->alone)
         review_soon(member->cluster);
 }
 
-gboolean members_met(Member *member, const RpcPeer *peer)
+gboolean members_connected(Member *member, const RpcPeer *peer)
 {
     if (member->name && !g_str_equal(member->name, peer->node))
         return FALSE;
     member->reached = true;
     member->lost = false;
-    members_heard(member, peer->peers);
+    members_update_peers(member, peer->peers);
     return TRUE;
 }

@@ -54,13 +54,13 @@ void cluster_member_free(Member *member);
  * already connected node. Nodes reported as lost are shown so at once. */
 
 /* Handles a node's list of peers (NULL or null: it is standalone). */
-void members_heard(Member *member, const json_t *peers);
+void members_update_peers(Member *member, const json_t *peers);
 /* Call when the connection is up. Returns FALSE if a different node than expected answered. */
-gboolean members_met(Member *member, const RpcPeer *peer);
+gboolean members_connected(Member *member, const RpcPeer *peer);
 /* Call when the connection has failed. Returns TRUE if another route is being tried. */
-gboolean members_missed(Member *member);
+gboolean members_connect_failed(Member *member);
 /* Asks another node about an unreachable member's guests, unless the member has reported them
  * itself, or is lost (the others then report them unasked). */
-void members_recall(Member *member);
+void members_fetch_guests(Member *member);
 /* Retries all routes now. */
-void members_try(Member *member);
+void members_connect(Member *member);

@@ -13,7 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
-int act_complain(const GError *error)
+int act_report_error(const GError *error)
 {
     g_autofree char *message = wire_text_clean(error->message, -1, FALSE);
     fprintf(stderr, "gantry: %s\n", message);
@@ -77,7 +77,7 @@ gboolean act_is_unchanged(const char *before, const char *after)
     return g_str_equal(before, after);
 }
 
-gboolean act_agrees(const Act *act, const char *question)
+gboolean act_ask_yes_no(const Act *act, const char *question)
 {
     if (confirm_arguments(act->params).yes)
         return TRUE;
@@ -94,14 +94,14 @@ gboolean act_should_ask(const Act *act)
            isatty(STDIN_FILENO) && isatty(STDOUT_FILENO) && ask_is_possible();
 }
 
-gboolean act_accepts_loss(const Act *act, const char *subject, GError **error)
+gboolean act_confirm_data_loss(const Act *act, const char *subject, GError **error)
 {
     if (!act->command->loses || !act_should_ask(act))
         return TRUE;
     g_autofree char *name = command_name(act->command);
     g_autofree char *question = g_strdup_printf(
         "%s%s%s: %s.\nGo on? [y/N] ", name, *subject ? " " : "", subject, act->command->loses);
-    return act_agrees(act, question) ||
+    return act_ask_yes_no(act, question) ||
            wire_fail(error, WIRE_ERROR_CANCELLED, "nothing was changed");
 }
 

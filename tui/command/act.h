@@ -24,7 +24,7 @@ struct Act {
 };
 
 /* Prints the error to standard error, and returns its exit status. */
-int act_complain(const GError *error);
+int act_report_error(const GError *error);
 /* These write to standard output and return TRUE; a failure sets the status. They print a value
  * in the requested format, raw text, and a line without control characters. */
 gboolean act_print(const Act *act, const json_t *value);
@@ -37,13 +37,13 @@ gboolean act_is_table(const Act *act);
 /* Returns TRUE, and tells the user, if an edited text is unchanged. */
 gboolean act_is_unchanged(const char *before, const char *after);
 /* Asks a question that ends in [y/N], unless --yes is given. */
-gboolean act_agrees(const Act *act, const char *question);
+gboolean act_ask_yes_no(const Act *act, const char *question);
 
 /* Returns TRUE if the command is interactive and --yes was not given. */
 gboolean act_should_ask(const Act *act);
 /* Asks an interactive user to confirm a command that destroys data of subject. Fails with
  * CANCELLED if declined. */
-gboolean act_accepts_loss(const Act *act, const char *subject, GError **error);
+gboolean act_confirm_data_loss(const Act *act, const char *subject, GError **error);
 /* Whether the word is the object's id, the number in that id, or its name. */
 gboolean act_is_named(const json_t *object, const char *word);
 
@@ -85,7 +85,7 @@ gboolean act_follow_task(const Act *act, Connection *connection, const char *tas
 gboolean act_finish(const Act *act, Connection *connection, const json_t *answer,
                     GError **error);
 /* Prints the "kept", "pending" and "remarks" of a task's result to standard error. */
-void act_tell_kept(const json_t *result);
+void act_print_task_notes(const json_t *result);
 /* The parameters of a call about that task; a new object. */
 json_t *act_task_params(const char *task);
 

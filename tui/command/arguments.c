@@ -32,8 +32,8 @@ char arguments_letter(const WireParameter *parameter)
     return g_strv_contains(brief, parameter->name) ? *parameter->name : '\0';
 }
 
-static gboolean put(Parser *parser, const WireParameter *parameter, const char *text,
-                    GError **error)
+static gboolean set_parameter(Parser *parser, const WireParameter *parameter, const char *text,
+                              GError **error)
 {
     if (parameter->type == WIRE_TYPE_BYTES && *text == '+' &&
         wire_parameters_find(parser->command->parameters, "grow")) {
@@ -122,8 +122,8 @@ static gboolean refuse_option(const Parser *parser, const char *prefix, const ch
 
 /* Parses -H, -o and -F. Returns 1 if the option was consumed, 0 if it is none of them, -1 on
  * error. */
-static int take_global(Parser *parser, const char *word, const char *equals, size_t length,
-                       GError **error)
+static int take_global_option(Parser *parser, const char *word, const char *equals,
+                              size_t length, GError **error)
 {
     static const struct {
         const char *brief, *full;
@@ -193,8 +193,8 @@ static gboolean take_option(Parser *parser, const char *word, GError **error)
     }
     for (const WireParameter *p = parser->command->parameters; p->name; p++)
         if (word[1] == arguments_letter(p) && !word[2])
-            return put(parser, p, "true", error);
-    int global = take_global(parser, word, equals, length, error);
+            return set_parameter(parser, p, "true", error);
+    int global = take_global_option(parser, word, equals, length, error);
     if (global)
         return global > 0;
     const WireParameter *parameter =
@@ -205,9 +205,9 @@ static gboolean take_option(Parser *parser, const char *word, GError **error)
     if (!parameter && !(parameter = find_synonym(parser, name)))
         return refuse_option(parser, word[1] == '-' ? "--" : "-", name, "", error);
     if (parameter->type == WIRE_TYPE_BOOLEAN && !equals && !has_switch_value(parser, parameter))
-        return put(parser, parameter, "true", error);
+        return set_parameter(parser, parameter, "true", error);
     const char *value = take_value(parser, equals, word, error);
-    return value && put(parser, parameter, value, error);
+    return value && set_parameter(parser, parameter, value, error);
 }
 
 static gboolean is_assignment(const char *word)
@@ -224,7 +224,7 @@ static gboolean take_assignment(Parser *parser, const char *word, GError **error
         g_strndup(word, (size_t)(equals - word) - (adds || removes ? 1 : 0));
     g_autofree char *name = g_strconcat(adds ? "add_" : removes ? "remove_" : "", stem, NULL);
     const WireParameter *parameter = find_option(parser, name, strlen(name));
-    return parameter ? put(parser, parameter, equals + 1, error)
+    return parameter ? set_parameter(parser, parameter, equals + 1, error)
                      : refuse_option(parser, "", stem, word + strlen(stem), error);
 }
 
@@ -238,7 +238,7 @@ static const WireParameter *next_required(const Parser *parser)
                                                      : NULL;
 }
 
-static gboolean take_word(Parser *parser, const char *word, GError **error)
+static gboolean take_positional(Parser *parser, const char *word, GError **error)
 {
     const WireParameter *next = next_required(parser);
     /* --tag and --pool replace the guest argument. */
@@ -253,8 +253,8 @@ static gboolean take_word(Parser *parser, const char *word, GError **error)
     return TRUE;
 }
 
-static gboolean refuse_words(const Parser *parser, const WireParameter *missing,
-                             const char *spare, GError **error)
+static gboolean fail_argument_count(const Parser *parser, const WireParameter *missing,
+                                    const char *spare, GError **error)
 {
     g_autofree char *name = command_name(parser->command),
                     *usage = help_arguments(parser->command);
@@ -275,7 +275,7 @@ static gboolean refuse_words(const Parser *parser, const WireParameter *missing,
 }
 
 /* Moves the leading guests from words to guests, leaving one in words as a placeholder. */
-static void place_guests(Parser *parser)
+static void assign_guests(Parser *parser)
 {
     GPtrArray *guests = parser->out->guests, *words = parser->words;
     const WireParameter *first = parser->required->len ? parser->required->pdata[0] : NULL;
@@ -296,23 +296,24 @@ static void place_guests(Parser *parser)
         g_ptr_array_insert(words, 0, guests->pdata[0]);
 }
 
-static gboolean place_words(Parser *parser, GError **error)
+static gboolean assign_positionals(Parser *parser, GError **error)
 {
     const GPtrArray *words = parser->words;
     const char *optional = parser->command->optional;
     guint at = 0;
-    place_guests(parser);
+    assign_guests(parser);
     PTR_EACH (const WireParameter, p, parser->required) {
         if (at == words->len)
-            return refuse_words(parser, p, NULL, error);
-        if (p->type != WIRE_TYPE_STRINGS && !put(parser, p, words->pdata[at++], error))
+            return fail_argument_count(parser, p, NULL, error);
+        if (p->type != WIRE_TYPE_STRINGS &&
+            !set_parameter(parser, p, words->pdata[at++], error))
             return FALSE;
         if (p->type != WIRE_TYPE_STRINGS)
             continue;
         /* Names chosen from a list may be separated by commas, as in an option. */
         if (p->offers) {
             while (at < words->len)
-                if (!put(parser, p, words->pdata[at++], error))
+                if (!set_parameter(parser, p, words->pdata[at++], error))
                     return FALSE;
             continue;
         }
@@ -325,9 +326,9 @@ static gboolean place_words(Parser *parser, GError **error)
         optional ? wire_parameters_find(parser->command->parameters, optional) : NULL;
     while (at < words->len && more &&
            (more->type == WIRE_TYPE_STRINGS || !json_object_get(parser->out->params, optional)))
-        if (!put(parser, more, words->pdata[at++], error))
+        if (!set_parameter(parser, more, words->pdata[at++], error))
             return FALSE;
-    return at == words->len || refuse_words(parser, NULL, words->pdata[at], error);
+    return at == words->len || fail_argument_count(parser, NULL, words->pdata[at], error);
 }
 
 static gboolean check(const Parser *parser, GError **error)
@@ -362,11 +363,11 @@ gboolean arguments_parse(const Command *command, char *const *words, CommandOpti
         else if (!parser.plain && word[0] == '-' && word[1])
             good = take_option(&parser, word, error);
         else
-            good = take_word(&parser, word, error);
+            good = take_positional(&parser, word, error);
         if (!good)
             return FALSE;
     }
-    if (!made.help && !(place_words(&parser, error) && check(&parser, error)))
+    if (!made.help && !(assign_positionals(&parser, error) && check(&parser, error)))
         return FALSE;
     *out = made;
     made = (Arguments){0};

@@ -7,7 +7,7 @@ enum { ENTRIES_DEFAULT = 200 };
 
 /* Returns the entries of each node that replies, keyed by node name, or NULL if none
  * replies. */
-static json_t *ask_nodes(const Act *act, GError **error)
+static json_t *fetch_audit_logs(const Act *act, GError **error)
 {
     g_autoptr(json_t) logs = json_object();
     g_autoptr(GPtrArray) failures =
@@ -35,8 +35,9 @@ static json_t *ask_nodes(const Act *act, GError **error)
 
 gboolean act_audit(const Act *act, GError **error)
 {
-    g_autoptr(json_t) logs =
-        client_add_peers(act->client, act->options, error) ? ask_nodes(act, error) : NULL;
+    g_autoptr(json_t) logs = client_add_peers(act->client, act->options, error)
+                                 ? fetch_audit_logs(act, error)
+                                 : NULL;
     if (!logs)
         return FALSE;
     g_autoptr(json_t) entries = audit_merge(

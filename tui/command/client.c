@@ -15,8 +15,9 @@
 
 struct Client {
     GPtrArray *nodes; /* of ClientNode */
-    GPtrArray *aside; /* nodes that client_focus() excluded; may still serve as jump hosts */
-    guint sources[3]; /* signal sources */
+    GPtrArray
+        *aside; /* nodes that client_select_node() excluded; may still serve as jump hosts */
+    guint sources[3];     /* signal sources */
     gboolean interrupted; /* by SIGINT; can be cleared */
     gboolean ended;       /* by SIGTERM or SIGHUP */
     gboolean whole;       /* the cluster's other nodes were added */
@@ -43,7 +44,7 @@ static gboolean on_end(gpointer user)
     return on_signal(user);
 }
 
-static void forget(char **secret)
+static void wipe_secret(char **secret)
 {
     if (*secret)
         explicit_bzero(*secret, strlen(*secret));
@@ -53,9 +54,9 @@ static void forget(char **secret)
 static void login_free(gpointer data)
 {
     ClientLogin *login = data;
-    forget(&login->password);
-    forget(&login->passphrase);
-    forget(&login->sudo_password);
+    wipe_secret(&login->password);
+    wipe_secret(&login->passphrase);
+    wipe_secret(&login->sudo_password);
     g_free(login);
 }
 
@@ -81,7 +82,7 @@ void client_login_remember(ClientLogin *login, const Prompt *prompt, const char 
     char **secret = secret_for(login, prompt);
     if (!secret || !answers)
         return;
-    forget(secret);
+    wipe_secret(secret);
     *secret = g_strdup(answers[0]);
 }
 
@@ -188,7 +189,7 @@ gboolean client_resume(Client *client)
     return !client->ended;
 }
 
-static gboolean wait_until_settled(Client *client, const ClientNode *node, GError **error)
+static gboolean wait_while_connecting(Client *client, const ClientNode *node, GError **error)
 {
     while (connection_state(node->connection) == CONNECTION_CONNECTING ||
            connection_state(node->connection) == CONNECTION_ASKING)
@@ -199,7 +200,7 @@ static gboolean wait_until_settled(Client *client, const ClientNode *node, GErro
 
 static gboolean wait_for(Client *client, ClientNode *node, GError **error)
 {
-    if (!wait_until_settled(client, node, error))
+    if (!wait_while_connecting(client, node, error))
         return FALSE;
     if (connection_state(node->connection) != CONNECTION_CONNECTED)
         node->error = g_error_copy(connection_error(node->connection));
@@ -260,7 +261,7 @@ ClientNode *client_add(Client *client, const char *target, const CommandOptions 
                : NULL;
 }
 
-ClientNode *client_add_again(Client *client, const Connection *connection, const char *address,
+ClientNode *client_reconnect(Client *client, const Connection *connection, const char *address,
                              const CommandOptions *options, GError **error)
 {
     g_autoptr(Target) target = target_copy(connection_target(connection));
@@ -336,7 +337,7 @@ static void find_peers(Client *client, const ClientNode *teller, const char *onl
 }
 
 /* Starts connecting over the next route. Returns FALSE if none is left. */
-static gboolean next_way(Client *client, Peer *peer, const char *ssh_config)
+static gboolean try_next_route(Client *client, Peer *peer, const char *ssh_config)
 {
     if (peer->way >= peer->ways->len)
         return FALSE;
@@ -348,7 +349,7 @@ static gboolean next_way(Client *client, Peer *peer, const char *ssh_config)
 }
 
 /* Returns TRUE if no further route should be tried. Keeps the first error. */
-static gboolean is_done(const Peer *peer)
+static gboolean is_peer_finished(const Peer *peer)
 {
     GError *failure = NULL;
     ClientNode *node = peer->node;
@@ -389,13 +390,13 @@ static gboolean add_peers(Client *client, const char *only, const CommandOptions
     /* Connect to all peers in parallel, trying each peer's routes in order. */
     while (peers->len) {
         for (guint i = peers->len; i-- > 0;)
-            if (!next_way(client, peers->pdata[i], options->ssh_config))
+            if (!try_next_route(client, peers->pdata[i], options->ssh_config))
                 g_ptr_array_remove_index(peers, i);
         for (guint i = peers->len; i-- > 0;) {
             const Peer *peer = peers->pdata[i];
-            if (!wait_until_settled(client, peer->node, error))
+            if (!wait_while_connecting(client, peer->node, error))
                 return FALSE;
-            if (is_done(peer))
+            if (is_peer_finished(peer))
                 g_ptr_array_remove_index(peers, i);
         }
     }
@@ -407,7 +408,7 @@ gboolean client_add_peers(Client *client, const CommandOptions *options, GError 
     return add_peers(client, NULL, options, error);
 }
 
-static gboolean refuse_node(Client *client, const char *name, GError **error)
+static gboolean fail_unknown_node(Client *client, const char *name, GError **error)
 {
     const ClientNode *first = client_node(client, 0);
     if (first->error) {
@@ -429,8 +430,8 @@ static gboolean refuse_node(Client *client, const char *name, GError **error)
     return spelling_suggest(error, spelling_nearest(name, names));
 }
 
-gboolean client_focus(Client *client, const char *name, const CommandOptions *options,
-                      GError **error)
+gboolean client_select_node(Client *client, const char *name, const CommandOptions *options,
+                            GError **error)
 {
     if (!add_peers(client, name, options, error))
         return FALSE;
@@ -443,10 +444,10 @@ gboolean client_focus(Client *client, const char *name, const CommandOptions *op
         g_ptr_array_add(client->nodes, g_ptr_array_steal_index(client->aside, i));
         return TRUE;
     }
-    return refuse_node(client, name, error);
+    return fail_unknown_node(client, name, error);
 }
 
-gboolean client_speaks(const Client *client, int minor)
+gboolean client_supports_minor(const Client *client, int minor)
 {
     PTR_EACH (const ClientNode, node, client->nodes)
         if (!node->error && connection_peer(node->connection)->minor < minor)

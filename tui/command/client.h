@@ -47,7 +47,7 @@ ClientNode *client_add(Client *client, const char *target, const CommandOptions 
                        GError **error);
 
 /* Opens another session to the same node, at address (NULL: the connection's own). */
-ClientNode *client_add_again(Client *client, const Connection *connection, const char *address,
+ClientNode *client_reconnect(Client *client, const Connection *connection, const char *address,
                              const CommandOptions *options, GError **error);
 
 /* Connects to all nodes of the connected nodes' clusters, each by its own session: through the
@@ -58,12 +58,12 @@ gboolean client_add_peers(Client *client, const CommandOptions *options, GError 
 
 /* Restricts the client to the named node, which is one of its nodes or their peers. Fails with
  * NOT_FOUND if there is none. */
-gboolean client_focus(Client *client, const char *name, const CommandOptions *options,
-                      GError **error);
+gboolean client_select_node(Client *client, const char *name, const CommandOptions *options,
+                            GError **error);
 
 /* Returns TRUE if all connected agents support that minor protocol version. An older agent
  * refuses parameters that are only optimizations. */
-gboolean client_speaks(const Client *client, int minor);
+gboolean client_supports_minor(const Client *client, int minor);
 guint client_count(const Client *client);
 ClientNode *client_node(Client *client, guint index);
 /* Sets the notification callback; NULL for none. */

@@ -37,9 +37,9 @@ gboolean command_is_noun(const char *word)
            g_str_equal(word, "version") || g_str_equal(word, "__complete");
 }
 
-gboolean command_is_meant(char *const *words)
+gboolean command_is_likely(char *const *words)
 {
-    return command_is_noun(words[0]) || spelling_is_attempt(words);
+    return command_is_noun(words[0]) || spelling_looks_like_command(words);
 }
 
 static int print_and_free(char *text)
@@ -54,7 +54,7 @@ static int unknown_command(char *const *words)
     g_autoptr(GError) error = NULL;
     g_autofree char *explanation = spelling_explain(words);
     wire_error_set(&error, WIRE_ERROR_PARAMS, "%s", explanation);
-    return act_complain(error);
+    return act_report_error(error);
 }
 
 static int help(char *const *words)
@@ -74,7 +74,7 @@ static int help(char *const *words)
 
 /* A secret whose label begins with "New" must be typed twice. A typo in a key file's passphrase
  * would otherwise be noticed only when that file is the last copy. */
-static gboolean confirm_if_new(const WireParameter *row, const char *text, GError **error)
+static gboolean confirm_new_secret(const WireParameter *row, const char *text, GError **error)
 {
     if (!row->label || !g_str_has_prefix(row->label, "New "))
         return TRUE;
@@ -96,7 +96,7 @@ static gboolean ask_for_secrets(const WireParameter *rows, json_t *params, GErro
         if (!text && !isatty(STDIN_FILENO) && row->min > 0)
             return wire_fail_field(error, WIRE_ERROR_PARAMS, row->name,
                                    "standard input has no line with the %s", row->name);
-        if (!confirm_if_new(row, text, error))
+        if (!confirm_new_secret(row, text, error))
             return FALSE;
         json_t *value = wire_parameter_from_text(row, text ? text : "", error);
         if (!value)
@@ -141,7 +141,7 @@ static gboolean parse(const Command *command, char *const *words, CommandOptions
 static gboolean choose_node(const Act *act, GError **error)
 {
     const char *node = act->command->at_node ? node_arguments(act->params).node : NULL;
-    if (!node || client_focus(act->client, node, act->options, error))
+    if (!node || client_select_node(act->client, node, act->options, error))
         return TRUE;
     if (wire_error_code(*error) != WIRE_ERROR_NOT_FOUND)
         return FALSE;
@@ -161,7 +161,7 @@ static gboolean perform(const Act *act, GError **error)
     const char *subject = act->command->loses
                               ? wire_get_string(act->params, act->command->parameters->name, "")
                               : "";
-    return act_accepts_loss(act, subject, error) && act->command->run(act, error);
+    return act_confirm_data_loss(act, subject, error) && act->command->run(act, error);
 }
 
 static int run(const Command *command, CommandOptions *options, char *const *words)
@@ -169,7 +169,7 @@ static int run(const Command *command, CommandOptions *options, char *const *wor
     g_autoptr(GError) error = NULL;
     g_auto(Arguments) arguments = {0};
     if (!parse(command, words, options, &arguments, &error))
-        return act_complain(error);
+        return act_report_error(error);
     if (arguments.help)
         return print_and_free(help_command(command));
     int status = 0;
@@ -192,7 +192,7 @@ static int run(const Command *command, CommandOptions *options, char *const *wor
         wire_error_code(error) == WIRE_ERROR_NOT_FOUND &&
         g_strcmp0(wire_error_field(error), "guest") == 0)
         guests_suggest(&act, act.guests->pdata[0], &error);
-    return act_complain(error);
+    return act_report_error(error);
 }
 
 int command_run(CommandOptions *options, char *const *words)
@@ -204,7 +204,7 @@ int command_run(CommandOptions *options, char *const *words)
         return print_and_free(g_strdup("gantry " GANTRY_VERSION "\n"));
     if (g_str_equal(noun, "__complete"))
         return complete_run(words + 1);
-    const Command *command = spelling_understand(words);
+    const Command *command = spelling_resolve(words);
     if (command)
         return run(command, options, words + (command->verb ? 2 : 1));
     if (!spelling_is_noun(noun) || (verb && *verb != '-'))

@@ -103,7 +103,7 @@ static void on_changed(Connection *connection, gpointer user)
         ask->done = TRUE; /* unreachable, or it would prompt */
 }
 
-static gboolean on_late(gpointer user)
+static gboolean on_timeout(gpointer user)
 {
     ((Ask *)user)->done = TRUE;
     return G_SOURCE_CONTINUE;
@@ -118,7 +118,7 @@ static void offer_objects(Ask ask, WireNames names, const char *parameter)
     ask.member = ask.source->member ? ask.source->member : parameter;
     if (!target || !ask.source->method)
         return;
-    guint timer = g_timeout_add(COMPLETE_DEADLINE, on_late, &ask);
+    guint timer = g_timeout_add(COMPLETE_DEADLINE, on_timeout, &ask);
     ask.connection = connection_new(target,
                                     &(ConnectionOptions){.ssh_config = ask.options->ssh_config,
                                                          .once = TRUE,

@@ -32,7 +32,7 @@ static Connection *search(const Act *act, const WireParameter *parameter, const 
         const ClientNode *node = client_node(act->client, i);
         g_autoptr(GError) failure = NULL;
         GuestShowParams guest = {.guest = json_string_value(name),
-                                 .brief = client_speaks(act->client, 1)};
+                                 .brief = client_supports_minor(act->client, 1)};
         json_t *params = parameter->type == WIRE_TYPE_GUEST
                              ? guest_show_params_json(&guest)
                              : json_pack("{s:O}", parameter->name, name);
@@ -58,7 +58,7 @@ static Connection *search(const Act *act, const WireParameter *parameter, const 
 
 /* Returns whether connecting to the node failed. That error must then be reported, and no other
  * node may answer for its guests. */
-static gboolean was_tried(const Act *act, const char *name)
+static gboolean node_has_failed(const Act *act, const char *name)
 {
     for (guint i = 0; i < client_count(act->client); i++) {
         const ClientNode *node = client_node(act->client, i);
@@ -70,14 +70,15 @@ static gboolean was_tried(const Act *act, const char *name)
 
 /* If the guest's node is offline, returns the first reachable node, which answers from the
  * cluster's records. */
-static Connection *find_speaker(const Act *act, const char *guest)
+static Connection *find_proxy_node(const Act *act, const char *guest)
 {
     for (guint i = 0; i < client_count(act->client); i++) {
         Connection *connection = client_node(act->client, i)->connection;
         g_autoptr(json_t) known = act_call_node(act, i, "cluster.guests", json_object(), NULL);
         JSON_EACH (one, json_object_get(known, "guests"))
             if (act_is_named(one, guest))
-                return was_tried(act, wire_get_string(one, "node", "")) ? NULL : connection;
+                return node_has_failed(act, wire_get_string(one, "node", "")) ? NULL
+                                                                              : connection;
         if (known)
             return NULL;
     }
@@ -100,8 +101,8 @@ static Connection *search_cluster(const Act *act, const WireParameter *parameter
     WireErrorCode code = found ? WIRE_ERROR_FAILED : wire_error_code(failure);
     if (!found && parameter->type == WIRE_TYPE_GUEST &&
         (code == WIRE_ERROR_NOT_FOUND || code == WIRE_ERROR_UNREACHABLE))
-        found =
-            find_speaker(act, json_string_value(json_object_get(act->params, parameter->name)));
+        found = find_proxy_node(
+            act, json_string_value(json_object_get(act->params, parameter->name)));
     if (!found)
         g_propagate_error(error, g_steal_pointer(&failure));
     return found;

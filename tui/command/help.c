@@ -237,7 +237,7 @@ static void append_words(GString *text, const char *before, const char *words,
     g_string_append_printf(text, "%s%s", before, joined);
 }
 
-static const char *spoken(const char *value)
+static const char *display_value(const char *value)
 {
     return g_str_equal(value, "true") ? "yes" : value;
 }
@@ -263,11 +263,11 @@ char *help_parameter(const Command *command, const WireParameter *p)
     if (stated)
         g_string_append(text, stated);
     else if (fills && p->initial)
-        g_string_append_printf(text, "; default: %s", spoken(p->initial));
+        g_string_append_printf(text, "; default: %s", display_value(p->initial));
     if (fills && p->unless.when && g_strcmp0(command->type, "ct") != 0) {
         gboolean beside = stated || p->initial;
         g_string_append_printf(text, "%s%s",
-                               beside ? " (" : "; default: ", spoken(p->unless.initial));
+                               beside ? " (" : "; default: ", display_value(p->unless.initial));
         append_words(text, " for ", strchr(p->unless.when, '=') + 1, " and ");
         g_string_append(text, beside ? ")" : "");
     }

@@ -209,7 +209,7 @@ static void grid_narrow(Grid *grid, int room)
 }
 
 /* Returns the terminal's width, or G_MAXINT for a pipe or a file. */
-static int room_for_output(void)
+static int output_width(void)
 {
     struct winsize size = {0};
     return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col ? size.ws_col : G_MAXINT;
@@ -218,7 +218,7 @@ static int room_for_output(void)
 char *output_table(const CommandColumn *columns, const json_t *rows)
 {
     Grid grid = grid_fill(columns, rows);
-    grid_narrow(&grid, room_for_output());
+    grid_narrow(&grid, output_width());
     GString *text = g_string_new(NULL);
     for (size_t r = 0; r < grid.rows; r++) {
         for (size_t c = 0; c < grid.columns; c++) {
@@ -326,7 +326,7 @@ typedef struct {
     int width;
 } Walk;
 
-static gboolean is_for_programs(ObjectKind kind, const char *key, const json_t *value)
+static gboolean is_machine_only(ObjectKind kind, const char *key, const json_t *value)
 {
     return (g_str_equal(key, "more") && json_is_false(value)) ||
            (g_str_equal(key, "kind") &&
@@ -343,7 +343,7 @@ static void walk(Walk *self, const char *prefix,
     {
         g_autofree char *raw = g_strconcat(prefix, key, NULL);
         g_autofree char *name = text_clean(raw);
-        if (is_for_programs(self->kind, key, value))
+        if (is_machine_only(self->kind, key, value))
             continue;
         if (json_is_object(value)) {
             g_autofree char *inner = g_strconcat(name, ".", NULL);

@@ -89,7 +89,7 @@ void relayed_allow_shutdown(Relayed *relayed, const char *guest)
         relay_server_allow_shutdown(relayed->relay, guest);
 }
 
-static gboolean connect_again(const Relayed *relayed)
+static gboolean reconnect(const Relayed *relayed)
 {
     Connection *connection = relayed->connection;
     const gint64 end = g_get_monotonic_time() + (gint64)PATIENCE * G_USEC_PER_SEC;
@@ -114,8 +114,8 @@ gboolean relayed_follow_task(Relayed *relayed, const char *task, json_t **ended,
         g_clear_error(&failure);
         if (act_follow_task(relayed->act, relayed->connection, task, ended, &failure))
             return TRUE;
-    } while (wire_error_code(failure) == WIRE_ERROR_UNREACHABLE && connect_again(relayed));
-    g_autofree char *aftermath = relay_server_aftermath(relayed->relay);
+    } while (wire_error_code(failure) == WIRE_ERROR_UNREACHABLE && reconnect(relayed));
+    g_autofree char *aftermath = relay_server_failure_report(relayed->relay);
     if (!*ended)
         act_remark("the node reads the source through this command: run it again within %d "
                    "minutes to resume",

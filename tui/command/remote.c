@@ -125,7 +125,7 @@ static gboolean write_input(const Remote *self, int fd, const char *input, GErro
     return TRUE;
 }
 
-static char *judge(Remote *self, GError **error)
+static char *command_result(Remote *self, GError **error)
 {
     g_autofree char *reason = g_strdelimit(g_strdup(self->reason), "\r\n", ' ');
     if (self->failure)
@@ -156,5 +156,5 @@ char *remote_run(Remote *self, const char *command, const char *input, GError **
     if (!self->closed)
         g_source_remove(source);
     (void)close(fd);
-    return good ? judge(self, error) : NULL;
+    return good ? command_result(self, error) : NULL;
 }

@@ -36,7 +36,7 @@ static gboolean configure(const Act *act, Connection *connection, const WireMeth
     GuestConfigureParams seen = {.digest = wire_get_string(shown, "digest", NULL)};
     if (isatty(STDIN_FILENO))
         (void)json_object_update_missing_new(params, guest_configure_params_json(&seen));
-    if (isatty(STDIN_FILENO) && !act_agrees(act, "Change it? [y/N] "))
+    if (isatty(STDIN_FILENO) && !act_ask_yes_no(act, "Change it? [y/N] "))
         return wire_fail(error, WIRE_ERROR_CANCELLED, "nothing was changed");
     g_autoptr(json_t) begun =
         act_call(act, connection, method->name, json_incref(params), error);
@@ -60,7 +60,7 @@ gboolean act_guest_set(const Act *act, GError **error)
 }
 
 /* Calls the method with the current settings that it accepts, overridden by the given ones. */
-static gboolean add_again(const Act *act, const json_t *present, GError **error)
+static gboolean add_with_merged_settings(const Act *act, const json_t *present, GError **error)
 {
     g_autoptr(json_t) params = act_params(act, act->method);
     for (const WireParameter *row = act->method->parameters; row->name; row++) {
@@ -80,8 +80,9 @@ gboolean act_set(const Act *act, GError **error)
     const char *name =
         json_string_value(json_object_get(act->params, act->command->parameters->name));
     g_autoptr(json_t) rows = act_find_rows(act, name, error);
-    return json_array_size(rows) > 0 ? add_again(act, json_array_get(rows, 0), error)
-                                     : rows != NULL;
+    return json_array_size(rows) > 0
+               ? add_with_merged_settings(act, json_array_get(rows, 0), error)
+               : rows != NULL;
 }
 
 gboolean act_storage_set(const Act *act, GError **error)
@@ -90,7 +91,7 @@ gboolean act_storage_set(const Act *act, GError **error)
     g_autoptr(json_t) present =
         act_call(act, act_find_connection(act, error), "storage.settings",
                  storage_settings_params_json(&asked), error);
-    return present && add_again(act, present, error);
+    return present && add_with_merged_settings(act, present, error);
 }
 
 /* An image is named STORAGE:FILE, without the directory that its volume's name contains. */

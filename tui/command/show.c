@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 /* Returns whether another node of the same cluster has already replied. */
-static gboolean is_answered_for(const Act *act, guint index)
+static gboolean cluster_has_answered(const Act *act, guint index)
 {
     const json_t *peers = connection_peer(client_node(act->client, index)->connection)->peers;
     for (guint i = 0; peers && i < index; i++) {
@@ -27,8 +27,8 @@ static gboolean is_answered_for(const Act *act, guint index)
 
 /* Adds one node's rows. A row that differs from an earlier one only in its node is merged into
  * it, since several nodes see a shared storage. seen maps a row's text to the row. */
-static void join_rows(const Act *act, json_t *all, const json_t *result, const char *node,
-                      GHashTable *seen)
+static void merge_rows(const Act *act, json_t *all, const json_t *result, const char *node,
+                       GHashTable *seen)
 {
     json_t *rows = json_object_get(result, act->command->key);
     g_autofree char *hint = wire_text_clean(wire_get_string(result, "hint", ""), -1, FALSE);
@@ -68,7 +68,7 @@ static void error_free(gpointer error)
 
 /* Queries every node, reporting failures and continuing. A storage need not exist on all
  * nodes. */
-static json_t *ask_all(const Act *act)
+static json_t *query_all_nodes(const Act *act)
 {
     gboolean same = act->command->run == act_list_once, answered = FALSE;
     json_t *all = json_array();
@@ -76,7 +76,7 @@ static json_t *ask_all(const Act *act)
     g_autoptr(GPtrArray) lacking = g_ptr_array_new_with_free_func(error_free);
     for (guint i = 0; i < client_count(act->client); i++) {
         const ClientNode *node = client_node(act->client, i);
-        if (same && !node->error && is_answered_for(act, i))
+        if (same && !node->error && cluster_has_answered(act, i))
             continue;
         g_autoptr(GError) error = NULL;
         g_autoptr(json_t) result =
@@ -88,9 +88,9 @@ static json_t *ask_all(const Act *act)
             g_strcmp0(wire_error_field(error), "storage") == 0)
             g_ptr_array_add(lacking, g_steal_pointer(&error));
         else if (error)
-            *act->status = act_complain(error);
+            *act->status = act_report_error(error);
         else if (act->command->run == act_list_shared)
-            join_rows(act, all, result, connection_name(node->connection), seen);
+            merge_rows(act, all, result, connection_name(node->connection), seen);
         else if (act->command->key)
             json_array_extend(all, json_object_get(result, act->command->key));
         else
@@ -101,17 +101,17 @@ static json_t *ask_all(const Act *act)
         answered |= result != NULL;
     }
     for (guint i = 0; !answered && i < lacking->len; i++)
-        *act->status = act_complain(lacking->pdata[i]);
+        *act->status = act_report_error(lacking->pdata[i]);
     return all;
 }
 
 /* Requests only the table's columns, which takes a fifth of the work for many rows. */
-static void ask_for_columns(const Act *act)
+static void request_only_columns(const Act *act)
 {
     GuestListParams params = guest_list_params(act->params);
     if (!wire_parameter_find(act->method, "rows") || !act_is_table(act) ||
-        !client_speaks(act->client,
-                       WIRE_PROTOCOL_MINOR)) /* an older agent refuses a newer column */
+        !client_supports_minor(act->client,
+                               WIRE_PROTOCOL_MINOR)) /* an older agent refuses a newer column */
         return;
     g_autoptr(json_t) keys = json_array();
     for (const CommandColumn *column = act->command->columns; column->key; column++)
@@ -143,8 +143,8 @@ gboolean act_list_once(const Act *act, GError **error)
         return wire_fail(error, WIRE_ERROR_PARAMS,
                          "--fields and --rows cannot be combined with a tag or a pool");
     if (!filters)
-        ask_for_columns(act); /* all nodes' protocol versions are known only now */
-    g_autoptr(json_t) rows = ask_all(act);
+        request_only_columns(act); /* all nodes' protocol versions are known only now */
+    g_autoptr(json_t) rows = query_all_nodes(act);
     for (size_t i = json_array_size(rows); filters && i-- > 0;)
         if (!guests_is_wanted(act, json_array_get(rows, i)))
             json_array_remove(rows, i);
@@ -155,7 +155,7 @@ gboolean act_list_shared(const Act *act, GError **error)
 {
     if (!client_add_peers(act->client, act->options, error))
         return FALSE;
-    g_autoptr(json_t) rows = ask_all(act);
+    g_autoptr(json_t) rows = query_all_nodes(act);
     gboolean is_told = *act->status != 0 || act_is_table(act);
     return (json_array_size(rows) == 0 && is_told) || act_print(act, rows);
 }
@@ -171,7 +171,7 @@ json_t *act_find_rows(const Act *act, const char *name, GError **error)
     list.method = command_method(list.command);
     if (list.command->run == act_list_shared && !client_add_peers(act->client, &options, error))
         return NULL;
-    g_autoptr(json_t) rows = ask_all(&list);
+    g_autoptr(json_t) rows = query_all_nodes(&list);
     JSON_EACH (row, rows) {
         const char *first = wire_get_string(row, list.command->columns->key, "");
         if (act_is_named(row, name) || g_str_equal(first, name))
@@ -213,7 +213,7 @@ gboolean act_show(const Act *act, GError **error)
                        first->names != WIRE_NAMES_NODE;
     if (client_count(act->client) > 1 && !located) {
         /* node show over several nodes: one after the other */
-        g_autoptr(json_t) all = ask_all(act);
+        g_autoptr(json_t) all = query_all_nodes(act);
         if (!act_is_table(act))
             return act_print(act, all);
         print_each(act, all);
@@ -267,7 +267,7 @@ gboolean act_whoami(const Act *act, GError **error)
     for (guint i = 0; i < client_count(act->client); i++) {
         const ClientNode *node = client_node(act->client, i);
         if (node->error) {
-            *act->status = act_complain(node->error);
+            *act->status = act_report_error(node->error);
             continue;
         }
         const RpcPeer *peer = connection_peer(node->connection);

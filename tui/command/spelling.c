@@ -68,7 +68,7 @@ static gboolean is_among(const char *list, const char *word)
     return word && g_strv_contains((const char *const *)words, word);
 }
 
-static char *common_form(const char *verb)
+static char *canonical_verb(const char *verb)
 {
     g_autofree char *form = g_strdelimit(g_ascii_strdown(verb, -1), "_", '-');
     const char *dash = strrchr(form, '-'), *last = dash ? dash + 1 : form;
@@ -81,11 +81,11 @@ static char *common_form(const char *verb)
 
 gboolean spelling_are_synonyms(const char *verb, const char *other)
 {
-    g_autofree char *form = common_form(verb), *other_form = common_form(other);
+    g_autofree char *form = canonical_verb(verb), *other_form = canonical_verb(other);
     return g_str_equal(form, other_form);
 }
 
-static const Command *first_of(const char *noun)
+static const Command *first_command_of(const char *noun)
 {
     const Command *command = command_table();
     while (command->noun && strcmp(command->noun, noun) != 0)
@@ -95,15 +95,15 @@ static const Command *first_of(const char *noun)
 
 gboolean spelling_is_noun(const char *word)
 {
-    return first_of(word)->noun != NULL;
+    return first_command_of(word)->noun != NULL;
 }
 
 const Command *spelling_find(const char *noun, const char *verb)
 {
-    const Command *first = first_of(noun), *found = command_find(noun, verb);
+    const Command *first = first_command_of(noun), *found = command_find(noun, verb);
     if (found || !verb || !first->noun)
         return found;
-    g_autofree char *form = common_form(verb);
+    g_autofree char *form = canonical_verb(verb);
     for (size_t i = 0; i < G_N_ELEMENTS(aliases); i++)
         if (g_str_equal(aliases[i].noun, first->type ? "guest" : noun) &&
             g_str_equal(aliases[i].verb, form))
@@ -114,7 +114,7 @@ const Command *spelling_find(const char *noun, const char *verb)
     return NULL;
 }
 
-const Command *spelling_understand(char *const *words)
+const Command *spelling_resolve(char *const *words)
 {
     const Command *command = spelling_find(words[0], words[1]);
     const Command *list = spelling_find(words[0], "ls");
@@ -129,7 +129,7 @@ const Command *spelling_understand(char *const *words)
 
 /* Returns the edit distance: insertions, deletions, substitutions and swaps of adjacent
  * letters. */
-static size_t distance(const char *a, const char *b)
+static size_t edit_distance(const char *a, const char *b)
 {
     size_t rows = strlen(a), columns = strlen(b), cost[WORD_MAX][WORD_MAX];
     if (rows >= WORD_MAX || columns >= WORD_MAX)
@@ -152,7 +152,7 @@ const char *spelling_nearest(const char *word, const GPtrArray *candidates)
     const char *nearest = NULL;
     size_t length = strlen(word), least = G_MAXSIZE;
     PTR_EACH (const char, candidate, candidates) {
-        size_t slips = distance(word, candidate);
+        size_t slips = edit_distance(word, candidate);
         /* A prefix or suffix, such as mem or resize, costs less than two typos. */
         size_t cost =
             length >= 3 && slips > 1 &&
@@ -192,7 +192,8 @@ static const char *guess_noun(const char *word)
 static GPtrArray *verbs_of(const char *noun)
 {
     GPtrArray *verbs = g_ptr_array_new_null_terminated(0, g_free, TRUE);
-    for (const Command *c = first_of(noun); g_strcmp0(c->noun, noun) == 0 && c->verb; c++)
+    for (const Command *c = first_command_of(noun); g_strcmp0(c->noun, noun) == 0 && c->verb;
+         c++)
         g_ptr_array_add(verbs, g_strdup(c->verb));
     return verbs;
 }
@@ -217,7 +218,7 @@ static gboolean lacks_host_option(char *const *words)
            spelling_find(words[1], words[2]);
 }
 
-gboolean spelling_is_attempt(char *const *words)
+gboolean spelling_looks_like_command(char *const *words)
 {
     static const char verbs[] =
         "ls|list|show|add|create|set|rm|remove|delete|start|stop|shutdown|reboot|"
@@ -252,7 +253,7 @@ char *spelling_explain(char *const *words)
     const char *noun = known ? words[0] : guess_noun(words[0]);
     if (!meant && noun)
         meant = guess_verb(noun, verb);
-    if (!meant && known && first_of(noun)->type)
+    if (!meant && known && first_command_of(noun)->type)
         meant = spelling_find("guest", verb);
     if (meant && !known && g_str_equal(meant->noun, "guest") &&
         is_among("reboot|shutdown", meant->verb) && !noun && !(verb && spelling_is_noun(verb)))

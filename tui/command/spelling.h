@@ -12,11 +12,11 @@ gboolean spelling_are_synonyms(const char *verb, const char *other);
 const Command *spelling_find(const char *noun, const char *verb);
 /* Like spelling_find(), for a whole command line; "status" without its required name lists all
  * objects. */
-const Command *spelling_understand(char *const *words);
+const Command *spelling_resolve(char *const *words);
 
 /* Whether words that begin with no noun are a mistyped command rather than the names of nodes.
  */
-gboolean spelling_is_attempt(char *const *words);
+gboolean spelling_looks_like_command(char *const *words);
 /* Returns one line that explains why the arguments are not a command, with a suggestion. The
  * caller frees it. */
 char *spelling_explain(char *const *words);

@@ -42,8 +42,8 @@ gboolean steps_finish(const Act *act, Connection *connection, const char *task, 
     return ended != NULL;
 }
 
-gboolean steps_do(const Act *act, Connection *connection, const char *method, json_t *params,
-                  GError **error)
+gboolean steps_run_task(const Act *act, Connection *connection, const char *method,
+                        json_t *params, GError **error)
 {
     g_autoptr(json_t) begun = steps_ask(act, connection, method, params, error);
     return begun && steps_finish(act, connection, wire_get_string(begun, "task", ""), error);
@@ -98,13 +98,14 @@ gboolean steps_confirm(const Act *act, const char *done, GError **error)
 }
 
 /* Connects to the node by name or, if that is unreachable, at the address. */
-static ClientNode *reach(const Act *act, const char *name, const char *address, GError **error)
+static ClientNode *connect_member(const Act *act, const char *name, const char *address,
+                                  GError **error)
 {
     g_autoptr(GError) failure = NULL;
     ClientNode *node = client_add(act->client, name, act->options, &failure);
     if (!node && address && g_hostname_is_ip_address(address) &&
         wire_error_code(failure) == WIRE_ERROR_UNREACHABLE)
-        node = client_add_again(
+        node = client_reconnect(
             act->client, client_node(act->client, client_count(act->client) - 1)->connection,
             address, act->options, NULL);
     if (!node)
@@ -112,7 +113,8 @@ static ClientNode *reach(const Act *act, const char *name, const char *address, 
     return node;
 }
 
-Connection *steps_member(const Act *act, const char *name, const char *address, GError **error)
+Connection *steps_connect_member(const Act *act, const char *name, const char *address,
+                                 GError **error)
 {
     for (guint i = 0; i < client_count(act->client); i++) {
         Connection *connection = client_node(act->client, i)->connection;
@@ -120,7 +122,7 @@ Connection *steps_member(const Act *act, const char *name, const char *address, 
             strcmp(connection_name(connection), name) == 0)
             return connection;
     }
-    ClientNode *node = reach(act, name, address, error);
+    ClientNode *node = connect_member(act, name, address, error);
     if (!node)
         return NULL;
     if (strcmp(connection_name(node->connection), name) == 0)
@@ -130,7 +132,7 @@ Connection *steps_member(const Act *act, const char *name, const char *address, 
                           connection_name(node->connection));
 }
 
-gboolean steps_check_whole(const json_t *status, const char *why, GError **error)
+gboolean steps_check_all_online(const json_t *status, const char *why, GError **error)
 {
     JSON_EACH (node, json_object_get(status, "nodes"))
         if (!wire_get_boolean(node, "member", FALSE))
@@ -141,16 +143,17 @@ gboolean steps_check_whole(const json_t *status, const char *why, GError **error
     return TRUE;
 }
 
-GPtrArray *steps_others(const Act *act, const json_t *status, const char *why, GError **error)
+GPtrArray *steps_connect_others(const Act *act, const json_t *status, const char *why,
+                                GError **error)
 {
     g_autoptr(GPtrArray) others = g_ptr_array_new();
-    if (!steps_check_whole(status, why, error))
+    if (!steps_check_all_online(status, why, error))
         return NULL;
     JSON_EACH (node, json_object_get(status, "nodes")) {
         if (wire_get_boolean(node, "local", FALSE))
             continue;
         Connection *connection =
-            steps_member(act, wire_get_string(node, "name", ""), NULL, error);
+            steps_connect_member(act, wire_get_string(node, "name", ""), NULL, error);
         if (!connection)
             return NULL;
         g_ptr_array_add(others, connection);
@@ -160,7 +163,7 @@ GPtrArray *steps_others(const Act *act, const json_t *status, const char *why, G
 
 /* Returns the first error about the node itself, which is more informative than one about nodes
  * that it cannot see. The agent sorts problems by severity. */
-static const char *own_problem(const json_t *status)
+static const char *find_local_problem(const json_t *status)
 {
     JSON_EACH (problem, json_object_get(status, "problems"))
         if (strcmp(wire_get_string(problem, "severity", ""), "error") == 0 &&
@@ -179,7 +182,7 @@ const json_t *steps_own_addresses(const json_t *status)
 
 gboolean steps_check_member(Connection *connection, const json_t *status, GError **error)
 {
-    const char *name = connection_name(connection), *problem = own_problem(status);
+    const char *name = connection_name(connection), *problem = find_local_problem(status);
     const char *cluster = wire_get_string(status, "cluster", NULL);
     gboolean quorate = wire_get_boolean(status, "quorate", FALSE);
     if (quorate && json_array_size(steps_own_addresses(status)))
@@ -210,7 +213,7 @@ gboolean steps_check_reachable(const json_t *status, const char *address, const 
     return !reason || wire_fail_field(error, WIRE_ERROR_PARAMS, field, "%s", reason);
 }
 
-json_t *steps_cluster(const Act *act, Connection **connection, GError **error)
+json_t *steps_cluster_status(const Act *act, Connection **connection, GError **error)
 {
     *connection = act_find_connection(act, error);
     g_autoptr(json_t) status = steps_ask(act, *connection, "cluster.status", NULL, error);

@@ -15,8 +15,8 @@ json_t *steps_result(const Act *act, Connection *connection, const char *task,
 /* Like steps_result(), with the node as the subject. */
 gboolean steps_finish(const Act *act, Connection *connection, const char *task, GError **error);
 /* Calls a method that starts a task, and waits for the task. Steals params. */
-gboolean steps_do(const Act *act, Connection *connection, const char *method, json_t *params,
-                  GError **error);
+gboolean steps_run_task(const Act *act, Connection *connection, const char *method,
+                        json_t *params, GError **error);
 /* Prints text for the user, separate from the data that scripts read. It is wrapped to the
  * terminal, so pass a paragraph as one line. */
 void steps_say(const Act *act, const char *format, ...) G_GNUC_PRINTF(2, 3);
@@ -29,12 +29,14 @@ gboolean steps_confirm(const Act *act, const char *done, GError **error);
 
 /* Returns the session with the named member: one from -H, or a new one by its name or else at
  * address (NULL: unknown). */
-Connection *steps_member(const Act *act, const char *name, const char *address, GError **error);
+Connection *steps_connect_member(const Act *act, const char *name, const char *address,
+                                 GError **error);
 /* Returns the sessions with all other cluster nodes, borrowed. Returns NULL if the cluster does
  * not see one of them; `why` says what that node would miss. */
-GPtrArray *steps_others(const Act *act, const json_t *status, const char *why, GError **error);
+GPtrArray *steps_connect_others(const Act *act, const json_t *status, const char *why,
+                                GError **error);
 /* Checks that all cluster nodes are online; `why` says what an offline one would miss. */
-gboolean steps_check_whole(const json_t *status, const char *why, GError **error);
+gboolean steps_check_all_online(const json_t *status, const char *why, GError **error);
 /* Of a node's cluster.status: its addresses by link, borrowed; NULL or empty when unknown. */
 const json_t *steps_own_addresses(const json_t *status);
 /* Whether the cluster can be changed through the node with that cluster.status. If not,
@@ -46,4 +48,4 @@ gboolean steps_check_reachable(const json_t *status, const char *address, const 
                                GError **error);
 /* Returns cluster.status of the command's target node, which must be in a quorate cluster. Sets
  * *connection. */
-json_t *steps_cluster(const Act *act, Connection **connection, GError **error);
+json_t *steps_cluster_status(const Act *act, Connection **connection, GError **error);

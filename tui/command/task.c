@@ -53,7 +53,7 @@ typedef struct {
     guint timer;
 } Progress;
 
-static void on_look(const json_t *task, const GError *error, gpointer user)
+static void on_task_status(const json_t *task, const GError *error, gpointer user)
 {
     Progress *progress = user;
     progress->asking = FALSE;
@@ -69,8 +69,8 @@ static gboolean on_timer(gpointer user)
     RpcClient *rpc = connection_rpc(progress->connection);
     if (rpc && !progress->asking) {
         progress->asking = TRUE;
-        rpc_call(rpc, "task.show", act_task_params(progress->task), ANSWER_DEADLINE, on_look,
-                 progress);
+        rpc_call(rpc, "task.show", act_task_params(progress->task), ANSWER_DEADLINE,
+                 on_task_status, progress);
     }
     return G_SOURCE_CONTINUE;
 }
@@ -126,11 +126,11 @@ static gboolean ask_interrupted(const Act *act, Connection *connection, const ch
     g_autoptr(json_t) done =
         act_call(act, connection, "task.cancel", act_task_params(task), &failure);
     if (!done)
-        (void)act_complain(failure);
+        (void)act_report_error(failure);
     return TRUE; /* wait until the task has finished or undone its work */
 }
 
-void act_tell_kept(const json_t *result)
+void act_print_task_notes(const json_t *result)
 {
     JSON_EACH (entry, json_object_get(result, "kept"))
         act_remark("stays: %s (%s)", wire_get_string(entry, "path", "?"),
@@ -165,7 +165,7 @@ gboolean act_follow_task(const Act *act, Connection *connection, const char *tas
     TaskState state = task_state_of(end);
     *ended = json_incref(end);
     if (state == TASK_DONE) {
-        act_tell_kept(json_object_get(end, "result"));
+        act_print_task_notes(json_object_get(end, "result"));
         return TRUE;
     }
     WireErrorCode code = state == TASK_CANCELLED ? WIRE_ERROR_CANCELLED : WIRE_ERROR_FAILED;
@@ -178,7 +178,7 @@ gboolean act_follow_task(const Act *act, Connection *connection, const char *tas
 
 /* Lists every path that is deleted with the guest, before its name is asked for. Fails if the
  * deletion would be refused anyway. */
-static gboolean tell_removal(const Act *act, GError **error)
+static gboolean print_removal_plan(const Act *act, GError **error)
 {
     Connection *connection = act_find_connection(act, error);
     g_autoptr(json_t) plan =
@@ -194,7 +194,7 @@ static gboolean tell_removal(const Act *act, GError **error)
         act_remark("goes: %s (%s)", wire_get_string(entry, "path", "?"),
                    wire_get_string(entry, "why", size));
     }
-    act_tell_kept(plan);
+    act_print_task_notes(plan);
     return plan != NULL;
 }
 
@@ -221,7 +221,7 @@ gboolean act_confirm(const Act *act, GError **error)
 
 /* Prints the outcome on a terminal only; a script has the exit status. ended: the finished
  * task, or NULL. */
-static void tell_outcome(const Act *act, const json_t *answer, const json_t *ended)
+static void print_outcome(const Act *act, const json_t *answer, const json_t *ended)
 {
     g_autofree char *own =
         phrase_outcome(&(PhraseFacts){act->method->name, NULL, act->params, answer});
@@ -240,7 +240,7 @@ gboolean act_finish(const Act *act, Connection *connection, const json_t *answer
     gboolean good = !waits || act_follow_task(act, connection, task, &ended, error);
     print_warnings(answer);
     if (good && (waits || !task) && act_is_table(act))
-        tell_outcome(act, answer, ended);
+        print_outcome(act, answer, ended);
     if (!act_is_table(act) && (ended || !waits))
         return act_print(act, waits ? ended : answer) && good;
     const char *key = good && (waits || !task) ? act->command->creates : NULL;
@@ -268,7 +268,7 @@ gboolean act_change(const Act *act, GError **error)
 gboolean act_guest_delete(const Act *act, GError **error)
 {
     gboolean asks = !guest_delete_params(act->params).confirm && isatty(STDIN_FILENO);
-    return (!asks || tell_removal(act, error)) && act_change(act, error);
+    return (!asks || print_removal_plan(act, error)) && act_change(act, error);
 }
 
 /* ---- logs ---- */
@@ -322,12 +322,12 @@ static void print_event(const Act *act, const json_t *event)
 typedef struct {
     const Act *act;
     GHashTable *ready; /* connections whose initial snapshot is complete */
-} Watching;
+} EventWatch;
 
 static void on_notified(Connection *connection, const char *method, const json_t *params,
                         gpointer user)
 {
-    const Watching *watching = user;
+    const EventWatch *watching = user;
     if (strcmp(method, "watch.delta") != 0)
         return;
     JSON_EACH (event, json_object_get(params, "objects"))
@@ -342,7 +342,7 @@ gboolean act_events(const Act *act, GError **error)
     g_autoptr(GHashTable) ready = g_hash_table_new(NULL, NULL);
     g_autoptr(json_t) kinds = json_pack("[s]", "event");
     const WatchOpenParams params = {.kinds = wire_strings(kinds)};
-    Watching self = {.act = act, .ready = ready};
+    EventWatch self = {.act = act, .ready = ready};
     client_listen(act->client, on_notified, &self);
     guint watching = 0;
     for (guint i = 0; i < client_count(act->client); i++) {
@@ -352,7 +352,7 @@ gboolean act_events(const Act *act, GError **error)
         if (watch)
             watching++;
         else
-            *act->status = act_complain(failure);
+            *act->status = act_report_error(failure);
     }
     /* Run until a signal arrives or no node is connected. */
     while (watching > 0 && client_iterate(act->client, NULL)) {

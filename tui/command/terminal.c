@@ -24,7 +24,7 @@ typedef struct {
     guint input;      /* source of standard input, or 0 */
     guint output;     /* source of the stream */
     guint size;       /* source of SIGWINCH */
-} Joined;
+} TerminalSession;
 
 void terminal_size(int *rows, int *columns)
 {
@@ -36,7 +36,7 @@ void terminal_size(int *rows, int *columns)
 
 static gboolean on_input(int descriptor, GIOCondition condition, gpointer user)
 {
-    Joined *joined = user;
+    TerminalSession *joined = user;
     char bytes[CHUNK];
     ssize_t got = read(descriptor, bytes, sizeof bytes);
     if (got < 0 && (errno == EINTR || errno == EAGAIN))
@@ -62,7 +62,7 @@ static gboolean on_input(int descriptor, GIOCondition condition, gpointer user)
 
 static gboolean on_output(int descriptor, GIOCondition condition, gpointer user)
 {
-    Joined *joined = user;
+    TerminalSession *joined = user;
     char bytes[CHUNK];
     ssize_t got = read(descriptor, bytes, sizeof bytes);
     if (got < 0 && (errno == EINTR || errno == EAGAIN))
@@ -79,21 +79,21 @@ static gboolean on_output(int descriptor, GIOCondition condition, gpointer user)
 
 static gboolean on_size(gpointer user)
 {
-    const Joined *joined = user;
+    const TerminalSession *joined = user;
     int rows, columns;
     terminal_size(&rows, &columns);
     joined->options->resized(rows, columns, joined->options->user);
     return G_SOURCE_CONTINUE;
 }
 
-static void set_raw(Joined *joined)
+static void set_raw(TerminalSession *joined)
 {
     struct termios raw = joined->before;
     cfmakeraw(&raw);
     joined->changed = tcsetattr(STDIN_FILENO, TCSANOW, &raw) == 0;
 }
 
-static void put_back(Joined *joined)
+static void restore_terminal(TerminalSession *joined)
 {
     /* Restore the main screen, turn off mouse reporting and bracketed paste, select normal
      * cursor keys, show the cursor, and send DECSTR for the rest; then reset the colours and
@@ -112,18 +112,18 @@ static void put_back(Joined *joined)
 
 static void on_stop(gpointer user)
 {
-    put_back(user);
+    restore_terminal(user);
 }
 
 static void on_resume(gpointer user)
 {
-    Joined *joined = user;
+    TerminalSession *joined = user;
     set_raw(joined);
     if (joined->options->resized)
         (void)on_size(joined);
 }
 
-static void begin(Joined *joined)
+static void begin(TerminalSession *joined)
 {
     if (joined->options->raw && tcgetattr(STDIN_FILENO, &joined->before) == 0) {
         set_raw(joined);
@@ -140,7 +140,7 @@ static void begin(Joined *joined)
         joined->size = g_unix_signal_add(SIGWINCH, on_size, joined);
 }
 
-static void end(Joined *joined)
+static void end(TerminalSession *joined)
 {
     if (joined->input)
         g_source_remove(joined->input);
@@ -149,14 +149,14 @@ static void end(Joined *joined)
     if (joined->size)
         g_source_remove(joined->size);
     stop_ignore();
-    put_back(joined);
+    restore_terminal(joined);
     close(joined->stream);
 }
 
 gboolean terminal_join(Client *client, int descriptor, const TerminalOptions *options,
                        gboolean *left, GError **error)
 {
-    Joined joined = {.stream = descriptor, .options = options};
+    TerminalSession joined = {.stream = descriptor, .options = options};
     gboolean good = TRUE;
     begin(&joined);
     while (good && !joined.left && !joined.ended)

@@ -33,7 +33,7 @@ static void show_progress(const char *doing, gint64 done, gint64 size)
                       in_dialog || done == size ? "\n" : "");
 }
 
-static char *read_sum(int file, const char *path, gint64 size, GError **error)
+static char *compute_sha256(int file, const char *path, gint64 size, GError **error)
 {
     g_autoptr(GChecksum) sum = g_checksum_new(G_CHECKSUM_SHA256);
     g_autofree guint8 *piece = g_malloc(PIECE);
@@ -97,7 +97,7 @@ static gboolean send_image(const Act *act, int file, const char *path, gint64 si
     const UploadArguments arguments = upload_arguments(act->params);
     g_autofree char *own = g_path_get_basename(path);
     g_autofree char *name = image_name_clean(WIRE_OR(arguments, name, own), own);
-    g_autofree char *sum = read_sum(file, path, size, error);
+    g_autofree char *sum = compute_sha256(file, path, size, error);
     Connection *connection = sum ? act_find_connection(act, error) : NULL;
     ImagePutParams params = {
         .image = name, .storage = arguments.storage, .size = size, .checksum = sum};

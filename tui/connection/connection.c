@@ -8,7 +8,7 @@
 
 enum { PAUSE_FIRST = 500, PAUSE_MAX = 30000 /* ms */ };
 
-static void begin(Connection *connection);
+static void start_connecting(Connection *connection);
 
 void connection_release(Connection *connection)
 {
@@ -65,11 +65,11 @@ static gboolean on_timer(gpointer user)
 {
     Connection *connection = user;
     stop_timer(connection);
-    begin(connection);
+    start_connecting(connection);
     return G_SOURCE_REMOVE;
 }
 
-static void run_after(Connection *connection, guint milliseconds)
+static void schedule_connect(Connection *connection, guint milliseconds)
 {
     stop_timer(connection);
     connection->timer = g_timeout_source_new(milliseconds);
@@ -78,7 +78,7 @@ static void run_after(Connection *connection, guint milliseconds)
     connection->retry_at = g_get_monotonic_time() + (gint64)milliseconds * 1000;
 }
 
-static gboolean is_final(const GError *error)
+static gboolean is_permanent_error(const GError *error)
 {
     switch (wire_error_code(error)) {
     case WIRE_ERROR_AUTH:
@@ -96,7 +96,7 @@ static gboolean is_final(const GError *error)
 
 /* Returns the retry delay: exponential backoff with 25% jitter, so that many consoles do not
  * reconnect at the same moment. */
-static guint pause_before(guint attempt)
+static guint retry_delay(guint attempt)
 {
     /* attempt is 0 when an established connection is lost. */
     guint doubled = MAX(attempt, 1) - 1;
@@ -114,9 +114,9 @@ static void fail(Connection *connection, GError *error)
     g_clear_error(&connection->error);
     connection->error = error;
     if (!connection->closed) {
-        gboolean final = connection->once || is_final(error);
+        gboolean final = connection->once || is_permanent_error(error);
         if (!final)
-            run_after(connection, pause_before(connection->attempt));
+            schedule_connect(connection, retry_delay(connection->attempt));
         set_state(connection, final ? CONNECTION_REFUSED : CONNECTION_WAITING);
     }
     connection_release(connection);
@@ -262,7 +262,7 @@ static void on_tunnel_ended(const GError *error, gpointer user)
 
 /* ---- connecting ---- */
 
-static void begin(Connection *connection)
+static void start_connecting(Connection *connection)
 {
     static const TunnelEvents events = {on_tunnel_asked, on_tunnel_ready, on_tunnel_warned,
                                         on_channel_ended, on_tunnel_ended};
@@ -308,7 +308,7 @@ Connection *connection_new(const Target *target, const ConnectionOptions *option
     connection->events = *events;
     connection->user = user;
     connection->context = g_main_context_ref_thread_default();
-    run_after(connection, 0); /* events never come from inside connection_new() */
+    schedule_connect(connection, 0); /* events never come from inside connection_new() */
     connection->retry_at = 0;
     return connection;
 }
@@ -336,7 +336,7 @@ void connection_retry(Connection *connection)
 {
     if (connection->state != CONNECTION_WAITING && connection->state != CONNECTION_REFUSED)
         return;
-    run_after(connection, 0);
+    schedule_connect(connection, 0);
 }
 
 /* ---- accessors ---- */

@@ -111,7 +111,7 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(ConnectionShell, connection_shell_close)
 
 /* For main(): returns whether ssh started this process as its askpass program, to forward a
  * prompt to the waiting gantry. If so, *status is the exit status. */
-gboolean connection_is_question(int argc, char *const *argv, int *status);
+gboolean connection_handle_askpass(int argc, char *const *argv, int *status);
 
 /* Call at exit. Waits at most `milliseconds` for the threads of closed connections to end. */
 void connection_finish(guint milliseconds);

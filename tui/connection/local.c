@@ -101,7 +101,7 @@ static gboolean hello_accepted(int descriptor)
     return FALSE;
 }
 
-static gpointer carry(gpointer user)
+static gpointer pump_thread(gpointer user)
 {
     Pump *self = user;
     if (io_send_all(self->agent, self->hello, strlen(self->hello)) &&
@@ -134,7 +134,7 @@ int local_join_stream(int agent, const char *name, const char *relay, const char
                                        "client", "gantry " GANTRY_VERSION, "stream", stream));
     self->hello = g_strconcat(line ? line : "", "\n", NULL);
     free(line);
-    g_thread_unref(g_thread_new("stream", carry, self));
+    g_thread_unref(g_thread_new("stream", pump_thread, self));
     return pair[0];
 }
 

@@ -112,7 +112,7 @@ void prompt_box_answer(PromptBox *box, const char *const *answers)
     g_mutex_unlock(&box->mutex);
 }
 
-void prompt_box_shut(PromptBox *box)
+void prompt_box_cancel_all(PromptBox *box)
 {
     g_mutex_lock(&box->mutex);
     box->shut = TRUE;

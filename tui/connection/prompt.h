@@ -63,4 +63,4 @@ const Prompt *prompt_box_peek(PromptBox *box);
  * pending. */
 void prompt_box_answer(PromptBox *box, const char *const *answers);
 /* Cancels the pending prompt and all later ones. */
-void prompt_box_shut(PromptBox *box);
+void prompt_box_cancel_all(PromptBox *box);

@@ -276,7 +276,7 @@ static void stream_free(gpointer data)
 
 /* ---- offers ---- */
 
-static void settle(RelayServer *relay, const GError *error)
+static void report_setup_result(RelayServer *relay, const GError *error)
 {
     if (relay->settled || (!error && !(relay->let_in && relay->streams->len)))
         return;
@@ -303,11 +303,11 @@ static void on_offered(const json_t *result, const GError *error, gpointer user)
                        "%s can't import guests: upgrade its agent",
                        connection_name(relay->node));
     }
-    settle(relay, failure ? failure : error);
+    report_setup_result(relay, failure ? failure : error);
 }
 
 /* Keeps one idle stream ready for the next task. */
-static void offer(RelayServer *relay)
+static void offer_idle_stream(RelayServer *relay)
 {
     for (guint i = 0; i < relay->streams->len; i++)
         if (!((Stream *)relay->streams->pdata[i])->taken)
@@ -329,7 +329,7 @@ static gboolean on_ready(int descriptor, GIOCondition condition, gpointer user)
     if (!advance(stream))
         g_ptr_array_remove(relay->streams, stream);
     else if (stream->taken && !was_taken)
-        offer(relay);
+        offer_idle_stream(relay);
     return G_SOURCE_CONTINUE;
 }
 
@@ -347,7 +347,7 @@ static gboolean on_second(gpointer user)
         if (++stream->quiet >= RELAY_PULSE && stream->out->len == 0)
             relay_frame_append(stream->out, RELAY_ALIVE, NULL, 0);
     advance_all(relay);
-    offer(relay);
+    offer_idle_stream(relay);
     return G_SOURCE_CONTINUE;
 }
 
@@ -356,11 +356,11 @@ static gboolean on_start(gpointer user)
     RelayServer *relay = user;
     g_autoptr(GError) error = NULL;
     relay->start = 0;
-    offer(relay);
+    offer_idle_stream(relay);
     if (!relay->asked) {
         wire_error_set(&error, WIRE_ERROR_UNREACHABLE, "%s is not connected",
                        connection_name(relay->node));
-        settle(relay, error);
+        report_setup_result(relay, error);
     }
     return G_SOURCE_REMOVE;
 }
@@ -371,7 +371,7 @@ static void on_host_settled(const GError *error, gpointer user)
 {
     RelayServer *relay = user;
     relay->let_in = error == NULL;
-    settle(relay, error);
+    report_setup_result(relay, error);
 }
 
 static void on_host_asked(const Prompt *prompt, gpointer user)
@@ -457,7 +457,7 @@ void relay_server_allow_shutdown(RelayServer *relay, const char *guest)
         relay_host_allow_shutdown(relay->host, guest);
 }
 
-char *relay_server_aftermath(const RelayServer *relay)
+char *relay_server_failure_report(const RelayServer *relay)
 {
-    return relay->host ? relay_host_aftermath(relay->host) : NULL;
+    return relay->host ? relay_host_failure_report(relay->host) : NULL;
 }

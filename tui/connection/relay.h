@@ -43,4 +43,4 @@ void relay_server_answer(RelayServer *relay, const char *const *answers);
 void relay_server_allow_shutdown(RelayServer *relay, const char *guest);
 /* Returns a report for the user, after a failure, of what was done to the host's guests.
  * Returns NULL for a file, or if no shutdown was allowed. The caller frees it. */
-char *relay_server_aftermath(const RelayServer *relay);
+char *relay_server_failure_report(const RelayServer *relay);

@@ -34,7 +34,7 @@ struct RelayHost {
     GHashTable *works; /* by their channels */
     /* A copy takes hours, and the user may be absent when the connection drops. So a secret is
      * cached, and replayed once to each later tunnel that shows the same prompt. */
-    GHashTable *secrets; /* answers by question_of() */
+    GHashTable *secrets; /* answers by prompt_cache_key() */
     GHashTable *asked;   /* prompts already shown by this tunnel */
     GHashTable *allowed; /* guests that may be shut down */
     GPtrArray *shut_down;
@@ -42,7 +42,7 @@ struct RelayHost {
 };
 
 /* Returns the prompt's cache key, or NULL if it does not ask for a secret. */
-static char *question_of(const Prompt *prompt)
+static char *prompt_cache_key(const Prompt *prompt)
 {
     g_autoptr(GString) text = g_string_new(prompt->title);
     for (guint i = 0; i < prompt->count; i++) {
@@ -60,7 +60,7 @@ static void on_asked(gpointer user)
     const Prompt *prompt = tunnel_prompt(host->tunnel);
     if (!prompt)
         return;
-    char *question = question_of(prompt);
+    char *question = prompt_cache_key(prompt);
     const char *const *secret = question ? g_hash_table_lookup(host->secrets, question) : NULL;
     if (question && g_hash_table_add(host->asked, question) && secret)
         tunnel_answer(host->tunnel, secret);
@@ -213,13 +213,13 @@ void relay_host_answer(RelayHost *host, const char *const *answers)
     const Prompt *prompt = host->tunnel ? tunnel_prompt(host->tunnel) : NULL;
     if (!prompt)
         return;
-    char *question = answers ? question_of(prompt) : NULL;
+    char *question = answers ? prompt_cache_key(prompt) : NULL;
     if (question)
         g_hash_table_insert(host->secrets, question, g_strdupv((char **)(gintptr)answers));
     tunnel_answer(host->tunnel, answers);
 }
 
-char *relay_host_aftermath(const RelayHost *host)
+char *relay_host_failure_report(const RelayHost *host)
 {
     if (!g_hash_table_size(host->allowed))
         return NULL;

@@ -38,4 +38,4 @@ void relay_host_free(RelayHost *host);
 RelayWork *relay_host_begin(RelayHost *host, char *const *words, GError **error);
 void relay_host_answer(RelayHost *host, const char *const *answers);
 void relay_host_allow_shutdown(RelayHost *host, const char *guest);
-char *relay_host_aftermath(const RelayHost *host);
+char *relay_host_failure_report(const RelayHost *host);

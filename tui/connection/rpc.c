@@ -82,7 +82,7 @@ static void answer(Call *call, const json_t *result, const GError *error)
 }
 
 /* Fails every pending call with the error, including calls made by the reply callbacks. */
-static void answer_all(RpcClient *client, const GError *error)
+static void fail_all_calls(RpcClient *client, const GError *error)
 {
     GHashTableIter iter;
     gpointer call;
@@ -101,7 +101,7 @@ void rpc_client_lose(RpcClient *client, const GError *reason)
     wire_error_set(&lost, WIRE_ERROR_UNREACHABLE, "the connection to %s was lost: %s",
                    client->name, reason->message);
     client->references++;
-    answer_all(client, lost);
+    fail_all_calls(client, lost);
     release(client);
 }
 
@@ -128,7 +128,7 @@ const char *rpc_client_greeting(const RpcClient *client)
     return client->peer || !client->greeted ? NULL : client->greeting;
 }
 
-static void take_greeting(RpcClient *client, const char *text, size_t length)
+static void record_greeting(RpcClient *client, const char *text, size_t length)
 {
     g_autoptr(GError) error = NULL;
     if (!client->greeted)
@@ -142,13 +142,13 @@ static void take_greeting(RpcClient *client, const char *text, size_t length)
     close_with(client, error);
 }
 
-static void take_line(const char *text, size_t length, gpointer user)
+static void handle_line(const char *text, size_t length, gpointer user)
 {
     RpcClient *client = user;
     if (!client->peer) {
         const char *begin = rpc_skip_greeting(text);
         if (!begin) {
-            take_greeting(client, text, length);
+            record_greeting(client, text, length);
             return;
         }
         length -= (size_t)(begin - text);
@@ -308,7 +308,7 @@ void rpc_cancel(RpcClient *client, gint64 call)
 RpcClient *rpc_client_new(int descriptor, const char *name, const char *relay,
                           const RpcEvents *events, gpointer user)
 {
-    static const WireChannelEvents channel_events = {.line = take_line, .closed = on_closed};
+    static const WireChannelEvents channel_events = {.line = handle_line, .closed = on_closed};
     RpcClient *client = g_new0(RpcClient, 1);
     client->references = 1;
     client->context = g_main_context_ref_thread_default();
@@ -335,7 +335,7 @@ void rpc_client_free(RpcClient *client)
     g_autoptr(GError) error = NULL;
     wire_error_set(&error, WIRE_ERROR_CANCELLED, "the connection to %s was closed",
                    client->name);
-    answer_all(client, error);
+    fail_all_calls(client, error);
     release(client);
 }
 

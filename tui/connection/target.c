@@ -19,7 +19,7 @@ static gboolean refuse(GError **error, const char *text, const char *why)
 
 /* A host alias or user may contain any visible character except quotes and shell
  * metacharacters, since ssh_config may substitute it into a ProxyCommand. */
-static gboolean is_plain(const char *word)
+static gboolean is_shell_safe(const char *word)
 {
     size_t length = strlen(word);
     if (length == 0 || length > NAME_MAX_LENGTH || !wire_text_is_argument(word, NULL))
@@ -57,7 +57,7 @@ static gboolean parse_host(Target *target, const char *text, const char *rest, G
         if (colon && !bare_v6 && !parse_port(target, text, colon + 1, error))
             return FALSE;
     }
-    if (!is_plain(target->host))
+    if (!is_shell_safe(target->host))
         return refuse(error, text, "the host name is empty or has invalid characters");
     return TRUE;
 }
@@ -75,7 +75,7 @@ static gboolean parse_ssh(Target *target, const char *text, GError **error)
     char *at = strrchr(body, '@');
     if (at) {
         target->user = g_strndup(body, (gsize)(at - body));
-        if (!is_plain(target->user))
+        if (!is_shell_safe(target->user))
             return refuse(error, text, "the user name is empty or has invalid characters");
     }
     return parse_host(target, text, at ? at + 1 : body, error);

@@ -25,8 +25,8 @@ static void warn(Machine *machine, const char *text)
 }
 
 /* Retries the step until it succeeds, fails with a permanent error, or PATIENCE runs out. */
-static gboolean patiently(Step *attempt, const Install *install, Machine *machine,
-                          GError **error)
+static gboolean run_with_retry(Step *attempt, const Install *install, Machine *machine,
+                               GError **error)
 {
     gint64 end = g_get_monotonic_time() + (gint64)PATIENCE * G_USEC_PER_SEC;
     for (guint pause = ASK_AGAIN;; pause = MIN(pause + ASK_AGAIN, 10 * ASK_AGAIN)) {
@@ -56,8 +56,8 @@ static gboolean connect_agent(const Install *install, Machine *machine, GError *
 }
 
 /* Steals params. */
-static json_t *ask(const Install *install, Machine *machine, const char *method, json_t *params,
-                   GError **error)
+static json_t *call_agent(const Install *install, Machine *machine, const char *method,
+                          json_t *params, GError **error)
 {
     return steps_ask(install->act,
                      connect_agent(install, machine, error) ? machine->agent : NULL, method,
@@ -66,7 +66,7 @@ static json_t *ask(const Install *install, Machine *machine, const char *method,
 
 static gboolean is_quorate(const Install *install, Machine *machine, GError **error)
 {
-    g_autoptr(json_t) status = ask(install, machine, "cluster.status", NULL, error);
+    g_autoptr(json_t) status = call_agent(install, machine, "cluster.status", NULL, error);
     if (!status || !steps_check_member(machine->agent, status, error))
         return FALSE;
     JSON_EACH (node, json_object_get(status, "nodes")) {
@@ -126,7 +126,7 @@ static gboolean finish_packages(const Install *install, Machine *machine, GError
 {
     g_autoptr(GError) failure = NULL;
     if (install_wait(install, &failure) && shell_result(machine->shell, &failure))
-        return patiently(connect_agent, install, machine, error);
+        return run_with_retry(connect_agent, install, machine, error);
     return wire_fail(error, wire_error_code(failure), "%s%s", failure->message,
                      wire_error_code(failure) == WIRE_ERROR_FAILED
                          ? ""
@@ -139,7 +139,7 @@ static gboolean upgrade(const Install *install, Machine *machine, GError **error
     start_packages(machine);
     return finish_packages(install, machine, error) &&
            (!facts_has(machine->plan->facts, "quorate") ||
-            patiently(is_quorate, install, machine, error));
+            run_with_retry(is_quorate, install, machine, error));
 }
 
 static gboolean make_account(const Install *install, Machine *machine, GError **error)
@@ -162,7 +162,7 @@ static gboolean make_bridge(const Install *install, Machine *machine, GError **e
 {
     NetworkPlanParams asked = {.network = fact(machine, "nic"), .act = "bridge"};
     g_autoptr(json_t) plan =
-        ask(install, machine, "network.plan", network_plan_params_json(&asked), error);
+        call_agent(install, machine, "network.plan", network_plan_params_json(&asked), error);
     if (!plan)
         return FALSE;
     JSON_EACH (warning, json_object_get(plan, "warnings"))
@@ -181,27 +181,27 @@ static gboolean create_cluster(const Install *install, Machine *machine, GError 
     const Plan *plan = install->plan;
     ClusterCreateParams params = {
         .name = plan->cluster, .link0 = plan->links[0], .link1 = plan->links[1]};
-    return patiently(connect_agent, install, machine, error) &&
-           steps_do(install->act, machine->agent, "cluster.create",
-                    cluster_create_params_json(&params), error) &&
-           patiently(is_quorate, install, machine, error);
+    return run_with_retry(connect_agent, install, machine, error) &&
+           steps_run_task(install->act, machine->agent, "cluster.create",
+                          cluster_create_params_json(&params), error) &&
+           run_with_retry(is_quorate, install, machine, error);
 }
 
 static gboolean join_cluster(const Install *install, Machine *machine, GError **error)
 {
     Machine *first = install->machines->pdata[0];
-    if (!patiently(is_quorate, install, first, error))
+    if (!run_with_retry(is_quorate, install, first, error))
         return FALSE;
     g_autoptr(json_t) hosts = json_pack("[s]", machine->plan->host);
     g_autoptr(json_t) params =
         join_arguments_json(&(JoinArguments){.node = wire_strings(hosts)});
     const Act act = inner_act(install, command_find("cluster", "join"), params, first->agent);
-    return act.command->run(&act, error) && patiently(is_quorate, install, machine, error);
+    return act.command->run(&act, error) && run_with_retry(is_quorate, install, machine, error);
 }
 
 static gboolean has_storage(const Install *install, Machine *machine, GError **error)
 {
-    g_autoptr(json_t) list = ask(install, machine, "storage.list", NULL, error);
+    g_autoptr(json_t) list = call_agent(install, machine, "storage.list", NULL, error);
     const char *reason = "it is not listed";
     JSON_EACH (storage, json_object_get(list, "storages")) {
         if (g_str_equal(wire_get_string(storage, "state", ""), "available"))
@@ -217,19 +217,19 @@ static gboolean store_storage(const Install *install, Machine *machine, GError *
 {
     StorageAddParams params = {
         .storage = PLAN_STORAGE, .kind = "dir", .path = PLAN_STORAGE_PATH};
-    g_autoptr(json_t) list = ask(install, machine, "storage.list", NULL, error);
+    g_autoptr(json_t) list = call_agent(install, machine, "storage.list", NULL, error);
     if (!list || json_array_size(json_object_get(list, "storages")))
         return list != NULL;
     g_autoptr(json_t) added =
-        ask(install, machine, "storage.add", storage_add_params_json(&params), error);
+        call_agent(install, machine, "storage.add", storage_add_params_json(&params), error);
     return added != NULL;
 }
 
 static gboolean add_storage(const Install *install, Machine *machine, GError **error)
 {
-    gboolean good = patiently(store_storage, install, machine, error);
+    gboolean good = run_with_retry(store_storage, install, machine, error);
     for (guint i = 0; good && i < install->machines->len; i++)
-        good = patiently(has_storage, install, install->machines->pdata[i], error);
+        good = run_with_retry(has_storage, install, install->machines->pdata[i], error);
     return good;
 }
 
@@ -237,13 +237,13 @@ static gboolean store_role(const Install *install, Machine *machine, GError **er
 {
     RoleSetParams params = {.who = fact(machine, "admin"), .role = "admin"};
     g_autoptr(json_t) answer =
-        ask(install, machine, "role.set", role_set_params_json(&params), error);
+        call_agent(install, machine, "role.set", role_set_params_json(&params), error);
     return answer != NULL;
 }
 
 static gboolean set_role(const Install *install, Machine *machine, GError **error)
 {
-    return patiently(store_role, install, machine, error);
+    return run_with_retry(store_role, install, machine, error);
 }
 
 /* ---- running the plan ---- */

@@ -77,12 +77,12 @@ void plan_warn(PlanMachine *machine, const char *format, ...)
     va_end(arguments);
 }
 
-static char *joined(const PlanMachine *machine, const char *key)
+static char *join_facts(const PlanMachine *machine, const char *key)
 {
     return g_strjoinv(", ", (char **)(gintptr)facts_all(machine->facts, key));
 }
 
-static gboolean lists(const PlanMachine *machine, const char *key, const char *value)
+static gboolean has_fact_value(const PlanMachine *machine, const char *key, const char *value)
 {
     for (const char *const *each = facts_all(machine->facts, key); *each; each++)
         if (g_ascii_strcasecmp(*each, value) == 0)
@@ -94,13 +94,15 @@ static gboolean lists(const PlanMachine *machine, const char *key, const char *v
 
 static gboolean has_known_release(const PlanMachine *machine)
 {
-    return lists(machine, "os", "debian") &&
-           (lists(machine, "release", "12") || lists(machine, "release", "13"));
+    return has_fact_value(machine, "os", "debian") &&
+           (has_fact_value(machine, "release", "12") ||
+            has_fact_value(machine, "release", "13"));
 }
 
 static gboolean has_known_architecture(const PlanMachine *machine)
 {
-    return lists(machine, "architecture", "amd64") || lists(machine, "architecture", "arm64");
+    return has_fact_value(machine, "architecture", "amd64") ||
+           has_fact_value(machine, "architecture", "arm64");
 }
 
 gboolean plan_takes_packages(const PlanMachine *machine)
@@ -138,7 +140,7 @@ static void check_system(PlanMachine *machine)
     if (!HAS(machine, "systemd"))
         plan_warn(machine, "systemd does not run there: something else must start and restart "
                            "gantryd");
-    if (lists(machine, "name", "localhost") || !*GET(machine, "name"))
+    if (has_fact_value(machine, "name", "localhost") || !*GET(machine, "name"))
         plan_obstacle(machine,
                       "it has no host name: set one with hostnamectl set-hostname NAME");
     if (HAS(machine, "unresolved"))
@@ -184,7 +186,8 @@ static void check_space(PlanMachine *machine)
 
 static void check_apt(PlanMachine *machine)
 {
-    g_autofree char *removed = joined(machine, "removes"), *lacking = joined(machine, "lacks");
+    g_autofree char *removed = join_facts(machine, "removes"),
+                    *lacking = join_facts(machine, "lacks");
     if (HAS(machine, "locked"))
         plan_obstacle(
             machine,
@@ -304,7 +307,7 @@ static void plan_bridge(const Plan *plan, PlanMachine *machine)
         plan_obstacle(machine,
                       "/etc/network/interfaces does not configure %s: add it there, %s", nic,
                       way_out);
-    else if (!lists(machine, "manager", "ifupdown"))
+    else if (!has_fact_value(machine, "manager", "ifupdown"))
         plan_obstacle(machine,
                       "%s is managed by %s, and Gantry changes only /etc/network/interfaces: "
                       "make a bridge with %s first, or say --bridge none",
@@ -333,18 +336,19 @@ static void plan_admin(PlanMachine *machine)
 
 /* ---- duplicate and cloned machines ---- */
 
-static gboolean share(const PlanMachine *one, const PlanMachine *other, const char *key)
+static gboolean share_fact(const PlanMachine *one, const PlanMachine *other, const char *key)
 {
     for (const char *const *value = facts_all(one->facts, key); *value; value++)
-        if (lists(other, key, *value))
+        if (has_fact_value(other, key, *value))
             return TRUE;
     return FALSE;
 }
 
 static gboolean is_same(const PlanMachine *machine, const PlanMachine *other)
 {
-    g_autofree char *addresses = joined(machine, "address"), *others = joined(other, "address");
-    return share(machine, other, "machine_id") && share(machine, other, "name") &&
+    g_autofree char *addresses = join_facts(machine, "address"),
+                    *others = join_facts(other, "address");
+    return share_fact(machine, other, "machine_id") && share_fact(machine, other, "name") &&
            g_str_equal(addresses, others);
 }
 
@@ -362,7 +366,7 @@ static void check_distinct(PlanMachine *machine, const PlanMachine *other)
         return;
     }
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++)
-        if (share(machine, other, rows[i][0]))
+        if (share_fact(machine, other, rows[i][0]))
             plan_obstacle(machine, "it has the same %s as %s: %s", rows[i][1], other->host,
                           rows[i][2]);
 }
@@ -379,19 +383,20 @@ static json_t *links_of(const PlanMachine *machine)
         g_auto(GStrv) words = g_strsplit(*line, " ", 3);
         if (g_strv_length(words) == 3 && !net_is_private_bridge(words[0]))
             json_array_insert_new(addresses,
-                                  lists(machine, "main", words[0]) ? preferred++
-                                                                   : json_array_size(addresses),
+                                  has_fact_value(machine, "main", words[0])
+                                      ? preferred++
+                                      : json_array_size(addresses),
                                   wire_string(words[1]));
     }
     return json_pack("{s:[{s:o}]}", "links", "addresses", addresses);
 }
 
 /* Returns the machine's address in the same subnet as first's address, or NULL. */
-static char *address_beside(const PlanMachine *machine, const PlanMachine *first,
-                            const char *address)
+static char *address_in_network(const PlanMachine *machine, const PlanMachine *first,
+                                const char *address)
 {
     g_autoptr(json_t) own = links_of(first), theirs = links_of(machine);
-    g_autofree char *found = network_choose(own, address, theirs);
+    g_autofree char *found = network_choose_address(own, address, theirs);
     return g_strcmp0(found, address) != 0 ? g_steal_pointer(&found) : NULL;
 }
 
@@ -410,7 +415,8 @@ static char *choose_link(const Plan *plan)
         g_autofree char *address = g_strndup(text, strcspn(text, "/"));
         guint count = 1;
         for (guint i = 1; i < plan->machines->len; i++) {
-            g_autofree char *theirs = address_beside(plan->machines->pdata[i], first, address);
+            g_autofree char *theirs =
+                address_in_network(plan->machines->pdata[i], first, address);
             count += theirs != NULL;
         }
         if (count > most) {
@@ -451,7 +457,7 @@ static void plan_new_cluster(Plan *plan, PlanMachine *first)
         if (!plan->links[i])
             continue;
         warn_of_dhcp(first, plan->links[i]);
-        if (network_has(own, plan->links[i]))
+        if (network_has_address(own, plan->links[i]))
             continue;
         plan_obstacle(first,
                       "it does not have the address %s: give one of its own with --link%d",
@@ -460,7 +466,7 @@ static void plan_new_cluster(Plan *plan, PlanMachine *first)
     }
 }
 
-static void take_cluster(Plan *plan, PlanMachine *first)
+static void use_existing_cluster(Plan *plan, PlanMachine *first)
 {
     g_autoptr(json_t) own = links_of(first);
     int count = 0;
@@ -471,10 +477,10 @@ static void take_cluster(Plan *plan, PlanMachine *first)
                       "cluster rename",
                       plan->cluster, plan->wanted_cluster);
     for (const char *const *ring = facts_all(first->facts, "ring"); *ring; ring++)
-        if (count < PLAN_LINKS && network_has(own, *ring))
+        if (count < PLAN_LINKS && network_has_address(own, *ring))
             plan->links[count++] = g_strdup(*ring);
     for (int i = 0; i < PLAN_LINKS; i++)
-        if (plan->wanted_links[i] && !lists(first, "ring", plan->wanted_links[i]))
+        if (plan->wanted_links[i] && !has_fact_value(first, "ring", plan->wanted_links[i]))
             plan_obstacle(
                 first,
                 "%s is not a link of the cluster %s: omit --link%d, or use gantry cluster link",
@@ -484,9 +490,9 @@ static void take_cluster(Plan *plan, PlanMachine *first)
 static void plan_join(const Plan *plan, PlanMachine *machine)
 {
     const PlanMachine *first = plan->machines->pdata[0];
-    gboolean listed = lists(first, "member", GET(machine, "name"));
+    gboolean listed = has_fact_value(first, "member", GET(machine, "name"));
     if (HAS(machine, "cluster") &&
-        !(share(machine, first, "cluster") && share(machine, first, "cluster_key"))) {
+        !(share_fact(machine, first, "cluster") && share_fact(machine, first, "cluster_key"))) {
         plan_obstacle(machine,
                       "it is in another cluster, %s: take it out with gantry cluster leave, or "
                       "name it first so that the others join that one",
@@ -497,7 +503,8 @@ static void plan_join(const Plan *plan, PlanMachine *machine)
         return;
     /* A member that is listed but not seen is this machine, reinstalled or interrupted while
      * joining. */
-    if (lists(first, "seen", GET(machine, "name")) && !share(machine, first, "name"))
+    if (has_fact_value(first, "seen", GET(machine, "name")) &&
+        !share_fact(machine, first, "name"))
         plan_obstacle(machine,
                       "the cluster %s has another node called %s: give this one another name "
                       "with hostnamectl set-hostname NAME",
@@ -505,7 +512,7 @@ static void plan_join(const Plan *plan, PlanMachine *machine)
     GString *text = g_string_new(NULL);
     g_string_printf(text, "join the cluster %s", plan->cluster);
     for (int i = 0; i < PLAN_LINKS && plan->links[i]; i++) {
-        g_autofree char *address = address_beside(machine, first, plan->links[i]);
+        g_autofree char *address = address_in_network(machine, first, plan->links[i]);
         if (!address) {
             plan_obstacle(
                 machine,
@@ -536,12 +543,12 @@ static void check_can_be_joined(const Plan *plan, PlanMachine *first)
                              "first with gantry cluster device remove");
 }
 
-static void warn_of_unnamed(const Plan *plan, PlanMachine *first)
+static void warn_of_omitted_members(const Plan *plan, PlanMachine *first)
 {
     for (const char *const *member = facts_all(first->facts, "member"); *member; member++) {
         gboolean named = FALSE;
         PTR_EACH (const PlanMachine, machine, plan->machines)
-            named |= !HAS(machine, "probed") || lists(machine, "name", *member);
+            named |= !HAS(machine, "probed") || has_fact_value(machine, "name", *member);
         if (!named)
             plan_warn(first, "%s is in its cluster too, and is not upgraded unless you name it",
                       *member);
@@ -552,7 +559,7 @@ static void plan_cluster(Plan *plan, PlanMachine *first)
 {
     gboolean joins = FALSE, upgrades = first->steps[STEP_UPGRADE] != NULL;
     if (HAS(first, "cluster"))
-        take_cluster(plan, first);
+        use_existing_cluster(plan, first);
     else if (plan->machines->len > 1 || plan->wanted_cluster || plan->wanted_links[0])
         plan_new_cluster(plan, first);
     for (guint i = 1; i < plan->machines->len; i++) {
@@ -565,7 +572,7 @@ static void plan_cluster(Plan *plan, PlanMachine *first)
     if (joins)
         check_can_be_joined(plan, first);
     if (upgrades)
-        warn_of_unnamed(plan, first);
+        warn_of_omitted_members(plan, first);
     if (!HAS(first, "storage"))
         first->steps[STEP_STORAGE] =
             g_strdup("add the storage " PLAN_STORAGE ", in " PLAN_STORAGE_PATH);

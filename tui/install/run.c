@@ -73,8 +73,8 @@ gboolean install_wait(const Install *install, GError **error)
 
 /* ---- the command ---- */
 
-static gboolean check_form(const char *field, const char *value, const char *pattern,
-                           const char *form, GError **error)
+static gboolean check_format(const char *field, const char *value, const char *pattern,
+                             const char *form, GError **error)
 {
     return !value || g_regex_match_simple(pattern, value, G_REGEX_DOLLAR_ENDONLY, 0) ||
            wire_fail_field(error, WIRE_ERROR_PARAMS, field, "--%s must be %s", field, form);
@@ -91,15 +91,15 @@ static gboolean check_arguments(const Install *install, GError **error)
             error, WIRE_ERROR_PARAMS, "packages",
             "%s is not a directory: --packages takes the directory of the .deb files",
             given->packages);
-    return check_form("cluster", given->cluster, "^[A-Za-z0-9][A-Za-z0-9._-]*$",
-                      "letters, digits, dots, dashes and underscores, with a letter or digit "
-                      "first",
-                      error) &&
-           check_form("admin", given->admin, "^[a-z_][a-z0-9._-]*$",
-                      "a user's name, in lower case", error) &&
-           check_form("bridge", given->bridge, "^[A-Za-z0-9][A-Za-z0-9._-]*$",
-                      "the name of a NIC, or none", error) &&
-           check_form("sudo-password", given->sudo_password, "^[^\\n]*$", "one line", error);
+    return check_format("cluster", given->cluster, "^[A-Za-z0-9][A-Za-z0-9._-]*$",
+                        "letters, digits, dots, dashes and underscores, with a letter or digit "
+                        "first",
+                        error) &&
+           check_format("admin", given->admin, "^[a-z_][a-z0-9._-]*$",
+                        "a user's name, in lower case", error) &&
+           check_format("bridge", given->bridge, "^[A-Za-z0-9][A-Za-z0-9._-]*$",
+                        "the name of a NIC, or none", error) &&
+           check_format("sudo-password", given->sudo_password, "^[^\\n]*$", "one line", error);
 }
 
 static gboolean add_machines(const Install *install, GError **error)
@@ -132,7 +132,7 @@ static void show_plan(const Install *install)
     }
 }
 
-static gboolean carry_out(const Install *install, GError **error)
+static gboolean confirm_and_apply(const Install *install, GError **error)
 {
     const Act *act = install->act;
     const Plan *plan = install->plan;
@@ -171,7 +171,7 @@ gboolean act_install(const Act *act, GError **error)
         !install_check(&install, error))
         return FALSE;
     g_autoptr(GError) failure = NULL;
-    gboolean good = carry_out(&install, &failure);
+    gboolean good = confirm_and_apply(&install, &failure);
     if (!act_is_table(act)) {
         g_autoptr(json_t) result = plan_json(plan);
         json_object_set_new(result, "error",

@@ -74,7 +74,7 @@ static void stop_command(Shell *shell)
     shell->descriptor = -1;
 }
 
-static void end_if_over(Shell *shell)
+static void finish_if_done(Shell *shell)
 {
     if (shell->reading || !shell->complaint)
         return;
@@ -112,7 +112,7 @@ static gboolean on_readable(int descriptor, GIOCondition condition, gpointer use
     if (got > 0 || (got < 0 && (errno == EAGAIN || errno == EINTR)))
         return G_SOURCE_CONTINUE;
     shell->reading = 0;
-    end_if_over(shell);
+    finish_if_done(shell);
     return G_SOURCE_REMOVE;
 }
 
@@ -180,7 +180,7 @@ static void on_password_tried(Shell *shell)
             "sudo says that the password is wrong: use the password of the SSH login user");
 }
 
-static void on_way_found(Shell *shell)
+static void on_sudo_probed(Shell *shell)
 {
     const char *known = shell->given_password ? shell->given_password : shell->login->password;
     shell->login->sudo = shell->status != 0;
@@ -219,7 +219,7 @@ static void on_asked(gpointer user)
 
 static void on_ready(gpointer user)
 {
-    run(user, FIND_WAY, g_string_new(NULL), on_way_found);
+    run(user, FIND_WAY, g_string_new(NULL), on_sudo_probed);
 }
 
 static void on_warned(const char *text, gpointer user)
@@ -235,7 +235,7 @@ static void on_channel_ended(guint channel, int exit_status, const char *reason,
         return;
     shell->status = exit_status;
     shell->complaint = g_strstrip(wire_text_clean(reason, -1, FALSE));
-    end_if_over(shell);
+    finish_if_done(shell);
 }
 
 static void on_ended(const GError *error, gpointer user)

@@ -113,7 +113,7 @@ static void unhide(Model *model, ModelObject *object)
 }
 
 /* Makes the hidden claim the shown one by swapping the two structs' contents. */
-static void take_place(Model *model, ModelObject *shown, ModelObject *hidden)
+static void swap_claims(Model *model, ModelObject *shown, ModelObject *hidden)
 {
     ModelAny kept;
     size_t size = model_object_size((ObjectKind)shown->kind);
@@ -138,8 +138,8 @@ gboolean claims_added(Model *model, ModelObject *object)
         return TRUE;
     hide(model, object);
     if (rank_of(model, object) > rank_of(model, shown)) {
-        take_place(model, shown, object);
-        model_tell(model, MODEL_CHANGED, shown, ~G_GUINT64_CONSTANT(0));
+        swap_claims(model, shown, object);
+        model_notify(model, MODEL_CHANGED, shown, ~G_GUINT64_CONSTANT(0));
         /* The two structs have swapped their contents. */
         if (object->leaving)
             model_object_remove(model, object);
@@ -153,8 +153,8 @@ gboolean claims_changed(Model *model, ModelObject *object)
     ModelObject *hidden = object->hidden ? object : other_claim(model, object, is_hidden);
     if (!shown || !hidden || rank_of(model, hidden) <= rank_of(model, shown))
         return !object->hidden;
-    take_place(model, shown, hidden);
-    model_tell(model, MODEL_CHANGED, shown, ~G_GUINT64_CONSTANT(0));
+    swap_claims(model, shown, hidden);
+    model_notify(model, MODEL_CHANGED, shown, ~G_GUINT64_CONSTANT(0));
     return FALSE;
 }
 
@@ -170,7 +170,7 @@ static bool is_migrated(const Model *model, const ModelObject *object)
     return task && task_migrates(task);
 }
 
-gboolean claims_leave(Model *model, ModelObject *object)
+gboolean claims_defer_removal(Model *model, ModelObject *object)
 {
     if (object->hidden || object->leaving || !cluster_of(model, object->node) ||
         !is_migrated(model, object) || other_claim(model, object, is_hidden))
@@ -181,7 +181,7 @@ gboolean claims_leave(Model *model, ModelObject *object)
     return TRUE;
 }
 
-void claims_stay(Model *model, ModelObject *object)
+void claims_cancel_removal(Model *model, ModelObject *object)
 {
     model->leaving -= object->leaving;
     object->leaving = FALSE;
@@ -197,13 +197,13 @@ void model_expire(Model *model, gint64 now)
             model_object_remove(model, guests->pdata[i]);
 }
 
-ModelObject *claims_going(Model *model, ModelObject *object)
+ModelObject *claims_prepare_removal(Model *model, ModelObject *object)
 {
     ModelObject *next = object->hidden ? NULL : other_claim(model, object, is_hidden);
     if (!next)
         return object;
-    take_place(model, object, next);
-    model_tell(model, MODEL_CHANGED, object, ~G_GUINT64_CONSTANT(0));
+    swap_claims(model, object, next);
+    model_notify(model, MODEL_CHANGED, object, ~G_GUINT64_CONSTANT(0));
     return next;
 }
 
@@ -217,7 +217,7 @@ static void review_shown(Model *model, ModelObject *object)
         return;
     }
     ModelObject *worse = rank_of(model, other) >= rank_of(model, object) ? object : other;
-    model_tell(model, MODEL_GONE, worse, 0);
+    model_notify(model, MODEL_GONE, worse, 0);
     hide(model, worse);
 }
 
@@ -229,7 +229,7 @@ static void review_hidden(Model *model, ModelObject *object)
         return;
     }
     unhide(model, object);
-    model_tell(model, MODEL_ADDED, object, ~G_GUINT64_CONSTANT(0));
+    model_notify(model, MODEL_ADDED, object, ~G_GUINT64_CONSTANT(0));
 }
 
 void claims_review(Model *model, guint node)
@@ -253,7 +253,7 @@ ModelObject *claims_shown(const Model *model, ModelObject *object)
     return shown ? shown : object;
 }
 
-ModelObject *claims_elsewhere(const Model *model, const ModelGuest *key)
+ModelObject *claims_find_elsewhere(const Model *model, const ModelGuest *key)
 {
     const char *cluster = cluster_of(model, key->base.node);
     for (guint node = 0; cluster && node < model->nodes->len; node++) {
@@ -276,7 +276,7 @@ static bool is_about_cluster(const Model *model, const ModelEvent *event)
            (strcmp(event->object, "cluster") == 0 || model_node_by_name(model, event->object));
 }
 
-gboolean claims_is_told(const Model *model, ModelEvent *event)
+gboolean claims_is_duplicate_event(const Model *model, ModelEvent *event)
 {
     const GPtrArray *events = model->objects[OBJECT_EVENT];
     if (!cluster_of(model, event->base.node) || !is_about_cluster(model, event))

@@ -28,19 +28,19 @@ gboolean claims_added(Model *model, ModelObject *object);
 gboolean claims_changed(Model *model, ModelObject *object);
 /* Call when the node no longer has the object. Returns TRUE if the object stays anyway, because
  * it is migrating to another node. */
-gboolean claims_leave(Model *model, ModelObject *object);
+gboolean claims_defer_removal(Model *model, ModelObject *object);
 /* Call when the node still has the object, or has it again. */
-void claims_stay(Model *model, ModelObject *object);
+void claims_cancel_removal(Model *model, ModelObject *object);
 /* Call before removing the object. Returns the object to report as gone and free, or NULL if
  * the removal is not visible. */
-ModelObject *claims_going(Model *model, ModelObject *object);
+ModelObject *claims_prepare_removal(Model *model, ModelObject *object);
 /* Call when the node has become reachable, was lost, or has changed its cluster. */
 void claims_review(Model *model, guint node);
 /* Returns the shown claim for this object, which may be the object itself. */
 ModelObject *claims_shown(const Model *model, ModelObject *object);
 /* For a guest not found on the key's node: returns the guest shown elsewhere in its cluster, or
  * NULL. */
-ModelObject *claims_elsewhere(const Model *model, const ModelGuest *key);
+ModelObject *claims_find_elsewhere(const Model *model, const ModelGuest *key);
 /* Returns whether another node of the cluster has already reported this event with the same
  * text. */
-gboolean claims_is_told(const Model *model, ModelEvent *event);
+gboolean claims_is_duplicate_event(const Model *model, ModelEvent *event);

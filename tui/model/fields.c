@@ -315,7 +315,7 @@ bool model_field_is_number(const ModelField *field)
 #define MEMBER(object, field, type)                                                            \
     (*(const type *)(const void *)((const char *)(object) + (field)->offset))
 
-static double whole(gint64 value)
+static double integer_or_nan(gint64 value)
 {
     return value < 0 ? NAN : (double)value;
 }
@@ -332,13 +332,14 @@ double model_field_number(const Model *model, const ModelField *field,
     case STORE_DOUBLE:
         return MEMBER(object, field, double);
     case STORE_INT32:
-        return whole(MEMBER(object, field, gint32));
+        return integer_or_nan(MEMBER(object, field, gint32));
     case STORE_INT64:
-        return whole(MEMBER(object, field, gint64));
+        return integer_or_nan(MEMBER(object, field, gint64));
     case STORE_FLAG:
-        return whole(MEMBER(object, field, gint8));
+        return integer_or_nan(MEMBER(object, field, gint8));
     case STORE_NONE:
-        return field->meaning == MEANS_COUNT ? whole(MEMBER(object, field, gint32)) : NAN;
+        return field->meaning == MEANS_COUNT ? integer_or_nan(MEMBER(object, field, gint32))
+                                             : NAN;
     default:
         return NAN;
     }

@@ -42,11 +42,11 @@ static void set_cluster(Model *model, ModelNode *node, const ModelNode *teller)
     if (node->cluster || !teller->cluster)
         return;
     node->cluster = g_ref_string_acquire(teller->cluster);
-    model_tell(model, MODEL_CHANGED, &node->base, model_field_bit(OBJECT_NODE, "cluster"));
+    model_notify(model, MODEL_CHANGED, &node->base, model_field_bit(OBJECT_NODE, "cluster"));
     claims_review(model, node->base.node);
 }
 
-static void recall(Model *model, ModelNode *node, const json_t *json)
+static void add_lost_guest(Model *model, ModelNode *node, const json_t *json)
 {
     ModelGuest key;
     if (node->connection == MODEL_CONNECTION_UP ||
@@ -66,23 +66,23 @@ static void recall(Model *model, ModelNode *node, const json_t *json)
     guint64 fields = model_object_update(object, json);
     model_count_guest(model, object, 1);
     if (fresh && claims_added(model, object))
-        model_tell(model, MODEL_ADDED, object, ~G_GUINT64_CONSTANT(0));
+        model_notify(model, MODEL_ADDED, object, ~G_GUINT64_CONSTANT(0));
     else if (!fresh && fields && claims_changed(model, object))
-        model_tell(model, MODEL_CHANGED, object, fields);
+        model_notify(model, MODEL_CHANGED, object, fields);
 }
 
-static void put(Model *model, ModelNode *node, guint teller, const json_t *json)
+static void apply_report(Model *model, ModelNode *node, guint teller, const json_t *json)
 {
     set_cluster(model, node, model_node(model, teller));
-    recall(model, node, json);
+    add_lost_guest(model, node, json);
 }
 
-void lost_guests_told(Model *model, guint teller, const json_t *json)
+void lost_guests_reported(Model *model, guint teller, const json_t *json)
 {
     const char *name = wire_get_string(json, "node", NULL);
     ModelNode *node = name ? find_node(model, teller, name) : NULL;
     if (node) {
-        put(model, node, teller, json);
+        apply_report(model, node, teller, json);
         return;
     }
     if (!name || model->waiting->len >= MODEL_OBJECTS_MAX)
@@ -116,7 +116,7 @@ void lost_guests_review(Model *model, ModelNode *node)
         const char *name = wire_get_string(guest->json, "node", "");
         if (!node || find_node(model, guest->teller, name) != node)
             continue;
-        put(model, node, guest->teller, guest->json);
+        apply_report(model, node, guest->teller, guest->json);
         g_ptr_array_remove_index_fast(model->waiting, i);
     }
 }

@@ -76,7 +76,7 @@ void model_unlisten(Model *model, ModelListener listener, gpointer user)
     }
 }
 
-void model_tell(const Model *model, ModelChange change, ModelObject *object, guint64 fields)
+void model_notify(const Model *model, ModelChange change, ModelObject *object, guint64 fields)
 {
     for (guint i = 0; i < model->ears->len; i++) {
         const ModelEar *ear = &g_array_index(model->ears, ModelEar, i);
@@ -122,7 +122,7 @@ ModelObject *model_find(const Model *model, guint node, ObjectKind kind, const c
     ModelObject *found = g_hash_table_lookup(model->index[kind], &key);
     if (found)
         return claims_shown(model, found);
-    return kind == OBJECT_GUEST ? claims_elsewhere(model, &key) : NULL;
+    return kind == OBJECT_GUEST ? claims_find_elsewhere(model, &key) : NULL;
 }
 
 ModelGuest *model_find_guest(const Model *model, const char *id)
@@ -171,10 +171,10 @@ ModelObject *model_object_add(Model *model, const ModelGuest *key)
 
 void model_object_remove(Model *model, ModelObject *object)
 {
-    claims_stay(model, object);
-    object = claims_going(model, object);
+    claims_cancel_removal(model, object);
+    object = claims_prepare_removal(model, object);
     if (!object->hidden)
-        model_tell(model, MODEL_GONE, object, 0);
+        model_notify(model, MODEL_GONE, object, 0);
     model_count_guest(model, object, -1);
     g_hash_table_remove(model->index[object->kind], object);
     g_ptr_array_remove_fast(

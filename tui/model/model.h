@@ -43,7 +43,7 @@ ModelNode *model_node_by_name(const Model *model, const char *name);
 
 /* Returns the node to query for the cluster's data about this node: the node itself if
  * reachable, otherwise a reachable node of its cluster, or the node itself if there is none. */
-guint model_node_spokesman(const Model *model, guint node);
+guint model_node_to_query(const Model *model, guint node);
 
 /* Sets the connection state. trouble: a description of the problem, or NULL. */
 void model_node_connection(Model *model, guint node, ModelConnection state,
@@ -54,7 +54,7 @@ void model_node_connection(Model *model, guint node, ModelConnection state,
 #define MODEL_SILENCE 5
 bool model_node_is_silent(const ModelNode *node);
 /* Sets the name that another node reports for this one, before it has reported its own. */
-void model_node_named(Model *model, guint node, const char *name);
+void model_node_set_name(Model *model, guint node, const char *name);
 /* Records that the other cluster members have lost the node. It is shown as lost immediately,
  * whatever its connection state, until it sends something or model_node_connection() changes
  * the state. since: the time of the loss in seconds since 1970, or 0; used for a node that this
@@ -62,7 +62,7 @@ void model_node_named(Model *model, guint node, const char *name);
 void model_node_lost(Model *model, guint node, const char *trouble, gint64 since);
 /* Records a guest of an unreachable node as another node (teller) reports it: an object with
  * id, node, name, native, state and tags. See lost_guests.h. */
-void model_recall(Model *model, guint teller, const json_t *guest);
+void model_add_lost_guest(Model *model, guint teller, const json_t *guest);
 /* Records the node's reply to hello. */
 void model_node_hello(Model *model, guint node, const char *name, const char *agent,
                       WireRole role);

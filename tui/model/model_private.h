@@ -33,7 +33,7 @@ struct Model {
     GArray *ears;
 };
 
-void model_tell(const Model *model, ModelChange change, ModelObject *object, guint64 fields);
+void model_notify(const Model *model, ModelChange change, ModelObject *object, guint64 fields);
 /* Returns the field's bit in a change mask. */
 guint64 model_field_bit(ObjectKind kind, const char *name);
 /* Fills in a lookup key in the caller's storage. */

@@ -29,7 +29,7 @@ guint model_node_add(Model *model, const char *target, const char *name)
     else
         model->nodes->pdata[index] = node;
     g_ptr_array_add(model->objects[OBJECT_NODE], node);
-    model_tell(model, MODEL_ADDED, &node->base, ~G_GUINT64_CONSTANT(0));
+    model_notify(model, MODEL_ADDED, &node->base, ~G_GUINT64_CONSTANT(0));
     lost_guests_review(model, node);
     return index;
 }
@@ -41,7 +41,7 @@ void model_node_remove(Model *model, guint index)
         return;
     model_remove_all(model, index, FALSE);
     lost_guests_forget(model, index);
-    model_tell(model, MODEL_GONE, &node->base, 0);
+    model_notify(model, MODEL_GONE, &node->base, 0);
     model->nodes->pdata[index] = NULL;
     model->watches[index] = (NodeWatch){0};
     g_ptr_array_remove(model->objects[OBJECT_NODE], node);
@@ -66,7 +66,7 @@ ModelNode *model_node_by_name(const Model *model, const char *name)
     return NULL;
 }
 
-guint model_node_spokesman(const Model *model, guint index)
+guint model_node_to_query(const Model *model, guint index)
 {
     const ModelNode *node = model_node(model, index);
     if (!node || node->connection == MODEL_CONNECTION_UP || !node->cluster)
@@ -95,8 +95,9 @@ void model_show_connection(Model *model, ModelNode *node, ModelConnection state,
         (node->connection == MODEL_CONNECTION_UP) != (state == MODEL_CONNECTION_UP);
     node->connection = (guint8)state;
     put_string(&node->trouble, trouble);
-    model_tell(model, MODEL_CHANGED, &node->base,
-               model_field_bit(OBJECT_NODE, "state") | model_field_bit(OBJECT_NODE, "trouble"));
+    model_notify(model, MODEL_CHANGED, &node->base,
+                 model_field_bit(OBJECT_NODE, "state") |
+                     model_field_bit(OBJECT_NODE, "trouble"));
     if (other)
         claims_review(model, node->base.node);
 }
@@ -115,13 +116,13 @@ void model_node_connection(Model *model, guint index, ModelConnection state,
     model_show_connection(model, node, state, trouble);
 }
 
-void model_node_named(Model *model, guint index, const char *name)
+void model_node_set_name(Model *model, guint index, const char *name)
 {
     ModelNode *node = model_node(model, index);
     if (!node || g_strcmp0(node->name, name) == 0)
         return;
     put_string(&node->name, name);
-    model_tell(model, MODEL_CHANGED, &node->base, model_field_bit(OBJECT_NODE, "name"));
+    model_notify(model, MODEL_CHANGED, &node->base, model_field_bit(OBJECT_NODE, "name"));
     lost_guests_review(model, node);
 }
 
@@ -154,6 +155,6 @@ void model_node_hello(Model *model, guint index, const char *name, const char *a
         put_string(&node->name, name);
     put_string(&node->agent, agent);
     node->role = (gint8)role;
-    model_tell(model, MODEL_CHANGED, &node->base,
-               model_field_bit(OBJECT_NODE, "name") | model_field_bit(OBJECT_NODE, "agent"));
+    model_notify(model, MODEL_CHANGED, &node->base,
+                 model_field_bit(OBJECT_NODE, "name") | model_field_bit(OBJECT_NODE, "agent"));
 }

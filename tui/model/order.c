@@ -64,7 +64,7 @@ typedef struct {
     const GPtrArray *objects;
     bool descending;
     const char *keys; /* the buffer that Row.rest points into */
-} Rule;
+} SortRule;
 
 enum { BEGIN = sizeof(guint64), COUNT_MAX = 250 };
 
@@ -130,7 +130,7 @@ static guint64 id_key(const ModelObject *object)
            object->node;
 }
 
-static int compare_ids(const Row *a, const Row *b, const Rule *rule)
+static int compare_ids(const Row *a, const Row *b, const SortRule *rule)
 {
     if (a->tie != b->tie)
         return a->tie < b->tie ? -1 : 1;
@@ -140,7 +140,7 @@ static int compare_ids(const Row *a, const Row *b, const Rule *rule)
 static int compare_rows(gconstpointer left, gconstpointer right, gpointer data)
 {
     const Row *a = left, *b = right;
-    const Rule *rule = data;
+    const SortRule *rule = data;
     if (a->key != b->key)
         return a->key < b->key ? -1 : 1;
     if (a->rest != b->rest) {
@@ -153,7 +153,7 @@ static int compare_rows(gconstpointer left, gconstpointer right, gpointer data)
 
 static int compare_rows_by_id(gconstpointer left, gconstpointer right, gpointer data)
 {
-    const Rule *rule = data;
+    const SortRule *rule = data;
     int order = compare_ids(left, right, rule);
     return rule->descending ? -order : order;
 }
@@ -196,7 +196,7 @@ void order_sort(const Model *model, ObjectKind kind, int index, bool descending,
         if (!by_id)
             set_key(&rows[i], model, field, object, keys, descending);
     }
-    Rule rule = {objects, descending, keys->str};
+    SortRule rule = {objects, descending, keys->str};
     g_qsort_with_data(rows, (gint)objects->len, sizeof *rows,
                       by_id ? compare_rows_by_id : compare_rows, &rule);
     for (guint i = 0; i < objects->len; i++)

@@ -93,7 +93,7 @@ static char *expand_home(const char *path)
     return *path == '~' ? g_strconcat(g_get_home_dir(), path + 1, NULL) : g_strdup(path);
 }
 
-static const char *check_secrecy(const char *text)
+static const char *check_not_private_key(const char *text)
 {
     return strstr(text, "PRIVATE KEY") || strstr(text, "Private-Lines")
                ? "it holds a private key; give the public one, whose name ends with .pub"
@@ -133,16 +133,16 @@ static const char *read_text(const char *path, char **text)
         g_regex_new("-+ BEGIN SSH2 PUBLIC KEY.*?^(AAAA[\\w+/=\\s]+)-+ END SSH2 PUBLIC KEY -+",
                     G_REGEX_DOTALL | G_REGEX_MULTILINE, 0, NULL);
     *text = g_regex_replace_eval(wrapped, decoded, -1, 0, 0, unwrap_key, NULL, NULL);
-    return check_secrecy(decoded);
+    return check_not_private_key(decoded);
 }
 
 static gboolean add_lines(json_t *lines, const WireParameter *row, const char *word,
                           GError **error)
 {
     g_autofree char *text = NULL;
-    if (!is_path(word) && check_secrecy(word))
+    if (!is_path(word) && check_not_private_key(word))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, row->name, "the text was not sent: %s",
-                               check_secrecy(word));
+                               check_not_private_key(word));
     if (!is_path(word) && !g_file_test(word, G_FILE_TEST_IS_REGULAR)) {
         json_array_append_new(lines, wire_string(word));
         return TRUE;

@@ -51,13 +51,13 @@ char *task_outcome(const ModelTask *task)
     return task->outcome ? g_strdup(task->outcome) : phrase_outcome(&facts);
 }
 
-void task_say_what(const ModelTask *task, char *buffer, size_t size)
+void task_format_title(const ModelTask *task, char *buffer, size_t size)
 {
     g_autofree char *title = task_title(task);
     g_strlcpy(buffer, title, size);
 }
 
-void task_say_verb(const ModelTask *task, char *buffer, size_t size)
+void task_format_verb(const ModelTask *task, char *buffer, size_t size)
 {
     static const char *const particles[] = {"back", "down", "over", "up", NULL};
     g_autofree char *title = task_title(task), *ongoing = phrase_ongoing(title);
@@ -67,7 +67,7 @@ void task_say_verb(const ModelTask *task, char *buffer, size_t size)
                two ? " " : "", two ? words[1] : "");
 }
 
-void task_say_how(const ModelTask *task, char *buffer, size_t size)
+void task_format_status(const ModelTask *task, char *buffer, size_t size)
 {
     const char *state = task->state ? task->state : "";
     char took[16];

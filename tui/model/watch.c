@@ -7,9 +7,9 @@
 #include <malloc.h>
 #include <string.h>
 
-void model_recall(Model *model, guint teller, const json_t *guest)
+void model_add_lost_guest(Model *model, guint teller, const json_t *guest)
 {
-    lost_guests_told(model, teller, guest);
+    lost_guests_reported(model, teller, guest);
 }
 
 void model_watch_begin(Model *model, guint index, gint64 watch)
@@ -34,7 +34,7 @@ static void apply_node(Model *model, ModelNode *node, const json_t *json)
 {
     guint64 fields = model_object_update(&node->base, json);
     if (fields)
-        model_tell(model, MODEL_CHANGED, &node->base, fields);
+        model_notify(model, MODEL_CHANGED, &node->base, fields);
     if (fields & model_field_bit(OBJECT_NODE, "cluster"))
         claims_review(model, node->base.node);
 }
@@ -55,7 +55,7 @@ static void apply_object(Model *model, guint index, const json_t *json)
         return;
     }
     if (kind == OBJECT_LOST_GUEST) {
-        lost_guests_told(model, index, json);
+        lost_guests_reported(model, index, json);
         return;
     }
     ModelGuest key;
@@ -72,16 +72,17 @@ static void apply_object(Model *model, guint index, const json_t *json)
     }
     object->touched = TRUE;
     object->recalled = FALSE;
-    claims_stay(model, object);
+    claims_cancel_removal(model, object);
     guint64 fields = model_object_update(object, json);
     model_count_guest(model, object, 1);
-    if (fresh && kind == OBJECT_EVENT && claims_is_told(model, (ModelEvent *)object)) {
+    if (fresh && kind == OBJECT_EVENT &&
+        claims_is_duplicate_event(model, (ModelEvent *)object)) {
         g_hash_table_remove(model->index[kind], object);
         g_ptr_array_remove_fast(model->objects[kind], object);
     } else if (fresh && claims_added(model, object)) {
-        model_tell(model, MODEL_ADDED, object, ~G_GUINT64_CONSTANT(0));
+        model_notify(model, MODEL_ADDED, object, ~G_GUINT64_CONSTANT(0));
     } else if (!fresh && fields && claims_changed(model, object)) {
-        model_tell(model, MODEL_CHANGED, object, fields);
+        model_notify(model, MODEL_CHANGED, object, fields);
     }
 }
 
@@ -98,13 +99,13 @@ static void apply_gone(Model *model, guint index, const json_t *json)
     ModelObject *object = NULL;
     if (model_make_key(&key, index, kind, wire_get_string(json, "id", NULL)))
         object = g_hash_table_lookup(model->index[kind], &key);
-    if (object && !claims_leave(model, object))
+    if (object && !claims_defer_removal(model, object))
         model_object_remove(model, object);
 }
 
 /* Removes objects missing from the new snapshot: they disappeared while no watch was open.
  * Events are kept, because a snapshot has only the newest. */
-static void sweep(Model *model, guint index)
+static void remove_stale_objects(Model *model, guint index)
 {
     model_remove_all(model, index, TRUE);
 }
@@ -154,10 +155,10 @@ ModelApply model_apply(Model *model, guint index, const json_t *params, gboolean
     if (watch->snapshot && wire_get_boolean(params, "ready", FALSE)) {
         watch->snapshot = FALSE;
         node->ready = TRUE;
-        sweep(model, index);
+        remove_stale_objects(model, index);
         /* The JSON of the snapshot is not needed again. */
         (void)malloc_trim(0);
-        model_tell(model, MODEL_CHANGED, &node->base, model_field_bit(OBJECT_NODE, "state"));
+        model_notify(model, MODEL_CHANGED, &node->base, model_field_bit(OBJECT_NODE, "state"));
         if (ready)
             *ready = TRUE;
     }

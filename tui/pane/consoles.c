@@ -50,7 +50,7 @@ static void drop_source(GSource **source)
     }
 }
 
-static GSource *after(Consoles *consoles, guint milliseconds, GSourceFunc function)
+static GSource *add_timeout(Consoles *consoles, guint milliseconds, GSourceFunc function)
 {
     GSource *source = g_timeout_source_new(milliseconds);
     g_source_set_callback(source, function, consoles, NULL);
@@ -70,7 +70,7 @@ static void on_changed(gpointer user)
 {
     Consoles *consoles = user;
     if (!consoles->frame)
-        consoles->frame = after(consoles, CONSOLES_FRAME, on_frame);
+        consoles->frame = add_timeout(consoles, CONSOLES_FRAME, on_frame);
 }
 
 static void on_bell(gpointer user)
@@ -333,7 +333,7 @@ static void scroll_key(Consoles *consoles, ConsoleTab *tab, Key key)
 }
 
 /* Handles a key after a command has ended. Most keys return to the view that started it. */
-static void command_read(Consoles *consoles, ConsoleTab *tab, Key key)
+static void finished_command_key(Consoles *consoles, ConsoleTab *tab, Key key)
 {
     if (key == K_PAGE_UP) {
         begin_scroll(consoles, tab);
@@ -349,8 +349,8 @@ static void command_read(Consoles *consoles, ConsoleTab *tab, Key key)
 /* Handles keys while no program is running in the tab. */
 static void idle_key(Consoles *consoles, ConsoleTab *tab, Key key)
 {
-    if (console_tab_is_read(tab)) {
-        command_read(consoles, tab, key);
+    if (console_tab_command_ended(tab)) {
+        finished_command_key(consoles, tab, key);
         return;
     }
     if (key == K_ESC || key == 'q')
@@ -510,7 +510,7 @@ static void draw_last_line(const Consoles *consoles, Box line)
                     consoles->notice);
         return;
     }
-    if (tab && console_tab_is_read(tab)) {
+    if (tab && console_tab_command_ended(tab)) {
         draw_printf(screen, line.row, line.column, line.columns,
                     tab->message ? ROLE_ERROR : ROLE_ACCENT, " %s: %s   %sany %skey leaves",
                     tab->title, tab->message ? tab->message : "done",
@@ -568,7 +568,7 @@ static void draw_overlay(const Consoles *consoles, const ConsoleTab *tab, Box pa
     } else if (consoles->mode == CONSOLES_CLOSE) {
         g_autofree char *title = g_strdup_printf("Close %s?", tab->title);
         draw_box(consoles, pane, title, close_lines, G_N_ELEMENTS(close_lines));
-    } else if (tab->state != TAB_OPEN && !console_tab_is_read(tab) &&
+    } else if (tab->state != TAB_OPEN && !console_tab_command_ended(tab) &&
                consoles->mode != CONSOLES_SCROLL) {
         draw_state_box(consoles, tab, pane);
     }
@@ -581,7 +581,7 @@ static void draw_pane(Consoles *consoles, ConsoleTab *tab, Box pane)
     TerminalFrame frame = {.top = terminal_screen_line(tab->terminal)};
     gboolean scrolling = consoles->mode == CONSOLES_SCROLL;
     if (scrolling) {
-        console_scroll_settle(&consoles->scroll, tab->terminal);
+        console_scroll_clamp(&consoles->scroll, tab->terminal);
         frame = (TerminalFrame){scroll->top, scroll->selecting, scroll->anchor, scroll->at};
     }
     guint row = 0, column = 0;
@@ -601,11 +601,11 @@ static void draw_pane(Consoles *consoles, ConsoleTab *tab, Box pane)
 }
 
 /* Draws the title, frame and last line, and returns the box for the terminal. */
-static Box draw_surroundings(const Consoles *consoles, Box box)
+static Box draw_decorations(const Consoles *consoles, Box box)
 {
     const ConsoleTab *tab = consoles_current(consoles);
     gboolean talks = consoles->mode == CONSOLES_SCROLL || consoles->notice ||
-                     (tab && console_tab_is_read(tab));
+                     (tab && console_tab_command_ended(tab));
     Box last = {box.row + box.rows - 1, box.column, 1, box.columns};
     if (consoles->fullscreen) {
         /* In full screen, the last line is taken from the program only for feedback to the
@@ -626,7 +626,7 @@ static Box draw_surroundings(const Consoles *consoles, Box box)
 void consoles_draw(Consoles *consoles, Box box)
 {
     ConsoleTab *tab = consoles_current(consoles);
-    Box pane = draw_surroundings(consoles, box);
+    Box pane = draw_decorations(consoles, box);
     if (!tab) {
         draw_text(consoles->host.screen, pane.row, pane.column + 1, pane.columns - 1, ROLE_DIM,
                   "No console is open. Esc leaves.");

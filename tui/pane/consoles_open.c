@@ -80,7 +80,7 @@ static void on_console(const json_t *result, const GError *failure, gpointer use
 
 /* ---- commands ---- */
 
-static void tell_end(ConsoleStream *stream)
+static void report_exit(ConsoleStream *stream)
 {
     g_autofree char *reason = NULL;
     if (WIFSIGNALED(stream->status))
@@ -97,16 +97,16 @@ static void on_reaped(GPid pid, int status, gpointer user)
     stream->reaping = 0;
     stream->status = status;
     if (stream->ended)
-        tell_end(stream);
+        report_exit(stream);
 }
 
-static void on_left(GPid pid, int status, gpointer user)
+static void on_orphan_reaped(GPid pid, int status, gpointer user)
 {
 }
 
 /* Returns the path of this executable, or /proc/self/exe if the file was replaced since the
  * start. */
-static char *own_path(void)
+static char *executable_path(void)
 {
     static const char self[] = "/proc/self/exe";
     char *path = g_file_read_link(self, NULL);
@@ -118,26 +118,26 @@ static char *own_path(void)
 
 static void run_command(ConsoleStream *stream, char *const *argv, guint rows, guint columns)
 {
-    g_autofree char *path = own_path();
+    g_autofree char *path = executable_path();
     stream->pty = local_open_program(path, argv, NULL, "xterm-256color", (int)rows,
                                      (int)columns, &stream->pid, &stream->error);
     if (stream->pty >= 0)
         stream->reaping = g_child_watch_add(stream->pid, on_reaped, stream);
 }
 
-static void forget_command(ConsoleStream *stream)
+static void release_command(ConsoleStream *stream)
 {
     if (stream->pty >= 0)
         (void)close(stream->pty);
     if (stream->reaping)
         (void)g_source_remove(stream->reaping);
     if (stream->pid)
-        (void)g_child_watch_add(stream->pid, on_left, NULL);
+        (void)g_child_watch_add(stream->pid, on_orphan_reaped, NULL);
 }
 
 /* ---- opening ---- */
 
-static gboolean on_later(gpointer user)
+static gboolean on_deferred_open(gpointer user)
 {
     ConsoleStream *stream = user;
     g_clear_pointer(&stream->later, g_source_unref);
@@ -154,10 +154,10 @@ static gboolean on_later(gpointer user)
     return G_SOURCE_REMOVE;
 }
 
-static void answer_later(ConsoleStream *stream)
+static void defer_open(ConsoleStream *stream)
 {
     stream->later = g_idle_source_new();
-    g_source_set_callback(stream->later, on_later, stream, NULL);
+    g_source_set_callback(stream->later, on_deferred_open, stream, NULL);
     g_source_attach(stream->later, g_main_context_get_thread_default());
 }
 
@@ -173,7 +173,7 @@ static ConsoleStream *open_stream(const ConsoleTarget *target, guint rows, guint
     stream->pty = -1;
     if (target->what == CONSOLE_COMMAND) {
         run_command(stream, target->argv, rows, columns);
-        answer_later(stream);
+        defer_open(stream);
         return stream;
     }
     Connection *connection = find_connection(stream, &stream->error);
@@ -191,7 +191,7 @@ static ConsoleStream *open_stream(const ConsoleTarget *target, guint rows, guint
     if (connection)
         stream->shell = connection_open_shell(connection, "xterm-256color", (int)rows,
                                               (int)columns, &stream->error);
-    answer_later(stream);
+    defer_open(stream);
     return stream;
 }
 
@@ -240,7 +240,7 @@ static void end_stream(ConsoleStream *stream, ConsoleEnded ended, gpointer tab, 
     stream->ended = ended;
     if (stream->pty >= 0) {
         if (!stream->pid)
-            tell_end(stream);
+            report_exit(stream);
         return;
     }
     Connection *connection = find_connection(stream, &error);
@@ -262,7 +262,7 @@ static void close_stream(ConsoleStream *stream, gpointer user)
         g_source_destroy(stream->later);
         g_source_unref(stream->later);
     }
-    forget_command(stream);
+    release_command(stream);
     connection_shell_close(stream->shell);
     g_clear_error(&stream->error);
     g_free(stream->node);

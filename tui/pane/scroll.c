@@ -28,7 +28,7 @@ void console_scroll_clear(ConsoleScroll *scroll)
     scroll->needle = NULL;
 }
 
-void console_scroll_settle(ConsoleScroll *scroll, const Terminal *terminal)
+void console_scroll_clamp(ConsoleScroll *scroll, const Terminal *terminal)
 {
     gint64 first = terminal_first_line(terminal), screen = terminal_screen_line(terminal);
     gint64 rows = terminal_rows(terminal);
@@ -55,7 +55,7 @@ static void search(ConsoleScroll *scroll, const Terminal *terminal, gboolean up)
                      !terminal_search(terminal, scroll->needle->str, up, &scroll->at);
 }
 
-static void type_needle(ConsoleScroll *scroll, const Terminal *terminal, TerminalKey key)
+static void edit_search_text(ConsoleScroll *scroll, const Terminal *terminal, TerminalKey key)
 {
     GString *needle = scroll->needle;
     if (key.code == '\r') {
@@ -139,7 +139,7 @@ ScrollResult console_scroll_key(ConsoleScroll *scroll, const Terminal *terminal,
                                 TerminalKey key)
 {
     if (scroll->typing) {
-        type_needle(scroll, terminal, key);
+        edit_search_text(scroll, terminal, key);
     } else if (key.code == '/' || key.code == '?') {
         begin_search(scroll, key.code == '?');
     } else if (key.code == 'n' || key.code == 'N') {
@@ -155,6 +155,6 @@ ScrollResult console_scroll_key(ConsoleScroll *scroll, const Terminal *terminal,
     } else {
         (void)move_key(scroll, terminal, key.code);
     }
-    console_scroll_settle(scroll, terminal);
+    console_scroll_clamp(scroll, terminal);
     return SCROLL_STAYS;
 }

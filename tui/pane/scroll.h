@@ -27,4 +27,4 @@ void console_scroll_clear(ConsoleScroll *scroll);
 ScrollResult console_scroll_key(ConsoleScroll *scroll, const Terminal *terminal,
                                 TerminalKey key);
 /* Clamps the cursor and top to lines that still exist. */
-void console_scroll_settle(ConsoleScroll *scroll, const Terminal *terminal);
+void console_scroll_clamp(ConsoleScroll *scroll, const Terminal *terminal);

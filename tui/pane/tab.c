@@ -36,7 +36,7 @@ static void set_state(ConsoleTab *tab, ConsoleTabState state, const char *messag
     tab->context->changed(tab->context->user);
 }
 
-static void stop_bytes(ConsoleTab *tab)
+static void stop_io(ConsoleTab *tab)
 {
     drop_source(&tab->reader);
     drop_source(&tab->writer);
@@ -49,7 +49,7 @@ static void stop_bytes(ConsoleTab *tab)
 /* Ends the stream, if any. */
 static void disconnect(ConsoleTab *tab)
 {
-    stop_bytes(tab);
+    stop_io(tab);
     ConsoleStream *stream = g_steal_pointer(&tab->stream);
     if (stream)
         tab->context->opener.close(stream, tab->context->opener_user);
@@ -74,7 +74,7 @@ static gboolean on_readable(int descriptor, GIOCondition condition, gpointer use
         /* A pty returns EIO once its program has ended. */
         g_autofree char *reason =
             got < 0 && errno != EIO && errno != ECONNRESET ? g_strdup(g_strerror(errno)) : NULL;
-        stop_bytes(tab);
+        stop_io(tab);
         set_state(tab, TAB_ENDED, reason);
         tab->context->opener.ended(tab->stream, on_ended, tab, tab->context->opener_user);
         return G_SOURCE_REMOVE;
@@ -143,7 +143,7 @@ static void on_opened(int descriptor, const GError *error, gpointer user)
                                 terminal_columns(tab->terminal), tab->context->opener_user);
 }
 
-gboolean console_tab_is_read(const ConsoleTab *tab)
+gboolean console_tab_command_ended(const ConsoleTab *tab)
 {
     return tab->target.what == CONSOLE_COMMAND && tab->state == TAB_ENDED;
 }

@@ -46,7 +46,7 @@ static guint line_length(const TerminalCell *cells, guint count)
 }
 
 /* Checks whether the screen still shows the start of the line, and nothing else. */
-static gboolean is_beginning(const WideLine *line, const TerminalCell *cells, guint count)
+static gboolean shows_line_prefix(const WideLine *line, const TerminalCell *cells, guint count)
 {
     guint length = line_length(cells, count);
     for (guint i = 0; i < MIN(length, line->shown); i++)
@@ -163,7 +163,7 @@ static int on_push_line(int columns, const VTermScreenCell *cells, void *user)
     guint count = (guint)MIN(columns, TERMINAL_COLUMNS_MAX);
     convert_line(cells, count, terminal->row, count);
     const WideLine *wide = g_hash_table_lookup(terminal->wide, &terminal->pushed);
-    if (wide && is_beginning(wide, terminal->row, count))
+    if (wide && shows_line_prefix(wide, terminal->row, count))
         terminal_lines_push(terminal->history, wide->cells, wide->length);
     else
         terminal_lines_push(terminal->history, terminal->row, count);

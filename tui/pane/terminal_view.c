@@ -98,7 +98,7 @@ static void style_to_curses(const TerminalStyle *style, int colours, attr_t *att
 }
 
 /* Box drawing and blocks in ASCII; '?' for all else. */
-static wchar_t ascii_twin(gunichar c)
+static wchar_t ascii_fallback(gunichar c)
 {
     if (c == 0x2500 || c == 0x2501 || c == 0x2550)
         return L'-';
@@ -116,7 +116,7 @@ static void cell_text(const TerminalCell *cell, const Screen *screen, wchar_t *t
 {
     wchar_t first = (wchar_t)cell->chars[0];
     gboolean ascii = !screen_utf8(screen);
-    wchar_t twin = screen_shows(screen, cell->chars[0]) ? L'?' : ascii_twin(cell->chars[0]);
+    wchar_t twin = screen_shows(screen, cell->chars[0]) ? L'?' : ascii_fallback(cell->chars[0]);
     text[1] = 0;
     /* Without an ASCII equivalent, a UTF-8 terminal picks a better replacement itself. */
     if (first >= 0x7f && (ascii || twin != L'?'))
@@ -196,7 +196,7 @@ void terminal_view_free(TerminalView *view)
 }
 
 /* Recreates the window if the box has changed. Returns TRUE if it did. */
-static gboolean place(TerminalView *view, Box box)
+static gboolean position_window(TerminalView *view, Box box)
 {
     const Box *now = &view->box;
     if (view->window && now->row == box.row && now->column == box.column &&
@@ -222,7 +222,7 @@ void terminal_view_draw(TerminalView *view, Screen *screen, Box box, Terminal *t
 {
     if (box.rows < 1 || box.columns < 1)
         return;
-    all |= place(view, box) || !same_frame(&view->frame, frame);
+    all |= position_window(view, box) || !same_frame(&view->frame, frame);
     if (!view->window)
         return; /* the screen is smaller than the box */
     view->frame = *frame;

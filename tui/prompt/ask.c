@@ -15,7 +15,7 @@
 
 enum { LINE_MAX_LENGTH = 4096, INTERRUPT = 3, SUSPEND = 26 /* Ctrl-C and Ctrl-Z */ };
 
-static void say(int terminal, const char *text)
+static void write_terminal(int terminal, const char *text)
 {
     g_autofree char *clean = text_clean(text);
     (void)!write(terminal, clean, strlen(clean));
@@ -42,7 +42,7 @@ static char *ask(int terminal, const char *question, gboolean echo)
     ssize_t got;
     for (;;) {
         (void)tcsetattr(terminal, TCSAFLUSH, &now);
-        say(terminal, question);
+        write_terminal(terminal, question);
         got = read(terminal, line, sizeof line - 1);
         (void)tcsetattr(terminal, TCSAFLUSH, &before);
         if (got <= 0 || line[got - 1] != SUSPEND)
@@ -190,7 +190,7 @@ char **ask_on_terminal(const Prompt *prompt)
         return NULL;
     g_autofree char *head = g_strconcat(prompt->title, "\n", prompt->instruction,
                                         *prompt->instruction ? "\n" : "", NULL);
-    say(terminal, head);
+    write_terminal(terminal, head);
     char **answers = g_new0(char *, prompt->count + 1);
     for (guint i = 0; i < prompt->count; i++) {
         g_autofree char *question = make_question(prompt->fields[i].label);

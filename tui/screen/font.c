@@ -17,7 +17,7 @@ static int compare(const void *a, const void *b)
            (int)((const struct unipair *)b)->unicode;
 }
 
-static bool ask_kernel(Font *font, int terminal)
+static bool read_kernel_unimap(Font *font, int terminal)
 {
     struct unimapdesc map = {.entry_ct = PAIRS_MAX};
     map.entries = g_new(struct unipair, PAIRS_MAX);
@@ -34,7 +34,7 @@ static bool ask_kernel(Font *font, int terminal)
 Font *font_read(int terminal, const char *term)
 {
     Font font = {0};
-    if (!ask_kernel(&font, terminal) && !g_str_has_prefix(term, "linux"))
+    if (!read_kernel_unimap(&font, terminal) && !g_str_has_prefix(term, "linux"))
         return NULL;
     return g_memdup2(&font, sizeof font);
 }
@@ -56,7 +56,7 @@ static const struct unipair *find(const Font *font, gunichar sign)
 }
 
 /* Returns whether both the kernel's built-in font and Debian's fonts have the character. */
-static bool is_usual(gunichar sign)
+static bool is_common_glyph(gunichar sign)
 {
     static const gunichar signs[] = {0x2022, 0x2026, 0x2190, 0x2191, 0x2192, 0x2193, 0x2500,
                                      0x2502, 0x250c, 0x2510, 0x2514, 0x2518, 0x251c, 0x2524,
@@ -71,7 +71,7 @@ bool font_has(const Font *font, gunichar sign)
 {
     if (!font || sign < 0x80)
         return true;
-    return font->pairs ? find(font, sign) != NULL : is_usual(sign);
+    return font->pairs ? find(font, sign) != NULL : is_common_glyph(sign);
 }
 
 bool font_confuses(const Font *font, gunichar one, gunichar other)

@@ -66,7 +66,7 @@ bool relay_busy(const Relay *relay)
 }
 
 /* Writes as much as possible without blocking. Returns false if the terminal is gone. */
-static bool push(Relay *relay)
+static bool write_pending(Relay *relay)
 {
     while (relay_busy(relay)) {
         ssize_t n = write(relay->descriptor, relay->pending->str + relay->sent,
@@ -85,7 +85,7 @@ static bool push(Relay *relay)
     return true;
 }
 
-static void lose(Relay *relay)
+static void mark_lost(Relay *relay)
 {
     relay->lost = true;
     g_string_truncate(relay->pending, 0);
@@ -97,8 +97,8 @@ static void lose(Relay *relay)
 static gboolean on_writable(gint descriptor, GIOCondition condition, gpointer user)
 {
     Relay *relay = user;
-    if (!push(relay)) {
-        lose(relay);
+    if (!write_pending(relay)) {
+        mark_lost(relay);
         return G_SOURCE_REMOVE;
     }
     if (relay_busy(relay))
@@ -153,8 +153,8 @@ void relay_frame(Relay *relay, const char *bytes, size_t length)
         g_string_append(relay->pending, SYNC_END);
     if (relay->writer)
         return;
-    if (!push(relay)) {
-        lose(relay);
+    if (!write_pending(relay)) {
+        mark_lost(relay);
         return;
     }
     if (relay_busy(relay)) {
@@ -171,7 +171,7 @@ void relay_drain(Relay *relay, int milliseconds)
     while (!relay->lost && relay_busy(relay)) {
         gint64 left = (deadline - g_get_monotonic_time()) / 1000;
         struct pollfd poller = {.fd = relay->descriptor, .events = POLLOUT};
-        if (left <= 0 || poll(&poller, 1, (int)left) <= 0 || !push(relay))
+        if (left <= 0 || poll(&poller, 1, (int)left) <= 0 || !write_pending(relay))
             return;
     }
 }

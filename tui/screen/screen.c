@@ -51,7 +51,7 @@ static void relay_paint(Screen *screen)
         relay_frame(screen->relay, bytes, (size_t)got);
 }
 
-static bool term_starts(const Screen *screen, const char *const *prefixes)
+static bool term_has_prefix(const Screen *screen, const char *const *prefixes)
 {
     for (; *prefixes; prefixes++)
         if (g_str_has_prefix(screen->term, *prefixes))
@@ -60,12 +60,12 @@ static bool term_starts(const Screen *screen, const char *const *prefixes)
 }
 
 /* Terminals that know the modes of xterm beyond what terminfo says. */
-static bool is_modern(const Screen *screen)
+static bool supports_xterm_modes(const Screen *screen)
 {
     static const char *const prefixes[] = {"xterm", "tmux",    "foot",    "alacritty",
                                            "kitty", "rxvt",    "wezterm", "konsole",
                                            "st-",   "contour", "ghostty", NULL};
-    return term_starts(screen, prefixes);
+    return term_has_prefix(screen, prefixes);
 }
 
 static bool check_terminal(const Screen *screen, GError **error)
@@ -247,7 +247,7 @@ static void define_keys(void)
 
 /* Until it has come back from the shell for the first time, ncurses writes after every
  * jump of the cursor, hundreds of times a frame. So it goes there and comes back. */
-static void come_back(const Screen *screen)
+static void cycle_shell_mode(const Screen *screen)
 {
     (void)endwin();
     (void)fflush(screen->paint);
@@ -267,7 +267,7 @@ static bool start_curses(Screen *screen, GError **error)
     if (!screen->curses)
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "the terminal '%s' cannot be used",
                          screen->term);
-    come_back(screen);
+    cycle_shell_mode(screen);
     set_escdelay(ESCAPE_DELAY);
     nonl();
     (void)typeahead(-1);
@@ -292,14 +292,15 @@ static bool start(Screen *screen, const ScreenOptions *options, GError **error)
         screen->glyphs = glyph_set_of(screen->font);
     (void)tcgetattr(screen->output, &screen->before);
     set_raw(screen);
-    screen->relay = relay_new(screen->output, is_modern(screen), &relay_events, screen);
+    screen->relay =
+        relay_new(screen->output, supports_xterm_modes(screen), &relay_events, screen);
     if (!start_curses(screen, error))
         return false;
     choose_colours(screen, options);
     screen->skin = skin_builtin("terminal");
     screen_set_skin(screen, options->skin);
     measure(screen);
-    if (is_modern(screen))
+    if (supports_xterm_modes(screen))
         screen_send(screen, "\033[?2004h", 8);
     screen_set_mouse(screen, options->mouse);
     GSource *keys = g_unix_fd_source_new(screen->input, G_IO_IN | G_IO_HUP | G_IO_ERR);
@@ -320,7 +321,7 @@ static void choose_charset(Screen *screen)
     (void)setlocale(LC_CTYPE, "");
     screen->ascii = strcmp(nl_langinfo(CODESET), "UTF-8") != 0;
     if (strcmp(nl_langinfo(CODESET), "ANSI_X3.4-1968") == 0 &&
-        (is_modern(screen) || term_starts(screen, others)))
+        (supports_xterm_modes(screen) || term_has_prefix(screen, others)))
         (void)setlocale(LC_CTYPE, "C.UTF-8");
     screen->utf8 = strcmp(nl_langinfo(CODESET), "UTF-8") == 0;
 }
@@ -361,9 +362,9 @@ static void clear_last_row(void)
 }
 
 /* The terminal as the shell knows it. */
-static void hand_back(Screen *screen)
+static void restore_terminal(Screen *screen)
 {
-    if (is_modern(screen))
+    if (supports_xterm_modes(screen))
         screen_send(screen, "\033[?2004l", 8);
     (void)mousemask(0, NULL);
     (void)curs_set(1);
@@ -377,25 +378,25 @@ static void hand_back(Screen *screen)
 
 static void on_stopping(gpointer user)
 {
-    hand_back(user);
+    restore_terminal(user);
 }
 
 static void on_resumed(gpointer user)
 {
     Screen *screen = user;
     set_raw(screen);
-    if (is_modern(screen))
+    if (supports_xterm_modes(screen))
         screen_send(screen, "\033[?2004h", 8);
     screen_set_mouse(screen, screen->mouse_wanted);
     (void)on_window_change(screen);
 }
 
-void screen_lend(Screen *screen)
+void screen_suspend(Screen *screen)
 {
-    hand_back(screen);
+    restore_terminal(screen);
 }
 
-void screen_take_back(Screen *screen)
+void screen_resume(Screen *screen)
 {
     on_resumed(screen);
 }
@@ -412,7 +413,7 @@ void screen_close(Screen *screen)
     }
     stop_ignore();
     if (screen->curses) {
-        hand_back(screen);
+        restore_terminal(screen);
         delwin(screen->pad);
         delscreen(screen->curses);
     }

@@ -56,8 +56,8 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(Screen, screen_close)
 
 /* Hands the terminal to another program, such as an editor, and takes it back after that
  * program has exited. */
-void screen_lend(Screen *screen);
-void screen_take_back(Screen *screen);
+void screen_suspend(Screen *screen);
+void screen_resume(Screen *screen);
 
 int screen_rows(const Screen *screen);
 int screen_columns(const Screen *screen);

@@ -29,9 +29,10 @@ static void messages_draw(gpointer data, Screen *screen, Box box)
 {
     MessagesView *view = data;
     int end = box.row + box.rows, row = box.row;
-    list_settle(&view->list, view->console->messages->len, box.rows);
+    list_clamp_cursor(&view->list, view->console->messages->len, box.rows);
     if (!message_at(view, 0))
-        panel_say_empty(screen, box, "No messages yet. Status line messages are kept here.");
+        panel_draw_placeholder(screen, box,
+                               "No messages yet. Status line messages are kept here.");
     for (guint i = view->list.top; row < end && message_at(view, i); i++) {
         const Message *message = message_at(view, i);
         char when[32];

@@ -220,9 +220,9 @@ static void list_draw(gpointer data, Screen *screen, Box box)
     const Consoles *consoles = panes_of(view->console)->consoles;
     guint count = consoles_count(consoles);
     view->rows = box;
-    list_settle(&view->list, count, box.rows);
+    list_clamp_cursor(&view->list, count, box.rows);
     if (!count)
-        panel_say_empty(screen, box, "None is open: " PANES_HOW);
+        panel_draw_placeholder(screen, box, "None is open: " PANES_HOW);
     for (guint i = view->list.top; i < count && (int)(i - view->list.top) < box.rows; i++) {
         ConsolesTab tab = consoles_tab(consoles, i);
         int row = box.row + (int)(i - view->list.top);

@@ -44,7 +44,7 @@ static void text_tick(gpointer data)
         return;
     /* The other nodes of the cluster also have a guest's definition. */
     guint node = view->subject.kind == OBJECT_GUEST
-                     ? model_node_spokesman(model, view->subject.node)
+                     ? model_node_to_query(model, view->subject.node)
                      : view->subject.node;
     view->asked = now;
     view->ask = cluster_ask(console_cluster(view->console), node, view->kind->method,
@@ -75,10 +75,10 @@ static void text_draw(gpointer data, Screen *screen, Box box)
 {
     const TextView *view = data;
     if (view->trouble || pager_is_empty(view->pager))
-        panel_say_empty(screen, box,
-                        view->trouble ? view->trouble
-                        : view->ask   ? "Waiting for an answer."
-                                      : "It is empty.");
+        panel_draw_placeholder(screen, box,
+                               view->trouble ? view->trouble
+                               : view->ask   ? "Waiting for an answer."
+                                             : "It is empty.");
     else
         pager_draw(view->pager, screen,
                    (Box){box.row, box.column + 1, box.rows, box.columns - 2});

@@ -114,7 +114,7 @@ Role cell_word_role(const char *word)
     return ROLE_TEXT;
 }
 
-static Role fullness(double percent)
+static Role usage_role(double percent)
 {
     return percent >= 97 ? ROLE_ERROR : percent >= 90 ? ROLE_WARNING : ROLE_TEXT;
 }
@@ -133,7 +133,7 @@ static void guest_state(Cell *cell, const Model *model, const ModelGuest *guest)
         if (task->progress >= 0)
             g_snprintf(cell->text, sizeof cell->text, "%.0f%%", task->progress);
         else
-            task_say_verb(task, cell->text, sizeof cell->text);
+            task_format_verb(task, cell->text, sizeof cell->text);
     } else {
         g_strlcpy(cell->text, guest_state_name((GuestState)guest->state), sizeof cell->text);
     }
@@ -166,10 +166,10 @@ static void state_cell(Cell *cell, const Model *model, const ModelObject *object
 static void task_cell(Cell *cell, const char *field, const ModelTask *task)
 {
     if (strcmp(field, "what") == 0)
-        task_say_what(task, cell->text, sizeof cell->text);
+        task_format_title(task, cell->text, sizeof cell->text);
     if (strcmp(field, "how") != 0)
         return;
-    task_say_how(task, cell->text, sizeof cell->text);
+    task_format_status(task, cell->text, sizeof cell->text);
     cell->has_glyph = true;
     cell->glyph = cell_task_glyph(task, &cell->glyph_role);
     cell->role = cell->glyph_role == ROLE_ERROR ? ROLE_ERROR : ROLE_TEXT;
@@ -193,7 +193,7 @@ void cell_fill(Cell *cell, const Model *model, const ModelField *field,
                                                           : ROLE_WARNING;
     else if (field->meaning == MEANS_PERCENT &&
              (object->kind == OBJECT_NODE || strcmp(field->name, "full") == 0))
-        cell->role = fullness(model_field_number(model, field, object));
+        cell->role = usage_role(model_field_number(model, field, object));
     if (object->kind == OBJECT_TASK)
         task_cell(cell, field->name, (const ModelTask *)object);
 }

@@ -236,7 +236,7 @@ static guint lay_out(const Choices *choices, const Input *input, const GPtrArray
 }
 
 /* Returns the area between the heading and the scroll indicator. */
-static Box room_in(Box box)
+static Box list_area(Box box)
 {
     int heading = (int)strlen(HEADING);
     return (Box){box.row, box.column + heading, box.rows, MAX(box.columns - heading - 2, 1)};
@@ -245,7 +245,7 @@ static Box room_in(Box box)
 int choices_rows(const Choices *choices, const Input *input, int columns)
 {
     enum { ENOUGH = 16 };
-    Box room = room_in((Box){0, 0, ENOUGH, columns});
+    Box room = list_area((Box){0, 0, ENOUGH, columns});
     if (!choices->words)
         return 0;
     (void)lay_out(choices, input, choices->words, 0, 0, NULL, &room);
@@ -256,7 +256,7 @@ void choices_draw(const Choices *choices, const Input *input, Screen *screen, Bo
 {
     g_autoptr(GPtrArray) matches = find_matches(choices);
     guint current = choices->highlight, first = 0;
-    Box room = room_in(box);
+    Box room = list_area(box);
     if (box.rows < 1)
         return;
     if (!choices->several &&

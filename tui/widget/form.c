@@ -36,14 +36,14 @@ static bool word_is_typed(const Form *form)
     return !form->word || strcmp(form->inputs[0].text->str, form->word) == 0;
 }
 
-static const char *leave_of(const Form *form)
+static const char *cancel_label(const Form *form)
 {
     return form->leave ? form->leave : !form->consent ? "close" : form->count ? "cancel" : "no";
 }
 
 static void draw_buttons(Form *form, Screen *screen, Box line)
 {
-    g_autofree char *leave = g_strdup(leave_of(form)), *consent = g_strdup(form->consent);
+    g_autofree char *leave = g_strdup(cancel_label(form)), *consent = g_strdup(form->consent);
     *leave = g_ascii_toupper(*leave);
     form->leave_place = dialog_button(
         screen, line, form->button == BUTTON_LEAVE ? ROLE_SELECTED : ROLE_TEXT, leave);
@@ -59,7 +59,7 @@ static void draw_buttons(Form *form, Screen *screen, Box line)
 }
 
 /* Returns whether to ignore keys, because they may still be meant for the previous view. */
-static bool is_deaf(Form *form)
+static bool is_ignoring_keys(Form *form)
 {
     gint64 now = g_get_monotonic_time();
     if (form->uncalled && form->quiet_since &&
@@ -118,7 +118,7 @@ static void form_draw(Overlay *overlay, Screen *screen)
     /* Each section is followed by a blank row; the buttons come last. */
     int fields = form->count ? (int)form->count + 1 : 0;
     int below = 1 + fields + (other ? other + 1 : 0) + 1;
-    bool deaf = is_deaf(form);
+    bool deaf = is_ignoring_keys(form);
     Box box =
         dialog_frame(screen, (int)g_strv_length(lines) + below + 2, room.columns + 4,
                      form->danger ? ROLE_ERROR : ROLE_ACCENT, deaf ? "" : form->title, NULL);
@@ -149,9 +149,9 @@ static const char *const *form_keys(Overlay *overlay)
                                 form->scrolls ? "PgUp/PgDn" : "",
                                 "scroll",
                                 "Esc",
-                                leave_of(form),
+                                cancel_label(form),
                                 NULL};
-    return is_deaf(form) ? NULL : dialog_keys(form->keys, keys);
+    return is_ignoring_keys(form) ? NULL : dialog_keys(form->keys, keys);
 }
 
 static void finish(const Form *form, bool given)
@@ -178,7 +178,7 @@ static Key key_of_click(const Form *form)
 
 /* A confirmation accepts neither Enter nor the key that has just submitted a form, unless an
  * arrow key has selected its button: letter keys are unreliable on some keyboards. */
-static bool consents(const Form *form, Key key)
+static bool is_confirm_key(const Form *form, Key key)
 {
     if (!form->count)
         return !form->overlay.pasted &&
@@ -191,7 +191,7 @@ static bool consents(const Form *form, Key key)
 static bool form_key(Overlay *overlay, Key key)
 {
     Form *form = (Form *)overlay;
-    if (is_deaf(form)) {
+    if (is_ignoring_keys(form)) {
         form->quiet_since = g_get_monotonic_time();
         return true;
     }
@@ -201,10 +201,10 @@ static bool form_key(Overlay *overlay, Key key)
         form->other(form->user);
         return false;
     }
-    if (key == K_ESC || key == K_CTRL('c') || consents(form, key) ||
+    if (key == K_ESC || key == K_CTRL('c') || is_confirm_key(form, key) ||
         (form->count == 0 && (key == 'n' || key == 'q')) ||
         (key == K_ENTER && form->button == BUTTON_LEAVE)) {
-        finish(form, consents(form, key));
+        finish(form, is_confirm_key(form, key));
         return false;
     }
     if (key == K_PAGE_DOWN || key == K_PAGE_UP)

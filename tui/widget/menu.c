@@ -36,7 +36,7 @@ static int group_rows(const Menu *menu, guint first)
     return (int)(end - first) + 1;
 }
 
-static void say_key(const PickerItem *item, char *buffer, size_t size)
+static void format_key(const PickerItem *item, char *buffer, size_t size)
 {
     *buffer = '\0';
     if (item->key)
@@ -46,7 +46,7 @@ static void say_key(const PickerItem *item, char *buffer, size_t size)
 static int key_columns(const PickerItem *item)
 {
     char key[16];
-    say_key(item, key, sizeof key);
+    format_key(item, key, sizeof key);
     return MAX((int)strlen(key) + 1, KEY);
 }
 
@@ -84,7 +84,7 @@ static void draw_item(const Menu *menu, Screen *screen, guint index)
     Box place = menu->places[index];
     char key[16];
     int keys = key_columns(item);
-    say_key(item, key, sizeof key);
+    format_key(item, key, sizeof key);
     if (begins_group(menu, index))
         draw_text(screen, place.row - 1, place.column + 1, place.columns - 1, ROLE_TITLE,
                   item->group);

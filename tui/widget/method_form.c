@@ -33,7 +33,7 @@ static void go_to_page(MethodForm *form, int page, int step)
         (void)field_check(form, field_at(form, i));
 }
 
-static void go_on(MethodForm *form)
+static void focus_next(MethodForm *form)
 {
     guint next = fields_next_on_page(form, form->page, form->at + 1);
     if (next < form->fields->len)
@@ -42,7 +42,7 @@ static void go_on(MethodForm *form)
         go_to_page(form, (int)form->page + 1, 1);
 }
 
-static void go_back(MethodForm *form)
+static void focus_previous(MethodForm *form)
 {
     guint previous = previous_on_page(form, form->at), page = form->page;
     if (previous < form->fields->len) {
@@ -85,7 +85,7 @@ static void offer_files(Field *field)
     choices_set(&field->choices, files, true);
 }
 
-static void look_up(MethodForm *form)
+static void query_choices(MethodForm *form)
 {
     Field *field = field_at(form, form->at);
     if (!field || !field->row)
@@ -111,7 +111,7 @@ static bool submit(MethodForm *form)
     for (guint i = 0; i < form->fields->len; i++)
         if (!field_check(form, field_at(form, i))) {
             go_to_field(form, i);
-            look_up(form);
+            query_choices(form);
             return false;
         }
     g_autoptr(json_t) params = fields_read(form, true);
@@ -140,7 +140,7 @@ static void field_key(const MethodForm *form, Field *field, Key key)
     field_set_remark(field, NULL, false);
     if (field->row->names == WIRE_NAMES_FILE)
         offer_files(field);
-    fields_follow(form);
+    fields_update_dependent(form);
 }
 
 static void move(MethodForm *form, Key key)
@@ -152,11 +152,11 @@ static void move(MethodForm *form, Key key)
     else if (key == K_PAGE_UP)
         go_to_page(form, (int)form->page - 1, -1);
     else if (key == K_BACK_TAB || key == K_UP)
-        go_back(form);
+        focus_previous(form);
     else
-        go_on(form);
+        focus_next(form);
     if (field_at(form, form->at) != field)
-        look_up(form);
+        query_choices(form);
 }
 
 static void unfold(MethodForm *form)
@@ -198,7 +198,7 @@ static bool click(MethodForm *form)
         else if (field_is_switch(field))
             field_key(form, field, K_SPACE);
     }
-    look_up(form);
+    query_choices(form);
     return true;
 }
 
@@ -307,10 +307,10 @@ Overlay *method_form_new(const MethodFormSetup *setup)
         go_to_page(form, (int)form->page_count, 1);
     if (field_at(form, form->at) &&
         !field_is_on_page(form, field_at(form, form->at), form->page))
-        go_on(form);
+        focus_next(form);
     if (setup->problem)
         show_problem(form, setup->problem);
-    look_up(form);
+    query_choices(form);
     return &form->overlay;
 }
 

@@ -36,7 +36,7 @@ static bool has_pages(const MethodForm *form)
     return count_pages(form, form->page_count) > 1;
 }
 
-static guint page_in_sight(const MethodForm *form)
+static guint visible_page(const MethodForm *form)
 {
     guint page = has_pages(form) ? form->page : 0;
     while (!fields_page_is_shown(form, page))
@@ -212,7 +212,7 @@ static char *list_changes(const MethodForm *form, const char *becomes)
     GString *text = g_string_new(NULL);
     for (guint i = 0; i < form->fields->len; i++) {
         const Field *field = field_at(form, i);
-        if (!field->fixed && !field_names_device(form, field) && field_counts(form, field))
+        if (!field->fixed && !field_names_device(form, field) && field_is_sent(form, field))
             g_string_append_printf(text, "%s%s: %s %s %s", text->len ? "\n" : "", field->label,
                                    *field->before ? field->before : "nothing", becomes,
                                    field->row->secret   ? "a new one"
@@ -232,7 +232,7 @@ static char *list_values(const MethodForm *form, guint page)
         const Field *field = field_at(form, i);
         bool off = field_is_switch(field) && strcmp(field_text(field), "yes") != 0;
         if (field->page != page || field->fixed || !field_applies(form, field) ||
-            !*field_text(field) || ((field->rare || off) && !field_counts(form, field)))
+            !*field_text(field) || ((field->rare || off) && !field_is_sent(form, field)))
             continue;
         g_string_append_printf(text, "%s%s", text->len ? ", " : "", field->label);
         if (off || (!field_is_switch(field) && !field->row->secret))
@@ -346,7 +346,7 @@ static int draw_foot(const MethodForm *form, Screen *screen, Box box)
         return dialog_lines(screen, box, 0, ROLE_TEXT, form->notice);
     if (field)
         return draw_help(form, field, screen, box);
-    return page_in_sight(form) < form->page_count ? draw_command(form, screen, box, 0) : 0;
+    return visible_page(form) < form->page_count ? draw_command(form, screen, box, 0) : 0;
 }
 
 static void draw_buttons(MethodForm *form, Screen *screen, Box line)
@@ -402,7 +402,7 @@ static void measure(const MethodForm *form, int columns, int *body, int *foot)
         if (field_is_on_page(form, field, field->page))
             *foot = MAX(*foot, draw_help(form, field, NULL, room));
     }
-    if (page_in_sight(form) == form->page_count)
+    if (visible_page(form) == form->page_count)
         *body = MAX(*body, draw_summary(form, NULL, room) - *foot);
 }
 
@@ -426,7 +426,7 @@ void method_form_draw(Overlay *overlay, Screen *screen)
     if (has_pages(form))
         draw_pages(form, screen, box);
     /* If the form is too tall, shrink the choices first, but leave them a few rows. */
-    guint page = page_in_sight(form);
+    guint page = visible_page(form);
     int needed = page < form->page_count ? draw_fields(form, page, NULL, room) : room.rows;
     int said = draw_foot(form, NULL, room);
     int least = form->problem ? said : MIN(said, HELP_ROWS + 2);

@@ -36,7 +36,7 @@ bool field_applies(const MethodForm *form, const Field *field)
 
 /* Nesting lets a privileged container change the node's kernel settings. The method's default
  * must stay for scripts, so the form offers "no" and sends it. */
-static bool is_offered_off(const MethodForm *form, const WireParameter *row)
+static bool defaults_to_off(const MethodForm *form, const WireParameter *row)
 {
     return !form->now && g_str_equal(row->name, "nesting") &&
            g_str_equal(wire_get_string(form->chosen, "unprivileged", ""), "no");
@@ -49,7 +49,7 @@ static char *initial_of(const MethodForm *form, const WireParameter *row)
     const json_t *of_device =
         json_object_get(form->now, wire_get_string(form->chosen, CHOSEN_DEVICE, ""));
     const char *usual =
-        is_offered_off(form, row) ? NULL : wire_parameter_initial(row, form->chosen);
+        defaults_to_off(form, row) ? NULL : wire_parameter_initial(row, form->chosen);
     /* Where the usual bridge does not exist, the node chooses one. */
     if (usual && row->names == WIRE_NAMES_BRIDGE &&
         !json_object_get(json_object_get(form->setup.known, row->name), usual))
@@ -68,7 +68,7 @@ bool field_names_device(const MethodForm *form, const Field *field)
            json_is_object(json_object_get(form->now, field_text(field)));
 }
 
-static void note_choices(const MethodForm *form)
+static void record_choices(const MethodForm *form)
 {
     for (guint i = 0; i < form->fields->len; i++) {
         const Field *field = field_at(form, i);
@@ -92,13 +92,13 @@ static void note_choices(const MethodForm *form)
 
 /* ---- what the fields say ---- */
 
-bool field_counts(const MethodForm *form, const Field *field)
+bool field_is_sent(const MethodForm *form, const Field *field)
 {
     bool same = strcmp(field_text(field), field->before) == 0;
     if (!field_applies(form, field) ||
         (form->setup.assigns && g_strcmp0(field->row->name, form->setup.chooser) == 0))
         return false;
-    if (field->row->required || field->stated || is_offered_off(form, field->row))
+    if (field->row->required || field->stated || defaults_to_off(form, field->row))
         return true;
     if (form->setup.assigns)
         return !same || (!form->now && field->row->initial);
@@ -127,7 +127,7 @@ json_t *fields_read(const MethodForm *form, bool with_digest)
     g_autoptr(json_t) unset = json_array();
     for (guint i = 0; i < form->fields->len; i++) {
         const Field *field = field_at(form, i);
-        if (!field_counts(form, field) ||
+        if (!field_is_sent(form, field) ||
             (field->fixed && field->row->names == WIRE_NAMES_DIGEST && !with_digest))
             continue;
         json_t *value = value_of(field);
@@ -191,7 +191,7 @@ static char *find_unknown(const MethodForm *form, const Field *field)
 
 bool field_check(const MethodForm *form, Field *field)
 {
-    if (field->fixed || !field_counts(form, field) || is_unset(form, field))
+    if (field->fixed || !field_is_sent(form, field) || is_unset(form, field))
         return true;
     if (input_is_full(&field->input)) {
         field_set_remark(
@@ -211,9 +211,9 @@ bool field_check(const MethodForm *form, Field *field)
     return value != NULL;
 }
 
-void fields_follow(const MethodForm *form)
+void fields_update_dependent(const MethodForm *form)
 {
-    note_choices(form);
+    record_choices(form);
     suggest_keys(form);
 }
 
@@ -397,7 +397,7 @@ static void restore_typed(const MethodForm *form, const json_t *typed)
         if (text)
             input_set(&field->input, text);
     }
-    fields_follow(form);
+    fields_update_dependent(form);
 }
 
 void fields_add(MethodForm *form, const MethodFormSetup *setup)

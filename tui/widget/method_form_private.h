@@ -59,7 +59,7 @@ const char *field_text(const Field *field);
 bool field_is_switch(const Field *field);
 bool field_applies(const MethodForm *form, const Field *field);
 /* Returns whether the field contributes a parameter. */
-bool field_counts(const MethodForm *form, const Field *field);
+bool field_is_sent(const MethodForm *form, const Field *field);
 /* Returns whether the field selects the disk or network interface that the other fields refer
  * to. */
 bool field_names_device(const MethodForm *form, const Field *field);
@@ -78,7 +78,7 @@ void field_set_choices(Field *field, const json_t *offers);
 void fields_add(MethodForm *form, const MethodFormSetup *setup);
 void fields_clear(MethodForm *form);
 /* Updates the unedited fields that depend on other fields. */
-void fields_follow(const MethodForm *form);
+void fields_update_dependent(const MethodForm *form);
 /* Returns a new object with the values that are valid for their rows. */
 json_t *fields_read(const MethodForm *form, bool with_digest);
 /* Returns a new object with the texts that the user has changed. */

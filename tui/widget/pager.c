@@ -117,7 +117,7 @@ bool pager_is_empty(const Pager *pager)
     return pager->text->len == 0;
 }
 
-bool pager_is_asking(const Pager *pager)
+bool pager_is_prompting(const Pager *pager)
 {
     return pager->asking;
 }
@@ -156,7 +156,7 @@ static gsize row_length(const char *text, int columns)
 }
 
 /* Returns the indent of a line's continuation rows. */
-static int hang_of(const Pager *pager, const Line *line)
+static int continuation_indent(const Pager *pager, const Line *line)
 {
     return pager->columns - line->look.hang >= HANG_ROOM ? line->look.hang : 0;
 }
@@ -167,7 +167,7 @@ static bool next_row(const Pager *pager, const Line *line, guint row, const char
 {
     if (row > 0 && !**text)
         return false;
-    int columns = MAX(pager->columns - (row ? hang_of(pager, line) : 0), 1);
+    int columns = MAX(pager->columns - (row ? continuation_indent(pager, line) : 0), 1);
     *length = pager->cut ? strlen(*text) : row_length(*text, columns);
     return true;
 }
@@ -245,7 +245,7 @@ static int draw_line(const Pager *pager, Screen *screen, Box box, Place from)
     int drawn = 0;
     for (guint row = 0; drawn < box.rows && next_row(pager, line, row, &text, &length); row++) {
         g_autofree char *piece = g_strchomp(g_strndup(text, length));
-        int hang = row ? hang_of(pager, line) : 0;
+        int hang = row ? continuation_indent(pager, line) : 0;
         text += length;
         if (row >= from.row)
             draw_row(pager, screen, box.row + drawn++,
@@ -291,7 +291,7 @@ guint pager_lines_below(const Pager *pager)
     return pager->lines->len - MIN(line, pager->lines->len);
 }
 
-static bool has_wanted(const Pager *pager, guint line)
+static bool line_matches_search(const Pager *pager, guint line)
 {
     g_autofree char *text = line_text(pager, line);
     return strcasestr(text, pager->wanted) != NULL;
@@ -305,7 +305,7 @@ static void search(Pager *pager, bool backwards)
     guint count = pager->lines->len;
     for (guint step = 1; step <= count; step++) {
         guint line = (pager->top.line + (backwards ? count - step : step)) % count;
-        if (has_wanted(pager, line)) {
+        if (line_matches_search(pager, line)) {
             pager->follow = false;
             pager->top = (Place){line, 0};
             return;
@@ -314,7 +314,7 @@ static void search(Pager *pager, bool backwards)
     pager->missed = true;
 }
 
-static void ask_key(Pager *pager, Key key)
+static void search_input_key(Pager *pager, Key key)
 {
     if (key == K_ESC || key == K_CTRL('c')) {
         pager->asking = false;
@@ -351,7 +351,7 @@ static bool go_to(Pager *pager, Place place)
 bool pager_key(Pager *pager, Key key)
 {
     if (pager->asking) {
-        ask_key(pager, key);
+        search_input_key(pager, key);
         return true;
     }
     switch (key) {

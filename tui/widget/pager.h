@@ -33,6 +33,6 @@ guint pager_lines_below(const Pager *pager);
 /* Handles movement, /, n, N, F (follow) and w (wrap). Returns false for other keys. */
 bool pager_key(Pager *pager, Key key);
 /* Returns whether a search is being typed, in which case the pager takes all keys. */
-bool pager_is_asking(const Pager *pager);
+bool pager_is_prompting(const Pager *pager);
 /* Appends a status such as "line 12 of 300, following", for the panel's border. */
 void pager_describe(const Pager *pager, GString *out);

@@ -45,7 +45,7 @@ void panel_select(Screen *screen, Box row)
     draw_glyph(screen, row.row, row.column, ROLE_SELECTED, GLYPH_CURSOR);
 }
 
-void panel_say_empty(Screen *screen, Box inside, const char *text)
+void panel_draw_placeholder(Screen *screen, Box inside, const char *text)
 {
     g_auto(GStrv) lines = text_wrap(text, MAX(inside.columns - 4, 1));
     int count = MIN((int)g_strv_length(lines), inside.rows);

@@ -27,4 +27,4 @@ Box panel_inside(Box box);
 void panel_select(Screen *screen, Box row);
 
 /* Draws the placeholder of an empty list: how to add an entry, and with which key. */
-void panel_say_empty(Screen *screen, Box inside, const char *text);
+void panel_draw_placeholder(Screen *screen, Box inside, const char *text);

@@ -160,7 +160,7 @@ static void move(Picker *picker, int by)
     picker->at = (guint)CLAMP((int)picker->at + by, 0, MAX(count - 1, 0));
 }
 
-static bool tell(Picker *picker, PickerWhat what)
+static bool notify_picked(Picker *picker, PickerWhat what)
 {
     const PickerItem *item =
         picker->at < picker->items->len ? picker->items->pdata[picker->at] : NULL;
@@ -200,7 +200,7 @@ static bool toggle_key(Picker *picker, Key key)
     if (!picker->setup.toggles ||
         !(key == ' ' || key == '<' || key == '>' || key == 'K' || key == 'J'))
         return false;
-    (void)tell(picker, what);
+    (void)notify_picked(picker, what);
     reload(picker);
     if (what == PICKER_EARLIER)
         move(picker, -1);
@@ -242,12 +242,12 @@ static bool picker_key(Overlay *overlay, Key key)
     if (key == K_MOUSE)
         key = take_mouse(picker);
     if (key == K_ESC || key == K_CTRL('c')) {
-        (void)tell(picker, PICKER_LEFT);
+        (void)notify_picked(picker, PICKER_LEFT);
         return false;
     }
     if (key == K_ENTER ||
         (!picker->setup.search && !picker->setup.toggles && hot_key(picker, key)))
-        return picker->items->len ? !tell(picker, PICKER_CHOSEN) : true;
+        return picker->items->len ? !notify_picked(picker, PICKER_CHOSEN) : true;
     if (toggle_key(picker, key) || navigate(picker, key))
         return true;
     if (picker->setup.search && input_key(&picker->input, key)) {

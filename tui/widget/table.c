@@ -109,7 +109,7 @@ static void sort(Table *table)
 
 /* Filters the objects in memory order rather than sort order, which takes a third of the time
  * in a table of ten thousand. */
-static void sift(Table *table)
+static void apply_filter(Table *table)
 {
     guint count = table->all->len;
     bool everything = filter_is_empty(table->filter);
@@ -166,7 +166,7 @@ static void place_cursor(Table *table)
         put_cursor(table, table->at + 1);
 }
 
-void table_settle(Table *table)
+void table_refresh(Table *table)
 {
     gint64 now = g_get_monotonic_time();
     bool sort_due =
@@ -181,14 +181,14 @@ void table_settle(Table *table)
         table->order_changed = false;
     }
     table->members_changed = table->filter_changed = false;
-    sift(table);
+    apply_filter(table);
     table_make_lines(table);
     place_cursor(table);
 }
 
 ModelObject *table_current(Table *table)
 {
-    table_settle(table);
+    table_refresh(table);
     return table->cursor.object;
 }
 
@@ -210,7 +210,7 @@ static void extend_range(Table *table)
 
 void table_move(Table *table, TableMove move)
 {
-    table_settle(table);
+    table_refresh(table);
     guint count = table->lines->len, page = (guint)MAX(table->rows.rows - 1, 1);
     guint at = table->at;
     switch (move) {
@@ -247,7 +247,7 @@ void table_move(Table *table, TableMove move)
 
 bool table_click(Table *table, int row, int column)
 {
-    table_settle(table);
+    table_refresh(table);
     Box box = table->rows;
     guint at = table->top + (guint)MAX(row - box.row, 0);
     if (!box_contains(box, row, column) || at >= table->lines->len)
@@ -260,7 +260,7 @@ bool table_click(Table *table, int row, int column)
 bool table_select(Table *table, const ModelObject *object)
 {
     guint found = 0;
-    table_settle(table);
+    table_refresh(table);
     if (!object || !find_line(table, (TableLine){(ModelObject *)(gintptr)object, NULL}, &found))
         return false;
     put_cursor(table, found);
@@ -279,7 +279,7 @@ void table_set_group(Table *table, const char *field)
 
 bool table_toggle_fold(Table *table)
 {
-    table_settle(table);
+    table_refresh(table);
     if (table->cursor.object || !table->cursor.group)
         return false;
     table->cursor.group->folded = !table->cursor.group->folded;
@@ -389,19 +389,19 @@ char *table_columns_text(const Table *table)
 
 int table_rows_wanted(Table *table)
 {
-    table_settle(table);
+    table_refresh(table);
     return 1 + (int)MAX(table->lines->len, table->all->len + g_hash_table_size(table->groups));
 }
 
 guint table_shown(Table *table)
 {
-    table_settle(table);
+    table_refresh(table);
     return table->shown->len;
 }
 
 guint table_total(Table *table)
 {
-    table_settle(table);
+    table_refresh(table);
     return table->all->len;
 }
 
@@ -417,7 +417,7 @@ static void toggle_marks(Table *table, const GPtrArray *objects)
 
 void table_toggle_mark(Table *table)
 {
-    table_settle(table);
+    table_refresh(table);
     if (table->ranging) {
         table_toggle_range(table);
         return;
@@ -434,7 +434,7 @@ void table_toggle_mark(Table *table)
 
 void table_toggle_range(Table *table)
 {
-    table_settle(table);
+    table_refresh(table);
     if (table->ranging || !table->lines->len) {
         table->ranging = false;
         return;
@@ -458,7 +458,7 @@ bool table_in_range(const Table *table)
 
 void table_mark_all(Table *table)
 {
-    table_settle(table);
+    table_refresh(table);
     table->ranging = false;
     for (guint i = 0; i < table->shown->len; i++)
         g_hash_table_add(table->marks, table->shown->pdata[i]);
@@ -472,7 +472,7 @@ void table_clear_marks(Table *table)
 
 guint table_marked(Table *table, guint *hidden)
 {
-    table_settle(table);
+    table_refresh(table);
     guint marked = g_hash_table_size(table->marks), seen = 0;
     bool everything = table->shown->len == model_objects(table->model, table->kind)->len;
     if (hidden) {
@@ -485,14 +485,14 @@ guint table_marked(Table *table, guint *hidden)
 
 bool table_shows(Table *table, const ModelObject *object)
 {
-    table_settle(table);
+    table_refresh(table);
     return g_ptr_array_find(table->shown, object, NULL);
 }
 
 GPtrArray *table_targets(Table *table)
 {
     GPtrArray *targets = g_ptr_array_new();
-    table_settle(table);
+    table_refresh(table);
     for (guint i = 0; g_hash_table_size(table->marks) && i < table->all->len; i++) {
         ModelObject *object = table->all->pdata[g_array_index(table->order, guint, i)];
         if (g_hash_table_contains(table->marks, object))

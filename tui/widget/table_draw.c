@@ -26,7 +26,7 @@ typedef struct {
 
 /* A state column gets its full width from the start, so the row does not shift when the state
  * changes. */
-static int liked_width(const Table *table, int index)
+static int preferred_width(const Table *table, int index)
 {
     const ModelField *field = &model_fields(table->kind)[index];
     if (model_field_is_number(field) || field->meaning == MEANS_STATE)
@@ -69,7 +69,7 @@ static int gap_before(const Place *places, int at)
 
 /* Gives spare width to text columns up to their preferred width. A final text column gets all
  * that remains. */
-static void share_room(Place *places, int count, int room)
+static void distribute_width(Place *places, int count, int room)
 {
     for (int i = 0; i < count && room > 0; i++) {
         if (!model_field_is_text(places[i].field))
@@ -94,7 +94,7 @@ static int lay_out(Table *table, Box box, int gutter, Place *places)
             (index == table->group && field->storage != STORE_WORDS))
             continue;
         bool is_text = model_field_is_text(field);
-        int liked = liked_width(table, index);
+        int liked = preferred_width(table, index);
         int width = MAX(liked, (int)strlen(field->title) + (table->sort == index));
         int gauge = gauge_of(table, field);
         places[count] = (Place){field, 0, gauge ? gauge + PERCENT : width, gauge};
@@ -106,7 +106,7 @@ static int lay_out(Table *table, Box box, int gutter, Place *places)
         room = left - places[count++].columns;
     }
     table->hidden = table->column_count - i;
-    share_room(places, count, room);
+    distribute_width(places, count, room);
     int column = box.column + gutter;
     for (i = 0; i < count; i++) {
         places[i].column = column + gap_before(places, i);
@@ -203,7 +203,7 @@ static void draw_group(const Table *table, Screen *screen, Box line, const Table
                 count);
 }
 
-static void draw_nothing(const Table *table, Screen *screen)
+static void draw_empty_notice(const Table *table, Screen *screen)
 {
     char text[96];
     ModelCounts counts;
@@ -215,7 +215,7 @@ static void draw_nothing(const Table *table, Screen *screen)
         g_snprintf(text, sizeof text, "nothing yet: %u of %u nodes answered",
                    counts.nodes_ready, counts.nodes);
     bool is_empty = table->all->len == 0 && counts.nodes_ready == counts.nodes;
-    panel_say_empty(screen, table->rows, is_empty ? table->empty : text);
+    panel_draw_placeholder(screen, table->rows, is_empty ? table->empty : text);
 }
 
 /* Scrolls so that the cursor is visible, without needless empty lines at the end. */
@@ -233,7 +233,7 @@ void table_draw_as(Table *table, Screen *screen, Box box, unsigned look)
 {
     Place places[TABLE_COLUMNS_MAX];
     int heading = !(look & TABLE_BRIEF);
-    table_settle(table);
+    table_refresh(table);
     table->rows = (Box){box.row + heading, box.column, MAX(box.rows - heading, 0), box.columns};
     guint lines = (guint)table->rows.rows;
     /* Without a cursor to follow, show the first rows in sort order. */
@@ -248,7 +248,7 @@ void table_draw_as(Table *table, Screen *screen, Box box, unsigned look)
     if (heading)
         draw_headings(table, screen, box, places, count);
     if (table->lines->len == 0) {
-        draw_nothing(table, screen);
+        draw_empty_notice(table, screen);
         return;
     }
     for (guint i = 0; i < lines && table->top + i < table->lines->len; i++) {

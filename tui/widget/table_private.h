@@ -63,7 +63,7 @@ static inline TableLine table_line(const Table *table, guint at)
 }
 
 /* Updates `all`, `shown`, the lines and the cursor. */
-void table_settle(Table *table);
+void table_refresh(Table *table);
 
 /* table_groups.c */
 GHashTable *table_groups_new(void);

@@ -29,7 +29,7 @@ typedef struct {
     char *trouble;     /* who refused or went away, and why; or NULL */
     gboolean reloaded;
     GError *reload_error;
-} Lead;
+} Coordinator;
 
 static void voter_free(gpointer data)
 {
@@ -39,7 +39,7 @@ static void voter_free(gpointer data)
     g_free(voter);
 }
 
-static Voter *voter_of(const Lead *lead, guint id)
+static Voter *voter_of(const Coordinator *lead, guint id)
 {
     for (guint i = 0; i < lead->voters->len; i++)
         if (((Voter *)lead->voters->pdata[i])->id == id)
@@ -47,10 +47,10 @@ static Voter *voter_of(const Lead *lead, guint id)
     return NULL;
 }
 
-static void trouble(Lead *lead, const char *format, ...) G_GNUC_PRINTF(2, 3);
+static void trouble(Coordinator *lead, const char *format, ...) G_GNUC_PRINTF(2, 3);
 
 /* Records a failure; only the first one is reported. */
-static void trouble(Lead *lead, const char *format, ...)
+static void trouble(Coordinator *lead, const char *format, ...)
 {
     va_list values;
     if (lead->trouble)
@@ -63,7 +63,7 @@ static void trouble(Lead *lead, const char *format, ...)
 /* ---- incoming messages ---- */
 
 /* An agent's message may arrive before corosync reports its node's name. */
-static const char *name_of(const Lead *lead, Voter *voter)
+static const char *name_of(const Coordinator *lead, Voter *voter)
 {
     const MembershipNode *node =
         membership_view_node(membership_view(lead->wait.membership), voter->id);
@@ -74,8 +74,8 @@ static const char *name_of(const Lead *lead, Voter *voter)
     return voter->name ? voter->name : "?";
 }
 
-static void take_here(const Lead *lead, const MembershipPeer *from,
-                      const ChangeMessage *message)
+static void handle_here_message(const Coordinator *lead, const MembershipPeer *from,
+                                const ChangeMessage *message)
 {
     Voter *voter = voter_of(lead, from->node);
     if (lead->gathered)
@@ -95,10 +95,10 @@ static void take_here(const Lead *lead, const MembershipPeer *from,
 static void on_message(guint group, const MembershipPeer *from, const void *data, size_t size,
                        gpointer user)
 {
-    Lead *lead = user;
+    Coordinator *lead = user;
     g_autoptr(ChangeMessage) message = change_message_read(data, size, NULL);
     if (message && message->kind == CHANGE_HERE)
-        take_here(lead, from, message);
+        handle_here_message(lead, from, message);
     Voter *voter = message ? voter_of(lead, from->node) : NULL;
     if (!voter || strcmp(message->change, lead->id) != 0)
         return;
@@ -112,7 +112,7 @@ static void on_message(guint group, const MembershipPeer *from, const void *data
 
 static void on_members(guint group, const MembershipPeer *peers, guint count, gpointer user)
 {
-    Lead *lead = user;
+    Coordinator *lead = user;
     if (!lead->gathered)
         return;
     PTR_EACH (Voter, voter, lead->voters) {
@@ -130,13 +130,13 @@ static void on_members(guint group, const MembershipPeer *peers, guint count, gp
 
 static gboolean is_quorate(gpointer user)
 {
-    const MembershipView *view = membership_view(((Lead *)user)->wait.membership);
+    const MembershipView *view = membership_view(((Coordinator *)user)->wait.membership);
     return view && view->quorate;
 }
 
 static gboolean has_all_agents(gpointer user)
 {
-    const Lead *lead = user;
+    const Coordinator *lead = user;
     const MembershipView *view = membership_view(lead->wait.membership);
     for (guint i = 0; view && i < view->nodes->len; i++) {
         const MembershipNode *node = view->nodes->pdata[i];
@@ -149,7 +149,7 @@ static gboolean has_all_agents(gpointer user)
 #define ALL(what)                                                                              \
     static gboolean all_##what(gpointer user)                                                  \
     {                                                                                          \
-        const Lead *lead = user;                                                               \
+        const Coordinator *lead = user;                                                        \
         guint count = 0;                                                                       \
         for (guint i = 0; i < lead->voters->len; i++)                                          \
             count += ((const Voter *)lead->voters->pdata[i])->what ? 1 : 0;                    \
@@ -158,7 +158,7 @@ static gboolean has_all_agents(gpointer user)
 ALL(prepared)
 ALL(committed)
 
-static gboolean all_of_undone(const Lead *lead, gboolean kept)
+static gboolean all_of_undone(const Coordinator *lead, gboolean kept)
 {
     PTR_EACH (const Voter, voter, lead->voters)
         if (!(kept ? voter->kept : voter->undone))
@@ -179,12 +179,12 @@ static gboolean all_undone(gpointer user)
 
 static gboolean is_reloaded(gpointer user)
 {
-    const Lead *lead = user;
+    const Coordinator *lead = user;
     return lead->reloaded || lead->trouble;
 }
 
 /* Returns TRUE if all members have loaded this version and none was lost. */
-static gboolean is_in_force(const Lead *lead, guint64 version)
+static gboolean is_version_active(const Coordinator *lead, guint64 version)
 {
     const MembershipView *view = membership_view(lead->wait.membership);
     if (!view || !view->quorate || view->config_version != version)
@@ -198,27 +198,27 @@ static gboolean is_in_force(const Lead *lead, guint64 version)
     return TRUE;
 }
 
-static gboolean is_settled(gpointer user)
+static gboolean is_change_active(gpointer user)
 {
-    const Lead *lead = user;
+    const Coordinator *lead = user;
     const ClusterChange *change = lead->change;
     if (lead->trouble)
         return TRUE;
-    if (!is_in_force(lead, corosync_conf_version(change->target)))
+    if (!is_version_active(lead, corosync_conf_version(change->target)))
         return FALSE;
     return !change->holds ||
            change->holds(membership_view(lead->wait.membership), change->user);
 }
 
-static gboolean is_back(gpointer user)
+static gboolean is_rollback_active(gpointer user)
 {
-    const Lead *lead = user;
-    return is_in_force(lead, corosync_conf_version(lead->change->target) + 1);
+    const Coordinator *lead = user;
+    return is_version_active(lead, corosync_conf_version(lead->change->target) + 1);
 }
 
 /* ---- the steps ---- */
 
-static gboolean send(const Lead *lead, ChangeMessage message, GError **error)
+static gboolean send(const Coordinator *lead, ChangeMessage message, GError **error)
 {
     message.change = lead->id;
     message.without = lead->change->without;
@@ -230,7 +230,7 @@ static gboolean send(const Lead *lead, ChangeMessage message, GError **error)
 }
 
 /* Waits for a condition. Fails if a failure was recorded meanwhile. */
-static gboolean wait_for(Lead *lead, gboolean (*done)(gpointer), guint seconds,
+static gboolean wait_for(Coordinator *lead, gboolean (*done)(gpointer), guint seconds,
                          const char *what, GError **error)
 {
     if (!cluster_wait(&lead->wait, done, seconds, what, error))
@@ -240,7 +240,7 @@ static gboolean wait_for(Lead *lead, gboolean (*done)(gpointer), guint seconds,
     return wire_fail(error, WIRE_ERROR_FAILED, "%s", lead->trouble);
 }
 
-static gboolean check_agents(const Lead *lead, GError **error)
+static gboolean check_agents(const Coordinator *lead, GError **error)
 {
     g_autofree char *text = corosync_text_dump(lead->change->base);
     g_autofree char *hash = change_hash(text);
@@ -257,7 +257,7 @@ static gboolean check_agents(const Lead *lead, GError **error)
     return TRUE;
 }
 
-static gboolean gather(Lead *lead, GError **error)
+static gboolean gather_voters(Coordinator *lead, GError **error)
 {
     g_autoptr(GError) late = NULL;
     job_progress(lead->wait.job, 5, "contacting all members");
@@ -283,13 +283,13 @@ static gboolean gather(Lead *lead, GError **error)
 
 static void on_reloaded(const GError *error, gpointer user)
 {
-    Lead *lead = user;
+    Coordinator *lead = user;
     lead->reloaded = TRUE;
     if (error)
         trouble(lead, "%s", error->message);
 }
 
-static gboolean put_in_force(Lead *lead, GError **error)
+static gboolean activate_config(Coordinator *lead, GError **error)
 {
     const ClusterChange *change = lead->change;
     const Job *job = lead->wait.job;
@@ -304,12 +304,12 @@ static gboolean put_in_force(Lead *lead, GError **error)
                   error))
         return FALSE;
     job_progress(job, 60, change->holds ? change->waiting : "waiting for quorum");
-    return wait_for(lead, is_settled,
+    return wait_for(lead, is_change_active,
                     change->holds ? CLUSTER_CHANGE_AWAIT : CLUSTER_CHANGE_SETTLE, missing,
                     error);
 }
 
-static gboolean make(Lead *lead, GError **error)
+static gboolean apply_change(Coordinator *lead, GError **error)
 {
     const Job *job = lead->wait.job;
     g_autofree char *text = corosync_text_dump(lead->change->target);
@@ -328,10 +328,10 @@ static gboolean make(Lead *lead, GError **error)
     if (!send(lead, (ChangeMessage){.kind = CHANGE_COMMIT}, error) ||
         !wait_for(lead, all_committed, STEP_WITHIN, "not all members answered", error))
         return FALSE;
-    return lead->change->without ? TRUE : put_in_force(lead, error);
+    return lead->change->without ? TRUE : activate_config(lead, error);
 }
 
-static void undo(Lead *lead, const char *reason)
+static void undo(Coordinator *lead, const char *reason)
 {
     const Job *job = lead->wait.job;
     gboolean committed = FALSE;
@@ -344,19 +344,20 @@ static void undo(Lead *lead, const char *reason)
               NULL) ||
         !cluster_wait(&lead->wait, all_undone, UNDONE_WITHIN, "", NULL))
         job_log(job, "not all members confirmed the rollback");
-    else if (committed && !cluster_wait(&lead->wait, is_back, CLUSTER_CHANGE_SETTLE, "", NULL))
+    else if (committed &&
+             !cluster_wait(&lead->wait, is_rollback_active, CLUSTER_CHANGE_SETTLE, "", NULL))
         job_log(job, "the cluster is not yet quorate with the previous corosync.conf");
     else
         job_log(job, "all members have the previous corosync.conf again");
 }
 
-static gboolean lead_on(Lead *lead, GError **error)
+static gboolean coordinate_change(Coordinator *lead, GError **error)
 {
     g_autoptr(GError) failure = NULL;
-    if (!gather(lead, error))
+    if (!gather_voters(lead, error))
         return FALSE;
     gboolean dry_run = lead->change->dry_run;
-    if (!make(lead, &failure) && !dry_run) {
+    if (!apply_change(lead, &failure) && !dry_run) {
         undo(lead, failure->message);
         return wire_pass_prefix(error, &failure, "rolled back: ");
     }
@@ -377,13 +378,13 @@ gboolean cluster_change_lead(const ClusterChange *change, const Job *job, GError
 {
     static const char *const groups[] = {"gantry/1/config", NULL};
     const MembershipEvents events = {
-        .changed = cluster_wait_nothing, .members = on_members, .message = on_message};
-    Lead lead = {.change = change, .voters = g_ptr_array_new_with_free_func(voter_free)};
+        .changed = cluster_wait_noop, .members = on_members, .message = on_message};
+    Coordinator lead = {.change = change, .voters = g_ptr_array_new_with_free_func(voter_free)};
     lead.id = g_strdup_printf("%s-%d-%" G_GINT64_FORMAT, g_get_host_name(), (int)getpid(),
                               g_get_real_time());
     cluster_wait_begin(&lead.wait, groups, &events, &lead, job);
     lead.wait.deaf = change->restores;
-    gboolean good = lead_on(&lead, error);
+    gboolean good = coordinate_change(&lead, error);
     cluster_wait_end(&lead.wait);
     g_ptr_array_unref(lead.voters);
     g_free(lead.trouble);

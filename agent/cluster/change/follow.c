@@ -13,7 +13,7 @@ typedef struct {
     MembershipPeer peer;
     guint64 version;
     char *hash;
-} Fellow; /* an agent in the group, possibly this one */
+} PeerAgent; /* an agent in the group, possibly this one */
 
 struct ClusterFollow {
     Agent *agent;
@@ -38,7 +38,7 @@ struct ClusterFollow {
 
 /* ---- sending ---- */
 
-static void say(const ClusterFollow *self, ChangeMessage message)
+static void send_message(const ClusterFollow *self, ChangeMessage message)
 {
     g_autoptr(GError) error = NULL;
     g_autofree char *hash = self->text ? change_hash(self->text) : NULL;
@@ -53,17 +53,17 @@ static void say(const ClusterFollow *self, ChangeMessage message)
     free(line);
 }
 
-static void say_here(const ClusterFollow *self)
+static void announce_presence(const ClusterFollow *self)
 {
     if (self->peers->len > 0)
-        say(self, (ChangeMessage){.kind = CHANGE_HERE});
+        send_message(self, (ChangeMessage){.kind = CHANGE_HERE});
 }
 
-static gboolean is_lowest(const ClusterFollow *self)
+static gboolean has_lowest_node_id(const ClusterFollow *self)
 {
     const MembershipView *view = membership_view(self->membership);
     for (guint i = 0; view && i < self->fellows->len; i++)
-        if (((const Fellow *)self->fellows->pdata[i])->peer.node < view->own)
+        if (((const PeerAgent *)self->fellows->pdata[i])->peer.node < view->own)
             return FALSE;
     return view != NULL;
 }
@@ -88,9 +88,9 @@ static void on_step(ClusterStepKind kind, const char *change, const GError *erro
         if (!error)
             membership_reload(self->membership, on_reloaded, NULL);
     } else if (*change) {
-        say(self, (ChangeMessage){.kind = error ? CHANGE_REFUSED : answers[kind],
-                                  .change = (char *)change,
-                                  .reason = error ? error->message : NULL});
+        send_message(self, (ChangeMessage){.kind = error ? CHANGE_REFUSED : answers[kind],
+                                           .change = (char *)change,
+                                           .reason = error ? error->message : NULL});
     }
     self->changed(self->user);
 }
@@ -128,12 +128,12 @@ static void refuse(const ClusterFollow *self, const ChangeMessage *about, const 
     va_start(values, format);
     g_autofree char *reason = g_strdup_vprintf(format, values);
     va_end(values);
-    say(self,
-        (ChangeMessage){.kind = CHANGE_REFUSED, .change = about->change, .reason = reason});
+    send_message(self, (ChangeMessage){
+                           .kind = CHANGE_REFUSED, .change = about->change, .reason = reason});
 }
 
-static void take_propose(ClusterFollow *self, const MembershipPeer *from,
-                         const ChangeMessage *message)
+static void handle_propose(ClusterFollow *self, const MembershipPeer *from,
+                           const ChangeMessage *message)
 {
     const MembershipView *view = membership_view(self->membership);
     g_autoptr(CorosyncText) fresh =
@@ -157,39 +157,39 @@ static void take_propose(ClusterFollow *self, const MembershipPeer *from,
     self->committed = FALSE;
     self->reload = FALSE;
     if (is_leaving(self))
-        say(self, (ChangeMessage){.kind = CHANGE_PREPARED, .change = self->change});
+        send_message(self, (ChangeMessage){.kind = CHANGE_PREPARED, .change = self->change});
     else
         add_step(self, STEP_PREPARE, message->text, message->hash);
 }
 
-static void take_commit(ClusterFollow *self)
+static void handle_commit(ClusterFollow *self)
 {
     self->committed = TRUE;
     if (is_leaving(self))
-        say(self, (ChangeMessage){.kind = CHANGE_COMMITTED, .change = self->change});
+        send_message(self, (ChangeMessage){.kind = CHANGE_COMMITTED, .change = self->change});
     else
         add_step(self, STEP_COMMIT, NULL, NULL);
 }
 
-static void take_keep(ClusterFollow *self)
+static void handle_keep(ClusterFollow *self)
 {
     gboolean leaving = is_leaving(self);
     if (leaving)
-        say(self, (ChangeMessage){.kind = CHANGE_KEPT, .change = self->change});
+        send_message(self, (ChangeMessage){.kind = CHANGE_KEPT, .change = self->change});
     else
         add_step(self, STEP_KEEP, NULL, NULL);
     self->gone = leaving ? 0 : self->without;
     g_clear_pointer(&self->change, g_free);
 }
 
-static void take_undo(ClusterFollow *self, const char *reason)
+static void handle_undo(ClusterFollow *self, const char *reason)
 {
     event_log_add(self->agent->events, EVENT_WARNING, NULL, NULL,
                   "a change of corosync.conf was rolled back: %s", reason);
     self->reload = self->committed;
     self->undone = 0;
     if (is_leaving(self))
-        say(self, (ChangeMessage){.kind = CHANGE_UNDONE, .change = self->change});
+        send_message(self, (ChangeMessage){.kind = CHANGE_UNDONE, .change = self->change});
     else
         add_step(self, STEP_UNDO, NULL, NULL);
     g_clear_pointer(&self->change, g_free);
@@ -202,15 +202,15 @@ static void check_undone(ClusterFollow *self)
     if (!self->reload || self->undone < self->fellows->len)
         return;
     self->reload = FALSE;
-    if (is_lowest(self))
+    if (has_lowest_node_id(self))
         membership_reload(self->membership, on_reloaded, NULL);
 }
 
 /* ---- updating outdated nodes ---- */
 
-static void fellow_free(gpointer data)
+static void peer_agent_free(gpointer data)
 {
-    Fellow *fellow = data;
+    PeerAgent *fellow = data;
     g_free(fellow->hash);
     g_free(fellow);
 }
@@ -220,21 +220,21 @@ static gboolean same_peer(const MembershipPeer *a, const MembershipPeer *b)
     return a->node == b->node && a->process == b->process;
 }
 
-static Fellow *find_fellow(const ClusterFollow *self, const MembershipPeer *peer)
+static PeerAgent *find_peer_agent(const ClusterFollow *self, const MembershipPeer *peer)
 {
     for (guint i = 0; i < self->fellows->len; i++)
-        if (same_peer(&((Fellow *)self->fellows->pdata[i])->peer, peer))
+        if (same_peer(&((PeerAgent *)self->fellows->pdata[i])->peer, peer))
             return self->fellows->pdata[i];
     return NULL;
 }
 
 /* Returns TRUE if this node sends the update: it has the lowest node id among those with the
  * highest version. */
-static gboolean is_helper(const ClusterFollow *self)
+static gboolean is_config_donor(const ClusterFollow *self)
 {
     const MembershipView *view = membership_view(self->membership);
     for (guint i = 0; view && i < self->fellows->len; i++) {
-        const Fellow *fellow = self->fellows->pdata[i];
+        const PeerAgent *fellow = self->fellows->pdata[i];
         if (fellow->version > self->version ||
             (fellow->version == self->version && fellow->peer.node < view->own))
             return FALSE;
@@ -242,12 +242,12 @@ static gboolean is_helper(const ClusterFollow *self)
     return view && self->text;
 }
 
-static void take_here(ClusterFollow *self, const MembershipPeer *from,
-                      const ChangeMessage *message)
+static void handle_here(ClusterFollow *self, const MembershipPeer *from,
+                        const ChangeMessage *message)
 {
-    Fellow *fellow = find_fellow(self, from);
+    PeerAgent *fellow = find_peer_agent(self, from);
     if (!fellow) {
-        fellow = g_new0(Fellow, 1);
+        fellow = g_new0(PeerAgent, 1);
         fellow->peer = *from;
         g_ptr_array_add(self->fellows, fellow);
     }
@@ -255,15 +255,15 @@ static void take_here(ClusterFollow *self, const MembershipPeer *from,
     g_free(fellow->hash);
     fellow->hash = g_strdup(message->hash);
     if (!self->change && !self->gone && message->version && message->version < self->version &&
-        is_helper(self))
-        say(self, (ChangeMessage){.kind = CHANGE_LATEST, .text = self->text});
+        is_config_donor(self))
+        send_message(self, (ChangeMessage){.kind = CHANGE_LATEST, .text = self->text});
     /* The sender's version was raised by hand: announce ours, so that it sends the newer
      * file. */
     if (!self->change && !self->gone && self->version && message->version > self->version)
-        say_here(self);
+        announce_presence(self);
 }
 
-static void take_latest(ClusterFollow *self, const ChangeMessage *message)
+static void handle_latest(ClusterFollow *self, const ChangeMessage *message)
 {
     if (self->change || !self->text || message->version <= self->version)
         return;
@@ -287,25 +287,25 @@ void cluster_follow_message(ClusterFollow *self, const MembershipPeer *from, con
                    strcmp(self->change, message->change) == 0;
     switch (message->kind) {
     case CHANGE_HERE:
-        take_here(self, from, message);
+        handle_here(self, from, message);
         break;
     case CHANGE_LATEST:
-        take_latest(self, message);
+        handle_latest(self, message);
         break;
     case CHANGE_PROPOSE:
-        take_propose(self, from, message);
+        handle_propose(self, from, message);
         break;
     case CHANGE_COMMIT:
         if (led && !self->committed)
-            take_commit(self);
+            handle_commit(self);
         break;
     case CHANGE_KEEP:
         if (led)
-            take_keep(self);
+            handle_keep(self);
         break;
     case CHANGE_UNDO:
         if (led)
-            take_undo(self, message->reason);
+            handle_undo(self, message->reason);
         break;
     case CHANGE_UNDONE:
         self->undone++;
@@ -316,7 +316,7 @@ void cluster_follow_message(ClusterFollow *self, const MembershipPeer *from, con
     }
 }
 
-static gboolean is_there(const ClusterFollow *self, const MembershipPeer *peer)
+static gboolean is_group_member(const ClusterFollow *self, const MembershipPeer *peer)
 {
     for (guint i = 0; i < self->peers->len; i++)
         if (same_peer(&g_array_index(self->peers, MembershipPeer, i), peer))
@@ -330,12 +330,12 @@ void cluster_follow_members(ClusterFollow *self, const MembershipPeer *peers, gu
     for (guint i = 0; i < count; i++)
         g_array_append_val(self->peers, peers[i]);
     for (guint i = self->fellows->len; i > 0; i--)
-        if (!is_there(self, &((const Fellow *)self->fellows->pdata[i - 1])->peer))
+        if (!is_group_member(self, &((const PeerAgent *)self->fellows->pdata[i - 1])->peer))
             g_ptr_array_remove_index(self->fellows, i - 1);
-    if (self->change && !is_there(self, &self->leader))
-        take_undo(self, "the agent that led the change disconnected before it finished");
+    if (self->change && !is_group_member(self, &self->leader))
+        handle_undo(self, "the agent that led the change disconnected before it finished");
     check_undone(self);
-    say_here(self);
+    announce_presence(self);
 }
 
 void cluster_follow_view(ClusterFollow *self)
@@ -345,7 +345,7 @@ void cluster_follow_view(ClusterFollow *self)
     if (!self->gone || !view || (node && node->member))
         return;
     self->gone = 0;
-    if (is_lowest(self))
+    if (has_lowest_node_id(self))
         membership_reload(self->membership, on_reloaded, NULL);
 }
 
@@ -356,19 +356,19 @@ void cluster_follow_file(ClusterFollow *self, const char *text, guint64 version)
     g_free(self->text);
     self->text = g_strdup(text);
     self->version = version;
-    say_here(self);
+    announce_presence(self);
 }
 
-gboolean cluster_follow_writes(const ClusterFollow *self)
+gboolean cluster_follow_is_writing(const ClusterFollow *self)
 {
     return cluster_steps_busy(self->steps);
 }
 
-gboolean cluster_follow_is_stray(const ClusterFollow *self, guint node)
+gboolean cluster_follow_conf_differs(const ClusterFollow *self, guint node)
 {
     g_autofree char *hash = self->text ? change_hash(self->text) : NULL;
     for (guint i = 0; hash && i < self->fellows->len; i++) {
-        const Fellow *fellow = self->fellows->pdata[i];
+        const PeerAgent *fellow = self->fellows->pdata[i];
         if (fellow->peer.node == node && fellow->version == self->version)
             return g_strcmp0(fellow->hash, hash) != 0;
     }
@@ -389,7 +389,7 @@ ClusterFollow *cluster_follow_new(Agent *agent, Membership *membership,
     self->changed = changed;
     self->user = user;
     self->peers = g_array_new(FALSE, FALSE, sizeof(MembershipPeer));
-    self->fellows = g_ptr_array_new_with_free_func(fellow_free);
+    self->fellows = g_ptr_array_new_with_free_func(peer_agent_free);
     self->steps = cluster_steps_new(agent->workers, on_step, self);
     /* Clean up after an earlier run. If its change was rolled back, the other nodes have the
      * newer file. */

@@ -26,9 +26,9 @@ void cluster_follow_view(ClusterFollow *follow);
 /* Sets the file as last read, or NULL. A changed file is announced to the other nodes. */
 void cluster_follow_file(ClusterFollow *follow, const char *text, guint64 version);
 /* Returns TRUE while the file is being modified, so that the last read may be stale. */
-gboolean cluster_follow_writes(const ClusterFollow *follow);
+gboolean cluster_follow_is_writing(const ClusterFollow *follow);
 /* Returns TRUE if the node's last announced file differs from the local one but has the same
  * version, which means that one was edited by hand. */
-gboolean cluster_follow_is_stray(const ClusterFollow *follow, guint node);
+gboolean cluster_follow_conf_differs(const ClusterFollow *follow, guint node);
 /* The change under way, or NULL. */
 const char *cluster_follow_busy(const ClusterFollow *follow);

@@ -61,7 +61,7 @@ static void serve_accept(Request *request)
 }
 
 /* Requires all nodes to be online: one that is down could not rejoin with the old key. */
-static gboolean sees_all(const Request *request, GError **error)
+static gboolean check_all_nodes_online(const Request *request, GError **error)
 {
     const MembershipView *view = cluster_view_of(request);
     PTR_EACH (const MembershipNode, node, view->nodes) {
@@ -79,7 +79,7 @@ static void serve_rekey(Request *request)
 {
     GError *error = NULL;
     if (cluster_needs_quorum(request, &error))
-        (void)sees_all(request, &error);
+        (void)check_all_nodes_online(request, &error);
     cluster_submit(request, request->params, "key", error);
 }
 

@@ -29,7 +29,7 @@ static gboolean needs_spare_link(const Request *request, guint link, GError **er
 }
 
 /* Checks that all members are connected over another link. */
-static gboolean others_carry(const Request *request, guint link, GError **error)
+static gboolean check_other_links_up(const Request *request, guint link, GError **error)
 {
     const MembershipView *view = cluster_view_of(request);
     PTR_EACH (const MembershipNode, node, view->nodes) {
@@ -48,7 +48,7 @@ static gboolean others_carry(const Request *request, guint link, GError **error)
     return TRUE;
 }
 
-static gboolean is_given(WireStrings list, const char *name)
+static gboolean list_has_node(WireStrings list, const char *name)
 {
     size_t length = strlen(name);
     const char *text;
@@ -72,19 +72,19 @@ static gboolean is_connected(const MembershipNode *node, guint link)
 /* The change is rolled back unless the link connects all members afterwards. So refuse it if a
  * member is disconnected now and gets no new address. If this node gets a new address, the
  * outcome cannot be predicted. */
-static gboolean connects_the_rest(const Request *request, const ClusterAddressParams *params,
-                                  GError **error)
+static gboolean check_others_connected(const Request *request,
+                                       const ClusterAddressParams *params, GError **error)
 {
     const MembershipView *view = cluster_view_of(request);
     const WireStrings also = params->also;
     const char *name = params->node;
     guint link = (guint)params->link;
     g_autoptr(GString) missing = g_string_new(NULL);
-    if (g_str_equal(name, request->agent->node) || is_given(also, request->agent->node))
+    if (g_str_equal(name, request->agent->node) || list_has_node(also, request->agent->node))
         return TRUE;
     PTR_EACH (const MembershipNode, node, view->nodes)
         if (node->member && node->id != view->own && !g_str_equal(node->name, name) &&
-            !is_given(also, node->name) && !is_connected(node, link))
+            !list_has_node(also, node->name) && !is_connected(node, link))
             g_string_append_printf(missing, "%s%s", missing->len ? ", " : "", node->name);
     if (missing->len == 0)
         return TRUE;
@@ -96,7 +96,7 @@ static gboolean connects_the_rest(const Request *request, const ClusterAddressPa
 }
 
 /* Checks that each entry is NODE=ADDRESS with a node of the cluster. */
-static gboolean names_known_nodes(const Request *request, WireStrings also, GError **error)
+static gboolean check_node_names(const Request *request, WireStrings also, GError **error)
 {
     const char *word;
     for (gsize i = 0; (word = wire_strings_at(also, i)); i++) {
@@ -144,7 +144,8 @@ static void serve_address(Request *request)
     const char *name = params.node, *address = params.address;
     guint link = (guint)params.link;
     if (cluster_needs_quorum(request, &error) && all_can_restore_link(request, &error) &&
-        needs_spare_link(request, link, &error) && others_carry(request, link, &error)) {
+        needs_spare_link(request, link, &error) &&
+        check_other_links_up(request, link, &error)) {
         g_autoptr(CorosyncNode) node = corosync_conf_node(cluster_conf_of(request), name);
         if (!node)
             wire_error_set_field(&error, WIRE_ERROR_NOT_FOUND, "node",
@@ -156,9 +157,9 @@ static void serve_address(Request *request)
             wire_error_set_field(&error, WIRE_ERROR_STATE, "address",
                                  "%s has the address %s already", name, address);
         else if (cluster_address_check(NULL, name, address, "address", &error) &&
-                 names_known_nodes(request, params.also, &error) &&
+                 check_node_names(request, params.also, &error) &&
                  all_reachable(params.also, "also", &error))
-            (void)connects_the_rest(request, &params, &error);
+            (void)check_others_connected(request, &params, &error);
     }
     cluster_submit(request, request->params, name, error);
 }
@@ -205,7 +206,7 @@ static void serve_link_remove(Request *request)
     GError *error = NULL;
     guint link = (guint)cluster_link_remove_params(request->params).link;
     if (cluster_needs_quorum(request, &error) && needs_spare_link(request, link, &error))
-        (void)others_carry(request, link, &error);
+        (void)check_other_links_up(request, link, &error);
     cluster_submit(request, request->params, "link", error);
 }
 

@@ -102,7 +102,7 @@ static gboolean check_addresses(const Step *step, int directory, GError **error)
         if (!address || !link_changes(present, fresh, i))
             continue;
         gboolean is_name = !g_hostname_is_ip_address(address);
-        if (!is_name && !cluster_addresses_have(links, address))
+        if (!is_name && !cluster_addresses_contain(links, address))
             return wire_fail(error, WIRE_ERROR_STATE,
                              "%s is not an address of %s: configure it on that node first, or "
                              "give the node's address on link %u as %s=ADDRESS",
@@ -157,7 +157,7 @@ static gpointer run_step(gpointer data, GError **error)
     return good ? GINT_TO_POINTER(1) : NULL;
 }
 
-static void start(ClusterSteps *self);
+static void start_next_step(ClusterSteps *self);
 
 static void on_step(gpointer result, const GError *error, gpointer user)
 {
@@ -166,10 +166,10 @@ static void on_step(gpointer result, const GError *error, gpointer user)
     self->working = FALSE;
     self->done(step->kind, step->change, error, self->user);
     step_free(step);
-    start(self);
+    start_next_step(self);
 }
 
-static void start(ClusterSteps *self)
+static void start_next_step(ClusterSteps *self)
 {
     const Step *next = g_queue_peek_head(&self->queue);
     if (!next || self->working)
@@ -196,7 +196,7 @@ void cluster_steps_add(ClusterSteps *self, const ClusterStep *step)
                      .restores = step->restores,
                      .device_stop = (char **)(gintptr)step->device_stop};
     g_queue_push_tail(&self->queue, step_copy(&borrowed));
-    start(self);
+    start_next_step(self);
 }
 
 gboolean cluster_steps_busy(const ClusterSteps *self)

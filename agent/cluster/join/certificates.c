@@ -25,7 +25,7 @@ static gboolean run_tool(const char *option, const char *name, const char *value
 }
 
 /* Removes the certificates of an earlier device, which the tool refuses to overwrite. */
-static gboolean forget(GError **error)
+static gboolean remove_old_certificates(GError **error)
 {
     g_autoptr(GDir) directory = g_dir_open(DATABASE, 0, NULL);
     const char *name;
@@ -40,7 +40,7 @@ static gboolean forget(GError **error)
 }
 
 /* Decodes base64 into the input file and runs the tool on it. */
-static gboolean hand_over(const char *option, const char *base64, GError **error)
+static gboolean import_with_tool(const char *option, const char *base64, GError **error)
 {
     gsize size = 0;
     g_autofree guchar *data = g_base64_decode(base64, &size);
@@ -56,7 +56,7 @@ static gboolean hand_over(const char *option, const char *base64, GError **error
 }
 
 /* Returns the tool's output file as base64, and deletes the file. */
-static char *take_up(const char *name, GError **error)
+static char *consume_tool_output(const char *name, GError **error)
 {
     g_autoptr(GError) failure = NULL;
     g_autofree char *path = g_build_filename(DATABASE, name, NULL);
@@ -72,18 +72,20 @@ static char *take_up(const char *name, GError **error)
 
 char *cluster_certificates_request(const char *authority, const char *cluster, GError **error)
 {
-    return forget(error) && hand_over("-i", authority, error) &&
+    return remove_old_certificates(error) && import_with_tool("-i", authority, error) &&
                    run_tool("-r", "-n", cluster, error)
-               ? take_up(REQUEST, error)
+               ? consume_tool_output(REQUEST, error)
                : NULL;
 }
 
-char *cluster_certificates_take(const char *certificate, GError **error)
+char *cluster_certificates_import(const char *certificate, GError **error)
 {
-    return hand_over("-M", certificate, error) ? take_up(BUNDLE, error) : NULL;
+    return import_with_tool("-M", certificate, error) ? consume_tool_output(BUNDLE, error)
+                                                      : NULL;
 }
 
 gboolean cluster_certificates_accept(const char *authority, const char *bundle, GError **error)
 {
-    return forget(error) && hand_over("-i", authority, error) && hand_over("-m", bundle, error);
+    return remove_old_certificates(error) && import_with_tool("-i", authority, error) &&
+           import_with_tool("-m", bundle, error);
 }

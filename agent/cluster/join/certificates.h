@@ -17,6 +17,6 @@
 char *cluster_certificates_request(const char *authority, const char *cluster, GError **error);
 /* Imports the signed certificate. Returns the bundle for the other nodes, which includes the
  * key. */
-char *cluster_certificates_take(const char *certificate, GError **error);
+char *cluster_certificates_import(const char *certificate, GError **error);
 /* On another node: trusts the CA and imports the bundle. */
 gboolean cluster_certificates_accept(const char *authority, const char *bundle, GError **error);

@@ -27,7 +27,7 @@ typedef struct {
 
 /* The cluster's firewall becomes active on this node while the connection is idle, and accepts
  * the member's reply only after it has seen an outgoing packet. */
-static void keep_talking(GSocket *socket)
+static void enable_keepalive(GSocket *socket)
 {
     g_socket_set_keepalive(socket, TRUE);
     (void)g_socket_set_option(socket, IPPROTO_TCP, TCP_KEEPIDLE, 1, NULL);
@@ -59,15 +59,15 @@ static int connect_to(const Member *member, GError **error)
                                   "that this machine is on one of the cluster's networks",
                                   member->host, member->port, failure->message);
     GSocket *socket = g_socket_connection_get_socket(connection);
-    keep_talking(socket);
+    enable_keepalive(socket);
     int copy = fcntl(g_socket_get_fd(socket), F_DUPFD_CLOEXEC, 0);
     return copy >= 0 ? copy
                      : wire_fail_negative(error, WIRE_ERROR_LIMIT, "too many open files");
 }
 
 /* Sends the request and returns the member's answer. Sets *channel to the open connection. */
-static json_t *ask_member(const Member *member, InvitationRequest request,
-                          InvitationChannel **channel, GError **error)
+static json_t *query_member(const Member *member, InvitationRequest request,
+                            InvitationChannel **channel, GError **error)
 {
     g_autoptr(GError) failure = NULL;
     InvitationCode code;
@@ -113,13 +113,13 @@ static void inquiry_free(gpointer data)
     g_free(inquiry);
 }
 
-static gpointer inquire(gpointer data, GError **error)
+static gpointer run_inquiry(gpointer data, GError **error)
 {
     const Inquiry *inquiry = data;
     const ClusterInvitationParams params = cluster_invitation_params(inquiry->params);
     g_autoptr(InvitationChannel) channel = NULL;
-    return ask_member(&(Member){params.member, params.code, inquiry->port},
-                      (InvitationRequest){.node = inquiry->node}, &channel, error);
+    return query_member(&(Member){params.member, params.code, inquiry->port},
+                        (InvitationRequest){.node = inquiry->node}, &channel, error);
 }
 
 static void serve_invitation(Request *request)
@@ -129,11 +129,11 @@ static void serve_invitation(Request *request)
                          INVITATION_PORT((guint)request->agent->config->cluster_port)};
     worker_submit(request->agent->workers, &(WorkerJob){.key = "the member that invites",
                                                         .deadline = DEADLINE,
-                                                        .run = inquire,
+                                                        .run = run_inquiry,
                                                         .data = inquiry,
                                                         .free_data = inquiry_free,
                                                         .free_result = wire_json_free,
-                                                        .done = request_on_worked,
+                                                        .done = request_on_worker_done,
                                                         .user = request});
 }
 
@@ -156,7 +156,7 @@ static gboolean accept_files(const TaskRequest *request, const json_t *files, co
 
 /* Waits for the member's final reply. This node has already seen itself in the cluster, so no
  * reply is not a failure: the cluster's firewall may have cut the connection. */
-static gboolean hear_last_word(InvitationChannel *channel, const char *node, GError **error)
+static gboolean await_join_result(InvitationChannel *channel, const char *node, GError **error)
 {
     g_autoptr(GError) failure = NULL;
     gboolean told = FALSE;
@@ -178,7 +178,7 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
     g_autoptr(GError) failure = NULL;
     g_autoptr(InvitationChannel) channel = NULL;
     job_progress(job, -1, "asking the member");
-    g_autoptr(json_t) files = ask_member(
+    g_autoptr(json_t) files = query_member(
         &member,
         (InvitationRequest){.node = node, .link0 = params.link0, .link1 = params.link1},
         &channel, error);
@@ -186,7 +186,7 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
         return FALSE;
     job_progress(job, -1, "starting corosync and waiting for quorum");
     if (accept_files(request, files, job, &failure))
-        return hear_last_word(channel, node, error);
+        return await_join_result(channel, node, error);
     invitation_send_failure(channel, failure);
     return wire_fail(error, wire_error_code(failure), "%s. The code is used up",
                      failure->message);
@@ -200,7 +200,7 @@ static gboolean check(TaskStart *start, GError **error)
     task_start_set_object(start, "invitation", start->agent->node, "");
     return invitation_code_parse(cluster_enter_params(start->params).code, &code, error) &&
            (!cluster_conf_of(start->request) || !view || !view->quorate ||
-            cluster_needs_none(start->request, error));
+            cluster_needs_standalone(start->request, error));
 }
 
 const TaskKind enter_task_kinds[] = {

@@ -78,7 +78,7 @@ static gboolean start_listening(Invitation *self, GError **error)
 }
 
 /* Returns a connected socket, or -1 if no connection arrives within LOOK_EVERY. */
-static int next_caller(const Invitation *self, PeerAddress *from)
+static int accept_connection(const Invitation *self, PeerAddress *from)
 {
     struct pollfd *listeners = (gpointer)self->listeners->data;
     if (poll(listeners, self->listeners->len, LOOK_EVERY) <= 0)
@@ -204,8 +204,8 @@ static gboolean serve_joiner(Invitation *self, InvitationChannel *channel,
 
 /* Returns as serve_joiner() does. A port scan presents no code, so it is not a failed
  * attempt. */
-static gboolean serve_caller(Invitation *self, int socket, const char *address, json_t **result,
-                             GError **error)
+static gboolean serve_connection(Invitation *self, int socket, const char *address,
+                                 json_t **result, GError **error)
 {
     g_autoptr(GError) failure = NULL;
     g_autoptr(InvitationChannel) channel = invitation_channel_new(
@@ -246,9 +246,9 @@ static gboolean serve_until(Invitation *self, gint64 seconds, json_t **result, G
             job_progress(self->job, 0, doing);
         shown = minutes;
         PeerAddress from;
-        int caller = next_caller(self, &from);
+        int caller = accept_connection(self, &from);
         g_autofree char *address = caller < 0 ? NULL : peer_address_text(&from);
-        if (caller >= 0 && !serve_caller(self, caller, address, result, error))
+        if (caller >= 0 && !serve_connection(self, caller, address, result, error))
             return FALSE;
     }
     return TRUE;
@@ -276,11 +276,11 @@ const TaskKind invite_task_kinds[] = {
 typedef struct {
     Request *request;
     json_t *answer;
-} Inviting;
+} InviteRequest;
 
 static void on_submitted(const char *task, const GError *error, gpointer user)
 {
-    g_autofree Inviting *inviting = user;
+    g_autofree InviteRequest *inviting = user;
     g_autoptr(json_t) answer = inviting->answer;
     Request *request = inviting->request;
     if (error && wire_error_code(error) == WIRE_ERROR_BUSY) {
@@ -324,11 +324,11 @@ static void serve_invite(Request *request)
     const ClusterInviteParams drawn = {.seconds = WIRE_OR(asked, seconds, INVITATION_SECONDS),
                                        .code = text};
     g_autoptr(json_t) params = cluster_invite_params_json(&drawn);
-    Inviting *inviting = g_new(Inviting, 1);
-    *inviting = (Inviting){request,
-                           json_pack("{s:s,s:s?,s:s?,s:I}", "code", text, "cluster",
-                                     corosync_conf_cluster(conf), "address", first_address(own),
-                                     "seconds", (json_int_t)drawn.seconds)};
+    InviteRequest *inviting = g_new(InviteRequest, 1);
+    *inviting = (InviteRequest){request, json_pack("{s:s,s:s?,s:s?,s:I}", "code", text,
+                                                   "cluster", corosync_conf_cluster(conf),
+                                                   "address", first_address(own), "seconds",
+                                                   (json_int_t)drawn.seconds)};
     task_engine_submit(task_board_engine(request->agent->tasks),
                        &(TaskSubmission){.method = request->method->name,
                                          .object = "invitation",

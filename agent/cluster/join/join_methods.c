@@ -21,11 +21,11 @@ typedef struct {
     GBytes *key;
     gboolean known; /* the node was already in conf */
     Request *request;
-} Adding;
+} AddNodeWork;
 
-static void adding_free(gpointer data)
+static void add_node_work_free(gpointer data)
 {
-    Adding *adding = data;
+    AddNodeWork *adding = data;
     g_free(adding->node);
     g_free(adding->links[0]);
     g_free(adding->links[1]);
@@ -34,7 +34,7 @@ static void adding_free(gpointer data)
     g_free(adding);
 }
 
-static gboolean read_for_joiner(Adding *adding, int directory, GError **error)
+static gboolean read_for_joiner(AddNodeWork *adding, int directory, GError **error)
 {
     adding->conf = corosync_file_load(directory, COROSYNC_CONF, error);
     if (!adding->conf || !corosync_conf_check(adding->conf, error))
@@ -49,17 +49,17 @@ static gboolean read_for_joiner(Adding *adding, int directory, GError **error)
         return TRUE;
     const char *const addresses[] = {adding->links[0], adding->links[1]};
     corosync_conf_set_version(adding->conf, corosync_conf_version(adding->conf) + 1);
-    return cluster_work_place(adding->conf, adding->node, addresses, error);
+    return cluster_work_add_to_conf(adding->conf, adding->node, addresses, error);
 }
 
 /* Works on its own copy of data, which becomes the result. */
-static gpointer run_adding(gpointer data, GError **error)
+static gpointer run_add_node(gpointer data, GError **error)
 {
-    const Adding *from = data;
+    const AddNodeWork *from = data;
     int directory = corosync_directory_open(COROSYNC_DIRECTORY, error);
     if (directory < 0)
         return NULL;
-    Adding *adding = g_new0(Adding, 1);
+    AddNodeWork *adding = g_new0(AddNodeWork, 1);
     adding->node = g_strdup(from->node);
     adding->links[0] = g_strdup(from->links[0]);
     adding->links[1] = g_strdup(from->links[1]);
@@ -68,11 +68,11 @@ static gpointer run_adding(gpointer data, GError **error)
     (void)close(directory);
     if (good)
         return adding;
-    adding_free(adding);
+    add_node_work_free(adding);
     return NULL;
 }
 
-static json_t *adding_json(const Adding *adding, const char *task)
+static json_t *add_node_reply_json(const AddNodeWork *adding, const char *task)
 {
     gsize size;
     const guchar *key = g_bytes_get_data(adding->key, &size);
@@ -84,16 +84,16 @@ static json_t *adding_json(const Adding *adding, const char *task)
 
 static void on_add_submitted(const char *task, const GError *error, gpointer user)
 {
-    Adding *adding = user;
-    request_finish(adding->request, error ? NULL : adding_json(adding, task),
+    AddNodeWork *adding = user;
+    request_finish(adding->request, error ? NULL : add_node_reply_json(adding, task),
                    error ? g_error_copy(error) : NULL);
-    adding_free(adding);
+    add_node_work_free(adding);
 }
 
 static void on_added(gpointer result, const GError *error, gpointer user)
 {
     Request *request = user;
-    Adding *adding = result;
+    AddNodeWork *adding = result;
     if (error)
         request_fail(request, g_error_copy(error));
     else if (adding->known)
@@ -104,9 +104,9 @@ static void on_added(gpointer result, const GError *error, gpointer user)
 
 /* Requires the same corosync.conf on all members: one with a different file might not reach the
  * new node or the cluster. */
-static gboolean needs_one_file(const Request *request, GError **error)
+static gboolean needs_identical_conf(const Request *request, GError **error)
 {
-    g_auto(GStrv) strays = cluster_part_strays(request->agent->cluster);
+    g_auto(GStrv) strays = cluster_part_divergent_nodes(request->agent->cluster);
     g_autofree char *names = g_strjoinv(", ", strays);
     if (!*names)
         return TRUE;
@@ -116,7 +116,7 @@ static gboolean needs_one_file(const Request *request, GError **error)
                      names, request->agent->node);
 }
 
-static gboolean is_at(const CorosyncNode *node, const char *address)
+static gboolean node_has_address(const CorosyncNode *node, const char *address)
 {
     for (guint i = 0; i < corosync_node_links(node); i++)
         if (g_strcmp0(node->addresses[i], address) == 0)
@@ -125,8 +125,8 @@ static gboolean is_at(const CorosyncNode *node, const char *address)
 }
 
 /* A node that is already in the file may rejoin; another machine with the same name may not. */
-static gboolean needs_own_name(const Request *request, const ClusterAddParams *params,
-                               GError **error)
+static gboolean needs_unique_name(const Request *request, const ClusterAddParams *params,
+                                  GError **error)
 {
     const char *name = params->node, *address = params->link0;
     g_autoptr(CorosyncNode) known = corosync_conf_node(cluster_conf_of(request), name);
@@ -137,7 +137,7 @@ static gboolean needs_own_name(const Request *request, const ClusterAddParams *p
             "a machine named localhost cannot join, because every node resolves that name to "
             "itself: rename it with hostnamectl set-hostname NAME (letters, digits and "
             "dashes), and restart gantryd there");
-    else if (!known || !address || is_at(known, address))
+    else if (!known || !address || node_has_address(known, address))
         return TRUE;
     else if (seen && seen->member)
         wire_error_set_field(
@@ -185,23 +185,24 @@ void cluster_serve_add(Request *request)
     GError *error = NULL;
     const ClusterAddParams params = cluster_add_params(request->params);
     if (!cluster_needs_quorum(request, &error) ||
-        !cluster_needs_no_quorum_device(request, &error) || !needs_one_file(request, &error) ||
+        !cluster_needs_no_quorum_device(request, &error) ||
+        !needs_identical_conf(request, &error) ||
         !needs_reachable_addresses(request, &params, &error) ||
-        !needs_own_name(request, &params, &error)) {
+        !needs_unique_name(request, &params, &error)) {
         request_fail(request, error);
         return;
     }
-    Adding *adding = g_new0(Adding, 1);
+    AddNodeWork *adding = g_new0(AddNodeWork, 1);
     adding->node = g_strdup(params.node);
     adding->links[0] = g_strdup(params.link0);
     adding->links[1] = g_strdup(params.link1);
     adding->request = request;
     worker_submit(request->agent->workers, &(WorkerJob){.key = "corosync.conf",
                                                         .deadline = FILES_DEADLINE,
-                                                        .run = run_adding,
+                                                        .run = run_add_node,
                                                         .data = adding,
-                                                        .free_data = adding_free,
-                                                        .free_result = adding_free,
+                                                        .free_data = add_node_work_free,
+                                                        .free_result = add_node_work_free,
                                                         .done = on_added,
                                                         .user = request});
 }
@@ -212,11 +213,11 @@ typedef struct {
     char *text;
     guchar *key;
     gsize size;
-} Accepting;
+} AcceptWork;
 
-static void accepting_free(gpointer data)
+static void accept_work_free(gpointer data)
 {
-    Accepting *accepting = data;
+    AcceptWork *accepting = data;
     g_free(accepting->text);
     if (accepting->key)
         explicit_bzero(accepting->key, accepting->size);
@@ -224,9 +225,9 @@ static void accepting_free(gpointer data)
     g_free(accepting);
 }
 
-static gpointer run_accepting(gpointer data, GError **error)
+static gpointer run_accept(gpointer data, GError **error)
 {
-    const Accepting *accepting = data;
+    const AcceptWork *accepting = data;
     int directory = corosync_directory_open(COROSYNC_DIRECTORY, error);
     if (directory < 0)
         return NULL;
@@ -238,7 +239,7 @@ static gpointer run_accepting(gpointer data, GError **error)
     return good ? GINT_TO_POINTER(1) : NULL;
 }
 
-static void on_accepting(gpointer result, const GError *error, gpointer user)
+static void on_accept_done(gpointer result, const GError *error, gpointer user)
 {
     g_autoptr(json_t) params = json_object();
     cluster_submit(user, params, ((const Request *)user)->agent->node,
@@ -246,19 +247,20 @@ static void on_accepting(gpointer result, const GError *error, gpointer user)
 }
 
 /* Accepts the same cluster again, which is how a node that missed changes rejoins. */
-static gboolean fits_present(const Request *request, const CorosyncText *conf, GError **error)
+static gboolean check_same_cluster(const Request *request, const CorosyncText *conf,
+                                   GError **error)
 {
     const CorosyncText *present = cluster_conf_of(request);
     if (!present)
-        return cluster_needs_none(request, error);
+        return cluster_needs_standalone(request, error);
     if (!g_str_equal(corosync_conf_cluster(present), corosync_conf_cluster(conf)) ||
         corosync_conf_version(present) > corosync_conf_version(conf))
-        return cluster_needs_none(request, error);
+        return cluster_needs_standalone(request, error);
     return TRUE;
 }
 
-static gboolean names_this_node(const Request *request, const CorosyncText *conf,
-                                GError **error)
+static gboolean check_conf_has_this_node(const Request *request, const CorosyncText *conf,
+                                         GError **error)
 {
     g_autoptr(GPtrArray) links = net_links_read(error);
     CorosyncNode *own = links ? corosync_conf_node(conf, request->agent->node) : NULL;
@@ -267,7 +269,7 @@ static gboolean names_this_node(const Request *request, const CorosyncText *conf
         wire_error_set_field(error, WIRE_ERROR_PARAMS, "config",
                              "that corosync.conf has no node %s", request->agent->node);
     for (guint i = 0; good && i < corosync_node_links(own); i++) {
-        good = !own->addresses[i] || cluster_addresses_have(links, own->addresses[i]);
+        good = !own->addresses[i] || cluster_addresses_contain(links, own->addresses[i]);
         if (!good)
             wire_error_set_field(error, WIRE_ERROR_PARAMS, "config",
                                  "%s is not an address of %s: join with --link%u ADDRESS",
@@ -285,24 +287,24 @@ void cluster_serve_accept(Request *request)
     GError *error = NULL;
     const ClusterAcceptParams params = cluster_accept_params(request->params);
     const char *text = params.config;
-    Accepting *accepting = g_new0(Accepting, 1);
+    AcceptWork *accepting = g_new0(AcceptWork, 1);
     g_autoptr(CorosyncText) conf = corosync_conf_parse(text, strlen(text), &error);
     accepting->text = g_strdup(text);
     accepting->key = g_base64_decode(params.key, &accepting->size);
     if (!error && (accepting->size < COROSYNC_KEY_MIN || accepting->size > COROSYNC_KEY_MAX))
         wire_error_set_field(&error, WIRE_ERROR_PARAMS, "key", "not a valid corosync key");
-    if (!error && fits_present(request, conf, &error))
-        (void)names_this_node(request, conf, &error);
+    if (!error && check_same_cluster(request, conf, &error))
+        (void)check_conf_has_this_node(request, conf, &error);
     if (error) {
-        accepting_free(accepting);
+        accept_work_free(accepting);
         request_fail(request, error);
         return;
     }
     worker_submit(request->agent->workers, &(WorkerJob){.key = "corosync.conf",
                                                         .deadline = FILES_DEADLINE,
-                                                        .run = run_accepting,
+                                                        .run = run_accept,
                                                         .data = accepting,
-                                                        .free_data = accepting_free,
-                                                        .done = on_accepting,
+                                                        .free_data = accept_work_free,
+                                                        .done = on_accept_done,
                                                         .user = request});
 }

@@ -35,17 +35,17 @@ static json_t *default_of(const Store *store, guint index)
                                 : json_integer(defaults[index].number);
 }
 
-static gboolean fits(const char *name, json_t *value)
+static gboolean is_valid_value(const char *name, json_t *value)
 {
     g_autoptr(json_t) one = json_pack("{s:O}", name, value);
     return wire_method_check(wire_method_find("cluster.settings_set"), one, NULL);
 }
 
 /* The value in the document, or NULL. */
-static json_t *find_set(const json_t *document, const char *name)
+static json_t *find_explicit_value(const json_t *document, const char *name)
 {
     json_t *value = json_object_get(document, name);
-    return value && fits(name, value) ? value : NULL;
+    return value && is_valid_value(name, value) ? value : NULL;
 }
 
 json_t *cluster_settings_all(const Store *store)
@@ -53,7 +53,7 @@ json_t *cluster_settings_all(const Store *store)
     g_autoptr(json_t) document = document_read(store, CLUSTER_SETTINGS_PATH, NULL);
     json_t *all = json_object();
     for (guint i = 0; i < G_N_ELEMENTS(defaults); i++) {
-        json_t *value = find_set(document, defaults[i].name);
+        json_t *value = find_explicit_value(document, defaults[i].name);
         json_object_set_new(all, defaults[i].name,
                             value ? json_incref(value) : default_of(store, i));
     }
@@ -65,7 +65,7 @@ json_t *cluster_settings_set(const Store *store)
     g_autoptr(json_t) document = document_read(store, CLUSTER_SETTINGS_PATH, NULL);
     json_t *names = json_array();
     for (guint i = 0; i < G_N_ELEMENTS(defaults); i++)
-        if (find_set(document, defaults[i].name))
+        if (find_explicit_value(document, defaults[i].name))
             json_array_append_new(names, json_string(defaults[i].name));
     return names;
 }

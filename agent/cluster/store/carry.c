@@ -5,7 +5,7 @@ enum { QUEUE_MAX = 64 /* chunks handed to corosync at a time; the rest waits her
 
 /* ---- sending ---- */
 
-static gboolean on_pump(gpointer user)
+static gboolean on_flush_queue(gpointer user)
 {
     ClusterStore *part = user;
     g_autoptr(GBytes) chunk = NULL;
@@ -30,12 +30,12 @@ void cluster_store_send(GBytes *message, gpointer user)
         return;
     store_packer_add(part->packer, message);
     if (!part->pump)
-        part->pump = g_idle_add_full(G_PRIORITY_HIGH, on_pump, part, NULL);
+        part->pump = g_idle_add_full(G_PRIORITY_HIGH, on_flush_queue, part, NULL);
 }
 
 /* ---- receiving ---- */
 
-static void take_message(GBytes *message, gpointer user)
+static void deliver_message(GBytes *message, gpointer user)
 {
     ClusterStore *part = user;
     if (part->counted)
@@ -52,11 +52,11 @@ void cluster_store_message(ClusterStore *part, const MembershipPeer *from, const
     switch (store_stream_kind(data, size)) {
     case STORE_HELLO:
         if (store_hello_decode(data, size, &hello))
-            cluster_store_take_hello(part, peer, &hello);
+            cluster_store_handle_hello(part, peer, &hello);
         break;
     case STORE_CHUNK:
         part->receiving = from->node;
-        (void)store_unpacker_feed(peer->unpacker, data, size, take_message, part);
+        (void)store_unpacker_feed(peer->unpacker, data, size, deliver_message, part);
         break;
     default:
         if (size > 0 && *(const guint8 *)data != STORE_STREAM_VERSION)

@@ -74,20 +74,20 @@ void cluster_store_process_free(gpointer process);
 ClusterStoreProcess *cluster_store_find(const ClusterStore *part, guint node);
 
 /* Broadcasts a hello now; flags are StoreHello's. */
-void cluster_store_say_hello(ClusterStore *part, guint8 flags);
+void cluster_store_send_hello(ClusterStore *part, guint8 flags);
 /* Starts sending periodic hellos. */
 void cluster_store_begin_hellos(ClusterStore *part);
-void cluster_store_take_hello(ClusterStore *part, ClusterStoreProcess *peer,
-                              const StoreHello *hello);
+void cluster_store_handle_hello(ClusterStore *part, ClusterStoreProcess *peer,
+                                const StoreHello *hello);
 /* Returns TRUE if the member's agent is online, with the file that the log records. */
-gboolean cluster_store_has(const ClusterStore *part, const ReplicaMember *member);
+gboolean cluster_store_member_present(const ClusterStore *part, const ReplicaMember *member);
 /* Returns the votes of those members; *total gets the votes of all. */
-guint cluster_store_count_here(const ClusterStore *part, guint *total);
+guint cluster_store_count_present(const ClusterStore *part, guint *total);
 /* Requests a new view with the current vote counts. Returns FALSE if the present view already
  * has them. */
 gboolean cluster_store_renew(ClusterStore *part);
 /* Records that the store works with its own majority, if it does. */
-void cluster_store_note_work(ClusterStore *part);
+void cluster_store_record_majority(ClusterStore *part);
 
 /* ---- carry.c ---- */
 

@@ -88,12 +88,12 @@ static void join(ClusterStore *part, const CorosyncNode *node, guint64 number)
                                                  .send = cluster_store_send,
                                                  .user = part});
     cluster_store_begin_hellos(part);
-    cluster_store_say_hello(part, STORE_HELLO_RENEW);
+    cluster_store_send_hello(part, STORE_HELLO_RENEW);
 }
 
 /* Returns TRUE if this node was removed from the store's members, or was always the only
  * one. */
-static gboolean may_part(const ClusterStore *part)
+static gboolean may_go_standalone(const ClusterStore *part)
 {
     const ReplicaMembers *members = store_members(part->agent->store);
     if (part->left != 0 && part->left == store_cluster(part->agent->store))
@@ -104,9 +104,9 @@ static gboolean may_part(const ClusterStore *part)
     return members != NULL;
 }
 
-static void part_with(ClusterStore *part)
+static void go_standalone(ClusterStore *part)
 {
-    if (store_is_alone(part->agent->store) || !may_part(part))
+    if (store_is_alone(part->agent->store) || !may_go_standalone(part))
         return;
     part->grouped = part->leaving = FALSE;
     g_clear_handle_id(&part->hello_timer, g_source_remove);
@@ -121,7 +121,7 @@ void cluster_store_settle(ClusterStore *part)
     if (!part->told || !part->agent->store || !store_is_loaded(part->agent->store))
         return;
     if (!part->conf) {
-        part_with(part);
+        go_standalone(part);
         return;
     }
     guint64 number = corosync_conf_store(part->conf);
@@ -147,8 +147,8 @@ void cluster_store_conf(ClusterStore *part, const CorosyncText *conf, guint64 le
 void cluster_store_changed(ClusterStore *part)
 {
     cluster_store_settle(part);
-    cluster_store_note_work(part);
-    cluster_store_say_hello(part, 0);
+    cluster_store_record_majority(part);
+    cluster_store_send_hello(part, 0);
     cluster_store_reconcile(part);
     part->changed(part->user);
 }
@@ -159,7 +159,7 @@ const ClusterStorePeer *cluster_store_peer(const ClusterStore *part, guint node)
     return peer && peer->known ? &peer->line : NULL;
 }
 
-gboolean cluster_store_leads(const ClusterStore *part)
+gboolean cluster_store_is_leader(const ClusterStore *part)
 {
     return is_leader(part) || store_is_alone(part->agent->store);
 }
@@ -173,7 +173,7 @@ void cluster_store_leave(ClusterStore *part, StoreDone done, gpointer user)
         members ? replica_members_find((ReplicaMembers *)members, part->own) : NULL;
     part->leaving = TRUE;
     part->leaving_since = g_get_monotonic_time();
-    cluster_store_say_hello(part, 0);
+    cluster_store_send_hello(part, 0);
     if (!part->grouped || !own || own->removed ||
         own->votes == replica_members_total(members) ||
         own->birth != store_birth(part->agent->store)) {
@@ -195,7 +195,7 @@ void cluster_store_stay(ClusterStore *part)
     if (!part->leaving || waited < (gint64)STAY_AFTER * G_USEC_PER_SEC)
         return;
     part->leaving = FALSE;
-    cluster_store_say_hello(part, 0);
+    cluster_store_send_hello(part, 0);
 }
 
 /* ---- lifecycle ---- */

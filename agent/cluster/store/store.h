@@ -57,7 +57,7 @@ const ClusterStorePeer *cluster_store_peer(const ClusterStore *part, guint node)
 guint cluster_store_other_version(const ClusterStore *part, guint node);
 
 /* Returns TRUE if this node is the store's leader or its only member. */
-gboolean cluster_store_leads(const ClusterStore *part);
+gboolean cluster_store_is_leader(const ClusterStore *part);
 
 /* Removes this node from the store's members, so that the rest form a majority without it. If
  * done gets an error, the node remains a member. */

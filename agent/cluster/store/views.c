@@ -29,7 +29,7 @@ ClusterStoreProcess *cluster_store_find(const ClusterStore *part, guint node)
 
 /* ---- hellos ---- */
 
-void cluster_store_say_hello(ClusterStore *part, guint8 flags)
+void cluster_store_send_hello(ClusterStore *part, guint8 flags)
 {
     StoreStatus status;
     if (!part->grouped || part->peers->len == 0)
@@ -54,7 +54,7 @@ void cluster_store_say_hello(ClusterStore *part, guint8 flags)
 /* Detects a node in a different view, which cannot exchange messages with the others. It may
  * have missed the hello that numbered their view, because its own was not sent while corosync
  * blocked it. */
-static gboolean is_any_astray(const ClusterStore *part)
+static gboolean any_peer_in_other_view(const ClusterStore *part)
 {
     gint64 seconds = (gint64)ASTRAY_AFTER * MIN(1 + part->renewals, ASTRAY_FACTOR);
     if (!part->counted || g_get_monotonic_time() - part->since < seconds * G_USEC_PER_SEC)
@@ -67,7 +67,7 @@ static gboolean is_any_astray(const ClusterStore *part)
 
 /* Only the known peer with the lowest node id requests a new view. It sees the stray node or,
  * if it is the stray itself, sees all the others as strays. */
-static gboolean is_speaker(const ClusterStore *part)
+static gboolean is_lowest_known_node(const ClusterStore *part)
 {
     PTR_EACH (const ClusterStoreProcess, peer, part->peers)
         if (peer->known && peer->peer.node < part->own)
@@ -91,14 +91,14 @@ static gboolean on_hello_timer(gpointer user)
     ClusterStore *part = user;
     if (part->adopts)
         adopt(part);
-    if (is_speaker(part) && is_any_astray(part)) {
+    if (is_lowest_known_node(part) && any_peer_in_other_view(part)) {
         g_message(
             "store: a node has a different membership view: starting a new view on all nodes");
         part->renewals++;
-        cluster_store_say_hello(part, STORE_HELLO_RENEW);
+        cluster_store_send_hello(part, STORE_HELLO_RENEW);
     } else if (store_revision(part->agent->store) != part->said ||
                ++part->quiet >= HELLO_EVERY) {
-        cluster_store_say_hello(part, 0);
+        cluster_store_send_hello(part, 0);
     }
     return G_SOURCE_CONTINUE;
 }
@@ -126,7 +126,7 @@ static gboolean is_survivor(const ClusterStore *part, const MembershipView *view
 /* Records that the store works with its own majority. The store's status is stale between the
  * loss of a member and the next view, and corosync's view may be too; a half without quorum
  * must not count that as working. */
-void cluster_store_note_work(ClusterStore *part)
+void cluster_store_record_majority(ClusterStore *part)
 {
     StoreStatus status;
     const MembershipView *view = membership_view(part->membership);
@@ -142,39 +142,41 @@ void cluster_store_note_work(ClusterStore *part)
 }
 
 /* A peer that has not sent a hello yet is assumed to be the same member as before. */
-gboolean cluster_store_has(const ClusterStore *part, const ReplicaMember *member)
+gboolean cluster_store_member_present(const ClusterStore *part, const ReplicaMember *member)
 {
     const ClusterStoreProcess *peer = cluster_store_find(part, member->node);
     return peer && (!peer->known || peer->hello.birth == member->birth);
 }
 
-guint cluster_store_count_here(const ClusterStore *part, guint *total)
+guint cluster_store_count_present(const ClusterStore *part, guint *total)
 {
     const ReplicaMembers *members = store_members(part->agent->store);
     guint here = 0;
     *total = members ? replica_members_total(members) : 0;
     for (guint i = 0; members && i < members->count; i++)
-        here += cluster_store_has(part, &members->list[i]) ? members->list[i].votes : 0;
+        here +=
+            cluster_store_member_present(part, &members->list[i]) ? members->list[i].votes : 0;
     return here;
 }
 
 /* Returns TRUE if the present members continue as if they were all: after an administrator's
  * recovery, or as the surviving half. */
-static gboolean goes_on(const ClusterStore *part, const MembershipView *view, guint *here)
+static gboolean runs_without_majority(const ClusterStore *part, const MembershipView *view,
+                                      guint *here)
 {
     guint total;
-    *here = cluster_store_count_here(part, &total);
+    *here = cluster_store_count_present(part, &total);
     return *here > 0 && 2 * *here <= total &&
            (part->recovers || (2 * *here == total && is_survivor(part, view)));
 }
 
 /* Returns the reduced electorate, or 0. It is reduced if an administrator lowered corosync's
- * expected votes below the file's; or see goes_on(). */
+ * expected votes below the file's; or see runs_without_majority(). */
 static guint find_electorate(const ClusterStore *part, gboolean *outlives)
 {
     const MembershipView *view = membership_view(part->membership);
     guint all = 0, here;
-    *outlives = view && goes_on(part, view, &here);
+    *outlives = view && runs_without_majority(part, view, &here);
     for (guint i = 0; view && i < view->nodes->len; i++)
         all += ((const MembershipNode *)view->nodes->pdata[i])->votes;
     if (*outlives)
@@ -209,8 +211,8 @@ static void end_view(ClusterStore *part)
         store_view(part->agent->store, 0, NULL, 0, 0, FALSE);
 }
 
-void cluster_store_take_hello(ClusterStore *part, ClusterStoreProcess *peer,
-                              const StoreHello *hello)
+void cluster_store_handle_hello(ClusterStore *part, ClusterStoreProcess *peer,
+                                const StoreHello *hello)
 {
     peer->known = TRUE;
     peer->hello = *hello;
@@ -232,14 +234,14 @@ gboolean cluster_store_renew(ClusterStore *part)
     if (!part->counted || find_electorate(part, &outlives) == part->electorate)
         return FALSE;
     if (!part->renewing)
-        cluster_store_say_hello(part, STORE_HELLO_RENEW);
+        cluster_store_send_hello(part, STORE_HELLO_RENEW);
     part->renewing = TRUE;
     return TRUE;
 }
 
 void cluster_store_view(ClusterStore *part)
 {
-    cluster_store_note_work(part);
+    cluster_store_record_majority(part);
     (void)cluster_store_renew(part);
 }
 
@@ -263,6 +265,6 @@ void cluster_store_members(ClusterStore *part, const MembershipPeer *peers, guin
     }
     end_view(part);
     cluster_store_settle(part);
-    cluster_store_say_hello(part, 0);
+    cluster_store_send_hello(part, 0);
     part->changed(part->user);
 }

@@ -60,7 +60,7 @@ void guest_change_renew_seed(GuestSpec *spec, const char *storage)
     guest_spec_set_address(spec, seed, NULL);
 }
 
-static void follow_with_seed(const GuestChange *change, const GuestChangeVariant *variant)
+static void update_cloud_init_seed(const GuestChange *change, const GuestChangeVariant *variant)
 {
     if (!change->task.driver->seeded)
         return;
@@ -72,12 +72,12 @@ static void follow_with_seed(const GuestChange *change, const GuestChangeVariant
     g_autoptr(json_t) after = cloud_init_files(&next, native);
     g_autoptr(json_t) fields = guest_fields_of(change->spec, FALSE);
     if (!json_equal(before, after) &&
-        (seed ? seed->source != NULL : variant->adds_seed && guest_fields_tell_inside(fields)))
+        (seed ? seed->source != NULL : variant->adds_seed && guest_fields_any_inside(fields)))
         guest_change_renew_seed(change->spec, seed ? seed->storage : NULL);
 }
 
 /* Returns TRUE if the new spec keeps this disk of the old spec. */
-static gboolean is_kept(const GuestChange *change, const GuestDiskSpec *before)
+static gboolean is_disk_retained(const GuestChange *change, const GuestDiskSpec *before)
 {
     const GuestDiskSpec *disk = change->spec->disks;
     while (disk && guest_spec_disk_before(change->old, disk) != before)
@@ -85,7 +85,7 @@ static gboolean is_kept(const GuestChange *change, const GuestDiskSpec *before)
     return disk != NULL;
 }
 
-static gboolean is_for_operators(const GuestChange *change, const char *field)
+static gboolean operator_may_change(const GuestChange *change, const char *field)
 {
     const char *base = guest_field_base(field);
     g_autofree char *device = g_strndup(field, (gsize)MAX(base - field - 1, 0));
@@ -97,7 +97,7 @@ static gboolean is_for_operators(const GuestChange *change, const char *field)
 
 /* Returns TRUE if the change removes a disk. Moving one to another bus or path does not
  * count. */
-static gboolean loses_disk(const GuestChange *change)
+static gboolean removes_disk(const GuestChange *change)
 {
     for (const GuestDiskSpec *before = change->old->disks; before; before = before->next) {
         const GuestDiskSpec *disk = change->spec->disks;
@@ -117,7 +117,7 @@ static gboolean check_limits(const GuestChange *change, GError **error)
     const char *forbidden = NULL;
     gboolean disks = FALSE;
     JSON_MEMBERS (field, unused, changed)
-        forbidden = is_for_operators(change, field) ? forbidden : field;
+        forbidden = operator_may_change(change, field) ? forbidden : field;
     for (const GuestDiskSpec *disk = change->spec->disks; disk; disk = disk->next) {
         const GuestDiskSpec *before = guest_spec_disk_before(change->old, disk);
         forbidden = before ? forbidden : "disks";
@@ -125,7 +125,8 @@ static gboolean check_limits(const GuestChange *change, GError **error)
                  (!before || g_strcmp0(before->volume, disk->volume) != 0);
     }
     for (const GuestDiskSpec *disk = change->old->disks; disk; disk = disk->next)
-        disks |= !is_kept(change, disk) && !((disk->cdrom || disk->seed) && limits.any_drives);
+        disks |= !is_disk_retained(change, disk) &&
+                 !((disk->cdrom || disk->seed) && limits.any_drives);
     g_autofree char *next_before = proxmox_config_next_name(change->old),
                     *next = proxmox_config_next_name(change->spec);
     forbidden = g_strcmp0(next_before, next) == 0 ? forbidden : "name";
@@ -133,7 +134,7 @@ static gboolean check_limits(const GuestChange *change, GError **error)
         return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, forbidden,
                                "changing %s needs the role admin, %s is operator", forbidden,
                                request->owner);
-    if (limits.protection && loses_disk(change))
+    if (limits.protection && removes_disk(change))
         return guest_protection_refuse(request->object, "can't lose a disk", error);
     return !disks || !limits.disks_refusal ||
            wire_fail(error, WIRE_ERROR_STATE, "cannot change the disks of %s %s: it %s",
@@ -142,7 +143,7 @@ static gboolean check_limits(const GuestChange *change, GError **error)
 
 /* Removing a VM's NIC renumbers the later ones, but the firewall rules would keep the old
  * numbers. */
-static gboolean check_numbers(const GuestChange *change, GError **error)
+static gboolean check_nic_renumbering(const GuestChange *change, GError **error)
 {
     const TaskRequest *request = change->task.request;
     guint64 named = (guint64)guest_change_limits(request->params).named_nics;
@@ -188,9 +189,10 @@ static gboolean prepare(GuestChange *change, const GuestChangeVariant *variant, 
     guest_spec_complete(spec, change->old);
     if (!guest_vnets_assign(&change->task, spec, change->old, error))
         return FALSE;
-    follow_with_seed(change, variant);
+    update_cloud_init_seed(change, variant);
     return check_limits(change, error) && check_rename(change, error) &&
-           guest_creation_check(spec, change->old, error) && check_numbers(change, error) &&
+           guest_creation_check(spec, change->old, error) &&
+           check_nic_renumbering(change, error) &&
            guest_creation_check_node(&change->task, spec, change->old, error) &&
            guest_tenant_check_change(change->task.request, change->old, spec, error) &&
            guest_provide_volumes(&change->task, spec, change->old, error);
@@ -222,7 +224,8 @@ static gboolean write_definition(GuestChange *change, GError **error)
 /* ---- after writing the definition: each step is idempotent ---- */
 
 /* A hot-plugged NIC passes no traffic until the guest's firewall rules apply to it. */
-static gboolean plug(const GuestChange *change, const GuestSpec *from, GError **error)
+static gboolean hotplug_with_firewall(const GuestChange *change, const GuestSpec *from,
+                                      GError **error)
 {
     const GuestCreation *task = &change->task;
     const char *native = task->request->native;
@@ -248,7 +251,7 @@ static gboolean hotplug(const GuestChange *change, GError **error)
         if (!g_str_equal(guest_field_base(field), "mac"))
             guest_fields_overlay(from, one);
     }
-    if (plug(change, from, &failure))
+    if (hotplug_with_firewall(change, from, &failure))
         return TRUE;
     if (guest_change_limits(task->request->params).transient)
         return wire_pass(error, &failure);
@@ -256,8 +259,8 @@ static gboolean hotplug(const GuestChange *change, GError **error)
     return TRUE;
 }
 
-static gboolean part_with_volumes(const GuestChange *change, const GuestChangeVariant *variant,
-                                  GError **error)
+static gboolean release_dropped_volumes(const GuestChange *change,
+                                        const GuestChangeVariant *variant, GError **error)
 {
     const GuestCreation *task = &change->task;
     g_autoptr(json_t) seeds = json_pack("{s:[]}", "volumes");
@@ -282,7 +285,7 @@ static gboolean part_with_volumes(const GuestChange *change, const GuestChangeVa
 
 /* Saves tags, notes, pool and protection while the journal still exists: the agent may die
  * before it sees the task end. */
-static void write_marks(const GuestCreation *task)
+static void write_metadata(const GuestCreation *task)
 {
     GuestSetParams set = guest_set_params(guest_marks_changes(task->request->params));
     g_autoptr(GError) failure = NULL;
@@ -313,10 +316,10 @@ static gboolean finish(const GuestChange *change, const GuestChangeVariant *vari
                                           change->old, spec);
     const GuestHooked guest =
         guest_task_hooked(change->task.request, change->task.driver, &change->task.settings);
-    write_marks(&change->task);
+    write_metadata(&change->task);
     if (g_strcmp0(change->old->hookscript, spec->hookscript) != 0)
         guest_hookscript_follow(&guest, spec->hookscript, change->task.job);
-    return hotplug(change, error) && part_with_volumes(change, variant, error) &&
+    return hotplug(change, error) && release_dropped_volumes(change, variant, error) &&
            (!onboot || guest_creation_autostart(&change->task, spec->onboot, error)) &&
            guest_marks_seal_template(&change->task, error) && seal_new_disks(change, error);
 }
@@ -351,8 +354,8 @@ static void warn_of_pending(const GuestChange *change, const GuestSpec *running,
                  saved->name, items->str);
 }
 
-static json_t *tell_pending(const GuestChange *change, const GuestSpec *running,
-                            const GuestSpec *saved)
+static json_t *report_pending(const GuestChange *change, const GuestSpec *running,
+                              const GuestSpec *saved)
 {
     g_autoptr(json_t) waiting =
         running ? guest_fields_diff(running, saved, !change->asked) : NULL;
@@ -374,7 +377,7 @@ static json_t *make_result(const GuestChange *change)
     g_autoptr(GuestSpec) saved = read_spec(&change->task, TRUE, NULL);
     g_autoptr(GuestSpec) running = saved ? read_spec(&change->task, FALSE, NULL) : NULL;
     if (!change->result && !change->added && !change->added_device)
-        return tell_pending(change, running, saved);
+        return report_pending(change, running, saved);
     if (running)
         warn_of_pending(change, running, saved);
     if (change->result)
@@ -421,7 +424,7 @@ static gboolean edit_seed(GuestChange *change, GError **error)
 {
     g_autoptr(json_t) fields = guest_fields_of(change->spec, FALSE);
     if (change->task.driver->seeded &&
-        (guest_spec_seed(change->spec) || guest_fields_tell_inside(fields)))
+        (guest_spec_seed(change->spec) || guest_fields_any_inside(fields)))
         guest_change_renew_seed(change->spec, NULL);
     return TRUE;
 }
@@ -485,7 +488,7 @@ gboolean guest_change_recover(const TaskRequest *request, const json_t *note, co
     g_autoptr(GError) refusal = NULL;
     ChangeJournal journal = change_journal(note);
     gboolean done = !journal.volumes || journal.seed;
-    guest_provide_tidy(note);
+    guest_provide_remove_temporary(note);
     if (!guest_creation_resume(&change.task, request, job, error))
         return FALSE;
     (void)json_object_update_new(change.task.volumes.note, json_deep_copy(note));

@@ -84,7 +84,7 @@ GuestSpec *guest_configure_prepare_spec(const Agent *agent, const Guest *guest, 
 {
     GuestChangeParams given = guest_change_params(params);
     g_autoptr(GuestSpec) spec = guest_spec_from_json(kind, given.spec, error);
-    if (!spec || !guest_marks_take(agent, guest, spec, params, error))
+    if (!spec || !guest_marks_extract(agent, guest, spec, params, error))
         return NULL;
     const char *password = given.password ? given.password : spec->password;
     if (password && !*password)
@@ -122,7 +122,7 @@ gboolean guest_check_digest(const TaskStart *start, GError **error)
 
 /* ---- a whole spec ---- */
 
-static gboolean edit_whole(GuestChange *change, GError **error)
+static gboolean edit_full_spec(GuestChange *change, GError **error)
 {
     const GuestOwner guest = guest_creation_owner(&change->task);
     const json_t *params = change->task.request->params;
@@ -545,7 +545,7 @@ static gboolean check_disk(TaskStart *start, GError **error)
 }
 
 /* For an edit that may add or remove a disk, among other things. */
-static gboolean check_parts(TaskStart *start, GError **error)
+static gboolean check_device_edit(TaskStart *start, GError **error)
 {
     const Guest *guest = guest_of_task(start);
     add_limits(start, (GuestChangeLimits){
@@ -554,7 +554,7 @@ static gboolean check_parts(TaskStart *start, GError **error)
     return check_fields(start, error);
 }
 
-static gboolean check_whole(TaskStart *start, GError **error)
+static gboolean check_full_spec(TaskStart *start, GError **error)
 {
     const Guest *guest = guest_of_task(start);
     GuestKind kind = guest->summary->kind;
@@ -593,15 +593,15 @@ static gboolean check_whole(TaskStart *start, GError **error)
         .ended = end_change                                                                    \
     }
 const TaskKind guest_change_task_kinds[] = {
-    CHANGE("change", PATIENT, check_whole, edit_whole),
+    CHANGE("change", PATIENT, check_full_spec, edit_full_spec),
     CHANGE("configure", POWER, check_configure, edit_guest, .adds_seed = TRUE),
     CHANGE("nic_add", POWER, check_new_nic, add_nic, .adds_seed = TRUE),
     CHANGE("nic_set", POWER, check_fields, edit_nic, .adds_seed = TRUE),
     CHANGE("nic_remove", POWER, check_fields, remove_nic, .adds_seed = TRUE),
-    CHANGE("device_add", PATIENT, check_parts, guest_device_add),
-    CHANGE("device_set", PATIENT, check_parts, guest_device_set),
-    CHANGE("device_remove", PATIENT, check_parts, guest_device_remove),
-    CHANGE("revert", POWER, check_parts, revert),
+    CHANGE("device_add", PATIENT, check_device_edit, guest_device_add),
+    CHANGE("device_set", PATIENT, check_device_edit, guest_device_set),
+    CHANGE("device_remove", PATIENT, check_device_edit, guest_device_remove),
+    CHANGE("revert", POWER, check_device_edit, revert),
     CHANGE("disk_set", POWER, check_fields, edit_disk),
     CHANGE("disk_backup", POWER, check_fields, set_disk_backup),
     CHANGE("disk_add", POWER, check_disk, add_disk),

@@ -67,8 +67,8 @@ gboolean guest_device_add(GuestChange *change, GError **error)
 }
 
 /* Finds the named device or passthrough disk, and sets either *device or *disk. */
-static gboolean find(const GuestChange *change, GuestDeviceSpec **device, GuestDiskSpec **disk,
-                     GError **error)
+static gboolean find_device_or_disk(const GuestChange *change, GuestDeviceSpec **device,
+                                    GuestDiskSpec **disk, GError **error)
 {
     const char *name = guest_device_remove_params(change->task.request->params).device;
     *device = guest_spec_device(change->spec, name);
@@ -84,7 +84,7 @@ gboolean guest_device_set(GuestChange *change, GError **error)
     const GuestDeviceSetParams params = guest_device_set_params(change->task.request->params);
     GuestDeviceSpec *device;
     GuestDiskSpec *disk;
-    if (!find(change, &device, &disk, error))
+    if (!find_device_or_disk(change, &device, &disk, error))
         return FALSE;
     change->result = json_object();
     if (!device) {
@@ -109,7 +109,7 @@ gboolean guest_device_remove(GuestChange *change, GError **error)
 {
     GuestDeviceSpec *device;
     GuestDiskSpec *disk;
-    if (!find(change, &device, &disk, error))
+    if (!find_device_or_disk(change, &device, &disk, error))
         return FALSE;
     guest_spec_remove(change->spec, device ? (void *)device : (void *)disk);
     change->result = json_object();

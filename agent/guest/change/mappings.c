@@ -34,7 +34,7 @@ static json_t *read_all(const Store *store)
     return all;
 }
 
-json_t *mappings_here(const Agent *agent)
+json_t *mappings_for_this_node(const Agent *agent)
 {
     g_autoptr(json_t) all = read_all(agent->store);
     json_t *here = json_object();
@@ -168,7 +168,7 @@ static void add_offer(json_t *offers, const char *value, const char *note)
     json_array_append_new(offers, json_pack("{s:s*,s:s*}", "value", value, "note", note));
 }
 
-static gpointer survey(gpointer data, GError **error)
+static gpointer list_host_devices(gpointer data, GError **error)
 {
     const GuestSettings settings = {.libvirt_uri = wire_get_string(data, "uri", NULL),
                                     .mappings = json_object_get(data, "mappings")};
@@ -195,13 +195,13 @@ static void serve_devices(Request *request)
     worker_submit(agent->workers,
                   &(WorkerJob){.key = "the node's devices",
                                .deadline = LOOK_DEADLINE,
-                               .run = survey,
+                               .run = list_host_devices,
                                .data = json_pack("{s:s,s:s*,s:o}", "node", agent->node, "uri",
                                                  agent->config->libvirt_uri, "mappings",
-                                                 mappings_here(agent)),
+                                                 mappings_for_this_node(agent)),
                                .free_data = wire_json_free,
                                .free_result = wire_json_free,
-                               .done = request_on_worked,
+                               .done = request_on_worker_done,
                                .user = request});
 }
 

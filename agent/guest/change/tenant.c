@@ -30,7 +30,7 @@ gboolean guest_tenant_check_medium(const TaskRequest *request, const json_t *cat
 {
     const char *pool = guest_tenant(request->params).tenant_pool;
     g_autofree char *volume =
-        pool && address->path ? guest_volumes_at(catalog, address->path) : NULL;
+        pool && address->path ? guest_volumes_name_at_path(catalog, address->path) : NULL;
     return !pool || (volume && is_public(volume, content)) ||
            wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, field,
                            "%s is not a public image or template, and %s is admin only on the "
@@ -52,7 +52,7 @@ static gboolean may_have_nic(const GuestTenant *tenant, const GuestNicSpec *nic,
             wire_strings_contain(tenant->tenant_bridges, nic->bridge));
 }
 
-static gboolean has_of_node(const GuestSpec *spec, const char *source)
+static gboolean uses_host_source(const GuestSpec *spec, const char *source)
 {
     for (const GuestDeviceSpec *device = spec->devices; device; device = device->next)
         if (g_strcmp0(device->source, source) == 0)
@@ -85,8 +85,8 @@ static const char *find_other_setting(const GuestSpec *then, const GuestSpec *no
 /* Describes a privilege that `then` has and `now` lacks, or returns NULL; the caller frees the
  * text. Networks are restricted only for pool roles. A change may renumber NICs; a snapshot's
  * NICs are matched by number. */
-static char *find_gain(const GuestTenant *tenant, const GuestSpec *then, const GuestSpec *now,
-                       gboolean is_change)
+static char *find_added_privilege(const GuestTenant *tenant, const GuestSpec *then,
+                                  const GuestSpec *now, gboolean is_change)
 {
     for (const GuestNicSpec *nic = then->nics; tenant->tenant_pool && nic; nic = nic->next)
         if (!may_have_nic(tenant, nic,
@@ -96,10 +96,10 @@ static char *find_gain(const GuestTenant *tenant, const GuestSpec *then, const G
                                    nic->bridge ? nic->bridge : "another network",
                                    nic->no_firewall ? ", without firewall" : "");
     for (const GuestDeviceSpec *device = then->devices; device; device = device->next)
-        if (!has_of_node(now, device->source))
+        if (!uses_host_source(now, device->source))
             return g_strdup_printf("the device %s", device->name);
     for (const GuestDiskSpec *disk = then->disks; disk; disk = disk->next)
-        if (disk->passthrough && !has_of_node(now, disk->source))
+        if (disk->passthrough && !uses_host_source(now, disk->source))
             return g_strdup_printf("%s of the node", disk->source);
     if ((now->unprivileged && !then->unprivileged) || (then->nesting && !now->nesting) ||
         (then->fuse && !now->fuse) || (then->keyctl && !now->keyctl) ||
@@ -108,7 +108,7 @@ static char *find_gain(const GuestTenant *tenant, const GuestSpec *then, const G
     return g_strdup(find_other_setting(then, now));
 }
 
-static gboolean is_limited(const TaskRequest *request)
+static gboolean is_restricted_caller(const TaskRequest *request)
 {
     return guest_tenant(request->params).tenant_pool ||
            (request->caller && request->caller->role < WIRE_ROLE_ADMIN);
@@ -120,7 +120,7 @@ gboolean guest_tenant_check_change(const TaskRequest *request, const GuestSpec *
                                    const GuestSpec *spec, GError **error)
 {
     const GuestTenant tenant = guest_tenant(request->params);
-    if (!is_limited(request))
+    if (!is_restricted_caller(request))
         return TRUE;
     for (const GuestNicSpec *nic = spec->nics; tenant.fixed_nics && nic; nic = nic->next)
         if (!guest_spec_nic(old, nic->index))
@@ -133,7 +133,7 @@ gboolean guest_tenant_check_change(const TaskRequest *request, const GuestSpec *
                      g_strcmp0(old->hostnodes, spec->hostnodes) != 0 ||
                      (spec->hugepages && g_strcmp0(old->hugepages, spec->hugepages) != 0);
     g_autofree char *gain = moves ? g_strdup("other CPUs or memory of the node")
-                                  : find_gain(&tenant, spec, old, TRUE);
+                                  : find_added_privilege(&tenant, spec, old, TRUE);
     return !gain || wire_fail(error, WIRE_ERROR_NOT_ALLOWED,
                               "cannot change %s: it would get %s, which needs the role admin "
                               "in the whole cluster, and %s does not have it",
@@ -154,7 +154,7 @@ static gboolean check_snapshot(GuestSpec *then, const GArray *origins, gpointer 
     const Rollback *rollback = user;
     const TaskRequest *request = rollback->request;
     const GuestTenant tenant = guest_tenant(request->params);
-    g_autofree char *regained = find_gain(&tenant, then, rollback->now, FALSE);
+    g_autofree char *regained = find_added_privilege(&tenant, then, rollback->now, FALSE);
     if (regained && !tenant.tenant_pool)
         return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "snapshot",
                                "in the snapshot %s, %s has %s: rolling back to it needs the "
@@ -172,7 +172,7 @@ static gboolean check_snapshot(GuestSpec *then, const GArray *origins, gpointer 
 gboolean guest_tenant_check_rollback(const TaskRequest *request, const GuestDriver *driver,
                                      const GuestSettings *settings, GError **error)
 {
-    if (!is_limited(request))
+    if (!is_restricted_caller(request))
         return TRUE;
     g_autoptr(GuestSpec) now = driver->spec(settings, request->native, TRUE, error);
     return now &&

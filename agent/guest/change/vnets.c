@@ -66,8 +66,8 @@ static const char *name_server_of(const Vnet *vnet)
     return !vnet_is_served(vnet) ? NULL : vnet->gateway ? vnet->gateway : vnet->gateway6;
 }
 
-static void leave(const GuestCreation *task, GuestSpec *spec, GuestNicSpec *nic,
-                  GuestNicSpec *before)
+static void leave_network(const GuestCreation *task, GuestSpec *spec, GuestNicSpec *nic,
+                          GuestNicSpec *before)
 {
     const Vnet vnet = vnet_of(network_of(task->request, before));
     g_autofree char *domain = g_strconcat(before->bridge, VNET_DOMAIN, NULL);
@@ -87,7 +87,7 @@ static void leave(const GuestCreation *task, GuestSpec *spec, GuestNicSpec *nic,
         nic->address = "dhcp";
 }
 
-static void leave_all(const GuestCreation *task, GuestSpec *spec, const GuestSpec *old)
+static void leave_old_networks(const GuestCreation *task, GuestSpec *spec, const GuestSpec *old)
 {
     for (GuestNicSpec *before = old ? old->nics : NULL; before; before = before->next) {
         GuestNicSpec *nic = spec->nics;
@@ -95,7 +95,7 @@ static void leave_all(const GuestCreation *task, GuestSpec *spec, const GuestSpe
             nic = nic->next;
         if (network_of(task->request, before) &&
             (!nic || g_strcmp0(nic->bridge, before->bridge) != 0))
-            leave(task, spec, nic, before);
+            leave_network(task, spec, nic, before);
     }
 }
 
@@ -111,7 +111,7 @@ static gboolean is_changed(const GuestNicSpec *nic, const GuestNicSpec *before)
 
 /* Returns TRUE if the request sets the NIC's bridge again without addresses. This is how a
  * guest picks up a subnet that was added or enlarged later. */
-static gboolean is_plugged_anew(const TaskRequest *request, const GuestNicSpec *nic)
+static gboolean is_reattached(const TaskRequest *request, const GuestNicSpec *nic)
 {
     const GuestNicSetParams params = guest_nic_set_params(request->params);
     const Vnet vnet = vnet_of(network_of(request, nic));
@@ -121,7 +121,8 @@ static gboolean is_plugged_anew(const TaskRequest *request, const GuestNicSpec *
            g_strcmp0(params.nic, name) == 0 && vnet_nic_is_behind(&facts, &vnet);
 }
 
-static void describe(json_t *nics, const GuestNicSpec *nic, gboolean changed, gboolean writable)
+static void add_nic_description(json_t *nics, const GuestNicSpec *nic, gboolean changed,
+                                gboolean writable)
 {
     g_autofree char *name = name_of(nic);
     const VnetNic facts = {nic->bridge,   nic->mac, nic->address,
@@ -129,8 +130,8 @@ static void describe(json_t *nics, const GuestNicSpec *nic, gboolean changed, gb
     json_object_set_new(nics, name, vnet_nic_of_json(&facts));
 }
 
-static json_t *ask(const TaskRequest *request, const json_t *nics, gboolean starts,
-                   GError **error)
+static json_t *request_addresses(const TaskRequest *request, const json_t *nics,
+                                 gboolean starts, GError **error)
 {
     const VnetAssignParams params = {.guest = request->object, .nics = nics, .starts = starts};
     g_autoptr(json_t) answer =
@@ -140,12 +141,12 @@ static json_t *ask(const TaskRequest *request, const json_t *nics, gboolean star
 
 /* Only the first NIC gets a default route and the DNS server. A container's NIC inherits the
  * MTU of its bridge; a VM's needs it set explicitly. */
-static void fill(const GuestCreation *task, GuestSpec *spec, GuestNicSpec *nic,
-                 gboolean writable, const Assigned *assigned)
+static void apply_assignment(const GuestCreation *task, GuestSpec *spec, GuestNicSpec *nic,
+                             gboolean writable, const Assigned *assigned)
 {
     const Vnet vnet = vnet_of(network_of(task->request, nic));
     gboolean is_first = nic == spec->nics, is_static = FALSE;
-    gboolean is_anew = is_plugged_anew(task->request, nic);
+    gboolean is_anew = is_reattached(task->request, nic);
     for (VnetFamily family = 0; family < VNET_FAMILIES; family++) {
         const char *given = family == VNET_IPV4 ? assigned->address : assigned->address6;
         const char **address = address_in(nic, family), **gateway = gateway_in(nic, family);
@@ -179,21 +180,22 @@ gboolean guest_vnets_assign(const GuestCreation *task, GuestSpec *spec, const Gu
 {
     gboolean writable = !task->driver->seeded || guest_spec_seed(spec), any = FALSE;
     g_autoptr(json_t) nics = json_object();
-    leave_all(task, spec, old);
+    leave_old_networks(task, spec, old);
     for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next) {
         gboolean changed = is_changed(nic, guest_spec_nic_before(old, spec, nic)) ||
-                           is_plugged_anew(task->request, nic);
+                           is_reattached(task->request, nic);
         if (!network_of(task->request, nic))
             continue;
-        describe(nics, nic, changed, changed && writable);
+        add_nic_description(nics, nic, changed, changed && writable);
         any |= changed;
     }
-    g_autoptr(json_t) answers = any ? ask(task->request, nics, FALSE, error) : NULL;
+    g_autoptr(json_t) answers =
+        any ? request_addresses(task->request, nics, FALSE, error) : NULL;
     for (GuestNicSpec *nic = spec->nics; answers && nic; nic = nic->next) {
         g_autofree char *name = name_of(nic);
         const Assigned assigned = assigned_of(json_object_get(answers, name));
         if (assigned.given.mtu && vnet_nic_of(json_object_get(nics, name)).changed)
-            fill(task, spec, nic, writable, &assigned);
+            apply_assignment(task, spec, nic, writable, &assigned);
     }
     return !any || answers;
 }
@@ -209,7 +211,8 @@ gboolean guest_vnets_assign_new(const GuestCreation *task, GuestSpec *spec, GErr
 
 /* ---- starting ---- */
 
-static void warn_of(const GuestNicSpec *nic, const Assigned *assigned, const Job *job)
+static void warn_about_assignment(const GuestNicSpec *nic, const Assigned *assigned,
+                                  const Job *job)
 {
     if (assigned->problem)
         job_warn(job, "its network %s does not work on this node: %s", nic->bridge,
@@ -233,13 +236,13 @@ gboolean guest_vnets_prepare_start(const TaskRequest *request, const GuestDriver
     const GuestNicSpec *first = spec ? spec->nics : NULL;
     for (const GuestNicSpec *nic = first; nic; nic = nic->next)
         if (network_of(request, nic))
-            describe(nics, nic, FALSE, FALSE);
+            add_nic_description(nics, nic, FALSE, FALSE);
     g_autoptr(json_t) answers =
-        json_object_size(nics) ? ask(request, nics, TRUE, &failure) : NULL;
+        json_object_size(nics) ? request_addresses(request, nics, TRUE, &failure) : NULL;
     for (const GuestNicSpec *nic = first; nic; nic = nic->next) {
         g_autofree char *name = name_of(nic);
         const Assigned assigned = assigned_of(json_object_get(answers, name));
-        warn_of(nic, &assigned, job);
+        warn_about_assignment(nic, &assigned, job);
     }
     if (failure && wire_error_code(failure) == WIRE_ERROR_STATE && wire_error_field(failure))
         return wire_fail(error, WIRE_ERROR_STATE, "%s %s can't be started: %s", request->object,

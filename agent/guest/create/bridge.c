@@ -38,7 +38,7 @@ static int rank_of(const NetLink *link)
     return 3 + has_address(link);
 }
 
-static gboolean refuse(const GPtrArray *links, const char *missing, GError **error)
+static gboolean fail_no_bridge(const GPtrArray *links, const char *missing, GError **error)
 {
     g_autoptr(GString) others = g_string_new(NULL);
     const char *nic = NULL;
@@ -73,7 +73,7 @@ static char *find_bridge(const char *name, GError **error)
         }
     }
     if (links && !best)
-        (void)refuse(links, name, error);
+        (void)fail_no_bridge(links, name, error);
     return g_strdup(best);
 }
 

@@ -67,7 +67,7 @@ static gboolean step_cancelled(gpointer creation)
     return !job_continue(((GuestCreation *)creation)->job, NULL);
 }
 
-static gboolean step_note(const json_t *note, gpointer user, GError **error)
+static gboolean step_journal(const json_t *note, gpointer user, GError **error)
 {
     const GuestCreation *creation = user;
     json_object_set_new(creation->volumes.note, "step",
@@ -78,7 +78,7 @@ static gboolean step_note(const json_t *note, gpointer user, GError **error)
 static gboolean clone_begin(Clone *clone, const TaskRequest *request, const Job *job,
                             GError **error)
 {
-    static const JobEvents events = {step_progress, step_log, step_cancelled, step_note};
+    static const JobEvents events = {step_progress, step_log, step_cancelled, step_journal};
     clone->params = guest_clone_params(request->params);
     clone->source = WIRE_OR(clone_task(request->params), source, "");
     clone->step = (Job){&events, &clone->creation};
@@ -92,7 +92,7 @@ static void clone_clear(Clone *clone)
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Clone, clone_clear)
 
 /* Runs an action on the source guest. Takes ownership of params. */
-static gboolean act(Clone *clone, GuestAct which, json_t *params, GError **error)
+static gboolean act_on_source(Clone *clone, GuestAct which, json_t *params, GError **error)
 {
     g_autoptr(json_t) given = params, unused = NULL;
     return clone->creation.driver->act(&clone->creation.settings, clone->source, which, given,
@@ -103,7 +103,8 @@ static gboolean delete_snapshot(Clone *clone, const char *name, GError **error)
 {
     g_autoptr(GError) failure = NULL;
     json_object_set_new(clone->creation.volumes.note, "deleting", json_true());
-    if (act(clone, GUEST_ACT_SNAPSHOT_DELETE,
+    if (act_on_source(
+            clone, GUEST_ACT_SNAPSHOT_DELETE,
             guest_snapshot_delete_params_json(&(GuestSnapshotDeleteParams){.snapshot = name}),
             &failure) ||
         wire_error_code(failure) == WIRE_ERROR_NOT_FOUND)
@@ -139,8 +140,8 @@ static void choose_addresses(const GuestCreation *creation, GuestSpec *spec)
         job_warn(creation->job, "the clone has no net0, so it does not get the address");
 }
 
-static gboolean check_link(const StorageHandle *base, const char *storage,
-                           StorageFormat *format, GError **error)
+static gboolean check_linked_clone(const StorageHandle *base, const char *storage,
+                                   StorageFormat *format, GError **error)
 {
     g_autoptr(GError) failure = NULL;
     const char *why = NULL;
@@ -169,11 +170,11 @@ static gboolean copy_volume(Clone *clone, const GuestOrigin *origin, StorageAddr
         (void)storage_format_from_name(WIRE_OR(clone->params, format, ""), &spec.format);
     spec.uid = status.st_uid;
     spec.gid = status.st_gid;
-    if (clone->params.linked && !check_link(volume, storage, &spec.format, error))
+    if (clone->params.linked && !check_linked_clone(volume, storage, &spec.format, error))
         return FALSE;
     /* A container's snapshot may be a plain copy that belongs to no storage. */
     if (!storage)
-        storage = volume->adhoc ? guest_volumes_home(volumes->catalog, &volume->address)
+        storage = volume->adhoc ? guest_volumes_storage_name(volumes->catalog, &volume->address)
                                 : volume->place.name;
     if (origin->frozen.network)
         return guest_volumes_make(volumes, storage, "disk", spec, &origin->frozen, copy, error);
@@ -192,8 +193,9 @@ static gboolean clone_disk(Clone *clone, const GArray *origins, GuestSpec *spec,
         if (g_strcmp0(g_array_index(origins, GuestOrigin, i).disk, disk->name) == 0)
             origin = &g_array_index(origins, GuestOrigin, i);
     if (disk->seed)
-        disk->storage = WIRE_OR(clone->params, storage,
-                                guest_volumes_home(creation->volumes.catalog, &disk->address));
+        disk->storage =
+            WIRE_OR(clone->params, storage,
+                    guest_volumes_storage_name(creation->volumes.catalog, &disk->address));
     else if (!origin)
         return wire_fail(error, WIRE_ERROR_STATE, "the snapshot has no copy of the disk %s",
                          disk->name);
@@ -235,7 +237,7 @@ static void add_address(const GuestVolume *volume, gpointer addresses)
     g_array_append_val((GArray *)addresses, address);
 }
 
-static gboolean from_stopped(Clone *clone, GError **error)
+static gboolean clone_from_stopped(Clone *clone, GError **error)
 {
     const GuestCreation *creation = &clone->creation;
     g_autoptr(GArray) addresses = g_array_new(FALSE, TRUE, sizeof(StorageAddress));
@@ -260,7 +262,7 @@ static gboolean from_stopped(Clone *clone, GError **error)
     return make_guest(spec, origins, clone, error);
 }
 
-static gboolean from_snapshot(Clone *clone, const char *snapshot, GError **error)
+static gboolean clone_from_snapshot(Clone *clone, const char *snapshot, GError **error)
 {
     clone->snapshot = snapshot;
     return clone->creation.driver->disks->read_snapshot(
@@ -268,7 +270,7 @@ static gboolean from_snapshot(Clone *clone, const char *snapshot, GError **error
 }
 
 /* After a failure the recovery deletes the snapshot. */
-static gboolean from_running(Clone *clone, GError **error)
+static gboolean clone_from_running(Clone *clone, GError **error)
 {
     GuestCreation *creation = &clone->creation;
     const GuestDisks *disks = creation->driver->disks;
@@ -276,11 +278,11 @@ static gboolean from_running(Clone *clone, GError **error)
     g_autofree char *why = g_strdup_printf("temporary, for the clone %s", clone->params.name);
     g_autoptr(GError) failure = NULL;
     json_object_set_new(creation->volumes.note, "snapshot", json_string(name));
-    if (act(clone, GUEST_ACT_SNAPSHOT,
-            guest_snapshot_params_json(
-                &(GuestSnapshotParams){.name = name, .description = why}),
-            &failure))
-        return from_snapshot(clone, name, error) && delete_snapshot(clone, name, error);
+    if (act_on_source(clone, GUEST_ACT_SNAPSHOT,
+                      guest_snapshot_params_json(
+                          &(GuestSnapshotParams){.name = name, .description = why}),
+                      &failure))
+        return clone_from_snapshot(clone, name, error) && delete_snapshot(clone, name, error);
     /* A refused action has not written a journal yet. */
     if (!disks->read_running || json_object_get(creation->volumes.note, "step") ||
         wire_error_code(failure) != WIRE_ERROR_STATE)
@@ -310,9 +312,9 @@ gboolean guest_clone_run(const TaskRequest *request, const Job *job, json_t **re
 {
     g_auto(Clone) clone = {0};
     return clone_begin(&clone, request, job, error) && copy_firewall(request, error) &&
-           (clone.params.snapshot ? from_snapshot(&clone, clone.params.snapshot, error)
-            : clone_task(request->params).live ? from_running(&clone, error)
-                                               : from_stopped(&clone, error)) &&
+           (clone.params.snapshot ? clone_from_snapshot(&clone, clone.params.snapshot, error)
+            : clone_task(request->params).live ? clone_from_running(&clone, error)
+                                               : clone_from_stopped(&clone, error)) &&
            guest_creation_end(&clone.creation, result, error);
 }
 

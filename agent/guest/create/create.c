@@ -78,8 +78,8 @@ gboolean guest_creation_check(const GuestSpec *spec, const GuestSpec *old, GErro
 }
 
 /* Takes ownership of params. */
-static gboolean act(const GuestCreation *creation, GuestAct which, json_t *params,
-                    GError **error)
+static gboolean run_guest_action(const GuestCreation *creation, GuestAct which, json_t *params,
+                                 GError **error)
 {
     g_autoptr(json_t) given = params, unused = NULL;
     const GuestHooked guest =
@@ -115,8 +115,9 @@ gboolean guest_creation_check_node(const GuestCreation *creation, const GuestSpe
 gboolean guest_creation_autostart(const GuestCreation *creation, gboolean enable,
                                   GError **error)
 {
-    return act(creation, GUEST_ACT_AUTOSTART,
-               guest_autostart_params_json(&(GuestAutostartParams){.enable = enable}), error);
+    return run_guest_action(
+        creation, GUEST_ACT_AUTOSTART,
+        guest_autostart_params_json(&(GuestAutostartParams){.enable = enable}), error);
 }
 
 /* ---- from parameters to a spec ---- */
@@ -149,13 +150,13 @@ static void add_vm_disks(GuestSpec *spec, const GuestCreateParams *params,
     spec->boot = wire_strings(boot);
 }
 
-static gboolean add_flat(GuestSpec *spec, const json_t *given, GError **error)
+static gboolean apply_flat_params(GuestSpec *spec, const json_t *given, GError **error)
 {
     GuestCreateParams params = guest_create_params(given);
     g_autoptr(json_t) fields = guest_configure_fields(given, "");
     gboolean seeded = guest_driver_of(spec->kind)->seeded;
     if (seeded) {
-        add_vm_disks(spec, &params, guest_fields_tell_inside(fields));
+        add_vm_disks(spec, &params, guest_fields_any_inside(fields));
     } else {
         *guest_spec_add_disk(spec) =
             (GuestDiskSpec){.path = "/", .image = params.template, .size = params.disk};
@@ -177,7 +178,7 @@ GuestSpec *guest_create_spec(GuestKind kind, const json_t *given, GError **error
     if (!spec)
         return NULL;
     spec->name = params.name;
-    if (!params.spec && !add_flat(spec, given, error))
+    if (!params.spec && !apply_flat_params(spec, given, error))
         return NULL;
     for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         if (!disk->volume && !disk->cdrom && !disk->storage)
@@ -218,7 +219,7 @@ gboolean guest_creation_end(const GuestCreation *creation, json_t **result, GErr
     if (!guest_create_params(request->params).start ||
         (guest_vnets_prepare_start(request, creation->driver, &creation->settings,
                                    creation->job, error) &&
-         act(creation, GUEST_ACT_START, json_object(), error)))
+         run_guest_action(creation, GUEST_ACT_START, json_object(), error)))
         return TRUE;
     return wire_fail_prefix(error, "%s %s was created, but not started: ", request->object,
                             request->name);
@@ -268,7 +269,7 @@ gboolean guest_create_recover(const TaskRequest *request, const json_t *note, co
     g_autoptr(GError) failure = NULL;
     if (!guest_creation_resume(&creation, request, job, error))
         return FALSE;
-    guest_provide_tidy(note);
+    guest_provide_remove_temporary(note);
     g_autofree char *definition =
         creation.driver->definition(&creation.settings, request->native, TRUE, &failure);
     if (definition) {

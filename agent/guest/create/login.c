@@ -23,7 +23,7 @@ static const char *find_user(const GuestDriver *driver, const GuestSpec *spec,
     return user;
 }
 
-static json_t *by_ssh(const char *user, const char *name, const GuestNicSpec *nic)
+static json_t *ssh_login_remark(const char *user, const char *name, const GuestNicSpec *nic)
 {
     const char *address = guest_nic_ip(nic, GUEST_IPV4).address;
     if (!address)
@@ -44,7 +44,7 @@ json_t *guest_login_remarks(const GuestDriver *driver, const GuestSpec *spec, gb
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         iso |= disk->cdrom && disk->volume;
     if (keys && spec->nics)
-        json_array_append_new(remarks, by_ssh(user, name, spec->nics));
+        json_array_append_new(remarks, ssh_login_remark(user, name, spec->nics));
     if (password)
         json_array_append_new(
             remarks, json_sprintf("Log in as %s with the password: gantry guest console %s",

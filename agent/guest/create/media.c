@@ -10,7 +10,7 @@
 enum { LIST_SECONDS = 15, LIST_DEADLINE = 20000 /* ms */ };
 
 /* Adds the entries of the image lists, which can be chosen too and are downloaded first. */
-static void add_listed(json_t *media, const json_t *images)
+static void add_downloadable(json_t *media, const json_t *images)
 {
     static const struct {
         const char *content, *parameter;
@@ -28,7 +28,7 @@ static gpointer run_list(gpointer catalog, GError **error)
     if (!media)
         return NULL;
     g_autoptr(json_t) images = images_read(NULL);
-    add_listed(media, images);
+    add_downloadable(media, images);
     return media;
 }
 
@@ -40,6 +40,6 @@ void guest_media_serve(Request *request)
                                                         .data = storage_catalog(request->agent),
                                                         .free_data = wire_json_free,
                                                         .free_result = wire_json_free,
-                                                        .done = request_on_worked,
+                                                        .done = request_on_worker_done,
                                                         .user = request});
 }

@@ -25,8 +25,9 @@ enum { SEED_SECONDS = 60, SNIPPET_MAX = 1 << 20 };
 void guest_spec_name_volumes(GuestSpec *spec, const json_t *catalog)
 {
     for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
-        char *volume =
-            disk->source && !disk->passthrough ? guest_volumes_at(catalog, disk->source) : NULL;
+        char *volume = disk->source && !disk->passthrough
+                           ? guest_volumes_name_at_path(catalog, disk->source)
+                           : NULL;
         if (volume)
             disk->volume = guest_spec_take(spec, volume);
     }
@@ -52,7 +53,7 @@ void guest_spec_measure(GuestSpec *spec, const GuestOwner *guest)
 
 /* Returns the container template for a VM image name (debian-13-ct for debian-13), if a storage
  * or an image list has it. The caller frees it. */
-static char *find_twin_template(const GuestCreation *task, const char *name)
+static char *find_container_variant(const GuestCreation *task, const char *name)
 {
     g_autofree char *template = g_strconcat(name, "-ct", NULL);
     g_autoptr(json_t) images = images_read(NULL);
@@ -77,7 +78,7 @@ static gboolean find_medium(const GuestCreation *task, const char *text, const c
     gboolean is_unknown =
         wire_error_code(missing) == WIRE_ERROR_NOT_FOUND && !strpbrk(text, ":/");
     g_autofree char *template =
-        is_unknown && content == STORAGE_TEMPLATE ? find_twin_template(task, text) : NULL;
+        is_unknown && content == STORAGE_TEMPLATE ? find_container_variant(task, text) : NULL;
     if (template)
         return find_medium(task, template, field, content, downloads, address, error);
     if (downloads && is_unknown && images_fetch(task->request, text, task->job, &unlisted))
@@ -115,7 +116,7 @@ static gboolean find_volume(const GuestCreation *task, const GuestSpec *spec, co
                                address->format == STORAGE_TREE
                                    ? "a directory for containers: a VM needs a disk image"
                                    : "a disk for VMs: a container needs a directory");
-    g_autofree char *name = guest_volumes_at(
+    g_autofree char *name = guest_volumes_name_at_path(
         guest.catalog,
         address->path ? address->path : wire_get_string(address->network, "name", ""));
     gboolean is_free =
@@ -135,7 +136,7 @@ static char *choose_storage(const GuestCreation *task, const GuestSpec *spec,
     StoragePlace place;
     for (const GuestDiskSpec *one = spec->disks; one && !disk->storage; one = one->next) {
         char *storage = one->source && !one->cdrom && !one->seed
-                            ? guest_volumes_at(task->volumes.catalog, one->source)
+                            ? guest_volumes_name_at_path(task->volumes.catalog, one->source)
                             : NULL;
         if (storage &&
             guest_volumes_place(task->volumes.catalog, g_strdelimit(storage, ":", '\0'),
@@ -240,7 +241,7 @@ static gboolean write_files(const char *directory, json_t *files, GError **error
     return TRUE;
 }
 
-void guest_provide_tidy(const json_t *journal)
+void guest_provide_remove_temporary(const json_t *journal)
 {
     const char *directory = wire_get_string(journal, "temporary", "");
     g_autoptr(GError) error = NULL;
@@ -248,7 +249,7 @@ void guest_provide_tidy(const json_t *journal)
         g_warning("cannot remove the files of a cloud-init seed: %s", error->message);
 }
 
-static gboolean make_private(const char *directory, GError **error)
+static gboolean make_private_directory(const char *directory, GError **error)
 {
     return g_mkdir(directory, 0700) == 0 ||
            wire_fail(error, WIRE_ERROR_STORAGE, "cannot create %s: %s", directory,
@@ -313,11 +314,12 @@ static gboolean make_seed(GuestCreation *task, const GuestSpec *spec, const Gues
     const StorageAddress from = {STORAGE_AT_FILE, image, NULL, STORAGE_RAW};
     json_object_set_new(task->volumes.note, "temporary", wire_string(directory));
     gboolean made =
-        job_note(task->job, task->volumes.note, error) && make_private(directory, error) &&
-        write_files(directory, files, error) && program_run(argv, SEED_SECONDS, NULL, error) &&
+        job_note(task->job, task->volumes.note, error) &&
+        make_private_directory(directory, error) && write_files(directory, files, error) &&
+        program_run(argv, SEED_SECONDS, NULL, error) &&
         guest_volumes_make(&task->volumes, storage, "cloudinit",
                            (VolumeSpec){.format = STORAGE_RAW}, &from, address, error);
-    guest_provide_tidy(task->volumes.note);
+    guest_provide_remove_temporary(task->volumes.note);
     return made;
 }
 

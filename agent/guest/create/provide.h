@@ -23,4 +23,4 @@ gboolean guest_provide_volume(GuestCreation *task, GuestSpec *spec, GuestDiskSpe
 gboolean guest_provide_volumes(GuestCreation *task, GuestSpec *spec, const GuestSpec *old,
                                GError **error);
 /* Removes the temporary seed files of an interrupted task. */
-void guest_provide_tidy(const json_t *journal);
+void guest_provide_remove_temporary(const json_t *journal);

@@ -26,9 +26,9 @@ typedef struct {
     json_t *params; /* with all defaults */
     int number;     /* the requested number; 0: any */
     char *name, *native, *object;
-} Beginning;
+} CreateRequest;
 
-static void beginning_free(Beginning *beginning)
+static void create_request_free(CreateRequest *beginning)
 {
     json_decref(beginning->params);
     g_free(beginning->name);
@@ -37,10 +37,10 @@ static void beginning_free(Beginning *beginning)
     g_free(beginning);
 }
 
-static void fail(Beginning *beginning, GError *error)
+static void fail(CreateRequest *beginning, GError *error)
 {
     request_fail(beginning->request, error);
-    beginning_free(beginning);
+    create_request_free(beginning);
 }
 
 /* ---- synchronous checks ---- */
@@ -69,7 +69,7 @@ static gboolean check_source(GuestKind kind, GuestCreateParams params, GError **
 }
 
 /* For a caller with only a pool role, the pool has already been set. */
-static gboolean take_pool(Beginning *beginning, GError **error)
+static gboolean apply_pool(CreateRequest *beginning, GError **error)
 {
     const char *pool = guest_create_params(beginning->params).pool;
     const char *own = guest_set_params(guest_marks_changes(beginning->params)).pool;
@@ -86,10 +86,10 @@ static gboolean take_pool(Beginning *beginning, GError **error)
     return TRUE;
 }
 
-static gboolean prepare_flat(Beginning *beginning, GError **error)
+static gboolean prepare_flat(CreateRequest *beginning, GError **error)
 {
     json_t *params = beginning->params;
-    if (!guest_bridge_resolve(params, error) || !take_pool(beginning, error))
+    if (!guest_bridge_resolve(params, error) || !apply_pool(beginning, error))
         return FALSE;
     wire_method_fill(beginning->request->method, params);
     return check_source(beginning->kind, guest_create_params(params), error) &&
@@ -97,7 +97,7 @@ static gboolean prepare_flat(Beginning *beginning, GError **error)
 }
 
 /* A VM's UUID is its native identifier, so no guest of the cluster may have it. */
-static gboolean take_uuid(Beginning *beginning, const char *uuid, GError **error)
+static gboolean claim_uuid(CreateRequest *beginning, const char *uuid, GError **error)
 {
     g_autoptr(json_t) all = guest_table_all(beginning->request->agent->guests, NULL);
     beginning->native = g_ascii_strdown(uuid, -1);
@@ -112,7 +112,7 @@ static gboolean take_uuid(Beginning *beginning, const char *uuid, GError **error
     return TRUE;
 }
 
-static gboolean prepare_spec(Beginning *beginning, GError **error)
+static gboolean prepare_spec(CreateRequest *beginning, GError **error)
 {
     static const char *const beside[] = {"type",    "name",     "number", "start",
                                          "storage", "password", "spec",   NULL};
@@ -130,7 +130,7 @@ static gboolean prepare_spec(Beginning *beginning, GError **error)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "start",
                                "a template cannot be started");
     json_object_set_new(beginning->params, "onboot", json_boolean(spec->onboot));
-    return !spec->uuid || take_uuid(beginning, spec->uuid, error);
+    return !spec->uuid || claim_uuid(beginning, spec->uuid, error);
 }
 
 static char *choose_native(const Agent *agent, GuestKind kind, const char *name, GError **error)
@@ -143,16 +143,16 @@ static char *choose_native(const Agent *agent, GuestKind kind, const char *name,
 
 static void on_submitted(const char *id, const GError *error, gpointer user)
 {
-    Beginning *beginning = user;
+    CreateRequest *beginning = user;
     if (error)
         guest_table_forget(beginning->request->agent->guests, beginning->object);
     task_start_answer(id, error, beginning->request);
-    beginning_free(beginning);
+    create_request_free(beginning);
 }
 
 static void on_claimed(int number, const GError *error, gpointer user)
 {
-    Beginning *beginning = user;
+    CreateRequest *beginning = user;
     Request *request = beginning->request;
     if (error) {
         fail(beginning, g_error_copy(error));
@@ -161,7 +161,7 @@ static void on_claimed(int number, const GError *error, gpointer user)
     beginning->object = g_strdup_printf("%s/%d", guest_kind_name(beginning->kind), number);
     if (beginning->number && beginning->number != number) {
         GError *taken = NULL;
-        guest_table_set_taken(beginning->number, &taken);
+        guest_table_set_taken_error(beginning->number, &taken);
         guest_table_forget(request->agent->guests, beginning->object);
         fail(beginning, taken);
         return;
@@ -177,7 +177,7 @@ static void on_claimed(int number, const GError *error, gpointer user)
                        on_submitted, beginning);
 }
 
-static gboolean decide_create(Beginning *beginning, GError **error)
+static gboolean decide_create(CreateRequest *beginning, GError **error)
 {
     GuestCreateParams params = guest_create_params(beginning->request->params);
     (void)guest_kind_from_name(params.type, &beginning->kind);
@@ -193,10 +193,11 @@ static gboolean decide_create(Beginning *beginning, GError **error)
 }
 
 /* Takes ownership of params. */
-static void begin(Request *request, json_t *params, gboolean (*decide)(Beginning *, GError **))
+static void begin(Request *request, json_t *params,
+                  gboolean (*decide)(CreateRequest *, GError **))
 {
     GError *error = NULL;
-    Beginning *beginning = g_new0(Beginning, 1);
+    CreateRequest *beginning = g_new0(CreateRequest, 1);
     beginning->request = request;
     beginning->params = params;
     beginning->name = g_strdup(WIRE_OR(guest_create_params(params), name, ""));
@@ -214,7 +215,7 @@ void guest_create_serve(Request *request)
 }
 
 /* Guests created by other tools may have names that are not valid host names. */
-static gboolean decide_as_said(Beginning *beginning, GError **error)
+static gboolean decide_prepared(CreateRequest *beginning, GError **error)
 {
     (void)guest_kind_from_name(guest_create_params(beginning->params).type, &beginning->kind);
     if (!g_regex_match_simple("^\\w[\\w .+-]{0,127}$", beginning->name, G_REGEX_DOLLAR_ENDONLY,
@@ -230,11 +231,11 @@ static gboolean decide_as_said(Beginning *beginning, GError **error)
 
 void guest_create_serve_as(Request *request, json_t *params)
 {
-    begin(request, params, decide_as_said);
+    begin(request, params, decide_prepared);
 }
 
 /* The task's object is the new guest; it also locks the source guest. */
-static gboolean decide_clone(Beginning *beginning, GError **error)
+static gboolean decide_clone(CreateRequest *beginning, GError **error)
 {
     const Request *request = beginning->request;
     GuestCloneParams params = guest_clone_params(request->params);

@@ -23,7 +23,7 @@ WIRE_STRUCT(Entry, entry_of, ENTRY)
 
 /* ---- storages ---- */
 
-const char *guest_volumes_home(const json_t *catalog, const StorageAddress *address)
+const char *guest_volumes_storage_name(const json_t *catalog, const StorageAddress *address)
 {
     g_auto(StorageHandle) volume = {0};
     return storage_handle_find(catalog, address, &volume, NULL) && !volume.adhoc
@@ -72,8 +72,9 @@ char *guest_volumes_name(const json_t *catalog, const StorageAddress *address, j
 
 /* Returns the first free volume name for this guest and use. A deleted guest with the same
  * number may have left its disks behind. */
-static char *free_name(const StorageDriver *driver, const StoragePlace *place,
-                       const char *guest, const char *use, VolumeSpec *spec, GError **error)
+static char *find_free_name(const StorageDriver *driver, const StoragePlace *place,
+                            const char *guest, const char *use, VolumeSpec *spec,
+                            GError **error)
 {
     g_autofree char *owner = g_strdelimit(g_strdup(guest), "/", '-');
     for (int number = 0; number < VOLUMES_MAX; number++) {
@@ -139,7 +140,7 @@ gboolean guest_volumes_copy(GuestVolumes *volumes, const char *storage, const ch
     GuestKind kind;
     if (volumes->in_folder && g_str_equal(use, "disk") && !compat_keeps(COMPAT_DISK_PATHS))
         (void)guest_id_parse(volumes->guest, &kind, &spec.folder);
-    g_autofree char *name = free_name(driver, &place, volumes->guest, use, &spec, error);
+    g_autofree char *name = find_free_name(driver, &place, volumes->guest, use, &spec, error);
     if (!name)
         return FALSE;
     spec.name = name;
@@ -197,8 +198,8 @@ static gboolean is_used(const TaskRequest *request, const StorageDriver *driver,
 
 /* Removes the snapshots of a rootfs in a directory storage. They are not removed with the
  * rootfs, and may exist without it. */
-static gboolean release_history(const StorageDriver *driver, const StoragePlace *place,
-                                const char *volume, GError **error)
+static gboolean release_snapshots(const StorageDriver *driver, const StoragePlace *place,
+                                  const char *volume, GError **error)
 {
     if (driver != &storage_driver_dir || !g_str_has_prefix(volume, "rootdir/"))
         return TRUE;
@@ -236,7 +237,7 @@ gboolean guest_volumes_release(const TaskRequest *request, const json_t *note, c
             job_warn(job, "%s:%s is kept: %s", place.name, volume, user->message);
             continue;
         }
-        if ((entry.history && !release_history(driver, &place, volume, error)) ||
+        if ((entry.history && !release_snapshots(driver, &place, volume, error)) ||
             !driver->release(&place, volume, error))
             return FALSE;
         job_log(job, "removed %s:%s", place.name, volume);
@@ -263,7 +264,7 @@ static gboolean allow(const TaskRequest *request, const StorageAddress *address,
                       GuestNeedsQuestion question, GError **error)
 {
     GuestSettings settings = {0};
-    GuestNeedsDoor door = task_needs_door(request);
+    GuestNeedsDoor door = task_needs_callback(request);
     g_autoptr(GPtrArray) lxc_paths = guest_task_settings_read(request->settings, &settings);
     g_autoptr(GPtrArray) paths = g_ptr_array_new_with_free_func(g_free);
     settings.needs = &door;
@@ -289,7 +290,7 @@ gboolean guest_volumes_allow_own(const TaskRequest *request, const StorageAddres
 
 /* ---- lookup by path ---- */
 
-char *guest_volumes_at(const json_t *catalog, const char *where)
+char *guest_volumes_name_at_path(const json_t *catalog, const char *where)
 {
     g_autofree char *volume = NULL;
     const char *storage = storage_name_at(catalog, where, &volume);

@@ -23,7 +23,7 @@ typedef struct {
 
 /* Returns the name of the storage with a volume at that address, or NULL if this node has
  * none. */
-const char *guest_volumes_home(const json_t *catalog, const StorageAddress *address);
+const char *guest_volumes_storage_name(const json_t *catalog, const StorageAddress *address);
 
 /* The size limit of the container's volume at that path, in bytes; 0: none. */
 guint64 guest_volumes_limit(const json_t *catalog, const char *path);
@@ -61,7 +61,7 @@ gboolean guest_volumes_release(const TaskRequest *request, const json_t *note, c
  *
  * Returns the volume at a path or at pool/image, or NULL if it is in no storage. The caller
  * frees it. */
-char *guest_volumes_at(const json_t *catalog, const char *where);
+char *guest_volumes_name_at_path(const json_t *catalog, const char *where);
 /* Returns TRUE if guest owns the volume according to volume_name_owner(); volume may be
  * NULL. */
 gboolean guest_volumes_is_owned(const char *volume, const char *guest /* vm/101 */);

@@ -170,14 +170,15 @@ static void serve(Request *request, WorkerFunction run)
     GError *error = NULL;
     const Guest *guest =
         guest_table_resolve(agent->guests, guest_disks_params(request->params).guest, &error);
-    if (!guest || !guest_answers(guest, &error)) {
+    if (!guest || !guest_check_reachable(guest, &error)) {
         request_fail(request, error);
         return;
     }
-    submit(
-        agent, guest, request->method->name,
-        (WorkerJob){
-            .deadline = LIST_DEADLINE, .run = run, .done = request_on_worked, .user = request});
+    submit(agent, guest, request->method->name,
+           (WorkerJob){.deadline = LIST_DEADLINE,
+                       .run = run,
+                       .done = request_on_worker_done,
+                       .user = request});
 }
 
 void guest_disks_serve(Request *request)

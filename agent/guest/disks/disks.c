@@ -79,7 +79,8 @@ static gboolean run_resize(Work *work, json_t **result, GError **error)
         disk.size || disk.address.format == STORAGE_TREE ||
                 !storage_address_where(&disk.address)
             ? NULL
-            : guest_volumes_at(work->volumes.catalog, storage_address_where(&disk.address));
+            : guest_volumes_name_at_path(work->volumes.catalog,
+                                         storage_address_where(&disk.address));
     if (volume)
         disk.size = guest_volumes_size(work->volumes.catalog, volume);
     if (params.grow) {
@@ -108,9 +109,9 @@ static gboolean run_resize(Work *work, json_t **result, GError **error)
 /* Decides whether the disk's snapshots move with it; the guest's own snapshots must. Before
  * anything is copied, reports why they cannot move, or that snapshots of other programs stay
  * behind. */
-static gboolean plan_history(const Work *work, const GuestDiskMoveParams *params,
-                             const GuestDisk *disk, const StorageSendOptions *options,
-                             StorageOrigin *origin, GError **error)
+static gboolean plan_snapshot_move(const Work *work, const GuestDiskMoveParams *params,
+                                   const GuestDisk *disk, const StorageSendOptions *options,
+                                   StorageOrigin *origin, GError **error)
 {
     const StorageHandle *volume = origin->volume;
     gboolean needed = origin->history;
@@ -208,7 +209,7 @@ static gboolean make_target(Work *work, const GuestDiskMoveParams *params, Guest
                                         .history = TRUE};
     gboolean overlay = FALSE;
     disk->limit = storage_place_limit(&place);
-    if (!plan_history(work, params, disk, &options, &origin, error) ||
+    if (!plan_snapshot_move(work, params, disk, &options, &origin, error) ||
         !plan_overlay(disk, &volume, driver, &overlay, &spec.reserve, error) ||
         !guest_volumes_copy(&work->volumes, params->storage,
                             disk->role == GUEST_VOLUME_SEED ? "cloudinit" : "disk", spec,

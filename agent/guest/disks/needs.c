@@ -36,10 +36,10 @@ struct ClusterNeeds {
 
 /* Lists the online nodes. Sets unknown unless every other node in corosync.conf is online or
  * certainly down. */
-static void look_at_members(ClusterNeeds *needs, const Agent *agent)
+static void collect_members(ClusterNeeds *needs, const Agent *agent)
 {
     const CorosyncText *conf = agent->cluster ? cluster_part_conf(agent->cluster) : NULL;
-    const char *trouble = agent->cluster ? cluster_part_trouble(agent->cluster) : NULL;
+    const char *trouble = agent->cluster ? cluster_part_conf_error(agent->cluster) : NULL;
     if (trouble)
         needs->unknown = g_strdup_printf("corosync.conf can't be used: %s", trouble);
     if (!conf || trouble)
@@ -69,7 +69,7 @@ static gboolean is_member(const ClusterNeeds *needs, const char *node)
     return g_ptr_array_find_with_equal_func(needs->members, node, g_str_equal, NULL);
 }
 
-static void look_at_stored(ClusterNeeds *needs, const Agent *agent)
+static void collect_stored_guests(ClusterNeeds *needs, const Agent *agent)
 {
     g_autoptr(json_t) guests = guest_table_all(agent->guests, NULL);
     JSON_EACH (guest, guests) {
@@ -95,8 +95,8 @@ static void look_at_stored(ClusterNeeds *needs, const Agent *agent)
     }
 }
 
-static GPtrArray *ask_cluster(const GuestNeedsQuestion *question, gconstpointer user,
-                              GError **error);
+static GPtrArray *query_cluster(const GuestNeedsQuestion *question, gconstpointer user,
+                                GError **error);
 
 ClusterNeeds *cluster_needs_new(const Agent *agent, const char *person)
 {
@@ -110,12 +110,12 @@ ClusterNeeds *cluster_needs_new(const Agent *agent, const char *person)
     needs->members = g_ptr_array_new_with_free_func(g_free);
     needs->stored = json_array();
     needs->storages = storage_catalog(agent);
-    needs->door = (GuestNeedsDoor){ask_cluster, needs};
+    needs->door = (GuestNeedsDoor){query_cluster, needs};
     needs->settings =
         (GuestSettings){needs->uri, (const char *const *)needs->paths, &needs->door};
-    look_at_members(needs, agent);
+    collect_members(needs, agent);
     if (agent->guests)
-        look_at_stored(needs, agent);
+        collect_stored_guests(needs, agent);
     else if (!needs->unknown)
         needs->unknown = g_strdup("the store has not been loaded yet");
     return needs;
@@ -176,8 +176,8 @@ static void add_storages(GuestNeeds *needs, const json_t *storages)
     }
 }
 
-static gboolean ask_here(const ClusterNeeds *self, const GuestNeedsQuestion *question,
-                         GPtrArray *users, GError **error)
+static gboolean query_local_users(const ClusterNeeds *self, const GuestNeedsQuestion *question,
+                                  GPtrArray *users, GError **error)
 {
     g_autoptr(GuestNeeds) here =
         guest_needs_here(&self->settings, NULL, question->kind, question->native, error);
@@ -191,8 +191,9 @@ static gboolean ask_here(const ClusterNeeds *self, const GuestNeedsQuestion *que
 
 /* Checks the stored definitions for nodes that are down or too old to query. Their paths are
  * assumed to refer to the same files as here. */
-static gboolean ask_store(const ClusterNeeds *self, const GuestNeedsQuestion *question,
-                          GPtrArray *users, GError **error)
+static gboolean query_stored_guests(const ClusterNeeds *self,
+                                    const GuestNeedsQuestion *question, GPtrArray *users,
+                                    GError **error)
 {
     JSON_EACH (guest, self->stored) {
         const char *node = wire_get_string(guest, "node", "");
@@ -249,9 +250,9 @@ static void probes_remove(const json_t *directories, const json_t *probes)
     }
 }
 
-static gboolean ask_node(const ClusterNeeds *self, const PeerBook *book, const char *node,
-                         const GuestNeedsQuestion *question, const json_t *asked,
-                         GPtrArray *users, GError **error)
+static gboolean query_node(const ClusterNeeds *self, const PeerBook *book, const char *node,
+                           const GuestNeedsQuestion *question, const json_t *asked,
+                           GPtrArray *users, GError **error)
 {
     const PeerTarget to = {.book = book,
                            .own = self->node,
@@ -275,8 +276,8 @@ static gboolean ask_node(const ClusterNeeds *self, const PeerBook *book, const c
     return TRUE;
 }
 
-static gboolean ask_members(const ClusterNeeds *self, const GuestNeedsQuestion *question,
-                            GPtrArray *users, GError **error)
+static gboolean query_members(const ClusterNeeds *self, const GuestNeedsQuestion *question,
+                              GPtrArray *users, GError **error)
 {
     if (self->members->len == 0)
         return TRUE;
@@ -292,13 +293,13 @@ static gboolean ask_members(const ClusterNeeds *self, const GuestNeedsQuestion *
         probe_make(question->paths->pdata[i], directories, probes);
     }
     for (guint i = 0; i < self->members->len && good; i++)
-        good = ask_node(self, book, self->members->pdata[i], question, asked, users, error);
+        good = query_node(self, book, self->members->pdata[i], question, asked, users, error);
     probes_remove(directories, probes);
     return good;
 }
 
-static GPtrArray *ask_cluster(const GuestNeedsQuestion *question, gconstpointer user,
-                              GError **error)
+static GPtrArray *query_cluster(const GuestNeedsQuestion *question, gconstpointer user,
+                                GError **error)
 {
     const ClusterNeeds *self = user;
     g_autoptr(GError) failure = NULL;
@@ -306,9 +307,9 @@ static GPtrArray *ask_cluster(const GuestNeedsQuestion *question, gconstpointer 
     g_ptr_array_set_size(users, (int)question->paths->len);
     if (self->unknown)
         wire_error_set(&failure, WIRE_ERROR_UNAVAILABLE, "%s", self->unknown);
-    if (!failure && ask_here(self, question, users, &failure) &&
-        ask_store(self, question, users, &failure) &&
-        ask_members(self, question, users, &failure))
+    if (!failure && query_local_users(self, question, users, &failure) &&
+        query_stored_guests(self, question, users, &failure) &&
+        query_members(self, question, users, &failure))
         return users;
     g_ptr_array_unref(users);
     return wire_fail_null(

@@ -22,11 +22,11 @@ typedef struct {
     const GuestDriver *driver; /* set if the query is about a guest */
     char *native, *id;
     json_t *catalog;
-} Question;
+} NeedsQuery;
 
-static void question_free(gpointer data)
+static void needs_query_free(gpointer data)
 {
-    Question *question = data;
+    NeedsQuery *question = data;
     cluster_needs_free(question->needs);
     json_decref(question->params);
     g_free(question->node);
@@ -36,9 +36,9 @@ static void question_free(gpointer data)
     g_free(question);
 }
 
-static void ask(Request *request, const Guest *guest, WorkerFunction run)
+static void submit_query(Request *request, const Guest *guest, WorkerFunction run)
 {
-    Question *question = g_new0(Question, 1);
+    NeedsQuery *question = g_new0(NeedsQuery, 1);
     question->needs = cluster_needs_new(request->agent, request->user);
     question->node = g_strdup(request->agent->node);
     question->params = json_incref(request->params);
@@ -52,9 +52,9 @@ static void ask(Request *request, const Guest *guest, WorkerFunction run)
                                .deadline = GUEST_NEEDS_DEADLINE,
                                .run = run,
                                .data = question,
-                               .free_data = question_free,
+                               .free_data = needs_query_free,
                                .free_result = wire_json_free,
-                               .done = request_on_worked,
+                               .done = request_on_worker_done,
                                .user = request});
 }
 
@@ -67,7 +67,7 @@ static json_t *users_json(const char *whom)
 
 static gpointer run_needs(gpointer data, GError **error)
 {
-    const Question *question = data;
+    const NeedsQuery *question = data;
     const ClusterNeedsParams params = cluster_needs_params(question->params);
     g_autoptr(GPtrArray) paths = g_ptr_array_new();
     GuestNeedsQuestion about = {
@@ -88,15 +88,15 @@ static gpointer run_needs(gpointer data, GError **error)
 
 static void serve_needs(Request *request)
 {
-    ask(request, NULL, run_needs);
+    submit_query(request, NULL, run_needs);
 }
 
 /* ---- local query from a peer ---- */
 
 /* Translates a peer's path to the local one by finding its probe file. Returns NULL if the
  * peer's directory is not present or not used here. */
-static char *translate(const GuestNeeds *here, const char *path, const char *directory,
-                       const char *probe)
+static char *translate_path(const GuestNeeds *here, const char *path, const char *directory,
+                            const char *probe)
 {
     if (!*probe)
         return g_strdup(path);
@@ -106,9 +106,9 @@ static char *translate(const GuestNeeds *here, const char *path, const char *dir
     return found ? g_build_filename(found, path + strlen(directory), NULL) : NULL;
 }
 
-static gpointer run_here(gpointer data, GError **error)
+static gpointer run_local_needs(gpointer data, GError **error)
 {
-    const Question *question = data;
+    const NeedsQuery *question = data;
     const MigrationNeedsParams params = migration_needs_params(question->params);
     GuestKind kind = GUEST_KIND_VM;
     (void)guest_kind_from_name(WIRE_OR(params, kind, "vm"), &kind);
@@ -122,9 +122,9 @@ static gpointer run_here(gpointer data, GError **error)
         return NULL;
     json_t *users = json_array();
     for (size_t i = 0; i < params.paths.count; i++) {
-        g_autofree char *path = translate(here, wire_strings_at(params.paths, i),
-                                          wire_strings_at(params.directories, i),
-                                          wire_strings_at(params.probes, i));
+        g_autofree char *path = translate_path(here, wire_strings_at(params.paths, i),
+                                               wire_strings_at(params.directories, i),
+                                               wire_strings_at(params.probes, i));
         g_autofree char *whom = path ? guest_needs_find(here, path) : NULL;
         json_array_append_new(users, users_json(whom));
     }
@@ -133,14 +133,14 @@ static gpointer run_here(gpointer data, GError **error)
 
 static void serve_needs_here(Request *request)
 {
-    ask(request, NULL, run_here);
+    submit_query(request, NULL, run_local_needs);
 }
 
 /* ---- what is removed with a guest ---- */
 
 static gpointer run_removal(gpointer data, GError **error)
 {
-    const Question *question = data;
+    const NeedsQuery *question = data;
     const GuestOwner guest = {question->driver, cluster_needs_settings(question->needs),
                               question->catalog, question->id, question->native};
     json_t *plan = guest_removal_plan(&guest, question->params, error);
@@ -151,7 +151,7 @@ static gpointer run_removal(gpointer data, GError **error)
 
 static gpointer run_rollback_plan(gpointer data, GError **error)
 {
-    const Question *question = data;
+    const NeedsQuery *question = data;
     GuestSettings settings = *cluster_needs_settings(question->needs);
     settings.storages = question->catalog;
     return question->driver->disks->rollback_plan(
@@ -159,25 +159,25 @@ static gpointer run_rollback_plan(gpointer data, GError **error)
         error);
 }
 
-static void ask_of_guest(Request *request, WorkerFunction run)
+static void submit_guest_query(Request *request, WorkerFunction run)
 {
     GError *error = NULL;
     const Guest *guest = guest_table_resolve(
         request->agent->guests, guest_removal_params(request->params).guest, &error);
     if (guest)
-        ask(request, guest, run);
+        submit_query(request, guest, run);
     else
         request_fail(request, error);
 }
 
 static void serve_removal(Request *request)
 {
-    ask_of_guest(request, run_removal);
+    submit_guest_query(request, run_removal);
 }
 
 static void serve_rollback_plan(Request *request)
 {
-    ask_of_guest(request, run_rollback_plan);
+    submit_guest_query(request, run_rollback_plan);
 }
 
 const HandlerRow handlers_needs[] = {

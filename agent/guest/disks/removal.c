@@ -109,7 +109,7 @@ static gssize find_entry(const Plan *plan, const json_t *list, const json_t *dis
     for (size_t i = 0; i < json_array_size(list); i++) {
         const json_t *entry = json_array_get(list, i);
         g_autofree char *volume =
-            guest_volumes_at(plan->guest->catalog, text_of(entry, "path"));
+            guest_volumes_name_at_path(plan->guest->catalog, text_of(entry, "path"));
         if (strcmp(text_of(entry, "path"), text_of(disk, "where")) == 0 ||
             g_strcmp0(volume, text_of(disk, "volume")) == 0 ||
             json_equal(json_object_get(entry, "target"), json_object_get(disk, "disk")))
@@ -119,7 +119,7 @@ static gssize find_entry(const Plan *plan, const json_t *list, const json_t *dis
 }
 
 /* Moves the disk to the list `files` or `kept`. why may be NULL. */
-static void put(const Plan *plan, json_t *list, const json_t *disk, const char *why)
+static void move_to_list(const Plan *plan, json_t *list, const json_t *disk, const char *why)
 {
     gssize index = find_entry(plan, plan->kept, disk);
     if (index >= 0)
@@ -132,7 +132,7 @@ static void put(const Plan *plan, json_t *list, const json_t *disk, const char *
 
 /* Checks QEMU's file lock, the only sign that a host outside the cluster uses the same
  * storage. */
-static gboolean is_written(const char *path)
+static gboolean is_locked_for_writing(const char *path)
 {
     int file = guest_needs_avoids(path) || !g_file_test(path, G_FILE_TEST_IS_REGULAR)
                    ? -1
@@ -153,7 +153,7 @@ static char *find_obstacle(const Plan *plan, const json_t *disk, const char *pat
     const GuestNeedsQuestion question = {paths, plan->guest->driver->kind, plan->guest->native};
     if (!guest_needs_allow(plan->guest->settings, &question, &failure))
         return g_strdup(failure->message);
-    return is_kind(disk, "unused") && is_written(path)
+    return is_kind(disk, "unused") && is_locked_for_writing(path)
                ? g_strdup("a QEMU writes to it, perhaps on a host outside this cluster")
                : NULL;
 }
@@ -173,13 +173,13 @@ static void plan_release(const Plan *plan, const json_t *disk)
                                      : find_obstacle(plan, disk, path);
     if (why) {
         if (!checked)
-            put(plan, plan->kept, disk, why);
+            move_to_list(plan, plan->kept, disk, why);
         return;
     }
-    put(plan, plan->files, disk,
-        is_kind(disk, "unused") ? "unused"
-        : is_link(disk)         ? "only the link"
-                                : NULL);
+    move_to_list(plan, plan->files, disk,
+                 is_kind(disk, "unused") ? "unused"
+                 : is_link(disk)         ? "only the link"
+                                         : NULL);
     json_array_append_new(plan->volumes,
                           json_pack("{s:s,s:s}", "storage", names[0], "volume", names[1]));
 }
@@ -193,13 +193,13 @@ static gboolean plan_disk(const Plan *plan, const json_t *disk, GError **error)
     if (is_kind(disk, "cd") || !*text_of(disk, "where"))
         return TRUE;
     if (why)
-        put(plan, plan->kept, disk, why);
+        move_to_list(plan, plan->kept, disk, why);
     else if (is_volume(disk) && (named || (all && wire_get_boolean(disk, "owned", FALSE))))
         plan_release(plan, disk);
     else if (unused)
-        put(plan, plan->kept, disk, "it is unused; it is deleted only with --unused");
+        move_to_list(plan, plan->kept, disk, "it is unused; it is deleted only with --unused");
     else if (is_volume(disk) && kept < 0 && find_entry(plan, plan->files, disk) < 0)
-        put(plan, plan->kept, disk, "it was not named");
+        move_to_list(plan, plan->kept, disk, "it was not named");
     else if (named && is_tree(disk) && strcmp(text_of(disk, "disk"), "/") != 0) {
         return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "disks",

@@ -23,7 +23,7 @@ typedef struct {
     gint64 begun;
 } Round;
 
-static gboolean is_asked(const Round *round, const Guest *guest)
+static gboolean is_requested(const Round *round, const Guest *guest)
 {
     return !round->only || g_str_equal(round->only, guest->id);
 }
@@ -43,7 +43,7 @@ static Guest *find_due(const Round *round)
     g_hash_table_iter_init(&iterator, table->by_native);
     while (g_hash_table_iter_next(&iterator, NULL, &value)) {
         Guest *guest = value;
-        if (is_asked(round, guest) && !guest->stale_since &&
+        if (is_requested(round, guest) && !guest->stale_since &&
             !guest_table_is_busy(table, guest->id) &&
             (!oldest || measured_at(guest) < measured_at(oldest)))
             oldest = guest;
@@ -54,7 +54,7 @@ static Guest *find_due(const Round *round)
     return now - round->begun < (at ? TIME_FOR_OLD : TIME_FOR_NEW) ? oldest : NULL;
 }
 
-static json_t *known(gint64 value)
+static json_t *positive_or_null(gint64 value)
 {
     return value > 0 ? json_integer(value) : NULL;
 }
@@ -67,17 +67,19 @@ static json_t *make_answer(const Round *round)
     g_hash_table_iter_init(&iterator, round->request->agent->guests->by_native);
     while (g_hash_table_iter_next(&iterator, NULL, &value)) {
         const Guest *guest = value;
-        if (is_asked(round, guest))
+        if (is_requested(round, guest))
             json_object_set_new(
                 sizes, guest->id,
                 json_pack("{s:s*,s:o*,s:o*,s:o*}", "name", guest->called, "size",
-                          guest->disk_size < 0 ? json_integer(0) : known(guest->disk_size),
-                          "used", known(guest->disk_used), "pid", known(guest->summary->pid)));
+                          guest->disk_size < 0 ? json_integer(0)
+                                               : positive_or_null(guest->disk_size),
+                          "used", positive_or_null(guest->disk_used), "pid",
+                          positive_or_null(guest->summary->pid)));
     }
     return json_pack("{s:o}", "sizes", sizes);
 }
 
-static void go_on(Round *round);
+static void measure_next_guest(Round *round);
 
 /* On failure the previous values are kept. */
 static void on_measured(gpointer result, const GError *error, gpointer user)
@@ -92,10 +94,10 @@ static void on_measured(gpointer result, const GError *error, gpointer user)
     }
     json_decref(result);
     g_clear_pointer(&round->current, g_free);
-    go_on(round);
+    measure_next_guest(round);
 }
 
-static void go_on(Round *round)
+static void measure_next_guest(Round *round)
 {
     Guest *guest = find_due(round);
     if (guest) {
@@ -121,5 +123,5 @@ void guest_sizes_serve(Request *request)
     }
     Round *round = g_new(Round, 1);
     *round = (Round){request, guest ? g_strdup(guest->id) : NULL, NULL, g_get_monotonic_time()};
-    go_on(round);
+    measure_next_guest(round);
 }

@@ -4,8 +4,8 @@
 #include "agent/task/ask.h"
 #include "backend/wire/message.h"
 
-static GPtrArray *ask_agent(const GuestNeedsQuestion *question, gconstpointer user,
-                            GError **error)
+static GPtrArray *query_agent(const GuestNeedsQuestion *question, gconstpointer user,
+                              GError **error)
 {
     const TaskRequest *request = user;
     g_autoptr(json_t) paths = json_array();
@@ -29,7 +29,7 @@ static GPtrArray *ask_agent(const GuestNeedsQuestion *question, gconstpointer us
     return users;
 }
 
-GuestNeedsDoor task_needs_door(const TaskRequest *request)
+GuestNeedsDoor task_needs_callback(const TaskRequest *request)
 {
-    return (GuestNeedsDoor){ask_agent, request};
+    return (GuestNeedsDoor){query_agent, request};
 }

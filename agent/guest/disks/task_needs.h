@@ -6,4 +6,4 @@
 #include "backend/guest/needs.h"
 
 /* request must outlive the result. */
-GuestNeedsDoor task_needs_door(const TaskRequest *request);
+GuestNeedsDoor task_needs_callback(const TaskRequest *request);

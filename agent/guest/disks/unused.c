@@ -13,7 +13,7 @@ json_t *guest_disks_attached(const GuestOwner *guest, GError **error)
     json_t *disks = guest->driver->disks->list(guest->settings, guest->native, error);
     JSON_EACH (disk, disks) {
         g_autofree char *volume =
-            guest_volumes_at(guest->catalog, wire_get_string(disk, "where", ""));
+            guest_volumes_name_at_path(guest->catalog, wire_get_string(disk, "where", ""));
         json_object_set_new(disk, "volume", wire_string(volume));
         json_object_set_new(disk, "owned",
                             json_boolean(guest_volumes_is_owned(volume, guest->id)));
@@ -28,7 +28,7 @@ gboolean guest_disks_use(const json_t *catalog, const json_t *disks, const char 
         if (g_strcmp0(wire_get_string(disk, "volume", NULL), volume) == 0)
             return TRUE;
         for (size_t i = 0; i < json_array_size(chain); i++) {
-            g_autofree char *below = guest_volumes_at(
+            g_autofree char *below = guest_volumes_name_at_path(
                 catalog, wire_get_string(json_array_get(chain, i), "source", ""));
             if (g_strcmp0(below, volume) == 0)
                 return TRUE;
@@ -47,7 +47,7 @@ static json_t *read_record(const GuestOwner *guest)
     return json_is_array(record) ? json_incref(record) : json_array();
 }
 
-static json_t *name_on_record(const json_t *record, const char *volume)
+static json_t *find_recorded_name(const json_t *record, const char *volume)
 {
     for (size_t i = 0; i < json_array_size(record); i++)
         if (g_strcmp0(json_string_value(json_array_get(record, i)), volume) == 0)
@@ -98,13 +98,13 @@ static void list_storage(const GuestOwner *guest, const char *storage, const jso
         (void)storage_format_from_name(one->format ? one->format : "", &format);
         g_autofree char *where = driver->where(&place, one->name, format);
         /* With nested storages, the volume belongs only to the inner one. */
-        g_autofree char *inner = guest_volumes_at(guest->catalog, where);
+        g_autofree char *inner = guest_volumes_name_at_path(guest->catalog, where);
         if ((inner && strcmp(inner, volume) != 0) ||
             guest_disks_use(guest->catalog, disks, volume) || has_other_user(guest, where))
             continue;
         json_array_append_new(
             unused, json_pack("{s:o,s:s,s:o,s:s,s:o,s:n,s:o,s:b}", "disk",
-                              name_on_record(record, volume), "kind", "unused", "where",
+                              find_recorded_name(record, volume), "kind", "unused", "where",
                               wire_string(where), "format", storage_format_name(format), "size",
                               one->size ? json_integer((json_int_t)one->size) : json_null(),
                               "bus", "volume", wire_string(volume), "owned", TRUE));
@@ -112,7 +112,7 @@ static void list_storage(const GuestOwner *guest, const char *storage, const jso
     storage_listing_clear(&listing);
 }
 
-static gboolean names_storage(const json_t *record, const char *storage)
+static gboolean record_uses_storage(const json_t *record, const char *storage)
 {
     g_autofree char *prefix = g_strconcat(storage, ":", NULL);
     for (size_t i = 0; i < json_array_size(record); i++) {
@@ -129,7 +129,7 @@ static json_t *list(const GuestOwner *guest, const json_t *disks, const json_t *
     json_t *unused = json_array();
     g_autoptr(GPtrArray) storages = storage_names(guest->catalog);
     for (guint i = 0; i < storages->len; i++)
-        if (everywhere || names_storage(record, storages->pdata[i]))
+        if (everywhere || record_uses_storage(record, storages->pdata[i]))
             list_storage(guest, storages->pdata[i], disks, record, unused);
     return unused;
 }

@@ -24,7 +24,7 @@ static void forget(GuestCopies *copies, int number)
     const char *native = g_hash_table_lookup(copies->natives, GINT_TO_POINTER(number));
     if (!native)
         return;
-    guest_copies_note(copies, native);
+    guest_copies_schedule_check(copies, native);
     g_hash_table_remove(copies->elsewhere, native);
     g_hash_table_remove(copies->natives, GINT_TO_POINTER(number));
 }
@@ -42,7 +42,7 @@ static gboolean may_be_ours(const GuestCopies *copies, const json_t *object)
            g_strcmp0(wire_get_string(object, "from", ""), own) == 0;
 }
 
-static void take(GuestCopies *copies, int number, const StoreDocument *document)
+static void index_document(GuestCopies *copies, int number, const StoreDocument *document)
 {
     g_autoptr(json_t) object = document ? document_parse(document->content) : NULL;
     const char *native = wire_get_string(object, "native", NULL);
@@ -53,7 +53,7 @@ static void take(GuestCopies *copies, int number, const StoreDocument *document)
         g_hash_table_insert(copies->elsewhere, g_strdup(native), GINT_TO_POINTER(number));
         g_hash_table_insert(copies->natives, GINT_TO_POINTER(number), g_strdup(native));
     }
-    guest_copies_note(copies, native);
+    guest_copies_schedule_check(copies, native);
 }
 
 /* Also triggered by a change of the guest's definition. */
@@ -64,7 +64,7 @@ static void on_changed(const char *path, const StoreDocument *document, guint64 
     int number = guest_documents_number_of(path);
     g_autofree char *own = g_strdup_printf(GUEST_DOCUMENTS_FOLDER "/%d", number);
     if (number)
-        take(copies, number, store_get(copies->table->agent->store, own));
+        index_document(copies, number, store_get(copies->table->agent->store, own));
 }
 
 static gboolean load(const StoreDocument *document, gpointer user)
@@ -72,13 +72,13 @@ static gboolean load(const StoreDocument *document, gpointer user)
     int number = guest_documents_number_of(document->path);
     g_autofree char *own = g_strdup_printf(GUEST_DOCUMENTS_FOLDER "/%d", number);
     if (number && g_str_equal(document->path, own))
-        take(user, number, document);
+        index_document(user, number, document);
     return TRUE;
 }
 
 /* ---- detecting duplicates ---- */
 
-static gboolean is_one(const GuestTable *table, const Guest *guest, int number)
+static gboolean is_same_guest(const GuestTable *table, const Guest *guest, int number)
 {
     if (guest->driver->native_is_unique)
         return TRUE;
@@ -95,7 +95,7 @@ static json_t *find_copy(const GuestCopies *copies, const Guest *guest)
         GPOINTER_TO_INT(g_hash_table_lookup(copies->elsewhere, guest->summary->native));
     g_autofree char *managed = ha_guest_path(number);
     if (!number || number == guest->number || store_get(table->agent->store, managed) ||
-        !is_one(table, guest, number))
+        !is_same_guest(table, guest, number))
         return NULL;
     g_autoptr(json_t) other = guest_documents_find(table->documents, number);
     const char *node = wire_get_string(other, "node", "");
@@ -135,7 +135,7 @@ gboolean guest_table_may_have_copy(const GuestTable *table, const char *native)
            (!guest_table_is_complete(table) || guest_table_find_native(table, native));
 }
 
-static void judge(GuestCopies *copies, const char *native)
+static void update_duplicate_alarm(GuestCopies *copies, const char *native)
 {
     const GuestTable *table = copies->table;
     AlarmTable *alarms = table->agent->alarms;
@@ -175,8 +175,8 @@ static void renumber(GuestTable *table, const char *native)
     if (owner && !g_str_equal(wire_get_string(owner, "node", ""), table->agent->node) &&
         !g_hash_table_contains(table->works, guest->id) &&
         !store_get(table->agent->store, managed))
-        guest_documents_renew(table->documents, guest->summary->kind, guest->number, native,
-                              guest->summary->name);
+        guest_documents_assign_new_number(table->documents, guest->summary->kind, guest->number,
+                                          native, guest->summary->name);
 }
 
 static gboolean on_idle(gpointer user)
@@ -190,12 +190,12 @@ static gboolean on_idle(gpointer user)
     g_hash_table_iter_init(&iterator, due);
     while (g_hash_table_iter_next(&iterator, &native, NULL)) {
         renumber(copies->table, native);
-        judge(copies, native);
+        update_duplicate_alarm(copies, native);
     }
     return G_SOURCE_REMOVE;
 }
 
-void guest_copies_note(GuestCopies *copies, const char *native)
+void guest_copies_schedule_check(GuestCopies *copies, const char *native)
 {
     g_hash_table_add(copies->due, g_strdup(native));
     if (!copies->idle)

@@ -33,7 +33,7 @@ static void definition_free(gpointer data)
     g_free(definition);
 }
 
-static void look(Definition *definition);
+static void sync_if_changed(Definition *definition);
 
 /* ---- writing ---- */
 
@@ -44,9 +44,9 @@ typedef struct {
     int number;
     guint64 hash;
     gboolean fresh;
-} Saving;
+} SaveContext;
 
-static void tell(const Definition *definition)
+static void log_definition_change(const Definition *definition)
 {
     Agent *agent = definition->definitions->agent;
     g_autofree char *id =
@@ -74,7 +74,7 @@ static void give_up(Definition *definition, guint64 hash, const GError *error)
 
 static void on_saved(const GError *error, gpointer user)
 {
-    Saving *saving = user;
+    SaveContext *saving = user;
     Definition *definition = g_hash_table_lookup(saving->definitions->table, saving->native);
     if (definition) {
         definition->busy = FALSE;
@@ -83,9 +83,9 @@ static void on_saved(const GError *error, gpointer user)
         if (!error && definition->number == saving->number) {
             definition->stored = saving->hash;
             if (!saving->fresh)
-                tell(definition);
+                log_definition_change(definition);
             g_clear_pointer(&definition->actor, g_free);
-            look(definition);
+            sync_if_changed(definition);
         }
     }
     g_free(saving->native);
@@ -99,11 +99,11 @@ typedef struct {
     const GuestDriver *driver;
     char *native, *libvirt_uri;
     GStrv lxc_paths;
-} Reading;
+} ReadJob;
 
-static void reading_free(gpointer data)
+static void read_job_free(gpointer data)
 {
-    Reading *reading = data;
+    ReadJob *reading = data;
     g_free(reading->native);
     g_free(reading->libvirt_uri);
     g_strfreev(reading->lxc_paths);
@@ -114,20 +114,20 @@ static void reading_free(gpointer data)
 typedef struct {
     char *native, *text;
     char *files; /* see guest_documents_set_files() */
-} Read;
+} ReadResult;
 
-static void read_free(gpointer data)
+static void read_result_free(gpointer data)
 {
-    Read *read = data;
+    ReadResult *read = data;
     g_free(read->native);
     g_free(read->text);
     g_free(read->files);
     g_free(read);
 }
 
-static gpointer run_reading(gpointer data, GError **error)
+static gpointer run_read(gpointer data, GError **error)
 {
-    const Reading *reading = data;
+    const ReadJob *reading = data;
     const GuestSettings settings = {reading->libvirt_uri,
                                     (const char *const *)reading->lxc_paths};
     char *text = reading->driver->definition(&settings, reading->native, TRUE, error);
@@ -136,18 +136,18 @@ static gpointer run_reading(gpointer data, GError **error)
     g_autoptr(GuestNeeds) needs = guest_needs_new(NULL);
     guest_needs_begin_other(needs, reading->native);
     (void)reading->driver->definition_needs(text, needs, NULL);
-    Read *read = g_new(Read, 1);
-    *read = (Read){g_strdup(reading->native), text, guest_needs_text(needs)};
+    ReadResult *read = g_new(ReadResult, 1);
+    *read = (ReadResult){g_strdup(reading->native), text, guest_needs_text(needs)};
     return read;
 }
 
-static void put(Definition *definition, const char *text)
+static void store_definition(Definition *definition, const char *text)
 {
     size_t length = strlen(text);
-    Saving *saving = g_new(Saving, 1);
+    SaveContext *saving = g_new(SaveContext, 1);
     *saving =
-        (Saving){definition->definitions, g_strdup(definition->native), definition->number,
-                 guest_definition_hash(text, length), definition->stored == 0};
+        (SaveContext){definition->definitions, g_strdup(definition->native), definition->number,
+                      guest_definition_hash(text, length), definition->stored == 0};
     guest_documents_define(definition->definitions->documents, definition->number, text,
                            on_saved, saving);
 }
@@ -161,22 +161,22 @@ typedef struct {
 static void on_read(gpointer result, const GError *error, gpointer user)
 {
     Asking *asking = user;
-    Read *read = result;
+    ReadResult *read = result;
     Definition *definition = g_hash_table_lookup(asking->definitions->table, asking->native);
     if (definition && read) {
         guest_documents_set_files(asking->definitions->documents, definition->number,
                                   read->files);
-        put(definition, read->text);
+        store_definition(definition, read->text);
     }
     if (definition && !read)
         definition->busy = FALSE;
     if (read)
-        read_free(read);
+        read_result_free(read);
     g_free(asking->native);
     g_free(asking);
 }
 
-static void look(Definition *definition)
+static void sync_if_changed(Definition *definition)
 {
     GuestDefinitions *definitions = definition->definitions;
     const AgentConfig *config = definitions->agent->config;
@@ -185,17 +185,17 @@ static void look(Definition *definition)
         !guest_documents_is_claimed(definitions->documents, definition->number))
         return;
     definition->busy = TRUE;
-    Reading *reading = g_new0(Reading, 1);
-    *reading = (Reading){definitions, definition->driver, g_strdup(definition->native),
+    ReadJob *reading = g_new0(ReadJob, 1);
+    *reading = (ReadJob){definitions, definition->driver, g_strdup(definition->native),
                          g_strdup(config->libvirt_uri), g_strdupv(config->lxc_paths)};
     Asking *asking = g_new(Asking, 1);
     *asking = (Asking){definitions, g_strdup(definition->native)};
     worker_submit(definitions->agent->workers, &(WorkerJob){.key = definition->driver->name,
                                                             .deadline = READ_DEADLINE,
-                                                            .run = run_reading,
+                                                            .run = run_read,
                                                             .data = reading,
-                                                            .free_data = reading_free,
-                                                            .free_result = read_free,
+                                                            .free_data = read_job_free,
+                                                            .free_result = read_result_free,
                                                             .done = on_read,
                                                             .user = asking});
 }
@@ -210,8 +210,8 @@ static guint64 stored_hash(const GuestDefinitions *definitions, int number)
     return text ? guest_definition_hash(text, size) : 0;
 }
 
-void guest_definitions_note(GuestDefinitions *definitions, const GuestDriver *driver,
-                            const GuestSummary *summary, int number, const char *actor)
+void guest_definitions_update(GuestDefinitions *definitions, const GuestDriver *driver,
+                              const GuestSummary *summary, int number, const char *actor)
 {
     Definition *definition = g_hash_table_lookup(definitions->table, summary->native);
     if (!definition) {
@@ -233,7 +233,7 @@ void guest_definitions_note(GuestDefinitions *definitions, const GuestDriver *dr
         definition->actor = g_strdup(actor);
     }
     definition->hash = summary->definition;
-    look(definition);
+    sync_if_changed(definition);
 }
 
 void guest_definitions_forget(GuestDefinitions *definitions, const char *native)
@@ -241,7 +241,7 @@ void guest_definitions_forget(GuestDefinitions *definitions, const char *native)
     g_hash_table_remove(definitions->table, native);
 }
 
-void guest_definitions_settle(GuestDefinitions *definitions)
+void guest_definitions_flush(GuestDefinitions *definitions)
 {
     GHashTableIter iterator;
     gpointer value;
@@ -250,7 +250,7 @@ void guest_definitions_settle(GuestDefinitions *definitions)
         Definition *definition = value;
         definition->stored = stored_hash(definitions, definition->number);
         definition->given_up = 0;
-        look(definition);
+        sync_if_changed(definition);
     }
 }
 

@@ -3,7 +3,7 @@
  * A driver's summary includes the hash of the guest's saved definition. If it differs from that
  * of the store's copy, a worker reads the definition, and it is stored verbatim. An event
  * records the change and, if known, who made it. If the store is not writable,
- * guest_definitions_settle() retries. */
+ * guest_definitions_flush() retries. */
 #pragma once
 
 #include "agent/agent.h"
@@ -16,7 +16,7 @@ GuestDefinitions *guest_definitions_new(Agent *agent, GuestDocuments *documents)
 void guest_definitions_free(GuestDefinitions *definitions);
 
 /* actor: the owner of the task that is working on the guest, or NULL. */
-void guest_definitions_note(GuestDefinitions *definitions, const GuestDriver *driver,
-                            const GuestSummary *summary, int number, const char *actor);
+void guest_definitions_update(GuestDefinitions *definitions, const GuestDriver *driver,
+                              const GuestSummary *summary, int number, const char *actor);
 void guest_definitions_forget(GuestDefinitions *definitions, const char *native);
-void guest_definitions_settle(GuestDefinitions *definitions);
+void guest_definitions_flush(GuestDefinitions *definitions);

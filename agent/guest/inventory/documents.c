@@ -10,13 +10,13 @@ static gint by_number(gconstpointer a, gconstpointer b)
 
 /* Flushes pending writes in order of guest number, so that a join plan can predict the number
  * of each guest (tui/command/cluster/numbers.h). */
-static gboolean on_settle(gpointer user)
+static gboolean on_flush(gpointer user)
 {
     GuestDocuments *documents = user;
     gboolean all = TRUE;
     documents->settle = 0;
     documents->backlog = FALSE;
-    guest_documents_delete_doomed(documents);
+    guest_documents_delete_pending(documents);
     g_autoptr(GList) owners =
         g_list_sort(g_hash_table_get_values(documents->by_number), by_number);
     for (GList *node = owners; node; node = node->next) {
@@ -37,15 +37,15 @@ static gboolean on_settle(gpointer user)
 }
 
 /* Defers the flush to an idle callback, because more store notifications may follow. */
-void guest_documents_settle(GuestDocuments *documents)
+void guest_documents_schedule_flush(GuestDocuments *documents)
 {
     if (!documents->settle)
-        documents->settle = g_idle_add(on_settle, documents);
+        documents->settle = g_idle_add(on_flush, documents);
 }
 
 /* ---- store notifications ---- */
 
-static void take_here(GuestDocuments *documents, int number, const json_t *object)
+static void apply_local_owner(GuestDocuments *documents, int number, const json_t *object)
 {
     const char *native = wire_get_string(object, "native", NULL);
     GuestKind kind;
@@ -62,7 +62,7 @@ static void take_here(GuestDocuments *documents, int number, const json_t *objec
         return;
     GuestOwner *other = guest_owner_find(documents, number);
     /* This echoes our own write from before a rename; it is not a competing claim. */
-    if (other && guest_owner_was(other, native))
+    if (other && guest_owner_had_native(other, native))
         return;
     /* An agent that starts before its store has caught up may have allocated the number
      * twice. */
@@ -82,12 +82,13 @@ static void take_here(GuestDocuments *documents, int number, const json_t *objec
 }
 
 /* Handles a change or deletion of a number's document. */
-static void take_owner(GuestDocuments *documents, int number, const StoreDocument *document)
+static void apply_owner_document(GuestDocuments *documents, int number,
+                                 const StoreDocument *document)
 {
     g_autoptr(json_t) object = document ? document_parse(document->content) : NULL;
     GuestOwner *owner = guest_owner_find(documents, number);
     if (object && guest_document_is_here(documents, object)) {
-        take_here(documents, number, object);
+        apply_local_owner(documents, number, object);
         return;
     }
     if (!owner || owner->visiting)
@@ -97,7 +98,7 @@ static void take_owner(GuestDocuments *documents, int number, const StoreDocumen
         guest_owner_drop(documents, number);
     } else if (!owner->writing) {
         owner->written = FALSE;
-        guest_documents_settle(documents);
+        guest_documents_schedule_flush(documents);
     }
 }
 
@@ -112,7 +113,7 @@ static void on_store_changed(const char *path, const StoreDocument *document, gu
     if (number && g_str_equal(rest, "/gantry"))
         documents->events.changed(number, documents->user);
     else if (number && !*rest)
-        take_owner(documents, number, document);
+        apply_owner_document(documents, number, document);
 }
 
 /* On a standalone node all guests are local, whatever node name their documents have. */
@@ -126,7 +127,7 @@ static gboolean load_one(const StoreDocument *document, gpointer user)
         return TRUE;
     gboolean here = guest_document_is_here(documents, object);
     if (here || store_is_alone(documents->store))
-        take_here(documents, number, object);
+        apply_local_owner(documents, number, object);
     GuestOwner *owner = guest_owner_find(documents, number);
     if (owner && !here)
         owner->written = FALSE;
@@ -148,7 +149,7 @@ GuestDocuments *guest_documents_new(Store *store, const char *node,
     store_each(store, GUEST_DOCUMENTS_FOLDER, load_one, documents);
     documents->watch =
         store_watch(store, GUEST_DOCUMENTS_FOLDER, on_store_changed, documents, NULL);
-    guest_documents_settle(documents);
+    guest_documents_schedule_flush(documents);
     return documents;
 }
 
@@ -178,7 +179,8 @@ int guest_documents_number(GuestDocuments *documents, GuestKind kind, const char
         owner->seen = TRUE;
         return owner->number;
     }
-    owner = guest_owner_add(documents, guest_owner_free_number(documents), kind, native, name);
+    owner =
+        guest_owner_add(documents, guest_owner_next_free_number(documents), kind, native, name);
     owner->guessed = !store_knows(documents->store, NULL);
     guest_owner_write(documents, owner);
     return owner->number;
@@ -190,16 +192,17 @@ gboolean guest_documents_claim(GuestDocuments *documents, GuestKind kind, int nu
 {
     if (g_hash_table_contains(documents->by_native, native))
         return FALSE;
-    GuestOwner *owner = guest_owner_add(
-        documents, number ? number : guest_owner_free_number(documents), kind, native, name);
+    GuestOwner *owner =
+        guest_owner_add(documents, number ? number : guest_owner_next_free_number(documents),
+                        kind, native, name);
     owner->claimed = claimed;
     owner->claimed_user = user;
     guest_owner_write(documents, owner);
     return TRUE;
 }
 
-void guest_documents_note(GuestDocuments *documents, int number, const char *name,
-                          const char *state)
+void guest_documents_update_state(GuestDocuments *documents, int number, const char *name,
+                                  const char *state)
 {
     GuestOwner *owner = guest_owner_find(documents, number);
     if (!owner || (g_str_equal(owner->name, name) && g_str_equal(owner->state, state)))
@@ -212,7 +215,7 @@ void guest_documents_note(GuestDocuments *documents, int number, const char *nam
     guest_owner_write(documents, owner);
 }
 
-int guest_documents_known(const GuestDocuments *documents, const char *native)
+int guest_documents_known_number(const GuestDocuments *documents, const char *native)
 {
     const GuestOwner *owner = g_hash_table_lookup(documents->by_native, native);
     return owner ? owner->number : 0;
@@ -227,7 +230,7 @@ void guest_documents_expect(GuestDocuments *documents, GuestKind kind, int numbe
     owner->visiting = owner->written = TRUE;
 }
 
-void guest_documents_take(GuestDocuments *documents, int number)
+void guest_documents_take_ownership(GuestDocuments *documents, int number)
 {
     GuestOwner *owner = guest_owner_find(documents, number);
     if (!owner || !owner->visiting)
@@ -237,7 +240,7 @@ void guest_documents_take(GuestDocuments *documents, int number)
     guest_owner_write(documents, owner);
 }
 
-void guest_documents_part(GuestDocuments *documents, int number)
+void guest_documents_disown(GuestDocuments *documents, int number)
 {
     guest_owner_drop(documents, number);
 }
@@ -255,13 +258,13 @@ void guest_documents_move(GuestDocuments *documents, GuestKind kind, int number,
         guest_owner_write(documents, owner);
 }
 
-void guest_documents_renew(GuestDocuments *documents, GuestKind kind, int number,
-                           const char *native, const char *name)
+void guest_documents_assign_new_number(GuestDocuments *documents, GuestKind kind, int number,
+                                       const char *native, const char *name)
 {
     if (g_hash_table_contains(documents->by_native, native))
         return;
     GuestOwner *owner =
-        guest_owner_add(documents, guest_owner_free_number(documents), kind, native, name);
+        guest_owner_add(documents, guest_owner_next_free_number(documents), kind, native, name);
     documents->events.renumbered(native, number, owner->number, documents->user);
     guest_owner_write(documents, owner);
 }

@@ -20,8 +20,8 @@
  * another number, and renumbered() is called. A guest of a node that left the cluster keeps its
  * number when its machine returns under another name. While the store is not writable (no
  * quorum, disk full), numbers are kept in memory and claimed at the next opportunity:
- * guest_documents_settle(). While it is not even readable, temporary numbers are assigned from
- * the unused top of the range, and replaced later. */
+ * guest_documents_schedule_flush(). While it is not even readable, temporary numbers are
+ * assigned from the unused top of the range, and replaced later. */
 #pragma once
 
 #include "agent/store/paths.h"
@@ -52,7 +52,7 @@ void guest_documents_free(GuestDocuments *documents);
 int guest_documents_number(GuestDocuments *documents, GuestKind kind, const char *native,
                            const char *name, gboolean *fresh);
 /* Returns the number of a current or former local guest, or 0 if it has none. */
-int guest_documents_known(const GuestDocuments *documents, const char *native);
+int guest_documents_known_number(const GuestDocuments *documents, const char *native);
 /* Returns TRUE if no guest in the cluster has the number, as far as is known locally. */
 gboolean guest_documents_is_free(const GuestDocuments *documents, int number);
 /* Claims a number for a guest that is about to be created: the given one, or the lowest free
@@ -64,33 +64,33 @@ gboolean guest_documents_claim(GuestDocuments *documents, GuestKind kind, int nu
                                const char *native, const char *name,
                                GuestDocumentsClaimed claimed, gpointer user);
 /* Updates the guest's name and state; writes them only if they have changed. */
-void guest_documents_note(GuestDocuments *documents, int number, const char *name,
-                          const char *state);
+void guest_documents_update_state(GuestDocuments *documents, int number, const char *name,
+                                  const char *state);
 /* A migrating guest keeps its number. The target first calls expect: the number still belongs
  * to the source, and nothing is written. It then calls take once the guest has arrived for
  * good, or part if it does not arrive. The source calls part after the guest has left. */
 void guest_documents_expect(GuestDocuments *documents, GuestKind kind, int number,
                             const char *native, const char *name);
-void guest_documents_take(GuestDocuments *documents, int number);
-void guest_documents_part(GuestDocuments *documents, int number);
+void guest_documents_take_ownership(GuestDocuments *documents, int number);
+void guest_documents_disown(GuestDocuments *documents, int number);
 /* Reassigns the number to another native identifier (a rename). */
 void guest_documents_move(GuestDocuments *documents, GuestKind kind, int number,
                           const char *native, const char *name);
 /* Gives a local guest a new number, reported through renumbered(), because another node took
  * over the guest and its number while this node was offline. */
-void guest_documents_renew(GuestDocuments *documents, GuestKind kind, int number,
-                           const char *native, const char *name);
+void guest_documents_assign_new_number(GuestDocuments *documents, GuestKind kind, int number,
+                                       const char *native, const char *name);
 /* Deletes all documents of a deleted guest and frees its number. */
 void guest_documents_forget(GuestDocuments *documents, int number);
 /* Like guest_documents_forget(), for a guest of a node that has left permanently. */
 void guest_documents_forget_other(GuestDocuments *documents, int number);
 /* Flushes pending writes after the store becomes writable or is replaced. */
-void guest_documents_settle(GuestDocuments *documents);
+void guest_documents_schedule_flush(GuestDocuments *documents);
 /* Deletes the documents of other nodes' guests, after this node has left its cluster. */
 void guest_documents_prune(GuestDocuments *documents);
 
 /* Tags, notes and description as they are on disk: a new object, empty if there are none. */
-json_t *guest_documents_gantry(const GuestDocuments *documents, int number);
+json_t *guest_documents_metadata(const GuestDocuments *documents, int number);
 
 /* Checks that the metadata is at the revision given in params, if any; see store/document.h. */
 gboolean guest_documents_check(const GuestDocuments *documents, int number,

@@ -10,7 +10,7 @@
 #include <string.h>
 
 /* Relies on the order of paths: an owner's document comes before those below it. */
-static void read_words_alone(GuestDocuments *documents, const GArray *alone)
+static void read_standalone_metadata(GuestDocuments *documents, const GArray *alone)
 {
     g_autofree char *native = NULL;
     int owner = 0;
@@ -40,11 +40,11 @@ static void read_words_alone(GuestDocuments *documents, const GArray *alone)
 }
 
 /* Returns the guest's metadata from when this node was standalone, or NULL. */
-static StoreContent *find_words_alone(GuestDocuments *documents, const char *native)
+static StoreContent *find_standalone_metadata(GuestDocuments *documents, const char *native)
 {
     const GArray *alone = store_documents_alone(documents->store);
     if (alone && alone != documents->alone)
-        read_words_alone(documents, alone);
+        read_standalone_metadata(documents, alone);
     documents->alone = alone;
     if (!alone)
         return NULL;
@@ -53,7 +53,7 @@ static StoreContent *find_words_alone(GuestDocuments *documents, const char *nat
 
 gboolean guest_documents_alone_knows(GuestDocuments *documents, const GuestOwner *owner)
 {
-    (void)find_words_alone(documents, owner->native);
+    (void)find_standalone_metadata(documents, owner->native);
     StoreContent *alone = documents->alone_definitions
                               ? g_hash_table_lookup(documents->alone_definitions, owner->native)
                               : NULL;
@@ -65,7 +65,8 @@ gboolean guest_documents_alone_knows(GuestDocuments *documents, const GuestOwner
 
 gboolean guest_documents_alone_has(GuestDocuments *documents, const GuestOwner *owner)
 {
-    return !store_is_alone(documents->store) && find_words_alone(documents, owner->native);
+    return !store_is_alone(documents->store) &&
+           find_standalone_metadata(documents, owner->native);
 }
 
 void guest_documents_alone_forget(GuestDocuments *documents, const char *native)
@@ -74,7 +75,7 @@ void guest_documents_alone_forget(GuestDocuments *documents, const char *native)
         g_hash_table_remove(documents->words_alone, native);
 }
 
-static gboolean say_the_same(const json_t *a, const json_t *b)
+static gboolean metadata_equal(const json_t *a, const json_t *b)
 {
     static const char *const fields[] = {"tags", "notes", "description", "pool", "firewall"};
     for (guint i = 0; i < G_N_ELEMENTS(fields); i++) {
@@ -103,8 +104,9 @@ static void audit(const GuestDocuments *documents, const GuestOwner *owner, cons
 void guest_documents_alone_add(GuestDocuments *documents, const GuestOwner *owner,
                                StoreTransaction *transaction)
 {
-    StoreContent *words =
-        store_is_alone(documents->store) ? NULL : find_words_alone(documents, owner->native);
+    StoreContent *words = store_is_alone(documents->store)
+                              ? NULL
+                              : find_standalone_metadata(documents, owner->native);
     const StoreDocument *present = guest_document_find(documents, owner->number, "/gantry");
     if (!words)
         return;
@@ -113,7 +115,7 @@ void guest_documents_alone_add(GuestDocuments *documents, const GuestOwner *owne
     g_autoptr(json_t) theirs = present ? document_parse(present->content) : NULL;
     gboolean newer =
         wire_get_integer(alone, "changed", 0) > wire_get_integer(theirs, "changed", 0);
-    if (theirs && say_the_same(alone, theirs))
+    if (theirs && metadata_equal(alone, theirs))
         return;
     document_require(documents->store, transaction, path);
     if (theirs)

@@ -52,10 +52,10 @@ void guest_owner_drop(GuestDocuments *documents, int number);
 void guest_owner_rename(GuestDocuments *documents, GuestOwner *owner, const char *native,
                         const char *name);
 /* Whether native is one of the owner's former_natives. */
-gboolean guest_owner_was(const GuestOwner *owner, const char *native);
+gboolean guest_owner_had_native(const GuestOwner *owner, const char *native);
 /* Returns an unused number: the lowest, or one from the top while the assignments are
  * unknown. */
-int guest_owner_free_number(GuestDocuments *documents);
+int guest_owner_next_free_number(GuestDocuments *documents);
 /* Replaces a temporary number with a regular one, once the assignments are known. */
 void guest_owner_renumber(GuestDocuments *documents, GuestOwner *owner);
 /* Returns TRUE if the document shows that the guest and its number passed to another node,
@@ -73,7 +73,7 @@ const StoreDocument *guest_document_find(const GuestDocuments *documents, int nu
 /* Returns TRUE for a local guest's document. One without a node predates cluster support. */
 gboolean guest_document_is_here(const GuestDocuments *documents, const json_t *object);
 /* Deletes the remaining documents of forgotten guests. */
-void guest_documents_delete_doomed(GuestDocuments *documents);
+void guest_documents_delete_pending(GuestDocuments *documents);
 
 /* documents_alone.c: returns TRUE if the cluster's guest with this number is the same guest: a
  * VM with the same UUID, or a container with the same definition. */

@@ -36,7 +36,7 @@ json_t *guest_documents_find(const GuestDocuments *documents, int number)
     const char *kind = wire_get_string(object, "kind", NULL);
     if (!kind)
         return NULL;
-    g_autoptr(json_t) words = guest_documents_gantry(documents, number);
+    g_autoptr(json_t) words = guest_documents_metadata(documents, number);
     const char *pool = wire_get_string(words, "pool", "");
     json_t *tags = json_object_get(words, "tags");
     g_autofree char *id = g_strdup_printf("%s/%d", kind, number);
@@ -133,13 +133,13 @@ static void guest_documents_delete_all(const GuestDocuments *documents,
 typedef struct {
     GuestDocuments *documents;
     int number;
-} Deleting;
+} PendingDelete;
 
 /* A failed deletion is retried when the store is back. A conflict means that the number already
  * belongs to another guest. */
 static void on_deleted(guint64 revision, const GError *error, gpointer user)
 {
-    Deleting *deleting = user;
+    PendingDelete *deleting = user;
     if (!error || wire_error_code(error) == WIRE_ERROR_CONFLICT)
         g_hash_table_remove(deleting->documents->doomed, GINT_TO_POINTER(deleting->number));
     g_free(deleting);
@@ -153,15 +153,15 @@ static void delete_one(GuestDocuments *documents, int number)
         g_hash_table_remove(documents->doomed, GINT_TO_POINTER(number));
         return;
     }
-    Deleting *deleting = g_new(Deleting, 1);
-    *deleting = (Deleting){documents, number};
+    PendingDelete *deleting = g_new(PendingDelete, 1);
+    *deleting = (PendingDelete){documents, number};
     StoreTransaction *transaction = store_transaction_new();
     store_transaction_require(transaction, claim->path, claim->revision);
     guest_documents_delete_all(documents, transaction, number);
     store_commit(documents->store, transaction, on_deleted, deleting);
 }
 
-void guest_documents_delete_doomed(GuestDocuments *documents)
+void guest_documents_delete_pending(GuestDocuments *documents)
 {
     g_autoptr(GList) numbers = g_hash_table_get_keys(documents->doomed);
     for (GList *node = numbers; node; node = node->next) {

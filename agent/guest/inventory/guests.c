@@ -66,9 +66,10 @@ static void on_document_changed(int number, gpointer user)
         Guest *guest = guest_table_find(table, id);
         if (!guest)
             continue;
-        guest_definitions_note(table->definitions, guest->driver, guest->summary, number, NULL);
+        guest_definitions_update(table->definitions, guest->driver, guest->summary, number,
+                                 NULL);
         guest_publish(table, guest);
-        guest_copies_note(table->copies, guest->summary->native);
+        guest_copies_schedule_check(table->copies, guest->summary->native);
     }
 }
 
@@ -90,7 +91,7 @@ static void on_renumbered(const char *native, int from, int to, gpointer user)
         table->agent->events, EVENT_INFO, guest->id, NULL,
         "%s was renumbered from %s to %s: another guest in the cluster has its old number",
         guest->summary->name, before, guest->id);
-    guest_definitions_note(table->definitions, guest->driver, guest->summary, to, NULL);
+    guest_definitions_update(table->definitions, guest->driver, guest->summary, to, NULL);
     guest_publish(table, guest);
 }
 
@@ -210,7 +211,7 @@ gboolean guest_is_settled(const Guest *guest)
     return !guest->stale_since && !guest_was_just_acted_on(guest);
 }
 
-gboolean guest_answers(const Guest *guest, GError **error)
+gboolean guest_check_reachable(const Guest *guest, GError **error)
 {
     if (!guest->unreachable)
         return TRUE;
@@ -230,7 +231,7 @@ GuestState guest_state(const Guest *guest)
 
 gboolean guest_permits(const Guest *guest, GuestAct act, GError **error)
 {
-    if (!guest_answers(guest, error))
+    if (!guest_check_reachable(guest, error))
         return FALSE;
     GuestState state =
         guest->template || guest_is_settled(guest) ? guest_state(guest) : GUEST_STATE_UNKNOWN;
@@ -242,7 +243,8 @@ gboolean guest_permits(const Guest *guest, GuestAct act, GError **error)
 }
 
 /* folded: the case-folded text, or NULL to match the name exactly. */
-static gboolean fits(const Guest *guest, const char *text, const char *folded, guint64 number)
+static gboolean matches_name_or_number(const Guest *guest, const char *text, const char *folded,
+                                       guint64 number)
 {
     if (number && (guint64)guest->number == number)
         return TRUE;
@@ -272,8 +274,8 @@ static gboolean is_other_kind(const GuestTable *table, const char *text, GError 
 }
 
 /* Digits may be the number of one guest and the name of another, here or on another node. */
-static gboolean is_only_one(const GuestTable *table, const char *text, guint64 number,
-                            GError **error)
+static gboolean is_unambiguous(const GuestTable *table, const char *text, guint64 number,
+                               GError **error)
 {
     g_autoptr(json_t) owner =
         number ? guest_documents_find(table->documents, (int)number) : NULL;
@@ -325,7 +327,7 @@ static Guest *look_up(const GuestTable *table, const char *text, const char *fol
     *other = NULL;
     g_hash_table_iter_init(&iterator, table->by_native);
     while (!*other && g_hash_table_iter_next(&iterator, NULL, &guest))
-        if (fits(guest, text, folded, number))
+        if (matches_name_or_number(guest, text, folded, number))
             *(found ? other : &found) = guest;
     return found;
 }
@@ -339,7 +341,7 @@ Guest *guest_table_resolve(const GuestTable *table, const char *text, GError **e
     if (!g_ascii_string_to_unsigned(text, 10, GUEST_NUMBER_MIN, GUEST_NUMBER_MAX, &number,
                                     NULL))
         number = 0;
-    if (!is_only_one(table, text, number, error))
+    if (!is_unambiguous(table, text, number, error))
         return NULL;
     g_autofree char *folded = wire_fold(text);
     found = look_up(table, text, NULL, number, &other);
@@ -355,7 +357,7 @@ Guest *guest_table_resolve(const GuestTable *table, const char *text, GError **e
     return found;
 }
 
-void guest_table_look(GuestTable *table, const Guest *guest)
+void guest_table_refresh(GuestTable *table, const Guest *guest)
 {
     PTR_EACH (const GuestTableDriver, driver, table->drivers)
         if (driver->driver == guest->driver)
@@ -374,8 +376,9 @@ static char *native_in_store(const GuestTable *table, const char *id, GuestKind 
     return here ? g_strdup(wire_get_string(guest, "native", "")) : NULL;
 }
 
-gboolean guest_table_look_then(GuestTable *table, const char *id, void (*done)(gpointer user),
-                               gpointer user, GDestroyNotify release)
+gboolean guest_table_refresh_then(GuestTable *table, const char *id,
+                                  void (*done)(gpointer user), gpointer user,
+                                  GDestroyNotify release)
 {
     GuestKind kind;
     const Guest *guest = guest_table_find(table, id);
@@ -431,10 +434,10 @@ json_t *guest_table_drivers(const GuestTable *table)
     json_t *list = json_array();
     PTR_EACH (const GuestTableDriver, driver, table->drivers)
         json_array_append_new(
-            list,
-            json_pack("{s:s,s:s,s:o,s:o}", "name", driver->driver->name, "state",
-                      states[driver->health], "since", figure_known(driver->since), "reason",
-                      driver->known ? wire_string(driver->reason)
-                                    : json_string("it has not been reached yet")));
+            list, json_pack("{s:s,s:s,s:o,s:o}", "name", driver->driver->name, "state",
+                            states[driver->health], "since",
+                            figure_nonzero_or_null(driver->since), "reason",
+                            driver->known ? wire_string(driver->reason)
+                                          : json_string("it has not been reached yet")));
     return list;
 }

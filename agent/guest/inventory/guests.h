@@ -70,7 +70,7 @@ gboolean guest_table_may_have_copy(const GuestTable *table, const char *native);
 gboolean guest_is_settled(const Guest *guest);
 /* Fails with WIRE_ERROR_UNAVAILABLE if the guest's driver is known to be unresponsive, so that
  * callers need not wait for a timeout. */
-gboolean guest_answers(const Guest *guest, GError **error);
+gboolean guest_check_reachable(const Guest *guest, GError **error);
 /* Returns the state reported by the driver, or the template state for a template. */
 GuestState guest_state(const Guest *guest);
 /* Fails with WIRE_ERROR_STATE if the operation is not valid in the guest's current state. */
@@ -79,14 +79,16 @@ gboolean guest_permits(const Guest *guest, GuestAct act, GError **error);
 /* Puts all guests into the inventory as they are now. */
 void guest_table_publish_all(GuestTable *table);
 /* Puts the latest metrics of all guests into the inventory. */
-void guest_table_publish_figures(GuestTable *table);
+void guest_table_publish_metrics(GuestTable *table);
 
 /* Has the driver poll a guest that a client is viewing, for changes that cause no event. */
-void guest_table_look(GuestTable *table, const Guest *guest);
-/* Like guest_table_look(), and calls done() once the inventory has the result or the wait times
- * out (observation.h). Returns FALSE, without calling done(), if there is no such guest. */
-gboolean guest_table_look_then(GuestTable *table, const char *id, void (*done)(gpointer user),
-                               gpointer user, GDestroyNotify release);
+void guest_table_refresh(GuestTable *table, const Guest *guest);
+/* Like guest_table_refresh(), and calls done() once the inventory has the result or the wait
+ * times out (observation.h). Returns FALSE, without calling done(), if there is no such guest.
+ */
+gboolean guest_table_refresh_then(GuestTable *table, const char *id,
+                                  void (*done)(gpointer user), gpointer user,
+                                  GDestroyNotify release);
 
 /* A task begins (task) or has ended (NULL) on a guest. */
 void guest_table_set_task(GuestTable *table, const char *id, const char *task,
@@ -97,16 +99,17 @@ gboolean guest_table_is_busy(const GuestTable *table, const char *id);
 /* Announces a container's new native identifier, or reverts it after a failure: the guest that
  * appears under native gets this number. */
 void guest_table_expect(GuestTable *table, const char *id, const char *native);
-/* Call when the store is writable again or was replaced: see guest_documents_settle(). */
-void guest_table_settle(GuestTable *table);
+/* Call when the store is writable again or was replaced: see guest_documents_schedule_flush().
+ */
+void guest_table_flush(GuestTable *table);
 /* Forgets the guests of other nodes, after this node has left its cluster. */
 void guest_table_prune(GuestTable *table);
 /* Call when a guest is about to migrate here, has arrived, or has left or failed to arrive: see
  * documents.h. */
-void guest_table_expect_move(GuestTable *table, GuestKind kind, int number, const char *native,
-                             const char *name);
-void guest_table_take(GuestTable *table, const char *id);
-void guest_table_part(GuestTable *table, const char *id);
+void guest_table_expect_migration(GuestTable *table, GuestKind kind, int number,
+                                  const char *native, const char *name);
+void guest_table_take_ownership(GuestTable *table, const char *id);
+void guest_table_disown(GuestTable *table, const char *id);
 /* Sets the unreachable cluster nodes; the keys are their names. */
 void guest_table_set_lost(GuestTable *table, GHashTable *nodes);
 /* The guests of the whole cluster, or of one node (NULL: all), as the store knows them
@@ -123,7 +126,7 @@ gboolean guest_table_claim(GuestTable *table, GuestKind kind, int number, const 
                            const char *name,
                            void (*claimed)(int number, const GError *error, gpointer user),
                            gpointer user, GError **error);
-void guest_table_set_taken(int number, GError **error);
+void guest_table_set_taken_error(int number, GError **error);
 /* The files that a guest of any node needs, one path a line, or NULL: documents.h. */
 char *guest_table_files(const GuestTable *table, int number);
 /* Frees the number of a guest that was deliberately deleted. */

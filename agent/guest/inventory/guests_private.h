@@ -54,4 +54,4 @@ extern const GuestEvents guest_driver_events;
 
 /* show.c: puts it into the inventory. */
 void guest_publish(GuestTable *table, Guest *guest);
-void guest_publish_figures(GuestTable *table, Guest *guest);
+void guest_publish_metrics(GuestTable *table, Guest *guest);

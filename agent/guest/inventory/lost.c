@@ -11,7 +11,7 @@ struct GuestsLost {
     GHashTable *shown; /* number -> guest_documents_find(), as it is in the inventory */
 };
 
-static void hide(GuestsLost *self, int number)
+static void unpublish_guest(GuestsLost *self, int number)
 {
     const json_t *guest = g_hash_table_lookup(self->shown, GINT_TO_POINTER(number));
     if (!guest)
@@ -22,28 +22,28 @@ static void hide(GuestsLost *self, int number)
 
 /* Always publishes the whole object as new, because a watcher that first sees it needs its
  * node. guest: from guest_documents_find(); takes ownership. */
-static void show(GuestsLost *self, int number, json_t *guest)
+static void publish_guest(GuestsLost *self, int number, json_t *guest)
 {
     const json_t *before = g_hash_table_lookup(self->shown, GINT_TO_POINTER(number));
     if (before && json_equal(before, guest)) {
         json_decref(guest);
         return;
     }
-    hide(self, number);
+    unpublish_guest(self, number);
     g_hash_table_replace(self->shown, GINT_TO_POINTER(number), guest);
     inventory_update(self->inventory, OBJECT_LOST_GUEST, wire_get_string(guest, "id", ""),
                      json_incref(guest));
 }
 
-static void review(GuestsLost *self, int number)
+static void update_guest(GuestsLost *self, int number)
 {
     json_t *guest = guest_documents_find(self->documents, number);
     if (guest && g_hash_table_contains(self->nodes, wire_get_string(guest, "node", ""))) {
-        show(self, number, guest);
+        publish_guest(self, number, guest);
         return;
     }
     json_decref(guest);
-    hide(self, number);
+    unpublish_guest(self, number);
 }
 
 static void on_changed(const char *path, const StoreDocument *document, guint64 revision,
@@ -52,10 +52,10 @@ static void on_changed(const char *path, const StoreDocument *document, guint64 
     GuestsLost *self = user;
     int number = guest_documents_number_of(path);
     if (number && g_hash_table_size(self->nodes) > 0)
-        review(self, number);
+        update_guest(self, number);
 }
 
-static gboolean gather(const StoreDocument *document, gpointer user)
+static gboolean collect_number(const StoreDocument *document, gpointer user)
 {
     int number = guest_documents_number_of(document->path);
     if (number)
@@ -77,12 +77,12 @@ void guests_lost_nodes(GuestsLost *self, GHashTable *nodes)
     for (GList *node = shown; node; node = node->next)
         g_hash_table_add(numbers, node->data);
     if (g_hash_table_size(self->nodes) > 0)
-        store_each(self->store, GUEST_DOCUMENTS_FOLDER, gather, numbers);
+        store_each(self->store, GUEST_DOCUMENTS_FOLDER, collect_number, numbers);
     GHashTableIter iterator;
     gpointer number;
     g_hash_table_iter_init(&iterator, numbers);
     while (g_hash_table_iter_next(&iterator, &number, NULL))
-        review(self, GPOINTER_TO_INT(number));
+        update_guest(self, GPOINTER_TO_INT(number));
 }
 
 GuestsLost *guests_lost_new(Inventory *inventory, Store *store, GuestDocuments *documents)

@@ -32,7 +32,7 @@ WIRE_STRUCT(Added, added, ADDED)
 
 /* ---- writing to the document ---- */
 
-static json_t *edit_marks(const json_t *document, gpointer marks, GError **error)
+static json_t *edit_metadata(const json_t *document, gpointer marks, GError **error)
 {
     return json_incref(marks);
 }
@@ -46,12 +46,13 @@ static void on_saved(const GError *error, gpointer marks)
 
 /* Takes ownership of marks. Works by number, which a new guest has before its driver reports
  * it. */
-static void put_marks(const Agent *agent, const char *id, json_t *marks)
+static void put_metadata(const Agent *agent, const char *id, json_t *marks)
 {
     GuestKind kind;
     Guest guest = {0};
     if (guest_id_parse(id, &kind, &guest.number))
-        guest_table_change_document(agent->guests, &guest, marks, edit_marks, on_saved, marks);
+        guest_table_change_document(agent->guests, &guest, marks, edit_metadata, on_saved,
+                                    marks);
     else
         json_decref(marks);
 }
@@ -59,7 +60,7 @@ static void put_marks(const Agent *agent, const char *id, json_t *marks)
 /* ---- tags and notes ---- */
 
 /* Returns a new sorted array: tags without `less`, plus `more`. */
-static json_t *choose_tags(WireStrings tags, WireStrings less, WireStrings more, GError **error)
+static json_t *merge_tags(WireStrings tags, WireStrings less, WireStrings more, GError **error)
 {
     g_autoptr(GPtrArray) all = g_ptr_array_new_with_free_func(g_free);
     g_autoptr(json_t) sorted = json_array();
@@ -91,10 +92,10 @@ static json_t *read_changes(const Agent *agent, const json_t *document, GuestSet
                             GError **error)
 {
     gboolean tagged = params.given.tags || params.given.add_tags || params.given.remove_tags;
-    g_autoptr(json_t) tags =
-        tagged ? choose_tags(WIRE_OR(params, tags, document_of(document).tags),
-                             params.remove_tags, params.add_tags, error)
-               : NULL;
+    g_autoptr(json_t) tags = tagged
+                                 ? merge_tags(WIRE_OR(params, tags, document_of(document).tags),
+                                              params.remove_tags, params.add_tags, error)
+                                 : NULL;
     if ((tagged && !tags) || !pools_check(agent->store, params.pool ? params.pool : "", error))
         return NULL;
     return document_of_json(&(Document){wire_strings(tags), params.notes, params.description,
@@ -133,7 +134,7 @@ void guest_set_serve(Request *request)
 
 /* ---- in a spec ---- */
 
-static const char *unless_empty(const char *text)
+static const char *null_if_empty(const char *text)
 {
     return text && *text ? text : NULL;
 }
@@ -144,9 +145,9 @@ json_t *guest_marks_show(const Agent *agent, const Guest *guest)
     Document document = document_of(json);
     GuestAutostartParams turn = guest_autostart_params(document.startup);
     const GuestSpec spec = {.tags = document.tags,
-                            .notes = unless_empty(document.notes),
-                            .description = unless_empty(document.description),
-                            .pool = unless_empty(document.pool),
+                            .notes = null_if_empty(document.notes),
+                            .description = null_if_empty(document.description),
+                            .pool = null_if_empty(document.pool),
                             .is_template = document.template,
                             .protection = document.protection,
                             .onboot = json_is_object(document.startup) ||
@@ -170,11 +171,11 @@ static char *fingerprint(const Guest *guest)
 /* Returns the new text, or NULL if it is unchanged. */
 static const char *changed_text(const char *before, const char *text)
 {
-    return g_strcmp0(unless_empty(before), unless_empty(text)) == 0 ? NULL : text ? text : "";
+    return g_strcmp0(null_if_empty(before), null_if_empty(text)) == 0 ? NULL : text ? text : "";
 }
 
-static gboolean check_marks(const Guest *guest, const GuestSpec *spec, const GuestSpec *marks,
-                            GError **error)
+static gboolean check_metadata(const Guest *guest, const GuestSpec *spec,
+                               const GuestSpec *marks, GError **error)
 {
     if (!guest_spec_check(marks, NULL, error))
         return FALSE;
@@ -190,8 +191,8 @@ static gboolean check_marks(const Guest *guest, const GuestSpec *spec, const Gue
            guest_permits(guest, GUEST_ACT_TEMPLATE, error);
 }
 
-gboolean guest_marks_take(const Agent *agent, const Guest *guest, GuestSpec *spec,
-                          json_t *params, GError **error)
+gboolean guest_marks_extract(const Agent *agent, const Guest *guest, GuestSpec *spec,
+                             json_t *params, GError **error)
 {
     static const char *const names[] = {"tags",        "notes",       "description",
                                         "pool",        "is_template", "start_order",
@@ -216,7 +217,7 @@ gboolean guest_marks_take(const Agent *agent, const Guest *guest, GuestSpec *spe
                           .protection = marks.protection && !old.protection,
                           .given.protection = marks.protection != old.protection};
     json_t *changes =
-        check_marks(guest, &wanted, &marks, error)
+        check_metadata(guest, &wanted, &marks, error)
             ? guest_spec_take_json(spec, read_changes(agent, document, set, error))
             : NULL;
     if (!changes)
@@ -264,7 +265,7 @@ void guest_marks_ended(Agent *agent, const TaskInfo *info)
         return;
     if (guest)
         guest->template |= guest_marks_make_template(info->params);
-    put_marks(agent, info->object, json_deep_copy(task.marks));
+    put_metadata(agent, info->object, json_deep_copy(task.marks));
 }
 
 /* ---- templates ---- */
@@ -291,7 +292,7 @@ void guest_template_changed(Agent *agent, const TaskInfo *info)
     if (!guest || guest->template || is_off(info->params) || task_info_ended(info))
         return;
     guest->template = TRUE;
-    put_marks(
+    put_metadata(
         agent, info->object,
         json_pack("{s:b,s:b}", "template", TRUE, "template_onboot", guest->summary->autostart));
 }
@@ -303,7 +304,7 @@ void guest_template_ended(Agent *agent, const TaskInfo *info)
     if (!guest || !off)
         return;
     guest->template = FALSE;
-    put_marks(agent, info->object, json_pack("{s:b}", "template", FALSE));
+    put_metadata(agent, info->object, json_pack("{s:b}", "template", FALSE));
 }
 
 static void add_path(const GuestVolume *volume, gpointer paths)
@@ -348,7 +349,7 @@ gboolean guest_template_run(const TaskRequest *request, const Job *job, json_t *
                             GError **error)
 {
     g_auto(GuestCreation) task = {0};
-    GuestNeedsDoor door = task_needs_door(request);
+    GuestNeedsDoor door = task_needs_callback(request);
     if (!guest_creation_begin(&task, request, job, error))
         return FALSE;
     if (!is_off(request->params))
@@ -369,7 +370,7 @@ gboolean guest_template_run(const TaskRequest *request, const Job *job, json_t *
 /* ---- boot order ---- */
 
 /* If an order or delay is given, the driver's own autostart is turned off. */
-gboolean guest_turn_check(TaskStart *start, GError **error)
+gboolean guest_autostart_check(TaskStart *start, GError **error)
 {
     GuestAutostartParams params = guest_autostart_params(start->params);
     if (!guest_permits(guest_of_task(start), GUEST_ACT_AUTOSTART, error))
@@ -387,9 +388,9 @@ gboolean guest_turn_check(TaskStart *start, GError **error)
     return TRUE;
 }
 
-void guest_turn_ended(Agent *agent, const TaskInfo *info)
+void guest_autostart_ended(Agent *agent, const TaskInfo *info)
 {
     g_autoptr(json_t) startup = json_deep_copy(added(info->params).startup);
     if (info->state == TASK_DONE)
-        put_marks(agent, info->object, json_pack("{s:O?}", "startup", startup));
+        put_metadata(agent, info->object, json_pack("{s:O?}", "startup", startup));
 }

@@ -22,8 +22,8 @@ void guest_set_serve(Request *request);
 json_t *guest_marks_show(const Agent *agent, const Guest *guest);
 /* The reverse, for a kind's check: removes these fields from the spec, validates them, and
  * stores the changes in the task's parameters. guest is NULL for a new guest. */
-gboolean guest_marks_take(const Agent *agent, const Guest *guest, GuestSpec *spec,
-                          json_t *params, GError **error);
+gboolean guest_marks_extract(const Agent *agent, const Guest *guest, GuestSpec *spec,
+                             json_t *params, GError **error);
 /* Returns the changes stored in params, as members for the document, or NULL. */
 const json_t *guest_marks_changes(const json_t *params);
 /* Stores in params that the guest joins the pool. */
@@ -46,5 +46,5 @@ void guest_template_changed(Agent *agent, const TaskInfo *info);
 void guest_template_ended(Agent *agent, const TaskInfo *info);
 
 /* Of the kind guest.autostart. */
-gboolean guest_turn_check(struct TaskStart *start, GError **error);
-void guest_turn_ended(Agent *agent, const TaskInfo *info);
+gboolean guest_autostart_check(struct TaskStart *start, GError **error);
+void guest_autostart_ended(Agent *agent, const TaskInfo *info);

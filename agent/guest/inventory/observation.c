@@ -13,11 +13,11 @@ typedef struct {
     ObservationDone done;
     gpointer user;
     GDestroyNotify release;
-} Look;
+} PendingWait;
 
-static void look_free(gpointer data)
+static void pending_wait_free(gpointer data)
 {
-    Look *look = data;
+    PendingWait *look = data;
     g_clear_handle_id(&look->patience, g_source_remove);
     if (look->release)
         look->release(look->user);
@@ -28,7 +28,7 @@ static void look_free(gpointer data)
 ObservationWaits *observation_waits_new(void)
 {
     ObservationWaits *waits = g_new0(ObservationWaits, 1);
-    waits->waiting = g_ptr_array_new_with_free_func(look_free);
+    waits->waiting = g_ptr_array_new_with_free_func(pending_wait_free);
     return waits;
 }
 
@@ -42,14 +42,14 @@ void observation_waits_free(ObservationWaits *waits)
 
 static void finish(ObservationWaits *waits, guint index)
 {
-    Look *look = g_ptr_array_steal_index(waits->waiting, index);
+    PendingWait *look = g_ptr_array_steal_index(waits->waiting, index);
     look->done(look->user);
-    look_free(look);
+    pending_wait_free(look);
 }
 
-static gboolean on_patience_over(gpointer user)
+static gboolean on_timeout(gpointer user)
 {
-    Look *look = user;
+    PendingWait *look = user;
     ObservationWaits *waits = look->waits;
     guint index;
     look->patience = 0;
@@ -61,15 +61,15 @@ static gboolean on_patience_over(gpointer user)
 void observation_waits_add(ObservationWaits *waits, const char *native, guint patience,
                            ObservationDone done, gpointer user, GDestroyNotify release)
 {
-    Look *look = g_new0(Look, 1);
-    *look = (Look){waits, g_strdup(native), 0, done, user, release};
-    look->patience = g_timeout_add(patience, on_patience_over, look);
+    PendingWait *look = g_new0(PendingWait, 1);
+    *look = (PendingWait){waits, g_strdup(native), 0, done, user, release};
+    look->patience = g_timeout_add(patience, on_timeout, look);
     g_ptr_array_add(waits->waiting, look);
 }
 
 void observation_waits_end(ObservationWaits *waits, const char *native)
 {
     for (guint i = waits->waiting->len; i > 0; i--)
-        if (strcmp(((const Look *)waits->waiting->pdata[i - 1])->native, native) == 0)
+        if (strcmp(((const PendingWait *)waits->waiting->pdata[i - 1])->native, native) == 0)
             finish(waits, i - 1);
 }

@@ -10,7 +10,7 @@
 enum { WRITES_MAX = 512 /* in flight; the store allows more, but has a limit too */ };
 
 /* Calls the claim's callback, at most once. */
-static void tell_claimed(GuestOwner *owner, const GError *error)
+static void notify_claimed(GuestOwner *owner, const GError *error)
 {
     GuestDocumentsClaimed claimed = owner->claimed;
     owner->claimed = NULL;
@@ -27,7 +27,7 @@ void guest_owner_free(gpointer data)
                        "the number %d was not assigned to %s: the agent is stopping, or "
                        "another guest has it",
                        owner->number, owner->name);
-        tell_claimed(owner, gone);
+        notify_claimed(owner, gone);
     }
     g_free(owner->native);
     g_free(owner->name);
@@ -69,7 +69,7 @@ void guest_owner_drop(GuestDocuments *documents, int number)
     g_hash_table_remove(documents->by_number, GINT_TO_POINTER(number));
 }
 
-gboolean guest_owner_was(const GuestOwner *owner, const char *native)
+gboolean guest_owner_had_native(const GuestOwner *owner, const char *native)
 {
     return g_ptr_array_find_with_equal_func(owner->former_natives, native, g_str_equal, NULL);
 }
@@ -100,7 +100,7 @@ gboolean guest_documents_is_free(const GuestDocuments *documents, int number)
 }
 
 /* All numbers below the hint are taken. */
-int guest_owner_free_number(GuestDocuments *documents)
+int guest_owner_next_free_number(GuestDocuments *documents)
 {
     if (!store_knows(documents->store, NULL)) {
         int last = GUEST_NUMBER_MAX;
@@ -119,7 +119,7 @@ void guest_owner_renumber(GuestDocuments *documents, GuestOwner *owner)
 {
     int from = owner->number;
     g_hash_table_steal(documents->by_number, GINT_TO_POINTER(from));
-    owner->number = guest_owner_free_number(documents);
+    owner->number = guest_owner_next_free_number(documents);
     owner->written = owner->writing = owner->guessed = FALSE;
     g_hash_table_replace(documents->by_number, GINT_TO_POINTER(owner->number), owner);
     documents->events.renumbered(owner->native, from, owner->number, documents->user);
@@ -131,9 +131,9 @@ typedef struct {
     int number;
     char *native, *name, *state; /* the values written */
     gboolean with_words;         /* includes standalone metadata */
-} Writing;
+} PendingWrite;
 
-static void writing_free(Writing *writing)
+static void pending_write_free(PendingWrite *writing)
 {
     g_free(writing->native);
     g_free(writing->name);
@@ -143,8 +143,8 @@ static void writing_free(Writing *writing)
 
 /* Returns TRUE if this node left the cluster and has rejoined with the guest under another
  * name. */
-static gboolean is_back(GuestDocuments *documents, const GuestOwner *owner,
-                        const json_t *object)
+static gboolean is_from_former_node_name(GuestDocuments *documents, const GuestOwner *owner,
+                                         const json_t *object)
 {
     return documents->events.has_left &&
            g_strcmp0(wire_get_string(object, "native", ""), owner->native) == 0 &&
@@ -157,7 +157,7 @@ static gboolean is_back(GuestDocuments *documents, const GuestOwner *owner,
 static gboolean is_own(GuestDocuments *documents, const GuestOwner *owner, const json_t *object)
 {
     return guest_document_is_here(documents, object) || store_is_alone(documents->store) ||
-           is_back(documents, owner, object);
+           is_from_former_node_name(documents, owner, object);
 }
 
 gboolean guest_owner_is_elsewhere(const GuestDocuments *documents, const GuestOwner *owner,
@@ -175,8 +175,9 @@ static void on_conflict(GuestDocuments *documents, GuestOwner *owner)
     const StoreDocument *document = guest_document_find(documents, owner->number, "");
     g_autoptr(json_t) object = document ? document_parse(document->content) : NULL;
     const char *native = wire_get_string(object, "native", "");
-    gboolean own = object && (owner->taking || is_own(documents, owner, object)) &&
-                   (g_str_equal(native, owner->native) || guest_owner_was(owner, native));
+    gboolean own =
+        object && (owner->taking || is_own(documents, owner, object)) &&
+        (g_str_equal(native, owner->native) || guest_owner_had_native(owner, native));
     if (!document || own) {
         guest_owner_write(documents, owner);
     } else if (owner->seen && !guest_owner_is_elsewhere(documents, owner, object)) {
@@ -189,19 +190,19 @@ static void on_conflict(GuestDocuments *documents, GuestOwner *owner)
 }
 
 /* Counts a completed write, and resumes any backlog. */
-static void note_end(GuestDocuments *documents)
+static void finish_write(GuestDocuments *documents)
 {
     documents->writes--;
     if (documents->backlog && documents->writes < WRITES_MAX / 2)
-        guest_documents_settle(documents);
+        guest_documents_schedule_flush(documents);
 }
 
 static void on_written(guint64 revision, const GError *error, gpointer user)
 {
-    Writing *writing = user;
+    PendingWrite *writing = user;
     GuestDocuments *documents = writing->documents;
     if (!error || wire_error_code(error) != WIRE_ERROR_CANCELLED)
-        note_end(documents);
+        finish_write(documents);
     GuestOwner *owner = guest_owner_find(documents, writing->number);
     WireErrorCode code = error ? wire_error_code(error) : WIRE_ERROR_FAILED;
     /* The guest was forgotten while its claim was in flight. */
@@ -209,9 +210,9 @@ static void on_written(guint64 revision, const GError *error, gpointer user)
         g_hash_table_contains(documents->doomed, GINT_TO_POINTER(writing->number)))
         guest_documents_forget(documents, writing->number);
     gboolean renamed = owner && !g_str_equal(owner->native, writing->native);
-    if (!owner || (renamed && !guest_owner_was(owner, writing->native)) ||
+    if (!owner || (renamed && !guest_owner_had_native(owner, writing->native)) ||
         (error && code == WIRE_ERROR_CANCELLED)) {
-        writing_free(writing);
+        pending_write_free(writing);
         return;
     }
     owner->writing = FALSE;
@@ -230,16 +231,16 @@ static void on_written(guint64 revision, const GError *error, gpointer user)
     if (error && code == WIRE_ERROR_CONFLICT) {
         on_conflict(documents, owner);
     } else if (error && owner->claimed) {
-        tell_claimed(owner, error);
+        notify_claimed(owner, error);
         guest_owner_drop(documents, writing->number);
     } else if (error) {
         g_info("the number of guest %d was not written: %s", writing->number, error->message);
     } else {
         if (!same)
             guest_owner_write(documents, owner);
-        tell_claimed(owner, NULL);
+        notify_claimed(owner, NULL);
     }
-    writing_free(writing);
+    pending_write_free(writing);
 }
 
 /* Records the previous node, so that it can tell a deliberate takeover from a number
@@ -285,12 +286,12 @@ void guest_owner_write(GuestDocuments *documents, GuestOwner *owner)
     free(text);
     gboolean with_words = guest_documents_alone_has(documents, owner);
     guest_documents_alone_add(documents, owner, transaction);
-    Writing *writing = g_new0(Writing, 1);
-    *writing = (Writing){documents,
-                         owner->number,
-                         g_strdup(owner->native),
-                         g_strdup(owner->name),
-                         g_strdup(owner->state),
-                         with_words};
+    PendingWrite *writing = g_new0(PendingWrite, 1);
+    *writing = (PendingWrite){documents,
+                              owner->number,
+                              g_strdup(owner->native),
+                              g_strdup(owner->name),
+                              g_strdup(owner->state),
+                              with_words};
     store_commit(documents->store, transaction, on_written, writing);
 }

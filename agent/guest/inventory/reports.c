@@ -9,7 +9,7 @@
 
 #include <string.h>
 
-static void tell_change(GuestTable *table, const Guest *guest, const GuestSummary *before)
+static void log_state_change(GuestTable *table, const Guest *guest, const GuestSummary *before)
 {
     const GuestSummary *now = guest->summary;
     if (before->state == now->state && g_str_equal(before->name, now->name))
@@ -31,7 +31,7 @@ static void tell_change(GuestTable *table, const Guest *guest, const GuestSummar
 
 /* Raises an alarm for a VM that QEMU paused on a write error to avoid data loss: an
  * administrator must free space. */
-static void review_disk(const GuestTable *table, const Guest *guest)
+static void update_disk_alarm(const GuestTable *table, const Guest *guest)
 {
     const GuestSummary *now = guest->summary;
     g_autofree char *key = g_strdup_printf("guest/%s/disk", guest->id);
@@ -44,7 +44,7 @@ static void review_disk(const GuestTable *table, const Guest *guest)
         alarms_clear(table->agent->alarms, key);
 }
 
-static void drop_figures(Guest *guest)
+static void clear_metrics(Guest *guest)
 {
     memset(&guest->figures, 0, sizeof guest->figures);
     g_clear_pointer(&guest->vcpu, g_free);
@@ -72,7 +72,7 @@ static Guest *add_guest(GuestTable *table, const GuestDriver *driver,
 
 /* Logs an event for a guest that is new to this node or has come back, but not for known guests
  * found at agent startup. */
-static void tell_arrival(GuestTable *table, const Guest *guest)
+static void log_new_guest(GuestTable *table, const Guest *guest)
 {
     gboolean back = g_hash_table_remove(table->departed, guest->id);
     if (back || guest->fresh)
@@ -81,7 +81,7 @@ static void tell_arrival(GuestTable *table, const Guest *guest)
                       back ? "is back" : "appeared", guest_state_name(guest->summary->state));
 }
 
-static void take_summary(GuestTableDriver *driver, const GuestSummary *summary)
+static void apply_summary(GuestTableDriver *driver, const GuestSummary *summary)
 {
     GuestTable *table = driver->table;
     Guest *guest = g_hash_table_lookup(table->by_native, summary->native);
@@ -89,33 +89,33 @@ static void take_summary(GuestTableDriver *driver, const GuestSummary *summary)
         return;
     if (!guest) {
         guest = add_guest(table, driver->driver, summary);
-        tell_arrival(table, guest);
+        log_new_guest(table, guest);
     } else {
         g_autoptr(GuestSummary) before = guest->summary;
         guest->summary = guest_summary_copy(summary);
-        tell_change(table, guest, before);
+        log_state_change(table, guest, before);
     }
     guest->unreachable = FALSE;
     guest->stale_since = summary->busy_since;
-    guest_documents_note(table->documents, guest->number, summary->name,
-                         guest_state_name(summary->state));
-    guest_definitions_note(table->definitions, driver->driver, summary, guest->number,
-                           guest_actor(table, guest->id));
+    guest_documents_update_state(table->documents, guest->number, summary->name,
+                                 guest_state_name(summary->state));
+    guest_definitions_update(table->definitions, driver->driver, summary, guest->number,
+                             guest_actor(table, guest->id));
     guest_publish(table, guest);
-    guest_copies_note(table->copies, summary->native);
-    review_disk(table, guest);
+    guest_copies_schedule_check(table->copies, summary->native);
+    update_disk_alarm(table, guest);
     if (!guest_state_is_active(summary->state) && guest->figures.native) {
-        drop_figures(guest);
-        guest_publish_figures(table, guest);
+        clear_metrics(guest);
+        guest_publish_metrics(table, guest);
     }
 }
 
-static gboolean on_pause_lasts(gpointer user)
+static gboolean on_pause_timeout(gpointer user)
 {
     Guest *guest = user;
     g_autoptr(GuestSummary) summary = g_steal_pointer(&guest->paused);
     guest->pause = 0;
-    take_summary(guest->reporter, summary);
+    apply_summary(guest->reporter, summary);
     return G_SOURCE_REMOVE;
 }
 
@@ -131,12 +131,12 @@ static void on_changed(const GuestSummary *summary, gpointer user)
         guest->summary->state != GUEST_STATE_RUNNING ||
         g_get_monotonic_time() > guest->steady ||
         (guest->steady != G_MAXINT64 && guest_table_is_busy(driver->table, guest->id))) {
-        take_summary(driver, summary);
+        apply_summary(driver, summary);
         return;
     }
     guest->reporter = driver;
     guest->paused = guest_summary_copy(summary);
-    guest->pause = g_timeout_add(GUEST_SETTLE_MS, on_pause_lasts, guest);
+    guest->pause = g_timeout_add(GUEST_SETTLE_MS, on_pause_timeout, guest);
 }
 
 static void on_gone(const char *native, gpointer user)
@@ -158,11 +158,11 @@ static void on_gone(const char *native, gpointer user)
     inventory_remove(table->agent->inventory, OBJECT_GUEST, guest->id);
     g_hash_table_remove(table->by_id, guest->id);
     g_hash_table_remove(table->by_native, native);
-    guest_copies_note(table->copies, native);
+    guest_copies_schedule_check(table->copies, native);
     observation_waits_end(table->waits, native);
 }
 
-static void on_looked(const char *native, gpointer user)
+static void on_polled(const char *native, gpointer user)
 {
     observation_waits_end(((const GuestTableDriver *)user)->table->waits, native);
 }
@@ -178,7 +178,7 @@ static Guest *find_measured(const GuestTableDriver *driver, size_t place, const 
 
 /* Publishes the guests' load over the last hour, at long intervals because it changes
  * slowly. */
-static void publish_hours(GuestTableDriver *driver)
+static void publish_hourly_load(GuestTableDriver *driver)
 {
     gint64 now = g_get_monotonic_time();
     if (driver->hours && now - driver->hours < (gint64)HISTORY_HOUR_EVERY * G_USEC_PER_SEC)
@@ -190,7 +190,7 @@ static void publish_hours(GuestTableDriver *driver)
                              history_keeper_hour(driver->table->agent->history, guest->id));
 }
 
-static void on_figures(const GuestFigures *figures, size_t count, gpointer user)
+static void on_metrics(const GuestFigures *figures, size_t count, gpointer user)
 {
     GuestTableDriver *driver = user;
     GuestTable *table = driver->table;
@@ -216,9 +216,9 @@ static void on_figures(const GuestFigures *figures, size_t count, gpointer user)
         history_keeper_add_guest(table->agent->history, guest->id, &guest->history,
                                  &guest->figures);
         if (watched)
-            guest_publish_figures(table, guest);
+            guest_publish_metrics(table, guest);
     }
-    publish_hours(driver);
+    publish_hourly_load(driver);
 }
 
 static void set_stale(GuestTable *table, const GuestTableDriver *driver, gint64 since)
@@ -233,10 +233,10 @@ static void set_stale(GuestTable *table, const GuestTableDriver *driver, gint64 
         guest->unreachable = since != 0;
         guest->stale_since = since ? since : guest->summary->busy_since;
         if (since)
-            drop_figures(guest);
+            clear_metrics(guest);
         guest_publish(table, guest);
         if (since)
-            guest_publish_figures(table, guest);
+            guest_publish_metrics(table, guest);
     }
 }
 
@@ -290,4 +290,4 @@ static void on_health(GuestDriverHealth health, gint64 since, const char *reason
     publish_drivers(table);
 }
 
-const GuestEvents guest_driver_events = {on_changed, on_gone, on_looked, on_figures, on_health};
+const GuestEvents guest_driver_events = {on_changed, on_gone, on_polled, on_metrics, on_health};

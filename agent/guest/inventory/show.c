@@ -14,15 +14,17 @@ static json_t *summary_json(const GuestTable *table, Guest *guest)
     g_autoptr(json_t) gantry = guest_table_document(table, guest);
     guest->template = wire_get_boolean(gantry, "template", FALSE);
     gboolean turn = json_is_object(json_object_get(gantry, "startup"));
-    json_t *fields = json_pack(
-        "{s:s,s:o,s:o,s:s,s:s,s:o,s:o,s:o,s:o,s:b,s:b,s:b,s:o,s:o}", "type",
-        guest_kind_name(summary->kind), "name", wire_string(summary->name), "native",
-        wire_string(summary->native), "node", table->agent->node, "state",
-        guest_state_name(guest_state(guest)), "reason", wire_string(summary->reason), "started",
-        figure_known(summary->started), "vcpus", figure_known(summary->vcpus), "mem_max",
-        figure_known((gint64)summary->memory_max), "autostart", summary->autostart || turn,
-        "persistent", summary->persistent, "pending", summary->pending, "addresses",
-        wire_array_of(summary->addresses), "stale_since", figure_known(guest->stale_since));
+    json_t *fields =
+        json_pack("{s:s,s:o,s:o,s:s,s:s,s:o,s:o,s:o,s:o,s:b,s:b,s:b,s:o,s:o}", "type",
+                  guest_kind_name(summary->kind), "name", wire_string(summary->name), "native",
+                  wire_string(summary->native), "node", table->agent->node, "state",
+                  guest_state_name(guest_state(guest)), "reason", wire_string(summary->reason),
+                  "started", figure_nonzero_or_null(summary->started), "vcpus",
+                  figure_nonzero_or_null(summary->vcpus), "mem_max",
+                  figure_nonzero_or_null((gint64)summary->memory_max), "autostart",
+                  summary->autostart || turn, "persistent", summary->persistent, "pending",
+                  summary->pending, "addresses", wire_array_of(summary->addresses),
+                  "stale_since", figure_nonzero_or_null(guest->stale_since));
     if (guest->driver->root_user) {
         json_object_set_new(fields, "privileged", json_boolean(summary->privileged));
         json_object_set_new(fields, "nesting", json_boolean(summary->nesting));
@@ -50,7 +52,7 @@ void guest_publish(GuestTable *table, Guest *guest)
                      summary_json(table, guest));
 }
 
-void guest_publish_figures(GuestTable *table, Guest *guest)
+void guest_publish_metrics(GuestTable *table, Guest *guest)
 {
     /* Publishing metrics would create an inventory object for a hidden guest. */
     if (!inventory_find(table->agent->inventory, OBJECT_GUEST, guest->id))
@@ -82,12 +84,12 @@ void guest_table_publish_all(GuestTable *table)
         guest_publish(table, value);
 }
 
-void guest_table_publish_figures(GuestTable *table)
+void guest_table_publish_metrics(GuestTable *table)
 {
     GHashTableIter iterator;
     gpointer value;
     g_hash_table_iter_init(&iterator, table->by_native);
     while (g_hash_table_iter_next(&iterator, NULL, &value))
         if (!((const Guest *)value)->shown)
-            guest_publish_figures(table, value);
+            guest_publish_metrics(table, value);
 }

@@ -24,10 +24,10 @@ const char *guest_table_native(const GuestTable *table, int number, GuestKind *k
     return owner ? owner->native : NULL;
 }
 
-void guest_table_settle(GuestTable *table)
+void guest_table_flush(GuestTable *table)
 {
-    guest_documents_settle(table->documents);
-    guest_definitions_settle(table->definitions);
+    guest_documents_schedule_flush(table->documents);
+    guest_definitions_flush(table->definitions);
 }
 
 void guest_table_prune(GuestTable *table)
@@ -35,26 +35,26 @@ void guest_table_prune(GuestTable *table)
     guest_documents_prune(table->documents);
 }
 
-void guest_table_expect_move(GuestTable *table, GuestKind kind, int number, const char *native,
-                             const char *name)
+void guest_table_expect_migration(GuestTable *table, GuestKind kind, int number,
+                                  const char *native, const char *name)
 {
     guest_documents_expect(table->documents, kind, number, native, name);
 }
 
-void guest_table_take(GuestTable *table, const char *id)
+void guest_table_take_ownership(GuestTable *table, const char *id)
 {
     GuestKind kind;
     int number;
     if (guest_id_parse(id, &kind, &number))
-        guest_documents_take(table->documents, number);
+        guest_documents_take_ownership(table->documents, number);
 }
 
-void guest_table_part(GuestTable *table, const char *id)
+void guest_table_disown(GuestTable *table, const char *id)
 {
     GuestKind kind;
     int number;
     if (guest_id_parse(id, &kind, &number))
-        guest_documents_part(table->documents, number);
+        guest_documents_disown(table->documents, number);
 }
 
 void guest_table_set_lost(GuestTable *table, GHashTable *nodes)
@@ -104,7 +104,7 @@ const GuestDriver *guest_table_driver_elsewhere(const GuestTable *table, const c
     return guest_driver_of_id(wire_get_string(guest, "id", ""));
 }
 
-void guest_table_set_taken(int number, GError **error)
+void guest_table_set_taken_error(int number, GError **error)
 {
     wire_error_set_field(error, WIRE_ERROR_STATE, "number",
                          "a guest with the number %d already exists", number);
@@ -125,7 +125,7 @@ gboolean guest_table_claim(GuestTable *table, GuestKind kind, int number, const 
                                guest->id, name);
     }
     if (number && !guest_documents_is_free(table->documents, number)) {
-        guest_table_set_taken(number, error);
+        guest_table_set_taken_error(number, error);
         return FALSE;
     }
     if (guest_documents_claim(table->documents, kind, number, native, name, claimed, user))
@@ -154,16 +154,16 @@ void guest_table_forget(GuestTable *table, const char *id)
 
 void guest_table_leave(GuestTable *table, const char *native, int number)
 {
-    int given = guest_documents_known(table->documents, native);
+    int given = guest_documents_known_number(table->documents, native);
     if (given == number)
-        guest_documents_part(table->documents, number);
+        guest_documents_disown(table->documents, number);
     else if (given)
         guest_documents_forget(table->documents, given);
 }
 
 json_t *guest_table_document(const GuestTable *table, const Guest *guest)
 {
-    return guest_documents_gantry(table->documents, guest->number);
+    return guest_documents_metadata(table->documents, guest->number);
 }
 
 guint64 guest_table_document_revision(const GuestTable *table, const Guest *guest)

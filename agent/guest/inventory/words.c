@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-json_t *guest_documents_gantry(const GuestDocuments *documents, int number)
+json_t *guest_documents_metadata(const GuestDocuments *documents, int number)
 {
     const StoreDocument *document = guest_document_find(documents, number, "/gantry");
     json_t *content = document ? document_parse(document->content) : NULL;
@@ -56,7 +56,7 @@ static char *find_native(const GuestDocuments *documents, int number)
     return g_strdup(wire_get_string(object, "native", ""));
 }
 
-static gboolean is_its_number(const Change *change, GError **error)
+static gboolean check_number_unchanged(const Change *change, GError **error)
 {
     g_autofree char *native = find_native(change->documents, change->number);
     if (!*change->native || g_str_equal(native, change->native))
@@ -81,16 +81,16 @@ static StoreTransaction *replace(const Change *change, const char *text)
 static StoreTransaction *build_text(const Store *store, gpointer user, GError **error)
 {
     const Change *change = user;
-    return is_its_number(change, error) ? replace(change, change->text) : NULL;
+    return check_number_unchanged(change, error) ? replace(change, change->text) : NULL;
 }
 
-static StoreTransaction *build_words(const Store *store, gpointer user, GError **error)
+static StoreTransaction *build_metadata(const Store *store, gpointer user, GError **error)
 {
     const Change *change = user;
-    if (!is_its_number(change, error) ||
+    if (!check_number_unchanged(change, error) ||
         !guest_documents_check(change->documents, change->number, change->params, error))
         return NULL;
-    g_autoptr(json_t) words = guest_documents_gantry(change->documents, change->number);
+    g_autoptr(json_t) words = guest_documents_metadata(change->documents, change->number);
     g_autoptr(json_t) news = change->edit(words, change->user, error);
     if (!news)
         return NULL;
@@ -129,7 +129,7 @@ void guest_documents_change(GuestDocuments *documents, int number, const json_t 
     Change *change = change_new(documents, number, "/gantry", saved, user);
     change->params = params;
     change->edit = edit;
-    document_change(documents->store, params, build_words, on_change_written, change);
+    document_change(documents->store, params, build_metadata, on_change_written, change);
 }
 
 /* ---- definitions ---- */

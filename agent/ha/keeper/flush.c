@@ -30,7 +30,7 @@ static gboolean is_shared(int directory)
 }
 
 /* Opens one directory on each shared file system; returns the count. */
-static guint open_systems(const json_t *paths, int *directories)
+static guint open_shared_filesystems(const json_t *paths, int *directories)
 {
     dev_t devices[SYSTEMS_MAX];
     guint count = 0;
@@ -63,7 +63,7 @@ G_GNUC_NORETURN static void serve(const json_t *paths, int socket)
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     (void)dup2(socket, CHILD_SOCKET);
     closefrom(CHILD_SOCKET + 1);
-    guint count = open_systems(paths, directories);
+    guint count = open_shared_filesystems(paths, directories);
     while (read(CHILD_SOCKET, &byte, 1) == 1) {
         for (guint i = 0; i < count; i++)
             while (syncfs(directories[i]) < 0)
@@ -73,7 +73,7 @@ G_GNUC_NORETURN static void serve(const json_t *paths, int socket)
     _exit(0);
 }
 
-static void end_child(KeeperFlush *flush)
+static void kill_child(KeeperFlush *flush)
 {
     if (!flush->child)
         return;
@@ -83,7 +83,7 @@ static void end_child(KeeperFlush *flush)
     flush->is_asked = FALSE;
 }
 
-static void begin_child(KeeperFlush *flush)
+static void spawn_child(KeeperFlush *flush)
 {
     int pair[2];
     while (waitpid(-1, NULL, WNOHANG) > 0)
@@ -105,10 +105,10 @@ void keeper_flush_prepare(KeeperFlush *flush, json_t *paths)
 {
     if (paths == flush->paths)
         return;
-    end_child(flush);
+    kill_child(flush);
     json_decref(flush->paths);
     flush->paths = json_incref(paths);
-    begin_child(flush);
+    spawn_child(flush);
 }
 
 gboolean keeper_flush_run(KeeperFlush *flush)
@@ -117,7 +117,7 @@ gboolean keeper_flush_run(KeeperFlush *flush)
     if (json_array_size(flush->paths) == 0)
         return TRUE;
     if (!flush->child)
-        begin_child(flush);
+        spawn_child(flush);
     if (!flush->child)
         return FALSE;
     if (!flush->is_asked)
@@ -125,12 +125,12 @@ gboolean keeper_flush_run(KeeperFlush *flush)
     ssize_t size = recv(flush->socket, &byte, 1, MSG_DONTWAIT);
     flush->is_asked = size != 1;
     if (size == 0 || (size < 0 && errno != EAGAIN))
-        end_child(flush);
+        kill_child(flush);
     return size == 1;
 }
 
 void keeper_flush_reopen(KeeperFlush *flush)
 {
-    end_child(flush);
-    begin_child(flush);
+    kill_child(flush);
+    spawn_child(flush);
 }

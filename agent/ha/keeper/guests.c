@@ -52,7 +52,7 @@ void keeper_guest_free(gpointer data)
     g_free(guest);
 }
 
-static gboolean kills(const Search *search, const KeeperGuest *guest)
+static gboolean should_kill(const Search *search, const KeeperGuest *guest)
 {
     return search->kills_all || guest->is_stray;
 }
@@ -74,7 +74,7 @@ static gsize read_proc(pid_t pid, const char *name, char *text, gsize size)
 
 /* Records the cgroup only if libvirt or LXC created it for one guest, because all its processes
  * get killed. */
-static void note_cgroup(const Search *search, KeeperGuest *guest, pid_t pid)
+static void record_cgroup(const Search *search, KeeperGuest *guest, pid_t pid)
 {
     static const char *const names[] = {"/lxc.payload.", "/machine-qemu", "/qemu-"};
     char text[8192] = "\n";
@@ -144,9 +144,9 @@ static void visit_known(const Search *search, KeeperGuest *guest)
     struct stat status;
     struct pollfd ended = {guest->process, POLLIN, 0};
     if (guest->cgroup && (stat(guest->cgroup, &status) < 0 || status.st_ino != guest->inode ||
-                          !visit_cgroup(search, guest->cgroup, kills(search, guest), 0)))
+                          !visit_cgroup(search, guest->cgroup, should_kill(search, guest), 0)))
         g_clear_pointer(&guest->cgroup, g_free);
-    if (guest->process >= 0 && kills(search, guest))
+    if (guest->process >= 0 && should_kill(search, guest))
         (void)pidfd_send_signal(guest->process, SIGKILL, NULL, 0);
     if (guest->process >= 0 && poll(&ended, 1, 0) > 0) {
         (void)close(guest->process);
@@ -158,7 +158,7 @@ static void visit_known(const Search *search, KeeperGuest *guest)
 /* ---- VMs ---- */
 
 /* libvirt starts QEMU with the arguments -uuid UUID. */
-static KeeperGuest *find_machine(const Search *search, pid_t pid)
+static KeeperGuest *find_vm_by_pid(const Search *search, pid_t pid)
 {
     static char arguments[ARGUMENTS_MAX];
     static const char option[] = "-uuid";
@@ -173,16 +173,16 @@ static KeeperGuest *find_machine(const Search *search, pid_t pid)
     return NULL;
 }
 
-static void visit_machine(const Search *search, pid_t pid)
+static void visit_qemu_process(const Search *search, pid_t pid)
 {
-    KeeperGuest *guest = find_machine(search, pid);
+    KeeperGuest *guest = find_vm_by_pid(search, pid);
     if (!guest)
         return;
     guest->is_alive = TRUE;
-    note_cgroup(search, guest, pid);
+    record_cgroup(search, guest, pid);
     if (!guest->cgroup && guest->process < 0)
         guest->process = pidfd_open(pid, 0);
-    if (kills(search, guest))
+    if (should_kill(search, guest))
         (void)kill(pid, SIGKILL);
 }
 
@@ -245,8 +245,8 @@ static void visit_monitor(const Search *search, KeeperGuest *guest, pid_t monito
     (void)read_proc(monitor, name, children, sizeof children);
     char *at = children;
     for (pid_t child; (child = (pid_t)strtol(at, &at, 10)) > 0;) {
-        note_cgroup(search, guest, child);
-        if (kills(search, guest) && is_in_container(child))
+        record_cgroup(search, guest, child);
+        if (should_kill(search, guest) && is_in_container(child))
             (void)kill(child, SIGKILL);
     }
 }
@@ -279,7 +279,7 @@ static void visit_processes(const Search *search, gboolean has_machines)
     while (processes && (entry = readdir(processes))) {
         pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
         if (pid > 0 && has_machines)
-            visit_machine(search, pid);
+            visit_qemu_process(search, pid);
         if (pid > 0 && has_monitors)
             visit_descriptors(search, pid);
     }

@@ -77,7 +77,7 @@ static void save(const Keeper *keeper)
 /* ---- the guests ---- */
 
 /* Calls keeper_guests_find(), and saves the guests' cgroups for a restarted keeper. */
-static guint search(Keeper *keeper, gboolean kills_all)
+static guint scan_guests(Keeper *keeper, gboolean kills_all)
 {
     keeper->glanced = clock_now();
     guint count = keeper_guests_find(keeper->guests, kills_all, keeper->glanced);
@@ -138,7 +138,7 @@ static void step(Keeper *keeper, LeaseEvent event)
     if (acts.reply)
         keeper_net_send(&keeper->net, acts.to, &acts.answer);
     if (is_idle(keeper))
-        watchdog_rest(&keeper->watchdog);
+        watchdog_disarm(&keeper->watchdog);
     *keeper->record = (Record){lease->session,
                                !is_idle(keeper),
                                lease->begin,
@@ -173,7 +173,7 @@ static gboolean check_watchdog(Keeper *keeper)
 /* A node whose watchdog does not work requests no lease, so that the others take over its
  * guests. A node that holds a lease keeps it, and the watchdog, until no guest has a process
  * here. */
-static void review_need(Keeper *keeper)
+static void update_lease_need(Keeper *keeper)
 {
     gboolean need = keeper->needed || keeper->has_processes;
     if (is_idle(keeper))
@@ -187,35 +187,35 @@ static void review_need(Keeper *keeper)
 
 /* Trims memory a while after a new member list, because deriving all nodes' keys accounts for
  * most of it. The search then pages back in what is needed to kill the guests. */
-static void settle(Keeper *keeper)
+static void trim_memory_once(Keeper *keeper)
 {
     if (keeper->is_settled || clock_now() < keeper->listed + LEASE_S(SETTLING))
         return;
     keeper->is_settled = TRUE;
     keeper_memory_trim();
-    (void)search(keeper, FALSE);
+    (void)scan_guests(keeper, FALSE);
 }
 
-static void end_guests(Keeper *keeper)
+static void kill_guests(Keeper *keeper)
 {
-    if (search(keeper, TRUE) > 0 || !keeper_flush_run(&keeper->flush))
+    if (scan_guests(keeper, TRUE) > 0 || !keeper_flush_run(&keeper->flush))
         return;
     step(keeper, (LeaseEvent){.kind = LEASE_ENDED});
-    review_need(keeper);
+    update_lease_need(keeper);
 }
 
-static void glance(Keeper *keeper)
+static void rescan_guests(Keeper *keeper)
 {
     if (!keeper->is_awaiting || clock_now() < keeper->glanced + LEASE_MS(GLANCE))
         return;
-    (void)search(keeper, FALSE);
+    (void)scan_guests(keeper, FALSE);
     if (keeper->lease.run)
-        review_need(keeper);
+        update_lease_need(keeper);
 }
 
 /* ---- input from the agent ---- */
 
-static int place_of(const KeeperNet *net, const char *name)
+static int peer_index(const KeeperNet *net, const char *name)
 {
     for (guint i = 0; i < net->count; i++)
         if (g_strcmp0(net->peers[i].name, name) == 0)
@@ -224,7 +224,7 @@ static int place_of(const KeeperNet *net, const char *name)
 }
 
 /* *before: see lease_init(). An agent of version 0.1.0 sends the times inside "members". */
-static LeaseTimes told_times(const Keeper *keeper, gint64 *before)
+static LeaseTimes configured_times(const Keeper *keeper, gint64 *before)
 {
     const json_t *members = json_object_get(keeper->told, "members");
     const json_t *times = json_object_get(keeper->told, "lease");
@@ -236,17 +236,17 @@ static LeaseTimes told_times(const Keeper *keeper, gint64 *before)
                         LEASE_S(wire_get_integer(times, "allowed", longest))};
 }
 
-static void take_times(Keeper *keeper)
+static void apply_lease_times(Keeper *keeper)
 {
     gint64 before;
-    const LeaseTimes times = told_times(keeper, &before);
+    const LeaseTimes times = configured_times(keeper, &before);
     /* A watchdog that refused the previous timeout may accept this one. */
     if (times.wanted != keeper->lease.times.wanted)
         keeper->watchdog.failed = 0;
     lease_set_times(&keeper->lease, &times, clock_now());
 }
 
-static void take_members(Keeper *keeper, const json_t *members)
+static void apply_members(Keeper *keeper, const json_t *members)
 {
     int places[LEASE_NODES_MAX];
     char *names[LEASE_NODES_MAX];
@@ -277,7 +277,7 @@ static void take_members(Keeper *keeper, const json_t *members)
     if (getrandom(&run, sizeof run, 0) != sizeof run)
         run = (guint64)now;
     gint64 before;
-    const LeaseTimes times = told_times(keeper, &before);
+    const LeaseTimes times = configured_times(keeper, &before);
     const Record *record = keeper->record;
     lease_init(&keeper->lease, &voters, run | 1, &times, before, now);
     keeper->watchdog.is_armed = record->is_armed || record->is_held;
@@ -298,7 +298,7 @@ static KeeperGuest *find_guest(const Keeper *keeper, const char *native)
     return NULL;
 }
 
-static void take_guests(Keeper *keeper, const json_t *list)
+static void apply_guests(Keeper *keeper, const json_t *list)
 {
     GPtrArray *guests = g_ptr_array_new_with_free_func(keeper_guest_free);
     JSON_EACH (item, list) {
@@ -323,11 +323,11 @@ static void take_guests(Keeper *keeper, const json_t *list)
     keeper->guests = guests;
 }
 
-static void take_watch(Keeper *keeper, const json_t *names)
+static void apply_watched_nodes(Keeper *keeper, const json_t *names)
 {
     guint32 nodes = 0;
     JSON_EACH (name, names) {
-        int place = place_of(&keeper->net, json_string_value(name));
+        int place = peer_index(&keeper->net, json_string_value(name));
         if (place >= 0 && (guint)place != keeper->net.own)
             nodes |= 1U << place;
     }
@@ -336,7 +336,7 @@ static void take_watch(Keeper *keeper, const json_t *names)
 
 /* Stores the value and returns TRUE if it has changed, so that the agent can send its full
  * state each time. */
-static gboolean is_news(Keeper *keeper, const json_t *question, const char *key)
+static gboolean update_if_changed(Keeper *keeper, const json_t *question, const char *key)
 {
     json_t *value = json_object_get(question, key);
     if (!value || json_equal(value, json_object_get(keeper->told, key)))
@@ -345,39 +345,39 @@ static gboolean is_news(Keeper *keeper, const json_t *question, const char *key)
     return TRUE;
 }
 
-static void take_news(Keeper *keeper, const json_t *question)
+static void apply_updates(Keeper *keeper, const json_t *question)
 {
-    gboolean members = is_news(keeper, question, "members");
-    gboolean guests = is_news(keeper, question, "guests");
-    gboolean need = is_news(keeper, question, "need");
-    gboolean watch = is_news(keeper, question, "watch");
-    gboolean times = is_news(keeper, question, "lease");
-    gboolean paths = is_news(keeper, question, "paths");
-    (void)is_news(keeper, question, "cgroups");
-    (void)is_news(keeper, question, "device");
+    gboolean members = update_if_changed(keeper, question, "members");
+    gboolean guests = update_if_changed(keeper, question, "guests");
+    gboolean need = update_if_changed(keeper, question, "need");
+    gboolean watch = update_if_changed(keeper, question, "watch");
+    gboolean times = update_if_changed(keeper, question, "lease");
+    gboolean paths = update_if_changed(keeper, question, "paths");
+    (void)update_if_changed(keeper, question, "cgroups");
+    (void)update_if_changed(keeper, question, "device");
     if (json_object_get(question, "members") && !json_object_get(question, "lease"))
         times |= json_object_del(keeper->told, "lease") == 0;
     if (members)
-        take_members(keeper, json_object_get(question, "members"));
+        apply_members(keeper, json_object_get(question, "members"));
     if (guests)
-        take_guests(keeper, json_object_get(question, "guests"));
+        apply_guests(keeper, json_object_get(question, "guests"));
     if (need)
         keeper->needed = wire_get_boolean(question, "need", FALSE);
     if (members || guests || need || watch || times || paths)
         save(keeper);
     if (guests || need)
-        (void)search(keeper, FALSE);
+        (void)scan_guests(keeper, FALSE);
     if (!keeper->lease.run)
         return;
-    take_times(keeper);
-    review_need(keeper);
+    apply_lease_times(keeper);
+    update_lease_need(keeper);
     if (members || watch)
-        take_watch(keeper, json_object_get(keeper->told, "watch"));
+        apply_watched_nodes(keeper, json_object_get(keeper->told, "watch"));
 }
 
 /* Grants are not saved in told, so they are not replayed after a restart; the Record holds
  * their effect. */
-static void take_grants(Keeper *keeper, const json_t *question)
+static void apply_grants(Keeper *keeper, const json_t *question)
 {
     gint64 sole = wire_get_integer(question, "sole", 0);
     gint64 hold = wire_get_integer(question, "hold", -1);
@@ -393,7 +393,7 @@ static void take_grants(Keeper *keeper, const json_t *question)
 
 /* An HA guest may start only under the lease with which this node claimed it. Guests that the
  * keeper does not know may always start. */
-static gboolean lets_start(Keeper *keeper, const char *native)
+static gboolean may_start_guest(Keeper *keeper, const char *native)
 {
     KeeperGuest *guest = find_guest(keeper, native);
     gint64 now = clock_now();
@@ -439,7 +439,7 @@ static json_t *answer(Keeper *keeper, const json_t *question)
     return json_pack("{s:b,s:b,s:i,s:o,s:s?,s:b,s:b,s:b,s:I,s:I,s:b,s:o?,s:o}", "held",
                      lease_is_held(lease, now), "calm", lease_is_calm(lease, now), "session",
                      (int)lease->session, "out", out, "trouble", keeper->watchdog.trouble,
-                     "may", native ? lets_start(keeper, native) : FALSE, "known",
+                     "may", native ? may_start_guest(keeper, native) : FALSE, "known",
                      native && find_guest(keeper, native), "idle", is_idle(keeper), "lease",
                      (json_int_t)(lease->time / LEASE_S(1)), "longest",
                      (json_int_t)(lease_longest(lease, now) / LEASE_S(1)), "pinned",
@@ -461,14 +461,14 @@ static void serve(Keeper *keeper, int *client)
         *client = -1;
         return;
     }
-    take_news(keeper, question);
-    take_grants(keeper, question);
+    apply_updates(keeper, question);
+    apply_grants(keeper, question);
     g_autoptr(json_t) said = answer(keeper, question);
     g_autofree char *text = json_dumps(said, JSON_COMPACT);
     (void)send(*client, text, strlen(text), MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
-static void admit(Keeper *keeper)
+static void accept_client(Keeper *keeper)
 {
     int client = accept4(keeper->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
     for (guint i = 0; client >= 0 && i < CLIENTS; i++)
@@ -482,16 +482,17 @@ static void admit(Keeper *keeper)
 
 /* ---- the loop ---- */
 
-static void hear(Keeper *keeper, guint link)
+static void receive_messages(Keeper *keeper, guint link)
 {
     LeaseMessage message;
     guint from;
-    while (keeper->net.doors[link] >= 0 && keeper_net_take(&keeper->net, link, &from, &message))
+    while (keeper->net.doors[link] >= 0 &&
+           keeper_net_receive(&keeper->net, link, &from, &message))
         if (from < LEASE_NODES_MAX)
             step(keeper, (LeaseEvent){.kind = LEASE_HEARD, .from = from, .message = &message});
 }
 
-static int patience(const Keeper *keeper)
+static int poll_timeout(const Keeper *keeper)
 {
     gint64 next = keeper->lease.run ? lease_next(&keeper->lease) : G_MAXINT64;
     if (keeper->is_awaiting)
@@ -505,14 +506,14 @@ static int patience(const Keeper *keeper)
     return (int)CLAMP((next - clock_now()) / 1000 + 1, 1, 60000);
 }
 
-static void turn(Keeper *keeper)
+static void run_loop_once(Keeper *keeper)
 {
     struct pollfd waits[1 + CLIENTS + COROSYNC_LINKS_MAX] = {{keeper->listener, POLLIN, 0}};
     for (guint i = 0; i < CLIENTS; i++)
         waits[1 + i] = (struct pollfd){keeper->clients[i], POLLIN, 0};
     for (guint i = 0; i < COROSYNC_LINKS_MAX; i++)
         waits[1 + CLIENTS + i] = (struct pollfd){keeper->net.doors[i], POLLIN, 0};
-    int wait = patience(keeper);
+    int wait = poll_timeout(keeper);
     const struct timespec span = {wait / 1000, wait % 1000 * 1000000L};
     /* SIGTERM is unblocked only here, so that it cannot be missed. */
     int ready = ppoll(waits, G_N_ELEMENTS(waits), wait < 0 ? NULL : &span, &keeper->signals);
@@ -520,16 +521,16 @@ static void turn(Keeper *keeper)
         step(keeper, (LeaseEvent){.kind = LEASE_TICK});
     for (guint i = 0; ready > 0 && i < COROSYNC_LINKS_MAX; i++)
         if (waits[1 + CLIENTS + i].revents)
-            hear(keeper, i);
+            receive_messages(keeper, i);
     for (guint i = 0; ready > 0 && i < CLIENTS; i++)
         if (waits[1 + i].revents)
             serve(keeper, &keeper->clients[i]);
     if (ready > 0 && waits[0].revents)
-        admit(keeper);
+        accept_client(keeper);
     if (keeper->lease.phase == LEASE_ENDING)
-        end_guests(keeper);
-    settle(keeper);
-    glance(keeper);
+        kill_guests(keeper);
+    trim_memory_once(keeper);
+    rescan_guests(keeper);
 }
 
 /* ---- startup ---- */
@@ -557,7 +558,7 @@ static Record *map_record(void)
     return record == MAP_FAILED ? NULL : record;
 }
 
-static void take_precedence(void)
+static void set_realtime_priority(void)
 {
     const struct sched_param priority = {.sched_priority = PRIORITY};
     keeper_memory_lock();
@@ -565,14 +566,14 @@ static void take_precedence(void)
         (void)fprintf(stderr, "cannot set real-time priority: %s\n", g_strerror(errno));
 }
 
-static void on_end(int number)
+static void on_sigterm(int number)
 {
     is_ended = 1;
 }
 
-static void await_end(Keeper *keeper)
+static void install_sigterm_handler(Keeper *keeper)
 {
-    const struct sigaction action = {.sa_handler = on_end};
+    const struct sigaction action = {.sa_handler = on_sigterm};
     sigset_t blocked;
     (void)sigemptyset(&blocked);
     (void)sigaddset(&blocked, SIGTERM);
@@ -603,17 +604,17 @@ int main(void)
                       g_strerror(errno));
         return 1;
     }
-    take_precedence();
+    set_realtime_priority();
     g_autoptr(json_t) told = json_load_file(KEEPER_TOLD, 0, NULL);
     if (json_is_object(told))
-        take_news(&keeper, told);
-    await_end(&keeper);
+        apply_updates(&keeper, told);
+    install_sigterm_handler(&keeper);
     while (!is_ended)
-        turn(&keeper);
+        run_loop_once(&keeper);
     /* At machine shutdown the guests have already stopped, so disarm the watchdog. Otherwise it
      * stays armed for the next keeper. */
-    if (search(&keeper, FALSE) == 0 && keeper.lease.phase != LEASE_ENDING)
-        watchdog_rest(&keeper.watchdog);
+    if (scan_guests(&keeper, FALSE) == 0 && keeper.lease.phase != LEASE_ENDING)
+        watchdog_disarm(&keeper.watchdog);
     keeper_flush_prepare(&keeper.flush, NULL);
     keeper_net_clear(&keeper.net);
     g_ptr_array_unref(keeper.guests);

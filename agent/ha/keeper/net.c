@@ -28,7 +28,7 @@ void keeper_net_clear(KeeperNet *net)
     keeper_net_init(net);
 }
 
-static gboolean open_door(KeeperNet *net, guint link)
+static gboolean open_link_socket(KeeperNet *net, guint link)
 {
     const PeerAddress *address = &net->peers[net->own].addresses[link];
     int on = 1;
@@ -89,7 +89,7 @@ gboolean keeper_net_open(KeeperNet *net, const json_t *members)
     }
     gboolean good = net->own < net->count && key_size > 0 && make_keys(net, authkey);
     for (guint link = 0; good && link < COROSYNC_LINKS_MAX; link++)
-        good = open_door(net, link);
+        good = open_link_socket(net, link);
     if (!good)
         keeper_net_clear(net);
     return good;
@@ -111,7 +111,7 @@ void keeper_net_send(KeeperNet *net, guint to, const LeaseMessage *message)
     }
 }
 
-gboolean keeper_net_take(KeeperNet *net, guint link, guint *from, LeaseMessage *message)
+gboolean keeper_net_receive(KeeperNet *net, guint link, guint *from, LeaseMessage *message)
 {
     guint8 datagram[PEER_DATAGRAM_MAX + 1], data[PEER_DATAGRAM_PAYLOAD];
     gsize opened;

@@ -26,11 +26,11 @@ typedef struct {
  * without arming a device that was never used; if not, sets trouble. Switches to a new path
  * while it is not armed. Call only while no lease is held. */
 gboolean watchdog_check(Watchdog *watchdog, const char *path, gint64 span);
-/* Returns FALSE if feeding failed. The watchdog may still be armed, until watchdog_rest(). */
+/* Returns FALSE if feeding failed. The watchdog may still be armed, until watchdog_disarm(). */
 gboolean watchdog_feed(Watchdog *watchdog, gint64 span);
 /* Disarms the watchdog. If it cannot be stopped (nowayout), is_armed stays set and it is fed
  * instead: call this again every second. */
-void watchdog_rest(Watchdog *watchdog);
+void watchdog_disarm(Watchdog *watchdog);
 
 /* ---- flush.c ---- */
 
@@ -105,4 +105,4 @@ gboolean keeper_net_open(KeeperNet *net, const json_t *members);
 void keeper_net_send(KeeperNet *net, guint to, const LeaseMessage *message);
 /* Receives one message from a link's socket. Returns FALSE if none is pending. *from is
  * LEASE_NODES_MAX if the message must be dropped. */
-gboolean keeper_net_take(KeeperNet *net, guint link, guint *from, LeaseMessage *message);
+gboolean keeper_net_receive(KeeperNet *net, guint link, guint *from, LeaseMessage *message);

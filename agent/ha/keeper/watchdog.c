@@ -37,7 +37,7 @@ static gboolean open_device(Watchdog *watchdog)
 
 /* Fails if the device rounds the timeout up, because the other nodes would then not wait long
  * enough. */
-static gboolean set_time(Watchdog *watchdog, guint seconds)
+static gboolean set_timeout(Watchdog *watchdog, guint seconds)
 {
     char what[64];
     int set = (int)seconds, before = (int)watchdog->seconds;
@@ -66,7 +66,7 @@ static gboolean write_line(Watchdog *watchdog, guint seconds)
 gboolean watchdog_feed(Watchdog *watchdog, gint64 span)
 {
     guint seconds = (guint)(span / LEASE_S(1));
-    if (!watchdog->path || !open_device(watchdog) || !set_time(watchdog, seconds))
+    if (!watchdog->path || !open_device(watchdog) || !set_timeout(watchdog, seconds))
         return FALSE;
     int on = WDIOS_ENABLECARD;
     if (!watchdog->is_armed && !watchdog->is_plain)
@@ -82,7 +82,7 @@ gboolean watchdog_feed(Watchdog *watchdog, gint64 span)
 }
 
 /* Opens the device if necessary: the previous keeper may have left it armed. */
-void watchdog_rest(Watchdog *watchdog)
+void watchdog_disarm(Watchdog *watchdog)
 {
     int off = WDIOS_DISABLECARD;
     if (!watchdog->is_armed || !watchdog->path || !open_device(watchdog))
@@ -112,7 +112,7 @@ gboolean watchdog_check(Watchdog *watchdog, const char *path, gint64 span)
         g_clear_pointer(&watchdog->trouble, g_free);
     } else if (g_get_monotonic_time() > watchdog->failed + LEASE_S(AGAIN)) {
         (void)watchdog_feed(watchdog, span);
-        watchdog_rest(watchdog);
+        watchdog_disarm(watchdog);
     }
     return !watchdog->trouble;
 }

@@ -29,7 +29,7 @@ gboolean ha_manager_wants(const HaManager *manager, const Guest *guest)
     return entry && entry->document->wanted;
 }
 
-gboolean ha_manager_lets_leave(const HaManager *manager, GError **error)
+gboolean ha_manager_may_leave(const HaManager *manager, GError **error)
 {
     if (!manager || g_hash_table_size(manager->entries) == 0)
         return TRUE;
@@ -55,7 +55,8 @@ gboolean ha_manager_lets_leave(const HaManager *manager, GError **error)
         own);
 }
 
-gboolean ha_manager_lets_go(const HaManager *manager, const Guest *guest, GError **error)
+gboolean ha_manager_check_unmanaged(const HaManager *manager, const Guest *guest,
+                                    GError **error)
 {
     if (!manager || !g_hash_table_contains(manager->entries, GINT_TO_POINTER(guest->number)))
         return TRUE;
@@ -71,7 +72,7 @@ gboolean ha_manager_has(const HaManager *manager, const Guest *guest)
     return manager && g_hash_table_contains(manager->entries, GINT_TO_POINTER(guest->number));
 }
 
-void ha_manager_let_move(HaManager *manager, Request *request, const Guest *guest)
+void ha_manager_prepare_migration(HaManager *manager, Request *request, const Guest *guest)
 {
     HaEntry *entry = g_hash_table_lookup(manager->entries, GINT_TO_POINTER(guest->number));
     GError *error = NULL;
@@ -80,7 +81,7 @@ void ha_manager_let_move(HaManager *manager, Request *request, const Guest *gues
         entry->target = g_strdup(ha_move_params(request->params).node);
         entry->leaving = request;
         entry->deadline = ha_clock_now() + HA_PATIENCE * G_TIME_SPAN_SECOND;
-        ha_manager_ask_soon(manager);
+        ha_manager_query_keeper_soon(manager);
         return;
     }
     if (entry)
@@ -115,7 +116,7 @@ typedef struct {
     HaManager *manager;
     Request *request;
     char *id;
-} Adding;
+} AddRequest;
 
 /* Applies the parameters of ha.set, or of ha.add, which has the same ones except state. */
 static void read_options(HaGuestDocument *document, HaSetParams params)
@@ -154,9 +155,9 @@ static char *make_warning(const HaEntry *entry)
                : NULL;
 }
 
-static void adding_drop(gpointer user)
+static void add_request_free(gpointer user)
 {
-    g_autofree Adding *adding = user;
+    g_autofree AddRequest *adding = user;
     request_free(adding->request);
     g_free(adding->id);
 }
@@ -164,7 +165,7 @@ static void adding_drop(gpointer user)
 /* Called when the other nodes have reported what they lack to run the guest. */
 static void on_reach(const json_t *answers, gpointer user)
 {
-    g_autofree Adding *adding = user;
+    g_autofree AddRequest *adding = user;
     g_autofree char *id = adding->id;
     HaManager *manager = adding->manager;
     const Guest *guest = guest_table_find(manager->agent->guests, id);
@@ -183,7 +184,7 @@ static void on_reach(const json_t *answers, gpointer user)
     document->autostart = guest->summary->autostart;
     if (lacks)
         json_object_update(document->lacks, lacks);
-    ha_manager_take(manager, guest->number, document);
+    ha_manager_apply_document(manager, guest->number, document);
     HaEntry *entry = g_hash_table_lookup(manager->entries, GINT_TO_POINTER(guest->number));
     entry->adding = adding->request;
     entry->warning = lacks ? make_warning(entry)
@@ -191,7 +192,7 @@ static void on_reach(const json_t *answers, gpointer user)
                                              "start %s: see gantry cluster status",
                                              document->name);
     entry->deadline = ha_clock_now() + HA_PATIENCE * G_TIME_SPAN_SECOND;
-    ha_manager_ask_soon(manager);
+    ha_manager_query_keeper_soon(manager);
 }
 
 void ha_manager_add(HaManager *manager, Request *request, const Guest *guest)
@@ -215,16 +216,16 @@ void ha_manager_add(HaManager *manager, Request *request, const Guest *guest)
         request_fail(request, error);
         return;
     }
-    Adding *adding = g_new(Adding, 1);
-    *adding = (Adding){manager, request, g_strdup(guest->id)};
-    ha_reach_ask(manager,
-                 &(HaQuery){.calls = ha_reach_calls(manager->agent->node, guest->id, TRUE),
-                            .except = manager->agent->node,
-                            .awaited = guest->id,
-                            .seconds = HA_REACH_SECONDS,
-                            .done = on_reach,
-                            .drop = adding_drop,
-                            .user = adding});
+    AddRequest *adding = g_new(AddRequest, 1);
+    *adding = (AddRequest){manager, request, g_strdup(guest->id)};
+    ha_reach_query(manager,
+                   &(HaQuery){.calls = ha_reach_calls(manager->agent->node, guest->id, TRUE),
+                              .except = manager->agent->node,
+                              .awaited = guest->id,
+                              .seconds = HA_REACH_SECONDS,
+                              .done = on_reach,
+                              .drop = add_request_free,
+                              .user = adding});
 }
 
 /* ---- guests of any node, since their own may be gone for good ---- */
@@ -261,7 +262,8 @@ static gboolean resolve(const HaManager *manager, Request *request, GError **err
     return wire_pass(error, &failure);
 }
 
-static HaGuestDocument *read_meant(const Store *store, const Request *request, GError **error)
+static HaGuestDocument *read_requested_guest(const Store *store, const Request *request,
+                                             GError **error)
 {
     GuestKind kind;
     int number = 0;
@@ -278,7 +280,7 @@ static HaGuestDocument *read_meant(const Store *store, const Request *request, G
 static StoreTransaction *build_change(const Store *store, gpointer user, GError **error)
 {
     const Request *request = user;
-    g_autoptr(HaGuestDocument) document = read_meant(store, request, error);
+    g_autoptr(HaGuestDocument) document = read_requested_guest(store, request, error);
     if (!document)
         return NULL;
     read_options(document, ha_set_params(request->params));
@@ -290,7 +292,7 @@ static StoreTransaction *build_change(const Store *store, gpointer user, GError 
 
 static StoreTransaction *build_removal(const Store *store, gpointer user, GError **error)
 {
-    g_autoptr(HaGuestDocument) document = read_meant(store, user, error);
+    g_autoptr(HaGuestDocument) document = read_requested_guest(store, user, error);
     if (!document)
         return NULL;
     g_autofree char *path = ha_guest_path(document->number);
@@ -332,8 +334,8 @@ static json_t *describe(const HaEntry *entry)
         ha_placement_guest(entry->manager, shown.number, PLACEMENT_FAILOVER);
     g_autoptr(json_t) lacks = shown.lacks = json_copy(shown.lacks);
     const char *node;
-    for (guint i = 0; i < PLACEMENT_NODES_MAX && *(node = ha_manager_name(entry->manager, i));
-         i++)
+    for (guint i = 0;
+         i < PLACEMENT_NODES_MAX && *(node = ha_manager_node_name(entry->manager, i)); i++)
         if (!guest.gaps[i].disks && !guest.gaps[i].others)
             (void)json_object_del(lacks, node);
     json_t *object = ha_guest_json(&shown);
@@ -357,7 +359,7 @@ json_t *ha_manager_list(const HaManager *manager)
             continue;
         json_t *object = describe(entry);
         json_object_set_new(object, "id", json_string(entry->document->id));
-        HaHealth health = ha_health_judge(entry, &view);
+        HaHealth health = ha_health_assess(entry, &view);
         json_object_set_new(object, "state", json_string(health.state));
         json_object_set_new(object, "reason", wire_string(health.reason));
         g_free(health.reason);

@@ -82,7 +82,7 @@ json_t *ha_nodes_to_watch(const HaManager *manager, gboolean *need)
     return list;
 }
 
-void ha_manager_ask(HaManager *manager)
+void ha_manager_query_keeper(HaManager *manager)
 {
     gboolean need = FALSE;
     json_t *watch = ha_nodes_to_watch(manager, &need);
@@ -94,29 +94,29 @@ void ha_manager_ask(HaManager *manager)
         json_pack("{s:o,s:o,s:O,s:O,s:o,s:b}", "watch", watch, "guests",
                   guests_for_keeper(manager), "paths", manager->paths, "members",
                   manager->members, "lease", ha_lease_time_json(manager->lease), "need", need);
-    ha_alone_tell(manager, question);
+    ha_alone_add_grant(manager, question);
     manager->asked = ha_clock_now();
     if (!keeper_client_ask(manager->link, question))
         return;
     manager->is_stale = FALSE;
-    ha_alone_told(manager);
+    ha_alone_grant_sent(manager);
 }
 
-static gboolean on_soon(gpointer user)
+static gboolean on_idle(gpointer user)
 {
     HaManager *manager = user;
     manager->soon = 0;
     if (manager->members)
-        ha_manager_ask(manager);
+        ha_manager_query_keeper(manager);
     return G_SOURCE_REMOVE;
 }
 
 /* Schedules an update of the keeper after a change; deferred, because changes often come in
  * bursts. */
-void ha_manager_ask_soon(HaManager *manager)
+void ha_manager_query_keeper_soon(HaManager *manager)
 {
     manager->is_stale = TRUE;
     g_clear_pointer(&manager->paths, json_decref);
     if (!manager->soon)
-        manager->soon = g_idle_add(on_soon, manager);
+        manager->soon = g_idle_add(on_idle, manager);
 }

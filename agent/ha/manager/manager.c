@@ -56,7 +56,7 @@ gboolean ha_entry_is_here(const HaEntry *entry)
     return g_str_equal(entry->document->node, entry->manager->agent->node);
 }
 
-static gboolean is_coming(const HaEntry *entry)
+static gboolean is_incoming(const HaEntry *entry)
 {
     return g_str_equal(entry->document->to, entry->manager->agent->node);
 }
@@ -64,14 +64,14 @@ static gboolean is_coming(const HaEntry *entry)
 /* Returns TRUE if the guest is on this node, migrating to it, or being added here. */
 gboolean ha_entry_is_ours(const HaEntry *entry)
 {
-    return ha_entry_is_here(entry) || is_coming(entry) || entry->adding;
+    return ha_entry_is_here(entry) || is_incoming(entry) || entry->adding;
 }
 
 guint ha_entry_session(const HaEntry *entry)
 {
     const HaGuestDocument *document = entry->document;
     return ha_entry_is_here(entry) ? document->session
-           : is_coming(entry)      ? document->arrival
+           : is_incoming(entry)    ? document->arrival
                                    : 0;
 }
 
@@ -121,7 +121,7 @@ gboolean ha_manager_is_current(const HaManager *manager)
     return status.state == STORE_WORKING;
 }
 
-const char *ha_manager_trouble(const HaManager *manager)
+const char *ha_manager_keeper_error(const HaManager *manager)
 {
     return manager->has_answered && !manager->answer
                ? "its keeper does not run: start gantry-keeper.service"
@@ -213,11 +213,11 @@ void ha_entry_write(HaEntry *entry, const HaGuestDocument *document)
 static void claim(HaEntry *entry)
 {
     HaGuestDocument wish = *entry->document;
-    *(is_coming(entry) ? &wish.arrival : &wish.session) = entry->manager->session;
+    *(is_incoming(entry) ? &wish.arrival : &wish.session) = entry->manager->session;
     commit(entry, ha_guest_write(&wish));
 }
 
-static void say_wanted(HaEntry *entry, gboolean wanted)
+static void write_wanted_state(HaEntry *entry, gboolean wanted)
 {
     HaGuestDocument wish = *entry->document;
     wish.wanted = wanted;
@@ -242,7 +242,7 @@ static void put_owner(const HaEntry *entry, const char *node, StoreTransaction *
     free(text);
 }
 
-static const char *why_given(const HaEntry *entry)
+static const char *handover_reason(const HaEntry *entry)
 {
     const Agent *agent = entry->manager->agent;
     if (!ha_entry_is_here(entry))
@@ -274,13 +274,13 @@ static void hand_over(HaEntry *entry, const HaView *view, const HaAct *act)
     put_owner(entry, node, transaction);
     event_log_add(entry->manager->agent->events, EVENT_WARNING, entry->document->id, "ha",
                   "%s is reassigned to %s, as %s %s; %s", entry->document->name, node,
-                  entry->document->node, why_given(entry), reason);
+                  entry->document->node, handover_reason(entry), reason);
     commit(entry, transaction);
 }
 
 /* Records the end of a migration. The two nodes have already transferred the number, unless one
  * was lost. */
-static void arrive(HaEntry *entry, const char *node)
+static void finish_migration(HaEntry *entry, const char *node)
 {
     const HaManager *manager = entry->manager;
     const HaGuestDocument *document = entry->document;
@@ -305,7 +305,7 @@ static void arrive(HaEntry *entry, const char *node)
 
 /* ---- user requests ---- */
 
-void ha_manager_note_wish(HaManager *manager, const TaskInfo *info, gboolean run)
+void ha_manager_note_power_task(HaManager *manager, const TaskInfo *info, gboolean run)
 {
     HaEntry *entry = manager ? ha_manager_find(manager, info->native) : NULL;
     if (!entry || g_strcmp0(info->owner, "ha") == 0)
@@ -316,7 +316,7 @@ void ha_manager_note_wish(HaManager *manager, const TaskInfo *info, gboolean run
 
 /* Updates the wanted state after a user starts or stops the guest. A guest that stops by
  * itself, or with its node, is restarted. */
-static gboolean heed_people(HaEntry *entry)
+static gboolean apply_user_intent(HaEntry *entry)
 {
     const Guest *guest = ha_entry_guest(entry);
     if (entry->busy || entry->adding || !ha_entry_is_here(entry) || *entry->document->to ||
@@ -329,7 +329,7 @@ static gboolean heed_people(HaEntry *entry)
             entry->wish = WISH_NONE;
         return entry->wish == WISH_STOP;
     }
-    say_wanted(entry, wish);
+    write_wanted_state(entry, wish);
     return TRUE;
 }
 
@@ -343,7 +343,7 @@ static void follow_wanted(HaEntry *entry, const HaGuestDocument *next)
     entry->must_stop = !next->wanted;
 }
 
-static void on_stop_asked(const json_t *result, const GError *error, gpointer user)
+static void on_stop_requested(const json_t *result, const GError *error, gpointer user)
 {
     g_autofree Write *write = user;
     HaEntry *entry = ha_manager_entry(write->manager, write->number);
@@ -358,20 +358,20 @@ static void stop(HaEntry *entry)
         return;
     Write *write = g_new(Write, 1);
     *write = (Write){entry->manager, entry->document->number};
-    ha_entry_shut_down(entry, on_stop_asked, write);
+    ha_entry_shut_down(entry, on_stop_requested, write);
 }
 
 /* A guest being added waits until this node holds a lease and has written the guest to its
  * roll. */
-static void try_adding(HaEntry *entry)
+static void try_pending_add(HaEntry *entry)
 {
     HaManager *manager = entry->manager;
-    gboolean listed = ha_roll_holds(manager->roll, entry->document->native);
+    gboolean listed = ha_roll_contains(manager->roll, entry->document->native);
     if (manager->is_held && listed && !entry->busy) {
         claim(entry);
         return;
     }
-    const char *trouble = ha_manager_trouble(manager);
+    const char *trouble = ha_manager_keeper_error(manager);
     if (entry->busy || (!trouble && ha_clock_now() < entry->deadline))
         return;
     GError *error = NULL;
@@ -395,7 +395,7 @@ static void try_adding(HaEntry *entry)
 
 /* The migration may start once the target node holds a lease and has recorded it in the guest's
  * document. */
-static void try_leaving(HaEntry *entry)
+static void try_pending_migration(HaEntry *entry)
 {
     HaGuestDocument *document = entry->document;
     gboolean told = g_str_equal(document->to, entry->target);
@@ -440,14 +440,14 @@ static void follow_plan(HaManager *manager, GPtrArray *entries)
         else if (acts[i].kind == HA_START)
             ha_starts_begin(entry);
         else if (acts[i].kind == HA_ARRIVE)
-            arrive(entry, ha_manager_name(manager, acts[i].node));
+            finish_migration(entry, ha_manager_node_name(manager, acts[i].node));
         else
             hand_over(entry, &view, &acts[i]);
     }
 }
 
 /* Logs the loss of the lease; otherwise the events would show only that the guests crashed. */
-static void tell_lease_end(const HaManager *manager, const json_t *answer)
+static void log_lease_end(const HaManager *manager, const json_t *answer)
 {
     gboolean need = FALSE;
     if (!answer || !manager->is_held ||
@@ -467,21 +467,21 @@ static void on_answer(const json_t *answer, gpointer user)
 {
     HaManager *manager = user;
     gboolean has_guests = g_hash_table_size(manager->entries) > 0;
-    tell_lease_end(manager, answer);
+    log_lease_end(manager, answer);
     manager->is_held = wire_get_boolean(answer, "held", FALSE);
     manager->is_calm = wire_get_boolean(answer, "calm", FALSE);
     manager->session = (guint)wire_get_integer(answer, "session", 0);
     json_decref(manager->answer);
     manager->answer = json_incref((json_t *)(gintptr)answer);
     manager->has_answered = TRUE;
-    ha_warnings_tell(manager->agent, ha_manager_trouble(manager), has_guests);
-    ha_lease_time_review(manager->lease, answer, has_guests);
+    ha_warnings_update(manager->agent, ha_manager_keeper_error(manager), has_guests);
+    ha_lease_time_update(manager->lease, answer, has_guests);
     /* Do not act until the keeper has the current state. */
     if (answer && manager->is_stale)
-        ha_manager_ask_soon(manager);
+        ha_manager_query_keeper_soon(manager);
     if (!answer || manager->is_stale || !manager->members)
         return;
-    ha_alone_review(manager);
+    ha_alone_update(manager);
     g_autoptr(GList) values = g_hash_table_get_values(manager->entries);
     g_autoptr(GPtrArray) entries = g_ptr_array_new();
     for (GList *node = values; node; node = node->next) {
@@ -490,10 +490,10 @@ static void on_answer(const json_t *answer, gpointer user)
         if (entry->must_stop && !entry->busy)
             stop(entry);
         if (entry->leaving)
-            try_leaving(entry);
+            try_pending_migration(entry);
         if (entry->adding)
-            try_adding(entry);
-        else if (!heed_people(entry) && !ha_away_awaits_run(entry))
+            try_pending_add(entry);
+        else if (!apply_user_intent(entry) && !ha_away_awaits_run(entry))
             g_ptr_array_add(entries, entry);
     }
     if (ha_manager_is_current(manager))
@@ -513,7 +513,7 @@ static gboolean waits_for_lease(const HaManager *manager)
 }
 
 /* Schedules a reachability check shortly, once the other nodes have seen the change too. */
-static void reach_soon(HaManager *manager)
+static void check_reach_soon(HaManager *manager)
 {
     manager->reached = MIN(manager->reached, ha_clock_now() + G_TIME_SPAN_SECOND);
     manager->reach_pause = G_TIME_SPAN_SECOND;
@@ -537,21 +537,21 @@ static void on_reach(const json_t *answers, gpointer user)
             manager->reached = MIN(manager->reached, ha_clock_now() + manager->reach_pause);
         if (!json_equal(lacks, entry->document->lacks)) {
             /* Check again until the store has the result. */
-            reach_soon(manager);
+            check_reach_soon(manager);
             if (!entry->busy)
                 ha_entry_write(entry, &wish);
         }
     }
 }
 
-static void reach(HaManager *manager, const HaView *view)
+static void check_reach(HaManager *manager, const HaView *view)
 {
     guint32 present = 0;
     for (guint place = 0; place < view->cluster.count; place++)
         if (!view->cluster.nodes[place].lost)
             present |= 1U << place;
     if (present & ~manager->present)
-        reach_soon(manager);
+        check_reach_soon(manager);
     manager->present = present;
     if (!manager->is_held || manager->is_reaching || ha_clock_now() < manager->reached)
         return;
@@ -559,11 +559,12 @@ static void reach(HaManager *manager, const HaView *view)
     manager->reach_pause =
         CLAMP(2 * manager->reach_pause, G_TIME_SPAN_SECOND, REACH * G_TIME_SPAN_SECOND);
     manager->is_reaching = TRUE;
-    ha_reach_ask(manager, &(HaQuery){.calls = ha_reach_calls(manager->agent->node, NULL, TRUE),
-                                     .except = manager->agent->node,
-                                     .seconds = HA_REACH_SECONDS,
-                                     .done = on_reach,
-                                     .user = manager});
+    ha_reach_query(manager,
+                   &(HaQuery){.calls = ha_reach_calls(manager->agent->node, NULL, TRUE),
+                              .except = manager->agent->node,
+                              .seconds = HA_REACH_SECONDS,
+                              .done = on_reach,
+                              .user = manager});
 }
 
 /* Deletes the orphaned HA documents of a guest that was deleted after its node left, or that an
@@ -585,20 +586,20 @@ static gboolean sweep(const StoreDocument *document, gpointer user)
 }
 
 /* Once a second, while the cluster has guests under high availability. */
-static void review(HaManager *manager, gboolean current)
+static void periodic_update(HaManager *manager, gboolean current)
 {
     HaView view;
     GHashTableIter iterator;
     gpointer entry;
     ha_view_fill(manager, &view);
-    ha_health_review(manager, &view);
+    ha_health_update(manager, &view);
     if (!current || !manager->members)
         return;
     g_hash_table_iter_init(&iterator, manager->entries);
     while (g_hash_table_iter_next(&iterator, NULL, &entry))
         ha_starts_report(entry, &view);
     ha_firmware_save(manager);
-    reach(manager, &view);
+    check_reach(manager, &view);
 }
 
 static gboolean on_timer(gpointer user)
@@ -607,16 +608,16 @@ static gboolean on_timer(gpointer user)
     Agent *agent = manager->agent;
     gboolean current = ha_manager_is_current(manager);
     follow_members(manager);
-    ha_identity_review(manager);
-    ha_freeze_review(manager);
+    ha_identity_reconcile(manager);
+    ha_freeze_update(manager);
     if (manager->ticks % SECOND == 0)
-        ha_mending_review(manager);
+        ha_mending_update(manager);
     if (manager->ticks % SECOND == 0 && current && manager->members)
         ha_status_publish(manager);
     if (manager->ticks++ % SECOND == 0 && g_hash_table_size(manager->entries) > 0)
-        review(manager, current);
+        periodic_update(manager, current);
     if (current && manager->ticks % (2 * SECOND) == 0 &&
-        (cluster_store_leads(cluster_part_store(agent->cluster)) ||
+        (cluster_store_is_leader(cluster_part_store(agent->cluster)) ||
          store_is_alone(agent->store))) {
         store_each(agent->store, HA_GUEST_FOLDER, sweep, manager);
         store_each(agent->store, HA_FIRMWARE_FOLDER, sweep, manager);
@@ -624,7 +625,7 @@ static gboolean on_timer(gpointer user)
     /* A rebooted node announces its return only once its guests are under its new lease;
      * otherwise the other nodes would fail them over. */
     if (current && !waits_for_lease(manager) && manager->turns++ % REVIEW == 0) {
-        ha_away_review(agent);
+        ha_away_update(agent);
         manager->is_other = TRUE; /* retry a failed write of the roll */
     }
     if (current && !manager->was_current) {
@@ -634,13 +635,13 @@ static gboolean on_timer(gpointer user)
     gint64 patience =
         manager->is_calm && !manager->is_stale ? CALM * G_TIME_SPAN_MILLISECOND : 0;
     if (manager->members && ha_clock_now() >= manager->asked + patience)
-        ha_manager_ask(manager);
+        ha_manager_query_keeper(manager);
     return G_SOURCE_CONTINUE;
 }
 
 /* ---- the store ---- */
 
-void ha_manager_take(HaManager *manager, int number, HaGuestDocument *document)
+void ha_manager_apply_document(HaManager *manager, int number, HaGuestDocument *document)
 {
     HaEntry *entry = ha_manager_entry(manager, number);
     if (entry) {
@@ -648,7 +649,7 @@ void ha_manager_take(HaManager *manager, int number, HaGuestDocument *document)
         ha_starts_follow(entry, document);
         if (!g_str_equal(entry->document->node, document->node)) {
             ha_firmware_forget(entry);
-            reach_soon(manager);
+            check_reach_soon(manager);
         }
         ha_guest_free(entry->document);
         entry->document = document;
@@ -656,7 +657,7 @@ void ha_manager_take(HaManager *manager, int number, HaGuestDocument *document)
         entry = g_new0(HaEntry, 1);
         entry->manager = manager;
         entry->document = document;
-        ha_identity_recall(entry);
+        ha_identity_load(entry);
         g_hash_table_insert(manager->entries, GINT_TO_POINTER(number), entry);
         manager->is_other = TRUE;
     }
@@ -670,10 +671,10 @@ static void on_changed(const char *path, const StoreDocument *document, guint64 
     int number = ha_guest_number(path);
     HaGuestDocument *guest = ha_guest_read(document);
     if (guest)
-        ha_manager_take(manager, number, guest);
+        ha_manager_apply_document(manager, number, guest);
     else
         drop_entry(manager, number);
-    ha_manager_ask_soon(manager);
+    ha_manager_query_keeper_soon(manager);
 }
 
 /* Any guest may now use the name or the files of an HA guest. */
@@ -690,25 +691,25 @@ static void on_guest_changed(const char *path, const StoreDocument *document, gu
     if (!document && strchr(path, '/') == strrchr(path, '/') && ha_manager_is_current(manager))
         ha_rules_sweep(manager);
     if (strchr(path, '/') != strrchr(path, '/') && entry && ha_entry_is_here(entry))
-        reach_soon(manager);
+        check_reach_soon(manager);
     if (g_hash_table_size(manager->entries) == 0)
         return;
     manager->is_other = TRUE;
-    ha_manager_ask_soon(manager);
+    ha_manager_query_keeper_soon(manager);
 }
 
 /* Called when storages or replicas change. */
 static void on_disks_changed(const char *path, const StoreDocument *document, guint64 revision,
                              gpointer user)
 {
-    reach_soon(user);
+    check_reach_soon(user);
 }
 
 static gboolean load(const StoreDocument *document, gpointer user)
 {
     HaGuestDocument *guest = ha_guest_read(document);
     if (guest)
-        ha_manager_take(user, guest->number, guest);
+        ha_manager_apply_document(user, guest->number, guest);
     return TRUE;
 }
 

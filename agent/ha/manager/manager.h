@@ -32,9 +32,9 @@ void ha_manager_set(HaManager *manager, Request *request);
 void ha_manager_remove(HaManager *manager, Request *request);
 /* Checks that ha.start may define the guest here without replacing another one. Fails with
  * WIRE_ERROR_STATE. */
-gboolean ha_manager_lets_define(const HaManager *manager, int number, GError **error);
+gboolean ha_manager_may_define(const HaManager *manager, int number, GError **error);
 /* Whether this node may leave the cluster; WIRE_ERROR_STATE. Accepts NULL. */
-gboolean ha_manager_lets_leave(const HaManager *manager, GError **error);
+gboolean ha_manager_may_leave(const HaManager *manager, GError **error);
 /* Returns protected, unprotected, recovering, failed or unknown; NULL if the guest is not under
  * HA. Accepts NULL. */
 const char *ha_manager_state(const HaManager *manager, const Guest *guest);
@@ -44,7 +44,7 @@ gboolean ha_manager_wants(const HaManager *manager, const Guest *guest);
 void ha_manager_note_start(HaManager *manager, const TaskInfo *info);
 /* Updates a guest's desired state for a user's task that starts (run) or stops it, or that has
  * ended. Accepts NULL. */
-void ha_manager_note_wish(HaManager *manager, const TaskInfo *info, gboolean run);
+void ha_manager_note_power_task(HaManager *manager, const TaskInfo *info, gboolean run);
 /* Returns TRUE if a stopped local guest is a stale copy: this node failed, and the guest now
  * belongs to another node. Accepts NULL. */
 gboolean ha_manager_hides(const HaManager *manager, const Guest *guest);
@@ -54,19 +54,20 @@ gboolean ha_manager_takes_leftover(HaManager *manager, const GuestSummary *summa
 gboolean ha_manager_has(const HaManager *manager, const Guest *guest);
 /* Called before a local task migrates the guest to the node named in the request. Replies once
  * the guest may also run there. */
-void ha_manager_let_move(HaManager *manager, Request *request, const Guest *guest);
+void ha_manager_prepare_migration(HaManager *manager, Request *request, const Guest *guest);
 /* Shuts down this node's running HA guests, at system shutdown. */
 void ha_manager_shut_down(HaManager *manager);
 /* Checks that a user may delete or rename the guest. Fails with WIRE_ERROR_STATE. Accepts
  * NULL. */
-gboolean ha_manager_lets_go(const HaManager *manager, const Guest *guest, GError **error);
+gboolean ha_manager_check_unmanaged(const HaManager *manager, const Guest *guest,
+                                    GError **error);
 /* Returns a new array of all HA guests, as {id, name, node, state, reason, wanted, priority,
  * ...}. */
 json_t *ha_manager_list(const HaManager *manager);
 /* Whether the rules let the guest with that id go to the node; WIRE_ERROR_STATE. Accepts NULL.
  */
-gboolean ha_manager_lets_place(const HaManager *manager, const char *id, const char *node,
-                               PlacementCompany company, GError **error);
+gboolean ha_manager_may_place(const HaManager *manager, const char *id, const char *node,
+                              PlacementCompany company, GError **error);
 /* Call when a rule.mend task has ended. Accepts NULL. */
 void ha_manager_note_mending(HaManager *manager, const TaskInfo *info);
 /* Returns the freeze document, with a human-readable "text", as a new object; NULL if there is

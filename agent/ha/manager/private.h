@@ -139,13 +139,13 @@ gboolean ha_entry_lingers(const HaEntry *entry);
 /* Returns the lease session under which this node claimed the guest. */
 guint ha_entry_session(const HaEntry *entry);
 /* Returns why this node cannot run HA guests, or NULL. */
-const char *ha_manager_trouble(const HaManager *manager);
+const char *ha_manager_keeper_error(const HaManager *manager);
 /* Updates a guest's entry from the store. Takes ownership of document. */
-void ha_manager_take(HaManager *manager, int number, HaGuestDocument *document);
+void ha_manager_apply_document(HaManager *manager, int number, HaGuestDocument *document);
 /* Schedules a keeper request that reports the changes. */
-void ha_manager_ask_soon(HaManager *manager);
+void ha_manager_query_keeper_soon(HaManager *manager);
 /* Sends the keeper request now (both are in keeper.c). The members must be known. */
-void ha_manager_ask(HaManager *manager);
+void ha_manager_query_keeper(HaManager *manager);
 /* Returns a new array of the other nodes that have guests. Sets *need if this node needs a
  * lease. */
 json_t *ha_nodes_to_watch(const HaManager *manager, gboolean *need);
@@ -166,17 +166,17 @@ gboolean ha_entry_is_shadowed(const HaEntry *entry);
 /* Returns TRUE if the guest runs here but is assigned to another node. */
 gboolean ha_entry_is_stray(const HaEntry *entry);
 /* Initializes a new entry from the roll (ha/roll.h). */
-void ha_identity_recall(HaEntry *entry);
+void ha_identity_load(HaEntry *entry);
 /* Assigns numbers to arrived guests, removes stale copies, stops strays, and writes the
  * roll. */
-void ha_identity_review(HaManager *manager);
+void ha_identity_reconcile(HaManager *manager);
 
 /* ---- view.c: the cluster as the planner sees it ---- */
 
 /* Returns the node's index, or LEASE_NODES_MAX if it is not a voter. */
-guint ha_manager_place(const HaManager *manager, const char *name);
+guint ha_manager_node_index(const HaManager *manager, const char *name);
 /* Returns the name of the node at an index, or "" past the last one. */
-const char *ha_manager_name(const HaManager *manager, guint place);
+const char *ha_manager_node_name(const HaManager *manager, guint place);
 /* Fills in everything except the guests. */
 void ha_view_fill(const HaManager *manager, HaView *view);
 HaGuest ha_view_guest(const HaEntry *entry);
@@ -190,15 +190,15 @@ PlacementGuest ha_placement_guest(const HaManager *manager, int number,
                                   PlacementPurpose purpose);
 /* Whether the agent knows its cluster's members, which every placement needs. */
 gboolean ha_placement_is_ready(const Agent *agent, GError **error);
-/* Apply the replies from ha_reach_ask(): which nodes did not respond, and what they lack for a
- * non-HA guest. */
-void ha_placement_cluster_as_asked(const HaManager *manager, const json_t *answers,
-                                   PlacementCluster *cluster);
-void ha_placement_add_looks(const HaManager *manager, const json_t *answers, const char *id,
-                            PlacementGuest *guest);
+/* Apply the replies from ha_reach_query(): which nodes did not respond, and what they lack for
+ * a non-HA guest. */
+void ha_placement_cluster_from_answers(const HaManager *manager, const json_t *answers,
+                                       PlacementCluster *cluster);
+void ha_placement_add_probes(const HaManager *manager, const json_t *answers, const char *id,
+                             PlacementGuest *guest);
 /* A node that is migrating guests, or is between two migrations of a plan; or NULL. own_plans:
  * this node's tasks of cluster.moves count. */
-const char *ha_placement_mover(const HaManager *manager, gboolean own_plans);
+const char *ha_placement_migrating_node(const HaManager *manager, gboolean own_plans);
 /* Publishes this node's status to the other nodes. */
 void ha_status_publish(HaManager *manager);
 
@@ -231,7 +231,7 @@ gboolean ha_away_awaits_run(HaEntry *entry);
 /* ---- freeze_methods.c ---- */
 
 /* Replies to a pending ha.freeze when due, and updates the alarm. */
-void ha_freeze_review(HaManager *manager);
+void ha_freeze_update(HaManager *manager);
 
 /* ---- health.c: each guest's HA state as text ---- */
 
@@ -241,8 +241,8 @@ typedef struct {
     gboolean alarms;
 } HaHealth;
 
-HaHealth ha_health_judge(const HaEntry *entry, const HaView *view);
+HaHealth ha_health_assess(const HaEntry *entry, const HaView *view);
 /* Sets the states of the entries, and the alarms. */
-void ha_health_review(HaManager *manager, const HaView *view);
+void ha_health_update(HaManager *manager, const HaView *view);
 /* Call when the guest is no longer under HA. */
 void ha_health_forget(const HaEntry *entry);

@@ -20,7 +20,7 @@ static void back_off(HaEntry *entry, guint count)
     entry->starts.retry = ha_clock_now() + pause * G_TIME_SPAN_SECOND;
 }
 
-static void note_failure(HaEntry *entry, const char *why)
+static void record_failure(HaEntry *entry, const char *why)
 {
     g_free(entry->starts.error);
     entry->starts.error =
@@ -42,7 +42,7 @@ typedef struct {
     int number;
 } Start;
 
-static void on_asked(const json_t *result, const GError *error, gpointer user)
+static void on_start_requested(const json_t *result, const GError *error, gpointer user)
 {
     g_autofree Start *start = user;
     HaEntry *entry = ha_manager_entry(start->manager, start->number);
@@ -52,18 +52,18 @@ static void on_asked(const json_t *result, const GError *error, gpointer user)
     if (wire_error_code(error) == WIRE_ERROR_BUSY)
         back_off(entry, 1);
     else
-        note_failure(entry, error->message);
+        record_failure(entry, error->message);
 }
 
 static void on_restored(const GError *error, gpointer user)
 {
     const Start *start = user;
     if (error)
-        on_asked(NULL, error, user);
+        on_start_requested(NULL, error, user);
     else
         request_call(start->manager->agent, "ha", "ha.start",
-                     ha_start_params_json(&(HaStartParams){.number = start->number}), on_asked,
-                     user);
+                     ha_start_params_json(&(HaStartParams){.number = start->number}),
+                     on_start_requested, user);
 }
 
 void ha_starts_begin(HaEntry *entry)
@@ -89,9 +89,9 @@ void ha_manager_note_start(HaManager *manager, const TaskInfo *info)
         /* Record the start now: the guest may stop before it is ever observed running. */
         entry->starts.since = entry->document->wanted ? ha_clock_now() : 0;
     } else if (info->state != TASK_CANCELLED) {
-        note_failure(entry, info->error ? info->error : "its task was interrupted");
+        record_failure(entry, info->error ? info->error : "its task was interrupted");
     }
-    ha_manager_ask_soon(manager);
+    ha_manager_query_keeper_soon(manager);
 }
 
 /* ---- running ---- */
@@ -146,8 +146,8 @@ void ha_starts_follow(HaEntry *entry, const HaGuestDocument *next)
 
 /* Retries a failed guest when another node becomes suitable, or after RETRY. Nodes on which it
  * has not failed are preferred. */
-static void review_failed(HaEntry *entry, const HaView *view, const HaGuest *guest,
-                          HaGuestDocument *next)
+static void retry_failed_if_due(HaEntry *entry, const HaView *view, const HaGuest *guest,
+                                HaGuestDocument *next)
 {
     guint32 options = placement_choose(&view->cluster, &guest->needs).suitable;
     guint32 gained = options & ~entry->starts.options;
@@ -166,7 +166,7 @@ static void review_failed(HaEntry *entry, const HaView *view, const HaGuest *gue
     for (guint place = 0; options & ~tried && place < view->cluster.count; place++)
         if (tried & 1U << place)
             json_array_append_new(next->tried,
-                                  wire_string(ha_manager_name(entry->manager, place)));
+                                  wire_string(ha_manager_node_name(entry->manager, place)));
 }
 
 void ha_starts_report(HaEntry *entry, const HaView *view)
@@ -197,7 +197,7 @@ void ha_starts_report(HaEntry *entry, const HaView *view)
     if (entry->starts.error)
         next.failure = entry->starts.error;
     if (ha_guest_has_failed(view, &guest))
-        review_failed(entry, view, &guest, &next);
+        retry_failed_if_due(entry, view, &guest, &next);
     g_autoptr(json_t) before = ha_guest_json(entry->document), after = ha_guest_json(&next);
     if (!json_equal(before, after))
         ha_entry_write(entry, &next);

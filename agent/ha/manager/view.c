@@ -5,16 +5,16 @@
 #include "agent/ha/freeze.h"
 #include "agent/ha/manager/private.h"
 
-guint ha_manager_place(const HaManager *manager, const char *name)
+guint ha_manager_node_index(const HaManager *manager, const char *name)
 {
     const json_t *nodes = json_object_get(manager->members, "nodes");
     for (guint i = 0; i < json_array_size(nodes); i++)
-        if (g_strcmp0(ha_manager_name(manager, i), name) == 0)
+        if (g_strcmp0(ha_manager_node_name(manager, i), name) == 0)
             return i;
     return LEASE_NODES_MAX;
 }
 
-const char *ha_manager_name(const HaManager *manager, guint place)
+const char *ha_manager_node_name(const HaManager *manager, guint place)
 {
     return wire_get_string(json_array_get(json_object_get(manager->members, "nodes"), place),
                            "name", "");
@@ -36,11 +36,11 @@ gboolean ha_manager_counts_on(const HaManager *manager, const char *node)
 void ha_view_fill(const HaManager *manager, HaView *view)
 {
     const Agent *agent = manager->agent;
-    *view = (HaView){.own = ha_manager_place(manager, agent->node),
-                     .manages = cluster_store_leads(cluster_part_store(agent->cluster)),
+    *view = (HaView){.own = ha_manager_node_index(manager, agent->node),
+                     .manages = cluster_store_is_leader(cluster_part_store(agent->cluster)),
                      .leased = manager->is_held,
                      .frozen = ha_freeze_until(agent->store) > 0,
-                     .unable = ha_manager_trouble(manager) &&
+                     .unable = ha_manager_keeper_error(manager) &&
                                wire_get_boolean(manager->answer, "idle", FALSE)};
     ha_placement_cluster(manager, &view->cluster);
     for (guint place = 0; place < view->cluster.count; place++) {
@@ -48,7 +48,7 @@ void ha_view_fill(const HaManager *manager, HaView *view)
         view->nodes[place] =
             (HaNode){ha_away_find(agent->store, name), ha_alone_out_at(manager, name)};
     }
-    /* After a boot, the store says that this node leaves until ha_away_review() has corrected
+    /* After a boot, the store says that this node leaves until ha_away_update() has corrected
      * it. Its guests wait for that, and stay here. */
     if (view->own < view->cluster.count && view->nodes[view->own].away == HA_LEAVES &&
         !ha_away_is_marked())
@@ -62,8 +62,8 @@ HaGuest ha_view_guest(const HaEntry *entry)
     const GuestTable *guests = manager->agent->guests;
     gboolean is_ours = ha_entry_is_ours(entry);
     const Guest *guest = is_ours ? ha_entry_guest(entry) : NULL;
-    return (HaGuest){.node = ha_manager_place(manager, document->node),
-                     .to = *document->to ? ha_manager_place(manager, document->to)
+    return (HaGuest){.node = ha_manager_node_index(manager, document->node),
+                     .to = *document->to ? ha_manager_node_index(manager, document->to)
                                          : LEASE_NODES_MAX,
                      .known = entry->known,
                      .needs = ha_placement_guest(manager, document->number, PLACEMENT_FAILOVER),

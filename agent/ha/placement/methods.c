@@ -24,8 +24,8 @@ gboolean ha_placement_is_ready(const Agent *agent, GError **error)
                      "%s has not read its cluster's members yet: try again", agent->node);
 }
 
-void ha_placement_cluster_as_asked(const HaManager *manager, const json_t *answers,
-                                   PlacementCluster *cluster)
+void ha_placement_cluster_from_answers(const HaManager *manager, const json_t *answers,
+                                       PlacementCluster *cluster)
 {
     ha_placement_cluster(manager, cluster);
     for (guint i = 0; i < cluster->count; i++)
@@ -70,7 +70,7 @@ static json_t *place(PlacementCluster *cluster, const PlacementGuest *guest, con
 static gboolean add_named(const HaManager *manager, const char *node, const char *field,
                           guint32 *nodes, GError **error)
 {
-    guint index = ha_manager_place(manager, node);
+    guint index = ha_manager_node_index(manager, node);
     if (index == PLACEMENT_NONE)
         return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, field,
                                "%s is not a member of the cluster", node);
@@ -93,8 +93,8 @@ static gboolean read_named(const HaManager *manager, const GuestPlaceParams *par
     return TRUE;
 }
 
-void ha_placement_add_looks(const HaManager *manager, const json_t *answers, const char *id,
-                            PlacementGuest *guest)
+void ha_placement_add_probes(const HaManager *manager, const json_t *answers, const char *id,
+                             PlacementGuest *guest)
 {
     const char *node;
     GuestKind kind;
@@ -102,7 +102,8 @@ void ha_placement_add_looks(const HaManager *manager, const json_t *answers, con
     (void)guest_id_parse(id, &kind, &number);
     g_autoptr(json_t) replica = replica_document_read(manager->agent->store, number);
     for (guint i = 0;
-         !guest->ha && i < PLACEMENT_NODES_MAX && *(node = ha_manager_name(manager, i)); i++) {
+         !guest->ha && i < PLACEMENT_NODES_MAX && *(node = ha_manager_node_name(manager, i));
+         i++) {
         const json_t *answer = json_object_get(answers, node);
         HaLook look = ha_look(ha_reach_find(answer, id));
         guest->gaps[i].disks =
@@ -134,7 +135,7 @@ static gboolean read_guest(const Agent *agent, const GuestPlaceParams *params,
                                 : ha_manager_entry(agent->ha, number) ? PLACEMENT_FAILOVER
                                                                       : PLACEMENT_RECOVERY);
     (void)add_named(agent->ha, params->from, "from", &guest->here, NULL);
-    ha_placement_add_looks(agent->ha, answers, id, guest);
+    ha_placement_add_probes(agent->ha, answers, id, guest);
     return read_named(agent->ha, params, id, &guest->named, error);
 }
 
@@ -156,7 +157,7 @@ static void answer_place(const json_t *answers, gpointer user)
         (void)read_guest(request->agent, &params, answers, &items[i], &error);
         json_array_append_new(rows, json_null());
     }
-    ha_placement_cluster_as_asked(request->agent->ha, answers, &cluster);
+    ha_placement_cluster_from_answers(request->agent->ha, answers, &cluster);
     qsort(items, params.guests.count, sizeof *items, compare_items);
     for (gsize i = 0; i < params.guests.count && !error; i++)
         json_array_set_new(
@@ -174,13 +175,13 @@ void ha_placement_serve(Request *request)
         request_fail(request, error);
         return;
     }
-    ha_reach_ask(request->agent->ha,
-                 &(HaQuery){.calls = ha_reach_calls(params.from, only, FALSE),
-                            .except = params.from,
-                            .seconds = (guint)WIRE_OR(params, timeout, ANSWER_SECONDS),
-                            .done = answer_place,
-                            .drop = ha_reach_drop_request,
-                            .user = request});
+    ha_reach_query(request->agent->ha,
+                   &(HaQuery){.calls = ha_reach_calls(params.from, only, FALSE),
+                              .except = params.from,
+                              .seconds = (guint)WIRE_OR(params, timeout, ANSWER_SECONDS),
+                              .done = answer_place,
+                              .drop = ha_reach_drop_request,
+                              .user = request});
 }
 
 /* ---- a new guest ---- */
@@ -204,7 +205,7 @@ static void read_needs(const GuestPlaceNewParams *params, Need needs[NEEDS])
 }
 
 /* Media are listed as names, and a substring matches; other items are objects. */
-static gboolean lists(const json_t *list, const char *name)
+static gboolean list_contains(const json_t *list, const char *name)
 {
     JSON_EACH (one, list) {
         const char *state = wire_get_string(one, "state", "");
@@ -219,8 +220,8 @@ static gboolean lists(const json_t *list, const char *name)
 
 /* A requirement that no node meets is ignored: a medium may be a path, a VM may be emulated,
  * and guest creation gives a better error for a wrong name. */
-static void add_lack(char **lacks, guint32 with, guint32 without, const char *what,
-                     const char *name)
+static void add_missing_resource(char **lacks, guint32 with, guint32 without, const char *what,
+                                 const char *name)
 {
     for (guint i = 0; with && i < PLACEMENT_NODES_MAX; i++) {
         g_autofree char *before = without & 1U << i ? lacks[i] : NULL;
@@ -230,8 +231,9 @@ static void add_lack(char **lacks, guint32 with, guint32 without, const char *wh
     }
 }
 
-static void find_lacks(const Agent *agent, const GuestPlaceNewParams *params,
-                       const json_t *answers, const PlacementCluster *cluster, char **lacks)
+static void find_missing_resources(const Agent *agent, const GuestPlaceNewParams *params,
+                                   const json_t *answers, const PlacementCluster *cluster,
+                                   char **lacks)
 {
     Need needs[NEEDS];
     guint32 with_kvm = 0, without_kvm = 0;
@@ -242,16 +244,16 @@ static void find_lacks(const Agent *agent, const GuestPlaceNewParams *params,
             const json_t *answer = json_object_get(answers, cluster->nodes[i].name);
             const json_t *list =
                 json_object_get(json_object_get(answer, need->method), need->list);
-            *(lists(list, need->name) ? &with : &without) |= list ? 1U << i : 0;
+            *(list_contains(list, need->name) ? &with : &without) |= list ? 1U << i : 0;
         }
-        add_lack(lacks, with, without, need->what, need->name);
+        add_missing_resource(lacks, with, without, need->what, need->name);
     }
     for (guint i = 0; g_strcmp0(params->type, "ct") != 0 && i < cluster->count; i++) {
         g_autoptr(json_t) node = cluster_nodes_find(agent->store, cluster->nodes[i].name);
         with_kvm |= json_is_true(json_object_get(node, "kvm")) ? 1U << i : 0;
         without_kvm |= json_is_false(json_object_get(node, "kvm")) ? 1U << i : 0;
     }
-    add_lack(lacks, with_kvm, without_kvm, "KVM", NULL);
+    add_missing_resource(lacks, with_kvm, without_kvm, "KVM", NULL);
 }
 
 static void answer_place_new(const json_t *answers, gpointer user)
@@ -261,8 +263,8 @@ static void answer_place_new(const json_t *answers, gpointer user)
     PlacementGuest guest = {.purpose = PLACEMENT_CREATION, .memory = params.memory};
     PlacementCluster cluster;
     char *lacks[PLACEMENT_NODES_MAX] = {0};
-    ha_placement_cluster_as_asked(request->agent->ha, answers, &cluster);
-    find_lacks(request->agent, &params, answers, &cluster, lacks);
+    ha_placement_cluster_from_answers(request->agent->ha, answers, &cluster);
+    find_missing_resources(request->agent, &params, answers, &cluster, lacks);
     for (guint i = 0; i < cluster.count; i++)
         guest.gaps[i].others = lacks[i];
     json_t *answer = place(&cluster, &guest, NULL);
@@ -289,5 +291,5 @@ void ha_placement_serve_new(Request *request)
     for (const Need *need = needs; need < needs + NEEDS; need++)
         if (need->name)
             json_object_set_new(query.calls, need->method, json_object());
-    ha_reach_ask(request->agent->ha, &query);
+    ha_reach_query(request->agent->ha, &query);
 }

@@ -46,7 +46,7 @@ static void planning_free(gpointer data)
 
 /* ---- inputs ---- */
 
-static void keep(const Planning *planning, const char **text)
+static void intern_string(const Planning *planning, const char **text)
 {
     if (*text)
         *text = g_string_chunk_insert_const(planning->strings, *text);
@@ -55,15 +55,15 @@ static void keep(const Planning *planning, const char **text)
 static void gather_cluster(Planning *planning, const HaManager *manager, const json_t *answers)
 {
     g_autoptr(json_t) rules = document_read(manager->agent->store, HA_RULES_PATH, NULL);
-    ha_placement_cluster_as_asked(manager, answers, &planning->cluster);
+    ha_placement_cluster_from_answers(manager, answers, &planning->cluster);
     if (planning->cluster.rules) {
         planning->rules = ha_rules_build(manager, rules);
         ha_rules_apply(manager, planning->rules, &planning->cluster);
     }
     for (guint i = 0; i < planning->cluster.count; i++) {
-        keep(planning, &planning->cluster.nodes[i].name);
-        keep(planning, &planning->cluster.nodes[i].silence);
-        keep(planning, &planning->cluster.nodes[i].ha_trouble);
+        intern_string(planning, &planning->cluster.nodes[i].name);
+        intern_string(planning, &planning->cluster.nodes[i].silence);
+        intern_string(planning, &planning->cluster.nodes[i].ha_trouble);
     }
 }
 
@@ -82,12 +82,12 @@ static void gather_guests(Planning *planning, const HaManager *manager, const js
         const HaOwner *owner = value;
         PlacementMover guest = {
             ha_placement_guest(manager, owner->number, PLACEMENT_MIGRATION)};
-        ha_placement_add_looks(manager, answers, owner->id, &guest.needs);
-        keep(planning, &guest.needs.name);
+        ha_placement_add_probes(manager, answers, owner->id, &guest.needs);
+        intern_string(planning, &guest.needs.name);
         for (guint i = 0; i < planning->cluster.count; i++) {
-            keep(planning, &guest.needs.gaps[i].disks);
-            keep(planning, &guest.needs.gaps[i].others);
-            keep(planning, &guest.needs.gaps[i].namesake);
+            intern_string(planning, &guest.needs.gaps[i].disks);
+            intern_string(planning, &guest.needs.gaps[i].others);
+            intern_string(planning, &guest.needs.gaps[i].namesake);
         }
         guest.restarts = !guest_driver_of(owner->kind)->mover->live && guest.needs.runs;
         if (guest.needs.here & (guest.needs.here - 1))
@@ -104,7 +104,7 @@ static void gather_guests(Planning *planning, const HaManager *manager, const js
         int number = g_array_index(planning->guests, PlacementMover, i).needs.number;
         const HaOwner *owner = g_hash_table_lookup(manager->owners, GINT_TO_POINTER(number));
         Label label = {owner->id, owner->state};
-        keep(planning, &label.id);
+        intern_string(planning, &label.id);
         g_array_append_val(planning->labels, label);
     }
 }
@@ -253,7 +253,7 @@ static void on_answers(const json_t *answers, gpointer user)
                    .balance = {.tolerance = (double)WIRE_OR(params, tolerance, TOLERANCE) / 100,
                                .limit = (guint)WIRE_OR(params, limit, LIMIT),
                                .copies = params.with_disks},
-                   .node = ha_manager_place(agent->ha, params.node)};
+                   .node = ha_manager_node_index(agent->ha, params.node)};
     gather_cluster(planning, agent->ha, answers);
     gather_guests(planning, agent->ha, answers);
     gather_load(planning, agent->store, answers);
@@ -263,7 +263,7 @@ static void on_answers(const json_t *answers, gpointer user)
                                                .data = planning,
                                                .free_data = planning_free,
                                                .free_result = wire_json_free,
-                                               .done = request_on_worked,
+                                               .done = request_on_worker_done,
                                                .user = request});
 }
 
@@ -283,7 +283,7 @@ static gboolean may_plan(const Agent *agent, const ClusterMovesParams *params, G
         return wire_fail(error, WIRE_ERROR_STATE,
                          "no guest is moved while high availability is frozen: wait for the "
                          "end, or run 'gantry ha thaw'");
-    const char *mover = ha_placement_mover(agent->ha, FALSE);
+    const char *mover = ha_placement_migrating_node(agent->ha, FALSE);
     return !mover || wire_fail(error, WIRE_ERROR_BUSY,
                                "%s is migrating guests: try again when it is done", mover);
 }
@@ -299,9 +299,9 @@ void ha_placement_serve_moves(Request *request)
     json_t *calls = ha_reach_calls("*", NULL, FALSE);
     if (g_strcmp0(params.by, "cpu") == 0)
         json_object_set_new(calls, "guest.list", json_object());
-    ha_reach_ask(request->agent->ha, &(HaQuery){.calls = calls,
-                                                .seconds = ANSWER_SECONDS,
-                                                .done = on_answers,
-                                                .drop = ha_reach_drop_request,
-                                                .user = request});
+    ha_reach_query(request->agent->ha, &(HaQuery){.calls = calls,
+                                                  .seconds = ANSWER_SECONDS,
+                                                  .done = on_answers,
+                                                  .drop = ha_reach_drop_request,
+                                                  .user = request});
 }

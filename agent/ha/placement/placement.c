@@ -18,8 +18,8 @@
 #define MEMORY_MAX (G_GINT64_CONSTANT(1) << 44)
 
 /* ha/status/NODE. trouble: why the node cannot run HA guests. memory: what its guests without a
- * memory limit use beyond HA_MEMORY_STEP each. migrating: see ha_placement_mover(). Version
- * 0.1.0 does not write this document. */
+ * memory limit use beyond HA_MEMORY_STEP each. migrating: see ha_placement_migrating_node().
+ * Version 0.1.0 does not write this document. */
 #define HA_STATUS(X) X(STRING, trouble) X(INTEGER, memory) X(BOOLEAN, migrating)
 WIRE_STRUCT(HaStatus, ha_status, HA_STATUS)
 
@@ -55,11 +55,11 @@ static gboolean is_migrating(const Agent *agent, gboolean with_plans)
     return FALSE;
 }
 
-const char *ha_placement_mover(const HaManager *manager, gboolean own_plans)
+const char *ha_placement_migrating_node(const HaManager *manager, gboolean own_plans)
 {
     const Agent *agent = manager->agent;
     const char *node;
-    for (guint i = 0; *(node = ha_manager_name(manager, i)); i++) {
+    for (guint i = 0; *(node = ha_manager_node_name(manager, i)); i++) {
         g_autofree char *path = g_strconcat(HA_STATUS_FOLDER "/", node, NULL);
         g_autoptr(json_t) status = document_read(agent->store, path, NULL);
         if (g_str_equal(node, agent->node)
@@ -85,7 +85,7 @@ void ha_status_publish(HaManager *manager)
         return;
     g_autofree char *path = g_strconcat(HA_STATUS_FOLDER "/", manager->agent->node, NULL);
     g_autoptr(json_t) before = document_read(store, path, NULL);
-    const HaStatus now = {ha_manager_trouble(manager), unlimited_memory(manager),
+    const HaStatus now = {ha_manager_keeper_error(manager), unlimited_memory(manager),
                           is_migrating(manager->agent, TRUE), .given.memory = true};
     g_autoptr(json_t) status = ha_status_json(&now);
     document_keep_unknown(store, path, status, "trouble memory migrating");
@@ -119,7 +119,7 @@ static gint64 memory_of(const HaManager *manager, HaOwner *owner)
 
 static guint32 bit_of(const HaManager *manager, const char *node)
 {
-    guint index = ha_manager_place(manager, node);
+    guint index = ha_manager_node_index(manager, node);
     return index < PLACEMENT_NODES_MAX ? 1U << index : 0;
 }
 
@@ -150,7 +150,8 @@ PlacementGuest ha_placement_guest(const HaManager *manager, int number,
                         owner->state == GUEST_STATE_SAVED && !guest.runs;
     g_autoptr(json_t) replica = replica_document_read(manager->agent->store, number);
     const char *node;
-    for (guint i = 0; i < PLACEMENT_NODES_MAX && *(node = ha_manager_name(manager, i)); i++) {
+    for (guint i = 0; i < PLACEMENT_NODES_MAX && *(node = ha_manager_node_name(manager, i));
+         i++) {
         HaLook look = ha_look(document ? json_object_get(document->lacks, node) : NULL);
         const HaOwner *namesake = entry   ? ha_entry_namesake(entry, node)
                                   : owner ? ha_owner_namesake(manager, owner, node)
@@ -194,7 +195,7 @@ void ha_placement_cluster(const HaManager *manager, PlacementCluster *cluster)
     gpointer value;
     const char *name;
     for (cluster->count = 0; cluster->count < PLACEMENT_NODES_MAX &&
-                             *(name = ha_manager_name(manager, cluster->count));
+                             *(name = ha_manager_node_name(manager, cluster->count));
          cluster->count++)
         cluster->nodes[cluster->count] = gather_node(manager, name);
     ha_rules_apply(manager, NULL, cluster);

@@ -15,7 +15,7 @@ typedef struct {
     char *trouble;        /* the first guest that would stay down or lack memory; or NULL */
     guint restarted, unprotected;
     json_t *rows; /* NULL: not wanted */
-} Loss;
+} NodeFailure;
 
 static const char *find_obstacle(const HaManager *manager, const PlacementCluster *cluster)
 {
@@ -29,7 +29,7 @@ static const char *find_obstacle(const HaManager *manager, const PlacementCluste
     return left > cluster->count / 2 ? NULL : "no majority would be left";
 }
 
-static void add_row(const Loss *loss, const PlacementGuest *guest, guint node,
+static void add_row(const NodeFailure *loss, const PlacementGuest *guest, guint node,
                     const char *outcome, const char *reason)
 {
     const HaOwner *owner =
@@ -45,7 +45,7 @@ static void add_row(const Loss *loss, const PlacementGuest *guest, guint node,
         json_array_append_new(loss->rows, placement_move_row_json(&row));
 }
 
-static void fail_over(Loss *loss, const PlacementGuest *guest)
+static void fail_over(NodeFailure *loss, const PlacementGuest *guest)
 {
     const Placement placement = placement_choose(&loss->cluster, guest);
     guint node = loss->obstacle ? PLACEMENT_NONE : placement.node;
@@ -94,7 +94,7 @@ static GArray *guests_of(const HaManager *manager, const char *node)
     return guests;
 }
 
-static char *summarize(const Loss *loss)
+static char *summarize(const NodeFailure *loss)
 {
     GString *text = g_string_new(loss->obstacle ? loss->obstacle : loss->trouble);
     if (!text->len && loss->restarted)
@@ -112,7 +112,7 @@ static char *summarize(const Loss *loss)
 static json_t *preview(const HaManager *manager, const PlacementCluster *cluster, guint node,
                        json_t *rows)
 {
-    Loss loss = {manager, *cluster, node, .rows = rows};
+    NodeFailure loss = {manager, *cluster, node, .rows = rows};
     loss.cluster.nodes[node].lost = TRUE;
     loss.obstacle = find_obstacle(manager, &loss.cluster);
     g_autoptr(GArray) guests = guests_of(manager, cluster->nodes[node].name);
@@ -141,7 +141,7 @@ void ha_preview_serve(Request *request)
     PlacementCluster cluster;
     GError *error = NULL;
     if (ha_placement_is_ready(request->agent, &error) && only &&
-        ha_manager_place(manager, only) == PLACEMENT_NONE)
+        ha_manager_node_index(manager, only) == PLACEMENT_NONE)
         wire_error_set_field(&error, WIRE_ERROR_NOT_FOUND, "node",
                              "%s is not a member of the cluster", only);
     if (error) {

@@ -21,16 +21,16 @@ typedef struct {
     char *own, *node, *awaited;
     guint port;
     json_t *calls;
-} Visit;
+} NodeQuery;
 
 typedef struct {
     Round *round;
     char node[];
 } Reply;
 
-static void visit_free(gpointer data)
+static void node_query_free(gpointer data)
 {
-    Visit *visit = data;
+    NodeQuery *visit = data;
     json_decref(visit->calls);
     g_free(visit->own);
     g_free(visit->node);
@@ -57,7 +57,7 @@ static json_t *call_all(PeerSession *session, json_t *calls, GError **error)
 
 static gpointer run(gpointer data, GError **error)
 {
-    const Visit *visit = data;
+    const NodeQuery *visit = data;
     g_autoptr(PeerBook) book = peer_book_read(error);
     g_auto(PeerSession) session = {.to = {book, visit->own, visit->node, visit->port, "ha"}};
     Waiter waiter = wait_seconds(NULL, DEFINITION_SECONDS, POLL_US);
@@ -95,22 +95,22 @@ static void on_answer(gpointer answer, const GError *error, gpointer user)
     round_release(reply->round);
 }
 
-void ha_reach_ask(HaManager *manager, const HaQuery *query)
+void ha_reach_query(HaManager *manager, const HaQuery *query)
 {
     const Agent *agent = manager->agent;
     Round *round = g_new(Round, 1);
     *round = (Round){manager, *query, json_object(), g_ptr_array_new_with_free_func(g_free), 1};
     manager->rounds = g_slist_prepend(manager->rounds, round);
     const char *node;
-    for (guint i = 0; *(node = ha_manager_name(manager, i)); i++) {
+    for (guint i = 0; *(node = ha_manager_node_name(manager, i)); i++) {
         if (json_object_size(query->calls) == 0 || g_strcmp0(node, query->except) == 0 ||
             g_hash_table_contains(cluster_part_lost(agent->cluster), node))
             continue;
         g_autofree char *key = g_strconcat("the agent of ", node, NULL);
         Reply *reply = g_malloc(sizeof *reply + strlen(node) + 1);
-        Visit *visit = g_new(Visit, 1);
-        *visit = (Visit){g_strdup(agent->node), g_strdup(node), g_strdup(query->awaited),
-                         agent->config->cluster_port, json_deep_copy(query->calls)};
+        NodeQuery *visit = g_new(NodeQuery, 1);
+        *visit = (NodeQuery){g_strdup(agent->node), g_strdup(node), g_strdup(query->awaited),
+                             agent->config->cluster_port, json_deep_copy(query->calls)};
         reply->round = round;
         (void)g_stpcpy(reply->node, node);
         g_ptr_array_add(round->replies, reply);
@@ -119,7 +119,7 @@ void ha_reach_ask(HaManager *manager, const HaQuery *query)
                                                    .deadline = query->seconds * 1000,
                                                    .run = run,
                                                    .data = visit,
-                                                   .free_data = visit_free,
+                                                   .free_data = node_query_free,
                                                    .free_result = wire_json_free,
                                                    .done = on_answer,
                                                    .user = reply});

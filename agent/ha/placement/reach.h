@@ -22,8 +22,8 @@ typedef struct {
     const char *except;  /* a node to skip, like the offline ones; may be NULL */
     const char *awaited; /* the id of a guest whose definition may not have arrived; or NULL */
     guint seconds;
-    /* Called once, possibly before ha_reach_ask() returns. answers (borrowed) maps each node to
-     * {method: result}, omitting refused calls, or to a string that says why it did not
+    /* Called once, possibly before ha_reach_query() returns. answers (borrowed) maps each node
+     * to {method: result}, omitting refused calls, or to a string that says why it did not
      * respond. */
     void (*done)(const json_t *answers, gpointer user);
     GDestroyNotify drop; /* frees user instead of done if the agent stops; may be NULL */
@@ -31,7 +31,7 @@ typedef struct {
 } HaQuery;
 
 /* Queries all nodes concurrently. */
-void ha_reach_ask(HaManager *manager, const HaQuery *query);
+void ha_reach_query(HaManager *manager, const HaQuery *query);
 /* A `drop` for a user that is a Request. */
 void ha_reach_drop_request(gpointer request);
 /* Drops all pending queries. Call at shutdown, when no worker replies any more. */

@@ -38,7 +38,7 @@ void ha_mending_free(HaMending *mending)
     g_free(mending);
 }
 
-static void set_why(HaMending *mending, const char *why)
+static void set_failure_reason(HaMending *mending, const char *why)
 {
     g_free(mending->why);
     mending->why = g_strdup(why);
@@ -50,7 +50,7 @@ void ha_manager_note_mending(HaManager *manager, const TaskInfo *info)
     JSON_EACH (row, json_object_get(info->result, "guests"))
         why = why ? why : wire_get_string(row, "error", NULL);
     if (manager && why)
-        set_why(manager->mending, why);
+        set_failure_reason(manager->mending, why);
 }
 
 static void on_begun(const json_t *result, const GError *error, gpointer user)
@@ -58,7 +58,7 @@ static void on_begun(const json_t *result, const GError *error, gpointer user)
     HaMending *mending = ((HaManager *)user)->mending;
     mending->is_asking = FALSE;
     if (error)
-        set_why(mending, error->message);
+        set_failure_reason(mending, error->message);
 }
 
 /* Starts a task only if some migration is possible; otherwise every attempt would notify
@@ -77,7 +77,7 @@ static void on_planned(const json_t *result, const GError *error, gpointer user)
                                move.reason);
     }
     if (why->len)
-        set_why(manager->mending, why->str);
+        set_failure_reason(manager->mending, why->str);
     on_begun(NULL, error, manager);
 }
 
@@ -106,7 +106,7 @@ static void set_alarms(HaManager *manager, const PlacementCluster *cluster, cons
 }
 
 /* Returns a summary of the violations and node states, or NULL if no guest needs to move. */
-static char *describe(const HaManager *manager, const PlacementCluster *cluster)
+static char *describe_violations(const HaManager *manager, const PlacementCluster *cluster)
 {
     g_autoptr(GString) text = g_string_new(NULL);
     for (guint i = 0; cluster->rules && i < cluster->rules->rules->len; i++) {
@@ -129,7 +129,7 @@ static char *describe(const HaManager *manager, const PlacementCluster *cluster)
                            document_revision(manager->agent->store, HA_RULES_PATH));
 }
 
-void ha_mending_review(HaManager *manager)
+void ha_mending_update(HaManager *manager)
 {
     Agent *agent = manager->agent;
     HaMending *mending = manager->mending;
@@ -137,23 +137,23 @@ void ha_mending_review(HaManager *manager)
     gint64 now = ha_clock_now();
     if (manager->members && store_get(agent->store, HA_RULES_PATH) &&
         ha_manager_is_current(manager) &&
-        cluster_store_leads(cluster_part_store(agent->cluster))) {
+        cluster_store_is_leader(cluster_part_store(agent->cluster))) {
         ha_rules_sweep(manager);
         ha_placement_cluster(manager, &cluster);
     }
-    g_autofree char *situation = describe(manager, &cluster);
+    g_autofree char *situation = describe_violations(manager, &cluster);
     if (g_strcmp0(situation, mending->situation) != 0) {
         g_free(mending->situation);
         mending->situation = g_strdup(situation);
         mending->due = now + SETTLE * G_TIME_SPAN_SECOND;
         mending->pause = PAUSE_MIN * G_TIME_SPAN_SECOND;
-        set_why(mending, NULL);
+        set_failure_reason(mending, NULL);
     }
     gboolean is_frozen = situation && ha_freeze_until(agent->store);
     set_alarms(manager, &cluster, is_frozen ? "high availability is frozen" : mending->why);
     if (!situation || mending->is_asking)
         return;
-    if (is_frozen || ha_placement_mover(manager, TRUE))
+    if (is_frozen || ha_placement_migrating_node(manager, TRUE))
         mending->due = MAX(mending->due, now + QUIET * G_TIME_SPAN_SECOND);
     if (now < mending->due)
         return;

@@ -95,7 +95,7 @@ static gboolean set_nodes(const HaManager *manager, WireStrings nodes, json_t *r
         int priority;
         const char *text = wire_strings_at(nodes, i);
         g_autofree char *name = placement_rule_parse_node(text, &priority);
-        guint node = ha_manager_place(manager, name);
+        guint node = ha_manager_node_index(manager, name);
         if (!name)
             return wire_fail_field(error, WIRE_ERROR_PARAMS, "nodes",
                                    "%s: a priority is a number from 0 to %d, as in node2:10",
@@ -154,8 +154,8 @@ static gboolean fill_rule(const HaManager *manager, const RuleSetParams *params,
     return TRUE;
 }
 
-static gboolean can_be_kept(const HaManager *manager, const json_t *document, const char *name,
-                            GError **error)
+static gboolean check_satisfiable(const HaManager *manager, const json_t *document,
+                                  const char *name, GError **error)
 {
     g_autoptr(PlacementRules) rules = ha_rules_build(manager, document);
     PlacementCluster cluster;
@@ -175,7 +175,7 @@ static StoreTransaction *store_rule(const Request *request, json_t *document, js
     const RuleSetParams params = rule_set_params(request->params);
     const Agent *agent = request->agent;
     return fill_rule(agent->ha, &params, rule, error) &&
-                   can_be_kept(agent->ha, document, params.name, error)
+                   check_satisfiable(agent->ha, document, params.name, error)
                ? document_replace(agent->store, HA_RULES_PATH, document)
                : NULL;
 }

@@ -54,7 +54,7 @@ static void read_nodes(const HaManager *manager, WireStrings nodes, PlacementRul
     for (gsize i = 0; i < nodes.count; i++) {
         int priority = 0;
         g_autofree char *name = placement_rule_parse_node(wire_strings_at(nodes, i), &priority);
-        guint node = ha_manager_place(manager, name);
+        guint node = ha_manager_node_index(manager, name);
         if (node == PLACEMENT_NONE)
             continue;
         rule->nodes |= 1U << node;
@@ -90,7 +90,7 @@ PlacementRules *ha_rules_build(const HaManager *manager, const json_t *document)
     return g_steal_pointer(&rules);
 }
 
-static const PlacementRules *present_rules(const HaManager *manager)
+static const PlacementRules *current_rules(const HaManager *manager)
 {
     const Store *store = manager->agent->store;
     HaRules *cache = manager->rules;
@@ -119,18 +119,19 @@ static const char *node_of(const HaManager *manager, int number)
 void ha_rules_apply(const HaManager *manager, const PlacementRules *rules,
                     PlacementCluster *cluster)
 {
-    cluster->rules = rules ? rules : present_rules(manager);
+    cluster->rules = rules ? rules : current_rules(manager);
     for (guint i = 0; cluster->rules && i < cluster->rules->members->len; i++) {
         const PlacementMember *member = cluster->rules->members->pdata[i];
-        cluster->at[i] = (guint8)ha_manager_place(manager, node_of(manager, member->number));
+        cluster->at[i] =
+            (guint8)ha_manager_node_index(manager, node_of(manager, member->number));
     }
 }
 
-gboolean ha_manager_lets_place(const HaManager *manager, const char *id, const char *node,
-                               PlacementCompany company, GError **error)
+gboolean ha_manager_may_place(const HaManager *manager, const char *id, const char *node,
+                              PlacementCompany company, GError **error)
 {
     const HaOwner *owner = manager ? find_owner(manager, id) : NULL;
-    guint place = owner ? ha_manager_place(manager, node) : PLACEMENT_NONE;
+    guint place = owner ? ha_manager_node_index(manager, node) : PLACEMENT_NONE;
     PlacementCluster cluster;
     if (place == PLACEMENT_NONE || !store_get(manager->agent->store, HA_RULES_PATH))
         return TRUE;

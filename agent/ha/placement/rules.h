@@ -53,4 +53,4 @@ typedef struct HaMending HaMending;
 HaMending *ha_mending_new(void);
 void ha_mending_free(HaMending *mending);
 /* Call about once a second. */
-void ha_mending_review(HaManager *manager);
+void ha_mending_update(HaManager *manager);

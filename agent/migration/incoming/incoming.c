@@ -55,8 +55,8 @@ static gboolean listen_for_source(Incoming *incoming, GError **error)
 
 /* Waits until the descriptor is readable. Fails on cancellation or after seconds (0: no
  * timeout). */
-static gboolean await(const Incoming *incoming, int descriptor, int seconds, const char *what,
-                      GError **error)
+static gboolean await_descriptor(const Incoming *incoming, int descriptor, int seconds,
+                                 const char *what, GError **error)
 {
     gint64 deadline = g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC;
     for (;;) {
@@ -74,7 +74,7 @@ static int accept_one(const Incoming *incoming, int listening, int seconds, GErr
 {
     g_autofree char *what =
         g_strdup_printf("%s did not connect within %d s", incoming->offer->from, seconds);
-    int made = await(incoming, listening, seconds, what, error)
+    int made = await_descriptor(incoming, listening, seconds, what, error)
                    ? accept4(listening, NULL, NULL, SOCK_CLOEXEC)
                    : -1;
     if (made < 0 && error && !*error)
@@ -139,7 +139,7 @@ static json_t *receive_command(Incoming *incoming, GError **error)
             return NULL;
     }
     while (!memchr(incoming->input->str, '\n', incoming->input->len)) {
-        if (!await(incoming, incoming->control, 0, NULL, error))
+        if (!await_descriptor(incoming, incoming->control, 0, NULL, error))
             return NULL;
         ssize_t got = read(incoming->control, piece, sizeof piece);
         if (got <= 0 || incoming->input->len > LINE_MAX_BYTES)
@@ -152,7 +152,7 @@ static json_t *receive_command(Incoming *incoming, GError **error)
 
 /* ---- the guest itself ---- */
 
-static GuestHooked hooked(const Incoming *incoming)
+static GuestHooked hooked_guest(const Incoming *incoming)
 {
     return (GuestHooked){incoming->driver, incoming->settings, incoming->offer->native,
                          incoming->offer->number};
@@ -180,7 +180,7 @@ static gboolean run_guest(Incoming *incoming, gboolean run, const Job *job, GErr
     if (here.active)
         return driver->mover->resume(incoming->settings, offer->native, error);
     g_autoptr(json_t) none = json_object(), result = NULL;
-    const GuestHooked guest = hooked(incoming);
+    const GuestHooked guest = hooked_guest(incoming);
     return guest_hookscript_act(&guest, GUEST_ACT_START, none, incoming->job, &result, error);
 }
 
@@ -205,7 +205,7 @@ static json_t *do_verdict(Incoming *incoming, const MigrationCommand *command, G
 }
 
 /* Checks that this node's verdict allows the migration. Nothing may be created otherwise. */
-static gboolean is_agreed(const Incoming *incoming, GError **error)
+static gboolean check_verdict_allows(const Incoming *incoming, GError **error)
 {
     if (incoming->verdict)
         return migration_verdict_allows(incoming->verdict, incoming->offer->name, error);
@@ -221,9 +221,9 @@ static json_t *do_images(Incoming *incoming, const MigrationCommand *command, GE
         if (migration_is_mirrored(offer, incoming->verdict, offer->disks->pdata[i]) &&
             !incoming_allocate(incoming, offer->disks->pdata[i], error))
             return NULL;
-    const GuestHooked guest = hooked(incoming);
+    const GuestHooked guest = hooked_guest(incoming);
     if (offer->mode == MIGRATION_LIVE &&
-        !guest_hookscript_expect(&guest, offer->definition, incoming->job, error))
+        !guest_hookscript_pre_start(&guest, offer->definition, incoming->job, error))
         return NULL;
     return migration_verdict_json(incoming->verdict);
 }
@@ -348,9 +348,9 @@ static json_t *do_commit(Incoming *incoming, const MigrationCommand *command, GE
     if (!live)
         (void)enter_step(incoming, "committed", NULL);
     incoming_end_replica(incoming, TRUE);
-    const GuestHooked guest = hooked(incoming);
+    const GuestHooked guest = hooked_guest(incoming);
     if (live)
-        guest_hookscript_welcome(&guest, &job);
+        guest_hookscript_post_start(&guest, &job);
     return migration_reply_json(&(MigrationReply){.warnings = wire_strings(warnings)});
 }
 
@@ -377,7 +377,7 @@ static gboolean serve(Incoming *incoming, MigrationCommand command, gboolean *do
     for (size_t i = 0; i < G_N_ELEMENTS(commands); i++) {
         if (strcmp(commands[i].word, word) != 0)
             continue;
-        json_t *result = commands[i].agreed && !is_agreed(incoming, &failure)
+        json_t *result = commands[i].agreed && !check_verdict_allows(incoming, &failure)
                              ? NULL
                              : commands[i].run(incoming, &command, &failure);
         *done = result && commands[i].last;
@@ -465,7 +465,7 @@ typedef enum { SOURCE_KEEPS, SOURCE_GAVE_UP, SOURCE_LOST } SourceAnswer;
 
 /* Asks the source whether it still has the guest. Retries until the answer is definite:
  * recovery must not guess. */
-static gboolean ask_source(Incoming *incoming, SourceAnswer *source, GError **error)
+static gboolean query_source(Incoming *incoming, SourceAnswer *source, GError **error)
 {
     const MigrationOffer *offer = incoming->offer;
     for (gboolean told = FALSE;;) {
@@ -502,7 +502,7 @@ static gboolean ask_source(Incoming *incoming, SourceAnswer *source, GError **er
 
 /* Removes the listening socket, then waits until all connections have closed and libvirt has
  * answered their calls. Until then a pending call could still create the guest on this node. */
-static gboolean shut_door(Incoming *incoming, GError **error)
+static gboolean close_listener_and_wait(Incoming *incoming, GError **error)
 {
     while (!move_place_shut(incoming->offer->id)) {
         job_progress(incoming->job, -1, "waiting for libvirt to end the incoming migration");
@@ -513,7 +513,7 @@ static gboolean shut_door(Incoming *incoming, GError **error)
 }
 
 /* Sets *here if the guest is defined on this node. */
-static gboolean look_here(Incoming *incoming, gboolean *here, GError **error)
+static gboolean probe_local_guest(Incoming *incoming, gboolean *here, GError **error)
 {
     const GuestDriver *driver = incoming->driver;
     g_autoptr(GError) failure = NULL;
@@ -564,7 +564,7 @@ static gboolean take_back(Incoming *incoming, char **outcome, GError **error)
     return TRUE;
 }
 
-static gboolean keep_here(Incoming *incoming, gboolean run, char **outcome, GError **error)
+static gboolean keep_guest(Incoming *incoming, gboolean run, char **outcome, GError **error)
 {
     incoming_end_replica(incoming, TRUE);
     if (!run_guest(incoming, run, incoming->job, error))
@@ -592,26 +592,27 @@ static gboolean discard_memory(const Incoming *incoming, GError **error)
                                  incoming->job, &result, error);
 }
 
-static gboolean settle(Incoming *incoming, char **outcome, GError **error)
+static gboolean finalize_migration(Incoming *incoming, char **outcome, GError **error)
 {
     gboolean here = FALSE;
     SourceAnswer source = SOURCE_KEEPS;
     const MigrationOffer *offer = incoming->offer;
     gboolean committed = g_strcmp0(incoming->journal.step, "committed") == 0;
-    if ((!committed && !shut_door(incoming, error)) || !look_here(incoming, &here, error))
+    if ((!committed && !close_listener_and_wait(incoming, error)) ||
+        !probe_local_guest(incoming, &here, error))
         return FALSE;
     if (here && committed)
-        return keep_here(incoming, incoming->journal.run, outcome, error);
+        return keep_guest(incoming, incoming->journal.run, outcome, error);
     if (committed)
         return wire_fail(error, WIRE_ERROR_STATE,
                          "%s was handed over, but is not defined here; its volumes are kept",
                          offer->name);
-    if ((here && !ask_source(incoming, &source, error)) ||
+    if ((here && !query_source(incoming, &source, error)) ||
         (source == SOURCE_LOST && !discard_memory(incoming, error)))
         return FALSE;
     gboolean run =
         offer->mode == MIGRATION_RESTART || (offer->mode == MIGRATION_LIVE && !offer->paused);
-    return source != SOURCE_KEEPS ? keep_here(incoming, run, outcome, error)
+    return source != SOURCE_KEEPS ? keep_guest(incoming, run, outcome, error)
                                   : take_back(incoming, outcome, error);
 }
 
@@ -621,7 +622,7 @@ gboolean incoming_recover(const TaskRequest *request, const json_t *note, const 
     g_auto(Incoming) incoming = {.listening = -1, .control = -1};
     if (!incoming_open(&incoming, request, note, job, error))
         return FALSE;
-    if (!settle(&incoming, outcome, error))
+    if (!finalize_migration(&incoming, outcome, error))
         return FALSE;
     move_place_remove(incoming.offer->id);
     return TRUE;

@@ -144,7 +144,7 @@ static char *stem_of(const char *volume)
 
 /* Returns the directory that must already exist for a file at path. A storage's images/ and a
  * VM's folder in it are created on demand. The caller frees the result. */
-static char *home_of(const Planner *planner, const char *path)
+static char *required_directory(const Planner *planner, const char *path)
 {
     g_autofree char *volume = NULL;
     char *directory = g_path_get_dirname(path);
@@ -164,12 +164,12 @@ static void place_at_path(const Planner *planner, const MigrationDisk *disk,
     struct stat status;
     g_autofree char *directory = g_path_get_dirname(to->path);
     to->kind = g_strdup(storage_driver_dir.kind);
-    if (migration_target_goes_along(disk->target))
+    if (migration_target_is_state(disk->target))
         return;
     /* The guest's own directory is created with the guest. */
     g_autofree char *home = migration_disk_is_within(planner->offer, disk)
                                 ? g_path_get_dirname(directory)
-                                : home_of(planner, to->path);
+                                : required_directory(planner, to->path);
     g_autofree char *why = g_strdup_printf("there is no directory %s", home);
     if (!migration_disk_is_within(planner->offer, disk) && lstat(to->path, &status) == 0)
         refuse_taken(planner, disk, to->path);
@@ -215,7 +215,7 @@ static char *volume_for(const StorageDriver *driver, int folder, const char *nam
 
 /* Returns the folder for a relocated disk. A disk from a VM folder goes into the folder of the
  * VM's current number: the folder determines ownership, and the VM may have been renumbered. */
-static int new_folder(const Planner *planner, const MigrationDisk *disk)
+static int folder_number(const Planner *planner, const MigrationDisk *disk)
 {
     return volume_name_folder(disk->volume) ? planner->offer->number : 0;
 }
@@ -276,7 +276,7 @@ static void place_in_storage(const Planner *planner, const MigrationDisk *disk,
     to->address.format = format;
     g_free(to->format);
     to->format = g_strdup(storage_format_name(format));
-    int folder = name ? volume_name_folder(disk->path) : new_folder(planner, disk);
+    int folder = name ? volume_name_folder(disk->path) : folder_number(planner, disk);
     char *volume = volume_for(driver, folder, to->name, format);
     if (!name) {
         g_free(to->path);
@@ -310,7 +310,7 @@ static const char *storage_for_path(const Planner *planner, const MigrationDisk 
 
 static gboolean has_directory(const Planner *planner, const MigrationDisk *disk)
 {
-    g_autofree char *home = home_of(planner, disk->path);
+    g_autofree char *home = required_directory(planner, disk->path);
     return g_file_test(home, G_FILE_TEST_IS_DIR);
 }
 

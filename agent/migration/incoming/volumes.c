@@ -38,7 +38,7 @@ static GuestNeeds *needs_of_others(const Incoming *incoming, GError **error)
 
 /* Frees path for an incoming file by renaming the existing one. Fails if a local guest uses
  * it. */
-static gboolean put_aside(const Incoming *incoming, const char *path, GError **error)
+static gboolean rename_existing_file(const Incoming *incoming, const char *path, GError **error)
 {
     g_autofree char *aside = g_strdup_printf("%s.before-%s", path, incoming->offer->id);
     struct stat status;
@@ -81,7 +81,8 @@ static gboolean find_at_path(Copy *copy, GError **error)
                          directory, g_strerror(errno));
     storage_handle_adhoc(&(StorageAddress){.path = path}, &copy->handle);
     copy->spec.name = copy->spec.volume = copy->handle.volume;
-    return !migration_target_goes_along(copy->disk->target) || put_aside(incoming, path, error);
+    return !migration_target_is_state(copy->disk->target) ||
+           rename_existing_file(incoming, path, error);
 }
 
 static gboolean find_in_storage(Copy *copy, GError **error)

@@ -94,7 +94,8 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Outgoing, outgoing_clear)
 
 /* ---- the local guest ---- */
 
-static gboolean act(const Outgoing *outgoing, GuestAct what, json_t *params, GError **error)
+static gboolean run_guest_action(const Outgoing *outgoing, GuestAct what, json_t *params,
+                                 GError **error)
 {
     g_autoptr(json_t) given = params, result = NULL;
     const GuestHooked guest =
@@ -102,7 +103,7 @@ static gboolean act(const Outgoing *outgoing, GuestAct what, json_t *params, GEr
     return guest_hookscript_act(&guest, what, given, outgoing->job, &result, error);
 }
 
-static gboolean look(const Outgoing *outgoing, GuestPresence *here, GError **error)
+static gboolean probe_guest(const Outgoing *outgoing, GuestPresence *here, GError **error)
 {
     return outgoing->driver->mover->look(outgoing->settings, outgoing->request->native, here,
                                          error);
@@ -110,12 +111,13 @@ static gboolean look(const Outgoing *outgoing, GuestPresence *here, GError **err
 
 /* Probes the local guest, waiting until libvirt responds and has no job on it. A live migration
  * job that is still running is aborted. */
-static gboolean look_here(const Outgoing *outgoing, GuestPresence *found, GError **error)
+static gboolean probe_guest_when_idle(const Outgoing *outgoing, GuestPresence *found,
+                                      GError **error)
 {
     Waiter waiter = wait_seconds(outgoing->job, LIBVIRT_SECONDS, AGAIN_US);
     for (;;) {
         g_autoptr(GError) failure = NULL;
-        gboolean told = look(outgoing, found, &failure);
+        gboolean told = probe_guest(outgoing, found, &failure);
         if (told && !found->working)
             return TRUE;
         if (told && outgoing->mode == MIGRATION_LIVE)
@@ -135,17 +137,18 @@ gboolean outgoing_stop_guest(Outgoing *outgoing, GError **error)
     job_progress(outgoing->job, migration_offer_tree(outgoing->offer) ? 70 : 8,
                  "shutting it down");
     job_log(outgoing->job, "shutting it down");
-    return act(outgoing, GUEST_ACT_SHUTDOWN, guest_shutdown_params_json(&params), error);
+    return run_guest_action(outgoing, GUEST_ACT_SHUTDOWN, guest_shutdown_params_json(&params),
+                            error);
 }
 
 /* Removes the guest from this node. After a live migration libvirt has already done so, unless
  * its last step failed, which it does not report: the VM is then still here, paused or shut
  * off. */
-static gboolean give_up(const Outgoing *outgoing, GError **error)
+static gboolean relinquish_guest(const Outgoing *outgoing, GError **error)
 {
     GuestPresence here = {0};
     gboolean live = outgoing->mode == MIGRATION_LIVE;
-    if (!(live ? look_here : look)(outgoing, &here, error))
+    if (!(live ? probe_guest_when_idle : probe_guest)(outgoing, &here, error))
         return FALSE;
     if (here.active && !(live && here.paused))
         return wire_fail(error, WIRE_ERROR_CONFLICT,
@@ -160,7 +163,7 @@ static gboolean give_up(const Outgoing *outgoing, GError **error)
 }
 
 /* Redefines the guest locally, stopped, after the target refused the commit. */
-static gboolean take_back(const Outgoing *outgoing, GError **error)
+static gboolean reclaim_guest(const Outgoing *outgoing, GError **error)
 {
     const OutgoingJournal *journal = &outgoing->journal;
     return outgoing->driver->mover->take_back(outgoing->settings, outgoing->request->native,
@@ -170,7 +173,7 @@ static gboolean take_back(const Outgoing *outgoing, GError **error)
 
 /* ---- the check ---- */
 
-static gboolean take_verdict(const Outgoing *outgoing, json_t *answer, GError **error)
+static gboolean merge_verdict(const Outgoing *outgoing, json_t *answer, GError **error)
 {
     g_autoptr(json_t) taken = answer;
     g_autoptr(MigrationVerdict) theirs = taken ? migration_verdict_parse(taken, error) : NULL;
@@ -194,13 +197,13 @@ static gboolean check_target(const Outgoing *outgoing, GError **error)
     if (!peer_session_is_preview(&session, &preview, error))
         return FALSE;
     if (preview &&
-        !legacy_preview_takes(outgoing->offer, outgoing->route.node, outgoing->verdict))
+        !legacy_preview_accepts(outgoing->offer, outgoing->route.node, outgoing->verdict))
         return TRUE;
     g_autofree char *text = migration_offer_text(outgoing->offer);
     json_t *params = migration_check_params_json(&(MigrationCheckParams){.offer = text});
-    if (!take_verdict(outgoing,
-                      peer_session_call(&session, "migration.check", params, NULL, error),
-                      error))
+    if (!merge_verdict(outgoing,
+                       peer_session_call(&session, "migration.check", params, NULL, error),
+                       error))
         return FALSE;
     check_destinations(outgoing);
     return TRUE;
@@ -305,10 +308,10 @@ static gboolean begin_journal(Outgoing *outgoing, GError **error)
     return outgoing_write_journal(outgoing, error);
 }
 
-gboolean outgoing_ask_verdict(Outgoing *outgoing, const char *command, GError **error)
+gboolean outgoing_request_verdict(Outgoing *outgoing, const char *command, GError **error)
 {
-    return take_verdict(outgoing,
-                        outgoing_command(outgoing, (MigrationCommand){command}, error), error);
+    return merge_verdict(outgoing,
+                         outgoing_command(outgoing, (MigrationCommand){command}, error), error);
 }
 
 /* Starts the target's task and fetches the verdict it acts on, which determines the local
@@ -331,7 +334,7 @@ static gboolean begin_at_target(Outgoing *outgoing, GError **error)
     job_log(outgoing->job, "%s receives the guest in task %s", outgoing->route.node,
             WIRE_OR(receipt, task, "?"));
     outgoing->control = move_route_control(&outgoing->route, outgoing->id, TRUE, error);
-    if (!outgoing->control || !outgoing_ask_verdict(outgoing, "verdict", error))
+    if (!outgoing->control || !outgoing_request_verdict(outgoing, "verdict", error))
         return FALSE;
     check_destinations(outgoing);
     outgoing_list_volumes(outgoing);
@@ -360,7 +363,7 @@ static gboolean hand_over(Outgoing *outgoing, GError **error)
 {
     gboolean refused = FALSE;
     job_progress(outgoing->job, 92, "handing it over");
-    if (!give_up(outgoing, error))
+    if (!relinquish_guest(outgoing, error))
         return FALSE;
     if (commit(outgoing, outgoing->control, &refused, error)) {
         if (outgoing->stopped_at)
@@ -368,7 +371,7 @@ static gboolean hand_over(Outgoing *outgoing, GError **error)
                 (g_get_monotonic_time() - outgoing->stopped_at) / 1000;
         return TRUE;
     }
-    if (refused && outgoing->mode != MIGRATION_LIVE && !take_back(outgoing, NULL))
+    if (refused && outgoing->mode != MIGRATION_LIVE && !reclaim_guest(outgoing, NULL))
         job_log(outgoing->job, "the handover could not be undone immediately");
     return FALSE;
 }
@@ -378,7 +381,7 @@ static gboolean migrate(Outgoing *outgoing, GError **error)
     if (!migration_verdict_allows(outgoing->verdict, "it can't be moved", error) ||
         !begin_journal(outgoing, error) ||
         (outgoing->context.managed &&
-         !move_route_let_move(&outgoing->route, outgoing->request->object, error)) ||
+         !move_route_prepare_ha(&outgoing->route, outgoing->request->object, error)) ||
         !begin_at_target(outgoing, error))
         return FALSE;
     outgoing_remove_probes(outgoing->probes);
@@ -424,7 +427,7 @@ gboolean outgoing_run(const TaskRequest *request, const Job *job, json_t **resul
 
 /* Returns whether the target definitively has the guest: it is defined there and no task is
  * receiving it. */
-static gboolean is_there(const Outgoing *outgoing, GError **error)
+static gboolean target_has_guest(const Outgoing *outgoing, GError **error)
 {
     MigrationOutcome found;
     return move_route_outcome(&outgoing->route, outgoing->driver->kind,
@@ -434,13 +437,13 @@ static gboolean is_there(const Outgoing *outgoing, GError **error)
 
 /* Retries the commit of a guest already removed here until the target acknowledges it. Sets
  * *refused if the target handed the guest back. */
-static gboolean push_through(const Outgoing *outgoing, gboolean *refused, GError **error)
+static gboolean retry_commit(const Outgoing *outgoing, gboolean *refused, GError **error)
 {
     const MoveRoute *route = &outgoing->route;
     Waiter waiter = wait_seconds(outgoing->job, TARGET_SECONDS, AGAIN_US);
     for (;;) {
         g_autoptr(GError) failure = NULL;
-        if (is_there(outgoing, &failure))
+        if (target_has_guest(outgoing, &failure))
             return TRUE;
         g_autoptr(PeerStream) control =
             failure ? NULL : move_route_control(route, outgoing->id, FALSE, &failure);
@@ -464,11 +467,11 @@ static gboolean push_through(const Outgoing *outgoing, gboolean *refused, GError
 }
 
 /* Keeps the guest on this node: resumes it, or restarts it if the migration had stopped it. */
-static gboolean stay_here(const Outgoing *outgoing, char **outcome, GError **error)
+static gboolean resume_on_source(const Outgoing *outgoing, char **outcome, GError **error)
 {
     GuestPresence here;
     g_autoptr(GError) failure = NULL;
-    if (!look(outgoing, &here, error))
+    if (!probe_guest(outgoing, &here, error))
         return FALSE;
     if (here.defined && !move_withdrawn_add(outgoing->route.state, outgoing->id, &failure))
         job_warn(outgoing->job, "keep it on this node until %s has dropped its copy: %s",
@@ -481,7 +484,7 @@ static gboolean stay_here(const Outgoing *outgoing, char **outcome, GError **err
             return FALSE;
     }
     if (outgoing->mode == MIGRATION_RESTART && !here.active &&
-        !act(outgoing, GUEST_ACT_START, json_object(), error))
+        !run_guest_action(outgoing, GUEST_ACT_START, json_object(), error))
         return FALSE;
     *outcome = g_strdup_printf(
         "%s stays on %s%s", outgoing->request->name, outgoing->route.own,
@@ -507,17 +510,17 @@ gboolean outgoing_recover(const TaskRequest *request, const json_t *note, const 
         !migration_mode_from_name(journal.mode, &outgoing.mode))
         return wire_fail(error, WIRE_ERROR_PARSE, "the journal of the migration is damaged");
     outgoing.id = g_strdup(journal.id); /* so that cleanup removes its sockets */
-    if (!look_here(&outgoing, &here, error))
+    if (!probe_guest_when_idle(&outgoing, &here, error))
         return FALSE;
     if (here.defined) {
         outgoing_sweep(&outgoing);
-        return stay_here(&outgoing, outcome, error);
+        return resume_on_source(&outgoing, outcome, error);
     }
-    if (push_through(&outgoing, &refused, error)) {
+    if (retry_commit(&outgoing, &refused, error)) {
         json_decref(outgoing_release(&outgoing));
         *outcome = g_strdup_printf("%s is on %s now", request->name, outgoing.route.node);
         return TRUE;
     }
-    return refused && outgoing.mode != MIGRATION_LIVE && take_back(&outgoing, error) &&
-           stay_here(&outgoing, outcome, error);
+    return refused && outgoing.mode != MIGRATION_LIVE && reclaim_guest(&outgoing, error) &&
+           resume_on_source(&outgoing, outcome, error);
 }

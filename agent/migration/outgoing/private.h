@@ -42,7 +42,7 @@ gboolean outgoing_write_journal(const Outgoing *outgoing, GError **error);
 /* One command to the target (incoming/incoming.h); see move_command(). */
 json_t *outgoing_command(const Outgoing *outgoing, MigrationCommand command, GError **error);
 /* Has the target repeat its check or create the disks; its destinations apply from then on. */
-gboolean outgoing_ask_verdict(Outgoing *outgoing, const char *command, GError **error);
+gboolean outgoing_request_verdict(Outgoing *outgoing, const char *command, GError **error);
 gboolean outgoing_stop_guest(Outgoing *outgoing, GError **error);
 
 /* ---- probe.c: proof of shared storage ---- */

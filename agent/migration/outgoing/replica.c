@@ -48,7 +48,7 @@ gboolean outgoing_check_replica(Outgoing *outgoing, GError **error)
     return TRUE;
 }
 
-static gboolean make_run(Outgoing *outgoing, ReplicaRun *run, GError **error)
+static gboolean run_replication(Outgoing *outgoing, ReplicaRun *run, GError **error)
 {
     g_autofree char *socket = move_place_path(outgoing->id, "run");
     g_autoptr(json_t) ready = outgoing_command(outgoing, (MigrationCommand){"replica"}, error);
@@ -79,7 +79,7 @@ gboolean outgoing_update_replica(Outgoing *outgoing, gboolean runs, GError **err
     job_log(outgoing->job, "bringing its replica on %s up to date", outgoing->route.node);
     for (int i = 0; i < (runs ? RUNS_MAX : 1); i++) {
         ReplicaRun run = {.tracks = outgoing->mode == MIGRATION_LIVE};
-        if (!make_run(outgoing, &run, error))
+        if (!run_replication(outgoing, &run, error))
             return FALSE;
         if (run.bytes < FEW_BYTES)
             break;
@@ -97,5 +97,5 @@ gboolean outgoing_open_replica(Outgoing *outgoing, GError **error)
 
 gboolean outgoing_finish_replica(gpointer user, GError **error)
 {
-    return make_run(user, &(ReplicaRun){.last = TRUE}, error);
+    return run_replication(user, &(ReplicaRun){.last = TRUE}, error);
 }

@@ -236,12 +236,12 @@ static gboolean prepare_live(Outgoing *outgoing, GError **error)
                                        !outgoing_open_replica(outgoing, error))))
         return FALSE;
     if (outgoing->verdict->streams)
-        return outgoing_ask_verdict(outgoing, "images", error);
+        return outgoing_request_verdict(outgoing, "images", error);
     g_autoptr(json_t) done = outgoing_command(outgoing, (MigrationCommand){"images"}, error);
     return done != NULL;
 }
 
-static gboolean move_live(Outgoing *outgoing, GuestLiveMigration live, GError **error)
+static gboolean migrate_live(Outgoing *outgoing, GuestLiveMigration live, GError **error)
 {
     const GuestMover *mover = outgoing->driver->mover;
     if (!outgoing->context.replica)
@@ -294,7 +294,7 @@ static gboolean transfer_live(Outgoing *outgoing, GError **error)
                                      .disk_socket = disks,
                                      .bandwidth = (guint)outgoing->params.bandwidth,
                                      .job = outgoing->job};
-    return move_live(outgoing, live, error);
+    return migrate_live(outgoing, live, error);
 }
 
 gboolean outgoing_transfer(Outgoing *outgoing, GError **error)

@@ -54,7 +54,7 @@ void api_reply_clear(ApiReply *reply)
 }
 
 /* Compresses text with gzip. Returns NULL if it would not become smaller. */
-static GBytes *pack(const char *text, gsize length)
+static GBytes *compress_body(const char *text, gsize length)
 {
     struct libdeflate_compressor *compressor = libdeflate_alloc_compressor(1);
     g_autofree guint8 *packed = g_malloc(length);
@@ -68,7 +68,7 @@ static void write_body(const json_t *body, gboolean unpacks, ApiReply *reply)
 {
     char *text = json_dumps(body, JSON_COMPACT | JSON_REAL_PRECISION(15));
     gsize length = strlen(text);
-    reply->body = unpacks && length > PACK_MIN ? pack(text, length) : NULL;
+    reply->body = unpacks && length > PACK_MIN ? compress_body(text, length) : NULL;
     reply->packed = reply->body != NULL;
     if (reply->packed)
         free(text);
@@ -140,7 +140,7 @@ static void log_in(const char *socket, const ApiRequest *request, ProxmoxAnswer 
         socket, "gantry-api",
         hello_params_json(&(HelloParams){
             .person = user, .password = form.password, .address = request->address}));
-    const ProxmoxAgents *way = api_agents_way(agents);
+    const ProxmoxAgents *way = api_agents_interface(agents);
     g_autoptr(json_t) greeting = way->greeting(way->user, &error);
     const char *ticket = wire_get_string(greeting, "ticket", NULL);
     if (!ticket) {
@@ -153,7 +153,7 @@ static void log_in(const char *socket, const ApiRequest *request, ProxmoxAnswer 
                              "username", id, "cap", abilities(way));
 }
 
-static gboolean is_over(const char *ticket)
+static gboolean is_ticket_expired(const char *ticket)
 {
     g_auto(GStrv) parts = g_strsplit(ticket, ":", 4);
     guint64 time = g_strv_length(parts) == 4 ? g_ascii_strtoull(parts[2], NULL, 16) : 0;
@@ -162,13 +162,13 @@ static gboolean is_over(const char *ticket)
 
 /* ---- calls ---- */
 
-static void ask_nobody(ProxmoxQuestion *questions, guint count, gpointer user)
+static void ask_unauthenticated(ProxmoxQuestion *questions, guint count, gpointer user)
 {
     for (guint i = 0; i < count; i++)
         wire_error_set(&questions[i].error, WIRE_ERROR_AUTH, "No ticket");
 }
 
-static json_t *greet_nobody(gpointer user, GError **error)
+static json_t *greet_unauthenticated(gpointer user, GError **error)
 {
     return json_object();
 }
@@ -190,13 +190,13 @@ static gboolean is_path(const ApiRequest *request, const char *path)
 }
 
 /* Checks the credentials as far as possible without asking the agent. */
-static gboolean check_shown(const ApiRequest *request, ProxmoxAnswer *answer)
+static gboolean check_credentials(const ApiRequest *request, ProxmoxAnswer *answer)
 {
     const ApiCredentials *shown = &request->credentials;
     g_autofree char *csrf = shown->ticket ? api_http_csrf(shown->ticket) : NULL;
     if (!shown->ticket && !shown->token)
         refuse(answer, 401, "No ticket");
-    else if (shown->ticket && is_over(shown->ticket))
+    else if (shown->ticket && is_ticket_expired(shown->ticket))
         refuse(answer, 401, INVALID);
     else if (csrf && strcmp(request->verb, "GET") != 0 && g_strcmp0(csrf, request->csrf) != 0)
         refuse(answer, 401, "Permission denied - invalid csrf token");
@@ -208,7 +208,7 @@ static gboolean check_shown(const ApiRequest *request, ProxmoxAnswer *answer)
 /* The body is not read until the client is authenticated. */
 static void call_with_file(const ApiRequest *request, ApiAgents *agents, ProxmoxAnswer *answer)
 {
-    const ProxmoxAgents *way = api_agents_way(agents);
+    const ProxmoxAgents *way = api_agents_interface(agents);
     ApiUpload upload = {.agents = agents, .body = request->body, .boundary = request->boundary};
     g_autoptr(GError) error = NULL;
     g_autoptr(json_t) greeting = way->greeting(way->user, &error);
@@ -233,7 +233,7 @@ static ApiStream *call_with_upgrade(const ApiRequest *request, ApiAgents *agents
     *stream = (ApiStream){.descriptor = -1};
     proxmox_api_answer(&(ProxmoxRequest){request->verb, request->path, request->params,
                                          .console = &stream->to},
-                       api_agents_way(agents), answer);
+                       api_agents_interface(agents), answer);
     if (stream->to.stream)
         stream->descriptor =
             api_agents_open_stream(agents, stream->to.node, stream->to.stream, &error);
@@ -249,24 +249,24 @@ static ApiStream *call_with_upgrade(const ApiRequest *request, ApiAgents *agents
     return stream;
 }
 
-static void call_as_person(ApiPool *pool, const ApiRequest *request, ProxmoxAnswer *answer,
-                           ApiStream **stream)
+static void call_as_user(ApiPool *pool, const ApiRequest *request, ProxmoxAnswer *answer,
+                         ApiStream **stream)
 {
     const ApiCredentials *shown = &request->credentials;
-    if (!check_shown(request, answer))
+    if (!check_credentials(request, answer))
         return;
     ApiAgents *agents = api_pool_take(pool, shown);
     /* A storage may hang; report that before the client times out. */
-    api_agents_hurry(agents, strcmp(request->verb, "GET") == 0 &&
-                                 g_str_has_suffix(request->path, "/content"));
+    api_agents_set_hurry(agents, strcmp(request->verb, "GET") == 0 &&
+                                     g_str_has_suffix(request->path, "/content"));
     if (request->boundary)
         call_with_file(request, agents, answer);
     else if (request->upgrade)
         *stream = call_with_upgrade(request, agents, answer);
     else
-        call(request, api_agents_way(agents), answer);
+        call(request, api_agents_interface(agents), answer);
     /* Refused credentials may have been revoked, so the next request authenticates again. */
-    api_pool_give(pool, shown, agents, answer->status != 401 && answer->status != 403);
+    api_pool_release(pool, shown, agents, answer->status != 401 && answer->status != 403);
     if (answer->status == 401 && !g_str_has_suffix(request->path, "/vncwebsocket")) {
         g_free(answer->message);
         answer->message = g_strdup(INVALID);
@@ -275,24 +275,24 @@ static void call_as_person(ApiPool *pool, const ApiRequest *request, ProxmoxAnsw
 
 /* ---- cached answers ---- */
 
-static gboolean is_kept(const ApiRequest *request)
+static gboolean is_cacheable(const ApiRequest *request)
 {
     return request->question && is_path(request, "cluster/resources");
 }
 
 /* Asks the agent whether the user's credentials are still valid. */
-static gboolean is_welcome(ApiPool *pool, const ApiRequest *request)
+static gboolean is_still_authorized(ApiPool *pool, const ApiRequest *request)
 {
     g_auto(ProxmoxAnswer) answer = {0};
     ProxmoxQuestion ping = {.method = "session.ping"};
-    if (!check_shown(request, &answer))
+    if (!check_credentials(request, &answer))
         return FALSE;
     ApiAgents *agents = api_pool_take(pool, &request->credentials);
-    const ProxmoxAgents *way = api_agents_way(agents);
+    const ProxmoxAgents *way = api_agents_interface(agents);
     way->ask(&ping, 1, way->user);
     gboolean good = ping.result != NULL;
     proxmox_question_clear(&ping);
-    api_pool_give(pool, &request->credentials, agents, good);
+    api_pool_release(pool, &request->credentials, agents, good);
     return good;
 }
 
@@ -300,12 +300,12 @@ gboolean api_answer(ApiPool *pool, const char *socket, const ApiRequest *request
                     ApiReply *reply)
 {
     gboolean old = FALSE;
-    if (is_kept(request) && api_kept_find(request, reply, &old)) {
-        if (is_welcome(pool, request))
+    if (is_cacheable(request) && api_kept_find(request, reply, &old)) {
+        if (is_still_authorized(pool, request))
             return old;
         api_reply_clear(reply);
     }
-    api_answer_anew(pool, socket, request, reply);
+    api_answer_uncached(pool, socket, request, reply);
     return FALSE;
 }
 
@@ -315,10 +315,10 @@ static gboolean is_verb(const char *verb)
     return g_strv_contains(verbs, verb);
 }
 
-void api_answer_anew(ApiPool *pool, const char *socket, const ApiRequest *request,
-                     ApiReply *reply)
+void api_answer_uncached(ApiPool *pool, const char *socket, const ApiRequest *request,
+                         ApiReply *reply)
 {
-    static const ProxmoxAgents nobody = {ask_nobody, greet_nobody, NULL};
+    static const ProxmoxAgents nobody = {ask_unauthenticated, greet_unauthenticated, NULL};
     g_auto(ProxmoxAnswer) answer = {.status = 200, .total = -1};
     gboolean get = strcmp(request->verb, "GET") == 0;
     gint64 begun = g_get_monotonic_time();
@@ -331,9 +331,9 @@ void api_answer_anew(ApiPool *pool, const char *socket, const ApiRequest *reques
     else if (is_path(request, "access/domains") && get)
         call(request, &nobody, &answer);
     else if (!is_path(request, "access/ticket") || !get)
-        call_as_person(pool, request, &answer, &reply->stream);
+        call_as_user(pool, request, &answer, &reply->stream);
     write_reply(&answer, request->unpacks, reply);
-    if (is_kept(request) && reply->status == 200)
+    if (is_cacheable(request) && reply->status == 200)
         api_kept_put(request, reply, begun);
     else if (api_request_person(request))
         api_kept_touch(request);

@@ -47,5 +47,5 @@ const char *api_request_person(const ApiRequest *request);
  * request. */
 gboolean api_answer(ApiPool *pool, const char *socket, const ApiRequest *request,
                     ApiReply *reply);
-void api_answer_anew(ApiPool *pool, const char *socket, const ApiRequest *request,
-                     ApiReply *reply);
+void api_answer_uncached(ApiPool *pool, const char *socket, const ApiRequest *request,
+                         ApiReply *reply);

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 /* Returns the node's names and addresses in openssl's syntax: DNS:node1,IP:192.0.2.1 */
-static char *names_of_node(void)
+static char *subject_alt_names(void)
 {
     g_autoptr(GString) names = g_string_new("DNS:localhost,DNS:");
     struct ifaddrs *addresses = NULL;
@@ -34,10 +34,10 @@ static char *names_of_node(void)
     return g_string_free(g_steal_pointer(&names), FALSE);
 }
 
-static gboolean make(const ApiCertificate *certificate, GError **error)
+static gboolean create_certificate(const ApiCertificate *certificate, GError **error)
 {
     enum { OPENSSL_SECONDS = 300 };
-    g_autofree char *names = names_of_node();
+    g_autofree char *names = subject_alt_names();
     g_autofree char *extension = g_strconcat("subjectAltName=", names, NULL);
     g_autofree char *subject = g_strconcat("/O=Gantry/CN=", g_get_host_name(), NULL);
     const char *const words[] = {
@@ -57,7 +57,7 @@ gboolean api_certificate_open(const char *directory, ApiCertificate *certificate
 {
     *certificate = (ApiCertificate){.chain = g_build_filename(directory, "api.pem", NULL),
                                     .key = g_build_filename(directory, "api.key", NULL)};
-    return access(certificate->chain, F_OK) == 0 || make(certificate, error);
+    return access(certificate->chain, F_OK) == 0 || create_certificate(certificate, error);
 }
 
 void api_certificate_clear(ApiCertificate *certificate)

@@ -73,7 +73,7 @@ static void on_linger(evutil_socket_t socket, short what, void *user)
 
 /* Starts a lingering close after the last reply. Closing while input still arrives could make
  * the client lose the reply. */
-static void say_goodbye(ApiConnection *connection)
+static void begin_lingering_close(ApiConnection *connection)
 {
     const struct timeval pause = {.tv_sec = LINGER_SECONDS};
     struct bufferevent *channel = connection->channel;
@@ -272,7 +272,7 @@ static void on_written(struct bufferevent *channel, void *user)
     /* This callback may be for an earlier "100 Continue", with the reply still unsent. */
     if (connection->stage == ENDING && !connection->linger &&
         evbuffer_get_length(bufferevent_get_output(channel)) == 0)
-        say_goodbye(connection);
+        begin_lingering_close(connection);
 }
 
 static void on_event(struct bufferevent *channel, short what, void *user)

@@ -51,14 +51,14 @@ static void end(Console *console)
 }
 
 /* Disconnects the guest at once, and the client when it has answered or at the next tick. */
-static void say_goodbye(Console *console, ApiCloseCode code, const char *reason)
+static void close_console(Console *console, ApiCloseCode code, const char *reason)
 {
     api_websocket_close(console->socket, code, reason);
     g_clear_pointer(&console->guest, bufferevent_free);
     (void)bufferevent_enable(console->client, EV_READ);
 }
 
-static size_t unsent(struct bufferevent *side)
+static size_t output_backlog(struct bufferevent *side)
 {
     return evbuffer_get_length(bufferevent_get_output(side));
 }
@@ -74,14 +74,14 @@ static gboolean may_operate(const json_t *greeting, const char *member)
 
 /* Runs in a worker: revalidates the credentials and sends the window size. A slow agent does
  * not close the console. */
-static void run_look(const char *socket, gpointer data)
+static void run_session_check(const char *socket, gpointer data)
 {
     Console *console = data;
     ApiCredentials *shown = &console->credentials;
     g_autoptr(GError) error = NULL;
     g_autoptr(ApiAgents) agents = api_pool_log_in(socket, shown);
-    const ProxmoxAgents *way = api_agents_way(agents);
-    api_agents_hurry(agents, TRUE);
+    const ProxmoxAgents *way = api_agents_interface(agents);
+    api_agents_set_hurry(agents, TRUE);
     g_autoptr(json_t) greeting = way->greeting(way->user, &error);
     console->is_unwelcome =
         greeting ? !may_operate(greeting, "role") && !may_operate(greeting, "pool_role")
@@ -103,10 +103,10 @@ static void run_look(const char *socket, gpointer data)
     proxmox_question_clear(&resize);
 }
 
-static void on_looked(gpointer data);
+static void on_session_checked(gpointer data);
 
-/* Starts run_look() if the window size changed, or in any case if `due`. */
-static void look(Console *console, gboolean due)
+/* Starts run_session_check() if the window size changed, or in any case if `due`. */
+static void start_session_check(Console *console, gboolean due)
 {
     if (console->is_looking)
         return;
@@ -119,42 +119,42 @@ static void look(Console *console, gboolean due)
     }
     console->is_looking = TRUE;
     console->is_last_look = console->has_ended;
-    api_queue_run(console->queue, run_look, on_looked, console);
+    api_queue_run(console->queue, run_session_check, on_session_checked, console);
 }
 
-static void on_looked(gpointer data)
+static void on_session_checked(gpointer data)
 {
     Console *console = data;
     console->is_looking = FALSE;
     if (!console->client)
         end(console);
     else if (console->is_unwelcome)
-        say_goodbye(console, API_CLOSE_REFUSED,
-                    "the account, its token or its role is no longer valid");
+        close_console(console, API_CLOSE_REFUSED,
+                      "the account, its token or its role is no longer valid");
     else if (console->guest && console->is_last_look)
-        say_goodbye(console, API_CLOSE_NORMAL, "the console has ended");
+        close_console(console, API_CLOSE_NORMAL, "the console has ended");
     else if (console->guest)
-        look(console, console->has_ended);
+        start_session_check(console, console->has_ended);
 }
 
 static void on_tick(evutil_socket_t unused, short what, void *user)
 {
     Console *console = user;
     if (!console->guest) {
-        if (unsent(console->client) == 0)
+        if (output_backlog(console->client) == 0)
             end(console);
     } else if (!console->talk.is_open && g_get_monotonic_time() - console->begun >
                                              (gint64)LOGIN_SECONDS * G_USEC_PER_SEC) {
-        say_goodbye(console, API_CLOSE_REFUSED, "the ticket was not sent in time");
+        close_console(console, API_CLOSE_REFUSED, "the ticket was not sent in time");
     } else {
         api_websocket_ping(console->socket);
-        look(console, TRUE);
+        start_session_check(console, TRUE);
     }
 }
 
 /* ---- bytes ---- */
 
-static void let_read(struct bufferevent *side, gboolean may)
+static void set_read_enabled(struct bufferevent *side, gboolean may)
 {
     if (may != ((bufferevent_get_enabled(side) & EV_READ) != 0))
         (void)(may ? bufferevent_enable : bufferevent_disable)(side, EV_READ);
@@ -163,13 +163,15 @@ static void let_read(struct bufferevent *side, gboolean may)
 /* Applies backpressure. The client has the higher limit, so that a guest that floods it cannot
  * keep its Ctrl-C from being read. It is throttled at all only because its pings produce
  * replies. */
-static void hold_back(const Console *console)
+static void apply_backpressure(const Console *console)
 {
-    size_t for_client = unsent(console->client) + evbuffer_get_length(console->talk.from_guest);
-    size_t for_guest = unsent(console->guest) + evbuffer_get_length(console->talk.from_client);
-    let_read(console->guest, for_client < API_CONSOLE_BUFFER);
-    let_read(console->client,
-             for_guest < API_CONSOLE_BUFFER && for_client < 2 * (size_t)API_CONSOLE_BUFFER);
+    size_t for_client =
+        output_backlog(console->client) + evbuffer_get_length(console->talk.from_guest);
+    size_t for_guest =
+        output_backlog(console->guest) + evbuffer_get_length(console->talk.from_client);
+    set_read_enabled(console->guest, for_client < API_CONSOLE_BUFFER);
+    set_read_enabled(console->client, for_guest < API_CONSOLE_BUFFER &&
+                                          for_client < 2 * (size_t)API_CONSOLE_BUFFER);
 }
 
 /* Called when either side has sent data, or its output buffer has drained. */
@@ -185,21 +187,21 @@ static void on_bytes(struct bufferevent *side, void *user)
         gboolean good = api_talk_step(talk, &error);
         api_websocket_write(console->socket, talk->to_client);
         if (!good)
-            say_goodbye(console, API_CLOSE_REFUSED, error->message);
+            close_console(console, API_CLOSE_REFUSED, error->message);
     }
     if (console->guest && console->has_closed) {
         /* Flush the client's last keystrokes, as far as possible without blocking. */
         (void)evbuffer_unfreeze(talk->to_guest, TRUE);
         (void)evbuffer_write(talk->to_guest, bufferevent_getfd(console->guest));
-        say_goodbye(console, API_CLOSE_NORMAL, "");
+        close_console(console, API_CLOSE_NORMAL, "");
     }
     if (console->guest) {
-        hold_back(console);
-        look(console, FALSE);
+        apply_backpressure(console);
+        start_session_check(console, FALSE);
         return;
     }
     (void)evbuffer_drain(talk->from_client, evbuffer_get_length(talk->from_client));
-    if (console->has_closed && unsent(console->client) == 0)
+    if (console->has_closed && output_backlog(console->client) == 0)
         end(console);
 }
 
@@ -213,7 +215,7 @@ static void on_event(struct bufferevent *side, short what, void *user)
     } else if (console->talk.is_open || console->talk.screen) {
         /* The agent also ends the stream of a revoked token, for which clients expect 1008. */
         console->has_ended = TRUE;
-        look(console, TRUE);
+        start_session_check(console, TRUE);
     }
 }
 

@@ -19,7 +19,7 @@ static guint refuse(const char **why, guint status, const char *sentence)
     return status;
 }
 
-static guint read_first(const char *line, ApiHead *head, const char **why)
+static guint read_request_line(const char *line, ApiHead *head, const char **why)
 {
     g_auto(GStrv) words = g_strsplit(line, " ", 4);
     if (g_strv_length(words) != 3 || !is_token(words[0]) || !*words[1] ||
@@ -56,7 +56,7 @@ static guint read_field(char *line, ApiHead *head, const char **why)
     return 0;
 }
 
-static guint read_meaning(ApiHead *head, const char **why)
+static guint interpret_fields(ApiHead *head, const char **why)
 {
     const char *length = api_head_field(head, "content-length");
     const char *connection = api_head_field(head, "connection");
@@ -80,10 +80,10 @@ guint api_head_read(const char *text, gsize length, ApiHead *head, const char **
     g_auto(GStrv) lines = g_strsplit(copy, "\r\n", FIELDS_MAX + 2);
     if (g_strv_length(lines) > FIELDS_MAX + 1)
         return refuse(why, 431, "the request has too many header fields");
-    guint status = read_first(lines[0] ? lines[0] : "", head, why);
+    guint status = read_request_line(lines[0] ? lines[0] : "", head, why);
     for (char **line = lines + 1; !status && lines[0] && *line; line++)
         status = read_field(*line, head, why);
-    return status ? status : read_meaning(head, why);
+    return status ? status : interpret_fields(head, why);
 }
 
 const char *api_head_field(const ApiHead *head, const char *name)

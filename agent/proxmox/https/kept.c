@@ -4,15 +4,15 @@ typedef struct {
     ApiReply reply;
     gint64 begun;
     gboolean renewed; /* a refresh is under way */
-} Kept;
+} CachedReply;
 
 G_LOCK_DEFINE_STATIC(kept);
 static GHashTable *answers; /* request key -> Kept */
 static GHashTable *touched; /* credential -> gint64, monotonic */
 
-static void kept_free(gpointer data)
+static void cached_reply_free(gpointer data)
 {
-    Kept *one = data;
+    CachedReply *one = data;
     api_reply_clear(&one->reply);
     g_free(one);
 }
@@ -30,7 +30,7 @@ static void make_tables(void)
 {
     if (answers)
         return;
-    answers = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, kept_free);
+    answers = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, cached_reply_free);
     touched = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
 }
 
@@ -43,7 +43,7 @@ gboolean api_kept_find(const ApiRequest *request, ApiReply *reply, gboolean *old
 {
     G_LOCK(kept);
     make_tables();
-    Kept *one = g_hash_table_lookup(answers, request->question);
+    CachedReply *one = g_hash_table_lookup(answers, request->question);
     const gint64 *since = g_hash_table_lookup(touched, api_request_person(request));
     gboolean good = one && !is_older(one->begun, KEPT_MOST) && (!since || one->begun > *since);
     if (good) {
@@ -57,7 +57,7 @@ gboolean api_kept_find(const ApiRequest *request, ApiReply *reply, gboolean *old
 
 void api_kept_put(const ApiRequest *request, const ApiReply *reply, gint64 begun)
 {
-    Kept *one = g_new0(Kept, 1);
+    CachedReply *one = g_new0(CachedReply, 1);
     copy_reply(reply, &one->reply);
     one->begun = begun;
     G_LOCK(kept);
@@ -83,10 +83,10 @@ static gboolean is_past(gpointer key, gpointer time, gpointer user)
 
 static gboolean is_stale(gpointer key, gpointer one, gpointer user)
 {
-    return is_older(((Kept *)one)->begun, KEPT_MOST);
+    return is_older(((CachedReply *)one)->begun, KEPT_MOST);
 }
 
-void api_kept_tidy(void)
+void api_kept_expire(void)
 {
     G_LOCK(kept);
     make_tables();

@@ -21,4 +21,4 @@ void api_kept_put(const ApiRequest *request, const ApiReply *reply, gint64 begun
 /* Invalidates the user's cached reply, after any other request. */
 void api_kept_touch(const ApiRequest *request);
 /* Drops expired replies. Call periodically. */
-void api_kept_tidy(void);
+void api_kept_expire(void);

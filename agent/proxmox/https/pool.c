@@ -69,8 +69,8 @@ ApiAgents *api_pool_take(ApiPool *pool, const ApiCredentials *credentials)
     return agents ? agents : api_pool_log_in(pool->socket, credentials);
 }
 
-void api_pool_give(ApiPool *pool, const ApiCredentials *credentials, ApiAgents *agents,
-                   gboolean keep)
+void api_pool_release(ApiPool *pool, const ApiCredentials *credentials, ApiAgents *agents,
+                      gboolean keep)
 {
     g_mutex_lock(&pool->lock);
     Entry *entry = find_entry(pool, key_of(credentials));
@@ -82,7 +82,7 @@ void api_pool_give(ApiPool *pool, const ApiCredentials *credentials, ApiAgents *
     api_agents_free(agents);
 }
 
-static gboolean is_over(gpointer key, gpointer value, gpointer unused)
+static gboolean expire_entry(gpointer key, gpointer value, gpointer unused)
 {
     Entry *entry = value;
     while (entry->idle.tail && api_agents_age(entry->idle.tail->data) >= POOL_AGE)
@@ -90,9 +90,9 @@ static gboolean is_over(gpointer key, gpointer value, gpointer unused)
     return entry->used == 0 && g_queue_is_empty(&entry->idle);
 }
 
-void api_pool_tidy(ApiPool *pool)
+void api_pool_expire(ApiPool *pool)
 {
     g_mutex_lock(&pool->lock);
-    (void)g_hash_table_foreach_remove(pool->entries, is_over, NULL);
+    (void)g_hash_table_foreach_remove(pool->entries, expire_entry, NULL);
     g_mutex_unlock(&pool->lock);
 }

@@ -16,10 +16,10 @@ typedef struct ApiPool ApiPool;
 ApiPool *api_pool_new(const char *socket);
 /* Returns an unpooled ApiAgents, which authenticates again. */
 ApiAgents *api_pool_log_in(const char *socket, const ApiCredentials *credentials);
-/* Blocks while all are in use. Give it back with api_pool_give(). */
+/* Blocks while all are in use. Give it back with api_pool_release(). */
 ApiAgents *api_pool_take(ApiPool *pool, const ApiCredentials *credentials);
 /* Returns agents to the pool, or closes it if keep is FALSE, as after a failed login. */
-void api_pool_give(ApiPool *pool, const ApiCredentials *credentials, ApiAgents *agents,
-                   gboolean keep);
+void api_pool_release(ApiPool *pool, const ApiCredentials *credentials, ApiAgents *agents,
+                      gboolean keep);
 /* Closes expired sessions. Call periodically. */
-void api_pool_tidy(ApiPool *pool);
+void api_pool_expire(ApiPool *pool);

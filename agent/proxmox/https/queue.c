@@ -37,7 +37,7 @@ static void work_free(Work *work)
 }
 
 /* Returns whether any client is still connected; if not, the request is skipped. */
-static gboolean is_awaited(const Work *work)
+static gboolean has_open_client(const Work *work)
 {
     for (guint i = 0; i < work->connections->len; i++)
         if (api_connection_is_open(work->connections->pdata[i]))
@@ -54,8 +54,8 @@ static void do_work(gpointer data, gpointer user)
     if (work->run)
         work->run(queue->socket, work->data);
     else if (work->connections->len == 0)
-        api_answer_anew(queue->pool, queue->socket, work->request, &work->reply);
-    else if (is_awaited(work))
+        api_answer_uncached(queue->pool, queue->socket, work->request, &work->reply);
+    else if (has_open_client(work))
         work->old = api_answer(queue->pool, queue->socket, work->request, &work->reply);
     g_async_queue_push(queue->done, work);
     (void)!write(queue->wake, &one, sizeof one);
@@ -69,7 +69,7 @@ static void start(ApiQueue *queue, Work *work)
 }
 
 /* Refreshes a cached reply in the background, with no client waiting. */
-static void renew(ApiQueue *queue, ApiRequest *request)
+static void refresh_cache(ApiQueue *queue, ApiRequest *request)
 {
     Work *work = g_new0(Work, 1);
     *work = (Work){.connections = g_ptr_array_new(), .request = request};
@@ -98,7 +98,7 @@ static void finish(ApiQueue *queue, Work *work)
     for (guint i = 0; i < work->connections->len; i++)
         api_connection_answer(work->connections->pdata[i], &work->reply);
     if (work->old)
-        renew(queue, g_steal_pointer(&work->request));
+        refresh_cache(queue, g_steal_pointer(&work->request));
     work_free(work);
 }
 

@@ -129,8 +129,8 @@ static void on_tidy(evutil_socket_t descriptor, short what, void *user)
     guint64 count = api_queue_count(server->queue);
     server->rests = count == server->count ? MIN(server->rests + 1, RESTS) : 0;
     server->count = count;
-    api_pool_tidy(server->pool);
-    api_kept_tidy();
+    api_pool_expire(server->pool);
+    api_kept_expire();
     if (server->rests > 0 && server->rests < RESTS)
         (void)malloc_trim(0);
 }
@@ -149,22 +149,22 @@ static void add_event(Server *server, int descriptor, short what, event_callback
     (void)event_add(event, seconds ? &time : NULL);
 }
 
-static void look_again(evutil_socket_t descriptor, short what, void *door)
+static void resume_accepting(evutil_socket_t descriptor, short what, void *door)
 {
     (void)evconnlistener_enable(door);
 }
 
 /* Pauses the listener when descriptors run out. The pending connection stays in the backlog, so
  * retrying at once would use a whole CPU and log a line each time. */
-static void on_short(struct evconnlistener *door, void *user)
+static void on_accept_error(struct evconnlistener *door, void *user)
 {
     const struct timeval pause = {.tv_sec = SHORT_SECONDS};
     (void)evconnlistener_disable(door);
-    (void)event_base_once(evconnlistener_get_base(door), -1, EV_TIMEOUT, look_again, door,
+    (void)event_base_once(evconnlistener_get_base(door), -1, EV_TIMEOUT, resume_accepting, door,
                           &pause);
 }
 
-static gboolean open_door(Server *server, const char *address)
+static gboolean open_listener(Server *server, const char *address)
 {
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
                                    .ai_flags = AI_PASSIVE | AI_NUMERICSERV};
@@ -179,7 +179,7 @@ static gboolean open_door(Server *server, const char *address)
         LEV_OPT_REUSEABLE | LEV_OPT_CLOSE_ON_FREE | LEV_OPT_CLOSE_ON_EXEC, BACKLOG,
         found->ai_addr, (int)found->ai_addrlen);
     if (door)
-        evconnlistener_set_error_cb(door, on_short);
+        evconnlistener_set_error_cb(door, on_accept_error);
     freeaddrinfo(found);
     return door != NULL;
 }
@@ -188,8 +188,8 @@ static gboolean listen_at(Server *server, GError **error)
 {
     const ApiServerSettings *settings = server->settings;
     /* By default, listen on all IPv6 and IPv4 addresses, or on IPv4 alone if that fails. */
-    if (open_door(server, settings->address ? settings->address : "::") ||
-        (!settings->address && open_door(server, "0.0.0.0")))
+    if (open_listener(server, settings->address ? settings->address : "::") ||
+        (!settings->address && open_listener(server, "0.0.0.0")))
         return TRUE;
     return wire_fail(error, WIRE_ERROR_FAILED, "port %u of %s can't be used: %s",
                      settings->port, settings->address ? settings->address : "this node",

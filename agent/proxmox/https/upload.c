@@ -58,14 +58,14 @@ static char *tail_of(const ApiUpload *upload)
     return g_strconcat("\r\n--", upload->boundary, "--\r\n", NULL);
 }
 
-static gboolean ends_well(const ApiUpload *upload)
+static gboolean read_closing_boundary(const ApiUpload *upload)
 {
     g_autofree char *tail = tail_of(upload), *found = g_malloc0(strlen(tail) + 1);
     return io_read_all(upload->body, found, strlen(tail)) && strcmp(found, tail) == 0;
 }
 
 /* The node first reports how much of the file it already has. */
-static gboolean pass_on(const ApiUpload *upload, int stream)
+static gboolean relay_file_data(const ApiUpload *upload, int stream)
 {
     g_autofree char *line = io_read_line(stream, WIRE_MESSAGE_MAX),
                     *mark = g_strconcat("\r\n--", upload->boundary, NULL);
@@ -78,7 +78,7 @@ static gboolean pass_on(const ApiUpload *upload, int stream)
         length = MIN((done < skip ? skip : size) - done, PIECE);
         if (!io_read_all(upload->body, piece, length) ||
             memmem(window, overlap + length, mark, overlap) ||
-            (done + length == size && !ends_well(upload)))
+            (done + length == size && !read_closing_boundary(upload)))
             return FALSE;
         /* Keep reading after a failure: clients read no reply until they have sent
          * everything. */
@@ -95,7 +95,7 @@ static gboolean send_file(const ProxmoxFile *file, const char *node, const char 
     int stream = api_agents_open_stream(upload->agents, node, name, error);
     if (stream < 0)
         return FALSE;
-    gboolean whole = pass_on(upload, stream);
+    gboolean whole = relay_file_data(upload, stream);
     (void)close(stream);
     if (!whole)
         wire_error_set_field(error, WIRE_ERROR_PARAMS, "filename",

@@ -17,7 +17,7 @@ struct ApiWebsocket {
 /* ---- the handshake ---- */
 
 /* Whether a field like "keep-alive, Upgrade" has that word. */
-static gboolean lists(const ApiHead *head, const char *name, const char *word)
+static gboolean field_has_token(const ApiHead *head, const char *name, const char *word)
 {
     const char *value = api_head_field(head, name);
     g_auto(GStrv) words = g_strsplit(value ? value : "", ",", 16);
@@ -30,9 +30,10 @@ static gboolean lists(const ApiHead *head, const char *name, const char *word)
 char *api_websocket_accept(const ApiHead *head)
 {
     const char *key = api_head_field(head, "sec-websocket-key");
-    gboolean binary = lists(head, "sec-websocket-protocol", "binary");
-    if (!g_str_equal(head->verb, "GET") || !lists(head, "upgrade", "websocket") ||
-        !lists(head, "sec-websocket-version", "13") || !key || strlen(key) != KEY_LENGTH ||
+    gboolean binary = field_has_token(head, "sec-websocket-protocol", "binary");
+    if (!g_str_equal(head->verb, "GET") || !field_has_token(head, "upgrade", "websocket") ||
+        !field_has_token(head, "sec-websocket-version", "13") || !key ||
+        strlen(key) != KEY_LENGTH ||
         (!binary && api_head_field(head, "sec-websocket-protocol")))
         return NULL;
     guint8 digest[SHA1_BYTES];
@@ -51,8 +52,8 @@ char *api_websocket_accept(const ApiHead *head)
 
 /* ---- frames ---- */
 
-static ssize_t take_bytes(wslay_event_context_ptr frames, uint8_t *bytes, size_t length,
-                          int flags, void *user)
+static ssize_t on_recv(wslay_event_context_ptr frames, uint8_t *bytes, size_t length, int flags,
+                       void *user)
 {
     const ApiWebsocket *socket = user;
     int got = evbuffer_remove(socket->input, bytes, length);
@@ -62,8 +63,8 @@ static ssize_t take_bytes(wslay_event_context_ptr frames, uint8_t *bytes, size_t
     return -1;
 }
 
-static ssize_t give_bytes(wslay_event_context_ptr frames, const uint8_t *bytes, size_t length,
-                          int flags, void *user)
+static ssize_t on_send(wslay_event_context_ptr frames, const uint8_t *bytes, size_t length,
+                       int flags, void *user)
 {
     const ApiWebsocket *socket = user;
     (void)evbuffer_add(socket->output, bytes, length);
@@ -88,8 +89,8 @@ static void on_piece(wslay_event_context_ptr frames,
 ApiWebsocket *api_websocket_new(struct evbuffer *output)
 {
     static const struct wslay_event_callbacks callbacks = {
-        .recv_callback = take_bytes,
-        .send_callback = give_bytes,
+        .recv_callback = on_recv,
+        .send_callback = on_send,
         .on_frame_recv_start_callback = on_frame,
         .on_frame_recv_chunk_callback = on_piece};
     ApiWebsocket *socket = g_new0(ApiWebsocket, 1);

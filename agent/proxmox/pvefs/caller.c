@@ -69,7 +69,7 @@ static int open_standard_error(pid_t thread)
     return opened;
 }
 
-void pvefs_caller_tell(pid_t thread, const char *message)
+void pvefs_caller_print_error(pid_t thread, const char *message)
 {
     g_autofree char *line = g_strdup_printf("gantry-pvefs: %s\n", message);
     for (char *at = line; at[1]; at++)

@@ -15,4 +15,4 @@ gboolean pvefs_caller_is_killed(pid_t thread);
 /* Reports why a file operation failed, to the log and to the caller's standard error if that is
  * a terminal or a pipe. An errno gives no details, and shells ignore errors from close(). Never
  * blocks. */
-void pvefs_caller_tell(pid_t thread, const char *message);
+void pvefs_caller_print_error(pid_t thread, const char *message);

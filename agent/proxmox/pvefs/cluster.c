@@ -17,12 +17,12 @@
 typedef struct {
     ApiAgents *agents;
     ProxmoxAgents way;
-} Visit;
+} AgentSession;
 
-static void ask_in_time(ProxmoxQuestion *questions, guint count, gpointer agents)
+static void ask_before_deadline(ProxmoxQuestion *questions, guint count, gpointer agents)
 {
     if (api_agents_age(agents) < PVEFS_SECONDS) {
-        api_agents_way(agents)->ask(questions, count, agents);
+        api_agents_interface(agents)->ask(questions, count, agents);
         return;
     }
     /* Not WIRE_ERROR_TIMEOUT, after which the caller would wait for the task again. */
@@ -33,23 +33,23 @@ static void ask_in_time(ProxmoxQuestion *questions, guint count, gpointer agents
                        PVEFS_SECONDS);
 }
 
-static Visit visit_begin(const char *socket)
+static AgentSession agent_session_begin(const char *socket)
 {
     ApiAgents *agents = api_agents_new(socket, "gantry-pvefs", NULL);
-    Visit visit = {agents, *api_agents_way(agents)};
-    visit.way.ask = ask_in_time;
+    AgentSession visit = {agents, *api_agents_interface(agents)};
+    visit.way.ask = ask_before_deadline;
     return visit;
 }
 
-static void visit_clear(Visit *visit)
+static void visit_clear(AgentSession *visit)
 {
     api_agents_free(visit->agents);
 }
-G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Visit, visit_clear)
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(AgentSession, visit_clear)
 
 /* Calls a Gantry method; node NULL means the local node. Takes ownership of params. */
-static json_t *ask(const Visit *visit, const char *node, const char *method, json_t *params,
-                   GError **error)
+static json_t *ask(const AgentSession *visit, const char *node, const char *method,
+                   json_t *params, GError **error)
 {
     ProxmoxQuestion question = {.node = node, .method = method, .params = params};
     visit->way.ask(&question, 1, visit->way.user);
@@ -61,7 +61,7 @@ static json_t *ask(const Visit *visit, const char *node, const char *method, jso
 }
 
 /* Calls Proxmox's API. The result may be JSON null. */
-static json_t *call(const Visit *visit, const char *verb, const char *path,
+static json_t *call(const AgentSession *visit, const char *verb, const char *path,
                     const json_t *params, GError **error)
 {
     g_auto(ProxmoxAnswer) answer = {0};
@@ -86,8 +86,8 @@ static const char *const types[] = {[GUEST_KIND_VM] = "qemu", [GUEST_KIND_CT] = 
 
 GStrv pvefs_nodes(const char *socket, gboolean hurry, GError **error)
 {
-    g_auto(Visit) visit = visit_begin(socket);
-    api_agents_hurry(visit.agents, hurry);
+    g_auto(AgentSession) visit = agent_session_begin(socket);
+    api_agents_set_hurry(visit.agents, hurry);
     g_autoptr(json_t) greeting = visit.way.greeting(visit.way.user, error);
     if (!greeting)
         return NULL;
@@ -117,7 +117,7 @@ static gint by_number(gconstpointer a, gconstpointer b)
  * reflect a script's last command. */
 static GArray *list_guests(const char *socket, GError **error)
 {
-    g_auto(Visit) visit = visit_begin(socket);
+    g_auto(AgentSession) visit = agent_session_begin(socket);
     g_autoptr(json_t) greeting = visit.way.greeting(visit.way.user, error);
     g_autoptr(json_t) here =
         greeting ? ask(&visit, NULL, "guest.list", json_pack("{s:[s]}", "fields", "id"), error)
@@ -199,7 +199,7 @@ static void append_members(GString *text, const json_t *cluster, const json_t *s
 
 char *pvefs_members(const char *socket, GError **error)
 {
-    g_auto(Visit) visit = visit_begin(socket);
+    g_auto(AgentSession) visit = agent_session_begin(socket);
     g_autoptr(json_t) greeting = visit.way.greeting(visit.way.user, error);
     g_autoptr(json_t) status =
         greeting ? call(&visit, "GET", "/cluster/status", NULL, error) : NULL;
@@ -226,7 +226,7 @@ static void append_setting(GString *text, const json_t *storage, const char *nam
 
 /* Adds a storage's location, which scripts look up for lvs, zfs or rbd. A storage from
  * gantryd.yaml has no such settings. */
-static void add_place(const Visit *visit, json_t *storage)
+static void add_storage_location(const AgentSession *visit, json_t *storage)
 {
     static const char *const names[][2] = {
         {"server", "server"},      {"export", "export"}, {"share", "share"},
@@ -244,13 +244,13 @@ static void add_place(const Visit *visit, json_t *storage)
 
 char *pvefs_storages(const char *socket, GError **error)
 {
-    g_auto(Visit) visit = visit_begin(socket);
+    g_auto(AgentSession) visit = agent_session_begin(socket);
     g_autoptr(json_t) storages = call(&visit, "GET", "/storage", NULL, error);
     if (!storages)
         return NULL;
     GString *text = g_string_new(NULL);
     JSON_EACH (storage, storages) {
-        add_place(&visit, storage);
+        add_storage_location(&visit, storage);
         g_string_append_printf(text, "%s: %s\n", wire_get_string(storage, "type", ""),
                                wire_get_string(storage, "storage", ""));
         append_setting(text, storage, "path"); /* scripts take it with grep -A1 */
@@ -270,7 +270,7 @@ char *pvefs_storages(const char *socket, GError **error)
  * wrote last. So a file reads back as it was written here, until somebody else changes it. */
 static GMutex spelling;
 static json_t *spellings; /* by target: the text as stored, and as written */
-static GMutex writing;    /* held from reading the rules until note_spelling() */
+static GMutex writing;    /* held from reading the rules until remember_original_text() */
 
 static char *rules_target(const PvefsGuest *file)
 {
@@ -280,7 +280,7 @@ static char *rules_target(const PvefsGuest *file)
 }
 
 /* Returns an object with text and digest. */
-static json_t *rules_read(const Visit *visit, const PvefsGuest *file, GError **error)
+static json_t *rules_read(const AgentSession *visit, const PvefsGuest *file, GError **error)
 {
     g_autofree char *target = rules_target(file);
     json_t *listed = ask(visit, NULL, "firewall.list",
@@ -292,13 +292,13 @@ static json_t *rules_read(const Visit *visit, const PvefsGuest *file, GError **e
     return listed;
 }
 
-static char *rules_text(const Visit *visit, const PvefsGuest *file, GError **error)
+static char *rules_text(const AgentSession *visit, const PvefsGuest *file, GError **error)
 {
     g_autoptr(json_t) listed = rules_read(visit, file, error);
     return listed ? g_strdup(wire_get_string(listed, "text", "")) : NULL;
 }
 
-static void note_spelling(const PvefsGuest *file, const char *text)
+static void remember_original_text(const PvefsGuest *file, const char *text)
 {
     g_autoptr(FirewallFile) parsed = firewall_file_parse(text,
                                                          file->number  ? FIREWALL_GUEST
@@ -318,7 +318,7 @@ static gboolean rules_change(const char *socket, const PvefsGuest *file, const c
                              const char *text, GError **error)
 {
     g_autoptr(GMutexLocker) held = g_mutex_locker_new(&writing);
-    g_auto(Visit) visit = visit_begin(socket);
+    g_auto(AgentSession) visit = agent_session_begin(socket);
     g_autoptr(json_t) listed = rules_read(&visit, file, error);
     if (!listed)
         return FALSE;
@@ -341,9 +341,9 @@ static gboolean rules_change(const char *socket, const PvefsGuest *file, const c
         error);
     if (!done)
         return FALSE;
-    note_spelling(file, after);
+    remember_original_text(file, after);
     JSON_EACH (warning, json_object_get(done, "warnings"))
-        pvefs_caller_tell(fuse_get_context()->pid, json_string_value(warning));
+        pvefs_caller_print_error(fuse_get_context()->pid, json_string_value(warning));
     return TRUE;
 }
 
@@ -353,8 +353,8 @@ gboolean pvefs_rules_remove(const char *socket, const PvefsGuest *file, GError *
 }
 
 /* Adds the name if there are rules. A guest may have gone since it was listed. */
-static gboolean add_rule_file(const Visit *visit, const PvefsGuest *file, const char *name,
-                              GStrvBuilder *names, GError **error)
+static gboolean add_rule_file(const AgentSession *visit, const PvefsGuest *file,
+                              const char *name, GStrvBuilder *names, GError **error)
 {
     g_autoptr(GError) failure = NULL;
     g_autofree char *text = rules_text(visit, file, &failure);
@@ -366,7 +366,7 @@ static gboolean add_rule_file(const Visit *visit, const PvefsGuest *file, const 
 
 GStrv pvefs_node_files(const char *socket, const char *node, GError **error)
 {
-    g_auto(Visit) visit = visit_begin(socket);
+    g_auto(AgentSession) visit = agent_session_begin(socket);
     g_autoptr(GStrvBuilder) names = g_strv_builder_new();
     PvefsGuest file = {.rules = TRUE};
     (void)g_strlcpy(file.node, node, sizeof file.node);
@@ -378,7 +378,7 @@ GStrv pvefs_node_files(const char *socket, const char *node, GError **error)
 GStrv pvefs_rule_files(const char *socket, GError **error)
 {
     g_autoptr(GArray) guests = list_guests(socket, error);
-    g_auto(Visit) visit = visit_begin(socket);
+    g_auto(AgentSession) visit = agent_session_begin(socket);
     g_autoptr(GStrvBuilder) names = g_strv_builder_new();
     if (!guests ||
         !add_rule_file(&visit, &(PvefsGuest){.rules = TRUE}, "cluster" SUFFIX, names, error))
@@ -400,7 +400,7 @@ gboolean pvefs_guest_equal(const PvefsGuest *one, const PvefsGuest *other)
            (one->number || g_str_equal(one->node, other->node));
 }
 
-static json_t *call_config(const Visit *visit, const char *verb, const PvefsGuest *guest,
+static json_t *call_config(const AgentSession *visit, const char *verb, const PvefsGuest *guest,
                            const json_t *params, GError **error)
 {
     g_autofree char *path = g_strdup_printf("/nodes/%s/%s/%d/config", guest->node,
@@ -410,8 +410,8 @@ static json_t *call_config(const Visit *visit, const char *verb, const PvefsGues
 
 /* Falls back to guest.spec after an API failure, whose status does not distinguish a missing
  * guest from an unreachable node. */
-static char *read_otherwise(const Visit *visit, const PvefsGuest *guest, GError **failure,
-                            GError **error)
+static char *read_config_fallback(const AgentSession *visit, const PvefsGuest *guest,
+                                  GError **failure, GError **error)
 {
     gboolean is_silent = wire_error_code(*failure) == WIRE_ERROR_UNREACHABLE;
     g_autofree char *id = g_strdup_printf("%s/%d", guest_kind_name(guest->kind), guest->number);
@@ -434,7 +434,7 @@ static char *read_otherwise(const Visit *visit, const PvefsGuest *guest, GError 
 
 char *pvefs_guest_read(const char *socket, const PvefsGuest *guest, GError **error)
 {
-    g_auto(Visit) visit = visit_begin(socket);
+    g_auto(AgentSession) visit = agent_session_begin(socket);
     if (guest->rules)
         return rules_text(&visit, guest, error);
     g_autoptr(GError) failure = NULL;
@@ -447,11 +447,11 @@ char *pvefs_guest_read(const char *socket, const PvefsGuest *guest, GError **err
     if (wire_error_code(failure) == WIRE_ERROR_UNREACHABLE &&
         g_str_equal(guest->node, wire_get_string(greeting, "node", "")))
         return wire_pass_null(error, &failure);
-    return read_otherwise(&visit, guest, &failure, error);
+    return read_config_fallback(&visit, guest, &failure, error);
 }
 
 /* As in Proxmox VE, the files are read-only without quorum. */
-static gboolean has_quorum(const Visit *visit, GError **error)
+static gboolean has_quorum(const AgentSession *visit, GError **error)
 {
     g_autoptr(json_t) status = call(visit, "GET", "/cluster/status", NULL, error);
     return status &&
@@ -461,7 +461,7 @@ static gboolean has_quorum(const Visit *visit, GError **error)
 }
 
 /* now: the current file; digest: that of its configuration. */
-static gboolean apply(const Visit *visit, const PvefsGuest *guest, const char *before,
+static gboolean apply(const AgentSession *visit, const PvefsGuest *guest, const char *before,
                       const char *after, const char *now, const char *digest, GError **error)
 {
     g_autoptr(json_t) request = proxmox_edit_request(guest->kind, before, after, error);
@@ -480,7 +480,7 @@ static gboolean apply(const Visit *visit, const PvefsGuest *guest, const char *b
 static gboolean change(const char *socket, const PvefsGuest *guest, const char *before,
                        const char *text, GError **error)
 {
-    g_auto(Visit) visit = visit_begin(socket);
+    g_auto(AgentSession) visit = agent_session_begin(socket);
     g_autoptr(GError) failure = NULL;
     g_autofree char *tried = NULL;
     for (;;) {

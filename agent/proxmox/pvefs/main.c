@@ -22,7 +22,7 @@ enum {
 #define NAME   "gantry-pvefs"
 #define PMXCFS "/usr/bin/pmxcfs"
 
-static int complain(int status, const char *what, const char *why)
+static int print_error(int status, const char *what, const char *why)
 {
     (void)fprintf(stderr, NAME ": can't %s " PVEFS_PATH ": %s\n", what, why);
     return status;
@@ -39,7 +39,7 @@ static char *mounted_type(void)
     return g_strdup(type);
 }
 
-static gboolean is_ours(void)
+static gboolean is_mounted_by_us(void)
 {
     g_autofree char *type = mounted_type();
     return g_strcmp0(type, "fuse." NAME) == 0;
@@ -49,8 +49,8 @@ static gboolean is_ours(void)
  * not empty or is another mount point. */
 static int unmount(void)
 {
-    if (is_ours() && umount2(PVEFS_PATH, MNT_DETACH | UMOUNT_NOFOLLOW) != 0)
-        return complain(1, "unmount", g_strerror(errno));
+    if (is_mounted_by_us() && umount2(PVEFS_PATH, MNT_DETACH | UMOUNT_NOFOLLOW) != 0)
+        return print_error(1, "unmount", g_strerror(errno));
     if (access(PMXCFS, F_OK) != 0)
         (void)rmdir(PVEFS_PATH);
     return 0;
@@ -60,7 +60,7 @@ static int unmount(void)
 static const char *obstacle(void)
 {
     struct statfs unused;
-    if (is_ours() && statfs(PVEFS_PATH, &unused) != 0 && errno == ENOTCONN)
+    if (is_mounted_by_us() && statfs(PVEFS_PATH, &unused) != 0 && errno == ENOTCONN)
         (void)unmount(); /* stale after a crash */
     g_autofree char *type = mounted_type();
     if (type)
@@ -98,7 +98,7 @@ static int serve(struct fuse *fuse)
     session = fuse_get_session(fuse);
     if (fuse_mount(fuse, PVEFS_PATH) != 0) {
         (void)unmount();
-        return complain(NOT_HERE, "mount", "FUSE is missing here, or not allowed");
+        return print_error(NOT_HERE, "mount", "FUSE is missing here, or not allowed");
     }
     int result = -1;
     (void)sigaction(SIGTERM, &(struct sigaction){.sa_handler = on_stop}, NULL);
@@ -128,10 +128,10 @@ int main(int argc, char **argv)
     g_autoptr(GError) error = NULL;
     g_autoptr(AgentConfig) config = conf_agent_load(NULL, &error);
     if (!config)
-        return complain(1, "mount", error->message);
+        return print_error(1, "mount", error->message);
     const char *why = obstacle();
     if (why)
-        return complain(NOT_HERE, "mount", why);
+        return print_error(NOT_HERE, "mount", why);
     g_autofree char *spare = g_build_filename(config->state, "pvefs", NULL);
     PvefsSettings settings = {.socket = config->socket, .spare = spare};
     /* Everybody may see that the directory exists; its mode admits only root. */

@@ -46,28 +46,30 @@ const PvefsTop pvefs_tops[] = {{".gitignore", gitignore_text},
                                {"qemu-server", .below = "/qemu-server"},
                                {NULL}};
 
-static gboolean fits(const char *pattern, const char *name)
+static gboolean matches_regex(const char *pattern, const char *name)
 {
     return g_regex_match_simple(pattern, name, G_REGEX_RAW | G_REGEX_DOLLAR_ENDONLY, 0);
 }
 
 /* Any other NAME.fw is refused: as a plain file it would wrongly appear to have an effect. */
-static Place in_firewall(const char *name)
+static Place resolve_firewall_entry(const char *name)
 {
-    if (!fits("^(cluster|[1-9][0-9]{2,8})\\.fw$", name))
+    if (!matches_regex("^(cluster|[1-9][0-9]{2,8})\\.fw$", name))
         return (Place){g_str_has_suffix(name, ".fw") ? NOWHERE : SPARE};
     return (Place){GUEST,
                    .guest = {.number = (int)g_ascii_strtoll(name, NULL, 10), .rules = TRUE}};
 }
 
 /* Besides host.fw, only the temporary files that sed and editors create for it are allowed. */
-static Place in_node(const char *node, const char *name)
+static Place resolve_node_entry(const char *node, const char *name)
 {
     Place place = {GUEST, .guest.rules = TRUE};
     (void)g_strlcpy(place.guest.node, node, sizeof place.guest.node);
     return g_str_equal(name, "host.fw")
                ? place
-               : (Place){fits("^(sed[[:alnum:]]{6}|\\.?host\\.fw.+)$", name) ? SPARE : NOWHERE};
+               : (Place){matches_regex("^(sed[[:alnum:]]{6}|\\.?host\\.fw.+)$", name)
+                             ? SPARE
+                             : NOWHERE};
 }
 
 Place place_of(const char *path)
@@ -83,16 +85,18 @@ Place place_of(const char *path)
     if (depth == 0)
         return (Place){ROOT};
     if (g_str_equal(parts[0], "firewall"))
-        return depth == 1 ? (Place){FIREWALL} : depth == 2 ? in_firewall(parts[1]) : place;
+        return depth == 1   ? (Place){FIREWALL}
+               : depth == 2 ? resolve_firewall_entry(parts[1])
+                            : place;
     if (!g_str_equal(parts[0], "nodes"))
-        return fits(RESERVED, parts[0]) ? place : (Place){SPARE};
+        return matches_regex(RESERVED, parts[0]) ? place : (Place){SPARE};
     if (depth > 2 && !g_str_equal(parts[2], "lxc") && !g_str_equal(parts[2], "qemu-server"))
-        return depth == 3 ? in_node(parts[1], parts[2]) : place;
+        return depth == 3 ? resolve_node_entry(parts[1], parts[2]) : place;
     place.kind = (const PlaceKind[]){NODES, NODE, FOLDER, SPARE}[MIN(depth, 4) - 1];
     (void)g_strlcpy(place.guest.node, depth > 1 ? parts[1] : "", sizeof place.guest.node);
     place.guest.kind =
         depth > 2 && g_str_equal(parts[2], "lxc") ? GUEST_KIND_CT : GUEST_KIND_VM;
-    if (depth == 4 && fits("^[1-9][0-9]{0,8}\\.conf$", parts[3])) {
+    if (depth == 4 && matches_regex("^[1-9][0-9]{0,8}\\.conf$", parts[3])) {
         place.kind = GUEST;
         place.guest.number = (int)g_ascii_strtoll(parts[3], NULL, 10);
     }

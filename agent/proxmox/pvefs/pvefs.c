@@ -36,7 +36,7 @@ static pid_t caller(void)
 static int refuse(const char *act, const char *path, int number, const char *why)
 {
     g_autofree char *message = g_strdup_printf("can't %s " PVEFS_PATH "%s: %s", act, path, why);
-    pvefs_caller_tell(caller(), message);
+    pvefs_caller_print_error(caller(), message);
     return -number;
 }
 
@@ -89,7 +89,7 @@ static char *new_spare_path(const char *path)
     if (!strchr(path + 1, '/') && access(COROSYNC_CONF, F_OK) == 0 &&
         access(spare, F_OK) != 0) {
         g_autofree char *note = g_strdup_printf(PVEFS_PATH "%s is only on this node", path);
-        pvefs_caller_tell(caller(), note);
+        pvefs_caller_print_error(caller(), note);
     }
     return spare;
 }
@@ -180,7 +180,7 @@ typedef struct {
 } Origin;
 static GHashTable *origins; /* by the plain file's path */
 
-static void origin_note(const char *path)
+static void origin_record(const char *path)
 {
     pid_t maker = pvefs_caller_process(caller());
     g_autoptr(GMutexLocker) held = g_mutex_locker_new(&remembering);
@@ -337,7 +337,7 @@ static int on_create(const char *path, mode_t mode, struct fuse_file_info *info)
     if (place.kind == GUEST && is_moving(&place.guest, TRUE))
         info->flags |= O_TRUNC;
     else if (place.kind == SPARE)
-        origin_note(path);
+        origin_record(path);
     else if (!place.guest.rules)
         return refuse_new(path);
     int result = open_file(path, mode, info);

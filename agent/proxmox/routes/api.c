@@ -79,7 +79,8 @@ json_t *proxmox_ask_guest(const ProxmoxCall *call, const char *method, GError **
     return proxmox_ask(call, method, json_pack("{s:s}", "guest", call->guest), error);
 }
 
-void proxmox_pass(json_t *params, const char *ours, const ProxmoxCall *call, const char *theirs)
+void proxmox_copy_param(json_t *params, const char *ours, const ProxmoxCall *call,
+                        const char *theirs)
 {
     if (json_object_get(call->params, theirs))
         json_object_set(params, ours, json_object_get(call->params, theirs));
@@ -119,7 +120,7 @@ json_t *proxmox_guest_find(const ProxmoxCall *call, const char *sid, GError **er
                : NULL;
 }
 
-static json_t *given(const ProxmoxCall *call)
+static json_t *translate_params(const ProxmoxCall *call)
 {
     json_t *params = json_object();
     if (call->guest)
@@ -156,7 +157,7 @@ json_t *proxmox_start(const ProxmoxCall *call, const char *method, json_t *param
 
 json_t *proxmox_act(const ProxmoxCall *call, const char *method, GError **error)
 {
-    return proxmox_start(call, method, given(call), call->guest, error);
+    return proxmox_start(call, method, translate_params(call), call->guest, error);
 }
 
 json_t *proxmox_await(const ProxmoxCall *call, json_t *started, GError **error)
@@ -179,7 +180,7 @@ json_t *proxmox_finish(const ProxmoxCall *call, const char *method, json_t *para
 
 /* ---- objects ---- */
 
-static json_t *turn(const json_t *value, ProxmoxForm form)
+static json_t *convert_value(const json_t *value, ProxmoxForm form)
 {
     switch (form) {
     case PROXMOX_BIT:
@@ -208,7 +209,7 @@ void proxmox_fields_add(json_t *object, const json_t *source, const ProxmoxField
 {
     for (const ProxmoxField *field = fields; field->theirs; field++) {
         const json_t *value = json_object_get(source, field->ours);
-        json_t *made = value && !json_is_null(value) ? turn(value, field->form) : NULL;
+        json_t *made = value && !json_is_null(value) ? convert_value(value, field->form) : NULL;
         if (made)
             json_object_set_new(object, field->theirs, made);
     }

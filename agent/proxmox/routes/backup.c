@@ -71,24 +71,24 @@ static gboolean add_directory(json_t *params, const ProxmoxCall *call, GError **
 }
 
 /* Returns the parameters that a single run and a job share, or NULL with error set. */
-static json_t *choice(const ProxmoxCall *call, GError **error)
+static json_t *common_backup_params(const ProxmoxCall *call, GError **error)
 {
     json_t *params = json_object();
-    proxmox_pass(params, "storage", call, "storage");
-    proxmox_pass(params, "notes", call, "notes-template");
-    proxmox_pass(params, "guests", call, "vmid");
-    proxmox_pass(params, "except", call, "exclude");
-    proxmox_pass(params, "pools", call, "pool");
-    proxmox_pass(params, "exclude_paths", call, "exclude-path");
-    proxmox_pass(params, "mode", call, "mode");
-    proxmox_pass(params, "format", call, "format");
+    proxmox_copy_param(params, "storage", call, "storage");
+    proxmox_copy_param(params, "notes", call, "notes-template");
+    proxmox_copy_param(params, "guests", call, "vmid");
+    proxmox_copy_param(params, "except", call, "exclude");
+    proxmox_copy_param(params, "pools", call, "pool");
+    proxmox_copy_param(params, "exclude_paths", call, "exclude-path");
+    proxmox_copy_param(params, "mode", call, "mode");
+    proxmox_copy_param(params, "format", call, "format");
     if (json_object_get(call->params, "stopwait"))
         json_object_set_new(
             params, "stop_timeout",
             json_integer(wire_get_integer(call->params, "stopwait", 0) * MINUTE));
     if (wire_get_boolean(call->params, "remove", TRUE) &&
         !json_object_get(call->params, "prune-backups"))
-        proxmox_pass(params, "keep_last", call, "maxfiles");
+        proxmox_copy_param(params, "keep_last", call, "maxfiles");
     if (!json_object_get(params, "guests") && !json_object_get(params, "pools") &&
         !json_array_size(json_object_get(params, "except")) &&
         !g_str_equal(call->row->verb, "PUT") && !wire_get_boolean(call->params, "all", FALSE))
@@ -106,7 +106,7 @@ static json_t *choice(const ProxmoxCall *call, GError **error)
 }
 
 /* Clients name guests of the whole cluster, and each node backs up its own. */
-static gboolean has_one(const ProxmoxCall *call, const json_t *wanted, GError **error)
+static gboolean has_any_guest(const ProxmoxCall *call, const json_t *wanted, GError **error)
 {
     g_autoptr(json_t) guests = proxmox_ask_list(call, "guest.list", NULL, "guests", error);
     for (size_t i = 0; i < json_array_size(guests); i++) {
@@ -119,16 +119,16 @@ static gboolean has_one(const ProxmoxCall *call, const json_t *wanted, GError **
 
 static json_t *vzdump(const ProxmoxCall *call, GError **error)
 {
-    json_t *params = choice(call, error);
+    json_t *params = common_backup_params(call, error);
     const json_t *guests = json_object_get(params, "guests");
     if (!params)
         return NULL;
-    if (guests && !has_one(call, guests, error)) {
+    if (guests && !has_any_guest(call, guests, error)) {
         json_decref(params);
         return *error ? NULL : json_string("OK");
     }
     if (wire_get_boolean(call->params, "protected", FALSE))
-        proxmox_pass(params, "protected", call, "protected");
+        proxmox_copy_param(params, "protected", call, "protected");
     const char *only =
         json_array_size(guests) == 1 ? json_string_value(json_array_get(guests, 0)) : "";
     g_autofree char *object = g_strdup_printf("%s%s", *only ? "vm/" : "", only);
@@ -191,7 +191,7 @@ static char *numbers_of(const json_t *guests)
     return g_string_free(text, FALSE);
 }
 
-static json_t *make(const json_t *job)
+static json_t *job_object(const json_t *job)
 {
     static const ProxmoxField fields[] = {{"id", "name", PROXMOX_COPY},
                                           {"schedule", "when", PROXMOX_COPY},
@@ -239,7 +239,7 @@ static json_t *jobs(const ProxmoxCall *call, GError **error)
     g_autoptr(json_t) all = proxmox_ask_list(call, "backup.jobs", NULL, "jobs", error);
     json_t *made = all ? json_array() : NULL;
     for (size_t i = 0; i < json_array_size(all); i++)
-        json_array_append_new(made, make(json_array_get(all, i)));
+        json_array_append_new(made, job_object(json_array_get(all, i)));
     return made;
 }
 
@@ -255,7 +255,7 @@ static json_t *job(const ProxmoxCall *call, GError **error)
 /* Clients delete every option that they do not set. dumpdir and maxfiles are stored as a
  * storage and as keep_last, so deleting them must not reset what `storage` and `prune-backups`
  * have set. */
-static gboolean spare_others(json_t *resets, const ProxmoxCall *call, GError **error)
+static gboolean keep_unrelated_settings(json_t *resets, const ProxmoxCall *call, GError **error)
 {
     if (!proxmox_deletes(call, "dumpdir") && !proxmox_deletes(call, "maxfiles"))
         return TRUE;
@@ -285,7 +285,7 @@ static gboolean add_resets(json_t *params, const ProxmoxCall *call, GError **err
         "stop_timeout", 0, "enabled", "enabled", TRUE, "mailnotification", "notify", "failure",
         "maxfiles", "keep_last", 0, "dumpdir", "storage", "", "format", "datastore", "all",
         "prune-backups");
-    if (!spare_others(resets, call, error))
+    if (!keep_unrelated_settings(resets, call, error))
         return FALSE;
     JSON_EACH (name, json_object_get(call->params, "delete")) {
         json_t *reset = json_object_get(resets, json_string_value(name));
@@ -316,16 +316,16 @@ static gboolean add_resets(json_t *params, const ProxmoxCall *call, GError **err
 static json_t *put_job(const ProxmoxCall *call, GError **error)
 {
     gboolean is_new = g_str_equal(call->row->verb, "POST");
-    g_autoptr(json_t) params = choice(call, error);
+    g_autoptr(json_t) params = common_backup_params(call, error);
     g_autofree char *made_up = g_strdup_printf("backup-%08x", g_random_int());
     if (!params || (!is_new && !add_resets(params, call, error)))
         return NULL;
-    proxmox_pass(params, "notify", call, "mailnotification");
+    proxmox_copy_param(params, "notify", call, "mailnotification");
     json_object_set_new(params, "name",
                         wire_string(wire_get_string(call->params, "id", made_up)));
-    proxmox_pass(params, "when", call, "schedule");
-    proxmox_pass(params, "enabled", call, "enabled");
-    proxmox_pass(params, "node", call, "node");
+    proxmox_copy_param(params, "when", call, "schedule");
+    proxmox_copy_param(params, "enabled", call, "enabled");
+    proxmox_copy_param(params, "node", call, "node");
     ProxmoxCall here = *call;
     here.node = NULL;
     json_decref(proxmox_ask(&here, is_new ? "backup.job_add" : "backup.job_set",
@@ -351,7 +351,7 @@ static json_t *not_backed_up(const ProxmoxCall *call, GError **error)
 /* ---- pruning ---- */
 
 /* A backup's name ends in its guest and its time: vm/100/2026-01-31T12:00:00Z. */
-static json_t *make_mark(const char *storage, const json_t *backup)
+static json_t *prune_entry_object(const char *storage, const json_t *backup)
 {
     const char *id = wire_get_string(backup, "id", "");
     json_t *made =
@@ -387,7 +387,7 @@ static json_t *prune(const ProxmoxCall *call, GError **error)
         return backups ? proxmox_steps_start(call, no_steps, "backup.prune", error) : NULL;
     json_t *made = json_array();
     JSON_EACH (backup, backups)
-        json_array_append_new(made, make_mark(storage, backup));
+        json_array_append_new(made, prune_entry_object(storage, backup));
     return made;
 }
 

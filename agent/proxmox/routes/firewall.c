@@ -93,7 +93,7 @@ static json_t *show_rule(const ProxmoxCall *call, GError **error)
 }
 
 /* Returns NULL if the field is absent, "" or "-". */
-static const char *word_of(const json_t *fields, const char *name)
+static const char *optional_field(const json_t *fields, const char *name)
 {
     const char *text = wire_get_string(fields, name, "");
     return *text && !g_str_equal(text, "-") ? text : NULL;
@@ -102,22 +102,22 @@ static const char *word_of(const json_t *fields, const char *name)
 /* The text of a rule with these fields: a new string. */
 static json_t *rule_text(const json_t *fields, GError **error)
 {
-    g_autoptr(GString) text = g_string_new(word_of(fields, "type"));
+    g_autoptr(GString) text = g_string_new(optional_field(fields, "type"));
     JSON_MEMBERS (name, value, fields)
         if (json_is_string(value) && !g_str_equal(name, "comment") &&
             !g_str_equal(name, "digest") && strpbrk(json_string_value(value), " \t#()"))
             return wire_fail_field_null(error, WIRE_ERROR_PARAMS, name, "it must be one word");
-    if (word_of(fields, "macro"))
-        g_string_append_printf(text, " %s(%s)", word_of(fields, "macro"),
+    if (optional_field(fields, "macro"))
+        g_string_append_printf(text, " %s(%s)", optional_field(fields, "macro"),
                                wire_get_string(fields, "action", ""));
     else
         g_string_append_printf(text, " %s", wire_get_string(fields, "action", ""));
     for (size_t i = 0; i < G_N_ELEMENTS(parts); i++)
-        if (word_of(fields, parts[i].name))
+        if (optional_field(fields, parts[i].name))
             g_string_append_printf(text, " %s %s", parts[i].option,
-                                   word_of(fields, parts[i].name));
-    if (word_of(fields, "comment"))
-        g_string_append_printf(text, " # %s", word_of(fields, "comment"));
+                                   optional_field(fields, parts[i].name));
+    if (optional_field(fields, "comment"))
+        g_string_append_printf(text, " # %s", optional_field(fields, "comment"));
     if (!wire_get_integer(fields, "enable", 0) && !wire_get_boolean(fields, "enable", FALSE))
         g_string_prepend_c(text, '|');
     return wire_string(text->str);

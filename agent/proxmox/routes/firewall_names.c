@@ -27,13 +27,13 @@ static const Kind entries = {"entries", "cidr", "IP/Network",
                                                     {"comment", "comment"},
                                                     PROXMOX_FIELDS_END}};
 
-static const char *given(const ProxmoxCall *call, const char *name)
+static const char *string_param(const ProxmoxCall *call, const char *name)
 {
     return wire_get_string(call->params, name, NULL);
 }
 
 /* Proxmox stores a single address without its prefix length. */
-static char *plain(const char *text)
+static char *strip_host_prefix(const char *text)
 {
     const char *whole = strchr(text, ':') ? "/128" : "/32";
     return g_strndup(text, strlen(text) - (g_str_has_suffix(text, whole) ? strlen(whole) : 0));
@@ -42,9 +42,9 @@ static char *plain(const char *text)
 /* holder: the answer of firewall.list, or one of its IP sets. */
 static json_t *find(const json_t *holder, const Kind *kind, const char *name)
 {
-    g_autofree char *wanted = plain(name);
+    g_autofree char *wanted = strip_host_prefix(name);
     JSON_EACH (one, json_object_get(holder, kind->member)) {
-        g_autofree char *its = plain(wire_get_string(one, kind->fields->ours, ""));
+        g_autofree char *its = strip_host_prefix(wire_get_string(one, kind->fields->ours, ""));
         if (g_ascii_strcasecmp(its, wanted) == 0)
             return one;
     }
@@ -98,13 +98,13 @@ static json_t *put_section(const ProxmoxCall *call, const Kind *kind, const char
                            GError **error)
 {
     g_autoptr(json_t) listed = proxmox_firewall_list(call, error);
-    const char *name = given(call, kind->key), *old = given(call, "rename");
+    const char *name = string_param(call, kind->key), *old = string_param(call, "rename");
     if (old ? !require(listed, kind, old, error) : !require_free(listed, kind, name, error))
         return NULL;
     return proxmox_firewall_change(call, method, NULL,
                                    json_pack("{s:s,s:s*,s:s*}", "name", old ? old : name,
                                              "rename", old ? name : NULL, "comment",
-                                             given(call, "comment")),
+                                             string_param(call, "comment")),
                                    error);
 }
 
@@ -118,28 +118,30 @@ static json_t *list_aliases(const ProxmoxCall *call, GError **error)
 static json_t *show_alias(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) listed = proxmox_firewall_list(call, error);
-    return object_of(require(listed, &aliases, given(call, "name"), error), &aliases, listed);
+    return object_of(require(listed, &aliases, string_param(call, "name"), error), &aliases,
+                     listed);
 }
 
 static json_t *put_alias(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) listed = proxmox_firewall_list(call, error);
-    const char *name = given(call, "name");
+    const char *name = string_param(call, "name");
     if (g_str_equal(call->row->verb, "PUT") ? !require(listed, &aliases, name, error)
                                             : !require_free(listed, &aliases, name, error))
         return NULL;
     return proxmox_firewall_change(call, "firewall.alias_add", NULL,
                                    json_pack("{s:s,s:s,s:s,s:s*}", "name", name, "address",
-                                             given(call, "cidr"), "comment",
+                                             string_param(call, "cidr"), "comment",
                                              wire_get_string(call->params, "comment", ""),
-                                             "rename", given(call, "rename")),
+                                             "rename", string_param(call, "rename")),
                                    error);
 }
 
 static json_t *remove_alias(const ProxmoxCall *call, GError **error)
 {
     return proxmox_firewall_change(call, "firewall.alias_remove", NULL,
-                                   json_pack("{s:s}", "name", given(call, "name")), error);
+                                   json_pack("{s:s}", "name", string_param(call, "name")),
+                                   error);
 }
 
 /* ---- IP sets ---- */
@@ -157,30 +159,32 @@ static json_t *put_ipset(const ProxmoxCall *call, GError **error)
 static json_t *remove_ipset(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) listed = proxmox_firewall_list(call, error);
-    const json_t *ipset = require(listed, &ipsets, given(call, "name"), error);
+    const json_t *ipset = require(listed, &ipsets, string_param(call, "name"), error);
     if (json_array_size(json_object_get(ipset, "entries")) &&
         !wire_get_boolean(call->params, "force", FALSE))
         return wire_fail_null(error, WIRE_ERROR_STATE, "IPSet '%s' is not empty",
-                              given(call, "name"));
+                              string_param(call, "name"));
     return ipset
                ? proxmox_firewall_change(call, "firewall.ipset_remove", NULL,
-                                         json_pack("{s:s}", "name", given(call, "name")), error)
+                                         json_pack("{s:s}", "name", string_param(call, "name")),
+                                         error)
                : NULL;
 }
 
 static json_t *show_entries(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) listed = proxmox_firewall_list(call, error);
-    const json_t *ipset = require(listed, &ipsets, given(call, "name"), error);
-    return given(call, "cidr") ? object_of(require(ipset, &entries, given(call, "cidr"), error),
-                                           &entries, listed)
-                               : list_of(ipset, &entries, listed);
+    const json_t *ipset = require(listed, &ipsets, string_param(call, "name"), error);
+    return string_param(call, "cidr")
+               ? object_of(require(ipset, &entries, string_param(call, "cidr"), error),
+                           &entries, listed)
+               : list_of(ipset, &entries, listed);
 }
 
 static json_t *change_entry(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) listed = proxmox_firewall_list(call, error);
-    const char *name = given(call, "name"), *cidr = given(call, "cidr");
+    const char *name = string_param(call, "name"), *cidr = string_param(call, "cidr");
     const json_t *ipset = require(listed, &ipsets, name, error);
     if (g_str_equal(call->row->verb, "POST") ? !require_free(ipset, &entries, cidr, error)
                                              : !require(ipset, &entries, cidr, error))
@@ -214,10 +218,10 @@ static json_t *remove_group(const ProxmoxCall *call, GError **error)
     g_autoptr(json_t) listed = proxmox_firewall_list(call, error);
     if (json_array_size(json_object_get(listed, "rules")))
         return wire_fail_null(error, WIRE_ERROR_STATE, "Security group '%s' is not empty",
-                              given(call, "group"));
-    return listed ? proxmox_firewall_change(call, "firewall.group_remove", listed,
-                                            json_pack("{s:s}", "name", given(call, "group")),
-                                            error)
+                              string_param(call, "group"));
+    return listed ? proxmox_firewall_change(
+                        call, "firewall.group_remove", listed,
+                        json_pack("{s:s}", "name", string_param(call, "group")), error)
                   : NULL;
 }
 

@@ -13,7 +13,7 @@ static json_t *sid_of(const json_t *guest)
 }
 
 /* rules: for its group; may be NULL. */
-static json_t *make(const json_t *guest, const json_t *rules)
+static json_t *resource_object(const json_t *guest, const json_t *rules)
 {
     static const ProxmoxField fields[] = {{"max_restart", "restarts", PROXMOX_COPY},
                                           {"max_relocate", "moves", PROXMOX_COPY},
@@ -40,9 +40,9 @@ static gboolean is_stated(const json_t *guest, const char *name)
                   : !g_str_equal(name, "failback");
 }
 
-static json_t *make_as_stated(const json_t *guest, const json_t *rules)
+static json_t *explicit_resource_object(const json_t *guest, const json_t *rules)
 {
-    json_t *made = make(guest, rules);
+    json_t *made = resource_object(guest, rules);
     json_object_set_new(made, "failback", json_integer(1));
     for (size_t i = 0; i < G_N_ELEMENTS(optional); i++)
         if (wire_get_integer(made, optional[i], 1) == 1 && !is_stated(guest, optional[i]))
@@ -67,7 +67,7 @@ static json_t *list(const ProxmoxCall *call, GError **error)
     JSON_EACH (guest, guests)
         if (g_str_has_prefix(wire_get_string(guest, "id", ""),
                              wire_get_string(call->params, "type", "")))
-            json_array_append_new(made, make(guest, rules));
+            json_array_append_new(made, resource_object(guest, rules));
     return made;
 }
 
@@ -97,7 +97,7 @@ static json_t *show(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) guest = find(call, error),
                       rules = guest ? proxmox_ha_rules(call, NULL) : NULL;
-    return guest ? make_as_stated(guest, rules) : NULL;
+    return guest ? explicit_resource_object(guest, rules) : NULL;
 }
 
 /* Calls a method for a listed guest, on its own node if `there`. Takes ownership of params. */
@@ -113,7 +113,7 @@ static json_t *act_on(const ProxmoxCall *call, const char *method, const json_t 
 
 /* Sends `stated` and `comment` only if they change, since a node of an earlier release knows
  * neither. */
-static void add_words(json_t *params, const ProxmoxCall *call, const json_t *guest)
+static void add_comment_and_stated(json_t *params, const ProxmoxCall *call, const json_t *guest)
 {
     const char *had = wire_get_string(guest, "comment", "");
     const char *comment =
@@ -144,9 +144,9 @@ static json_t *settings(const ProxmoxCall *call, const json_t *guest)
     for (size_t i = 0; i < G_N_ELEMENTS(names); i++) {
         if (proxmox_deletes(call, names[i][1]))
             json_object_set_new(params, names[i][0], json_integer(1));
-        proxmox_pass(params, names[i][0], call, names[i][1]);
+        proxmox_copy_param(params, names[i][0], call, names[i][1]);
     }
-    add_words(params, call, guest);
+    add_comment_and_stated(params, call, guest);
     return params;
 }
 
@@ -204,7 +204,7 @@ static json_t *change(const ProxmoxCall *call, GError **error)
     return act_on(call, "ha.set", guest, FALSE, params, error);
 }
 
-static json_t *take_out(const ProxmoxCall *call, GError **error)
+static json_t *remove_resource(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) guest = find(call, error);
     return guest && proxmox_ha_group_put(call, wire_get_string(guest, "id", ""), "", error)
@@ -257,7 +257,7 @@ static json_t *status(const ProxmoxCall *call, GError **error)
                                               "quorum", "node", call->own, "quorate", quorate,
                                               "status", quorate ? "OK" : "No quorum!"));
     for (size_t i = 0; i < json_array_size(guests); i++) {
-        json_t *one = make(json_array_get(guests, i), NULL);
+        json_t *one = resource_object(json_array_get(guests, i), NULL);
         json_object_set_new(one, "id",
                             json_sprintf("service:%s", wire_get_string(one, "sid", "")));
         json_object_set_new(one, "type", json_string("service"));
@@ -296,7 +296,7 @@ const ProxmoxRow proxmox_rows_ha[] = {
      .help = "a guest under high availability"},
     {"PUT", "/cluster/ha/resources/{sid}", set_parameters, .answer = change,
      .help = "changes a guest's HA settings"},
-    {"DELETE", "/cluster/ha/resources/{sid}", remove_parameters, .answer = take_out,
+    {"DELETE", "/cluster/ha/resources/{sid}", remove_parameters, .answer = remove_resource,
      .help = "takes a guest out of high availability"},
     {"POST", "/cluster/ha/resources/{sid}/migrate", move_parameters, .answer = move,
      .help = "migrates an HA guest to another node"},

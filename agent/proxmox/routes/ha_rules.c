@@ -54,7 +54,7 @@ static json_t *join(const json_t *array)
     return wire_string(g_strdelimit(text, "/", ':'));
 }
 
-static json_t *make(const ProxmoxCall *call, const json_t *rule)
+static json_t *rule_object(const ProxmoxCall *call, const json_t *rule)
 {
     size_t kind = kind_of(rule);
     json_t *made =
@@ -96,7 +96,7 @@ static json_t *list(const ProxmoxCall *call, GError **error)
         if ((!is_about_groups(call) || group_name(rule)) &&
             (!resource || has_resource(rule, resource)) &&
             (!type || g_str_equal(type, kinds[kind_of(rule)].type)))
-            json_array_append_new(made, make(call, rule));
+            json_array_append_new(made, rule_object(call, rule));
     return made;
 }
 
@@ -117,7 +117,7 @@ static json_t *find(const ProxmoxCall *call, GError **error)
 static json_t *show(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) rule = find(call, error);
-    return rule ? make(call, rule) : NULL;
+    return rule ? rule_object(call, rule) : NULL;
 }
 
 /* ---- changes ---- */
@@ -159,10 +159,10 @@ static json_t *put(const ProxmoxCall *call, const json_t *before, GError **error
     if (!before || json_object_get(call->params, "resources"))
         json_object_set(params, "guests", guests);
     json_decref(guests);
-    proxmox_pass(params, "nodes", call, "nodes");
+    proxmox_copy_param(params, "nodes", call, "nodes");
     if (proxmox_deletes(call, "comment"))
         json_object_set_new(params, "comment", json_string(""));
-    proxmox_pass(params, "comment", call, "comment");
+    proxmox_copy_param(params, "comment", call, "comment");
     if (json_object_get(call->params, "nofailback") || proxmox_deletes(call, "nofailback"))
         json_object_set_new(params, "failback",
                             json_boolean(!wire_get_boolean(call->params, "nofailback", FALSE)));
@@ -181,7 +181,7 @@ static json_t *change(const ProxmoxCall *call, GError **error)
     return rule ? put(call, rule, error) : NULL;
 }
 
-static json_t *take_out(const ProxmoxCall *call, GError **error)
+static json_t *remove_rule(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) rule = find(call, error);
     if (rule && is_about_groups(call) && json_array_size(json_object_get(rule, "guests")) > 0)
@@ -269,14 +269,14 @@ const ProxmoxRow proxmox_rows_ha_rules[] = {
     {"GET", RULES "/{rule}", .answer = show, .help = "a placement rule"},
     {"PUT", RULES "/{rule}", rule_changed, .answer = change,
      .help = "changes a placement rule"},
-    {"DELETE", RULES "/{rule}", .answer = take_out, .help = "removes a placement rule"},
+    {"DELETE", RULES "/{rule}", .answer = remove_rule, .help = "removes a placement rule"},
     {"GET", GROUPS, list_parameters, .answer = list,
      .help = "the groups of nodes that resources can name"},
     {"POST", GROUPS, group_new, .answer = add, .help = "adds a group of nodes"},
     {"GET", GROUPS "/{group}", .answer = show, .help = "a group of nodes"},
     {"PUT", GROUPS "/{group}", group_changed, .answer = change,
      .help = "changes a group of nodes"},
-    {"DELETE", GROUPS "/{group}", .answer = take_out,
+    {"DELETE", GROUPS "/{group}", .answer = remove_rule,
      .help = "removes a group that no resource names"},
     {.verb = NULL},
 };

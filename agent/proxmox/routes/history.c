@@ -88,7 +88,7 @@ static json_t *keep_peaks(json_t *points, int step)
     return made;
 }
 
-static json_t *figures(const ProxmoxCall *call, GError **error)
+static json_t *serve_rrddata(const ProxmoxCall *call, GError **error)
 {
     const char *wanted = wire_get_string(call->params, "timeframe", "");
     size_t frame = 0;
@@ -124,9 +124,9 @@ static const ProxmoxParameter parameters[] = {
     PROXMOX_END};
 
 const ProxmoxRow proxmox_rows_history[] = {
-    {"GET", "/nodes/{node}/rrddata", parameters, .answer = figures,
+    {"GET", "/nodes/{node}/rrddata", parameters, .answer = serve_rrddata,
      .help = "a node's metrics history"},
-    {"GET", GUEST_PATH "/rrddata", parameters, .answer = figures,
+    {"GET", GUEST_PATH "/rrddata", parameters, .answer = serve_rrddata,
      .help = "a guest's metrics history"},
     {.verb = NULL},
 };

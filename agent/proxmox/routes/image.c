@@ -49,8 +49,8 @@ static json_t *read_image(const ProxmoxCall *call, GError **error)
     size_t stem;
     (void)image_name_kind(name, &stem);
     json_t *params = json_pack("{s:s}", "image", name);
-    proxmox_pass(params, "storage", call, "storage");
-    proxmox_pass(params, "checksum", call, "checksum");
+    proxmox_copy_param(params, "storage", call, "storage");
+    proxmox_copy_param(params, "checksum", call, "checksum");
     add_switch(params, "keep_case", strpbrk(name + stem, G_CSET_A_2_Z) != NULL);
     return params;
 }
@@ -58,7 +58,7 @@ static json_t *read_image(const ProxmoxCall *call, GError **error)
 /* Returns whether an existing file is to be replaced or reused. Proxmox overwrites on upload
  * and keeps a download with the right checksum, and image builders send the same file on every
  * run. */
-static gboolean takes_present(const ProxmoxCall *call, const json_t *params)
+static gboolean accepts_existing_file(const ProxmoxCall *call, const json_t *params)
 {
     if (compat_keeps(COMPAT_UPLOAD_EXISTS))
         return FALSE;
@@ -72,7 +72,7 @@ static gboolean takes_present(const ProxmoxCall *call, const json_t *params)
     return FALSE;
 }
 
-static void add_trust(json_t *params, const ProxmoxCall *call)
+static void add_tls_verification(json_t *params, const ProxmoxCall *call)
 {
     add_switch(params, "insecure",
                !wire_get_boolean(call->params, "verify-certificates", TRUE));
@@ -91,7 +91,7 @@ static json_t *upload(const ProxmoxCall *call, GError **error)
     if (!params)
         return NULL;
     json_object_set_new(params, "size", json_integer((json_int_t)call->file->size));
-    add_switch(params, "replace", takes_present(call, params));
+    add_switch(params, "replace", accepts_existing_file(call, params));
     g_autoptr(json_t) stream = proxmox_ask(call, "image.put", params, error);
     g_autoptr(json_t) steps = json_array();
     if (!stream ||
@@ -106,11 +106,11 @@ static json_t *download(const ProxmoxCall *call, GError **error)
     json_t *params = read_image(call, error);
     if (!params)
         return NULL;
-    proxmox_pass(params, "url", call, "url");
+    proxmox_copy_param(params, "url", call, "url");
     add_switch(params, "unchecked", TRUE); /* Proxmox allows no or weak checksums */
     add_switch(params, "unpack", json_object_get(call->params, "compression") != NULL);
-    add_switch(params, "reuse", takes_present(call, params));
-    add_trust(params, call);
+    add_switch(params, "reuse", accepts_existing_file(call, params));
+    add_tls_verification(params, call);
     return proxmox_start(call, "image.get", params,
                          wire_get_string(call->params, "filename", ""), error);
 }
@@ -122,7 +122,7 @@ static json_t *probe(const ProxmoxCall *call, GError **error)
                                           {"mimetype", "type", PROXMOX_COPY},
                                           PROXMOX_FIELDS_END};
     json_t *params = json_pack("{s:O}", "url", json_object_get(call->params, "url"));
-    add_trust(params, call);
+    add_tls_verification(params, call);
     g_autoptr(json_t) found = proxmox_finish(call, "image.probe", params, error);
     return proxmox_object(found, fields);
 }
@@ -177,7 +177,7 @@ static json_t *get_template(const ProxmoxCall *call, GError **error)
 {
     g_auto(GStrv) name = g_strsplit(wire_get_string(call->params, "template", "-"), ".tar.", 2);
     json_t *params = json_pack("{s:s}", "image", name[0]);
-    proxmox_pass(params, "storage", call, "storage");
+    proxmox_copy_param(params, "storage", call, "storage");
     return proxmox_start(call, "image.get", params, name[0], error);
 }
 

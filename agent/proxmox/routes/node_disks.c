@@ -148,15 +148,15 @@ static json_t *init_gpt(const ProxmoxCall *call, GError **error)
 {
     g_autofree char *name = g_path_get_basename(text_of(call->params, "disk"));
     json_t *params = json_object();
-    proxmox_pass(params, "disk", call, "disk");
-    proxmox_pass(params, "uuid", call, "uuid");
+    proxmox_copy_param(params, "disk", call, "disk");
+    proxmox_copy_param(params, "uuid", call, "uuid");
     return proxmox_start(call, "disk.init_gpt", params, name, error);
 }
 
 /* ---- storages created on disks ---- */
 
 /* A thin pool is named within its group. */
-static json_t *take_down(const ProxmoxCall *call, GError **error)
+static json_t *remove_storage(const ProxmoxCall *call, GError **error)
 {
     g_auto(GStrv) words = g_strsplit(call->row->path + strlen(DISKS_PATH "/"), "/", 2);
     const char *name = text_of(call->params, "name");
@@ -181,8 +181,8 @@ static json_t *create(const ProxmoxCall *call, GError **error)
                                       : json_incref(json_object_get(call->params, "devices")),
                                "no_storage", !is_set(call, "add_storage"));
     for (size_t i = 0; i < G_N_ELEMENTS(passed); i++)
-        proxmox_pass(params, passed[i], call, passed[i]);
-    proxmox_pass(params, "raid", call, "raidlevel");
+        proxmox_copy_param(params, passed[i], call, passed[i]);
+    proxmox_copy_param(params, "raid", call, "raidlevel");
     return proxmox_start(call, "disk.create_storage", params, text_of(call->params, "name"),
                          error);
 }
@@ -326,13 +326,13 @@ const ProxmoxRow proxmox_rows_node_disks[] = {
      .help = "makes a ZFS pool of unused disks"},
     {"POST", DISKS_PATH "/initgpt", gpt_parameters, .answer = init_gpt,
      .help = "writes an empty partition table on an unused disk"},
-    {"DELETE", DISKS_PATH "/directory/{name}", cleanup_parameters, .answer = take_down,
+    {"DELETE", DISKS_PATH "/directory/{name}", cleanup_parameters, .answer = remove_storage,
      .help = "permanently unmounts an empty directory"},
-    {"DELETE", DISKS_PATH "/lvm/{name}", cleanup_parameters, .answer = take_down,
+    {"DELETE", DISKS_PATH "/lvm/{name}", cleanup_parameters, .answer = remove_storage,
      .help = "removes an empty volume group"},
-    {"DELETE", DISKS_PATH "/lvmthin/{name}", thin_cleanup_parameters, .answer = take_down,
+    {"DELETE", DISKS_PATH "/lvmthin/{name}", thin_cleanup_parameters, .answer = remove_storage,
      .help = "removes an empty thin pool"},
-    {"DELETE", DISKS_PATH "/zfs/{name}", cleanup_parameters, .answer = take_down,
+    {"DELETE", DISKS_PATH "/zfs/{name}", cleanup_parameters, .answer = remove_storage,
      .help = "destroys an empty ZFS pool"},
     {.verb = NULL},
 };

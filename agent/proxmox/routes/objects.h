@@ -57,7 +57,7 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(ProxmoxGuest, proxmox_guest_clear)
 char *proxmox_guest_free_name(const ProxmoxCall *call, const char *name, int number);
 /* Before a start, renames a guest whose configured name differs. If the node refuses, as under
  * HA, the name stays only in the configuration. */
-void proxmox_guest_take_name(const ProxmoxCall *call);
+void proxmox_guest_apply_pending_name(const ProxmoxCall *call);
 /* Returns TRUE for a VM that was started by its creation. Telmate's library starts such a VM
  * again. */
 gboolean proxmox_guest_runs_as_created(const ProxmoxCall *call);

@@ -209,7 +209,7 @@ static gboolean has_effect(const ProxmoxRow *row, const ProxmoxParameter *parame
 }
 
 /* Clients send false or "" for options that their users have not set. */
-static gboolean asks_nothing(const json_t *value)
+static gboolean is_unset_value(const json_t *value)
 {
     return json_is_false(value) || g_strcmp0(json_string_value(value), "") == 0;
 }
@@ -231,7 +231,7 @@ static void check_one(const ProxmoxRow *row, const char *name, const json_t *val
         refuse(errors, name, expectation(parameter));
     else if (of_path && !json_equal(of_path, typed))
         refuse(errors, name, g_strdup("it conflicts with the value in the path"));
-    else if (!of_path && !has_effect(row, parameter) && !asks_nothing(typed))
+    else if (!of_path && !has_effect(row, parameter) && !is_unset_value(typed))
         refuse(errors, name, g_strdup("Gantry has nothing like it"));
     if (typed && !of_path)
         json_object_set_new(params, name, typed);

@@ -87,7 +87,7 @@ static char *variable_name(const char *pattern, gboolean *rest)
     return g_strndup(pattern + 1, length - (*rest ? 3 : 2));
 }
 
-static gboolean fits(const char *pattern, const char *word)
+static gboolean segment_matches(const char *pattern, const char *word)
 {
     gboolean rest;
     g_autofree char *name = variable_name(pattern, &rest);
@@ -102,7 +102,7 @@ static gboolean matches(const char *pattern, char *const *words, json_t *params)
     for (char **part = parts; *part && **part; part++, words++) {
         gboolean rest = FALSE;
         g_autofree char *name = variable_name(*part, &rest);
-        if (!*words || !fits(*part, *words))
+        if (!*words || !segment_matches(*part, *words))
             return FALSE;
         if (rest) {
             g_autofree char *joined = g_strjoinv("/", (char **)words);
@@ -136,7 +136,7 @@ static char *next_word(const ProxmoxRow *row, char *const *words)
     g_auto(GStrv) parts = g_strsplit(row->path + 1, "/", -1);
     guint i = 0;
     for (; words[i]; i++)
-        if (!parts[i] || !*parts[i] || !fits(parts[i], words[i]))
+        if (!parts[i] || !*parts[i] || !segment_matches(parts[i], words[i]))
             return NULL;
     return parts[i] && *parts[i] ? g_strdup(parts[i]) : NULL;
 }
@@ -151,9 +151,9 @@ GStrv proxmox_api_children(const char *path)
     for (const ProxmoxRow *row = NULL; words && (row = proxmox_row_after(row, &table));) {
         g_autofree char *word = next_word(row, words);
         known = known || word || matches(row->path, words, variables);
-        gboolean kind = word && *word == '{' && !fits(word, "another");
+        gboolean kind = word && *word == '{' && !segment_matches(word, "another");
         for (size_t i = 0; word && i < G_N_ELEMENTS(kinds); i++)
-            if (!kind || fits(word, kinds[i]))
+            if (!kind || segment_matches(word, kinds[i]))
                 json_object_set_new(seen, kind ? kinds[i] : word, json_null());
     }
     return known ? proxmox_sorted_keys(seen) : NULL;

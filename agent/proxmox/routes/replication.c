@@ -125,7 +125,7 @@ static void add_state(const json_t *replica, json_t *made)
 }
 
 /* Under /nodes/{node} a job also includes its state. */
-static json_t *make(const ProxmoxCall *call, const json_t *replica)
+static json_t *job_object(const ProxmoxCall *call, const json_t *replica)
 {
     static const ProxmoxField fields[] = {
         {"id", "id"}, {"source", "source"}, {"target", "node"}, PROXMOX_FIELDS_END};
@@ -152,7 +152,7 @@ static json_t *list(const ProxmoxCall *call, GError **error)
     JSON_EACH (replica, all) {
         if ((!call->node || g_str_equal(call->node, wire_get_string(replica, "source", ""))) &&
             (!guest || proxmox_guest_is(wire_get_string(replica, "guest", NULL), guest)))
-            json_array_append_new(made, make(call, replica));
+            json_array_append_new(made, job_object(call, replica));
     }
     return made;
 }
@@ -160,7 +160,7 @@ static json_t *list(const ProxmoxCall *call, GError **error)
 static json_t *show(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) replica = find(call, error);
-    return replica ? make(call, replica) : NULL;
+    return replica ? job_object(call, replica) : NULL;
 }
 
 /* ---- changes ---- */
@@ -185,13 +185,13 @@ static gboolean add_settings(const ProxmoxCall *call, gint64 every, json_t *para
         json_object_set_new(params, "bandwidth", json_integer((json_int_t)megabytes));
     if (proxmox_deletes(call, "comment"))
         json_object_set_new(params, "comment", json_string(""));
-    proxmox_pass(params, "comment", call, "comment");
+    proxmox_copy_param(params, "comment", call, "comment");
     return TRUE;
 }
 
 /* Waits until the job is listed, as clients expect, but not for its first run, which may take
  * hours. */
-static void await_noted(const ProxmoxCall *call, const json_t *started, GError **error)
+static void await_job_recorded(const ProxmoxCall *call, const json_t *started, GError **error)
 {
     g_auto(TaskWatch) watch =
         proxmox_task_watch(call->agents, call->node, wire_get_string(started, "task", ""));
@@ -220,18 +220,18 @@ static json_t *add(const ProxmoxCall *call, GError **error)
     g_autoptr(json_t) guest = all ? proxmox_guest_find(call, number, error) : NULL;
     g_autoptr(json_t) params =
         json_pack("{s:s,s:I}", "guest", number, "job", job_of(call->params));
-    proxmox_pass(params, "node", call, "target");
+    proxmox_copy_param(params, "node", call, "target");
     if (!guest || !add_settings(call, DEFAULT_EVERY, params, error))
         return NULL;
     ProxmoxCall there = *call;
     there.node = wire_get_string(guest, "node", NULL);
     g_autoptr(json_t) started = proxmox_ask(&there, "replica.add", json_incref(params), error);
     if (started)
-        await_noted(&there, started, error);
+        await_job_recorded(&there, started, error);
     return NULL;
 }
 
-static json_t *naming(const json_t *replica)
+static json_t *replica_id_params(const json_t *replica)
 {
     return json_pack("{s:O,s:O}", "guest", json_object_get(replica, "guest"), "node",
                      json_object_get(replica, "node"));
@@ -239,7 +239,8 @@ static json_t *naming(const json_t *replica)
 
 static json_t *change(const ProxmoxCall *call, GError **error)
 {
-    g_autoptr(json_t) replica = find(call, error), params = replica ? naming(replica) : NULL;
+    g_autoptr(json_t) replica = find(call, error),
+                      params = replica ? replica_id_params(replica) : NULL;
     if (!replica || !add_settings(call, proxmox_deletes(call, "schedule") ? DEFAULT_EVERY : 0,
                                   params, error))
         return NULL;
@@ -248,11 +249,11 @@ static json_t *change(const ProxmoxCall *call, GError **error)
     return NULL;
 }
 
-static json_t *take_out(const ProxmoxCall *call, GError **error)
+static json_t *remove_job(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) replica = find(call, error);
     if (replica)
-        json_decref(proxmox_ask(call, "replica.remove", naming(replica), error));
+        json_decref(proxmox_ask(call, "replica.remove", replica_id_params(replica), error));
     return NULL;
 }
 
@@ -261,7 +262,7 @@ static json_t *run_now(const ProxmoxCall *call, GError **error)
     g_autoptr(json_t) replica = find(call, error);
     ProxmoxCall there = *call;
     there.node = wire_get_string(replica, "source", NULL);
-    return replica ? proxmox_start(&there, "replica.run", naming(replica),
+    return replica ? proxmox_start(&there, "replica.run", replica_id_params(replica),
                                    wire_get_string(replica, "guest", ""), error)
                    : NULL;
 }
@@ -319,7 +320,7 @@ const ProxmoxRow proxmox_rows_replication[] = {
     {"GET", JOBS "/{id}", .answer = show, .help = "a replication job"},
     {"PUT", JOBS "/{id}", change_parameters, .answer = change,
      .help = "changes a replication job"},
-    {"DELETE", JOBS "/{id}", remove_parameters, .answer = take_out,
+    {"DELETE", JOBS "/{id}", remove_parameters, .answer = remove_job,
      .help = "removes a replication job and its replica"},
     {"GET", OF_NODE, list_parameters, .answer = list,
      .help = "the replication status of a node's guests"},

@@ -155,8 +155,8 @@ json_t *proxmox_steps_start(const ProxmoxCall *call, const json_t *steps, const 
 json_t *proxmox_task_name(const ProxmoxCall *call, const char *method, const char *object,
                           const json_t *result);
 /* Copies the call's parameter theirs, if present, into params as ours. */
-void proxmox_pass(json_t *params, const char *ours, const ProxmoxCall *call,
-                  const char *theirs);
+void proxmox_copy_param(json_t *params, const char *ours, const ProxmoxCall *call,
+                        const char *theirs);
 /* Whether the call's `delete` names that parameter. */
 gboolean proxmox_deletes(const ProxmoxCall *call, const char *name);
 /* Puts a limit in KiB/s, their `bwlimit`, into params as our `bandwidth`, unless it is 0. */

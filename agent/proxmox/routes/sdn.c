@@ -32,13 +32,13 @@ static json_t *change(const ProxmoxCall *call, const char *method, json_t *param
 }
 
 /* Takes ownership of empty, the value that removes the setting. */
-static void pass(json_t *params, const char *ours, const ProxmoxCall *call, const char *theirs,
-                 json_t *empty)
+static void copy_or_delete_param(json_t *params, const char *ours, const ProxmoxCall *call,
+                                 const char *theirs, json_t *empty)
 {
     if (proxmox_deletes(call, theirs))
         json_object_set(params, ours, empty);
     json_decref(empty);
-    proxmox_pass(params, ours, call, theirs);
+    proxmox_copy_param(params, ours, call, theirs);
 }
 
 /* ---- zones ---- */
@@ -151,12 +151,12 @@ static json_t *put_zone(const ProxmoxCall *call, GError **error)
         return NULL;
     json_t *params = json_pack("{s:s,s:s*}", "zone", text_of(call->params, "zone"), "kind",
                                g_strcmp0(type, "simple") == 0 ? "local" : type);
-    pass(params, "mtu", call, "mtu", json_integer(0));
-    proxmox_pass(params, "parent", call, "bridge");
-    proxmox_pass(params, "service_tag", call, "tag");
+    copy_or_delete_param(params, "mtu", call, "mtu", json_integer(0));
+    proxmox_copy_param(params, "parent", call, "bridge");
+    proxmox_copy_param(params, "service_tag", call, "tag");
     if (json_object_get(before, "vlan-protocol") && proxmox_deletes(call, "vlan-protocol"))
         wire_set_text(params, "service_protocol", "802.1q");
-    proxmox_pass(params, "service_protocol", call, "vlan-protocol");
+    proxmox_copy_param(params, "service_protocol", call, "vlan-protocol");
     return change(call, "zone.add", params, error);
 }
 
@@ -222,9 +222,9 @@ static json_t *put_vnet(const ProxmoxCall *call, GError **error)
     json_t *params = json_pack("{s:s}", "vnet", text_of(call->params, "vnet"));
     if (is_new && !g_str_equal(text_of(zone, "type"), "simple"))
         wire_set_text(params, "kind", text_of(zone, "type"));
-    proxmox_pass(params, "zone", call, "zone");
-    pass(params, "tag", call, "tag", json_integer(0));
-    pass(params, "comment", call, "alias", json_string(""));
+    proxmox_copy_param(params, "zone", call, "zone");
+    copy_or_delete_param(params, "tag", call, "tag", json_integer(0));
+    copy_or_delete_param(params, "comment", call, "alias", json_string(""));
     return change(call, is_new ? "vnet.add" : "vnet.set", params, error);
 }
 
@@ -276,8 +276,8 @@ static json_t *put_subnet(const ProxmoxCall *call, const char *subnet, GError **
     size_t family = family_of(call);
     json_t *params = json_pack("{s:s,s:s*}", "vnet", text_of(call->params, "vnet"),
                                families[family].subnet, subnet);
-    pass(params, families[family].gateway, call, "gateway", json_string(""));
-    pass(params, "nat", call, "snat", json_false());
+    copy_or_delete_param(params, families[family].gateway, call, "gateway", json_string(""));
+    copy_or_delete_param(params, "nat", call, "snat", json_false());
     if (wire_get_boolean(params, "nat", FALSE))
         wire_set_text(params, "router", "node");
     return change(call, "vnet.set", params, error);

@@ -7,7 +7,7 @@
 enum { SYSLOG_LIMIT = 50, LINES_MAX = 5000 };
 
 /* Maps a Proxmox daemon to the service that does its work in Gantry. */
-static const char *our_name(const char *name)
+static const char *gantry_service_name(const char *name)
 {
     static const char *const names[][2] = {
         {"pvedaemon", "gantryd"},       {"pve-cluster", "gantryd"},
@@ -46,7 +46,7 @@ static json_t *state(const ProxmoxCall *call, GError **error)
 {
     const char *name = wire_get_string(call->params, "service", "");
     g_autoptr(json_t) rows = proxmox_ask_list(call, "node.services", NULL, "services", error);
-    const json_t *row = wire_array_find(rows, "service", our_name(name));
+    const json_t *row = wire_array_find(rows, "service", gantry_service_name(name));
     if (rows && !row)
         return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "no such service '%s'", name);
     return service_of(row);
@@ -55,7 +55,7 @@ static json_t *state(const ProxmoxCall *call, GError **error)
 /* The action is the last word of the path. */
 static json_t *act(const ProxmoxCall *call, GError **error)
 {
-    const char *name = our_name(wire_get_string(call->params, "service", ""));
+    const char *name = gantry_service_name(wire_get_string(call->params, "service", ""));
     return proxmox_start(
         call, "node.service",
         json_pack("{s:s,s:s}", "service", name, "action", strrchr(call->row->path, '/') + 1),
@@ -77,9 +77,9 @@ static json_t *journal(const ProxmoxCall *call, GError **error)
     pass_seconds(params, call, "since");
     pass_seconds(params, call, "until");
     if (wire_get_integer(call->params, "lastentries", 0) > 0)
-        proxmox_pass(params, "lines", call, "lastentries");
-    proxmox_pass(params, "after", call, "startcursor");
-    proxmox_pass(params, "before", call, "endcursor");
+        proxmox_copy_param(params, "lines", call, "lastentries");
+    proxmox_copy_param(params, "after", call, "startcursor");
+    proxmox_copy_param(params, "before", call, "endcursor");
     g_autoptr(json_t) answer = proxmox_ask(call, "node.journal", params, error);
     const json_t *entries = json_object_get(answer, "entries");
     const char *end = wire_get_string(answer, "cursor", "");
@@ -98,10 +98,10 @@ static json_t *syslog_page(const ProxmoxCall *call, GError **error)
 {
     json_t *params = json_pack("{s:i}", "lines", LINES_MAX);
     const char *service = wire_get_string(call->params, "service", NULL);
-    proxmox_pass(params, "since", call, "since");
-    proxmox_pass(params, "until", call, "until");
+    proxmox_copy_param(params, "since", call, "since");
+    proxmox_copy_param(params, "until", call, "until");
     if (service)
-        json_object_set_new(params, "unit", json_pack("[s]", our_name(service)));
+        json_object_set_new(params, "unit", json_pack("[s]", gantry_service_name(service)));
     g_autoptr(json_t) entries =
         proxmox_ask_list(call, "node.journal", params, "entries", error);
     if (!entries)

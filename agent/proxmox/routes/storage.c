@@ -157,7 +157,7 @@ static json_t *find_backups(const ProxmoxCall *call)
 }
 
 /* Proxmox lists a disk image ending in .img as iso content, Gantry as import. */
-static char *their_name(const char *ours, const char **content)
+static char *proxmox_volume_name_of(const char *ours, const char **content)
 {
     if (!g_str_has_prefix(ours, "import/") || !g_str_has_suffix(ours, ".img") ||
         compat_keeps(COMPAT_VOLUME_IDS))
@@ -168,7 +168,7 @@ static char *their_name(const char *ours, const char **content)
 
 /* shown: the result of storage.show, or NULL. Two files can share one Proxmox name, which then
  * selects neither; Gantry's names distinguish them. */
-static char *our_name(const json_t *shown, const char *theirs, GError **error)
+static char *gantry_volume_name(const json_t *shown, const char *theirs, GError **error)
 {
     const char *unused;
     if (volume_name_folder(theirs))
@@ -190,13 +190,13 @@ char *proxmox_volume_find(const ProxmoxCall *call, const char *id, GError **erro
         return g_strdup(id);
     g_autoptr(json_t) shown =
         proxmox_ask(call, "storage.show", json_pack("{s:s}", "storage", halves[0]), NULL);
-    g_autofree char *ours = our_name(shown, halves[1], error);
+    g_autofree char *ours = gantry_volume_name(shown, halves[1], error);
     return ours ? g_strconcat(halves[0], ":", ours, NULL) : NULL;
 }
 
 /* Proxmox derives the format of a CD, a template or a snippet from its content type. Returns
  * NULL to keep the detected format. */
-static const char *their_format(const char *name, const char *content, const char *found)
+static const char *proxmox_format_of(const char *name, const char *content, const char *found)
 {
     static const char *const archives[][2] = {{".tar.gz", "tgz"},
                                               {".tar.xz", "txz"},
@@ -221,7 +221,8 @@ static json_t *volume_make(const ProxmoxCall *call, const json_t *volume)
         {"parent", "backing", PROXMOX_COPY},  PROXMOX_FIELDS_END};
     gboolean tree = strcmp(wire_get_string(volume, "format", ""), "tree") == 0;
     const char *content = tree ? "rootdir" : "images";
-    g_autofree char *name = their_name(wire_get_string(volume, "name", ""), &content);
+    g_autofree char *name =
+        proxmox_volume_name_of(wire_get_string(volume, "name", ""), &content);
     g_autofree char *id =
         g_strdup_printf("%s:%s", wire_get_string(call->params, "storage", ""), name);
     json_t *made = json_pack("{s:o,s:s}", "volid", wire_string(id), "content", content);
@@ -233,7 +234,7 @@ static json_t *volume_make(const ProxmoxCall *call, const json_t *volume)
         json_object_set_new(made, "size", json_integer(file_size));
     if (!compat_keeps(COMPAT_API_WORDS))
         wire_set_text(made, "format",
-                      their_format(name, content, wire_get_string(volume, "format", "")));
+                      proxmox_format_of(name, content, wire_get_string(volume, "format", "")));
     add_owner(made, wire_get_string(volume, "owner", NULL));
     return made;
 }
@@ -310,7 +311,7 @@ static json_t *volume(const ProxmoxCall *call, GError **error)
 {
     const char *name = name_of(call), *storage = wire_get_string(call->params, "storage", "");
     g_autoptr(json_t) found = show_storage(call, error);
-    g_autofree char *ours = found ? our_name(found, name, error) : NULL;
+    g_autofree char *ours = found ? gantry_volume_name(found, name, error) : NULL;
     if (!ours)
         return NULL;
     g_autofree char *id = g_strdup_printf("%s:%s", storage, name);

@@ -24,7 +24,7 @@ static const char *translate(const char *const (*pairs)[2], size_t count, const 
 #define TRANSLATE(pairs, word) translate(pairs, G_N_ELEMENTS(pairs), word)
 
 /* Converts a parameter's value for storage.add. Returns a new reference. */
-static json_t *turn(const char *ours, json_t *value)
+static json_t *convert_value(const char *ours, json_t *value)
 {
     if (g_str_equal(ours, "key")) {
         g_auto(GStrv) parts =
@@ -42,7 +42,8 @@ static json_t *turn(const char *ours, json_t *value)
     return list;
 }
 
-static const char *our_name(const json_t *settings, const ProxmoxParameter *parameter)
+static const char *gantry_parameter_name(const json_t *settings,
+                                         const ProxmoxParameter *parameter)
 {
     return g_str_equal(wire_get_string(settings, "kind", ""), "pbs")
                ? TRANSLATE(of_backup_server, parameter->gives)
@@ -66,7 +67,7 @@ static json_t *define(const ProxmoxCall *call, json_t *settings, GError **error)
                                         "a storage has no option '%s'",
                                         json_string_value(name));
         if (parameter->gives)
-            (void)json_object_del(settings, our_name(settings, parameter));
+            (void)json_object_del(settings, gantry_parameter_name(settings, parameter));
     }
     for (const ProxmoxParameter *p = call->row->parameters; p->name; p++) {
         json_t *value = json_object_get(call->params, p->name);
@@ -75,12 +76,13 @@ static json_t *define(const ProxmoxCall *call, json_t *settings, GError **error)
         if (json_is_false(value))
             (void)json_object_del(settings, p->gives);
         else
-            json_object_set_new(settings, our_name(settings, p), turn(p->gives, value));
+            json_object_set_new(settings, gantry_parameter_name(settings, p),
+                                convert_value(p->gives, value));
     }
     /* Some kinds are inherently shared, but scripts pass `shared` anyway. */
     if (proxmox_is_one_of(wire_get_string(settings, "kind", ""), "nfs|cifs|iscsi|rbd|pbs"))
         (void)json_object_del(settings, "shared");
-    proxmox_pass(settings, "storage", call, "storage");
+    proxmox_copy_param(settings, "storage", call, "storage");
     g_autoptr(json_t) done = proxmox_ask(call, "storage.add", json_incref(settings), error);
     const char *type = wire_get_string(settings, "kind", "");
     for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++)

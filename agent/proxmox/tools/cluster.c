@@ -17,7 +17,7 @@ static json_t *find_cluster(Tool *tool)
 }
 
 /* Proxmox's pvecm also runs corosync-quorumtool, and returns its exit status. */
-static int ask_corosync(const char *options)
+static int run_quorumtool(const char *options)
 {
     return tool_spawn(json_pack("[s,s]", "/usr/sbin/corosync-quorumtool", options),
                       TOOL_NO_INPUT, -1);
@@ -32,13 +32,13 @@ static int show_quorum(Tool *tool)
                  "Config Version:   %d\nTransport:        knet\nSecure auth:      on\n\n",
                  wire_get_string(cluster, "name", ""),
                  (int)wire_get_integer(cluster, "version", 0));
-    return ask_corosync("-siH");
+    return run_quorumtool("-siH");
 }
 
 static int list_members(Tool *tool)
 {
     g_autoptr(json_t) cluster = find_cluster(tool);
-    return cluster ? ask_corosync("-l") : TOOL_FAILED;
+    return cluster ? run_quorumtool("-l") : TOOL_FAILED;
 }
 
 /* ---- ha-manager ---- */

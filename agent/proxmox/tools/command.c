@@ -38,8 +38,8 @@ void api_command_clear(ApiCommand *command)
 /* Options whose value may look like an option. */
 #define FREE_TEXTS "args|description|comment|notes-template"
 
-static gboolean take_switch(ApiCommand *command, const char *name, const char *value,
-                            GError **error)
+static gboolean parse_switch(ApiCommand *command, const char *name, const char *value,
+                             GError **error)
 {
     gboolean on;
     if (!proxmox_boolean_parse(value, &on))
@@ -51,11 +51,11 @@ static gboolean take_switch(ApiCommand *command, const char *name, const char *v
     return TRUE;
 }
 
-static gboolean take(ApiCommand *command, const char *name, const char *value, json_t *params,
-                     GError **error)
+static gboolean parse_option(ApiCommand *command, const char *name, const char *value,
+                             json_t *params, GError **error)
 {
     if (proxmox_is_one_of(name, OWN_SWITCHES))
-        return take_switch(command, name, value, error);
+        return parse_switch(command, name, value, error);
     if (*name && g_str_has_prefix("output-format", name))
         return api_format_from_name(value, &command->format) ||
                wire_fail_field(error, WIRE_ERROR_PARAMS, "output-format",
@@ -118,7 +118,7 @@ gboolean api_command_options(ApiCommand *command, char **argv, json_t *params,
         }
         if (!value)
             return wire_fail_field(error, WIRE_ERROR_PARAMS, key, "no password was entered");
-        if (!take(command, key, value, params, error))
+        if (!parse_option(command, key, value, params, error))
             return FALSE;
     }
     return TRUE;
@@ -128,7 +128,7 @@ gboolean api_command_options(ApiCommand *command, char **argv, json_t *params,
 
 /* Clients take the status code from the first line that begins with one; other failures are
  * 500. */
-void api_command_complain(const ProxmoxAnswer *answer)
+void api_command_print_error(const ProxmoxAnswer *answer)
 {
     if (answer->status == 500)
         (void)fprintf(stderr, "%s\n", answer->message);
@@ -148,7 +148,7 @@ gboolean api_command_call(ApiCommand *command, const char *verb, const char *pat
         g_strv_length(ssh) == 4 ? g_strconcat(ssh[0], " ", ssh[3], NULL) : NULL;
     const ProxmoxRequest request = {
         .verb = verb, .path = path, .params = params, .abbreviated = TRUE, .client = client};
-    proxmox_api_answer(&request, api_agents_way(command->agents), answer);
+    proxmox_api_answer(&request, api_agents_interface(command->agents), answer);
     return answer->status == 200;
 }
 
@@ -175,7 +175,8 @@ static gint64 print_log(const TaskWatch *watch, gint64 offset, gboolean terse)
 int api_command_follow_task(ApiCommand *command, const char *node, const char *id)
 {
     g_autoptr(GError) error = NULL;
-    g_auto(TaskWatch) watch = proxmox_task_watch(api_agents_way(command->agents), node, id);
+    g_auto(TaskWatch) watch =
+        proxmox_task_watch(api_agents_interface(command->agents), node, id);
     watch.patience = PATIENCE_SECONDS;
     for (gint64 offset = 0, next; !task_state_has_ended(watch.state);) {
         g_clear_error(&error);

@@ -35,7 +35,7 @@ char *api_command_read_password(void);
 gboolean api_command_call(ApiCommand *command, const char *verb, const char *path,
                           const json_t *params, ProxmoxAnswer *answer);
 /* Prints the answer's error to standard error. */
-void api_command_complain(const ProxmoxAnswer *answer);
+void api_command_print_error(const ProxmoxAnswer *answer);
 
 /* Prints the result in the selected format, and returns the exit status. For a task, JSON
  * output prints its identifier at once; the other formats follow its log until it ends. */

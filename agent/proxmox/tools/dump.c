@@ -165,7 +165,7 @@ static int remove_archive(const char *archive)
     return 0;
 }
 
-static int write_packed(const Packer *packer, const char *archive, int output)
+static int write_compressed(const Packer *packer, const char *archive, int output)
 {
     return tool_spawn(packer->program
                           ? json_pack("[s,s,s,s,s,s]", "bash", "-c",
@@ -189,7 +189,7 @@ static gboolean sync_folder(const char *file)
 
 /* Renames the copy and removes the original only when the copy is complete and synced: a
  * partial file would count as a backup, and cause a good one to be pruned. */
-static int copy_packed(const Packer *packer, const char *archive, const char *target)
+static int copy_compressed(const Packer *packer, const char *archive, const char *target)
 {
     g_autofree char *folder = g_path_get_dirname(target);
     g_autofree char *part = g_build_filename(folder, ".vzdump-XXXXXX", NULL);
@@ -198,7 +198,7 @@ static int copy_packed(const Packer *packer, const char *archive, const char *ta
     int output = g_mkstemp_full(part, O_WRONLY | O_CLOEXEC, (int)(status.st_mode & 0666));
     if (output < 0)
         return tool_fail("%s: %s", target, g_strerror(errno));
-    gboolean good = write_packed(packer, archive, output) == 0 && fsync(output) == 0;
+    gboolean good = write_compressed(packer, archive, output) == 0 && fsync(output) == 0;
     if (close(output) == 0 && good && rename(part, target) == 0 && sync_folder(target))
         return unlink(archive) == 0 ? 0 : tool_fail("%s: %s", archive, g_strerror(errno));
     (void)unlink(part);
@@ -211,11 +211,11 @@ static int move_file(const char *from, const char *to)
         return 0;
     if (rename(from, to) == 0)
         return sync_folder(to) ? 0 : tool_fail("%s cannot be written", to);
-    return errno == EXDEV ? copy_packed(&packers[0], from, to)
+    return errno == EXDEV ? copy_compressed(&packers[0], from, to)
                           : tool_fail("%s: %s", to, g_strerror(errno));
 }
 
-static int move_if_there(const char *from, const char *to)
+static int move_if_exists(const char *from, const char *to)
 {
     return g_file_test(from, G_FILE_TEST_EXISTS) ? move_file(from, to) : 0;
 }
@@ -224,13 +224,13 @@ static int move_archive(const Packer *packer, const char *archive, const char *t
 {
     static const char *const companions[] = {".notes", ".protected"};
     g_autofree char *log = log_of(archive), *new_log = log_of(target);
-    if (packer->program ? copy_packed(packer, archive, target) : move_file(archive, target))
+    if (packer->program ? copy_compressed(packer, archive, target) : move_file(archive, target))
         return tool_fail("the archive stays in %s", archive);
-    int status = move_if_there(log, new_log);
+    int status = move_if_exists(log, new_log);
     for (size_t i = 0; i < G_N_ELEMENTS(companions); i++) {
         g_autofree char *from = g_strconcat(archive, companions[i], NULL);
         g_autofree char *to = g_strconcat(target, companions[i], NULL);
-        status |= move_if_there(from, to);
+        status |= move_if_exists(from, to);
     }
     return status ? TOOL_FAILED : 0;
 }
@@ -274,7 +274,7 @@ static int prune(const Dump *dump, const char *fresh)
 static int deliver(const Dump *dump, const char *archive, const char *vmid)
 {
     if (dump->piped) {
-        int status = write_packed(dump->packer, archive, -1);
+        int status = write_compressed(dump->packer, archive, -1);
         return remove_archive(archive) || status ? TOOL_FAILED : 0;
     }
     const char *base = strrchr(archive, '/');
@@ -366,7 +366,7 @@ static int save(const Dump *dump)
     g_auto(ProxmoxAnswer) answer = {0};
     if (!api_command_call(&tool->command, "POST", "/nodes/localhost/vzdump", tool->options,
                           &answer)) {
-        api_command_complain(&answer);
+        api_command_print_error(&answer);
         return TOOL_FAILED;
     }
     const char *upid = json_is_string(answer.data) ? json_string_value(answer.data) : "";

@@ -162,7 +162,7 @@ static int push(Tool *tool)
                   : set_attributes(tool, destination, TRUE);
 }
 
-static int read_out(const Tool *tool, int output)
+static int cat_container_file(const Tool *tool, int output)
 {
     const char *path = tool_option(tool, "path", "");
     return run_inside(tool, json_pack("[s,s,s]", "cat", "--", path), TOOL_NO_INPUT, output)
@@ -189,7 +189,7 @@ static int pull(Tool *tool)
                                       tool_option(tool, "perms", NULL) ? 0600 : 0644);
     if (output < 0)
         return fail_on(destination);
-    status = read_out(tool, output);
+    status = cat_container_file(tool, output);
     if (close(output) != 0 && !status)
         status = fail_on(destination);
     status = status ? status : set_attributes(tool, file, FALSE);

@@ -229,7 +229,7 @@ static const char *choose_format(Tool *tool)
 }
 
 /* How many of efidisk0 and tpmstate0 were asked for as new volumes of the storage. */
-static int count_states(const Tool *tool, const json_t *config)
+static int count_state_volumes(const Tool *tool, const json_t *config)
 {
     static const char *const keys[] = {"efidisk0", "tpmstate0"};
     g_autofree char *prefix = g_strconcat(tool_option(tool, "storage", ""), ":", NULL);
@@ -247,12 +247,12 @@ static int count_states(const Tool *tool, const json_t *config)
 /* Scripts compute the number in the new volume's name. In Proxmox efidisk0 and tpmstate0 use
  * one number each, and so does a volume of another format; here they do not. So small
  * placeholder volumes reserve those numbers during the import. Returns a new array of them. */
-static json_t *hold_numbers(Tool *tool, const json_t *config, const char *format)
+static json_t *reserve_disk_numbers(Tool *tool, const json_t *config, const char *format)
 {
     g_autoptr(json_t) volumes = tool_peek(tool, CONTENT);
     const char *vmid = tool_option(tool, "vmid", "");
     json_t *held = json_array();
-    for (int number = 0, states = count_states(tool, config);; number++) {
+    for (int number = 0, states = count_state_volumes(tool, config);; number++) {
         g_autofree char *name = g_strdup_printf("vm-%s-disk-%d", vmid, number);
         if (!tool_find_volume(volumes, name, NULL) && states-- == 0)
             return held;
@@ -264,7 +264,7 @@ static json_t *hold_numbers(Tool *tool, const json_t *config, const char *format
     }
 }
 
-static void release_numbers(Tool *tool, const json_t *held)
+static void release_disk_numbers(Tool *tool, const json_t *held)
 {
     gboolean quiet = tool->command.quiet;
     tool->command.quiet = TRUE;
@@ -292,9 +292,9 @@ static int import_disk(Tool *tool)
     g_autofree char *disk = g_strdup_printf("%s:0,import-from=%s,format=%s",
                                             tool_option(tool, "storage", ""), source, format);
     gboolean unused = g_str_has_prefix(target, "unused");
-    g_autoptr(json_t) held = hold_numbers(tool, before, format);
+    g_autoptr(json_t) held = reserve_disk_numbers(tool, before, format);
     int status = tool_add_disk(tool, unused ? NULL : target, disk);
-    release_numbers(tool, held);
+    release_disk_numbers(tool, held);
     g_autoptr(json_t) after =
         status ? NULL : tool_call(tool, "GET", TOOL_GUEST "/config", NULL);
     JSON_MEMBERS (name, value, after)

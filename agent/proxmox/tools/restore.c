@@ -256,7 +256,7 @@ static int create_container(Tool *tool)
     (void)is_file(tool, "ostemplate");
     replace_root_disk(tool);
     /* The greeting carries the setting compat. If it fails, so does the call below. */
-    const ProxmoxAgents *agents = api_agents_way(tool->command.agents);
+    const ProxmoxAgents *agents = api_agents_interface(tool->command.agents);
     json_decref(agents->greeting(agents->user, NULL));
     if (!compat_keeps(COMPAT_CREATE_DEFAULTS))
         add_default(tool, "memory", "512");

@@ -42,7 +42,7 @@ static int call(ApiCommand *command, const char *word, const char *path, const j
     }
     if (api_command_call(command, verb_of(word), path, params, &answer))
         return api_command_show(command, answer.data);
-    api_command_complain(&answer);
+    api_command_print_error(&answer);
     if (answer.errors)
         (void)fputs(usage_text, stderr);
     return FAILED;

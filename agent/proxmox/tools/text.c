@@ -77,7 +77,7 @@ static void add_object(GString *text, const json_t *object)
     }
 }
 
-static char *for_people(const json_t *data, gboolean heading)
+static char *as_plain_text(const json_t *data, gboolean heading)
 {
     g_autoptr(GString) text = g_string_new(NULL);
     if (json_is_array(data) && json_is_object(json_array_get(data, 0))) {
@@ -182,6 +182,6 @@ char *api_text(const json_t *data, ApiFormat format)
     if (!data || json_is_null(data))
         return g_strdup("");
     if (format == API_TEXT || format == API_TEXT_BARE)
-        return for_people(data, format == API_TEXT);
+        return as_plain_text(data, format == API_TEXT);
     return format == API_YAML ? as_yaml(data) : as_json(data, format == API_JSON_PRETTY);
 }

@@ -60,7 +60,7 @@ json_t *tool_call(Tool *tool, const char *verb, const char *path, json_t *params
     g_autofree char *whole = make_path(tool, path, given);
     g_auto(ProxmoxAnswer) answer = {0};
     if (!api_command_call(&tool->command, verb, whole, given, &answer)) {
-        api_command_complain(&answer);
+        api_command_print_error(&answer);
         return NULL;
     }
     const char *text = json_string_value(answer.data);
@@ -94,7 +94,7 @@ gboolean tool_has_call(const Tool *tool, const char *verb, const char *path)
 
 json_t *tool_ask(Tool *tool, const char *method, json_t *params)
 {
-    const ProxmoxAgents *agents = api_agents_way(tool->command.agents);
+    const ProxmoxAgents *agents = api_agents_interface(tool->command.agents);
     ProxmoxQuestion question = {.method = method, .params = params};
     agents->ask(&question, 1, agents->user);
     g_autoptr(json_t) result = g_steal_pointer(&question.result);

@@ -129,7 +129,7 @@ static char *complete(const char *choices, const char *name)
 }
 
 /* Reduces a possibly repeated option to one value. Returns a new reference. */
-static json_t *fold(const char *name, json_t *value)
+static json_t *merge_repeated_option(const char *name, json_t *value)
 {
     if (!json_is_array(value) || proxmox_is_one_of(name, ARRAYS))
         return json_incref(value);
@@ -167,14 +167,14 @@ static gboolean read_key_file(const char *name, json_t *value, GError **error)
     return json_string_set(value, escaped) == 0;
 }
 
-static gboolean take_options(Tool *tool, const Subcommand *row, const json_t *given,
-                             GError **error)
+static gboolean parse_options(Tool *tool, const Subcommand *row, const json_t *given,
+                              GError **error)
 {
     JSON_MEMBERS (word, values, given) {
         g_autofree char *name = row->options ? complete(row->options, word) : g_strdup(word);
         if (!name)
             return wire_fail_field(error, WIRE_ERROR_PARAMS, word, "unknown option");
-        json_t *value = fold(name, values);
+        json_t *value = merge_repeated_option(name, values);
         json_object_set_new(tool->options, name, value);
         if ((row->options && !check_value(name, json_string_value(value), error)) ||
             !read_key_file(name, value, error))
@@ -184,8 +184,8 @@ static gboolean take_options(Tool *tool, const Subcommand *row, const json_t *gi
 }
 
 /* An operand may also be given as an option. */
-static gboolean take_operands(Tool *tool, const Subcommand *row, const GPtrArray *operands,
-                              GError **error)
+static gboolean parse_operands(Tool *tool, const Subcommand *row, const GPtrArray *operands,
+                               GError **error)
 {
     g_auto(GStrv) names = g_strsplit(row->operands, " ", -1);
     guint next = 0;
@@ -249,8 +249,8 @@ static int run(Tool *tool, const Subcommand *row, char **argv, gboolean help)
         print_usage(stdout, tool->program, row);
         return 0;
     }
-    good = good && take_options(tool, row, given, &error);
-    if (good && take_operands(tool, row, operands, &error))
+    good = good && parse_options(tool, row, given, &error);
+    if (good && parse_operands(tool, row, operands, &error))
         return row->moves && tool_check_unmounted(tool) ? TOOL_FAILED
                : row->run                               ? row->run(tool)
                                                         : call(tool, row);

@@ -26,7 +26,7 @@ typedef struct {
     gboolean unfinished; /* a writer that has not finished yet */
 } Session;
 
-static gboolean refuse(GError **error, const char *what, const char *name)
+static gboolean fail_with_errno(GError **error, const char *what, const char *name)
 {
     return wire_fail(error, WIRE_ERROR_STORAGE, "can't %s the backup %s: %s", what, name,
                      g_strerror(errno));
@@ -132,7 +132,7 @@ gboolean datastore_list(BackupStore *store, const char *group, GPtrArray *backup
 
 /* Opens and locks a backup's directory, so that a manifest cannot be written into a backup that
  * is being removed. Proceeds without the lock if directories cannot be locked. */
-static int open_to_change(const BackupStore *store, const char *name, GError **error)
+static int open_locked(const BackupStore *store, const char *name, GError **error)
 {
     int directory = open_backup(store, name, error);
     if (directory >= 0)
@@ -159,7 +159,7 @@ static gboolean empty_directory(int directory)
 
 gboolean datastore_remove(BackupStore *store, const char *name, GError **error)
 {
-    int directory = open_to_change(store, name, error);
+    int directory = open_locked(store, name, error);
     if (directory < 0)
         return FALSE;
     gboolean good = is_protected(directory)
@@ -169,7 +169,7 @@ gboolean datastore_remove(BackupStore *store, const char *name, GError **error)
                                     name)
                         : (empty_directory(directory) &&
                            unlinkat(datastore_of(store)->directory, name, AT_REMOVEDIR) == 0) ||
-                              refuse(error, "delete", name);
+                              fail_with_errno(error, "delete", name);
     (void)close(directory);
     return good;
 }
@@ -177,13 +177,13 @@ gboolean datastore_remove(BackupStore *store, const char *name, GError **error)
 gboolean datastore_protect(BackupStore *store, const char *name, gboolean on, GError **error)
 {
     g_autoptr(GBytes) empty = g_bytes_new_static("", 0);
-    int directory = open_to_change(store, name, error);
+    int directory = open_locked(store, name, error);
     if (directory < 0)
         return FALSE;
     gboolean good =
         on ? datastore_file_write(datastore_of(store), directory, PROTECTED, empty, 0644, error)
            : unlinkat(directory, PROTECTED, 0) == 0 || errno == ENOENT ||
-                 refuse(error, "change", name);
+                 fail_with_errno(error, "change", name);
     (void)close(directory);
     return good;
 }
@@ -192,7 +192,7 @@ gboolean datastore_annotate(BackupStore *store, const char *name, const char *ke
                             json_t *value, GError **error)
 {
     g_autoptr(json_t) taken = value;
-    int directory = open_to_change(store, name, error);
+    int directory = open_locked(store, name, error);
     if (directory < 0)
         return FALSE;
     g_autoptr(GBytes) before = read_manifest(directory, error);
@@ -262,12 +262,12 @@ static gboolean make_group(const Datastore *store, const char *group, GError **e
         end = strchrnul(end + 1, '/');
         g_autofree char *path = g_strndup(group, (gsize)(end - group));
         if (!datastore_make_folder(store, store->directory, path, 0755))
-            return refuse(error, "write", group);
+            return fail_with_errno(error, "write", group);
     }
     int folder =
         openat(store->directory, group, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (folder < 0)
-        return refuse(error, "write", group);
+        return fail_with_errno(error, "write", group);
     g_autoptr(GBytes) owner = g_bytes_new_static(OWNER, strlen(OWNER));
     gboolean good = faccessat(folder, "owner", F_OK, AT_SYMLINK_NOFOLLOW) == 0 ||
                     datastore_file_write(store, folder, "owner", owner, 0644, error);
@@ -285,22 +285,22 @@ static gboolean make_backup(Session *session, const char *group, gint64 earliest
         if (mkdirat(store->directory, session->base.name, 0755) == 0)
             break;
         if (errno != EEXIST)
-            return refuse(error, "write", session->base.name);
+            return fail_with_errno(error, "write", session->base.name);
     }
     session->unfinished = TRUE;
     session->directory = open_backup(&store->base, session->base.name, error);
     if (session->directory >= 0)
-        datastore_adopt(store, session->directory);
+        datastore_set_owner(store, session->directory);
     return session->directory >= 0;
 }
 
 /* The lock on the directory distinguishes a copy in progress from one that was killed. */
-static gboolean take_backup(Session *session, GError **error)
+static gboolean claim_backup_directory(Session *session, GError **error)
 {
     const Datastore *store = datastore_of(session->base.store);
     const char *name = session->base.name;
     if (mkdirat(store->directory, name, 0755) != 0 && errno != EEXIST)
-        return refuse(error, "write", name);
+        return fail_with_errno(error, "write", name);
     if ((session->directory = open_backup(&store->base, name, error)) < 0)
         return FALSE;
     if (!lock_descriptor(session->directory, LOCK_EX | LOCK_NB) && errno == EWOULDBLOCK)
@@ -310,13 +310,13 @@ static gboolean take_backup(Session *session, GError **error)
         return wire_fail(error, WIRE_ERROR_CONFLICT, "%s has a backup %s already",
                          store->base.label, name);
     session->unfinished = TRUE;
-    datastore_adopt(store, session->directory);
+    datastore_set_owner(store, session->directory);
     return TRUE;
 }
 
 /* If name is NULL, uses the first free timestamp from `earliest` on. */
-static BackupSession *begin(BackupStore *base, const char *group, const char *name,
-                            gint64 earliest, const Job *job, GError **error)
+static BackupSession *open_write_session(BackupStore *base, const char *group, const char *name,
+                                         gint64 earliest, const Job *job, GError **error)
 {
     const Datastore *store = datastore_of(base);
     Session *session = g_new(Session, 1);
@@ -324,7 +324,8 @@ static BackupSession *begin(BackupStore *base, const char *group, const char *na
         {base, g_strdup(name)}, job, -1, datastore_lock(store, FALSE, TRUE, job, error), FALSE};
     if (session->lock >= 0 && datastore_has_space(store, CHUNK_SIZE, error) &&
         make_group(store, group, error) &&
-        (name ? take_backup(session, error) : make_backup(session, group, earliest, error)))
+        (name ? claim_backup_directory(session, error)
+              : make_backup(session, group, earliest, error)))
         return &session->base;
     datastore_close_session(&session->base);
     return NULL;
@@ -333,14 +334,14 @@ static BackupSession *begin(BackupStore *base, const char *group, const char *na
 BackupSession *datastore_open_writer(BackupStore *store, const char *group, gint64 earliest,
                                      const Job *job, GError **error)
 {
-    return begin(store, group, NULL, earliest, job, error);
+    return open_write_session(store, group, NULL, earliest, job, error);
 }
 
 BackupSession *datastore_open_copy(BackupStore *store, const char *name, const Job *job,
                                    GError **error)
 {
     g_autofree char *group = g_path_get_dirname(name);
-    return begin(store, group, name, 0, job, error);
+    return open_write_session(store, group, name, 0, job, error);
 }
 
 /* The mode is explicit, as a default ACL overrides the umask. */
@@ -362,7 +363,7 @@ gboolean datastore_finish(BackupSession *base, GBytes *manifest, GError **error)
 {
     Session *session = (Session *)base;
     if (syncfs(session->directory) != 0)
-        return refuse(error, "write", base->name);
+        return fail_with_errno(error, "write", base->name);
     session->unfinished = !datastore_put_blob(base, BACKUP_MANIFEST, manifest, FALSE, error);
     (void)lock_descriptor(session->directory, LOCK_UN);
     return !session->unfinished;

@@ -66,7 +66,7 @@ static gboolean write_chunk(const Datastore *store, const char *path, const void
                       O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0644);
     gboolean good = file >= 0 && write_uncached(file, blob, length);
     if (good)
-        datastore_adopt(store, file);
+        datastore_set_owner(store, file);
     if (file >= 0)
         good = close(file) == 0 && good;
     if (good && renameat(store->chunks, draft, store->chunks, path) == 0)
@@ -78,7 +78,7 @@ static gboolean write_chunk(const Datastore *store, const char *path, const void
 }
 
 /* Returns whether the chunk exists and is intact. */
-static gboolean is_whole(const Datastore *store, const char *path, gboolean *present)
+static gboolean is_chunk_intact(const Datastore *store, const char *path, gboolean *present)
 {
     *present = faccessat(store->chunks, path, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
     if (!*present)
@@ -95,7 +95,7 @@ gboolean datastore_put_chunk(BackupSession *session, const BackupChunk *chunk, C
     char path[CHUNK_PATH_MAX];
     gboolean present;
     chunk_path(&chunk->digest, path);
-    if (is_whole(store, path, &present)) {
+    if (is_chunk_intact(store, path, &present)) {
         mark_as_used(store, path);
         *put = (ChunkPut){0};
         return TRUE;

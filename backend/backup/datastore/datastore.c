@@ -16,21 +16,21 @@ static const guint64 RESERVE_MAX = 2ull << 30;
 
 /* ---- the directory ---- */
 
-static gboolean refuse(GError **error, const char *path, const char *what)
+static gboolean fail_with_errno(GError **error, const char *path, const char *what)
 {
     return wire_fail(error, WIRE_ERROR_STORAGE, "%s %s: %s", what, path, g_strerror(errno));
 }
 
 /* Returns whether new files need a chown to the datastore's owner; only root can do that. */
-static gboolean is_foreign(const Datastore *store)
+static gboolean needs_chown(const Datastore *store)
 {
     return geteuid() == 0 && (store->user != 0 || store->group != 0);
 }
 
-void datastore_adopt(const Datastore *store, int descriptor)
+void datastore_set_owner(const Datastore *store, int descriptor)
 {
     /* NFS may refuse the chown; the file is still usable. */
-    if (is_foreign(store) && fchown(descriptor, store->user, store->group) != 0)
+    if (needs_chown(store) && fchown(descriptor, store->user, store->group) != 0)
         return;
 }
 
@@ -39,7 +39,7 @@ gboolean datastore_make_folder(const Datastore *store, int parent, const char *n
 {
     if (mkdirat(parent, name, mode) != 0)
         return errno == EEXIST;
-    return !is_foreign(store) ||
+    return !needs_chown(store) ||
            fchownat(parent, name, store->user, store->group, AT_SYMLINK_NOFOLLOW) == 0 ||
            errno == EPERM;
 }
@@ -52,7 +52,7 @@ static gboolean make_layout(const Datastore *store)
         openat(store->directory, ".lock", O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0644);
     if (lock < 0)
         return FALSE;
-    datastore_adopt(store, lock);
+    datastore_set_owner(store, lock);
     (void)close(lock);
     return TRUE;
 }
@@ -94,7 +94,7 @@ BackupStore *datastore_open(const char *path, gboolean create, GError **error)
 {
     struct stat status;
     if (create && g_mkdir_with_parents(path, 0755) != 0) {
-        (void)refuse(error, path, "can't make the directory of backups");
+        (void)fail_with_errno(error, path, "can't make the directory of backups");
         return NULL;
     }
     int directory =
@@ -108,7 +108,7 @@ BackupStore *datastore_open(const char *path, gboolean create, GError **error)
         (Datastore){{&operations, g_strdup(path)}, directory, -1, status.st_uid, status.st_gid};
     g_autoptr(BackupStore) base = &store->base;
     if (create && faccessat(directory, ".lock", F_OK, 0) != 0 && !make_layout(store)) {
-        (void)refuse(error, path, "can't prepare the directory of backups");
+        (void)fail_with_errno(error, path, "can't prepare the directory of backups");
         return NULL;
     }
     store->chunks =
@@ -287,8 +287,8 @@ gboolean datastore_file_write(const Datastore *store, int directory, const char 
     (void)unlinkat(directory, draft, 0);
     int file = openat(directory, draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
     if (file < 0)
-        return refuse(error, name, "can't write");
-    datastore_adopt(store, file);
+        return fail_with_errno(error, name, "can't write");
+    datastore_set_owner(store, file);
     gboolean good =
         io_write_all(file, g_bytes_get_data(content, NULL), g_bytes_get_size(content)) &&
         fsync(file) == 0;
@@ -296,7 +296,7 @@ gboolean datastore_file_write(const Datastore *store, int directory, const char 
            fsync(directory) == 0;
     if (good)
         return TRUE;
-    (void)refuse(error, name, "can't write");
+    (void)fail_with_errno(error, name, "can't write");
     (void)unlinkat(directory, draft, 0);
     return FALSE;
 }

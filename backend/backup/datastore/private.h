@@ -27,7 +27,7 @@ int datastore_lock(const Datastore *store, gboolean exclusive, gboolean wait, co
 /* WIRE_ERROR_STORAGE when so many bytes would eat into the reserve. */
 gboolean datastore_has_space(const Datastore *store, guint64 bytes, GError **error);
 /* Gives a new file or directory to the store's owner. */
-void datastore_adopt(const Datastore *store, int descriptor);
+void datastore_set_owner(const Datastore *store, int descriptor);
 /* Creates the directory unless it exists. */
 gboolean datastore_make_folder(const Datastore *store, int parent, const char *name,
                                mode_t mode);

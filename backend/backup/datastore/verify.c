@@ -38,7 +38,7 @@ typedef struct {
 
 /* ---- chunks ---- */
 
-static gboolean holds_its_data(const Verify *verify, const BackupKey *key, GBytes *blob,
+static gboolean digest_matches(const Verify *verify, const BackupKey *key, GBytes *blob,
                                const char *name)
 {
     size_t size;
@@ -57,9 +57,9 @@ static gboolean chunk_is_good(Verify *verify, GBytes *blob, const char *name)
     const GPtrArray *keys = verify->store->keys;
     verify->stats.bytes += g_bytes_get_size(blob);
     if (!blob_is_encrypted(g_bytes_get_data(blob, NULL), g_bytes_get_size(blob)))
-        return holds_its_data(verify, NULL, blob, name);
+        return digest_matches(verify, NULL, blob, name);
     for (guint i = 0; keys && i < keys->len; i++)
-        if (holds_its_data(verify, keys->pdata[i], blob, name))
+        if (digest_matches(verify, keys->pdata[i], blob, name))
             return TRUE;
     if (keys && keys->len > 0)
         g_hash_table_add(verify->unopened, g_strdup(name));
@@ -72,7 +72,7 @@ static char *path_of(const char *name)
     return g_strdup_printf("%.4s/%s", name, name);
 }
 
-static void put_aside(Verify *verify, const char *name)
+static void quarantine_chunk(Verify *verify, const char *name)
 {
     const int chunks = datastore_of(verify->store)->chunks;
     g_autofree char *path = path_of(name);
@@ -97,7 +97,7 @@ static gboolean verify_chunk(Verify *verify, const char *name, GError **error)
              : wire_error_code(failure) == WIRE_ERROR_NOT_FOUND)
         return TRUE;
     if (blob || wire_error_code(failure) == WIRE_ERROR_PARSE) {
-        put_aside(verify, name);
+        quarantine_chunk(verify, name);
         return TRUE;
     }
     if (!backup_error_is_damage(failure))
@@ -144,7 +144,7 @@ static gboolean count_missing(Verify *verify, const BackupIndex *index, guint pl
                              g_strerror(errno));
         ++*missing;
     } else if (index->key && g_hash_table_remove(verify->unopened, name)) {
-        put_aside(verify, name);
+        quarantine_chunk(verify, name);
         ++*missing;
     } else if (g_hash_table_contains(verify->unusable, name)) {
         ++*missing;

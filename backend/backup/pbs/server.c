@@ -59,14 +59,14 @@ static gboolean add_groups(PbsClient *client, const char *space, GPtrArray *grou
     g_autoptr(json_t) rows = pbs_client_list(
         client, "groups", json_pack("{s:s*}", "ns", *space ? space : NULL), error);
     if (rows && groups->len + json_array_size(rows) > GROUPS_MAX)
-        return pbs_client_refuse_answer(client, error);
+        return pbs_client_fail_invalid_reply(client, error);
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
         g_autofree char *group =
             g_strdup_printf("%s%s/%s", prefix, wire_get_string(row, "backup-type", ""),
                             wire_get_string(row, "backup-id", ""));
         if (!backup_group_is_good(group))
-            return pbs_client_refuse_answer(client, error);
+            return pbs_client_fail_invalid_reply(client, error);
         g_ptr_array_add(groups, g_steal_pointer(&group));
     }
     return rows != NULL;
@@ -81,7 +81,7 @@ static gboolean server_groups(BackupStore *store, GPtrArray *groups, GError **er
         client, "namespace",
         json_pack("{s:s*}", "parent", *client->namespace ? client->namespace : NULL), &failure);
     if (json_array_size(spaces) > NAMESPACES_MAX)
-        return pbs_client_refuse_answer(client, error);
+        return pbs_client_fail_invalid_reply(client, error);
     for (size_t i = 0; !failure && i < json_array_size(spaces); i++)
         (void)add_groups(client, wire_get_string(json_array_get(spaces, i), "ns", ""), groups,
                          &failure);
@@ -141,7 +141,7 @@ static void cache_put(const char *key, GBytes *blob)
     G_UNLOCK(cache);
 }
 
-static gboolean has_more_lines(const char *group, gint64 time, GBytes *blob)
+static gboolean has_multiline_notes(const char *group, gint64 time, GBytes *blob)
 {
     g_autoptr(Backup) backup = backup_new(group, time, blob);
     const char *notes = backup_notes(backup->manifest);
@@ -161,7 +161,7 @@ static GBytes *read_manifest(BackupStore *store, const char *group, gint64 time,
     json_object_set_new(params, "file-name", json_string(BACKUP_MANIFEST));
     blob = pbs_client_download(client_of(store), "download", params,
                                blob_bound(BACKUP_FILE_MAX), error);
-    if (blob && !has_more_lines(group, time, blob))
+    if (blob && !has_multiline_notes(group, time, blob))
         cache_put(key, blob);
     return blob;
 }
@@ -228,7 +228,7 @@ static gboolean server_list(BackupStore *store, const char *group, GPtrArray *ba
         backup_time_print(time, text);
         /* Reject duplicates: a backup listed twice would push itself out of retention. */
         if (backup_time_parse(text) == 0 || (i > 0 && time == time_of(sorted->pdata[i - 1])))
-            return pbs_client_refuse_answer(client_of(store), error);
+            return pbs_client_fail_invalid_reply(client_of(store), error);
         Backup *backup = read_backup(store, group, time, sorted->pdata[i], error);
         if (!backup)
             return FALSE;
@@ -238,8 +238,8 @@ static gboolean server_list(BackupStore *store, const char *group, GPtrArray *ba
 }
 
 /* Takes ownership of more, which may be NULL. */
-static gboolean change(BackupStore *store, const char *name, const char *method,
-                       const char *path, json_t *more, GError **error)
+static gboolean call_on_backup(BackupStore *store, const char *name, const char *method,
+                               const char *path, json_t *more, GError **error)
 {
     g_autoptr(json_t) taken = more;
     g_autoptr(GError) failure = NULL;
@@ -262,20 +262,21 @@ static gboolean change(BackupStore *store, const char *name, const char *method,
 
 static gboolean server_remove(BackupStore *store, const char *name, GError **error)
 {
-    return change(store, name, "DELETE", "snapshots", NULL, error);
+    return call_on_backup(store, name, "DELETE", "snapshots", NULL, error);
 }
 
 static gboolean server_protect(BackupStore *store, const char *name, gboolean on,
                                GError **error)
 {
-    return change(store, name, "PUT", "protected", json_pack("{s:b}", "protected", on), error);
+    return call_on_backup(store, name, "PUT", "protected", json_pack("{s:b}", "protected", on),
+                          error);
 }
 
 static gboolean server_set_notes(BackupStore *store, const char *name, const char *notes,
                                  GError **error)
 {
     gboolean good =
-        change(store, name, "PUT", "notes", json_pack("{s:s}", "notes", notes), error);
+        call_on_backup(store, name, "PUT", "notes", json_pack("{s:s}", "notes", notes), error);
     cache_clear();
     return good;
 }

@@ -43,7 +43,7 @@ static GBytes *call(const Session *session, PbsSessionCall what, GError **error)
     return pbs_session_call(client_of(session->base.store), session->connection, what, error);
 }
 
-static gboolean tell(const Session *session, PbsSessionCall what, GError **error)
+static gboolean call_and_check(const Session *session, PbsSessionCall what, GError **error)
 {
     g_autoptr(json_t) data =
         pbs_client_parse(client_of(session->base.store), call(session, what, error), error);
@@ -133,7 +133,7 @@ static json_t *parse_manifest(GBytes *blob)
 
 /* Downloads the previous backup's indexes, which allows this backup to reference their
  * chunks. */
-static gboolean learn_previous(const Session *session, GError **error)
+static gboolean load_previous_indexes(const Session *session, GError **error)
 {
     g_autoptr(GBytes) blob = NULL;
     if (!get_previous(session, BACKUP_MANIFEST, blob_bound(BACKUP_FILE_MAX), &blob, error))
@@ -190,7 +190,7 @@ BackupSession *server_open_copy(BackupStore *store, const char *name, const Job 
         session = open_session(store, name, TRUE, job, error);
     if (!session)
         return NULL;
-    if (learn_previous(session, error))
+    if (load_previous_indexes(session, error))
         return &session->base;
     server_close_session(&session->base);
     return NULL;
@@ -251,7 +251,8 @@ static gint64 create_index(const Session *session, const char *file, const Backu
         json_pack("{s:s,s:o*}", "archive-name", file, "size",
                   index->fixed ? json_integer((json_int_t)index->size) : NULL)};
     g_autoptr(json_t) number = pbs_client_parse(client, call(session, what, error), error);
-    return number && (json_integer_value(number) > 0 || pbs_client_refuse_answer(client, error))
+    return number && (json_integer_value(number) > 0 ||
+                      pbs_client_fail_invalid_reply(client, error))
                ? json_integer_value(number)
                : 0;
 }
@@ -267,27 +268,29 @@ static gboolean fill_index(const Session *session, gint64 number, const BackupIn
             json_array_append_new(offsets,
                                   json_integer((json_int_t)backup_index_start(index, i)));
         }
-        if (!tell(session,
-                  (PbsSessionCall){"PUT", index->fixed ? "/fixed_index" : "/dynamic_index",
-                                   json_pack("{s:I,s:o,s:o}", "wid", (json_int_t)number,
-                                             "digest-list", digests, "offset-list", offsets)},
-                  error))
+        if (!call_and_check(
+                session,
+                (PbsSessionCall){"PUT", index->fixed ? "/fixed_index" : "/dynamic_index",
+                                 json_pack("{s:I,s:o,s:o}", "wid", (json_int_t)number,
+                                           "digest-list", digests, "offset-list", offsets)},
+                error))
             return FALSE;
     }
     backup_index_sum(index, &sum);
-    return tell(session,
-                (PbsSessionCall){"POST", index->fixed ? "/fixed_close" : "/dynamic_close",
-                                 json_pack("{s:I,s:I,s:I,s:o}", "wid", (json_int_t)number,
-                                           "chunk-count", (json_int_t)index->count, "size",
-                                           (json_int_t)index->size, "csum", digest_json(&sum))},
-                error);
+    return call_and_check(
+        session,
+        (PbsSessionCall){"POST", index->fixed ? "/fixed_close" : "/dynamic_close",
+                         json_pack("{s:I,s:I,s:I,s:o}", "wid", (json_int_t)number,
+                                   "chunk-count", (json_int_t)index->count, "size",
+                                   (json_int_t)index->size, "csum", digest_json(&sum))},
+        error);
 }
 
 gboolean server_put_index(BackupSession *base, const char *file, const BackupIndex *index,
                           GError **error)
 {
     const Session *session = (Session *)base;
-    gint64 number = backup_store_takes(base->store, index, error)
+    gint64 number = backup_store_check_chunk_size(base->store, index, error)
                         ? create_index(session, file, index, error)
                         : 0;
     return number > 0 && fill_index(session, number, index, error);
@@ -345,15 +348,15 @@ gboolean server_put_chunk(BackupSession *base, const BackupChunk *chunk, ChunkPu
     if (known)
         return TRUE;
     const gint64 number = open_upload(session, chunk, error);
-    if (!number ||
-        !tell(session,
-              (PbsSessionCall){"POST", "/dynamic_chunk",
-                               json_pack("{s:I,s:o,s:I,s:I}", "wid", (json_int_t)number,
-                                         "digest", digest_json(&chunk->digest), "size",
-                                         (json_int_t)chunk->length, "encoded-size",
-                                         (json_int_t)g_bytes_get_size(blob)),
-                               blob},
-              error))
+    if (!number || !call_and_check(session,
+                                   (PbsSessionCall){
+                                       "POST", "/dynamic_chunk",
+                                       json_pack("{s:I,s:o,s:I,s:I}", "wid", (json_int_t)number,
+                                                 "digest", digest_json(&chunk->digest), "size",
+                                                 (json_int_t)chunk->length, "encoded-size",
+                                                 (json_int_t)g_bytes_get_size(blob)),
+                                       blob},
+                                   error))
         return FALSE;
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&session->mutex);
     chunk_table_add(session->known, &chunk->digest, NULL, 0);
@@ -367,12 +370,13 @@ gboolean server_put_chunk(BackupSession *base, const BackupChunk *chunk, ChunkPu
 gboolean server_put_blob(BackupSession *session, const char *file, GBytes *blob,
                          gboolean secret, GError **error)
 {
-    return tell((Session *)session,
-                (PbsSessionCall){"POST", "/blob",
-                                 json_pack("{s:s,s:I}", "file-name", file, "encoded-size",
-                                           (json_int_t)g_bytes_get_size(blob)),
-                                 blob},
-                error);
+    return call_and_check(
+        (Session *)session,
+        (PbsSessionCall){"POST", "/blob",
+                         json_pack("{s:s,s:I}", "file-name", file, "encoded-size",
+                                   (json_int_t)g_bytes_get_size(blob)),
+                         blob},
+        error);
 }
 
 /* Closes the connection at once: the server keeps the backup locked while it is open. */
@@ -381,7 +385,7 @@ gboolean server_finish(BackupSession *base, GBytes *manifest, GError **error)
     Session *session = (Session *)base;
     if ((session->upload && !fill_index(session, session->upload, session->first, error)) ||
         !server_put_blob(base, BACKUP_MANIFEST, manifest, FALSE, error) ||
-        !tell(session, (PbsSessionCall){"POST", "/finish", .slow = TRUE}, error))
+        !call_and_check(session, (PbsSessionCall){"POST", "/finish", .slow = TRUE}, error))
         return FALSE;
     g_clear_pointer(&session->connection, pbs_http2_free);
     return TRUE;

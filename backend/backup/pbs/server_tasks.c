@@ -12,7 +12,7 @@ static gboolean run_task(PbsClient *client, const char *path, json_t *params, co
                          char **outcome, char **upid, GError **error)
 {
     g_autoptr(json_t) id = pbs_client_call(client, "POST", path, params, error);
-    if (!id || (!json_is_string(id) && !pbs_client_refuse_answer(client, error)))
+    if (!id || (!json_is_string(id) && !pbs_client_fail_invalid_reply(client, error)))
         return FALSE;
     g_autofree char *escaped = g_uri_escape_string(json_string_value(id), NULL, FALSE);
     g_autofree char *task = g_strconcat("/nodes/localhost/tasks/", escaped, NULL);

@@ -21,7 +21,7 @@ struct BeforeWalk {
 
 /* Advances to the next entry. A damaged archive is treated as ended, so the remaining files are
  * read from disk. */
-static void go_on(BeforeWalk *walk)
+static void advance_walk(BeforeWalk *walk)
 {
     if (walk->event != ARCHIVE_END &&
         !archive_reader_next(walk->reader, &walk->event, &walk->entry, NULL))
@@ -40,7 +40,7 @@ BeforeWalk *before_walk_new(const Archive *before)
     walk->stamps = chunk_reader_new(before->session, before->stamps);
     walk->reader = archive_reader_new(walk->metadata, walk->payload);
     archive_reader_trust_payload(walk->reader); /* avoids reading the whole last backup */
-    go_on(walk);
+    advance_walk(walk);
     return walk;
 }
 
@@ -57,7 +57,7 @@ void before_walk_free(BeforeWalk *walk)
 
 const ArchiveEntry *before_walk_find(BeforeWalk *walk, guint depth, const char *name)
 {
-    for (; walk->event != ARCHIVE_END; go_on(walk)) {
+    for (; walk->event != ARCHIVE_END; advance_walk(walk)) {
         if (walk->entry->depth != depth)
             continue;
         if (walk->event == ARCHIVE_LEAVE)
@@ -71,15 +71,15 @@ const ArchiveEntry *before_walk_find(BeforeWalk *walk, guint depth, const char *
 
 void before_walk_enter(BeforeWalk *walk)
 {
-    go_on(walk);
+    advance_walk(walk);
 }
 
 void before_walk_leave(BeforeWalk *walk, guint depth)
 {
     while (walk->event != ARCHIVE_END &&
            (walk->event != ARCHIVE_LEAVE || walk->entry->depth != depth))
-        go_on(walk);
-    go_on(walk);
+        advance_walk(walk);
+    advance_walk(walk);
 }
 
 /* ---- detecting unchanged files ---- */

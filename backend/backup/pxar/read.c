@@ -55,7 +55,7 @@ void archive_reader_trust_payload(ArchiveReader *reader)
     reader->trusting = TRUE;
 }
 
-static gboolean damaged(const ArchiveReader *reader, const char *what, GError **error)
+static gboolean fail_damaged(const ArchiveReader *reader, const char *what, GError **error)
 {
     return wire_fail(error, WIRE_ERROR_PARSE,
                      "the archive is damaged at byte %" G_GUINT64_FORMAT " of its metadata: %s",
@@ -72,7 +72,7 @@ static gboolean peek(ArchiveReader *reader, Item *item, GError **error)
     item->type = archive_number(head);
     guint64 size = archive_number(head + 8);
     if (size < ITEM_HEAD || size > chunk_reader_size(reader->metadata) - reader->position)
-        return damaged(reader, "an item's size is invalid", error);
+        return fail_damaged(reader, "an item's size is invalid", error);
     item->size = size - ITEM_HEAD;
     return TRUE;
 }
@@ -83,10 +83,10 @@ static void skip(ArchiveReader *reader, const Item *item)
 }
 
 /* Reads the item's content and appends a NUL. */
-static gboolean take(ArchiveReader *reader, const Item *item, GError **error)
+static gboolean read_item_content(ArchiveReader *reader, const Item *item, GError **error)
 {
     if (item->size > ITEM_MAX)
-        return damaged(reader, "an item is too large", error);
+        return fail_damaged(reader, "an item is too large", error);
     g_byte_array_set_size(reader->content, (guint)item->size + 1);
     reader->content->data[item->size] = 0;
     if (!chunk_reader_read(reader->metadata, reader->position + ITEM_HEAD,
@@ -98,7 +98,7 @@ static gboolean take(ArchiveReader *reader, const Item *item, GError **error)
 
 /* Returns the content from offset `from` as a string, or NULL unless it is non-empty and its
  * only NUL is the last byte. */
-static char *text_in(const ArchiveReader *reader, size_t from, size_t size)
+static char *content_string(const ArchiveReader *reader, size_t from, size_t size)
 {
     const char *text = (const char *)reader->content->data + from;
     return size > from + 1 && strlen(text) == size - from - 1 ? g_strdup(text) : NULL;
@@ -117,24 +117,24 @@ static void clear_entry(ArchiveReader *reader)
     *entry = (ArchiveEntry){.attributes = attributes, .depth = reader->depth};
 }
 
-static gboolean take_name(ArchiveReader *reader, const Item *item, GError **error)
+static gboolean parse_name(ArchiveReader *reader, const Item *item, GError **error)
 {
     reader->entry.position = reader->position;
-    if (!take(reader, item, error))
+    if (!read_item_content(reader, item, error))
         return FALSE;
-    char *name = reader->entry.name = text_in(reader, 0, item->size);
+    char *name = reader->entry.name = content_string(reader, 0, item->size);
     if (!name || strlen(name) > 255 || strchr(name, '/') || g_str_equal(name, ".") ||
         g_str_equal(name, ".."))
-        return damaged(reader, "a file name is invalid", error);
+        return fail_damaged(reader, "a file name is invalid", error);
     return TRUE;
 }
 
-static gboolean take_status(ArchiveReader *reader, const Item *item, GError **error)
+static gboolean parse_status(ArchiveReader *reader, const Item *item, GError **error)
 {
     gboolean old = item->type == ITEM_ENTRY_OLD;
     if (item->size != (old ? ENTRY_SIZE - 8 : ENTRY_SIZE))
-        return damaged(reader, "an entry has the wrong size", error);
-    if (!take(reader, item, error))
+        return fail_damaged(reader, "an entry has the wrong size", error);
+    if (!read_item_content(reader, item, error))
         return FALSE;
     const guint8 *at = reader->content->data;
     ArchiveEntry *entry = &reader->entry;
@@ -147,7 +147,7 @@ static gboolean take_status(ArchiveReader *reader, const Item *item, GError **er
     entry->modified.tv_nsec =
         old ? (long)(time % 1000000000) : (long)(archive_number(at + 32) & G_MAXUINT32);
     if (entry->modified.tv_nsec >= 1000000000 || (entry->mode & S_IFMT) == 0)
-        return damaged(reader, "a file's type or time is invalid", error);
+        return fail_damaged(reader, "a file's type or time is invalid", error);
     return TRUE;
 }
 
@@ -171,62 +171,63 @@ static gboolean find_content(ArchiveReader *reader, const Item *item, GError **e
         entry->content = reader->position + ITEM_HEAD;
         entry->size = item->size;
         skip(reader, item);
-        return !reader->payload || damaged(reader, "inline content in a split archive", error);
+        return !reader->payload ||
+               fail_damaged(reader, "inline content in a split archive", error);
     }
     guint8 head[ITEM_HEAD];
     if (!reader->payload || item->size != 16)
-        return damaged(reader, "a payload reference is invalid", error);
-    if (!take(reader, item, error))
+        return fail_damaged(reader, "a payload reference is invalid", error);
+    if (!read_item_content(reader, item, error))
         return FALSE;
     guint64 offset = archive_number(reader->content->data);
     entry->size = archive_number(reader->content->data + 8);
     entry->content = offset + ITEM_HEAD;
     guint64 end = chunk_reader_size(reader->payload);
     if (offset > end || entry->content > end || entry->size > end - entry->content)
-        return damaged(reader, "a file's content is past the end", error);
+        return fail_damaged(reader, "a file's content is past the end", error);
     if (reader->trusting)
         return TRUE;
     if (!chunk_reader_read(reader->payload, offset, head, sizeof head, error))
         return FALSE;
     if (archive_number(head) != ITEM_PAYLOAD ||
         archive_number(head + 8) != entry->size + ITEM_HEAD)
-        return damaged(reader, "a file's payload header is invalid", error);
+        return fail_damaged(reader, "a file's payload header is invalid", error);
     return TRUE;
 }
 
 /* Reads one item of an entry, and sets *last if it ends the entry. */
-static gboolean take_detail(ArchiveReader *reader, const Item *item, gboolean *last,
-                            GError **error)
+static gboolean parse_entry_item(ArchiveReader *reader, const Item *item, gboolean *last,
+                                 GError **error)
 {
     ArchiveEntry *entry = &reader->entry;
     switch (item->type) {
     case ITEM_XATTR:
     case ITEM_FCAPS:
-        return take(reader, item, error) &&
+        return read_item_content(reader, item, error) &&
                (add_attribute(reader, item, item->type == ITEM_FCAPS ? CAPABILITIES : NULL) ||
-                damaged(reader, "an attribute is wrong", error));
+                fail_damaged(reader, "an attribute is wrong", error));
     case ITEM_ACL_USER:
     case ITEM_ACL_GROUP:
     case ITEM_ACL_GROUP_OBJECT:
     case ITEM_ACL_DEFAULT:
     case ITEM_ACL_DEFAULT_USER:
     case ITEM_ACL_DEFAULT_GROUP:
-        return take(reader, item, error) &&
+        return read_item_content(reader, item, error) &&
                (archive_acl_add(&reader->acl, item->type, reader->content->data, item->size) ||
-                damaged(reader, "an access list is wrong", error));
+                fail_damaged(reader, "an access list is wrong", error));
     case ITEM_PROJECT:
         skip(reader, item);
         return TRUE;
     case ITEM_SYMLINK:
         *last = TRUE;
-        return take(reader, item, error) &&
-               ((entry->target = text_in(reader, 0, item->size)) ||
-                damaged(reader, "a link's target is invalid", error));
+        return read_item_content(reader, item, error) &&
+               ((entry->target = content_string(reader, 0, item->size)) ||
+                fail_damaged(reader, "a link's target is invalid", error));
     case ITEM_DEVICE:
         *last = TRUE;
         if (item->size != 16)
-            return damaged(reader, "a device has no number", error);
-        if (!take(reader, item, error))
+            return fail_damaged(reader, "a device has no number", error);
+        if (!read_item_content(reader, item, error))
             return FALSE;
         entry->device = makedev((unsigned)archive_number(reader->content->data),
                                 (unsigned)archive_number(reader->content->data + 8));
@@ -236,7 +237,7 @@ static gboolean take_detail(ArchiveReader *reader, const Item *item, gboolean *l
         *last = TRUE;
         return find_content(reader, item, error);
     default:
-        return damaged(reader, "an item is not known", error);
+        return fail_damaged(reader, "an item is not known", error);
     }
 }
 
@@ -260,19 +261,19 @@ static gboolean is_complete(const ArchiveReader *reader, guint64 last)
     }
 }
 
-static gboolean take_entry(ArchiveReader *reader, GError **error);
+static gboolean parse_entry(ArchiveReader *reader, GError **error);
 
 /* Reads a hard link, which records the distance from its own name back to the first link's
  * name. */
-static gboolean take_link(ArchiveReader *reader, const Item *link, GError **error)
+static gboolean parse_hardlink(ArchiveReader *reader, const Item *link, GError **error)
 {
     ArchiveEntry *entry = &reader->entry;
     Item item;
-    if (!take(reader, link, error))
+    if (!read_item_content(reader, link, error))
         return FALSE;
-    g_autofree char *target = text_in(reader, 8, link->size);
+    g_autofree char *target = content_string(reader, 8, link->size);
     if (!target)
-        return damaged(reader, "a link's target is invalid", error);
+        return fail_damaged(reader, "a link's target is invalid", error);
     if (!reader->top || g_str_has_prefix(target, reader->top)) {
         entry->target = g_strdup(target + (reader->top ? strlen(reader->top) : 0));
         return TRUE;
@@ -286,42 +287,42 @@ static gboolean take_link(ArchiveReader *reader, const Item *link, GError **erro
     if (!peek(reader, &item, error))
         return FALSE;
     if (!named || item.type == ITEM_HARDLINK)
-        return damaged(reader, "a link's target is invalid", error);
-    if (!take_entry(reader, error))
+        return fail_damaged(reader, "a link's target is invalid", error);
+    if (!parse_entry(reader, error))
         return FALSE;
     reader->position = next;
-    return !S_ISDIR(entry->mode) || damaged(reader, "a link leads to a directory", error);
+    return !S_ISDIR(entry->mode) || fail_damaged(reader, "a link leads to a directory", error);
 }
 
-static gboolean take_entry(ArchiveReader *reader, GError **error)
+static gboolean parse_entry(ArchiveReader *reader, GError **error)
 {
     Item item;
     gboolean last = FALSE;
     if (!peek(reader, &item, error))
         return FALSE;
     if (item.type == ITEM_HARDLINK)
-        return take_link(reader, &item, error);
+        return parse_hardlink(reader, &item, error);
     if (item.type != ITEM_ENTRY && item.type != ITEM_ENTRY_OLD)
-        return damaged(reader, "an entry is missing", error);
-    if (!take_status(reader, &item, error))
+        return fail_damaged(reader, "an entry is missing", error);
+    if (!parse_status(reader, &item, error))
         return FALSE;
     while (!last) {
         if (!peek(reader, &item, error))
             return FALSE;
         if (item.type == ITEM_NAME || item.type == ITEM_GOODBYE)
             break;
-        if (!take_detail(reader, &item, &last, error))
+        if (!parse_entry_item(reader, &item, &last, error))
             return FALSE;
     }
     if (!is_complete(reader, item.type))
-        return damaged(reader, "an entry is not complete", error);
+        return fail_damaged(reader, "an entry is not complete", error);
     archive_acl_read(&reader->acl, reader->entry.mode, reader->entry.attributes);
     if (S_ISDIR(reader->entry.mode) && ++reader->depth > ARCHIVE_DEPTH_MAX)
-        return damaged(reader, "directories are nested too deeply", error);
+        return fail_damaged(reader, "directories are nested too deeply", error);
     return TRUE;
 }
 
-static gboolean take_root(ArchiveReader *reader, GError **error)
+static gboolean parse_root(ArchiveReader *reader, GError **error)
 {
     Item item;
     reader->begun = TRUE;
@@ -334,8 +335,8 @@ static gboolean take_root(ArchiveReader *reader, GError **error)
         skip(reader, &item);
     }
     reader->entry.name = g_strdup("");
-    return take_entry(reader, error) &&
-           (S_ISDIR(reader->entry.mode) || damaged(reader, "it has no root", error));
+    return parse_entry(reader, error) &&
+           (S_ISDIR(reader->entry.mode) || fail_damaged(reader, "it has no root", error));
 }
 
 gboolean archive_reader_next(ArchiveReader *reader, ArchiveEvent *event,
@@ -346,7 +347,7 @@ gboolean archive_reader_next(ArchiveReader *reader, ArchiveEvent *event,
     *event = ARCHIVE_ENTRY;
     clear_entry(reader);
     if (!reader->begun)
-        return take_root(reader, error);
+        return parse_root(reader, error);
     if (reader->depth == 0) {
         *event = ARCHIVE_END;
         return TRUE;
@@ -360,8 +361,8 @@ gboolean archive_reader_next(ArchiveReader *reader, ArchiveEvent *event,
         return TRUE;
     }
     if (item.type != ITEM_NAME)
-        return damaged(reader, "a name is missing", error);
-    return take_name(reader, &item, error) && take_entry(reader, error);
+        return fail_damaged(reader, "a name is missing", error);
+    return parse_name(reader, &item, error) && parse_entry(reader, error);
 }
 
 void archive_reader_enter(ArchiveReader *reader, guint64 start, const char *path)
@@ -383,7 +384,7 @@ const ArchiveEntry *archive_reader_entry_at(ArchiveReader *reader, guint64 start
     reader->depth = start > 0;
     if (!archive_reader_next(reader, &event, &entry, error) ||
         !((event == ARCHIVE_ENTRY && entry->mode) ||
-          damaged(reader, "an entry is missing", error)))
+          fail_damaged(reader, "an entry is missing", error)))
         return NULL;
     return entry;
 }

@@ -50,7 +50,7 @@ static const char *path_of(const Unpacker *unpacker)
     return unpacker->path->len ? unpacker->path->str : "/";
 }
 
-static gboolean refuse(const Unpacker *unpacker, GError **error)
+static gboolean fail_with_errno(const Unpacker *unpacker, GError **error)
 {
     int reason = errno;
     return wire_fail(
@@ -115,7 +115,7 @@ static gboolean set_attribute(Unpacker *unpacker, const char *path, GBytes *attr
         return TRUE;
     if (errno != ENOTSUP && errno != E2BIG && errno != ERANGE &&
         !(errno == EPERM && g_str_has_prefix(key, "trusted.")))
-        return refuse(unpacker, error);
+        return fail_with_errno(unpacker, error);
     count_loss(&unpacker->attributes, path_of(unpacker));
     return TRUE;
 }
@@ -164,8 +164,8 @@ static gboolean find_owner(const Unpacker *unpacker, const ArchiveEntry *entry,
 }
 
 /* Returns the attribute as it is to be set on the node, or NULL to skip it. */
-static GBytes *for_node(const Unpacker *unpacker, const ArchiveEntry *entry, GBytes *saved,
-                        gboolean *whole)
+static GBytes *attribute_for_node(const Unpacker *unpacker, const ArchiveEntry *entry,
+                                  GBytes *saved, gboolean *whole)
 {
     const char *name = g_bytes_get_data(saved, NULL);
     const size_t prefix = strlen(ARCHIVE_NODE);
@@ -180,8 +180,8 @@ static GBytes *for_node(const Unpacker *unpacker, const ArchiveEntry *entry, GBy
 }
 
 /* Sets the attributes after the owner, because chown clears capabilities. */
-static gboolean set_details(Unpacker *unpacker, int directory, const char *name,
-                            const ArchiveEntry *entry, GError **error)
+static gboolean set_metadata(Unpacker *unpacker, int directory, const char *name,
+                             const ArchiveEntry *entry, GError **error)
 {
     guint32 owner[2];
     g_autofree char *path = g_strdup_printf("/proc/self/fd/%d/%s", directory, name);
@@ -189,11 +189,11 @@ static gboolean set_details(Unpacker *unpacker, int directory, const char *name,
         return refuse_id(unpacker, error);
     if (fchownat(directory, name, owner[0], owner[1], AT_SYMLINK_NOFOLLOW) != 0 ||
         (!S_ISLNK(entry->mode) && fchmodat(directory, name, entry->mode & 07777, 0) != 0))
-        return refuse(unpacker, error);
+        return fail_with_errno(unpacker, error);
     for (guint i = 0; i < entry->attributes->len; i++) {
         gboolean whole;
         g_autoptr(GBytes) attribute =
-            for_node(unpacker, entry, entry->attributes->pdata[i], &whole);
+            attribute_for_node(unpacker, entry, entry->attributes->pdata[i], &whole);
         if (!whole)
             return refuse_id(unpacker, error);
         if (!attribute)
@@ -208,7 +208,7 @@ static gboolean set_details(Unpacker *unpacker, int directory, const char *name,
     }
     const struct timespec times[] = {entry->modified, entry->modified};
     return utimensat(directory, name, times, AT_SYMLINK_NOFOLLOW) == 0 ||
-           refuse(unpacker, error);
+           fail_with_errno(unpacker, error);
 }
 
 static void set_flags(Unpacker *unpacker, int file, guint64 flags)
@@ -242,7 +242,7 @@ static void set_locks(Unpacker *unpacker)
 
 /* ---- content ---- */
 
-static gboolean is_empty(const guint8 *data, size_t length)
+static gboolean is_zeros(const guint8 *data, size_t length)
 {
     return data[0] == 0 && memcmp(data, data + 1, length - 1) == 0;
 }
@@ -252,12 +252,12 @@ static gboolean write_block(int file, const guint8 *data, size_t length, guint64
 {
     for (size_t from = 0; from < length;) {
         size_t part = MIN(length - from, HOLE);
-        if (is_empty(data + from, part)) {
+        if (is_zeros(data + from, part)) {
             from += part;
             continue;
         }
         size_t end = from + part;
-        while (end < length && !is_empty(data + end, MIN(length - end, HOLE)))
+        while (end < length && !is_zeros(data + end, MIN(length - end, HOLE)))
             end += MIN(length - end, HOLE);
         if (!io_write_all_at(file, data + from, end - from, (off_t)(offset + from)))
             return FALSE;
@@ -267,7 +267,8 @@ static gboolean write_block(int file, const guint8 *data, size_t length, guint64
 }
 
 /* Removes a damaged file, as a partial file could be mistaken for a complete one. */
-static gboolean leave_out(Unpacker *unpacker, const ArchiveEntry *entry, const char *why)
+static gboolean skip_damaged_file(Unpacker *unpacker, const ArchiveEntry *entry,
+                                  const char *why)
 {
     (void)unlinkat(top(unpacker)->file, entry->name, 0);
     job_log(unpacker->target->job, "%s is not restored: %s", path_of(unpacker), why);
@@ -281,9 +282,10 @@ static gboolean make_file(Unpacker *unpacker, const ArchiveEntry *entry, GError 
     int file = openat(top(unpacker)->file, entry->name,
                       O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (file < 0)
-        return refuse(unpacker, error);
+        return fail_with_errno(unpacker, error);
     set_flags(unpacker, file, entry->flags & ARCHIVE_FLAGS_EARLY);
-    gboolean good = ftruncate(file, (off_t)entry->size) == 0 || refuse(unpacker, error);
+    gboolean good =
+        ftruncate(file, (off_t)entry->size) == 0 || fail_with_errno(unpacker, error);
     for (guint64 offset = 0; good && offset < entry->size; offset += BLOCK) {
         offset += archive_reader_run(unpacker->reader, offset, entry->size - offset, TRUE);
         size_t length = MIN(entry->size - offset, BLOCK);
@@ -291,17 +293,18 @@ static gboolean make_file(Unpacker *unpacker, const ArchiveEntry *entry, GError 
         good = job_continue(unpacker->target->job, error) &&
                archive_reader_content(unpacker->reader, offset, unpacker->block, length,
                                       &damage) &&
-               (write_block(file, unpacker->block, length, offset) || refuse(unpacker, error));
+               (write_block(file, unpacker->block, length, offset) ||
+                fail_with_errno(unpacker, error));
     }
     if (good)
         set_flags(unpacker, file, entry->flags & ~(guint64)ARCHIVE_FLAGS_EARLY);
     if (close(file) != 0 && good)
-        good = refuse(unpacker, error);
+        good = fail_with_errno(unpacker, error);
     if (damage)
         return unpacker->target->salvage && backup_error_is_damage(damage)
-                   ? leave_out(unpacker, entry, damage->message)
+                   ? skip_damaged_file(unpacker, entry, damage->message)
                    : backup_fail_damaged(error, g_steal_pointer(&damage));
-    return good && set_details(unpacker, top(unpacker)->file, entry->name, entry, error);
+    return good && set_metadata(unpacker, top(unpacker)->file, entry->name, entry, error);
 }
 
 /* Creates a hard link to a file restored earlier. The path must not go through symlinks from
@@ -314,8 +317,8 @@ static gboolean make_link(Unpacker *unpacker, const ArchiveEntry *entry, GError 
         parent >= 0 && linkat(parent, name, top(unpacker)->file, entry->name, 0) == 0;
     if (!good)
         good = errno == ENOENT && unpacker->content.count
-                   ? leave_out(unpacker, entry, "it is a hard link to a damaged file")
-                   : refuse(unpacker, error);
+                   ? skip_damaged_file(unpacker, entry, "it is a hard link to a damaged file")
+                   : fail_with_errno(unpacker, error);
     if (parent >= 0)
         (void)close(parent);
     return good;
@@ -334,7 +337,7 @@ static int make_directory(int parent, const char *name, guint64 *flags)
     return mkdirat(parent, name, 0700) == 0 ? tree_open_directory(parent, name) : -1;
 }
 
-static gboolean enter(Unpacker *unpacker, const ArchiveEntry *entry, GError **error)
+static gboolean enter_directory(Unpacker *unpacker, const ArchiveEntry *entry, GError **error)
 {
     gboolean is_root = unpacker->levels->len == 0;
     const ArchiveMount *mount =
@@ -350,16 +353,16 @@ static gboolean enter(Unpacker *unpacker, const ArchiveEntry *entry, GError **er
         level.file = good ? tree_open_directory(mount->directory, ".") : -1;
     }
     if (level.file < 0)
-        return refuse(unpacker, error);
+        return fail_with_errno(unpacker, error);
     g_array_append_val(unpacker->levels, level);
     if (is_root || mount) { /* ACLs may be inherited from the storage */
         (void)fremovexattr(level.file, ACL_DEFAULT);
         (void)fremovexattr(level.file, ACL_ACCESS);
     }
-    return set_details(unpacker, level.file, ".", entry, error);
+    return set_metadata(unpacker, level.file, ".", entry, error);
 }
 
-static gboolean leave(Unpacker *unpacker, GError **error)
+static gboolean leave_directory(Unpacker *unpacker, GError **error)
 {
     const Level *level = top(unpacker);
     const struct timespec times[] = {level->modified, level->modified};
@@ -367,7 +370,7 @@ static gboolean leave(Unpacker *unpacker, GError **error)
     set_flags(unpacker, level->file, level->flags);
     gboolean good =
         (!level->default_acl || set_attribute(unpacker, path, level->default_acl, error)) &&
-        (futimens(level->file, times) == 0 || refuse(unpacker, error));
+        (futimens(level->file, times) == 0 || fail_with_errno(unpacker, error));
     g_array_set_size(unpacker->levels, unpacker->levels->len - 1);
     return good;
 }
@@ -377,7 +380,7 @@ static gboolean make_entry(Unpacker *unpacker, const ArchiveEntry *entry, GError
     if (*entry->name)
         g_string_append_printf(unpacker->path, "/%s", entry->name);
     if (S_ISDIR(entry->mode))
-        return enter(unpacker, entry, error);
+        return enter_directory(unpacker, entry, error);
     if (entry->mode == 0)
         return make_link(unpacker, entry, error);
     if (S_ISREG(entry->mode))
@@ -392,13 +395,14 @@ static gboolean make_entry(Unpacker *unpacker, const ArchiveEntry *entry, GError
     int made = S_ISLNK(entry->mode)
                    ? symlinkat(entry->target, parent, entry->name)
                    : mknodat(parent, entry->name, (entry->mode & S_IFMT) | 0600, entry->device);
-    return made == 0 ? set_details(unpacker, parent, entry->name, entry, error)
-                     : refuse(unpacker, error);
+    return made == 0 ? set_metadata(unpacker, parent, entry->name, entry, error)
+                     : fail_with_errno(unpacker, error);
 }
 
 /* Ends the restore at damaged metadata: later entries cannot be found, and earlier ones are
  * kept. */
-static gboolean give_up(Unpacker *unpacker, const GError *damage, GError **error)
+static gboolean stop_at_damaged_metadata(Unpacker *unpacker, const GError *damage,
+                                         GError **error)
 {
     job_warn(unpacker->target->job,
              "the list of files is damaged in %.300s; files that sort after those restored "
@@ -406,7 +410,7 @@ static gboolean give_up(Unpacker *unpacker, const GError *damage, GError **error
              path_of(unpacker), damage->message);
     while (unpacker->levels->len > 0) {
         g_string_truncate(unpacker->path, top(unpacker)->path_length);
-        if (!leave(unpacker, error))
+        if (!leave_directory(unpacker, error))
             return FALSE;
     }
     return TRUE;
@@ -422,11 +426,11 @@ static gboolean unpack(Unpacker *unpacker, GError **error)
         g_string_truncate(unpacker->path, inside ? top(unpacker)->path_length : 0);
         if (!archive_reader_next(unpacker->reader, &event, &entry, inside ? &damage : error))
             return damage && (unpacker->target->salvage && backup_error_is_damage(damage)
-                                  ? give_up(unpacker, damage, error)
+                                  ? stop_at_damaged_metadata(unpacker, damage, error)
                                   : backup_fail_damaged(error, g_steal_pointer(&damage)));
         if (event == ARCHIVE_END)
             return TRUE;
-        if (event == ARCHIVE_LEAVE ? !leave(unpacker, error)
+        if (event == ARCHIVE_LEAVE ? !leave_directory(unpacker, error)
                                    : !make_entry(unpacker, entry, error))
             return FALSE;
     }

@@ -52,7 +52,7 @@ typedef struct {
 
 static gboolean write_tree(Writer *writer, const Node *node, guint depth, GError **error);
 
-static gboolean unreadable(const Writer *writer, GError **error)
+static gboolean fail_read(const Writer *writer, GError **error)
 {
     return wire_fail(error, WIRE_ERROR_FAILED, "can't read /%s: %s", writer->path->str,
                      g_strerror(errno));
@@ -69,7 +69,7 @@ static gboolean put_entry(const Writer *writer, const Node *node, guint64 flags,
 {
     const ArchiveFile file = {node->name, node->parent, node->file, node->status};
     return archive_put_entry(writer->items, &file, flags, writer->ids, writer->room) ||
-           unreadable(writer, error);
+           fail_read(writer, error);
 }
 
 static gboolean flush_items(Writer *writer, GError **error)
@@ -84,8 +84,8 @@ static gboolean flush_items(Writer *writer, GError **error)
 
 /* Reuses the last backup's chunks for an unchanged file and sets its new *offset. Returns FALSE
  * if the file must be read. */
-static gboolean name_again(Writer *writer, const Node *node, const Stamp *stamp,
-                           guint64 *offset, GError **error)
+static gboolean reuse_previous_chunks(Writer *writer, const Node *node, const Stamp *stamp,
+                                      guint64 *offset, GError **error)
 {
     const Archive *before = writer->source->before;
     const ArchiveEntry *entry = node->before;
@@ -127,7 +127,7 @@ static gboolean read_data(Writer *writer, const Node *node, guint64 from, guint6
         if (got < 0 && errno == EINTR)
             continue;
         if (got < 0)
-            return unreadable(writer, error);
+            return fail_read(writer, error);
         *ended = got == 0;
         chunk_stream_filled(writer->payload, (size_t)got);
         from += (guint64)got;
@@ -168,7 +168,7 @@ static gboolean read_content(Writer *writer, const Node *node, GError **error)
     return TRUE;
 }
 
-static void tell_progress(const Writer *writer)
+static void report_progress(const Writer *writer)
 {
     const ArchiveSource *source = writer->source;
     double part = source->expected > 0
@@ -192,7 +192,7 @@ static gboolean write_content(Writer *writer, const Node *node, GError **error)
         stamp = before_stamp(&node->status, node->volume, node->device);
     if (!chunk_stream_write(writer->stamps, &stamp, sizeof stamp, error))
         return FALSE;
-    if (!name_again(writer, node, &stamp, &offset, &failure)) {
+    if (!reuse_previous_chunks(writer, node, &stamp, &offset, &failure)) {
         g_autoptr(GByteArray) head = g_byte_array_new();
         if (failure) {
             g_propagate_error(error, failure);
@@ -209,7 +209,7 @@ static gboolean write_content(Writer *writer, const Node *node, GError **error)
     archive_put_number(writer->items, offset);
     archive_put_number(writer->items, size);
     writer->stats->bytes += size;
-    tell_progress(writer);
+    report_progress(writer);
     return TRUE;
 }
 
@@ -247,7 +247,7 @@ static gboolean write_link(Writer *writer, const Node *node, guint64 position)
     return TRUE;
 }
 
-static gboolean write_target(Writer *writer, const Node *node, GError **error)
+static gboolean write_symlink_target(Writer *writer, const Node *node, GError **error)
 {
     char *target = (char *)writer->room;
     ssize_t length = readlinkat(node->parent, node->name, target, PATH_MAX - 1);
@@ -259,14 +259,14 @@ static gboolean write_target(Writer *writer, const Node *node, GError **error)
     return TRUE;
 }
 
-static void note_change(const Writer *writer, const struct stat *status)
+static void track_newest_ctime(const Writer *writer, const struct stat *status)
 {
     writer->stats->newest = MAX(writer->stats->newest, change_time(status));
 }
 
 static gboolean write_node(Writer *writer, const Node *node, guint depth, GError **error)
 {
-    note_change(writer, &node->status);
+    track_newest_ctime(writer, &node->status);
     put_text(writer->items, ITEM_NAME, node->name);
     writer->stats->files++;
     if (write_link(writer, node, chunk_stream_position(writer->metadata)))
@@ -278,7 +278,7 @@ static gboolean write_node(Writer *writer, const Node *node, guint depth, GError
         return FALSE;
     if (S_ISREG(node->status.st_mode) && !write_content(writer, node, error))
         return FALSE;
-    if (S_ISLNK(node->status.st_mode) && !write_target(writer, node, error))
+    if (S_ISLNK(node->status.st_mode) && !write_symlink_target(writer, node, error))
         return FALSE;
     if (S_ISCHR(node->status.st_mode) || S_ISBLK(node->status.st_mode)) {
         archive_put_head(writer->items, ITEM_DEVICE, 16);
@@ -289,7 +289,7 @@ static gboolean write_node(Writer *writer, const Node *node, guint depth, GError
 }
 
 /* Stats the node, and opens it if it is a file or directory. Returns FALSE with errno set; see
- * has_gone(). */
+ * is_vanished_errno(). */
 static gboolean open_node(Node *node)
 {
     node->file = -1;
@@ -311,14 +311,14 @@ static gboolean open_node(Node *node)
 
 /* Returns whether the errno means that the entry was removed or replaced since the directory
  * was read. */
-static gboolean has_gone(int problem)
+static gboolean is_vanished_errno(int problem)
 {
     return problem == ENOENT || problem == ELOOP || problem == ENXIO || problem == ESTALE;
 }
 
 /* Retries while a file server holds a lease on the file; the kernel breaks the lease after a
  * while. */
-static gboolean open_patiently(const Writer *writer, Node *node)
+static gboolean open_with_retry(const Writer *writer, Node *node)
 {
     while (!open_node(node)) {
         if (errno != EWOULDBLOCK || !job_continue(writer->source->job, NULL))
@@ -349,11 +349,11 @@ static gboolean open_volume(Node *node, const ArchiveVolume *volume)
 
 /* Opens a volume's mount point, or a directory on the path to one. These may be missing, as LXC
  * creates them at the first start. */
-static gboolean open_way(const Writer *writer, Node *node, const ArchiveVolume *volume)
+static gboolean open_mount_path(const Writer *writer, Node *node, const ArchiveVolume *volume)
 {
-    const gboolean there = node->parent >= 0 && open_patiently(writer, node);
+    const gboolean there = node->parent >= 0 && open_with_retry(writer, node);
     const gboolean directory = there && S_ISDIR(node->status.st_mode);
-    if ((!there && node->parent >= 0 && !has_gone(errno)) || (directory && !volume))
+    if ((!there && node->parent >= 0 && !is_vanished_errno(errno)) || (directory && !volume))
         return there;
     g_autoptr(GPtrArray) covered = directory ? tree_names(node->file) : NULL;
     if (there && (!covered || covered->len > 0))
@@ -388,16 +388,16 @@ static gboolean write_child(Writer *writer, Node node, gboolean known, guint dep
         g_string_truncate(writer->path, length);
         return TRUE;
     }
-    if (leads ? open_way(writer, &node, volume) : open_patiently(writer, &node)) {
+    if (leads ? open_mount_path(writer, &node, volume) : open_with_retry(writer, &node)) {
         GoodbyeRow row = {archive_name_hash(name), chunk_stream_position(writer->metadata), 0};
         node.before = known ? before_walk_find(writer->walk, depth, name) : NULL;
         good = write_node(writer, &node, depth, error);
         row.size = chunk_stream_position(writer->metadata) - row.offset;
         g_array_append_val(rows, row);
-    } else if (!leads && has_gone(errno)) {
+    } else if (!leads && is_vanished_errno(errno)) {
         writer->stats->torn++;
     } else {
-        good = unreadable(writer, error);
+        good = fail_read(writer, error);
     }
     if (node.file >= 0)
         (void)close(node.file);
@@ -450,10 +450,10 @@ static gboolean write_children(Writer *writer, const Node *node, gboolean known,
                   .home = node->home};
     g_autoptr(GPtrArray) names = tree_names_at(writer->source, writer->path->str, child.parent);
     if (!names)
-        return has_gone(errno) || unreadable(writer, error);
+        return is_vanished_errno(errno) || fail_read(writer, error);
     /* The directory may have changed between its stat and its listing. */
     if (child.parent >= 0 && fstat(child.parent, &listed) == 0)
-        note_change(writer, &listed);
+        track_newest_ctime(writer, &listed);
     for (guint i = 0; i < names->len; i++) {
         child.name = names->pdata[i];
         if (!write_child(writer, child, known, depth + 1, rows, error))
@@ -497,7 +497,7 @@ static gboolean write_root(Writer *writer, GError **error)
     Node root = {.before = writer->walk ? &root_before : NULL};
     gboolean good = open_volume(&root, writer->source->volumes)
                         ? write_tree(writer, &root, 0, error)
-                        : unreadable(writer, error);
+                        : fail_read(writer, error);
     if (root.file >= 0)
         (void)close(root.file);
     return good;

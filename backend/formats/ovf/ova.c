@@ -92,17 +92,17 @@ typedef struct {
     char *name;
     guint64 size;
     gboolean has_size, sparse;
-} Next;
+} PendingHeader;
 
-static void next_clear(Next *next)
+static void next_clear(PendingHeader *next)
 {
     g_free(next->name);
-    *next = (Next){0};
+    *next = (PendingHeader){0};
 }
-G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Next, next_clear)
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(PendingHeader, next_clear)
 
 /* Records are "LENGTH KEY=VALUE\n". */
-static void read_pax(const char *text, size_t length, Next *next)
+static void read_pax(const char *text, size_t length, PendingHeader *next)
 {
     for (const char *end = text + length; text < end;) {
         char *key = NULL;
@@ -122,8 +122,8 @@ static void read_pax(const char *text, size_t length, Next *next)
     }
 }
 
-static gboolean read_extension(const Ova *ova, char type, const Member *member, Next *next,
-                               GError **error)
+static gboolean read_extension(const Ova *ova, char type, const Member *member,
+                               PendingHeader *next, GError **error)
 {
     if (member->size > EXTENSION_MAX)
         return wire_fail(error, WIRE_ERROR_LIMIT, "%s has a tar header of more than %d KiB",
@@ -148,7 +148,7 @@ static const Member *find_member(const Ova *ova, const char *name)
     return NULL;
 }
 
-static char *name_in(const guint8 *head)
+static char *header_name(const guint8 *head)
 {
     const char *text = (const char *)head;
     gboolean prefix = memcmp(text + MAGIC_AT, "ustar", sizeof "ustar") == 0 && text[PREFIX_AT];
@@ -156,11 +156,11 @@ static char *name_in(const guint8 *head)
                            prefix ? "/" : "", NAME_SIZE, text);
 }
 
-static gboolean add_member(Ova *ova, const guint8 *head, const Next *next, Member member,
-                           GError **error)
+static gboolean add_member(Ova *ova, const guint8 *head, const PendingHeader *next,
+                           Member member, GError **error)
 {
     const char type = (char)head[TYPE_AT], *archive = ova->base.name;
-    g_autofree char *name = next->name ? g_strdup(next->name) : name_in(head);
+    g_autofree char *name = next->name ? g_strdup(next->name) : header_name(head);
     g_autofree char *clean = strlen(name) <= IMPORT_NAME_MAX ? import_name_clean(name) : NULL;
     if (!clean)
         return wire_fail(error, WIRE_ERROR_PARSE,
@@ -190,7 +190,7 @@ static gboolean read_members(Ova *ova, GError **error)
 {
     static const guint8 zeros[OVA_BLOCK];
     const guint64 size = ova->archive->size;
-    g_auto(Next) next = {0};
+    g_auto(PendingHeader) next = {0};
     guint8 head[OVA_BLOCK];
     for (guint64 at = 0, heads = 0; at < size; heads++) {
         Member member = {.begin = at + OVA_BLOCK};

@@ -45,7 +45,7 @@ static gboolean put(Writer *writer, const guint8 *data, size_t length, GError **
     return TRUE;
 }
 
-static gboolean go_to(Writer *writer, guint64 at, GError **error)
+static gboolean seek_to(Writer *writer, guint64 at, GError **error)
 {
     const gboolean good = flush(writer, error);
     writer->at = at;
@@ -75,7 +75,7 @@ static void add_sum(GString *manifest, const char *name, const guint8 *digest)
     g_string_append_c(manifest, '\n');
 }
 
-static gboolean put_summed(gpointer user, const void *data, size_t length, GError **error)
+static gboolean write_and_hash(gpointer user, const void *data, size_t length, GError **error)
 {
     Writer *writer = user;
     (void)EVP_DigestUpdate(writer->sum, data, length);
@@ -89,21 +89,21 @@ static gboolean put_disk(Writer *writer, OvfDisk *disk, ImportFile *content, Vmd
     const guint64 head = writer->at;
     guint8 digest[DIGEST];
     (void)EVP_DigestInit_ex(writer->sum, EVP_sha256(), NULL);
-    if (!go_to(writer, head + OVA_BLOCK, error) || !vmdk_write(content, &output, error))
+    if (!seek_to(writer, head + OVA_BLOCK, error) || !vmdk_write(content, &output, error))
         return FALSE;
     const guint64 end = writer->at;
     disk->file_size = end - head - OVA_BLOCK;
     (void)EVP_DigestFinal_ex(writer->sum, digest, NULL);
     add_sum(manifest, disk->file, digest);
-    return go_to(writer, head, error) && put_head(writer, disk->file, disk->file_size, error) &&
-           go_to(writer, end, error);
+    return seek_to(writer, head, error) &&
+           put_head(writer, disk->file, disk->file_size, error) && seek_to(writer, end, error);
 }
 
 static gboolean put_disks(Writer *writer, GArray *disks, GHashTable *contents,
                           GString *manifest, GError **error)
 {
     const OvaOutput *whole = writer->output;
-    VmdkOutput output = {put_summed, writer, .job = whole->job, .to = whole->from};
+    VmdkOutput output = {write_and_hash, writer, .job = whole->job, .to = whole->from};
     double all = 0;
     for (guint i = 0; i < disks->len; i++)
         all += (double)g_array_index(disks, OvfDisk, i).capacity;
@@ -168,7 +168,7 @@ static gboolean put_all(Writer *writer, const GuestSpec *spec, GHashTable *conte
     (void)EVP_Digest(descriptor->str, descriptor->len, digest, NULL, EVP_sha256(), NULL);
     add_sum(g_string_truncate(manifest, 0), ovf_name, digest);
     g_string_append(manifest, sums->str);
-    return go_to(writer, 0, error) && put_text(writer, ovf_name, descriptor, error) &&
+    return seek_to(writer, 0, error) && put_text(writer, ovf_name, descriptor, error) &&
            put_text(writer, manifest_name, manifest, error) && flush(writer, error);
 }
 

@@ -48,10 +48,10 @@ typedef struct {
     ImportFile base;
     ImportFile *file;
     Sum *sum; /* may be NULL */
-} Watched;
+} HashedFile;
 
-static gboolean catch_up(Sum *sum, ImportFile *file, guint64 end, const Job *job,
-                         GError **error)
+static gboolean hash_up_to(Sum *sum, ImportFile *file, guint64 end, const Job *job,
+                           GError **error)
 {
     g_autofree guint8 *piece = end > sum->taken ? g_malloc(PIECE) : NULL;
     g_autofree char *doing = job ? g_strconcat("checking ", file->name, NULL) : NULL;
@@ -67,14 +67,14 @@ static gboolean catch_up(Sum *sum, ImportFile *file, guint64 end, const Job *job
     return TRUE;
 }
 
-static gboolean watched_read(ImportFile *file, guint64 offset, void *data, size_t length,
-                             GError **error)
+static gboolean hashed_read(ImportFile *file, guint64 offset, void *data, size_t length,
+                            GError **error)
 {
-    const Watched *watched = (Watched *)file;
+    const HashedFile *watched = (HashedFile *)file;
     Sum *sum = watched->sum;
     const gboolean follows =
         sum && sum->context && offset + length > sum->taken && offset <= sum->taken + GAP_MAX;
-    if ((follows && !catch_up(sum, watched->file, offset, NULL, error)) ||
+    if ((follows && !hash_up_to(sum, watched->file, offset, NULL, error)) ||
         !import_file_read(watched->file, offset, data, length, error))
         return FALSE;
     if (follows) {
@@ -85,22 +85,22 @@ static gboolean watched_read(ImportFile *file, guint64 offset, void *data, size_
     return TRUE;
 }
 
-static gboolean watched_find_data(ImportFile *file, guint64 offset, guint64 *begin,
-                                  guint64 *end, GError **error)
+static gboolean hashed_find_data(ImportFile *file, guint64 offset, guint64 *begin, guint64 *end,
+                                 GError **error)
 {
-    return import_file_find_data(((Watched *)file)->file, offset, begin, end, error);
+    return import_file_find_data(((HashedFile *)file)->file, offset, begin, end, error);
 }
 
-static void watched_clear(ImportFile *file)
+static void hashed_clear(ImportFile *file)
 {
-    import_file_unref(((Watched *)file)->file);
+    import_file_unref(((HashedFile *)file)->file);
 }
 
 /* Takes ownership of file. */
-static ImportFile *watch(Package *package, ImportFile *file)
+static ImportFile *wrap_hashed(Package *package, ImportFile *file)
 {
-    static const ImportFileOps ops = {watched_read, watched_find_data, watched_clear};
-    Watched *watched = import_file_new(sizeof *watched, &ops, file->name, file->size);
+    static const ImportFileOps ops = {hashed_read, hashed_find_data, hashed_clear};
+    HashedFile *watched = import_file_new(sizeof *watched, &ops, file->name, file->size);
     Sum *sum = watched->sum = find_sum(package, file->name);
     watched->file = file;
     watched->base.origin = import_origin_ref(&package->base);
@@ -127,7 +127,7 @@ static ImportFile *open_chunk(Package *package, const char *name, guint place, G
     ImportFile *file = package->files->ops->open(package->files, chunk, error);
     if (file && !file->origin)
         file->origin = import_origin_ref(package->files);
-    return file ? watch(package, file) : NULL;
+    return file ? wrap_hashed(package, file) : NULL;
 }
 
 static gboolean joined_read(ImportFile *file, guint64 offset, void *data, size_t length,
@@ -162,7 +162,7 @@ static void joined_clear(ImportFile *file)
 }
 
 /* Fails with WIRE_ERROR_NOT_FOUND if the first chunk does not exist. */
-static ImportFile *join(Package *package, const char *name, GError **error)
+static ImportFile *open_joined_chunks(Package *package, const char *name, GError **error)
 {
     static const ImportFileOps ops = {.read = joined_read, .clear = joined_clear};
     g_autoptr(ImportFile) file = import_file_new(sizeof(Joined), &ops, name, 0);
@@ -188,12 +188,12 @@ static ImportFile *join(Package *package, const char *name, GError **error)
 
 /* ---- the origin ---- */
 
-static ImportFile *open_unwatched(Package *package, const char *name, GError **error)
+static ImportFile *open_unhashed(Package *package, const char *name, GError **error)
 {
     g_autoptr(GError) absence = NULL, failure = NULL;
     ImportFile *file = import_origin_open(package->files, name, &absence);
     if (!file && wire_error_code(absence) == WIRE_ERROR_NOT_FOUND)
-        file = join(package, name, &failure);
+        file = open_joined_chunks(package, name, &failure);
     if (file)
         return file;
     return failure && wire_error_code(failure) != WIRE_ERROR_NOT_FOUND
@@ -204,11 +204,11 @@ static ImportFile *open_unwatched(Package *package, const char *name, GError **e
 static ImportFile *package_open(ImportOrigin *origin, const char *name, GError **error)
 {
     Package *package = (Package *)origin;
-    ImportFile *file = open_unwatched(package, name, error);
+    ImportFile *file = open_unhashed(package, name, error);
     g_autofree char *first = g_strconcat(name, ".000000000", NULL);
     if (file && package->manifest && !find_sum(package, name) && !find_sum(package, first))
         (void)g_hash_table_add(package->unlisted, g_strdup(name));
-    return file ? watch(package, file) : NULL;
+    return file ? wrap_hashed(package, file) : NULL;
 }
 
 static void package_clear(ImportOrigin *origin)
@@ -275,8 +275,8 @@ static gboolean verify(Package *package, Sum *sum, const Job *job, GError **erro
 {
     guint8 digest[EVP_MAX_MD_SIZE];
     unsigned length = 0;
-    g_autoptr(ImportFile) file = open_unwatched(package, sum->opened, error);
-    if (!file || !catch_up(sum, file, file->size, job, error))
+    g_autoptr(ImportFile) file = open_unhashed(package, sum->opened, error);
+    if (!file || !hash_up_to(sum, file, file->size, job, error))
         return FALSE;
     (void)EVP_DigestFinal_ex(sum->context, digest, &length);
     g_clear_pointer(&sum->context, EVP_MD_CTX_free);

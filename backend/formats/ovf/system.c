@@ -49,7 +49,7 @@ static gboolean matches(const char *pattern, const char *text)
     return text && g_regex_match_simple(pattern, text, G_REGEX_CASELESS | G_REGEX_RAW, 0);
 }
 
-static const char *either(const char *text, const char *other)
+static const char *text_or(const char *text, const char *other)
 {
     return text ? text : other;
 }
@@ -58,14 +58,14 @@ static const char *either(const char *text, const char *other)
 
 static const char *item_text(const Item *item, const char *name)
 {
-    return item ? either(ovf_xml_text(item->node, name), ovf_xml_text(item->general, name))
+    return item ? text_or(ovf_xml_text(item->node, name), ovf_xml_text(item->general, name))
                 : NULL;
 }
 
 static const char *item_name(const Item *item)
 {
-    return either(either(item_text(item, "ElementName"), item_text(item, "Caption")),
-                  either(item_text(item, "Description"), "a device without a name"));
+    return text_or(text_or(item_text(item, "ElementName"), item_text(item, "Caption")),
+                   text_or(item_text(item, "Description"), "a device without a name"));
 }
 
 static Item *find_item(const Reader *reader, const char *id)
@@ -94,7 +94,7 @@ static const char *choose_configuration(const Reader *reader)
 static gboolean applies(const xmlNode *node, const char *configuration)
 {
     const char *list = ovf_xml_attribute(node, "configuration");
-    g_auto(GStrv) names = g_strsplit(either(list, ""), " ", -1);
+    g_auto(GStrv) names = g_strsplit(text_or(list, ""), " ", -1);
     return !matches("^(min|max)$", ovf_xml_attribute(node, "bound")) &&
            (!list || !configuration ||
             g_strv_contains((const char *const *)names, configuration));
@@ -227,12 +227,12 @@ static gboolean read_capacity(const Reader *reader, const Item *item, const xmlN
     const char *quantity = disk ? resolve(reader, ovf_xml_attribute(disk, "capacity"))
                                 : item_text(item, "VirtualQuantity");
     const char *units = disk ? ovf_xml_attribute(disk, "capacityAllocationUnits")
-                             : either(item_text(item, "VirtualQuantityUnits"),
-                                      item_text(item, "AllocationUnits"));
+                             : text_or(item_text(item, "VirtualQuantityUnits"),
+                                       item_text(item, "AllocationUnits"));
     *capacity = 0;
-    return !quantity || ovf_bytes(quantity, either(units, "byte"), capacity) ||
+    return !quantity || ovf_bytes(quantity, text_or(units, "byte"), capacity) ||
            wire_fail(error, WIRE_ERROR_PARSE, "its size is not understood: %.40s %.40s",
-                     quantity, either(units, ""));
+                     quantity, text_or(units, ""));
 }
 
 static gboolean read_disk(const Reader *reader, Item *item, GError **error)
@@ -289,7 +289,7 @@ static gboolean read_disks(const Reader *reader, GError **error)
         first[kind] = first[kind] ? first[kind] : disks->len;
         item->order[0] = first[kind];
         item->order[1] = ovf_number(
-            either(item_text(controller, "Address"), item_text(controller, "BusNumber")));
+            text_or(item_text(controller, "Address"), item_text(controller, "BusNumber")));
         item->order[2] = ovf_number(item_text(item, "AddressOnParent"));
     }
     if (!reader->gantry)
@@ -317,14 +317,14 @@ static void drop_unused_disks(const Reader *reader)
     guint count = 0;
     collect_resources(reader->envelope, used);
     OVF_EACH (disk, ovf_xml_child(reader->envelope, "DiskSection"), "Disk") {
-        const char *id = either(ovf_xml_attribute(disk, "diskId"), "without a name"),
+        const char *id = text_or(ovf_xml_attribute(disk, "diskId"), "without a name"),
                    *file_id = ovf_xml_attribute(disk, "fileRef");
         g_autofree char *key = g_ascii_strdown(id, -1),
-                        *file_key = g_ascii_strdown(either(last_part(file_id), id), -1);
+                        *file_key = g_ascii_strdown(text_or(last_part(file_id), id), -1);
         if (g_hash_table_contains(used, key) || g_hash_table_contains(used, file_key) ||
             count++ >= FOREIGN_DISKS_MAX)
             continue;
-        const char *name = either(ovf_xml_attribute(find_file(reader, file_id), "href"), id);
+        const char *name = text_or(ovf_xml_attribute(find_file(reader, file_id), "href"), id);
         g_autofree char *clean =
             wire_text_clean(name, (gssize)strnlen(name, IMPORT_NAME_MAX), FALSE);
         guest_source_warn(&reader->vm->base,
@@ -348,14 +348,14 @@ static void read_nic(const Reader *reader, Item *item, guint place)
     static const char *const vlans[] = {"DefaultPortVID", "PortVID", "VLANID"};
     static const char *const ovirt_models[] = {NULL, "rtl8139", "e1000", "virtio"};
     const xmlNode *adapter = find_adapter(reader, place);
-    const char *model = adapter ? either(ovf_xml_attribute(adapter, "type"), "Am79C973")
+    const char *model = adapter ? text_or(ovf_xml_attribute(adapter, "type"), "Am79C973")
                                 : item_text(item, "ResourceSubType");
     if (ovf_number(model) && ovf_number(model) < G_N_ELEMENTS(ovirt_models))
         model = ovirt_models[ovf_number(model)];
     GuestNicSpec *nic = foreign_vm_add_nic(
         reader->vm, item_name(item), model,
-        either(ovf_xml_attribute(adapter, "MACAddress"),
-               either(item_text(item, "Address"), item_text(item, "MACAddress"))),
+        text_or(ovf_xml_attribute(adapter, "MACAddress"),
+                text_or(item_text(item, "Address"), item_text(item, "MACAddress"))),
         item_text(item, "Connection"));
     if (!(item->made = nic))
         return;
@@ -405,12 +405,12 @@ static void read_nics(const Reader *reader)
 static gboolean read_memory(const Reader *reader, const Item *item, GError **error)
 {
     const char *quantity = resolve(reader, item_text(item, "VirtualQuantity")),
-               *units = either(item_text(item, "AllocationUnits"), "MB");
+               *units = text_or(item_text(item, "AllocationUnits"), "MB");
     guint64 bytes;
     if (!ovf_bytes(quantity, units, &bytes))
         return wire_fail(error, WIRE_ERROR_PARSE,
                          "%s has a size of memory that is not understood: %.40s %.40s",
-                         reader->descriptor->name, either(quantity, "no"), units);
+                         reader->descriptor->name, text_or(quantity, "no"), units);
     GUEST_SET(reader->vm->base.spec, memory, (gint64)(bytes >> 20 << 20));
     return TRUE;
 }
@@ -418,7 +418,7 @@ static gboolean read_memory(const Reader *reader, const Item *item, GError **err
 static void read_cpus(const Reader *reader, const Item *item)
 {
     const guint64 cores = ovf_number(
-        either(item_text(item, "CoresPerSocket"), item_text(item, "cpu_per_socket")));
+        text_or(item_text(item, "CoresPerSocket"), item_text(item, "cpu_per_socket")));
     const guint64 count = ovf_number(resolve(reader, item_text(item, "VirtualQuantity")));
     foreign_vm_set_cpus(reader->vm,
                         count ? count : ovf_number(item_text(item, "num_of_sockets")) * cores,
@@ -434,7 +434,7 @@ static void drop_settings(const Reader *reader, const xmlNode *parent)
     }
 }
 
-static void read_other(const Reader *reader, const Item *item, guint *serial_ports)
+static void read_other_item(const Reader *reader, const Item *item, guint *serial_ports)
 {
     ForeignVm *vm = reader->vm;
     const char *model = item_text(item, "ResourceSubType");
@@ -476,10 +476,10 @@ static gboolean read_items(const Reader *reader, GError **error)
         } else if (item->type == OVF_CD || item->type == OVF_DVD) {
             item->made = foreign_vm_add_cd(
                 reader->vm, item_name(item),
-                either(ovf_xml_attribute(find_file(reader, last_part(resource)), "href"),
-                       resource));
+                text_or(ovf_xml_attribute(find_file(reader, last_part(resource)), "href"),
+                        resource));
         } else if (item->type != OVF_NIC) {
-            read_other(reader, item, &serial_ports);
+            read_other_item(reader, item, &serial_ports);
         }
     }
     return TRUE;
@@ -528,7 +528,7 @@ static void read_vbox(const Reader *reader)
     GUEST_SET(spec, localtime,
               !ovf_is_word(ovf_xml_attribute(ovf_xml_child(vbox, "RTC"), "localOrUTC"), "UTC"));
     foreign_vm_set_uuid(
-        vm, either(ovf_xml_attribute(vbox, "uuid"), ovf_xml_attribute(vbox->parent, "uuid")),
+        vm, text_or(ovf_xml_attribute(vbox, "uuid"), ovf_xml_attribute(vbox->parent, "uuid")),
         0);
     OVF_EACH (order, ovf_xml_child(vbox, "Boot"), "Order") {
         const char *device = ovf_xml_attribute(order, "device");
@@ -558,8 +558,8 @@ static void read_firmware(const Reader *reader)
     else if (!get_setting(reader, "firmware") && !reader->vbox)
         foreign_vm_guess_firmware(vm);
     GUEST_SET(spec, secureboot,
-              ovf_is_word(either(get_setting(reader, "bootOptions.efiSecureBootEnabled"),
-                                 get_setting(reader, "uefi.secureBoot.enabled")),
+              ovf_is_word(text_or(get_setting(reader, "bootOptions.efiSecureBootEnabled"),
+                                  get_setting(reader, "uefi.secureBoot.enabled")),
                           "true"));
     if (nvram && !vm->nvram && g_str_equal(spec->bios, "ovmf"))
         vm->nvram = open_file(reader, find_file(reader, last_part(nvram)), NULL);
@@ -616,7 +616,7 @@ static void drop_sections(const Reader *reader)
 
 /* ---- Gantry's own section ---- */
 
-static void read_gantry(const Reader *reader)
+static void read_gantry_section(const Reader *reader)
 {
     GuestSpec *spec = reader->vm->base.spec;
     const json_t *disks = json_object_get(reader->gantry, "disks"),
@@ -653,7 +653,7 @@ gboolean ovf_system_read(ForeignVm *vm, const xmlNode *system, const ImportFile 
     GuestSpec *spec = vm->base.spec;
     const xmlNode *own = ovf_xml_child(system, OVF_GANTRY_SECTION),
                   *machine = ovf_xml_child(system, "Machine");
-    g_autoptr(json_t) gantry = json_loads(either(ovf_xml_text(own, "Spec"), ""), 0, NULL);
+    g_autoptr(json_t) gantry = json_loads(text_or(ovf_xml_text(own, "Spec"), ""), 0, NULL);
     g_autoptr(GArray) items = g_array_new(FALSE, FALSE, sizeof(Item));
     const Reader reader = {vm,
                            descriptor,
@@ -671,8 +671,8 @@ gboolean ovf_system_read(ForeignVm *vm, const xmlNode *system, const ImportFile 
         !read_items(&reader, error))
         return FALSE;
     spec->notes = guest_spec_keep(
-        spec, either(ovf_xml_text(ovf_xml_child(system, "AnnotationSection"), "Annotation"),
-                     ovf_xml_text(machine, "Description")));
+        spec, text_or(ovf_xml_text(ovf_xml_child(system, "AnnotationSection"), "Annotation"),
+                      ovf_xml_text(machine, "Description")));
     if (!spec->memory || !spec->sockets)
         guest_source_change(&vm->base, "defaults are used for the CPU and memory settings that "
                                        "its file omits: change them with --set");
@@ -683,7 +683,7 @@ gboolean ovf_system_read(ForeignVm *vm, const xmlNode *system, const ImportFile 
     drop_settings(&reader, reader.hardware);
     drop_sections(&reader);
     drop_unused_disks(&reader);
-    read_gantry(&reader);
+    read_gantry_section(&reader);
     read_boot_variables(vm, ovf_xml_text(own, "BootVariables"));
     foreign_vm_finish(vm);
     return TRUE;

@@ -94,23 +94,23 @@ static void put_setting(const Writer *writer, const char *key, const char *value
 
 /* ---- equivalent devices on other hypervisors ---- */
 
-static gboolean is(const char *text, const char *word)
+static gboolean str_equal(const char *text, const char *word)
 {
     return g_strcmp0(text, word) == 0;
 }
 
 static const char *scsi_model(const GuestSpec *spec)
 {
-    return is(spec->scsi_controller, "vmpvscsi")     ? "VirtualSCSI"
-           : is(spec->scsi_controller, "lsisas1068") ? "lsilogicsas"
-                                                     : NULL;
+    return str_equal(spec->scsi_controller, "vmpvscsi")     ? "VirtualSCSI"
+           : str_equal(spec->scsi_controller, "lsisas1068") ? "lsilogicsas"
+                                                            : NULL;
 }
 
 static Bus bus_of(const GuestSpec *spec, const GuestDiskSpec *disk)
 {
-    if (is(disk->bus, "ide"))
+    if (str_equal(disk->bus, "ide"))
         return ON_IDE;
-    return is(disk->bus, "scsi") && scsi_model(spec) && !disk->cdrom ? ON_SCSI : ON_SATA;
+    return str_equal(disk->bus, "scsi") && scsi_model(spec) && !disk->cdrom ? ON_SCSI : ON_SATA;
 }
 
 /* Returns the NIC's OVF model name, or NULL if other hypervisors have no equivalent. */
@@ -119,7 +119,7 @@ static const char *nic_model(const GuestNicSpec *nic)
     static const char *const models[][2] = {
         {"e1000", "E1000"}, {"e1000e", "E1000e"}, {"vmxnet3", "VmxNet3"}, {"pcnet", "PCNet32"}};
     for (size_t i = 0; i < G_N_ELEMENTS(models); i++)
-        if (is(nic->model, models[i][0]))
+        if (str_equal(nic->model, models[i][0]))
             return models[i][1];
     return NULL;
 }
@@ -131,7 +131,7 @@ static const char *network_of(const GuestNicSpec *nic)
 
 static gboolean is_cd(const GuestDiskSpec *disk)
 {
-    return disk->cdrom && !is(disk->device, "floppy");
+    return disk->cdrom && !str_equal(disk->device, "floppy");
 }
 
 /* ---- sections ---- */
@@ -207,7 +207,7 @@ static void put_hardware(Writer *writer, const char *name, const OvfDisk *disks,
             put_drive(writer, disk, NULL);
     for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
         put_nic(writer, nic);
-    put_setting(writer, "firmware", is(spec->bios, "ovmf") ? "efi" : "bios");
+    put_setting(writer, "firmware", str_equal(spec->bios, "ovmf") ? "efi" : "bios");
     if (spec->secureboot)
         put_setting(writer, "bootOptions.efiSecureBootEnabled", "true");
     if (spec->uuid && g_uuid_string_is_valid(spec->uuid)) {
@@ -249,7 +249,7 @@ static void put_system(const Writer *writer)
         {"other", "102", "otherGuest64", "Other_64"},
     };
     size_t i = 0;
-    while (i + 1 < G_N_ELEMENTS(systems) && !is(writer->spec->ostype, systems[i][0]))
+    while (i + 1 < G_N_ELEMENTS(systems) && !str_equal(writer->spec->ostype, systems[i][0]))
         i++;
     put(writer,
         "    <OperatingSystemSection ovf:id=\"%s\" vmw:osType=\"%s\">\n"
@@ -269,7 +269,8 @@ static json_t *get_fields(const GuestSpecPart *part, const char *const *names,
     return fields;
 }
 
-static void put_own(const Writer *writer, const OvfDisk *disks, guint count, OvfExtras extras)
+static void put_gantry_section(const Writer *writer, const OvfDisk *disks, guint count,
+                               OvfExtras extras)
 {
     const GuestSpec *spec = writer->spec;
     GBytes *efi_boot = extras.efi_boot;
@@ -361,7 +362,7 @@ char *ovf_write(const GuestSpec *spec, const OvfDisk *disks, guint count, OvfExt
     put_system(&writer);
     put_hardware(&writer, name, disks, count);
     put_boot_order(&writer);
-    put_own(&writer, disks, count, extras);
+    put_gantry_section(&writer, disks, count, extras);
     put(&writer, "  </VirtualSystem>\n</Envelope>");
     return g_string_free(writer.text, FALSE);
 }
@@ -383,8 +384,8 @@ void ovf_write_warn(const GuestSpec *spec, OvfExtras extras, const Job *job)
 {
     gboolean to_sata = FALSE, to_e1000 = FALSE;
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
-        to_sata |=
-            disk->own && !disk->seed && bus_of(spec, disk) == ON_SATA && !is(disk->bus, "sata");
+        to_sata |= disk->own && !disk->seed && bus_of(spec, disk) == ON_SATA &&
+                   !str_equal(disk->bus, "sata");
         if (disk->cdrom && disk->source)
             job_warn(job, "the OVA does not have the CD in %s: %s", disk->name, disk->source);
         if (disk->seed)
@@ -409,7 +410,7 @@ void ovf_write_warn(const GuestSpec *spec, OvfExtras extras, const Job *job)
         job_warn(job,
                  "the OVA does not have its TPM's state, and another hypervisor gives it no "
                  "TPM: an encrypted disk asks for its recovery key");
-    if (is(spec->bios, "ovmf"))
+    if (str_equal(spec->bios, "ovmf"))
         job_warn(job, "another hypervisor does not get its UEFI boot entries, and VirtualBox "
                       "may need EFI switched on");
 }

@@ -46,7 +46,7 @@ static const ProxmoxKey *find_row(const ProxmoxKey *key, const char *option)
     return row;
 }
 
-static gint by_row(gconstpointer a, gconstpointer b, gpointer kind)
+static gint compare_by_row(gconstpointer a, gconstpointer b, gpointer kind)
 {
     const char *one = *(char *const *)a, *other = *(char *const *)b;
     ptrdiff_t distance =
@@ -80,7 +80,7 @@ static GPtrArray *list_keys(const ProxmoxSubject *guest, const json_t *more)
     JSON_MEMBERS (name, unused, all)
         if (find_key(kind, name))
             g_ptr_array_add(names, g_strdup(name));
-    g_ptr_array_sort_with_data(names, by_row, &kind);
+    g_ptr_array_sort_with_data(names, compare_by_row, &kind);
     return names;
 }
 
@@ -139,7 +139,7 @@ static json_t *join_options(const ProxmoxKey *key, json_t *options)
 
 /* ---- the keys of disks ---- */
 
-static gboolean names_seed(const char *text)
+static gboolean is_cloudinit_volume(const char *text)
 {
     return g_regex_match_simple("(:|vm-[0-9]+-)cloudinit", text, 0, 0);
 }
@@ -169,7 +169,7 @@ static const char *given_key(const GuestSpec *spec, const json_t *config,
 {
     JSON_MEMBERS (name, text, config) {
         const ProxmoxKey *key = disk->seed ? find_key(spec->kind, name) : NULL;
-        if (key && key->role & PROXMOX_KEY_DISK && names_seed(json_string_value(text)))
+        if (key && key->role & PROXMOX_KEY_DISK && is_cloudinit_volume(json_string_value(text)))
             return name;
     }
     return g_strcmp0(disk->path, "/") == 0 ? "rootfs" : disk->label;
@@ -233,7 +233,8 @@ static gint64 number_of(const char *name)
 
 /* Selects the key's disk, NIC or device in subject. Returns FALSE if the guest has none for
  * that key. */
-static gboolean narrow(ProxmoxSubject *subject, const ProxmoxKey *key, const char *name)
+static gboolean select_key_object(ProxmoxSubject *subject, const ProxmoxKey *key,
+                                  const char *name)
 {
     subject->disk =
         key->role & PROXMOX_KEY_DISK ? g_hash_table_lookup(subject->disks, name) : NULL;
@@ -284,7 +285,8 @@ static gboolean read_row(const ProxmoxSubject *subject, const ProxmoxKey *row, c
 }
 
 /* Returns whether text (NULL: the default) matches the guest's current value for the row. */
-static gboolean holds(const ProxmoxSubject *subject, const ProxmoxKey *row, const char *text)
+static gboolean row_matches_guest(const ProxmoxSubject *subject, const ProxmoxKey *row,
+                                  const char *text)
 {
     GuestSpec spec = *subject->spec;
     GuestDiskSpec disk = subject->disk ? *subject->disk : (GuestDiskSpec){0};
@@ -348,10 +350,10 @@ static char *show_row(const ProxmoxSubject *subject, const ProxmoxKey *row, cons
         return g_strdup(now && strcmp(now, ours) != 0 ? now : given);
     }
     if (given)
-        return holds(subject, row, given) ? g_strdup(given) : g_steal_pointer(&now);
+        return row_matches_guest(subject, row, given) ? g_strdup(given) : g_steal_pointer(&now);
     if (always)
         return g_strdup(now || row->field.name || row->read ? now : row->fallback);
-    return !now || row->flags & PROXMOX_KEY_QUIET || holds(subject, row, NULL)
+    return !now || row->flags & PROXMOX_KEY_QUIET || row_matches_guest(subject, row, NULL)
                ? NULL
                : g_steal_pointer(&now);
 }
@@ -360,7 +362,7 @@ static json_t *write_key(ProxmoxSubject subject, const char *name)
 {
     const ProxmoxKey *key = find_key(subject.spec->kind, name);
     json_t *text = json_object_get(subject.config, name);
-    if (!narrow(&subject, key, name))
+    if (!select_key_object(&subject, key, name))
         return key->role & PROXMOX_KEY_DEVICE && !is_spice_port(name, json_string_value(text))
                    ? NULL
                    : json_incref(text);
@@ -472,7 +474,7 @@ static char *check_option(const ProxmoxKey *key, const char *option, const char 
 static void remove_device(const Reader *reader, const ProxmoxKey *key, const char *name)
 {
     ProxmoxSubject subject = reader->guest;
-    if (key->role & PROXMOX_KEY_DEVICE && narrow(&subject, key, name))
+    if (key->role & PROXMOX_KEY_DEVICE && select_key_object(&subject, key, name))
         guest_spec_remove(subject.spec, object_of(&subject));
     (void)g_hash_table_remove(subject.disks, name);
 }
@@ -498,7 +500,7 @@ static const char *bus_for(const Reader *reader, const char *name, gboolean seed
 /* Normalizes the size option: clients send bytes but expect a unit back. Directory storage does
  * not know the size of a container's volume, so the configured size is kept. Returns FALSE if
  * the size is invalid. */
-static gboolean settle_size(json_t *options, const char *before)
+static gboolean normalize_size(json_t *options, const char *before)
 {
     g_autoptr(json_t) old = proxmox_property_parse(before, "file", NULL);
     const char *text = wire_get_string(options, "size", wire_get_string(old, "size", NULL));
@@ -523,11 +525,11 @@ static char *place_disk(const Reader *reader, const ProxmoxKey *key, const char 
     gboolean drive = strcmp(wire_get_string(options, "media", ""), "cdrom") == 0 ||
                      g_pattern_match_simple("*:iso/*.iso", file) ||
                      (spec->kind == GUEST_KIND_VM && strcmp(file, "none") == 0);
-    gboolean empty = drive && strcmp(file, "none") == 0, is_seed = names_seed(file);
+    gboolean empty = drive && strcmp(file, "none") == 0, is_seed = is_cloudinit_volume(file);
     double gib = 0;
     gboolean stays = disk && ((disk->volume && volume_name_means(volume, disk->volume)) ||
                               (is_seed && disk == seed && is_in_storage(seed, file)));
-    if (!settle_size(options, stays ? wire_get_string(reader->old.config, name, "") : ""))
+    if (!normalize_size(options, stays ? wire_get_string(reader->old.config, name, "") : ""))
         return g_strdup("size must be like 32G");
     if (stays)
         return NULL;
@@ -585,8 +587,8 @@ static char *place_device(const Reader *reader, const char *name)
 
 /* Validates a key's changed options, creates its disk or NIC, and stores the key in the
  * reader's config. */
-static gboolean take_key(const Reader *reader, const char *name, const char *text,
-                         GError **error)
+static gboolean accept_key(const Reader *reader, const char *name, const char *text,
+                           GError **error)
 {
     const ProxmoxKey *key = find_key(reader->guest.spec->kind, name);
     if (reader->skipped && first_row(key)->flags & PROXMOX_KEY_LOCAL)
@@ -641,10 +643,10 @@ static void read_key(const Reader *reader, const char *name, gboolean deleted)
 {
     const ProxmoxKey *key = find_key(reader->guest.spec->kind, name);
     ProxmoxSubject old = reader->old, subject = reader->guest;
-    if (!narrow(&subject, key, name))
+    if (!select_key_object(&subject, key, name))
         return;
     gboolean made = subject.disk && !subject.disk->name;
-    gboolean all = made || deleted || !old.spec->name || !narrow(&old, key, name);
+    gboolean all = made || deleted || !old.spec->name || !select_key_object(&old, key, name);
     g_autoptr(json_t) before =
         split_options(key, wire_get_string(old.config, name, NULL), NULL);
     g_autoptr(json_t) options =
@@ -654,7 +656,8 @@ static void read_key(const Reader *reader, const char *name, gboolean deleted)
         if (row->flags & PROXMOX_KEY_FACT
                 ? made
                 : all || g_strcmp0(text, wire_get_string(before, row->name, NULL)) != 0 ||
-                      (!holds(&subject, row, text) && holds(&old, row, text)))
+                      (!row_matches_guest(&subject, row, text) &&
+                       row_matches_guest(&old, row, text)))
             (void)read_row(&subject, row, text);
     }
     if (json_object_del(options, "import-from") == 0)
@@ -685,7 +688,7 @@ static gboolean read_keys(const Reader *reader, const json_t *keys, GError **err
         value = json_object_get(keys, names->pdata[i]);
         if (json_string_length(value) > 0 &&
             !json_equal(value, json_object_get(reader->config, names->pdata[i])) &&
-            !take_key(reader, names->pdata[i], json_string_value(value), error))
+            !accept_key(reader, names->pdata[i], json_string_value(value), error))
             return FALSE;
     }
     for (guint i = 0; i < names->len; i++) {
@@ -726,7 +729,7 @@ gboolean proxmox_config_read(GuestSpec *spec, const json_t *given, GPtrArray *sk
 
 /* ---- for other files ---- */
 
-static gboolean is_idle(const ProxmoxKey *row, const char *option, const char *text)
+static gboolean has_no_effect(const ProxmoxKey *row, const char *option, const char *text)
 {
     /* These options describe a volume or another option, or state what is true anyway. */
     static const char facts[] = "file|efitype|format|ms-cert|size|ostype";
@@ -747,7 +750,7 @@ GStrv proxmox_config_idle(const GuestSpec *spec)
             const gboolean group = key->role & PROXMOX_KEY_GROUP;
             g_autofree char *line = g_strdup_printf("%s: %s%s%s", name, group ? option : "",
                                                     group ? "=" : "", json_string_value(value));
-            if (is_idle(find_row(key, option), option, json_string_value(value)))
+            if (has_no_effect(find_row(key, option), option, json_string_value(value)))
                 g_strv_builder_add(idle, line);
         }
     }

@@ -9,7 +9,7 @@
 
 /* Returns whether Gantry generates the line: for every container, or for its init, its
  * addresses, `unprivileged` or `nesting`. */
-static gboolean is_usual(const char *line)
+static gboolean is_default_line(const char *line)
 {
     return g_regex_match_simple(
         "^lxc.(idmap |include = /usr/share/lxc/config/|mount.auto = sys:mixed$|"
@@ -40,7 +40,7 @@ static GPtrArray *native_lines(const GuestSpec *spec)
     GPtrArray *lines = g_ptr_array_new_with_free_func(g_free);
     const char *line;
     for (gsize i = 0; (line = wire_strings_at(spec->unknown, i)); i++)
-        if (!spec->remembered || compat_keeps(COMPAT_CONFIG_KEYS) || !is_usual(line))
+        if (!spec->remembered || compat_keeps(COMPAT_CONFIG_KEYS) || !is_default_line(line))
             add_lines(lines, line);
     return lines;
 }
@@ -105,7 +105,7 @@ static char *field_of(const GuestSpec *spec, const char *text, GError **error)
     for (guint i = 0; i < native->len; i++)
         whole &= g_ptr_array_find_with_equal_func(lines, native->pdata[i], g_str_equal, NULL);
     PTR_EACH (const char, line, native) {
-        if ((!whole && is_usual(line)) || is_variable(line))
+        if ((!whole && is_default_line(line)) || is_variable(line))
             continue;
         if (!g_ptr_array_find_with_equal_func(lines, line, g_str_equal, &place))
             return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "lxc",

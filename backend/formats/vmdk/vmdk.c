@@ -225,7 +225,7 @@ static gboolean check_parent(const Layer *child, const Layer *parent, GError **e
 
 /* Verifies that a layer without a parent file name is no snapshot. VirtualBox refers to a
  * parent only by UUID. */
-static gboolean check_whole(const Layer *layer, GError **error)
+static gboolean check_no_parent(const Layer *layer, GError **error)
 {
     const char *uuid = vmx_text_get(layer->descriptor, "ddb", "uuid.parent");
     if (uuid && uuid[strspn(uuid, "{0-}")])
@@ -256,7 +256,7 @@ static gboolean add_layers(Vmdk *vmdk, ImportFile *file, const Layer *child, GEr
         return FALSE;
     const char *name = vmx_text_get(layer->descriptor, NULL, "parentFileNameHint");
     if (!name)
-        return check_whole(layer, error);
+        return check_no_parent(layer, error);
     g_autoptr(ImportFile) parent = open_named(file, name, FALSE, error);
     return parent ? add_layers(vmdk, parent, layer, error)
                   : wire_fail_prefix(error, "%s depends on a parent disk: ", file->name);

@@ -161,7 +161,7 @@ static void read_nic(const Reader *reader, Device *device)
         GUEST_SET(nic, disconnect, true);
 }
 
-static void read_other(const Reader *reader, Device *device)
+static void read_other_device(const Reader *reader, Device *device)
 {
     const char *name = device->name;
     if (matches("^ethernet\\d+$", name))
@@ -189,7 +189,7 @@ static gboolean read_devices(const Reader *reader, GError **error)
     for (guint i = 0; i < count; i++) {
         const char *name = all[i].name;
         if (all[i].bus < 0)
-            read_other(reader, &all[i]);
+            read_other_device(reader, &all[i]);
         else if (is_cd(reader, &all[i]))
             all[i].item =
                 foreign_vm_add_cd(reader->vm, name,

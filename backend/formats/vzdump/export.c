@@ -213,8 +213,8 @@ static gboolean compress_into(GuestSource *source, int file, const char *path, c
 
 /* Writes the .log and .notes files. The log has only the lines that listings read. The archive
  * is usable without either file. */
-static void write_beside(const GuestSource *source, const char *path, const char *lines,
-                         const Job *job)
+static void write_log_and_notes(const GuestSource *source, const char *path, const char *lines,
+                                const Job *job)
 {
     const char *notes = backup_notes(backup_source_reader(source)->manifest);
     g_autofree char *log =
@@ -249,7 +249,7 @@ gboolean vzdump_export(GuestSource *source, const char *path, const char *log, c
         (void)unlink(part);
         return FALSE;
     }
-    write_beside(source, path, log, job);
+    write_log_and_notes(source, path, log, job);
     for (guint i = 0; i < source->warnings->len; i++)
         job_warn(job, "%s", (char *)source->warnings->pdata[i]);
     return TRUE;

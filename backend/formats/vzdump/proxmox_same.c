@@ -52,7 +52,7 @@ static GStrv read_id_map(const char *config)
 }
 
 /* Warns of raw lxc.* lines here, because they may repeat while a key occurs only once. */
-static void name_raw_lines(GuestSource *source, const char *config)
+static void report_raw_lines(GuestSource *source, const char *config)
 {
     enum { NAMED_MAX = 64 };
     g_autoptr(GRegex) regex = g_regex_new("^lxc\\.(?!idmap\\b).*", LINES, 0, NULL);
@@ -71,7 +71,7 @@ static void name_raw_lines(GuestSource *source, const char *config)
 
 /* Warns of detached disks: the admin must know before retiring the old host that they remain
  * there. */
-static void name_unused(GuestSource *source, const char *config)
+static void report_unused_volumes(GuestSource *source, const char *config)
 {
     g_autoptr(GRegex) regex = g_regex_new("^(unused\\d{1,3}):[ \t]*(.{0,200})", LINES, 0, NULL);
     g_autoptr(GMatchInfo) match = NULL;
@@ -112,7 +112,7 @@ static void drop_bind_mounts(GuestSource *source, char **keys)
 
 /* A host path is never imported, but its data is in the archive: the key keeps its options and
  * its position in the boot order. */
-static void name_devices(GuestSource *source, char **keys, const char *config)
+static void replace_device_paths(GuestSource *source, char **keys, const char *config)
 {
     g_autoptr(GRegex) regex =
         g_regex_new("^((?:scsi|virtio|sata|ide)\\d\\d?): *(/[^,\n]*)", LINES, 0, NULL);
@@ -139,10 +139,10 @@ char *proxmox_same_prepare(GuestSource *source, const char *config)
     const char *section = strstr(config, "\n[");
     char *keys = g_strndup(config, section ? (gsize)(section + 1 - config) : strlen(config));
     source->id_map = read_id_map(keys);
-    name_raw_lines(source, keys);
-    name_unused(source, keys);
+    report_raw_lines(source, keys);
+    report_unused_volumes(source, keys);
     replace(&keys, "^lxc\\..*", "");
-    name_devices(source, &keys, config);
+    replace_device_paths(source, &keys, config);
     drop_bind_mounts(source, &keys);
     replace(&keys, "^memory:[ \t]*current=", "memory: ");
     replace(&keys, "^(machine:.*)\\.pxe\\b", "\\1");
@@ -154,7 +154,7 @@ char *proxmox_same_prepare(GuestSource *source, const char *config)
     return keys;
 }
 
-static void tell_differences(GuestSource *source, const char *config)
+static void report_differences(GuestSource *source, const char *config)
 {
     static const struct {
         const char *pattern, *here;
@@ -180,7 +180,7 @@ static void tell_differences(GuestSource *source, const char *config)
     }
 }
 
-static void refuse_essentials(GuestSource *source, const char *config)
+static void refuse_unsupported(GuestSource *source, const char *config)
 {
     static const struct {
         const char *pattern, *why;
@@ -230,7 +230,7 @@ void proxmox_same_finish(GuestSource *source, const char *config)
     g_auto(GStrv) idle = proxmox_config_idle(spec);
     for (char **line = idle; *line; line++)
         guest_source_change(source, "'%s' has no effect here", *line);
-    refuse_essentials(source, config);
+    refuse_unsupported(source, config);
     drop_empty_macs(source);
     for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         if (disk->volume) /* in Proxmox's notation */
@@ -247,5 +247,5 @@ void proxmox_same_finish(GuestSource *source, const char *config)
      * hardware. */
     source->proxmox_slots = !has_line(config, "\\w+: local:vm-\\d+-disk-");
     keep_disks(spec, source->proxmox_slots);
-    tell_differences(source, config);
+    report_differences(source, config);
 }

@@ -230,7 +230,7 @@ static gboolean read_container(const GuestSource *source, const GuestSourceRead 
 /* ---- the source ---- */
 
 /* Prefixes the error with the archive's name, since the readers' messages only say "it". */
-static gboolean name_it(const GuestSource *source, GError **error)
+static gboolean prefix_error_with_name(const GuestSource *source, GError **error)
 {
     if (error && wire_error_code(*error) != WIRE_ERROR_CANCELLED &&
         wire_error_code(*error) != WIRE_ERROR_NOT_FOUND)
@@ -246,13 +246,14 @@ static gboolean source_read(GuestSource *source, const GuestSourceRead *read, GE
             "a vzdump archive cannot be salvaged: nothing after the damage can be read");
     return (source->spec->kind == GUEST_KIND_VM ? read_vm(source, read, error)
                                                 : read_container(source, read, error)) ||
-           name_it(source, error);
+           prefix_error_with_name(source, error);
 }
 
 static gboolean data_size(GuestSource *source, const GuestDiskSpec *disk,
                           const GuestSourceRead *read, guint64 *bytes, GError **error)
 {
-    return measure_vm(source, disk, read, bytes, error) || name_it(source, error);
+    return measure_vm(source, disk, read, bytes, error) ||
+           prefix_error_with_name(source, error);
 }
 
 static void source_clear(GuestSource *source)
@@ -270,7 +271,7 @@ static GuestSource *source_open(BackupStore *store, ImportFile *file, const char
     ((Source *)source)->file = file ? import_file_ref(file) : NULL;
     source->stored = file ? file->size : 0;
     gboolean good = vm ? open_vm(source, group, error) : open_container(source, group, error);
-    return good || name_it(source, error) ? g_steal_pointer(&source) : NULL;
+    return good || prefix_error_with_name(source, error) ? g_steal_pointer(&source) : NULL;
 }
 
 GuestSource *vzdump_source_open(BackupStore *store, const char *name, const Job *job,

@@ -33,8 +33,8 @@ char *tar_find_file(const guint8 *head, size_t length, const char *name)
     return NULL;
 }
 
-void tar_cell(GStrvBuilder *argv, const TarVolume *volumes, guint count, const ArchiveIds *ids,
-              const char *const *more)
+void tar_add_sandbox_argv(GStrvBuilder *argv, const TarVolume *volumes, guint count,
+                          const ArchiveIds *ids, const char *const *more)
 {
     /* If lxc-usernsexec finds no newuidmap, root writes the map directly. So /etc/subuid need
      * not list the IDs before the container exists, and a failed import leaves no entry
@@ -63,10 +63,10 @@ void tar_cell(GStrvBuilder *argv, const TarVolume *volumes, guint count, const A
     g_strv_builder_add_many(argv, "--remount-ro", "/", "--chdir", ROOT, NULL);
 }
 
-static GStrv command(const TarVolume *volumes, guint count, const ArchiveIds *ids)
+static GStrv build_tar_argv(const TarVolume *volumes, guint count, const ArchiveIds *ids)
 {
     g_autoptr(GStrvBuilder) argv = g_strv_builder_new();
-    tar_cell(argv, volumes, count, ids, NULL);
+    tar_add_sandbox_argv(argv, volumes, count, ids, NULL);
     /* Restore the attributes that vzdump saves. LXC populates /dev itself. Without
      * --ignore-zeros a damaged block could be mistaken for the end of the archive. */
     g_strv_builder_add_many(argv, "/usr/bin/tar", "--extract", "--file=-", "--ignore-zeros",
@@ -81,8 +81,8 @@ static GStrv command(const TarVolume *volumes, guint count, const ArchiveIds *id
 
 /* Feeds tar until the archive ends or tar exits. Sets *whole if the end-of-archive marker was
  * present, which tar does not check. */
-static gboolean feed(ImportInput *input, int tar, const Job *job, gboolean *whole,
-                     GError **error)
+static gboolean feed_tar(ImportInput *input, int tar, const Job *job, gboolean *whole,
+                         GError **error)
 {
     g_autofree guint8 *piece = g_malloc(PIECE);
     g_autoptr(TarAcls) acls = tar_acls_new(job);
@@ -112,7 +112,7 @@ static gboolean feed(ImportInput *input, int tar, const Job *job, gboolean *whol
 gboolean tar_unpack(ImportInput *input, const TarVolume *volumes, guint count,
                     const ArchiveIds *ids, const Job *job, GError **error)
 {
-    g_auto(GStrv) argv = command(volumes, count, ids);
+    g_auto(GStrv) argv = build_tar_argv(volumes, count, ids);
     g_auto(Subprocess) tar = {0};
     g_autofree char *messages = NULL;
     gboolean whole = FALSE;
@@ -123,7 +123,7 @@ gboolean tar_unpack(ImportInput *input, const TarVolume *volumes, guint count,
     gboolean good =
         subprocess_start(&tar, (const char *const *)argv, ends[0], SUBPROCESS_NULL, error);
     (void)close(ends[0]);
-    good = good && feed(input, ends[1], job, &whole, error);
+    good = good && feed_tar(input, ends[1], job, &whole, error);
     (void)close(ends[1]);
     /* Wait for tar after a failure too: it must not be writing to the volumes when they are
      * removed. */

@@ -25,8 +25,8 @@ typedef struct {
 /* Appends the argv prefix that runs a program from /usr in that sandbox, in the container's
  * root directory. A volume must follow the volumes that contain it. more: extra bwrap options;
  * may be NULL. */
-void tar_cell(GStrvBuilder *argv, const TarVolume *volumes, guint count, const ArchiveIds *ids,
-              const char *const *more);
+void tar_add_sandbox_argv(GStrvBuilder *argv, const TarVolume *volumes, guint count,
+                          const ArchiveIds *ids, const char *const *more);
 /* What tar cannot set is a warning of the job. */
 gboolean tar_unpack(ImportInput *input, const TarVolume *volumes, guint count,
                     const ArchiveIds *ids, const Job *job, GError **error);

@@ -25,7 +25,7 @@ struct TarAcls {
 /* ---- entries ---- */
 
 /* _apt has had a fixed number only since Debian 12. */
-static void read_numbers(GHashTable *numbers, const char *kind, const char *path)
+static void read_id_table(GHashTable *numbers, const char *kind, const char *path)
 {
     g_autofree char *text = NULL;
     g_auto(GStrv) lines =
@@ -45,7 +45,7 @@ static gboolean is_number(const char *text)
 
 /* Rewrites an entry such as group:adm:r-x with a numeric id, which star and bsdtar append as a
  * fourth field. Pads the rest with newlines. */
-static void change_entry(TarAcls *acls, char *entry, size_t length)
+static void rewrite_acl_entry(TarAcls *acls, char *entry, size_t length)
 {
     g_autofree char *text = g_strndup(entry, length);
     g_auto(GStrv) fields = g_strsplit(text, ":", 4);
@@ -65,7 +65,7 @@ static void change_entry(TarAcls *acls, char *entry, size_t length)
         g_string_append_printf(acls->dropped, "%s%s", acls->dropped->len ? ", " : "", text);
 }
 
-static void change_acl(TarAcls *acls, char *text, size_t length)
+static void rewrite_acl(TarAcls *acls, char *text, size_t length)
 {
     for (size_t begin = 0, end = 0; begin < length; begin = ++end) {
         while (end < length && text[end] != '\n' && text[end] != ',')
@@ -73,13 +73,13 @@ static void change_acl(TarAcls *acls, char *text, size_t length)
         /* Replace the comma, which must not be left without a preceding entry. */
         if (end < length)
             text[end] = '\n';
-        change_entry(acls, text + begin, end - begin);
+        rewrite_acl_entry(acls, text + begin, end - begin);
     }
 }
 
 /* ---- headers ---- */
 
-static void keep(char **text, const char *value, size_t length)
+static void replace_string(char **text, const char *value, size_t length)
 {
     g_free(*text);
     *text = g_strndup(value, length);
@@ -103,12 +103,12 @@ static void read_records(TarAcls *acls, char *record, size_t left)
         g_autofree char *name = g_strndup(key + 1, (size_t)(equals - key - 1));
         const size_t size = (size_t)(end - equals - 1);
         if (g_str_has_prefix(name, "SCHILY.acl."))
-            change_acl(acls, equals + 1, size);
+            rewrite_acl(acls, equals + 1, size);
         else if (g_str_equal(name, "size"))
-            keep(&acls->size, equals + 1, size);
+            replace_string(&acls->size, equals + 1, size);
         else if (g_str_equal(name, "GNU.sparse.name") ||
                  (g_str_equal(name, "path") && !acls->path))
-            keep(&acls->path, equals + 1, size);
+            replace_string(&acls->path, equals + 1, size);
     }
 }
 
@@ -176,8 +176,8 @@ TarAcls *tar_acls_new(const Job *job)
     TarAcls *acls = g_new(TarAcls, 1);
     *acls = (TarAcls){job, g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free),
                       .dropped = g_string_new(NULL)};
-    read_numbers(acls->numbers, "user", FIXED_USERS);
-    read_numbers(acls->numbers, "group", FIXED_GROUPS);
+    read_id_table(acls->numbers, "user", FIXED_USERS);
+    read_id_table(acls->numbers, "group", FIXED_GROUPS);
     return acls;
 }
 

@@ -173,7 +173,7 @@ typedef struct {
 
 /* Returns the file's data extents, in whole blocks as tar reads them. The last extent ends at
  * the end of the file, so it may be empty. */
-static GArray *find_parts(const Tree *tree, guint64 size)
+static GArray *find_data_ranges(const Tree *tree, guint64 size)
 {
     GArray *parts = g_array_new(FALSE, FALSE, sizeof(Part));
     for (Part part = {0}; part.offset + part.length < size;) {
@@ -192,8 +192,8 @@ static GArray *find_parts(const Tree *tree, guint64 size)
 
 /* GNU sparse format 1.0: the member is a map of the data extents followed by their bytes.
  * Returns the map, which is empty for a file without holes, and sets the member's size. */
-static GString *map_parts(const GArray *parts, const char *path, GString *records,
-                          guint64 *size)
+static GString *build_sparse_map(const GArray *parts, const char *path, GString *records,
+                                 guint64 *size)
 {
     GString *map = g_string_new(NULL);
     if (parts->len == 0 || g_array_index(parts, Part, 0).length == *size)
@@ -249,8 +249,8 @@ static gboolean write_entry(Tree *tree, const char *top, const char *path,
     add_text(records, "path", "%s", path);
     if (entry.target)
         add_text(records, "linkpath", "%s", entry.target);
-    g_autoptr(GArray) parts = find_parts(tree, entry.size);
-    g_autoptr(GString) map = map_parts(parts, path, records, &entry.size);
+    g_autoptr(GArray) parts = find_data_ranges(tree, entry.size);
+    g_autoptr(GString) map = build_sparse_map(parts, path, records, &entry.size);
     if (entry.size >> 33) /* ustar has 11 octal digits */
         add_text(records, "size", "%" G_GUINT64_FORMAT, entry.size);
     add_text(records, "uid", "%u", entry.uid);

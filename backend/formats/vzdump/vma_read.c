@@ -18,7 +18,7 @@ struct VmaReader {
     guint empty;               /* count of empty extents */
 };
 
-static guint64 number(const guint8 *at, size_t length)
+static guint64 read_be(const guint8 *at, size_t length)
 {
     guint64 value = 0;
     for (size_t i = 0; i < length; i++)
@@ -26,12 +26,12 @@ static guint64 number(const guint8 *at, size_t length)
     return value;
 }
 
-static gboolean damaged(const char *why, GError **error)
+static gboolean fail_damaged(const char *why, GError **error)
 {
     return wire_fail(error, WIRE_ERROR_PARSE, "it is damaged: %s", why);
 }
 
-static gboolean take(const VmaReader *reader, void *data, size_t length, GError **error)
+static gboolean read_exact(const VmaReader *reader, void *data, size_t length, GError **error)
 {
     gssize got = reader->read(reader->user, data, length, error);
     return got >= 0 && ((size_t)got == length ||
@@ -48,7 +48,7 @@ static size_t blob_length(const guint8 *blob)
 /* Returns the blob whose position is stored at header offset `place`, or NULL. */
 static const char *blob_at(const VmaReader *reader, size_t place, size_t *length)
 {
-    guint64 position = number(reader->header + place, 4);
+    guint64 position = read_be(reader->header + place, 4);
     if (!reader->blobs || position >= reader->blobs_size || !reader->is_blob[position])
         return NULL;
     *length = blob_length(reader->blobs + position);
@@ -64,10 +64,10 @@ static const char *name_at(const VmaReader *reader, size_t place)
 
 static gboolean find_blobs(VmaReader *reader, size_t header_size, GError **error)
 {
-    guint64 start = number(reader->header + HEADER_BLOBS_AT, 4);
-    guint64 size = number(reader->header + HEADER_BLOBS_SIZE, 4);
+    guint64 start = read_be(reader->header + HEADER_BLOBS_AT, 4);
+    guint64 size = read_be(reader->header + HEADER_BLOBS_SIZE, 4);
     if (start < HEADER_FIXED || start + size > header_size)
-        return damaged("its names and files lie outside of its header", error);
+        return fail_damaged("its names and files lie outside of its header", error);
     reader->blobs = reader->header + start;
     reader->blobs_size = size;
     reader->is_blob = g_malloc0(size + 1);
@@ -83,15 +83,15 @@ static gboolean find_devices(VmaReader *reader, GError **error)
     for (guint i = 1; i < VMA_DEVICES; i++) {
         const size_t row = HEADER_DEVICES + (size_t)i * DEVICE_ROW;
         const VmaDevice device = {name_at(reader, row),
-                                  number(reader->header + row + DEVICE_SIZE, 8)};
-        if (number(reader->header + row, 4) == 0)
+                                  read_be(reader->header + row + DEVICE_SIZE, 8)};
+        if (read_be(reader->header + row, 4) == 0)
             continue;
         if (!device.name || !backup_word_is_good(device.name, strlen(device.name)) ||
             !device.size)
-            return damaged("a disk has no proper name or size", error);
+            return fail_damaged("a disk has no proper name or size", error);
         for (guint k = 1; k < i; k++)
             if (g_strcmp0(reader->devices[k].name, device.name) == 0)
-                return damaged("two disks have the same name", error);
+                return fail_damaged("two disks have the same name", error);
         if (device.size > VMA_SIZE_MAX - all)
             return wire_fail(error, WIRE_ERROR_PARSE, "its disks have more than %d TiB",
                              (int)(VMA_SIZE_MAX >> 40));
@@ -106,20 +106,20 @@ static gboolean read_header(VmaReader *reader, GError **error)
 {
     const size_t magic = sizeof VMA_MAGIC - 1;
     reader->header = g_malloc(HEADER_FIXED);
-    if (!take(reader, reader->header, magic, error))
+    if (!read_exact(reader, reader->header, magic, error))
         return FALSE;
     if (memcmp(reader->header, VMA_MAGIC, magic) != 0)
         return wire_fail(error, WIRE_ERROR_PARSE, "it is not a VMA archive of version 1");
-    if (!take(reader, reader->header + magic, HEADER_FIXED - magic, error))
+    if (!read_exact(reader, reader->header + magic, HEADER_FIXED - magic, error))
         return FALSE;
-    guint64 size = number(reader->header + HEADER_SIZE, 4);
+    guint64 size = read_be(reader->header + HEADER_SIZE, 4);
     if (size <= HEADER_FIXED || size > HEADER_MAX)
-        return damaged("its header has an impossible size", error);
+        return fail_damaged("its header has an impossible size", error);
     reader->header = g_realloc(reader->header, size);
-    if (!take(reader, reader->header + HEADER_FIXED, size - HEADER_FIXED, error))
+    if (!read_exact(reader, reader->header + HEADER_FIXED, size - HEADER_FIXED, error))
         return FALSE;
     if (!vma_sum(reader->header, size, HEADER_MD5))
-        return damaged("its header has a wrong checksum", error);
+        return fail_damaged("its header has a wrong checksum", error);
     return find_blobs(reader, size, error) && find_devices(reader, error);
 }
 
@@ -172,7 +172,7 @@ GStrv vma_reader_config_names(const VmaReader *reader)
 
 gint64 vma_reader_time(const VmaReader *reader)
 {
-    return (gint64)number(reader->header + HEADER_TIME, 8);
+    return (gint64)read_be(reader->header + HEADER_TIME, 8);
 }
 
 /* ---- extents ---- */
@@ -181,19 +181,19 @@ static gboolean mark_cluster(VmaReader *reader, guint device, guint64 cluster, G
 {
     const guint64 size = reader->devices[device].size;
     if (cluster * VMA_CLUSTER >= size)
-        return damaged("it has data outside of its disks", error);
+        return fail_damaged("it has data outside of its disks", error);
     if (!reader->seen[device])
         reader->seen[device] = g_malloc0(size / VMA_CLUSTER / 8 + 1);
     guint8 *byte = &reader->seen[device][cluster / 8], bit = (guint8)(1u << cluster % 8);
     if (*byte & bit)
-        return damaged("it has a part of a disk twice", error);
+        return fail_damaged("it has a part of a disk twice", error);
     *byte |= bit;
     reader->missing--;
     return TRUE;
 }
 
 /* Reads the blocks that are set in mask, and zero-fills the others. */
-static gboolean take_cluster(const VmaReader *reader, guint mask, guint8 *data, GError **error)
+static gboolean read_cluster(const VmaReader *reader, guint mask, guint8 *data, GError **error)
 {
     for (size_t from = 0, to = 0; from < VMA_BLOCKS; from = to) {
         const guint stored = mask >> from & 1;
@@ -201,7 +201,7 @@ static gboolean take_cluster(const VmaReader *reader, guint mask, guint8 *data, 
             to++;
         if (!stored)
             memset(data + from * VMA_BLOCK, 0, (to - from) * VMA_BLOCK);
-        else if (!take(reader, data + from * VMA_BLOCK, (to - from) * VMA_BLOCK, error))
+        else if (!read_exact(reader, data + from * VMA_BLOCK, (to - from) * VMA_BLOCK, error))
             return FALSE;
     }
     return TRUE;
@@ -221,17 +221,17 @@ static gboolean check_head(VmaReader *reader, guint8 *head, GError **error)
     guint blocks = 0, clusters = 0;
     if (memcmp(head, VMA_EXTENT_MAGIC, sizeof VMA_EXTENT_MAGIC - 1) != 0 ||
         !vma_sum(head, EXTENT_HEAD, EXTENT_MD5))
-        return damaged("an extent has a wrong checksum", error);
+        return fail_damaged("an extent has a wrong checksum", error);
     if (memcmp(head + EXTENT_UUID, reader->header + HEADER_UUID, VMA_UUID) != 0)
-        return damaged("it has an extent of another archive", error);
+        return fail_damaged("it has an extent of another archive", error);
     for (const guint8 *row = head + EXTENT_ROWS; row < head + EXTENT_HEAD; row += ROW) {
         clusters += row[ROW_DEVICE] != 0;
-        blocks += row[ROW_DEVICE] ? (guint)__builtin_popcount((guint)number(row, 2)) : 0;
+        blocks += row[ROW_DEVICE] ? (guint)__builtin_popcount((guint)read_be(row, 2)) : 0;
     }
-    if (blocks != number(head + EXTENT_BLOCKS, 2))
-        return damaged("an extent's size does not match its header", error);
+    if (blocks != read_be(head + EXTENT_BLOCKS, 2))
+        return fail_damaged("an extent's size does not match its header", error);
     return clusters > 0 || ++reader->empty <= EMPTY_EXTENTS_MAX ||
-           damaged("its extents are empty", error);
+           fail_damaged("its extents are empty", error);
 }
 
 gboolean vma_reader_next(VmaReader *reader, VmaExtent *extent, GError **error)
@@ -247,13 +247,13 @@ gboolean vma_reader_next(VmaReader *reader, VmaExtent *extent, GError **error)
     if (!check_head(reader, head, error))
         return FALSE;
     for (const guint8 *row = head + EXTENT_ROWS; row < head + EXTENT_HEAD; row += ROW) {
-        const guint device = row[ROW_DEVICE], mask = (guint)number(row, 2);
-        const guint64 cluster = number(row + ROW_CLUSTER, 4), offset = cluster * VMA_CLUSTER;
+        const guint device = row[ROW_DEVICE], mask = (guint)read_be(row, 2);
+        const guint64 cluster = read_be(row + ROW_CLUSTER, 4), offset = cluster * VMA_CLUSTER;
         if (device && !mark_cluster(reader, device, cluster, error))
             return FALSE;
         if (!device || !mask)
             continue;
-        if (!take_cluster(reader, mask, data, error))
+        if (!read_cluster(reader, mask, data, error))
             return FALSE;
         add_run(extent,
                 (VmaRun){device, offset,

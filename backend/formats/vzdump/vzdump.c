@@ -25,7 +25,7 @@ typedef struct {
     GArray *entries; /* listed when the store was opened; by group, newest first */
 } Dumps;
 
-static gboolean split(const char *name, char **group, gint64 *time)
+static gboolean parse_archive_name(const char *name, char **group, gint64 *time)
 {
     static const char pattern[] =
         "^vzdump-(?=qemu.*[.]vma|lxc.*[.]t)(?:qemu|lxc)-([1-9]\\d{0,8})-"
@@ -54,7 +54,7 @@ static gboolean split(const char *name, char **group, gint64 *time)
 
 gboolean vzdump_name_split(const char *name, char **group, gint64 *time, GError **error)
 {
-    return split(name, group, time) ||
+    return parse_archive_name(name, group, time) ||
            wire_fail_field(error, WIRE_ERROR_PARAMS, "backup",
                            "an archive of vzdump is named like "
                            "vzdump-qemu-100-2026_12_17-20_00_00.vma.zst, not %s",
@@ -79,7 +79,7 @@ static int directory_of(const BackupStore *store)
 
 /* Returns a companion file's name. ".log" replaces the archive's extensions; other endings are
  * appended. */
-static char *beside(const char *name, const char *ending)
+static char *sidecar_name(const char *name, const char *ending)
 {
     int length = (int)(g_str_equal(ending, ".log") ? strcspn(name, ".") : strlen(name));
     return g_strdup_printf("%.*s%s", length, name, ending);
@@ -87,7 +87,7 @@ static char *beside(const char *name, const char *ending)
 
 static gboolean is_protected(const BackupStore *store, const char *name)
 {
-    g_autofree char *mark = beside(name, ".protected");
+    g_autofree char *mark = sidecar_name(name, ".protected");
     return faccessat(directory_of(store), mark, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
@@ -105,7 +105,7 @@ static json_t *word_after(const char *head, const char *label)
 static json_t *read_info(const BackupStore *store, const char *name)
 {
     char head[LOG_HEAD + 1] = "";
-    g_autofree char *log = beside(name, ".log");
+    g_autofree char *log = sidecar_name(name, ".log");
     int file = openat(directory_of(store), log, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     if (file >= 0) {
         (void)io_read_up_to_at(file, head, LOG_HEAD, 0);
@@ -119,7 +119,7 @@ static json_t *read_info(const BackupStore *store, const char *name)
 static Backup *read_backup(const BackupStore *store, const Entry *entry)
 {
     struct stat status = {0};
-    g_autofree char *notes_name = beside(entry->name, ".notes");
+    g_autofree char *notes_name = sidecar_name(entry->name, ".notes");
     g_autoptr(GString) notes = io_read_file(directory_of(store), notes_name, NOTES_MAX);
     Backup *backup = g_new(Backup, 1);
     *backup = (Backup){g_strdup(entry->name), g_strdup(entry->group), entry->time,
@@ -158,13 +158,13 @@ static gboolean dumps_list(BackupStore *store, const char *group, GPtrArray *bac
 
 /* ---- one archive ---- */
 
-static gboolean refuse(GError **error, const char *what, const char *name)
+static gboolean fail_with_errno(GError **error, const char *what, const char *name)
 {
     return wire_fail(error, WIRE_ERROR_STORAGE, "can't %s the backup %s: %s", what, name,
                      g_strerror(errno));
 }
 
-static gboolean find(const BackupStore *store, const char *name, GError **error)
+static gboolean check_archive_exists(const BackupStore *store, const char *name, GError **error)
 {
     const GArray *entries = ((const Dumps *)store)->entries;
     for (guint i = 0; i < entries->len; i++)
@@ -174,58 +174,60 @@ static gboolean find(const BackupStore *store, const char *name, GError **error)
                      store->label);
 }
 
-static gboolean remove_beside(const BackupStore *store, const char *name, const char *ending)
+static gboolean remove_sidecar(const BackupStore *store, const char *name, const char *ending)
 {
-    g_autofree char *file = beside(name, ending);
+    g_autofree char *file = sidecar_name(name, ending);
     return unlinkat(directory_of(store), file, 0) == 0 || errno == ENOENT;
 }
 
-static gboolean write_beside(const BackupStore *store, const char *name, const char *ending,
-                             const char *text)
+static gboolean write_sidecar(const BackupStore *store, const char *name, const char *ending,
+                              const char *text)
 {
-    g_autofree char *file = beside(name, ending);
+    g_autofree char *file = sidecar_name(name, ending);
     return io_replace_file(directory_of(store), file, text, strlen(text), 0644, TRUE);
 }
 
 static gboolean dumps_remove(BackupStore *store, const char *name, GError **error)
 {
-    if (!find(store, name, error))
+    if (!check_archive_exists(store, name, error))
         return FALSE;
     if (is_protected(store, name))
         return wire_fail(
             error, WIRE_ERROR_STATE,
             "the backup %s is protected: unprotect it with 'gantry backup set --protected=no'",
             name);
-    return (remove_beside(store, name, "") && remove_beside(store, name, ".notes") &&
-            remove_beside(store, name, ".log")) ||
-           refuse(error, "delete", name);
+    return (remove_sidecar(store, name, "") && remove_sidecar(store, name, ".notes") &&
+            remove_sidecar(store, name, ".log")) ||
+           fail_with_errno(error, "delete", name);
 }
 
 static gboolean dumps_protect(BackupStore *store, const char *name, gboolean on, GError **error)
 {
-    return find(store, name, error) && ((on ? write_beside(store, name, ".protected", "")
-                                            : remove_beside(store, name, ".protected")) ||
-                                        refuse(error, "change", name));
+    return check_archive_exists(store, name, error) &&
+           ((on ? write_sidecar(store, name, ".protected", "")
+                : remove_sidecar(store, name, ".protected")) ||
+            fail_with_errno(error, "change", name));
 }
 
 static gboolean dumps_set_notes(BackupStore *store, const char *name, const char *notes,
                                 GError **error)
 {
-    return find(store, name, error) &&
-           (write_beside(store, name, ".notes", notes) || refuse(error, "change", name));
+    return check_archive_exists(store, name, error) &&
+           (write_sidecar(store, name, ".notes", notes) ||
+            fail_with_errno(error, "change", name));
 }
 
 int vzdump_store_open_file(BackupStore *store, const char *name, GError **error)
 {
     struct stat status;
-    if (!find(store, name, error))
+    if (!check_archive_exists(store, name, error))
         return -1;
     int file = -1;
     errno = EINVAL;
     if (fstatat(directory_of(store), name, &status, 0) == 0 && S_ISREG(status.st_mode))
         file = openat(directory_of(store), name, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
     if (file < 0)
-        (void)refuse(error, "open", name);
+        (void)fail_with_errno(error, "open", name);
     return file;
 }
 
@@ -297,7 +299,7 @@ BackupStore *vzdump_store_open(const char *directory, GError **error)
     g_autoptr(GDir) listing = g_dir_open(directory, 0, NULL);
     for (const char *name; listing && (name = g_dir_read_name(listing));) {
         Entry entry;
-        if (!split(name, &entry.group, &entry.time))
+        if (!parse_archive_name(name, &entry.group, &entry.time))
             continue;
         entry.name = g_strdup(name);
         g_array_append_val(dumps->entries, entry);

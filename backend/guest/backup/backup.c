@@ -19,7 +19,7 @@ gboolean guest_backup_kind(const char *group, GuestKind *kind, GError **error)
 }
 
 /* A container's root and the cloud-init seed cannot be excluded: a restore needs them. */
-static gboolean can_stay_out(const GuestDiskSpec *disk)
+static gboolean can_be_excluded(const GuestDiskSpec *disk)
 {
     return disk && disk->own && disk->name && !disk->seed && g_strcmp0(disk->path, "/") != 0;
 }
@@ -30,7 +30,7 @@ void guest_backup_exclude(GuestBackup *backup, const GuestSpec *spec)
     size_t own = 0;
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
         own += disk->own && !disk->seed;
-        if (backup->every_disk || !can_stay_out(disk) ||
+        if (backup->every_disk || !can_be_excluded(disk) ||
             !(disk->no_backup || wire_strings_contain(backup->exclude_disks, disk->name) ||
               (disk->label && wire_strings_contain(backup->exclude_disks, disk->label))))
             continue;
@@ -44,7 +44,7 @@ void guest_backup_exclude(GuestBackup *backup, const GuestSpec *spec)
     /* No warning in a backup job, whose exclusion lists apply to all its guests. */
     const char *level = backup->info.job ? "" : JOB_WARNING;
     for (gsize i = 0; (name = wire_strings_at(backup->exclude_disks, i)); i++)
-        if (!can_stay_out(guest_spec_disk(spec, name)))
+        if (!can_be_excluded(guest_spec_disk(spec, name)))
             job_log(backup->job, "%sit has no disk %s that can be left out", level, name);
     if (json_array_size(backup->excluded))
         backup->info.excluded_disks = wire_strings(backup->excluded);
@@ -77,7 +77,7 @@ gboolean guest_backup_finish(GuestBackup *backup, GError **error)
     return backup_writer_finish(backup->writer, unprotected, error);
 }
 
-BackupIndex *guest_backup_known(const GuestBackup *backup, const char *file)
+BackupIndex *guest_backup_previous_index(const GuestBackup *backup, const char *file)
 {
     BackupSession *session = backup->writer->session;
     if (backup->full || !backup->before || !backup_reader_has(backup->before, file))

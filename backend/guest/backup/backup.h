@@ -71,7 +71,7 @@ gboolean guest_backup_note(const GuestBackup *backup, json_t *extra, GError **er
 gboolean guest_backup_finish(GuestBackup *backup, GError **error);
 /* Returns the file's index from the previous backup if all its chunks exist. NULL means that
  * everything must be read. */
-BackupIndex *guest_backup_known(const GuestBackup *backup, const char *file);
+BackupIndex *guest_backup_previous_index(const GuestBackup *backup, const char *file);
 
 /* Backup and restore operations for one kind of guest: one table per driver, beside its
  * GuestDriver. */

@@ -46,7 +46,7 @@ static BootTest test_at(const GuestSettings *settings, const char *path)
 
 /* ---- watching the test guest ---- */
 
-void boot_test_decide(BootTest *test, gboolean passed, const char *what)
+void boot_test_set_verdict(BootTest *test, gboolean passed, const char *what)
 {
     const gint64 seconds = (g_get_monotonic_time() - test->started) / G_USEC_PER_SEC;
     if (!test->verdict.text)
@@ -55,7 +55,7 @@ void boot_test_decide(BootTest *test, gboolean passed, const char *what)
 }
 
 /* Looks for getty's prompt: "login: " or "HOST login: ". */
-static void take_byte(BootTest *test, char byte)
+static void scan_console_byte(BootTest *test, char byte)
 {
     GString *line = test->line;
     if (byte == '\n' || byte == '\r' || byte == '\0') {
@@ -69,7 +69,7 @@ static void take_byte(BootTest *test, char byte)
         g_string_append_c(line, byte);
     if (byte == ' ' && g_str_has_suffix(line->str, "login: ") &&
         g_regex_match_simple("^(?!Last )(\\S* )?login: $", line->str, G_REGEX_RAW, 0))
-        boot_test_decide(test, TRUE, "it showed a login prompt");
+        boot_test_set_verdict(test, TRUE, "it showed a login prompt");
 }
 
 void boot_test_read(BootTest *test, int console)
@@ -77,10 +77,10 @@ void boot_test_read(BootTest *test, int console)
     char bytes[1 << 16];
     const ssize_t length = console < 0 ? 0 : read(console, bytes, sizeof bytes);
     for (ssize_t i = 0; i < length; i++)
-        take_byte(test, bytes[i]);
+        scan_console_byte(test, bytes[i]);
 }
 
-gboolean boot_test_goes_on(BootTest *test)
+gboolean boot_test_should_continue(BootTest *test)
 {
     if (!test->started)
         test->started = g_get_monotonic_time();
@@ -88,7 +88,7 @@ gboolean boot_test_goes_on(BootTest *test)
         (void)wait_pause(test->job, POLL_US, NULL);
     job_progress(test->job, -1, "waiting for the copy to boot");
     if (g_get_monotonic_time() - test->started > (gint64)test->seconds * G_USEC_PER_SEC)
-        boot_test_decide(test, FALSE, "no agent and no login prompt");
+        boot_test_set_verdict(test, FALSE, "no agent and no login prompt");
     return !test->verdict.text && job_continue(test->job, NULL);
 }
 
@@ -115,7 +115,7 @@ static guint64 spare_space(const char *path)
     return available - MIN(available, reserve);
 }
 
-static gboolean lacks_space(const BootTest *test, GError **error)
+static gboolean fail_no_space(const BootTest *test, GError **error)
 {
     g_autofree char *scratch = g_path_get_dirname(test->path);
     return wire_fail_field(error, WIRE_ERROR_STORAGE, "scratch",
@@ -170,7 +170,7 @@ static gboolean make_volume(const GuestRestore *restore, const GuestDiskSpec *di
     Run *run = restore->user;
     const gboolean tree = volume.format == STORAGE_TREE;
     if (volume.reserve > spare_space(run->test->path))
-        return lacks_space(run->test, error);
+        return fail_no_space(run->test, error);
     g_autofree char *path = g_strdup_printf("%s/disk-%u", run->test->path, run->volumes++);
     if (!(tree ? make_tree(run->test, path, &volume) : make_image(path, volume.size)))
         return wire_fail(error, WIRE_ERROR_FAILED, "%s can't be made: %s", path,
@@ -207,7 +207,7 @@ static gboolean restore_and_boot(Run *run, GuestSource *source, GError **error)
     if (guest_restore(&restore, &failure))
         return TRUE;
     if (run->full)
-        return lacks_space(test, error);
+        return fail_no_space(test, error);
     const WireErrorCode code = wire_error_code(failure); /* of damaged and missing chunks */
     if (run->booting || (code != WIRE_ERROR_PARSE && code != WIRE_ERROR_NOT_FOUND))
         return wire_pass(error, &failure);

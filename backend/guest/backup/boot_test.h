@@ -44,7 +44,7 @@ typedef struct {
 
 typedef struct GuestBootTester {
     /* Starts the copy, whose own disks in spec are the restored ones, and watches it until
-     * boot_test_goes_on() is FALSE. */
+     * boot_test_should_continue() is FALSE. */
     gboolean (*boot)(BootTest *test, const GuestSource *source, const GuestSpec *spec,
                      GError **error);
     /* Stops the copy and removes its resources outside its directory. */
@@ -55,10 +55,10 @@ extern const GuestBootTester guest_boot_tester_kvm, guest_boot_tester_lxc;
 
 /* Records the verdict unless there already is one. Appends the elapsed time to `what`, e.g. "it
  * powered off". */
-void boot_test_decide(BootTest *test, gboolean passed, const char *what);
+void boot_test_set_verdict(BootTest *test, gboolean passed, const char *what);
 /* Reads pending output from the console descriptor (-1: none); passes the test at a login
  * prompt. */
 void boot_test_read(BootTest *test, int console);
 /* Sleeps briefly. Returns FALSE once there is a verdict or the job is cancelled. Sets the
  * verdict itself on timeout. */
-gboolean boot_test_goes_on(BootTest *test);
+gboolean boot_test_should_continue(BootTest *test);

@@ -16,7 +16,7 @@ struct GuestGuard {
 };
 
 /* Sleeps for one interval. Returns FALSE if the guard was stopped. */
-static gboolean rest(GuestGuard *guard)
+static gboolean wait_interval(GuestGuard *guard)
 {
     gint64 until = g_get_monotonic_time() + LOOK_US;
     g_mutex_lock(&guard->mutex);
@@ -32,7 +32,7 @@ static gpointer run(gpointer data)
     GuestGuard *guard = data;
     /* Reset this thread's nice value: a guest depends on it, whatever the backup's priority. */
     (void)setpriority(PRIO_PROCESS, 0, 0);
-    for (int due = 0; !guard->acted && rest(guard);) {
+    for (int due = 0; !guard->acted && wait_interval(guard);) {
         due = guard->is_due(guard->user) ? due + 1 : 0;
         if (due < LOOKS)
             continue;

@@ -26,7 +26,7 @@ typedef struct {
     GuestSpec *spec; /* of the restored guest */
     GArray *volumes;
     GuestSourceRead read;
-} Restoring;
+} RestoreState;
 
 gboolean guest_restore_is_partial(const GuestRestore *restore)
 {
@@ -143,7 +143,7 @@ static void choose_macs(const GuestRestore *restore, GuestSpec *spec, const Gues
                  restore->name);
 }
 
-static gboolean is_connected_alike(const GuestNicSpec *one, const GuestNicSpec *other)
+static gboolean has_same_connection(const GuestNicSpec *one, const GuestNicSpec *other)
 {
     return g_strcmp0(one->source, other->source) == 0 && one->vlan == other->vlan &&
            g_strcmp0(one->trunks, other->trunks) == 0 && one->disconnect == other->disconnect &&
@@ -173,7 +173,7 @@ void guest_warn_reconnected(const GuestDriver *driver, const GuestSettings *sett
     g_autoptr(GuestSpec) after = before ? driver->spec(settings, native, TRUE, NULL) : NULL;
     for (const GuestNicSpec *nic = after ? after->nics : NULL; nic; nic = nic->next) {
         const GuestNicSpec *old = guest_spec_nic(before, nic->index);
-        if (old && is_connected_alike(nic, old))
+        if (old && has_same_connection(nic, old))
             continue;
         g_autofree char *now = describe_connection(nic), *was = describe_connection(old);
         job_warn(
@@ -201,7 +201,7 @@ static void keep_connection(const GuestRestore *restore, GuestNicSpec *nic,
                  "net%d of %s has the backup's IP configuration again: check it with 'gantry "
                  "guest show %s'",
                  (int)nic->index, restore->name, restore->name);
-    if (is_connected_alike(nic, current))
+    if (has_same_connection(nic, current))
         return;
     json_array_append_new(restore->remarks,
                           json_sprintf("net%d keeps its current connection; --old-network "
@@ -221,7 +221,7 @@ static void keep_connection(const GuestRestore *restore, GuestNicSpec *nic,
 
 /* ---- which disks ---- */
 
-static gboolean check_wanted(const Restoring *restoring, GError **error)
+static gboolean check_requested_disks(const RestoreState *restoring, GError **error)
 {
     const GuestSource *source = restoring->restore->source;
     const char *wanted;
@@ -241,7 +241,7 @@ static gboolean check_wanted(const Restoring *restoring, GError **error)
     return TRUE;
 }
 
-static gboolean comes_back(const GuestRestore *restore, const GuestDiskSpec *saved)
+static gboolean is_restored(const GuestRestore *restore, const GuestDiskSpec *saved)
 {
     return guest_source_content(restore->source, saved) &&
            (!restore->disks.count || wire_strings_contain(restore->disks, saved->name) ||
@@ -250,7 +250,7 @@ static gboolean comes_back(const GuestRestore *restore, const GuestDiskSpec *sav
 
 /* Handles a disk that is not restored. The guest must neither write to another guest's disk,
  * nor fail to start because of a missing CD. */
-static void leave_out(const Restoring *restoring, GuestDiskSpec *disk)
+static void omit_disk(const RestoreState *restoring, GuestDiskSpec *disk)
 {
     const Job *job = restoring->restore->job;
     if (disk->own) {
@@ -265,16 +265,16 @@ static void leave_out(const Restoring *restoring, GuestDiskSpec *disk)
     }
 }
 
-static void choose_disks(const Restoring *restoring)
+static void choose_disks(const RestoreState *restoring)
 {
     const GuestRestore *restore = restoring->restore;
     for (GuestDiskSpec *disk = restoring->spec->disks; disk; disk = disk->next) {
         const Volume volume = {guest_spec_disk(restore->source->spec, disk->name), disk};
-        if (comes_back(restore, volume.saved))
+        if (is_restored(restore, volume.saved))
             g_array_append_val(restoring->volumes, volume);
         else if (disk->name && !guest_restore_is_partial(restore) &&
                  !(disk->seed && restore->complete))
-            leave_out(restoring, disk);
+            omit_disk(restoring, disk);
     }
 }
 
@@ -292,7 +292,7 @@ static gboolean resize(const GuestRestore *restore, const StorageAddress *addres
 
 /* If the storage has less free space than the disk's size, retries with space for the data
  * only. Raw files are rounded up to whole blocks, which QEMU requires for direct I/O. */
-static gboolean make_image(const Restoring *restoring, Volume *volume, GError **error)
+static gboolean make_image(const RestoreState *restoring, Volume *volume, GError **error)
 {
     const GuestRestore *restore = restoring->restore;
     const guint64 block = 4096, saved = (guint64)volume->saved->size;
@@ -322,8 +322,8 @@ static gboolean make_image(const Restoring *restoring, Volume *volume, GError **
 }
 
 /* from, to: its part of the job's progress, in percent. */
-static gboolean open_volume(const Restoring *restoring, Volume *volume, double from, double to,
-                            GError **error)
+static gboolean open_volume(const RestoreState *restoring, Volume *volume, double from,
+                            double to, GError **error)
 {
     const GuestRestore *restore = restoring->restore;
     guint32 user = 0, group = 0;
@@ -377,7 +377,7 @@ static void volume_clear(gpointer data)
     storage_address_clear(&volume->address);
 }
 
-static gboolean restore_disks(Restoring *restoring, GError **error)
+static gboolean restore_disks(RestoreState *restoring, GError **error)
 {
     const GuestRestore *restore = restoring->restore;
     Volume *volumes = (Volume *)(void *)restoring->volumes->data;
@@ -438,16 +438,17 @@ gboolean guest_restore(const GuestRestore *restore, GError **error)
     g_autoptr(GuestSpec) spec = guest_spec_copy(saved);
     g_autoptr(GArray) volumes = g_array_new(FALSE, FALSE, sizeof(Volume));
     g_array_set_clear_func(volumes, volume_clear);
-    Restoring restoring = {restore,
-                           driver,
-                           spec,
-                           volumes,
-                           {.ids = restorer->ids ? restorer->ids(definition) : (ArchiveIds){0},
-                            .salvage = restore->salvage,
-                            .trusted = restore->trusted,
-                            .job = restore->job,
-                            .shut_down = restore->shut_down}};
-    if (!check_wanted(&restoring, error))
+    RestoreState restoring = {
+        restore,
+        driver,
+        spec,
+        volumes,
+        {.ids = restorer->ids ? restorer->ids(definition) : (ArchiveIds){0},
+         .salvage = restore->salvage,
+         .trusted = restore->trusted,
+         .job = restore->job,
+         .shut_down = restore->shut_down}};
+    if (!check_requested_disks(&restoring, error))
         return FALSE;
     choose_disks(&restoring);
     if (!restore_disks(&restoring, error) || !job_continue(restore->job, error))

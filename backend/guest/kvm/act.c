@@ -28,7 +28,7 @@ gboolean kvm_act_permitted(const KvmAct *act, GError **error)
 }
 
 /* Converts a libvirt return value into a gboolean and a GError. */
-static gboolean check(const KvmAct *act, int result, GError **error)
+static gboolean check_libvirt_result(const KvmAct *act, int result, GError **error)
 {
     if (result >= 0)
         return TRUE;
@@ -37,12 +37,12 @@ static gboolean check(const KvmAct *act, int result, GError **error)
 
 static gboolean act_reset(const KvmAct *act, GError **error)
 {
-    return check(act, virDomainReset(act->domain, 0), error);
+    return check_libvirt_result(act, virDomainReset(act->domain, 0), error);
 }
 
 static gboolean act_pause(const KvmAct *act, GError **error)
 {
-    return check(act, virDomainSuspend(act->domain), error);
+    return check_libvirt_result(act, virDomainSuspend(act->domain), error);
 }
 
 static gboolean act_resume(const KvmAct *act, GError **error)
@@ -50,15 +50,16 @@ static gboolean act_resume(const KvmAct *act, GError **error)
     int state = 0;
     (void)virDomainGetState(act->domain, &state, NULL, 0);
     kvm_move_reclaim_disks(act->domain); /* it may have migrated while paused */
-    return check(act,
-                 state == VIR_DOMAIN_PMSUSPENDED ? virDomainPMWakeup(act->domain, 0)
-                                                 : virDomainResume(act->domain),
-                 error);
+    return check_libvirt_result(act,
+                                state == VIR_DOMAIN_PMSUSPENDED
+                                    ? virDomainPMWakeup(act->domain, 0)
+                                    : virDomainResume(act->domain),
+                                error);
 }
 
 static gboolean act_discard(const KvmAct *act, GError **error)
 {
-    return check(act, virDomainManagedSaveRemove(act->domain, 0), error);
+    return check_libvirt_result(act, virDomainManagedSaveRemove(act->domain, 0), error);
 }
 
 static gboolean act_autostart(const KvmAct *act, GError **error)
@@ -68,7 +69,7 @@ static gboolean act_autostart(const KvmAct *act, GError **error)
                          "cannot set autostart for vm %s: it has no persistent definition",
                          act->name);
     gboolean enable = guest_autostart_params(act->params).enable;
-    return check(act, virDomainSetAutostart(act->domain, enable), error);
+    return check_libvirt_result(act, virDomainSetAutostart(act->domain, enable), error);
 }
 
 static gboolean act_sendkey(const KvmAct *act, GError **error)
@@ -87,22 +88,22 @@ static gboolean act_sendkey(const KvmAct *act, GError **error)
                 "unknown key '%s'; use the kernel's key names, such as KEY_ENTER", name);
     }
     gint64 hold = WIRE_OR(params, hold, HOLD_DEFAULT);
-    return check(act,
-                 virDomainSendKey(act->domain, VIR_KEYCODE_SET_LINUX, (unsigned)hold, codes,
-                                  (int)count, 0),
-                 error);
+    return check_libvirt_result(act,
+                                virDomainSendKey(act->domain, VIR_KEYCODE_SET_LINUX,
+                                                 (unsigned)hold, codes, (int)count, 0),
+                                error);
 }
 
 static gboolean act_nmi(const KvmAct *act, GError **error)
 {
-    return check(act, virDomainInjectNMI(act->domain, 0), error);
+    return check_libvirt_result(act, virDomainInjectNMI(act->domain, 0), error);
 }
 
 /* Hard-links the NVRAM file to its new name until the outcome of the rename is known: for
  * auto-selected firmware, libvirt finds the file by the domain's name. `before` and `after`
  * stay NULL if there is no such file, or if the definition gives its path. */
-static gboolean link_variables(const KvmAct *act, const char *name, char **before, char **after,
-                               GError **error)
+static gboolean link_nvram(const KvmAct *act, const char *name, char **before, char **after,
+                           GError **error)
 {
     g_autoptr(KvmXml) xml = kvm_domain_xml(act->domain, VIR_DOMAIN_XML_INACTIVE, error);
     if (!xml)
@@ -123,7 +124,7 @@ static gboolean link_variables(const KvmAct *act, const char *name, char **befor
     return TRUE;
 }
 
-static gboolean is_name(const char *name)
+static gboolean is_valid_name(const char *name)
 {
     g_autofree char *bare = g_strstrip(g_strdup(name));
     for (const char *c = name; *c; c++)
@@ -137,7 +138,7 @@ static gboolean act_rename(const KvmAct *act, GError **error)
     const char *name = WIRE_OR(guest_rename_params(act->params), name, "");
     if (strcmp(name, act->name) == 0)
         return TRUE;
-    if (!is_name(name))
+    if (!is_valid_name(name))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "name",
                                "cannot rename vm %s to '%s': a name must not be empty, begin "
                                "or end with a space, or contain a slash or control character",
@@ -148,9 +149,9 @@ static gboolean act_rename(const KvmAct *act, GError **error)
                                "vm %s can't be renamed: there is a vm %s already", act->name,
                                name);
     g_autofree char *before = NULL, *after = NULL;
-    if (!link_variables(act, name, &before, &after, error))
+    if (!link_nvram(act, name, &before, &after, error))
         return FALSE;
-    gboolean done = check(act, virDomainRename(act->domain, name, 0), error);
+    gboolean done = check_libvirt_result(act, virDomainRename(act->domain, name, 0), error);
     if (after)
         (void)unlink(done ? before : after);
     return done;
@@ -180,7 +181,7 @@ static gboolean (*const handlers[GUEST_ACT_COUNT])(const KvmAct *, GError **) = 
 
 /* If libvirt refused because another client changed the domain's state first, replaces its
  * error with a clearer one about the new state. */
-static void explain(const KvmAct *act, GError **error)
+static void refine_state_error(const KvmAct *act, GError **error)
 {
     g_autoptr(GError) now = NULL;
     if (!error || !g_error_matches(*error, WIRE_ERROR, WIRE_ERROR_STATE) ||
@@ -213,7 +214,7 @@ gboolean kvm_act(const GuestSettings *settings, const char *native, GuestAct whi
         return FALSE;
     if (handlers[which](&act, &failure))
         return TRUE;
-    explain(&act, &failure);
+    refine_state_error(&act, &failure);
     return wire_pass(error, &failure);
 }
 

@@ -62,8 +62,8 @@ static GArray *open_origins(const KvmAct *act, const KvmXml *xml, const char *ta
     return origins;
 }
 
-static xmlNode *find_whole(KvmXml *record, KvmDomain *domain, const char *snapshot,
-                           GError **error)
+static xmlNode *find_complete_snapshot(KvmXml *record, KvmDomain *domain, const char *snapshot,
+                                       GError **error)
 {
     xmlNode *entry = kvm_snapshot_find(record, snapshot);
     const char *state = kvm_xml_attribute(entry, "state");
@@ -79,7 +79,8 @@ gboolean kvm_read_snapshot(const KvmAct *act, const char *snapshot, GuestOrigins
                            gpointer user, GError **error)
 {
     g_autoptr(KvmXml) record = kvm_snapshots_load(act->domain, error);
-    xmlNode *entry = record ? find_whole(record, act->domain, snapshot, error) : NULL;
+    xmlNode *entry =
+        record ? find_complete_snapshot(record, act->domain, snapshot, error) : NULL;
     if (!entry)
         return FALSE;
     g_autofree char *tag = g_strconcat(KVM_SNAPSHOT_PREFIX, snapshot, NULL);
@@ -95,12 +96,12 @@ static void warn_frozen(const GuestBackup *backup)
              (const char *)backup->user);
 }
 
-static gboolean is_full(gpointer frozen)
+static gboolean is_scratch_full(gpointer frozen)
 {
-    return !kvm_frozen_goes_on(frozen, NULL);
+    return !kvm_frozen_check_space(frozen, NULL);
 }
 
-static void let_go(gpointer frozen)
+static void release_frozen(gpointer frozen)
 {
     (void)kvm_frozen_end(frozen, FALSE, NULL);
 }
@@ -147,10 +148,10 @@ gboolean kvm_read_running(const KvmAct *act, const char *scratch, GuestOriginsRe
                         .backup = &reader,
                         .bitmap = "gantry-clone",
                         .reserve = kvm_frozen_reserve(scratch)};
-    gboolean good = kvm_frozen_look(&frozen, error) && kvm_frozen_begin(&frozen, error);
+    gboolean good = kvm_frozen_probe_disks(&frozen, error) && kvm_frozen_begin(&frozen, error);
     if (good) {
         point_to_frozen(&frozen, spec, live, origins);
-        GuestGuard *guard = guest_guard_start(is_full, let_go, &frozen);
+        GuestGuard *guard = guest_guard_start(is_scratch_full, release_frozen, &frozen);
         good = read(spec, origins, user, error);
         if (guest_guard_stop(guard))
             g_prefix_error(
@@ -166,8 +167,8 @@ gboolean kvm_read_running(const KvmAct *act, const char *scratch, GuestOriginsRe
 
 /* Copies the NVRAM, whose boot entries belong to the disks: from the snapshot's file `then`, or
  * else from the original VM's file. */
-static gboolean copy_variables(KvmXml *xml, const char *before, const char *after,
-                               const char *then, GError **error)
+static gboolean copy_nvram(KvmXml *xml, const char *before, const char *after, const char *then,
+                           GError **error)
 {
     xmlNode *element = kvm_edit_find(kvm_edit_root(xml), "os/nvram");
     g_autofree char *path = kvm_xml_nvram(xml, before), *content = NULL;
@@ -191,7 +192,7 @@ static gboolean copy_variables(KvmXml *xml, const char *before, const char *afte
 }
 
 /* Removes data that identifies the original VM and is not part of a spec. */
-static void forget_identity(xmlNode *domain)
+static void strip_identity(xmlNode *domain)
 {
     xmlNode *metadata = kvm_edit_find(domain, "metadata");
     xmlNode *system = kvm_edit_find(domain, "sysinfo/system");
@@ -217,18 +218,18 @@ gboolean kvm_clone(const GuestSettings *settings, const char *source, const char
         domain ? kvm_domain_xml(domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, error)
                : NULL;
     g_autoptr(KvmXml) record = now && snapshot ? kvm_snapshots_load(domain, error) : NULL;
-    xmlNode *entry = record ? find_whole(record, domain, snapshot, error) : NULL;
+    xmlNode *entry = record ? find_complete_snapshot(record, domain, snapshot, error) : NULL;
     if (!now || (snapshot && !entry))
         return FALSE;
     g_autoptr(KvmXml) xml = entry ? kvm_snapshot_definition(entry) : g_steal_pointer(&now);
     if (entry)
         kvm_definition_keep(xml, now);
     g_autoptr(GuestSpec) old = kvm_spec_read(xml);
-    if (!copy_variables(xml, old->name, spec->name, kvm_xml_attribute(entry, "nvram"), error))
+    if (!copy_nvram(xml, old->name, spec->name, kvm_xml_attribute(entry, "nvram"), error))
         return FALSE;
     spec->uuid = guest_spec_keep(spec, native);
     kvm_spec_write(xml, old, spec);
-    forget_identity(kvm_edit_root(xml));
+    strip_identity(kvm_edit_root(xml));
     g_autofree char *text = kvm_edit_print(xml);
     g_autoptr(KvmDomain) made = kvm_define(connection, text, VIR_DOMAIN_DEFINE_VALIDATE);
     if (!made)

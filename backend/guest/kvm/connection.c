@@ -11,7 +11,7 @@ enum { RETRY_US = 500000 };
 static const gint64 CONNECT_SECONDS = 60;
 
 /* libvirt prints each error to stderr unless told otherwise. */
-static void keep_silent(void *user, virErrorPtr error)
+static void ignore_libvirt_error(void *user, virErrorPtr error)
 {
 }
 
@@ -20,7 +20,7 @@ static void initialise(void)
     static gsize once;
     if (g_once_init_enter(&once)) {
         (void)virInitialize();
-        virSetErrorFunc(NULL, keep_silent);
+        virSetErrorFunc(NULL, ignore_libvirt_error);
         g_once_init_leave(&once, 1);
     }
 }
@@ -37,7 +37,7 @@ KvmConnection *kvm_connect(const char *uri, GError **error)
     return connection;
 }
 
-KvmConnection *kvm_connect_patiently(const char *uri, GError **error)
+KvmConnection *kvm_connect_with_retry(const char *uri, GError **error)
 {
     Waiter waiter = wait_seconds(NULL, CONNECT_SECONDS, RETRY_US);
     for (;;) {
@@ -87,7 +87,7 @@ KvmXml *kvm_domain_xml(KvmDomain *domain, unsigned flags, GError **error)
     return xml;
 }
 
-static WireErrorCode code_of(int code)
+static WireErrorCode map_error_code(int code)
 {
     switch (code) {
     case VIR_ERR_NO_DOMAIN:
@@ -116,7 +116,7 @@ static WireErrorCode code_of(int code)
     }
 }
 
-static void set_from(GError **error, const virError *last, const char *what)
+static void set_from_libvirt_error(GError **error, const virError *last, const char *what)
 {
     const char *reason = last && last->message ? last->message : "libvirt gave no reason";
     /* The installer leaves that package out, since it brings a desktop's libraries. */
@@ -124,8 +124,8 @@ static void set_from(GError **error, const virError *last, const char *what)
                              ? "; install the package qemu-system-modules-spice, or choose "
                                "another display"
                              : "";
-    wire_error_set(error, code_of(last ? last->code : VIR_ERR_OK), "%s: %s%s", what, reason,
-                   remedy);
+    wire_error_set(error, map_error_code(last ? last->code : VIR_ERR_OK), "%s: %s%s", what,
+                   reason, remedy);
 }
 
 void kvm_error_set(GError **error, const char *format, ...)
@@ -134,7 +134,7 @@ void kvm_error_set(GError **error, const char *format, ...)
     va_start(arguments, format);
     g_autofree char *what = g_strdup_vprintf(format, arguments);
     va_end(arguments);
-    set_from(error, virGetLastError(), what);
+    set_from_libvirt_error(error, virGetLastError(), what);
 }
 
 void kvm_domain_error_set(GError **error, KvmDomain *domain, const char *before,
@@ -143,14 +143,14 @@ void kvm_domain_error_set(GError **error, KvmDomain *domain, const char *before,
     virErrorPtr last = virSaveLastError();
     g_autofree char *what =
         g_strdup_printf("%svm %s %s", before, virDomainGetName(domain), after);
-    set_from(error, last, what);
+    set_from_libvirt_error(error, last, what);
     virFreeError(last);
 }
 
 /* Detects a VM whose start was interrupted by the death of libvirtd, which leaves a status
  * file. The next libvirtd (seen with 9.0) regards the VM as starting, without a process, and
  * makes every operation on it wait for the old job. */
-static gboolean is_stuck(KvmDomain *domain)
+static gboolean is_stuck_starting(KvmDomain *domain)
 {
     int state = VIR_DOMAIN_NOSTATE, reason = 0;
     return virGetLastErrorCode() == VIR_ERR_OPERATION_TIMEOUT &&
@@ -160,7 +160,7 @@ static gboolean is_stuck(KvmDomain *domain)
 
 void kvm_end_error_set(GError **error, KvmDomain *domain, const char *after)
 {
-    if (!is_stuck(domain)) {
+    if (!is_stuck_starting(domain)) {
         kvm_domain_error_set(error, domain, "", after);
         return;
     }

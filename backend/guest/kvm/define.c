@@ -15,24 +15,24 @@ enum { SETTLE_SECONDS = 10, SETTLE_POLL_US = 100000 };
 
 /* Returns the path of the marker file for a pending libvirt call, or NULL if native is not a
  * UUID. It is in /run, since no call survives a reboot. */
-static char *mark_of(const char *native)
+static char *marker_path(const char *native)
 {
     return native && g_uuid_string_is_valid(native)
                ? g_strconcat("/run/gantry-defining-", native, NULL)
                : NULL;
 }
 
-/* Creates the marker file and returns its path for mark_remove(). A failure is ignored. */
-static char *mark_make(const char *native)
+/* Creates the marker file and returns its path for marker_remove(). A failure is ignored. */
+static char *marker_create(const char *native)
 {
-    char *mark = mark_of(native);
+    char *mark = marker_path(native);
     int file = mark ? open(mark, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600) : -1;
     if (file >= 0)
         (void)close(file);
     return mark;
 }
 
-static void mark_remove(char *mark)
+static void marker_remove(char *mark)
 {
     if (mark)
         (void)unlink(mark);
@@ -42,12 +42,13 @@ static void mark_remove(char *mark)
 KvmDomain *kvm_define(KvmConnection *connection, const char *text, unsigned flags)
 {
     g_autoptr(KvmXml) xml = kvm_xml_parse(text, strlen(text), NULL);
-    char *mark = xml ? mark_make(kvm_xml_text(kvm_xml_child(kvm_xml_root(xml), "uuid"))) : NULL;
+    char *mark =
+        xml ? marker_create(kvm_xml_text(kvm_xml_child(kvm_xml_root(xml), "uuid"))) : NULL;
     gboolean packs = xml && strstr(text, "<vlan") && !kvm_vlans_are_native(connection) &&
                      kvm_vlans_pack(kvm_edit_root(xml));
     g_autofree char *packed = packs ? kvm_edit_print(xml) : NULL;
     KvmDomain *domain = virDomainDefineXMLFlags(connection, packed ? packed : text, flags);
-    mark_remove(mark);
+    marker_remove(mark);
     return domain;
 }
 
@@ -55,18 +56,18 @@ gboolean kvm_attach(KvmDomain *domain, const char *native, const char *text, uns
 {
     /* If this fails for the disk's storage, libvirt's error names the secret. */
     (void)storage_credentials_publish(virDomainGetConnect(domain), NULL);
-    char *mark = mark_make(native);
+    char *mark = marker_create(native);
     gboolean attached = virDomainAttachDeviceFlags(domain, text, flags) == 0;
-    mark_remove(mark);
+    marker_remove(mark);
     return attached;
 }
 
 gboolean kvm_settle(const GuestSettings *settings, const char *native, GError **error)
 {
-    g_autofree char *mark = mark_of(native);
+    g_autofree char *mark = marker_path(native);
     if (!mark || access(mark, F_OK) != 0)
         return TRUE;
-    g_autoptr(KvmConnection) connection = kvm_connect_patiently(settings->libvirt_uri, error);
+    g_autoptr(KvmConnection) connection = kvm_connect_with_retry(settings->libvirt_uri, error);
     if (!connection)
         return FALSE;
     /* Waits for the only slow step of a define: libvirt's probing of a new QEMU. */

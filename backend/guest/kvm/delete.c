@@ -93,8 +93,8 @@ static gboolean delete_files(const KvmAct *act, const json_t *files, const GPtrA
                             "vm %s was deleted, but not all of its disks: ", act->name);
 }
 
-static json_t *note_new(const char *step, const char *name, const json_t *files,
-                        gboolean keep_tpm)
+static json_t *journal_new(const char *step, const char *name, const json_t *files,
+                           gboolean keep_tpm)
 {
     return journal_from_json(&(Journal){step, name, files, keep_tpm, .given.keep_tpm = true});
 }
@@ -108,7 +108,7 @@ static gboolean finish(const KvmAct *act, const json_t *files, gboolean keep_tpm
     if (act->domain)
         job_log(act->job, "removed the definition of %s", act->name);
     if (json_array_size(files)) {
-        g_autoptr(json_t) note = note_new("files", act->name, files, keep_tpm);
+        g_autoptr(json_t) note = journal_new("files", act->name, files, keep_tpm);
         if (!job_note(act->job, note, error))
             return FALSE;
     }
@@ -124,7 +124,7 @@ gboolean kvm_act_delete(const KvmAct *act, GError **error)
         return FALSE;
     const json_t *files = json_object_get(plan, "files"), *kept = json_object_get(plan, "kept");
     gboolean keep_tpm = wire_get_boolean(plan, "disks_kept", FALSE);
-    g_autoptr(json_t) note = note_new("undefine", act->name, files, keep_tpm);
+    g_autoptr(json_t) note = journal_new("undefine", act->name, files, keep_tpm);
     if (!job_continue(act->job, error) || !kvm_act_permitted(act, error) ||
         !job_note(act->job, note, error) || !finish(act, files, keep_tpm, NULL, error))
         return FALSE;
@@ -133,7 +133,7 @@ gboolean kvm_act_delete(const KvmAct *act, GError **error)
 }
 
 /* Returns TRUE if recovery should still remove the domain; else sets the outcome. */
-static gboolean is_still_to_go(const KvmAct *act, const char *step, char **outcome)
+static gboolean should_resume_delete(const KvmAct *act, const char *step, char **outcome)
 {
     if (virDomainIsActive(act->domain) == 1) {
         *outcome = g_strdup_printf("vm %s was not deleted: it is running again", act->name);
@@ -169,7 +169,7 @@ gboolean kvm_delete_recover(const KvmAct *act, char **outcome, GError **error)
         return wire_fail(error, WIRE_ERROR_INTERNAL,
                          "the task journal does not describe a deletion");
     g_autofree char *text = NULL;
-    if (!act->domain || is_still_to_go(act, step, &text)) {
+    if (!act->domain || should_resume_delete(act, step, &text)) {
         g_autoptr(GPtrArray) users = find_users(act, files, error);
         if (!users || !finish(act, files, WIRE_OR(journal, keep_tpm, TRUE), users, error))
             return FALSE;

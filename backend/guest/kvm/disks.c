@@ -54,7 +54,7 @@ static gboolean read_definitions(Subject *subject, GError **error)
     return subject->saved || (subject->runs && virDomainIsPersistent(subject->domain) != 1);
 }
 
-static gboolean subject_open(Subject *subject, const GuestSettings *settings,
+static gboolean context_open(Subject *subject, const GuestSettings *settings,
                              const char *native, GError **error)
 {
     subject->connection = kvm_connect(settings->libvirt_uri, error);
@@ -66,12 +66,12 @@ static gboolean subject_open(Subject *subject, const GuestSettings *settings,
     return read_definitions(subject, error);
 }
 
-static KvmXml *effective(const Subject *subject)
+static KvmXml *effective_xml(const Subject *subject)
 {
     return subject->live ? subject->live : subject->saved;
 }
 
-static unsigned affected(const Subject *subject)
+static unsigned affect_flags(const Subject *subject)
 {
     return (subject->live ? VIR_DOMAIN_AFFECT_LIVE : 0) |
            (subject->saved ? VIR_DOMAIN_AFFECT_CONFIG : 0);
@@ -105,9 +105,9 @@ static json_t *describe(const Subject *subject, const GuestDiskSpec *disk)
 static json_t *disks_list(const GuestSettings *settings, const char *native, GError **error)
 {
     g_auto(Subject) subject = {0};
-    if (!subject_open(&subject, settings, native, error))
+    if (!context_open(&subject, settings, native, error))
         return NULL;
-    g_autoptr(GuestSpec) now = kvm_spec_read(effective(&subject));
+    g_autoptr(GuestSpec) now = kvm_spec_read(effective_xml(&subject));
     g_autoptr(GuestSpec) next =
         subject.live && subject.saved ? kvm_spec_read(subject.saved) : NULL;
     json_t *list = json_array();
@@ -123,7 +123,7 @@ static json_t *disks_list(const GuestSettings *settings, const char *native, GEr
     return list;
 }
 
-static void set_unknown(const Subject *subject, const char *name, GError **error)
+static void set_unknown_disk_error(const Subject *subject, const char *name, GError **error)
 {
     wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "disk",
                          "vm %s has no disk '%s'; 'gantry guest disks' lists them",
@@ -134,12 +134,12 @@ static gboolean disks_find(const GuestSettings *settings, const char *native, co
                            GuestDisk *found, GError **error)
 {
     g_auto(Subject) subject = {0};
-    if (!subject_open(&subject, settings, native, error))
+    if (!context_open(&subject, settings, native, error))
         return FALSE;
-    g_autoptr(GuestSpec) spec = kvm_spec_read(effective(&subject));
+    g_autoptr(GuestSpec) spec = kvm_spec_read(effective_xml(&subject));
     const GuestDiskSpec *disk = guest_spec_disk(spec, name);
     if (!disk) {
-        set_unknown(&subject, name, error);
+        set_unknown_disk_error(&subject, name, error);
         return FALSE;
     }
     if (disk->passthrough)
@@ -166,7 +166,7 @@ static gboolean disks_resize(const GuestSettings *settings, const char *native,
                              const GuestDisk *disk, guint64 size, GError **error)
 {
     g_auto(Subject) subject = {0};
-    if (!subject_open(&subject, settings, native, error))
+    if (!context_open(&subject, settings, native, error))
         return FALSE;
     if (virDomainBlockResize(subject.domain, disk->name, size, VIR_DOMAIN_BLOCK_RESIZE_BYTES) ==
         0)
@@ -180,7 +180,7 @@ static gboolean disks_movable(const GuestSettings *settings, const char *native,
                               const GuestDisk *disk, gboolean *history, GError **error)
 {
     g_auto(Subject) subject = {0};
-    if (!subject_open(&subject, settings, native, error))
+    if (!context_open(&subject, settings, native, error))
         return FALSE;
     if (virDomainSnapshotNum(subject.domain, 0) > 0)
         return wire_fail(
@@ -215,8 +215,8 @@ static gboolean redefine(Subject *subject, const GuestDisk *disk, const StorageA
 }
 
 /* Waits until the copy is in sync; QEMU mirrors writes to both sides meanwhile. */
-static gboolean follow_copy(const Subject *subject, const char *name, const Job *job,
-                            GError **error)
+static gboolean wait_for_block_copy(const Subject *subject, const char *name, const Job *job,
+                                    GError **error)
 {
     virDomainBlockJobInfo info = {0};
     for (gint64 pause = 0; wait_pause(job, pause, error);
@@ -289,7 +289,8 @@ static gboolean move_live(Subject *subject, const GuestDisk *disk, const Storage
                                VIR_DOMAIN_BLOCK_COPY_TRANSIENT_JOB) != 0)
         return kvm_fail(error, "the disk %s of vm %s can't be copied while it runs", disk->name,
                         subject->name);
-    if (follow_copy(subject, disk->name, job, error) && pivot(subject, disk->name, job, error))
+    if (wait_for_block_copy(subject, disk->name, job, error) &&
+        pivot(subject, disk->name, job, error))
         return TRUE;
     (void)virDomainBlockJobAbort(subject->domain, disk->name, 0);
     return FALSE;
@@ -300,7 +301,7 @@ static gboolean disks_move(const GuestSettings *settings, const char *native,
                            GError **error)
 {
     g_auto(Subject) subject = {0};
-    if (!subject_open(&subject, settings, native, error))
+    if (!context_open(&subject, settings, native, error))
         return FALSE;
     if (subject.runs != disk->runs)
         return wire_fail(
@@ -318,7 +319,7 @@ static gboolean disks_move(const GuestSettings *settings, const char *native,
 }
 
 /* Updates the saved definition to the source that the running VM writes to. */
-static gboolean follow_live(Subject *subject, const char *name, GError **error)
+static gboolean sync_saved_disk_source(Subject *subject, const char *name, GError **error)
 {
     g_autoptr(GuestSpec) live = subject->live ? kvm_spec_read(subject->live) : NULL;
     g_autoptr(GuestSpec) saved = subject->saved ? kvm_spec_read(subject->saved) : NULL;
@@ -341,8 +342,8 @@ static gboolean merge_live(Subject *subject, const char *name, GError **error)
             error,
             "cannot merge the data that vm %s wrote during the move back into its disk %s",
             subject->name, name);
-    return follow_copy(subject, name, NULL, error) && pivot(subject, name, NULL, error) &&
-           read_definitions(subject, error);
+    return wait_for_block_copy(subject, name, NULL, error) &&
+           pivot(subject, name, NULL, error) && read_definitions(subject, error);
 }
 
 /* The block job query waits until libvirt has finished any call of the killed task. */
@@ -357,14 +358,14 @@ static gboolean settle_live(Subject *subject, const char *name, const char *over
     return read_definitions(subject, error) &&
            (!kvm_overlay_is_top(kvm_disk_find(subject->live, name), overlay) ||
             merge_live(subject, name, error)) &&
-           follow_live(subject, name, error);
+           sync_saved_disk_source(subject, name, error);
 }
 
 static gboolean disks_settle(const GuestSettings *settings, const char *native,
                              const char *name, const char *overlay, GError **error)
 {
     g_auto(Subject) subject = {0};
-    if (!subject_open(&subject, settings, native, error) ||
+    if (!context_open(&subject, settings, native, error) ||
         (subject.runs && !settle_live(&subject, name, overlay, error)))
         return FALSE;
     if (!subject.runs && kvm_overlay_is_top(kvm_disk_find(subject.saved, name), overlay) &&
@@ -376,8 +377,8 @@ static gboolean disks_settle(const GuestSettings *settings, const char *native,
 /* ---- snapshots ---- */
 
 /* The result borrows its pointers from the subject. */
-static KvmAct act_on(const Subject *subject, const GuestSettings *settings, const char *native,
-                     const Job *job)
+static KvmAct make_act(const Subject *subject, const GuestSettings *settings,
+                       const char *native, const Job *job)
 {
     return (KvmAct){.connection = subject->connection,
                     .domain = subject->domain,
@@ -392,9 +393,9 @@ static gboolean disks_read_snapshot(const GuestSettings *settings, const char *n
                                     GError **error)
 {
     g_auto(Subject) subject = {0};
-    if (!subject_open(&subject, settings, native, error))
+    if (!context_open(&subject, settings, native, error))
         return FALSE;
-    const KvmAct act = act_on(&subject, settings, native, NULL);
+    const KvmAct act = make_act(&subject, settings, native, NULL);
     return kvm_read_snapshot(&act, snapshot, read, user, error);
 }
 
@@ -403,9 +404,9 @@ static gboolean disks_read_running(const GuestSettings *settings, const char *na
                                    gpointer user, GError **error)
 {
     g_auto(Subject) subject = {0};
-    if (!subject_open(&subject, settings, native, error))
+    if (!context_open(&subject, settings, native, error))
         return FALSE;
-    const KvmAct act = act_on(&subject, settings, native, job);
+    const KvmAct act = make_act(&subject, settings, native, job);
     return kvm_read_running(&act, scratch, read, user, error);
 }
 
@@ -413,9 +414,9 @@ static json_t *disks_rollback_plan(const GuestSettings *settings, const char *na
                                    const char *snapshot, GError **error)
 {
     g_auto(Subject) subject = {0};
-    if (!subject_open(&subject, settings, native, error))
+    if (!context_open(&subject, settings, native, error))
         return NULL;
-    const KvmAct act = act_on(&subject, settings, native, NULL);
+    const KvmAct act = make_act(&subject, settings, native, NULL);
     return kvm_rollback_plan(&act, snapshot, error);
 }
 
@@ -424,9 +425,9 @@ static json_t *disks_rollback_plan(const GuestSettings *settings, const char *na
 static char *disks_read_unused(const GuestSettings *settings, const char *native)
 {
     g_auto(Subject) subject = {0};
-    if (!subject_open(&subject, settings, native, NULL))
+    if (!context_open(&subject, settings, native, NULL))
         return NULL;
-    const xmlNode *metadata = kvm_xml_child(kvm_xml_root(effective(&subject)), "metadata");
+    const xmlNode *metadata = kvm_xml_child(kvm_xml_root(effective_xml(&subject)), "metadata");
     return g_strdup(kvm_xml_attribute(kvm_xml_child(metadata, "unused"), "volumes"));
 }
 
@@ -435,10 +436,10 @@ static gboolean disks_write_unused(const GuestSettings *settings, const char *na
 {
     g_auto(Subject) subject = {0};
     g_autofree char *element = g_markup_printf_escaped("<unused volumes='%s'/>", word);
-    if (!subject_open(&subject, settings, native, error))
+    if (!context_open(&subject, settings, native, error))
         return FALSE;
     if (virDomainSetMetadata(subject.domain, VIR_DOMAIN_METADATA_ELEMENT, element, "gantry",
-                             UNUSED_URI, affected(&subject)) == 0)
+                             UNUSED_URI, affect_flags(&subject)) == 0)
         return TRUE;
     return kvm_fail(error, "the unused disks of vm %s cannot be recorded", subject.name);
 }

@@ -23,8 +23,8 @@ enum {
 };
 
 /* Runs one guest agent command. Returns a new reference to its result. */
-static json_t *ask_agent(KvmDomain *domain, const char *command, json_t *arguments,
-                         GError **error)
+static json_t *run_agent_command(KvmDomain *domain, const char *command, json_t *arguments,
+                                 GError **error)
 {
     g_autoptr(json_t) question =
         json_pack("{s:s, s:o}", "execute", command, "arguments", arguments);
@@ -50,14 +50,14 @@ json_t *kvm_ask_agent(const GuestSettings *settings, const char *native, const c
     g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
     g_autoptr(KvmDomain) domain =
         connection ? kvm_domain_find(connection, native, error) : NULL;
-    return domain ? ask_agent(domain, command, json_deep_copy(arguments), error) : NULL;
+    return domain ? run_agent_command(domain, command, json_deep_copy(arguments), error) : NULL;
 }
 
 static gboolean start(KvmDomain *domain, const char *const *command, gint64 *pid,
                       GError **error)
 {
 
-    g_autoptr(json_t) result = ask_agent(
+    g_autoptr(json_t) result = run_agent_command(
         domain, "guest-exec",
         json_pack("{s:o, s:o, s:b}", "path", wire_string(command[0]), "arg",
                   wire_array_of((char *const *)(gintptr)(command + 1)), "capture-output", 1),
@@ -103,8 +103,8 @@ gboolean kvm_exec(KvmDomain *domain, const GuestStreamRequest *request, int *exi
     if (!start(domain, request->command, &pid, error))
         return FALSE;
     for (int look = LOOK_FIRST;; look = MIN(look * 2, LOOK_MAX)) {
-        g_autoptr(json_t) status = ask_agent(domain, "guest-exec-status",
-                                             json_pack("{s:I}", "pid", (json_int_t)pid), error);
+        g_autoptr(json_t) status = run_agent_command(
+            domain, "guest-exec-status", json_pack("{s:I}", "pid", (json_int_t)pid), error);
         if (!status)
             return FALSE;
         if (wire_get_boolean(status, "exited", FALSE)) {

@@ -25,7 +25,7 @@ typedef virDomain KvmDomain;
 KvmConnection *kvm_connect(const char *uri, GError **error);
 /* Like kvm_connect(), but waits up to a minute for a restarting daemon. For cleanup that must
  * reach a VM. */
-KvmConnection *kvm_connect_patiently(const char *uri, GError **error);
+KvmConnection *kvm_connect_with_retry(const char *uri, GError **error);
 /* define.c: virDomainDefineXMLFlags() for tasks; libvirt's last error is set on failure.
  *
  * If a task is killed during the call, libvirtd still completes it, at an unknown time. A

@@ -78,7 +78,7 @@ void kvm_needs_disk(GuestNeeds *needs, KvmConnection *connection, const GuestDis
 }
 
 /* Free text about a guest is not searched for paths. */
-static gboolean is_prose(const xmlNode *node)
+static gboolean is_free_text(const xmlNode *node)
 {
     return strcmp((const char *)node->name, "description") == 0 ||
            strcmp((const char *)node->name, "title") == 0;
@@ -91,7 +91,7 @@ static void add_values(GuestNeeds *needs, const xmlNode *node, int depth)
     for (; node && depth < DEPTH_MAX; node = node->next) {
         if (node->type == XML_TEXT_NODE && node->content)
             guest_needs_add_value(needs, (const char *)node->content);
-        if (node->type != XML_ELEMENT_NODE || is_prose(node))
+        if (node->type != XML_ELEMENT_NODE || is_free_text(node))
             continue;
         /* A Ceph image, including one in a snapshot's saved definition. */
         if (kvm_xml_attribute(node, "protocol") && kvm_xml_attribute(node, "name"))

@@ -17,24 +17,24 @@ typedef struct {
     GMutex lock;
     GCond news;
     gboolean stopped, rebooted;
-} Ear;
+} EventListener;
 
-static void ear_clear(gpointer pointer)
+static void listener_clear(gpointer pointer)
 {
-    Ear *ear = pointer;
+    EventListener *ear = pointer;
     g_mutex_clear(&ear->lock);
     g_cond_clear(&ear->news);
 }
 
-static void ear_unref(gpointer pointer)
+static void listener_unref(gpointer pointer)
 {
-    g_atomic_rc_box_release_full(pointer, ear_clear);
+    g_atomic_rc_box_release_full(pointer, listener_clear);
 }
 
 static void on_lifecycle(virConnectPtr connection, virDomainPtr domain, int event, int detail,
                          void *user)
 {
-    Ear *ear = user;
+    EventListener *ear = user;
     if (event != VIR_DOMAIN_EVENT_STOPPED)
         return;
     g_mutex_lock(&ear->lock);
@@ -45,7 +45,7 @@ static void on_lifecycle(virConnectPtr connection, virDomainPtr domain, int even
 
 static void on_reboot(virConnectPtr connection, virDomainPtr domain, void *user)
 {
-    Ear *ear = user;
+    EventListener *ear = user;
     g_mutex_lock(&ear->lock);
     ear->rebooted = TRUE;
     g_cond_signal(&ear->news);
@@ -54,7 +54,7 @@ static void on_reboot(virConnectPtr connection, virDomainPtr domain, void *user)
 
 typedef struct {
     const KvmAct *act;
-    Ear *ear;
+    EventListener *ear;
     int identifiers[2];
     gint64 deadline;
     gboolean reboot; /* TRUE: wait for a reboot; FALSE: for the stop */
@@ -71,18 +71,20 @@ static void wait_begin(Wait *wait, const KvmAct *act, gboolean reboot)
 {
     wait->act = act;
     wait->reboot = reboot;
-    wait->ear = g_atomic_rc_box_new0(Ear);
+    wait->ear = g_atomic_rc_box_new0(EventListener);
     g_mutex_init(&wait->ear->lock);
     g_cond_init(&wait->ear->news);
     wait->identifiers[0] = virConnectDomainEventRegisterAny(
         act->connection, act->domain, VIR_DOMAIN_EVENT_ID_LIFECYCLE,
-        VIR_DOMAIN_EVENT_CALLBACK(on_lifecycle), g_atomic_rc_box_acquire(wait->ear), ear_unref);
+        VIR_DOMAIN_EVENT_CALLBACK(on_lifecycle), g_atomic_rc_box_acquire(wait->ear),
+        listener_unref);
     wait->identifiers[1] = virConnectDomainEventRegisterAny(
         act->connection, act->domain, VIR_DOMAIN_EVENT_ID_REBOOT,
-        VIR_DOMAIN_EVENT_CALLBACK(on_reboot), g_atomic_rc_box_acquire(wait->ear), ear_unref);
+        VIR_DOMAIN_EVENT_CALLBACK(on_reboot), g_atomic_rc_box_acquire(wait->ear),
+        listener_unref);
     for (size_t i = 0; i < G_N_ELEMENTS(wait->identifiers); i++)
         if (wait->identifiers[i] < 0)
-            ear_unref(wait->ear);
+            listener_unref(wait->ear);
     gint64 timeout = timeout_of(act);
     wait->deadline = g_get_monotonic_time() + timeout * G_USEC_PER_SEC;
 }
@@ -93,13 +95,13 @@ static void wait_end(Wait *wait)
         if (wait->identifiers[i] >= 0)
             (void)virConnectDomainEventDeregisterAny(wait->act->connection,
                                                      wait->identifiers[i]);
-    ear_unref(wait->ear);
+    listener_unref(wait->ear);
 }
 
 /* Returns TRUE if the event arrived, or FALSE without an error on timeout. */
 static gboolean wait_until(const Wait *wait, gint64 until, GError **error)
 {
-    Ear *ear = wait->ear;
+    EventListener *ear = wait->ear;
     gboolean happened = FALSE;
     while (!happened && g_get_monotonic_time() < until) {
         if (!job_continue(wait->act->job, error))
@@ -130,7 +132,7 @@ static gboolean agent_connected(const KvmAct *act)
 
 typedef enum { WAY_AGENT, WAY_ACPI } Way;
 
-static int ask(const Wait *wait, Way way)
+static int send_power_request(const Wait *wait, Way way)
 {
     if (wait->reboot)
         return virDomainReboot(wait->act->domain, way == WAY_AGENT
@@ -143,7 +145,7 @@ static int ask(const Wait *wait, Way way)
 
 /* Tries the guest agent, if connected, for half of the timeout, then ACPI. Returns TRUE if the
  * guest complied, or FALSE without an error on timeout. */
-static gboolean ask_and_wait(const Wait *wait, GError **error)
+static gboolean request_and_wait(const Wait *wait, GError **error)
 {
     const KvmAct *act = wait->act;
     const char *verb = wait->reboot ? "reboot" : "shut down";
@@ -151,7 +153,7 @@ static gboolean ask_and_wait(const Wait *wait, GError **error)
     if (agent_connected(act)) {
         job_log(act->job, "asking the guest agent to %s", verb);
         job_progress(act->job, -1, "waiting for the guest agent");
-        if (ask(wait, WAY_AGENT) == 0) {
+        if (send_power_request(wait, WAY_AGENT) == 0) {
             GError *failure = NULL;
             asked = TRUE;
             gint64 now = g_get_monotonic_time();
@@ -170,7 +172,7 @@ static gboolean ask_and_wait(const Wait *wait, GError **error)
     job_log(act->job, "pressing the power button (ACPI)");
     job_progress(act->job, -1,
                  wait->reboot ? "waiting for the reboot" : "waiting for the guest");
-    if (ask(wait, WAY_ACPI) < 0) {
+    if (send_power_request(wait, WAY_ACPI) < 0) {
         /* The VM may have stopped just now. */
         if (wait_until(wait, g_get_monotonic_time() + ASK_JOB_EVERY, NULL))
             return TRUE;
@@ -185,7 +187,7 @@ gboolean kvm_act_shutdown(const KvmAct *act, GError **error)
     Wait wait;
     g_autoptr(GError) failure = NULL;
     wait_begin(&wait, act, FALSE);
-    gboolean down = ask_and_wait(&wait, &failure);
+    gboolean down = request_and_wait(&wait, &failure);
     wait_end(&wait);
     if (down)
         return TRUE;
@@ -207,7 +209,7 @@ gboolean kvm_act_reboot(const KvmAct *act, GError **error)
     Wait wait;
     GError *failure = NULL;
     wait_begin(&wait, act, TRUE);
-    gboolean done = ask_and_wait(&wait, &failure);
+    gboolean done = request_and_wait(&wait, &failure);
     wait_end(&wait);
     if (done && virDomainIsActive(act->domain) == 1)
         return TRUE;

@@ -50,7 +50,7 @@ static gboolean refuse(const Removal *removal, const GuestDiskSpec *disk, GError
         disk->name ? disk->name : "without a name", removal->act->name, why);
 }
 
-static void keep(const Removal *removal, const char *path, const char *why)
+static void add_kept_file(const Removal *removal, const char *path, const char *why)
 {
     JSON_EACH (one, removal->kept)
         if (strcmp(wire_get_string(one, "path", ""), path) == 0)
@@ -94,7 +94,7 @@ static void plan_layers(const Removal *removal, const GuestDiskSpec *disk, const
         char *real = *below == '/' ? realpath(below, NULL) : NULL;
         if (!real || !is_layer(removal, real)) {
             g_autofree char *why = g_strdup_printf("it is a backing file of %s", disk->name);
-            keep(removal, below, why);
+            add_kept_file(removal, below, why);
             free(real);
             return;
         }
@@ -118,7 +118,8 @@ static gboolean leave_to_storage(const Removal *removal, const GuestDiskSpec *di
 {
     if (!where || is_named(removal->params.disks, disk))
         return refuse(removal, disk, error, why);
-    keep(removal, where, "it is not a file, and is deleted only if it is a storage volume");
+    add_kept_file(removal, where,
+                  "it is not a file, and is deleted only if it is a storage volume");
     return TRUE;
 }
 
@@ -144,7 +145,7 @@ static gboolean plan_disk(const Removal *removal, const GuestDiskSpec *disk, GEr
     if (address.kind != STORAGE_AT_FILE)
         return refuse(removal, disk, error, "its volume is not a file");
     if (guest_needs_avoids(path)) {
-        keep(removal, path, "its storage does not answer");
+        add_kept_file(removal, path, "its storage does not answer");
         return TRUE;
     }
     char *resolved = realpath(path, NULL);
@@ -188,7 +189,7 @@ static gboolean plan_disks(const Removal *removal, GError **error)
             g_auto(StorageAddress) address = kvm_disk_address(removal->act->connection, disk);
             g_autofree char *why = g_strdup_printf("disk %s is kept", disk->name);
             if (address.path)
-                keep(removal, address.path, why);
+                add_kept_file(removal, address.path, why);
         }
     }
     return TRUE;
@@ -220,7 +221,7 @@ static GPtrArray *find_users(const Removal *removal, GError **error)
 
 /* Fails if a disk is used elsewhere, rather than silently deleting less than requested. A
  * backing layer in use, which the user did not name, is simply kept. */
-static gboolean sort_out(const Removal *removal, GError **error)
+static gboolean exclude_files_in_use(const Removal *removal, GError **error)
 {
     g_autoptr(GPtrArray) users = find_users(removal, error);
     if (!users)
@@ -237,7 +238,7 @@ static gboolean sort_out(const Removal *removal, GError **error)
                                    wire_get_string(entry, "target", "?"), removal->act->name,
                                    path, whom);
         g_autofree char *why = g_strdup_printf("it is also used by %s", whom);
-        keep(removal, path, why);
+        add_kept_file(removal, path, why);
         (void)json_array_remove(removal->files, i - 1);
     }
     return TRUE;
@@ -257,7 +258,7 @@ static void plan_firmware(const Removal *removal, const KvmXml *xml, gboolean di
 {
     g_autofree char *path = kvm_xml_nvram(xml, removal->act->name);
     if (path && disk_kept && g_file_test(path, G_FILE_TEST_EXISTS))
-        keep(removal, path, "it has the boot entries of the disks that are kept");
+        add_kept_file(removal, path, "it has the boot entries of the disks that are kept");
     else if (path && !disk_kept)
         add_file(removal, "nvram", path, TRUE);
 }
@@ -268,8 +269,8 @@ static void plan_snapshots(const Removal *removal, gboolean disk_kept)
     g_autoptr(GPtrArray) files = kvm_snapshot_files(removal->act->domain);
     for (guint i = 0; i < files->len; i++)
         if (disk_kept)
-            keep(removal, files->pdata[i],
-                 "it belongs to a snapshot of the disks that are kept");
+            add_kept_file(removal, files->pdata[i],
+                          "it belongs to a snapshot of the disks that are kept");
         else
             add_file(removal, "snapshot", files->pdata[i], TRUE);
 }
@@ -289,9 +290,10 @@ json_t *kvm_removal_plan(const KvmAct *act, GError **error)
         return NULL;
     plan_firmware(&removal, xml, disk_kept);
     plan_snapshots(&removal, disk_kept);
-    return sort_out(&removal, error) ? json_pack("{s:O,s:O,s:b}", "files", files, "kept", kept,
-                                                 "disks_kept", disk_kept)
-                                     : NULL;
+    return exclude_files_in_use(&removal, error)
+               ? json_pack("{s:O,s:O,s:b}", "files", files, "kept", kept, "disks_kept",
+                           disk_kept)
+               : NULL;
 }
 
 json_t *kvm_removal(const GuestSettings *settings, const char *native, const json_t *params,

@@ -21,11 +21,11 @@ typedef struct {
     GCond ended;
     gboolean done;
     GError *failure;
-} Saving;
+} SaveThread;
 
 static gpointer run_save(gpointer pointer)
 {
-    Saving *saving = pointer;
+    SaveThread *saving = pointer;
     GError *failure = NULL;
     if (virDomainManagedSave(saving->act->domain, 0) < 0)
         kvm_error_set(&failure, "vm %s can't be saved", saving->act->name);
@@ -37,7 +37,7 @@ static gpointer run_save(gpointer pointer)
     return NULL;
 }
 
-static void report_save(const KvmAct *act)
+static void report_save_progress(const KvmAct *act)
 {
     int type = VIR_DOMAIN_JOB_NONE, count = 0;
     virTypedParameterPtr parameters = NULL;
@@ -55,7 +55,7 @@ static void report_save(const KvmAct *act)
 }
 
 /* Waits until libvirt has finished the save. Returns TRUE if an abort was requested. */
-static gboolean wait_for_save(Saving *saving)
+static gboolean wait_for_save(SaveThread *saving)
 {
     const KvmAct *act = saving->act;
     gboolean aborted = FALSE;
@@ -65,7 +65,7 @@ static gboolean wait_for_save(Saving *saving)
         if (g_cond_wait_until(&saving->ended, &saving->lock, until))
             continue;
         g_mutex_unlock(&saving->lock);
-        report_save(act);
+        report_save_progress(act);
         if (!aborted && !job_continue(act->job, NULL)) {
             aborted = virDomainAbortJob(act->domain) == 0;
             if (aborted)
@@ -89,12 +89,12 @@ gboolean kvm_act_save(const KvmAct *act, GError **error)
                          "cannot save vm %s: it has no persistent definition to restart from",
                          act->name);
     g_autoptr(GuestSpec) running = kvm_domain_spec(act->domain, FALSE, error);
-    if (!running || !guest_passthrough_lets_save(running, error))
+    if (!running || !guest_passthrough_check_save(running, error))
         return FALSE;
     g_autoptr(json_t) note = json_pack("{s:o}", "name", wire_string(act->name));
     if (!job_continue(act->job, error) || !job_note(act->job, note, error))
         return FALSE;
-    Saving saving = {.act = act};
+    SaveThread saving = {.act = act};
     g_mutex_init(&saving.lock);
     g_cond_init(&saving.ended);
     job_log(act->job, "saving the memory of %s", act->name);

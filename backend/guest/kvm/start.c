@@ -14,7 +14,8 @@
 
 /* Returns whether the saved definition was changed. Errors are ignored: the start reports
  * them. */
-static gboolean repair(const KvmAct *act, gboolean (*change)(xmlNode *domain), const char *what)
+static gboolean repair_definition(const KvmAct *act, gboolean (*change)(xmlNode *domain),
+                                  const char *what)
 {
     g_autoptr(KvmXml) xml =
         kvm_domain_xml(act->domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, NULL);
@@ -55,7 +56,8 @@ static gboolean prepare_hardware(const KvmAct *act, GError **error)
         !guest_passthrough_follow(act->settings, act->native, spec, TRUE, act->job, error))
         return wire_fail_prefix(error, "vm %s can't be started: ", act->name);
     if (strstr(spec->definition, "<vlan") && !kvm_vlans_are_native(act->connection))
-        (void)repair(act, kvm_vlans_pack, "Gantry sets its VLAN tags, as this libvirt cannot");
+        (void)repair_definition(act, kvm_vlans_pack,
+                                "Gantry sets its VLAN tags, as this libvirt cannot");
     return TRUE;
 }
 
@@ -64,12 +66,12 @@ gboolean kvm_act_start(const KvmAct *act, GError **error)
     g_autoptr(GError) failure = NULL;
     gboolean paused = guest_start_params(act->params).paused;
     gboolean saved = virDomainHasManagedSaveImage(act->domain, 0) == 1;
-    if (!kvm_snapshots_let_start(act->domain, error))
+    if (!kvm_snapshots_check_start(act->domain, error))
         return FALSE;
     if (saved) {
         job_log(act->job, "restoring the saved memory of %s", act->name);
     } else {
-        (void)repair(act, kvm_cpu_repair, "its CPU no longer asks for AMD's svm");
+        (void)repair_definition(act, kvm_cpu_repair, "its CPU no longer asks for AMD's svm");
         if (!prepare_hardware(act, error))
             return FALSE;
         job_log(act->job, "starting %s%s", act->name, paused ? ", paused" : "");
@@ -82,7 +84,8 @@ gboolean kvm_act_start(const KvmAct *act, GError **error)
     /* Repair only after QEMU has failed to connect: a VM whose QEMU can read the keyring stays
      * unchanged, and so can still migrate to a 0.1.0 node, which has no libvirt secret. */
     if (!saved && strstr(failure->message, "error connecting") &&
-        repair(act, kvm_disks_add_auth, "its Ceph disks take their key from libvirt"))
+        repair_definition(act, kvm_disks_add_auth,
+                          "its Ceph disks take their key from libvirt"))
         return create(act, paused, error);
     return wire_pass(error, &failure);
 }

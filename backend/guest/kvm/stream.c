@@ -52,7 +52,7 @@ static void console_unref(Console *console)
     g_atomic_rc_box_release_full(console, console_clear);
 }
 
-static void thread_ends(Console *console)
+static void signal_thread_exit(Console *console)
 {
     (void)eventfd_write(console->end, 1);
     g_mutex_lock(&console->lock);
@@ -77,7 +77,7 @@ static gpointer copy_from_guest(gpointer pointer)
         if (length <= 0 || !io_write_all(console->data, piece, (size_t)length))
             break;
     }
-    thread_ends(console);
+    signal_thread_exit(console);
     return NULL;
 }
 
@@ -113,7 +113,7 @@ static gpointer copy_to_guest(gpointer pointer)
             break;
         g_atomic_int_inc(&console->sends);
     }
-    thread_ends(console);
+    signal_thread_exit(console);
     return NULL;
 }
 

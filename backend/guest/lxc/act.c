@@ -38,7 +38,7 @@ static off_t log_begin;
 
 /* liblxc reports the cause of a failure only in its log. Unless the configuration names a log
  * file, errors go to a memfd that lasts as long as this process and the container's monitor. */
-static void keep_log(LxcHandle *handle)
+static void capture_lxc_log(LxcHandle *handle)
 {
     struct stat status;
     g_autofree char *file = lxc_handle_item(handle, "lxc.log.file");
@@ -52,7 +52,7 @@ static void keep_log(LxcHandle *handle)
 }
 
 /* "... ERROR    start - start.c:function:12 - the message" */
-static char *find_reasons(const char *log)
+static char *extract_log_errors(const char *log)
 {
     g_auto(GStrv) lines = g_strsplit(log, "\n", -1);
     g_autoptr(GString) reasons = g_string_new(NULL);
@@ -81,7 +81,7 @@ void lxc_act_fail(LxcHandle *handle, const char *what, GError **error)
         text[MAX(length, 0)] = '\0';
         close(log);
     }
-    g_autofree char *reasons = find_reasons(text);
+    g_autofree char *reasons = extract_log_errors(text);
     wire_error_set(error, WIRE_ERROR_FAILED, "container '%s' could not be %s: %s", handle->name,
                    what, reasons ? reasons : "liblxc does not say why");
 }
@@ -91,11 +91,11 @@ void lxc_act_fail(LxcHandle *handle, const char *what, GError **error)
 typedef struct {
     char *path, *name;
     GAsyncQueue *answer; /* of GuestState + 1 */
-} Question;
+} StateQuery;
 
-static gpointer find_state(gpointer data)
+static gpointer state_query_thread(gpointer data)
 {
-    Question *question = data;
+    StateQuery *question = data;
     g_autoptr(LxcInspection) found = lxc_inspect(question->path, question->name, NULL);
     GuestState state = found ? found->summary->state : GUEST_STATE_UNKNOWN;
     g_async_queue_push(question->answer, GINT_TO_POINTER((int)state + 1));
@@ -108,14 +108,14 @@ static gpointer find_state(gpointer data)
 
 /* Queries the state in a thread, because a stopped monitor never answers. On timeout the thread
  * is abandoned, and ends with this process. */
-static gboolean ask_state(const char *path, const char *name, GuestState *state)
+static gboolean query_state(const char *path, const char *name, GuestState *state)
 {
     g_autoptr(GAsyncQueue) answer = g_async_queue_new();
-    Question *question = g_new0(Question, 1);
+    StateQuery *question = g_new0(StateQuery, 1);
     question->path = g_strdup(path);
     question->name = g_strdup(name);
     question->answer = g_async_queue_ref(answer);
-    GThread *thread = g_thread_new("lxc-state", find_state, question);
+    GThread *thread = g_thread_new("lxc-state", state_query_thread, question);
     gpointer found =
         g_async_queue_timeout_pop(answer, (guint64)ANSWER_SECONDS * G_USEC_PER_SEC);
     if (!found) {
@@ -153,7 +153,7 @@ LxcHandle *lxc_act_open(const char *path, const char *name, GuestAct act, GError
     g_autoptr(LxcHandle) handle = lxc_handle_open(path, name, error);
     if (!handle)
         return NULL;
-    if (!ask_state(path, name, &state))
+    if (!query_state(path, name, &state))
         return wire_fail_null(
             error, WIRE_ERROR_UNAVAILABLE,
             "the LXC monitor of container '%s' does not answer; find it with 'pgrep -f \"lxc "
@@ -163,7 +163,7 @@ LxcHandle *lxc_act_open(const char *path, const char *name, GuestAct act, GError
     if (refusal)
         return wire_fail_null(error, WIRE_ERROR_STATE, "container '%s' can't be %s: it %s",
                               name, guest_act_participle(act), refusal);
-    keep_log(handle);
+    capture_lxc_log(handle);
     return g_steal_pointer(&handle);
 }
 
@@ -171,7 +171,7 @@ LxcHandle *lxc_act_open(const char *path, const char *name, GuestAct act, GError
 
 /* Waits until the process exits. Fails with WIRE_ERROR_CANCELLED, or with WIRE_ERROR_TIMEOUT
  * (and a placeholder message) at the deadline, in monotonic microseconds. */
-static gboolean wait_end(int process, gint64 deadline, const Job *job, GError **error)
+static gboolean wait_process_exit(int process, gint64 deadline, const Job *job, GError **error)
 {
     struct pollfd end = {.fd = process, .events = POLLIN};
     for (;;) {
@@ -184,13 +184,13 @@ static gboolean wait_end(int process, gint64 deadline, const Job *job, GError **
     }
 }
 
-static gint64 in_seconds(gint64 seconds)
+static gint64 deadline_after(gint64 seconds)
 {
     return g_get_monotonic_time() + seconds * G_USEC_PER_SEC;
 }
 
 /* Waits until the monitor has exited too, after running its stop hooks. */
-static gboolean wait_monitor(const char *path, const char *name, GError **error)
+static gboolean wait_monitor_exit(const char *path, const char *name, GError **error)
 {
     Waiter waiter = wait_seconds(NULL, CLEANUP_SECONDS, SLICE * (gint64)100);
     while (lxc_monitor_listens(path, name))
@@ -210,7 +210,7 @@ void lxc_act_settle(const char *path, const char *name)
     /* A monitor answers only after its start has succeeded or failed. */
     GuestState state = lxc_state_parse(handle->state(handle));
     if (state != GUEST_STATE_RUNNING && state != GUEST_STATE_PAUSED)
-        (void)wait_monitor(path, name, NULL);
+        (void)wait_monitor_exit(path, name, NULL);
 }
 
 /* ---- operations ---- */
@@ -288,7 +288,7 @@ static gboolean stop_now(const char *path, LxcHandle *handle, GError **error)
         lxc_act_fail(handle, "stopped", error);
         return FALSE;
     }
-    return wait_monitor(path, handle->name, error);
+    return wait_monitor_exit(path, handle->name, error);
 }
 
 static gboolean stop(const char *path, const char *name, const Job *job, GError **error)
@@ -317,10 +317,10 @@ static gboolean shut_down(const char *path, const char *name, const json_t *para
     }
     job_progress(job, -1, "waiting for it to shut down");
     g_autoptr(GError) late = NULL;
-    gboolean ended = wait_end(init, in_seconds(seconds), job, &late);
+    gboolean ended = wait_process_exit(init, deadline_after(seconds), job, &late);
     close(init);
     if (ended)
-        return wait_monitor(path, name, error);
+        return wait_monitor_exit(path, name, error);
     if (wire_error_code(late) != WIRE_ERROR_TIMEOUT)
         return wire_pass(error, &late);
     if (!force)
@@ -360,7 +360,7 @@ static gboolean reboot(const char *path, const char *name, const json_t *params,
                        GError **error)
 {
     gint64 seconds = WIRE_OR(guest_reboot_params(params), timeout, SHUTDOWN_SECONDS);
-    gint64 deadline = in_seconds(seconds);
+    gint64 deadline = deadline_after(seconds);
     g_autoptr(LxcHandle) handle = lxc_act_open(path, name, GUEST_ACT_REBOOT, error);
     if (!handle)
         return FALSE;
@@ -374,7 +374,7 @@ static gboolean reboot(const char *path, const char *name, const json_t *params,
     }
     job_progress(job, -1, "waiting for it to go down");
     g_autoptr(GError) late = NULL;
-    gboolean ended = wait_end(init, deadline, job, &late);
+    gboolean ended = wait_process_exit(init, deadline, job, &late);
     close(init);
     if (!ended) {
         if (wire_error_code(late) == WIRE_ERROR_TIMEOUT)

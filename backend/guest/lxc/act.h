@@ -61,7 +61,7 @@ char *lxc_snapshot_parent(const char *directory);
 /* Sets the parent (may be NULL). It is informational only, so errors are ignored. */
 void lxc_snapshot_set_parent(const char *directory, const char *parent);
 /* Reparents the snapshot's children to its own parent. */
-void lxc_snapshot_hand_down(const char *native, const char *snapshot);
+void lxc_snapshot_reparent_children(const char *native, const char *snapshot);
 /* Returns the paths of a snapshot's copies of the root file system and of each volume. The
  * caller frees them. */
 GPtrArray *lxc_snapshot_files(const char *native, const char *snapshot);

@@ -16,7 +16,7 @@
  * neither prints to stderr nor removes partially created containers. */
 #define NO_SUCH_PATH "/run/lxc/gantry"
 
-void lxc_silence(void)
+void lxc_disable_logging(void)
 {
     static gsize done;
     if (g_once_init_enter(&done)) {
@@ -57,7 +57,7 @@ gboolean lxc_native_split(const GuestSettings *settings, const char *native, con
                      native ? native : "");
 }
 
-static void set_missing(GError **error, const char *path, const char *name, int code)
+static void set_open_error(GError **error, const char *path, const char *name, int code)
 {
     if (code == ENOENT || code == ENOTDIR)
         wire_error_set(error, WIRE_ERROR_NOT_FOUND, "container '%s' no longer exists in %s",
@@ -80,7 +80,7 @@ int lxc_directory_open(const char *path, const char *name, GError **error)
         directory = -1;
     }
     if (directory < 0)
-        set_missing(error, path, name, code);
+        set_open_error(error, path, name, code);
     return directory;
 }
 
@@ -89,7 +89,7 @@ static LxcHandle *load_text(const char *config, size_t length, gboolean *refused
 {
     int file = memfd_create("config", MFD_CLOEXEC);
     g_autofree char *path = g_strdup_printf("/proc/self/fd/%d", file);
-    lxc_silence();
+    lxc_disable_logging();
     g_autoptr(LxcHandle) handle = lxc_container_new("config", NO_SUCH_PATH);
     gboolean ready = file >= 0 && handle && write(file, config, length) == (ssize_t)length;
     *refused = ready && !handle->load_config(handle, path);
@@ -101,7 +101,7 @@ static LxcHandle *load_text(const char *config, size_t length, gboolean *refused
 /* Describes the line that liblxc rejects. liblxc only logs it, so this bisects for the shortest
  * rejected prefix. The value is not quoted, since it may be a secret. The caller frees the
  * result. */
-static char *find_refused(const char *config)
+static char *find_rejected_line(const char *config)
 {
     g_auto(GStrv) lines = g_strsplit(config, "\n", -1);
     guint good = 0, bad = g_strv_length(lines);
@@ -140,13 +140,13 @@ static char *explain_refusal(const char *path, const char *name)
     g_autofree char *config = lxc_config_load(path, name, NULL);
     gboolean refused = FALSE;
     g_autoptr(LxcHandle) handle = config ? load_text(config, strlen(config), &refused) : NULL;
-    return refused ? find_refused(config)
+    return refused ? find_rejected_line(config)
                    : g_strdup_printf("'lxc-info -n %s -P %s' says why", name, path);
 }
 
 static LxcHandle *open_handle(const char *path, const char *name, GError **error)
 {
-    lxc_silence();
+    lxc_disable_logging();
     g_autoptr(LxcHandle) handle = lxc_container_new(name, NO_SUCH_PATH);
     if (!handle || !handle->set_config_path(handle, path))
         return wire_fail_null(
@@ -166,7 +166,7 @@ LxcHandle *lxc_handle_try(const char *config, GError **error)
 {
     gboolean refused = FALSE;
     LxcHandle *handle = load_text(config, strlen(config), &refused);
-    g_autofree char *why = refused && error ? find_refused(config) : NULL;
+    g_autofree char *why = refused && error ? find_rejected_line(config) : NULL;
     if (refused)
         wire_error_set(error, WIRE_ERROR_CONFIG, "liblxc does not accept it: %s", why);
     else if (!handle)

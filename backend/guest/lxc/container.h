@@ -32,7 +32,7 @@ static inline void lxc_handle_free(LxcHandle *handle)
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(LxcHandle, lxc_handle_free)
 
 /* Makes liblxc quiet; safe to call from any thread, again and again. */
-void lxc_silence(void);
+void lxc_disable_logging(void);
 
 /* Whether this can be a container's name: not empty, no slash, not hidden, and
  * only letters, digits, '.', '_' and '-', which is what lxc-create takes. */

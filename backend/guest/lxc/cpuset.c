@@ -57,7 +57,7 @@ void lxc_cpus_read(LxcCpus *cpus, const char *except)
     }
 }
 
-static int find_missing(const cpu_set_t *set, const LxcCpus *cpus)
+static int find_unavailable_cpu(const cpu_set_t *set, const LxcCpus *cpus)
 {
     for (int cpu = 0; cpu < CPU_SETSIZE; cpu++)
         if (CPU_ISSET(cpu, set) && !CPU_ISSET(cpu, &cpus->available))
@@ -75,7 +75,7 @@ static guint count_users(const cpu_set_t *set, const LxcCpus *cpus)
 
 /* Among equally busy CPUs the search begins at a random one, so that containers which do not
  * see each other (stopped ones, and those that start at the same moment) spread too. */
-static void choose(int cores, const LxcCpus *cpus, cpu_set_t *chosen)
+static void choose_least_used_cpus(int cores, const LxcCpus *cpus, cpu_set_t *chosen)
 {
     int numbers[CPU_SETSIZE], count = 0;
     for (int cpu = 0; cpu < CPU_SETSIZE; cpu++)
@@ -120,7 +120,7 @@ static gboolean is_legacy(const char *config, const char *list, const LxcCpus *c
     int leading = 0;
     while (leading < CPU_SETSIZE && CPU_ISSET(leading, &set))
         leading++;
-    return leading == CPU_COUNT(&set) || find_missing(&set, cpus) >= 0;
+    return leading == CPU_COUNT(&set) || find_unavailable_cpu(&set, cpus) >= 0;
 }
 
 int lxc_cpuset_cores(const char *config)
@@ -137,7 +137,7 @@ int lxc_cpuset_find_missing(const char *config, const LxcCpus *cpus)
     parse_list(list, &set);
     return recorded_cores(config, list) || is_legacy(config, list, cpus)
                ? -1
-               : find_missing(&set, cpus);
+               : find_unavailable_cpu(&set, cpus);
 }
 
 void lxc_cpuset_assign(GString *config, int cores, const LxcCpus *cpus)
@@ -145,7 +145,7 @@ void lxc_cpuset_assign(GString *config, int cores, const LxcCpus *cpus)
     cpu_set_t chosen;
     g_autofree char *before = lxc_config_find(config->str, config_key());
     g_autoptr(GString) list = g_string_new(NULL);
-    choose(cores, cpus, &chosen);
+    choose_least_used_cpus(cores, cpus, &chosen);
     if (before || cores < CPU_COUNT(&cpus->available))
         for (int cpu = 0; cpu < CPU_SETSIZE; cpu++)
             if (CPU_ISSET(cpu, &chosen))
@@ -168,8 +168,9 @@ gboolean lxc_cpuset_rebalance(GString *config, const LxcCpus *cpus)
         return FALSE;
     if (list)
         parse_list(list, &now);
-    choose(cores, cpus, &best);
-    if (!legacy && CPU_COUNT(&now) == CPU_COUNT(&best) && find_missing(&now, cpus) < 0 &&
+    choose_least_used_cpus(cores, cpus, &best);
+    if (!legacy && CPU_COUNT(&now) == CPU_COUNT(&best) &&
+        find_unavailable_cpu(&now, cpus) < 0 &&
         count_users(&now, cpus) <= count_users(&best, cpus))
         return FALSE;
     lxc_cpuset_assign(config, cores, cpus);

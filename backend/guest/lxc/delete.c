@@ -78,7 +78,7 @@ static void add_root(GPtrArray *paths, LxcHandle *handle)
 }
 
 /* Returns the container's directory and its root, without the snapshots. */
-static GPtrArray *find_paths(LxcHandle *handle, const char *native)
+static GPtrArray *list_owned_paths(LxcHandle *handle, const char *native)
 {
     GPtrArray *paths = g_ptr_array_new_with_free_func(g_free);
     g_ptr_array_add(paths, g_strdup(native));
@@ -94,8 +94,8 @@ static void add_snapshots(GPtrArray *paths, const char *native)
 }
 
 /* Adds the snapshots to paths, and checks that nothing else uses any of them. */
-static gboolean may_go(const GuestSettings *settings, const char *native, const char *name,
-                       GPtrArray *paths, GError **error)
+static gboolean check_paths_unused(const GuestSettings *settings, const char *native,
+                                   const char *name, GPtrArray *paths, GError **error)
 {
     add_snapshots(paths, native);
     const GuestNeedsQuestion question = {
@@ -106,7 +106,7 @@ static gboolean may_go(const GuestSettings *settings, const char *native, const 
         error, "cannot delete container '%s' with its files, only without them: ", name);
 }
 
-static void name_snapshots(const char *native, json_t *files)
+static void list_snapshot_files(const char *native, json_t *files)
 {
     g_autoptr(GPtrArray) snapshots = lxc_snapshot_names(native);
     PTR_EACH (const char, name, snapshots) {
@@ -124,7 +124,7 @@ static void name_snapshots(const char *native, json_t *files)
 typedef struct {
     gboolean files; /* delete its directory and its snapshots */
     gboolean root;  /* delete its root file system too */
-} Extent;
+} DeleteScope;
 
 /* Compares resolved paths: liblxc follows a root that is a symlink, and empties its target. */
 static gboolean is_within(const char *native, const char *path)
@@ -136,9 +136,9 @@ static gboolean is_within(const char *native, const char *path)
     return g_str_has_prefix(clean, prefix);
 }
 
-/* paths: see find_paths(). */
-static gboolean read_extent(LxcHandle *handle, const GPtrArray *paths, DeleteParams params,
-                            Extent *extent, GError **error)
+/* paths: see list_owned_paths(). */
+static gboolean read_delete_scope(LxcHandle *handle, const GPtrArray *paths,
+                                  DeleteParams params, DeleteScope *extent, GError **error)
 {
     gboolean named = wire_strings_contain(params.disks, "/");
     gboolean left = wire_strings_contain(params.leave, "/");
@@ -172,7 +172,7 @@ static void add_entry(json_t *list, const char *path, const char *why)
                                           why ? wire_string(why) : NULL));
 }
 
-static json_t *removal_json(const GPtrArray *paths, Extent extent)
+static json_t *removal_json(const GPtrArray *paths, DeleteScope extent)
 {
     json_t *files = json_array(), *kept = json_array();
     const char *native = paths->pdata[0], *root = paths->len > 1 ? paths->pdata[1] : NULL;
@@ -187,7 +187,7 @@ static json_t *removal_json(const GPtrArray *paths, Extent extent)
                         content, NULL);
         add_entry(extent.root ? files : kept, root, stays ? stays : why);
     }
-    name_snapshots(native, extent.files ? files : kept);
+    list_snapshot_files(native, extent.files ? files : kept);
     return json_pack("{s:o,s:o}", "files", files, "kept", kept);
 }
 
@@ -196,23 +196,24 @@ json_t *lxc_removal(const GuestSettings *settings, const char *native, const jso
 {
     const char *path;
     g_autofree char *name = NULL;
-    Extent extent = {0};
+    DeleteScope extent = {0};
     if (!lxc_native_split(settings, native, &path, &name, error))
         return NULL;
     g_autoptr(LxcHandle) handle = lxc_handle_open(path, name, error);
-    g_autoptr(GPtrArray) paths = handle ? find_paths(handle, native) : NULL;
-    if (!paths || !read_extent(handle, paths, delete_params(params), &extent, error))
+    g_autoptr(GPtrArray) paths = handle ? list_owned_paths(handle, native) : NULL;
+    if (!paths || !read_delete_scope(handle, paths, delete_params(params), &extent, error))
         return NULL;
     g_autoptr(json_t) plan = removal_json(paths, extent);
-    return !extent.files || may_go(settings, native, name, paths, error) ? json_incref(plan)
-                                                                         : NULL;
+    return !extent.files || check_paths_unused(settings, native, name, paths, error)
+               ? json_incref(plan)
+               : NULL;
 }
 
 /* ---- deleting ---- */
 
 /* Removes only the definition, by renaming the configuration file. */
-static gboolean put_aside(int directory, const char *path, const char *name, json_t **result,
-                          GError **error)
+static gboolean archive_config(int directory, const char *path, const char *name,
+                               json_t **result, GError **error)
 {
     g_autoptr(GDateTime) now = g_date_time_new_now_local();
     g_autofree char *aside = g_date_time_format(now, "config.deleted-%Y%m%d-%H%M%S");
@@ -278,15 +279,15 @@ gboolean lxc_delete(const GuestSettings *settings, const char *native, const jso
     int directory = handle ? lxc_directory_open(path, name, error) : -1;
     if (directory < 0)
         return FALSE;
-    Extent extent = {0};
-    g_autoptr(GPtrArray) paths = find_paths(handle, native);
+    DeleteScope extent = {0};
+    g_autoptr(GPtrArray) paths = list_owned_paths(handle, native);
     gboolean done = check_clones(handle, directory, error) &&
-                    read_extent(handle, paths, delete_params(params), &extent, error);
+                    read_delete_scope(handle, paths, delete_params(params), &extent, error);
     if (done && extent.files)
-        done = may_go(settings, native, name, paths, error) &&
+        done = check_paths_unused(settings, native, name, paths, error) &&
                destroy(settings, handle, native, directory, extent.root, job, error);
     else if (done)
-        done = put_aside(directory, path, name, result, error);
+        done = archive_config(directory, path, name, result, error);
     close(directory);
     return done;
 }
@@ -307,11 +308,12 @@ static gboolean finish(const GuestSettings *settings, const char *native, int di
     if (faccessat(directory, "config", F_OK, AT_SYMLINK_NOFOLLOW) < 0) {
         g_autoptr(GPtrArray) rest = g_ptr_array_new_with_free_func(g_free);
         g_ptr_array_add(rest, g_strdup(native));
-        return may_go(settings, native, name, rest, error) && tree_remove(native, error);
+        return check_paths_unused(settings, native, name, rest, error) &&
+               tree_remove(native, error);
     }
     g_autoptr(LxcHandle) handle = lxc_act_open(path, name, GUEST_ACT_DELETE, error);
-    g_autoptr(GPtrArray) paths = handle ? find_paths(handle, native) : NULL;
-    return handle && may_go(settings, native, name, paths, error) &&
+    g_autoptr(GPtrArray) paths = handle ? list_owned_paths(handle, native) : NULL;
+    return handle && check_paths_unused(settings, native, name, paths, error) &&
            remove_files(settings, handle, native, wire_get_boolean(note, "root", TRUE), job,
                         error);
 }

@@ -29,8 +29,8 @@ static void subject_clear(Subject *subject)
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Subject, subject_clear)
 
-static gboolean subject_open(Subject *subject, const GuestSettings *settings,
-                             const char *native, GError **error)
+static gboolean container_open(Subject *subject, const GuestSettings *settings,
+                               const char *native, GError **error)
 {
     if (!lxc_native_split(settings, native, &subject->path, &subject->name, error))
         return FALSE;
@@ -61,14 +61,14 @@ static json_t *list_disks(const Subject *subject)
 static json_t *disks_list(const GuestSettings *settings, const char *native, GError **error)
 {
     g_auto(Subject) subject = {0};
-    return subject_open(&subject, settings, native, error) ? list_disks(&subject) : NULL;
+    return container_open(&subject, settings, native, error) ? list_disks(&subject) : NULL;
 }
 
 static gboolean disks_find(const GuestSettings *settings, const char *native, const char *name,
                            GuestDisk *found, GError **error)
 {
     g_auto(Subject) subject = {0};
-    if (!subject_open(&subject, settings, native, error))
+    if (!container_open(&subject, settings, native, error))
         return FALSE;
     g_autoptr(json_t) list = list_disks(&subject);
     JSON_EACH (disk, list) {
@@ -103,7 +103,7 @@ static gboolean disks_move(const GuestSettings *settings, const char *native,
                            GError **error)
 {
     g_auto(Subject) subject = {0};
-    if (!subject_open(&subject, settings, native, error))
+    if (!container_open(&subject, settings, native, error))
         return FALSE;
     if (lxc_monitor_listens(subject.path, subject.name))
         return wire_fail(error, WIRE_ERROR_STATE,

@@ -34,8 +34,8 @@ static gboolean is_same_host(const char *a, const char *b)
 }
 
 /* Returns whether this is the host's own line, and if so appends its other names to aliases. */
-static gboolean take_own_line(const char *line, const char *old, const char *new,
-                              GString *aliases)
+static gboolean parse_own_hosts_line(const char *line, const char *old, const char *new,
+                                     GString *aliases)
 {
     if (!g_str_has_prefix(line, OWN_ADDRESS) || !g_ascii_isspace(line[strlen(OWN_ADDRESS)]))
         return FALSE;
@@ -67,7 +67,7 @@ static gboolean write_hosts(const LxcRootfs *root, const char *old, const char *
     if (!matches("^::1\\s", before))
         g_string_append(text, "::1\tlocalhost ip6-localhost ip6-loopback\n");
     for (char **line = lines; *line && line[1]; line++)
-        if (aliases->len > 0 || !take_own_line(*line, old, new, aliases))
+        if (aliases->len > 0 || !parse_own_hosts_line(*line, old, new, aliases))
             g_string_append_printf(text, "%s\n", *line);
     g_string_append_printf(text, OWN_ADDRESS "\t%s", new);
     if (strchr(new, '.'))
@@ -153,7 +153,7 @@ static void mask_kernel_units(const LxcRootfs *root)
 }
 
 /* A DHCP client asks for the address of its last lease, and takes it when no server answers. */
-static gboolean forget_leases(const LxcRootfs *root, GError **error)
+static gboolean remove_dhcp_leases(const LxcRootfs *root, GError **error)
 {
     static const char *const around_nic[][2] = {{"var/lib/dhcp/dhclient.", ".leases"},
                                                 {"var/lib/dhcp/dhclient6.", ".leases"},
@@ -210,7 +210,7 @@ gboolean lxc_identity_renew(const LxcRootfs *root, const char *name, const Job *
     g_autofree char *old = read_hostname(root, error);
     job_progress(job, -1, "generating its machine ID and SSH host keys");
     return old && write_hostname(root, old, name, job, error) &&
-           renew_machine_id(root, error) && forget_leases(root, error) &&
+           renew_machine_id(root, error) && remove_dhcp_leases(root, error) &&
            renew_host_key(root, "rsa", name, error) &&
            renew_host_key(root, "ecdsa", name, error) &&
            renew_host_key(root, "ed25519", name, error) &&

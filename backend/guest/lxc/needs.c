@@ -29,11 +29,11 @@ GStrv lxc_rootfs_directories(const char *value)
 typedef struct {
     GuestNeeds *needs;
     int included;
-} Reading;
+} ConfigScan;
 
-static void add_text(Reading *reading, const char *text);
+static void add_text(ConfigScan *reading, const char *text);
 
-static void add_file(Reading *reading, const char *path)
+static void add_file(ConfigScan *reading, const char *path)
 {
     g_autofree char *text = NULL;
     struct stat status;
@@ -44,7 +44,7 @@ static void add_file(Reading *reading, const char *path)
 }
 
 /* lxc.include names a file, or a directory whose *.conf are meant. */
-static void add_include(Reading *reading, const char *path)
+static void add_include(ConfigScan *reading, const char *path)
 {
     g_autoptr(GDir) directory = g_dir_open(path, 0, NULL);
     const char *name;
@@ -86,7 +86,7 @@ static void add_mounts(GuestNeeds *needs, const char *path)
         add_mount(needs, g_strchug(*line));
 }
 
-static void add_setting(Reading *reading, const char *key, const char *value)
+static void add_setting(ConfigScan *reading, const char *key, const char *value)
 {
     if (strcmp(key, "lxc.rootfs.path") == 0 || strcmp(key, "lxc.rootfs") == 0) {
         g_auto(GStrv) directories = lxc_rootfs_directories(value);
@@ -105,7 +105,7 @@ static void add_setting(Reading *reading, const char *key, const char *value)
         add_mounts(reading->needs, value);
 }
 
-static void add_text(Reading *reading, const char *text)
+static void add_text(ConfigScan *reading, const char *text)
 {
     g_auto(GStrv) lines = g_strsplit(text, "\n", -1);
     for (char **line = lines; *line; line++) {
@@ -127,7 +127,7 @@ static void add_text(Reading *reading, const char *text)
 
 gboolean lxc_definition_needs(const char *definition, GuestNeeds *needs, GError **error)
 {
-    Reading reading = {.needs = needs};
+    ConfigScan reading = {.needs = needs};
     add_text(&reading, definition);
     return TRUE;
 }
@@ -156,7 +156,7 @@ static void add_snapshots(GuestNeeds *needs, const char *native)
     const char *name;
     while (listing && (name = g_dir_read_name(listing))) {
         g_autofree char *config = g_build_filename(snapshots, name, "config", NULL);
-        Reading reading = {.needs = needs};
+        ConfigScan reading = {.needs = needs};
         add_file(&reading, config);
         g_autoptr(GPtrArray) copies = lxc_snapshot_files(native, name);
         for (guint i = 0; i < copies->len; i++) {

@@ -29,8 +29,8 @@ static int host_prefix(GuestIpFamily family)
 }
 
 /* One of four words, by which families use DHCP. */
-static const char *by_dhcp(const LxcNic *nic, const char *none, const char *v4, const char *v6,
-                           const char *both)
+static const char *choose_by_dhcp(const LxcNic *nic, const char *none, const char *v4,
+                                  const char *v6, const char *both)
 {
     if (nic->ip[GUEST_IPV4].mode == GUEST_IP_DHCP)
         return nic->ip[GUEST_IPV6].mode == GUEST_IP_DHCP ? both : v4;
@@ -85,7 +85,7 @@ static void add_networkd(const LxcNic *nic, GHashTable *files)
     const GuestIp *v6 = &nic->ip[GUEST_IPV6];
     GString *text = file_for(files, "etc/systemd/network/10-%s.network", nic->name);
     g_string_printf(text, "[Match]\nName=%s\n\n[Network]\n", nic->name);
-    add_line(text, "DHCP=", by_dhcp(nic, NULL, "ipv4", "ipv6", "yes"));
+    add_line(text, "DHCP=", choose_by_dhcp(nic, NULL, "ipv4", "ipv6", "yes"));
     for (const GuestIp *ip = nic->ip; ip < nic->ip + GUEST_IP_FAMILIES; ip++) {
         add_line(text, "Address=", ip->address);
         add_line(text, "Gateway=", ip->on_link ? NULL : ip->gateway);
@@ -185,8 +185,8 @@ static void add_network_scripts(const LxcNic *nic, GHashTable *files)
 static void add_wicked(const LxcNic *nic, GHashTable *files)
 {
     GString *text = file_for(files, "etc/sysconfig/network/ifcfg-%s", nic->name);
-    add_line(text,
-             "STARTMODE=auto\nBOOTPROTO=", by_dhcp(nic, "static", "dhcp4", "dhcp6", "dhcp"));
+    add_line(text, "STARTMODE=auto\nBOOTPROTO=",
+             choose_by_dhcp(nic, "static", "dhcp4", "dhcp6", "dhcp"));
     for (GuestIpFamily family = 0; family < GUEST_IP_FAMILIES; family++) {
         const GuestIp *ip = &nic->ip[family];
         add_line(text, family == GUEST_IPV6 ? "IPADDR_6=" : "IPADDR=", ip->address);

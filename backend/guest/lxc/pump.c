@@ -30,7 +30,7 @@ typedef struct {
     gboolean ended;     /* the program has exited */
     char line[LINE_MAX_BYTES];
     gsize line_length;
-} Pumping;
+} PumpState;
 
 void lxc_pump_resize(int terminal, int rows, int columns)
 {
@@ -66,7 +66,7 @@ static gboolean drain(int to, Buffer *buffer)
     return TRUE;
 }
 
-static void take_line(const Pumping *state)
+static void handle_control_line(const PumpState *state)
 {
     guint64 rows, columns;
     g_auto(GStrv) words = g_strsplit(state->line, " ", 4);
@@ -76,7 +76,7 @@ static void take_line(const Pumping *state)
         lxc_pump_resize(state->pump->input, (int)rows, (int)columns);
 }
 
-static void take_control(Pumping *state)
+static void read_control(PumpState *state)
 {
     char bytes[256];
     ssize_t got = read(state->pump->control, bytes, sizeof bytes);
@@ -86,7 +86,7 @@ static void take_control(Pumping *state)
         if (bytes[i] == '\n') {
             state->line[MIN(state->line_length, sizeof state->line - 1)] = '\0';
             if (state->line_length < sizeof state->line)
-                take_line(state);
+                handle_control_line(state);
             state->line_length = 0;
         } else if (state->line_length < sizeof state->line - 1) {
             state->line[state->line_length++] = bytes[i];
@@ -96,7 +96,7 @@ static void take_control(Pumping *state)
     }
 }
 
-static void end_input(Pumping *state)
+static void end_input(PumpState *state)
 {
     LxcPump *pump = state->pump;
     if (pump->hang_up) {
@@ -116,7 +116,7 @@ static void end_input(Pumping *state)
 
 enum { DATA, CONTROL, INPUT, OUTPUT, END, COUNT };
 
-static int prepare(const Pumping *state, struct pollfd *polled)
+static int prepare_poll(const PumpState *state, struct pollfd *polled)
 {
     const LxcPump *pump = state->pump;
     gboolean reads_data = !state->in_ended && is_empty(&state->in);
@@ -136,12 +136,12 @@ static int prepare(const Pumping *state, struct pollfd *polled)
     return (int)CLAMP(left, 0, 60000);
 }
 
-static void move(Pumping *state, const struct pollfd *polled)
+static void transfer_data(PumpState *state, const struct pollfd *polled)
 {
     LxcPump *pump = state->pump;
     const short over = POLLERR | POLLHUP | POLLNVAL;
     if (polled[CONTROL].revents)
-        take_control(state);
+        read_control(state);
     if (polled[OUTPUT].revents && !fill(pump->output, &state->out))
         state->out_ended = TRUE;
     if ((polled[DATA].revents & POLLOUT) && !drain(pump->data, &state->out))
@@ -160,14 +160,14 @@ static void move(Pumping *state, const struct pollfd *polled)
         state->ended = TRUE;
 }
 
-static LxcPumpEnd pump_all(Pumping *state)
+static LxcPumpEnd pump_all(PumpState *state)
 {
     for (;;) {
         struct pollfd polled[COUNT];
-        int wait = prepare(state, polled);
+        int wait = prepare_poll(state, polled);
         int ready = poll(polled, COUNT, wait);
         if (ready > 0)
-            move(state, polled);
+            transfer_data(state, polled);
         gboolean empty = is_empty(&state->out);
         if (state->gone)
             return LXC_PUMP_PERSON;
@@ -180,7 +180,7 @@ static LxcPumpEnd pump_all(Pumping *state)
 
 LxcPumpEnd lxc_pump_run(LxcPump *pump)
 {
-    g_autofree Pumping *state = g_new0(Pumping, 1);
+    g_autofree PumpState *state = g_new0(PumpState, 1);
     state->pump = pump;
     const int descriptors[] = {pump->data, pump->input, pump->output, pump->control};
     int flags[G_N_ELEMENTS(descriptors)];

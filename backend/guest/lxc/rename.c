@@ -33,7 +33,7 @@ static gboolean refuse(GError **error, const char *name, const char *why)
 }
 
 /* Snapshots and overlay clones store the path of their origin. */
-static gboolean check_relations(int directory, const char *name, GError **error)
+static gboolean check_no_dependents(int directory, const char *name, GError **error)
 {
     struct stat status;
     if (faccessat(directory, "lxc_snapshots", F_OK, AT_SYMLINK_NOFOLLOW) == 0)
@@ -51,7 +51,7 @@ static gboolean check_relations(int directory, const char *name, GError **error)
 /* ---- files in the directory that the configuration references ---- */
 
 /* Renames each FILE.renamed to FILE if `keep`, else removes it. */
-static void settle_named(int directory, const json_t *files, gboolean keep)
+static void finish_referenced_files(int directory, const json_t *files, gboolean keep)
 {
     for (size_t i = 0; i < json_array_size(files); i++) {
         const char *name = json_string_value(json_array_get(files, i));
@@ -65,8 +65,9 @@ static void settle_named(int directory, const json_t *files, gboolean keep)
     }
 }
 
-static gboolean prepare_one(int directory, const char *name, const char *path, const char *key,
-                            const char *old, const char *new, json_t *files, GError **error)
+static gboolean prepare_renamed_file(int directory, const char *name, const char *path,
+                                     const char *key, const char *old, const char *new,
+                                     json_t *files, GError **error)
 {
     g_autofree char *text = NULL, *renamed = g_strconcat(name, ".renamed", NULL);
     if (!g_file_test(path, G_FILE_TEST_IS_REGULAR) ||
@@ -81,8 +82,8 @@ static gboolean prepare_one(int directory, const char *name, const char *path, c
 }
 
 /* fstab files and includes in the container's directory may contain its path too. */
-static gboolean prepare_named(int directory, const char *config, const char *old,
-                              const char *new, json_t *files, GError **error)
+static gboolean prepare_referenced_files(int directory, const char *config, const char *old,
+                                         const char *new, json_t *files, GError **error)
 {
     static const char *const keys[] = {"lxc.mount.fstab", "lxc.include"};
     g_auto(GStrv) lines = g_strsplit(config, "\n", -1);
@@ -92,14 +93,14 @@ static gboolean prepare_named(int directory, const char *config, const char *old
         for (size_t i = 0; i < G_N_ELEMENTS(keys) && good; i++) {
             g_autofree char *value = lxc_config_find(*line, keys[i]);
             if (value && g_str_has_prefix(value, own) && !strstr(value, ".."))
-                good = prepare_one(directory, value + strlen(own), value, keys[i], old, new,
-                                   files, error);
+                good = prepare_renamed_file(directory, value + strlen(own), value, keys[i], old,
+                                            new, files, error);
         }
     return good;
 }
 
 /* The container has its new name by now, so a failure is only a warning. */
-static void rename_inside(int directory, const char *old, const char *new, const Job *job)
+static void update_hostname(int directory, const char *old, const char *new, const Job *job)
 {
     g_autoptr(GError) error = NULL;
     g_autofree char *config = lxc_config_read(directory, &error);
@@ -116,7 +117,7 @@ static gboolean finish(const char *path, const char *old, const char *name, cons
     int directory = lxc_directory_open(path, name, error);
     if (directory < 0)
         return FALSE;
-    settle_named(directory, files, TRUE);
+    finish_referenced_files(directory, files, TRUE);
     gboolean done = renameat(directory, RENAMED, directory, "config") == 0 || errno == ENOENT;
     if (!done)
         wire_error_set(error, WIRE_ERROR_STORAGE,
@@ -125,7 +126,7 @@ static gboolean finish(const char *path, const char *old, const char *name, cons
                        name, path, name, g_strerror(errno));
     (void)fsync(directory);
     if (done)
-        rename_inside(directory, old, name, job);
+        update_hostname(directory, old, name, job);
     close(directory);
     return done;
 }
@@ -155,7 +156,7 @@ static gboolean move_directory(const char *path, const char *old, const char *ne
 static gboolean rename_in(int directory, const char *path, const char *old, const char *new,
                           const Job *job, GError **error)
 {
-    if (!check_relations(directory, old, error))
+    if (!check_no_dependents(directory, old, error))
         return FALSE;
     g_autofree char *text = lxc_config_read(directory, error);
     if (!text)
@@ -166,11 +167,12 @@ static gboolean rename_in(int directory, const char *path, const char *old, cons
     json_t *files = json_array();
     g_autoptr(json_t) note =
         json_pack("{s:s, s:s, s:o}", "act", "rename", "name", new, "files", files);
-    if (!prepare_named(directory, text, old_directory, new_directory, files, error) ||
+    if (!prepare_referenced_files(directory, text, old_directory, new_directory, files,
+                                  error) ||
         !job_note(job, note, error) || !lxc_config_prepare(directory, RENAMED, moved, error) ||
         !move_directory(path, old, new, error)) {
         (void)unlinkat(directory, RENAMED, 0);
-        settle_named(directory, files, FALSE);
+        finish_referenced_files(directory, files, FALSE);
         return FALSE;
     }
     return finish(path, old, new, files, job, error);
@@ -208,7 +210,7 @@ gboolean lxc_rename_recover(const char *path, const char *name, const json_t *no
     int directory = lxc_directory_open(path, name, NULL);
     if (directory >= 0) {
         (void)unlinkat(directory, RENAMED, 0);
-        settle_named(directory, json_object_get(note, "files"), FALSE);
+        finish_referenced_files(directory, json_object_get(note, "files"), FALSE);
         close(directory);
         *outcome = g_strdup_printf("container '%s' keeps its name", name);
         return TRUE;

@@ -19,7 +19,7 @@ typedef struct {
 gboolean lxc_mapping_find(LxcMapping *mapping, const Job *job, GError **error);
 /* Returns whether root has no range yet; if so, sets *mapping to the range that it would
  * get. */
-gboolean lxc_mapping_foresee(LxcMapping *mapping);
+gboolean lxc_mapping_predict(LxcMapping *mapping);
 
 /* Gets the first ID of the range, which is the container's root. */
 gboolean lxc_root_user(const Job *job, uid_t *user, GError **error);

@@ -80,8 +80,8 @@ static int open_file_in(const LxcRootfs *root, const char *path, int flags, mode
 }
 
 /* Closes the descriptor if it is valid, and reports errno unless `good`. */
-static gboolean finish(int file, gboolean good, const char *path, const char *participle,
-                       GError **error)
+static gboolean close_and_check(int file, gboolean good, const char *path,
+                                const char *participle, GError **error)
 {
     const char *why = errno == EINVAL ? "it is not a regular file" : g_strerror(errno);
     if (file >= 0)
@@ -129,7 +129,7 @@ char *lxc_rootfs_read(const LxcRootfs *root, const char *path, GError **error)
     g_autoptr(GString) text = file >= 0 ? io_read_rest(file, FILE_MAX) : NULL;
     if (text)
         errno = EILSEQ;
-    return finish(file, text && strlen(text->str) == text->len, path, "read", error)
+    return close_and_check(file, text && strlen(text->str) == text->len, path, "read", error)
                ? g_strdup(text->str)
                : NULL;
 }
@@ -175,7 +175,7 @@ gboolean lxc_rootfs_write(const LxcRootfs *root, const char *path, mode_t mode,
     int file = open_file_in(root, path, O_WRONLY | O_CREAT, mode);
     gboolean written = file >= 0 && io_write_text(file, text) &&
                        ftruncate(file, (off_t)strlen(text)) == 0 && fsync(file) == 0;
-    return finish(file, written, path, "written", error);
+    return close_and_check(file, written, path, "written", error);
 }
 
 gboolean lxc_rootfs_symlink(const LxcRootfs *root, const char *path, const char *target,
@@ -188,7 +188,7 @@ gboolean lxc_rootfs_symlink(const LxcRootfs *root, const char *path, const char 
     int parent = open_parent(root, path);
     gboolean made = parent >= 0 && symlinkat(target, parent, name) == 0 &&
                     fchownat(parent, name, root->owner, root->group, AT_SYMLINK_NOFOLLOW) == 0;
-    return finish(parent, made, path, "created", error);
+    return close_and_check(parent, made, path, "created", error);
 }
 
 gboolean lxc_rootfs_remove(const LxcRootfs *root, const char *path, GError **error)
@@ -197,6 +197,6 @@ gboolean lxc_rootfs_remove(const LxcRootfs *root, const char *path, GError **err
         return TRUE;
     g_autofree char *name = g_path_get_basename(path);
     int parent = open_parent(root, path);
-    return finish(parent, parent >= 0 && unlinkat(parent, name, 0) == 0, path, "removed",
-                  error);
+    return close_and_check(parent, parent >= 0 && unlinkat(parent, name, 0) == 0, path,
+                           "removed", error);
 }

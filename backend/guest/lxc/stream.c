@@ -110,7 +110,7 @@ typedef struct {
 
 /* Runs between attach and exec, in the container's namespaces, in a process forked from a
  * single-threaded one. */
-static void become_program(const Program *program)
+static void set_up_child(const Program *program)
 {
     for (int i = 1; i < NSIG; i++)
         (void)signal(i, SIG_DFL);
@@ -128,7 +128,7 @@ static void become_program(const Program *program)
 
 /* Fields of root's line in the container's /etc/passwd. Read here and not by
  * getpwuid(), which would load the container's libraries. */
-static void find_root(char *passwd, const char **home, const char **shell)
+static void read_root_passwd_entry(char *passwd, const char **home, const char **shell)
 {
     int file = open("/etc/passwd", O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     ssize_t length = file < 0 ? 0 : read(file, passwd, PASSWD_MAX - 1);
@@ -158,7 +158,7 @@ static int run_shell(void)
 {
     static char passwd[PASSWD_MAX];
     const char *home = "/root", *shell = "/bin/sh";
-    find_root(passwd, &home, &shell);
+    read_root_passwd_entry(passwd, &home, &shell);
     (void)setenv("HOME", home, 1);
     (void)setenv("SHELL", shell, 1);
     if (chdir(home) < 0)
@@ -173,7 +173,7 @@ static int run_shell(void)
 static int run_program(void *payload)
 {
     const Program *program = payload;
-    become_program(program);
+    set_up_child(program);
     (void)program_reset_umask();
     int code;
     const char *name = "/bin/sh";
@@ -224,9 +224,10 @@ static gboolean open_terminal(LxcHandle *handle, int *master, int *slave)
 typedef struct {
     int input, output;             /* our ends */
     int their_input, their_output; /* closed here once the program has them */
-} Ends;
+} ChildChannels;
 
-static gboolean open_ends(LxcHandle *handle, const GuestStreamRequest *request, Ends *ends)
+static gboolean open_channels(LxcHandle *handle, const GuestStreamRequest *request,
+                              ChildChannels *ends)
 {
     int in[2], out[2];
     if (request->rows > 0) {
@@ -244,7 +245,7 @@ static gboolean open_ends(LxcHandle *handle, const GuestStreamRequest *request, 
         close(in[1]);
         return FALSE;
     }
-    *ends = (Ends){in[1], out[0], in[0], out[1]};
+    *ends = (ChildChannels){in[1], out[0], in[0], out[1]};
     return TRUE;
 }
 
@@ -256,7 +257,7 @@ static void close_pair(int a, int b)
         close(b);
 }
 
-static pid_t attach(LxcHandle *handle, const Program *program, const Ends *ends)
+static pid_t attach(LxcHandle *handle, const Program *program, const ChildChannels *ends)
 {
     static char root[] = "/";
     const char *environment[] = {
@@ -301,8 +302,8 @@ static gboolean run_attached(const char *path, const char *name,
     g_autoptr(LxcHandle) handle = lxc_act_open(path, name, GUEST_ACT_EXEC, error);
     if (!handle)
         return FALSE;
-    Ends ends;
-    if (!open_ends(handle, request, &ends))
+    ChildChannels ends;
+    if (!open_channels(handle, request, &ends))
         return wire_fail(error, WIRE_ERROR_FAILED,
                          "cannot open a terminal for container '%s': %s", name,
                          g_strerror(errno));

@@ -20,7 +20,7 @@ enum { MAPPED = 65536, FIRST_MIN = 100000, SAID_MAX = 4096, USERMOD_SECONDS = 30
 
 /* Returns the start of root's range in a file of USER:FIRST:COUNT lines, or 0. Raises *free to
  * the end of the highest range. */
-static guint64 read_parts(const char *path, guint64 *free)
+static guint64 read_subid_ranges(const char *path, guint64 *free)
 {
     g_autofree char *text = NULL;
     guint64 own = 0;
@@ -42,10 +42,11 @@ static guint64 read_parts(const char *path, guint64 *free)
     return own;
 }
 
-gboolean lxc_mapping_foresee(LxcMapping *mapping)
+gboolean lxc_mapping_predict(LxcMapping *mapping)
 {
     guint64 free = FIRST_MIN;
-    guint64 users = read_parts("/etc/subuid", &free), groups = read_parts("/etc/subgid", &free);
+    guint64 users = read_subid_ranges("/etc/subuid", &free),
+            groups = read_subid_ranges("/etc/subgid", &free);
     *mapping = (LxcMapping){(uid_t)free, MAPPED};
     return !users && !groups;
 }
@@ -53,7 +54,8 @@ gboolean lxc_mapping_foresee(LxcMapping *mapping)
 gboolean lxc_mapping_find(LxcMapping *mapping, const Job *job, GError **error)
 {
     guint64 free = FIRST_MIN;
-    guint64 users = read_parts("/etc/subuid", &free), groups = read_parts("/etc/subgid", &free);
+    guint64 users = read_subid_ranges("/etc/subuid", &free),
+            groups = read_subid_ranges("/etc/subgid", &free);
     if (!users && !groups) {
         g_autofree char *range = g_strdup_printf("%" G_GUINT64_FORMAT "-%" G_GUINT64_FORMAT,
                                                  free, free + MAPPED - 1);
@@ -134,7 +136,7 @@ static gboolean tar_start(Tar *tar, const char *const *options, int output, GErr
 }
 
 /* The position in the archive is the progress. */
-static gboolean tar_follow(Tar *tar, const Job *job, GError **error)
+static gboolean tar_track_progress(Tar *tar, const Job *job, GError **error)
 {
     struct stat whole;
     double size = fstat(tar->archive, &whole) == 0 && whole.st_size ? (double)whole.st_size : 1;
@@ -276,6 +278,6 @@ gboolean lxc_root_unpack(const char *root, const char *archive, const LxcMapping
     g_auto(Tar) tar = {archive, mapping, .archive = -1};
     if (nested)
         job_log(job, "the root file system is the template's directory %s", prefix);
-    return tar_start(&tar, options, SUBPROCESS_NULL, error) && tar_follow(&tar, job, error) &&
-           tar_check(&tar, job, error);
+    return tar_start(&tar, options, SUBPROCESS_NULL, error) &&
+           tar_track_progress(&tar, job, error) && tar_check(&tar, job, error);
 }

@@ -52,14 +52,14 @@ MigrationOffer *migration_offer_new(void)
     return offer;
 }
 
-gboolean migration_target_goes_along(const char *target)
+gboolean migration_target_is_state(const char *target)
 {
     return g_strcmp0(target, "nvram") == 0 || g_strcmp0(target, "tpm") == 0;
 }
 
 gboolean migration_disk_is_state(const MigrationDisk *disk)
 {
-    return disk->of_snapshot || migration_target_goes_along(disk->target);
+    return disk->of_snapshot || migration_target_is_state(disk->target);
 }
 
 void migration_offer_free(MigrationOffer *offer)
@@ -228,7 +228,7 @@ char *migration_offer_text(const MigrationOffer *offer)
 
 /* ---- reading what another node wrote ---- */
 
-static gboolean wrong(GError **error, const char *what)
+static gboolean fail_invalid_offer(GError **error, const char *what)
 {
     return wire_fail_field(error, WIRE_ERROR_PARAMS, "offer",
                            "the other node sent an invalid migration offer: %s", what);
@@ -255,15 +255,15 @@ static gboolean read_disk(MigrationOffer *offer, DiskForm form, gboolean network
                           GError **error)
 {
     if (!is_word(form.target) || !is_path(form.path) || !is_word(form.format))
-        return wrong(error, "a disk without target, path or format");
+        return fail_invalid_offer(error, "a disk without target, path or format");
     if (!form.probe != !form.token ||
         (form.probe && (!is_path(form.probe) || !is_token(form.token))))
-        return wrong(error, "an invalid probe");
+        return fail_invalid_offer(error, "an invalid probe");
     if (!form.given.size || !form.given.allocation || form.size < 0 || form.allocation < 0 ||
         form.limit < 0)
-        return wrong(error, "a disk without a size");
+        return fail_invalid_offer(error, "a disk without a size");
     if (migration_offer_find(offer, form.target) || offer->disks->len >= MIGRATION_DISKS_MAX)
-        return wrong(error, "two disks of one name, or too many");
+        return fail_invalid_offer(error, "two disks of one name, or too many");
     MigrationDisk *disk = migration_offer_add_disk(offer);
     disk->target = g_strdup(form.target);
     disk->path = g_strdup(form.path);
@@ -286,7 +286,7 @@ static gboolean read_disk(MigrationOffer *offer, DiskForm form, gboolean network
     for (gsize i = 0; i < form.snapshots.count; i++) {
         const char *name = wire_strings_at(form.snapshots, i);
         if (!name || (g_str_equal(form.format, "tree") && !is_word(name)))
-            return wrong(error, "a snapshot without a name");
+            return fail_invalid_offer(error, "a snapshot without a name");
         g_ptr_array_add(disk->snapshots, g_strdup(name));
     }
     return TRUE;
@@ -308,13 +308,13 @@ static gboolean read_guest(MigrationOffer *offer, const OfferForm *form, GError 
         form->number < GUEST_NUMBER_MIN || form->number > GUEST_NUMBER_MAX ||
         (form->document && !json_is_object(form->document)) || !form->given.memory ||
         form->memory < 0 || !json_is_array(form->disks))
-        return wrong(error, "kind, number, mode, memory, disks or document");
+        return fail_invalid_offer(error, "kind, number, mode, memory, disks or document");
     if (!is_word(form->id) || !is_word(form->name) || !is_word(form->from) ||
         (form->storage && !is_word(form->storage)))
-        return wrong(error, "an invalid name");
+        return fail_invalid_offer(error, "an invalid name");
     if (!form->definition ||
         (offer->kind == GUEST_KIND_VM ? !is_word(form->native) : !is_path(form->native)))
-        return wrong(error, "no definition, or no native identifier");
+        return fail_invalid_offer(error, "no definition, or no native identifier");
     offer->id = g_strdup(form->id);
     offer->number = (int)form->number;
     offer->name = g_strdup(form->name);
@@ -348,7 +348,7 @@ MigrationOffer *migration_offer_parse(const char *text, size_t length, GError **
                                    : NULL;
     g_autoptr(MigrationOffer) offer = migration_offer_new();
     if (!json_is_object(object)) {
-        wrong(error, "it is not a JSON object");
+        fail_invalid_offer(error, "it is not a JSON object");
         return NULL;
     }
     const OfferForm form = offer_form(object);

@@ -86,7 +86,7 @@ MigrationDisk *migration_offer_add_disk(MigrationOffer *offer);
 /* Returns whether target names a VM's NVRAM or TPM state. These files are small and useful only
  * to that VM, so they are always copied. They keep their path, and leftovers at the target from
  * an earlier migration are moved aside (agent/migration/incoming/incoming.c). */
-gboolean migration_target_goes_along(const char *target);
+gboolean migration_target_is_state(const char *target);
 /* Returns whether the disk is such a state file, or one of a snapshot. These are copied byte
  * for byte, not mirrored by QEMU. */
 gboolean migration_disk_is_state(const MigrationDisk *disk);

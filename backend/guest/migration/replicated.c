@@ -47,7 +47,7 @@ void guest_replica_unreached(int number, GPtrArray *paths)
             g_ptr_array_add(paths, g_strdup(path));
 }
 
-gboolean guest_replicas_let_start(const char *native, gboolean starting, GError **error)
+gboolean guest_replicas_check_start(const char *native, gboolean starting, GError **error)
 {
     g_autoptr(json_t) claims = read_claims();
     for (size_t i = 0; i < json_array_size(claims); i++) {

@@ -31,4 +31,4 @@ void guest_replicas_need(GuestNeeds *needs);
  */
 void guest_replica_unreached(int number, GPtrArray *paths);
 /* Whether a guest may start here; WIRE_ERROR_STATE. starting: it is about to. */
-gboolean guest_replicas_let_start(const char *native, gboolean starting, GError **error);
+gboolean guest_replicas_check_start(const char *native, gboolean starting, GError **error);

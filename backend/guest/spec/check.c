@@ -14,7 +14,7 @@ static gboolean is_same(const char *text, const char *other)
     return text && g_strcmp0(text, other) == 0;
 }
 
-static gboolean continues(const GuestDiskSpec *disk, const GuestDiskSpec *old)
+static gboolean is_same_disk(const GuestDiskSpec *disk, const GuestDiskSpec *old)
 {
     if (disk->cdrom != old->cdrom || disk->seed != old->seed ||
         (disk->bus && !is_same(disk->bus, old->bus)) || g_strcmp0(disk->path, old->path) != 0)
@@ -29,17 +29,17 @@ static gboolean continues(const GuestDiskSpec *disk, const GuestDiskSpec *old)
 const GuestDiskSpec *guest_spec_disk_before(const GuestSpec *old, const GuestDiskSpec *disk)
 {
     const GuestDiskSpec *before = guest_spec_disk(old, disk->name);
-    if (before && continues(disk, before))
+    if (before && is_same_disk(disk, before))
         return before;
-    for (before = old ? old->disks : NULL; before && !continues(disk, before);)
+    for (before = old ? old->disks : NULL; before && !is_same_disk(disk, before);)
         before = before->next;
     return before;
 }
 
 /* ---- completing ---- */
 
-static void inherit(GuestSpec *spec, const GuestSpecPart *part, const char *const *names,
-                    const void *old, void *object)
+static void inherit_fields(GuestSpec *spec, const GuestSpecPart *part, const char *const *names,
+                           const void *old, void *object)
 {
     for (; old && *names; names++) {
         const WireMember *field = guest_spec_field(part, *names);
@@ -50,8 +50,8 @@ static void inherit(GuestSpec *spec, const GuestSpecPart *part, const char *cons
 }
 
 /* Sets unset fields to their defaults, unless the old spec left them unset too. */
-static void fill(GuestSpec *spec, const GuestSpecPart *part, const char *const *names,
-                 const void *old, void *object)
+static void fill_defaults(GuestSpec *spec, const GuestSpecPart *part, const char *const *names,
+                          const void *old, void *object)
 {
     for (; *names; names++) {
         const WireMember *field = guest_spec_field(part, *names);
@@ -74,12 +74,12 @@ static void complete_disk(GuestSpec *spec, GuestDiskSpec *disk, const GuestSpec 
         disk->name = disk->path;
     else if (before || guest_spec_disk(old, disk->name))
         disk->name = before ? guest_spec_keep(spec, before->name) : NULL;
-    inherit(spec, &guest_spec_part_disk, guest_spec_part_disk.fixed, before, disk);
-    inherit(spec, &guest_spec_part_disk,
-            NAMES("bus", "format", "size", "passthrough", "mapping"), before, disk);
+    inherit_fields(spec, &guest_spec_part_disk, guest_spec_part_disk.fixed, before, disk);
+    inherit_fields(spec, &guest_spec_part_disk,
+                   NAMES("bus", "format", "size", "passthrough", "mapping"), before, disk);
     if (disk->mapping) {
         disk->passthrough = true;
-        inherit(spec, &guest_spec_part_disk, NAMES("volume"), before, disk);
+        inherit_fields(spec, &guest_spec_part_disk, NAMES("volume"), before, disk);
     }
     if ((disk->cdrom || disk->seed) && !disk->given.readonly)
         GUEST_SET(disk, readonly, true);
@@ -94,8 +94,8 @@ static void complete_disk(GuestSpec *spec, GuestDiskSpec *disk, const GuestSpec 
 static void complete_nic(GuestSpec *spec, GuestNicSpec *nic, const GuestSpec *old)
 {
     const GuestNicSpec *before = guest_spec_nic_before(old, spec, nic);
-    inherit(spec, &guest_spec_part_nic, guest_spec_part_nic.fixed, before, nic);
-    inherit(spec, &guest_spec_part_nic, NAMES("mac", "ifname"), before, nic);
+    inherit_fields(spec, &guest_spec_part_nic, guest_spec_part_nic.fixed, before, nic);
+    inherit_fields(spec, &guest_spec_part_nic, NAMES("mac", "ifname"), before, nic);
     const char *trunks = guest_spec_take(spec, guest_vlans_tidy(nic->trunks));
     nic->trunks = trunks ? trunks : nic->trunks;
     if (!nic->mac && !before)
@@ -106,7 +106,7 @@ static void complete_nic(GuestSpec *spec, GuestNicSpec *nic, const GuestSpec *ol
         return;
     if (nic->mac) /* as libvirt writes it */
         nic->mac = guest_spec_take(spec, g_ascii_strdown(nic->mac, -1));
-    fill(spec, &guest_spec_part_nic, NAMES("model"), before, nic);
+    fill_defaults(spec, &guest_spec_part_nic, NAMES("model"), before, nic);
 }
 
 static void complete_device(GuestSpec *spec, GuestDeviceSpec *device, const GuestSpec *old)
@@ -117,20 +117,23 @@ static void complete_device(GuestSpec *spec, GuestDeviceSpec *device, const Gues
         device->mode = "0660";
     if (!before)
         return;
-    inherit(spec, &guest_spec_part_device, NAMES("kind", "id", "managed"), before, device);
+    inherit_fields(spec, &guest_spec_part_device, NAMES("kind", "id", "managed"), before,
+                   device);
     if (is_same(device->mapping, before->mapping))
-        inherit(spec, &guest_spec_part_device, NAMES("source", "target"), before, device);
+        inherit_fields(spec, &guest_spec_part_device, NAMES("source", "target"), before,
+                       device);
 }
 
 static void complete_vm(GuestSpec *spec, const GuestSpec *old)
 {
     if (!spec->machine && spec->machine_type)
         spec->machine = strstr(spec->machine_type, "q35") ? "q35" : "pc";
-    fill(spec, &guest_spec_part_guest,
-         NAMES("memory", "sockets", "cores", "cpu", "cpuunits", "machine", "bios", "vga"), old,
-         spec);
+    fill_defaults(
+        spec, &guest_spec_part_guest,
+        NAMES("memory", "sockets", "cores", "cpu", "cpuunits", "machine", "bios", "vga"), old,
+        spec);
     if (old && is_same(spec->machine, old->machine))
-        inherit(spec, &guest_spec_part_guest, NAMES("machine_type"), old, spec);
+        inherit_fields(spec, &guest_spec_part_guest, NAMES("machine_type"), old, spec);
     if (spec->ostype && !spec->given.localtime)
         GUEST_SET(spec, localtime, g_str_has_prefix(spec->ostype, "win"));
 }
@@ -138,11 +141,11 @@ static void complete_vm(GuestSpec *spec, const GuestSpec *old)
 void guest_spec_complete(GuestSpec *spec, const GuestSpec *old)
 {
     const GuestSpecPart *guest = &guest_spec_part_guest;
-    inherit(spec, guest, guest->fixed, old, spec);
-    inherit(spec, guest,
-            NAMES("name", "uuid", "hostname", "unprivileged", "emulated", "acpi",
-                  "scsi_controller", "keyctl", "identity"),
-            old, spec);
+    inherit_fields(spec, guest, guest->fixed, old, spec);
+    inherit_fields(spec, guest,
+                   NAMES("name", "uuid", "hostname", "unprivileged", "emulated", "acpi",
+                         "scsi_controller", "keyctl", "identity"),
+                   old, spec);
     if (is_same(spec->password, GUEST_PASSWORD_HIDDEN))
         spec->password = old ? guest_spec_keep(spec, old->password) : NULL;
     if (is_same(spec->userdata, GUEST_PASSWORD_HIDDEN))
@@ -154,7 +157,7 @@ void guest_spec_complete(GuestSpec *spec, const GuestSpec *old)
     if (spec->kind == GUEST_KIND_VM)
         complete_vm(spec, old);
     else
-        fill(spec, guest, NAMES("unprivileged", "keyctl"), old, spec);
+        fill_defaults(spec, guest, NAMES("unprivileged", "keyctl"), old, spec);
     for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         complete_disk(spec, disk, old);
     for (GuestNicSpec *nic = spec->nics; nic; nic = nic->next)

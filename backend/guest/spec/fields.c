@@ -34,7 +34,7 @@ gboolean guest_field_is_inside(const char *name)
     return guest_field_is_address(name) || g_strv_contains(inside, guest_field_base(name));
 }
 
-gboolean guest_fields_tell_inside(const json_t *fields)
+gboolean guest_fields_any_inside(const json_t *fields)
 {
     JSON_MEMBERS (name, value, fields)
         if (guest_field_is_inside(name))
@@ -287,7 +287,7 @@ static void add_part(json_t *fields, const GuestSpec *spec, const GuestSpecPart 
     }
 }
 
-static gboolean is_written(const GuestDiskSpec *disk)
+static gboolean is_writable_disk(const GuestDiskSpec *disk)
 {
     return !disk->path && !disk->cdrom && !disk->seed && !disk->readonly &&
            g_strcmp0(disk->device, "lun") != 0;
@@ -310,7 +310,7 @@ json_t *guest_fields_of(const GuestSpec *spec, gboolean all)
                  all ? NULL : "guest.nic_set");
     gboolean first = !all;
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
-        if (!disk->name || !(all || is_written(disk)))
+        if (!disk->name || !(all || is_writable_disk(disk)))
             continue;
         g_autofree char *prefix = g_strconcat(disk->name, ".", NULL);
         if (first)
@@ -378,7 +378,7 @@ static gboolean set_field(GuestSpec *spec, const char *name, json_t *value, GErr
                                "%s has no %s: 'gantry guest fields' shows what it has",
                                spec->name, device ? device : "net0");
     for (GuestDiskSpec *disk = object ? NULL : spec->disks; disk; disk = disk->next)
-        if (is_written(disk))
+        if (is_writable_disk(disk))
             (void)guest_field_set(spec, field, disk, json_incref(value));
     return TRUE;
 }
@@ -405,7 +405,8 @@ static void remove_nic(GuestSpec *spec, int index)
 }
 
 /* Adjusts fields that guest.configure lacks to match the changed ones that they depend on. */
-static void follow(GuestSpec *spec, const GuestSpec *before, const json_t *changes)
+static void update_dependent_fields(GuestSpec *spec, const GuestSpec *before,
+                                    const json_t *changes)
 {
     if (spec->memory != before->memory && !json_object_get(changes, "balloon"))
         GUEST_UNSET(spec, balloon);
@@ -445,7 +446,7 @@ gboolean guest_fields_apply(GuestSpec *spec, const json_t *changes, GError **err
     for (int index = GUEST_NICS_MAX - 1; index >= 0; index--)
         if (removes_nic(changes, index))
             remove_nic(spec, index);
-    follow(spec, &before, changes);
+    update_dependent_fields(spec, &before, changes);
     return TRUE;
 }
 

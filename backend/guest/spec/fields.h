@@ -19,7 +19,7 @@ gboolean guest_field_is_inside(const char *name);
 /* An address or a gateway of a NIC, of either family. */
 gboolean guest_field_is_address(const char *name);
 /* Returns whether any of the fields configures the guest OS. */
-gboolean guest_fields_tell_inside(const json_t *fields);
+gboolean guest_fields_any_inside(const json_t *fields);
 
 /* The fields that guest.fields shows: a new object. With all, every field of the spec. */
 json_t *guest_fields_of(const GuestSpec *spec, gboolean all);

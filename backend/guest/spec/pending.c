@@ -53,7 +53,7 @@ static GArray *pair_up(const GuestSpec *running, const GuestSpec *saved)
 
 /* Returns whether the field has a pending change. Skips fields that are measured, or derived
  * from a listed one. */
-static gboolean waits(const Pair *pair, const WireMember *field)
+static gboolean can_be_pending(const Pair *pair, const WireMember *field)
 {
     static const char *const passed[] = {"size",    "format",     "nvram",   "id",
                                          "unknown", "remembered", "managed", NULL};
@@ -76,7 +76,7 @@ static json_t *show_field(const Pair *pair, const WireMember *field, const void 
 }
 
 /* Describes a whole disk, NIC or device by its source. */
-static json_t *show_whole(const Pair *pair, const void *object)
+static json_t *summarize_item(const Pair *pair, const void *object)
 {
     static const char *const names[] = {"mapping", "source", "volume", "bridge", "network"};
     for (size_t i = 0; object && i < G_N_ELEMENTS(names); i++) {
@@ -101,13 +101,13 @@ json_t *guest_pending(const GuestSpec *running, const GuestSpec *saved)
     for (guint i = 0; i < pairs->len; i++) {
         const Pair *pair = &g_array_index(pairs, Pair, i);
         if (!pair->now || !pair->next) {
-            add_change(list, pair->name, show_whole(pair, pair->now),
-                       show_whole(pair, pair->next));
+            add_change(list, pair->name, summarize_item(pair, pair->now),
+                       summarize_item(pair, pair->next));
             continue;
         }
         for (const WireMember *field = pair->part->fields; field->name; field++) {
             g_autofree char *item = item_of(pair, field);
-            if (waits(pair, field))
+            if (can_be_pending(pair, field))
                 add_change(list, item, show_field(pair, field, pair->now),
                            show_field(pair, field, pair->next));
         }
@@ -124,7 +124,7 @@ static gboolean is_chosen(WireStrings items, const char *name, GHashTable *met)
     return items.count == 0 || (name && wire_strings_contain(items, name));
 }
 
-static void put_back(GuestSpec *spec, const Pair *pair)
+static void restore_removed_item(GuestSpec *spec, const Pair *pair)
 {
     if (pair->part == &guest_spec_part_disk) {
         GuestDiskSpec *disk = guest_spec_add_disk(spec);
@@ -149,7 +149,7 @@ static void revert_fields(GuestSpec *spec, const Pair *pair, WireStrings items, 
 {
     for (const WireMember *field = pair->part->fields; field->name; field++) {
         g_autofree char *item = item_of(pair, field);
-        if (!waits(pair, field) ||
+        if (!can_be_pending(pair, field) ||
             !(is_chosen(items, pair->name, met) || is_chosen(items, item, met)) ||
             g_strv_contains(pair->part->fixed, field->name))
             continue;
@@ -173,7 +173,7 @@ gboolean guest_pending_revert(GuestSpec *spec, const GuestSpec *running, WireStr
         else if (pair->next && is_chosen(items, pair->name, met))
             guest_spec_remove(spec, pair->next);
         else if (pair->now && is_chosen(items, pair->name, met))
-            put_back(spec, pair);
+            restore_removed_item(spec, pair);
     }
     if (g_strcmp0(chipset, spec->machine) != 0)
         spec->machine_type = running->machine_type;

@@ -137,8 +137,8 @@ static const ArchiveEntry *resolve(const Files *files, const char *path, Node *n
 
 /* Warns of mounts and paths excluded from the backup, so that an empty directory or a missing
  * file does not mislead. */
-static void warn_of_gaps(const Files *files, const char *real, gboolean found, gboolean deep,
-                         const Job *job)
+static void warn_of_omitted_paths(const Files *files, const char *real, gboolean found,
+                                  gboolean deep, const Job *job)
 {
     const BackupInfo info = backup_info(backup_source_reader(files->source)->manifest);
     const char *path = *real ? real : "/";
@@ -170,7 +170,8 @@ static void add_entry(const Files *files, FilesListing *listing, const char *nam
 
 /* Returns the names in a directory that lead to mount points but are missing from its
  * archive. */
-static GPtrArray *find_missing(const Files *files, const Node *node, const GString *real)
+static GPtrArray *find_missing_mount_dirs(const Files *files, const Node *node,
+                                          const GString *real)
 {
     GPtrArray *names = g_ptr_array_new_with_free_func(g_free);
     for (guint i = 1; i < files->volumes->len; i++) {
@@ -193,7 +194,7 @@ static gboolean list_directory(const Files *files, const Node *node, const GStri
     g_autoptr(GArray) spans = entries_of(node, NULL, error);
     if (!spans)
         return FALSE;
-    g_autoptr(GPtrArray) missing = find_missing(files, node, real);
+    g_autoptr(GPtrArray) missing = find_missing_mount_dirs(files, node, real);
     listing->total = spans->len + missing->len;
     for (guint64 i = listing->from; i < listing->total && !files_listing_is_full(listing);
          i++) {
@@ -217,7 +218,7 @@ static gboolean list(BackupFiles *base, const char *path, FilesListing *listing,
     Node node;
     const ArchiveEntry *entry = resolve(files, path, &node, real, error);
     if (!entry || S_ISDIR(entry->mode))
-        warn_of_gaps(files, real->str, entry != NULL, FALSE, job);
+        warn_of_omitted_paths(files, real->str, entry != NULL, FALSE, job);
     if (!entry)
         return FALSE;
     listing->directory = S_ISDIR(entry->mode);
@@ -273,7 +274,7 @@ static gboolean get(BackupFiles *base, const char *path, const FilesOutput *outp
     Node node;
     const ArchiveEntry *entry = resolve(files, path, &node, real, error);
     if (!entry || S_ISDIR(entry->mode))
-        warn_of_gaps(files, real->str, entry != NULL, entry != NULL, job);
+        warn_of_omitted_paths(files, real->str, entry != NULL, entry != NULL, job);
     if (!entry || !files_check_mode(path, entry->mode, output, error))
         return FALSE;
     return S_ISDIR(entry->mode) ? get_tree(files, &node, real, &tar, error)

@@ -98,7 +98,7 @@ static char *find_device(const Files *files, const GuestSpec *spec, const char *
 
 /* libguestfs maps both /dev/vdb and /dev/sdb to its second disk, which is wrong if the backup
  * lacks a disk or the VM has two buses. */
-static void correct_devices(const Files *files, const GuestSpec *spec, const char *root)
+static void remap_fstab_devices(const Files *files, const GuestSpec *spec, const char *root)
 {
     size_t size = 0;
     g_autofree char *bytes =
@@ -127,7 +127,7 @@ static void find_system(Files *files, const GuestSpec *spec)
             only = pair[0];
     if (roots && g_strv_length(roots) == 1) {
         files->system = files->lib.inspect_get_mountpoints(files->handle, roots[0]);
-        correct_devices(files, spec, roots[0]);
+        remap_fstab_devices(files, spec, roots[0]);
     } else if (count == 1) {
         files->system = g_strdupv((char *[]){(char *)"/", (char *)(gintptr)only, NULL});
     }
@@ -177,7 +177,8 @@ static const char *mount_for(Files *files, const char *path, GError **error)
     return path + length;
 }
 
-static void warn_of_gaps(const Files *files, const char *path, gboolean deep, const Job *job)
+static void warn_of_missing_mounts(const Files *files, const char *path, gboolean deep,
+                                   const Job *job)
 {
     GHashTableIter iterator;
     gpointer point, device;
@@ -199,7 +200,7 @@ static char *resolve(Files *files, const char *path, gboolean deep, GuestfsStat 
     g_autofree char *absolute = g_build_filename("/", rest, NULL);
     g_autofree char *real = files->lib.realpath(files->handle, absolute);
     GuestfsStat *found = real ? files->lib.statns(files->handle, real) : NULL;
-    warn_of_gaps(files, found ? real : absolute, deep && found, job);
+    warn_of_missing_mounts(files, found ? real : absolute, deep && found, job);
     if (!found) {
         (void)fail(files, path, error);
         return NULL;
@@ -220,8 +221,8 @@ static void add_file(FilesListing *listing, const char *name, const char *target
                                              (guint32)status->gid});
 }
 
-static gboolean add_some(const Files *files, const char *directory, char *const *names,
-                         FilesListing *listing)
+static gboolean add_entry_batch(const Files *files, const char *directory, char *const *names,
+                                FilesListing *listing)
 {
     const guint count = g_strv_length((char **)(gintptr)names);
     g_auto(GStrv) targets = files->lib.readlinklist(files->handle, directory, names);
@@ -245,7 +246,7 @@ static gboolean list_directory(const Files *files, const char *real, FilesListin
         char *some[NAMES_AT_ONCE + 1] = {0};
         memcpy((void *)some, (const void *)(names + at),
                MIN(listing->total - at, NAMES_AT_ONCE) * sizeof *some);
-        if (!add_some(files, real, some, listing))
+        if (!add_entry_batch(files, real, some, listing))
             return FALSE;
     }
     return names != NULL;
@@ -349,7 +350,7 @@ static void close_files(BackupFiles *base)
     g_free(files);
 }
 
-static gboolean not_started(const Files *files, GError **error)
+static gboolean fail_appliance_start(const Files *files, GError **error)
 {
     const char *why = files->handle ? files->lib.last_error(files->handle) : g_strerror(errno);
     return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
@@ -375,18 +376,18 @@ static gboolean add_disk(Files *files, const GuestSource *source, const GuestDis
     return files->lib.add_drive_opts(files->handle, "", DRIVE_READONLY, 1, DRIVE_FORMAT, "raw",
                                      DRIVE_PROTOCOL, "nbd", DRIVE_SERVER,
                                      (char *[]){server, NULL}, GUESTFS_END) == 0 ||
-           not_started(files, error);
+           fail_appliance_start(files, error);
 }
 
 /* Uses the "direct" backend, since libvirt would list the appliance as a guest. */
-static gboolean start(Files *files, const GuestSource *source, const char *sockets,
-                      GError **error)
+static gboolean start_appliance(Files *files, const GuestSource *source, const char *sockets,
+                                GError **error)
 {
     const GuestfsLibrary *lib = &files->lib;
     if (!guestfs_load(&files->lib, error))
         return FALSE;
     if (!(files->handle = lib->create()))
-        return not_started(files, error);
+        return fail_appliance_start(files, error);
     lib->set_error_handler(files->handle, NULL, NULL);
     for (const GuestDiskSpec *disk = source->spec->disks; disk; disk = disk->next)
         if (!disk->seed && guest_source_content(source, disk) &&
@@ -399,7 +400,7 @@ static gboolean start(Files *files, const GuestSource *source, const char *socke
                     "on,obsolete=deny,elevateprivileges=deny,spawn=deny") != 0 ||
         lib->launch(files->handle) != 0 ||
         !(files->filesystems = lib->list_filesystems(files->handle)))
-        return check_reads(files, error) && not_started(files, error);
+        return check_reads(files, error) && fail_appliance_start(files, error);
     find_system(files, source->spec);
     /* Discard read errors from probing, so that they do not fail the first request. */
     (void)check_reads(files, NULL);
@@ -417,5 +418,5 @@ BackupFiles *files_open_vm(const GuestSource *source, const char *sockets, GErro
                 .names = g_ptr_array_new_with_free_func(g_free),
                 .missing = g_hash_table_new(g_str_hash, g_str_equal)};
     g_autoptr(BackupFiles) base = &files->base;
-    return start(files, source, sockets, error) ? g_steal_pointer(&base) : NULL;
+    return start_appliance(files, source, sockets, error) ? g_steal_pointer(&base) : NULL;
 }

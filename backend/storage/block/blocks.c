@@ -80,8 +80,8 @@ static Extent extent_of(const StorageStream *stream)
 /* ---- sending ---- */
 
 /* NOLINTNEXTLINE(readability-non-const-parameter): libnbd's type */
-static int take_run(void *user, const char *context, uint64_t offset, uint32_t *entries,
-                    size_t count, int *problem)
+static int on_block_status(void *user, const char *context, uint64_t offset, uint32_t *entries,
+                           size_t count, int *problem)
 {
     Disk *disk = user;
     if (count >= 2) {
@@ -101,9 +101,10 @@ static guint64 zeros_end(Disk *disk, guint64 offset)
         return storage_extents_next(disk->extents, offset);
     if (offset >= disk->run_end) {
         disk->run_is_zero = FALSE; /* in case the query fails */
-        (void)nbd_block_status(disk->nbd, MIN(disk->size - offset, STATUS_MAX), offset,
-                               (nbd_extent_callback){.callback = take_run, .user_data = disk},
-                               LIBNBD_CMD_FLAG_REQ_ONE);
+        (void)nbd_block_status(
+            disk->nbd, MIN(disk->size - offset, STATUS_MAX), offset,
+            (nbd_extent_callback){.callback = on_block_status, .user_data = disk},
+            LIBNBD_CMD_FLAG_REQ_ONE);
     }
     return disk->run_is_zero ? disk->run_end : offset;
 }
@@ -119,7 +120,7 @@ static gboolean disk_read(const Disk *disk, guint8 *bytes, Extent extent, GError
 
 typedef enum { SAME, ZEROS, DATA } Change;
 
-static Change change_of(const guint8 *new, const guint8 *old, size_t length)
+static Change classify_change(const guint8 *new, const guint8 *old, size_t length)
 {
     if (memcmp(new, old, length) == 0)
         return SAME;
@@ -131,9 +132,9 @@ static gboolean send_piece(StorageStream *stream, Extent piece, const guint8 *ne
 {
     for (guint64 begin = 0, end; begin < piece.length; begin = end) {
         end = MIN(begin + BLOCK, piece.length);
-        Change change = change_of(new + begin, old + begin, end - begin);
+        Change change = classify_change(new + begin, old + begin, end - begin);
         while (end < piece.length &&
-               change_of(new + end, old + end, MIN(BLOCK, piece.length - end)) == change)
+               classify_change(new + end, old + end, MIN(BLOCK, piece.length - end)) == change)
             end = MIN(end + BLOCK, piece.length);
         if (change != SAME && !put_extent(stream, (Extent){piece.offset + begin, end - begin},
                                           change == DATA ? new + begin : NULL, error))
@@ -209,8 +210,8 @@ static gboolean provision(const Disk *disk, guint64 block, guint64 offset, guint
     return TRUE;
 }
 
-static gboolean take_extents(const Disk *disk, guint64 size, guint64 stale_block,
-                             StorageStream *stream, GError **error)
+static gboolean receive_extents(const Disk *disk, guint64 size, guint64 stale_block,
+                                StorageStream *stream, GError **error)
 {
     guint64 provisioned = 0;
     size_t length = 0;
@@ -262,6 +263,6 @@ gboolean storage_blocks_receive(const StorageAddress *to, StorageBlocksGrow grow
         if (!write_zeros(&disk, (Extent){size, base_size - size}, error))
             return FALSE;
     }
-    return take_extents(&disk, size, to->stale_block, stream, error) &&
+    return receive_extents(&disk, size, to->stale_block, stream, error) &&
            disk_close(&disk, error);
 }

@@ -31,7 +31,7 @@ static void reader_clear(Reader *reader)
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Reader, reader_clear)
 
-static gboolean unreadable(const Reader *reader, GError **error)
+static gboolean fail_read(const Reader *reader, GError **error)
 {
     return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be read: %s", reader->what,
                      nbd_get_error());
@@ -49,14 +49,14 @@ static gboolean reader_open(Reader *reader, const StorageDelta *delta, GError **
         nbd_set_export_name(reader->nbd, delta->name) < 0 ||
         nbd_connect_unix(reader->nbd, delta->socket) < 0 ||
         (size = nbd_get_size(reader->nbd)) < 0)
-        return unreadable(reader, error);
+        return fail_read(reader, error);
     reader->size = (guint64)size;
     return TRUE;
 }
 
 /* NOLINTNEXTLINE(readability-non-const-parameter): libnbd's type */
-static int take_run(void *user, const char *context, uint64_t offset, uint32_t *entries,
-                    size_t count, int *problem)
+static int on_block_status(void *user, const char *context, uint64_t offset, uint32_t *entries,
+                           size_t count, int *problem)
 {
     Reader *reader = user;
     if (count >= 2) {
@@ -69,12 +69,12 @@ static int take_run(void *user, const char *context, uint64_t offset, uint32_t *
 /* Updates reader to the run that contains offset. Offsets must increase between calls. */
 static gboolean find_run(Reader *reader, guint64 offset, GError **error)
 {
-    const nbd_extent_callback callback = {.callback = take_run, .user_data = reader};
+    const nbd_extent_callback callback = {.callback = on_block_status, .user_data = reader};
     return offset < reader->run_end ||
            (nbd_block_status(reader->nbd, MIN(reader->size - offset, STATUS_MAX), offset,
                              callback, LIBNBD_CMD_FLAG_REQ_ONE) == 0 &&
             offset < reader->run_end) ||
-           unreadable(reader, error);
+           fail_read(reader, error);
 }
 
 static gboolean is_zero(const guint8 *bytes, size_t length)
@@ -91,7 +91,7 @@ static gboolean read_chunk(Reader *reader, Extent chunk, guint8 *bytes, gboolean
     *zero =
         (reader->flags & LIBNBD_STATE_ZERO) && reader->run_end >= chunk.offset + chunk.length;
     if (!*zero && nbd_pread(reader->nbd, bytes, chunk.length, chunk.offset, 0) < 0)
-        return unreadable(reader, error);
+        return fail_read(reader, error);
     *zero = *zero || is_zero(bytes, chunk.length);
     if (digest && *zero)
         memset(digest, 0, DIGEST);
@@ -182,8 +182,8 @@ static gboolean put_piece(StorageStream *stream, Extent piece, const guint8 *byt
     return TRUE;
 }
 
-static gboolean send_marked(Reader *reader, guint8 *bytes, StorageStream *stream,
-                            GError **error)
+static gboolean send_dirty_extents(Reader *reader, guint8 *bytes, StorageStream *stream,
+                                   GError **error)
 {
     for (guint64 at = 0; at < reader->size;) {
         if (!find_run(reader, at, error))
@@ -194,7 +194,7 @@ static gboolean send_marked(Reader *reader, guint8 *bytes, StorageStream *stream
             continue;
         }
         if (nbd_pread(reader->nbd, bytes, piece.length, at, 0) < 0)
-            return unreadable(reader, error);
+            return fail_read(reader, error);
         if (!put_piece(stream, piece, bytes, FALSE, error))
             return FALSE;
         at += piece.length;
@@ -203,8 +203,8 @@ static gboolean send_marked(Reader *reader, guint8 *bytes, StorageStream *stream
     return TRUE;
 }
 
-static gboolean send_different(Reader *reader, const StorageDelta *delta, guint8 *bytes,
-                               StorageStream *stream, GError **error)
+static gboolean send_changed_chunks(Reader *reader, const StorageDelta *delta, guint8 *bytes,
+                                    StorageStream *stream, GError **error)
 {
     const GByteArray *digests = delta->digests;
     for (guint64 at = 0; at < reader->size; at += CHUNK) {
@@ -237,7 +237,7 @@ gboolean storage_delta_send(const StorageDelta *delta, StorageStream *stream, GE
     gboolean is_new = !delta->bitmap && !delta->digests;
     return reader_open(&reader, delta, error) &&
            put_extent(stream, (Extent){reader.size, is_new ? 0 : reader.size}, NULL, error) &&
-           (delta->bitmap ? send_marked(&reader, bytes, stream, error)
-                          : send_different(&reader, delta, bytes, stream, error)) &&
+           (delta->bitmap ? send_dirty_extents(&reader, bytes, stream, error)
+                          : send_changed_chunks(&reader, delta, bytes, stream, error)) &&
            storage_stream_put(stream, NULL, 0, error);
 }

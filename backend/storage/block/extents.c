@@ -92,10 +92,10 @@ GArray *storage_extents_read(const StorageHandle *volume, const char *snapshot)
 typedef struct {
     const char *where;
     ImageServer server;
-} Side;
+} Endpoint;
 
 typedef struct {
-    Side from, to;
+    Endpoint from, to;
     const GArray *extents;
     guint64 total; /* bytes */
     JobLimit limit;
@@ -114,22 +114,22 @@ static void connection_end(Connection *nbd)
 }
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(Connection, connection_end)
 
-static gboolean side_failed(const Side *side, const char *act, GError **error)
+static gboolean endpoint_failed(const Endpoint *side, const char *act, GError **error)
 {
     return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be %s: %s", side->where, act,
                      nbd_get_error());
 }
 
-static gboolean side_connect(const Side *side, Connection **nbd, GError **error)
+static gboolean endpoint_connect(const Endpoint *side, Connection **nbd, GError **error)
 {
     *nbd = nbd_create();
     return (*nbd && nbd_connect_unix(*nbd, side->server.socket) == 0) ||
-           side_failed(side, "opened", error);
+           endpoint_failed(side, "opened", error);
 }
 
 /* Its length is 0 when nothing is left to do. The last
  * extent may reach beyond the disk's size. */
-static StorageExtent take_piece(Copy *copy, guint64 size)
+static StorageExtent claim_next_piece(Copy *copy, guint64 size)
 {
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&copy->lock);
     const StorageExtent *extent = find_from(copy->extents, copy->next);
@@ -167,20 +167,21 @@ static gboolean copy_pieces(Copy *copy, GError **error)
     g_autoptr(Connection) from = NULL, to = NULL;
     g_autofree guint8 *bytes = g_malloc(PIECE);
 
-    if (!side_connect(&copy->from, &from, error) || !side_connect(&copy->to, &to, error))
+    if (!endpoint_connect(&copy->from, &from, error) ||
+        !endpoint_connect(&copy->to, &to, error))
         return FALSE;
     gint64 size = nbd_get_size(from);
     if (size < 0)
-        return side_failed(&copy->from, "opened", error);
-    for (StorageExtent piece; (piece = take_piece(copy, (guint64)size)).length;) {
+        return endpoint_failed(&copy->from, "opened", error);
+    for (StorageExtent piece; (piece = claim_next_piece(copy, (guint64)size)).length;) {
         if (!wait_for_rate(copy->job, &copy->limit, piece.length, error))
             return FALSE;
         if (nbd_pread(from, bytes, piece.length, piece.offset, 0) < 0)
-            return side_failed(&copy->from, "read", error);
+            return endpoint_failed(&copy->from, "read", error);
         if (!write_data(to, bytes, piece))
-            return side_failed(&copy->to, "written", error);
+            return endpoint_failed(&copy->to, "written", error);
     }
-    return nbd_flush(to, 0) == 0 || side_failed(&copy->to, "written", error);
+    return nbd_flush(to, 0) == 0 || endpoint_failed(&copy->to, "written", error);
 }
 
 static gpointer run_copier(gpointer user)
@@ -210,8 +211,8 @@ static gboolean run_copiers(Copy *copy, GError **error)
     return !copy->failure;
 }
 
-static gboolean side_start(Side *side, const StorageAddress *address, gboolean read_only,
-                           GError **error)
+static gboolean endpoint_start(Endpoint *side, const StorageAddress *address,
+                               gboolean read_only, GError **error)
 {
     side->where = storage_address_where(address);
     return image_server_start(&side->server, address, storage_format_name(address->format),
@@ -225,8 +226,8 @@ gboolean storage_extents_copy(const StorageAddress *from, const GArray *extents,
                  .total = storage_extents_bytes(extents),
                  .limit = {.rate = storage_place_limit(&to->place)},
                  .job = job};
-    gboolean good = side_start(&copy.from, from, TRUE, error) &&
-                    side_start(&copy.to, &to->address, FALSE, error) &&
+    gboolean good = endpoint_start(&copy.from, from, TRUE, error) &&
+                    endpoint_start(&copy.to, &to->address, FALSE, error) &&
                     run_copiers(&copy, error);
     (void)image_server_stop(&copy.from.server, NULL);
     return image_server_stop(&copy.to.server, good ? error : NULL) && good;

@@ -66,7 +66,7 @@ dev_t mapper_device(const char *word)
 }
 
 /* Runs in the forked child of a multithreaded process, so it makes only system calls. */
-static int replace(dev_t origin, Request *delete, Request *create)
+static int replace_thin_snapshot(dev_t origin, Request *delete, Request *create)
 {
     Request suspend = request_for(origin, DM_SUSPEND_FLAG), resume = request_for(origin, 0);
     int problem = send_request(DM_TARGET_MSG, delete);
@@ -77,7 +77,7 @@ static int replace(dev_t origin, Request *delete, Request *create)
     return problem ? problem : stuck;
 }
 
-int mapper_snapshot_again(dev_t origin, guint32 id)
+int mapper_retake_snapshot(dev_t origin, guint32 id)
 {
     g_auto(GStrv) thin = mapper_table(origin, "thin");
     if (!thin || g_strv_length(thin) < 2 || g_ascii_strtoull(thin[1], NULL, 10) == id)
@@ -90,7 +90,7 @@ int mapper_snapshot_again(dev_t origin, guint32 id)
     pid_t child = fork();
     if (child == 0) {
         (void)setsid();
-        _exit(replace(origin, &delete, &create));
+        _exit(replace_thin_snapshot(origin, &delete, &create));
     }
     while (child < 0 || waitpid(child, &status, 0) < 0)
         if (child < 0 || errno != EINTR)

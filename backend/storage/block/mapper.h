@@ -17,4 +17,4 @@ dev_t mapper_device(const char *word);
 /* Replaces the inactive thin device `id` of a pool by a snapshot of origin, an active device of
  * that pool. It runs to its end even when its caller is killed, and keeps the caller's open
  * files until then. 0, or an errno: then the pool may have no device `id`. */
-int mapper_snapshot_again(dev_t origin, guint32 id);
+int mapper_retake_snapshot(dev_t origin, guint32 id);

@@ -32,7 +32,7 @@
 extern const StorageDriver storage_driver_btrfs;
 
 /* QEMU opens a disk with O_DIRECT, which on btrfs needs whole blocks. */
-static guint64 in_blocks(guint64 size)
+static guint64 round_up_to_blocks(guint64 size)
 {
     return (size + 4095) / 4096 * 4096;
 }
@@ -170,7 +170,7 @@ static int open_directory(const char *path)
     return open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 }
 
-static int close_with(int file, int problem)
+static int close_and_return(int file, int problem)
 {
     if (file >= 0)
         (void)close(file);
@@ -180,7 +180,8 @@ static int close_with(int file, int problem)
 static int set_limit(const char *path, guint64 bytes)
 {
     int subvolume = open_directory(path);
-    return close_with(subvolume, subvolume < 0 ? errno : subvolume_limit(subvolume, bytes));
+    return close_and_return(subvolume,
+                            subvolume < 0 ? errno : subvolume_limit(subvolume, bytes));
 }
 
 /* Creates an empty subvolume or, if from is given, a read-only snapshot of from. */
@@ -190,10 +191,10 @@ static int make_subvolume(const char *path, const char *from)
     int folder = open_directory(above), source = from ? open_directory(from) : -1;
     int problem =
         from ? subvolume_copy(folder, name, source, TRUE) : subvolume_make(folder, name);
-    return close_with(folder, close_with(source, problem));
+    return close_and_return(folder, close_and_return(source, problem));
 }
 
-static int give_name(const char *from, const char *to)
+static int rename_durably(const char *from, const char *to)
 {
     return renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE) < 0
                ? errno
@@ -239,8 +240,9 @@ static int make_empty(const char *path, const VolumeSpec *spec)
         return 0;
     g_autofree char *file = g_build_filename(path, DISK, NULL);
     int disk = open(file, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    return close_with(
-        disk, disk < 0 || ftruncate(disk, (off_t)in_blocks(spec->size)) < 0 ? errno : 0);
+    return close_and_return(
+        disk,
+        disk < 0 || ftruncate(disk, (off_t)round_up_to_blocks(spec->size)) < 0 ? errno : 0);
 }
 
 static gboolean btrfs_begin(const StoragePlace *place, const VolumeSpec *spec,
@@ -273,10 +275,10 @@ static gboolean btrfs_commit(const StorageHandle *part, const VolumeSpec *spec, 
     for (guint i = 0; i < snapshots->len && !problem; i++) {
         g_autofree char *from = snapshot_of(part, snapshots->pdata[i]);
         g_autofree char *to = g_strconcat(path, "@", snapshots->pdata[i], NULL);
-        problem = give_name(from, to);
+        problem = rename_durably(from, to);
     }
     if (!problem)
-        problem = give_name(hidden, path);
+        problem = rename_durably(hidden, path);
     return !problem || fail(&part->place, "make", spec->name, problem, error);
 }
 
@@ -341,12 +343,12 @@ static gboolean has_nested_files(const char *path, char **name)
                 *name = g_steal_pointer(&inner);
         }
     }
-    return close_with(top, *name != NULL);
+    return close_and_return(top, *name != NULL);
 }
 
 /* Takes a snapshot without walking the files, as replication needs one every few seconds. */
-static gboolean snapshot_at_once(const StorageHandle *volume, const char *path,
-                                 const char *copy, GError **error)
+static gboolean take_native_snapshot(const StorageHandle *volume, const char *path,
+                                     const char *copy, GError **error)
 {
     g_autofree char *nested = NULL;
     if (has_nested_files(path, &nested))
@@ -366,12 +368,13 @@ static gboolean btrfs_snapshot(const StorageHandle *volume, const char *snapshot
     if (!check_name(snapshot, error) || !btrfs_snapshot_check(volume, FALSE, error))
         return FALSE;
     if (g_str_has_prefix(snapshot, STORAGE_REPLICA_SNAPSHOT))
-        return snapshot_at_once(volume, path, copy, error);
+        return take_native_snapshot(volume, path, copy, error);
     gboolean good =
         tree_remove(hidden, error) && storage_copy_tree_like(path, hidden, path, job, error);
     int taken = good ? open_directory(hidden) : -1;
-    (void)close_with(taken, subvolume_set_read_only(taken, TRUE)); /* if it is a subvolume */
-    int problem = good ? give_name(hidden, copy) : 0;
+    (void)close_and_return(taken,
+                           subvolume_set_read_only(taken, TRUE)); /* if it is a subvolume */
+    int problem = good ? rename_durably(hidden, copy) : 0;
     (void)tree_remove(hidden, NULL);
     return good && (!problem || fail(&volume->place, "make", copy, problem, error));
 }
@@ -441,7 +444,7 @@ static void mark_as_received(const StorageHandle *volume, const char *base)
         (void)ioctl(subvolume, BTRFS_IOC_SET_RECEIVED_SUBVOL, &received);
     }
     /* Unconditional, in case an earlier run was killed while the base was writable. */
-    (void)close_with(subvolume, subvolume_set_read_only(subvolume, TRUE));
+    (void)close_and_return(subvolume, subvolume_set_read_only(subvolume, TRUE));
 }
 
 /* The subvolume arrives under the sender's name, so it is received into a separate directory. A
@@ -486,7 +489,7 @@ static gboolean btrfs_resize(const StorageHandle *volume, guint64 size, GError *
 {
     const StoragePlace *place = &volume->place;
     if (volume->address.format != STORAGE_TREE)
-        return storage_image_resize(&volume->address, in_blocks(size), error);
+        return storage_image_resize(&volume->address, round_up_to_blocks(size), error);
     int problem = set_limit(volume->address.path, size);
     if (problem == ENOTDIR)
         return wire_fail(

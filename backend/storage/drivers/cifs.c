@@ -92,7 +92,7 @@ static gboolean mount_one(const StoragePlace *place, const char *source, const c
 
 /* Returns the path of the file next to the mount point that holds a digest of the mount's
  * settings. */
-static char *note_of(const StoragePlace *place)
+static char *settings_digest_path(const StoragePlace *place)
 {
     return g_strdup_printf(STORAGE_MOUNTS "/.%s.settings", place->name);
 }
@@ -109,7 +109,8 @@ static char *digest_of(const StoragePlace *place, const char *credentials)
 static gboolean mount_share(const StoragePlace *place, const char *source, const char *path,
                             GError **error)
 {
-    g_autofree char *credentials = read_credentials(place, error), *note = note_of(place);
+    g_autofree char *credentials = read_credentials(place, error),
+                    *note = settings_digest_path(place);
     g_autofree char *chunks = g_build_filename(path, ".chunks", NULL);
     if (!credentials || !mount_one(place, source, path, credentials, FALSE, error))
         return FALSE;
@@ -151,9 +152,10 @@ static gboolean cifs_activate(const StoragePlace *place, GError **error)
 
 /* Mounts the share again on top of the old mount if the settings have changed: running VMs keep
  * their open files, and a wrong password changes nothing. */
-static gboolean follow_settings(const StoragePlace *place, GError **error)
+static gboolean remount_if_changed(const StoragePlace *place, GError **error)
 {
-    g_autofree char *credentials = read_credentials(place, error), *note = note_of(place);
+    g_autofree char *credentials = read_credentials(place, error),
+                    *note = settings_digest_path(place);
     g_autofree char *source = source_of(place), *path = storage_files_path(place);
     g_autofree char *digest = credentials ? digest_of(place, credentials) : NULL,
                     *mounted = NULL;
@@ -167,14 +169,14 @@ static gboolean cifs_measure(const StoragePlace *place, StorageRoom *room, GErro
     GError *failure = NULL;
     if (!cifs_activate(place, &failure))
         return remote_fail_measure(place, failure, error);
-    return follow_settings(place, error) && storage_dir_measure(place, room, error);
+    return remount_if_changed(place, error) && storage_dir_measure(place, room, error);
 }
 
 /* A share in use stays mounted, but loses the second mount with locks. Removing the settings
  * file restores that mount when the storage is added again. */
 static gboolean cifs_deactivate(const StoragePlace *place, GError **error)
 {
-    g_autofree char *note = note_of(place);
+    g_autofree char *note = settings_digest_path(place);
     (void)unlink(note);
     return remote_unmount(place, error);
 }

@@ -255,7 +255,7 @@ static gboolean is_qcow2(const StorageHandle *volume)
            volume->address.path;
 }
 
-static char *copy_of(const StorageHandle *tree, const char *snapshot)
+static char *snapshot_path(const StorageHandle *tree, const char *snapshot)
 {
     return *snapshot == '/' ? g_strdup(snapshot)
                             : g_strconcat(tree->address.path, ".", snapshot, NULL);
@@ -307,14 +307,14 @@ gboolean storage_dir_snapshot(const StorageHandle *volume, const char *snapshot,
     if (!is_tree(volume))
         return storage_dir_snapshot_check(volume, FALSE, error) &&
                qcow2_snapshot(path, snapshot, error);
-    g_autofree char *copy = copy_of(volume, snapshot);
+    g_autofree char *copy = snapshot_path(volume, snapshot);
     return storage_copy_tree_like(path, copy, path, job, error);
 }
 
 gboolean storage_dir_snapshot_release(const StorageHandle *volume, const char *snapshot,
                                       GError **error)
 {
-    g_autofree char *copy = is_tree(volume) ? copy_of(volume, snapshot) : NULL;
+    g_autofree char *copy = is_tree(volume) ? snapshot_path(volume, snapshot) : NULL;
     return copy ? tree_remove(copy, error)
                 : !is_qcow2(volume) ||
                       qcow2_snapshot_delete(volume->address.path, snapshot, error);
@@ -323,7 +323,7 @@ gboolean storage_dir_snapshot_release(const StorageHandle *volume, const char *s
 gboolean storage_dir_stage(const StorageHandle *volume, const char *snapshot, const Job *job,
                            gint64 *staged, GError **error)
 {
-    g_autofree char *copy = is_tree(volume) ? copy_of(volume, snapshot) : NULL;
+    g_autofree char *copy = is_tree(volume) ? snapshot_path(volume, snapshot) : NULL;
     return !copy || tree_stage(volume->address.path, copy, job, staged, error);
 }
 
@@ -344,7 +344,7 @@ gboolean storage_dir_snapshot_locate(const StorageHandle *volume, const char *sn
                                      StorageAddress *address, GError **error)
 {
     *address = (StorageAddress){STORAGE_AT_FILE,
-                                is_tree(volume) ? copy_of(volume, snapshot)
+                                is_tree(volume) ? snapshot_path(volume, snapshot)
                                                 : g_strdup(volume->address.path),
                                 NULL, volume->address.format};
     return TRUE;

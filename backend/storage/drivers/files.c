@@ -140,7 +140,7 @@ char *storage_files_where(const StoragePlace *place, const char *volume, Storage
 }
 
 /* Returns whether a mount can be offered as a storage; system mounts are excluded. */
-static gboolean is_for_people(const Mount *mount, const char *filesystem)
+static gboolean is_data_mount(const Mount *mount, const char *filesystem)
 {
     return g_str_has_prefix(mount->source, "/dev/") && strcmp(mount->path, "/") != 0 &&
            !g_str_has_prefix(mount->path, "/boot") && !g_str_has_prefix(mount->path, "/etc/") &&
@@ -152,7 +152,7 @@ void storage_files_offer(const char *filesystem, json_t *offers)
     g_autoptr(GPtrArray) mounts = mounts_read(NULL);
     json_t *paths = json_array();
     PTR_EACH (const Mount, mount, mounts)
-        if (json_array_size(paths) < OFFERS_MAX && is_for_people(mount, filesystem))
+        if (json_array_size(paths) < OFFERS_MAX && is_data_mount(mount, filesystem))
             json_array_append_new(paths, wire_string(mount->path));
     json_object_set_new(offers, "path", paths);
 }
@@ -204,7 +204,7 @@ gboolean storage_files_has_room(const StoragePlace *place, const VolumeSpec *spe
 
 /* Keeps the node's users out of container files: root in a container could leave a setuid
  * program that makes them root. The containers' root user gets access through its group. */
-static gboolean shield(const char *parent, const VolumeSpec *spec)
+static gboolean restrict_parent(const char *parent, const VolumeSpec *spec)
 {
     return (!spec->gid || lchown(parent, (uid_t)-1, spec->gid) == 0) &&
            chmod(parent, 0710) == 0;
@@ -240,7 +240,7 @@ gboolean storage_files_make_parent(const char *path, const VolumeSpec *spec, GEr
     if (made)
         (void)storage_files_sync_name(parent); /* or a crash could lose its volumes */
     if ((made || errno == EEXIST) &&
-        (spec->format == STORAGE_TREE && !spec->volume ? shield(parent, spec)
+        (spec->format == STORAGE_TREE && !spec->volume ? restrict_parent(parent, spec)
                                                        : !made || chmod(parent, 0755) == 0))
         return TRUE;
     return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", parent,
@@ -249,7 +249,7 @@ gboolean storage_files_make_parent(const char *path, const VolumeSpec *spec, GEr
 
 /* Emulates RENAME_NOREPLACE for NFS: hard-links a file, or renames a directory over a new empty
  * one. In both cases only one of two racing callers succeeds. */
-static int put_plainly(const char *temporary, const char *path)
+static int rename_noreplace_nfs(const char *temporary, const char *path)
 {
     struct stat status;
     if (lstat(temporary, &status) < 0)
@@ -259,10 +259,10 @@ static int put_plainly(const char *temporary, const char *path)
     return mkdir(path, 0700) < 0 ? -1 : rename(temporary, path);
 }
 
-static int put(const char *temporary, const char *path)
+static int rename_noreplace(const char *temporary, const char *path)
 {
     return renameat2(AT_FDCWD, temporary, AT_FDCWD, path, RENAME_NOREPLACE) == 0 ||
-                   (errno == EINVAL && put_plainly(temporary, path) == 0)
+                   (errno == EINVAL && rename_noreplace_nfs(temporary, path) == 0)
                ? 0
                : errno;
 }
@@ -281,7 +281,7 @@ gboolean storage_files_put(const char *temporary, const char *path, GError **err
 {
     int problem = storage_copy_settle(temporary);
     if (!problem)
-        problem = put(temporary, path);
+        problem = rename_noreplace(temporary, path);
     if (!problem)
         problem = storage_files_sync_name(path);
     if (!problem)

@@ -76,7 +76,7 @@ static Portal portal_at(const char *address, const char *port)
 }
 
 /* Checks that the portal is reachable: iscsiadm would retry a dead portal for minutes. */
-static gboolean portal_reach(const StoragePlace *place, const char *name, Portal *portal,
+static gboolean portal_probe(const StoragePlace *place, const char *name, Portal *portal,
                              GError **error)
 {
     g_autoptr(GInetSocketAddress) peer = NULL;
@@ -89,8 +89,8 @@ static gboolean portal_reach(const StoragePlace *place, const char *name, Portal
     return TRUE;
 }
 
-static gboolean on_record(const StoragePlace *place, const Portal *portal, const char *option,
-                          GError **error)
+static gboolean run_on_node_record(const StoragePlace *place, const Portal *portal,
+                                   const char *option, GError **error)
 {
     return RUN(place, LOOK, NULL, error, "iscsiadm", "--mode", "node", "--targetname",
                target_of(place), "--portal", portal->text, option);
@@ -161,29 +161,30 @@ static gboolean has_own_record(const StoragePlace *place, const Portal *portal)
     return path && g_file_get_contents(path, &text, NULL, NULL) && strstr(text, OWN_LINES);
 }
 
-static char *mark_of(const StoragePlace *place, const Portal *portal)
+static char *session_marker_path(const StoragePlace *place, const Portal *portal)
 {
     return g_strdup_printf(OWN_SESSIONS "/%s,%s", target_of(place), portal->text);
 }
 
 static gboolean log_in(const StoragePlace *place, const Portal *portal, GError **error)
 {
-    g_autofree char *login = read_login(place, error), *mark = mark_of(place, portal);
+    g_autofree char *login = read_login(place, error),
+                    *mark = session_marker_path(place, portal);
     if (!login)
         return FALSE;
     /* An existing record may hold an administrator's settings, such as mutual CHAP. */
     gboolean anew = *login || has_own_record(place, portal);
-    gboolean own = anew || !on_record(place, portal, NULL, NULL);
+    gboolean own = anew || !run_on_node_record(place, portal, NULL, NULL);
     if (anew)
-        (void)on_record(place, portal, "--op=delete", NULL);
+        (void)run_on_node_record(place, portal, "--op=delete", NULL);
     (void)g_mkdir_with_parents(OWN_SESSIONS, 0700);
-    if ((!own || (on_record(place, portal, "--op=new", error) &&
+    if ((!own || (run_on_node_record(place, portal, "--op=new", error) &&
                   complete_record(place, portal, login, error) &&
                   g_file_set_contents(mark, "", 0, error))) &&
-        on_record(place, portal, "--login", error))
+        run_on_node_record(place, portal, "--login", error))
         return TRUE;
     if (own)
-        (void)on_record(place, portal, "--op=delete", NULL);
+        (void)run_on_node_record(place, portal, "--op=delete", NULL);
     (void)unlink(mark);
     return FALSE;
 }
@@ -221,7 +222,7 @@ static gboolean open_sessions(const StoragePlace *place, guint wanted, GError **
         name = wire_strings_at(iscsi_of(place->parameters).portals, i);
         if (!name || sessions->len >= wanted)
             break;
-        if (portal_reach(place, name, &portal, unreached ? NULL : &unreached) &&
+        if (portal_probe(place, name, &portal, unreached ? NULL : &unreached) &&
             !has_session(sessions, &portal))
             (void)log_in(place, &portal, refused ? NULL : &refused);
     }
@@ -234,7 +235,7 @@ static gboolean open_sessions(const StoragePlace *place, guint wanted, GError **
     return FALSE;
 }
 
-static guint count_up(const GPtrArray *sessions)
+static guint count_up_sessions(const GPtrArray *sessions)
 {
     guint count = 0;
     for (guint i = 0; i < sessions->len; i++)
@@ -256,7 +257,7 @@ static gboolean connect_target(const StoragePlace *place, guint wanted, GError *
     if (!open_sessions(place, wanted, error))
         return FALSE;
     g_autoptr(GPtrArray) sessions = lun_sessions(target_of(place));
-    return count_up(sessions) > 0 ||
+    return count_up_sessions(sessions) > 0 ||
            wire_fail(error, WIRE_ERROR_TIMEOUT,
                      "storage %s has lost its connection to %s: check the SAN, and the "
                      "network to it",
@@ -320,13 +321,13 @@ static gboolean iscsi_set_up(const StoragePlace *place, GError **error)
 
 /* ---- LUNs ---- */
 
-static gboolean wants_maps(const StoragePlace *place)
+static gboolean wants_multipath(const StoragePlace *place)
 {
     return sessions_wanted(place) > 1;
 }
 
 /* By default multipath maps only the LUNs that were added explicitly. */
-static void add_map(const StoragePlace *place, const Lun *lun)
+static void add_multipath_map(const StoragePlace *place, const Lun *lun)
 {
     g_autofree char *path = g_build_filename("/dev", lun->paths->pdata[0], NULL);
     if (RUN(place, LOOK, NULL, NULL, "multipath", "-a", path))
@@ -344,14 +345,14 @@ static GPtrArray *read_luns(const StoragePlace *place, gboolean refresh)
     PTR_EACH (const Lun, lun, found) {
         if (refresh)
             lun_refresh(lun);
-        if (!lun->map && wants_maps(place))
-            add_map(place, lun);
+        if (!lun->map && wants_multipath(place))
+            add_multipath_map(place, lun);
     }
     GPtrArray *luns = lun_list(target_of(place));
     g_autoptr(GPtrArray) usable = g_ptr_array_new();
     for (guint i = 0; i < luns->len; i++) {
         const Lun *lun = luns->pdata[i];
-        if (lun->map || !wants_maps(place) || lun_is_used(lun))
+        if (lun->map || !wants_multipath(place) || lun_is_used(lun))
             g_ptr_array_add(usable, luns->pdata[i]);
     }
     lun_link_all(place->name, target_of(place), usable);
@@ -364,9 +365,9 @@ static gboolean iscsi_measure(const StoragePlace *place, StorageRoom *room, GErr
         return FALSE;
     g_autoptr(GPtrArray) luns = read_luns(place, FALSE);
     g_autoptr(GPtrArray) sessions = lun_sessions(target_of(place));
-    *room =
-        (StorageRoom){.filesystem = g_strdup_printf("%u of %zu portals", count_up(sessions),
-                                                    iscsi_of(place->parameters).portals.count)};
+    *room = (StorageRoom){.filesystem =
+                              g_strdup_printf("%u of %zu portals", count_up_sessions(sessions),
+                                              iscsi_of(place->parameters).portals.count)};
     for (guint i = 0; i < luns->len; i++)
         room->total += ((const Lun *)luns->pdata[i])->size;
     return TRUE;
@@ -451,7 +452,7 @@ static gboolean iscsi_deactivate(const StoragePlace *place, GError **error)
     lun_link_all(place->name, NULL, NULL);
     PTR_EACH (const LunSession, session, sessions) {
         g_auto(Portal) portal = portal_at(session->address, session->port);
-        g_autofree char *mark = mark_of(place, &portal);
+        g_autofree char *mark = session_marker_path(place, &portal);
         if (unlink(mark) < 0)
             continue;
         for (guint k = 0; k < luns->len && !flushed; k++) {
@@ -461,8 +462,8 @@ static gboolean iscsi_deactivate(const StoragePlace *place, GError **error)
                 return FALSE;
         }
         flushed = TRUE;
-        if (!on_record(place, &portal, "--logout", error) ||
-            !on_record(place, &portal, "--op=delete", error))
+        if (!run_on_node_record(place, &portal, "--logout", error) ||
+            !run_on_node_record(place, &portal, "--op=delete", error))
             return FALSE;
     }
     return TRUE;
@@ -475,7 +476,7 @@ static void iscsi_offer(const StoragePlace *place, json_t *offers)
     g_auto(Portal) portal = {0};
     g_autofree char *output = NULL;
     g_autoptr(GHashTable) seen = g_hash_table_new(g_str_hash, g_str_equal);
-    if (!name || !portal_reach(place, name, &portal, NULL) ||
+    if (!name || !portal_probe(place, name, &portal, NULL) ||
         !RUN(place, LOOK, &output, NULL, "iscsiadm", "--mode", "discovery", "--type",
              "sendtargets", "--portal", portal.text, "--op=nonpersistent"))
         return;

@@ -28,21 +28,21 @@ enum { IDENTIFIER_MAX = 90, SECTOR = 512, LOOKS = 100, PAUSE_US = 50000, RESIZE_
 /* ---- sysfs ---- */
 
 /* Returns the attribute's value, or "" if it cannot be read. The caller frees it. */
-static char *read_word(const char *directory, const char *name, const char *attribute)
+static char *read_sysfs_value(const char *directory, const char *name, const char *attribute)
 {
     g_autofree char *path = g_build_filename(directory, name, attribute, NULL);
     char *text = NULL;
     return g_file_get_contents(path, &text, NULL, NULL) ? g_strstrip(text) : g_strdup("");
 }
 
-static gboolean word_is(const char *directory, const char *name, const char *attribute,
-                        const char *value)
+static gboolean sysfs_value_is(const char *directory, const char *name, const char *attribute,
+                               const char *value)
 {
-    g_autofree char *text = read_word(directory, name, attribute);
+    g_autofree char *text = read_sysfs_value(directory, name, attribute);
     return g_str_equal(text, value);
 }
 
-static void write_word(const char *path, const char *text)
+static void write_sysfs_value(const char *path, const char *text)
 {
     int file = open(path, O_WRONLY | O_CLOEXEC);
     if (file < 0)
@@ -52,7 +52,7 @@ static void write_word(const char *path, const char *text)
 }
 
 /* Returns the paths that match a glob pattern, sorted. */
-G_GNUC_PRINTF(1, 2) static GStrv find(const char *format, ...)
+G_GNUC_PRINTF(1, 2) static GStrv glob_paths(const char *format, ...)
 {
     va_list arguments;
     glob_t found = {0};
@@ -65,7 +65,7 @@ G_GNUC_PRINTF(1, 2) static GStrv find(const char *format, ...)
     return paths;
 }
 
-static const char *last_of(const char *path)
+static const char *base_name(const char *path)
 {
     return strrchr(path, '/') + 1;
 }
@@ -84,19 +84,19 @@ static void session_free(gpointer data)
 GPtrArray *lun_sessions(const char *target)
 {
     GPtrArray *sessions = g_ptr_array_new_with_free_func(session_free);
-    g_auto(GStrv) all = find(SESSIONS "/session*");
+    g_auto(GStrv) all = glob_paths(SESSIONS "/session*");
     for (char **path = all; *path; path++) {
-        const char *name = last_of(*path);
-        if (!word_is(SESSIONS, name, "targetname", target))
+        const char *name = base_name(*path);
+        if (!sysfs_value_is(SESSIONS, name, "targetname", target))
             continue;
         g_autofree char *connection =
             g_strdup_printf("connection%s:0", name + strlen("session"));
         LunSession *session = g_new(LunSession, 1);
         *session = (LunSession){
             g_strdup(name),
-            read_word("/sys/class/iscsi_connection", connection, "persistent_address"),
-            read_word("/sys/class/iscsi_connection", connection, "persistent_port"),
-            word_is(SESSIONS, name, "state", "LOGGED_IN")};
+            read_sysfs_value("/sys/class/iscsi_connection", connection, "persistent_address"),
+            read_sysfs_value("/sys/class/iscsi_connection", connection, "persistent_port"),
+            sysfs_value_is(SESSIONS, name, "state", "LOGGED_IN")};
         g_ptr_array_add(sessions, session);
     }
     return sessions;
@@ -104,10 +104,10 @@ GPtrArray *lun_sessions(const char *target)
 
 static gboolean has_all_disks(const LunSession *session)
 {
-    g_auto(GStrv) units = find(SESSIONS "/%s/device/target*/*:*:*:*", session->name);
+    g_auto(GStrv) units = glob_paths(SESSIONS "/%s/device/target*/*:*:*:*", session->name);
     for (char **unit = units; *unit; unit++) {
-        g_auto(GStrv) disks = find("%s/block/*/holders", *unit);
-        if (word_is(*unit, "type", NULL, "0") && !*disks)
+        g_auto(GStrv) disks = glob_paths("%s/block/*/holders", *unit);
+        if (sysfs_value_is(*unit, "type", NULL, "0") && !*disks)
             return FALSE;
     }
     return TRUE;
@@ -116,10 +116,11 @@ static gboolean has_all_disks(const LunSession *session)
 /* A disk's block device appears shortly after the scan finds the disk. */
 void lun_scan(const LunSession *session)
 {
-    g_auto(GStrv) hosts = find(SESSIONS "/%s/device/../scsi_host/host*/scan", session->name);
+    g_auto(GStrv) hosts =
+        glob_paths(SESSIONS "/%s/device/../scsi_host/host*/scan", session->name);
     if (!session->up || !*hosts)
         return;
-    write_word(*hosts, "- - -");
+    write_sysfs_value(*hosts, "- - -");
     Waiter waiter = wait_tries(NULL, LOOKS, PAUSE_US);
     while (!has_all_disks(session) && wait_next(&waiter))
         continue;
@@ -140,7 +141,7 @@ static void lun_free(gpointer data)
  * spaces. */
 static char *name_of(const char *disk)
 {
-    g_autofree char *wwid = read_word(BLOCK, disk, "device/wwid");
+    g_autofree char *wwid = read_sysfs_value(BLOCK, disk, "device/wwid");
     const char *own = g_str_has_prefix(wwid, "naa.") ? wwid + strlen("naa.") : wwid;
     gboolean plain = strlen(own) <= IDENTIFIER_MAX &&
                      !own[strspn(own, G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "-_.")];
@@ -152,15 +153,15 @@ static char *name_of(const char *disk)
 
 static guint64 size_of(const char *disk)
 {
-    g_autofree char *sectors = read_word(BLOCK, disk, "size");
+    g_autofree char *sectors = read_sysfs_value(BLOCK, disk, "size");
     return g_ascii_strtoull(sectors, NULL, 10) * SECTOR;
 }
 
 static char *map_of(const char *disk)
 {
-    g_auto(GStrv) holders = find(BLOCK "/%s/holders/dm-*", disk);
-    g_autofree char *uuid = *holders ? read_word(*holders, "dm", "uuid") : NULL;
-    return uuid && g_str_has_prefix(uuid, "mpath-") ? g_strdup(last_of(*holders)) : NULL;
+    g_auto(GStrv) holders = glob_paths(BLOCK "/%s/holders/dm-*", disk);
+    g_autofree char *uuid = *holders ? read_sysfs_value(*holders, "dm", "uuid") : NULL;
+    return uuid && g_str_has_prefix(uuid, "mpath-") ? g_strdup(base_name(*holders)) : NULL;
 }
 
 static const char *device_of(const Lun *lun)
@@ -198,9 +199,10 @@ GPtrArray *lun_list(const char *target)
     GPtrArray *luns = g_ptr_array_new_with_free_func(lun_free);
     g_autoptr(GPtrArray) sessions = lun_sessions(target);
     PTR_EACH (const LunSession, session, sessions) {
-        g_auto(GStrv) disks = find(SESSIONS "/%s/device/target*/*/block/sd*", session->name);
+        g_auto(GStrv) disks =
+            glob_paths(SESSIONS "/%s/device/target*/*/block/sd*", session->name);
         for (char **disk = disks; *disk; disk++)
-            add_path(luns, last_of(*disk));
+            add_path(luns, base_name(*disk));
     }
     return luns;
 }
@@ -211,13 +213,13 @@ void lun_refresh(const Lun *lun)
     guint64 size = 0;
     PTR_EACH (const char, disk, lun->paths) {
         g_autofree char *rescan = g_build_filename(BLOCK, disk, "device/rescan", NULL);
-        if (word_is(BLOCK, disk, "device/state", "running"))
-            write_word(rescan, "1");
+        if (sysfs_value_is(BLOCK, disk, "device/state", "running"))
+            write_sysfs_value(rescan, "1");
         size = MAX(size, size_of(disk));
     }
     if (!lun->map || size <= size_of(lun->map))
         return;
-    g_autofree char *name = read_word(BLOCK, lun->map, "dm/name");
+    g_autofree char *name = read_sysfs_value(BLOCK, lun->map, "dm/name");
     const char *argv[] = {"multipathd", "resize", "map", name, NULL};
     (void)program_run(argv, RESIZE_SECONDS, NULL, NULL);
 }
@@ -225,10 +227,10 @@ void lun_refresh(const Lun *lun)
 /* Compares the text of the fd symlinks: following them could block on a dead server. */
 static gboolean is_open(const char *device)
 {
-    g_auto(GStrv) processes = find("/proc/[0-9]*/fd");
+    g_auto(GStrv) processes = glob_paths("/proc/[0-9]*/fd");
     for (char **process = processes; *process; process++) {
         g_autoptr(GDir) files = g_dir_open(*process, 0, NULL);
-        g_autofree char *program = read_word(*process, "..", "comm");
+        g_autofree char *program = read_sysfs_value(*process, "..", "comm");
         for (const char *name; files && (name = g_dir_read_name(files));) {
             g_autofree char *link = g_build_filename(*process, name, NULL);
             g_autofree char *file = g_file_read_link(link, NULL);
@@ -240,7 +242,7 @@ static gboolean is_open(const char *device)
 }
 
 /* The kernel claims a mounted or mapped device exclusively. QEMU does not claim its devices. */
-static gboolean is_kept(const char *disk)
+static gboolean is_held_exclusively(const char *disk)
 {
     g_autofree char *device = g_build_filename("/dev", disk, NULL);
     int file = open(device, O_RDONLY | O_EXCL | O_NONBLOCK | O_CLOEXEC);
@@ -254,19 +256,19 @@ static gboolean is_kept(const char *disk)
  * mappings do not count as use. */
 static gboolean is_claimed(const char *disk)
 {
-    g_auto(GStrv) holders = find(BLOCK "/%s/holders/*", disk);
+    g_auto(GStrv) holders = glob_paths(BLOCK "/%s/holders/*", disk);
     for (char **holder = holders; *holder; holder++) {
-        g_autofree char *uuid = read_word(*holder, "dm", "uuid");
-        if (!g_str_has_prefix(uuid, "part") || is_kept(last_of(*holder)))
+        g_autofree char *uuid = read_sysfs_value(*holder, "dm", "uuid");
+        if (!g_str_has_prefix(uuid, "part") || is_held_exclusively(base_name(*holder)))
             return TRUE;
     }
-    return !*holders && is_kept(disk);
+    return !*holders && is_held_exclusively(disk);
 }
 
 gboolean lun_is_claimed(const char *path)
 {
     g_autofree char *device = g_file_read_link(path, NULL);
-    return device && is_claimed(last_of(device));
+    return device && is_claimed(base_name(device));
 }
 
 /* A VM started before the multipath map existed has one of the individual paths open. */
@@ -283,7 +285,7 @@ gboolean lun_is_used(const Lun *lun)
 
 /* Local disks may be SAS too. Only an array has target port groups (TPGS in SPC's INQUIRY
  * data). */
-static gboolean is_of_array(const char *disk)
+static gboolean is_array_disk(const char *disk)
 {
     enum { TPGS_BYTE = 5, TPGS_BITS = 0x30 };
     g_autofree char *path = g_build_filename(disk, "device/inquiry", NULL), *data = NULL;
@@ -296,10 +298,10 @@ static gboolean is_of_array(const char *disk)
  * controllers. */
 static gboolean is_on_fabric(const char *disk)
 {
-    g_auto(GStrv) own = find("%s/device/transport", disk);
-    g_auto(GStrv) all = find("%s/device/nvme*/transport", disk);
+    g_auto(GStrv) own = glob_paths("%s/device/transport", disk);
+    g_auto(GStrv) all = glob_paths("%s/device/nvme*/transport", disk);
     for (char **transport = *own ? own : all; *transport; transport++)
-        if (!word_is(*transport, NULL, NULL, "pcie"))
+        if (!sysfs_value_is(*transport, NULL, NULL, "pcie"))
             return TRUE;
     return FALSE;
 }
@@ -309,15 +311,16 @@ gboolean lun_entry_is_remote(const char *entry)
     g_autofree char *place = realpath(entry, NULL);
     if (!place)
         return FALSE;
-    g_autofree char *disk =
-        word_is(place, "partition", NULL, "") ? g_strdup(place) : g_path_get_dirname(place);
-    g_autofree char *uuid = read_word(disk, "dm", "uuid");
-    g_auto(GStrv) below = find("%s/slaves/*", disk);
+    g_autofree char *disk = sysfs_value_is(place, "partition", NULL, "")
+                                ? g_strdup(place)
+                                : g_path_get_dirname(place);
+    g_autofree char *uuid = read_sysfs_value(disk, "dm", "uuid");
+    g_auto(GStrv) below = glob_paths("%s/slaves/*", disk);
     for (char **one = below; *one; one++)
         if (lun_entry_is_remote(*one))
             return TRUE;
     return strstr(disk, "/session") || strstr(disk, "/rport-") || strstr(uuid, "mpath-") ||
-           is_of_array(disk) || is_on_fabric(disk);
+           is_array_disk(disk) || is_on_fabric(disk);
 }
 
 gboolean lun_is_remote(const char *device)
@@ -346,9 +349,9 @@ void lun_link_all(const char *storage, const char *target, const GPtrArray *luns
 {
     g_autofree char *directory = g_build_filename(LUN_LINKS, storage, NULL);
     g_autofree char *note = g_build_filename(directory, TARGET, NULL);
-    g_auto(GStrv) links = find("%s/" PREFIX "*", directory);
+    g_auto(GStrv) links = glob_paths("%s/" PREFIX "*", directory);
     for (char **link = links; *link; link++)
-        if (!luns || !lun_find(luns, last_of(*link)))
+        if (!luns || !lun_find(luns, base_name(*link)))
             (void)unlink(*link);
     if (!luns) {
         (void)unlink(note);
@@ -357,7 +360,7 @@ void lun_link_all(const char *storage, const char *target, const GPtrArray *luns
     }
     (void)g_mkdir_with_parents(STORAGE_DEVICES, 0700);
     (void)directory_make(directory, NULL);
-    if (!word_is(directory, TARGET, NULL, target))
+    if (!sysfs_value_is(directory, TARGET, NULL, target))
         (void)g_file_set_contents(note, target, -1, NULL);
     for (guint i = 0; i < luns->len; i++)
         put_link(directory, luns->pdata[i]);
@@ -372,18 +375,18 @@ gboolean lun_is_path(const char *path)
 gboolean lun_check_link(const char *path, GError **error)
 {
     g_autofree char *directory = g_path_get_dirname(path);
-    g_autofree char *target = read_word(directory, TARGET, NULL);
+    g_autofree char *target = read_sysfs_value(directory, TARGET, NULL);
     g_autoptr(GPtrArray) before = lun_list(target);
-    const Lun *lun = lun_find(before, last_of(path));
+    const Lun *lun = lun_find(before, base_name(path));
     if (lun)
         lun_refresh(lun);
     g_autoptr(GPtrArray) luns = lun_list(target);
-    lun = lun_find(luns, last_of(path));
+    lun = lun_find(luns, base_name(path));
     if (!lun || !g_file_test(path, G_FILE_TEST_IS_SYMLINK))
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
                          "this node does not see %s:%s: 'gantry storage show %s' lists the "
                          "LUNs that it has",
-                         last_of(directory), last_of(path), last_of(directory));
+                         base_name(directory), base_name(path), base_name(directory));
     put_link(directory, lun);
     return TRUE;
 }
@@ -399,7 +402,7 @@ char *lun_path_of_volume(const char *volume)
 json_t *lun_linked_volumes(void)
 {
     json_t *volumes = json_array();
-    g_auto(GStrv) links = find(LUN_LINKS "/*/" PREFIX "*");
+    g_auto(GStrv) links = glob_paths(LUN_LINKS "/*/" PREFIX "*");
     for (char **link = links; *link; link++)
         json_array_append_new(
             volumes, wire_string(g_strdelimit(*link + strlen(LUN_LINKS "/"), "/", ':')));

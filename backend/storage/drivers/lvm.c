@@ -338,8 +338,8 @@ static gboolean remove_volume(const StoragePlace *place, const char *name, GErro
 
 /* Removes the volume's .part, and all other .part volumes that killed processes on this node
  * left behind, as no listing shows the space they use. */
-static gboolean clear(const StoragePlace *place, const char *volume, gboolean whole,
-                      GError **error)
+static gboolean remove_volume_parts(const StoragePlace *place, const char *volume,
+                                    gboolean whole, GError **error)
 {
     g_autofree char *own = storage_tool_part(volume), *ending = storage_tool_part("");
     lvm_await_changes();
@@ -362,12 +362,12 @@ static gboolean clear(const StoragePlace *place, const char *volume, gboolean wh
 
 static gboolean lvm_sweep(const StoragePlace *place, const char *volume, GError **error)
 {
-    return clear(place, volume, FALSE, error);
+    return remove_volume_parts(place, volume, FALSE, error);
 }
 
 static gboolean lvm_release(const StoragePlace *place, const char *volume, GError **error)
 {
-    return clear(place, volume, TRUE, error);
+    return remove_volume_parts(place, volume, TRUE, error);
 }
 
 /* ---- creating ---- */

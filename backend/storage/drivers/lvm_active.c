@@ -44,7 +44,7 @@ static gboolean has_file(const char *group, const char *name)
     return access(file, F_OK) == 0;
 }
 
-static gboolean parse(const char *path, Volume *volume)
+static gboolean parse_device_path(const char *path, Volume *volume)
 {
     if (!path || !g_str_has_prefix(path, "/dev/"))
         return FALSE;
@@ -96,14 +96,14 @@ gboolean lvm_active_marker(const StoragePlace *place, const char *fresh, char **
 gboolean lvm_active_is_reached(const char *path)
 {
     g_auto(Volume) volume = {0};
-    return parse(path, &volume) && has_file(volume.group, SHARED) &&
+    return parse_device_path(path, &volume) && has_file(volume.group, SHARED) &&
            !has_file(volume.group, OFFLINE);
 }
 
 gboolean lvm_active_is_shared(const char *path)
 {
     g_auto(Volume) volume = {0};
-    return parse(path, &volume) && has_file(volume.group, SHARED);
+    return parse_device_path(path, &volume) && has_file(volume.group, SHARED);
 }
 
 char *lvm_active_group_on(const char *device)
@@ -182,7 +182,7 @@ static void release(const Volume *volume, const char *path)
 void lvm_active_release(const char *path)
 {
     g_auto(Volume) volume = {0};
-    if (parse(path, &volume) && access(volume.file, F_OK) == 0)
+    if (parse_device_path(path, &volume) && access(volume.file, F_OK) == 0)
         release(&volume, path);
 }
 
@@ -203,7 +203,7 @@ void lvm_active_release_all(const StoragePlace *place)
     for (const char *name; directory && (name = g_dir_read_name(directory));) {
         g_autofree char *path = lvm_device(place, name);
         g_auto(Volume) volume = {0};
-        if (!parse(path, &volume))
+        if (!parse_device_path(path, &volume))
             continue;
         g_autofree char *mapping = mapping_of(&volume);
         if (!open_ones)
@@ -237,13 +237,13 @@ static gboolean reserve(const Volume *volume, const char *path, GError **error)
 gboolean lvm_active_reserve(const char *path, GError **error)
 {
     g_auto(Volume) volume = {0};
-    return !parse(path, &volume) || reserve(&volume, path, error);
+    return !parse_device_path(path, &volume) || reserve(&volume, path, error);
 }
 
 gboolean lvm_active_hold(const char *path, GError **error)
 {
     g_auto(Volume) volume = {0};
-    if (!parse(path, &volume))
+    if (!parse_device_path(path, &volume))
         return TRUE;
     /* A group may also have thin volumes or the node's own volumes, which are activated
      * automatically. */
@@ -261,7 +261,7 @@ gboolean lvm_active_hold(const char *path, GError **error)
 gboolean lvm_active_is_held(const char *path)
 {
     g_auto(Volume) volume = {0};
-    if (!parse(path, &volume))
+    if (!parse_device_path(path, &volume))
         return FALSE;
     int file = open_locked(&volume, LOCK_EX | LOCK_NB);
     if (file >= 0)
@@ -272,7 +272,9 @@ gboolean lvm_active_is_held(const char *path)
 void lvm_active_set_starting(const char *path, gboolean starting)
 {
     g_auto(Volume) volume = {0};
-    int file = parse(path, &volume) ? open(volume.file, O_WRONLY | O_TRUNC | O_CLOEXEC) : -1;
+    int file = parse_device_path(path, &volume)
+                   ? open(volume.file, O_WRONLY | O_TRUNC | O_CLOEXEC)
+                   : -1;
     if (file < 0)
         return;
     g_autofree char *until = g_strdup_printf(

@@ -173,7 +173,7 @@ static void finish_rollback(const StoragePlace *place, const char *volume)
     (void)rename_volume(place, next, volume, NULL);
 }
 
-static gboolean is_between(const json_t *rows, const char *volume)
+static gboolean is_mid_rollback(const json_t *rows, const char *volume)
 {
     g_autofree char *next = g_strconcat(volume, NEXT, NULL);
     return has_row(rows, next) && !has_row(rows, volume);
@@ -188,7 +188,7 @@ static gboolean lvmthin_locate(const StoragePlace *place, const char *volume,
         return FALSE;
     if (!activate(place, volume, &failure)) {
         g_autoptr(json_t) rows = read_group(place, NULL);
-        if (is_between(rows, volume)) {
+        if (is_mid_rollback(rows, volume)) {
             finish_rollback(place, volume);
         } else if (!has_row(rows, volume)) {
             return wire_pass(error, &failure);
@@ -269,8 +269,8 @@ static gboolean remove_snapshots(const StoragePlace *place, const json_t *rows,
 
 /* Snapshots without a volume are leftovers of an interrupted commit or release. The volume is
  * removed before its snapshots, so nothing is removed while a guest has it open. */
-static gboolean clear(const StoragePlace *place, const char *volume, gboolean whole,
-                      GError **error)
+static gboolean remove_volume_parts(const StoragePlace *place, const char *volume,
+                                    gboolean whole, GError **error)
 {
     g_autofree char *part = g_strconcat(volume, STORAGE_TOOL_PART, NULL);
     g_autofree char *next = g_strconcat(volume, NEXT, NULL);
@@ -288,12 +288,12 @@ static gboolean clear(const StoragePlace *place, const char *volume, gboolean wh
 
 static gboolean lvmthin_sweep(const StoragePlace *place, const char *volume, GError **error)
 {
-    return clear(place, volume, FALSE, error);
+    return remove_volume_parts(place, volume, FALSE, error);
 }
 
 static gboolean lvmthin_release(const StoragePlace *place, const char *volume, GError **error)
 {
-    return clear(place, volume, TRUE, error);
+    return remove_volume_parts(place, volume, TRUE, error);
 }
 
 static gboolean lvmthin_resize(const StorageHandle *volume, guint64 size, GError **error)
@@ -373,7 +373,7 @@ static gboolean lvmthin_snapshot_finish(const StorageHandle *volume, const char 
     int change = lvm_begin_change();
     int problem = change < 0 || stat(volume->address.path, &status) < 0
                       ? errno
-                      : mapper_snapshot_again(status.st_rdev, (guint32)prepared);
+                      : mapper_retake_snapshot(status.st_rdev, (guint32)prepared);
     if (change >= 0)
         (void)close(change);
     return !problem || wire_fail(error, WIRE_ERROR_STORAGE,
@@ -392,7 +392,7 @@ static gboolean lvmthin_roll_back(const StorageHandle *volume, const char *snaps
     g_autofree char *next = g_strconcat(volume->volume, NEXT, NULL);
     g_autoptr(json_t) rows =
         storage_tool_check_snapshot(snapshot, error) ? read_group(place, error) : NULL;
-    if (is_between(rows, volume->volume))
+    if (is_mid_rollback(rows, volume->volume))
         finish_rollback(place, volume->volume);
     else if (!rows || (has_row(rows, next) && !remove_volume(place, next, error)))
         return FALSE;

@@ -63,7 +63,7 @@ static gboolean fail_squashed(const StoragePlace *place, const char *so, GError 
 }
 
 /* An export that root cannot write to is still useful for reading media, unless it is empty. */
-static gboolean check_of_use(const StoragePlace *place, GError **error)
+static gboolean check_export_usable(const StoragePlace *place, GError **error)
 {
     g_autofree char *path = storage_files_path(place);
     if (access(path, W_OK) == 0 || errno != EACCES)
@@ -76,7 +76,7 @@ static gboolean check_of_use(const StoragePlace *place, GError **error)
 }
 
 /* setfsuid() affects only the calling thread. */
-static gboolean opens_for_stranger(const char *path)
+static gboolean can_open_as_other_user(const char *path)
 {
     int before = setfsuid(STRANGER);
     int file = open(path, O_RDWR | O_CLOEXEC);
@@ -95,7 +95,7 @@ static gboolean check_owners(const StoragePlace *place, const VolumeSpec *spec, 
         return errno != EACCES || fail_squashed(place, "nothing can be written", error);
     gboolean tree = spec->format == STORAGE_TREE;
     gboolean works =
-        fchown(file, STRANGER, (gid_t)-1) == 0 || (!tree && opens_for_stranger(path));
+        fchown(file, STRANGER, (gid_t)-1) == 0 || (!tree && can_open_as_other_user(path));
     (void)close(file);
     (void)unlink(path);
     return works || fail_squashed(place,
@@ -133,7 +133,7 @@ static gboolean nfs_measure(const StoragePlace *place, StorageRoom *room, GError
     GError *failure = NULL;
     if (!nfs_activate(place, &failure))
         return remote_fail_measure(place, failure, error);
-    return check_of_use(place, error) && storage_dir_measure(place, room, error);
+    return check_export_usable(place, error) && storage_dir_measure(place, room, error);
 }
 
 static gboolean nfs_list(const StoragePlace *place, StorageListing *listing, GError **error)

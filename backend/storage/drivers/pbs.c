@@ -27,7 +27,7 @@ PbsClient *storage_pbs_client(const StoragePlace *place, GError **error)
                           error);
 }
 
-static json_t *look(const StoragePlace *place, const char *path, GError **error)
+static json_t *query_datastore(const StoragePlace *place, const char *path, GError **error)
 {
     g_autoptr(PbsClient) client = storage_pbs_client(place, error);
     if (!client)
@@ -41,7 +41,7 @@ static gboolean pbs_set_up(const StoragePlace *place, GError **error)
 {
     const Pbs pbs = pbs_of(place->parameters);
     const char *wanted = WIRE_OR(pbs, namespace, "");
-    g_autoptr(json_t) spaces = look(place, "namespace", error);
+    g_autoptr(json_t) spaces = query_datastore(place, "namespace", error);
     if (!spaces)
         return FALSE;
     return wire_array_find(spaces, "ns", wanted) ||
@@ -54,7 +54,7 @@ static gboolean pbs_set_up(const StoragePlace *place, GError **error)
 /* For a token limited to one namespace the server reports zeros, which mean an unknown size. */
 static gboolean pbs_measure(const StoragePlace *place, StorageRoom *room, GError **error)
 {
-    g_autoptr(json_t) status = look(place, "status", error);
+    g_autoptr(json_t) status = query_datastore(place, "status", error);
     if (!status)
         return FALSE;
     const gint64 total = MAX(wire_get_integer(status, "total", 0), 0);

@@ -49,8 +49,8 @@ enum { WORDS_MAX = 16 };
 /* Builds the command line. Without a timeout the tools would wait minutes for a monitor. rados
  * would first fetch settings from the monitors, and not report why they reject it. rbd does
  * report that, and needs those settings to create images. */
-static void put_argv(const StoragePlace *place, const char *const *said, const char *keyfile,
-                     const char **argv)
+static void build_argv(const StoragePlace *place, const char *const *said, const char *keyfile,
+                       const char **argv)
 {
     const char *const common[] = {"--conf",
                                   parameter(place, "config", CONFIG),
@@ -116,13 +116,13 @@ static gboolean run(const StoragePlace *place, guint seconds, char **output, GEr
     g_autofree char *key = NULL;
     if (!stored_key(place, &key, error))
         return FALSE;
-    put_argv(place, said, key ? "/dev/stdin" : NULL, argv);
+    build_argv(place, said, key ? "/dev/stdin" : NULL, argv);
     return storage_tool_feed(place, known, argv, key, seconds, output, error);
 }
 #define RUN(place, seconds, output, error, ...)                                                \
     run(place, seconds, output, error, (const char *const[]){__VA_ARGS__, NULL})
 
-static json_t *ask(const StoragePlace *place, GError **error, const char *const *said)
+static json_t *run_json(const StoragePlace *place, GError **error, const char *const *said)
 {
     g_autofree char *output = NULL;
     if (!run(place, LOOK, &output, error, said))
@@ -134,7 +134,7 @@ static json_t *ask(const StoragePlace *place, GError **error, const char *const 
     return answer;
 }
 #define ASK(place, error, ...)                                                                 \
-    ask(place, error, (const char *const[]){__VA_ARGS__, "--format", "json", NULL})
+    run_json(place, error, (const char *const[]){__VA_ARGS__, "--format", "json", NULL})
 
 /* ---- the key ---- */
 
@@ -605,10 +605,10 @@ static gboolean rbd_send(const StorageHandle *volume, const char *snapshot, cons
     const char *argv[2 * WORDS_MAX];
     g_autofree char *full = snapshot_of(volume, snapshot);
     g_autofree char *key = storage_credential_file(volume->address.network);
-    put_argv(&volume->place,
-             (const char *const[]){"rbd", "export-diff", "--no-progress", full, "-",
-                                   base ? "--from-snap" : NULL, base, NULL},
-             key, argv);
+    build_argv(&volume->place,
+               (const char *const[]){"rbd", "export-diff", "--no-progress", full, "-",
+                                     base ? "--from-snap" : NULL, base, NULL},
+               key, argv);
     return storage_stream_from_program(stream, argv, FALSE, error);
 }
 
@@ -619,9 +619,9 @@ static gboolean rbd_receive(const StorageHandle *volume, const char *snapshot, c
     const char *argv[2 * WORDS_MAX];
     g_autofree char *image = image_of(&volume->place, volume->volume);
     g_autofree char *key = storage_credential_file(volume->address.network);
-    put_argv(&volume->place,
-             (const char *const[]){"rbd", "import-diff", "--no-progress", "-", image, NULL},
-             key, argv);
+    build_argv(&volume->place,
+               (const char *const[]){"rbd", "import-diff", "--no-progress", "-", image, NULL},
+               key, argv);
     return storage_stream_to_program(stream, argv, FALSE, error);
 }
 

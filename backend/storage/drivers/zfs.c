@@ -285,8 +285,9 @@ static gboolean await_device(const char *path, GError **error)
 /* Builds the command line that creates the dataset `name`: words, the properties for its
  * format, origin (may be NULL), and the dataset with ending appended. The node must not see a
  * guest's partitions: LVM would activate them and hold the disk. */
-static GStrv making(const StoragePlace *place, const char *const *words, StorageFormat format,
-                    const char *origin, const char *name, const char *ending)
+static GStrv build_create_argv(const StoragePlace *place, const char *const *words,
+                               StorageFormat format, const char *origin, const char *name,
+                               const char *ending)
 {
     g_autoptr(GStrvBuilder) argv = g_strv_builder_new();
     g_autofree char *full = dataset(place, name), *target = g_strconcat(full, ending, NULL);
@@ -329,7 +330,7 @@ static gboolean create(const StoragePlace *place, const char *name, const Volume
     g_autofree char *size = size_text("", spec->size);
     const char *const words[] = {"zfs", "create", spec->format == STORAGE_TREE ? NULL : "-s",
                                  "-V",  size,     NULL};
-    g_auto(GStrv) argv = making(place, words, spec->format, NULL, name, NULL);
+    g_auto(GStrv) argv = build_create_argv(place, words, spec->format, NULL, name, NULL);
     if (!zfs_measure(place, &room, error))
         return FALSE;
     g_free(room.filesystem);
@@ -354,7 +355,7 @@ static gboolean destroy(const StoragePlace *place, const char *name, GError **er
     return FALSE;
 }
 
-static gboolean give_to(const char *path, const VolumeSpec *spec, GError **error)
+static gboolean set_owner_and_mode(const char *path, const VolumeSpec *spec, GError **error)
 {
     if (chmod(path, 0755) == 0 && chown(path, spec->uid, spec->gid) == 0)
         return TRUE;
@@ -370,7 +371,7 @@ static gboolean zfs_begin(const StoragePlace *place, const VolumeSpec *spec,
     g_auto(StorageAddress) address = address_of(place, name, spec->format);
     if (!storage_tool_check_name(place, spec->name, error) || !destroy(place, name, error) ||
         !create(place, name, spec, error) ||
-        !(spec->format == STORAGE_TREE ? give_to(address.path, spec, error)
+        !(spec->format == STORAGE_TREE ? set_owner_and_mode(address.path, spec, error)
                                        : await_device(address.path, error)))
         return FALSE;
     *part = (StorageHandle){&storage_driver_zfs, *place, g_steal_pointer(&name),
@@ -385,8 +386,8 @@ static gboolean zfs_link(const StorageHandle *origin, const char *snapshot,
     g_autofree char *name = g_strconcat(spec->name, STORAGE_TOOL_PART, NULL);
     g_autofree char *from = mark_name(place, origin->volume, snapshot);
     g_auto(StorageAddress) address = address_of(place, name, spec->format);
-    g_auto(GStrv) argv = making(place, (const char *const[]){"zfs", "clone", NULL},
-                                spec->format, from, name, NULL);
+    g_auto(GStrv) argv = build_create_argv(place, (const char *const[]){"zfs", "clone", NULL},
+                                           spec->format, from, name, NULL);
     if (!storage_tool_check_name(place, spec->name, error) || !destroy(place, name, error) ||
         !storage_tool_run(place, known, (const char *const *)argv, CHANGE, NULL, error) ||
         (spec->format != STORAGE_TREE && !await_device(address.path, error)))
@@ -440,7 +441,8 @@ static gboolean zfs_sweep(const StoragePlace *place, const char *volume, GError 
 /* Promotes the newest linked clone, which takes over the snapshots up to its origin, and with
  * them the other clones. The volume's own snapshots are destroyed first, or the clone would
  * inherit them. */
-static gboolean hand_over(const StoragePlace *place, const char *volume, GError **error)
+static gboolean promote_newest_clone(const StoragePlace *place, const char *volume,
+                                     GError **error)
 {
     g_autoptr(GError) failure = NULL;
     g_autoptr(GArray) marks = read_marks(place, volume, &failure);
@@ -469,7 +471,7 @@ static gboolean hand_over(const StoragePlace *place, const char *volume, GError 
 
 static gboolean zfs_release(const StoragePlace *place, const char *volume, GError **error)
 {
-    return zfs_sweep(place, volume, error) && hand_over(place, volume, error) &&
+    return zfs_sweep(place, volume, error) && promote_newest_clone(place, volume, error) &&
            destroy(place, volume, error);
 }
 
@@ -603,7 +605,8 @@ static gboolean zfs_receive(const StorageHandle *volume, const char *snapshot, c
     StorageFormat format = volume->address.format;
     g_autofree char *ending = g_strconcat("@", snapshot, NULL);
     const char *const words[] = {"zfs", "receive", base ? "-F" : NULL, NULL};
-    g_auto(GStrv) argv = making(&volume->place, words, format, NULL, volume->volume, ending);
+    g_auto(GStrv) argv =
+        build_create_argv(&volume->place, words, format, NULL, volume->volume, ending);
     return (base || destroy(&volume->place, volume->volume, error)) &&
            storage_stream_to_program(stream, (const char *const *)argv, FALSE, error) &&
            (format == STORAGE_TREE || await_device(volume->address.path, error));

@@ -30,7 +30,7 @@ G_STATIC_ASSERT(sizeof(Record) == 312);
 
 /* Returns the payload length, or more than PAYLOAD_MAX for a record that is unexpected in a
  * plain zvol stream. */
-static guint64 payload_of(const Record *record, guint64 guid)
+static guint64 payload_size(const Record *record, guint64 guid)
 {
     switch (record->type) {
     case OBJECT:
@@ -45,7 +45,7 @@ static guint64 payload_of(const Record *record, guint64 guid)
     }
 }
 
-static void add(GArray *extents, StorageExtent extent)
+static void add_extent(GArray *extents, StorageExtent extent)
 {
     StorageExtent *last =
         extents->len ? &g_array_index(extents, StorageExtent, extents->len - 1) : NULL;
@@ -64,11 +64,11 @@ static gboolean read_stream(int stream, GArray *extents)
     for (guint64 length = first.begin_payload;
          length <= PAYLOAD_MAX && io_read_all(stream, payload, length) &&
          io_read_all(stream, &record, sizeof record);
-         length = payload_of(&record, first.guid)) {
+         length = payload_size(&record, first.guid)) {
         if (record.type == END)
             return io_read_up_to(stream, payload, 1) == 0;
         if (record.type == WRITE && record.object == DISK_OBJECT)
-            add(extents, (StorageExtent){record.offset, record.length});
+            add_extent(extents, (StorageExtent){record.offset, record.length});
     }
     return FALSE;
 }

@@ -55,7 +55,7 @@ typedef struct {
 
 /* Scores a file name against path: by its length if all of it is a suffix of path, 1 if only
  * the base names match, else 0. */
-static size_t fit_of(const char *path, const char *written)
+static size_t name_match_score(const char *path, const char *written)
 {
     g_autofree char *plain = g_uri_unescape_string(written, NULL);
     g_autofree char *name = g_strdelimit(g_strdup(plain ? plain : written), "\\", '/');
@@ -77,10 +77,11 @@ static Line read_line(List *list, const char *text)
 {
     g_autofree char *field = read_field(list, text);
     g_auto(GStrv) words = g_strsplit_set(text, " \t()=*:,;\"'|#", -1);
-    Line line = {.names = field != NULL, .fit = field ? fit_of(list->path, field) : 0};
+    Line line = {.names = field != NULL,
+                 .fit = field ? name_match_score(list->path, field) : 0};
     gboolean foreign = list->foreign;
     for (char **word = words; *word; word++) {
-        size_t fit = **word && !field ? fit_of(list->path, *word) : 0;
+        size_t fit = **word && !field ? name_match_score(list->path, *word) : 0;
         if (is_hex(*word)) {
             line.sums = TRUE;
             if (!line.sum && !foreign && is_sha2_length(*word))
@@ -98,7 +99,7 @@ static Line read_line(List *list, const char *text)
 }
 
 /* Keeps the best entry for the file. On a tie, the entry with a usable sum wins. */
-static void consider(List *list, const Line *sum, size_t fit)
+static void keep_best_match(List *list, const Line *sum, size_t fit)
 {
     Line *best = &list->best;
     if (!fit || fit < best->fit || (fit == best->fit && best->sum))
@@ -117,15 +118,15 @@ static void read_lines(List *list, char **lines)
         Line line =
             strlen(*lines) < LINE_MAX_BYTES ? read_line(list, g_strstrip(*lines)) : (Line){0};
         if (line.sums && line.names) {
-            consider(list, &line, line.fit);
+            keep_best_match(list, &line, line.fit);
         } else if (line.names && sum_first) {
-            consider(list, &bare, bare.sums ? line.fit : 0);
+            keep_best_match(list, &bare, bare.sums ? line.fit : 0);
             g_free(bare.sum);
             bare = (Line){0};
         } else if (line.names) {
             name = line;
         } else if (line.sums && name.names) {
-            consider(list, &line, name.fit);
+            keep_best_match(list, &line, name.fit);
         } else if (line.sums && !bare.sum) {
             sum_first = TRUE;
             bare = (Line){g_strdup(line.sum), TRUE};
@@ -133,7 +134,7 @@ static void read_lines(List *list, char **lines)
         named |= line.names;
         g_free(line.sum);
     }
-    consider(list, &bare, bare.sums && !named);
+    keep_best_match(list, &bare, bare.sums && !named);
     g_free(bare.sum);
 }
 

@@ -135,8 +135,8 @@ gboolean storage_copy_image(const StoragePlace *place, const StorageAddress *fro
 }
 
 /* Runs qemu-img and reads one number from its JSON output. */
-static gboolean read_figure(const char *const *argv, guint seconds, const char *key,
-                            guint64 *figure, GError **error)
+static gboolean read_qemu_img_value(const char *const *argv, guint seconds, const char *key,
+                                    guint64 *figure, GError **error)
 {
     g_autofree char *output = NULL;
     if (!program_run(argv, seconds, &output, error))
@@ -155,7 +155,7 @@ gboolean storage_image_size(const StorageAddress *image, guint64 *size, GError *
     const char *argv[] = {"qemu-img", "info", "-f", storage_format_name(image->format),
                           "--output", "json", "-U", name,
                           NULL};
-    return read_figure(argv, QUICK, "virtual-size", size, error);
+    return read_qemu_img_value(argv, QUICK, "virtual-size", size, error);
 }
 
 gboolean storage_image_data(const StorageAddress *image, guint64 *bytes, GError **error)
@@ -171,7 +171,7 @@ gboolean storage_image_data(const StorageAddress *image, guint64 *bytes, GError 
                           "-U",
                           name,
                           NULL};
-    return read_figure(argv, WALK, "required", bytes, error);
+    return read_qemu_img_value(argv, WALK, "required", bytes, error);
 }
 
 gboolean storage_image_resize(const StorageAddress *image, guint64 size, GError **error)
@@ -185,7 +185,7 @@ gboolean storage_image_resize(const StorageAddress *image, guint64 size, GError 
 
 /* ---- trees ---- */
 
-static gboolean written(const char *path, int problem, GError **error)
+static gboolean check_write_result(const char *path, int problem, GError **error)
 {
     return !problem ||
            wire_fail(error, WIRE_ERROR_STORAGE, "writing %s: %s", path, g_strerror(problem));
@@ -208,7 +208,7 @@ gboolean storage_copy_tree(const char *from, const char *to, const Job *job, GEr
 {
     g_autoptr(json_t) extras = tree_extras_read(from, job, error);
     return extras && copy_files(from, to, extras, job, error) &&
-           written(to, storage_copy_settle(to), error);
+           check_write_result(to, storage_copy_settle(to), error);
 }
 
 static int open_directory(const char *path)
@@ -216,7 +216,7 @@ static int open_directory(const char *path)
     return open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 }
 
-static int close_with(int file, int result)
+static int close_and_return(int file, int result)
 {
     if (file >= 0)
         (void)close(file);
@@ -227,14 +227,14 @@ guint64 storage_tree_limit(const char *path)
 {
     int directory = open_directory(path);
     guint64 limit = subvolume_get_limit(directory);
-    (void)close_with(directory, 0);
+    (void)close_and_return(directory, 0);
     return limit;
 }
 
 static gboolean is_subvolume(const char *path)
 {
     int directory = open_directory(path);
-    return close_with(directory, subvolume_is_top(directory));
+    return close_and_return(directory, subvolume_is_top(directory));
 }
 
 /* Creates a snapshot of from, or an empty subvolume if from is NULL. Returns 0 or an errno. */
@@ -244,7 +244,7 @@ static int make_subvolume(const char *path, const char *from)
     int folder = open_directory(above), source = from ? open_directory(from) : -1;
     int problem =
         from ? subvolume_copy(folder, name, source, FALSE) : subvolume_make(folder, name);
-    return close_with(folder, close_with(source, problem));
+    return close_and_return(folder, close_and_return(source, problem));
 }
 
 gboolean storage_copy_tree_like(const char *from, const char *to, const char *model,
@@ -261,7 +261,8 @@ gboolean storage_copy_tree_like(const char *from, const char *to, const char *mo
                        !tree_extras_have(extras, "subvolume") && !make_subvolume(to, from);
     if (!at_once) {
         int problem = subvolume ? make_subvolume(to, NULL) : mkdir(to, 0700) < 0 ? errno : 0;
-        if (!written(to, problem, error) || !copy_files(from, to, extras, job, error))
+        if (!check_write_result(to, problem, error) ||
+            !copy_files(from, to, extras, job, error))
             return FALSE;
     }
     guint64 limit = subvolume ? storage_tree_limit(model) : 0;
@@ -270,6 +271,7 @@ gboolean storage_copy_tree_like(const char *from, const char *to, const char *mo
     if (at_once && !limit)
         return TRUE;
     int copy = limit ? open_directory(to) : -1;
-    return written(to, close_with(copy, limit ? subvolume_limit(copy, limit) : 0), error) &&
-           written(to, storage_copy_settle(to), error);
+    return check_write_result(
+               to, close_and_return(copy, limit ? subvolume_limit(copy, limit) : 0), error) &&
+           check_write_result(to, storage_copy_settle(to), error);
 }

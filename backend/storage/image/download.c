@@ -24,7 +24,7 @@ enum {
     WAIT = 200000 /* us */
 };
 
-static const char *trust_option(gboolean insecure)
+static const char *insecure_option(gboolean insecure)
 {
     return insecure ? "--insecure" : "--no-insecure";
 }
@@ -95,7 +95,7 @@ static char *fetch_sum(const StorageDownload *download, GError **error)
                            "--fail",   "--location",     "--max-time",
                            "50",       "--max-filesize", most,
                            "--proto",  "=http,https",    "--output",
-                           output,     "--globoff",      trust_option(download->insecure),
+                           output,     "--globoff",      insecure_option(download->insecure),
                            "--config", source.path,      NULL};
     gboolean fetched = program_run(words, LIST_SECONDS, NULL, error);
     g_autoptr(GString) list = fetched ? io_read_rest(file, LIST_MAX) : NULL;
@@ -149,7 +149,7 @@ gboolean storage_part_check(const char *part, const char *name, GError **error)
     return wire_fail(error, WIRE_ERROR_PARAMS, "%s was discarded: %s", name, why);
 }
 
-static gboolean has_come(const char *part)
+static gboolean has_partial_data(const char *part)
 {
     struct stat status;
     return stat(part, &status) == 0 && status.st_size > 0;
@@ -157,7 +157,7 @@ static gboolean has_come(const char *part)
 
 /* Probes the URL for a better error: curl's message was consumed with its progress output, and
  * its exit status means nothing to users. */
-static void explain(const StorageDownload *download, GError **failure)
+static void refine_download_error(const StorageDownload *download, GError **failure)
 {
     g_autoptr(GError) refusal = NULL;
     json_decref(storage_download_probe(download->url, download->insecure, &refusal));
@@ -169,8 +169,8 @@ static void explain(const StorageDownload *download, GError **failure)
 
 /* Downloads or resumes part. Some servers refuse to resume a file that is already complete; the
  * checksum decides then. */
-static gboolean load(const StoragePlace *place, const StorageDownload *download,
-                     const char *part, const char *sum, const Job *job, GError **error)
+static gboolean run_curl(const StoragePlace *place, const StorageDownload *download,
+                         const char *part, const char *sum, const Job *job, GError **error)
 {
     const char *url = download->url;
     g_autofree char *limit = /* 0: none */
@@ -179,7 +179,7 @@ static gboolean load(const StoragePlace *place, const StorageDownload *download,
     const char *words[] = {"curl",
                            "--fail",
                            "--globoff",
-                           trust_option(download->insecure),
+                           insecure_option(download->insecure),
                            "--limit-rate",
                            limit,
                            "--location",
@@ -201,18 +201,20 @@ static gboolean load(const StoragePlace *place, const StorageDownload *download,
     gboolean loaded = program_work(words, job, "downloading", &failure);
     if (!storage_part_check(part, url, error))
         return FALSE;
-    g_autofree char *found =
-        sum && (loaded || has_come(part)) ? storage_file_sum(part, sum, job, NULL) : NULL;
+    g_autofree char *found = sum && (loaded || has_partial_data(part))
+                                 ? storage_file_sum(part, sum, job, NULL)
+                                 : NULL;
     if (sum ? g_strcmp0(found, sum) == 0 : loaded)
         return TRUE;
     if (!loaded) {
-        if (!has_come(part) && job_continue(job, NULL))
-            explain(download, &failure);
+        if (!has_partial_data(part) && job_continue(job, NULL))
+            refine_download_error(download, &failure);
         g_propagate_prefixed_error(
             error, g_steal_pointer(&failure), "%s",
-            has_come(part) ? "the partial download is kept, repeat the request to resume: "
-                           : "");
-        if (!has_come(part))
+            has_partial_data(part)
+                ? "the partial download is kept, repeat the request to resume: "
+                : "");
+        if (!has_partial_data(part))
             (void)unlink(part);
         return FALSE;
     }
@@ -252,7 +254,8 @@ int storage_part_take(const char *part, const Job *job, GError **error)
 
 /* Verifies a file that another task, on any node, has created meanwhile, possibly from another
  * URL. */
-static gboolean check_other(const char *path, const char *sum, const Job *job, GError **error)
+static gboolean check_concurrent_download(const char *path, const char *sum, const Job *job,
+                                          GError **error)
 {
     g_autofree char *found = sum ? storage_file_sum(path, sum, job, error) : NULL;
     if (!sum || !found)
@@ -305,11 +308,11 @@ gboolean storage_download(const StoragePlace *place, const StorageDownload *down
         return FALSE;
     if (!sum) /* cannot tell whether an existing part belongs to this image */
         (void)!ftruncate(held, 0);
-    gboolean good =
-        g_file_test(path, G_FILE_TEST_EXISTS) || load(place, download, part, sum, job, error);
+    gboolean good = g_file_test(path, G_FILE_TEST_EXISTS) ||
+                    run_curl(place, download, part, sum, job, error);
     if (good && g_file_test(path, G_FILE_TEST_EXISTS)) {
         (void)unlink(part);
-        good = check_other(path, sum, job, error);
+        good = check_concurrent_download(path, sum, job, error);
     } else if (good) {
         (void)fchmod(held, 0644); /* QEMU reads ISO images in place */
         good = storage_files_put(part, path, error);
@@ -336,7 +339,7 @@ json_t *storage_download_probe(const char *url, gboolean insecure, GError **erro
                            "/dev/null",
                            "--write-out",
                            "%header{content-length} %{content_type}",
-                           trust_option(insecure),
+                           insecure_option(insecure),
                            "--config",
                            source.path,
                            NULL};

@@ -25,7 +25,7 @@ static char *source_name(const char *path, const char *format)
     return g_strconcat("json:", text, NULL);
 }
 
-static gboolean is_alone(const json_t *info, const char *path)
+static gboolean is_self_contained(const json_t *info, const char *path)
 {
     const json_t *data = json_object_get(json_object_get(info, "format-specific"), "data");
     const json_t *extents = json_object_get(data, "extents");
@@ -36,7 +36,7 @@ static gboolean is_alone(const json_t *info, const char *path)
 }
 
 /* Detects a truncated image: a copy would silently read the missing data as zeros. */
-static gboolean check_whole(const char *path, const char *format, GError **error)
+static gboolean check_not_truncated(const char *path, const char *format, GError **error)
 {
     const char *argv[] = {"qemu-img", "check", "-U", "-q", "-f", format, path, NULL};
     g_autoptr(GError) failure = NULL;
@@ -65,9 +65,9 @@ gboolean storage_foreign_check(const char *path, const char *format, guint64 *si
         return FALSE;
     }
     g_autoptr(json_t) info = json_loads(output, 0, NULL);
-    if (!is_alone(info, path))
+    if (!is_self_contained(info, path))
         return wire_fail(error, WIRE_ERROR_PARAMS, STORAGE_IMAGE_DEPENDENT);
-    if (!check_whole(path, format, error))
+    if (!check_not_truncated(path, format, error))
         return FALSE;
     *size = (guint64)wire_get_integer(info, "virtual-size", 0);
     return TRUE;

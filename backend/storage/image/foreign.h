@@ -1,6 +1,6 @@
 /* image/foreign - runs qemu-img on an untrusted image file, in any format that it reads.
  *
- * The file must have passed storage_image_judge(), which also gives the format, because
+ * The file must have passed storage_image_validate(), which also gives the format, because
  * qemu-img opens any other files that a header names. Messages call the file "it". Both
  * functions block. */
 #pragma once

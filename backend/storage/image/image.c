@@ -35,12 +35,12 @@ static guint64 number_at(const guint8 *head, size_t length, size_t at, size_t si
     return number;
 }
 
-static guint64 big(const guint8 *head, size_t length, size_t at, size_t size)
+static guint64 read_be(const guint8 *head, size_t length, size_t at, size_t size)
 {
     return number_at(head, length, at, size, TRUE);
 }
 
-static guint64 little(const guint8 *head, size_t length, size_t at, size_t size)
+static guint64 read_le(const guint8 *head, size_t length, size_t at, size_t size)
 {
     return number_at(head, length, at, size, FALSE);
 }
@@ -58,7 +58,7 @@ static void set_size(StorageImage *image, guint64 size)
 static void read_backing(const guint8 *head, size_t length, StorageImage *image,
                          guint64 first_cluster)
 {
-    guint64 at = big(head, length, 8, 8), size = big(head, length, 16, 4);
+    guint64 at = read_be(head, length, 8, 8), size = read_be(head, length, 16, 4);
     if (at == 0 || size == 0)
         return;
     image->dependent = TRUE;
@@ -78,7 +78,7 @@ static void read_backing_format(const guint8 *head, size_t length, StorageImage 
                                 guint64 at)
 {
     for (int i = 0; i < QCOW_EXTENSIONS_MAX && at < length; i++) {
-        guint64 type = big(head, length, at, 4), size = big(head, length, at + 4, 4);
+        guint64 type = read_be(head, length, at, 4), size = read_be(head, length, at + 4, 4);
         if (type == 0)
             return;
         at += 8;
@@ -93,31 +93,31 @@ static void read_backing_format(const guint8 *head, size_t length, StorageImage 
 
 static void probe_qcow(const guint8 *head, size_t length, StorageImage *image)
 {
-    guint64 version = big(head, length, 4, 4);
+    guint64 version = read_be(head, length, 4, 4);
     if (version == 1) {
         image->format = "qcow";
-        set_size(image, big(head, length, 24, 8));
-        image->encrypted = big(head, length, 36, 4) != 0;
+        set_size(image, read_be(head, length, 24, 8));
+        image->encrypted = read_be(head, length, 36, 4) != 0;
         read_backing(head, length, image, STORAGE_IMAGE_HEAD);
         return;
     }
     image->format = "qcow2";
-    guint64 cluster_bits = big(head, length, 20, 4);
+    guint64 cluster_bits = read_be(head, length, 20, 4);
     if ((version != 2 && version != 3) || cluster_bits < QCOW_CLUSTER_BITS_MIN ||
         cluster_bits > QCOW_CLUSTER_BITS_MAX ||
         length < (version == 2 ? QCOW2_HEADER : QCOW3_HEADER)) {
         image->damaged = TRUE;
         return;
     }
-    if (version == 3 && big(head, length, 72, 8) & QCOW_INCOMPATIBLE_DATA_FILE)
+    if (version == 3 && read_be(head, length, 72, 8) & QCOW_INCOMPATIBLE_DATA_FILE)
         image->dependent = image->data_file = TRUE;
-    if (version == 3 && big(head, length, 72, 8) & QCOW_INCOMPATIBLE_CORRUPT)
+    if (version == 3 && read_be(head, length, 72, 8) & QCOW_INCOMPATIBLE_CORRUPT)
         image->damaged = TRUE;
-    set_size(image, big(head, length, 24, 8));
-    image->encrypted = big(head, length, 32, 4) != 0;
+    set_size(image, read_be(head, length, 24, 8));
+    image->encrypted = read_be(head, length, 32, 4) != 0;
     read_backing(head, length, image, (guint64)1 << cluster_bits);
     read_backing_format(head, length, image,
-                        version == 2 ? QCOW2_HEADER : big(head, length, 100, 4));
+                        version == 2 ? QCOW2_HEADER : read_be(head, length, 100, 4));
 }
 
 static gboolean has_text(const guint8 *head, size_t length, const char *text)
@@ -127,7 +127,7 @@ static gboolean has_text(const guint8 *head, size_t length, const char *text)
 
 static void probe_vmdk(const guint8 *head, size_t length, StorageImage *image)
 {
-    guint64 sectors = little(head, length, 12, 8);
+    guint64 sectors = read_le(head, length, 12, 8);
     image->format = "vmdk";
     /* Without a capacity it is only a descriptor of other files. */
     image->dependent = sectors == 0 || has_text(head, length, "parentFileNameHint");
@@ -140,21 +140,21 @@ static void probe_vmdk(const guint8 *head, size_t length, StorageImage *image)
 static void probe_vdi(const guint8 *head, size_t length, StorageImage *image)
 {
     image->format = "vdi";
-    image->dependent = little(head, length, 76, 4) == VDI_DIFFERENCING;
-    set_size(image, little(head, length, 368, 8));
+    image->dependent = read_le(head, length, 76, 4) == VDI_DIFFERENCING;
+    set_size(image, read_le(head, length, 368, 8));
 }
 
 static void probe_vpc(const guint8 *head, size_t length, StorageImage *image)
 {
     image->format = "vpc";
-    image->dependent = big(head, length, 60, 4) == VHD_DIFFERENCING;
-    set_size(image, big(head, length, 48, 8));
+    image->dependent = read_be(head, length, 60, 4) == VHD_DIFFERENCING;
+    set_size(image, read_be(head, length, 48, 8));
 }
 
 static void probe_qed(const guint8 *head, size_t length, StorageImage *image)
 {
     image->format = "qed";
-    set_size(image, little(head, length, 48, 8));
+    set_size(image, read_le(head, length, 48, 8));
 }
 
 static void probe_luks(const guint8 *head, size_t length, StorageImage *image)
@@ -238,20 +238,21 @@ static guint64 partitions_end(const guint8 *head, size_t length)
 {
     guint64 end = 0;
     if (has_at(head, length, SECTOR, "EFI PART", 8))
-        return little(head, length, SECTOR + 48, 8); /* the last usable sector */
+        return read_le(head, length, SECTOR + 48, 8); /* the last usable sector */
     if (!has_at(head, length, MBR_SIGNATURE, "\x55\xaa", 2))
         return 0;
     for (size_t at = MBR_ENTRIES; at < MBR_SIGNATURE; at += MBR_ENTRY) {
         if (head[at] & 0x7f) /* boot sector code, not a partition table */
             return 0;
         if (head[at + 4] && head[at + 4] != MBR_PROTECTIVE)
-            end = MAX(end, little(head, length, at + 8, 4) + little(head, length, at + 12, 4));
+            end =
+                MAX(end, read_le(head, length, at + 8, 4) + read_le(head, length, at + 12, 4));
     }
     return end;
 }
 
 /* A raw disk has no signature, so it is recognized only by ruling out other file types. */
-static const char *judge_raw(const StorageImageFile *file, StorageImage *image)
+static const char *validate_raw(const StorageImageFile *file, StorageImage *image)
 {
     static const char *const archives[] = {"PK\x03\x04", "7z\xbc\xaf", "Rar!",
                                            "\x04\x22\x4d\x18", "\x89LZO"};
@@ -271,14 +272,14 @@ static const char *judge_raw(const StorageImageFile *file, StorageImage *image)
     if (file->size % SECTOR && is_text(head, file->length))
         return "it is a text file, not a disk";
     if (has_at(file->tail, STORAGE_IMAGE_TAIL, 0, "conectix", 8) &&
-        big(file->tail, STORAGE_IMAGE_TAIL, 60, 4) == VHD_FIXED)
+        read_be(file->tail, STORAGE_IMAGE_TAIL, 60, 4) == VHD_FIXED)
         probe_vpc(file->tail, STORAGE_IMAGE_TAIL, image);
     return partitions_end(head, file->length) > file->size / SECTOR
                ? "it is cut short, as its partitions go on past its end; get it again"
                : NULL;
 }
 
-static const char *judge_vmdk(const StorageImageFile *file, StorageImage *image)
+static const char *validate_vmdk(const StorageImageFile *file, StorageImage *image)
 {
     return has_at(file->head, file->length, 0, "KDMV", 4) &&
                    has_text(file->head, file->length, "createType")
@@ -287,32 +288,32 @@ static const char *judge_vmdk(const StorageImageFile *file, StorageImage *image)
                  "or merge the parts with 'qemu-img convert'";
 }
 
-static const char *judge_vpc(const StorageImageFile *file, StorageImage *image)
+static const char *validate_vpc(const StorageImageFile *file, StorageImage *image)
 {
     return has_text(file->tail, STORAGE_IMAGE_TAIL, "conectix") ? NULL : CUT_SHORT;
 }
 
 /* VDI blocks are stored contiguously, starting at the data offset. */
-static const char *judge_vdi(const StorageImageFile *file, StorageImage *image)
+static const char *validate_vdi(const StorageImageFile *file, StorageImage *image)
 {
-    guint64 data = little(file->head, file->length, 344, 4),
-            block = little(file->head, file->length, 376, 4),
-            allocated = little(file->head, file->length, 388, 4);
+    guint64 data = read_le(file->head, file->length, 344, 4),
+            block = read_le(file->head, file->length, 376, 4),
+            allocated = read_le(file->head, file->length, 388, 4);
     return data + block * allocated > file->size ? CUT_SHORT : NULL;
 }
 
-const char *storage_image_judge(const StorageImageFile *file, StorageImage *image)
+const char *storage_image_validate(const StorageImageFile *file, StorageImage *image)
 {
     static const struct {
         const char *format, *why;
         const char *(*judge)(const StorageImageFile *file, StorageImage *image);
     } known[] = {
-        {"raw", NULL, judge_raw},
+        {"raw", NULL, validate_raw},
         {"qcow2"},
-        {"vmdk", NULL, judge_vmdk},
+        {"vmdk", NULL, validate_vmdk},
         {"vhdx"},
-        {"vpc", NULL, judge_vpc},
-        {"vdi", NULL, judge_vdi},
+        {"vpc", NULL, validate_vpc},
+        {"vdi", NULL, validate_vdi},
         {"iso", "it is a CD, not a disk; give it as --iso"},
         {"vma", "it is a backup of Proxmox VE, not a disk; see 'gantry backup restore'"},
     };

@@ -45,7 +45,7 @@ typedef struct {
 /* Probes a file that is to become a disk. Returns NULL if it is raw, qcow2, vmdk, vhdx, vpc or
  * vdi, self-contained and not visibly truncated; otherwise a static message with the problem
  * and the remedy. */
-const char *storage_image_judge(const StorageImageFile *file, StorageImage *image);
+const char *storage_image_validate(const StorageImageFile *file, StorageImage *image);
 
 /* Returns such a message if the data is a web page instead of the file; otherwise NULL. */
 const char *storage_image_web_page(const guint8 *head, size_t length);

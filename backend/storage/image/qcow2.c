@@ -49,7 +49,7 @@ static gboolean read_at(int file, void *data, size_t length, guint64 offset)
 
 /* The format is in QEMU's docs/interop/qcow2.txt. An entry has a fixed part with three lengths:
  * of its extra data, its identifier and its name, which follow it in that order. */
-static gboolean read_names(int file, GPtrArray *names)
+static gboolean read_snapshot_names(int file, GPtrArray *names)
 {
     guint8 header[72], entry[40];
     if (!read_at(file, header, sizeof header, 0) || memcmp(header, "QFI\xfb", 4) != 0)
@@ -78,7 +78,7 @@ GPtrArray *qcow2_snapshots(const char *path, GError **error)
     if (file < 0 && errno != ENOENT)
         return wire_fail_null(error, WIRE_ERROR_FAILED, "%s can't be opened: %s", path,
                               g_strerror(errno));
-    gboolean whole = file < 0 || read_names(file, names);
+    gboolean whole = file < 0 || read_snapshot_names(file, names);
     if (file >= 0)
         (void)close(file);
     return whole ? g_steal_pointer(&names)
@@ -88,8 +88,8 @@ GPtrArray *qcow2_snapshots(const char *path, GError **error)
                                   path);
 }
 
-static gboolean change(const char *path, const char *option, const char *snapshot,
-                       GError **error)
+static gboolean run_snapshot_command(const char *path, const char *option, const char *snapshot,
+                                     GError **error)
 {
     const char *argv[] = {"qemu-img", "snapshot", "-q", option, snapshot, path, NULL};
     return program_run(argv, SECONDS, NULL, error);
@@ -97,14 +97,14 @@ static gboolean change(const char *path, const char *option, const char *snapsho
 
 gboolean qcow2_snapshot(const char *path, const char *snapshot, GError **error)
 {
-    return change(path, "-c", snapshot, error);
+    return run_snapshot_command(path, "-c", snapshot, error);
 }
 
 gboolean qcow2_snapshot_delete(const char *path, const char *snapshot, GError **error)
 {
     g_autoptr(GPtrArray) names = qcow2_snapshots(path, error);
     return names && (!g_ptr_array_find_with_equal_func(names, snapshot, g_str_equal, NULL) ||
-                     change(path, "-d", snapshot, error));
+                     run_snapshot_command(path, "-d", snapshot, error));
 }
 
 gboolean qcow2_roll_back(const char *path, const char *snapshot, GError **error)
@@ -119,7 +119,7 @@ gboolean qcow2_roll_back(const char *path, const char *snapshot, GError **error)
         if (!program_run(argv, SECONDS, NULL, error))
             return FALSE;
     }
-    return info && change(path, "-a", snapshot, error);
+    return info && run_snapshot_command(path, "-a", snapshot, error);
 }
 
 gboolean qcow2_repair(const char *path, const Job *job, GError **error)

@@ -20,7 +20,7 @@
 enum { POLL_US = 20000 };
 
 /* Probes with a full handshake and a clean disconnect; otherwise the server logs an error. */
-static gboolean listens(const char *path)
+static gboolean is_listening(const char *path)
 {
     struct nbd_handle *probe = nbd_create();
     gboolean good = probe && nbd_connect_unix(probe, path) == 0;
@@ -30,7 +30,7 @@ static gboolean listens(const char *path)
     return good;
 }
 
-static void remove_place(ImageServer *server)
+static void remove_socket_directory(ImageServer *server)
 {
     (void)g_unlink(server->socket);
     (void)g_rmdir(server->place);
@@ -39,10 +39,11 @@ static void remove_place(ImageServer *server)
 }
 
 /* Waits until qemu-nbd listens or exits. It reports errors on the task's stderr. */
-static gboolean wait_for(const ImageServer *server, const char *image, GError **error)
+static gboolean wait_until_listening(const ImageServer *server, const char *image,
+                                     GError **error)
 {
     int status;
-    while (!listens(server->socket)) {
+    while (!is_listening(server->socket)) {
         if (waitpid(server->process, &status, WNOHANG) == server->process)
             return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
                              "qemu-nbd can't open the image %s: the task's log has its reason",
@@ -83,7 +84,7 @@ static char *options_of(const StorageAddress *image, const char *format, gboolea
 
 /* Bypasses the page cache, where writing a whole disk once would only evict the guests' files.
  * But QEMU can use direct I/O only if the file size is a multiple of the block size. */
-static const char *cache_of(const StorageAddress *image)
+static const char *cache_option(const StorageAddress *image)
 {
     struct stat status;
     int file = image->path && stat(image->path, &status) == 0 && status.st_size % 4096 == 0
@@ -114,7 +115,7 @@ static gboolean start(ImageServer *server, const StorageAddress *image, const ch
         snapshot ? g_strconcat("--load-snapshot=snapshot.name=", snapshot, NULL) : NULL;
     const char *argv[] = {"qemu-nbd",           "--persistent",
                           "--shared=8",         "--socket",
-                          server->socket,       read_only ? "--read-only" : cache_of(image),
+                          server->socket,       read_only ? "--read-only" : cache_option(image),
                           "--image-opts",       options,
                           secret ? secret : at, NULL};
     /* Otherwise qemu-nbd allocates fresh memory from the kernel for each large request. */
@@ -125,13 +126,14 @@ static gboolean start(ImageServer *server, const StorageAddress *image, const ch
                         .environment = (const char *const *)environment,
                         .death_signal = SIGTERM};
     if (!subprocess_start(&child, argv, SUBPROCESS_NULL, SUBPROCESS_INHERIT, error)) {
-        remove_place(server);
+        remove_socket_directory(server);
         return FALSE;
     }
     server->process = child.pid;
-    if (wait_for(server, wire_get_string(image->network, "name", image->path), error))
+    if (wait_until_listening(server, wire_get_string(image->network, "name", image->path),
+                             error))
         return TRUE;
-    remove_place(server);
+    remove_socket_directory(server);
     return FALSE;
 }
 
@@ -155,7 +157,7 @@ gboolean image_server_stop(ImageServer *server, GError **error)
     (void)kill(server->process, SIGTERM);
     while (waitpid(server->process, &status, 0) < 0 && errno == EINTR)
         ;
-    remove_place(server);
+    remove_socket_directory(server);
     if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
         return TRUE;
     return wire_fail(error, WIRE_ERROR_FAILED, "qemu-nbd exited abnormally");

@@ -120,7 +120,7 @@ gboolean tree_extras_need_flags(const json_t *extras)
 
 /* Opens name in directory, and closes directory. Opens only regular files and directories. If
  * extra is given, a missing entry is created as extra describes; otherwise it must exist. */
-static int step(int directory, const char *name, const json_t *extra)
+static int open_path_component(int directory, const char *name, const json_t *extra)
 {
     struct stat status;
     int file = -1;
@@ -153,7 +153,7 @@ static int open_extra(const char *top, const json_t *extra, gboolean make)
         return -1;
     int file = open(top, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     for (char **name = names + 1; file >= 0 && *name; name++)
-        file = step(file, *name, !make ? NULL : name[1] ? directory : extra);
+        file = open_path_component(file, *name, !make ? NULL : name[1] ? directory : extra);
     return file;
 }
 

@@ -39,7 +39,7 @@ guint64 subvolume_id(int directory)
                : 0;
 }
 
-static int call(int folder, unsigned long request, const char *name)
+static int volume_ioctl(int folder, unsigned long request, const char *name)
 {
     struct btrfs_ioctl_vol_args arguments = {0};
     if (g_strlcpy(arguments.name, name, sizeof arguments.name) >= sizeof arguments.name)
@@ -49,7 +49,7 @@ static int call(int folder, unsigned long request, const char *name)
 
 int subvolume_make(int folder, const char *name)
 {
-    return call(folder, BTRFS_IOC_SUBVOL_CREATE, name);
+    return volume_ioctl(folder, BTRFS_IOC_SUBVOL_CREATE, name);
 }
 
 int subvolume_copy(int folder, const char *name, int from, gboolean read_only)
@@ -63,7 +63,7 @@ int subvolume_copy(int folder, const char *name, int from, gboolean read_only)
 
 int subvolume_destroy(int folder, const char *name)
 {
-    return call(folder, BTRFS_IOC_SNAP_DESTROY, name);
+    return volume_ioctl(folder, BTRFS_IOC_SNAP_DESTROY, name);
 }
 
 int subvolume_limit(int subvolume, guint64 bytes)

@@ -27,7 +27,7 @@ gboolean replica_codec_end(const ReplicaCodec *codec)
 }
 
 /* Consumes and returns the next bytes of the input, or NULL. */
-static const guint8 *take(ReplicaCodec *codec, gsize size)
+static const guint8 *consume_bytes(ReplicaCodec *codec, gsize size)
 {
     gsize length;
     const guint8 *data = g_bytes_get_data(codec->input, &length);
@@ -47,7 +47,7 @@ static void code_number(ReplicaCodec *codec, guint64 *value, guint size)
         return;
     }
     guint64 little = 0;
-    const guint8 *data = take(codec, size);
+    const guint8 *data = consume_bytes(codec, size);
     if (data)
         memcpy(&little, data, size);
     *value = GUINT64_FROM_LE(little);
@@ -100,7 +100,7 @@ void replica_code_raw(ReplicaCodec *codec, guint8 *data, gsize size)
         g_byte_array_append(codec->output, data, (guint)size);
         return;
     }
-    const guint8 *from = take(codec, size);
+    const guint8 *from = consume_bytes(codec, size);
     if (from)
         memcpy(data, from, size);
     else
@@ -118,7 +118,7 @@ static void code_bytes(ReplicaCodec *codec, GBytes **bytes, gsize max, gboolean 
         return;
     }
     gsize offset = codec->offset;
-    const guint8 *from = count <= max ? take(codec, count) : NULL;
+    const guint8 *from = count <= max ? consume_bytes(codec, count) : NULL;
     if (!from && count > 0)
         codec->bad = TRUE;
     if (from && is_part)

@@ -41,7 +41,7 @@ void replica_checked(Replica *replica, guint64 index, const ReplicaHash *digest)
 
 /* Returns the last entry that can be discarded: it is applied, on disk, and its index was
  * announced to the others (they may have fetched it before that). */
-static guint64 find_dispensable(const Replica *replica)
+static guint64 last_discardable_index(const Replica *replica)
 {
     guint64 last = MIN(replica->applied, replica->disk.synced);
     return replica->phase == REPLICA_LEADING ? MIN(last, replica->announced) : last;
@@ -55,7 +55,7 @@ void replica_compact(Replica *replica)
     gboolean many = replica->applied > base + 2 * keep;
     if (!many && size <= size_kept)
         return;
-    guint64 last = find_dispensable(replica), index = base;
+    guint64 last = last_discardable_index(replica), index = base;
     while (index < last && (size > size_kept || (many && index + keep < replica->applied)))
         size -= g_bytes_get_size(replica_log_at(log, ++index)->bytes);
     replica_log_compact(&replica->log, index);
@@ -108,7 +108,7 @@ static guint count_acks(const Replica *replica, guint64 index)
 
 /* Finds the highest index that a majority has on disk. Returns FALSE if a majority has not even
  * adopted the epoch. */
-static gboolean find_majority(const Replica *replica, guint64 *index)
+static gboolean find_majority_index(const Replica *replica, guint64 *index)
 {
     gboolean found = FALSE;
     for (guint i = 0; i < replica->peer_count; i++) {
@@ -125,7 +125,7 @@ static gboolean find_majority(const Replica *replica, guint64 *index)
 }
 
 /* Marks the epoch as in force. That affects all members, so they are notified at once. */
-static void note_force(Replica *replica)
+static void mark_epoch_in_force(Replica *replica)
 {
     replica->in_force = TRUE;
     replica->owes_notice = TRUE;
@@ -139,10 +139,10 @@ void replica_count_acks(Replica *replica)
 {
     guint64 index = 0;
     if (replica->phase != REPLICA_LEADING || replica->diverged ||
-        !find_majority(replica, &index))
+        !find_majority_index(replica, &index))
         return;
     if (!replica->in_force)
-        note_force(replica);
+        mark_epoch_in_force(replica);
     replica_commit(replica, MIN(index, replica_log_end(&replica->log)));
     replica_order(replica);
 }
@@ -157,7 +157,7 @@ void replica_on_ack(Replica *replica, ReplicaPeer *peer, const ReplicaMessage *m
     peer->checked = message->checked;
     peer->digest = message->digest;
     ReplicaHash own;
-    if (replica_is_in_line(replica) && peer->node == replica->leader &&
+    if (replica_is_in_sync(replica) && peer->node == replica->leader &&
         replica_log_hash(&replica->log, message->index, &own) &&
         !replica_hash_equal(&own, &message->hash))
         replica_diverge(replica);
@@ -166,7 +166,7 @@ void replica_on_ack(Replica *replica, ReplicaPeer *peer, const ReplicaMessage *m
 }
 
 /* Returns whether the state on disk may be acked, and sets the index to ack. */
-static gboolean find_ack(const Replica *replica, guint64 *index)
+static gboolean find_ack_index(const Replica *replica, guint64 *index)
 {
     *index = replica->disk.synced;
     gboolean adopted =
@@ -175,7 +175,7 @@ static gboolean find_ack(const Replica *replica, guint64 *index)
         *index = replica_log_end(&replica->log);
         adopted = TRUE;
     }
-    return adopted && replica_is_in_line(replica) && !replica->diverged;
+    return adopted && replica_is_in_sync(replica) && !replica->diverged;
 }
 
 static ReplicaMessage *make_ack(Replica *replica)
@@ -196,7 +196,7 @@ static ReplicaMessage *make_ack(Replica *replica)
 void replica_ack(Replica *replica)
 {
     guint64 index;
-    if (!find_ack(replica, &index) || (replica->has_acked && index <= replica->acked))
+    if (!find_ack_index(replica, &index) || (replica->has_acked && index <= replica->acked))
         return;
     replica->has_acked = TRUE;
     replica->acked = index;
@@ -216,7 +216,7 @@ void replica_ack(Replica *replica)
 void replica_ack_tick(Replica *replica)
 {
     guint64 index;
-    if (!replica->has_acked || !find_ack(replica, &index))
+    if (!replica->has_acked || !find_ack_index(replica, &index))
         return;
     gboolean again = replica->leader != replica->settings.node &&
                      (replica->acked > replica->committed || !replica->in_force) &&

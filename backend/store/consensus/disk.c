@@ -32,7 +32,7 @@ void replica_disk_reset(Replica *replica)
     replica->disk.reset = TRUE;
 }
 
-static gboolean is_due(const Replica *replica)
+static gboolean is_write_due(const Replica *replica)
 {
     const ReplicaDisk *disk = &replica->disk;
     guint64 end = replica_log_end(&replica->log);
@@ -47,7 +47,7 @@ static gboolean is_due(const Replica *replica)
 }
 
 /* Adds as many unwritten entries as fit into one batch. */
-static void fill(const Replica *replica, ReplicaBatch *batch)
+static void fill_batch(const Replica *replica, ReplicaBatch *batch)
 {
     batch->entries = g_ptr_array_new_with_free_func(replica_entry_unref);
     gsize size = 0;
@@ -69,7 +69,7 @@ static gboolean has_verified(const Replica *replica, guint64 last)
 /* Decides whether the batch includes document changes. They can be deferred because the log has
  * everything, and writing many costs little more than one. A standalone node cannot defer them:
  * it has no ticks to write the last ones. */
-static gboolean is_time_for_documents(const Replica *replica, guint64 last)
+static gboolean should_write_documents(const Replica *replica, guint64 last)
 {
     const ReplicaDisk *disk = &replica->disk;
     if (disk->settle || disk->failed || disk->reset || replica->peer_count <= 1 ||
@@ -99,7 +99,7 @@ void replica_disk_tick(Replica *replica)
 void replica_disk_flush(Replica *replica)
 {
     ReplicaDisk *disk = &replica->disk;
-    if (disk->writing || !is_due(replica) || (disk->failed && !disk->retry))
+    if (disk->writing || !is_write_due(replica) || (disk->failed && !disk->retry))
         return;
     ReplicaBatch *batch = g_new0(ReplicaBatch, 1);
     *batch = (ReplicaBatch){.token = ++disk->token,
@@ -110,10 +110,10 @@ void replica_disk_flush(Replica *replica)
                             .install = disk->reset,
                             .first = MAX(disk->synced, replica->log.base.index) + 1,
                             .base = replica->log.base};
-    fill(replica, batch);
+    fill_batch(replica, batch);
     disk->batch_end = batch->first - 1 + batch->entries->len;
     guint64 shown = MIN(replica->applied, disk->batch_end);
-    batch->applied = is_time_for_documents(replica, shown) ? shown : disk->applied;
+    batch->applied = should_write_documents(replica, shown) ? shown : disk->applied;
     if (has_verified(replica, disk->batch_end))
         batch->adopted = replica->adopted;
     batch->same_state = is_same_state(disk, batch);

@@ -202,7 +202,7 @@ static void begin_leading(Replica *replica)
     for (guint i = 0; i < REPLICA_LEADS; i++)
         replica->leads[i] = 0;
     (void)replica_log_hash(&replica->log, replica->start, &replica->start_hash);
-    replica_show(replica);
+    replica_send_lead(replica);
     replica_adopt(replica);
 }
 

@@ -124,7 +124,7 @@ gboolean replica_members_enter(ReplicaMembers *members, const ReplicaEntry *entr
            replica_members_change(members, &change);
 }
 
-static void enter(ReplicaLog *log, const ReplicaEntry *entry)
+static void track_membership(ReplicaLog *log, const ReplicaEntry *entry)
 {
     (void)replica_members_enter(&log->members, entry);
     if (entry->kind == REPLICA_CHANGE)
@@ -139,7 +139,7 @@ void replica_log_append(ReplicaLog *log, ReplicaEntry *entry)
     compute_hash(entry, &before);
     g_ptr_array_add(log->entries, entry);
     log->size += g_bytes_get_size(entry->bytes);
-    enter(log, entry);
+    track_membership(log, entry);
 }
 
 static void remove_entries(ReplicaLog *log, guint from, guint count)
@@ -161,7 +161,7 @@ void replica_log_truncate(ReplicaLog *log, guint64 last)
     log->members = log->base.members;
     log->changed = log->base.index;
     for (guint i = 0; i < log->entries->len; i++)
-        enter(log, g_ptr_array_index(log->entries, i));
+        track_membership(log, g_ptr_array_index(log->entries, i));
 }
 
 void replica_log_compact(ReplicaLog *log, guint64 index)

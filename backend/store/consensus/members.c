@@ -4,7 +4,7 @@
 
 #define MEMBER_SIZE 33 /* bytes of a member on the wire */
 
-static ReplicaMember *find_ever(ReplicaMembers *members, guint32 node)
+static ReplicaMember *find_including_removed(ReplicaMembers *members, guint32 node)
 {
     for (guint i = 0; i < members->count; i++)
         if (members->list[i].node == node)
@@ -14,7 +14,7 @@ static ReplicaMember *find_ever(ReplicaMembers *members, guint32 node)
 
 ReplicaMember *replica_members_find(ReplicaMembers *members, guint32 node)
 {
-    ReplicaMember *member = find_ever(members, node);
+    ReplicaMember *member = find_including_removed(members, node);
     return member && !member->removed ? member : NULL;
 }
 
@@ -48,7 +48,8 @@ static gboolean is_allowed(ReplicaMembers *members, const ReplicaChange *change)
     if (after > REPLICA_VOTES_MAX || after > before + 1 || before > after + 1)
         return FALSE;
     return replica_members_total(members) - before + after > 0 &&
-           (members->count < REPLICA_MEMBERS_MAX || find_ever(members, change->node));
+           (members->count < REPLICA_MEMBERS_MAX ||
+            find_including_removed(members, change->node));
 }
 
 /* Inserts a node that was never a member, keeping the list sorted by number. */
@@ -68,7 +69,7 @@ gboolean replica_members_change(ReplicaMembers *members, const ReplicaChange *ch
 {
     if (!is_allowed(members, change))
         return FALSE;
-    ReplicaMember *member = find_ever(members, change->node);
+    ReplicaMember *member = find_including_removed(members, change->node);
     if (!member)
         member = insert(members, change->node);
     if (member->birth != change->birth)

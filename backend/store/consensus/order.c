@@ -32,22 +32,22 @@ static ReplicaMessage *make_lead(Replica *replica, guint marks)
 }
 
 /* The LEAD about to be sent tells all peers the commit index, so no notice is owed. */
-static void note_told(Replica *replica)
+static void clear_owed_notices(Replica *replica)
 {
     replica->owes_notice = FALSE;
     for (guint i = 0; i < replica->peer_count; i++)
         replica->peers[i].owed = FALSE;
 }
 
-void replica_show(Replica *replica)
+void replica_send_lead(Replica *replica)
 {
-    note_told(replica);
+    clear_owed_notices(replica);
     replica_send(replica, make_lead(replica, 0));
 }
 
 /* Announces new entries while few announcements are in flight, so that entries arriving
  * meanwhile are batched. A full batch is sent at once. */
-static void tell_places(Replica *replica)
+static void announce_entries(Replica *replica)
 {
     guint64 end = replica_log_end(&replica->log), *leads = replica->leads;
     while (replica->announced < end) {
@@ -58,7 +58,7 @@ static void tell_places(Replica *replica)
             leads[i] = leads[i - 1];
         ReplicaMessage *message = make_lead(replica, count);
         leads[0] = replica->announced;
-        note_told(replica);
+        clear_owed_notices(replica);
         replica_send(replica, message);
     }
 }
@@ -70,7 +70,7 @@ void replica_notify(Replica *replica)
         owed = owed ||
                (replica->peers[i].owed && replica->peers[i].node != replica->settings.node);
     if (owed && replica->phase == REPLICA_LEADING)
-        replica_show(replica);
+        replica_send_lead(replica);
 }
 
 /* Sends heartbeats. A follower that missed an entry fetches it once it learns the log's end. */
@@ -81,8 +81,8 @@ void replica_order_tick(Replica *replica)
     gboolean lagging = replica->announced > replica->committed;
     guint every = lagging ? REPLICA_AGAIN_TICKS : REPLICA_HEARTBEAT_TICKS;
     if (replica->ticks % every == 0 || replica->owes_notice)
-        replica_show(replica);
-    tell_places(replica);
+        replica_send_lead(replica);
+    announce_entries(replica);
 }
 
 /* Records that the log matches the leader's up to its current end. */
@@ -113,7 +113,7 @@ static gboolean is_next(const Replica *replica, const ReplicaEntry *entry)
 
 /* A change waits until the previous one is committed and this epoch is in force. Otherwise two
  * configurations could form disjoint majorities. */
-static gboolean can_change(const Replica *replica)
+static gboolean can_change_members(const Replica *replica)
 {
     return (replica->in_force && replica->log.changed <= replica->committed) ||
            replica_has_fault(replica, REPLICA_FAULT_CHANGE_ANYTIME);
@@ -126,7 +126,7 @@ void replica_order(Replica *replica)
     ReplicaEntry *entry;
     while ((entry = g_queue_peek_head(&replica->waiting))) {
         gboolean next = is_next(replica, entry);
-        if (next && ((entry->kind == REPLICA_CHANGE && !can_change(replica)) ||
+        if (next && ((entry->kind == REPLICA_CHANGE && !can_change_members(replica)) ||
                      replica->log.size > replica->settings.size_max))
             break;
         (void)g_queue_pop_head(&replica->waiting);
@@ -137,11 +137,11 @@ void replica_order(Replica *replica)
         entry->epoch = replica->epoch;
         replica_log_append(&replica->log, entry);
     }
-    tell_places(replica);
+    announce_entries(replica);
 }
 
 /* Queues this node's own request without waiting for the multicast copy, which is ignored. */
-void replica_take_own(Replica *replica, ReplicaEntry *entry)
+void replica_queue_own_request(Replica *replica, ReplicaEntry *entry)
 {
     if (replica->waiting.length < WAITING_MAX)
         g_queue_push_tail(&replica->waiting, entry);
@@ -184,7 +184,7 @@ static ReplicaEntry *take_waiting(Replica *replica, const ReplicaMark *mark)
 }
 
 /* Drops waiting requests that reached the log another way, or never will. */
-static void drop_placed(Replica *replica)
+static void drop_logged_requests(Replica *replica)
 {
     ReplicaEntry *entry;
     while ((entry = g_queue_peek_head(&replica->waiting))) {
@@ -214,7 +214,7 @@ static void append_marks(Replica *replica, const ReplicaMessage *message)
         entry->epoch = replica->epoch;
         replica_log_append(&replica->log, entry);
     }
-    drop_placed(replica);
+    drop_logged_requests(replica);
     ReplicaHash own;
     if (replica_log_end(&replica->log) < last)
         replica_fetch(replica);
@@ -224,7 +224,7 @@ static void append_marks(Replica *replica, const ReplicaMessage *message)
 }
 
 /* Starts following a new leader. */
-static void follow(Replica *replica, const ReplicaMessage *message)
+static void follow_new_leader(Replica *replica, const ReplicaMessage *message)
 {
     replica_leave_epoch(replica);
     replica->phase = REPLICA_CATCHING;
@@ -246,7 +246,7 @@ void replica_on_lead(Replica *replica, ReplicaPeer *peer, const ReplicaMessage *
     if (peer->node == replica->settings.node)
         return;
     if (message->epoch != replica->epoch)
-        follow(replica, message);
+        follow_new_leader(replica, message);
     replica->ticks = 0;
     replica->leaderless_ticks = 0;
     if (replica->phase == REPLICA_FOLLOWING && !replica->diverged) {

@@ -81,7 +81,7 @@ gboolean replica_is_voter(const Replica *replica)
                                  replica->birth) > 0;
 }
 
-gboolean replica_is_in_line(const Replica *replica)
+gboolean replica_is_in_sync(const Replica *replica)
 {
     return replica->phase == REPLICA_FOLLOWING || replica->phase == REPLICA_LEADING;
 }
@@ -98,7 +98,7 @@ void replica_diverge(Replica *replica)
 }
 
 /* Copies the entries. Returns FALSE if they or the applied index are inconsistent. */
-static gboolean take_log(Replica *replica, const ReplicaDurable *durable)
+static gboolean load_log(Replica *replica, const ReplicaDurable *durable)
 {
     gboolean sound = TRUE;
     replica_log_init(&replica->log, &durable->base);
@@ -122,7 +122,7 @@ Replica *replica_new(const ReplicaSettings *settings, const ReplicaDurable *dura
     replica->incarnation = durable->incarnation + 1;
     replica->promised = durable->promised;
     replica->adopted = durable->adopted;
-    replica->diverged = !take_log(replica, durable) || durable->diverged;
+    replica->diverged = !load_log(replica, durable) || durable->diverged;
     guint64 end = replica_log_end(&replica->log);
     replica->verified = end;
     replica->applied = CLAMP(durable->applied, durable->base.index, end);
@@ -196,13 +196,13 @@ gboolean replica_sees_majority(const Replica *replica)
     return replica_is_majority(replica, votes);
 }
 
-static ReplicaHealth judge_health(const Replica *replica)
+static ReplicaHealth compute_health(const Replica *replica)
 {
     if (replica->diverged)
         return REPLICA_DIVERGED;
     if (replica->disk.failed)
         return REPLICA_DISK;
-    if (replica_is_in_line(replica)) {
+    if (replica_is_in_sync(replica)) {
         const ReplicaMember *self = replica_members_find(
             (ReplicaMembers *)&replica->log.members, replica->settings.node);
         if (self && self->birth == replica->birth)
@@ -216,7 +216,7 @@ static ReplicaHealth judge_health(const Replica *replica)
 
 static void report_health(Replica *replica)
 {
-    ReplicaHealth health = judge_health(replica);
+    ReplicaHealth health = compute_health(replica);
     if (health == replica->health)
         return;
     replica->health = health;
@@ -273,7 +273,7 @@ void replica_step(Replica *replica, const ReplicaEvent *event, GArray *actions)
     }
     replica_compact(replica);
     replica_order(replica);
-    if (replica_has_fault(replica, REPLICA_FAULT_APPLY_EARLY) && replica_is_in_line(replica))
+    if (replica_has_fault(replica, REPLICA_FAULT_APPLY_EARLY) && replica_is_in_sync(replica))
         replica_commit(replica, replica_log_end(&replica->log));
     if (replica_has_fault(replica, REPLICA_FAULT_ACK_UNSYNCED))
         replica_ack(replica);

@@ -43,14 +43,14 @@ static const ReplicaMember *find_self(const Replica *replica, const ReplicaMembe
 }
 
 /* Returns the sequence of this node's last request that is in the log. */
-static guint64 find_placed(const Replica *replica)
+static guint64 last_logged_sequence(const Replica *replica)
 {
     const ReplicaMember *self = find_self(replica, &replica->log.members);
     return self && self->incarnation == replica->incarnation ? self->sequence : 0;
 }
 
 /* Returns whether a request can be accepted. If not, sets *code to the reason. */
-static gboolean can_take(const Replica *replica, gsize size, WireErrorCode *code)
+static gboolean can_accept_request(const Replica *replica, gsize size, WireErrorCode *code)
 {
     if (replica->diverged)
         *code = WIRE_ERROR_STATE;
@@ -69,7 +69,7 @@ static gboolean can_take(const Replica *replica, gsize size, WireErrorCode *code
 void replica_submit(Replica *replica, guint64 ticket, ReplicaEntryKind kind, GBytes *bytes)
 {
     WireErrorCode code;
-    if (!can_take(replica, g_bytes_get_size(bytes), &code)) {
+    if (!can_accept_request(replica, g_bytes_get_size(bytes), &code)) {
         answer(replica, ticket, REPLICA_REFUSED, 0, code);
         return;
     }
@@ -94,7 +94,7 @@ static void send_request(Replica *replica, ReplicaRequest *request)
     message->entries = g_ptr_array_new_with_free_func(replica_entry_unref);
     g_ptr_array_add(message->entries, replica_entry_ref(entry));
     replica_send(replica, message);
-    replica_take_own(replica, entry);
+    replica_queue_own_request(replica, entry);
 }
 
 /* Sends as many requests as the window allows, in order. Skips those that are already in this
@@ -103,14 +103,14 @@ void replica_send_requests(Replica *replica)
 {
     if (!replica->epoch || replica->disk.incarnation != replica->incarnation)
         return;
-    guint64 placed = find_placed(replica);
+    guint64 placed = last_logged_sequence(replica);
     if (replica_has_fault(replica, REPLICA_FAULT_NO_DEDUPE))
         placed = 0;
     guint outstanding = 0;
     for (GList *node = replica->requests.head; node && outstanding < REPLICA_WINDOW;
          node = node->next) {
         ReplicaRequest *request = node->data;
-        if (request->sequence <= placed && replica_is_in_line(replica))
+        if (request->sequence <= placed && replica_is_in_sync(replica))
             continue;
         outstanding++;
         if (!request->sent)
@@ -167,7 +167,7 @@ void replica_check_session(Replica *replica)
 }
 
 /* Answers the pending requests after a long time without a leader. */
-static void doubt(Replica *replica)
+static void answer_leaderless_requests(Replica *replica)
 {
     const ReplicaRequest *tail;
     while ((tail = g_queue_peek_tail(&replica->requests)) && !tail->ever_sent) {
@@ -196,7 +196,7 @@ static gboolean is_alone(const Replica *replica)
 
 void replica_withdraw(Replica *replica)
 {
-    guint64 synced = replica->disk.synced, placed = find_placed(replica);
+    guint64 synced = replica->disk.synced, placed = last_logged_sequence(replica);
     if (!is_alone(replica) || replica->start > synced || replica->committed > synced)
         return;
     /* A request that is still in transit to this node itself would be appended later. */
@@ -215,7 +215,7 @@ void replica_withdraw(Replica *replica)
         pop_head(replica, head->ever_sent ? REPLICA_IN_DOUBT : REPLICA_REFUSED, 0,
                  WIRE_ERROR_STORAGE);
     }
-    replica->next_sequence = find_placed(replica) + 1;
+    replica->next_sequence = last_logged_sequence(replica) + 1;
 }
 
 void replica_request_tick(Replica *replica)
@@ -223,7 +223,7 @@ void replica_request_tick(Replica *replica)
     if (replica->epoch)
         replica->leaderless_ticks = 0;
     else if (++replica->leaderless_ticks == REPLICA_DOUBT_TICKS)
-        doubt(replica);
+        answer_leaderless_requests(replica);
     if (replica->requests.length > 0 && replica->epoch &&
         ++replica->request_ticks > REPLICA_RETRY_TICKS)
         replica_resend_requests(replica);

@@ -137,7 +137,7 @@ gboolean replica_is_majority(const Replica *replica, guint votes);
 gboolean replica_sees_majority(const Replica *replica);
 gboolean replica_is_voter(const Replica *replica);
 /* Returns TRUE if the log is a prefix of the leader's. */
-gboolean replica_is_in_line(const Replica *replica);
+gboolean replica_is_in_sync(const Replica *replica);
 void replica_diverge(Replica *replica);
 
 /* disk.c */
@@ -165,9 +165,9 @@ guint32 replica_epoch_leader(guint64 epoch);
 /* order.c */
 void replica_on_request(Replica *replica, ReplicaPeer *peer, const ReplicaMessage *message);
 /* Queues a request that this node has just multicast. Takes ownership of entry. */
-void replica_take_own(Replica *replica, ReplicaEntry *entry);
+void replica_queue_own_request(Replica *replica, ReplicaEntry *entry);
 /* Leader only: sends a heartbeat with the log's end and the commit index. */
-void replica_show(Replica *replica);
+void replica_send_lead(Replica *replica);
 /* Leader only: sends the commit index if a peer awaits a result. */
 void replica_notify(Replica *replica);
 void replica_order_tick(Replica *replica);

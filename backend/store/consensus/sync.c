@@ -1,7 +1,7 @@
 #include "backend/store/consensus/state.h"
 
 /* Truncates the log to `last`, up to which it is known to match the leader's. */
-static void cut_tail(Replica *replica, guint64 last)
+static void truncate_log(Replica *replica, guint64 last)
 {
     if (replica_log_end(&replica->log) <= last ||
         replica_has_fault(replica, REPLICA_FAULT_KEEP_TAIL))
@@ -12,13 +12,13 @@ static void cut_tail(Replica *replica, guint64 last)
 
 /* Adopts the epoch once the log has everything that the leader's had when the epoch began. Any
  * further entries were never committed, or the leader would have them. */
-static void fall_in_line(Replica *replica, guint64 last)
+static void adopt_leader_log(Replica *replica, guint64 last)
 {
     if (replica->committed > last) {
         replica_diverge(replica);
         return;
     }
-    cut_tail(replica, last);
+    truncate_log(replica, last);
     replica->fetching = FALSE;
     replica_adopt(replica);
 }
@@ -28,7 +28,7 @@ void replica_catch_up(Replica *replica)
     if (replica->phase != REPLICA_CATCHING || replica->diverged || replica->fetching)
         return;
     if (replica_log_has(&replica->log, replica->start, &replica->start_hash))
-        fall_in_line(replica, replica->start);
+        adopt_leader_log(replica, replica->start);
     else
         replica_fetch(replica);
 }
@@ -96,7 +96,8 @@ static void send_entries(Replica *replica, guint32 to, const ReplicaProbe *after
 
 /* Requests the next snapshot piece. Pieces are multicast, so only one is sent at a time, for
  * all receivers: if several ask for the next piece, the first is answered. */
-static void read_piece(Replica *replica, const ReplicaPeer *peer, guint64 index, guint64 offset)
+static void request_snapshot_piece(Replica *replica, const ReplicaPeer *peer, guint64 index,
+                                   guint64 offset)
 {
     gboolean is_next =
         offset > 0 && index == replica->sent_index && offset == replica->sent_offset;
@@ -121,7 +122,7 @@ void replica_on_fetch(Replica *replica, ReplicaPeer *peer, const ReplicaMessage 
         peer->node == replica->settings.node)
         return;
     if (message->offset > 0) {
-        read_piece(replica, peer, message->index, message->offset);
+        request_snapshot_piece(replica, peer, message->index, message->offset);
         return;
     }
     const ReplicaProbe *best = NULL;
@@ -134,7 +135,7 @@ void replica_on_fetch(Replica *replica, ReplicaPeer *peer, const ReplicaMessage 
     if (best)
         send_entries(replica, peer->node, best);
     else
-        read_piece(replica, peer, 0, 0);
+        request_snapshot_piece(replica, peer, 0, 0);
 }
 
 void replica_piece(Replica *replica, const ReplicaEvent *event)
@@ -158,8 +159,8 @@ void replica_piece(Replica *replica, const ReplicaEvent *event)
 
 /* The lagging node's side. */
 
-static gboolean is_answer(const Replica *replica, const ReplicaPeer *peer,
-                          const ReplicaMessage *message)
+static gboolean is_fetch_reply(const Replica *replica, const ReplicaPeer *peer,
+                               const ReplicaMessage *message)
 {
     return message->epoch == replica->epoch && peer->node == replica->leader &&
            replica->fetching &&
@@ -185,7 +186,7 @@ static gboolean is_same(const ReplicaEntry *a, const ReplicaEntry *b)
 
 /* Adopts the entries that are missing or differ. Equal entries stay untouched, because this
  * node may have acked them. Returns FALSE if a committed entry differs. */
-static gboolean take_entries(Replica *replica, const ReplicaMessage *message)
+static gboolean merge_entries(Replica *replica, const ReplicaMessage *message)
 {
     for (guint i = 0; i < message->entries->len; i++) {
         ReplicaEntry *entry = g_ptr_array_index(message->entries, i);
@@ -195,7 +196,7 @@ static gboolean take_entries(Replica *replica, const ReplicaMessage *message)
             continue;
         if (index <= replica->committed)
             return FALSE;
-        cut_tail(replica, index - 1);
+        truncate_log(replica, index - 1);
         replica_log_append(&replica->log, replica_entry_ref(entry));
     }
     return TRUE;
@@ -203,7 +204,7 @@ static gboolean take_entries(Replica *replica, const ReplicaMessage *message)
 
 void replica_on_entries(Replica *replica, ReplicaPeer *peer, const ReplicaMessage *message)
 {
-    if (!is_answer(replica, peer, message) || message->to != replica->settings.node ||
+    if (!is_fetch_reply(replica, peer, message) || message->to != replica->settings.node ||
         replica->diverged)
         return;
     replica->fetching = FALSE;
@@ -211,13 +212,13 @@ void replica_on_entries(Replica *replica, ReplicaPeer *peer, const ReplicaMessag
         replica_fetch(replica);
         return;
     }
-    if (!take_entries(replica, message)) {
+    if (!merge_entries(replica, message)) {
         replica_diverge(replica);
         return;
     }
     replica->matched = message->index + message->entries->len;
     if (replica->phase == REPLICA_CATCHING && replica->matched >= replica->start)
-        fall_in_line(replica, replica->matched);
+        adopt_leader_log(replica, replica->matched);
     if (replica->phase == REPLICA_FOLLOWING)
         replica_commit(replica, MIN(message->committed, replica_log_end(&replica->log)));
     if (replica->matched < message->end)
@@ -226,7 +227,7 @@ void replica_on_entries(Replica *replica, ReplicaPeer *peer, const ReplicaMessag
 
 /* Installs the complete snapshot as of `base`. Later entries that follow from it are kept,
  * because they may have been acked. */
-static void install(Replica *replica, const ReplicaMessage *message)
+static void install_snapshot(Replica *replica, const ReplicaMessage *message)
 {
     const ReplicaBase *base = &message->base;
     if (replica_log_has(&replica->log, base->index, &base->hash)) {
@@ -251,7 +252,7 @@ static void install(Replica *replica, const ReplicaMessage *message)
  * it. In that case the local committed entries are not the leader's, and a resync discards
  * them. Whatever this node acked of the leader's history precedes the divergence, so the
  * snapshot contains it. */
-static gboolean is_useful(Replica *replica, const ReplicaMessage *message)
+static gboolean is_snapshot_useful(Replica *replica, const ReplicaMessage *message)
 {
     guint64 index = message->base.index;
     gboolean fresh = replica->log.members.count == 0;
@@ -268,8 +269,8 @@ static gboolean is_useful(Replica *replica, const ReplicaMessage *message)
 
 void replica_on_snapshot(Replica *replica, ReplicaPeer *peer, const ReplicaMessage *message)
 {
-    if (!is_answer(replica, peer, message) || !is_for_me(replica, message) ||
-        (replica->diverged && !replica->resync) || !is_useful(replica, message))
+    if (!is_fetch_reply(replica, peer, message) || !is_for_me(replica, message) ||
+        (replica->diverged && !replica->resync) || !is_snapshot_useful(replica, message))
         return;
     if (message->offset == 0) {
         replica->installing = TRUE;
@@ -288,7 +289,7 @@ void replica_on_snapshot(Replica *replica, ReplicaPeer *peer, const ReplicaMessa
         replica_fetch(replica);
         return;
     }
-    install(replica, message);
+    install_snapshot(replica, message);
     replica_catch_up(replica);
 }
 

@@ -16,7 +16,7 @@ static const struct {
 static const char *const compressors[] = {".gz", ".xz", ".zst", ".zstd", ".bz2"};
 
 /* Returns length without the suffix ending, or unchanged if name does not end in it there. */
-static size_t without(const char *name, size_t length, const char *ending)
+static size_t length_without_suffix(const char *name, size_t length, const char *ending)
 {
     size_t size = strlen(ending);
     return length >= size && g_ascii_strncasecmp(name + length - size, ending, size) == 0
@@ -29,9 +29,9 @@ ImageKind image_name_kind(const char *name, size_t *stem)
     size_t whole = strlen(name), inner = whole, unused;
     stem = stem ? stem : &unused;
     for (size_t i = 0; i < G_N_ELEMENTS(compressors) && inner == whole; i++)
-        inner = without(name, whole, compressors[i]);
+        inner = length_without_suffix(name, whole, compressors[i]);
     for (size_t i = 0; i < G_N_ELEMENTS(endings); i++) {
-        *stem = without(name, inner, endings[i].ending);
+        *stem = length_without_suffix(name, inner, endings[i].ending);
         if (*stem < inner && (endings[i].packs || inner == whole))
             return endings[i].kind;
     }

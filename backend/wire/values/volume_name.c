@@ -51,7 +51,7 @@ int volume_name_owner(const char *volume, GuestKind *kind)
 /* ---- alternative names ---- */
 
 /* Returns the last component of volume in Gantry's naming scheme. The caller frees it. */
-static char *own_name(const char *volume)
+static char *native_volume_name(const char *volume)
 {
     static const struct {
         const char *theirs, *ours;
@@ -87,9 +87,9 @@ static gboolean name_means(const char *given, const char *volume)
         g_str_equal(given + strlen("images/"), volume))
         return TRUE;
     /* base-101-disk-0 means vm-101-disk-0, and not the other way round. */
-    g_autofree char *said = own_name(given);
-    g_autofree char *real =
-        g_str_equal(said, last_part(given)) ? g_strdup(last_part(volume)) : own_name(volume);
+    g_autofree char *said = native_volume_name(given);
+    g_autofree char *real = g_str_equal(said, last_part(given)) ? g_strdup(last_part(volume))
+                                                                : native_volume_name(volume);
     /* btrfs has a directory without an extension where Proxmox VE has a file. */
     if ((!g_str_equal(said, real) && !is_with_ending(real, said) &&
          !(is_with_ending(said, real) && g_str_has_suffix(said, ".raw"))) ||

@@ -131,13 +131,13 @@ static void check_recalled(Local *local, const ClusterFacts *facts, gboolean cor
     guint recalled = 0;
     ClusterLost *lost = cluster_lost_new(local, on_recalled, &recalled);
     if (corosync_first) {
-        g_assert_true(cluster_lost_review(lost, facts));
+        g_assert_true(cluster_lost_update(lost, facts));
         g_assert_cmpint(cluster_lost_since(lost, "n3"), >, 1000);
     }
     WAIT_FOR(recalled == 1);
     g_assert_cmpint(cluster_lost_since(lost, "n3"), ==, 1000);
     /* The other was back when corosync spoke. */
-    (void)cluster_lost_review(lost, facts);
+    (void)cluster_lost_update(lost, facts);
     g_assert_cmpint(cluster_lost_since(lost, "n2"), ==, 0);
     g_assert_cmpint(cluster_lost_since(lost, "n3"), ==, 1000);
     g_assert_cmpuint(g_hash_table_size(cluster_lost_nodes(lost)), ==, 1);
@@ -158,7 +158,7 @@ static void test_since(void)
         check_recalled(local, &without, i == 1);
     }
     ClusterLost *lost = cluster_lost_new(local, on_recalled, &(guint){0});
-    (void)cluster_lost_review(lost, &with);
+    (void)cluster_lost_update(lost, &with);
     g_assert_cmpint(cluster_lost_since(lost, "n3"), ==, 0);
     cluster_lost_free(lost);
     g_assert_true(local_close(local));
@@ -327,12 +327,12 @@ static void test_addresses(void)
     add_link(links, "vnet0", NET_LINK_TAP, NET_LINK_UP, NULL, "10.9.0.1/24");
     check_chosen(links, 2, "192.0.2.5 10.1.0.5");
     check_chosen(links, 1, "192.0.2.5");
-    g_assert_true(cluster_addresses_have(links, "10.2.0.5"));
-    g_assert_false(cluster_addresses_have(links, "10.2.0.50"));
+    g_assert_true(cluster_addresses_contain(links, "10.2.0.5"));
+    g_assert_false(cluster_addresses_contain(links, "10.2.0.50"));
     g_autoptr(GPtrArray) six = g_ptr_array_new_with_free_func((GDestroyNotify)net_link_free);
     add_link(six, "eth0", NET_LINK_PHYSICAL, NET_LINK_UP, NULL, "fe80::5/64 2001:db8::5/64");
     check_chosen(six, 2, "2001:db8::5");
-    g_assert_true(cluster_addresses_have(six, "2001:DB8:0::0005"));
+    g_assert_true(cluster_addresses_contain(six, "2001:DB8:0::0005"));
 }
 
 static void test_unreachable_addresses(void)
@@ -403,13 +403,13 @@ static void test_place(void)
     g_assert_no_error(error);
     g_assert_cmpuint(corosync_conf_nth_link(conf, 0), ==, 1);
     g_assert_cmpuint(corosync_conf_nth_link(conf, 1), ==, COROSYNC_LINKS_MAX);
-    g_assert_true(cluster_work_place(conf, "n3", one, &error));
+    g_assert_true(cluster_work_add_to_conf(conf, "n3", one, &error));
     g_assert_no_error(error);
     g_autoptr(CorosyncNode) node = corosync_conf_node(conf, "n3");
     g_assert_cmpuint(node->id, ==, 3);
     g_assert_null(node->addresses[0]);
     g_assert_cmpstr(node->addresses[1], ==, "10.0.1.3");
-    g_assert_false(cluster_work_place(conf, "n4", two, &error));
+    g_assert_false(cluster_work_add_to_conf(conf, "n4", two, &error));
     g_assert_nonnull(strstr(error->message, "one link only"));
 }
 

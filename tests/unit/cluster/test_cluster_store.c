@@ -365,7 +365,7 @@ static void recover(World *world, guint id, const char *missing)
     g_auto(GStrv) names = cluster_recover_missing(world->nodes[id].part);
     g_assert_cmpuint(g_strv_length(names), ==, 1);
     g_assert_cmpstr(names[0], ==, missing);
-    cluster_store_say_hello(world->nodes[id].part, STORE_HELLO_RENEW | STORE_HELLO_RECOVER);
+    cluster_store_send_hello(world->nodes[id].part, STORE_HELLO_RENEW | STORE_HELLO_RECOVER);
     WAIT_FOR(state_of(world, id) == STORE_WORKING);
 }
 

@@ -168,15 +168,15 @@ static void test_moves(Fixture *fixture, gconstpointer data)
     WAIT_FOR(store_get(fixture->store, "guest/107"));
     guest_documents_expect(fixture->documents, GUEST_KIND_VM, 107, "mover", "mover");
     g_assert_cmpint(number_of(fixture, "mover"), ==, 107);
-    guest_documents_note(fixture->documents, 107, "mover", "paused");
+    guest_documents_update_state(fixture->documents, 107, "mover", "paused");
     g_assert_false(is_written(fixture, 107));
     g_assert_cmpstr(owner_of(fixture, "guest/107", &object), ==, "node2");
-    guest_documents_take(fixture->documents, 107);
+    guest_documents_take_ownership(fixture->documents, 107);
     WAIT_FOR(is_written(fixture, 107));
     g_assert_cmpstr(owner_of(fixture, "guest/107", &object), ==, "node1");
     g_assert_cmpstr(wire_get_string(object, "from", ""), ==, "node2");
     guest_documents_expect(fixture->documents, GUEST_KIND_VM, 108, "never", "never");
-    guest_documents_part(fixture->documents, 108);
+    guest_documents_disown(fixture->documents, 108);
     g_assert_cmpint(number_of(fixture, "never"), ==, 100);
     json_decref(object);
 }
@@ -193,8 +193,8 @@ static void test_handed_over(Fixture *fixture, gconstpointer data)
     StoreTransaction *transaction = store_transaction_new();
     store_transaction_put(transaction, "guest/100", other, strlen(other));
     store_commit(fixture->store, transaction, NULL, NULL);
-    guest_documents_note(fixture->documents, 100, "mine", "stopped");
-    WAIT_FOR(guest_documents_known(fixture->documents, "mine") == 0);
+    guest_documents_update_state(fixture->documents, 100, "mine", "stopped");
+    WAIT_FOR(guest_documents_known_number(fixture->documents, "mine") == 0);
     int next = number_of(fixture, "next");
     WAIT_FOR(is_written(fixture, next));
     g_assert_cmpint(fixture->renumbered, ==, 0);
@@ -213,8 +213,8 @@ static void test_unseen(Fixture *fixture, gconstpointer data)
     StoreTransaction *transaction = store_transaction_new();
     store_transaction_put(transaction, "guest/100", other, strlen(other));
     store_commit(fixture->store, transaction, NULL, NULL);
-    guest_documents_note(fixture->documents, 100, "mine", "stopped");
-    WAIT_FOR(guest_documents_known(fixture->documents, "mine") == 0);
+    guest_documents_update_state(fixture->documents, 100, "mine", "stopped");
+    WAIT_FOR(guest_documents_known_number(fixture->documents, "mine") == 0);
     g_assert_cmpint(fixture->renumbered, ==, 0);
     g_assert_cmpint(count_all(fixture), ==, 1);
 }
@@ -261,7 +261,7 @@ static void test_words(Fixture *fixture, gconstpointer data)
     WAIT_FOR(is_written(fixture, number));
     change(fixture, number, json_pack("{s:[s],s:s}", "tags", "web", "notes", "n"));
     WAIT_FOR(fixture->saved);
-    g_autoptr(json_t) words = guest_documents_gantry(fixture->documents, number);
+    g_autoptr(json_t) words = guest_documents_metadata(fixture->documents, number);
     g_assert_cmpstr(wire_get_string(words, "notes", ""), ==, "n");
     guest_documents_define(fixture->documents, number, "<domain/>", NULL, NULL);
     WAIT_FOR(guest_documents_definition(fixture->documents, number));
@@ -278,7 +278,7 @@ static void test_words_at_once(Fixture *fixture, gconstpointer data)
     fixture->saved = FALSE;
     WAIT_FOR(fixture->saved);
     g_assert_true(fixture->code == (WireErrorCode)-1);
-    g_autoptr(json_t) words = guest_documents_gantry(fixture->documents, number);
+    g_autoptr(json_t) words = guest_documents_metadata(fixture->documents, number);
     g_assert_cmpstr(wire_get_string(words, "notes", ""), ==, "of one");
     g_assert_cmpstr(wire_get_string(words, "description", ""), ==, "of the other");
 }
@@ -290,7 +290,7 @@ static void test_words_while_it_starts(Fixture *fixture, gconstpointer data)
     WAIT_FOR(is_written(fixture, number));
     for (guint i = 0; i < 10; i++) {
         g_autofree char *state = g_strdup_printf("state %u", i);
-        guest_documents_note(fixture->documents, number, "a", state);
+        guest_documents_update_state(fixture->documents, number, "a", state);
         change(fixture, number, json_pack("{s:i}", "i", i));
         WAIT_FOR(fixture->saved);
         g_assert_true(fixture->code == (WireErrorCode)-1);
@@ -347,7 +347,7 @@ static void test_rename_undone(Fixture *fixture, gconstpointer data)
     g_assert_cmpint(fixture->renumbered, ==, 0);
     WAIT_FOR(is_stored_as(fixture, number, "old"));
     g_assert_cmpint(number_of(fixture, "old"), ==, number);
-    g_assert_cmpint(guest_documents_known(fixture->documents, "new"), ==, 0);
+    g_assert_cmpint(guest_documents_known_number(fixture->documents, "new"), ==, 0);
 }
 
 int main(int argc, char **argv)

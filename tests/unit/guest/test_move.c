@@ -311,7 +311,7 @@ static void pass(MoveCalls *calls, gboolean asked, const CallFrame *frame, gsize
                             0};
     memcpy(bytes, head, sizeof head);
     for (gsize at = 0; at < frame->size; at += piece)
-        move_calls_pass(calls, asked, bytes + at, MIN(piece, frame->size - at));
+        move_calls_track(calls, asked, bytes + at, MIN(piece, frame->size - at));
 }
 
 /* Calls are counted when they are whole, and until they are answered; pings are neither. */
@@ -332,12 +332,12 @@ static void test_calls(void)
         g_assert_cmpuint(move_calls_waiting(&calls), ==, 1);
         pass(&calls, FALSE, &reply, pieces[i]);
         g_assert_cmpuint(move_calls_waiting(&calls), ==, 0);
-        move_calls_pass(&calls, TRUE, "\0\0\3\350\40\0\200\206", 8); /* cut off */
+        move_calls_track(&calls, TRUE, "\0\0\3\350\40\0\200\206", 8); /* cut off */
         g_assert_cmpuint(move_calls_waiting(&calls), ==, 0);
     }
     MoveCalls strange = {0};
     pass(&strange, TRUE, &call, 4096);
-    move_calls_pass(&strange, TRUE, "GET / HTTP/1.1\r\nHost: libvirt\r\n\r\n", 35);
+    move_calls_track(&strange, TRUE, "GET / HTTP/1.1\r\nHost: libvirt\r\n\r\n", 35);
     g_assert_cmpuint(move_calls_waiting(&strange), ==, 0);
 }
 

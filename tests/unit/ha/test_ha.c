@@ -134,7 +134,7 @@ static void test_refusing_watchdog_is_disarmed(void)
     for (guint i = 0; i < G_N_ELEMENTS(kinds); i++) {
         Watchdog watchdog = open_watchdog(kinds[i]);
         g_assert_false(watchdog_feed(&watchdog, LEASE_S(5)));
-        watchdog_rest(&watchdog);
+        watchdog_disarm(&watchdog);
         g_assert_true(driver.is_stopped);
         g_assert_false(watchdog_check(&watchdog, "/dev/null", LEASE_S(5)));
         g_assert_nonnull(g_strrstr(watchdog.trouble, "refuses the lease of 5 s"));
@@ -149,7 +149,7 @@ static void test_unstoppable_watchdog_stays_due(void)
 {
     Watchdog watchdog = open_watchdog((Driver){.shortest = 30, .step = 1, .no_way_out = TRUE});
     g_assert_false(watchdog_feed(&watchdog, LEASE_S(5)));
-    watchdog_rest(&watchdog);
+    watchdog_disarm(&watchdog);
     g_assert_true(watchdog.is_armed);
     close_watchdog(&watchdog);
 }
@@ -167,7 +167,7 @@ static void test_watchdog_of_last_keeper_is_disarmed(void)
 {
     Watchdog watchdog = open_watchdog((Driver){.step = 1});
     watchdog.is_armed = TRUE;
-    watchdog_rest(&watchdog);
+    watchdog_disarm(&watchdog);
     g_assert_true(driver.is_stopped);
     close_watchdog(&watchdog);
 }

@@ -43,11 +43,11 @@ static void test_stop(void)
                                                   .run = do_nothing,
                                                   .data = &ran});
     for (int i = 0; i < 2; i++)
-        ha_reach_ask(&manager, &(HaQuery){.calls = ha_reach_calls("node1", NULL, TRUE),
-                                          .seconds = HA_REACH_SECONDS,
-                                          .done = on_answers,
-                                          .drop = count_drop,
-                                          .user = &dropped});
+        ha_reach_query(&manager, &(HaQuery){.calls = ha_reach_calls("node1", NULL, TRUE),
+                                            .seconds = HA_REACH_SECONDS,
+                                            .done = on_answers,
+                                            .drop = count_drop,
+                                            .user = &dropped});
     ha_reach_stop(&manager);
     g_assert_cmpint(dropped, ==, 2);
     g_assert_null(manager.rounds);

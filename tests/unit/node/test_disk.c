@@ -535,7 +535,7 @@ static void test_taking_down(void)
     }
     for (size_t i = 0; i < G_N_ELEMENTS(mounts); i++) {
         g_autoptr(GPtrArray) table = mounts_parse(mounts[i][0]);
-        g_autofree char *doubt = disk_mount_find_doubt(table, "/mnt/x");
+        g_autofree char *doubt = disk_mount_find_problem(table, "/mnt/x");
         g_assert_cmpstr(doubt, ==, mounts[i][1]);
     }
     g_autoptr(GError) error = NULL;

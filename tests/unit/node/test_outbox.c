@@ -234,7 +234,7 @@ static void test_restart(void)
     outbox_raise(outbox, "stays", TRUE, "stays");
     outbox_raise(outbox, "ends", TRUE, "ends");
     assert_told(outbox, 0, "!ends !stays");
-    g_autoptr(json_t) told = outbox_told(outbox);
+    g_autoptr(json_t) told = outbox_sent_state(outbox);
     outbox_free(outbox);
     outbox = outbox_new(PAUSE, told, START + 190);
     assert_told(outbox, 100, "");
@@ -250,8 +250,8 @@ static void assert_choice(const char *params, const char *words, gboolean takes)
         json_pack("{s:s,s:s,s:[s,s]}", "id", "vm/100", "name", "db", "tags", "prod", "sql");
     g_autoptr(json_t) object = json_loads(params, 0, NULL);
     BackupAllParams choice = backup_all_params(object);
-    g_autofree char *said = backup_choice_words(&choice);
-    g_assert_cmpint(backup_choice_takes(&choice, guest), ==, takes);
+    g_autofree char *said = backup_choice_describe(&choice);
+    g_assert_cmpint(backup_choice_includes(&choice, guest), ==, takes);
     g_assert_cmpstr(said, ==, words);
 }
 

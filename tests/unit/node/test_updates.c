@@ -211,14 +211,14 @@ static void check_downtime(DowntimeFacts facts, int votes, const char *policy,
     facts.guests = guests;
     facts.managed = managed;
     facts.cluster = cluster;
-    g_autoptr(json_t) ids = downtime_migrants(&facts);
+    g_autoptr(json_t) ids = downtime_guests_to_migrate(&facts);
     JSON_EACH (id, ids)
         json_array_append_new(
             moves, json_pack("{s:O,s:s,s:s}", "guest", id, "node", "n2", "mode", "live"));
     if (facts.migrates)
         json_object_set_new(json_array_get(moves, 0), "obstacles", parse("[{'text':'local'}]"));
     facts.moves = moves;
-    g_autoptr(json_t) plan = downtime_foretell(&facts);
+    g_autoptr(json_t) plan = downtime_predict(&facts);
     g_autoptr(GString) found = g_string_new(NULL);
     g_autoptr(GError) error = NULL;
     JSON_EACH (row, downtime_plan(plan).guests)

@@ -95,7 +95,7 @@ static void test_numbers(void)
         json_pack("[{s:s,s:s},{s:s,s:s,s:s,s:s},{s:s,s:s},{s:s,s:s}]", "id", "ct/102", "name",
                   "c", "id", "ct/105", "name", "d", "node", "n3", "native", "/lxc/d", "id",
                   "vm/100", "name", "a", "id", "ct/101", "name", "b");
-    numbers_take(taken, there);
+    numbers_add_all(taken, there);
     g_autoptr(GPtrArray) changes = numbers_forecast(taken, comes);
     g_assert_cmpuint(changes->len, ==, 2);
     const NumberChange *first = changes->pdata[0], *second = changes->pdata[1];
@@ -218,9 +218,9 @@ static char *understand(const char *line)
     g_auto(Arguments) arguments = {0};
     g_auto(GStrv) words = NULL;
     g_assert_true(g_shell_parse_argv(line, NULL, &words, NULL));
-    if (!command_is_meant(words))
+    if (!command_is_likely(words))
         return g_strdup("nodes");
-    const Command *command = spelling_understand(words);
+    const Command *command = spelling_resolve(words);
     if (!command)
         return spelling_explain(words);
     if (!arguments_parse(command, words + (command->verb ? 2 : 1),

@@ -430,7 +430,7 @@ static void test_prompt_box(void)
     prompt_answers_free(answers);
 
     /* Shut: this and every later question is cancelled at once. */
-    prompt_box_shut(box);
+    prompt_box_cancel_all(box);
     g_assert_null(ask_in_thread(box));
 }
 

@@ -170,8 +170,8 @@ static void test_refusals_of_commands(void)
     check_run(model, "cluster.join", NULL, "the cluster is not quorate");
     check_run(model, "cluster.expected", NULL, NULL);
     tell_cluster(model, 1, "node2", TRUE);
-    g_assert_true(action_member(model, NULL) == two);
-    g_assert_true(action_member(model, two) == one);
+    g_assert_true(action_choose_member(model, NULL) == two);
+    g_assert_true(action_choose_member(model, two) == one);
     check_run(model, "cluster.join", NULL, NULL);
     check_run(model, "cluster.leave", two, NULL);
     check_run(model, "cluster.remove", one, "it is online: use 'leave the cluster' instead");

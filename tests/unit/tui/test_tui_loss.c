@@ -349,7 +349,7 @@ static void test_rows(void)
         const WireParameter *confirm = method ? wire_parameter_find(method, "confirm") : NULL;
         g_test_message("%s", action->name);
         if (confirm && !action_has_steps(action))
-            g_assert_true(action_wants_name(action, NULL) ||
+            g_assert_true(action_needs_typed_name(action, NULL) ||
                           (confirm->required && action_has_form(action)));
     }
 }

@@ -454,7 +454,7 @@ const Action *action_find(const char *name)
     return NULL;
 }
 
-bool action_is_act(const Action *action)
+bool action_is_operation(const Action *action)
 {
     return action->command == DO_NONE || action->command == DO_RUN ||
            action->command == DO_MOVE || action->command == DO_FORM;
@@ -463,10 +463,10 @@ bool action_is_act(const Action *action)
 bool action_is_dangerous(const Action *action)
 {
     return action->danger != DANGER_NONE || action->needs & RUN_TAKES ||
-           action_wants_name(action, NULL);
+           action_needs_typed_name(action, NULL);
 }
 
-const char *action_loss(const Action *action, const json_t *params)
+const char *action_loss_text(const Action *action, const json_t *params)
 {
     const WireMethod *method = action->method ? wire_method_find(action->method) : NULL;
     if (!method || json_is_true(json_object_get(params, "preview")))
@@ -480,17 +480,17 @@ const char *action_loss(const Action *action, const json_t *params)
 
 /* Multi-step commands show a plan and ask for confirmation themselves. A list of names is
  * entered in a form field instead. */
-bool action_wants_name(const Action *action, const json_t *params)
+bool action_needs_typed_name(const Action *action, const json_t *params)
 {
     const WireMethod *method = action->method ? wire_method_find(action->method) : NULL;
     const WireParameter *confirm = method ? wire_parameter_find(method, "confirm") : NULL;
     if (action_has_steps(action))
         return strstr(action->params, "{confirm}") != NULL;
-    return action->danger == DANGER_NAME || action_loss(action, params) ||
+    return action->danger == DANGER_NAME || action_loss_text(action, params) ||
            (confirm && confirm->type == WIRE_TYPE_STRING);
 }
 
-bool action_wants_yes(const Action *action, bool after_form)
+bool action_needs_confirmation(const Action *action, bool after_form)
 {
     return !action_has_steps(action) &&
            (action->danger == DANGER_ASK || (action->needs & RUN_TAKES && !after_form));
@@ -607,25 +607,26 @@ static char *refusal_of_guest(const Action *action, const ModelGuest *guest)
 
 /* ---- choosing the node that runs a command ---- */
 
-static int worth_of(const ModelNode *node)
+static int node_preference(const ModelNode *node)
 {
     if (node->connection != MODEL_CONNECTION_UP)
         return 0;
     return !node->cluster ? 1 : node->quorate == TRUE ? 3 : 2;
 }
 
-const ModelNode *action_member(const Model *model, const ModelNode *but)
+const ModelNode *action_choose_member(const Model *model, const ModelNode *but)
 {
     const GPtrArray *nodes = model_objects(model, OBJECT_NODE);
-    const ModelNode *best = but && worth_of(but) ? but : NULL;
+    const ModelNode *best = but && node_preference(but) ? but : NULL;
     PTR_EACH (const ModelNode, node, nodes)
-        if (worth_of(node) > (best && best != but ? worth_of(best) : 0) && node != but)
+        if (node_preference(node) > (best && best != but ? node_preference(best) : 0) &&
+            node != but)
             best = node;
     return best;
 }
 
 /* Returns why the node that would be called cannot run the action, or NULL. */
-static char *refusal_of_asked(const Action *action, const ModelNode *asked)
+static char *refusal_of_callee(const Action *action, const ModelNode *asked)
 {
     const WireMethod *method = wire_method_find(action->method);
     bool by_member = (action->needs & RUN_BY_MEMBER) != 0;
@@ -648,8 +649,8 @@ static char *refusal_of_run(const Action *action, const Model *model, const Mode
 {
     if (action->needs & RUN_ALONE && node->cluster)
         return g_strdup_printf("it is in the cluster %s already", node->cluster);
-    char *why = refusal_of_asked(
-        action, action->needs & RUN_AT_NODE ? node : action_member(model, node));
+    char *why = refusal_of_callee(
+        action, action->needs & RUN_AT_NODE ? node : action_choose_member(model, node));
     if (!why && action->needs & RUN_CLUSTERED && !node->cluster)
         why = g_strdup("it is not in a cluster");
     if (!why && action->needs & RUN_MISSING && node->connection == MODEL_CONNECTION_UP &&
@@ -679,7 +680,7 @@ static char *refusal_of_nodes(const Action *action, const Model *model)
     const GPtrArray *nodes = model_objects(model, OBJECT_NODE);
     char *first = NULL;
     if (!(action->needs & RUN_ON_NODE))
-        return refusal_of_asked(action, action_member(model, NULL));
+        return refusal_of_callee(action, action_choose_member(model, NULL));
     for (guint i = 0; i < nodes->len; i++)
         if (!add_refusal(&first, refusal_of_run(action, model, nodes->pdata[i])))
             return NULL;
@@ -703,7 +704,7 @@ static const char *method_of(const Action *action, const ModelObject *object)
     }
 }
 
-bool action_is_for(const Action *action, const ModelObject *object)
+bool action_applies_to(const Action *action, const ModelObject *object)
 {
     if (!(action->where & (1u << object->kind)))
         return false;
@@ -739,7 +740,7 @@ char *action_refusal(const Action *action, const Model *model, const ModelObject
         return g_strdup("nothing is selected");
     /* The other nodes of the cluster can also supply a definition. */
     const ModelNode *asked = action->command == DO_DEFINITION
-                                 ? model_node(model, model_node_spokesman(model, object->node))
+                                 ? model_node(model, model_node_to_query(model, object->node))
                                  : node;
     if (asked->connection != MODEL_CONNECTION_UP)
         return g_strdup_printf("%s is unreachable", node->name);
@@ -788,5 +789,5 @@ char *action_refusal_of_call(const Action *action, const Model *model, const Mod
         return action_refusal(action, model, &guest->base, false);
     if (node && action->needs & RUN_ON_NODE)
         return refusal_of_run(action, model, node);
-    return refusal_of_asked(action, node);
+    return refusal_of_callee(action, node);
 }

@@ -146,17 +146,17 @@ const Action *actions(void);
 guint action_count(void);
 const Action *action_find(const char *name);
 /* Returns TRUE if the action applies to selected objects rather than to the screen. */
-bool action_is_act(const Action *action);
+bool action_is_operation(const Action *action);
 /* Returns TRUE if the action stops, destroys or removes something. Such actions are never on a
  * single key, and are listed last. */
 bool action_is_dangerous(const Action *action);
 /* Returns what a call with these parameters (NULL: none) destroys permanently, according to the
  * method's row; or NULL. */
-const char *action_loss(const Action *action, const json_t *params);
+const char *action_loss_text(const Action *action, const json_t *params);
 /* Returns TRUE if the call must be confirmed by typing a name. */
-bool action_wants_name(const Action *action, const json_t *params);
+bool action_needs_typed_name(const Action *action, const json_t *params);
 /* Returns TRUE if it must be confirmed at least with y. */
-bool action_wants_yes(const Action *action, bool after_form);
+bool action_needs_confirmation(const Action *action, bool after_form);
 bool action_has_form(const Action *action);
 bool action_has_steps(const Action *action);
 /* Return the capitalized label, and the button text. The caller frees them. */
@@ -185,11 +185,11 @@ const char *action_key_text(const ActionKeys *keys, const Action *action, char *
 
 /* Returns the node to query about the cluster: a quorate one if possible, since others may see
  * less, and preferably not `but`. Returns NULL if none is reachable. */
-const ModelNode *action_member(const Model *model, const ModelNode *but);
+const ModelNode *action_choose_member(const Model *model, const ModelNode *but);
 
 /* Returns TRUE if the action can ever apply to such an object (a container never gets an NMI).
  * Inapplicable actions are hidden; temporarily unavailable ones are greyed out. */
-bool action_is_for(const Action *action, const ModelObject *object);
+bool action_applies_to(const Action *action, const ModelObject *object);
 
 /* Returns why the action is unavailable for object now (free with g_free), or NULL if it is
  * available. readonly: the console is read-only. object may be NULL for an action on the

@@ -60,7 +60,7 @@ static bool is_offered(const Action *action, const GPtrArray *targets)
         (action_opens_object(action) && targets->len > 1))
         return false;
     for (guint i = 0; i < targets->len; i++)
-        if (action_is_for(action, targets->pdata[i]))
+        if (action_applies_to(action, targets->pdata[i]))
             return true;
     return targets->len == 0 && action->where & IN_CLUSTER;
 }
@@ -81,7 +81,8 @@ static PickerItem *add_action(Console *console, GPtrArray *items, const Action *
     return item;
 }
 
-static void add_own(const Console *console, GPtrArray *items, const GPtrArray *targets)
+static void add_user_commands(const Console *console, GPtrArray *items,
+                              const GPtrArray *targets)
 {
     const ConsoleCommand *all = console->options->commands;
     const ModelObject *object = targets->len ? targets->pdata[0] : NULL;
@@ -126,7 +127,7 @@ static GPtrArray *all_items(const Menu *menu)
     for (guint i = 0; i < action_count(); i++)
         if (is_offered(&actions()[i], targets) && !has_action(items, i))
             (void)add_action(console, items, &actions()[i], targets);
-    add_own(console, items, targets);
+    add_user_commands(console, items, targets);
     return items;
 }
 

@@ -34,11 +34,11 @@ typedef struct {
     guint node;
 } Call;
 
-static void ask_person(Order *order);
+static void ask_confirmation(Order *order);
 
 /* Returns whether one entered value can apply to all marked objects: tags can, a name
  * cannot. */
-static bool takes_several(const Action *action)
+static bool allows_multiple(const Action *action)
 {
     return g_strcmp0(action->field, "tags") == 0;
 }
@@ -97,7 +97,7 @@ static void ask_again(const Order *order, const char *problem)
     again->value = g_strdup(order->value);
     again->refusals = g_strdup("");
     again->problem = g_strdup(problem);
-    ask_person(again);
+    ask_confirmation(again);
 }
 
 static void on_reply(const json_t *result, const GError *error, gpointer user)
@@ -141,7 +141,7 @@ static json_t *make_params(const Order *order, const ModelObject *object)
     if (object && object->kind != OBJECT_NODE)
         json_object_set_new(params, object->kind == OBJECT_TASK ? "task" : "guest",
                             json_string(model_object_id(object)));
-    if (takes_several(action))
+    if (allows_multiple(action))
         add_tags(params, order->value);
     else if (action->field)
         json_object_set_new(params, action->field, wire_string(order->value));
@@ -155,7 +155,7 @@ static json_t *make_params(const Order *order, const ModelObject *object)
 }
 
 /* Sends the calls. Takes ownership of order. */
-static void carry_out(Order *order)
+static void send_request(Order *order)
 {
     Console *console = order->console;
     Cluster *cluster = console_cluster(console);
@@ -186,7 +186,7 @@ static void carry_out(Order *order)
         order_free(order);
 }
 
-static void on_consent(const char *const *answers, gpointer user)
+static void on_confirmed(const char *const *answers, gpointer user)
 {
     Order *order = g_steal_pointer((Order **)user);
     if (!answers) {
@@ -198,7 +198,7 @@ static void on_consent(const char *const *answers, gpointer user)
         g_free(order->value);
         order->value = g_strdup(answers[0]);
     }
-    carry_out(order);
+    send_request(order);
 }
 
 /* Called when the dialog is freed, possibly unanswered because the console is exiting. */
@@ -227,13 +227,13 @@ static void list_objects(const Order *order, GString *text)
     }
 }
 
-static void ask_person(Order *order)
+static void ask_confirmation(Order *order)
 {
     const Action *action = order->action;
     const char *word = order->word, *refusals = order->refusals;
     guint hidden = order->hidden;
     guint count = order->subjects->len;
-    const char *loss = action_loss(action, NULL);
+    const char *loss = action_loss_text(action, NULL);
     g_autoptr(GString) text = g_string_new(order->problem ? order->problem : action->help);
     g_autofree char *heading = action_title(action);
     if (!order->problem) {
@@ -264,7 +264,7 @@ static void ask_person(Order *order)
                       .consent = consent,
                       .word = word,
                       .danger = action->danger != DANGER_NONE,
-                      .answer = on_consent,
+                      .answer = on_confirmed,
                       .user = held,
                       .free_user = free_held};
     if (word)
@@ -307,13 +307,13 @@ static void on_removal(const json_t *result, const GError *error, gpointer user)
     if (console->screen && order->errors->len)
         console_show_error(console, order->action->label, order->errors->str);
     if (console->screen && !order->errors->len)
-        ask_person(order);
+        ask_confirmation(order);
     else
         order_free(order);
 }
 
 /* Asks the agents what would be deleted, then asks the user to confirm. */
-static void ask_removal(Order *order)
+static void query_removal(Order *order)
 {
     Console *console = order->console;
     Model *model = console_model(console);
@@ -339,11 +339,11 @@ void console_act_on(Console *console, const Action *action, GArray *subjects, js
 {
     Order *order = order_new(console, action, subjects);
     order->params = params;
-    carry_out(order);
+    send_request(order);
 }
 
-static Order *make_order(Console *console, const Action *action, const GPtrArray *targets,
-                         GString *refusals)
+static Order *make_request(Console *console, const Action *action, const GPtrArray *targets,
+                           GString *refusals)
 {
     Order *order = order_new(console, action, g_array_new(FALSE, TRUE, sizeof(Subject)));
     guint refused = 0;
@@ -385,10 +385,10 @@ void console_act(Console *console, const Action *action, GPtrArray *targets)
     if (action->command == DO_MOVE)
         console_move(console, action, targets);
     else if (action->command == DO_FORM || action->command == DO_RUN)
-        console_fill_in(console, action, targets);
+        console_open_action_form(console, action, targets);
     if (action->command != DO_NONE || targets->len == 0)
         return;
-    Order *order = make_order(console, action, targets, refusals);
+    Order *order = make_request(console, action, targets, refusals);
     guint count = order->subjects->len;
     if (count == 0) {
         const ModelObject *only = targets->len == 1 ? targets->pdata[0] : NULL;
@@ -403,17 +403,17 @@ void console_act(Console *console, const Action *action, GPtrArray *targets)
         order_free(order);
         return;
     }
-    if (action->field && !takes_several(action) && count > 1) {
+    if (action->field && !allows_multiple(action) && count > 1) {
         console_say(console, ROLE_WARNING, "%s: select only one", action->label);
         order_free(order);
         return;
     }
     /* A harmless action on a single object runs at once; anything else needs confirmation. */
     if (count == 1 && targets->len == 1 && !action_is_dangerous(action) && !action->field) {
-        carry_out(order);
+        send_request(order);
         return;
     }
-    if (action_wants_name(action, NULL)) {
+    if (action_needs_typed_name(action, NULL)) {
         const Subject *first = &g_array_index(order->subjects, Subject, 0);
         const ModelObject *object = subject_find(first, console_model(console));
         order->word = count == 1 && object
@@ -424,7 +424,7 @@ void console_act(Console *console, const Action *action, GPtrArray *targets)
     order->hidden = count_hidden(order);
     order->refusals = g_strdup(refusals->str);
     if (action->removal)
-        ask_removal(order);
+        query_removal(order);
     else
-        ask_person(order);
+        ask_confirmation(order);
 }

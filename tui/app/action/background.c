@@ -106,7 +106,7 @@ char **background_words(const Action *action, const json_t *params, const char *
 
 static void show_progress(Background *self);
 
-static char *text_of(const Background *self)
+static char *progress_text(const Background *self)
 {
     g_autofree char *said = g_strchomp(g_strdup(self->said->str));
     int left = (int)MAX((self->deadline - g_get_monotonic_time()) / G_USEC_PER_SEC, 0);
@@ -122,7 +122,7 @@ static char *text_of(const Background *self)
 
 static void refresh(const Background *self)
 {
-    g_autofree char *text = text_of(self);
+    g_autofree char *text = progress_text(self);
     if (self->dialog && !self->marking)
         form_set_text(self->dialog, text);
     console_changed(self->console);
@@ -176,7 +176,7 @@ static void on_interrupted(gpointer user)
 
 static void show_progress(Background *self)
 {
-    g_autofree char *text = text_of(self);
+    g_autofree char *text = progress_text(self);
     self->dialog = form_new(&(FormSetup){
         .title = self->title,
         .text = text,
@@ -209,7 +209,7 @@ static void on_change(gpointer user)
     reply(self, json_pack("[s]", "change"));
 }
 
-static void on_marked(json_t *places, gpointer user)
+static void on_items_marked(json_t *places, gpointer user)
 {
     Background *self = user;
     self->dialog = NULL;
@@ -234,16 +234,16 @@ static gboolean on_tick(gpointer user)
 static void edit(Background *self, const json_t *question)
 {
     g_autoptr(GError) error = NULL;
-    screen_lend(self->console->screen);
+    screen_suspend(self->console->screen);
     g_autofree char *text = edit_text(wire_get_string(question, "edit", ""),
                                       wire_get_string(question, "name", "text"),
                                       (gsize)wire_get_integer(question, "max", 0), &error);
-    screen_take_back(self->console->screen);
+    screen_resume(self->console->screen);
     reply(self, text ? json_pack("[o]", wire_string(text))
                      : json_pack("[n,o]", wire_string(error->message)));
 }
 
-static void put_question(Background *self, const json_t *question)
+static void show_prompt(Background *self, const json_t *question)
 {
     const json_t *fields = json_object_get(question, "fields");
     gint64 seconds = wire_get_integer(question, "seconds", 0);
@@ -258,7 +258,7 @@ static void put_question(Background *self, const json_t *question)
     self->marking = json_object_get(question, "marks") != NULL;
     if (self->marking) {
         self->dialog = marks_new(wire_get_string(question, "title", self->title),
-                                 json_object_get(question, "marks"), on_marked, self);
+                                 json_object_get(question, "marks"), on_items_marked, self);
         console_push(self->console, self->dialog);
         return;
     }
@@ -267,7 +267,7 @@ static void put_question(Background *self, const json_t *question)
     self->deadline = seconds ? g_get_monotonic_time() + seconds * G_USEC_PER_SEC : 0;
     if (seconds && !self->ticking)
         self->ticking = g_timeout_add_seconds(1, on_tick, self);
-    g_autofree char *text = text_of(self);
+    g_autofree char *text = progress_text(self);
     FormSetup form = {.title = wire_get_string(question, "title", self->title),
                       .text = text,
                       .consent = fields ? "answer" : "yes",
@@ -291,12 +291,12 @@ static void put_question(Background *self, const json_t *question)
 
 /* ---- the process ---- */
 
-static void take_line(Background *self, const char *line)
+static void handle_line(Background *self, const char *line)
 {
     g_autoptr(json_t) question =
         *line == ASK_DIALOG_MARK ? json_loads(line + 1, 0, NULL) : NULL;
     if (question && self->pid) {
-        put_question(self, question);
+        show_prompt(self, question);
         return;
     }
     if (*line == '\r') {
@@ -326,7 +326,7 @@ static bool read_lines(Background *self)
         for (const char *end; (end = memchr(self->line->str, '\n', self->line->len));) {
             g_autofree char *line = g_strndup(self->line->str, (gsize)(end - self->line->str));
             g_string_erase(self->line, 0, end - self->line->str + 1);
-            take_line(self, line);
+            handle_line(self, line);
         }
     }
     return size < 0 && (errno == EAGAIN || errno == EINTR);
@@ -386,7 +386,7 @@ void background_end_all(Console *console)
 
 /* Detaches the child from the terminal, so that nothing it starts can write over the
  * console. */
-static void leave_terminal(gpointer unused)
+static void detach_terminal(gpointer unused)
 {
     (void)setsid();
 }
@@ -402,7 +402,7 @@ static bool spawn(char **argv, int socket, GPid *pid, GError **error)
         g_environ_setenv(g_get_environ(), ASK_DIALOG_VARIABLE, "1", TRUE);
     return g_spawn_async_with_fds(NULL, words, environment,
                                   G_SPAWN_DO_NOT_REAP_CHILD | G_SPAWN_FILE_AND_ARGV_ZERO,
-                                  leave_terminal, NULL, pid, socket, socket, socket, error);
+                                  detach_terminal, NULL, pid, socket, socket, socket, error);
 }
 
 static char *target_of(const Console *console, guint node)

@@ -88,8 +88,8 @@ static guint callee_of(const Asking *asking)
 {
     const ModelNode *node = asking_node(asking);
     if (asking->action->needs & RUN_BY_MEMBER)
-        node = action_member(cluster_model(asking->cluster),
-                             asking->action->needs & RUN_ON_NODE ? node : NULL);
+        node = action_choose_member(cluster_model(asking->cluster),
+                                    asking->action->needs & RUN_ON_NODE ? node : NULL);
     return node ? node->base.node : MODEL_NODES_MAX;
 }
 
@@ -153,7 +153,7 @@ static void keep_as_draft(Asking *asking)
 }
 
 /* A form that reopened while the user is typing would capture keys meant for something else. */
-static bool can_come_back(const Asking *asking)
+static bool can_reopen_form(const Asking *asking)
 {
     const Console *console = asking->console;
     return asking->typed && console->last_key <= asking->submitted && !console->overlays->len &&
@@ -162,13 +162,13 @@ static bool can_come_back(const Asking *asking)
 
 /* Reopens the form with the error, or keeps it as a draft. Takes ownership of both
  * arguments. */
-static void come_back(Asking *asking, GError *problem)
+static void reopen_form(Asking *asking, GError *problem)
 {
     g_clear_error(&asking->problem);
     asking->problem = problem;
     if (!asking->typed)
         asking_free(asking);
-    else if (!can_come_back(asking))
+    else if (!can_reopen_form(asking))
         keep_as_draft(asking);
     else if (json_object_get(asking->given, "digest")) /* the guest may have changed */
         form_open(asking);
@@ -188,7 +188,7 @@ static void on_task_end(const json_t *task, const GError *error, gpointer user)
     } else if (asking->console->screen && task_state_of(task) == TASK_FAILED) {
         wire_error_set_field(&problem, WIRE_ERROR_FAILED, wire_get_string(task, "field", NULL),
                              "%s", wire_get_string(task, "error", "the task failed"));
-        come_back(asking, problem);
+        reopen_form(asking, problem);
     } else {
         asking_free(asking);
     }
@@ -207,7 +207,7 @@ static void on_reply(const json_t *answer, const GError *error, gpointer user)
         asking_free(asking);
         return;
     }
-    if (!error || !can_come_back(asking)) {
+    if (!error || !can_reopen_form(asking)) {
         Result *result = result_begin(console, action->method, asking->params, 1, asking->name);
         result_advise(result, keeps ? KEPT : NULL);
         result_answer(result, callee_of(asking), asking->name, answer, error);
@@ -215,7 +215,7 @@ static void on_reply(const json_t *answer, const GError *error, gpointer user)
     if (!error && action->shows)
         action->shows(console, answer);
     if (error)
-        come_back(asking, g_error_copy(error));
+        reopen_form(asking, g_error_copy(error));
     else if (task && keeps)
         (void)cluster_ask(asking->cluster, callee_of(asking), "task.wait",
                           json_pack("{s:s}", "task", task), 0, on_task_end, asking);
@@ -244,14 +244,14 @@ static void on_steps_end(const char *outcome, const GError *error, bool watched,
     } else if (wire_error_code(error) == WIRE_ERROR_CANCELLED) {
         console_say(console, ROLE_WARNING, "%s: %s", title, error->message);
         asking->submitted = 0; /* the user declined, so do not reopen the form */
-        come_back(asking, NULL);
+        reopen_form(asking, NULL);
     } else {
         if (watched && !asking->typed)
             console_show_error(console, title, error->message);
-        if (!can_come_back(asking))
+        if (!can_reopen_form(asking))
             console_say(console, ROLE_ERROR, "Can't %s: %s", asking->action->label,
                         error->message);
-        come_back(asking, g_error_copy(error));
+        reopen_form(asking, g_error_copy(error));
     }
 }
 
@@ -324,7 +324,7 @@ static json_t *facts_of(const ModelGuest *guest)
                      "running", runs ? type : "");
 }
 
-static void take_object(Asking *asking, const ModelObject *object)
+static void set_target_object(Asking *asking, const ModelObject *object)
 {
     const char *id = model_object_id(object);
     bool guest = object->kind == OBJECT_GUEST;
@@ -338,7 +338,7 @@ static void take_object(Asking *asking, const ModelObject *object)
 
 /* Two backups or disks of a guest have the same title, and differ only in the given
  * parameters. */
-static bool is_given_to(const Asking *draft, json_t *given)
+static bool has_same_arguments(const Asking *draft, json_t *given)
 {
     const char *name;
     json_t *value;
@@ -353,12 +353,13 @@ static bool is_given_to(const Asking *draft, json_t *given)
 static bool continues_draft(const Asking *asking, const Asking *draft)
 {
     return draft && draft->action == asking->action && draft->cluster == asking->cluster &&
-           is_given_to(draft, asking->given) && g_strcmp0(draft->about, asking->about) == 0 &&
+           has_same_arguments(draft, asking->given) &&
+           g_strcmp0(draft->about, asking->about) == 0 &&
            g_strcmp0(draft->only, asking->only) == 0 && strcmp(draft->node, asking->node) == 0;
 }
 
 /* Skips a form without fields if a confirmation follows anyway. */
-static void begin(Asking *asking)
+static void begin_action(Asking *asking)
 {
     const Action *action = asking->action;
     Asking *draft = asking->console->draft;
@@ -402,12 +403,12 @@ static const ModelNode *node_of(Console *console, const Action *action,
     const GPtrArray *nodes = model_objects(model, OBJECT_NODE);
     const ModelObject *first = targets->len ? targets->pdata[0] : NULL;
     if (!(action->needs & RUN_ON_NODE) && !(action->where & ON_GUEST))
-        return action_member(model, NULL);
+        return action_choose_member(model, NULL);
     if (first && (action->command != DO_RUN || first->kind == OBJECT_NODE ||
                   action->where & 1u << first->kind))
         return model_node(model, first->node);
     if (action->command != DO_RUN)
-        return action_member(model, NULL);
+        return action_choose_member(model, NULL);
     return nodes->len == 1 ? nodes->pdata[0] : NULL;
 }
 
@@ -470,9 +471,9 @@ static void choose_node(Console *console, const Action *action)
 }
 
 /* The cluster chooses the node, unless one is selected or a draft has one. */
-static bool begin_placed(Console *console, const Action *action, const GPtrArray *targets)
+static bool begin_auto_placed(Console *console, const Action *action, const GPtrArray *targets)
 {
-    const ModelNode *member = action_member(console_model(console), NULL);
+    const ModelNode *member = action_choose_member(console_model(console), NULL);
     const Asking *draft = console->draft;
     if (!action->places || !member || !member->cluster || first_of(targets, OBJECT_NODE) ||
         first_of(targets, OBJECT_STORAGE) || first_of(targets, OBJECT_LINK))
@@ -485,14 +486,14 @@ static bool begin_placed(Console *console, const Action *action, const GPtrArray
         action_refusal(action, console_model(console), &(drafted ? drafted : member)->base,
                        console->options->readonly);
     if (!refuse(console, action, why))
-        (drafted ? begin
+        (drafted ? begin_action
                  : form_open_placed)(asking_new(console, action, drafted ? drafted : member));
     return true;
 }
 
-void console_fill_in(Console *console, const Action *action, const GPtrArray *targets)
+void console_open_action_form(Console *console, const Action *action, const GPtrArray *targets)
 {
-    if (begin_placed(console, action, targets))
+    if (begin_auto_placed(console, action, targets))
         return;
     const ModelObject *object = object_of(action, targets);
     const ModelNode *node = node_of(console, action, targets);
@@ -510,13 +511,13 @@ void console_fill_in(Console *console, const Action *action, const GPtrArray *ta
     }
     Asking *asking = asking_new(console, action, node);
     if (object)
-        take_object(asking, object);
+        set_target_object(asking, object);
     if (several) {
         asking->subjects = subjects_from(targets);
         g_free(asking->about);
         asking->about = g_strdup_printf("%u guests", targets->len);
     }
-    begin(asking);
+    begin_action(asking);
 }
 
 void console_call(Console *console, const Action *action, const ActionCall *call)
@@ -528,12 +529,12 @@ void console_call(Console *console, const Action *action, const ActionCall *call
     const char *id = wire_get_string(given, "guest", NULL);
     const ModelGuest *guest = id ? model_find_guest(model, id) : NULL;
     const ModelNode *node = guest                         ? model_node(model, guest->base.node)
-                            : call->node == CALL_ANY_NODE ? action_member(model, NULL)
+                            : call->node == CALL_ANY_NODE ? action_choose_member(model, NULL)
                                                           : model_node(model, call->node);
     /* A guest's data in the cluster store can be changed while its node is lost. */
     if (guest && node && node->connection != MODEL_CONNECTION_UP &&
         !(action->where & ON_GUEST) && wire_method_find(action->method)->stored)
-        node = action_member(model, NULL);
+        node = action_choose_member(model, NULL);
     g_autofree char *why =
         action_refusal_of_call(action, model, node, guest, console->options->readonly);
     if (refuse(console, action, why) || !node)
@@ -548,10 +549,10 @@ void console_call(Console *console, const Action *action, const ActionCall *call
         asking->only = g_strdup(call->only);
     }
     if (guest) {
-        take_object(asking, &guest->base);
+        set_target_object(asking, &guest->base);
     } else {
         asking->name = g_strdup(call->name);
         asking->about = g_strdup(call->name);
     }
-    begin(asking);
+    begin_action(asking);
 }

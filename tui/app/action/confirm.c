@@ -16,7 +16,7 @@ static const ModelGuest *guest_of(const Asking *asking, const char *parameter)
 }
 
 /* Returns the name that the user must type to confirm; borrowed. */
-static const char *word_of(const Asking *asking)
+static const char *confirmation_name(const Asking *asking)
 {
     const char *parameter = asking->action->confirms;
     const ModelGuest *guest = parameter ? guest_of(asking, parameter) : NULL;
@@ -62,11 +62,11 @@ static void add_sentence(GString *text, const char *words)
     text->str[begins] = g_ascii_toupper(text->str[begins]);
 }
 
-static void ask(Asking *asking, const char *before, const char *after)
+static void show_confirmation(Asking *asking, const char *before, const char *after)
 {
     const Action *action = asking->action;
-    bool typed = action_wants_name(action, asking->params);
-    const char *loss = action_loss(action, asking->params);
+    bool typed = action_needs_typed_name(action, asking->params);
+    const char *loss = action_loss_text(action, asking->params);
     g_autofree char *phrase =
         phrase_title(&(PhraseFacts){action->method, asking->name, asking->params});
     g_autofree char *title = g_strconcat(phrase, "?", NULL), *button = action_button(action);
@@ -77,11 +77,11 @@ static void ask(Asking *asking, const char *before, const char *after)
     add_sentence(text, loss ? loss : action->help);
     g_string_append(text, after);
     if (typed)
-        g_string_append_printf(text, "\nType %s to %s.", word_of(asking), consent);
+        g_string_append_printf(text, "\nType %s to %s.", confirmation_name(asking), consent);
     FormSetup form = {.title = title,
                       .text = text->str,
                       .consent = consent,
-                      .word = typed ? word_of(asking) : NULL,
+                      .word = typed ? confirmation_name(asking) : NULL,
                       .danger = true,
                       .fields = {{"Name"}},
                       .count = typed,
@@ -129,7 +129,7 @@ static const json_t *find_snapshot(const Asking *asking)
     return NULL;
 }
 
-static void tell_plan(const Asking *asking, const json_t *plan, GString *text)
+static void describe_plan(const Asking *asking, const json_t *plan, GString *text)
 {
     const ModelGuest *guest = guest_of(asking, "guest");
     const json_t *discards = json_object_get(plan, "discards"), *one;
@@ -172,10 +172,10 @@ static void on_plan(const json_t *plan, const GError *error, gpointer user)
     g_autofree char *age = json_is_number(created) ? age_of(json_number_value(created)) : NULL;
     g_autofree char *before = age ? g_strdup_printf("The snapshot is %s old.\n", age) : NULL;
     g_autoptr(GString) after = g_string_new(NULL);
-    tell_plan(asking, plan, after);
+    describe_plan(asking, plan, after);
     if (json_array_size(json_object_get(plan, "discards")))
         json_object_set_new(asking->params, "discard_newer", json_true());
-    ask(asking, before, after->str);
+    show_confirmation(asking, before, after->str);
 }
 
 static void on_snapshots(const json_t *result, const GError *error, gpointer user)
@@ -221,11 +221,11 @@ static void on_preview(const json_t *preview, const GError *error, gpointer user
         json_object_set(asking->params, "only", json_object_get(preview, "only"));
     if (asking->action->victims(preview, victims) == 0) {
         console_say(asking->console, ROLE_TEXT, "%s: there is nothing to delete on %s",
-                    asking->action->label, word_of(asking));
+                    asking->action->label, confirmation_name(asking));
         asking_free(asking);
         return;
     }
-    ask(asking, victims->str, "");
+    show_confirmation(asking, victims->str, "");
 }
 
 void confirm_and_send(Asking *asking)
@@ -236,14 +236,14 @@ void confirm_and_send(Asking *asking)
         asking_ask(asking, "guest.snapshots",
                    json_pack("{s:O*}", "guest", json_object_get(asking->params, "guest")),
                    on_snapshots, asking);
-    } else if (action->victims && action_loss(action, asking->params)) {
+    } else if (action->victims && action_loss_text(action, asking->params)) {
         json_t *params = asking_method_params(asking);
         json_object_set_new(params, "preview", json_true());
         asking_hold_keys(asking);
         asking_ask(asking, action->method, params, on_preview, asking);
-    } else if (action_wants_name(action, asking->params) ||
-               action_wants_yes(action, asking->typed != NULL)) {
-        ask(asking, NULL, "");
+    } else if (action_needs_typed_name(action, asking->params) ||
+               action_needs_confirmation(action, asking->typed != NULL)) {
+        show_confirmation(asking, NULL, "");
     } else {
         asking_send(asking);
     }

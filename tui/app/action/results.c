@@ -72,7 +72,7 @@ static char *title_of(const Result *result, const char *name)
 }
 
 /* Returns the progress text: "Starting web1", "Starting 10 guests: 3 done". */
-static char *say_now(const Result *result)
+static char *progress_text(const Result *result)
 {
     g_autofree char *several = g_strdup_printf("%u guests", result->count);
     g_autofree char *title = title_of(result, result->count == 1 ? result->name : several);
@@ -82,7 +82,7 @@ static char *say_now(const Result *result)
 }
 
 /* "web1 started", "10 of 10 started", "9 of 10 started. db: the name is taken" */
-static char *say_end(const Result *result)
+static char *outcome_text(const Result *result)
 {
     g_autofree char *several = g_strdup_printf("%u of %u", result->done, result->count);
     const char *name = result->count == 1 ? result->name : several;
@@ -101,13 +101,13 @@ static char *say_end(const Result *result)
 }
 
 /* Shows the progress or the outcome. Frees the result after its last object. */
-static void tell(Result *result)
+static void report_result(Result *result)
 {
     Console *console = result->console;
     bool ended = result->done + result->failed == result->count;
     if (!console->screen) /* the console is shutting down */
         return;
-    g_autofree char *text = ended ? say_end(result) : say_now(result);
+    g_autofree char *text = ended ? outcome_text(result) : progress_text(result);
     Role role = result->failed ? ROLE_ERROR : result->warnings->len ? ROLE_WARNING : ROLE_TEXT;
     message_add(console, role, g_strconcat(text, result->warnings->str, NULL), result,
                 &result->task);
@@ -131,7 +131,7 @@ Result *result_begin(Console *console, const char *method, const json_t *params,
                        .errors = g_string_new(NULL),
                        .warnings = g_string_new(NULL)};
     g_ptr_array_add(console->results, result);
-    tell(result);
+    report_result(result);
     return result;
 }
 
@@ -149,7 +149,7 @@ void result_end(Result *result, const char *name, const char *error)
                                result->count > 1 ? name : "", result->count > 1 ? ": " : "",
                                error);
     }
-    tell(result);
+    report_result(result);
 }
 
 static void add_warning(Result *result, const char *name, const char *warning)
@@ -160,7 +160,7 @@ static void add_warning(Result *result, const char *name, const char *warning)
         g_string_append_printf(result->warnings, ". Warning: %s", warning);
 }
 
-static void end_with(Result *result, const ModelTask *task)
+static void end_with_task(Result *result, const ModelTask *task)
 {
     bool failed = g_strcmp0(task->state, "done") != 0;
     if ((failed || task->warning) && !result->failed)
@@ -181,7 +181,7 @@ static void end_with(Result *result, const ModelTask *task)
                              : "it was cancelled");
 }
 
-static void follow(Result *result, guint node, const char *task)
+static void track_task(Result *result, guint node, const char *task)
 {
     Console *console = result->console;
     const ModelObject *object = model_find(console_model(console), node, OBJECT_TASK, task);
@@ -193,7 +193,7 @@ static void follow(Result *result, guint node, const char *task)
     console->latest_task = g_strdup(task);
     /* The task may have ended before the reply with its identifier arrived. */
     if (object && !isnan(((const ModelTask *)object)->ended))
-        end_with(result, (const ModelTask *)object);
+        end_with_task(result, (const ModelTask *)object);
     else
         g_hash_table_insert(console->own_tasks, g_strdup(task), result);
 }
@@ -203,7 +203,7 @@ void result_answer(Result *result, guint node, const char *name, const json_t *a
 {
     const char *task = wire_get_string(answer, "task", NULL);
     if (task) {
-        follow(result, node, task);
+        track_task(result, node, task);
         return;
     }
     /* A parameter error begins with the method's name, which only programmers need. */
@@ -235,8 +235,8 @@ static bool is_same_call(const Result *result, const char *method, const json_t 
     return strcmp(result->method, method) == 0;
 }
 
-const char *results_task_in_way(const Console *console, const char *refusal, const char *method,
-                                const json_t *params)
+const char *results_blocking_task(const Console *console, const char *refusal,
+                                  const char *method, const json_t *params)
 {
     GHashTableIter each;
     gpointer task, result;
@@ -253,7 +253,7 @@ void results_task_changed(Console *console, const ModelTask *task)
     if (!result || isnan(task->ended))
         return;
     g_hash_table_remove(console->own_tasks, task->base.id);
-    end_with(result, task);
+    end_with_task(result, task);
 }
 
 void results_clear(Console *console)

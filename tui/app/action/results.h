@@ -22,8 +22,8 @@ void result_end(Result *result, const char *name, const char *error);
 
 /* Returns the id, borrowed, of the task that the refusal names, if this console started it.
  * Returns NULL if there is none, or if that task is this same call. */
-const char *results_task_in_way(const Console *console, const char *refusal, const char *method,
-                                const json_t *params);
+const char *results_blocking_task(const Console *console, const char *refusal,
+                                  const char *method, const json_t *params);
 /* Call when a task has changed. */
 void results_task_changed(Console *console, const ModelTask *task);
 /* Creates the list of running actions, console->results. */

@@ -13,17 +13,17 @@ typedef struct {
     GError *refusal; /* set while the call waits for a task */
     RpcReply reply;
     gpointer user;
-} Turn;
+} QueuedCall;
 
 static void on_reply(const json_t *answer, const GError *error, gpointer user);
 
-static void send_call(Turn *turn)
+static void send_call(QueuedCall *turn)
 {
     (void)cluster_ask(turn->cluster, turn->node, turn->method, json_deep_copy(turn->params),
                       turn->deadline, on_reply, turn);
 }
 
-static void finish(Turn *turn, const json_t *answer, const GError *error)
+static void finish(QueuedCall *turn, const json_t *answer, const GError *error)
 {
     turn->reply(answer, error, turn->user);
     g_clear_error(&turn->refusal);
@@ -36,7 +36,7 @@ static void finish(Turn *turn, const json_t *answer, const GError *error)
  * want it. */
 static void on_task_end(const json_t *task, const GError *error, gpointer user)
 {
-    Turn *turn = user;
+    QueuedCall *turn = user;
     if (error || !turn->console->screen || task_state_of(task) != TASK_DONE)
         finish(turn, NULL, turn->refusal);
     else
@@ -45,10 +45,10 @@ static void on_task_end(const json_t *task, const GError *error, gpointer user)
 
 static void on_reply(const json_t *answer, const GError *error, gpointer user)
 {
-    Turn *turn = user;
+    QueuedCall *turn = user;
     const char *task =
         error && wire_error_code(error) == WIRE_ERROR_BUSY && turn->console->screen
-            ? results_task_in_way(turn->console, error->message, turn->method, turn->params)
+            ? results_blocking_task(turn->console, error->message, turn->method, turn->params)
             : NULL;
     if (!task) {
         finish(turn, answer, error);
@@ -66,8 +66,8 @@ static void on_reply(const json_t *answer, const GError *error, gpointer user)
 void turn_ask(Console *console, Cluster *cluster, guint node, const char *method,
               json_t *params, guint deadline, RpcReply reply, gpointer user)
 {
-    Turn *turn = g_new(Turn, 1);
-    *turn =
-        (Turn){console, cluster, node, deadline, g_strdup(method), params, NULL, reply, user};
+    QueuedCall *turn = g_new(QueuedCall, 1);
+    *turn = (QueuedCall){console, cluster, node,  deadline, g_strdup(method),
+                         params,  NULL,    reply, user};
     send_call(turn);
 }

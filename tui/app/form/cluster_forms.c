@@ -93,7 +93,7 @@ const WireParameter cluster_form_rename[] = {NAME("the cluster's new name"), END
 /* Presets "node1= node2=", so that only the addresses remain to be typed. */
 void cluster_form_preset(const WireParameter *form, const Model *model, json_t *preset)
 {
-    const ModelNode *member = action_member(model, NULL);
+    const ModelNode *member = action_choose_member(model, NULL);
     const GPtrArray *nodes = model_objects(model, OBJECT_NODE);
     g_autoptr(GString) text = g_string_new(NULL);
     if (form != cluster_form_link_add || !member)

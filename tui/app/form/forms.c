@@ -38,11 +38,11 @@ static void on_answer(json_t *params, json_t *typed, gpointer user)
 typedef struct {
     Console *console;
     Overlay *form;
-} LookUp;
+} ChoiceQuery;
 
 static void on_offers(const json_t *result, const GError *error, gpointer user)
 {
-    g_autofree LookUp *asked = user;
+    g_autofree ChoiceQuery *asked = user;
     Console *console = asked->console;
     console->pending -= console->pending > 0;
     if (!error && console->screen && g_ptr_array_find(console->overlays, asked->form, NULL)) {
@@ -51,11 +51,11 @@ static void on_offers(const json_t *result, const GError *error, gpointer user)
     }
 }
 
-static void look_up(Overlay *form, const char *method, json_t *params, gpointer user)
+static void query_choices(Overlay *form, const char *method, json_t *params, gpointer user)
 {
     Asking *asking = *(Asking **)user;
-    LookUp *asked = g_new(LookUp, 1);
-    *asked = (LookUp){asking->console, form};
+    ChoiceQuery *asked = g_new(ChoiceQuery, 1);
+    *asked = (ChoiceQuery){asking->console, form};
     asking_ask(asking, method, params, on_offers, asked);
 }
 
@@ -63,7 +63,7 @@ static void look_up(Overlay *form, const char *method, json_t *params, gpointer 
 
 /* Returns whether it matters which node is called. The two listed methods are not tasks, but
  * use the node's own devices or storages. */
-static bool is_of_its_node(const Action *action)
+static bool is_node_specific(const Action *action)
 {
     return wire_method_find(action->method)->task ||
            parameter_is_among(action->method, "mapping.add backup.prune");
@@ -77,7 +77,7 @@ static const ModelNode *find_next_node(const Asking *asking)
     const GPtrArray *nodes = model_objects(model, OBJECT_NODE);
     const Action *action = asking->action;
     guint at = 0;
-    if (!is_of_its_node(action) ||
+    if (!is_node_specific(action) ||
         (action->needs & ~(unsigned)RUN_TAKES) != (RUN_ON_NODE | RUN_AT_NODE) ||
         (!action->any_node && (asking->name || json_object_size(asking->given) > 0)))
         return NULL;
@@ -140,7 +140,7 @@ static char *title_of(const Asking *asking)
         return g_strdup_printf("%s on %s: %s", label, asking->node, asking->about);
     if (asking->about)
         return g_strdup_printf("%s: %s", label, asking->about);
-    if ((wire_method_find(action->method)->stored && !is_of_its_node(action)) ||
+    if ((wire_method_find(action->method)->stored && !is_node_specific(action)) ||
         !(action->needs & RUN_ON_NODE))
         return g_steal_pointer(&label);
     return g_strdup_printf("%s%s %s", label, action->command == DO_RUN ? ":" : " on",
@@ -186,7 +186,7 @@ void form_show(Asking *asking)
                            .assigns = network_form_is(action->form),
                            .chooser = NETWORK_FORM_TYPE,
                            .answer = on_answer,
-                           .look_up = look_up,
+                           .look_up = query_choices,
                            .next_node = find_next_node(asking) ? on_next_node : NULL,
                            .user = asking_box(asking),
                            .free_user = asking_box_free});
@@ -208,7 +208,7 @@ static bool has_stored_image(const Asking *asking)
 
 /* Prefers a node that has an image over one that has none. Returns TRUE if the form has
  * switched to another node, or back to the cluster's choice. */
-static bool search_images(Asking *asking)
+static bool try_node_with_images(Asking *asking)
 {
     if (!asking->placed || !asking->console->screen || asking->console->opening != asking)
         return false;
@@ -233,7 +233,7 @@ static bool search_images(Asking *asking)
 static void on_ready(Asking *asking)
 {
     Console *console = asking->console;
-    if (search_images(asking)) {
+    if (try_node_with_images(asking)) {
         offers_add_known(asking);
         offers_ask(asking, on_ready);
         return;

@@ -126,7 +126,7 @@ static const char *type_of(const json_t *now, const char *network)
     return strchr(network, '.') ? "vlan" : "card";
 }
 
-static void take_option(json_t *now, const char *option)
+static void parse_option(json_t *now, const char *option)
 {
     const char *equals = strchr(option, '=');
     g_autofree char *name = g_strndup(option, equals ? (gsize)(equals - option) : 0);
@@ -149,7 +149,7 @@ json_t *network_form_read(const json_t *listed, const char *network)
         json_t *now =
             json_pack("{s:o}", "method", wire_string(wire_get_string(one, "method", "")));
         json_array_foreach(json_object_get(one, "options"), place, option)
-            take_option(now, json_string_value(option));
+            parse_option(now, json_string_value(option));
         json_object_set_new(now, NETWORK_FORM_TYPE, json_string(type_of(now, network)));
         return now;
     }

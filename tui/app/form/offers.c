@@ -63,7 +63,8 @@ static void describe_choices(const Asking *asking, const WireParameter *row)
 
 /* Records word as a valid name for the parameter. With offered, also adds it to the choices,
  * once. */
-static void know(Asking *asking, const WireParameter *row, const char *word, bool offered)
+static void add_valid_name(Asking *asking, const WireParameter *row, const char *word,
+                           bool offered)
 {
     json_t *known = json_object_get(asking->known, row->name);
     if (!word || !*word || json_is_true(json_object_get(known, word)))
@@ -73,19 +74,19 @@ static void know(Asking *asking, const WireParameter *row, const char *word, boo
         parameter_offer(asking->offers, row->name, word);
 }
 
-static void know_guest(Asking *asking, const WireParameter *row, const ModelGuest *guest)
+static void add_valid_guest(Asking *asking, const WireParameter *row, const ModelGuest *guest)
 {
     const char *id = model_object_id(&guest->base), *number = strchr(id, '/');
     g_auto(GStrv) tags = g_strsplit_set(guest->tags ? guest->tags : "", " ,", -1);
     if (row->names == WIRE_NAMES_POOL) {
-        know(asking, row, guest->pool, true);
+        add_valid_name(asking, row, guest->pool, true);
     } else if (row->names == WIRE_NAMES_TAG) {
         for (char **tag = tags; *tag; tag++)
-            know(asking, row, *tag, true);
+            add_valid_name(asking, row, *tag, true);
     } else {
-        know(asking, row, id, false);
-        know(asking, row, number ? number + 1 : NULL, false);
-        know(asking, row, guest->name, true);
+        add_valid_name(asking, row, id, false);
+        add_valid_name(asking, row, number ? number + 1 : NULL, false);
+        add_valid_name(asking, row, guest->name, true);
     }
 }
 
@@ -98,13 +99,13 @@ static bool holds_backups(const ModelStorage *storage)
 }
 
 /* Another node's storage is valid, since a backup job runs there too, but is not offered. */
-static void know_storage(Asking *asking, const WireParameter *row, const ModelStorage *storage,
-                         bool here)
+static void add_valid_storage(Asking *asking, const WireParameter *row,
+                              const ModelStorage *storage, bool here)
 {
     char room[16];
     bool for_backups = g_str_has_prefix(asking->action->method, "backup.") &&
                        strcmp(row->name, "storage") == 0;
-    know(asking, row, storage->base.id, false);
+    add_valid_name(asking, row, storage->base.id, false);
     if (!here || g_strcmp0(storage->type, "pool") == 0 ||
         (for_backups && !holds_backups(storage)))
         return;
@@ -115,10 +116,10 @@ static void know_storage(Asking *asking, const WireParameter *row, const ModelSt
                                                             : NULL);
 }
 
-static void know_bridge(Asking *asking, const WireParameter *row, const ModelLink *link)
+static void add_valid_bridge(Asking *asking, const WireParameter *row, const ModelLink *link)
 {
     g_auto(GStrv) addresses = g_strsplit_set(link->addresses ? link->addresses : "", " ,", 2);
-    know(asking, row, link->base.id, false);
+    add_valid_name(asking, row, link->base.id, false);
     (void)offer(asking, row->name, link->base.id, NULL,
                 addresses[0] && !g_str_has_prefix(addresses[0], "fe80:")
                     ? g_strdup(addresses[0])
@@ -126,8 +127,8 @@ static void know_bridge(Asking *asking, const WireParameter *row, const ModelLin
 }
 
 /* Records the model's objects that a parameter may name. */
-static void know_objects(Asking *asking, const WireParameter *row, const Model *model,
-                         guint node)
+static void add_valid_objects(Asking *asking, const WireParameter *row, const Model *model,
+                              guint node)
 {
     static const ObjectKind kinds[] = {
         [WIRE_NAMES_GUEST] = OBJECT_GUEST,     [WIRE_NAMES_NODE] = OBJECT_NODE,
@@ -142,18 +143,18 @@ static void know_objects(Asking *asking, const WireParameter *row, const Model *
         const ModelAny *object = objects->pdata[i];
         bool here = object->base.node == node;
         if (kinds[names] == OBJECT_GUEST)
-            know_guest(asking, row, objects->pdata[i]);
+            add_valid_guest(asking, row, objects->pdata[i]);
         else if (names == WIRE_NAMES_NODE)
-            know(asking, row, ((const ModelNode *)objects->pdata[i])->name, true);
+            add_valid_name(asking, row, ((const ModelNode *)objects->pdata[i])->name, true);
         else if (names == WIRE_NAMES_STORAGE)
-            know_storage(asking, row, objects->pdata[i], here);
+            add_valid_storage(asking, row, objects->pdata[i], here);
         else if (here && g_strcmp0(object->link.type, "bridge") == 0)
-            know_bridge(asking, row, objects->pdata[i]);
+            add_valid_bridge(asking, row, objects->pdata[i]);
     }
     if (names == WIRE_NAMES_NODE && wire_parameters_find(asking_parameters(asking), "when"))
-        know(asking, row, "all", true); /* for schedules */
+        add_valid_name(asking, row, "all", true); /* for schedules */
     if (names == WIRE_NAMES_BRIDGE)
-        know(asking, row, "none", true);
+        add_valid_name(asking, row, "none", true);
     /* The model knows only the pools and tags that guests have now. */
     if (names == WIRE_NAMES_POOL || names == WIRE_NAMES_TAG)
         json_object_del(asking->known, row->name);
@@ -172,7 +173,7 @@ void offers_add_known(Asking *asking)
         if (row->choices)
             describe_choices(asking, row);
         else
-            know_objects(asking, row, model, index);
+            add_valid_objects(asking, row, model, index);
     /* If there is only one storage, show it in the form. */
     const json_t *storages = json_object_get(asking->offers, "storage");
     if (asking->action->needs & RUN_SEVERAL && json_array_size(storages) == 1)
@@ -184,7 +185,7 @@ void offers_add_known(Asking *asking)
 
 /* Loads a guest's current settings for editing. The digest is sent back, so that the agent can
  * refuse the change if somebody else changed the guest first. */
-static void take_fields(Asking *asking, const WireParameter *row, const json_t *result)
+static void load_fields(Asking *asking, const WireParameter *row, const json_t *result)
 {
     json_t *fields = json_object_get(result, "fields");
     if (!fields)
@@ -204,7 +205,7 @@ static void take_fields(Asking *asking, const WireParameter *row, const json_t *
 
 /* Each NIC and disk becomes an object of its fields; those of the first NIC have no prefix.
  */
-static void take_devices(Asking *asking, const WireParameter *row, const json_t *result)
+static void load_devices(Asking *asking, const WireParameter *row, const json_t *result)
 {
     json_t *fields = json_object_get(result, "fields"), *value;
     const char *name;
@@ -229,7 +230,7 @@ static void take_devices(Asking *asking, const WireParameter *row, const json_t 
 }
 
 /* Formats a time such as "22 Nov 14:02". The caller frees it with g_free(). */
-static char *when_of(const json_t *object, const char *key)
+static char *format_time(const json_t *object, const char *key)
 {
     char text[32];
     if (!json_is_number(json_object_get(object, key)))
@@ -239,29 +240,29 @@ static char *when_of(const json_t *object, const char *key)
     return g_strdup(text);
 }
 
-static void take_snapshots(Asking *asking, const WireParameter *row, const json_t *result)
+static void load_snapshots(Asking *asking, const WireParameter *row, const json_t *result)
 {
     const json_t *snapshots = json_object_get(result, "snapshots");
     for (size_t i = json_array_size(snapshots); i > 0; i--) { /* the newest first */
         const json_t *one = json_array_get(snapshots, i - 1);
         (void)offer(asking, row->name, wire_get_string(one, "name", ""), NULL,
-                    when_of(one, "created"));
+                    format_time(one, "created"));
     }
 }
 
-static void take_network(Asking *asking, const WireParameter *row, const json_t *result)
+static void load_network(Asking *asking, const WireParameter *row, const json_t *result)
 {
     json_decref(asking->now);
     asking->now = network_form_read(result, wire_get_string(asking->given, row->name, ""));
 }
 
-static void take_disks(Asking *asking, const WireParameter *row, const json_t *result)
+static void load_disks(Asking *asking, const WireParameter *row, const json_t *result)
 {
     (void)json_object_update_missing(asking->offers, json_object_get(result, "offers"));
 }
 
 /* Stored media are named STORAGE:VOLUME; the other names come from the image catalogue. */
-static void take_media(Asking *asking, const WireParameter *row, const json_t *result)
+static void load_media(Asking *asking, const WireParameter *row, const json_t *result)
 {
     const char *parameter;
     json_t *names;
@@ -288,7 +289,7 @@ static gint compare_backups(gconstpointer a, gconstpointer b)
     return better ? better : (first < second) - (first > second);
 }
 
-static void take_backups(Asking *asking, const WireParameter *row, const json_t *result)
+static void load_backups(Asking *asking, const WireParameter *row, const json_t *result)
 {
     g_autoptr(GPtrArray) backups = g_ptr_array_new();
     JSON_EACH (one, json_object_get(result, "backups"))
@@ -315,16 +316,16 @@ typedef struct {
 } Source;
 
 static const Source sources[] = {
-    {WIRE_NAMES_SNAPSHOT, "guest.snapshots", "guest", take_snapshots, "it has no snapshot"},
-    {WIRE_NAMES_DIGEST, "guest.fields", "guest", take_fields, NO_SETTINGS, true},
-    {WIRE_NAMES_NIC, "guest.fields", "guest", take_devices, NO_SETTINGS, true},
-    {WIRE_NAMES_VM_DISK, "guest.fields", "guest", take_devices, NO_SETTINGS, true},
-    {WIRE_NAMES_BACKUP, "backup.list", "of", take_backups, "no matching backup on this node"},
-    {WIRE_NAMES_DISK, "guest.disks", "guest", take_disks, "it has no disk"},
-    {WIRE_NAMES_UNUSED, "guest.disks", "guest", take_disks},
-    {WIRE_NAMES_DRIVE, "guest.disks", "guest", take_disks},
-    {WIRE_NAMES_MEDIUM, "guest.media", NULL, take_media},
-    {WIRE_NAMES_NETWORK, "network.list", NULL, take_network,
+    {WIRE_NAMES_SNAPSHOT, "guest.snapshots", "guest", load_snapshots, "it has no snapshot"},
+    {WIRE_NAMES_DIGEST, "guest.fields", "guest", load_fields, NO_SETTINGS, true},
+    {WIRE_NAMES_NIC, "guest.fields", "guest", load_devices, NO_SETTINGS, true},
+    {WIRE_NAMES_VM_DISK, "guest.fields", "guest", load_devices, NO_SETTINGS, true},
+    {WIRE_NAMES_BACKUP, "backup.list", "of", load_backups, "no matching backup on this node"},
+    {WIRE_NAMES_DISK, "guest.disks", "guest", load_disks, "it has no disk"},
+    {WIRE_NAMES_UNUSED, "guest.disks", "guest", load_disks},
+    {WIRE_NAMES_DRIVE, "guest.disks", "guest", load_disks},
+    {WIRE_NAMES_MEDIUM, "guest.media", NULL, load_media},
+    {WIRE_NAMES_NETWORK, "network.list", NULL, load_network,
      "not in /etc/network/interfaces: add a network of that name", true},
 };
 
@@ -354,7 +355,7 @@ static void on_source(const json_t *result, const GError *error, gpointer user)
 }
 
 /* Returns the first parameter that needs the source, or NULL. */
-static const WireParameter *find_user(const Asking *asking, const Source *source)
+static const WireParameter *find_source_parameter(const Asking *asking, const Source *source)
 {
     for (const WireParameter *row = asking_parameters(asking); row && row->name; row++)
         if (row->names == source->names &&
@@ -368,7 +369,8 @@ static const WireParameter *find_user(const Asking *asking, const Source *source
 void offers_ask(Asking *asking, void (*ready)(Asking *asking))
 {
     for (size_t i = 0; i < G_N_ELEMENTS(sources); i++) {
-        Request request = {asking, &sources[i], find_user(asking, &sources[i]), ready};
+        Request request = {asking, &sources[i], find_source_parameter(asking, &sources[i]),
+                           ready};
         if (!request.row)
             continue;
         json_t *params = json_object();
@@ -383,7 +385,7 @@ void offers_ask(Asking *asking, void (*ready)(Asking *asking))
 }
 
 /* Names a download after its file if no name is given. */
-static void name_download(const Asking *asking, json_t *params)
+static void default_download_name(const Asking *asking, json_t *params)
 {
     const char *url = wire_get_string(params, "url", NULL);
     if (!url || json_object_get(params, "image") ||
@@ -396,7 +398,7 @@ static void name_download(const Asking *asking, json_t *params)
 
 void offers_complete(const Asking *asking, json_t *params)
 {
-    name_download(asking, params);
+    default_download_name(asking, params);
     const char *parameter;
     json_t *offers, *one;
     size_t index;

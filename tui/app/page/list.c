@@ -2,7 +2,7 @@
 
 enum { PAGE = 20, FAR = 1 << 20 };
 
-void list_settle(List *list, guint count, int rows)
+void list_clamp_cursor(List *list, guint count, int rows)
 {
     guint room = (guint)MAX(rows, 1);
     list->at = count ? MIN(list->at, count - 1) : 0;

@@ -12,7 +12,7 @@ typedef struct {
 } List;
 
 /* Clamps at and top for count entries shown in so many rows. */
-void list_settle(List *list, guint count, int rows);
+void list_clamp_cursor(List *list, guint count, int rows);
 /* Handles a click on a screen row; each entry takes one row of the box. */
 bool list_click(List *list, guint count, Box rows, int row);
 /* Arrows, j k, PgUp PgDn, g G, Home End; true when it was one of them. */

@@ -14,7 +14,7 @@ static bool is_action(const ListAction *entry)
     return entry && (entry->action || entry->run);
 }
 
-static bool holds(const char *condition, const json_t *row)
+static bool condition_holds(const char *condition, const json_t *row)
 {
     g_auto(GStrv) halves = g_strsplit(condition + (*condition == '!'), "=", 2);
     const json_t *value = json_object_get(row, halves[0]);
@@ -25,11 +25,11 @@ static bool holds(const char *condition, const json_t *row)
     return is_so != (*condition == '!');
 }
 
-static bool fits(const ListAction *entry, const json_t *row)
+static bool applies_to_row(const ListAction *entry, const json_t *row)
 {
     g_auto(GStrv) conditions = g_strsplit(entry->when ? entry->when : "", " ", -1);
     for (char **condition = conditions; *condition; condition++)
-        if (!holds(*condition, row))
+        if (!condition_holds(*condition, row))
             return false;
     return row || !(entry->given || entry->when);
 }
@@ -47,8 +47,8 @@ static Key find_key(const ListAction *entry, Key key)
 
 /* ---- the call ---- */
 
-static json_t *given_by(const ListPage *page, const ListAction *entry, const Action *action,
-                        const json_t *row)
+static json_t *params_from_row(const ListPage *page, const ListAction *entry,
+                               const Action *action, const json_t *row)
 {
     json_t *given = json_object();
     g_auto(GStrv) pairs = g_strsplit(entry->given, " ", -1);
@@ -70,7 +70,7 @@ static void call(ListPage *page, const ListAction *entry, const json_t *row, jso
 {
     const Action *action = action_find(entry->action);
     g_autofree char *name = list_row_name(page, row);
-    json_t *given = given_by(page, entry, action, row);
+    json_t *given = params_from_row(page, entry, action, row);
     const char *parameter;
     json_t *value;
     json_object_foreach(entry->whole ? given : NULL, parameter, value)
@@ -114,7 +114,7 @@ static void lookup_free(Overlay *overlay)
     g_free(lookup);
 }
 
-static void on_now(const json_t *result, const GError *error, gpointer user)
+static void on_current_values(const json_t *result, const GError *error, gpointer user)
 {
     Lookup *lookup = user;
     ListPage *page = lookup->page;
@@ -137,11 +137,11 @@ static void on_now(const json_t *result, const GError *error, gpointer user)
 
 /* Fetches the current values. An invisible dialog buffers keys meanwhile, since in the list
  * they would trigger other actions. */
-static void look_up(ListPage *page, const ListAction *entry, const json_t *row)
+static void fetch_current_values(ListPage *page, const ListAction *entry, const json_t *row)
 {
     static const OverlayClass class = {
         .draw = lookup_draw, .key = lookup_key, .free = lookup_free, .takes_text = true};
-    const ModelNode *member = action_member(console_model(page->console), NULL);
+    const ModelNode *member = action_choose_member(console_model(page->console), NULL);
     guint node = list_page_node(page, row);
     Lookup *lookup = g_new(Lookup, 1);
     *lookup = (Lookup){.overlay.class = &class,
@@ -152,8 +152,8 @@ static void look_up(ListPage *page, const ListAction *entry, const json_t *row)
     if (node == CALL_ANY_NODE)
         node = member ? member->base.node : 0;
     lookup->ask = cluster_ask(console_cluster(page->console), node, entry->now_method,
-                              given_by(page, entry, action_find(entry->action), row), DEADLINE,
-                              on_now, lookup);
+                              params_from_row(page, entry, action_find(entry->action), row),
+                              DEADLINE, on_current_values, lookup);
     console_push(page->console, &lookup->overlay);
 }
 
@@ -180,7 +180,7 @@ static void run(ListPage *page, const ListAction *entry, const json_t *selected)
         }
         console_do(page->console, action, targets);
     } else if (entry->now_method) {
-        look_up(page, entry, row);
+        fetch_current_values(page, entry, row);
     } else {
         call(page, entry, row,
              entry->now ? json_deep_copy(*entry->now ? json_object_get(row, entry->now) : row)
@@ -193,7 +193,8 @@ bool list_page_act(gpointer data, const Action *action)
     ListPage *page = data;
     const json_t *row = list_rows_current(page);
     for (const ListAction *entry = page->setup->actions; is_action(entry); entry++)
-        if (entry->given && g_strcmp0(entry->action, action->name) == 0 && fits(entry, row)) {
+        if (entry->given && g_strcmp0(entry->action, action->name) == 0 &&
+            applies_to_row(entry, row)) {
             run(page, entry, row);
             return true;
         }
@@ -262,7 +263,7 @@ static void menu_free(gpointer user)
 
 static char *refusal_of(const ListPage *page, const Action *action)
 {
-    const ModelNode *node = action_member(console_model(page->console), NULL);
+    const ModelNode *node = action_choose_member(console_model(page->console), NULL);
     const WireMethod *method = action->method ? wire_method_find(action->method) : NULL;
     if (method && page->console->options->readonly)
         return g_strdup(CONSOLE_READONLY);
@@ -277,7 +278,7 @@ static GPtrArray *menu_items(const char *typed, gpointer user)
     const ListAction *all = menu->page->setup->actions;
     GPtrArray *items = picker_items_new();
     for (const ListAction *entry = all; is_action(entry); entry++) {
-        if (!fits(entry, menu->row) || (menu->key && !find_key(entry, menu->key)))
+        if (!applies_to_row(entry, menu->row) || (menu->key && !find_key(entry, menu->key)))
             continue;
         const Action *action = entry->action ? action_find(entry->action) : NULL;
         PickerItem *item =
@@ -328,7 +329,7 @@ static bool has_own_menu(ListPage *page)
     if (console_where(page->console) & ~(unsigned)(IN_ANY | IN_TABLE))
         return false;
     for (const ListAction *entry = page->setup->actions; is_action(entry); entry++)
-        if (entry->action && fits(entry, row))
+        if (entry->action && applies_to_row(entry, row))
             return true;
     return false;
 }
@@ -343,7 +344,7 @@ bool list_actions_key(ListPage *page, Key key)
         if (!find_key(entry, key))
             continue;
         known = true;
-        if (fits(entry, row) && count++ == 0)
+        if (applies_to_row(entry, row) && count++ == 0)
             first = entry;
     }
     if (count == 1)
@@ -375,11 +376,11 @@ const char *const *list_page_keys(gpointer data)
     char name[32];
     g_ptr_array_set_size(page->keys, 0);
     for (const ListAction *entry = page->setup->actions; is_action(entry); entry++)
-        enters |= find_key(entry, K_ENTER) && fits(entry, row);
+        enters |= find_key(entry, K_ENTER) && applies_to_row(entry, row);
     if (row && !enters && !page->setup->plain)
         add_key(page, "Enter", "details");
     for (const ListAction *entry = page->setup->actions; is_action(entry); entry++)
-        if (entry->label && entry->keys && fits(entry, row))
+        if (entry->label && entry->keys && applies_to_row(entry, row))
             add_key(page, key_describe(find_key(entry, 0), name, sizeof name), entry->label);
     if (has_own_menu(page) &&
         *action_key_text(page->console->keys, action_find("menu"), name, sizeof name))

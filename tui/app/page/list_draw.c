@@ -19,12 +19,12 @@ enum {
     DIALOG_COLUMNS = 76,
 };
 
-static bool is_right(const ListColumn *column)
+static bool is_right_aligned(const ListColumn *column)
 {
     return column->format == LIST_NUMBER || column->format == LIST_BYTES;
 }
 
-static int wanted_by(const ListPage *page, int index)
+static int column_width_wanted(const ListPage *page, int index)
 {
     const ListColumn *column = &page->setup->columns[index];
     int width = page->widths[index] + (column->format == LIST_STATE ? GLYPH_ROOM : 0);
@@ -38,8 +38,8 @@ static void lay_out(const ListPage *page, int room, int *widths)
     room += GAP - GUTTER - 1;
     for (int i = 0; i < LIST_COLUMNS_MAX && columns[i].member; i++) {
         bool is_text = columns[i].format == LIST_TEXT || columns[i].format == LIST_PROBLEM;
-        int width =
-            is_text ? MIN(wanted_by(page, i), i ? TEXT_FIRST : NAME_FIRST) : wanted_by(page, i);
+        int width = is_text ? MIN(column_width_wanted(page, i), i ? TEXT_FIRST : NAME_FIRST)
+                            : column_width_wanted(page, i);
         if (width + GAP > room && is_text && room - GAP >= TEXT_MIN)
             width = room - GAP;
         if (width + GAP > room)
@@ -48,7 +48,7 @@ static void lay_out(const ListPage *page, int room, int *widths)
         room -= width ? width + GAP : 0;
     }
     for (int i = 0; i < LIST_COLUMNS_MAX; i++) {
-        int more = widths[i] ? MIN(wanted_by(page, i) - widths[i], room) : 0;
+        int more = widths[i] ? MIN(column_width_wanted(page, i) - widths[i], room) : 0;
         widths[i] += more;
         room -= more;
     }
@@ -109,7 +109,7 @@ static void draw_row(const ListPage *page, Screen *screen, Box line, const int *
             role = state == ROLE_ERROR || state == ROLE_WARNING ? state : role;
         }
         draw_field(screen, line.row, at + indent, widths[i] - indent, role,
-                   is_right(column) ? ALIGN_RIGHT : ALIGN_LEFT,
+                   is_right_aligned(column) ? ALIGN_RIGHT : ALIGN_LEFT,
                    text                                                ? text
                    : column->format == LIST_PROBLEM || !*column->title ? ""
                                                                        : "-");
@@ -133,7 +133,7 @@ static void draw_list(ListPage *page, Screen *screen, Box box, const int *widths
         box.rows--;
     }
     page->drawn = box;
-    list_settle(&page->list, page->shown->len, box.rows);
+    list_clamp_cursor(&page->list, page->shown->len, box.rows);
     page->list.top = MIN(page->list.top, (guint)MAX((int)page->shown->len - box.rows, 0));
     for (guint i = page->list.top; i < page->shown->len && box.rows-- > 0; i++, box.row++) {
         draw_row(page, screen, box, widths, page->shown->pdata[i]);
@@ -220,7 +220,8 @@ void list_page_detail(gpointer data, Screen *screen, Box box)
 }
 
 /* Draws the detail below the list. Returns the remainder of the box. */
-static Box draw_below(ListPage *page, Screen *screen, Box box, const int *widths, int listed)
+static Box draw_detail_below(ListPage *page, Screen *screen, Box box, const int *widths,
+                             int listed)
 {
     g_autoptr(Page) text = make_detail(page, widths);
     int needed = rows_of(text, box.columns - 2);
@@ -238,7 +239,7 @@ static Box draw_below(ListPage *page, Screen *screen, Box box, const int *widths
 static Box draw_head(const ListPage *page, Screen *screen, Box box)
 {
     g_autoptr(Page) text = page_new(screen_glyphs(screen));
-    list_rows_put_troubles(page, text);
+    list_rows_put_errors(page, text);
     if (page->setup->head)
         page->setup->head(page, page->setup->sources ? list_page_answer(page, 0) : NULL, text);
     int rows = MIN(rows_of(text, box.columns - 2), box.rows * 3 / 5);
@@ -253,24 +254,24 @@ void list_page_draw(gpointer data, Screen *screen, Box box)
     ListPage *page = data;
     int widths[LIST_COLUMNS_MAX] = {0};
     bool beside = box.column + box.columns + GUTTER < screen_columns(screen);
-    list_rows_settle(page);
+    list_rows_refresh(page);
     box = draw_head(page, screen, box);
     if (!page->table)
         lay_out(page, box.columns, widths);
     guint count = page->table ? table_shown(page->table) : page->shown->len;
     if (!beside && !page->setup->plain)
-        box = draw_below(page, screen, box, widths, (int)count + 1);
+        box = draw_detail_below(page, screen, box, widths, (int)count + 1);
     page->drawn = (Box){0};
     if (page->table)
         table_draw(page->table, screen, box);
     else if (count)
         draw_list(page, screen, box, widths);
     else if (json_array_size(page->rows))
-        panel_say_empty(screen, box, "Nothing matches. Esc clears the filter.");
+        panel_draw_placeholder(screen, box, "Nothing matches. Esc clears the filter.");
     else if (list_rows_loading(page))
-        panel_say_empty(screen, box, "Waiting for an answer.");
+        panel_draw_placeholder(screen, box, "Waiting for an answer.");
     else if (page->setup->empty && !list_rows_failed(page))
-        panel_say_empty(screen, box, page->setup->empty);
+        panel_draw_placeholder(screen, box, page->setup->empty);
 }
 
 /* ---- the detail in a dialog ---- */
@@ -280,11 +281,11 @@ typedef struct {
     char *title;
     Pager *pager;
     int rows;
-} Reader;
+} TextDialog;
 
 static void reader_draw(Overlay *overlay, Screen *screen)
 {
-    const Reader *reader = (Reader *)overlay;
+    const TextDialog *reader = (TextDialog *)overlay;
     Box box =
         draw_centre(screen, MIN(reader->rows, screen_rows(screen) - 6) + 2, DIALOG_COLUMNS);
     pager_draw(reader->pager, screen, draw_frame(screen, box, ROLE_BORDER, reader->title));
@@ -292,9 +293,9 @@ static void reader_draw(Overlay *overlay, Screen *screen)
 
 static bool reader_key(Overlay *overlay, Key key)
 {
-    const Reader *reader = (Reader *)overlay;
+    const TextDialog *reader = (TextDialog *)overlay;
     bool leaves = key == K_ESC || key == K_ENTER || key == 'q' || key == K_CTRL('c');
-    if (leaves && !pager_is_asking(reader->pager))
+    if (leaves && !pager_is_prompting(reader->pager))
         return false;
     (void)pager_key(reader->pager, key);
     return true;
@@ -308,7 +309,7 @@ static const char *const *reader_keys(Overlay *overlay)
 
 static void reader_free(Overlay *overlay)
 {
-    Reader *reader = (Reader *)overlay;
+    TextDialog *reader = (TextDialog *)overlay;
     pager_free(reader->pager);
     g_free(reader->title);
     g_free(reader);
@@ -318,16 +319,16 @@ void list_show_page(Console *console, const char *title, const Page *text)
 {
     static const OverlayClass class = {
         .draw = reader_draw, .key = reader_key, .keys = reader_keys, .free = reader_free};
-    Reader *reader = g_new(Reader, 1);
-    *reader = (Reader){.overlay.class = &class,
-                       .title = g_strdup(title),
-                       .pager = pager_new(false),
-                       .rows = rows_of(text, DIALOG_COLUMNS - 4)};
+    TextDialog *reader = g_new(TextDialog, 1);
+    *reader = (TextDialog){.overlay.class = &class,
+                           .title = g_strdup(title),
+                           .pager = pager_new(false),
+                           .rows = rows_of(text, DIALOG_COLUMNS - 4)};
     page_show(text, reader->pager);
     console_push(console, &reader->overlay);
 }
 
-void list_draw_read(ListPage *page)
+void list_draw_open_detail(ListPage *page)
 {
     g_autofree char *name = list_row_name(page, list_rows_current(page));
     g_autoptr(Page) text = make_detail(page, NULL);

@@ -55,7 +55,7 @@ void list_page_filter(ListPage *page, const char *text)
 {
     g_free(page->filter);
     page->filter = g_strdup(text);
-    list_rows_sift(page);
+    list_rows_apply_filter(page);
 }
 
 /* The filter line is a one-line dialog, so that it receives pasted text and no SSH prompt
@@ -116,11 +116,11 @@ static void begin_filter(ListPage *page)
 bool list_page_key(gpointer data, Key key)
 {
     ListPage *page = data;
-    list_rows_settle(page);
+    list_rows_refresh(page);
     if (list_actions_key(page, key))
         return true;
     if (key == K_ENTER && list_rows_current(page))
-        list_draw_read(page);
+        list_draw_open_detail(page);
     else if (page->table)
         return false;
     else if (key == '/')

@@ -36,7 +36,7 @@ typedef struct {
 } ListColumn;
 
 typedef enum {
-    LIST_ASK_CLUSTER, /* any one node: action_member() */
+    LIST_ASK_CLUSTER, /* any one node: action_choose_member() */
     LIST_ASK_SUBJECT, /* the node of the page's subject; for a guest, its current one */
     LIST_ASK_ALL,     /* every node; rows with one identity merge, and "node" lists all */
 } ListAsk;

@@ -38,9 +38,9 @@ struct ListPage {
 void list_rows_open(ListPage *page);
 void list_rows_close(ListPage *page);
 /* Polls the sources that are due, and updates rows, shown and the cursor. */
-void list_rows_settle(ListPage *page);
+void list_rows_refresh(ListPage *page);
 /* Applies the filter after it has changed. */
-void list_rows_sift(ListPage *page);
+void list_rows_apply_filter(ListPage *page);
 /* The row at the cursor, or NULL. */
 const json_t *list_rows_current(ListPage *page);
 /* loading: a source has not replied yet. failed: a source has never returned rows. In both
@@ -48,13 +48,13 @@ const json_t *list_rows_current(ListPage *page);
 bool list_rows_loading(const ListPage *page);
 bool list_rows_failed(const ListPage *page);
 /* A line for each source that has failed. */
-void list_rows_put_troubles(const ListPage *page, Page *out);
+void list_rows_put_errors(const ListPage *page, Page *out);
 /* To be g_freed; NULL when the row has no such value. */
 char *list_cell_text(const ListColumn *column, const json_t *row);
 char *list_row_name(const ListPage *page, const json_t *row);
 
 /* list_draw.c: the whole detail of the selected row, in a dialog. */
-void list_draw_read(ListPage *page);
+void list_draw_open_detail(ListPage *page);
 
 /* list_actions.c */
 bool list_actions_key(ListPage *page, Key key);

@@ -90,7 +90,7 @@ static void ask(ListPage *page, const ListSource *source, const ModelNode *node)
                               params, DEADLINE, on_answer, answer);
 }
 
-static void ask_source(ListPage *page, const ListSource *source)
+static void poll_source(ListPage *page, const ListSource *source)
 {
     const Model *model = console_model(page->console);
     const GPtrArray *nodes = model_objects(model, OBJECT_NODE);
@@ -101,11 +101,11 @@ static void ask_source(ListPage *page, const ListSource *source)
         const ModelObject *object = subject_find(&page->subject, model);
         ask(page, source, model_node(model, object ? object->node : page->subject.node));
     } else {
-        ask(page, source, action_member(model, NULL));
+        ask(page, source, action_choose_member(model, NULL));
     }
 }
 
-static void make_due(const ListPage *page)
+static void mark_all_due(const ListPage *page)
 {
     for (guint i = 0; i < page->answers->len; i++)
         ((Answer *)page->answers->pdata[i])->due = true;
@@ -115,7 +115,7 @@ static void on_model(ModelChange change, ModelObject *object, guint64 fields, gp
 {
     ListPage *page = user;
     if (object->kind == OBJECT_TASK && !isnan(((const ModelTask *)object)->ended))
-        make_due(page);
+        mark_all_due(page);
     if (object->kind != OBJECT_NODE || change != MODEL_GONE)
         return;
     for (guint i = page->answers->len; i-- > 0;)
@@ -164,7 +164,7 @@ static char *identity_of(const ListPage *page, const json_t *row)
 
 /* Returns TRUE if another node has already reported this row; the earlier row then names both
  * nodes. */
-static bool join_row(const ListPage *page, json_t *row, GHashTable *seen)
+static bool merge_duplicate_row(const ListPage *page, json_t *row, GHashTable *seen)
 {
     char *identity = identity_of(page, row);
     json_t *first = g_hash_table_lookup(seen, identity);
@@ -177,8 +177,8 @@ static bool join_row(const ListPage *page, json_t *row, GHashTable *seen)
 }
 
 /* seen: the rows so far, by identity. answer is NULL for a source without a method. */
-static void take_rows(ListPage *page, const ListSource *source, const Answer *answer,
-                      GHashTable *seen)
+static void add_source_rows(ListPage *page, const ListSource *source, const Answer *answer,
+                            GHashTable *seen)
 {
     g_autoptr(json_t) rows = json_array();
     const json_t *value = answer ? answer->value : NULL;
@@ -190,7 +190,8 @@ static void take_rows(ListPage *page, const ListSource *source, const Answer *an
     json_array_foreach(listed, index, row) json_array_append_new(rows, json_copy(row));
     json_array_foreach(rows, index, row)
     {
-        if (!json_is_object(row) || (source->ask == LIST_ASK_ALL && join_row(page, row, seen)))
+        if (!json_is_object(row) ||
+            (source->ask == LIST_ASK_ALL && merge_duplicate_row(page, row, seen)))
             continue;
         if (answer && source->ask != LIST_ASK_CLUSTER)
             json_object_set_new(row, LIST_NODE, json_integer(answer->node));
@@ -203,11 +204,12 @@ static bool is_source(const ListSource *source)
     return source && (source->method || source->shape);
 }
 
-static void take_answers(ListPage *page, const ListSource *source, bool old, GHashTable *seen)
+static void add_answer_rows(ListPage *page, const ListSource *source, bool old,
+                            GHashTable *seen)
 {
     PTR_EACH (const Answer, answer, page->answers)
         if (answer->source == source && answer->value && (answer->trouble != NULL) == old)
-            take_rows(page, source, answer, seen);
+            add_source_rows(page, source, answer, seen);
 }
 
 /* A row reported by several nodes belongs to the first, which receives its actions. So nodes
@@ -219,9 +221,9 @@ static void make_rows(ListPage *page)
         g_autoptr(GHashTable) seen =
             g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
         if (!source->method)
-            take_rows(page, source, NULL, seen);
-        take_answers(page, source, false, seen);
-        take_answers(page, source, true, seen);
+            add_source_rows(page, source, NULL, seen);
+        add_answer_rows(page, source, false, seen);
+        add_answer_rows(page, source, true, seen);
     }
 }
 
@@ -255,7 +257,7 @@ static int compare_rows(gconstpointer a, gconstpointer b, gpointer members)
     return 0;
 }
 
-static bool passes(const ListPage *page, const json_t *row, char *const *words)
+static bool matches_filter(const ListPage *page, const json_t *row, char *const *words)
 {
     g_autoptr(GString) all = g_string_new(NULL);
     for (const ListColumn *column = page->setup->columns; column->member; column++) {
@@ -269,7 +271,7 @@ static bool passes(const ListPage *page, const json_t *row, char *const *words)
     return true;
 }
 
-void list_rows_sift(ListPage *page)
+void list_rows_apply_filter(ListPage *page)
 {
     g_autofree char *was =
         (page->whole || page->list.at > 0) && page->list.at < page->shown->len
@@ -280,7 +282,7 @@ void list_rows_sift(ListPage *page)
     g_auto(GStrv) order = g_strsplit(page->setup->sort ? page->setup->sort : "", " ", -1);
     g_ptr_array_set_size(page->shown, 0);
     for (size_t i = 0; i < json_array_size(page->rows); i++)
-        if (!*words || passes(page, json_array_get(page->rows, i), words))
+        if (!*words || matches_filter(page, json_array_get(page->rows, i), words))
             g_ptr_array_add(page->shown, json_array_get(page->rows, i));
     g_ptr_array_sort_with_data(page->shown, compare_rows, order);
     /* Several rows may have the same identity; the nearest of them gets the cursor. */
@@ -296,15 +298,15 @@ void list_rows_sift(ListPage *page)
     page->list.at = MIN(page->list.at, MAX(page->shown->len, 1) - 1);
 }
 
-void list_rows_settle(ListPage *page)
+void list_rows_refresh(ListPage *page)
 {
     /* Every reply to an action produces a message, so a new message triggers a poll. */
     if (page->told != page->console->message_until)
-        make_due(page);
+        mark_all_due(page);
     page->told = page->console->message_until;
     for (const ListSource *source = page->setup->sources; is_source(source); source++)
         if (source->method)
-            ask_source(page, source);
+            poll_source(page, source);
         else
             page->outdated = true;
     if (!page->outdated || page->table)
@@ -313,7 +315,7 @@ void list_rows_settle(ListPage *page)
     page->outdated = false;
     make_rows(page);
     measure(page);
-    list_rows_sift(page);
+    list_rows_apply_filter(page);
     page->whole |= !list_rows_loading(page);
     json_decref(before);
 }
@@ -360,7 +362,7 @@ bool list_rows_failed(const ListPage *page)
     return false;
 }
 
-void list_rows_put_troubles(const ListPage *page, Page *out)
+void list_rows_put_errors(const ListPage *page, Page *out)
 {
     g_autoptr(GHashTable) said = g_hash_table_new(g_str_hash, g_str_equal);
     PTR_EACH (const Answer, answer, page->answers) {

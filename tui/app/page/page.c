@@ -110,14 +110,14 @@ void page_table_add(PageTable *table, char *text)
     g_ptr_array_add(table->cells, text);
 }
 
-static bool is_right(const PageTable *table, guint column)
+static bool is_right_aligned(const PageTable *table, guint column)
 {
     return *table->titles[column] == '>';
 }
 
 static const char *title_of(const PageTable *table, guint column)
 {
-    return table->titles[column] + is_right(table, column);
+    return table->titles[column] + is_right_aligned(table, column);
 }
 
 /* Computes each column's width; 0 for a column without any value. */
@@ -150,9 +150,11 @@ static int add_row(Page *page, const PageTable *table, const int *widths, guint 
                                : "-";
         int space = MAX(widths[column] - text_columns(cell, true), 0);
         hang = at;
-        g_string_append_printf(page->text, "%*s", is_right(table, column) ? space : 0, "");
+        g_string_append_printf(page->text, "%*s", is_right_aligned(table, column) ? space : 0,
+                               "");
         add_clean(page->text, cell);
-        g_string_append_printf(page->text, "%*s", is_right(table, column) ? 0 : space, "");
+        g_string_append_printf(page->text, "%*s", is_right_aligned(table, column) ? 0 : space,
+                               "");
         g_string_append_printf(page->text, "%*s", GAP, "");
         at += widths[column] + GAP;
     }
@@ -203,7 +205,7 @@ void page_show(const Page *page, Pager *pager)
         pager_add_line(pager, lines[i], &g_array_index(page->looks, PagerLook, i));
 }
 
-static char *word_of(const json_t *value)
+static char *value_text(const json_t *value)
 {
     char text[32];
     if (json_is_string(value))
@@ -220,7 +222,7 @@ static char *word_of(const json_t *value)
 
 char *page_word(const json_t *object, const char *key)
 {
-    return word_of(json_object_get(object, key));
+    return value_text(json_object_get(object, key));
 }
 
 char *page_words(const json_t *object, const char *key)
@@ -230,7 +232,7 @@ char *page_words(const json_t *object, const char *key)
     const json_t *value;
     json_array_foreach(json_object_get(object, key), i, value)
     {
-        g_autofree char *word = word_of(value);
+        g_autofree char *word = value_text(value);
         if (word)
             g_string_append_printf(all, "%s%s", all->len ? ", " : "", word);
     }
@@ -243,8 +245,8 @@ double page_number(const json_t *object, const char *key)
     return json_is_number(value) ? json_number_value(value) : NAN;
 }
 
-static char *number_as(const json_t *object, const char *key,
-                       void (*format)(double, char *, size_t))
+static char *format_number(const json_t *object, const char *key,
+                           void (*format)(double, char *, size_t))
 {
     char text[32];
     double number = page_number(object, key);
@@ -256,12 +258,12 @@ static char *number_as(const json_t *object, const char *key,
 
 char *page_bytes(const json_t *object, const char *key)
 {
-    return number_as(object, key, units_bytes);
+    return format_number(object, key, units_bytes);
 }
 
 char *page_duration(const json_t *object, const char *key)
 {
-    return number_as(object, key, units_duration);
+    return format_number(object, key, units_duration);
 }
 
 char *page_when(const json_t *object, const char *key)

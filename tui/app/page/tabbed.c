@@ -70,7 +70,7 @@ void tabbed_close(gpointer data)
 }
 
 /* Returns why the displayed data may be stale, or NULL. The caller frees it with g_free(). */
-static char *doubt_about(const Model *model, const ModelObject *object)
+static char *stale_reason(const Model *model, const ModelObject *object)
 {
     char age[16];
     gint64 since;
@@ -97,10 +97,10 @@ void tabbed_draw(gpointer data, Screen *screen, Box box)
             tabbed->subject.kind == OBJECT_NODE
                 ? g_strdup("This node is no longer a member of the cluster. Esc goes back.")
                 : g_strdup_printf("%s is gone. Esc goes back.", tabbed->subject.id);
-        panel_say_empty(screen, box, gone);
+        panel_draw_placeholder(screen, box, gone);
         return;
     }
-    g_autofree char *doubt = doubt_about(console_model(tabbed->console), object);
+    g_autofree char *doubt = stale_reason(console_model(tabbed->console), object);
     if (doubt)
         draw_text(screen, box.row, box.column + 2, box.columns - 3,
                   object->kind == OBJECT_NODE ? ROLE_ERROR : ROLE_WARNING, doubt);

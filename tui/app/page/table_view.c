@@ -37,9 +37,9 @@ static void describe_task(Page *page, const Model *model, const ModelTask *task)
 {
     char text[1024];
     const ModelNode *node = model_node(model, task->base.node);
-    task_say_what(task, text, sizeof text);
+    task_format_title(task, text, sizeof text);
     page_fact(page, "Task", text);
-    task_say_how(task, text, sizeof text);
+    task_format_status(task, text, sizeof text);
     page_fact_in(page, task->error ? ROLE_ERROR : ROLE_TEXT, "Result", text);
     page_fact(page, "Node", node ? node->name : NULL);
     page_fact(page, "By", task->owner);
@@ -61,7 +61,7 @@ void table_view_detail(gpointer data, Screen *screen, Box box)
     }
     box = panel_draw(screen, box, &(Panel){.title = "Details"});
     if (!object || object->kind != OBJECT_TASK) {
-        panel_say_empty(screen, box, "The selected row is shown here.");
+        panel_draw_placeholder(screen, box, "The selected row is shown here.");
         return;
     }
     g_autoptr(Page) page = page_new(screen_glyphs(screen));
@@ -78,8 +78,8 @@ void table_view_below(gpointer data, Screen *screen, Box box)
     if (object)
         object_summary_draw_charts(view->summary, object, box);
     else
-        panel_say_empty(screen, panel_draw(screen, box, &(Panel){.title = "Charts"}),
-                        "The charts of the selected row are shown here.");
+        panel_draw_placeholder(screen, panel_draw(screen, box, &(Panel){.title = "Charts"}),
+                               "The charts of the selected row are shown here.");
 }
 
 void table_view_draw(gpointer data, Screen *screen, Box box)

@@ -16,7 +16,7 @@ enum {
 };
 
 /* "128G" */
-static void say_short_bytes(double bytes, char *buffer, size_t size)
+static void format_short_bytes(double bytes, char *buffer, size_t size)
 {
     static const char *const units[] = {"B", "K", "M", "G", "T", "P"};
     size_t i = 0;
@@ -30,7 +30,7 @@ static void say_short_bytes(double bytes, char *buffer, size_t size)
 }
 
 /* Rounds up to 1, 2 or 5 times a power of ten; for bytes, of a binary unit. */
-static float round_top(float greatest, ChartUnit unit)
+static float round_scale_max(float greatest, ChartUnit unit)
 {
     static const float steps[] = {1, 2, 5, 10, 20, 50, 100, 200, 500};
     bool binary = unit == CHART_IN_BYTES || unit == CHART_IN_RATE;
@@ -44,7 +44,7 @@ static float round_top(float greatest, ChartUnit unit)
     return greatest;
 }
 
-static void draw_mark(Screen *screen, int row, int column, ChartUnit unit, float value)
+static void draw_scale_label(Screen *screen, int row, int column, ChartUnit unit, float value)
 {
     char text[16];
     if (value <= 0)
@@ -54,7 +54,7 @@ static void draw_mark(Screen *screen, int row, int column, ChartUnit unit, float
     else if (unit == CHART_IN_NUMBER)
         g_snprintf(text, sizeof text, "%.3g", (double)value);
     else
-        say_short_bytes(value, text, sizeof text);
+        format_short_bytes(value, text, sizeof text);
     draw_field(screen, row, column, SCALE - 1, ROLE_DIM, ALIGN_RIGHT, text);
 }
 
@@ -62,10 +62,11 @@ static void draw_scale(Screen *screen, Box inside, ChartUnit unit, float top)
 {
     for (int i = 0; i < inside.rows; i++)
         draw_glyph(screen, inside.row + i, inside.column + SCALE - 1, ROLE_BORDER, GLYPH_AXIS);
-    draw_mark(screen, inside.row + inside.rows - 1, inside.column, unit, 0);
+    draw_scale_label(screen, inside.row + inside.rows - 1, inside.column, unit, 0);
     if (inside.rows >= MIDDLE_FROM)
-        draw_mark(screen, inside.row + (inside.rows - 1) / 2, inside.column, unit, top / 2);
-    draw_mark(screen, inside.row, inside.column, unit, top);
+        draw_scale_label(screen, inside.row + (inside.rows - 1) / 2, inside.column, unit,
+                         top / 2);
+    draw_scale_label(screen, inside.row, inside.column, unit, top);
 }
 
 static void draw_frame_of(Screen *screen, Box box, const Chart *chart, gint64 seconds)
@@ -100,16 +101,16 @@ static void draw_chart(const Console *console, Box box, const Chart *chart,
     float greatest = 0;
     for (guint i = 0; i < wanted; i++)
         greatest = fmaxf(greatest, values[i]);
-    float top = chart->top > 0 ? chart->top : round_top(greatest, chart->unit);
+    float top = chart->top > 0 ? chart->top : round_scale_max(greatest, chart->unit);
     draw_frame_of(screen, box, chart, seconds);
     draw_scale(screen, inside, chart->unit, top);
     chart_draw(screen, plot, ROLE_CHART, console->charts, values, wanted, top);
     if (source_count && !seconds)
-        panel_say_empty(screen, plot, "no data");
+        panel_draw_placeholder(screen, plot, "no data");
 }
 
 /* Returns how many charts to put side by side for the best aspect ratio that fits. */
-static int choose_across(Box box, int count, int most_across, int most_down)
+static int choose_column_count(Box box, int count, int most_across, int most_down)
 {
     int best = MIN(count, most_across);
     double least = INFINITY;
@@ -132,7 +133,7 @@ guint charts_draw(const Console *console, Box box, const Chart *charts, guint co
     int shown = MIN((int)count, most_across * most_down);
     if (box.rows < CHART_ROWS_MIN || shown <= 0)
         return 0;
-    int across = MAX(choose_across(box, shown, most_across, most_down), 1);
+    int across = MAX(choose_column_count(box, shown, most_across, most_down), 1);
     int down = (shown + across - 1) / across;
     for (int i = 0; i < shown; i++) {
         int line = i / across, place = i % across, in_line = MIN(across, shown - line * across);
@@ -168,13 +169,14 @@ Chart chart_of_bytes(const char *label, ChartSeries series, double used, double 
     return chart;
 }
 
-static void say_rates(Chart *chart, const char *first, double a, const char *second, double b)
+static void format_rates(Chart *chart, const char *first, double a, const char *second,
+                         double b)
 {
     char x[16], y[16];
-    say_short_bytes(a + b, x, sizeof x);
+    format_short_bytes(a + b, x, sizeof x);
     g_snprintf(chart->brief, sizeof chart->brief, "%s%s", x, isnan(a + b) ? "" : "/s");
-    say_short_bytes(a, x, sizeof x);
-    say_short_bytes(b, y, sizeof y);
+    format_short_bytes(a, x, sizeof x);
+    format_short_bytes(b, y, sizeof y);
     if (!isnan(a + b))
         g_snprintf(chart->full, sizeof chart->full, "%s %s/s, %s %s/s", first, x, second, y);
 }
@@ -182,13 +184,13 @@ static void say_rates(Chart *chart, const char *first, double a, const char *sec
 Chart chart_of_network(double in, double out)
 {
     Chart chart = {"Network", CHART_NET_IN, CHART_NET_OUT, CHART_IN_RATE, 0, "", ""};
-    say_rates(&chart, "in", in, "out", out);
+    format_rates(&chart, "in", in, "out", out);
     return chart;
 }
 
 Chart chart_of_disk(double read, double written)
 {
     Chart chart = {"Disk I/O", CHART_DISK_READ, CHART_DISK_WRITE, CHART_IN_RATE, 0, "", ""};
-    say_rates(&chart, "read", read, "write", written);
+    format_rates(&chart, "read", read, "write", written);
     return chart;
 }

@@ -86,7 +86,7 @@ static void put_limits(Page *page, const json_t *detail)
     page_factf(page, "Processes", "%s, %s now", most ? most : none, count ? count : "-");
 }
 
-static char *in_and_out(const json_t *network)
+static char *format_traffic(const json_t *network)
 {
     g_autofree char *in = page_bytes(network, "bytes_in");
     g_autofree char *out = page_bytes(network, "bytes_out");
@@ -114,7 +114,7 @@ static void put_networks(Page *page, const json_t *detail)
         page_table_add(table, page_word(network, "up"));
         page_table_add(table, page_word(network, "mtu"));
         page_table_add(table, page_word(network, "host_interface"));
-        page_table_add(table, in_and_out(network));
+        page_table_add(table, format_traffic(network));
         /* Show the current addresses while it runs, otherwise the configured ones. */
         if (!addresses && configured)
             addresses = g_strdup_printf("%s (configured)", configured);

@@ -6,7 +6,7 @@
 #include <math.h>
 #include <string.h>
 
-static void put_known(Page *page, const char *label, char *value)
+static void put_if_known(Page *page, const char *label, char *value)
 {
     g_autofree char *owned = value;
     if (owned)
@@ -75,20 +75,20 @@ static void put_machine(Page *page, const json_t *detail)
     g_autofree char *cpus = describe_cpus(detail);
     page_section(page, "Machine");
     page_fact(page, "Processors", cpus);
-    put_known(page, "CPU model",
-              join(page_word(detail, "cpu_model"), page_word(detail, "cpu_mode"), NULL));
-    put_known(page, "Type",
-              join(page_word(detail, "machine"), page_word(detail, "arch"),
-                   g_strcmp0(wire_get_string(detail, "type", NULL), "qemu") == 0
-                       ? g_strdup("emulated, without KVM")
-                       : page_word(detail, "type")));
-    put_known(page, "Firmware", describe_firmware(detail));
-    put_known(page, "Loader", page_word(detail, "loader"));
-    put_known(page, "Variables", page_word(detail, "nvram"));
-    put_known(page, "TPM", join(page_word(tpm, "model"), page_word(tpm, "backend"), NULL));
-    put_known(page, "Boots from", page_words(detail, "boot"));
-    put_known(page, "Emulator", page_word(detail, "emulator"));
-    put_known(page, "UUID", page_word(detail, "native"));
+    put_if_known(page, "CPU model",
+                 join(page_word(detail, "cpu_model"), page_word(detail, "cpu_mode"), NULL));
+    put_if_known(page, "Type",
+                 join(page_word(detail, "machine"), page_word(detail, "arch"),
+                      g_strcmp0(wire_get_string(detail, "type", NULL), "qemu") == 0
+                          ? g_strdup("emulated, without KVM")
+                          : page_word(detail, "type")));
+    put_if_known(page, "Firmware", describe_firmware(detail));
+    put_if_known(page, "Loader", page_word(detail, "loader"));
+    put_if_known(page, "Variables", page_word(detail, "nvram"));
+    put_if_known(page, "TPM", join(page_word(tpm, "model"), page_word(tpm, "backend"), NULL));
+    put_if_known(page, "Boots from", page_words(detail, "boot"));
+    put_if_known(page, "Emulator", page_word(detail, "emulator"));
+    put_if_known(page, "UUID", page_word(detail, "native"));
 }
 
 static void put_memory(Page *page, const json_t *detail)
@@ -104,9 +104,9 @@ static void put_memory(Page *page, const json_t *detail)
     g_autofree char *most = page_bytes(detail, "memory_max");
     page_section(page, "Memory");
     page_factf(page, "Now", "%s of at most %s", now ? now : "-", most ? most : "-");
-    put_known(page, "Balloon", page_word(balloon, "model"));
+    put_if_known(page, "Balloon", page_word(balloon, "model"));
     for (size_t i = 0; i < G_N_ELEMENTS(figures); i++)
-        put_known(page, figures[i].label, page_bytes(balloon, figures[i].key));
+        put_if_known(page, figures[i].label, page_bytes(balloon, figures[i].key));
 }
 
 /* "/srv/a.qcow2 on /srv/base.qcow2 (qcow2)" */
@@ -321,7 +321,7 @@ static char *short_interface(const json_t *nic)
                            wire_get_string(nic, "link", "-"), wire_get_string(nic, "mac", "-"));
 }
 
-static char *vcpu_figures(const json_t *shown)
+static char *format_vcpu_usage(const json_t *shown)
 {
     enum { SHOWN = 16 };
     const json_t *list = json_object_get(shown, "vcpu_cpu"), *value;
@@ -395,16 +395,16 @@ void describe_guest_facts(Page *page, const ModelGuest *guest, const json_t *sho
                   guest->agent == TRUE    ? "answers"
                   : guest->agent == FALSE ? "does not answer"
                                           : NULL);
-        put_known(page, "Machine",
-                  join(describe_firmware(detail), page_word(detail, "machine"), NULL));
-        put_known(page, "Per vCPU", vcpu_figures(shown));
+        put_if_known(page, "Machine",
+                     join(describe_firmware(detail), page_word(detail, "machine"), NULL));
+        put_if_known(page, "Per vCPU", format_vcpu_usage(shown));
     } else {
         page_fact(page, "Privileged",
                   guest->privileged == TRUE    ? "yes: root inside is root on the node"
                   : guest->privileged == FALSE ? "no"
                                                : NULL);
-        put_known(page, "Root", page_word(detail, "rootfs_path"));
-        put_known(page, "Processes", page_word(detail, "processes_count"));
+        put_if_known(page, "Root", page_word(detail, "rootfs_path"));
+        put_if_known(page, "Processes", page_word(detail, "processes_count"));
     }
     units_bytes(guest->mem_rss, rss, sizeof rss);
     if (!isnan(guest->mem_rss))
@@ -420,9 +420,9 @@ void describe_guest_facts(Page *page, const ModelGuest *guest, const json_t *sho
         page_fact(page, "Tags", guest->tags);
     if (guest->pool)
         page_fact(page, "Pool", guest->pool);
-    put_known(page, "Description",
-              json_is_string(json_object_get(shown, "description"))
-                  ? page_word(shown, "description")
-                  : page_word(detail, "description"));
+    put_if_known(page, "Description",
+                 json_is_string(json_object_get(shown, "description"))
+                     ? page_word(shown, "description")
+                     : page_word(detail, "description"));
     put_notes(page, wire_get_string(shown, "notes", ""));
 }

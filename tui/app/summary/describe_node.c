@@ -17,7 +17,7 @@ static void put_pressure(Page *page, const ModelNode *node)
     page_factf(page, "Pressure", "cpu %s%%, memory %s%%, disk %s%%", cpu, memory, io);
 }
 
-static void put_of(Page *page, const char *label, double used, double total)
+static void put_usage(Page *page, const char *label, double used, double total)
 {
     char a[16], b[16], percent[16];
     units_bytes(used, a, sizeof a);
@@ -45,8 +45,8 @@ void describe_node_facts(Page *page, const ModelNode *node)
         page_fact_in(page, ROLE_WARNING, "Drivers", node->drivers);
     page_factf(page, "Guests", "%d, %d of them running", node->guests, node->running);
     page_fact(page, "Up for", up);
-    put_of(page, "Swap", node->swap_used, node->swap_total);
-    put_of(page, "Root", node->root_used, node->root_total);
+    put_usage(page, "Swap", node->swap_used, node->swap_total);
+    put_usage(page, "Root", node->root_used, node->root_total);
     put_pressure(page, node);
     page_fact_in(page, node->kvm == FALSE ? ROLE_WARNING : ROLE_TEXT, "KVM",
                  node->kvm == TRUE    ? "available"

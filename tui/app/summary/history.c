@@ -49,7 +49,7 @@ static gint64 step_of(const ChartHistory *history)
 }
 
 /* Returns how many of the agent's samples make up one chart point. */
-static size_t points_each(const ChartHistory *history, gint64 step)
+static size_t samples_per_point(const ChartHistory *history, gint64 step)
 {
     return (size_t)MAX((step_of(history) + step - 1) / step, 1);
 }
@@ -62,7 +62,7 @@ static void on_history(const json_t *result, const GError *error, gpointer user)
     gint64 step = json_is_integer(step_value) ? json_integer_value(step_value) : 0;
     if (error || step <= 0 || step > spans[history->span].seconds)
         return; /* the charts start without history */
-    size_t each = points_each(history, step);
+    size_t each = samples_per_point(history, step);
     const json_t *all = json_object_get(result, "series");
     size_t points = json_array_size(json_object_get(all, names[CHART_CPU]));
     if (history->span != 0 && points >= each) {
@@ -102,7 +102,7 @@ static void ask(ChartHistory *history)
                                params, DEADLINE, on_history, history);
 }
 
-static void figures_of(const ChartHistory *history, float *out)
+static void read_metrics(const ChartHistory *history, float *out)
 {
     const ModelObject *object =
         subject_find(&history->subject, console_model(history->console));
@@ -122,7 +122,7 @@ static void figures_of(const ChartHistory *history, float *out)
 static void add_point(ChartHistory *history)
 {
     float figures[CHART_SERIES];
-    figures_of(history, figures);
+    read_metrics(history, figures);
     bool full = history->count == CHART_POINTS;
     history->count -= full;
     for (int series = 0; series < CHART_SERIES; series++) {
@@ -136,7 +136,7 @@ static void add_point(ChartHistory *history)
 }
 
 /* Uses the current metrics as the first point, so that a chart is never empty. */
-static void begin(ChartHistory *history)
+static void restart_history(ChartHistory *history)
 {
     history->span = history->console->span;
     history->count = 0;
@@ -150,7 +150,7 @@ static gboolean on_second(gpointer user)
     ChartHistory *history = user;
     bool again = g_get_monotonic_time() - history->asked >= (gint64)AGAIN * G_USEC_PER_SEC;
     if (history->span != history->console->span)
-        begin(history);
+        restart_history(history);
     else if (history->span == 0 && history->newest != g_get_real_time() / G_USEC_PER_SEC / STEP)
         add_point(history);
     else if (history->span != 0 && again)
@@ -163,7 +163,7 @@ ChartHistory *chart_history_new(Console *console, const Subject *subject)
     ChartHistory *history = g_new0(ChartHistory, 1);
     history->console = console;
     history->subject = *subject;
-    begin(history);
+    restart_history(history);
     history->timer = g_timeout_add_seconds(1, on_second, history);
     return history;
 }
@@ -205,7 +205,7 @@ void chart_history_add(ChartHistory *history, ChartSeries series, float weight,
                        ChartCurve *curve)
 {
     if (history->span != history->console->span)
-        begin(history);
+        restart_history(history);
     for (; curve->count < history->count; curve->count++)
         curve->points[CHART_POINTS - 1 - curve->count] = NAN;
     float *sums = curve->points + CHART_POINTS - history->count;

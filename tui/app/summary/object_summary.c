@@ -75,7 +75,7 @@ static void refresh(gpointer data)
                                 on_show, summary);
 }
 
-static gboolean on_rest(gpointer user)
+static gboolean on_cursor_idle(gpointer user)
 {
     ObjectSummary *summary = user;
     summary->resting = 0;
@@ -84,7 +84,7 @@ static gboolean on_rest(gpointer user)
     return G_SOURCE_REMOVE;
 }
 
-static void forget(ObjectSummary *summary)
+static void reset_summary(ObjectSummary *summary)
 {
     g_clear_handle_id(&summary->resting, g_source_remove);
     g_clear_pointer(&summary->history, chart_history_free);
@@ -104,7 +104,7 @@ ObjectSummary *object_summary_new(Console *console)
 
 void object_summary_free(ObjectSummary *summary)
 {
-    forget(summary);
+    reset_summary(summary);
     pager_free(summary->facts);
     table_free(summary->tasks);
     g_free(summary);
@@ -179,7 +179,7 @@ static void fill_facts(ObjectSummary *summary, const ModelObject *object, guint 
     page_show(page, summary->facts);
 }
 
-static void say_more(const ObjectSummary *summary, char *buffer, size_t size)
+static void format_more_lines(const ObjectSummary *summary, char *buffer, size_t size)
 {
     guint below = pager_lines_below(summary->facts);
     if (below)
@@ -192,23 +192,23 @@ static void draw_facts_panel(ObjectSummary *summary, Box box, Panel panel)
     Box inside = panel_inside(box);
     inside.columns--;
     pager_draw(summary->facts, summary->console->screen, inside);
-    say_more(summary, more, sizeof more);
+    format_more_lines(summary, more, sizeof more);
     panel.foot = more;
     panel_draw(summary->console->screen, box, &panel);
 }
 
-static void follow(ObjectSummary *summary, const ModelObject *object)
+static void track_object(ObjectSummary *summary, const ModelObject *object)
 {
     if (find(summary) != object || (!summary->resting && !summary->history)) {
-        forget(summary);
+        reset_summary(summary);
         subject_set(&summary->subject, object);
-        summary->resting = g_timeout_add(REST, on_rest, summary);
+        summary->resting = g_timeout_add(REST, on_cursor_idle, summary);
     }
 }
 
 void object_summary_draw_charts(ObjectSummary *summary, const ModelObject *object, Box box)
 {
-    follow(summary, object);
+    track_object(summary, object);
     (void)draw_charts(summary, object, box, USUAL_CHARTS);
 }
 
@@ -217,7 +217,7 @@ void object_summary_draw_detail(ObjectSummary *summary, const ModelObject *objec
 {
     ViewHeading heading = {0};
     guint drawn = USUAL_CHARTS;
-    follow(summary, object);
+    track_object(summary, object);
     refresh(summary);
     if (with_charts) {
         int rows = box.rows >= ROOMY_ROWS ? box.rows * 2 / 3 : box.rows >= 20 ? 10 : 5;
@@ -238,7 +238,7 @@ static gpointer tab_open(Console *console, const Subject *subject)
 {
     ObjectSummary *summary = object_summary_new(console);
     summary->subject = *subject;
-    (void)on_rest(summary);
+    (void)on_cursor_idle(summary);
     return summary;
 }
 
@@ -296,7 +296,7 @@ static bool tab_key(gpointer data, Key key)
 
 static void tab_heading(gpointer data, ViewHeading *out)
 {
-    say_more(data, out->foot, sizeof out->foot);
+    format_more_lines(data, out->foot, sizeof out->foot);
 }
 
 const ViewClass view_object_summary = {.name = "summary",

@@ -9,7 +9,7 @@
 #include <string.h>
 
 /* Returns whether all agents support the parameter `only` of backup.prune. */
-static gboolean can_restrict(Client *client)
+static gboolean supports_prune_only(Client *client)
 {
     for (guint i = 0; i < client_count(client); i++) {
         const ClientNode *node = client_node(client, i);
@@ -44,7 +44,7 @@ gboolean act_backup_prune(const Act *act, GError **error)
         return !rows || act_print(act, rows);
     g_autofree char *table = output_table(act->command->columns, rows);
     fprintf(stderr, "%s%zu of these backups will be deleted for good.\n", table, going);
-    if (can_restrict(act->client))
+    if (supports_prune_only(act->client))
         json_object_set(act->params, "only", victims);
     return steps_confirm(act, "deleted", error) && act_list(act, error);
 }
@@ -58,5 +58,5 @@ gboolean act_backup_all(const Act *act, GError **error)
         params.keep_monthly || params.keep_yearly)
         pruning.loses = "older backups that the options do not keep are deleted for good";
     asking.command = &pruning;
-    return act_accepts_loss(&asking, "", error) && act_change(act, error);
+    return act_confirm_data_loss(&asking, "", error) && act_change(act, error);
 }

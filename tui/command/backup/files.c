@@ -14,7 +14,7 @@
 
 enum { PIECE = 1 << 18, SHOWN_MAX = 1 << 20 };
 
-static void tell_warnings(const json_t *result)
+static void print_warnings(const json_t *result)
 {
     JSON_EACH (warning, json_object_get(result, "warnings"))
         act_remark("warning: %s", json_is_string(warning) ? json_string_value(warning) : "?");
@@ -42,7 +42,7 @@ gboolean act_backup_files(const Act *act, GError **error)
         if ((gint64)json_array_size(rows) > params.from &&
             (gint64)json_array_size(rows) < wire_get_integer(page, "total", 0))
             continue;
-        tell_warnings(page);
+        print_warnings(page);
         return act_print(act, rows);
     }
 }
@@ -84,7 +84,8 @@ static gboolean receive(const Download *download, void *data, size_t length, GEr
     return TRUE;
 }
 
-static gboolean deliver(Download *download, const char *data, size_t length, GError **error)
+static gboolean write_output(Download *download, const char *data, size_t length,
+                             GError **error)
 {
     if (download->output < 0) {
         g_string_append_len(download->shown, data, (gssize)length);
@@ -111,7 +112,7 @@ static gboolean receive_end(const Download *download, GError **error)
     if (end && end->error)
         return wire_pass(error, &end->error);
     if (end)
-        tell_warnings(end->result);
+        print_warnings(end->result);
     return end != NULL;
 }
 
@@ -124,7 +125,7 @@ static gboolean receive_all(Download *download, GError **error)
         for (size_t left = GUINT32_FROM_BE(head), length; left > 0; left -= length) {
             length = MIN(left, PIECE);
             if (!receive(download, piece, length, error) ||
-                !deliver(download, piece, length, error))
+                !write_output(download, piece, length, error))
                 return FALSE;
         }
     }

@@ -69,7 +69,7 @@ static void append_ring(GString *text, const json_t *ring)
 
 /* Formats how far a node's clock is ahead of the queried node's, and the uncertainty: "+3 ms,
  * to 12". */
-static json_t *clock_words(const json_t *node)
+static json_t *format_clock_offset(const json_t *node)
 {
     if (!json_is_real(json_object_get(node, "clock_ms")))
         return json_null();
@@ -78,7 +78,7 @@ static json_t *clock_words(const json_t *node)
 }
 
 /* Formats the revision of a node's store, and its state if it is not working. */
-static json_t *store_words(const json_t *store)
+static json_t *format_store_state(const json_t *store)
 {
     if (!json_is_object(store))
         return json_null();
@@ -98,8 +98,8 @@ static json_t *node_rows(const json_t *nodes)
         json_t *row = json_copy(node);
         g_autofree char *words = member_words(node, now);
         json_object_set_new(row, "state", wire_string(words));
-        json_object_set_new(row, "clock", clock_words(node));
-        json_object_set_new(row, "store", store_words(json_object_get(node, "store")));
+        json_object_set_new(row, "clock", format_clock_offset(node));
+        json_object_set_new(row, "store", format_store_state(json_object_get(node, "store")));
         json_array_append_new(rows, row);
     }
     return rows;

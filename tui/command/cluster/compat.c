@@ -47,7 +47,7 @@ static const struct {
 
 /* Reads the compat setting from the first node that replies. Agent 0.1.0 does not have the
  * setting. */
-static void follow_cluster(const Act *act)
+static void load_compat_setting(const Act *act)
 {
     for (guint i = 0; i < client_count(act->client); i++) {
         g_autoptr(GError) ignored = NULL;
@@ -70,7 +70,7 @@ const CommandColumn *command_compat_columns(const Act *act)
     for (size_t i = 0; g_strcmp0(command->verb, "ls") == 0 && i < G_N_ELEMENTS(tables); i++) {
         if (g_strcmp0(command->method, tables[i].method) != 0)
             continue;
-        follow_cluster(act);
+        load_compat_setting(act);
         return compat_keeps(COMPAT_TABLES) ? tables[i].columns : command->columns;
     }
     return command->columns;

@@ -24,14 +24,14 @@ static const char template[] =
     "#columns:\n"
     "#  guests: [id, name, node, state, cpu, mem, tags]\n";
 
-static json_t *ask(const Act *act, Connection *connection, GError **error)
+static json_t *fetch_settings(const Act *act, Connection *connection, GError **error)
 {
     return act_call(act, connection, "cluster.console", json_object(), error);
 }
 
 /* Stores the settings. A negative revision overwrites unconditionally. */
-static gboolean put(const Act *act, Connection *connection, const char *text, gint64 revision,
-                    GError **error)
+static gboolean store_settings(const Act *act, Connection *connection, const char *text,
+                               gint64 revision, GError **error)
 {
     ClusterConsoleSetParams params = {
         .text = text, .revision = MAX(revision, 0), .given.revision = revision >= 0};
@@ -50,7 +50,7 @@ static gboolean check(const char *name, const char *text, GError **error)
 
 static gboolean show(const Act *act, Connection *connection, GError **error)
 {
-    g_autoptr(json_t) answer = ask(act, connection, error);
+    g_autoptr(json_t) answer = fetch_settings(act, connection, error);
     if (!answer)
         return FALSE;
     if (!act_is_table(act))
@@ -62,11 +62,11 @@ static gboolean set_file(const Act *act, Connection *connection, const char *pat
                          GError **error)
 {
     g_autofree char *text = edit_read_file(path, CONF_SHARED_MAX, error);
-    return text && check(path, text, error) && put(act, connection, text, -1, error);
+    return text && check(path, text, error) && store_settings(act, connection, text, -1, error);
 }
 
 /* Runs the editor until the text is valid or the user gives up. */
-static char *edit_well(const char *before, GError **error)
+static char *edit_until_valid(const char *before, GError **error)
 {
     g_autofree char *text = g_strdup(before);
     for (;;) {
@@ -74,7 +74,7 @@ static char *edit_well(const char *before, GError **error)
         g_autofree char *edited = edit_text(text, CALLED, CONF_SHARED_MAX, error);
         if (!edited || check(CALLED, edited, &wrong))
             return g_steal_pointer(&edited);
-        (void)act_complain(wrong);
+        (void)act_report_error(wrong);
         g_autofree char *answer = ask_line("Edit it again? [Y/n] ");
         if (!answer || g_ascii_strncasecmp(answer, "n", 1) == 0)
             return wire_fail_null(error, WIRE_ERROR_CANCELLED, "nothing was changed");
@@ -85,14 +85,15 @@ static char *edit_well(const char *before, GError **error)
 
 static gboolean edit(const Act *act, Connection *connection, GError **error)
 {
-    g_autoptr(json_t) answer = ask(act, connection, error);
+    g_autoptr(json_t) answer = fetch_settings(act, connection, error);
     if (!answer)
         return FALSE;
     const char *before = wire_get_string(answer, "text", template);
-    g_autofree char *text = edit_well(before, error);
+    g_autofree char *text = edit_until_valid(before, error);
     if (!text || act_is_unchanged(before, text))
         return text != NULL;
-    return put(act, connection, text, wire_get_integer(answer, "revision", 0), error);
+    return store_settings(act, connection, text, wire_get_integer(answer, "revision", 0),
+                          error);
 }
 
 gboolean act_console_settings(const Act *act, GError **error)
@@ -114,7 +115,7 @@ gboolean act_console_settings(const Act *act, GError **error)
     if (strcmp(verb, "edit") == 0)
         return edit(act, connection, error);
     if (strcmp(verb, "remove") == 0)
-        return put(act, connection, "", -1, error);
+        return store_settings(act, connection, "", -1, error);
     return wire_fail_field(error, WIRE_ERROR_PARAMS, "act",
                            "expected show, edit, set FILE or remove, not %s", verb);
 }

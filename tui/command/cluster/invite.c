@@ -138,7 +138,7 @@ gboolean act_cluster_invite(const Act *act, GError **error)
 
 /* ---- on the joining machine ---- */
 
-static gboolean can_ask(void)
+static gboolean is_interactive(void)
 {
     return ask_is_dialog() || isatty(STDIN_FILENO);
 }
@@ -148,7 +148,7 @@ static gboolean can_ask(void)
 static char *ask_code(const char *why, GError **error)
 {
     char *code = NULL;
-    if (can_ask()) {
+    if (is_interactive()) {
         g_autoptr(Prompt) prompt = prompt_new(
             PROMPT_QUESTIONS, "Join by a code",
             why ? why : "Type the code that the member shows. Case and dashes do not matter.");
@@ -178,7 +178,8 @@ static json_t *ask_member(const Act *act, Connection *joiner, char **code, GErro
                                  cluster_invitation_params_json(&params), &failure);
         if (told)
             return told;
-        if (given.code || !can_ask() || g_strcmp0(wire_error_field(failure), "code") != 0)
+        if (given.code || !is_interactive() ||
+            g_strcmp0(wire_error_field(failure), "code") != 0)
             return wire_pass_null(error, &failure);
         g_free(*code);
         *code = ask_code(failure->message, error);
@@ -199,7 +200,7 @@ static void try_firewall(const Act *act, Connection *joiner, const json_t *rules
         if (own && json_equal(json_object_get(own, "digest"), json_object_get(rules, "digest")))
             break;
     } while (g_get_monotonic_time() < end && client_pause(act->client, 5 * LOOK_EVERY, NULL));
-    firewall_try_joined(act, joiner, joiner, filtered);
+    firewall_test_joined_node(act, joiner, joiner, filtered);
 }
 
 /* Used only for a hint after a failure, since a host name could also match. */
@@ -231,7 +232,8 @@ gboolean act_cluster_enter(const Act *act, GError **error)
                                        .link1 = link1};
     const gboolean filtered = firewall_filters_node(act, joiner);
     if (!steps_confirm(act, "changed", error) ||
-        !steps_do(act, joiner, "cluster.enter", cluster_enter_params_json(&params), error))
+        !steps_run_task(act, joiner, "cluster.enter", cluster_enter_params_json(&params),
+                        error))
         return FALSE;
     try_firewall(act, joiner, json_object_get(told, "firewall.list"), filtered);
     const char *cluster =

@@ -54,14 +54,15 @@ static void joiner_free(gpointer data)
 
 /* ---- addresses ---- */
 
-static gboolean choose_all(const Join *join, Joiner *joiner, const json_t *connections,
-                           GError **error)
+static gboolean choose_link_addresses(const Join *join, Joiner *joiner,
+                                      const json_t *connections, GError **error)
 {
     static const char *const options[] = {"link0", "link1"};
     for (int i = 0; i < LINKS && join->addresses[i]; i++) {
         joiner->addresses[i] =
-            join->given[i] ? g_strdup(join->given[i])
-                           : network_choose(join->connections, join->addresses[i], connections);
+            join->given[i]
+                ? g_strdup(join->given[i])
+                : network_choose_address(join->connections, join->addresses[i], connections);
         if (joiner->addresses[i])
             continue;
         return wire_fail_field(
@@ -76,7 +77,7 @@ static gboolean choose_all(const Join *join, Joiner *joiner, const json_t *conne
 /* ---- inspecting the nodes ---- */
 
 /* A newly created or changed cluster takes a moment to become quorate. */
-static json_t *ask_settled(const Join *join, GError **error)
+static json_t *await_quorate_status(const Join *join, GError **error)
 {
     Waiter waiter = wait_seconds(NULL, SETTLE_SECONDS, ASK_AGAIN);
     for (;;) {
@@ -91,7 +92,7 @@ static json_t *ask_settled(const Join *join, GError **error)
 
 /* Returns the guests that the agent has on record, for all nodes or for one. Returns NULL for
  * an agent that is too old. */
-static json_t *ask_guests(const Join *join, Connection *connection, const char *node)
+static json_t *fetch_guests(const Join *join, Connection *connection, const char *node)
 {
     g_autoptr(json_t) answer =
         steps_ask(join->act, connection, "cluster.guests",
@@ -99,7 +100,7 @@ static json_t *ask_guests(const Join *join, Connection *connection, const char *
     return json_incref(json_object_get(answer, "guests"));
 }
 
-static json_t *ask_definition(const Join *join, Connection *connection, const char *id)
+static json_t *fetch_definition(const Join *join, Connection *connection, const char *id)
 {
     GuestDefinitionParams params = {.guest = id, .saved = true};
     return steps_ask(join->act, connection, "guest.definition",
@@ -117,8 +118,8 @@ static gboolean is_same_guest(const Join *join, Connection *connection, const js
         return FALSE;
     if (g_str_has_prefix(id, "vm/"))
         return TRUE;
-    g_autoptr(json_t) there = ask_definition(join, join->member, id);
-    g_autoptr(json_t) here = ask_definition(join, connection, id);
+    g_autoptr(json_t) there = fetch_definition(join, join->member, id);
+    g_autoptr(json_t) here = fetch_definition(join, connection, id);
     return here && there &&
            json_equal(json_object_get(here, "text"), json_object_get(there, "text"));
 }
@@ -137,7 +138,7 @@ static void keep_numbers(const Join *join, Connection *connection, const json_t 
 }
 
 /* Link 0 may have been removed. */
-static gboolean take_links(Join *join, GError **error)
+static gboolean read_member_links(Join *join, GError **error)
 {
     size_t link;
     const json_t *address;
@@ -166,9 +167,9 @@ static gboolean take_links(Join *join, GError **error)
     return TRUE;
 }
 
-static gboolean look_at_member(Join *join, GError **error)
+static gboolean inspect_member(Join *join, GError **error)
 {
-    join->status = ask_settled(join, error);
+    join->status = await_quorate_status(join, error);
     join->connections =
         join->status ? steps_ask(join->act, join->member, "link.list", NULL, error) : NULL;
     if (!join->connections || !steps_check_member(join->member, join->status, error))
@@ -181,9 +182,9 @@ static gboolean look_at_member(Join *join, GError **error)
                          "whose certificates a new node lacks: remove it first (gantry cluster "
                          "device remove), and add it again for an even number of nodes",
                          join->cluster);
-    join->guests = ask_guests(join, join->member, NULL);
-    numbers_take(join->taken, join->guests);
-    return take_links(join, error);
+    join->guests = fetch_guests(join, join->member, NULL);
+    numbers_add_all(join->taken, join->guests);
+    return read_member_links(join, error);
 }
 
 /* Checks the most recently added joiner. A node outside any cluster cannot have the name of an
@@ -206,7 +207,7 @@ static gboolean has_free_name(const Join *join, const char *name, GError **error
                      name, join->cluster, whose);
 }
 
-static gboolean look_at_joiner(Join *join, Connection *connection, GError **error)
+static gboolean inspect_joiner(Join *join, Connection *connection, GError **error)
 {
     Joiner *joiner = g_new0(Joiner, 1);
     joiner->connection = connection;
@@ -225,10 +226,10 @@ static gboolean look_at_joiner(Join *join, Connection *connection, GError **erro
                          joiner->name, present);
     if (!present && !has_free_name(join, joiner->name, error))
         return FALSE;
-    g_autoptr(json_t) guests = ask_guests(join, joiner->connection, joiner->name);
+    g_autoptr(json_t) guests = fetch_guests(join, joiner->connection, joiner->name);
     keep_numbers(join, joiner->connection, guests);
     joiner->changes = numbers_forecast(join->taken, guests);
-    if (!choose_all(join, joiner, connections, error))
+    if (!choose_link_addresses(join, joiner, connections, error))
         return FALSE;
     for (int i = 0; !present && i < LINKS && joiner->addresses[i]; i++)
         if (!steps_check_reachable(status, joiner->addresses[i], i ? "link1" : "link0", error))
@@ -236,18 +237,18 @@ static gboolean look_at_joiner(Join *join, Connection *connection, GError **erro
     return TRUE;
 }
 
-static gboolean look(Join *join, GError **error)
+static gboolean inspect_nodes(Join *join, GError **error)
 {
     WireStrings nodes = join_arguments(join->act->params).node;
     if (nodes.count > 1 && (join->given[0] || join->given[1]))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "link0",
                                "addresses can be given for one node at a time");
-    if (!look_at_member(join, error))
+    if (!inspect_member(join, error))
         return FALSE;
     for (gsize i = 0; i < nodes.count; i++) {
         const ClientNode *node =
             client_add(join->act->client, wire_strings_at(nodes, i), join->act->options, error);
-        if (!node || !look_at_joiner(join, node->connection, error))
+        if (!node || !inspect_joiner(join, node->connection, error))
             return FALSE;
     }
     return TRUE;
@@ -298,16 +299,16 @@ static void print_plan(const Join *join)
 
 /* ---- joining ---- */
 
-static gboolean accept_on(const Join *join, const Joiner *joiner, const json_t *added,
-                          GError **error)
+static gboolean accept_on_joiner(const Join *join, const Joiner *joiner, const json_t *added,
+                                 GError **error)
 {
     ClusterAcceptParams params = cluster_accept_params(added);
-    return steps_do(join->act, joiner->connection, "cluster.accept",
-                    cluster_accept_params_json(&params), error);
+    return steps_run_task(join->act, joiner->connection, "cluster.accept",
+                          cluster_accept_params_json(&params), error);
 }
 
 /* Cancels the member's task after the joiner has failed, so that it stops waiting. */
-static void take_back(const Join *join, const char *task)
+static void cancel_add_task(const Join *join, const char *task)
 {
     g_autoptr(json_t) cancelled =
         act_call(join->act, join->member, "task.cancel", act_task_params(task), NULL);
@@ -324,9 +325,9 @@ static gboolean join_one(const Join *join, const Joiner *joiner, GError **error)
     if (!added)
         return FALSE;
     const char *task = wire_get_string(added, "task", NULL);
-    if (!accept_on(join, joiner, added, error)) {
+    if (!accept_on_joiner(join, joiner, added, error)) {
         if (task)
-            take_back(join, task);
+            cancel_add_task(join, task);
         return FALSE;
     }
     if (!task || steps_finish(join->act, join->member, task, error))
@@ -344,7 +345,7 @@ static gboolean join_all(const Join *join, GError **error)
         gboolean filtered = firewall_filters_node(join->act, joiner->connection);
         if (!join_one(join, joiner, error))
             return FALSE;
-        firewall_try_joined(join->act, join->member, joiner->connection, filtered);
+        firewall_test_joined_node(join->act, join->member, joiner->connection, filtered);
         steps_say(join->act, "%s is a member of %s\n", joiner->name, join->cluster);
         json_array_append_new(
             rows, json_pack("{s:s,s:s}", "node", joiner->name, "cluster", join->cluster));
@@ -376,7 +377,7 @@ gboolean act_cluster_join(const Act *act, GError **error)
 {
     Join join = join_begin(act);
     join.member = act_find_connection(act, error);
-    gboolean good = join.member && look(&join, error);
+    gboolean good = join.member && inspect_nodes(&join, error);
     if (good)
         print_plan(&join);
     good = good && steps_confirm(act, "changed", error) && join_all(&join, error);
@@ -396,8 +397,8 @@ gboolean join_plan_invited(const Act *act, const json_t *told, Connection *joine
     join.guests =
         json_incref(json_object_get(json_object_get(told, "cluster.guests"), "guests"));
     join.cluster = wire_get_string(join.status, "cluster", "");
-    numbers_take(join.taken, join.guests);
-    gboolean good = take_links(&join, error) && look_at_joiner(&join, joiner, error);
+    numbers_add_all(join.taken, join.guests);
+    gboolean good = read_member_links(&join, error) && inspect_joiner(&join, joiner, error);
     if (good)
         print_plan(&join);
     for (int i = 0; good && i < LINKS; i++)

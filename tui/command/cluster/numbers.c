@@ -38,7 +38,7 @@ void numbers_keep(GHashTable *taken, const json_t *guest)
     g_hash_table_insert(taken, GINT_TO_POINTER(number_of(guest)), identity_of(guest));
 }
 
-void numbers_take(GHashTable *taken, const json_t *guests)
+void numbers_add_all(GHashTable *taken, const json_t *guests)
 {
     JSON_EACH (guest, guests)
         numbers_keep(taken, guest);

@@ -16,7 +16,7 @@ typedef struct {
 /* Creates a table of number -> native identifier of its guest. */
 GHashTable *numbers_new(void);
 /* Adds the numbers of guests, a result of cluster.guests. */
-void numbers_take(GHashTable *taken, const json_t *guests);
+void numbers_add_all(GHashTable *taken, const json_t *guests);
 /* Records that a joining guest already owns its number in the cluster, because its node was a
  * member under another name. */
 void numbers_keep(GHashTable *taken, const json_t *guest);

@@ -71,7 +71,7 @@ static char *choose_address(const Device *device, const char *line, GError **err
                                 device->host);
 }
 
-static gboolean look_at_host(Device *device, GError **error)
+static gboolean inspect_host(Device *device, GError **error)
 {
     device->remote =
         remote_open(device->act->client, device->host, device->act->options, error);
@@ -110,7 +110,7 @@ static void print_plan(const Device *device)
 
 /* ---- adding and removing ---- */
 
-static gboolean certify(const Device *device, GError **error)
+static gboolean set_up_certificates(const Device *device, GError **error)
 {
     ClusterDevicePrepareParams prepare = {.authority = device->authority};
     g_autoptr(json_t) prepared =
@@ -153,18 +153,18 @@ static gboolean add(Device *device, GError **error)
             "a quorum device is for an even number of nodes, and the cluster has %zu, which "
             "form a majority without it. See gantry help cluster device for --algorithm lms",
             size);
-    device->others = steps_others(device->act, device->status,
-                                  "all nodes need the device's certificates", error);
-    if (!device->others || !look_at_host(device, error))
+    device->others = steps_connect_others(device->act, device->status,
+                                          "all nodes need the device's certificates", error);
+    if (!device->others || !inspect_host(device, error))
         return FALSE;
     print_plan(device);
     ClusterDeviceAddParams params = {.host = device->address, .algorithm = device->algorithm};
-    return steps_confirm(device->act, "changed", error) && certify(device, error) &&
-           steps_do(device->act, device->member, "cluster.device_add",
-                    cluster_device_add_params_json(&params), error);
+    return steps_confirm(device->act, "changed", error) && set_up_certificates(device, error) &&
+           steps_run_task(device->act, device->member, "cluster.device_add",
+                          cluster_device_add_params_json(&params), error);
 }
 
-static gboolean take_out(const Device *device, GError **error)
+static gboolean remove_device(const Device *device, GError **error)
 {
     const char *present =
         wire_get_string(json_object_get(device->status, "device"), "host", "");
@@ -176,8 +176,8 @@ static gboolean take_out(const Device *device, GError **error)
     /* The device is identified by its address, or by the name given when it was added. */
     ClusterDeviceRemoveParams params = {.confirm = *present ? present : device->host};
     return (!*present || steps_confirm(device->act, "changed", error)) &&
-           steps_do(device->act, device->member, "cluster.device_remove",
-                    cluster_device_remove_params_json(&params), error);
+           steps_run_task(device->act, device->member, "cluster.device_remove",
+                          cluster_device_remove_params_json(&params), error);
 }
 
 gboolean act_cluster_quorum_device(const Act *act, GError **error)
@@ -188,9 +188,10 @@ gboolean act_cluster_quorum_device(const Act *act, GError **error)
                      .algorithm =
                          WIRE_OR(cluster_device_add_params(act->params), algorithm, "ffsplit")};
     gboolean adding = g_str_equal(given.act, "add");
-    device.status = steps_cluster(act, &device.member, error);
+    device.status = steps_cluster_status(act, &device.member, error);
     device.cluster = wire_get_string(device.status, "cluster", "");
-    gboolean good = device.status && (adding ? add(&device, error) : take_out(&device, error));
+    gboolean good =
+        device.status && (adding ? add(&device, error) : remove_device(&device, error));
     g_autoptr(json_t) done =
         json_pack("{s:s,s:s?}", "cluster", device.cluster, "device", device.address);
     if (good && adding)

@@ -23,13 +23,13 @@ static gboolean has_address(const Act *act, const json_t *node, const char *addr
     const char *name = wire_get_string(node, "name", "");
     if (!wire_get_boolean(node, "member", FALSE))
         return TRUE;
-    Connection *connection = steps_member(act, name, address, error);
+    Connection *connection = steps_connect_member(act, name, address, error);
     g_autoptr(json_t) connections = steps_ask(act, connection, "link.list", NULL, error);
     g_autoptr(json_t) status =
         connections ? steps_ask(act, connection, "cluster.status", NULL, error) : NULL;
     if (!status || !steps_check_reachable(status, address, "address", error))
         return FALSE;
-    if (network_has(connections, address) || !g_hostname_is_ip_address(address))
+    if (network_has_address(connections, address) || !g_hostname_is_ip_address(address))
         return TRUE;
     return wire_fail_field(error, WIRE_ERROR_STATE, "address",
                            "%s does not have the address %s: configure it on the machine first",
@@ -38,7 +38,7 @@ static gboolean has_address(const Act *act, const json_t *node, const char *addr
 
 /* Checks that the link exists, and that another link can carry the cluster during the
  * change. */
-static gboolean has_connection(const json_t *node, int number, GError **error)
+static gboolean has_other_link(const json_t *node, int number, GError **error)
 {
     const json_t *addresses = json_object_get(node, "addresses");
     size_t count = 0;
@@ -100,7 +100,7 @@ gboolean act_cluster_address(const Act *act, GError **error)
     ClusterAddressParams params = cluster_address_params(act->params);
     const char *name = params.node, *address = params.address;
     int number = (int)params.link;
-    g_autoptr(json_t) status = steps_cluster(act, &connection, error);
+    g_autoptr(json_t) status = steps_cluster_status(act, &connection, error);
     if (!status)
         return FALSE;
     const json_t *node = node_of(status, name);
@@ -108,13 +108,13 @@ gboolean act_cluster_address(const Act *act, GError **error)
         return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "node",
                                "the cluster has no node %s", name);
 
-    if (!has_connection(node, number, error) || !has_address(act, node, address, error) ||
+    if (!has_other_link(node, number, error) || !has_address(act, node, address, error) ||
         !have_addresses(act, status, params.also, error))
         return FALSE;
     plan_address(act, node, number, address);
     return steps_confirm(act, "changed", error) &&
-           steps_do(act, connection, "cluster.address", cluster_address_params_json(&params),
-                    error) &&
+           steps_run_task(act, connection, "cluster.address",
+                          cluster_address_params_json(&params), error) &&
            steps_end(act, cluster_address_params_json(&params), "%s has %s on link %d\n", name,
                      address, number);
 }
@@ -148,7 +148,7 @@ gboolean act_cluster_link(const Act *act, GError **error)
     WireStrings words = link_arguments(act->params).what;
     gboolean adding = g_str_equal(link_arguments(act->params).act, "add");
     guint64 number = 0;
-    g_autoptr(json_t) status = steps_cluster(act, &connection, error);
+    g_autoptr(json_t) status = steps_cluster_status(act, &connection, error);
     if (!status || (!adding && !read_number(words, &number, error)))
         return FALSE;
     plan_link(act, words, adding);
@@ -158,8 +158,8 @@ gboolean act_cluster_link(const Act *act, GError **error)
         adding ? cluster_link_add_params_json(&(ClusterLinkAddParams){.addresses = words})
                : cluster_link_remove_params_json(
                      &(ClusterLinkRemoveParams){.link = (gint64)number, .given.link = true});
-    return steps_do(act, connection, adding ? "cluster.link_add" : "cluster.link_remove",
-                    params, error) &&
+    return steps_run_task(act, connection, adding ? "cluster.link_add" : "cluster.link_remove",
+                          params, error) &&
            steps_end(act, json_object(), "the link is %s\n", adding ? "up" : "gone");
 }
 
@@ -172,8 +172,8 @@ static gboolean restart_all(const Act *act, const json_t *status, const char *na
 {
     JSON_EACH (node, json_object_get(status, "nodes")) {
         const char *node_name = wire_get_string(node, "name", "");
-        Connection *connection = steps_member(act, node_name, NULL, error);
-        if (!steps_do(act, connection, "cluster.restart", NULL, error))
+        Connection *connection = steps_connect_member(act, node_name, NULL, error);
+        if (!steps_run_task(act, connection, "cluster.restart", NULL, error))
             return wire_fail_prefix(error,
                                     "the cluster is renamed to %s, but not yet on all nodes "
                                     "(gantry -H NODE cluster restart): ",
@@ -187,8 +187,8 @@ gboolean act_cluster_rename(const Act *act, GError **error)
 {
     Connection *connection;
     const char *name = cluster_rename_params(act->params).name;
-    g_autoptr(json_t) status = steps_cluster(act, &connection, error);
-    if (!status || !steps_check_whole(status, "it would keep the old name", error))
+    g_autoptr(json_t) status = steps_cluster_status(act, &connection, error);
+    if (!status || !steps_check_all_online(status, "it would keep the old name", error))
         return FALSE;
     size_t size = json_array_size(json_object_get(status, "nodes"));
     steps_say(act,
@@ -199,7 +199,8 @@ gboolean act_cluster_rename(const Act *act, GError **error)
               size < 3 ? "\nThe cluster loses quorum for a few seconds during each restart."
                        : "");
     return steps_confirm(act, "changed", error) &&
-           steps_do(act, connection, "cluster.rename", act_params(act, act->method), error) &&
+           steps_run_task(act, connection, "cluster.rename", act_params(act, act->method),
+                          error) &&
            restart_all(act, status, name, error) &&
            steps_end(act, json_pack("{s:s}", "cluster", name), "the cluster is called %s\n",
                      name);

@@ -22,8 +22,7 @@ static char *make_key(GError **error)
 }
 
 /* Sends the key to a node. The reply contains the key's name. */
-static json_t *hand_over(const Act *act, Connection *connection, const char *key,
-                         GError **error)
+static json_t *send_key(const Act *act, Connection *connection, const char *key, GError **error)
 {
     return steps_ask(act, connection, "cluster.key_accept",
                      cluster_key_accept_params_json(&(ClusterKeyAcceptParams){.key = key}),
@@ -36,24 +35,25 @@ static gboolean change_key(const Act *act, Connection *member, const GPtrArray *
     g_autofree char *key = make_key(error);
     if (!key)
         return FALSE;
-    g_autoptr(json_t) taken = hand_over(act, member, key, error);
+    g_autoptr(json_t) taken = send_key(act, member, key, error);
     gboolean good = taken != NULL;
     for (guint i = 0; good && i < others->len; i++) {
-        g_autoptr(json_t) there = hand_over(act, others->pdata[i], key, error);
+        g_autoptr(json_t) there = send_key(act, others->pdata[i], key, error);
         good = there != NULL;
     }
     explicit_bzero(key, strlen(key));
     ClusterRekeyParams params = {.key = wire_get_string(taken, "key", "")};
-    return good &&
-           steps_do(act, member, "cluster.rekey", cluster_rekey_params_json(&params), error);
+    return good && steps_run_task(act, member, "cluster.rekey",
+                                  cluster_rekey_params_json(&params), error);
 }
 
 gboolean act_cluster_rekey(const Act *act, GError **error)
 {
     Connection *member;
-    g_autoptr(json_t) status = steps_cluster(act, &member, error);
+    g_autoptr(json_t) status = steps_cluster_status(act, &member, error);
     g_autoptr(GPtrArray) others =
-        status ? steps_others(act, status, "its old key would lock it out", error) : NULL;
+        status ? steps_connect_others(act, status, "its old key would lock it out", error)
+               : NULL;
     if (!others)
         return FALSE;
     const char *cluster = wire_get_string(status, "cluster", "");
@@ -78,7 +78,7 @@ gboolean act_cluster_remove(const Act *act, GError **error)
         act,
         "%s still has the cluster's key, and anyone with access to its disk can read it.\n",
         node);
-    if (act_agrees(act, "Make a new key? [y/N] ")) {
+    if (act_ask_yes_no(act, "Make a new key? [y/N] ")) {
         (void)json_object_update_new(act->params,
                                      confirm_arguments_json(&(ConfirmArguments){.yes = true}));
         return act_cluster_rekey(act, error);

@@ -21,6 +21,6 @@ gboolean act_guest_create(const Act *act, GError **error)
     if (!placed.node)
         return wire_fail(error, WIRE_ERROR_STATE, "nothing was created: %s", placed.reason);
     act_remark("%s", placed.reason ? placed.reason : placed.node);
-    return client_focus(act->client, placed.node, act->options, error) &&
+    return client_select_node(act->client, placed.node, act->options, error) &&
            act_change(act, error);
 }

@@ -44,7 +44,7 @@ static gboolean define(const Act *act, Connection *connection, const json_t *sho
 
 /* Saves the edited text, which would otherwise be lost, and adds its path to the error. Returns
  * FALSE. */
-static gboolean keep(const char *text, const char *name, GError **error)
+static gboolean save_edits_and_fail(const char *text, const char *name, GError **error)
 {
     g_autofree char *path = edit_keep(text, name);
     return wire_fail_prefix(error, "the edited text is kept in %s: ", path ? path : "no file");
@@ -65,11 +65,11 @@ gboolean act_guest_edit(const Act *act, GError **error)
     if (!text || act_is_unchanged(before, text))
         return text != NULL;
     show_difference(before, text);
-    if (!act_agrees(act, "Apply these changes? [y/N] "))
+    if (!act_ask_yes_no(act, "Apply these changes? [y/N] "))
         wire_error_set(error, WIRE_ERROR_CANCELLED, "nothing was changed");
     else if (define(act, connection, shown, text, error))
         return TRUE;
-    return keep(text, xml ? "gantry-XXXXXX.xml" : "gantry-XXXXXX.conf", error);
+    return save_edits_and_fail(text, xml ? "gantry-XXXXXX.xml" : "gantry-XXXXXX.conf", error);
 }
 
 gboolean act_guest_notes(const Act *act, GError **error)
@@ -90,5 +90,5 @@ gboolean act_guest_notes(const Act *act, GError **error)
                              .given.revision = true};
     g_autoptr(json_t) done =
         act_call(act, connection, act->method->name, guest_set_params_json(&params), error);
-    return done || keep(text, "gantry-notes-XXXXXX.txt", error);
+    return done || save_edits_and_fail(text, "gantry-notes-XXXXXX.txt", error);
 }

@@ -30,7 +30,7 @@ static const struct {
     {"gvncviewer", "127.0.0.1::%d"},
 };
 
-static int listen_here(int *port, GError **error)
+static int listen_on_loopback(int *port, GError **error)
 {
     struct sockaddr_in address = {.sin_family = AF_INET,
                                   .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
@@ -93,11 +93,11 @@ typedef struct {
     gboolean is_file;
     int failure; /* with a file: an errno, or 0 */
     gint ended;
-} Joined;
+} StreamCopy;
 
-static gpointer run_join(gpointer data)
+static gpointer copy_thread(gpointer data)
 {
-    Joined *joined = data;
+    StreamCopy *joined = data;
     char piece[PIECE];
     ssize_t length = 0;
     if (!joined->is_file)
@@ -114,9 +114,9 @@ static gpointer run_join(gpointer data)
 }
 
 /* Copies in a thread, because the session needs the main loop. Closes both descriptors. */
-static gboolean join(const Act *act, Joined joined, GError **error)
+static gboolean copy_stream(const Act *act, StreamCopy joined, GError **error)
 {
-    GThread *thread = g_thread_new("display", run_join, &joined);
+    GThread *thread = g_thread_new("display", copy_thread, &joined);
     gboolean good = TRUE;
     while (good && !g_atomic_int_get(&joined.ended))
         good = client_iterate(act->client, error);
@@ -133,7 +133,7 @@ static gboolean join(const Act *act, Joined joined, GError **error)
 gboolean act_display(const Act *act, GError **error)
 {
     Connection *connection = act_find_connection(act, error);
-    int port = 0, listener = connection ? listen_here(&port, error) : -1;
+    int port = 0, listener = connection ? listen_on_loopback(&port, error) : -1;
     if (listener < 0)
         return FALSE;
     start_viewer(port);
@@ -146,7 +146,7 @@ gboolean act_display(const Act *act, GError **error)
     int stream = act_open_stream(connection, answer, error);
     if (stream < 0)
         (void)close(viewer);
-    return stream >= 0 && join(act, (Joined){stream, viewer}, error);
+    return stream >= 0 && copy_stream(act, (StreamCopy){stream, viewer}, error);
 }
 
 gboolean act_screenshot(const Act *act, GError **error)
@@ -166,7 +166,7 @@ gboolean act_screenshot(const Act *act, GError **error)
         (void)close(stream);
         return FALSE;
     }
-    gboolean good = join(act, (Joined){stream, file, .is_file = TRUE}, error);
+    gboolean good = copy_stream(act, (StreamCopy){stream, file, .is_file = TRUE}, error);
     g_autoptr(json_t) ended = good ? act_end_stream(act, connection, answer, error) : NULL;
     if (!ended)
         (void)unlink(path);

@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static gboolean check_new(const char *file, GError **error)
+static gboolean check_not_exists(const char *file, GError **error)
 {
     struct stat status;
     return lstat(file, &status) != 0 ||
@@ -58,7 +58,7 @@ static json_t *receive(const Act *act, Connection *connection, const char *part,
 static json_t *save(const Act *act, Connection *connection, const char *file, GError **error)
 {
     g_autofree char *part = g_strconcat(file, ".XXXXXX", NULL);
-    if (!check_new(file, error))
+    if (!check_not_exists(file, error))
         return NULL;
     int output = g_mkstemp_full(part, O_WRONLY | O_CLOEXEC, 0600);
     if (output < 0) {
@@ -67,7 +67,7 @@ static json_t *save(const Act *act, Connection *connection, const char *file, GE
     }
     g_autoptr(json_t) ended = receive(act, connection, part, error);
     const gboolean good = ended && (fsync(output) == 0 || fail_writing(file, error)) &&
-                          check_new(file, error) &&
+                          check_not_exists(file, error) &&
                           (rename(part, file) == 0 || fail_writing(file, error));
     (void)close(output);
     if (!good)
@@ -75,8 +75,8 @@ static json_t *save(const Act *act, Connection *connection, const char *file, GE
     return good ? g_steal_pointer(&ended) : NULL;
 }
 
-static json_t *leave_on_node(const Act *act, Connection *connection, const char *file,
-                             GError **error)
+static json_t *export_on_node(const Act *act, Connection *connection, const char *file,
+                              GError **error)
 {
     ExportGuestParams params = export_guest_params(act->params);
     params.file = file;
@@ -98,12 +98,12 @@ gboolean act_export(const Act *act, GError **error)
             error, WIRE_ERROR_PARAMS, "file",
             "an export is an OVA, so its name must end in .ova, and %s does not", file);
     const Target *target = connection_target(connection);
-    g_autofree char *path = import_whole_path(file);
+    g_autofree char *path = import_absolute_path(file);
     g_autoptr(json_t) ended =
         export_arguments(act->params).on_node || g_regex_match_simple("^[\\w.-]+:", file, 0, 0)
-            ? leave_on_node(act, connection, file, error)
+            ? export_on_node(act, connection, file, error)
         : target->path && !target->relay && geteuid() == 0
-            ? leave_on_node(act, connection, path, error)
+            ? export_on_node(act, connection, path, error)
             : save(act, connection, *file == '~' ? path : file, error);
     return ended && (act_is_table(act) || act_print(act, ended));
 }

@@ -62,7 +62,7 @@ static json_t *find(const Act *act, const json_t *guests, const char *word)
     return found;
 }
 
-static gboolean has_all(const Act *act, const json_t *guests)
+static gboolean all_names_found(const Act *act, const json_t *guests)
 {
     for (guint i = 0; i < act->guests->len; i++) {
         g_autoptr(json_t) found = find(act, guests, act->guests->pdata[i]);
@@ -113,8 +113,8 @@ void guests_suggest(const Act *act, const char *word, GError **error)
     spelling_suggest(error, g_strcmp0(nearest, word) != 0 ? nearest : NULL);
 }
 
-static gboolean refuse(const Act *act, const char *word, size_t count,
-                       const GPtrArray *failures, GError **error)
+static gboolean fail_selection(const Act *act, const char *word, size_t count,
+                               const GPtrArray *failures, GError **error)
 {
     const char *type = act->command->type, *noun = !type                     ? "guest"
                                                    : g_str_equal(type, "vm") ? "VM"
@@ -166,7 +166,7 @@ static void add(const Act *act, GArray *selected, const json_t *object, gboolean
     g_array_append_val(selected, guest);
 }
 
-static gboolean names_one(const Act *act)
+static gboolean is_single_guest(const Act *act)
 {
     return act->guests->len == 1 && !is_group(act->guests->pdata[0]);
 }
@@ -180,17 +180,17 @@ GArray *guests_select(const Act *act, GError **error)
     guint given = client_count(act->client);
     gboolean groups = FALSE;
     g_array_set_clear_func(selected, selected_clear);
-    if (!names_one(act) && !act->command->several)
+    if (!is_single_guest(act) && !act->command->several)
         return wire_fail_null(error, WIRE_ERROR_PARAMS,
                               "%s %s is for one guest, not for a tag or a pool",
                               act->command->noun, act->command->verb);
-    if (names_one(act) && !act->command->type) { /* the agent looks it up */
+    if (is_single_guest(act) && !act->command->type) { /* the agent looks it up */
         g_autoptr(json_t) word = json_pack("{s:s}", "id", (const char *)act->guests->pdata[0]);
         add(act, selected, word, TRUE);
         return g_steal_pointer(&selected);
     }
     list_nodes(act, 0, guests, failures);
-    if (!has_all(act, guests) && !client_add_peers(act->client, act->options, error))
+    if (!all_names_found(act, guests) && !client_add_peers(act->client, act->options, error))
         return NULL;
     list_nodes(act, given, guests, failures);
     PTR_EACH (const char, word, act->guests) {
@@ -200,7 +200,7 @@ GArray *guests_select(const Act *act, GError **error)
         g_autoptr(json_t) found = recorded ? find(act, recorded, word) : json_incref(listed);
         size_t count = json_array_size(found);
         if (count == 0 || (count > 1 && !is_group(word))) {
-            refuse(act, word, count, failures, error);
+            fail_selection(act, word, count, failures, error);
             return NULL;
         }
         JSON_EACH (guest, found)
@@ -209,7 +209,7 @@ GArray *guests_select(const Act *act, GError **error)
     }
     for (guint i = 0; groups && i < failures->len; i++) {
         g_prefix_error((GError **)&failures->pdata[i], "skipping the guests of a node: ");
-        *act->status = act_complain(failures->pdata[i]);
+        *act->status = act_report_error(failures->pdata[i]);
     }
     return g_steal_pointer(&selected);
 }
@@ -217,7 +217,7 @@ GArray *guests_select(const Act *act, GError **error)
 /* ---- running ---- */
 
 /* Returns a copy of the command for one guest. The caller unrefs its params. */
-static Act act_for(const Act *act, const SelectedGuest *guest)
+static Act act_for_guest(const Act *act, const SelectedGuest *guest)
 {
     Act one = *act;
     one.params = json_copy(act->params);
@@ -229,13 +229,13 @@ static Act act_for(const Act *act, const SelectedGuest *guest)
 
 /* Reports the failure, if any, and takes ownership of it. Returns FALSE if the user cancelled:
  * the guests from `untouched` on are then skipped. */
-static gboolean tell_failure(const Act *act, const GArray *guests, guint index, guint untouched,
-                             GError *failure)
+static gboolean report_failure(const Act *act, const GArray *guests, guint index,
+                               guint untouched, GError *failure)
 {
     g_autoptr(GError) error = failure;
     g_prefix_error(&error, "%s: ", g_array_index(guests, SelectedGuest, index).name);
     if (error)
-        *act->status = act_complain(error);
+        *act->status = act_report_error(error);
     gboolean going = !error || wire_error_code(error) != WIRE_ERROR_CANCELLED;
     for (guint i = untouched; !going && i < guests->len; i++)
         act_remark("gantry: %s: nothing was done",
@@ -243,33 +243,33 @@ static gboolean tell_failure(const Act *act, const GArray *guests, guint index, 
     return going;
 }
 
-static void run_in_turn(const Act *act, const GArray *guests)
+static void run_sequentially(const Act *act, const GArray *guests)
 {
     gboolean going = TRUE;
     for (guint i = 0; going && i < guests->len; i++) {
         const SelectedGuest *guest = &g_array_index(guests, SelectedGuest, i);
-        Act one = act_for(act, guest);
+        Act one = act_for_guest(act, guest);
         GError *failure = NULL;
         if (act->command->run != act_change && act_is_table(act))
             act_line(act, "%s%s %s:", i ? "\n" : "", guest->id, guest->name);
         act->command->run(&one, &failure);
-        going = tell_failure(act, guests, i, i + 1, failure);
+        going = report_failure(act, guests, i, i + 1, failure);
         json_decref(one.params);
     }
 }
 
 /* Starts all tasks before waiting for the first, so ten shutdowns take as long as one. */
-static void run_at_once(const Act *act, GArray *guests)
+static void run_in_parallel(const Act *act, GArray *guests)
 {
     g_autoptr(json_t) answers = json_array();
     gboolean going = TRUE;
     for (guint i = 0; going && i < guests->len; i++) {
         SelectedGuest *guest = &g_array_index(guests, SelectedGuest, i);
-        Act one = act_for(act, guest);
+        Act one = act_for_guest(act, guest);
         GError *failure = NULL;
         json_t *answer = act_call_method(&one, &guest->connection, &failure);
         json_array_append_new(answers, answer ? answer : json_null());
-        going = tell_failure(act, guests, i, i + 1, failure);
+        going = report_failure(act, guests, i, i + 1, failure);
         json_decref(one.params);
     }
     for (guint i = 0; i < json_array_size(answers); i++) {
@@ -277,7 +277,7 @@ static void run_at_once(const Act *act, GArray *guests)
         GError *failure = NULL;
         if (!json_is_null(json_array_get(answers, i)))
             act_finish(act, guest->connection, json_array_get(answers, i), &failure);
-        tell_failure(act, guests, i, guests->len, failure);
+        report_failure(act, guests, i, guests->len, failure);
     }
 }
 
@@ -297,10 +297,10 @@ gboolean guests_run(const Act *act, GError **error)
             g_string_append_printf(names, "%s%s", names->len ? ", " : "", guest->name);
         }
     }
-    if (guests->len > 0 && !act_accepts_loss(act, names->str, error))
+    if (guests->len > 0 && !act_confirm_data_loss(act, names->str, error))
         return FALSE;
-    if (names_one(act)) {
-        Act one = act_for(act, &g_array_index(guests, SelectedGuest, 0));
+    if (is_single_guest(act)) {
+        Act one = act_for_guest(act, &g_array_index(guests, SelectedGuest, 0));
         g_autoptr(json_t) params = one.params;
         return act->command->run(&one, error);
     }
@@ -309,8 +309,8 @@ gboolean guests_run(const Act *act, GError **error)
     all.results = results;
     /* Commands that create something use space and bandwidth, so run them sequentially. */
     if (act->command->run == act_change && !act->command->creates)
-        run_at_once(&all, guests);
+        run_in_parallel(&all, guests);
     else
-        run_in_turn(&all, guests);
+        run_sequentially(&all, guests);
     return act_is_table(act) || act_print(act, results);
 }

@@ -30,7 +30,7 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Import, import_clear)
 
 /* ---- the source ---- */
 
-static gboolean fits(const char *pattern, const char *word)
+static gboolean matches_pattern(const char *pattern, const char *word)
 {
     return g_regex_match_simple(pattern, word, G_REGEX_CASELESS, 0);
 }
@@ -50,7 +50,7 @@ static gboolean find_source(Import *import, GError **error)
                       far[] = "^(?!ssh://)([^/:]+@[^/:]+:[^:]*[/.][^:]*$|[\\w.-]+:/(?!/))";
     const Act *act = import->act;
     const ImportPlanParams given = import_plan_params(act->params);
-    g_autofree char *path = import_whole_path(given.source);
+    g_autofree char *path = import_absolute_path(given.source);
     const gboolean here = !import_arguments(act->params).on_node && access(path, F_OK) == 0;
     if (here && g_file_test(path, G_FILE_TEST_IS_DIR))
         return wire_fail(error, WIRE_ERROR_PARAMS,
@@ -59,14 +59,14 @@ static gboolean find_source(Import *import, GError **error)
         return json_object_update_new(
                    import->params,
                    import_list_params_json(&(ImportListParams){.source = path})) == 0;
-    if (!here && fits(far, given.source))
+    if (!here && matches_pattern(far, given.source))
         return wire_fail(error, WIRE_ERROR_PARAMS,
                          "%s is a file on another machine: fetch it with scp first. To import "
                          "the guests of a Proxmox VE or ESXi host, name only %.*s",
                          given.source, (int)strcspn(given.source, ":"), given.source);
-    if (!here && (*given.source == '/' || fits(volume, given.source)))
+    if (!here && (*given.source == '/' || matches_pattern(volume, given.source)))
         return TRUE;
-    if (!here && (fits(file, given.source) || import_arguments(act->params).on_node))
+    if (!here && (matches_pattern(file, given.source) || import_arguments(act->params).on_node))
         return wire_fail(error, WIRE_ERROR_NOT_FOUND,
                          "there is no file %s: name a file on this machine, or one on the node "
                          "by its absolute path",
@@ -89,7 +89,8 @@ static gboolean find_source(Import *import, GError **error)
 }
 
 /* Runs a read-only task and returns its result. Takes ownership of params. */
-static json_t *survey(const Import *import, const char *method, json_t *params, GError **error)
+static json_t *run_query_task(const Import *import, const char *method, json_t *params,
+                              GError **error)
 {
     g_autoptr(json_t) begun = act_call(import->act, import->connection, method, params, error);
     g_autoptr(json_t) ended = begun ? act_wait_task(import->act, import->connection,
@@ -118,7 +119,7 @@ static json_t *describe_entry(const json_t *entry)
                      "refusal", json_object_get(entry, "problem"));
 }
 
-static gboolean mark_guests(const Import *import, const json_t *entries, GError **error)
+static gboolean select_guests(const Import *import, const json_t *entries, GError **error)
 {
     g_autoptr(json_t) items = json_array(), ids = json_array();
     g_autofree char *title =
@@ -142,7 +143,7 @@ static gboolean list_guests(const Import *import, gboolean *chosen, GError **err
     const Act *act = import->act;
     const ImportListParams params = import_list_params(import->params);
     g_autoptr(json_t) list =
-        survey(import, "import.list", import_list_params_json(&params), error);
+        run_query_task(import, "import.list", import_list_params_json(&params), error);
     const json_t *entries = json_object_get(list, "guests");
     if (!list)
         return FALSE;
@@ -151,7 +152,7 @@ static gboolean list_guests(const Import *import, gboolean *chosen, GError **err
     if (json_array_size(entries) == 0)
         return act_line(act, "%s has no guests", params.source);
     if (ask_is_dialog())
-        return *chosen = mark_guests(import, entries, error);
+        return *chosen = select_guests(import, entries, error);
     (void)act_print(act, entries);
     act_remark("Name some of them, or give --all: gantry import %s %s --plan", params.source,
                wire_get_string(json_array_get(entries, 0), "id", "ID"));
@@ -181,10 +182,10 @@ static guint count_plans(const json_t *plans, gboolean (*is)(const json_t *plan)
 static json_t *make_plan(const Import *import, GError **error)
 {
     const Act *act = import->act;
-    json_t *result = survey(import, "import.plan", json_incref(import->params), error);
+    json_t *result = run_query_task(import, "import.plan", json_incref(import->params), error);
     const json_t *plans = json_object_get(result, "guests");
     if (plans && ask_is_dialog())
-        import_plan_sum_up(act, plans);
+        import_plan_print_summary(act, plans);
     for (size_t i = 0; act_is_table(act) && i < json_array_size(plans); i++) {
         if (i > 0)
             act_line(act, "%s", "");
@@ -208,7 +209,7 @@ static gboolean check_obstacles(const Import *import, const json_t *plans, GErro
 }
 
 /* Shows and revises the plan until the user accepts it or gives up. */
-static json_t *agree_on_plan(const Import *import, GError **error)
+static json_t *confirm_plan(const Import *import, GError **error)
 {
     const Act *act = import->act;
     const gboolean asks =
@@ -276,7 +277,7 @@ static gboolean import_guests(const Import *import, const json_t *plans, GError 
         if (json_array_size(plans) == 1 || wire_error_code(failure) == WIRE_ERROR_CANCELLED ||
             wire_error_code(failure) == WIRE_ERROR_UNREACHABLE)
             return wire_pass(error, &failure);
-        (void)act_complain(failure);
+        (void)act_report_error(failure);
         failed++;
     }
     return !failed ||
@@ -296,7 +297,7 @@ gboolean act_import(const Act *act, GError **error)
         return FALSE;
     if (!chosen)
         return TRUE;
-    g_autoptr(json_t) result = agree_on_plan(&import, error);
+    g_autoptr(json_t) result = confirm_plan(&import, error);
     const gboolean good =
         result && (import_arguments(act->params).plan ||
                    import_guests(&import, json_object_get(result, "guests"), error));

@@ -22,17 +22,17 @@ static int find_width(void)
                : G_MAXINT16;
 }
 
-static void put(const Act *act, const char *label, const char *text)
+static void print_labelled(const Act *act, const char *label, const char *text)
 {
     g_auto(GStrv) lines = text_wrap(text, find_width() - LABEL);
     for (char **line = lines; *line; line++)
         act_line(act, "%-*s%s", LABEL, line == lines ? label : "", *line);
 }
 
-static void put_each(const Act *act, const char *label, const json_t *sentences)
+static void print_each(const Act *act, const char *label, const json_t *sentences)
 {
     JSON_EACH (sentence, sentences)
-        put(act, label, json_is_string(sentence) ? json_string_value(sentence) : "");
+        print_labelled(act, label, json_is_string(sentence) ? json_string_value(sentence) : "");
 }
 
 static const char *text_of(const json_t *object, const char *member)
@@ -63,7 +63,7 @@ static char *size_of(const json_t *object, const char *member)
                               G_FORMAT_SIZE_IEC_UNITS);
 }
 
-static void put_disk(const Act *act, const json_t *disk)
+static void print_disk(const Act *act, const json_t *disk)
 {
     g_autoptr(GString) text = g_string_new(text_of(disk, "device"));
     g_autofree char *size = size_of(disk, "size");
@@ -80,10 +80,10 @@ static void put_disk(const Act *act, const json_t *disk)
     else
         g_string_append_printf(text, ", storage %s", wire_get_string(disk, "storage", "?"));
     add_settings(text, wire_spec_disk, json_object_get(disk, "settings"));
-    put(act, drive ? "CD drive" : "Disk", text->str);
+    print_labelled(act, drive ? "CD drive" : "Disk", text->str);
 }
 
-static void put_nic(const Act *act, const json_t *nic)
+static void print_nic(const Act *act, const json_t *nic)
 {
     g_autoptr(GString) text = g_string_new(text_of(nic, "device"));
     g_string_append_printf(text, " (%s", wire_get_string(nic, "was", "no network"));
@@ -95,10 +95,10 @@ static void put_nic(const Act *act, const json_t *nic)
     if (*text_of(nic, "bridge"))
         g_string_append_printf(text, ", %s", wire_get_string(nic, "mac", "a new MAC address"));
     add_settings(text, wire_spec_nic, json_object_get(nic, "settings"));
-    put(act, "Card", text->str);
+    print_labelled(act, "Card", text->str);
 }
 
-static void put_copy(const Act *act, const json_t *plan)
+static void print_copy(const Act *act, const json_t *plan)
 {
     g_autofree char *size = size_of(plan, "size"), *copy = size_of(plan, "copy");
     const json_t *document = json_object_get(json_object_get(plan, "params"), "document");
@@ -115,35 +115,36 @@ static void put_copy(const Act *act, const json_t *plan)
         g_string_append(text, "; its firewall rules");
     if (*text_of(document, "notes"))
         g_string_append(text, "; its notes");
-    put(act, "Copies", text->str);
+    print_labelled(act, "Copies", text->str);
 }
 
-static void put_guest(const Act *act, const json_t *plan)
+static void print_guest(const Act *act, const json_t *plan)
 {
     g_autoptr(GString) settings = g_string_new(NULL);
     JSON_EACH (disk, json_object_get(plan, "disks"))
-        put_disk(act, disk);
+        print_disk(act, disk);
     JSON_EACH (nic, json_object_get(plan, "nics"))
-        put_nic(act, nic);
+        print_nic(act, nic);
     add_settings(settings, wire_spec_guest, json_object_get(plan, "settings"));
-    put(act, "Settings", settings->str);
-    put_copy(act, plan);
-    put_each(act, "Note", json_object_get(plan, "changes"));
+    print_labelled(act, "Settings", settings->str);
+    print_copy(act, plan);
+    print_each(act, "Note", json_object_get(plan, "changes"));
     if (wire_get_boolean(plan, "convertible", FALSE))
-        put(act, "Offer",
+        print_labelled(
+            act, "Offer",
             "virt-v2v is installed: --convert switches the guest to VirtIO, which is faster "
             "than its current devices");
 }
 
 /* Obstacles go where they are read first: at the top in a dialog, at the bottom in a
  * terminal. */
-static void put_troubles(const Act *act, const json_t *plan)
+static void print_problems(const Act *act, const json_t *plan)
 {
     if (ask_is_dialog())
-        put_each(act, "Obstacle", json_object_get(plan, "obstacles"));
-    put_each(act, "Warning", json_object_get(plan, "omitted"));
+        print_each(act, "Obstacle", json_object_get(plan, "obstacles"));
+    print_each(act, "Warning", json_object_get(plan, "omitted"));
     if (!ask_is_dialog())
-        put_each(act, "Obstacle", json_object_get(plan, "obstacles"));
+        print_each(act, "Obstacle", json_object_get(plan, "obstacles"));
 }
 
 void import_plan_print(const Act *act, const json_t *plan)
@@ -159,14 +160,14 @@ void import_plan_print(const Act *act, const json_t *plan)
     else
         act_line(act, "%s", was);
     if (ask_is_dialog())
-        put_troubles(act, plan);
+        print_problems(act, plan);
     if (*text_of(plan, "id"))
-        put_guest(act, plan);
+        print_guest(act, plan);
     if (!ask_is_dialog())
-        put_troubles(act, plan);
+        print_problems(act, plan);
 }
 
-void import_plan_sum_up(const Act *act, const json_t *plans)
+void import_plan_print_summary(const Act *act, const json_t *plans)
 {
     size_t obstacles = 0, warnings = 0;
     gboolean possible = FALSE;
@@ -184,7 +185,7 @@ void import_plan_sum_up(const Act *act, const json_t *plans)
                             : "Nothing can be imported: Yes changes the plan.");
 }
 
-char *import_whole_path(const char *word)
+char *import_absolute_path(const char *word)
 {
     return g_str_has_prefix(word, "~/") ? g_canonicalize_filename(word + 2, g_get_home_dir())
                                         : g_canonicalize_filename(word, NULL);
@@ -258,8 +259,8 @@ static void add_questions(Questions *questions, const json_t *plans, const json_
 }
 
 /* An invalid answer is reported, and the parameter stays unchanged. */
-static void take_answer(json_t *params, const char *parameter, const char *old,
-                        const char *text)
+static void apply_answer(json_t *params, const char *parameter, const char *old,
+                         const char *text)
 {
     g_autoptr(GError) failure = NULL;
     const gboolean is_set = g_strcmp0(parameter, "set") == 0;
@@ -294,7 +295,7 @@ gboolean import_plan_change(const json_t *plans, json_t *params)
         return FALSE;
     for (guint i = 0; i < prompt->count; i++)
         if (*g_strstrip(answers[i]))
-            take_answer(params, questions.parameters[i], questions.olds[i], answers[i]);
+            apply_answer(params, questions.parameters[i], questions.olds[i], answers[i]);
     prompt_answers_free(answers);
     return TRUE;
 }

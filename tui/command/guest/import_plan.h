@@ -9,7 +9,7 @@ void import_plan_print(const Act *act, const json_t *plan);
 gboolean import_plan_change(const json_t *plans, json_t *params);
 /* Prints a summary line for the top of a dialog whose end is not visible. Prints nothing if
  * there are no problems. */
-void import_plan_sum_up(const Act *act, const json_t *plans);
+void import_plan_print_summary(const Act *act, const json_t *plans);
 
 /* Returns the full path of a file that the user named, expanding ~/ as well. To be g_freed. */
-char *import_whole_path(const char *word);
+char *import_absolute_path(const char *word);

@@ -92,7 +92,7 @@ guint move_print_plans(const Act *act, const json_t *plans, gboolean only)
     return obstacles;
 }
 
-gboolean move_refuse(guint obstacles, GError **error)
+gboolean move_fail_blocked(guint obstacles, GError **error)
 {
     return wire_fail(error, WIRE_ERROR_STATE,
                      "nothing was moved: %u obstacle%s in the way, see above and --plan",
@@ -111,7 +111,7 @@ static gboolean migrate_all(const Act *act, const Migration *migrations, const j
         if (act_is_table(act))
             act_line(act, "%s is on %s", wire_get_string(plan, "name", "?"),
                      wire_get_string(plan, "node", "?"));
-        act_tell_kept(json_object_get(ended, "result"));
+        act_print_task_notes(json_object_get(ended, "result"));
         json_array_append_new(rows, ended);
     }
     return act_is_table(act) || act_print(act, rows);
@@ -147,7 +147,7 @@ gboolean act_guest_migrate(const Act *act, GError **error)
     guint obstacles = move_print_plans(act, plans, given.plan);
     if (given.plan || json_array_size(plans) == 0)
         return TRUE;
-    return obstacles ? move_refuse(obstacles, error)
+    return obstacles ? move_fail_blocked(obstacles, error)
                      : steps_confirm(act, "moved", error) &&
                            migrate_all(act, migrations, plans, error);
 }

@@ -8,4 +8,4 @@
  * was requested, it is also the JSON output, and obstacles set the status. */
 guint move_print_plans(const Act *act, const json_t *plans, gboolean only);
 /* Sets the error for so many obstacles, and returns FALSE. */
-gboolean move_refuse(guint obstacles, GError **error);
+gboolean move_fail_blocked(guint obstacles, GError **error);

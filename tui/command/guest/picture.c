@@ -23,7 +23,7 @@ typedef struct {
 
 /* ---- colours ---- */
 
-static int cube(int value)
+static int colour_cube_level(int value)
 {
     return value < 48 ? 0 : value < 115 ? 1 : (value - 35) / 40;
 }
@@ -36,7 +36,8 @@ static void put_colour(GString *line, int ground, guint32 colour, gboolean full)
         g_string_append_printf(line, "\033[%d;2;%d;%d;%dm", ground, red, green, blue);
     else
         g_string_append_printf(line, "\033[%d;5;%dm", ground,
-                               16 + 36 * cube(red) + 6 * cube(green) + cube(blue));
+                               16 + 36 * colour_cube_level(red) + 6 * colour_cube_level(green) +
+                                   colour_cube_level(blue));
 }
 
 static void put_cell(GString *line, const Cell *cell, const Cell *before, gboolean full)
@@ -56,7 +57,7 @@ static guint32 pixel(const Picture *picture, int x, int y)
 }
 
 /* Returns the number of pixels that differ from a glyph of the font, at most 128. */
-static int distance(const guint8 *lines, const guint8 *letter, guint8 turned)
+static int glyph_distance(const guint8 *lines, const guint8 *letter, guint8 turned)
 {
     int count = 0;
     for (int i = 0; i < HIGH; i++)
@@ -66,7 +67,7 @@ static int distance(const guint8 *lines, const guint8 *letter, guint8 turned)
 
 /* Accepts Latin, Greek, Cyrillic, punctuation, arrows and box drawing. Terminals would reorder
  * or join other scripts, and mathematical symbols look like box drawing. */
-static gboolean is_wanted(gunichar letter)
+static gboolean is_supported_char(gunichar letter)
 {
     return (letter < 0x530 || (letter >= 0x1e00 && letter < 0x2200) ||
             (letter >= 0x2500 && letter < 0x2600)) &&
@@ -84,7 +85,7 @@ static GHashTable *read_unifont(void)
         return letters;
     for (char *rest = text, *line, *shape; (line = strsep(&rest, "\n"));) {
         gunichar letter = (gunichar)g_ascii_strtoull(line, &shape, 16);
-        if (*shape++ == ':' && strlen(shape) == DIGITS && is_wanted(letter) &&
+        if (*shape++ == ':' && strlen(shape) == DIGITS && is_supported_char(letter) &&
             !g_hash_table_contains(letters, shape))
             g_hash_table_insert(letters, g_strdup(shape),
                                 g_ucs4_to_utf8(&letter, 1, NULL, NULL, NULL));
@@ -109,7 +110,7 @@ static gboolean find_letter(const guint8 *lines, Cell *cell)
     guint32 first = cell->back, second = cell->front;
     for (size_t i = 0; i < G_N_ELEMENTS(font) && best > 0; i++)
         for (int turned = 0; turned < 2; turned++) {
-            int found = distance(lines, font[i].lines, turned ? 0xff : 0);
+            int found = glyph_distance(lines, font[i].lines, turned ? 0xff : 0);
             if (found >= best)
                 continue;
             best = found;
@@ -200,7 +201,7 @@ static void put_text(GPtrArray *lines, const Cell *cells, int count, int width, 
 /* ---- pictures ---- */
 
 /* The mean colour of a part of the picture. */
-static guint32 mean(const Picture *picture, int x, int y, int to_x, int to_y)
+static guint32 mean_colour(const Picture *picture, int x, int y, int to_x, int to_y)
 {
     int down = MAX(to_y - y, 1), across = MAX(to_x - x, 1);
     guint64 red = 0, green = 0, blue = 0, count = (guint64)down * (guint64)across;
@@ -228,7 +229,8 @@ static void put_blocks(GPtrArray *lines, const Picture *picture, int rows, int c
             int x = i * picture->width / wide, to = (i + 1) * picture->width / wide;
             int y = row * picture->height / high, half = (row + 1) * picture->height / high;
             int end = (row + 2) * picture->height / high;
-            Cell cell = {"▀", mean(picture, x, y, to, half), mean(picture, x, half, to, end)};
+            Cell cell = {"▀", mean_colour(picture, x, y, to, half),
+                         mean_colour(picture, x, half, to, end)};
             put_cell(line, &cell, i ? &before : NULL, full);
             before = cell;
         }

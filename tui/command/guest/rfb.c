@@ -37,14 +37,14 @@ static gboolean skip(const Rfb *rfb, size_t length)
     return TRUE;
 }
 
-static guint number16(const guint8 *bytes)
+static guint read_be16(const guint8 *bytes)
 {
     return (guint)bytes[0] << 8 | bytes[1];
 }
 
-static guint32 number32(const guint8 *bytes)
+static guint32 read_be32(const guint8 *bytes)
 {
-    return (guint32)number16(bytes) << 16 | number16(bytes + 2);
+    return (guint32)read_be16(bytes) << 16 | read_be16(bytes + 2);
 }
 
 /* ---- handshake ---- */
@@ -59,7 +59,7 @@ static gboolean resize(Rfb *rfb, guint width, guint height)
 }
 
 /* The agent has already authenticated the user, so the VNC server requires no password. */
-static gboolean greet(Rfb *rfb)
+static gboolean handshake(Rfb *rfb)
 {
     static const guint8 without_password = 1, shared = 1;
     guint8 version[12], count, kind, result[4], start[24];
@@ -75,11 +75,11 @@ static gboolean greet(Rfb *rfb)
         offered |= kind == without_password;
     }
     return offered && io_write_all(rfb->screen, &without_password, 1) &&
-           io_read_all(rfb->screen, result, sizeof result) && number32(result) == 0 &&
+           io_read_all(rfb->screen, result, sizeof result) && read_be32(result) == 0 &&
            io_write_all(rfb->screen, &shared, 1) &&
            io_read_all(rfb->screen, start, sizeof start) &&
-           skip(rfb, MIN(number32(start + 20), 65536)) &&
-           resize(rfb, number16(start), number16(start + 2));
+           skip(rfb, MIN(read_be32(start + 20), 65536)) &&
+           resize(rfb, read_be16(start), read_be16(start + 2));
 }
 
 /* Requests 32 bits per pixel with blue in the first byte, and the encodings Raw and
@@ -93,7 +93,7 @@ static gboolean choose_format(const Rfb *rfb)
            io_write_all(rfb->screen, encodings, sizeof encodings);
 }
 
-static gboolean ask_picture(const Rfb *rfb, gboolean changes)
+static gboolean request_update(const Rfb *rfb, gboolean changes)
 {
     const guint width = (guint)rfb->picture.width, height = (guint)rfb->picture.height;
     const guint8 ask[] = {3,
@@ -131,15 +131,15 @@ static gboolean get_update(Rfb *rfb, gboolean *resized)
     guint8 head[3], part[12];
     if (!io_read_all(rfb->screen, head, sizeof head))
         return FALSE;
-    for (guint i = number16(head + 1); i > 0; i--) {
+    for (guint i = read_be16(head + 1); i > 0; i--) {
         if (!io_read_all(rfb->screen, part, sizeof part))
             return FALSE;
-        guint width = number16(part + 4), height = number16(part + 6);
-        gint32 encoding = (gint32)number32(part + 8);
+        guint width = read_be16(part + 4), height = read_be16(part + 6);
+        gint32 encoding = (gint32)read_be32(part + 8);
         *resized |= encoding == -223;
         if (encoding == -223 ? !resize(rfb, width, height)
-                             : encoding != 0 || !get_pixels(rfb, number16(part),
-                                                            number16(part + 2), width, height))
+                             : encoding != 0 || !get_pixels(rfb, read_be16(part),
+                                                            read_be16(part + 2), width, height))
             return FALSE;
     }
     return TRUE;
@@ -172,11 +172,11 @@ static gboolean on_screen(Rfb *rfb)
         if (!get_update(rfb, &resized) || !draw(rfb))
             return FALSE;
         g_usleep((gulong)REST * 1000);
-        return ask_picture(rfb, !resized);
+        return request_update(rfb, !resized);
     case 2: /* a bell */
         return io_write_all(rfb->terminal, "\a", 1);
     case 3: /* the server's clipboard text */
-        return io_read_all(rfb->screen, head, sizeof head) && skip(rfb, number32(head + 3));
+        return io_read_all(rfb->screen, head, sizeof head) && skip(rfb, read_be32(head + 3));
     default:
         return FALSE;
     }
@@ -268,7 +268,7 @@ static gboolean on_keys(const Rfb *rfb)
 gboolean rfb_run(int screen, int terminal, const RfbSize *size, gboolean full, GError **error)
 {
     Rfb rfb = {.screen = screen, .terminal = terminal, .size = size, .full = full};
-    gboolean begun = greet(&rfb) && choose_format(&rfb) && ask_picture(&rfb, FALSE);
+    gboolean begun = handshake(&rfb) && choose_format(&rfb) && request_update(&rfb, FALSE);
     for (gboolean good = begun; good;) {
         struct pollfd ends[] = {{.fd = screen, .events = POLLIN},
                                 {.fd = terminal, .events = POLLIN}};

@@ -11,11 +11,11 @@
 typedef struct {
     Connection *connection;
     const char *stream;
-} Sized;
+} ResizeTarget;
 
 static void on_resized(int rows, int columns, gpointer user)
 {
-    const Sized *sized = user;
+    const ResizeTarget *sized = user;
     RpcClient *rpc = connection_rpc(sized->connection);
     StreamResizeParams params = {.stream = sized->stream, .rows = rows, .columns = columns};
     if (rpc)
@@ -24,8 +24,8 @@ static void on_resized(int rows, int columns, gpointer user)
 }
 
 /* Uses the remote program's exit status as this command's. A console may end without one. */
-static gboolean take_end(const Act *act, Connection *connection, const json_t *answer,
-                         gboolean program, GError **error)
+static gboolean collect_exit_status(const Act *act, Connection *connection,
+                                    const json_t *answer, gboolean program, GError **error)
 {
     g_autoptr(json_t) ended = act_end_stream(act, connection, answer, error);
     const json_t *status = json_object_get(ended, "exit");
@@ -52,14 +52,15 @@ gboolean act_console(const Act *act, GError **error)
     int descriptor = act_open_stream(connection, answer, error);
     if (descriptor < 0)
         return FALSE;
-    Sized sized = {.connection = connection, .stream = wire_get_string(answer, "stream", "")};
+    ResizeTarget sized = {.connection = connection,
+                          .stream = wire_get_string(answer, "stream", "")};
     TerminalOptions options = {.raw = TRUE, .resized = on_resized, .user = &sized};
     fprintf(stderr, "Connected to %s. Ctrl-] leaves.\r\n", params.guest);
     gboolean left = FALSE;
     if (!terminal_join(act->client, descriptor, &options, &left, error))
         return FALSE;
     fprintf(stderr, "\r\n%s\r\n", left ? "Left the console." : "The console has ended.");
-    return left || take_end(act, connection, answer, FALSE, error);
+    return left || collect_exit_status(act, connection, answer, FALSE, error);
 }
 
 gboolean act_exec(const Act *act, GError **error)
@@ -71,5 +72,5 @@ gboolean act_exec(const Act *act, GError **error)
     gboolean unread = FALSE;
     return descriptor >= 0 &&
            terminal_join(act->client, descriptor, &options, &unread, error) &&
-           (unread || take_end(act, connection, answer, TRUE, error));
+           (unread || collect_exit_status(act, connection, answer, TRUE, error));
 }

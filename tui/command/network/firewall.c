@@ -59,19 +59,19 @@ json_t *firewall_look_up(const Act *act, const char *target, GError **error)
 WIRE_STRUCT(Trial, trial_of, TRIAL)
 
 /* Returns a new reference to the node's current trial, or JSON null if there is none. */
-static json_t *ask_trial(const Act *act, Connection *connection, GError **error)
+static json_t *fetch_trial(const Act *act, Connection *connection, GError **error)
 {
     g_autoptr(json_t) status = steps_ask(act, connection, "firewall.status", NULL, error);
     return json_incref(json_object_get(status, "trial"));
 }
 
 /* Waits until the trial is in force on a node, since other nodes learn of it with a delay. */
-static gboolean await_in_force(const Act *act, Connection *connection, const Trial *trial,
-                               GError **error)
+static gboolean await_rules_applied(const Act *act, Connection *connection, const Trial *trial,
+                                    GError **error)
 {
     const gint64 end = g_get_monotonic_time() + trial->left * G_USEC_PER_SEC;
     while (g_get_monotonic_time() < end) {
-        g_autoptr(json_t) there = ask_trial(act, connection, error);
+        g_autoptr(json_t) there = fetch_trial(act, connection, error);
         if (trial_of(there).in_force && g_strcmp0(trial_of(there).id, trial->id) == 0)
             return TRUE;
         if (!there || !client_pause(act->client, LOOK_EVERY, error))
@@ -102,7 +102,7 @@ static gboolean is_new_login(const Trial *trial)
 
 /* The agent's local socket works under any rules, so there the user must confirm that logins
  * still work. */
-static gboolean is_vouched_for(const Act *act, const Trial *trial, GError **error)
+static gboolean user_confirms_access(const Act *act, const Trial *trial, GError **error)
 {
     g_autofree char *question = g_strdup_printf(
         "The new rules are in force. The node itself cannot check that you can still log in: "
@@ -127,8 +127,8 @@ static gboolean is_lost(Connection *connection, const char *name)
         wire_array_find(connection_peer(connection)->peers, "name", name), "member"));
 }
 
-static gboolean confirm_anew(const Act *act, Connection *first, const Trial *trial,
-                             GError **error)
+static gboolean confirm_by_new_session(const Act *act, Connection *first, const Trial *trial,
+                                       GError **error)
 {
     g_autoptr(Client) fresh = client_new(act->options, error);
     Connection *witness = NULL;
@@ -175,7 +175,7 @@ static gboolean undo(const Act *act, Connection *connection, const Trial *trial,
 static gboolean confirm(const Act *act, Connection *connection, GError **error)
 {
     g_autoptr(GError) failure = NULL;
-    g_autoptr(json_t) json = ask_trial(act, connection, error);
+    g_autoptr(json_t) json = fetch_trial(act, connection, error);
     const Trial trial = trial_of(json);
     const char *wanted = firewall_confirm_params(act->params).trial;
     if (!trial.id || (wanted && !g_str_equal(wanted, trial.id)))
@@ -187,12 +187,12 @@ static gboolean confirm(const Act *act, Connection *connection, GError **error)
         const char *name = wire_strings_at(trial.nodes, i);
         if (!firewall_connection(act, name, error) ||
             (find_node(act->client, name) &&
-             !await_in_force(act, find_node(act->client, name), &trial, error)))
+             !await_rules_applied(act, find_node(act->client, name), &trial, error)))
             return FALSE;
     }
     Connection *first = firewall_connection(act, NULL, NULL);
-    return ((connection_target(first)->host || is_vouched_for(act, &trial, &failure)) &&
-            confirm_anew(act, first, &trial, &failure)) ||
+    return ((connection_target(first)->host || user_confirms_access(act, &trial, &failure)) &&
+            confirm_by_new_session(act, first, &trial, &failure)) ||
            undo(act, connection, &trial, &failure, error);
 }
 
@@ -210,16 +210,16 @@ gboolean firewall_filters_node(const Act *act, Connection *connection)
     return wire_get_boolean(status, "enabled", FALSE);
 }
 
-static gboolean takes_new_connection(const Act *act, const Connection *connection)
+static gboolean accepts_new_connection(const Act *act, const Connection *connection)
 {
     g_autoptr(GError) failure = NULL;
     return !connection_target(connection)->host ||
-           client_add_again(act->client, connection, NULL, act->options, &failure) ||
+           client_reconnect(act->client, connection, NULL, act->options, &failure) ||
            wire_error_code(failure) != WIRE_ERROR_UNREACHABLE;
 }
 
-static json_t *ask_rules(const Act *act, Connection *connection, const char *target,
-                         GError **error)
+static json_t *fetch_rules(const Act *act, Connection *connection, const char *target,
+                           GError **error)
 {
     return client_call(act->client, connection, "firewall.list",
                        firewall_list_params_json(&(FirewallListParams){target}), JOINER_SILENT,
@@ -236,7 +236,7 @@ static json_t *await_rules(const Act *act, Connection *connection, const char *t
     const gint64 end = g_get_monotonic_time() + (gint64)JOINED_SECONDS * G_USEC_PER_SEC;
     do {
         g_autoptr(GError) failure = NULL;
-        g_autoptr(json_t) found = ask_rules(act, connection, target, &failure);
+        g_autoptr(json_t) found = fetch_rules(act, connection, target, &failure);
         if (failure && wire_error_code(failure) == WIRE_ERROR_TIMEOUT)
             return NULL;
         if (found && (!like || json_equal(json_object_get(like, "digest"),
@@ -263,12 +263,12 @@ static void switch_joiner_off(const Act *act, Connection *member, const char *na
                    name, failure->message);
 }
 
-void firewall_try_joined(const Act *act, Connection *member, Connection *connection,
-                         gboolean filtered)
+void firewall_test_joined_node(const Act *act, Connection *member, Connection *connection,
+                               gboolean filtered)
 {
     const char *name = connection_name(connection);
     g_autofree char *target = g_strconcat("node/", name, NULL);
-    g_autoptr(json_t) cluster = ask_rules(act, member, NULL, NULL);
+    g_autoptr(json_t) cluster = fetch_rules(act, member, NULL, NULL);
     if (!filtered && !wire_get_boolean(cluster, "enabled", FALSE))
         return;
     g_autoptr(json_t) rules = await_rules(act, member, target, NULL);
@@ -284,7 +284,7 @@ void firewall_try_joined(const Act *act, Connection *member, Connection *connect
     g_autoptr(json_t) applied = own ? client_call(act->client, connection, "firewall.prepare",
                                                   json_object(), JOINER_SILENT, NULL)
                                     : NULL;
-    if (!takes_new_connection(act, connection))
+    if (!accepts_new_connection(act, connection))
         switch_joiner_off(act, member, name, target);
     else if (!applied)
         act_remark("warning: the cluster's firewall is not in force on %s yet, and was not "
@@ -319,7 +319,8 @@ static json_t *change(const Act *act, const char *method, json_t *params,
 }
 
 /* Confirms a change that is on trial, unless --trial was given. Fails if answer is NULL. */
-static gboolean settle(const Act *act, Connection *connection, json_t *answer, GError **error)
+static gboolean resolve_trial(const Act *act, Connection *connection, json_t *answer,
+                              GError **error)
 {
     if (!changed_of(answer).trial)
         return answer != NULL;
@@ -342,11 +343,11 @@ gboolean act_firewall_change(const Act *act, GError **error)
     Connection *connection = NULL;
     g_autoptr(json_t) answer =
         change(act, act->method->name, act_params(act, act->method), &connection, error);
-    return settle(act, connection, answer, error) && finish(act, answer);
+    return resolve_trial(act, connection, answer, error) && finish(act, answer);
 }
 
 /* Reports an invalid line, and asks whether to edit the file again. */
-static gboolean edits_again(GError **failure)
+static gboolean ask_edit_again(GError **failure)
 {
     if (!*failure || wire_error_code(*failure) != WIRE_ERROR_PARAMS || !ask_is_possible())
         return FALSE;
@@ -376,13 +377,13 @@ gboolean act_firewall_edit(const Act *act, GError **error)
         answer = change(act, act->method->name, firewall_import_params_json(&params),
                         &connection, &failure);
         char *mended =
-            edits_again(&failure) ? ask_edit(text, "rules.fw", FILE_MAX, &failure) : NULL;
+            ask_edit_again(&failure) ? ask_edit(text, "rules.fw", FILE_MAX, &failure) : NULL;
         if (!mended)
             break;
         g_free(text);
         params.text = text = mended;
     }
-    if (answer && settle(act, connection, answer, &failure))
+    if (answer && resolve_trial(act, connection, answer, &failure))
         return finish(act, answer);
     g_autofree char *kept = edit_keep(text, "gantry-rules-XXXXXX.fw");
     if (kept)
@@ -495,7 +496,7 @@ gboolean act_firewall_import(const Act *act, GError **error)
         json_array_append_new(answers, answer);
         if (i + 1 < paths->len && kind_of(paths->pdata[i + 1]) != OF_GUEST)
             continue;
-        if (!settle(act, connection, answer, error))
+        if (!resolve_trial(act, connection, answer, error))
             return FALSE;
         settled = i + 1;
     }

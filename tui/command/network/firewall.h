@@ -30,7 +30,7 @@ gboolean firewall_filters_node(const Act *act, Connection *connection);
 /* A newly joined node gets the cluster's rules, which nobody has confirmed for it. Tests them
  * like a change, and reports the resulting state of its firewall. filtered: it was filtering
  * before. */
-void firewall_try_joined(const Act *act, Connection *member, Connection *connection,
-                         gboolean filtered);
+void firewall_test_joined_node(const Act *act, Connection *member, Connection *connection,
+                               gboolean filtered);
 /* Returns firewall.list for a target (NULL: the cluster), without hit counts. */
 json_t *firewall_look_up(const Act *act, const char *target, GError **error);

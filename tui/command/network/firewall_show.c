@@ -15,7 +15,7 @@ static void write_table(const Act *act, const CommandColumn *columns, const json
     (void)act_write(act, table);
 }
 
-static void tell_remarks(const json_t *answer)
+static void print_remarks(const json_t *answer)
 {
     JSON_EACH (remark, json_object_get(answer, "remarks"))
         act_remark("%s", json_string_value(remark));
@@ -59,7 +59,7 @@ static void write_rules(const Act *act, const json_t *listed)
     firewall_add_rule_rows(listed, rows);
     write_table(act, columns, rows);
     act_remark("%s", state);
-    tell_remarks(listed);
+    print_remarks(listed);
     JSON_EACH (row, rows)
         if (json_object_get(row, "problem"))
             act_remark("rule %d is not in force: %s", (int)wire_get_integer(row, "pos", 0),
@@ -104,7 +104,7 @@ gboolean act_firewall_check(const Act *act, GError **error)
         return answer && act_print(act, answer);
     g_autofree char *text = firewall_verdict_text(answer);
     (void)act_write(act, text);
-    tell_remarks(answer);
+    print_remarks(answer);
     return TRUE;
 }
 
@@ -139,7 +139,7 @@ static void print_drop(const Act *act, const json_t *drop)
 
 /* Prints the drops that are new or have more packets, oldest first. Returns the packet count of
  * each drop. */
-static json_t *print_news(const Act *act, const json_t *drops, const json_t *before)
+static json_t *print_new_drops(const Act *act, const json_t *drops, const json_t *before)
 {
     json_t *packets = json_object();
     for (size_t i = json_array_size(drops); i-- > 0;) {
@@ -167,7 +167,7 @@ gboolean act_firewall_drops(const Act *act, GError **error)
             break;
         if (!follow_arguments(act->params).follow)
             return act_print(act, drops);
-        seen = print_news(act, drops, before);
+        seen = print_new_drops(act, drops, before);
     } while (*act->status == 0 && client_pause(act->client, FOLLOW_EVERY, &failure));
     return !failure || wire_error_code(failure) == WIRE_ERROR_CANCELLED ||
            wire_pass(error, &failure);

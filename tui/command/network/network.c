@@ -38,7 +38,7 @@ static gboolean contains(const Network *network, const char *address, gboolean s
 
 /* Returns the node's address `own` with its prefix length, or NULL if the node does not have
  * it. */
-static const char *find_own(const json_t *links, const char *own)
+static const char *find_node_address(const json_t *links, const char *own)
 {
     g_autofree char *start = g_strconcat(own, "/", NULL);
     JSON_EACH (link, json_object_get(links, "links"))
@@ -51,13 +51,14 @@ static const char *find_own(const json_t *links, const char *own)
 gboolean network_reaches(const json_t *links, const char *own, const char *address)
 {
     Network network;
-    return read_network(find_own(links, own), &network) && contains(&network, address, FALSE);
+    return read_network(find_node_address(links, own), &network) &&
+           contains(&network, address, FALSE);
 }
 
-char *network_choose(const json_t *links, const char *own, const json_t *theirs)
+char *network_choose_address(const json_t *links, const char *own, const json_t *theirs)
 {
     Network network;
-    if (!read_network(find_own(links, own), &network))
+    if (!read_network(find_node_address(links, own), &network))
         return NULL;
     JSON_EACH (link, json_object_get(theirs, "links")) {
         JSON_EACH (address, json_object_get(link, "addresses")) {
@@ -69,7 +70,7 @@ char *network_choose(const json_t *links, const char *own, const json_t *theirs)
     return NULL;
 }
 
-gboolean network_has(const json_t *links, const char *address)
+gboolean network_has_address(const json_t *links, const char *address)
 {
-    return find_own(links, address) != NULL;
+    return find_node_address(links, address) != NULL;
 }

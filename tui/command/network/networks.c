@@ -88,10 +88,10 @@ static GPtrArray *find_addresses(const Act *act, const json_t *plan)
 }
 
 /* Opens a new session: only one begun after the change proves that others can connect too. */
-static gboolean reach_anew(Trial *trial)
+static gboolean open_new_session(Trial *trial)
 {
     const char *address = trial->addresses->pdata[trial->next++ % trial->addresses->len];
-    const ClientNode *node = client_add_again(trial->act->client, trial->connection, address,
+    const ClientNode *node = client_reconnect(trial->act->client, trial->connection, address,
                                               trial->act->options, NULL);
     if (node)
         trial->connection = node->connection;
@@ -100,7 +100,7 @@ static gboolean reach_anew(Trial *trial)
 
 typedef enum { TRIAL_BEGINS, TRIAL_OPEN, TRIAL_OVER, TRIAL_UNKNOWN } TrialState;
 
-static TrialState look(Trial *trial)
+static TrialState poll_trial_state(Trial *trial)
 {
     g_autoptr(json_t) networks =
         client_call(trial->act->client, trial->connection, "network.list", json_object(),
@@ -117,17 +117,17 @@ static TrialState look(Trial *trial)
 }
 
 /* Waits until the change is in force and a new session works, or until the trial has ended. */
-static gboolean wait_in_force(Trial *trial, gboolean *open, GError **error)
+static gboolean wait_until_applied(Trial *trial, gboolean *open, GError **error)
 {
     gint64 end = g_get_monotonic_time() + (gint64)GIVE_UP * G_USEC_PER_SEC;
     gboolean fresh = FALSE;
     while (g_get_monotonic_time() < end) {
-        TrialState state = look(trial);
+        TrialState state = poll_trial_state(trial);
         *open = state == TRIAL_OPEN && fresh;
         if (*open || state == TRIAL_OVER)
             return TRUE;
         if (state == TRIAL_OPEN || state == TRIAL_UNKNOWN)
-            fresh = reach_anew(trial) && state == TRIAL_OPEN;
+            fresh = open_new_session(trial) && state == TRIAL_OPEN;
         if (!fresh && !client_pause(trial->act->client, LOOK_EVERY, error))
             return FALSE;
     }
@@ -137,7 +137,7 @@ static gboolean wait_in_force(Trial *trial, gboolean *open, GError **error)
                      connection_name(trial->connection));
 }
 
-static gboolean is_kept(const Trial *trial)
+static gboolean should_keep_change(const Trial *trial)
 {
     const char *name = connection_name(trial->connection);
     gboolean remote = connection_target(trial->connection)->host != NULL;
@@ -152,22 +152,24 @@ static gboolean is_kept(const Trial *trial)
     return answer && g_ascii_tolower(*answer) == 'y';
 }
 
-static gboolean decide(const Trial *trial, GError **error)
+static gboolean confirm_or_revert(const Trial *trial, GError **error)
 {
-    g_autoptr(json_t) done = steps_ask(trial->act, trial->connection,
-                                       is_kept(trial) ? "network.confirm" : "task.cancel",
-                                       act_task_params(trial->task), error);
+    g_autoptr(json_t) done =
+        steps_ask(trial->act, trial->connection,
+                  should_keep_change(trial) ? "network.confirm" : "task.cancel",
+                  act_task_params(trial->task), error);
     return done != NULL;
 }
 
-static gboolean follow(Trial *trial, GError **error)
+static gboolean follow_trial(Trial *trial, GError **error)
 {
     gboolean open = FALSE;
     g_autoptr(GError) failure = NULL;
-    if (!wait_in_force(trial, &open, error))
+    if (!wait_until_applied(trial, &open, error))
         return FALSE;
     /* If the confirmation came too late, the task's error is more informative. */
-    if (open && !decide(trial, &failure) && wire_error_code(failure) != WIRE_ERROR_STATE)
+    if (open && !confirm_or_revert(trial, &failure) &&
+        wire_error_code(failure) != WIRE_ERROR_STATE)
         return wire_pass(error, &failure);
     if (!steps_finish(trial->act, trial->connection, trial->task, error))
         return FALSE;
@@ -195,7 +197,7 @@ static gboolean change(const Act *act, const char *planner, json_t *params, GErr
     g_autoptr(GPtrArray) addresses = find_addresses(act, plan);
     Trial trial = {act, connection, network_of(act, plan), wire_get_string(begun, "task", ""),
                    addresses};
-    return follow(&trial, error);
+    return follow_trial(&trial, error);
 }
 
 gboolean act_network_set(const Act *act, GError **error)

@@ -20,7 +20,7 @@ static void report_clear(Report *report)
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Report, report_clear)
 
-static gboolean examine(const Act *act, Report *report, GError **error)
+static gboolean collect_findings(const Act *act, Report *report, GError **error)
 {
     if (!client_add_peers(act->client, act->options, error))
         return FALSE;
@@ -55,7 +55,7 @@ static gboolean is_accepted(const json_t *finding)
 }
 
 /* Returns "gantry", with the -H option that this command used. */
-static char *own_words(const Act *act)
+static char *command_prefix(const Act *act)
 {
     const GPtrArray *targets = act->options->targets;
     if (targets->len != 1)
@@ -66,7 +66,7 @@ static char *own_words(const Act *act)
                        NULL);
 }
 
-static gboolean has_same(const json_t *finding, const json_t *other, const char *key)
+static gboolean has_same_member(const json_t *finding, const json_t *other, const char *key)
 {
     return g_strcmp0(wire_get_string(finding, key, NULL), wire_get_string(other, key, NULL)) ==
            0;
@@ -88,8 +88,9 @@ static void print_finding(const Act *act, const json_t *finding, const json_t *n
     if (is_accepted(finding))
         act_line(act, "  Accepted by %s: %s", wire_get_string(acceptance, "by", "?"),
                  wire_get_string(acceptance, "reason", "no reason was given"));
-    if (command && has_same(finding, next, "check") && has_same(finding, next, "remedy") &&
-        has_same(finding, next, "command") && has_same(finding, next, "run_on"))
+    if (command && has_same_member(finding, next, "check") &&
+        has_same_member(finding, next, "remedy") && has_same_member(finding, next, "command") &&
+        has_same_member(finding, next, "run_on"))
         return;
     if (remedy)
         act_line(act, "  Remedy: %s", remedy);
@@ -111,9 +112,9 @@ static const char *plural(gint64 count)
 gboolean act_doctor(const Act *act, GError **error)
 {
     g_auto(Report) report = {0};
-    if (!examine(act, &report, error))
+    if (!collect_findings(act, &report, error))
         return FALSE;
-    g_autofree char *gantry = own_words(act);
+    g_autofree char *gantry = command_prefix(act);
     g_autoptr(json_t) shown = json_array();
     guint errors = 0, warnings = 0, accepted = 0;
     gboolean is_silent = FALSE;
@@ -165,7 +166,7 @@ gboolean act_doctor_accept(const Act *act, GError **error)
     DoctorAcceptParams params = doctor_accept_params(act->params);
     Connection *connection = act_find_connection(act, error);
     g_auto(Report) report = {0};
-    if (!connection || !examine(act, &report, error))
+    if (!connection || !collect_findings(act, &report, error))
         return FALSE;
     g_autoptr(GPtrArray) ids = g_ptr_array_new_with_free_func(g_free);
     g_autoptr(GPtrArray) checks = g_ptr_array_new_with_free_func(g_free);

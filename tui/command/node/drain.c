@@ -70,7 +70,7 @@ gboolean act_node_drain(const Act *act, GError **error)
     if (given.plan)
         return TRUE;
     if (obstacles && !given.skip)
-        return move_refuse(obstacles, error);
+        return move_fail_blocked(obstacles, error);
     /* A node without guests still enters or leaves maintenance. */
     gboolean empty = json_array_size(plans) == 0;
     if (!empty && !steps_confirm(act, "moved", error))

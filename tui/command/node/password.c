@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-static void forget(char *secret)
+static void wipe_secret(char *secret)
 {
     if (secret)
         explicit_bzero(secret, strlen(secret));
@@ -36,7 +36,7 @@ gboolean act_node_password(const Act *act, GError **error)
     else
         answer = act_call(act, connection, "node.password", node_password_params_json(&params),
                           error);
-    forget(password);
-    forget(again);
+    wipe_secret(password);
+    wipe_secret(again);
     return act_finish(act, connection, answer, error);
 }

@@ -50,9 +50,10 @@ static gboolean await_node(const Act *act, Connection *connection, const char *t
 {
     const gint64 end = g_get_monotonic_time() + (gint64)PATIENCE * G_USEC_PER_SEC;
     while (reboots || connection_rpc(connection)) {
-        g_autoptr(json_t) now = reboots ? updates_ask_patiently(act, connection, "node.boot",
-                                                                json_object(), PATIENCE, error)
-                                        : json_object();
+        g_autoptr(json_t) now = reboots
+                                    ? updates_call_with_retry(act, connection, "node.boot",
+                                                              json_object(), PATIENCE, error)
+                                    : json_object();
         if (!now)
             return FALSE;
         if (!g_str_equal(wire_get_string(now, "boot", boot), boot))
@@ -70,8 +71,8 @@ static gboolean await_node(const Act *act, Connection *connection, const char *t
     return TRUE;
 }
 
-static gboolean carry_out(const Act *act, Connection *connection, const json_t *plan,
-                          gboolean reboots, GError **error)
+static gboolean run_power_task(const Act *act, Connection *connection, const json_t *plan,
+                               gboolean reboots, GError **error)
 {
     g_autoptr(json_t) begun =
         steps_ask(act, connection, act->method->name, act_params(act, act->method), error);
@@ -93,13 +94,13 @@ static gboolean carry_out(const Act *act, Connection *connection, const json_t *
                      returns ? "; 'gantry task ls' shows the return of its guests" : "");
 }
 
-static gboolean bring_down(const Act *act, gboolean reboots, GError **error)
+static gboolean reboot_or_shut_down(const Act *act, gboolean reboots, GError **error)
 {
     NodeRebootParams params = node_reboot_params(act->params);
     const gboolean only = params.plan;
     params.plan = true;
     Connection *connection = act_find_connection(act, error);
-    g_autoptr(json_t) plan = updates_ask_task(act, connection, act->method->name,
+    g_autoptr(json_t) plan = updates_run_task(act, connection, act->method->name,
                                               node_reboot_params_json(&params), error);
     if (!plan)
         return FALSE;
@@ -111,15 +112,15 @@ static gboolean bring_down(const Act *act, gboolean reboots, GError **error)
     if (refusal)
         return wire_fail(error, WIRE_ERROR_STATE, "%s", refusal);
     return only || (steps_confirm(act, reboots ? "rebooted" : "shut down", error) &&
-                    carry_out(act, connection, plan, reboots, error));
+                    run_power_task(act, connection, plan, reboots, error));
 }
 
 gboolean act_node_reboot(const Act *act, GError **error)
 {
-    return bring_down(act, TRUE, error);
+    return reboot_or_shut_down(act, TRUE, error);
 }
 
 gboolean act_node_shutdown(const Act *act, GError **error)
 {
-    return bring_down(act, FALSE, error);
+    return reboot_or_shut_down(act, FALSE, error);
 }

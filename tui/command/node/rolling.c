@@ -29,7 +29,7 @@ static gboolean may_reboot(const Act *act)
     return g_strcmp0(cluster_upgrade_params(act->params).reboot, "never") != 0;
 }
 
-static const char *fate_of_staying(const json_t *guest, gboolean reboots, gboolean skip)
+static const char *describe_unmoved_guest(const json_t *guest, gboolean reboots, gboolean skip)
 {
     if (!reboots)
         return "stays, and keeps running";
@@ -48,7 +48,7 @@ static void plan_guests(const Act *act, json_t *plan, const json_t *downtime, gb
         if (!wire_get_string(guest, "obstacle", NULL))
             continue;
         stays = TRUE;
-        wire_set_text(guest, "text", fate_of_staying(guest, reboots, skip));
+        wire_set_text(guest, "text", describe_unmoved_guest(guest, reboots, skip));
         if (reboots && !skip)
             json_array_append_new(
                 obstacles, json_sprintf("%s can't migrate: --skip shuts it down for the reboot",
@@ -91,7 +91,7 @@ static json_t *plan_node(const Act *act, Connection *connection, GError **error)
                                        .plan = true};
     const NodeRebootParams reboot = {
         .migrate = true, .with_disks = options.with_disks, .plan = true};
-    g_autoptr(json_t) plan = updates_ask_task(act, connection, "node.upgrade",
+    g_autoptr(json_t) plan = updates_run_task(act, connection, "node.upgrade",
                                               node_upgrade_params_json(&upgrade), error);
     if (!plan)
         return NULL;
@@ -105,7 +105,7 @@ static json_t *plan_node(const Act *act, Connection *connection, GError **error)
                                            reboots, "idle", idle));
     g_autoptr(json_t) downtime =
         idle ? json_object()
-             : updates_ask_task(act, connection, "node.reboot",
+             : updates_run_task(act, connection, "node.reboot",
                                 node_reboot_params_json(&reboot), error);
     if (!downtime)
         return NULL;
@@ -137,7 +137,7 @@ static json_t *plan_all(const Act *act, Connection *asked, GError **error)
 {
     g_autoptr(json_t) plans = json_array();
     g_autoptr(json_t) status = steps_ask(act, asked, "cluster.status", NULL, error);
-    if (!status || !steps_check_whole(status, "it could not be upgraded", error) ||
+    if (!status || !steps_check_all_online(status, "it could not be upgraded", error) ||
         !client_add_peers(act->client, act->options, error))
         return NULL;
     const guint count = client_count(act->client);
@@ -160,7 +160,7 @@ static json_t *plan_all(const Act *act, Connection *asked, GError **error)
 /* ---- while it runs ---- */
 
 /* Prints each node's new steps and warnings, once each. */
-static void tell_news(const Act *act, const json_t *run, GHashTable *told)
+static void print_new_progress(const Act *act, const json_t *run, GHashTable *told)
 {
     JSON_EACH (node, json_object_get(run, "nodes")) {
         const char *name = wire_get_string(node, "node", "?");
@@ -176,7 +176,7 @@ static void tell_news(const Act *act, const json_t *run, GHashTable *told)
     }
 }
 
-static gboolean conclude(const Act *act, const json_t *run, GError **error)
+static gboolean report_outcome(const Act *act, const json_t *run, GError **error)
 {
     const char *overdue = wire_get_string(run, "overdue", NULL);
     if (!act_is_table(act))
@@ -200,11 +200,11 @@ static gboolean follow(const Act *act, Connection *connection, GError **error)
     if (act->no_wait)
         return steps_end(act, json_object(), "'" COMMAND " --status' shows the progress.\n");
     for (;;) {
-        g_autoptr(json_t) run = updates_ask_patiently(act, connection, "cluster.upgrade_status",
-                                                      json_object(), PATIENCE, error);
-        tell_news(act, run, told);
+        g_autoptr(json_t) run = updates_call_with_retry(
+            act, connection, "cluster.upgrade_status", json_object(), PATIENCE, error);
+        print_new_progress(act, run, told);
         if (run && (!has_state(run, "running") || json_object_get(run, "overdue")))
-            return conclude(act, run, error);
+            return report_outcome(act, run, error);
         if (!run || !client_pause(act->client, LOOK_INTERVAL, error))
             return wire_fail_prefix(error, "the upgrade continues on the nodes, see '" COMMAND
                                            " --status': ");

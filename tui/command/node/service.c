@@ -77,10 +77,10 @@ gboolean act_node_log(const Act *act, GError **error)
 }
 
 /* A restart of the agent ends this session, but not the task. */
-static Connection *connect_again(const Act *act, const Connection *lost, GError **error)
+static Connection *reconnect(const Act *act, const Connection *lost, GError **error)
 {
     for (int i = 1; client_pause(act->client, RETURN_PAUSE, error); i++) {
-        const ClientNode *node = client_add_again(act->client, lost, NULL, act->options,
+        const ClientNode *node = client_reconnect(act->client, lost, NULL, act->options,
                                                   i < RETURN_TRIES ? NULL : error);
         if (node || i == RETURN_TRIES)
             return node ? node->connection : NULL;
@@ -100,6 +100,6 @@ gboolean act_node_service(const Act *act, GError **error)
     if (connection_rpc(connection) ||
         g_strcmp0(node_service_params(act->params).action, "stop") == 0)
         return wire_pass(error, &failure);
-    connection = connect_again(act, connection, error);
+    connection = reconnect(act, connection, error);
     return connection && act_finish(act, connection, answer, error);
 }

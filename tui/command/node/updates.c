@@ -23,7 +23,7 @@ enum {
 
 /* ---- calls ---- */
 
-json_t *updates_ask_task(const Act *act, Connection *connection, const char *method,
+json_t *updates_run_task(const Act *act, Connection *connection, const char *method,
                          json_t *params, GError **error)
 {
     g_autoptr(json_t) begun = steps_ask(act, connection, method, params, error);
@@ -35,8 +35,8 @@ json_t *updates_ask_task(const Act *act, Connection *connection, const char *met
     return !ended ? NULL : json_is_object(result) ? json_incref(result) : json_object();
 }
 
-json_t *updates_ask_patiently(const Act *act, Connection *connection, const char *method,
-                              json_t *params, guint seconds, GError **error)
+json_t *updates_call_with_retry(const Act *act, Connection *connection, const char *method,
+                                json_t *params, guint seconds, GError **error)
 {
     g_autoptr(json_t) given = params;
     const gint64 end = g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC;
@@ -113,7 +113,7 @@ char *updates_summary(const json_t *survey)
     return g_string_free(text, FALSE);
 }
 
-static void print_survey(const Act *act, const char *node, const json_t *survey)
+static void print_updates(const Act *act, const char *node, const json_t *survey)
 {
     static const CommandColumn columns[] = {{"package", "PACKAGE"},
                                             {"old", "INSTALLED"},
@@ -133,7 +133,7 @@ static void print_survey(const Act *act, const char *node, const json_t *survey)
 
 /* ---- node updates ---- */
 
-static json_t *survey_node(const Act *act, guint index, GError **error)
+static json_t *check_node_updates(const Act *act, guint index, GError **error)
 {
     const ClientNode *node = client_node(act->client, index);
     if (node->error) {
@@ -141,7 +141,7 @@ static json_t *survey_node(const Act *act, guint index, GError **error)
         return NULL;
     }
     if (updates_arguments(act->params).refresh &&
-        !steps_do(act, node->connection, "node.refresh", NULL, error))
+        !steps_run_task(act, node->connection, "node.refresh", NULL, error))
         return NULL;
     return steps_ask(act, node->connection, "node.updates", NULL, error);
 }
@@ -154,18 +154,18 @@ gboolean act_node_updates(const Act *act, GError **error)
         return FALSE;
     for (guint i = 0; i < client_count(act->client); i++) {
         g_autoptr(GError) failure = NULL;
-        json_t *survey = survey_node(act, i, &failure);
+        json_t *survey = check_node_updates(act, i, &failure);
         if (!survey && wire_error_code(failure) == WIRE_ERROR_CANCELLED)
             return wire_pass(error, &failure);
         if (!survey) {
-            *act->status = act_complain(failure);
+            *act->status = act_report_error(failure);
             continue;
         }
         json_array_append_new(all, survey);
         if (!act_is_table(act))
             continue;
         const char *node = wire_get_string(survey, "node", "?");
-        print_survey(act, node, survey);
+        print_updates(act, node, survey);
         updates_print_each(act, "held back: ", json_object_get(survey, "held"));
         if (wire_get_boolean(survey, "interrupted", FALSE))
             act_line(act, "dpkg was interrupted: run 'gantry node upgrade %s --repair'", node);
@@ -183,7 +183,7 @@ static gboolean follow_log(const Act *act, Connection *connection, const char *t
 {
     TaskLogParams params = {.task = task};
     for (;;) {
-        g_autoptr(json_t) piece = updates_ask_patiently(
+        g_autoptr(json_t) piece = updates_call_with_retry(
             act, connection, "task.log", task_log_params_json(&params), AGENT_PATIENCE, error);
         const char *text = wire_get_string(piece, "text", "");
         if (*text)
@@ -243,7 +243,7 @@ gboolean act_node_upgrade(const Act *act, GError **error)
     const gboolean only = params.plan;
     params.plan = true;
     Connection *connection = check_options(act, error) ? act_find_connection(act, error) : NULL;
-    g_autoptr(json_t) plan = updates_ask_task(act, connection, "node.upgrade",
+    g_autoptr(json_t) plan = updates_run_task(act, connection, "node.upgrade",
                                               node_upgrade_params_json(&params), error);
     if (!plan)
         return FALSE;
@@ -251,7 +251,7 @@ gboolean act_node_upgrade(const Act *act, GError **error)
     const gboolean idle = json_array_size(json_object_get(plan, "packages")) == 0 &&
                           !wire_get_boolean(plan, "interrupted", FALSE);
     if (act_is_table(act))
-        print_survey(act, connection_name(connection), plan);
+        print_updates(act, connection_name(connection), plan);
     else if (only || idle)
         act_print(act, plan);
     updates_print_each(act, "Note: ", json_object_get(plan, "notices"));

@@ -23,12 +23,12 @@ ActFunction act_node_upgrade_all;               /* rolling.c */
 /* ---- updates.c ---- */
 
 /* Runs a task to its end and returns its result. Steals params. */
-json_t *updates_ask_task(const Act *act, Connection *connection, const char *method,
+json_t *updates_run_task(const Act *act, Connection *connection, const char *method,
                          json_t *params, GError **error);
 /* Retries a read-only method until it is answered, while the agent or the machine restarts.
  * seconds: the time limit; 0 for none. Steals params. */
-json_t *updates_ask_patiently(const Act *act, Connection *connection, const char *method,
-                              json_t *params, guint seconds, GError **error);
+json_t *updates_call_with_retry(const Act *act, Connection *connection, const char *method,
+                                json_t *params, guint seconds, GError **error);
 /* "3 updates, 1 of them for security; ...", of node.updates or a plan. The caller frees it. */
 char *updates_summary(const json_t *survey);
 /* Prints a progress line. A console dialog shows only the last one, and they are not part of

@@ -99,7 +99,7 @@ static GByteArray *make_list(Agent *agent)
 }
 
 /* Rewrites the key in a sign request: a certificate's signature is made with its plain key. */
-static void name_signer(Agent *agent, GByteArray *request)
+static void rewrite_signing_key(Agent *agent, GByteArray *request)
 {
     gsize at = 1, length;
     GBytes *named = take_bytes(request, &at);
@@ -126,7 +126,7 @@ static gpointer serve(gpointer user)
             answer = make_list(agent);
         } else if (request) {
             if (request->data[0] == SIGN_REQUEST)
-                name_signer(agent, request);
+                rewrite_signing_key(agent, request);
             answer = send_message(agent->real, request) ? receive_message(agent->real) : NULL;
         }
         if (!answer || !send_message(agent->pair[1], answer))

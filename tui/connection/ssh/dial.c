@@ -22,7 +22,7 @@
 enum { JUMPS_MAX = 8, TURN_CHECK = 100 /* ms */ };
 
 /* Sleeps for `seconds`, or until the tunnel is closed. */
-static void sit_out(const Tunnel *tunnel, int seconds)
+static void sleep_unless_closed(const Tunnel *tunnel, int seconds)
 {
     struct pollfd wake = {.fd = tunnel->wake, .events = POLLIN};
     (void)poll(&wake, 1, seconds * 1000);
@@ -31,7 +31,7 @@ static void sit_out(const Tunnel *tunnel, int seconds)
 /* ---- TCP ---- */
 
 /* Applies BindAddress and BindInterface. Returns 0 or an errno value. */
-static int bind_own(const Tunnel *tunnel, int fd, int family)
+static int bind_source(const Tunnel *tunnel, int fd, int family)
 {
     const char *interface = ssh_config_get(tunnel->config, "bindinterface");
     const char *own = ssh_config_get(tunnel->config, "bindaddress");
@@ -55,7 +55,7 @@ static int connect_one(Tunnel *tunnel, const struct addrinfo *address, int *desc
     int fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0)
         return errno;
-    int result = bind_own(tunnel, fd, address->ai_family);
+    int result = bind_source(tunnel, fd, address->ai_family);
     gint64 deadline = g_get_monotonic_time() + (gint64)tunnel->patience * G_USEC_PER_SEC;
     if (!tunnel_set_cancel(tunnel, fd)) {
         result = ECANCELED;
@@ -85,12 +85,12 @@ static int connect_one(Tunnel *tunnel, const struct addrinfo *address, int *desc
 }
 
 /* Returns the address to dial. The host key is still looked up under the host's name. */
-static const char *place_of(const Tunnel *tunnel)
+static const char *dial_address(const Tunnel *tunnel)
 {
     return tunnel->target->address ? tunnel->target->address : tunnel->host;
 }
 
-static void tell_unreached(const Tunnel *tunnel, int reason, GError **error)
+static void set_unreachable_error(const Tunnel *tunnel, int reason, GError **error)
 {
     const char *name = tunnel->target->name;
     if (reason == ECONNREFUSED)
@@ -118,7 +118,7 @@ static int dial_tcp(Tunnel *tunnel, GError **error)
     struct addrinfo *addresses = NULL;
     char service[16];
     g_snprintf(service, sizeof service, "%d", tunnel->port);
-    int failure = getaddrinfo(place_of(tunnel), service, &hints, &addresses);
+    int failure = getaddrinfo(dial_address(tunnel), service, &hints, &addresses);
     if (failure != 0)
         return wire_fail_negative(
             error, WIRE_ERROR_UNREACHABLE,
@@ -129,14 +129,14 @@ static int dial_tcp(Tunnel *tunnel, GError **error)
     int descriptor = -1, reason = 0;
     for (int i = 0; i < attempts && descriptor < 0 && reason != ECANCELED; i++) {
         if (i > 0)
-            sit_out(tunnel, 1);
+            sleep_unless_closed(tunnel, 1);
         for (struct addrinfo *a = addresses; a && descriptor < 0 && reason != ECANCELED;
              a = a->ai_next)
             reason = connect_one(tunnel, a, &descriptor);
     }
     freeaddrinfo(addresses);
     if (descriptor < 0)
-        tell_unreached(tunnel, reason, error);
+        set_unreachable_error(tunnel, reason, error);
     return descriptor;
 }
 
@@ -149,7 +149,7 @@ static GHashTable *turns;
 
 /* Waits until no other tunnel is connecting to these jump hosts. Returns FALSE if this tunnel
  * was closed. */
-static gboolean take_turn(Tunnel *tunnel, const char *jumps)
+static gboolean lock_jump_hosts(Tunnel *tunnel, const char *jumps)
 {
     g_mutex_lock(&turns_mutex);
     if (!turns)
@@ -164,7 +164,7 @@ static gboolean take_turn(Tunnel *tunnel, const char *jumps)
     return taken;
 }
 
-static void end_turn(const char *jumps)
+static void unlock_jump_hosts(const char *jumps)
 {
     g_mutex_lock(&turns_mutex);
     g_hash_table_remove(turns, jumps);
@@ -221,7 +221,8 @@ static GPtrArray *jump_command(const char *config, const char *jumps)
 }
 
 /* Inserts one or two arguments before the host in a jump_command() and returns its argv. */
-static const char *const *with_words(GPtrArray *command, const char *first, const char *second)
+static const char *const *insert_arguments(GPtrArray *command, const char *first,
+                                           const char *second)
 {
     guint at = 1;
     g_ptr_array_insert(command, (gint)at++, g_strdup(first));
@@ -254,13 +255,13 @@ static gboolean open_jumps(Tunnel *tunnel, const char *config, const char *jumps
     }
     if (before && !open_jumps(tunnel, config, before, depth + 1, error))
         return FALSE;
-    if (!take_turn(tunnel, jumps))
+    if (!lock_jump_hosts(tunnel, jumps))
         return FALSE;
     g_autoptr(GPtrArray) check = jump_command(config, jumps);
     g_autoptr(GPtrArray) begin = jump_command(config, jumps);
-    gboolean good = helper_run(tunnel, with_words(check, "-O", "check"), what, NULL) ||
-                    helper_run(tunnel, with_words(begin, "-fN", NULL), what, error);
-    end_turn(jumps);
+    gboolean good = helper_run(tunnel, insert_arguments(check, "-O", "check"), what, NULL) ||
+                    helper_run(tunnel, insert_arguments(begin, "-fN", NULL), what, error);
+    unlock_jump_hosts(jumps);
     return good;
 }
 
@@ -272,11 +273,12 @@ static int dial_jumps(Tunnel *tunnel, const char *jumps, GError **error)
                                   tunnel->target->name, "/tmp", g_strerror(errno));
     if (!open_jumps(tunnel, config, jumps, 1, error))
         return -1;
-    g_autofree char *place = g_strdup_printf(
-        strchr(place_of(tunnel), ':') ? "[%s]:%d" : "%s:%d", place_of(tunnel), tunnel->port);
+    g_autofree char *place =
+        g_strdup_printf(strchr(dial_address(tunnel), ':') ? "[%s]:%d" : "%s:%d",
+                        dial_address(tunnel), tunnel->port);
     g_autofree char *what = g_strdup_printf("%s via %s", place, jumps);
     g_autoptr(GPtrArray) command = jump_command(config, jumps);
-    return helper_open(tunnel, with_words(command, "-W", place), what, tunnel->patience,
+    return helper_open(tunnel, insert_arguments(command, "-W", place), what, tunnel->patience,
                        &tunnel->proxy, error);
 }
 

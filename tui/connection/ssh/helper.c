@@ -90,7 +90,7 @@ static gboolean set_address(struct sockaddr_un *address, const char *path)
 }
 
 /* Forwards the prompt to the waiting gantry, and its answer to ssh. */
-gboolean connection_is_question(int argc, char *const *argv, int *status)
+gboolean connection_handle_askpass(int argc, char *const *argv, int *status)
 {
     const char *path = g_getenv(SOCKET_VARIABLE);
     struct sockaddr_un address;
@@ -138,7 +138,7 @@ static Prompt *make_prompt(const Helper *helper, char *text)
     return prompt;
 }
 
-static void take_question(Helper *helper)
+static void handle_askpass(Helper *helper)
 {
     int descriptor = accept4(helper->listener, NULL, NULL, SOCK_CLOEXEC);
     char text[QUESTION_MAX];
@@ -164,7 +164,7 @@ static void take_question(Helper *helper)
 
 /* ---- running ---- */
 
-static int listen_for_questions(Helper *helper)
+static int listen_for_askpass(Helper *helper)
 {
     static gint count;
     struct sockaddr_un address;
@@ -184,7 +184,7 @@ static gboolean start(Helper *helper, const char *const *arguments, int stream, 
 {
     g_autoptr(GError) failure = NULL;
     g_autofree char *self = g_strdup_printf("/proc/%d/exe", getpid());
-    helper->listener = listen_for_questions(helper);
+    helper->listener = listen_for_askpass(helper);
     /* Sealed against growth, so that excess output is harmlessly dropped. */
     helper->words = memfd_create("words", MFD_CLOEXEC | MFD_ALLOW_SEALING);
     if (ftruncate(helper->words, HELPER_WORDS_MAX) == 0)
@@ -212,7 +212,7 @@ typedef enum { HELPER_SPEAKS, HELPER_ENDED, HELPER_LATE, HELPER_STOPPED } Helper
 
 /* Serves the program's prompts until it writes to stdout, exits or times out, or the tunnel is
  * closed. */
-static HelperEvent attend(Helper *helper, int limit)
+static HelperEvent serve_prompts(Helper *helper, int limit)
 {
     for (;;) {
         struct pollfd set[] = {{.fd = helper->stream, .events = POLLIN},
@@ -230,14 +230,14 @@ static HelperEvent attend(Helper *helper, int limit)
         if (set[1].revents)
             return HELPER_ENDED;
         if (set[2].revents)
-            take_question(helper);
+            handle_askpass(helper);
         else if (set[0].revents)
             helper->stream = -1; /* it closed its stdout, and is about to end */
     }
 }
 
 /* Sets the error from the program's stderr or exit status. */
-static void tell_failure(const Helper *helper, int status, GError **error)
+static void set_helper_error(const Helper *helper, int status, GError **error)
 {
     static const char *const refusals[] = {"Permission denied", "Host key verification failed",
                                            "Too many authentication failures", NULL};
@@ -293,7 +293,7 @@ int helper_open(Tunnel *tunnel, const char *const *arguments, const char *what, 
     helper.stream = pair[0];
     gboolean started = start(&helper, arguments, pair[1], error);
     close(pair[1]);
-    HelperEvent event = started ? attend(&helper, limit) : HELPER_STOPPED;
+    HelperEvent event = started ? serve_prompts(&helper, limit) : HELPER_STOPPED;
     if (event == HELPER_SPEAKS) {
         *pid = helper.pid;
     } else {
@@ -302,7 +302,7 @@ int helper_open(Tunnel *tunnel, const char *const *arguments, const char *what, 
             (void)kill(helper.pid, SIGTERM);
         int status = started ? reap(helper.pid) : 0;
         if (event == HELPER_ENDED)
-            tell_failure(&helper, status, error);
+            set_helper_error(&helper, status, error);
         else if (event == HELPER_LATE)
             wire_error_set(error, WIRE_ERROR_UNREACHABLE,
                            "%s: %s: no response within %d s: is the machine up?",
@@ -323,13 +323,13 @@ gboolean helper_run(Tunnel *tunnel, const char *const *arguments, const char *wh
                      .listener = -1};
     gboolean good = start(&helper, arguments, -1, error);
     if (good) {
-        HelperEvent event = attend(&helper, 0);
+        HelperEvent event = serve_prompts(&helper, 0);
         if (event == HELPER_STOPPED)
             (void)kill(helper.pid, SIGTERM);
         int status = reap(helper.pid);
         good = event == HELPER_ENDED && status == 0;
         if (event == HELPER_ENDED && !good)
-            tell_failure(&helper, status, error);
+            set_helper_error(&helper, status, error);
     }
     clear(&helper);
     return good;

@@ -35,7 +35,7 @@ static GStrv split_words(const char *line)
 }
 
 /* "[marker] names type key [comment]", after "# Host NAME found: line NUMBER [what]". */
-static void take_line(GPtrArray *keys, const char *line, const char *file, const char *number)
+static void parse_entry(GPtrArray *keys, const char *line, const char *file, const char *number)
 {
     g_auto(GStrv) words = split_words(line);
     guint first = words[0] && words[0][0] == '@' ? 1 : 0;
@@ -54,7 +54,7 @@ static void take_line(GPtrArray *keys, const char *line, const char *file, const
 }
 
 /* The fallback for when ssh-keygen is missing. */
-static void read_plainly(GPtrArray *keys, const char *file, const char *host)
+static void read_without_keygen(GPtrArray *keys, const char *file, const char *host)
 {
     g_autofree char *text = NULL;
     gsize length;
@@ -70,7 +70,7 @@ static void read_plainly(GPtrArray *keys, const char *file, const char *host)
         if (!names || !*names || ssh_known_hosts_parse_line(host, names, &entry) != SSH_OK)
             continue;
         ssh_knownhosts_entry_free(entry);
-        take_line(keys, lines[i], file, number);
+        parse_entry(keys, lines[i], file, number);
     }
 }
 
@@ -94,7 +94,7 @@ char *keygen_run(const char *const *argv, const char *text)
 }
 
 /* Parses the output of ssh-keygen -F. */
-static void take_found(GPtrArray *keys, const char *output, const char *file)
+static void parse_keygen_output(GPtrArray *keys, const char *output, const char *file)
 {
     g_auto(GStrv) lines = g_strsplit(output, "\n", -1);
     g_autofree char *number = g_strdup("?");
@@ -105,7 +105,7 @@ static void take_found(GPtrArray *keys, const char *output, const char *file)
             found += strlen(" line ");
             number = g_strndup(found, strspn(found, "0123456789"));
         } else {
-            take_line(keys, *line, file, number);
+            parse_entry(keys, *line, file, number);
         }
     }
 }
@@ -119,9 +119,9 @@ void known_hosts_find(GPtrArray *keys, const char *file, const char *host)
     if (g_spawn_sync(NULL, (char **)(gintptr)arguments, NULL,
                      G_SPAWN_SEARCH_PATH | G_SPAWN_STDERR_TO_DEV_NULL, NULL, NULL, &output,
                      NULL, NULL, NULL))
-        take_found(keys, output, file);
+        parse_keygen_output(keys, output, file);
     else
-        read_plainly(keys, file, host);
+        read_without_keygen(keys, file, host);
 }
 
 GPtrArray *known_hosts_recall(const SshConfig *config, const char *host)
@@ -168,7 +168,7 @@ void known_hosts_find_in(GPtrArray *keys, const char *text, const char *source,
 {
     const char *const find[] = {"ssh-keygen", "-F", host, "-f", KEYGEN_INPUT, NULL};
     g_autofree char *output = keygen_run(find, text);
-    take_found(keys, output ? output : "", source);
+    parse_keygen_output(keys, output ? output : "", source);
 }
 
 const KnownKey *known_hosts_search(const GPtrArray *keys, const char *marker, const char *type,

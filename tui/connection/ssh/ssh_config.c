@@ -25,7 +25,7 @@ static char *home_directory(const char *user)
     return g_strdup(found ? found->pw_dir : g_get_home_dir());
 }
 
-static void take_lines(SshConfig *config, const char *text)
+static void parse_lines(SshConfig *config, const char *text)
 {
     g_auto(GStrv) lines = g_strsplit(text, "\n", -1);
     for (char **line = lines; *line; line++) {
@@ -44,7 +44,7 @@ static void take_lines(SshConfig *config, const char *text)
 }
 
 /* Applies the defaults of ssh_config(5) for a host without configuration. */
-static void take_defaults(SshConfig *config, const Target *target)
+static void apply_defaults(SshConfig *config, const Target *target)
 {
     g_autofree char *text = g_strdup_printf(
         "host %s\nhostname %s\nuser %s\nport %d\nidentityfile ~/.ssh/id_rsa\n"
@@ -55,7 +55,7 @@ static void take_defaults(SshConfig *config, const Target *target)
         "stricthostkeychecking ask\n",
         target->host, target->host, target->user ? target->user : g_get_user_name(),
         target->port ? target->port : 22);
-    take_lines(config, text);
+    parse_lines(config, text);
 }
 
 SshConfig *ssh_config_read(const char *file, const Target *target, GError **error)
@@ -88,7 +88,7 @@ SshConfig *ssh_config_read(const char *file, const Target *target, GError **erro
     config->real = g_spawn_sync(NULL, (char **)words->pdata, NULL, G_SPAWN_SEARCH_PATH, NULL,
                                 NULL, &output, &complaint, &status, &failure);
     if (!config->real) {
-        take_defaults(config, target);
+        apply_defaults(config, target);
         return g_steal_pointer(&config);
     }
     if (status != 0) {
@@ -96,7 +96,7 @@ SshConfig *ssh_config_read(const char *file, const Target *target, GError **erro
         return wire_fail_null(error, WIRE_ERROR_CONFIG, "%s: ssh refuses its configuration: %s",
                               target->name, said);
     }
-    take_lines(config, output);
+    parse_lines(config, output);
     return check_tokens(config, target, error) ? g_steal_pointer(&config) : NULL;
 }
 

@@ -173,7 +173,7 @@ static gboolean read_config(Tunnel *tunnel, GError **error)
     tunnel->patience =
         ssh_config_number(tunnel->config, "connecttimeout", TUNNEL_CONNECT_TIMEOUT);
     tunnel->unattended |= ssh_config_is_on(tunnel->config, "batchmode");
-    return tunnel_recall_host_keys(tunnel, error);
+    return tunnel_load_host_keys(tunnel, error);
 }
 
 /* Creates a session with the options of ssh_config. libssh keeps only the algorithms that it
@@ -396,7 +396,7 @@ void tunnel_close(Tunnel *tunnel)
     if (!tunnel)
         return;
     tunnel->closed = TRUE;
-    prompt_box_shut(tunnel->box);
+    prompt_box_cancel_all(tunnel->box);
     stop(tunnel);
     tunnel_unref(tunnel);
 }

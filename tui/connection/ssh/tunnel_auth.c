@@ -39,7 +39,7 @@ typedef struct {
     guint asked;
 } Auth;
 
-static AuthResult verdict(Auth *auth, int result)
+static AuthResult to_auth_result(Auth *auth, int result)
 {
     switch (result) {
     case SSH_AUTH_SUCCESS:
@@ -55,7 +55,7 @@ static AuthResult verdict(Auth *auth, int result)
     }
 }
 
-static void note(Auth *auth, const char *what)
+static void record_attempt(Auth *auth, const char *what)
 {
     g_string_append_printf(auth->tried, "%s%s", auth->tried->len ? ", " : "", what);
 }
@@ -118,7 +118,7 @@ static ssh_key import_public(const char *text)
     return key;
 }
 
-static int find_held(const Auth *auth, const char *text)
+static int find_agent_key(const Auth *auth, const char *text)
 {
     for (guint i = 0; text && i < agent_count(auth->agent); i++)
         if (g_str_equal(agent_key(auth->agent, i), text))
@@ -161,7 +161,7 @@ static void find_identities(Auth *auth)
         const char *file = access(*name, R_OK) == 0 ? *name : NULL;
         char *text =
             file || access(beside, R_OK) == 0 ? read_public(file ? file : beside) : NULL;
-        int held = find_held(auth, text);
+        int held = find_agent_key(auth, text);
         if (file || held >= 0)
             add_identity(held >= 0 ? auth->identities : files, *name, text, file, held);
         else
@@ -225,14 +225,15 @@ static AuthResult try_file(Auth *auth, const Identity *identity, ssh_key certifi
     ssh_session session = auth->tunnel->session;
     ssh_key public = certificate ? certificate : identity->public;
     AuthResult result =
-        public ? verdict(auth, ssh_userauth_try_publickey(session, NULL, public)) : AUTH_YES;
+        public ? to_auth_result(auth, ssh_userauth_try_publickey(session, NULL, public))
+               : AUTH_YES;
     if (result != AUTH_YES)
         return result;
     ssh_key private = load_private(auth, identity->file);
     result = auth->cancelled ? AUTH_STOP : AUTH_NO;
     if (private &&
         (!certificate || ssh_pki_copy_cert_to_privkey(certificate, private) == SSH_OK))
-        result = verdict(auth, ssh_userauth_publickey(session, NULL, private));
+        result = to_auth_result(auth, ssh_userauth_publickey(session, NULL, private));
     ssh_key_free(private);
     return result;
 }
@@ -245,13 +246,13 @@ static AuthResult try_identity(Auth *auth, const Identity *identity, const char 
     if (g_hash_table_contains(offered, text))
         return AUTH_NO;
     g_hash_table_add(offered, g_strdup(text));
-    note(auth, name);
+    record_attempt(auth, name);
     AuthResult result;
     if (identity->held >= 0) {
         g_string_append(auth->tried, " (SSH agent)");
         agent_choose(auth->agent, auth->tunnel->session, (guint)identity->held,
                      certificate ? text : NULL);
-        result = verdict(auth, ssh_userauth_agent(auth->tunnel->session, NULL));
+        result = to_auth_result(auth, ssh_userauth_agent(auth->tunnel->session, NULL));
     } else {
         result = try_file(auth, identity, certificate);
     }
@@ -367,7 +368,7 @@ static AuthResult answer_questions(Auth *auth, gboolean again)
 static AuthResult try_interactive(Auth *auth)
 {
     ssh_session session = auth->tunnel->session;
-    note(auth, "keyboard-interactive");
+    record_attempt(auth, "keyboard-interactive");
     for (int i = 0; i < auth->tries; i++) {
         int result = ssh_userauth_kbdint(session, NULL, NULL);
         gboolean asked = FALSE;
@@ -378,7 +379,7 @@ static AuthResult try_interactive(Auth *auth)
                 return answered;
             result = ssh_userauth_kbdint(session, NULL, NULL);
         }
-        AuthResult end = verdict(auth, result);
+        AuthResult end = to_auth_result(auth, result);
         if (end != AUTH_NO || !asked)
             return end;
     }
@@ -389,7 +390,7 @@ static AuthResult try_password(Auth *auth)
 {
     if (auth->tunnel->unattended)
         return AUTH_NO;
-    note(auth, "password");
+    record_attempt(auth, "password");
     for (int i = 0; i < auth->tries; i++) {
         g_autofree char *heading = title(auth, "password");
         Prompt *prompt = prompt_new(PROMPT_PASSWORD, heading, i ? "Incorrect, try again." : "");
@@ -401,7 +402,7 @@ static AuthResult try_password(Auth *auth)
         }
         int result = ssh_userauth_password(auth->tunnel->session, NULL, answers[0]);
         prompt_answers_free(answers);
-        AuthResult end = verdict(auth, result);
+        AuthResult end = to_auth_result(auth, result);
         if (end != AUTH_NO)
             return end;
     }
@@ -412,8 +413,8 @@ static AuthResult try_password(Auth *auth)
 
 static AuthResult try_gssapi(Auth *auth)
 {
-    note(auth, "gssapi-with-mic");
-    return verdict(auth, ssh_userauth_gssapi(auth->tunnel->session));
+    record_attempt(auth, "gssapi-with-mic");
+    return to_auth_result(auth, ssh_userauth_gssapi(auth->tunnel->session));
 }
 
 static const struct {
@@ -448,7 +449,7 @@ static AuthResult try_round(Auth *auth, int accepted)
 static AuthResult try_methods(Auth *auth)
 {
     ssh_session session = auth->tunnel->session;
-    AuthResult result = verdict(auth, ssh_userauth_none(session, NULL));
+    AuthResult result = to_auth_result(auth, ssh_userauth_none(session, NULL));
     /* Each partial success changes which methods the server accepts next. */
     for (int round = 0; round < ROUNDS_MAX && (result == AUTH_NO || result == AUTH_PARTIAL);
          round++) {
@@ -473,7 +474,7 @@ static char *accepted_methods(ssh_session session)
                           : g_strdup("no supported method");
 }
 
-static void tell_refusal(const Auth *auth, GError **error)
+static void set_auth_error(const Auth *auth, GError **error)
 {
     const Tunnel *tunnel = auth->tunnel;
     const char *name = tunnel->target->name;
@@ -506,7 +507,7 @@ gboolean tunnel_authenticate(Tunnel *tunnel, gboolean *again, GError **error)
     gboolean good = try_methods(&auth) == AUTH_YES;
     if (!good) {
         *again = auth.left && !auth.cancelled;
-        tell_refusal(&auth, error);
+        set_auth_error(&auth, error);
     }
     g_string_free(auth.tried, TRUE);
     g_clear_pointer(&auth.identities, g_ptr_array_unref);

@@ -13,15 +13,15 @@ typedef struct {
     char *type;  /* "ssh-ed25519" */
     char *key;   /* base64 */
     char *print; /* "SHA256:..." */
-} Shown;
+} ServerKey;
 
-static void shown_clear(Shown *shown)
+static void shown_clear(ServerKey *shown)
 {
     g_free(shown->type);
     g_free(shown->key);
     g_free(shown->print);
 }
-G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Shown, shown_clear)
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(ServerKey, shown_clear)
 
 static char *fingerprint(ssh_key key)
 {
@@ -36,7 +36,7 @@ static char *fingerprint(ssh_key key)
     return copy;
 }
 
-static gboolean take_shown(Tunnel *tunnel, Shown *shown, GError **error)
+static gboolean read_server_key(Tunnel *tunnel, ServerKey *shown, GError **error)
 {
     ssh_key key = NULL;
     char *text = NULL;
@@ -54,7 +54,7 @@ static gboolean take_shown(Tunnel *tunnel, Shown *shown, GError **error)
     return TRUE;
 }
 
-static gboolean refuse_changed(Tunnel *tunnel, const Shown *shown, const char *place,
+static gboolean refuse_changed(Tunnel *tunnel, const ServerKey *shown, const char *place,
                                GError **error)
 {
     return wire_fail(error, WIRE_ERROR_AUTH,
@@ -66,7 +66,7 @@ static gboolean refuse_changed(Tunnel *tunnel, const Shown *shown, const char *p
                      tunnel->known_name);
 }
 
-static gboolean refuse_revoked(Tunnel *tunnel, const Shown *shown, const char *place,
+static gboolean refuse_revoked(Tunnel *tunnel, const ServerKey *shown, const char *place,
                                GError **error)
 {
     return wire_fail(error, WIRE_ERROR_AUTH,
@@ -77,7 +77,7 @@ static gboolean refuse_revoked(Tunnel *tunnel, const Shown *shown, const char *p
 }
 
 /* Accepts the word yes or the fingerprint, as ssh does. */
-static gboolean ask_unknown(Tunnel *tunnel, const Shown *shown, GError **error)
+static gboolean confirm_unknown_key(Tunnel *tunnel, const ServerKey *shown, GError **error)
 {
     const char *name = tunnel->target->name;
     g_autofree char *title = g_strdup_printf("%s: unknown host key", name);
@@ -102,7 +102,7 @@ static gboolean ask_unknown(Tunnel *tunnel, const Shown *shown, GError **error)
 }
 
 /* Saves the key in the user's first known_hosts file. Failure to write it is only a warning. */
-static void remember(Tunnel *tunnel, const Shown *shown)
+static void save_host_key(Tunnel *tunnel, const ServerKey *shown)
 {
     g_auto(GStrv) files = ssh_config_paths(tunnel->config, "userknownhostsfile");
     g_autoptr(GError) failure = NULL;
@@ -113,7 +113,7 @@ static void remember(Tunnel *tunnel, const Shown *shown)
                     tunnel->target->name, failure->message);
 }
 
-static gboolean accept_unknown(Tunnel *tunnel, const Shown *shown, GError **error)
+static gboolean accept_unknown(Tunnel *tunnel, const ServerKey *shown, GError **error)
 {
     const char *strict = ssh_config_get(tunnel->config, "stricthostkeychecking");
     gboolean asks = !strict || g_str_equal(strict, "ask");
@@ -124,9 +124,9 @@ static gboolean accept_unknown(Tunnel *tunnel, const Shown *shown, GError **erro
                          tunnel->target->name, tunnel->known_name, shown->type, shown->print,
                          refuses ? "StrictHostKeyChecking is yes: add it to known_hosts"
                                  : "there is no terminal to ask on: it was not accepted");
-    if (asks && !ask_unknown(tunnel, shown, error))
+    if (asks && !confirm_unknown_key(tunnel, shown, error))
         return FALSE;
-    remember(tunnel, shown);
+    save_host_key(tunnel, shown);
     return TRUE;
 }
 
@@ -134,7 +134,7 @@ static gboolean accept_unknown(Tunnel *tunnel, const Shown *shown, GError **erro
 
 /* Adds the entries from KnownHostsCommand. shown is NULL before the server has presented a
  * key. */
-static gboolean ask_command(Tunnel *tunnel, const Shown *shown, GError **error)
+static gboolean run_known_hosts_command(Tunnel *tunnel, const ServerKey *shown, GError **error)
 {
     const SshHostQuery query =
         shown ? (SshHostQuery){tunnel->known_name, "HOSTNAME", shown->type, shown->key,
@@ -187,14 +187,14 @@ static void consider_certificate(Tunnel *tunnel, gboolean key_is_good)
         tunnel->certificate_state = CERTIFICATE_WANTED;
 }
 
-gboolean tunnel_recall_host_keys(Tunnel *tunnel, GError **error)
+gboolean tunnel_load_host_keys(Tunnel *tunnel, GError **error)
 {
     g_autofree char *name = known_hosts_bare_name(tunnel->config);
     tunnel->known_name = known_hosts_name(tunnel->config);
     gboolean bare = g_str_equal(name, tunnel->known_name);
     tunnel->known = known_hosts_recall(tunnel->config, tunnel->known_name);
     tunnel->known_bare = bare ? known_hosts_new() : known_hosts_recall(tunnel->config, name);
-    if (!ask_command(tunnel, NULL, error))
+    if (!run_known_hosts_command(tunnel, NULL, error))
         return FALSE;
     g_autofree char *algorithms = certificate_algorithms(tunnel);
     if (algorithms)
@@ -254,7 +254,7 @@ void tunnel_prefer_host_keys(Tunnel *tunnel)
 /* ---- the verdict ---- */
 
 /* Checks the RevokedHostKeys files. */
-static gboolean is_revoked(const Tunnel *tunnel, const Shown *shown,
+static gboolean is_revoked(const Tunnel *tunnel, const ServerKey *shown,
                            const HostCertificate *certificate)
 {
     g_auto(GStrv) files = ssh_config_paths(tunnel->config, "revokedhostkeys");
@@ -273,7 +273,7 @@ static gboolean is_revoked(const Tunnel *tunnel, const Shown *shown,
 
 /* Returns whether HostKeyAlgorithms allows the key, alone or with its certificate. libssh falls
  * back to its own list if it supports nothing in ours, e.g. if ours has only certificates. */
-static gboolean is_allowed(const Tunnel *tunnel, const Shown *shown)
+static gboolean is_allowed(const Tunnel *tunnel, const ServerKey *shown)
 {
     const char *algorithms = ssh_config_get(tunnel->config, "hostkeyalgorithms");
     gboolean certified =
@@ -290,8 +290,8 @@ static gboolean is_allowed(const Tunnel *tunnel, const Shown *shown)
 
 /* As in ssh, an invalid certificate falls back to checking the plain key. *fault: why a
  * certificate from a trusted authority is invalid. */
-static KnownVerdict judge(const Tunnel *tunnel, const Shown *shown, const char **place,
-                          char **fault)
+static KnownVerdict verify_host_key(const Tunnel *tunnel, const ServerKey *shown,
+                                    const char **place, char **fault)
 {
     const HostCertificate *certificate = tunnel->certificate;
     if (certificate && !g_str_equal(certificate->key, shown->key))
@@ -326,12 +326,13 @@ static KnownVerdict judge(const Tunnel *tunnel, const Shown *shown, const char *
 
 gboolean tunnel_check_host_key(Tunnel *tunnel, GError **error)
 {
-    g_auto(Shown) shown = {0};
+    g_auto(ServerKey) shown = {0};
     g_autofree char *fault = NULL;
     const char *place;
-    if (!take_shown(tunnel, &shown, error) || !ask_command(tunnel, &shown, error))
+    if (!read_server_key(tunnel, &shown, error) ||
+        !run_known_hosts_command(tunnel, &shown, error))
         return FALSE;
-    KnownVerdict verdict = judge(tunnel, &shown, &place, &fault);
+    KnownVerdict verdict = verify_host_key(tunnel, &shown, &place, &fault);
     gboolean allowed = is_allowed(tunnel, &shown);
     if (verdict != KNOWN_GOOD || fault || !allowed)
         consider_certificate(tunnel, FALSE);

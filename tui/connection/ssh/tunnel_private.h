@@ -81,7 +81,7 @@ void tunnel_warn(Tunnel *tunnel, const char *format, ...) G_GNUC_PRINTF(2, 3);
 /* dial.c: returns a close-on-exec stream to the SSH server, or -1 and an error. */
 int tunnel_dial(Tunnel *tunnel, GError **error);
 /* tunnel_hostkey.c: loads the host's known keys. */
-gboolean tunnel_recall_host_keys(Tunnel *tunnel, GError **error);
+gboolean tunnel_load_host_keys(Tunnel *tunnel, GError **error);
 /* For CERTIFICATE_WANTED: fetches the certificate over a dedicated stream to the server. */
 void tunnel_fetch_certificate(Tunnel *tunnel, int descriptor);
 /* Makes the session prefer a host key type that is known or certified. */

@@ -128,7 +128,7 @@ static void advance_opening(TunnelChannel *self)
 /* ---- copying data ---- */
 
 /* From the pair to the channel. */
-static void move_out(TunnelChannel *self)
+static void copy_to_channel(TunnelChannel *self)
 {
     Tunnel *tunnel = self->tunnel;
     while (!self->over) {
@@ -168,7 +168,7 @@ static void move_out(TunnelChannel *self)
     }
 }
 
-static void move_stderr(TunnelChannel *self)
+static void read_stderr(TunnelChannel *self)
 {
     char buffer[1024];
     int got;
@@ -179,7 +179,7 @@ static void move_stderr(TunnelChannel *self)
 }
 
 /* From the channel to the pair. */
-static void move_in(TunnelChannel *self)
+static void copy_from_channel(TunnelChannel *self)
 {
     size_t moved = 0;
     self->fd_full = FALSE;
@@ -218,8 +218,8 @@ static void advance(TunnelChannel *self)
         if (self->state != CHANNEL_OPEN)
             return;
     }
-    move_in(self);
-    move_stderr(self);
+    copy_from_channel(self);
+    read_stderr(self);
     if (self->over || self->to_fd_sent < self->to_fd_length)
         return;
     if (ssh_channel_is_eof(self->channel) && !self->eof_passed) {
@@ -232,7 +232,7 @@ static void advance(TunnelChannel *self)
     if (ssh_channel_is_closed(self->channel))
         self->over = TRUE;
     else
-        move_out(self);
+        copy_to_channel(self);
 }
 
 /* libssh sends EOF and CLOSE in one call only if the socket accepts both. */

@@ -18,7 +18,7 @@ static void shape(const ListPage *page, const json_t *answer, json_t *rows)
     }
 }
 
-static char *say_loss(const ListPage *page, const json_t *row)
+static char *describe_loss(const ListPage *page, const json_t *row)
 {
     g_autofree char *when = page_when(row, "time");
     const json_t *other;
@@ -69,7 +69,7 @@ static const ListColumn columns[] = {{"name", "Name"},
 static const ListAction actions_of_backups[] = {
     {"Enter", "restore", "backup.restore.this", "backup=id storage"},
     {"+", "back up", "backup.all"},
-    {"-", "delete", "backup.delete", "backup=id storage", .loss = say_loss},
+    {"-", "delete", "backup.delete", "backup=id storage", .loss = describe_loss},
     {"e", "protect", "backup.set", "backup=id storage", .now = ""},
     {"x", NULL, "backup.export", "backup=id storage"},
     {"f", "files", "backup.files", "backup=id storage", .run = backup_files_open},

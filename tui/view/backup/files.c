@@ -25,7 +25,7 @@ static char *parent_of(const char *path)
                                   : g_strdup("@");
 }
 
-static void go_to(ListPage *page, const char *path)
+static void open_directory(ListPage *page, const char *path)
 {
     json_t *params = json_deep_copy(list_page_params(page));
     json_object_set_new(params, "path", wire_string(path));
@@ -82,19 +82,19 @@ static void put_head(const ListPage *page, const json_t *answer, Page *out)
 
 static void open_row(ListPage *page, const json_t *row)
 {
-    go_to(page, wire_get_string(row, "path", "/"));
+    open_directory(page, wire_get_string(row, "path", "/"));
 }
 
 static void go_up(ListPage *page, const json_t *row)
 {
     g_autofree char *parent = parent_of(text_of(page, "path"));
-    go_to(page, parent);
+    open_directory(page, parent);
 }
 
 static void show_filesystems(ListPage *page, const json_t *row)
 {
     if (is_of_vm(page))
-        go_to(page, "@");
+        open_directory(page, "@");
     else
         console_say(list_page_console(page), ROLE_TEXT,
                     "A container's volumes are at their mount points.");

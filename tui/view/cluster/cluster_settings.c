@@ -76,7 +76,7 @@ static void disable_api(ListPage *page, const json_t *row)
     switch_api(page, "api.disable");
 }
 
-static void open_own(ListPage *page, const json_t *row)
+static void open_console_settings(ListPage *page, const json_t *row)
 {
     console_open(list_page_console(page), &view_settings, NULL);
 }
@@ -97,7 +97,7 @@ static const ListAction actions_of_settings[] = {
     {"Enter", "change", "cluster.settings", "", "field", .run = change_setting},
     {"Enter", "switch on", "api.enable", "", "api=off", .run = enable_api},
     {"Enter", "switch off", "api.disable", "", "api=on", .run = disable_api},
-    {"Enter", "open", .when = "own", .run = open_own},
+    {"Enter", "open", .when = "own", .run = open_console_settings},
     {0}};
 
 static const ListSetup settings = {

@@ -22,7 +22,7 @@ static void clusters_draw(gpointer data, Screen *screen, Box box)
     ClustersView *view = data;
     const Console *console = view->console;
     view->rows = (Box){box.row + 1, box.column, box.rows - 1, box.columns};
-    list_settle(&view->list, console->options->cluster_count, box.rows - 1);
+    list_clamp_cursor(&view->list, console->options->cluster_count, box.rows - 1);
     draw_text(screen, box.row, 3, box.columns - 4, ROLE_HEADING,
               "Cluster               nodes  state");
     for (guint i = view->list.top; i < console->options->cluster_count; i++) {

@@ -52,7 +52,7 @@ static void details_draw(gpointer data, Screen *screen, Box box)
 {
     const DetailsTab *tab = data;
     if (tab->ask)
-        panel_say_empty(screen, box, "loading");
+        panel_draw_placeholder(screen, box, "loading");
     else
         pager_draw(tab->pager, screen,
                    (Box){box.row, box.column + 1, box.rows, box.columns - 2});

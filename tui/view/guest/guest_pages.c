@@ -170,16 +170,16 @@ static void shape_backups(const ListPage *page, const json_t *answer, json_t *ro
     }
 }
 
-static char *tell_other(const ListPage *page, const json_t *row)
+static char *other_guest_warning(const ListPage *page, const json_t *row)
 {
     const char *other = wire_get_string(row, "other", NULL);
     return other ? g_strdup_printf("Warning: this backup is of a guest named %s.", other)
                  : NULL;
 }
 
-static char *tell_backup(const ListPage *page, const json_t *row)
+static char *describe_backup(const ListPage *page, const json_t *row)
 {
-    g_autofree char *other = tell_other(page, row);
+    g_autofree char *other = other_guest_warning(page, row);
     g_autofree char *when = page_when(row, "time");
     return g_strdup_printf(
         "It was taken at %s and is on %s.%s%s%s", when ? when : "an unknown time",
@@ -208,12 +208,12 @@ static const ListColumn backup_columns[] = {{"time", "Taken", LIST_WHEN},
 static const ListAction backup_actions[] = {
     {"Enter", "restore or change", "guest.restore.new", BACKUP},
     {"Enter", "restore or change", "guest.restore.over", BACKUP " over=guest",
-     .loss = tell_other},
+     .loss = other_guest_warning},
     {"Enter", "restore or change", "guest.backup.set", BACKUP, .now = ""},
     {"f", "files", "backup.files", "backup=id storage", .run = backup_files_open},
     {"t", NULL, "backup.test", "backup=id storage"},
     {"+", "back up now", "guest.backup"},
-    {"-", "delete", "guest.backup.delete", BACKUP, .loss = tell_backup},
+    {"-", "delete", "guest.backup.delete", BACKUP, .loss = describe_backup},
     {0}};
 
 static const ListSetup backups = {

@@ -69,7 +69,7 @@ static char *label_of(const WireParameter *row)
 }
 
 /* Treats absent, false, 0 and empty values alike. */
-static bool is_nothing(const json_t *value)
+static bool is_empty_value(const json_t *value)
 {
     return !value || json_is_null(value) || json_is_false(value) ||
            (json_is_integer(value) && !json_integer_value(value)) ||
@@ -79,12 +79,12 @@ static bool is_nothing(const json_t *value)
 
 /* Formats a field; the caller frees the result. Returns NULL for an unchanged field that is not
  * worth showing. */
-static char *tell_field(const WireParameter *row, const json_t *value, bool changed)
+static char *describe_field(const WireParameter *row, const json_t *value, bool changed)
 {
     char size[16];
     g_autofree char *text = wire_parameter_to_text(row, value), *label = label_of(row);
     bool flag = row->type == WIRE_TYPE_BOOLEAN;
-    if (!text || is_nothing(value))
+    if (!text || is_empty_value(value))
         return changed ? g_strconcat("no ", label, NULL) : NULL;
     if (!changed &&
         (parameter_is_among(row->name, QUIET) ||
@@ -117,7 +117,7 @@ static bool differs(const char *field, const json_t *now, const json_t *next)
 {
     const json_t *a = json_object_get(now, field), *b = json_object_get(next, field);
     return now && next && !parameter_is_among(field, "size format managed") &&
-           !json_equal(a, b) && !(is_nothing(a) && is_nothing(b));
+           !json_equal(a, b) && !(is_empty_value(a) && is_empty_value(b));
 }
 
 typedef struct {
@@ -132,11 +132,11 @@ typedef struct {
     const WireParameter *parameters;
     const char *fields; /* NULL: all */
     const json_t *now, *next;
-} Thing;
+} HardwareItem;
 
 /* Describes an item; if a change is pending, only that change. Adds the changed fields to
  * `changed`. */
-static char *tell(const Hardware *hardware, const Thing *thing, json_t *changed)
+static char *describe_item(const Hardware *hardware, const HardwareItem *thing, json_t *changed)
 {
     g_autoptr(GString) all = g_string_new(NULL), old = g_string_new(NULL),
                        new = g_string_new(NULL);
@@ -145,12 +145,12 @@ static char *tell(const Hardware *hardware, const Thing *thing, json_t *changed)
         if (parameter_is_among(row->name, UNTOLD) ||
             (thing->fields && !parameter_is_among(row->name, thing->fields)))
             continue;
-        add_words(all, tell_field(row, json_object_get(shown, row->name), false));
+        add_words(all, describe_field(row, json_object_get(shown, row->name), false));
         if (!differs(row->name, thing->now, thing->next))
             continue;
         json_array_append_new(changed, json_string(row->name));
-        add_words(old, tell_field(row, json_object_get(thing->now, row->name), true));
-        add_words(new, tell_field(row, json_object_get(thing->next, row->name), true));
+        add_words(old, describe_field(row, json_object_get(thing->now, row->name), true));
+        add_words(new, describe_field(row, json_object_get(thing->next, row->name), true));
     }
     if (old->len && g_string_equal(old, new))
         return g_strdup_printf("%s changed" AT_NEXT_START, new->str);
@@ -188,8 +188,9 @@ static void add_settings(const Hardware *hardware, const char *what, const char 
                          const char *none)
 {
     g_autoptr(json_t) changed = json_array();
-    g_autofree char *value = tell(
-        hardware, &(Thing){wire_spec_guest, fields, hardware->now, hardware->next}, changed);
+    g_autofree char *value = describe_item(
+        hardware, &(HardwareItem){wire_spec_guest, fields, hardware->now, hardware->next},
+        changed);
     bool waits = json_array_size(changed) > 0;
     if (!has_any(hardware, fields) || (!none && !waits))
         return;
@@ -216,7 +217,7 @@ static void add_other_settings(const Hardware *hardware)
 typedef struct {
     const char *member; /* of the spec */
     const WireParameter *parameters;
-} Part;
+} SpecList;
 
 static char *name_of(const json_t *item)
 {
@@ -225,7 +226,7 @@ static char *name_of(const json_t *item)
                 : g_strdup_printf("net%d", (int)wire_get_integer(item, "index", 0));
 }
 
-static const json_t *find_item(const json_t *spec, const Part *part, const char *name)
+static const json_t *find_item(const json_t *spec, const SpecList *part, const char *name)
 {
     size_t index;
     const json_t *item;
@@ -239,7 +240,7 @@ static const json_t *find_item(const json_t *spec, const Part *part, const char 
 }
 
 /* Returns the row's kind, and its display name in *noun. */
-static const char *kind_of(const Part *part, const json_t *item, const char **noun)
+static const char *kind_of(const SpecList *part, const json_t *item, const char **noun)
 {
     static const char *const devices[][2] = {
         {"pci", "PCI"}, {"usb", "USB"}, {"directory", "Directory"}};
@@ -259,7 +260,7 @@ static const char *kind_of(const Part *part, const json_t *item, const char **no
     return part->parameters == wire_spec_nic ? "nic" : "device";
 }
 
-static void add_item(const Hardware *hardware, const Part *part, const char *name)
+static void add_item(const Hardware *hardware, const SpecList *part, const char *name)
 {
     const json_t *now = find_item(hardware->now, part, name);
     const json_t *next = find_item(hardware->next, part, name), *item = next ? next : now;
@@ -272,7 +273,7 @@ static void add_item(const Hardware *hardware, const Part *part, const char *nam
                              : "volume mapping size readonly";
     g_autoptr(json_t) changed = json_array();
     g_autofree char *told =
-        tell(hardware, &(Thing){part->parameters, fields, now, next}, changed);
+        describe_item(hardware, &(HardwareItem){part->parameters, fields, now, next}, changed);
     const char *fate = !next                   ? "removed" AT_NEXT_START ": "
                        : hardware->now && !now ? "added" AT_NEXT_START ": "
                                                : "";
@@ -287,7 +288,7 @@ static void add_item(const Hardware *hardware, const Part *part, const char *nam
         json_object_set_new(row, "medium", json_true());
 }
 
-static void add_items(const Hardware *hardware, const Part *part)
+static void add_items(const Hardware *hardware, const SpecList *part)
 {
     size_t index;
     const json_t *item;
@@ -306,7 +307,7 @@ static void add_items(const Hardware *hardware, const Part *part)
 
 void hardware_rows(const json_t *answer, const char *becomes, json_t *rows)
 {
-    static const Part parts[] = {
+    static const SpecList parts[] = {
         {"disks", wire_spec_disk}, {"nics", wire_spec_nic}, {"devices", wire_spec_device}};
     enum { BEFORE_DEVICES = 5 }; /* groups */
     const json_t *running = json_object_get(answer, "running");

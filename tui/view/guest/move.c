@@ -18,11 +18,11 @@ typedef struct {
     Ask *ask;
     bool accepts;   /* Enter was pressed while waiting */
     json_t *placed; /* the PlacementAnswer for the first guest; NULL: there is none */
-} Choice;
+} TargetChoice;
 
 static void choice_clear(gpointer user)
 {
-    Choice *choice = user;
+    TargetChoice *choice = user;
     ask_drop(&choice->ask);
     g_array_unref(choice->subjects);
     json_decref(choice->placed);
@@ -35,7 +35,7 @@ static void choice_release(gpointer user)
 }
 
 /* Returns the first guest's node, or NULL if the guest no longer exists. */
-static const ModelNode *source_of(const Choice *choice)
+static const ModelNode *source_of(const TargetChoice *choice)
 {
     Model *model = console_model(choice->console);
     const ModelObject *first =
@@ -43,7 +43,7 @@ static const ModelNode *source_of(const Choice *choice)
     return first ? model_node(model, first->node) : NULL;
 }
 
-static bool all_are_on(const Choice *choice, guint node)
+static bool all_are_on(const TargetChoice *choice, guint node)
 {
     Model *model = console_model(choice->console);
     for (guint i = 0; i < choice->subjects->len; i++) {
@@ -56,7 +56,7 @@ static bool all_are_on(const Choice *choice, guint node)
 }
 
 /* Returns why no guest can migrate to the node, or NULL if one can. The caller frees. */
-static char *refusal_of(const Choice *choice, const ModelNode *node)
+static char *refusal_of(const TargetChoice *choice, const ModelNode *node)
 {
     const ModelNode *source = source_of(choice);
     if (all_are_on(choice, node->base.node))
@@ -107,7 +107,7 @@ static gint by_rank(gconstpointer a, gconstpointer b)
 /* The user may pick a node that the cluster would not: the plan then shows the obstacles. */
 static GPtrArray *node_items(const char *typed, gpointer user)
 {
-    const Choice *choice = user;
+    const TargetChoice *choice = user;
     const GPtrArray *nodes = model_objects(console_model(choice->console), OBJECT_NODE);
     const json_t *options = placement_answer(choice->placed).nodes;
     GPtrArray *items = picker_items_new();
@@ -125,7 +125,7 @@ static GPtrArray *node_items(const char *typed, gpointer user)
 
 static bool node_picked(PickerWhat what, const PickerItem *item, gpointer user)
 {
-    const Choice *choice = user;
+    const TargetChoice *choice = user;
     Console *console = choice->console;
     if (what != PICKER_CHOSEN || !item)
         return true;
@@ -137,7 +137,7 @@ static bool node_picked(PickerWhat what, const PickerItem *item, gpointer user)
     return true;
 }
 
-static Overlay *push_picker(Choice *choice, PickerSetup setup)
+static Overlay *push_picker(TargetChoice *choice, PickerSetup setup)
 {
     setup.user = g_rc_box_acquire(choice);
     setup.free_user = choice_release;
@@ -148,7 +148,7 @@ static Overlay *push_picker(Choice *choice, PickerSetup setup)
 
 static void on_placed(const json_t *result, const GError *error, gpointer user)
 {
-    Choice *choice = user;
+    TargetChoice *choice = user;
     Console *console = choice->console;
     choice->ask = NULL;
     if (!console->screen) /* the console is shutting down */
@@ -178,13 +178,13 @@ static GPtrArray *waiting_items(const char *typed, gpointer user)
 
 static bool waiting_picked(PickerWhat what, const PickerItem *item, gpointer user)
 {
-    ((Choice *)user)->accepts = what == PICKER_CHOSEN;
+    ((TargetChoice *)user)->accepts = what == PICKER_CHOSEN;
     return what != PICKER_CHOSEN;
 }
 
 /* Requests a placement. Every node gives the same answer, but nodes of an older release give
  * none. */
-static void ask_cluster(Choice *choice, const ModelNode *source)
+static void request_placement(TargetChoice *choice, const ModelNode *source)
 {
     const GPtrArray *nodes = model_objects(console_model(choice->console), OBJECT_NODE);
     const ModelNode *asked = source;
@@ -248,9 +248,9 @@ void console_move(Console *console, const Action *action, GPtrArray *targets)
                       ? g_strdup_printf("Target node for %s %s", model_object_id(last),
                                         model_object_name(model, last))
                       : g_strdup_printf("Target node for %u guests", subjects->len);
-    Choice *choice = g_rc_box_new0(Choice);
-    *choice =
-        (Choice){.console = console, .action = action, .subjects = subjects, .title = title};
-    ask_cluster(choice, source_of(choice));
+    TargetChoice *choice = g_rc_box_new0(TargetChoice);
+    *choice = (TargetChoice){
+        .console = console, .action = action, .subjects = subjects, .title = title};
+    request_placement(choice, source_of(choice));
     choice_release(choice);
 }

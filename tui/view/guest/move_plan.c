@@ -67,18 +67,18 @@ static guint count(const MovePlan *plan, PlanState state, bool free_only)
     return found;
 }
 
-static bool is_open(const Row *row)
+static bool is_pending(const Row *row)
 {
     return row->state == PLAN_WAITS || row->state == PLAN_ASKED;
 }
 
-static guint count_open(const MovePlan *plan)
+static guint count_pending(const MovePlan *plan)
 {
     return count(plan, PLAN_WAITS, false) + count(plan, PLAN_ASKED, false) +
-           (plan->head && is_open(plan->head));
+           (plan->head && is_pending(plan->head));
 }
 
-static bool can_go(const Row *row)
+static bool can_migrate(const Row *row)
 {
     return row->state == PLAN_READY &&
            json_array_size(json_object_get(row->plan, "obstacles")) == 0;
@@ -139,7 +139,7 @@ static void put_memory(Page *page, const MovePlan *plan, const ModelNode *node)
         if (g_strcmp0(target_of(row), node->name) != 0)
             continue;
         named = true;
-        more += can_go(row) && !isnan(memory) ? memory : 0;
+        more += can_migrate(row) && !isnan(memory) ? memory : 0;
     }
     if (!named || isnan(node->mem_used) || !(node->mem_total > 0))
         return;
@@ -156,7 +156,7 @@ static void put_end(Page *page, const MovePlan *plan)
     page_section(page, NULL);
     if (plan->head && plan->head->trouble)
         page_line(page, ROLE_ERROR, plan->head->trouble);
-    else if (plan->head && is_open(plan->head))
+    else if (plan->head && is_pending(plan->head))
         page_line(page, ROLE_DIM, "Planning.");
     else if (plan->rows->len == 0)
         page_line(
@@ -192,7 +192,7 @@ static void show(MovePlan *plan)
 
 /* ---- requests ---- */
 
-static void ask_more(MovePlan *plan);
+static void request_more_plans(MovePlan *plan);
 
 static void row_failed(Row *row, const char *why)
 {
@@ -201,7 +201,7 @@ static void row_failed(Row *row, const char *why)
 }
 
 /* Creates the rows from the node's plan. */
-static void take_guests(MovePlan *plan)
+static void add_planned_guests(MovePlan *plan)
 {
     JSON_EACH (guest, json_object_get(plan->head->plan, "guests")) {
         Row *row = g_new0(Row, 1);
@@ -227,8 +227,8 @@ static void on_plan(const json_t *result, const GError *error, gpointer user)
     if (row->state == PLAN_READY)
         row->plan = json_incref(json_object_get(result, "result"));
     if (row->plan && row == row->dialog->head)
-        take_guests(row->dialog);
-    ask_more(row->dialog);
+        add_planned_guests(row->dialog);
+    request_more_plans(row->dialog);
 }
 
 static void on_begun(const json_t *result, const GError *error, gpointer user)
@@ -238,7 +238,7 @@ static void on_begun(const json_t *result, const GError *error, gpointer user)
     row->ask = NULL;
     if (error) {
         row_failed(row, error->message);
-        ask_more(plan);
+        request_more_plans(plan);
         return;
     }
     row->ask = cluster_ask(plan->cluster, row->subject.node, "task.wait",
@@ -247,7 +247,7 @@ static void on_begun(const json_t *result, const GError *error, gpointer user)
 }
 
 /* Returns the user's target choices as node.drain takes them: "vm/102=node3". */
-static json_t *places_of(const MovePlan *plan)
+static json_t *chosen_targets(const MovePlan *plan)
 {
     json_t *places = json_array();
     GHashTableIter iter;
@@ -267,7 +267,7 @@ static json_t *params_of(const MovePlan *plan, const char *node)
     if (!plan->head)
         json_object_set_new(params, "node", wire_string(node));
     else if (g_hash_table_size(plan->places))
-        json_object_set_new(params, "places", places_of(plan));
+        json_object_set_new(params, "places", chosen_targets(plan));
     if (plan->with_disks)
         json_object_set_new(params, "with_disks", json_true());
     if (modes[plan->mode].mode)
@@ -275,7 +275,7 @@ static json_t *params_of(const MovePlan *plan, const char *node)
     return params;
 }
 
-static void ask_head(const MovePlan *plan)
+static void request_node_plan(const MovePlan *plan)
 {
     Row *head = plan->head;
     json_t *params = params_of(plan, NULL);
@@ -285,10 +285,10 @@ static void ask_head(const MovePlan *plan)
                             BEGIN_DEADLINE, on_begun, head);
 }
 
-static void ask_more(MovePlan *plan)
+static void request_more_plans(MovePlan *plan)
 {
     if (plan->head && plan->head->state == PLAN_WAITS)
-        ask_head(plan);
+        request_node_plan(plan);
     guint asked = count(plan, PLAN_ASKED, false);
     for (guint i = 0; i < plan->rows->len && asked < ASKED; i++) {
         Row *row = plan->rows->pdata[i];
@@ -312,7 +312,7 @@ static void ask_more(MovePlan *plan)
     show(plan);
 }
 
-static void row_anew(Row *row)
+static void reset_row(Row *row)
 {
     ask_drop(&row->ask);
     g_clear_pointer(&row->plan, json_decref);
@@ -320,15 +320,15 @@ static void row_anew(Row *row)
     row->state = PLAN_WAITS;
 }
 
-static void begin_anew(MovePlan *plan)
+static void reset_plan(MovePlan *plan)
 {
     if (plan->head) {
         g_ptr_array_set_size(plan->rows, 0);
-        row_anew(plan->head);
+        reset_row(plan->head);
     }
     for (guint i = 0; i < plan->rows->len; i++)
-        row_anew(plan->rows->pdata[i]);
-    ask_more(plan);
+        reset_row(plan->rows->pdata[i]);
+    request_more_plans(plan);
 }
 
 /* ---- the dialog ---- */
@@ -339,10 +339,10 @@ static bool is_empty(const MovePlan *plan)
     return plan->head && plan->head->state == PLAN_READY && plan->rows->len == 0;
 }
 
-static char *foot_begin(const MovePlan *plan)
+static char *footer_prefix(const MovePlan *plan)
 {
     guint all = plan->rows->len, ready = count(plan, PLAN_READY, true);
-    guint open = count_open(plan);
+    guint open = count_pending(plan);
     if (open)
         return plan->head ? g_strdup("wait")
                           : g_strdup_printf("checked %u of %u", all - open, all);
@@ -355,7 +355,7 @@ static char *foot_begin(const MovePlan *plan)
 
 static void draw_foot(const MovePlan *plan, Screen *screen, Box line)
 {
-    g_autofree char *left = foot_begin(plan);
+    g_autofree char *left = footer_prefix(plan);
     g_autofree char *keys = g_strdup_printf(
         "%s  d copy VM disks: %s  e target%s%s  Esc", left, plan->with_disks ? "yes" : "no",
         plan->head ? "" : "  o ", plan->head ? "" : modes[plan->mode].words);
@@ -386,13 +386,13 @@ static GArray *subjects_for(const MovePlan *plan, const char *node)
 {
     GArray *subjects = g_array_new(FALSE, TRUE, sizeof(Subject));
     PTR_EACH (const Row, row, plan->rows)
-        if (can_go(row) && g_strcmp0(target_of(row), node) == 0)
+        if (can_migrate(row) && g_strcmp0(target_of(row), node) == 0)
             g_array_append_val(subjects, row->subject);
     return subjects;
 }
 
 /* Starts the node's task that migrates its guests. */
-static void begin_head(const MovePlan *plan, bool skip)
+static void start_node_task(const MovePlan *plan, bool skip)
 {
     GArray *subjects = g_array_new(FALSE, TRUE, sizeof(Subject));
     json_t *params = params_of(plan, NULL);
@@ -403,18 +403,18 @@ static void begin_head(const MovePlan *plan, bool skip)
 }
 
 /* Starts the migrations. Returns false if the plan is not ready or no guest can migrate. */
-static bool begin(const MovePlan *plan)
+static bool start_migrations(const MovePlan *plan)
 {
     guint ready = count(plan, PLAN_READY, true);
     const GPtrArray *nodes = model_objects(cluster_model(plan->cluster), OBJECT_NODE);
-    if (count_open(plan) || (ready == 0 && !is_empty(plan))) {
+    if (count_pending(plan) || (ready == 0 && !is_empty(plan))) {
         console_say(plan->console, ROLE_WARNING, "%s: %s", plan->action->label,
-                    count_open(plan) ? "the plan is not ready"
-                                     : "no guest can migrate; see the obstacles");
+                    count_pending(plan) ? "the plan is not ready"
+                                        : "no guest can migrate; see the obstacles");
         return false;
     }
     if (plan->head)
-        begin_head(plan, ready < plan->rows->len);
+        start_node_task(plan, ready < plan->rows->len);
     for (guint i = 0; !plan->head && i < nodes->len; i++) {
         const char *name = ((const ModelNode *)nodes->pdata[i])->name;
         GArray *subjects = subjects_for(plan, name);
@@ -433,14 +433,14 @@ typedef struct {
     char *id;       /* of the guest; NULL while the guest is being picked */
 } Place;
 
-static void place_free(gpointer user)
+static void target_choice_free(gpointer user)
 {
     Place *place = user;
     g_free(place->id);
     g_free(place);
 }
 
-static GPtrArray *place_items(const char *typed, gpointer user)
+static GPtrArray *target_items(const char *typed, gpointer user)
 {
     const Place *place = user;
     const MovePlan *plan = place->plan;
@@ -455,9 +455,9 @@ static GPtrArray *place_items(const char *typed, gpointer user)
     return items;
 }
 
-static void choose_place(MovePlan *plan, const char *id, const char *title);
+static void choose_target(MovePlan *plan, const char *id, const char *title);
 
-static bool place_picked(PickerWhat what, const PickerItem *item, gpointer user)
+static bool target_picked(PickerWhat what, const PickerItem *item, gpointer user)
 {
     const Place *place = user;
     MovePlan *plan = place->plan;
@@ -465,43 +465,43 @@ static bool place_picked(PickerWhat what, const PickerItem *item, gpointer user)
         return true;
     if (place->id) {
         g_hash_table_insert(plan->places, g_strdup(place->id), g_strdup(item->label));
-        begin_anew(plan);
+        reset_plan(plan);
     } else if ((guint)item->id < plan->rows->len) {
-        choose_place(plan, ((const Row *)plan->rows->pdata[item->id])->id, item->label);
+        choose_target(plan, ((const Row *)plan->rows->pdata[item->id])->id, item->label);
     }
     return true;
 }
 
-static void choose_place(MovePlan *plan, const char *id, const char *title)
+static void choose_target(MovePlan *plan, const char *id, const char *title)
 {
     g_autofree char *text = id ? g_strdup_printf("Target node for %s", title) : g_strdup(title);
     Place *place = g_new(Place, 1);
     *place = (Place){plan, g_strdup(id)};
     console_push(plan->console, picker_new(&(PickerSetup){.title = text,
-                                                          .items = place_items,
-                                                          .picked = place_picked,
+                                                          .items = target_items,
+                                                          .picked = target_picked,
                                                           .user = place,
-                                                          .free_user = place_free}));
+                                                          .free_user = target_choice_free}));
 }
 
 static bool plan_key(Overlay *overlay, Key key)
 {
     MovePlan *plan = (MovePlan *)overlay;
-    if (pager_is_asking(plan->pager)) {
+    if (pager_is_prompting(plan->pager)) {
         (void)pager_key(plan->pager, key);
     } else if (key == K_ESC || key == 'q' || key == K_CTRL('c')) {
         console_say(plan->console, ROLE_TEXT, "%s: nothing was done", plan->action->label);
         return false;
     } else if (key == K_ENTER) {
-        return !begin(plan);
-    } else if (key == 'e' && plan->rows->len && !count_open(plan)) {
-        choose_place(plan, NULL, "Change which guest's target");
+        return !start_migrations(plan);
+    } else if (key == 'e' && plan->rows->len && !count_pending(plan)) {
+        choose_target(plan, NULL, "Change which guest's target");
     } else if (key == 'd') {
         plan->with_disks = !plan->with_disks;
-        begin_anew(plan);
+        reset_plan(plan);
     } else if (key == 'o' && !plan->head) {
         plan->mode = (plan->mode + 1) % G_N_ELEMENTS(modes);
-        begin_anew(plan);
+        reset_plan(plan);
     } else {
         (void)pager_key(plan->pager, key);
     }
@@ -566,7 +566,7 @@ void console_plan_move(Console *console, const Action *action, GArray *subjects,
     for (guint i = 0; i < subjects->len; i++)
         g_ptr_array_add(plan->rows, row_new(plan, &g_array_index(subjects, Subject, i)));
     console_push(console, &plan->overlay);
-    ask_more(plan);
+    request_more_plans(plan);
 }
 
 void console_plan_drain(Console *console, const Action *action, const ModelObject *node)
@@ -576,5 +576,5 @@ void console_plan_drain(Console *console, const Action *action, const ModelObjec
     MovePlan *plan = plan_new(console, action, model_object_name(console_model(console), node));
     plan->head = row_new(plan, &subject);
     console_push(console, &plan->overlay);
-    ask_more(plan);
+    request_more_plans(plan);
 }

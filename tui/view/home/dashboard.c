@@ -30,7 +30,7 @@ typedef struct {
 } Dashboard;
 
 /* A shared storage has one row, unless its state differs between nodes. */
-static bool is_worth_a_row(const ModelObject *object, gpointer model)
+static bool needs_storage_row(const ModelObject *object, gpointer model)
 {
     const ModelStorage *storage = (const ModelStorage *)object;
     for (guint node = 0; storage->shared == TRUE && node < object->node; node++) {
@@ -51,7 +51,7 @@ static gpointer dashboard_open(Console *console, const Subject *subject)
         [HOME_GUESTS] = {OBJECT_GUEST, "id name node state cpu mem_used addresses", "-cpu",
                          .empty = "No guests yet. Press + to create one."},
         [HOME_STORAGE] = {OBJECT_STORAGE, "id node full used total state", "-full",
-                          is_worth_a_row, model, .gauges = "full",
+                          needs_storage_row, model, .gauges = "full",
                           .empty = "No storage yet. 4 shows how to add one."},
         [HOME_TASKS] = {OBJECT_TASK, "created what how", "-created", task_is_whole, model,
                         .empty = "No task has run yet."},
@@ -77,7 +77,7 @@ static void dashboard_close(gpointer data)
 }
 
 /* Fetches a node's metrics history when the node first answers. */
-static void keep_histories(const Dashboard *view)
+static void update_histories(const Dashboard *view)
 {
     const Model *model = console_model(view->console);
     if (view->histories->len != model_node_count(model))
@@ -125,7 +125,7 @@ static void draw_charts(const Dashboard *view, Box box)
 
 /* Draws the problems that fit completely, and always the first. If the box has no rows, only
  * counts. Returns the number of lines that all problems need. */
-static int draw_troubles(const GPtrArray *troubles, Screen *screen, Box box)
+static int draw_problems(const GPtrArray *troubles, Screen *screen, Box box)
 {
     Box inside = panel_inside(box);
     char note[16], foot[48] = "";
@@ -223,10 +223,10 @@ static void dashboard_draw(gpointer data, Screen *screen, Box box)
     Dashboard *view = data;
     const Box *boxes = view->boxes;
     g_autoptr(GPtrArray) troubles = troubles_of(console_model(view->console));
-    keep_histories(view);
+    update_histories(view);
     home_facts_refresh(&view->facts);
-    lay_out(view, box, draw_troubles(troubles, screen, (Box){.columns = box.columns}));
-    (void)draw_troubles(troubles, screen, boxes[HOME_TROUBLES]);
+    lay_out(view, box, draw_problems(troubles, screen, (Box){.columns = box.columns}));
+    (void)draw_problems(troubles, screen, boxes[HOME_TROUBLES]);
     draw_charts(view, boxes[HOME_CHARTS]);
     if (boxes[HOME_STARTED].rows)
         get_started_draw(&view->started, screen, boxes[HOME_STARTED],

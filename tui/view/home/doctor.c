@@ -65,7 +65,7 @@ static const ListColumn columns[] = {{"state", "Severity", LIST_STATE},
                                      {"until", "Until", LIST_WHEN, .detail = true},
                                      {0}};
 
-static void show_whole(ListPage *page, const json_t *row)
+static void show_details(ListPage *page, const json_t *row)
 {
     Console *console = list_page_console(page);
     g_autoptr(Page) text = page_new(screen_glyphs(console->screen));
@@ -79,7 +79,7 @@ static void show_whole(ListPage *page, const json_t *row)
 }
 
 static const ListAction actions_of_findings[] = {
-    {"Enter", "read", .given = "", .run = show_whole},
+    {"Enter", "read", .given = "", .run = show_details},
     {"+ Enter", "accept", "doctor.accept", "finding severity", .when = "state=warning|error"},
     {"- Enter", "revoke", "doctor.revoke", "finding", .when = "state=accepted"},
     {0}};

@@ -19,12 +19,12 @@ static const Model *model_of(const HomeFacts *facts)
 /* Each of these describes a completed step, or returns NULL if it is not done. The caller
  * frees. */
 
-static char *say_count(guint count, const char *one)
+static char *format_count(guint count, const char *one)
 {
     return count ? g_strdup_printf("%u %s%s", count, one, count == 1 ? "" : "s") : NULL;
 }
 
-static char *say_network(const HomeFacts *facts)
+static char *network_status(const HomeFacts *facts)
 {
     const GPtrArray *links = model_objects(model_of(facts), OBJECT_LINK);
     PTR_EACH (const ModelLink, link, links)
@@ -33,7 +33,7 @@ static char *say_network(const HomeFacts *facts)
     return NULL;
 }
 
-static char *say_storage(const HomeFacts *facts)
+static char *storage_status(const HomeFacts *facts)
 {
     const GPtrArray *storages = model_objects(model_of(facts), OBJECT_STORAGE);
     const ModelObject *first = storages->len ? storages->pdata[0] : NULL;
@@ -41,32 +41,33 @@ static char *say_storage(const HomeFacts *facts)
                  : NULL;
 }
 
-static char *say_guests(const HomeFacts *facts)
+static char *guests_status(const HomeFacts *facts)
 {
-    return say_count(model_objects(model_of(facts), OBJECT_GUEST)->len, "guest");
+    return format_count(model_objects(model_of(facts), OBJECT_GUEST)->len, "guest");
 }
 
-static char *say_images(const HomeFacts *facts)
+static char *images_status(const HomeFacts *facts)
 {
     bool has_guests = model_objects(model_of(facts), OBJECT_GUEST)->len > 0;
-    return has_guests ? g_strdup("Enter shows the images") : say_count(facts->images, "image");
+    return has_guests ? g_strdup("Enter shows the images")
+                      : format_count(facts->images, "image");
 }
 
-static char *say_jobs(const HomeFacts *facts)
+static char *jobs_status(const HomeFacts *facts)
 {
-    return say_count((guint)json_array_size(facts->jobs), "job");
+    return format_count((guint)json_array_size(facts->jobs), "job");
 }
 
-static char *say_recipients(const HomeFacts *facts)
+static char *recipients_status(const HomeFacts *facts)
 {
-    return say_count(facts->recipients, "recipient");
+    return format_count(facts->recipients, "recipient");
 }
 
-static char *say_cluster(const HomeFacts *facts)
+static char *cluster_status(const HomeFacts *facts)
 {
     ModelCounts counts;
     model_counts(model_of(facts), &counts);
-    return say_count(counts.cluster_size > 1 ? (guint)counts.cluster_size : 0, "node");
+    return format_count(counts.cluster_size > 1 ? (guint)counts.cluster_size : 0, "node");
 }
 
 static const struct {
@@ -74,15 +75,16 @@ static const struct {
     char *(*say)(const HomeFacts *facts);
     const char *action, *view; /* exactly one is set */
 } steps[] = {
-    {"Network", "make a bridge, so that guests can join your network", say_network, NULL,
+    {"Network", "make a bridge, so that guests can join your network", network_status, NULL,
      "setup"},
-    {"Storage", "add storage for disks, images and backups", say_storage, "storage.add", NULL},
-    {"Image", "download or upload a system to install", say_images, NULL, "images"},
-    {"Guest", "create a virtual machine or a container", say_guests, "guest.create", NULL},
-    {"Backups", "add a job that backs up your guests", say_jobs, "backup.job.add", NULL},
-    {"Alerts", "nobody is notified of failures: add a recipient", say_recipients, NULL,
+    {"Storage", "add storage for disks, images and backups", storage_status, "storage.add",
+     NULL},
+    {"Image", "download or upload a system to install", images_status, NULL, "images"},
+    {"Guest", "create a virtual machine or a container", guests_status, "guest.create", NULL},
+    {"Backups", "add a job that backs up your guests", jobs_status, "backup.job.add", NULL},
+    {"Alerts", "nobody is notified of failures: add a recipient", recipients_status, NULL,
      "notifications"},
-    {"Cluster", "make a cluster, to add more nodes", say_cluster, NULL, "cluster"},
+    {"Cluster", "make a cluster, to add more nodes", cluster_status, NULL, "cluster"},
 };
 #define STEPS ((guint)G_N_ELEMENTS(steps))
 
@@ -102,7 +104,7 @@ static guint count_done(const HomeFacts *facts, guint *next)
 bool get_started_is_wanted(const GetStarted *list)
 {
     const HomeFacts *facts = list->facts;
-    const ModelNode *node = action_member(model_of(facts), NULL);
+    const ModelNode *node = action_choose_member(model_of(facts), NULL);
     ModelCounts counts;
     guint next = 0;
     model_counts(model_of(facts), &counts);
@@ -133,7 +135,7 @@ void get_started_draw(GetStarted *list, Screen *screen, Box box, bool focused)
     guint next = 0, done = count_done(list->facts, &next);
     list->cursor = (List){list->moved && focused ? list->cursor.at : next, 0};
     list->rows = panel_inside(box);
-    list_settle(&list->cursor, STEPS, list->rows.rows);
+    list_clamp_cursor(&list->cursor, STEPS, list->rows.rows);
     for (int i = 0; i < list->rows.rows && list->cursor.top + (guint)i < STEPS; i++) {
         Box line = {list->rows.row + i, list->rows.column, 1, list->rows.columns};
         draw_step(list, screen, line, list->cursor.top + (guint)i);

@@ -10,7 +10,7 @@
 enum { DEADLINE = 15000 /* ms */, AGAIN = 30 /* s */, AWAY = 3 /* s */, JOB_NAME = 14 };
 
 /* An older node may reject a request; its data is then not shown. */
-static bool take_answer(HomeFacts *facts, guint question, const GError *error)
+static bool finish_query(HomeFacts *facts, guint question, const GError *error)
 {
     facts->asks[question] = NULL;
     facts->known[question] |= !error;
@@ -21,7 +21,7 @@ static bool take_answer(HomeFacts *facts, guint question, const GError *error)
 static void on_jobs(const json_t *result, const GError *error, gpointer user)
 {
     HomeFacts *facts = user;
-    if (!take_answer(facts, HOME_JOBS, error))
+    if (!finish_query(facts, HOME_JOBS, error))
         return;
     json_decref(facts->jobs);
     facts->jobs = json_incref(json_object_get(result, "jobs"));
@@ -31,7 +31,7 @@ static void on_jobs(const json_t *result, const GError *error, gpointer user)
 static void on_recipients(const json_t *result, const GError *error, gpointer user)
 {
     HomeFacts *facts = user;
-    if (take_answer(facts, HOME_RECIPIENTS, error))
+    if (finish_query(facts, HOME_RECIPIENTS, error))
         facts->recipients = (guint)json_array_size(json_object_get(result, "targets"));
 }
 
@@ -40,7 +40,7 @@ static void on_volumes(const json_t *result, const GError *error, gpointer user)
     HomeFacts *facts = user;
     const json_t *volume;
     size_t index;
-    if (!take_answer(facts, HOME_IMAGES, error))
+    if (!finish_query(facts, HOME_IMAGES, error))
         return;
     facts->images = 0;
     json_array_foreach(json_object_get(result, "volumes"), index, volume)
@@ -53,12 +53,12 @@ static void on_losses(const json_t *result, const GError *error, gpointer user)
 {
     HomeFacts *facts = user;
     g_clear_pointer(&facts->losses, json_decref);
-    if (take_answer(facts, HOME_LOSSES, error) && wire_get_integer(result, "protected", 0) > 0)
+    if (finish_query(facts, HOME_LOSSES, error) && wire_get_integer(result, "protected", 0) > 0)
         facts->losses = json_incref(json_object_get(result, "nodes"));
 }
 
-static void ask(HomeFacts *facts, guint question, guint node, const char *method,
-                RpcReply reply)
+static void send_query(HomeFacts *facts, guint question, guint node, const char *method,
+                       RpcReply reply)
 {
     ask_drop(&facts->asks[question]);
     facts->asks[question] = cluster_ask(console_cluster(facts->console), node, method, NULL,
@@ -68,7 +68,7 @@ static void ask(HomeFacts *facts, guint question, guint node, const char *method
 void home_facts_refresh(HomeFacts *facts)
 {
     const Model *model = console_model(facts->console);
-    const ModelNode *node = action_member(model, NULL);
+    const ModelNode *node = action_choose_member(model, NULL);
     gint64 now = g_get_monotonic_time();
     bool due = !facts->asked || now - facts->asked > (gint64)AGAIN * G_USEC_PER_SEC ||
                now - facts->looked > (gint64)AWAY * G_USEC_PER_SEC ||
@@ -78,13 +78,13 @@ void home_facts_refresh(HomeFacts *facts)
         return;
     facts->asked = now;
     facts->message = facts->console->message_until;
-    ask(facts, HOME_JOBS, node->base.node, "backup.jobs", on_jobs);
-    ask(facts, HOME_RECIPIENTS, node->base.node, "notify.list", on_recipients);
+    send_query(facts, HOME_JOBS, node->base.node, "backup.jobs", on_jobs);
+    send_query(facts, HOME_RECIPIENTS, node->base.node, "notify.list", on_recipients);
     if (model_objects(model, OBJECT_NODE)->len > 1)
-        ask(facts, HOME_LOSSES, node->base.node, "ha.preview", on_losses);
+        send_query(facts, HOME_LOSSES, node->base.node, "ha.preview", on_losses);
     /* This scans the node's storages, and is not needed once a guest exists. */
     if (model_objects(model, OBJECT_GUEST)->len == 0)
-        ask(facts, HOME_IMAGES, node->base.node, "volume.list", on_volumes);
+        send_query(facts, HOME_IMAGES, node->base.node, "volume.list", on_volumes);
 }
 
 void home_facts_clear(HomeFacts *facts)
@@ -100,7 +100,7 @@ static bool has_failed(const json_t *job)
     return strcmp(wire_get_string(job, "state", ""), "failed") == 0;
 }
 
-static void draw_signed(Screen *screen, Box line, Role role, Glyph glyph, const char *text)
+static void draw_with_glyph(Screen *screen, Box line, Role role, Glyph glyph, const char *text)
 {
     draw_glyph(screen, line.row, line.column, role, glyph);
     draw_text(screen, line.row, line.column + 2, line.columns - 2,
@@ -113,7 +113,7 @@ void home_facts_draw_coverage(const HomeFacts *facts, Screen *screen, Box box)
     const json_t *job;
     size_t index;
     if (!facts->known[HOME_JOBS]) {
-        draw_signed(screen, box, ROLE_DIM, GLYPH_UNKNOWN, "Backups: not known");
+        draw_with_glyph(screen, box, ROLE_DIM, GLYPH_UNKNOWN, "Backups: not known");
         return;
     }
     json_array_foreach(facts->jobs, index, job)
@@ -121,18 +121,19 @@ void home_facts_draw_coverage(const HomeFacts *facts, Screen *screen, Box box)
         if (!has_failed(job))
             continue;
         g_snprintf(text, sizeof text, "Backup job %s failed", wire_get_string(job, "name", ""));
-        draw_signed(screen, box, ROLE_ERROR, GLYPH_FAILED, text);
+        draw_with_glyph(screen, box, ROLE_ERROR, GLYPH_FAILED, text);
         return;
     }
     g_snprintf(text, sizeof text, "%u guest%s in no backup job", facts->uncovered,
                facts->uncovered == 1 ? "" : "s");
     if (json_array_size(facts->jobs) == 0)
-        draw_signed(screen, box, facts->uncovered ? ROLE_WARNING : ROLE_DIM,
-                    facts->uncovered ? GLYPH_ATTENTION : GLYPH_STOPPED, "No backup job yet");
+        draw_with_glyph(screen, box, facts->uncovered ? ROLE_WARNING : ROLE_DIM,
+                        facts->uncovered ? GLYPH_ATTENTION : GLYPH_STOPPED,
+                        "No backup job yet");
     else if (facts->uncovered)
-        draw_signed(screen, box, ROLE_WARNING, GLYPH_ATTENTION, text);
+        draw_with_glyph(screen, box, ROLE_WARNING, GLYPH_ATTENTION, text);
     else
-        draw_signed(screen, box, ROLE_RUNNING, GLYPH_DONE, "All guests in a backup job");
+        draw_with_glyph(screen, box, ROLE_RUNNING, GLYPH_DONE, "All guests in a backup job");
 }
 
 void home_facts_draw_losses(const HomeFacts *facts, Screen *screen, Box box)
@@ -141,8 +142,8 @@ void home_facts_draw_losses(const HomeFacts *facts, Screen *screen, Box box)
     bool is_grave = worst != NULL;
     worst = worst ? worst : wire_array_find(facts->losses, "borne", "partly");
     if (!worst) {
-        draw_signed(screen, box, ROLE_RUNNING, GLYPH_DONE,
-                    "Any single node failure is tolerated");
+        draw_with_glyph(screen, box, ROLE_RUNNING, GLYPH_DONE,
+                        "Any single node failure is tolerated");
         return;
     }
     g_autoptr(GString) text = g_string_new("The loss of");
@@ -154,8 +155,8 @@ void home_facts_draw_losses(const HomeFacts *facts, Screen *screen, Box box)
                            is_grave ? "isn't tolerated: " : "stops guests without HA");
     if (is_grave)
         g_string_append(text, wire_get_string(worst, "reason", ""));
-    draw_signed(screen, box, ROLE_WARNING, is_grave ? GLYPH_FAILED : GLYPH_ATTENTION,
-                text->str);
+    draw_with_glyph(screen, box, ROLE_WARNING, is_grave ? GLYPH_FAILED : GLYPH_ATTENTION,
+                    text->str);
 }
 
 static void draw_job(Screen *screen, Box line, const json_t *job)

@@ -19,7 +19,7 @@ typedef struct {
 static void on_changed(Cluster *cluster, guint node, gpointer user)
 {
     const Plain *plain = user;
-    if (plain->cluster && cluster_settled(plain->cluster))
+    if (plain->cluster && cluster_is_loaded(plain->cluster))
         g_main_loop_quit(plain->loop);
 }
 
@@ -144,7 +144,7 @@ gboolean console_plain(const ConsoleOptions *options)
         plain.cluster =
             cluster_new(&options->clusters[i], options->ssh_config, FALSE, &events, &plain);
         guint timer = g_timeout_add_seconds(CONSOLE_PLAIN_DEADLINE, on_deadline, &plain);
-        if (!cluster_settled(plain.cluster))
+        if (!cluster_is_loaded(plain.cluster))
             g_main_loop_run(plain.loop);
         GSource *source = g_main_context_find_source_by_id(NULL, timer);
         if (source)

@@ -10,7 +10,7 @@
 
 enum { ERRORS_MAX = 5, ERROR_AGE = 600 /* s */ };
 
-static double known(double value)
+static double zero_if_nan(double value)
 {
     return isnan(value) ? 0 : value;
 }
@@ -23,13 +23,13 @@ void totals_of(const Model *model, Totals *out)
         if (node->connection != MODEL_CONNECTION_UP)
             continue;
         out->cpus += MAX(node->cpus, 0);
-        out->cpu_busy += known(node->cpu) / 100 * MAX(node->cpus, 0);
-        out->memory += known(node->mem_total);
-        out->memory_used += known(node->mem_used);
-        out->disk_read += known(node->disk_read);
-        out->disk_write += known(node->disk_write);
-        out->net_in += known(node->net_in);
-        out->net_out += known(node->net_out);
+        out->cpu_busy += zero_if_nan(node->cpu) / 100 * MAX(node->cpus, 0);
+        out->memory += zero_if_nan(node->mem_total);
+        out->memory_used += zero_if_nan(node->mem_used);
+        out->disk_read += zero_if_nan(node->disk_read);
+        out->disk_write += zero_if_nan(node->disk_write);
+        out->net_in += zero_if_nan(node->net_in);
+        out->net_out += zero_if_nan(node->net_out);
     }
 }
 
@@ -85,7 +85,7 @@ static int compare_troubles(gconstpointer a, gconstpointer b)
 
 /* Checks whether the event marks the start of an alarm: the alarm is active, or a later event
  * ends it. An alarm is shown only while it lasts (the agent's core/alarms.h). */
-static bool is_of_alarm(const Model *model, const ModelEvent *event)
+static bool is_alarm_event(const Model *model, const ModelEvent *event)
 {
     const GPtrArray *alarms = model_objects(model, OBJECT_ALARM);
     const GPtrArray *events = model_objects(model, OBJECT_EVENT);
@@ -114,7 +114,7 @@ static void add_errors(GPtrArray *troubles, const Model *model)
         const ModelNode *node = model_node(model, event->base.node);
         char age[16];
         if (g_strcmp0(event->severity, "error") != 0 || !(now - event->time < ERROR_AGE) ||
-            is_of_alarm(model, event))
+            is_alarm_event(model, event))
             continue;
         units_duration(MAX(now - event->time, 0), age, sizeof age);
         add(troubles, false, &event->base,

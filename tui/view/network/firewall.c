@@ -116,7 +116,7 @@ static void switch_rule(ListPage *page, const json_t *row)
                    !wire_get_boolean(row, "enabled", TRUE)));
 }
 
-static void switch_own(ListPage *page, const json_t *row)
+static void switch_page_firewall(ListPage *page, const json_t *row)
 {
     switch_firewall(page, list_page_answer(page, 0), target_of(page));
 }
@@ -156,7 +156,7 @@ static const ListAction rule_actions[] = {
     {"+", "add", "firewall.add", .run = add_rule},
     {"-", "remove", "firewall.remove", "target pos digest", "type"},
     {"t", "rule on/off", "firewall.rule.switch", .when = "type", .run = switch_rule},
-    {"F", "firewall on/off", .run = switch_own},
+    {"F", "firewall on/off", .run = switch_page_firewall},
     {"O", "options", .run = open_options},
     {"I", "IP sets", .run = open_names},
     {"D", "drops", .run = open_drops},

@@ -39,7 +39,7 @@ static char *address_text(const struct sockaddr *address)
     return g_strdup(inet_ntop(address->sa_family, bytes, text, sizeof text) ? text : "");
 }
 
-static bool is_for_others(const struct ifaddrs *one)
+static bool is_external_address(const struct ifaddrs *one)
 {
     const struct sockaddr *address = one->ifa_addr;
     if (!address || one->ifa_flags & IFF_LOOPBACK || !(one->ifa_flags & IFF_UP) ||
@@ -53,7 +53,7 @@ static bool is_for_others(const struct ifaddrs *one)
 
 /* Returns the source address for packets to the Internet, or NULL if there is no route.
  * Connecting a datagram socket only looks up the route: nothing is sent. */
-static char *address_to_world(int family)
+static char *default_route_address(int family)
 {
     struct sockaddr_in v4 = {.sin_family = AF_INET, .sin_port = htons(PORT)};
     struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_port = htons(PORT)};
@@ -98,7 +98,7 @@ GPtrArray *machine_addresses(void)
     if (getifaddrs(&all) != 0)
         return addresses;
     for (const struct ifaddrs *one = all; one; one = one->ifa_next) {
-        if (!is_for_others(one))
+        if (!is_external_address(one))
             continue;
         MachineAddress *address = g_new0(MachineAddress, 1);
         address->link = g_strdup(one->ifa_name);
@@ -106,8 +106,8 @@ GPtrArray *machine_addresses(void)
         g_ptr_array_add(addresses, address);
     }
     freeifaddrs(all);
-    g_autofree char *v6 = address_to_world(AF_INET6);
-    g_autofree char *v4 = address_to_world(AF_INET);
+    g_autofree char *v6 = default_route_address(AF_INET6);
+    g_autofree char *v4 = default_route_address(AF_INET);
     put_first(addresses, v6);
     put_first(addresses, v4);
     g_ptr_array_sort(addresses, compare_addresses); /* a stable sort */

@@ -58,7 +58,7 @@ static const ListColumn columns[] = {{"disk", "Disk"},
                                      {"refusal", "No wiping", .detail = true},
                                      {0}};
 
-static char *tell_loss(const ListPage *page, const json_t *row)
+static char *describe_loss(const ListPage *page, const json_t *row)
 {
     g_autofree char *size = page_bytes(row, "size");
     return g_strdup_printf("%s on %s: %s, %s, serial %s: %s.", wire_get_string(row, "disk", ""),
@@ -81,7 +81,7 @@ static void create_storage(ListPage *page, const json_t *row)
 
 static const ListAction actions_of_disks[] = {
     {"+ Enter", "make a storage", "disk.create", "", .run = create_storage},
-    {"- Enter", "wipe", "disk.wipe", "disk id", "!refusal", .loss = tell_loss},
+    {"- Enter", "wipe", "disk.wipe", "disk id", "!refusal", .loss = describe_loss},
     {0}};
 
 static const ListSetup disks = {.sources = sources,

@@ -31,7 +31,7 @@ typedef struct {
 
 /* ---- content ---- */
 
-static void add_reach(Page *page, const GPtrArray *keys)
+static void add_remote_access(Page *page, const GPtrArray *keys)
 {
     g_autoptr(GPtrArray) addresses = machine_addresses();
     page_section(page, "Reach it from another machine");
@@ -162,7 +162,7 @@ static void draw_keys(Screen *screen)
 
 /* Reloads the host keys, which may have been generated since, and repaints everything: only a
  * full repaint removes kernel messages written over this page. */
-static void begin_anew(OwnScreen *own)
+static void reload_and_repaint(OwnScreen *own)
 {
     own->painted = g_get_monotonic_time();
     g_free(own->system);
@@ -175,11 +175,11 @@ static void begin_anew(OwnScreen *own)
 static void draw(OwnScreen *own)
 {
     if (!own->keys || g_get_monotonic_time() - own->painted > (gint64)REPAINT * G_USEC_PER_SEC)
-        begin_anew(own);
+        reload_and_repaint(own);
     if (!screen_begin(own->screen))
         return;
     g_autoptr(Page) page = page_new(screen_glyphs(own->screen));
-    add_reach(page, own->keys);
+    add_remote_access(page, own->keys);
     add_state(page, cluster_model(own->cluster));
     page_show(page, own->pager);
     draw_title(own->screen, own->system);
@@ -193,7 +193,7 @@ static void draw(OwnScreen *own)
 
 /* Allows only the pager's scrolling keys: a user who has not logged in must get no input
  * line. */
-static gboolean moves(Key key)
+static gboolean is_scroll_key(Key key)
 {
     return key == K_UP || key == K_DOWN || key == K_PAGE_UP || key == K_PAGE_DOWN ||
            key == K_HOME || key == K_END;
@@ -204,7 +204,7 @@ static void on_input(gpointer user)
     OwnScreen *own = user;
     for (Key key; !own->login && (key = screen_read(own->screen)) != KEY_NOTHING;) {
         own->login = key == K_ENTER;
-        if (moves(key))
+        if (is_scroll_key(key))
             (void)pager_key(own->pager, key);
     }
     if (own->login)

@@ -129,7 +129,7 @@ static void on_form_gone(gpointer user)
 static bool log_key(gpointer data, Key key)
 {
     LogView *view = data;
-    if ((key != 'f' && key != K_ENTER) || pager_is_asking(view->pager))
+    if ((key != 'f' && key != K_ENTER) || pager_is_prompting(view->pager))
         return pager_key(view->pager, key);
     view->form = method_form_new(
         &(MethodFormSetup){.parameters = wire_method_find("node.journal")->parameters,
@@ -149,10 +149,11 @@ static void log_draw(gpointer data, Screen *screen, Box box)
 {
     const LogView *view = data;
     if (view->trouble || pager_is_empty(view->pager))
-        panel_say_empty(screen, box,
-                        view->trouble  ? view->trouble
-                        : view->cursor ? "No entry matches yet. Press f to change the filter."
-                                       : "Waiting for an answer.");
+        panel_draw_placeholder(screen, box,
+                               view->trouble ? view->trouble
+                               : view->cursor
+                                   ? "No entry matches yet. Press f to change the filter."
+                                   : "Waiting for an answer.");
     else
         pager_draw(view->pager, screen,
                    (Box){box.row, box.column + 1, box.rows, box.columns - 2});

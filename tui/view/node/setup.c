@@ -11,14 +11,14 @@ extern const ViewClass view_node_disks, view_node_updates;
 
 /* ---- current values ---- */
 
-static gboolean is_for_others(const char *address)
+static gboolean is_external_address(const char *address)
 {
     return *address && !g_str_has_prefix(address, "127.") &&
            !g_str_has_prefix(address, "::1") && !g_str_has_prefix(address, "fe80");
 }
 
 /* Formats the addresses at which other hosts can reach the node: "vmbr0 192.0.2.10/24". */
-static char *say_networks(const Model *model, guint node)
+static char *describe_networks(const Model *model, guint node)
 {
     const GPtrArray *links = model_objects(model, OBJECT_LINK);
     g_autoptr(GString) text = g_string_new(NULL);
@@ -26,14 +26,14 @@ static char *say_networks(const Model *model, guint node)
         g_auto(GStrv) words = g_strsplit_set(
             link->base.node == node && link->addresses ? link->addresses : "", " ,", -1);
         for (char **word = words; *word; word++)
-            if (is_for_others(*word) && !link_is_private(link))
+            if (is_external_address(*word) && !link_is_private(link))
                 g_string_append_printf(text, "%s%s %s", text->len ? ", " : "", link->base.id,
                                        *word);
     }
     return g_strdup(text->len ? text->str : "no address yet");
 }
 
-static char *say_bridges(const Model *model, guint node)
+static char *describe_bridges(const Model *model, guint node)
 {
     const GPtrArray *links = model_objects(model, OBJECT_LINK);
     g_autoptr(GString) text = g_string_new(NULL);
@@ -44,7 +44,7 @@ static char *say_bridges(const Model *model, guint node)
     return g_strdup(text->len ? text->str : "none yet: guests need one to join your network");
 }
 
-static char *say_storages(const Model *model, guint node)
+static char *describe_storages(const Model *model, guint node)
 {
     const GPtrArray *storages = model_objects(model, OBJECT_STORAGE);
     g_autoptr(GString) text = g_string_new(NULL);
@@ -54,7 +54,7 @@ static char *say_storages(const Model *model, guint node)
     return g_strdup(text->len ? text->str : "none yet");
 }
 
-static char *say_cluster(const Model *model, guint node)
+static char *describe_cluster(const Model *model, guint node)
 {
     const ModelNode *own = model_node(model, node);
     return g_strdup(own && own->cluster ? own->cluster : "none: standalone node");
@@ -100,7 +100,7 @@ static void add_keyboard(json_t *rows, const json_t *setup)
     wire_set_text(row, "variant", variant);
 }
 
-static char *say_password(const json_t *setup)
+static char *describe_password(const json_t *setup)
 {
     const char *state = wire_get_string(setup, "password", NULL);
     return g_strdup(g_strcmp0(state, "locked") == 0  ? "none: root cannot log in at this screen"
@@ -120,27 +120,27 @@ static void shape(const ListPage *page, const json_t *nothing, json_t *rows)
     json_t *row = add_step(rows, "name", "Host name", page_word(setup, "name"),
                            "Enter renames the machine. Do that before it joins a cluster.");
     json_object_set(row, "name", json_object_get(setup, "name"));
-    (void)add_step(rows, "network", "Network", say_networks(model, node),
+    (void)add_step(rows, "network", "Network", describe_networks(model, node),
                    "Enter changes the address. The change is undone unless you confirm it.");
     row = add_step(rows, "time", "Time zone", page_word(setup, "zone"),
                    "Enter sets the time zone and the time servers.");
     json_object_set(row, "zone", json_object_get(setup, "zone"));
-    (void)add_step(rows, "password", "Password", say_password(setup),
+    (void)add_step(rows, "password", "Password", describe_password(setup),
                    "Enter sets root's password.");
     add_keys(rows, json_object_get(setup, "keys"));
     (void)add_step(rows, "updates", "Updates", g_strdup("of the system's packages"),
                    "Enter lists the updates, and installs them.");
-    (void)add_step(rows, "bridge", "Bridge", say_bridges(model, node),
+    (void)add_step(rows, "bridge", "Bridge", describe_bridges(model, node),
                    "Enter puts the network card into a new bridge, for guests.");
     (void)add_step(rows, "disks", "Disks", g_strdup("their use and health"),
                    "Enter lists the disks, and makes a storage of unused ones.");
-    (void)add_step(rows, "storage", "Storage", say_storages(model, node),
+    (void)add_step(rows, "storage", "Storage", describe_storages(model, node),
                    "Enter adds storage for disks, images and backups.");
     if (own && own->cluster)
-        (void)add_step(rows, "member", "Cluster", say_cluster(model, node),
+        (void)add_step(rows, "member", "Cluster", describe_cluster(model, node),
                        "Enter invites a machine by a code, or adds one by SSH.");
     else
-        (void)add_step(rows, "alone", "Cluster", say_cluster(model, node),
+        (void)add_step(rows, "alone", "Cluster", describe_cluster(model, node),
                        "Enter creates a cluster, or joins one.");
     (void)add_step(rows, "repair", "Repair", g_strdup("network, services, log, doctor, power"),
                    "Enter lists the troubleshooting tools.");
@@ -150,12 +150,12 @@ static void shape(const ListPage *page, const json_t *nothing, json_t *rows)
 
 /* Scores how likely the user means this link: a bridge with an address ranks above a port with
  * one, and that above a port without. A bridge is no candidate for the port of a new bridge. */
-static int worth_of(const ModelLink *link, const Action *action)
+static int link_preference(const ModelLink *link, const Action *action)
 {
     gboolean bridge = g_strcmp0(link->type, "bridge") == 0;
     gboolean port =
         g_strcmp0(link->type, "physical") == 0 || g_strcmp0(link->type, "bond") == 0;
-    gboolean reached = link->addresses && is_for_others(link->addresses);
+    gboolean reached = link->addresses && is_external_address(link->addresses);
     if (link->master || link_is_private(link) ||
         (bridge && action == action_find("network.bridge")))
         return 0;
@@ -171,7 +171,7 @@ static void act_on_network(ListPage *page, const char *name)
     ModelLink *best = NULL;
     PTR_EACH (ModelLink, link, links)
         if (link->base.node == list_page_subject(page)->node &&
-            worth_of(link, action) > (best ? worth_of(best, action) : 0))
+            link_preference(link, action) > (best ? link_preference(best, action) : 0))
             best = link;
     if (best)
         g_ptr_array_add(targets, best);

@@ -35,7 +35,7 @@ static void put_rolling(const json_t *run, Page *out)
         page_fact_in(out, ROLE_ERROR, "Why", why);
 }
 
-static void head(const ListPage *page, const json_t *answer, Page *out)
+static void put_header(const ListPage *page, const json_t *answer, Page *out)
 {
     const json_t *reasons = json_object_get(answer, "reboot_reasons");
     if (answer)
@@ -77,7 +77,7 @@ static const ListSetup updates = {
     .identity = "package",
     .sort = "package",
     .about_node = true,
-    .head = head,
+    .head = put_header,
     .plain = true,
     .empty = "No updates available. Press R to fetch the package lists."};
 

@@ -73,13 +73,13 @@ static void put_downloads(const ListPage *page, const json_t *answer, Page *out)
 {
     const GPtrArray *tasks = model_objects(console_model(list_page_console(page)), OBJECT_TASK);
     const WireMethod *download = wire_method_find("image.get");
-    volumes_put_silent(page, answer, out);
+    volumes_put_unresponsive(page, answer, out);
     PTR_EACH (const ModelTask, task, tasks) {
         char what[128], how[128];
         if (!isnan(task->ended) || !task->method || wire_method_find(task->method) != download)
             continue;
-        task_say_what(task, what, sizeof what);
-        task_say_how(task, how, sizeof how);
+        task_format_title(task, what, sizeof what);
+        task_format_status(task, how, sizeof how);
         g_autofree char *text = g_strdup_printf("%s   %s", what, how);
         page_line(out, ROLE_ACCENT, text);
     }

@@ -25,7 +25,7 @@ static void open_volumes(ListPage *page, const json_t *row)
     list_page_filter(console_view(console)->self, filter);
 }
 
-static char *say_loss(const ListPage *page, const json_t *row)
+static char *describe_loss(const ListPage *page, const json_t *row)
 {
     return g_strdup("No node uses the storage any more. Its data stays where it is.");
 }
@@ -38,7 +38,7 @@ static const ListAction actions_of_storages[] = {
     {"e", "change", "storage.set", "storage=id", .now_method = "storage.settings",
      .whole = true},
     {"+", "add", "storage.add"},
-    {"-", "remove", "storage.remove", "storage=id", .loss = say_loss},
+    {"-", "remove", "storage.remove", "storage=id", .loss = describe_loss},
     {0}};
 
 #define EMPTY "No storage yet. Guests need one for their disks. Press + to add one."

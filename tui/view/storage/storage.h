@@ -15,7 +15,7 @@ json_t *volume_row(const ListPage *page, const json_t *volume);
 /* Whether guests can be made from that volume of volume.list. */
 bool volume_is_image(const json_t *volume);
 /* A ListSetup.head that names the storages which volume.list could not read. */
-void volumes_put_silent(const ListPage *page, const json_t *answer, Page *out);
+void volumes_put_unresponsive(const ListPage *page, const json_t *answer, Page *out);
 /* A ListAction.loss. */
 char *volume_loss(const ListPage *page, const json_t *row);
 

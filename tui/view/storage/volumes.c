@@ -21,7 +21,7 @@ json_t *volume_row(const ListPage *page, const json_t *volume)
     return row;
 }
 
-void volumes_put_silent(const ListPage *page, const json_t *answer, Page *out)
+void volumes_put_unresponsive(const ListPage *page, const json_t *answer, Page *out)
 {
     const GPtrArray *nodes = model_objects(console_model(list_page_console(page)), OBJECT_NODE);
     PTR_EACH (const ModelNode, node, nodes) {
@@ -120,7 +120,7 @@ static const ListSetup volumes = {
     .identity = "volume " STORAGE_COPY,
     .name = "file",
     .sort = "volume node",
-    .head = volumes_put_silent,
+    .head = volumes_put_unresponsive,
     .empty = "No volumes yet. The disks of guests and downloaded images are listed here. Press "
              "+ to create an empty volume.",
     .again = 15};

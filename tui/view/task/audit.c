@@ -17,7 +17,7 @@ static json_t *result_of(const Model *model, const json_t *entry)
     char text[256];
     if (!task)
         return wire_string(task_id_check(result) ? "began a task" : result);
-    task_say_how((const ModelTask *)task, text, sizeof text);
+    task_format_status((const ModelTask *)task, text, sizeof text);
     return wire_string(text);
 }
 

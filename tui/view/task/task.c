@@ -21,7 +21,7 @@ typedef struct {
     char *trouble;
 } TaskView;
 
-static void ask_more(TaskView *view);
+static void request_more_log(TaskView *view);
 
 static void on_log(const json_t *result, const GError *error, gpointer user)
 {
@@ -41,11 +41,11 @@ static void on_log(const json_t *result, const GError *error, gpointer user)
     view->ended = wire_get_boolean(result, "end", FALSE);
     /* More than one chunk may be waiting. */
     if (!view->ended && view->offset > before)
-        ask_more(view);
+        request_more_log(view);
     console_changed(view->console);
 }
 
-static void ask_more(TaskView *view)
+static void request_more_log(TaskView *view)
 {
     if (view->ask || view->ended)
         return;
@@ -61,7 +61,7 @@ static gpointer task_open(Console *console, const Subject *subject)
     view->console = console;
     view->subject = *subject;
     view->pager = pager_new(true);
-    ask_more(view);
+    request_more_log(view);
     return view;
 }
 
@@ -89,7 +89,7 @@ static int draw_head(const TaskView *view, const ModelTask *task, Screen *screen
     const ModelNode *node = model_node(console_model(view->console), task->base.node);
     g_autofree char *title = task_title(task);
     units_when(isnan(task->started) ? task->created : task->started, now, from, sizeof from);
-    task_say_how(task, how, sizeof how);
+    task_format_status(task, how, sizeof how);
     draw_glyph(screen, box.row, 1, role, glyph);
     draw_text(screen, box.row, 3, box.columns - 4, ROLE_TITLE, title);
     draw_printf(screen, box.row + 1, 3, box.columns - 4, ROLE_TEXT, "on %s, by %s, %s",
@@ -130,7 +130,7 @@ static void task_tick(gpointer data)
     TaskView *view = data;
     const ModelTask *task = find(view);
     if (task && (task->log_size > view->offset || !isnan(task->ended)))
-        ask_more(view);
+        request_more_log(view);
 }
 
 static bool task_key(gpointer data, Key key)

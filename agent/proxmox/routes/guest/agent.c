@@ -6,7 +6,7 @@
 
 enum { READ_MAX = 1 << 20 /* bytes */ };
 
-static json_t *tell(const ProxmoxCall *call, GError **error)
+static json_t *query_info(const ProxmoxCall *call, GError **error)
 {
     return proxmox_ask(call, "guest.agent_info",
                        json_pack("{s:s,s:s}", "guest", call->guest, "command",
@@ -15,8 +15,8 @@ static json_t *tell(const ProxmoxCall *call, GError **error)
 }
 
 /* Takes ownership of arguments. Returns a new reference to the guest agent's result. */
-static json_t *ask(const ProxmoxCall *call, const char *command, json_t *arguments,
-                   GError **error)
+static json_t *run_agent_command(const ProxmoxCall *call, const char *command,
+                                 json_t *arguments, GError **error)
 {
     g_autofree char *text = json_dumps(arguments, JSON_COMPACT);
     json_decref(arguments);
@@ -50,10 +50,11 @@ static json_t *exec(const ProxmoxCall *call, GError **error)
 {
     json_t *words = json_object_get(call->params, "command"), *rest = json_copy(words);
     json_array_remove(rest, 0);
-    return ask(call, "exec",
-               json_pack("{s:O,s:o,s:b,s:o*}", "path", json_array_get(words, 0), "arg", rest,
-                         "capture-output", TRUE, "input-data", encode(call, "input-data")),
-               error);
+    return run_agent_command(call, "exec",
+                             json_pack("{s:O,s:o,s:b,s:o*}", "path", json_array_get(words, 0),
+                                       "arg", rest, "capture-output", TRUE, "input-data",
+                                       encode(call, "input-data")),
+                             error);
 }
 
 static json_t *exec_status(const ProxmoxCall *call, GError **error)
@@ -64,9 +65,9 @@ static json_t *exec_status(const ProxmoxCall *call, GError **error)
                                           {"out-truncated", "out-truncated", PROXMOX_FLAG},
                                           {"err-truncated", "err-truncated", PROXMOX_FLAG},
                                           PROXMOX_FIELDS_END};
-    g_autoptr(json_t) status =
-        ask(call, "exec-status",
-            json_pack("{s:O}", "pid", json_object_get(call->params, "pid")), error);
+    g_autoptr(json_t) status = run_agent_command(
+        call, "exec-status", json_pack("{s:O}", "pid", json_object_get(call->params, "pid")),
+        error);
     json_t *made = proxmox_object(status, fields);
     decode(made, "out-data", status, "out-data");
     decode(made, "err-data", status, "err-data");
@@ -76,11 +77,12 @@ static json_t *exec_status(const ProxmoxCall *call, GError **error)
 static gboolean seek(const ProxmoxCall *call, json_t *handle, GError **error)
 {
     json_int_t offset = wire_get_integer(call->params, "offset", 0);
-    g_autoptr(json_t) moved = offset ? ask(call, "file-seek",
-                                           json_pack("{s:O,s:I,s:s}", "handle", handle,
-                                                     "offset", offset, "whence", "set"),
-                                           error)
-                                     : NULL;
+    g_autoptr(json_t) moved =
+        offset ? run_agent_command(call, "file-seek",
+                                   json_pack("{s:O,s:I,s:s}", "handle", handle, "offset",
+                                             offset, "whence", "set"),
+                                   error)
+               : NULL;
     return !offset || moved;
 }
 
@@ -90,17 +92,18 @@ static json_t *with_file(const ProxmoxCall *call, const char *mode, const char *
                          json_t *arguments, GError **error)
 {
     g_autoptr(json_t) given = arguments;
-    g_autoptr(json_t) handle =
-        ask(call, "file-open",
-            json_pack("{s:O,s:s}", "path", json_object_get(call->params, "file"), "mode", mode),
-            error);
+    g_autoptr(json_t) handle = run_agent_command(
+        call, "file-open",
+        json_pack("{s:O,s:s}", "path", json_object_get(call->params, "file"), "mode", mode),
+        error);
     if (!handle)
         return NULL;
     json_object_set(given, "handle", handle);
-    g_autoptr(json_t) result =
-        seek(call, handle, error) ? ask(call, command, json_incref(given), error) : NULL;
-    g_autoptr(json_t) closed =
-        ask(call, "file-close", json_pack("{s:O}", "handle", handle), result ? error : NULL);
+    g_autoptr(json_t) result = seek(call, handle, error)
+                                   ? run_agent_command(call, command, json_incref(given), error)
+                                   : NULL;
+    g_autoptr(json_t) closed = run_agent_command(
+        call, "file-close", json_pack("{s:O}", "handle", handle), result ? error : NULL);
     return closed ? json_incref(result) : NULL;
 }
 
@@ -135,28 +138,29 @@ static json_t *file_write(const ProxmoxCall *call, GError **error)
 
 static json_t *set_password(const ProxmoxCall *call, GError **error)
 {
-    json_t *result =
-        ask(call, "set-user-password",
-            json_pack("{s:O,s:o,s:b}", "username", json_object_get(call->params, "username"),
-                      "password", encode(call, "password"), "crypted",
-                      wire_get_boolean(call->params, "crypted", FALSE)),
-            error);
+    json_t *result = run_agent_command(
+        call, "set-user-password",
+        json_pack("{s:O,s:o,s:b}", "username", json_object_get(call->params, "username"),
+                  "password", encode(call, "password"), "crypted",
+                  wire_get_boolean(call->params, "crypted", FALSE)),
+        error);
     return result ? json_pack("{s:o}", "result", result) : NULL;
 }
 
-static json_t *order(const ProxmoxCall *call, GError **error)
+static json_t *run_path_command(const ProxmoxCall *call, GError **error)
 {
-    json_t *result = ask(call, strrchr(call->row->path, '/') + 1, json_object(), error);
+    json_t *result =
+        run_agent_command(call, strrchr(call->row->path, '/') + 1, json_object(), error);
     return result ? json_pack("{s:o}", "result", result) : NULL;
 }
 
 /* The older form of the call passes the command as a parameter instead of in the path. */
-static json_t *by_name(const ProxmoxCall *call, GError **error)
+static json_t *run_named_command(const ProxmoxCall *call, GError **error)
 {
     const char *command = wire_get_string(call->params, "command", "");
     ProxmoxCall named = *call;
     for (named.row = proxmox_rows_agent; named.row->verb; named.row++)
-        if (named.row->answer != by_name && !named.row->parameters &&
+        if (named.row->answer != run_named_command && !named.row->parameters &&
             g_str_equal(strrchr(named.row->path, '/') + 1, command))
             return named.row->answer(&named, error);
     return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "command",
@@ -198,24 +202,26 @@ static const ProxmoxParameter password_parameters[] = {{"username", PROXMOX_STRI
     }
 
 const ProxmoxRow proxmox_rows_agent[] = {
-    AGENT("POST", "ping", NULL, tell, "whether a VM's agent answers"),
-    AGENT("GET", "info", NULL, tell, "what a VM's agent can do"),
-    AGENT("GET", "get-osinfo", NULL, tell, "the system in a VM"),
-    AGENT("GET", "get-host-name", NULL, tell, "the host name in a VM"),
-    AGENT("GET", "get-fsinfo", NULL, tell, "the file systems in a VM"),
-    AGENT("GET", "get-time", NULL, tell, "the time in a VM"),
-    AGENT("GET", "network-get-interfaces", NULL, tell, "the network interfaces in a VM"),
-    AGENT("GET", "get-users", NULL, tell, "who is logged in to a VM"),
-    AGENT("GET", "get-timezone", NULL, tell, "the time zone in a VM"),
-    AGENT("GET", "get-vcpus", NULL, tell, "the processors in a VM"),
-    AGENT("GET", "get-memory-blocks", NULL, tell, "the blocks of memory in a VM"),
-    AGENT("GET", "get-memory-block-info", NULL, tell, "the size of a VM's memory blocks"),
-    AGENT("POST", "fsfreeze-status", NULL, tell, "whether a VM's file systems are frozen"),
-    AGENT("POST", "fsfreeze-freeze", NULL, order, "freezes a VM's file systems"),
-    AGENT("POST", "fsfreeze-thaw", NULL, order, "thaws a VM's file systems"),
-    AGENT("POST", "fstrim", NULL, order, "discards the free blocks of a VM's file systems"),
+    AGENT("POST", "ping", NULL, query_info, "whether a VM's agent answers"),
+    AGENT("GET", "info", NULL, query_info, "what a VM's agent can do"),
+    AGENT("GET", "get-osinfo", NULL, query_info, "the system in a VM"),
+    AGENT("GET", "get-host-name", NULL, query_info, "the host name in a VM"),
+    AGENT("GET", "get-fsinfo", NULL, query_info, "the file systems in a VM"),
+    AGENT("GET", "get-time", NULL, query_info, "the time in a VM"),
+    AGENT("GET", "network-get-interfaces", NULL, query_info, "the network interfaces in a VM"),
+    AGENT("GET", "get-users", NULL, query_info, "who is logged in to a VM"),
+    AGENT("GET", "get-timezone", NULL, query_info, "the time zone in a VM"),
+    AGENT("GET", "get-vcpus", NULL, query_info, "the processors in a VM"),
+    AGENT("GET", "get-memory-blocks", NULL, query_info, "the blocks of memory in a VM"),
+    AGENT("GET", "get-memory-block-info", NULL, query_info, "the size of a VM's memory blocks"),
+    AGENT("POST", "fsfreeze-status", NULL, query_info,
+          "whether a VM's file systems are frozen"),
+    AGENT("POST", "fsfreeze-freeze", NULL, run_path_command, "freezes a VM's file systems"),
+    AGENT("POST", "fsfreeze-thaw", NULL, run_path_command, "thaws a VM's file systems"),
+    AGENT("POST", "fstrim", NULL, run_path_command,
+          "discards the free blocks of a VM's file systems"),
     AGENT("POST", "shutdown", NULL, shut_down, "asks a VM to shut down"),
-    {"POST", VM_PATH "/agent", name_parameters, .answer = by_name,
+    {"POST", VM_PATH "/agent", name_parameters, .answer = run_named_command,
      .help = "one of the agent's commands that take no parameters", .needs = PROXMOX_RUNNING},
     AGENT("POST", "exec", exec_parameters, exec, "starts a program in a VM"),
     AGENT("GET", "exec-status", status_parameters, exec_status,

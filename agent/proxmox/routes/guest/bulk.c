@@ -45,7 +45,7 @@ static json_t *find_guests(const ProxmoxCall *call, GError **error)
     return guests;
 }
 
-static gboolean is_in(const json_t *guest, const char *states)
+static gboolean is_in_state(const json_t *guest, const char *states)
 {
     return proxmox_is_one_of(wire_get_string(guest, "state", ""), states);
 }
@@ -54,7 +54,7 @@ static json_t *start_all(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) guests = find_guests(call, error), steps = json_array();
     JSON_EACH (guest, guests)
-        if (is_in(guest, "stopped|saved") && !wire_get_string(guest, "ha", NULL) &&
+        if (is_in_state(guest, "stopped|saved") && !wire_get_string(guest, "ha", NULL) &&
             (wire_get_boolean(guest, "autostart", FALSE) ||
              wire_get_boolean(call->params, "force", FALSE)))
             proxmox_steps_add(steps, wire_get_string(guest, "id", ""), "guest.start",
@@ -69,7 +69,7 @@ static json_t *stop_all(const ProxmoxCall *call, GError **error)
     const char *then = wire_get_boolean(call->params, "force-stop", TRUE) ? "stop" : "fail";
     for (size_t i = json_array_size(guests); i-- > 0;) {
         const json_t *guest = json_array_get(guests, i);
-        if (is_in(guest, "running|paused") && !wire_get_string(guest, "ha", NULL))
+        if (is_in_state(guest, "running|paused") && !wire_get_string(guest, "ha", NULL))
             proxmox_steps_add(steps, wire_get_string(guest, "id", ""), "guest.shutdown",
                               json_pack("{s:I,s:s,s:b}", "timeout", seconds, "then", then,
                                         "if_running", TRUE));
@@ -81,7 +81,7 @@ static json_t *migrate_all(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) guests = find_guests(call, error), steps = json_array();
     JSON_EACH (guest, guests) {
-        gboolean runs = is_in(guest, "running|paused");
+        gboolean runs = is_in_state(guest, "running|paused");
         gboolean container = g_str_equal(wire_get_string(guest, "type", ""), "ct");
         /* Proxmox copies local disks by default, except in the live migration of a VM. */
         proxmox_steps_add(

@@ -67,16 +67,16 @@ static json_t *copy_guest(const ProxmoxCall *call, GError **error)
                                g_str_equal(own, wanted) ? NULL : wanted);
     if (!whole)
         json_object_set_new(params, "linked", json_true());
-    proxmox_pass(params, "snapshot", call, "snapname");
-    proxmox_pass(params, "format", call, "format");
-    proxmox_pass(params, "storage", call, "storage");
+    proxmox_copy_param(params, "snapshot", call, "snapname");
+    proxmox_copy_param(params, "format", call, "format");
+    proxmox_copy_param(params, "storage", call, "storage");
     g_autofree char *made = g_strdup_printf("%s/%d", guest_kind_name(call->kind),
                                             (int)wire_get_integer(call->params, "newid", 0));
     g_autoptr(json_t) steps = json_array(), words = json_object();
-    proxmox_pass(words, "notes", call, "description");
+    proxmox_copy_param(words, "notes", call, "description");
     if (json_array_size(json_object_get(guest, "tags")) > 0)
         json_object_set(words, "tags", json_object_get(guest, "tags"));
-    proxmox_pass(words, "pool", call, "pool");
+    proxmox_copy_param(words, "pool", call, "pool");
     proxmox_steps_add(steps, NULL, "guest.clone", params);
     if (json_object_size(words) > 0)
         proxmox_steps_add(steps, made, "guest.set", json_incref(words));

@@ -17,7 +17,7 @@
 /* Proxmox ends a container's description with a newline, and every efidisk0 has a storage and
  * an option. A volume comes first, without "file=". Terraform's providers rely on all of this.
  * The UEFI variables are actually stored by libvirt. */
-static void add_usual_forms(const GuestSpec *spec, json_t *config)
+static void add_proxmox_forms(const GuestSpec *spec, json_t *config)
 {
     static const char *const states[] = {"efidisk0", "tpmstate0"};
     for (size_t i = 0; i < G_N_ELEMENTS(states); i++) {
@@ -57,7 +57,7 @@ static json_t *config_of(const GuestSpec *spec, const json_t *unused)
 {
     json_t *config = proxmox_config_write(spec);
     proxmox_compat_add_keys(spec, config);
-    add_usual_forms(spec, config);
+    add_proxmox_forms(spec, config);
     /* The sizes that these two have in an archive. */
     add_size(config, "efidisk0", "528K");
     add_size(config, "tpmstate0", "4M");
@@ -218,7 +218,7 @@ static json_t *keys_of(const ProxmoxCall *call)
 }
 
 /* Makes the error name the Proxmox key instead of the spec's field. */
-static void name_key(const ProxmoxCall *call, GError **error)
+static void map_error_field_to_key(const ProxmoxCall *call, GError **error)
 {
     if (!*error || !wire_error_field(*error))
         return;
@@ -228,7 +228,7 @@ static void name_key(const ProxmoxCall *call, GError **error)
 }
 
 /* The password is sent outside the spec, so that the node keeps it out of its records. */
-static const char *take_password(GuestSpec *spec)
+static const char *extract_password(GuestSpec *spec)
 {
     const char *password = spec->password;
     if (!password || strcmp(password, GUEST_PASSWORD_HIDDEN) == 0)
@@ -319,7 +319,7 @@ char *proxmox_guest_free_name(const ProxmoxCall *call, const char *name, int num
 }
 
 /* Defers the rename of a running guest, or to a name that is taken: the guest keeps the name
- * `now` until proxmox_guest_take_name(). An invalid name is refused here. */
+ * `now` until proxmox_guest_apply_pending_name(). An invalid name is refused here. */
 static gboolean postpone_name(const ProxmoxCall *call, GuestSpec *spec, const char *now,
                               GError **error)
 {
@@ -343,7 +343,7 @@ static gboolean is_by_admin(const ProxmoxCall *call)
     return g_str_equal(wire_get_string(call->greeting, "role", ""), "admin");
 }
 
-void proxmox_guest_take_name(const ProxmoxCall *call)
+void proxmox_guest_apply_pending_name(const ProxmoxCall *call)
 {
     if (!is_by_admin(call))
         return;
@@ -382,13 +382,13 @@ static json_t *change(const ProxmoxCall *call, GError **error)
     if (!proxmox_config_read(guest.spec, keys, NULL, error) ||
         !postpone_name(call, guest.spec, name, error))
         return NULL;
-    const char *password = take_password(guest.spec);
+    const char *password = extract_password(guest.spec);
     g_autoptr(json_t) spec = guest_spec_to_json(guest.spec);
     const GuestChangeParams params = {
         .guest = call->guest, .spec = spec, .digest = guest.digest, .password = password};
     g_autoptr(json_t) started =
         proxmox_ask(call, "guest.change", guest_change_params_json(&params), error);
-    name_key(call, error);
+    map_error_field_to_key(call, error);
     if (started && (waits || json_array_size(volumes) > 0))
         json_decref(proxmox_await(call, started, error));
     delete_volumes(call, volumes, error);
@@ -435,7 +435,7 @@ static json_t *create(const ProxmoxCall *call, json_t *keys, GError **error)
             proxmox_key_parse(&lines, wire_get_string(call->params, "ssh-public-keys", ""))));
         spec->password = wire_get_string(call->params, "password", NULL);
     }
-    const char *password = take_password(spec);
+    const char *password = extract_password(spec);
     g_autoptr(json_t) json = guest_spec_to_json(spec);
     const GuestCreateParams params = {.type = guest_kind_name(call->kind),
                                       .name = spec->name,
@@ -447,7 +447,7 @@ static json_t *create(const ProxmoxCall *call, json_t *keys, GError **error)
     g_autoptr(json_t) steps = json_array();
     proxmox_steps_add(steps, NULL, "guest.create", guest_create_params_json(&params));
     json_t *task = proxmox_steps_start(call, steps, "guest.create", error);
-    name_key(call, error);
+    map_error_field_to_key(call, error);
     return task;
 }
 
@@ -513,7 +513,7 @@ static json_t *restore(const ProxmoxCall *call, json_t *keys, const char *archiv
                   !wire_get_boolean(call->params, "unique", FALSE), "name", given->name);
     json_object_set_new(params, there ? "over" : "number",
                         there ? json_string(call->guest) : json_integer(call->number));
-    proxmox_pass(params, "to", call, "storage");
+    proxmox_copy_param(params, "to", call, "storage");
     wire_set_text(params, "hostname", given->hostname);
     if (*wire_get_string(keys, "unprivileged", ""))
         json_object_set_new(params, "unprivileged", json_boolean(given->unprivileged));

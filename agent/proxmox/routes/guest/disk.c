@@ -25,8 +25,8 @@ static json_t *options_of(const ProxmoxGuest *guest, const char *key)
 }
 
 /* Stores options that are only read back, in a task that is reported as type `as`. */
-static json_t *remember(const ProxmoxCall *call, ProxmoxGuest *guest, const char *key,
-                        const json_t *options, const char *as, GError **error)
+static json_t *store_key_options(const ProxmoxCall *call, ProxmoxGuest *guest, const char *key,
+                                 const json_t *options, const char *as, GError **error)
 {
     g_autofree char *text = proxmox_property_print(options, "file");
     g_autoptr(json_t) keys = json_pack("{s:s}", key, text);
@@ -69,7 +69,7 @@ static json_t *resize(const ProxmoxCall *call, GError **error)
                                     wire_get_string(options, "size", ""));
     if (now && !disk->size) {
         json_object_set_new(options, "size", json_sprintf("%" G_GINT64_FORMAT, size));
-        return remember(call, &guest, key, options, "guest.disk_resize", error);
+        return store_key_options(call, &guest, key, options, "guest.disk_resize", error);
     }
     const GuestDiskResizeParams params = {
         .guest = call->guest, .disk = disk->name, .size = size};
@@ -90,8 +90,8 @@ static json_t *move_state(const ProxmoxCall *call, const char *key, GError **err
     if (!name)
         return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "disk '%s' does not exist", key);
     json_object_set_new(options, "file", json_sprintf("%s%s", storage, name));
-    proxmox_pass(options, "format", call, "format");
-    return remember(call, &guest, key, options, "guest.disk_move", error);
+    proxmox_copy_param(options, "format", call, "format");
+    return store_key_options(call, &guest, key, options, "guest.disk_move", error);
 }
 
 /* Proxmox keeps the old volume unless it is told to delete it. */
@@ -127,10 +127,10 @@ static json_t *allocate(const ProxmoxCall *call, GError **error)
     g_autoptr(json_t) params =
         json_pack("{s:s,s:I,s:s*}", "name", name[0], "size", (json_int_t)size, "format",
                   wire_get_string(call->params, "format", name[1]));
-    proxmox_pass(params, "storage", call, "storage");
+    proxmox_copy_param(params, "storage", call, "storage");
     /* A name that contains another guest's number already determines the owner. */
     if ((!named || named == vmid) && !compat_keeps(COMPAT_DISK_PATHS))
-        proxmox_pass(params, "folder", call, "vmid");
+        proxmox_copy_param(params, "folder", call, "vmid");
     g_autoptr(GError) failure = NULL;
     g_autoptr(json_t) made = proxmox_finish(call, "volume.create", json_copy(params), &failure);
     /* A node of version 0.1.0 has no folders. */

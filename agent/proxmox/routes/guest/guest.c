@@ -63,7 +63,7 @@ gboolean proxmox_state_is_wrong(const ProxmoxCall *call)
 }
 
 /* Converts a percentage of one CPU to a fraction of all the guest's CPUs. */
-static double cpu_part(const json_t *guest)
+static double cpu_fraction(const json_t *guest)
 {
     double processors = wire_get_number(guest, "vcpus", 1);
     return wire_get_number(guest, "cpu", 0) / 100 / MAX(processors, 1);
@@ -76,7 +76,7 @@ json_t *proxmox_guest_make(const json_t *guest, const json_t *node, const char *
     if (!guest_id_parse(wire_get_string(guest, "id", NULL), &kind, &number))
         return NULL;
     json_t *made = json_pack("{s:i,s:s,s:f,s:I}", "vmid", number, "status",
-                             states[state_of(guest)].status, "cpu", cpu_part(guest), cpus,
+                             states[state_of(guest)].status, "cpu", cpu_fraction(guest), cpus,
                              (json_int_t)wire_get_integer(guest, "vcpus", 1));
     /* A container without a limit may use all that the node has. */
     (void)json_object_set(made, "maxmem", json_object_get(node, "mem_total"));
@@ -268,7 +268,7 @@ static json_t *start(const ProxmoxCall *call, GError **error)
         return proxmox_steps_start(call, no_steps, "guest.start", error);
     if (proxmox_state_is_wrong(call))
         return wire_fail_null(error, WIRE_ERROR_STATE, "%s was already running", call->guest);
-    proxmox_guest_take_name(call);
+    proxmox_guest_apply_pending_name(call);
     return proxmox_act(call, "guest.start", error);
 }
 
@@ -290,7 +290,7 @@ static json_t *reboot(const ProxmoxCall *call, GError **error)
         (!proxmox_guest_read(call, &keys, NULL) || json_equal(keys.config, keys.current)))
         return proxmox_act(call, "guest.reboot", error);
     json_t *shutdown = json_object();
-    proxmox_pass(shutdown, "timeout", call, "timeout");
+    proxmox_copy_param(shutdown, "timeout", call, "timeout");
     proxmox_steps_add(steps, call->guest, "guest.shutdown", shutdown);
     proxmox_steps_add(steps, call->guest, "guest.start", json_object());
     return proxmox_steps_start(call, steps, "guest.reboot", error);

@@ -46,8 +46,8 @@ static json_t *describe(const ProxmoxCall *call, GError **error)
     if (!json_object_get(call->params, "description"))
         return NULL;
     json_t *params = json_pack("{s:s}", "guest", call->guest);
-    proxmox_pass(params, "snapshot", call, "snapname");
-    proxmox_pass(params, "description", call, "description");
+    proxmox_copy_param(params, "snapshot", call, "snapname");
+    proxmox_copy_param(params, "description", call, "description");
     json_decref(proxmox_finish(call, "guest.snapshot_set", params, error));
     return NULL;
 }

@@ -52,8 +52,8 @@ static json_t *name_archives(const GuestSpec *spec)
 
 /* Adds UEFI variables or TPM state: small files that are written as a whole. A file that the VM
  * has not created yet is not an error. */
-static gboolean add_small(const GuestBackup *backup, const char *name, const char *path,
-                          GBytes **kept, GError **error)
+static gboolean add_state_file(const GuestBackup *backup, const char *name, const char *path,
+                               GBytes **kept, GError **error)
 {
     char *content = NULL;
     g_autoptr(GError) failure = NULL;
@@ -67,13 +67,13 @@ static gboolean add_small(const GuestBackup *backup, const char *name, const cha
     return backup_writer_add_blob(backup->writer, name, content, length, error);
 }
 
-static gboolean add_beside(GuestBackup *backup, KvmDomain *domain, const KvmXml *xml,
-                           GError **error)
+static gboolean add_nvram_and_tpm(GuestBackup *backup, KvmDomain *domain, const KvmXml *xml,
+                                  GError **error)
 {
     g_autofree char *variables = kvm_xml_nvram(xml, virDomainGetName(domain));
     g_autofree char *tpm = kvm_xml_tpm(xml);
-    return add_small(backup, GUEST_BACKUP_NVRAM, variables, &backup->nvram, error) &&
-           add_small(backup, GUEST_BACKUP_TPM, tpm, &backup->tpm, error);
+    return add_state_file(backup, GUEST_BACKUP_NVRAM, variables, &backup->nvram, error) &&
+           add_state_file(backup, GUEST_BACKUP_TPM, tpm, &backup->tpm, error);
 }
 
 /* Marks the writable passed-through disks that this backup includes as the VM's own. Every
@@ -101,7 +101,7 @@ static GuestSpec *add_definition(GuestBackup *backup, KvmDomain *domain, KvmXml 
     GuestSpec *spec = xml &&
                               backup_writer_add_blob(backup->writer, guest_saver_kvm.definition,
                                                      text, strlen(text), error) &&
-                              add_beside(backup, domain, xml, error)
+                              add_nvram_and_tpm(backup, domain, xml, error)
                           ? kvm_spec_parse(text, error)
                           : NULL;
     free(text);
@@ -127,15 +127,15 @@ typedef struct {
     KvmFrozen frozen;
     GPtrArray *before; /* of BackupIndex or NULL, one per disk */
     guint64 done, all; /* bytes of disks */
-} Live;
+} LiveBackup;
 
 /* Chooses an incremental read for each disk whose dirty bitmap, size and chunk size match the
  * last backup. */
-static void decide(Live *live, const json_t *archives)
+static void choose_incremental(LiveBackup *live, const json_t *archives)
 {
     PTR_EACH (KvmFrozenDisk, disk, live->frozen.disks) {
-        BackupIndex *index =
-            guest_backup_known(live->backup, wire_get_string(archives, disk->target, ""));
+        BackupIndex *index = guest_backup_previous_index(
+            live->backup, wire_get_string(archives, disk->target, ""));
         if (index && index->size != disk->size)
             disk->changes = FALSE;
         disk->changes = disk->changes && index && index->chunk_size == live->backup->chunk_size;
@@ -154,7 +154,7 @@ static void decide(Live *live, const json_t *archives)
 
 /* Wraps the job, and cancels it when scratch space runs low or on request. */
 typedef struct {
-    const Live *live;
+    const LiveBackup *live;
     const Job *job;
     GError *failure;
 } Watch;
@@ -173,10 +173,10 @@ static gboolean watch_cancelled(gpointer user)
 {
     Watch *watch = user;
     return watch->failure || !job_continue(watch->job, &watch->failure) ||
-           !kvm_frozen_goes_on(&watch->live->frozen, &watch->failure);
+           !kvm_frozen_check_space(&watch->live->frozen, &watch->failure);
 }
 
-static gboolean save_disk(Live *live, guint place, const char *archive, GError **error)
+static gboolean save_disk(LiveBackup *live, guint place, const char *archive, GError **error)
 {
     static const JobEvents events = {watch_progress, watch_log, watch_cancelled, NULL};
     Watch watch = {.live = live, .job = live->backup->job};
@@ -206,7 +206,7 @@ static gboolean save_disk(Live *live, guint place, const char *archive, GError *
            backup_writer_add_index(live->backup->writer, archive, index, error);
 }
 
-static gboolean save_disks(Live *live, const json_t *archives, GError **error)
+static gboolean save_disks(LiveBackup *live, const json_t *archives, GError **error)
 {
     for (guint i = 0; i < live->frozen.disks->len; i++) {
         const KvmFrozenDisk *disk = live->frozen.disks->pdata[i];
@@ -218,13 +218,13 @@ static gboolean save_disks(Live *live, const json_t *archives, GError **error)
 
 /* Guard condition. The reader ends by itself when cancelled, unless it is blocked on the target
  * storage. */
-static gboolean has_to_end(gpointer user)
+static gboolean should_abort(gpointer user)
 {
     const KvmFrozen *frozen = user;
-    return !job_continue(frozen->backup->job, NULL) || !kvm_frozen_goes_on(frozen, NULL);
+    return !job_continue(frozen->backup->job, NULL) || !kvm_frozen_check_space(frozen, NULL);
 }
 
-static void let_go(gpointer user)
+static void abandon_backup(gpointer user)
 {
     KvmFrozen *frozen = user;
     job_log(frozen->backup->job,
@@ -233,20 +233,20 @@ static void let_go(gpointer user)
     (void)kvm_frozen_end(frozen, FALSE, NULL);
 }
 
-static gboolean save_frozen(Live *live, const json_t *archives, GError **error)
+static gboolean save_frozen(LiveBackup *live, const json_t *archives, GError **error)
 {
     const GuestBackup *backup = live->backup;
     if (!backup->on_pause(backup, TRUE, error) || !kvm_frozen_begin(&live->frozen, error))
         return FALSE;
     g_autoptr(GError) failure = NULL;
-    GuestGuard *guard = guest_guard_start(has_to_end, let_go, &live->frozen);
+    GuestGuard *guard = guest_guard_start(should_abort, abandon_backup, &live->frozen);
     gboolean good = backup->on_pause(backup, FALSE, &failure) &&
                     save_disks(live, archives, &failure) &&
                     guest_backup_finish(live->backup, &failure);
     gboolean ended = guest_guard_stop(guard);
     /* If the guard stopped the NBD server, report its reason and not the read error. */
     if (!good && (!ended || (job_continue(live->backup->job, error) &&
-                             kvm_frozen_goes_on(&live->frozen, error))))
+                             kvm_frozen_check_space(&live->frozen, error))))
         g_propagate_error(error, g_steal_pointer(&failure));
     return good;
 }
@@ -262,16 +262,16 @@ static gboolean save_running(GuestBackup *backup, KvmDomain *domain, const json_
     g_autofree char *bitmap =
         g_strdup_printf("gantry-%08x%08x", g_random_int(), g_random_int());
     BackupInfo before = backup_info(backup->before ? backup->before->manifest : NULL);
-    Live live = {.backup = backup,
-                 .frozen = {.domain = domain,
-                            .backup = backup,
-                            .bitmap = bitmap,
-                            .before = before.bitmap,
-                            .reserve = kvm_frozen_reserve(backup->scratch)},
-                 .before = g_ptr_array_new_with_free_func(index_release)};
-    gboolean good = kvm_frozen_look(&live.frozen, error);
+    LiveBackup live = {.backup = backup,
+                       .frozen = {.domain = domain,
+                                  .backup = backup,
+                                  .bitmap = bitmap,
+                                  .before = before.bitmap,
+                                  .reserve = kvm_frozen_reserve(backup->scratch)},
+                       .before = g_ptr_array_new_with_free_func(index_release)};
+    gboolean good = kvm_frozen_probe_disks(&live.frozen, error);
     if (good) {
-        decide(&live, archives);
+        choose_incremental(&live, archives);
         backup->info.bitmap = bitmap;
         good = save_frozen(&live, archives, error);
         good =
@@ -309,7 +309,7 @@ static gboolean save_image(GuestBackup *backup, KvmConnection *connection,
     if (!address.path && !address.network)
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
                          "the disk %s was not found on this node", disk->name);
-    g_autoptr(BackupIndex) before = guest_backup_known(backup, archive);
+    g_autoptr(BackupIndex) before = guest_backup_previous_index(backup, archive);
     if (!image_server_start(&images, &address, disk->format ? disk->format : "raw", TRUE,
                             error))
         return FALSE;
@@ -333,8 +333,9 @@ static gboolean save_image(GuestBackup *backup, KvmConnection *connection,
 
 /* Backs up the disks that are not in use. For a running VM these are the cloud-init seed, and
  * disks that are only attached at the next start. */
-static gboolean save_resting(GuestBackup *backup, KvmConnection *connection, KvmDomain *domain,
-                             KvmXml *live, const json_t *archives, GError **error)
+static gboolean save_inactive_disks(GuestBackup *backup, KvmConnection *connection,
+                                    KvmDomain *domain, KvmXml *live, const json_t *archives,
+                                    GError **error)
 {
     g_autoptr(KvmXml) xml = kvm_domain_xml(domain, VIR_DOMAIN_XML_INACTIVE, error);
     if (!xml || !guest_backup_note(backup, json_object(), error))
@@ -380,7 +381,7 @@ static gboolean save_stopped(const GuestSettings *settings, const char *native,
         VIR_DOMAIN_EVENT_CALLBACK((void (*)(void))on_lifecycle), &started, NULL);
     int active = callback < 0 ? -1 : virDomainIsActive(domain);
     gboolean good =
-        active != 0 || save_resting(backup, connection, domain, NULL, archives, error);
+        active != 0 || save_inactive_disks(backup, connection, domain, NULL, archives, error);
     if (good && active == 0)
         active = virDomainIsActive(domain);
     if (good && active < 0)
@@ -421,14 +422,14 @@ static gboolean kvm_backup(const GuestSettings *settings, const char *native,
     backup->info.disks = archives;
     if (!runs)
         return save_stopped(settings, native, backup, archives, error);
-    return save_resting(backup, connection, domain, live, archives, error) &&
+    return save_inactive_disks(backup, connection, domain, live, archives, error) &&
            save_running(backup, domain, archives, error);
 }
 
 static gboolean kvm_backup_recover(const GuestSettings *settings, const char *native,
                                    const json_t *note, const Job *job, GError **error)
 {
-    g_autoptr(KvmConnection) connection = kvm_connect_patiently(settings->libvirt_uri, error);
+    g_autoptr(KvmConnection) connection = kvm_connect_with_retry(settings->libvirt_uri, error);
     g_autoptr(GError) failure = NULL;
     g_autoptr(KvmDomain) domain =
         connection ? kvm_domain_find(connection, native, &failure) : NULL;
@@ -444,7 +445,7 @@ static gboolean kvm_thaw(const GuestSettings *settings, const char *native, cons
     job_progress(job, -1, "waiting for the guest's agent");
     for (gint64 pause = 0; wait_pause(job, pause, error); pause = G_USEC_PER_SEC) {
         g_autoptr(KvmConnection) connection =
-            kvm_connect_patiently(settings->libvirt_uri, error);
+            kvm_connect_with_retry(settings->libvirt_uri, error);
         g_autoptr(KvmDomain) domain =
             connection ? kvm_domain_find(connection, native, error) : NULL;
         if (!domain || kvm_agent_ensure_thawed(domain))

@@ -35,7 +35,7 @@ static void keep_only(xmlNode *element, const char *names)
 
 /* Returns the first element at the path, and removes the others, which libvirt would read
  * too. */
-static xmlNode *only(xmlNode *parent, const char *name)
+static xmlNode *find_unique_child(xmlNode *parent, const char *name)
 {
     xmlNode *first = kvm_edit_find(parent, name);
     while (first && kvm_edit_next(first))
@@ -47,8 +47,8 @@ static void write_disks(xmlNode *devices, const GuestSpec *spec)
 {
     for (xmlNode *next = kvm_edit_find(devices, "disk"); next;) {
         xmlNode *element = next;
-        const GuestDiskSpec *disk =
-            guest_spec_disk(spec, kvm_xml_attribute(only(element, "target"), "dev"));
+        const GuestDiskSpec *disk = guest_spec_disk(
+            spec, kvm_xml_attribute(find_unique_child(element, "target"), "dev"));
         next = kvm_edit_next(element);
         if (!disk || !disk->own || !disk->name) {
             kvm_edit_drop(element);
@@ -68,9 +68,10 @@ static void write_devices(xmlNode *devices, const GuestSpec *spec, const char *c
     write_disks(devices, spec);
     XML_EACH (video, devices, "video") {
         keep_only(video, " model address ");
-        keep_only(only(video, "model"), "");
+        keep_only(find_unique_child(video, "model"), "");
     }
-    xmlNode *tpm = only(devices, "tpm"), *backend = only(tpm, "backend");
+    xmlNode *tpm = find_unique_child(devices, "tpm"),
+            *backend = find_unique_child(tpm, "backend");
     keep_only(backend, " encryption active_pcr_banks ");
     if (g_strcmp0(kvm_xml_attribute(backend, "type"), "emulator") != 0)
         kvm_edit_drop(tpm);
@@ -86,7 +87,7 @@ static void write_devices(xmlNode *devices, const GuestSpec *spec, const char *c
 static void write_firmware(xmlNode *os, const char *variables)
 {
     keep_only(os, " type firmware loader nvram boot kernel initrd cmdline dtb ");
-    xmlNode *loader = only(os, "loader"), *nvram = only(os, "nvram");
+    xmlNode *loader = find_unique_child(os, "loader"), *nvram = find_unique_child(os, "nvram");
     if (kvm_xml_text(loader))
         kvm_edit_attribute(loader, "readonly", "yes");
     if (nvram) {
@@ -106,10 +107,10 @@ static void write_definition(KvmXml *xml, const BootTest *test, const GuestSpec 
     kvm_edit_text(domain, "name", "%s", test->name);
     kvm_edit_text(domain, "uuid", "%s", test->uuid);
     kvm_edit_attribute(kvm_edit_element(domain, "vcpu"), "cpuset", NULL);
-    if (only(domain, "cpu"))
+    if (find_unique_child(domain, "cpu"))
         kvm_edit_remove(kvm_edit_find(domain, "cpu"), "numa", NULL, NULL);
-    (void)only(domain, "os");
-    (void)only(domain, "devices");
+    (void)find_unique_child(domain, "os");
+    (void)find_unique_child(domain, "devices");
     write_firmware(kvm_edit_element(domain, "os"), variables);
     write_devices(kvm_edit_element(domain, "devices"), spec, console);
 }
@@ -151,17 +152,18 @@ static gboolean agent_answers(KvmDomain *domain)
     return answer != NULL;
 }
 
-static gboolean watch(BootTest *test, KvmDomain *domain, const char *path, GError **error)
+static gboolean monitor_boot(BootTest *test, KvmDomain *domain, const char *path,
+                             GError **error)
 {
     int console = open(path, O_RDONLY | O_CLOEXEC), active = 1;
-    while (active == 1 && boot_test_goes_on(test)) {
+    while (active == 1 && boot_test_should_continue(test)) {
         boot_test_read(test, console);
         if (agent_answers(domain))
-            boot_test_decide(test, TRUE, "its agent answered");
+            boot_test_set_verdict(test, TRUE, "its agent answered");
         active = virDomainIsActive(domain);
     }
     if (active == 0 || (active < 0 && virGetLastErrorCode() == VIR_ERR_NO_DOMAIN))
-        boot_test_decide(test, FALSE, "it powered off");
+        boot_test_set_verdict(test, FALSE, "it powered off");
     else if (active < 0 && !test->verdict.text)
         kvm_error_set(error, "cannot read the state of the test copy");
     if (console >= 0)
@@ -189,7 +191,7 @@ static gboolean boot(BootTest *test, const GuestSource *source, const GuestSpec 
     if (!domain)
         return FALSE;
     job_log(test->job, "runs as %s, without network", test->name);
-    gboolean good = watch(test, domain, console, error);
+    gboolean good = monitor_boot(test, domain, console, error);
     (void)virDomainDestroy(domain);
     return good;
 }
@@ -198,7 +200,7 @@ static gboolean boot(BootTest *test, const GuestSource *source, const GuestSpec 
 static gboolean stop(const BootTest *test, GError **error)
 {
     g_autoptr(KvmConnection) connection =
-        kvm_connect_patiently(test->settings->libvirt_uri, error);
+        kvm_connect_with_retry(test->settings->libvirt_uri, error);
     if (!connection)
         return FALSE;
     g_autoptr(KvmDomain) domain = virDomainLookupByUUIDString(connection, test->uuid);

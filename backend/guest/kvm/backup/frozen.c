@@ -46,7 +46,7 @@ void kvm_frozen_clear(KvmFrozen *frozen)
 
 /* Returns whether the previous dirty bitmap is usable. Its granularity must equal the backup's
  * chunk size, or parts of a chunk could not be read. */
-static gboolean can_be_trusted(const KvmFrozen *frozen, const json_t *inserted)
+static gboolean has_usable_bitmap(const KvmFrozen *frozen, const json_t *inserted)
 {
     const char *name = frozen->before;
     JSON_EACH (bitmap, json_object_get(inserted, "dirty-bitmaps"))
@@ -75,7 +75,7 @@ static gboolean add_disk(KvmFrozen *frozen, const json_t *drives, KvmXml *xml,
     disk->node = g_strdup(node);
     disk->size =
         (guint64)wire_get_integer(json_object_get(inserted, "image"), "virtual-size", 0);
-    disk->changes = can_be_trusted(frozen, inserted);
+    disk->changes = has_usable_bitmap(frozen, inserted);
     disk->scratch = -1;
     g_ptr_array_add(frozen->disks, disk);
     return TRUE;
@@ -92,7 +92,8 @@ static gboolean has_iothread(const xmlNode *devices)
 
 /* QEMU 7.2 crashes when a disk with an iothread is read this way, and 10.0 does not; those
  * between were not tried. */
-static gboolean survives(const KvmFrozen *frozen, const xmlNode *devices, GError **error)
+static gboolean check_iothread_support(const KvmFrozen *frozen, const xmlNode *devices,
+                                       GError **error)
 {
     g_autoptr(json_t) version = kvm_monitor(frozen->domain, "query-version", NULL, -1, error);
     if (!version)
@@ -106,11 +107,11 @@ static gboolean survives(const KvmFrozen *frozen, const xmlNode *devices, GError
                      (int)major);
 }
 
-gboolean kvm_frozen_look(KvmFrozen *frozen, GError **error)
+gboolean kvm_frozen_probe_disks(KvmFrozen *frozen, GError **error)
 {
     g_autoptr(KvmXml) xml = kvm_domain_xml(frozen->domain, 0, error);
     const xmlNode *devices = xml ? kvm_xml_child(kvm_xml_root(xml), "devices") : NULL;
-    if (!xml || !survives(frozen, devices, error))
+    if (!xml || !check_iothread_support(frozen, devices, error))
         return FALSE;
     g_autoptr(json_t) drives = kvm_monitor(frozen->domain, "query-block", NULL, -1, error);
     if (!drives)
@@ -164,7 +165,7 @@ guint64 kvm_frozen_reserve(const char *scratch)
                : 0;
 }
 
-gboolean kvm_frozen_goes_on(const KvmFrozen *frozen, GError **error)
+gboolean kvm_frozen_check_space(const KvmFrozen *frozen, GError **error)
 {
     struct statvfs status;
     if (statvfs(frozen->backup->scratch, &status) != 0 ||
@@ -240,7 +241,7 @@ static gboolean insert_filter(const KvmFrozen *frozen, const KvmFrozenDisk *disk
                            error));
 }
 
-static gboolean insert_all(const KvmFrozen *frozen, GError **error)
+static gboolean insert_filters(const KvmFrozen *frozen, GError **error)
 {
     for (guint i = 0; i < frozen->disks->len; i++)
         if (!insert_filter(frozen, frozen->disks->pdata[i], error))
@@ -262,14 +263,14 @@ static json_t *kvm_frozen_describe(const KvmFrozen *frozen)
                      disks);
 }
 
-static gboolean keep_note(const KvmFrozen *frozen, GError **error)
+static gboolean write_journal(const KvmFrozen *frozen, GError **error)
 {
     return guest_backup_note(frozen->backup,
                              json_pack("{s:o}", "frozen", kvm_frozen_describe(frozen)), error);
 }
 
 /* The timeout applies to the domain, not to one call; libvirt's default is none. */
-static void limit_agent(KvmDomain *domain, int seconds)
+static void set_agent_timeout(KvmDomain *domain, int seconds)
 {
     (void)virDomainAgentSetResponseTimeout(domain, seconds, 0);
 }
@@ -279,9 +280,9 @@ KvmFreeze kvm_agent_freeze(KvmDomain *domain, guint seconds, const Job *job)
     gint64 deadline = g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC;
     job_progress(job, -1, "freezing the guest's file systems");
     job_log(job, "asking the guest's agent to freeze its file systems");
-    limit_agent(domain, (int)seconds);
+    set_agent_timeout(domain, (int)seconds);
     gboolean done = virDomainFSFreeze(domain, NULL, 0, 0) >= 0;
-    limit_agent(domain, VIR_DOMAIN_AGENT_RESPONSE_TIMEOUT_BLOCK);
+    set_agent_timeout(domain, VIR_DOMAIN_AGENT_RESPONSE_TIMEOUT_BLOCK);
     if (done || g_get_monotonic_time() < deadline - G_USEC_PER_SEC / 10)
         return done ? KVM_FREEZE_DONE : KVM_FREEZE_NONE;
     job_warn(job,
@@ -293,9 +294,9 @@ KvmFreeze kvm_agent_freeze(KvmDomain *domain, guint seconds, const Job *job)
 
 gboolean kvm_agent_thaw(KvmDomain *domain)
 {
-    limit_agent(domain, KVM_FREEZE_SECONDS);
+    set_agent_timeout(domain, KVM_FREEZE_SECONDS);
     gboolean done = virDomainFSThaw(domain, NULL, 0, 0) >= 0;
-    limit_agent(domain, VIR_DOMAIN_AGENT_RESPONSE_TIMEOUT_BLOCK);
+    set_agent_timeout(domain, VIR_DOMAIN_AGENT_RESPONSE_TIMEOUT_BLOCK);
     return done;
 }
 
@@ -316,7 +317,7 @@ gboolean kvm_agent_ensure_thawed(KvmDomain *domain)
 
 /* Resumes and thaws the VM. Returns whether it is running as far as libvirt can tell: it may
  * have just been killed. */
-static gboolean let_go(KvmDomain *domain, gboolean quiet)
+static gboolean resume_and_thaw(KvmDomain *domain, gboolean quiet)
 {
     int state = 0, reason = 0;
     (void)virDomainResume(domain);
@@ -334,7 +335,7 @@ static gboolean freeze(KvmFrozen *frozen, GError **error)
     gboolean runs =
         state == VIR_DOMAIN_RUNNING && (!frozen->seamless || frozen->disks->len > 1);
     frozen->held = runs;
-    if (!keep_note(frozen, error))
+    if (!write_journal(frozen, error))
         return FALSE;
     const GuestBackup *backup = frozen->backup;
     KvmFreeze answer =
@@ -345,8 +346,8 @@ static gboolean freeze(KvmFrozen *frozen, GError **error)
     gboolean good = !runs || virDomainSuspend(frozen->domain) == 0;
     if (!good)
         kvm_error_set(error, "the VM can't be paused for a moment");
-    good = good && insert_all(frozen, error);
-    frozen->held = runs && !let_go(frozen->domain, quiet);
+    good = good && insert_filters(frozen, error);
+    frozen->held = runs && !resume_and_thaw(frozen->domain, quiet);
     if (frozen->held && good) {
         kvm_error_set(error, "the VM was paused for a moment and can't be resumed");
         good = FALSE;
@@ -358,7 +359,7 @@ static gboolean freeze(KvmFrozen *frozen, GError **error)
             : !backup->freeze_seconds
                 ? "the guest was not frozen: its files are only crash-consistent"
                 : "the guest's agent did not answer: its files are only crash-consistent");
-    return good && keep_note(frozen, error);
+    return good && write_journal(frozen, error);
 }
 
 /* ---- the server ---- */
@@ -393,7 +394,7 @@ gboolean kvm_frozen_begin(KvmFrozen *frozen, GError **error)
         return FALSE;
     }
     frozen->socket = g_build_filename(frozen->place, "nbd", NULL);
-    if (!keep_note(frozen, error))
+    if (!write_journal(frozen, error))
         return FALSE;
     for (guint i = 0; i < frozen->disks->len; i++)
         if (!add_scratch(frozen, frozen->disks->pdata[i], error))
@@ -452,7 +453,7 @@ static void remove_descriptors(KvmDomain *domain)
     }
 }
 
-static json_t *bitmap_words(const char *node, const char *name)
+static json_t *bitmap_arguments(const char *node, const char *name)
 {
     return json_pack("{s:s,s:s}", "node", node, "name", name);
 }
@@ -460,23 +461,23 @@ static json_t *bitmap_words(const char *node, const char *name)
 /* Merges the new dirty bitmap into the old one, re-enables the old and removes the new. QEMU
  * crashes if a transaction enables a missing bitmap, so a first merge checks that both
  * exist. */
-static void join_lists(KvmDomain *domain, const char *node, const char *before,
-                       const char *bitmap)
+static void merge_bitmaps(KvmDomain *domain, const char *node, const char *before,
+                          const char *bitmap)
 {
     g_autoptr(json_t) merge =
         json_pack("{s:s,s:s,s:[s]}", "node", node, "target", before, "bitmaps", bitmap);
     g_autoptr(json_t) actions = json_pack(
         "[{s:s,s:o},{s:s,s:O},{s:s,s:o}]", "type", "block-dirty-bitmap-enable", "data",
-        bitmap_words(node, before), "type", "block-dirty-bitmap-merge", "data", merge, "type",
-        "block-dirty-bitmap-remove", "data", bitmap_words(node, bitmap));
+        bitmap_arguments(node, before), "type", "block-dirty-bitmap-merge", "data", merge,
+        "type", "block-dirty-bitmap-remove", "data", bitmap_arguments(node, bitmap));
     if (!kvm_monitor_do(domain, "block-dirty-bitmap-merge", json_incref(merge), NULL) ||
         !kvm_monitor_do(domain, "transaction", json_pack("{s:O}", "actions", actions), NULL))
-        (void)kvm_monitor_do(domain, "block-dirty-bitmap-remove", bitmap_words(node, bitmap),
-                             NULL);
+        (void)kvm_monitor_do(domain, "block-dirty-bitmap-remove",
+                             bitmap_arguments(node, bitmap), NULL);
 }
 
-static void end_disk(KvmDomain *domain, const json_t *disk, const char *before,
-                     const char *bitmap, gboolean good, const Job *job)
+static void tear_down_disk(KvmDomain *domain, const json_t *disk, const char *before,
+                           const char *bitmap, gboolean good, const Job *job)
 {
     const char *target = wire_get_string(disk, "target", "");
     const char *device = wire_get_string(disk, "device", "");
@@ -491,13 +492,13 @@ static void end_disk(KvmDomain *domain, const json_t *disk, const char *before,
     remove_node(domain, "scratch", target, job);
     gboolean changes = wire_get_boolean(disk, "changes", FALSE);
     if (good && *before)
-        (void)kvm_monitor_do(domain, "block-dirty-bitmap-remove", bitmap_words(node, before),
-                             NULL);
+        (void)kvm_monitor_do(domain, "block-dirty-bitmap-remove",
+                             bitmap_arguments(node, before), NULL);
     else if (!good && changes)
-        join_lists(domain, node, before, bitmap);
+        merge_bitmaps(domain, node, before, bitmap);
     else if (!good)
-        (void)kvm_monitor_do(domain, "block-dirty-bitmap-remove", bitmap_words(node, bitmap),
-                             NULL);
+        (void)kvm_monitor_do(domain, "block-dirty-bitmap-remove",
+                             bitmap_arguments(node, bitmap), NULL);
 }
 
 static void resume(KvmDomain *domain, const Job *job)
@@ -513,14 +514,14 @@ static void resume(KvmDomain *domain, const Job *job)
                  virDomainGetName(domain));
 }
 
-static void end_from(KvmDomain *domain, const json_t *frozen, gboolean good, const Job *job)
+static void tear_down(KvmDomain *domain, const json_t *frozen, gboolean good, const Job *job)
 {
     const char *place = wire_get_string(frozen, "place", "");
     if (virDomainIsActive(domain) == 1) {
         kvm_nbd_stop(domain);
         JSON_EACH (disk, json_object_get(frozen, "disks"))
-            end_disk(domain, disk, wire_get_string(frozen, "before", ""),
-                     wire_get_string(frozen, "bitmap", ""), good, job);
+            tear_down_disk(domain, disk, wire_get_string(frozen, "before", ""),
+                           wire_get_string(frozen, "bitmap", ""), good, job);
         remove_descriptors(domain);
         if (wire_get_boolean(frozen, "paused", FALSE))
             resume(domain, job);
@@ -534,13 +535,14 @@ static void end_from(KvmDomain *domain, const json_t *frozen, gboolean good, con
 
 /* Returns the same domain on a working connection. Reconnects if libvirtd was restarted while
  * the disks were being read. */
-static KvmDomain *reach(KvmDomain *domain, KvmConnection **connection, GError **error)
+static KvmDomain *reconnect_domain(KvmDomain *domain, KvmConnection **connection,
+                                   GError **error)
 {
     char native[VIR_UUID_STRING_BUFLEN];
     if (virDomainIsActive(domain) >= 0)
         return virDomainRef(domain) == 0 ? domain : NULL;
     char *uri = virConnectGetURI(virDomainGetConnect(domain));
-    *connection = kvm_connect_patiently(uri, error);
+    *connection = kvm_connect_with_retry(uri, error);
     free(uri);
     (void)virDomainGetUUIDString(domain, native);
     return *connection ? kvm_domain_find(*connection, native, error) : NULL;
@@ -553,9 +555,9 @@ gboolean kvm_frozen_end(KvmFrozen *frozen, gboolean good, GError **error)
     /* If libvirtd exits during the cleanup, retry with the next one. */
     for (int i = 0; i < CONNECTIONS; i++) {
         g_autoptr(KvmConnection) connection = NULL;
-        g_autoptr(KvmDomain) domain = reach(frozen->domain, &connection, &failure);
+        g_autoptr(KvmDomain) domain = reconnect_domain(frozen->domain, &connection, &failure);
         if (domain)
-            end_from(domain, all, good, frozen->backup->job);
+            tear_down(domain, all, good, frozen->backup->job);
         if (!domain || virDomainIsActive(domain) >= 0)
             break;
     }
@@ -570,5 +572,5 @@ void kvm_frozen_recover(KvmDomain *domain, const json_t *note, const Job *job)
 {
     const json_t *frozen = json_object_get(note, "frozen");
     if (frozen)
-        end_from(domain, frozen, FALSE, job);
+        tear_down(domain, frozen, FALSE, job);
 }

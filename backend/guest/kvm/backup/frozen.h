@@ -57,13 +57,13 @@ gboolean kvm_agent_ensure_thawed(KvmDomain *domain);
 
 /* Fills frozen->disks with the writable disks, without changing the VM. Fails with
  * WIRE_ERROR_UNAVAILABLE if freezing would crash this QEMU. */
-gboolean kvm_frozen_look(KvmFrozen *frozen, GError **error);
+gboolean kvm_frozen_probe_disks(KvmFrozen *frozen, GError **error);
 /* Freezes the disks. The caller may first set a disk's `changes` to FALSE. */
 gboolean kvm_frozen_begin(KvmFrozen *frozen, GError **error);
 /* The `reserve` for scratch files in that directory. */
 guint64 kvm_frozen_reserve(const char *scratch);
 /* Whether the scratch files still have room. */
-gboolean kvm_frozen_goes_on(const KvmFrozen *frozen, GError **error);
+gboolean kvm_frozen_check_space(const KvmFrozen *frozen, GError **error);
 /* Removes the frozen view, even after a failed begin; the VM continues. With `good` the new
  * bitmap takes over; otherwise the old one continues and includes all changes. Idempotent.
  * Returns FALSE if libvirt was unreachable; kvm_frozen_recover() must then follow. */

@@ -32,12 +32,12 @@ typedef struct {
     char id[9];          /* random part that makes its file names unique */
     json_t *files;       /* of the journal */
     GBytes *contents[2]; /* one per entry of files */
-} Defining;
+} DefineContext;
 
 /* ---- small files ---- */
 
-static void plan_file(Defining *defining, const char *name, GBytes *content, const char *path,
-                      gboolean replaces)
+static void plan_file(DefineContext *defining, const char *name, GBytes *content,
+                      const char *path, gboolean replaces)
 {
     g_autofree char *directory = g_path_get_dirname(path);
     g_autofree char *from =
@@ -51,7 +51,7 @@ static void plan_file(Defining *defining, const char *name, GBytes *content, con
 
 /* The NVRAM file gets a unique name, set in the definition, since another VM of this name may
  * have left one. The TPM may hold the disks' keys; libvirt finds its state by the VM's UUID. */
-static void plan_firmware(Defining *defining)
+static void plan_firmware(DefineContext *defining)
 {
     const GuestSource *source = defining->restore->source;
     xmlNode *os = kvm_edit_element(kvm_edit_root(defining->xml), "os");
@@ -70,7 +70,7 @@ static void plan_firmware(Defining *defining)
         plan_file(defining, "tpm", source->tpm, tpm, TRUE);
 }
 
-static gboolean fill_files(const Defining *defining, GError **error)
+static gboolean write_state_files(const DefineContext *defining, GError **error)
 {
     for (size_t i = 0; i < json_array_size(defining->files); i++) {
         const char *path = state_file(json_array_get(defining->files, i)).from;
@@ -89,7 +89,7 @@ static gboolean fill_files(const Defining *defining, GError **error)
 /* Gives each file its final name, unless that is already done. Only the TPM state replaces an
  * existing file. The old state is hard-linked to a second name first, since the old disks may
  * be useless without its keys. */
-static gboolean name_files(const json_t *files, GError **error)
+static gboolean install_state_files(const json_t *files, GError **error)
 {
     for (size_t i = 0; i < json_array_size(files); i++) {
         const StateFile file = state_file(json_array_get(files, i));
@@ -144,7 +144,7 @@ static gboolean check(const GuestRestore *restore, GuestSpec **present, GError *
 }
 
 /* Returns the source of a disk that is not in the backed-up definition. */
-static const char *find_mark(const GuestSpec *saved, const GuestSpec *spec)
+static const char *find_new_disk_source(const GuestSpec *saved, const GuestSpec *spec)
 {
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         if (disk->own && disk->name &&
@@ -153,7 +153,7 @@ static const char *find_mark(const GuestSpec *saved, const GuestSpec *spec)
     return NULL;
 }
 
-static gboolean define_xml(const Defining *defining, GError **error)
+static gboolean define_xml(const DefineContext *defining, GError **error)
 {
     g_autoptr(KvmConnection) connection =
         kvm_connect(defining->restore->settings->libvirt_uri, error);
@@ -170,7 +170,7 @@ static gboolean define(const GuestRestore *restore, const GuestSpec *saved, Gues
     g_autoptr(KvmXml) xml = kvm_xml_parse(saved->definition, strlen(saved->definition), error);
     g_autoptr(json_t) files = json_array();
     g_autofree char *random = g_uuid_string_random();
-    Defining defining = {restore, xml, .files = files};
+    DefineContext defining = {restore, xml, .files = files};
     if (!xml)
         return FALSE;
     g_strlcpy(defining.id, random, sizeof defining.id);
@@ -185,10 +185,11 @@ static gboolean define(const GuestRestore *restore, const GuestSpec *saved, Gues
     if (!guest_restore_is_partial(restore))
         plan_firmware(&defining);
     const Journal journal = {
-        .uuid = restore->native, .mark = find_mark(saved, spec), .files = files};
+        .uuid = restore->native, .mark = find_new_disk_source(saved, spec), .files = files};
     (void)json_object_update_new(restore->journal, journal_of_json(&journal));
-    if (!job_note(restore->job, restore->journal, error) || !fill_files(&defining, error) ||
-        !define_xml(&defining, error) || !name_files(files, error))
+    if (!job_note(restore->job, restore->journal, error) ||
+        !write_state_files(&defining, error) || !define_xml(&defining, error) ||
+        !install_state_files(files, error))
         return FALSE;
     if (present && present->nvram && !guest_restore_is_partial(restore))
         job_log(restore->job, "its old UEFI variables stay in %s", present->nvram);
@@ -197,7 +198,7 @@ static gboolean define(const GuestRestore *restore, const GuestSpec *saved, Gues
 
 /* Returns the part of a definition that makes the node run anything but the system's QEMU, or
  * lets the VM write to the node's own resources. Returns NULL if there is none. */
-static char *find_privilege(const char *definition)
+static char *find_privileged_setting(const char *definition)
 {
     static const char qemu[] = "^(/usr)?/(bin|libexec)/(qemu-system-\\w+|qemu-kvm|kvm)$";
     static const struct {
@@ -269,7 +270,7 @@ static gboolean recover(const GuestSettings *settings, const json_t *note, const
     g_autoptr(KvmDomain) domain =
         kvm_domain_find(connection, WIRE_OR(journal, uuid, ""), &failure);
     if (domain && is_defined(domain, WIRE_OR(journal, mark, "")))
-        return name_files(journal.files, error);
+        return install_state_files(journal.files, error);
     if (!domain && wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
         return wire_pass(error, &failure);
     for (size_t i = 0; i < json_array_size(journal.files); i++) {
@@ -283,7 +284,7 @@ static gboolean recover(const GuestSettings *settings, const json_t *note, const
 const GuestRestorer guest_restorer_kvm = {
     .check = check,
     .describe = kvm_restore_describe,
-    .find_privilege = find_privilege,
+    .find_privilege = find_privileged_setting,
     .define = define,
     .recover = recover,
 };

@@ -120,8 +120,8 @@ static void place_nics(KvmXml *xml, GuestSource *source)
 /* Validates the definition before hours of copying, by having libvirt convert it to a QEMU
  * command line, which stores nothing. Other errors are ignored: they concern the disks, which
  * do not exist yet, or resources that the node may have by the time the VM starts. */
-static gboolean rehearse(KvmConnection *connection, GuestSource *source, const char *text,
-                         GError **error)
+static gboolean validate_definition(KvmConnection *connection, GuestSource *source,
+                                    const char *text, GError **error)
 {
     char *words = virConnectDomainXMLToNative(connection, "qemu-argv", text, 0);
     const int code = words ? VIR_ERR_OK : virGetLastErrorCode();
@@ -151,7 +151,7 @@ char *kvm_restore_describe(const GuestRestore *restore, GError **error)
     if (source->proxmox_slots && source->spec->nics)
         place_nics(xml, source);
     g_autofree char *text = kvm_edit_print(xml);
-    return !restore->imported || rehearse(connection, source, text, error)
+    return !restore->imported || validate_definition(connection, source, text, error)
                ? g_steal_pointer(&text)
                : NULL;
 }

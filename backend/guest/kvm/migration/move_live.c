@@ -17,11 +17,11 @@ typedef struct {
     gboolean done;
     gboolean good;
     GError *error;
-} Work;
+} MigrationThread;
 
 static gpointer migrate(gpointer data)
 {
-    Work *work = data;
+    MigrationThread *work = data;
     const KvmLiveMove *move = work->move;
     g_autoptr(GError) error = NULL;
     virDomainPtr moved = virDomainMigrate3(move->domain, move->target, work->params,
@@ -45,12 +45,13 @@ static gpointer migrate(gpointer data)
 
 /* ---- migration parameters ---- */
 
-static gboolean add_text(Work *work, int *room, const char *key, const char *text)
+static gboolean add_string_param(MigrationThread *work, int *room, const char *key,
+                                 const char *text)
 {
     return !text || virTypedParamsAddString(&work->params, &work->count, room, key, text) == 0;
 }
 
-static gboolean fill(Work *work, GError **error)
+static gboolean build_parameters(MigrationThread *work, GError **error)
 {
     const KvmLiveMove *move = work->move;
     int room = 0;
@@ -63,10 +64,10 @@ static gboolean fill(Work *work, GError **error)
     if (!saved)
         return FALSE;
     gboolean good =
-        add_text(work, &room, VIR_MIGRATE_PARAM_URI, memory) &&
-        add_text(work, &room, VIR_MIGRATE_PARAM_DEST_XML, live) &&
-        add_text(work, &room, VIR_MIGRATE_PARAM_PERSIST_XML,
-                 move->offer->persistent ? saved : NULL) &&
+        add_string_param(work, &room, VIR_MIGRATE_PARAM_URI, memory) &&
+        add_string_param(work, &room, VIR_MIGRATE_PARAM_DEST_XML, live) &&
+        add_string_param(work, &room, VIR_MIGRATE_PARAM_PERSIST_XML,
+                         move->offer->persistent ? saved : NULL) &&
         (!move->bandwidth ||
          virTypedParamsAddULLong(&work->params, &work->count, &room,
                                  VIR_MIGRATE_PARAM_BANDWIDTH, move->bandwidth) == 0);
@@ -75,9 +76,10 @@ static gboolean fill(Work *work, GError **error)
         if (!migration_is_mirrored(move->offer, move->verdict, disk))
             continue;
         copies = TRUE;
-        good = add_text(work, &room, VIR_MIGRATE_PARAM_MIGRATE_DISKS, disk->target);
+        good = add_string_param(work, &room, VIR_MIGRATE_PARAM_MIGRATE_DISKS, disk->target);
     }
-    good = good && add_text(work, &room, VIR_MIGRATE_PARAM_DISKS_URI, copies ? disks : NULL);
+    good = good &&
+           add_string_param(work, &room, VIR_MIGRATE_PARAM_DISKS_URI, copies ? disks : NULL);
     if (!good)
         wire_error_set(error, WIRE_ERROR_INTERNAL,
                        "cannot build libvirt's migration parameters");
@@ -95,23 +97,23 @@ static gboolean fill(Work *work, GError **error)
 
 /* ---- progress ---- */
 
-static guint64 number(virTypedParameterPtr params, int count, const char *key)
+static guint64 get_ullong_param(virTypedParameterPtr params, int count, const char *key)
 {
     unsigned long long value = 0;
     (void)virTypedParamsGetULLong(params, count, key, &value);
     return value;
 }
 
-static void tell_progress(const KvmLiveMove *move)
+static void report_progress(const KvmLiveMove *move)
 {
     virTypedParameterPtr params = NULL;
     int type = VIR_DOMAIN_JOB_NONE, count = 0;
     if (virDomainGetJobStats(move->domain, &type, &params, &count, 0) < 0)
         return;
-    guint64 total = number(params, count, VIR_DOMAIN_JOB_DATA_TOTAL);
-    guint64 done = number(params, count, VIR_DOMAIN_JOB_DATA_PROCESSED);
-    guint64 left = number(params, count, VIR_DOMAIN_JOB_DATA_REMAINING);
-    guint64 elapsed = number(params, count, VIR_DOMAIN_JOB_TIME_ELAPSED);
+    guint64 total = get_ullong_param(params, count, VIR_DOMAIN_JOB_DATA_TOTAL);
+    guint64 done = get_ullong_param(params, count, VIR_DOMAIN_JOB_DATA_PROCESSED);
+    guint64 left = get_ullong_param(params, count, VIR_DOMAIN_JOB_DATA_REMAINING);
+    guint64 elapsed = get_ullong_param(params, count, VIR_DOMAIN_JOB_TIME_ELAPSED);
     gboolean running = type == VIR_DOMAIN_JOB_UNBOUNDED || type == VIR_DOMAIN_JOB_BOUNDED;
     virTypedParamsFree(params, count);
     if (!running || total == 0)
@@ -135,9 +137,9 @@ static void read_statistics(const KvmLiveMove *move, MigrationStatistics *statis
     if (!there ||
         virDomainGetJobStats(there, &type, &params, &count, VIR_DOMAIN_JOB_STATS_COMPLETED) < 0)
         return;
-    statistics->ms = (gint64)number(params, count, VIR_DOMAIN_JOB_TIME_ELAPSED);
-    statistics->downtime_ms = (gint64)number(params, count, VIR_DOMAIN_JOB_DOWNTIME);
-    statistics->bytes += (gint64)number(params, count, VIR_DOMAIN_JOB_DATA_PROCESSED);
+    statistics->ms = (gint64)get_ullong_param(params, count, VIR_DOMAIN_JOB_TIME_ELAPSED);
+    statistics->downtime_ms = (gint64)get_ullong_param(params, count, VIR_DOMAIN_JOB_DOWNTIME);
+    statistics->bytes += (gint64)get_ullong_param(params, count, VIR_DOMAIN_JOB_DATA_PROCESSED);
     virTypedParamsFree(params, count);
 }
 
@@ -162,7 +164,7 @@ static gboolean grow_disks(const KvmLiveMove *move, GError **error)
 }
 
 /* Waits until the migration has ended. Returns TRUE if cancellation was requested. */
-static gboolean follow(Work *work)
+static gboolean wait_for_migration(MigrationThread *work)
 {
     gboolean cancelled = FALSE;
     g_mutex_lock(&work->lock);
@@ -176,7 +178,7 @@ static gboolean follow(Work *work)
             cancelled = TRUE;
             (void)virDomainAbortJob(work->move->domain);
         } else {
-            tell_progress(work->move);
+            report_progress(work->move);
         }
         g_mutex_lock(&work->lock);
     }
@@ -186,15 +188,15 @@ static gboolean follow(Work *work)
 
 gboolean kvm_move_live(const KvmLiveMove *move, MigrationStatistics *statistics, GError **error)
 {
-    Work work = {.move = move};
-    if (!grow_disks(move, error) || !fill(&work, error)) {
+    MigrationThread work = {.move = move};
+    if (!grow_disks(move, error) || !build_parameters(&work, error)) {
         virTypedParamsFree(work.params, work.count);
         return FALSE;
     }
     g_mutex_init(&work.lock);
     g_cond_init(&work.ended);
     GThread *thread = g_thread_new("migrate", migrate, &work);
-    gboolean cancelled = follow(&work);
+    gboolean cancelled = wait_for_migration(&work);
     g_thread_join(thread);
     g_mutex_clear(&work.lock);
     g_cond_clear(&work.ended);

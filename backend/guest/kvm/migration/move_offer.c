@@ -19,7 +19,7 @@ typedef struct {
     MigrationVerdict *verdict;
     KvmXml *xml;     /* live definition for a live migration, else the saved one */
     GuestSpec *spec; /* read from xml */
-} Offering;
+} OfferBuilder;
 
 static char *definition(KvmDomain *domain, unsigned flags, GError **error)
 {
@@ -31,7 +31,7 @@ static char *definition(KvmDomain *domain, unsigned flags, GError **error)
     return copy;
 }
 
-static void add_sizes(const Offering *work, MigrationDisk *disk)
+static void add_sizes(const OfferBuilder *work, MigrationDisk *disk)
 {
     virDomainBlockInfo info;
     struct stat status;
@@ -48,7 +48,7 @@ static void add_sizes(const Offering *work, MigrationDisk *disk)
 }
 
 /* Takes ownership of address. */
-static MigrationDisk *offer_disk(const Offering *work, const char *target,
+static MigrationDisk *offer_disk(const OfferBuilder *work, const char *target,
                                  StorageAddress address, const char *format)
 {
     MigrationDisk *disk = migration_offer_add_disk(work->offer);
@@ -59,7 +59,7 @@ static MigrationDisk *offer_disk(const Offering *work, const char *target,
     return disk;
 }
 
-static void offer_state(const Offering *work, const char *target, const char *path,
+static void offer_state(const OfferBuilder *work, const char *target, const char *path,
                         gboolean of_snapshot)
 {
     if (!path || !g_file_test(path, G_FILE_TEST_EXISTS))
@@ -70,12 +70,12 @@ static void offer_state(const Offering *work, const char *target, const char *pa
     add_sizes(work, disk);
 }
 
-static void look_at_disk(const Offering *work, const GuestDiskSpec *disk)
+static void inspect_disk(const OfferBuilder *work, const GuestDiskSpec *disk)
 {
     g_auto(StorageAddress) address = kvm_disk_address(work->connection, disk);
     gboolean medium = disk->cdrom || (disk->readonly && !disk->seed);
     if (disk->passthrough)
-        return; /* see look_at_devices() */
+        return; /* see inspect_devices() */
     /* A network disk needs no copy on a node that can reach it. Only a Ceph image can be a
      * storage's volume. */
     if (address.kind == STORAGE_AT_NETWORK &&
@@ -104,7 +104,7 @@ static void look_at_disk(const Offering *work, const GuestDiskSpec *disk)
 }
 
 /* Reports the devices that tie the VM to this node. */
-static void look_at_devices(const Offering *work)
+static void inspect_devices(const OfferBuilder *work)
 {
     static const struct {
         const char *element, *what, *fix;
@@ -126,7 +126,7 @@ static void look_at_devices(const Offering *work)
 }
 
 /* Offers the NVRAM and TPM state files. In a live migration libvirt transfers them itself. */
-static void look_beside(const Offering *work)
+static void inspect_state_files(const OfferBuilder *work)
 {
     g_autofree char *variables = kvm_xml_nvram(work->xml, work->offer->name);
     g_autofree char *tpm = kvm_xml_tpm(work->xml);
@@ -142,7 +142,7 @@ static void look_beside(const Offering *work)
 
 /* libvirt's AppArmor profile lets QEMU use migration sockets only if their names end in the
  * VM's name. */
-static void look_at_profile(const Offering *work)
+static void inspect_apparmor_profile(const OfferBuilder *work)
 {
     const char *name = work->offer->name;
     const xmlNode *label = kvm_xml_child(kvm_xml_root(work->xml), "seclabel");
@@ -160,7 +160,7 @@ static void look_at_profile(const Offering *work)
 }
 
 /* A disk that was detached since a snapshot stays on this node. */
-static void look_at_snapshot(const Offering *work, const xmlNode *snapshot)
+static void inspect_snapshot(const OfferBuilder *work, const xmlNode *snapshot)
 {
     const char *name = kvm_xml_attribute(snapshot, "name");
     g_autoptr(KvmXml) xml = xmlNewDoc(BAD_CAST "1.0");
@@ -184,11 +184,11 @@ static void look_at_snapshot(const Offering *work, const xmlNode *snapshot)
 }
 
 /* Gantry's own snapshots are recorded in the definition. */
-static void look_at_snapshots(const Offering *work)
+static void inspect_snapshots(const OfferBuilder *work)
 {
     const xmlNode *metadata = kvm_xml_child(kvm_xml_root(work->xml), "metadata");
     XML_EACH (one, metadata, "snapshots/snapshot")
-        look_at_snapshot(work, one);
+        inspect_snapshot(work, one);
     g_autoptr(GPtrArray) files = kvm_snapshot_files(work->domain);
     for (guint i = 0; i < files->len; i++) {
         g_autofree char *target = g_strdup_printf("saved%u", i);
@@ -196,7 +196,7 @@ static void look_at_snapshots(const Offering *work)
     }
 }
 
-static void look_at_past(const Offering *work)
+static void inspect_libvirt_history(const OfferBuilder *work)
 {
     int snapshots = virDomainSnapshotNum(work->domain, 0);
     if (snapshots > 0)
@@ -214,7 +214,8 @@ static void look_at_past(const Offering *work)
                               checkpoints, checkpoints == 1 ? "" : "s");
 }
 
-static gboolean choose_mode(const Offering *work, const GuestPresence *state, GError **error)
+static gboolean choose_mode(const OfferBuilder *work, const GuestPresence *state,
+                            GError **error)
 {
     MigrationOffer *offer = work->offer;
     if (work->options->mode >= 0)
@@ -235,7 +236,7 @@ static gboolean choose_mode(const Offering *work, const GuestPresence *state, GE
     return TRUE;
 }
 
-static void read_versions(const Offering *work)
+static void read_versions(const OfferBuilder *work)
 {
     unsigned long libvirt = 0, qemu = 0;
     if (virConnectGetLibVersion(work->connection, &libvirt) == 0)
@@ -245,7 +246,7 @@ static void read_versions(const Offering *work)
     work->offer->host = kvm_host_uuid(work->connection);
 }
 
-static gboolean read_domain(Offering *work, GError **error)
+static gboolean read_domain(OfferBuilder *work, GError **error)
 {
     MigrationOffer *offer = work->offer;
     char native[VIR_UUID_STRING_BUFLEN];
@@ -279,7 +280,7 @@ MigrationOffer *kvm_move_offer(KvmConnection *connection, KvmDomain *domain,
                                GError **error)
 {
     g_autoptr(MigrationOffer) offer = migration_offer_new();
-    Offering work = {connection, domain, options, offer, verdict, NULL};
+    OfferBuilder work = {connection, domain, options, offer, verdict, NULL};
     offer->kind = GUEST_KIND_VM;
     offer->id = g_strdup(options->id);
     offer->number = options->number;
@@ -295,7 +296,7 @@ MigrationOffer *kvm_move_offer(KvmConnection *connection, KvmDomain *domain,
         offer->memory = memory;
     g_autoptr(GuestSpec) spec = work.spec = kvm_spec_read(xml);
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
-        look_at_disk(&work, disk);
+        inspect_disk(&work, disk);
     /* Only the disks that QEMU has open are copied. */
     g_autoptr(GuestSpec) next = offer->mode == MIGRATION_LIVE && offer->persistent
                                     ? kvm_spec_parse(offer->definition, NULL)
@@ -307,10 +308,10 @@ MigrationOffer *kvm_move_offer(KvmConnection *connection, KvmDomain *domain,
                                   "its disk %s is pending until its next start", disk->name);
     }
     read_versions(&work);
-    look_beside(&work);
-    look_at_devices(&work);
-    look_at_profile(&work);
-    look_at_snapshots(&work);
-    look_at_past(&work);
+    inspect_state_files(&work);
+    inspect_devices(&work);
+    inspect_apparmor_profile(&work);
+    inspect_snapshots(&work);
+    inspect_libvirt_history(&work);
     return g_steal_pointer(&offer);
 }

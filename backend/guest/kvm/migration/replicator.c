@@ -58,7 +58,7 @@ static gboolean describe(const GuestSettings *settings, const char *native,
     g_auto(Vm) vm = {0};
     int autostart = 0;
     g_autoptr(KvmXml) xml =
-        vm_open(&vm, settings, native, error) && kvm_snapshots_let_start(vm.domain, error)
+        vm_open(&vm, settings, native, error) && kvm_snapshots_check_start(vm.domain, error)
             ? kvm_domain_xml(vm.domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, error)
             : NULL;
     if (!xml)
@@ -103,8 +103,8 @@ static gboolean hold(const GuestSettings *settings, const char *native, const Jo
 
 /* Removes the dirty bitmaps whose names begin with `family` (may be NULL), except `keep`.
  * Returns that bitmap (borrowed), or NULL. */
-static const json_t *weed(KvmDomain *domain, const json_t *inserted, const char *family,
-                          const char *keep)
+static const json_t *prune_bitmaps(KvmDomain *domain, const json_t *inserted,
+                                   const char *family, const char *keep)
 {
     const json_t *bitmaps = json_object_get(inserted, "dirty-bitmaps"), *kept = NULL;
     for (size_t i = 0; i < json_array_size(bitmaps); i++) {
@@ -132,7 +132,7 @@ static gboolean mark(const GuestSettings *settings, const char *native, const ch
     g_autoptr(json_t) drives = kvm_monitor(vm.domain, "query-block", NULL, -1, error);
     for (size_t i = 0; i < json_array_size(drives); i++) {
         const json_t *inserted = json_object_get(json_array_get(drives, i), "inserted");
-        (void)weed(vm.domain, inserted, family, NULL);
+        (void)prune_bitmaps(vm.domain, inserted, family, NULL);
         if (bitmap && !wire_get_boolean(inserted, "ro", TRUE) &&
             !kvm_monitor_do(vm.domain, "block-dirty-bitmap-add",
                             json_pack("{s:s,s:s,s:i}", "node",
@@ -144,15 +144,15 @@ static gboolean mark(const GuestSettings *settings, const char *native, const ch
     return drives != NULL;
 }
 
-static const char *find_mark(KvmDomain *domain, WireStrings marks)
+static const char *find_bitmap(KvmDomain *domain, WireStrings marks)
 {
     g_autoptr(json_t) drives =
         marks.count ? kvm_monitor(domain, "query-block", NULL, -1, NULL) : NULL;
     const char *name;
     for (gsize k = 0; (name = wire_strings_at(marks, k)); k++)
         for (size_t i = 0; i < json_array_size(drives); i++)
-            if (weed(domain, json_object_get(json_array_get(drives, i), "inserted"), NULL,
-                     name))
+            if (prune_bitmaps(domain, json_object_get(json_array_get(drives, i), "inserted"),
+                              NULL, name))
                 return name;
     return NULL;
 }
@@ -170,8 +170,8 @@ static GuestTrackedDisk *find_tracked(const GuestTracking *tracking, const Guest
 
 /* Keeps only the requested disks in frozen, under the requested names. A single QEMU query
  * covers all disks, so *clean refers to one point in time. */
-static gboolean choose(KvmFrozen *frozen, const GuestTracking *tracking, gboolean *clean,
-                       GError **error)
+static gboolean select_tracked_disks(KvmFrozen *frozen, const GuestTracking *tracking,
+                                     gboolean *clean, GError **error)
 {
     g_autoptr(KvmXml) xml = kvm_domain_xml(frozen->domain, 0, error);
     g_autoptr(json_t) drives =
@@ -190,8 +190,9 @@ static gboolean choose(KvmFrozen *frozen, const GuestTracking *tracking, gboolea
         const json_t *drive = kvm_monitor_drive(drives, kvm_disk_alias(xml, disk->target));
         disk->changes =
             disk->changes && tracked->known && (!tracked->size || tracked->size == disk->size);
-        const json_t *before = weed(frozen->domain, json_object_get(drive, "inserted"),
-                                    tracking->family, disk->changes ? frozen->before : NULL);
+        const json_t *before =
+            prune_bitmaps(frozen->domain, json_object_get(drive, "inserted"), tracking->family,
+                          disk->changes ? frozen->before : NULL);
         tracked->open = TRUE;
         tracked->size = disk->size;
         tracked->tracked = disk->changes;
@@ -226,7 +227,7 @@ static void watch_log(const char *line, gpointer user)
 static gboolean watch_cancelled(gpointer user)
 {
     Watch *watch = user;
-    if (!watch->failure && !kvm_frozen_goes_on(watch->frozen, NULL))
+    if (!watch->failure && !kvm_frozen_check_space(watch->frozen, NULL))
         wire_error_set(&watch->failure, WIRE_ERROR_STORAGE,
                        "%s is nearly full, and holds the blocks that the VM overwrites during "
                        "replication: free some space",
@@ -251,7 +252,8 @@ static gboolean read_frozen(KvmFrozen *frozen, const GuestTracking *tracking, GE
 
 /* Reads the disks of a VM that has migrated, which need no copy-before-write filter. The
  * journal lets recovery stop the NBD server if the VM resumes here after all. */
-static gboolean read_still(KvmFrozen *frozen, const GuestTracking *tracking, GError **error)
+static gboolean read_without_filter(KvmFrozen *frozen, const GuestTracking *tracking,
+                                    GError **error)
 {
     char place[] = "/run/gantry-backup-XXXXXX";
     if (!g_mkdtemp(place))
@@ -294,7 +296,7 @@ static gboolean track(const GuestSettings *settings, const char *native,
         return FALSE;
     if (tracking->bitmap && virDomainIsActive(vm.domain) == 0)
         return tracking->read(tracking, NULL, tracking->job, error);
-    tracking->before = find_mark(vm.domain, tracking->marks);
+    tracking->before = find_bitmap(vm.domain, tracking->marks);
     g_autoptr(json_t) note = json_object();
     const GuestBackup backup = {.chunk_size = GRANULARITY,
                                 .scratch = tracking->scratch,
@@ -308,11 +310,11 @@ static gboolean track(const GuestSettings *settings, const char *native,
                         .reserve = kvm_frozen_reserve(tracking->scratch),
                         .seamless = TRUE};
     gboolean clean = FALSE;
-    gboolean good = kvm_frozen_look(&frozen, error) &&
-                    choose(&frozen, tracking, &clean, error) &&
+    gboolean good = kvm_frozen_probe_disks(&frozen, error) &&
+                    select_tracked_disks(&frozen, tracking, &clean, error) &&
                     (clean              ? tracking->read(tracking, NULL, tracking->job, error)
                      : tracking->bitmap ? read_frozen(&frozen, tracking, error)
-                                        : read_still(&frozen, tracking, error));
+                                        : read_without_filter(&frozen, tracking, error));
     kvm_frozen_clear(&frozen);
     return good;
 }

@@ -41,20 +41,20 @@ typedef struct {
     GMutex lock;
     GCond done;
     json_t *answer; /* NULL until there is one */
-} Question;
+} AgentQuery;
 
-static void question_clear(gpointer pointer)
+static void agent_query_clear(gpointer pointer)
 {
-    Question *question = pointer;
+    AgentQuery *question = pointer;
     g_mutex_clear(&question->lock);
     g_cond_clear(&question->done);
     json_decref(question->answer);
     (void)virDomainFree(question->domain);
 }
 
-static gpointer ask_agent(gpointer pointer)
+static gpointer run_agent_query(gpointer pointer)
 {
-    Question *question = pointer;
+    AgentQuery *question = pointer;
     json_t *answer = json_object();
     (void)virDomainAgentSetResponseTimeout(question->domain, AGENT_TIMEOUT, 0);
     add_source(answer, question->domain, VIR_DOMAIN_INTERFACE_ADDRESSES_SRC_AGENT, "agent");
@@ -64,21 +64,22 @@ static gpointer ask_agent(gpointer pointer)
     question->answer = answer;
     g_cond_signal(&question->done);
     g_mutex_unlock(&question->lock);
-    g_atomic_rc_box_release_full(question, question_clear);
+    g_atomic_rc_box_release_full(question, agent_query_clear);
     return NULL;
 }
 
 json_t *kvm_addresses_read(virDomainPtr domain, gboolean agent, gint64 patience)
 {
     json_t *all = json_object();
-    Question *question = NULL;
+    AgentQuery *question = NULL;
     gint64 until = g_get_monotonic_time() + patience;
     if (agent && virDomainRef(domain) == 0) {
-        question = g_atomic_rc_box_new0(Question);
+        question = g_atomic_rc_box_new0(AgentQuery);
         question->domain = domain;
         g_mutex_init(&question->lock);
         g_cond_init(&question->done);
-        g_thread_unref(g_thread_new("kvm-agent", ask_agent, g_atomic_rc_box_acquire(question)));
+        g_thread_unref(
+            g_thread_new("kvm-agent", run_agent_query, g_atomic_rc_box_acquire(question)));
     }
     add_source(all, domain, VIR_DOMAIN_INTERFACE_ADDRESSES_SRC_LEASE, "lease");
     add_source(all, domain, VIR_DOMAIN_INTERFACE_ADDRESSES_SRC_ARP, "arp");
@@ -89,7 +90,7 @@ json_t *kvm_addresses_read(virDomainPtr domain, gboolean agent, gint64 patience)
         if (question->answer)
             json_object_update(all, question->answer);
         g_mutex_unlock(&question->lock);
-        g_atomic_rc_box_release_full(question, question_clear);
+        g_atomic_rc_box_release_full(question, agent_query_clear);
     }
     return all;
 }

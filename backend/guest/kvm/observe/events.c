@@ -50,7 +50,7 @@ static int from_epoll(uint32_t events)
 
 /* Call with the lock held. A descriptor without events is removed from epoll, which would
  * otherwise keep reporting its hang-up. */
-static int watch(Entry *entry, int events)
+static int update_epoll(Entry *entry, int events)
 {
     struct epoll_event event = {.events = to_epoll(events), .data.u32 = (uint32_t)entry->key};
     gboolean was_in = to_epoll(entry->events) != 0, is_in = event.events != 0;
@@ -67,7 +67,7 @@ static int watch(Entry *entry, int events)
 /* Arms the timerfd for the next timer, or immediately if entries wait to be freed. Call with
  * the lock held. libvirt postpones its keepalive with each message, so only the loop itself
  * (`again`) moves the expiry to a later time, after it has woken up. */
-static void set_clock(gboolean again)
+static void arm_timerfd(gboolean again)
 {
     GHashTableIter iterator;
     gpointer value;
@@ -89,7 +89,7 @@ static void set_clock(gboolean again)
     (void)timerfd_settime(loop.clock, TFD_TIMER_ABSTIME, &when, NULL);
 }
 
-static Entry *add(GHashTable *table, void *opaque, virFreeCallback release)
+static Entry *add_entry(GHashTable *table, void *opaque, virFreeCallback release)
 {
     Entry *entry = g_new0(Entry, 1);
     entry->key = ++loop.last_key;
@@ -99,7 +99,7 @@ static Entry *add(GHashTable *table, void *opaque, virFreeCallback release)
     return entry;
 }
 
-static Entry *find(GHashTable *table, int key)
+static Entry *find_entry(GHashTable *table, int key)
 {
     return g_hash_table_lookup(table, GINT_TO_POINTER(key));
 }
@@ -108,11 +108,11 @@ static int add_handle(int descriptor, int events, virEventHandleCallback callbac
                       virFreeCallback release)
 {
     g_mutex_lock(&loop.lock);
-    Entry *entry = add(loop.handles, opaque, release);
+    Entry *entry = add_entry(loop.handles, opaque, release);
     entry->descriptor = descriptor;
     entry->handle = callback;
     int key = entry->key;
-    if (watch(entry, events) < 0) {
+    if (update_epoll(entry, events) < 0) {
         g_hash_table_remove(loop.handles, GINT_TO_POINTER(key));
         g_free(entry); /* the caller still owns opaque */
         key = -1;
@@ -124,22 +124,22 @@ static int add_handle(int descriptor, int events, virEventHandleCallback callbac
 static void update_handle(int key, int events)
 {
     g_mutex_lock(&loop.lock);
-    Entry *entry = find(loop.handles, key);
+    Entry *entry = find_entry(loop.handles, key);
     if (entry && entry->events != events)
-        (void)watch(entry, events);
+        (void)update_epoll(entry, events);
     g_mutex_unlock(&loop.lock);
 }
 
 static int remove_entry(GHashTable *table, int key)
 {
     g_mutex_lock(&loop.lock);
-    Entry *entry = find(table, key);
+    Entry *entry = find_entry(table, key);
     if (entry) {
         if (entry->handle)
-            (void)watch(entry, 0);
+            (void)update_epoll(entry, 0);
         g_hash_table_remove(table, GINT_TO_POINTER(key));
         loop.removed = g_slist_prepend(loop.removed, entry);
-        set_clock(FALSE);
+        arm_timerfd(FALSE);
     }
     g_mutex_unlock(&loop.lock);
     return entry ? 0 : -1;
@@ -155,14 +155,14 @@ static void set_interval(Entry *entry, int milliseconds)
 {
     entry->interval = milliseconds;
     entry->due = g_get_monotonic_time() + (gint64)milliseconds * 1000;
-    set_clock(FALSE);
+    arm_timerfd(FALSE);
 }
 
 static int add_timer(int milliseconds, virEventTimeoutCallback callback, void *opaque,
                      virFreeCallback release)
 {
     g_mutex_lock(&loop.lock);
-    Entry *entry = add(loop.timers, opaque, release);
+    Entry *entry = add_entry(loop.timers, opaque, release);
     entry->timer = callback;
     set_interval(entry, milliseconds);
     int key = entry->key;
@@ -173,7 +173,7 @@ static int add_timer(int milliseconds, virEventTimeoutCallback callback, void *o
 static void update_timer(int key, int milliseconds)
 {
     g_mutex_lock(&loop.lock);
-    Entry *entry = find(loop.timers, key);
+    Entry *entry = find_entry(loop.timers, key);
     if (entry && (entry->interval >= 0 || milliseconds >= 0))
         set_interval(entry, milliseconds);
     g_mutex_unlock(&loop.lock);
@@ -189,7 +189,7 @@ static int remove_timer(int key)
 static void run_handle(int key, uint32_t events)
 {
     g_mutex_lock(&loop.lock);
-    const Entry *entry = find(loop.handles, key);
+    const Entry *entry = find_entry(loop.handles, key);
     /* It may have been removed or switched off since epoll saw it. */
     if (!entry || !to_epoll(entry->events)) {
         g_mutex_unlock(&loop.lock);
@@ -220,7 +220,7 @@ static void run_timers(void)
     for (guint i = 0; i < due->len; i++) {
         const Entry *copy = &g_array_index(due, Entry, i);
         g_mutex_lock(&loop.lock);
-        gboolean there = find(loop.timers, copy->key) != NULL;
+        gboolean there = find_entry(loop.timers, copy->key) != NULL;
         g_mutex_unlock(&loop.lock);
         if (there)
             copy->timer(copy->key, copy->opaque);
@@ -258,7 +258,7 @@ static gpointer run(gpointer unused)
         run_timers();
         free_removed();
         g_mutex_lock(&loop.lock);
-        set_clock(TRUE); /* which also makes the descriptor unreadable */
+        arm_timerfd(TRUE); /* which also makes the descriptor unreadable */
         g_mutex_unlock(&loop.lock);
     }
     return NULL;

@@ -130,7 +130,7 @@ static guint64 value_of(const virTypedParameter *parameter)
 
 /* Returns the text after the prefix, or NULL. This runs on dozens of names per domain and
  * second, which mostly differ in the first character, so it is faster than strncmp(). */
-static inline const char *after(const char *name, const char *prefix)
+static inline const char *skip_prefix(const char *name, const char *prefix)
 {
     for (; *prefix; name++, prefix++)
         if (*name != *prefix)
@@ -138,14 +138,14 @@ static inline const char *after(const char *name, const char *prefix)
     return name;
 }
 
-static inline gboolean is(const char *name, const char *word)
+static inline gboolean name_equals(const char *name, const char *word)
 {
-    const char *rest = after(name, word);
+    const char *rest = skip_prefix(name, word);
     return rest && !*rest;
 }
 
 /* Parses "12.rest" into the number before the dot and, in *rest, the text after it. */
-static gboolean numbered(const char *text, guint *number, const char **rest)
+static gboolean parse_index_prefix(const char *text, guint *number, const char **rest)
 {
     guint value = 0;
     const char *c = text;
@@ -160,10 +160,11 @@ static gboolean numbered(const char *text, guint *number, const char **rest)
 
 static void add_block(Sums *sums, const char *name, const virTypedParameter *parameter)
 {
-    guint64 *sum = is(name, "rd.bytes")                         ? &sums->disk_read
-                   : is(name, "wr.bytes")                       ? &sums->disk_write
-                   : is(name, "rd.reqs") || is(name, "wr.reqs") ? &sums->disk_operations
-                                                                : NULL;
+    guint64 *sum = name_equals(name, "rd.bytes")   ? &sums->disk_read
+                   : name_equals(name, "wr.bytes") ? &sums->disk_write
+                   : name_equals(name, "rd.reqs") || name_equals(name, "wr.reqs")
+                       ? &sums->disk_operations
+                       : NULL;
     if (sum) {
         *sum += value_of(parameter);
         sums->disk_seen = TRUE;
@@ -172,9 +173,9 @@ static void add_block(Sums *sums, const char *name, const virTypedParameter *par
 
 static void add_net(Sums *sums, const char *name, const virTypedParameter *parameter)
 {
-    guint64 *sum = is(name, "rx.bytes")   ? &sums->net_in
-                   : is(name, "tx.bytes") ? &sums->net_out
-                                          : NULL;
+    guint64 *sum = name_equals(name, "rx.bytes")   ? &sums->net_in
+                   : name_equals(name, "tx.bytes") ? &sums->net_out
+                                                   : NULL;
     if (sum) {
         *sum += value_of(parameter);
         sums->net_seen = TRUE;
@@ -184,18 +185,18 @@ static void add_net(Sums *sums, const char *name, const virTypedParameter *param
 static void add_balloon(Sums *sums, const char *name, const virTypedParameter *parameter)
 {
     guint64 value = value_of(parameter);
-    if (is(name, "maximum")) {
+    if (name_equals(name, "maximum")) {
         sums->maximum = value;
-    } else if (is(name, "rss")) {
+    } else if (name_equals(name, "rss")) {
         sums->rss = value;
         sums->rss_seen = TRUE;
-    } else if (is(name, "available")) {
+    } else if (name_equals(name, "available")) {
         sums->available = value;
         sums->available_seen = TRUE;
-    } else if (is(name, "unused")) {
+    } else if (name_equals(name, "unused")) {
         sums->unused = value;
         sums->unused_seen = TRUE;
-    } else if (is(name, "usable")) {
+    } else if (name_equals(name, "usable")) {
         sums->usable = value;
         sums->usable_seen = TRUE;
     }
@@ -224,26 +225,26 @@ static void add_parameter(const KvmFigures *figures, History *history, Sums *sum
 {
     const char *field = parameter->field, *rest;
     guint number;
-    if ((rest = after(field, "net."))) {
-        if (numbered(rest, &number, &rest))
+    if ((rest = skip_prefix(field, "net."))) {
+        if (parse_index_prefix(rest, &number, &rest))
             add_net(sums, rest, parameter);
-        else if (is(rest, "count")) /* without a NIC the sums are truly 0 */
+        else if (name_equals(rest, "count")) /* without a NIC the sums are truly 0 */
             sums->net_seen |= value_of(parameter) == 0;
-    } else if ((rest = after(field, "block."))) {
-        if (numbered(rest, &number, &rest))
+    } else if ((rest = skip_prefix(field, "block."))) {
+        if (parse_index_prefix(rest, &number, &rest))
             add_block(sums, rest, parameter);
-        else if (is(rest, "count"))
+        else if (name_equals(rest, "count"))
             sums->disk_seen |= value_of(parameter) == 0;
-    } else if ((rest = after(field, "balloon."))) {
+    } else if ((rest = skip_prefix(field, "balloon."))) {
         add_balloon(sums, rest, parameter);
-    } else if ((rest = after(field, "vcpu."))) {
-        if (is(rest, "current")) { /* the first vcpu.* field */
+    } else if ((rest = skip_prefix(field, "vcpu."))) {
+        if (name_equals(rest, "current")) { /* the first vcpu.* field */
             sums->current = value_of(parameter);
             history->vcpu_count = 0;
-        } else if (numbered(rest, &number, &rest) && is(rest, "time")) {
+        } else if (parse_index_prefix(rest, &number, &rest) && name_equals(rest, "time")) {
             add_vcpu(figures, history, number, value_of(parameter));
         }
-    } else if (is(field, "cpu.time")) {
+    } else if (name_equals(field, "cpu.time")) {
         sums->cpu = value_of(parameter);
         sums->cpu_seen = TRUE;
     }
@@ -306,7 +307,7 @@ gboolean kvm_figures_add(KvmFigures *figures, const unsigned char *uuid,
     return changed;
 }
 
-static gboolean is_forgotten(gpointer key, gpointer value, gpointer user)
+static gboolean is_stale_history(gpointer key, gpointer value, gpointer user)
 {
     return ((const History *)value)->turn != ((const KvmFigures *)user)->turn;
 }
@@ -335,7 +336,7 @@ KvmBatch *kvm_figures_end(KvmFigures *figures)
         }
     }
     g_array_unref(g_steal_pointer(&figures->figures));
-    g_hash_table_foreach_remove(figures->histories, is_forgotten, figures);
+    g_hash_table_foreach_remove(figures->histories, is_stale_history, figures);
     return batch;
 }
 

@@ -39,7 +39,7 @@ static int watch(const KvmFiles *files, const char *path)
 }
 
 /* Reports a changed file if it is one of libvirt's: NAME.xml or NAME.save. */
-static void tell(const KvmFiles *files, const char *file)
+static void notify_file_changed(const KvmFiles *files, const char *file)
 {
     static const char *const ends[] = {".xml", ".save"};
     for (size_t i = 0; i < G_N_ELEMENTS(ends); i++)
@@ -60,7 +60,7 @@ static void handle_event(const KvmFiles *files, const struct inotify_event *even
             strcmp(event->name, "autostart") == 0 && watch(files, files->autostart) >= 0)
             files->changed(NULL, files->user);
     } else if (event->len > 0) {
-        tell(files, event->name);
+        notify_file_changed(files, event->name);
     }
 }
 

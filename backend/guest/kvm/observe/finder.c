@@ -37,7 +37,7 @@ static void entry_free(gpointer pointer)
     g_free(entry);
 }
 
-static gboolean is_of_interest(const char *address)
+static gboolean is_reportable_address(const char *address)
 {
     return !g_str_has_prefix(address, "127.") && !g_str_has_prefix(address, "169.254.") &&
            g_ascii_strncasecmp(address, "fe80:", 5) != 0 && strcmp(address, "::1") != 0;
@@ -49,7 +49,7 @@ static GStrv plain_addresses(const json_t *all)
     JSON_MEMBERS (mac, nic, all) {
         JSON_EACH (text, json_object_get(nic, "addresses")) {
             g_auto(GStrv) parts = g_strsplit(json_string_value(text), "/", 2);
-            if (parts[0] && is_of_interest(parts[0]))
+            if (parts[0] && is_reportable_address(parts[0]))
                 g_ptr_array_add(list, g_strdup(parts[0]));
         }
     }
@@ -76,7 +76,7 @@ static Entry *first_due(const KvmFinder *finder, const char **native)
 }
 
 /* Call with the lock held; it is released during the query. */
-static void look(KvmFinder *finder, Entry *entry, const char *key)
+static void query_addresses(KvmFinder *finder, Entry *entry, const char *key)
 {
     g_autofree char *native = g_strdup(key);
     virConnectPtr connection = entry->connection;
@@ -116,7 +116,7 @@ static gpointer run(gpointer pointer)
         if (!entry || entry->due == G_MAXINT64)
             g_cond_wait(&finder->wake, &finder->lock);
         else if (entry->due <= g_get_monotonic_time())
-            look(finder, entry, native);
+            query_addresses(finder, entry, native);
         else
             (void)g_cond_wait_until(&finder->wake, &finder->lock, entry->due);
     }
@@ -142,8 +142,8 @@ KvmFinder *kvm_finder_new(KvmFound found, gpointer user, GDestroyNotify release)
     return finder;
 }
 
-void kvm_finder_look(KvmFinder *finder, virConnectPtr connection, const char *native,
-                     gboolean running, gboolean agent)
+void kvm_finder_schedule(KvmFinder *finder, virConnectPtr connection, const char *native,
+                         gboolean running, gboolean agent)
 {
     if (virConnectRef(connection) < 0)
         return;

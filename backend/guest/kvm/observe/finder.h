@@ -20,8 +20,8 @@ KvmFinder *kvm_finder_new(KvmFound found, gpointer user, GDestroyNotify release)
 
 /* Queries the domain now, and repeatedly if `running`. agent: a guest agent is connected. Holds
  * a reference to the connection until the domain is forgotten. */
-void kvm_finder_look(KvmFinder *finder, virConnectPtr connection, const char *native,
-                     gboolean running, gboolean agent);
+void kvm_finder_schedule(KvmFinder *finder, virConnectPtr connection, const char *native,
+                         gboolean running, gboolean agent);
 void kvm_finder_forget(KvmFinder *finder, const char *native); /* NULL: all */
 
 /* Ends the thread as soon as it can; does not wait for it. */

@@ -66,11 +66,11 @@ static json_t *spec_of(const GuestSpec *spec)
 typedef struct {
     const char *key, *path, *attribute; /* attribute NULL: the element's text */
     gboolean is_number;
-} Fact;
+} XmlField;
 
-#define FACTS(...) ((const Fact[]){__VA_ARGS__, {NULL}})
+#define FACTS(...) ((const XmlField[]){__VA_ARGS__, {NULL}})
 
-static const Fact *const of_domain = FACTS(
+static const XmlField *const of_domain = FACTS(
     {"type", "", "type"}, {"title", "title"}, {"description", "description"},
     {"vcpus_max", "vcpu", NULL, TRUE}, {"vcpus", "vcpu", NULL, TRUE},
     {"vcpus", "vcpu", "current", TRUE}, {"cpu_mode", "cpu", "mode"}, {"cpu_model", "cpu/model"},
@@ -79,7 +79,7 @@ static const Fact *const of_domain = FACTS(
 static const struct {
     const char *key, *path;
     enum { LIST, ALWAYS, IF_PRESENT } form;
-    const Fact *facts;
+    const XmlField *facts;
 } groups[] = {
     {"topology", "cpu/topology", IF_PRESENT,
      FACTS({"sockets", "", "sockets", TRUE}, {"dies", "", "dies", TRUE},
@@ -103,9 +103,9 @@ static const struct {
            {"target", "target", "dir"}, {"driver", "driver", "type"})},
 };
 
-static json_t *add_facts(json_t *object, xmlNode *node, const Fact *facts)
+static json_t *add_xml_fields(json_t *object, xmlNode *node, const XmlField *facts)
 {
-    for (const Fact *fact = facts; fact->key; fact++) {
+    for (const XmlField *fact = facts; fact->key; fact++) {
         const xmlNode *at = kvm_edit_find(node, fact->path);
         const char *text =
             fact->attribute ? kvm_xml_attribute(at, fact->attribute) : kvm_xml_text(at);
@@ -122,15 +122,16 @@ json_t *kvm_xml_hardware(const KvmXml *xml)
 {
     g_autoptr(GuestSpec) spec = kvm_spec_read(xml);
     xmlNode *domain = xmlDocGetRootElement(xml);
-    json_t *object = add_facts(spec_of(spec), domain, of_domain), *boot = json_array();
+    json_t *object = add_xml_fields(spec_of(spec), domain, of_domain), *boot = json_array();
     for (size_t i = 0; i < G_N_ELEMENTS(groups); i++) {
         xmlNode *node = kvm_edit_find(domain, groups[i].path);
         json_t *list = groups[i].form == LIST ? json_array() : NULL;
         for (; list && node; node = kvm_edit_next(node))
-            json_array_append_new(list, add_facts(json_object(), node, groups[i].facts));
+            json_array_append_new(list, add_xml_fields(json_object(), node, groups[i].facts));
         if (node || groups[i].form != IF_PRESENT)
             json_object_set_new(object, groups[i].key,
-                                list ? list : add_facts(json_object(), node, groups[i].facts));
+                                list ? list
+                                     : add_xml_fields(json_object(), node, groups[i].facts));
     }
     XML_EACH (kind, domain, "os/boot")
         (void)json_array_append_new(boot, text_of(kvm_xml_attribute(kind, "dev")));

@@ -24,7 +24,8 @@ static void find_addresses(GuestObserver *observer, virConnectPtr connection,
     if (!running && summary->addresses && summary->addresses[0])
         kvm_finder_forget(observer->finder, summary->native);
     else
-        kvm_finder_look(observer->finder, connection, summary->native, running, summary->agent);
+        kvm_finder_schedule(observer->finder, connection, summary->native, running,
+                            summary->agent);
 }
 
 void kvm_known_update(GuestObserver *observer, virConnectPtr connection, GuestSummary *summary,

@@ -113,7 +113,7 @@ static gpointer ping(gpointer pointer)
     return NULL;
 }
 
-static gboolean watch(GSource *source, GSourceFunc callback, gpointer user)
+static gboolean dispatch_watchdog(GSource *source, GSourceFunc callback, gpointer user)
 {
     GuestObserver *observer = *(GuestObserver **)(source + 1);
     g_mutex_lock(&observer->lock);
@@ -149,7 +149,7 @@ static gboolean watch(GSource *source, GSourceFunc callback, gpointer user)
     return G_SOURCE_CONTINUE;
 }
 
-static GSourceFuncs watchdog_functions = {.dispatch = watch};
+static GSourceFuncs watchdog_functions = {.dispatch = dispatch_watchdog};
 
 /* ---- public interface ---- */
 

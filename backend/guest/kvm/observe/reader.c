@@ -139,7 +139,7 @@ static void reader_disconnect(GuestObserver *observer, virConnectPtr connection)
 
 /* Schedules a query for the domains with this name, or for all (NULL). A domain that is not
  * known yet will raise an event. */
-static void add_named(GuestObserver *observer, const char *name)
+static void mark_edited_by_name(GuestObserver *observer, const char *name)
 {
     GHashTableIter iterator;
     gpointer native, summary;
@@ -174,7 +174,7 @@ static gboolean handle_notes(GuestObserver *observer, virConnectPtr connection, 
             kvm_queries_add(observer, note->native, note->kind == KVM_NOTE_LOOK);
             break;
         case KVM_NOTE_FILE:
-            add_named(observer, note->name);
+            mark_edited_by_name(observer, note->name);
             break;
         case KVM_NOTE_ADDRESSES:
             kvm_known_take_addresses(observer, note);
@@ -218,7 +218,7 @@ static gboolean serve_inbox(GuestObserver *observer, virConnectPtr connection)
         due = observer->edited_due;
     if (due)
         note = g_async_queue_timeout_pop(observer->inbox, (guint64)(due - now));
-    else if (kvm_subscription_hears_files(observer->subscription))
+    else if (kvm_subscription_watches_files(observer->subscription))
         note = g_async_queue_pop(observer->inbox);
     else if (!(note = g_async_queue_timeout_pop(observer->inbox, LIST_AGAIN)))
         kvm_queries_add(observer, NULL, FALSE);

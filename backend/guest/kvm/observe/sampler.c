@@ -17,12 +17,12 @@ typedef struct {
     guint generation, turns;
     GHashTable *uuids; /* of domains, by name */
     guint happened;    /* the observer's event count when uuids was begun */
-} Figures;
+} Sampler;
 
 /* Gets a domain's UUID, cached by name. libvirt formats the UUID for its log in each call on a
  * domain, which costs more than all of that domain's statistics; getting the name is free. Any
  * domain event clears the cache, which covers a name that passes to another domain. */
-static gboolean identify(const Figures *own, virDomainPtr domain, unsigned char *uuid)
+static gboolean lookup_uuid(const Sampler *own, virDomainPtr domain, unsigned char *uuid)
 {
     const char *name = virDomainGetName(domain);
     const unsigned char *known = name ? g_hash_table_lookup(own->uuids, name) : NULL;
@@ -36,8 +36,8 @@ static gboolean identify(const Figures *own, virDomainPtr domain, unsigned char 
     return TRUE;
 }
 
-static void add_figures(GuestObserver *observer, Figures *own, virDomainStatsRecordPtr *records,
-                        int count)
+static void add_stats_records(GuestObserver *observer, Sampler *own,
+                              virDomainStatsRecordPtr *records, int count)
 {
     guint happened = (guint)g_atomic_int_get(&observer->happened);
     if (own->happened != happened)
@@ -46,7 +46,7 @@ static void add_figures(GuestObserver *observer, Figures *own, virDomainStatsRec
     for (int i = 0; i < count; i++) {
         unsigned char uuid[VIR_UUID_BUFLEN];
         char native[VIR_UUID_STRING_BUFLEN];
-        if (identify(own, records[i]->dom, uuid) &&
+        if (lookup_uuid(own, records[i]->dom, uuid) &&
             kvm_figures_add(own->figures, uuid, records[i]->params, records[i]->nparams) &&
             virDomainGetUUIDString(records[i]->dom, native) == 0)
             kvm_observer_push(observer, KVM_NOTE_DOMAIN, native);
@@ -54,7 +54,7 @@ static void add_figures(GuestObserver *observer, Figures *own, virDomainStatsRec
 }
 
 /* With the lock held. */
-static guint choose_statistics(const GuestObserver *observer, Figures *own)
+static guint choose_statistics(const GuestObserver *observer, Sampler *own)
 {
     gboolean looked = observer->looked && g_get_monotonic_time() - observer->looked < LOOKED_AT;
     return own->turns++ % SLOW_TURNS == 0 || looked ? KVM_FIGURES_STATS
@@ -66,7 +66,7 @@ static void release_batch(gpointer batch)
     kvm_batch_free(batch);
 }
 
-static void ask_figures(GuestObserver *observer, Figures *own, guint statistics)
+static void collect_stats(GuestObserver *observer, Sampler *own, guint statistics)
 {
     if (own->connection && virConnectIsAlive(own->connection) != 1)
         kvm_disconnect(g_steal_pointer(&own->connection));
@@ -86,7 +86,7 @@ static void ask_figures(GuestObserver *observer, Figures *own, guint statistics)
         kvm_observer_note_answer(observer, TRUE);
         /* Use the midpoint: each domain was sampled at some time during the call. */
         kvm_figures_begin(own->figures, before + (g_get_monotonic_time() - before) / 2);
-        add_figures(observer, own, records, count);
+        add_stats_records(observer, own, records, count);
         KvmBatch *batch = kvm_figures_end(own->figures);
         guest_report_figures(observer->report, batch->figures, batch->count, batch,
                              release_batch);
@@ -94,10 +94,10 @@ static void ask_figures(GuestObserver *observer, Figures *own, guint statistics)
     virDomainStatsRecordListFree(records);
 }
 
-static gpointer run_figures(gpointer pointer)
+static gpointer run_sampler(gpointer pointer)
 {
     GuestObserver *observer = pointer;
-    Figures own = {
+    Sampler own = {
         .figures = kvm_figures_new(),
         .uuids = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free),
     };
@@ -116,7 +116,7 @@ static gpointer run_figures(gpointer pointer)
         }
         guint statistics = choose_statistics(observer, &own);
         g_mutex_unlock(&observer->lock);
-        ask_figures(observer, &own, statistics);
+        collect_stats(observer, &own, statistics);
         g_mutex_lock(&observer->lock);
         /* A late sample does not shorten the next interval. */
         next = MAX(next + SECOND, g_get_monotonic_time() + SECOND / 2);
@@ -139,5 +139,5 @@ void kvm_observer_start_figures(GuestObserver *observer)
     observer->generation++;
     observer->threads++;
     observer->figures_threads++;
-    g_thread_unref(g_thread_new("kvm-figures", run_figures, kvm_observer_ref(observer)));
+    g_thread_unref(g_thread_new("kvm-figures", run_sampler, kvm_observer_ref(observer)));
 }

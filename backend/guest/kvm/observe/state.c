@@ -111,7 +111,7 @@ gboolean kvm_state_read(KvmDomain *domain, GuestState *state, const char **reaso
 }
 
 /* Reads a small file relative to a directory, without following a final symlink. */
-static gboolean read_small(int directory, const char *name, char *out, size_t size)
+static gboolean read_small_file(int directory, const char *name, char *out, size_t size)
 {
     int file = openat(directory, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
     if (file < 0)
@@ -131,7 +131,7 @@ static gint64 process_start(gint64 pid)
     char path[64], text[1024];
     unsigned long long ticks;
     g_snprintf(path, sizeof path, "/proc/%" G_GINT64_FORMAT "/stat", pid);
-    if (!read_small(AT_FDCWD, path, text, sizeof text))
+    if (!read_small_file(AT_FDCWD, path, text, sizeof text))
         return 0;
     const char *rest = strrchr(text, ')'); /* the name before may hold anything */
     if (!rest)
@@ -153,7 +153,7 @@ static gint64 pid_read(int directory, const char *name)
     char text[32];
     gint64 pid;
     g_autofree char *file = g_strdup_printf("%s.pid", name);
-    if (strchr(name, '/') || !read_small(directory, file, text, sizeof text) ||
+    if (strchr(name, '/') || !read_small_file(directory, file, text, sizeof text) ||
         !g_ascii_string_to_signed(g_strstrip(text), 10, 1, G_MAXINT32, &pid, NULL))
         return 0;
     return pid;
@@ -181,7 +181,7 @@ gint64 kvm_started_read(const char *name)
 }
 
 /* Returns whether the saved definition differs from the live one. */
-static gboolean is_pending(KvmDomain *domain, const KvmXml *live)
+static gboolean has_pending_changes(KvmDomain *domain, const KvmXml *live)
 {
     g_autoptr(KvmXml) saved = kvm_domain_xml(domain, VIR_DOMAIN_XML_INACTIVE, NULL);
     if (!saved)
@@ -229,7 +229,7 @@ GuestSummary *kvm_summary_read(KvmDomain *domain, GError **error)
     summary->agent = active && brief.agent;
     summary->autostart = autostart;
     summary->persistent = persistent;
-    summary->pending = active && persistent && is_pending(domain, xml);
+    summary->pending = active && persistent && has_pending_changes(domain, xml);
     summary->definition = persistent ? definition_hash(domain) : 0;
     if (active) {
         summary->started = kvm_started_read(summary->name);

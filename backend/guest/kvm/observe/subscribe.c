@@ -27,7 +27,7 @@ static void subscription_unref(gpointer pointer)
     g_atomic_rc_box_release_full(pointer, subscription_clear);
 }
 
-static void note_domain(const KvmSubscription *subscription, virDomainPtr domain)
+static void notify_domain_event(const KvmSubscription *subscription, virDomainPtr domain)
 {
     char native[VIR_UUID_STRING_BUFLEN];
     if (virDomainGetUUIDString(domain, native) == 0)
@@ -37,7 +37,7 @@ static void note_domain(const KvmSubscription *subscription, virDomainPtr domain
 #define ON_EVENT(name, ...)                                                                    \
     static void name(virConnectPtr connection, virDomainPtr domain, __VA_ARGS__)               \
     {                                                                                          \
-        note_domain(user, domain);                                                             \
+        notify_domain_event(user, domain);                                                     \
     }
 
 ON_EVENT(on_lifecycle, int event, int detail, void *user)
@@ -109,7 +109,7 @@ KvmSubscription *kvm_subscribe(virConnectPtr connection, const KvmNews *news, gp
     return subscription;
 }
 
-gboolean kvm_subscription_hears_files(const KvmSubscription *subscription)
+gboolean kvm_subscription_watches_files(const KvmSubscription *subscription)
 {
     return subscription->files != NULL;
 }

@@ -22,6 +22,6 @@ typedef struct KvmSubscription KvmSubscription;
 KvmSubscription *kvm_subscribe(virConnectPtr connection, const KvmNews *news, gpointer user,
                                GDestroyNotify release);
 /* Returns whether file changes are watched; if not, domains must be polled. */
-gboolean kvm_subscription_hears_files(const KvmSubscription *subscription);
+gboolean kvm_subscription_watches_files(const KvmSubscription *subscription);
 /* Call before closing the connection. */
 void kvm_unsubscribe(KvmSubscription *subscription);

@@ -97,7 +97,7 @@ static gboolean set_capability(KvmDomain *domain, gboolean on, GError **error)
                           error);
 }
 
-static void report(const KvmAct *act, const json_t *state)
+static void report_progress(const KvmAct *act, const json_t *state)
 {
     const json_t *ram = json_object_get(state, "ram");
     gint64 total = wire_get_integer(ram, "total", 0);
@@ -109,7 +109,7 @@ static void report(const KvmAct *act, const json_t *state)
 
 /* Doubles the downtime limit with each pass from the sixth on. Otherwise the save would never
  * end for a guest that dirties memory faster than it can be written. */
-static void be_less_patient(const KvmAct *act, const json_t *state, gint64 *round)
+static void raise_downtime_limit(const KvmAct *act, const json_t *state, gint64 *round)
 {
     gint64 now = wire_get_integer(json_object_get(state, "ram"), "dirty-sync-count", 0);
     if (now <= MAX(*round, PATIENT_ROUNDS))
@@ -121,8 +121,8 @@ static void be_less_patient(const KvmAct *act, const json_t *state, gint64 *roun
 }
 
 /* Waits until QEMU's migration reaches the status `wanted`. */
-static gboolean wait_for(const KvmAct *act, const char *wanted, gboolean may_stop,
-                         GError **error)
+static gboolean wait_for_migration_status(const KvmAct *act, const char *wanted,
+                                          gboolean may_stop, GError **error)
 {
     for (gint64 round = 0;;) {
         g_autoptr(json_t) state = kvm_monitor(act->domain, "query-migrate", NULL, -1, error);
@@ -134,15 +134,15 @@ static gboolean wait_for(const KvmAct *act, const char *wanted, gboolean may_sto
         if (strcmp(status, "failed") == 0 || strcmp(status, "cancelled") == 0)
             return wire_fail(error, WIRE_ERROR_FAILED, "QEMU gave up writing its memory: %s",
                              wire_get_string(state, "error-desc", "it gives no reason"));
-        report(act, state);
-        be_less_patient(act, state, &round);
+        report_progress(act, state);
+        raise_downtime_limit(act, state, &round);
         if (!wait_pause(may_stop ? act->job : NULL, LOOK_EVERY, error))
             return FALSE;
     }
 }
 
 /* Cancels the migration if it is still active, and makes sure that the guest runs. */
-static void let_go_on(KvmDomain *domain)
+static void cancel_and_resume(KvmDomain *domain)
 {
     Waiter waiter = wait_tries(NULL, 500, LOOK_EVERY);
     do {
@@ -171,12 +171,12 @@ void kvm_memory_recover(KvmDomain *domain, const Job *job)
     if (virDomainIsActive(domain) != 1)
         return;
     job_log(job, "the memory save was aborted, and the VM keeps running");
-    let_go_on(domain);
+    cancel_and_resume(domain);
     (void)set_capability(domain, FALSE, NULL);
 }
 
 /* Starts the migration into the pipe. */
-static gboolean begin(const KvmAct *act, int into, GError **error)
+static gboolean start_migration_to_pipe(const KvmAct *act, int into, GError **error)
 {
     g_autoptr(json_t) given =
         kvm_monitor(act->domain, "getfd", json_pack("{s:s}", "fdname", "gantry"), into, error);
@@ -188,16 +188,16 @@ static gboolean begin(const KvmAct *act, int into, GError **error)
 
 static gboolean save(const KvmAct *act, KvmStill still, gpointer user, GError **error)
 {
-    if (!wait_for(act, "pre-switchover", TRUE, error) || !still(user, error) ||
+    if (!wait_for_migration_status(act, "pre-switchover", TRUE, error) || !still(user, error) ||
         !kvm_monitor_do(act->domain, "migrate-continue",
                         json_pack("{s:s}", "state", "pre-switchover"), error))
         return FALSE;
-    return wait_for(act, "completed", FALSE, error);
+    return wait_for_migration_status(act, "completed", FALSE, error);
 }
 
 /* The memory file must not fill the file system: a guest pauses when its disks run out of
  * space. */
-static gboolean has_room(const KvmAct *act, const char *path, GError **error)
+static gboolean check_free_space(const KvmAct *act, const char *path, GError **error)
 {
     struct statvfs room;
     g_autofree char *directory = g_path_get_dirname(path);
@@ -222,11 +222,11 @@ static gboolean save_into(const KvmAct *act, int file, KvmStill still, gpointer 
                          g_strerror(errno));
     (void)fcntl(ends[0], F_SETPIPE_SZ, PIECE);
     Copy copy = {ends[0], file, 0};
-    gboolean begun = begin(act, ends[1], error);
+    gboolean begun = start_migration_to_pipe(act, ends[1], error);
     (void)close(ends[1]);
     GThread *thread = g_thread_new("kvm-memory", run_copy, &copy);
     gboolean good = begun && save(act, still, user, error);
-    let_go_on(act->domain);
+    cancel_and_resume(act->domain);
     (void)kvm_monitor_do(act->domain, "closefd", json_pack("{s:s}", "fdname", "gantry"), NULL);
     g_thread_join(thread);
     (void)set_capability(act->domain, FALSE, NULL);
@@ -241,7 +241,7 @@ static gboolean save_into(const KvmAct *act, int file, KvmStill still, gpointer 
 gboolean kvm_memory_save(const KvmAct *act, const char *path, KvmStill still, gpointer user,
                          GError **error)
 {
-    if (!has_room(act, path, error))
+    if (!check_free_space(act, path, error))
         return FALSE;
     int file = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (file < 0)

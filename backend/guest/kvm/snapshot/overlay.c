@@ -46,7 +46,7 @@ gboolean kvm_overlay_is_top(const xmlNode *disk, const char *overlay)
 }
 
 /* Replaces the <disk>'s source with that of its <backingStore>. */
-static gboolean drop_top(xmlNode *disk)
+static gboolean drop_top_layer(xmlNode *disk)
 {
     xmlNode *below = kvm_edit_find(disk, "backingStore");
     const char *format = kvm_xml_attribute(kvm_xml_child(below, "format"), "type");
@@ -64,7 +64,8 @@ gboolean kvm_overlay_merge(KvmDomain *domain, KvmXml *saved, const char *name,
                            const char *overlay, GError **error)
 {
     KvmConnection *connection = virDomainGetConnect(domain);
-    if (virDomainHasManagedSaveImage(domain, 0) != 0 || !drop_top(kvm_disk_find(saved, name)))
+    if (virDomainHasManagedSaveImage(domain, 0) != 0 ||
+        !drop_top_layer(kvm_disk_find(saved, name)))
         return wire_fail(error, WIRE_ERROR_STATE,
                          "the newest data of the disk %s is in %s, which vm %s still needs: "
                          "start the VM, and move the disk again",

@@ -33,29 +33,29 @@ typedef struct {
     KvmXml *record;
     xmlNode *entry;   /* this snapshot in the record, or NULL */
     GPtrArray *disks; /* of KvmSnapshotDisk */
-} Work;
+} SnapshotOp;
 
-static void work_clear(Work *work)
+static void work_clear(SnapshotOp *work)
 {
     g_clear_pointer(&work->record, kvm_xml_free);
     g_clear_pointer(&work->disks, g_ptr_array_unref);
     g_free(work->tag);
 }
-G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Work, work_clear)
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(SnapshotOp, work_clear)
 
-static gboolean work_open(Work *work, const KvmAct *act, const char *name, GError **error)
+static gboolean op_open(SnapshotOp *work, const KvmAct *act, const char *name, GError **error)
 {
-    *work = (Work){.act = act,
-                   .name = name,
-                   .tag = g_strconcat(KVM_SNAPSHOT_PREFIX, name, NULL),
-                   .record = kvm_snapshots_load(act->domain, error)};
+    *work = (SnapshotOp){.act = act,
+                         .name = name,
+                         .tag = g_strconcat(KVM_SNAPSHOT_PREFIX, name, NULL),
+                         .record = kvm_snapshots_load(act->domain, error)};
     if (work->record)
         work->entry = kvm_snapshot_find(work->record, name);
     return work->record != NULL;
 }
 
 /* Sets the snapshot's state and stores the record. */
-static gboolean set_state(const Work *work, const char *state, GError **error)
+static gboolean set_state(const SnapshotOp *work, const char *state, GError **error)
 {
     kvm_edit_attribute(work->entry, "state", state);
     return kvm_snapshots_store(work->act->domain, work->record, error);
@@ -66,7 +66,7 @@ static gboolean is_in_state(const xmlNode *entry, const char *state)
     return g_strcmp0(kvm_xml_attribute(entry, "state"), state) == 0;
 }
 
-static gboolean write_journal(const Work *work, Journal journal, GError **error)
+static gboolean write_journal(const SnapshotOp *work, Journal journal, GError **error)
 {
     journal.name = work->act->name;
     journal.snapshot = work->name;
@@ -74,7 +74,7 @@ static gboolean write_journal(const Work *work, Journal journal, GError **error)
     return job_note(work->act->job, json, error);
 }
 
-static const char *file_of(const Work *work, const char *which)
+static const char *file_of(const SnapshotOp *work, const char *which)
 {
     return kvm_xml_attribute(work->entry, which);
 }
@@ -125,7 +125,7 @@ static gboolean read_live(const KvmAct *act, KvmXml **live, GError **error)
 }
 
 /* Opens the disks that the snapshot includes. */
-static gboolean open_disks(Work *work, GError **error)
+static gboolean open_disks(SnapshotOp *work, GError **error)
 {
     g_autoptr(KvmXml) then = kvm_snapshot_definition(work->entry), live = NULL;
     if (read_live(work->act, &live, error))
@@ -135,7 +135,7 @@ static gboolean open_disks(Work *work, GError **error)
 
 /* ---- taking a snapshot ---- */
 
-static gboolean check_name(const Work *work, GError **error)
+static gboolean check_name(const SnapshotOp *work, GError **error)
 {
     const char *name = work->name;
     size_t length = strlen(name);
@@ -155,7 +155,7 @@ static gboolean check_name(const Work *work, GError **error)
     return !why;
 }
 
-static gboolean check_disks(const Work *work, GError **error)
+static gboolean check_disks(const SnapshotOp *work, GError **error)
 {
     for (guint i = 0; i < work->disks->len; i++) {
         const KvmSnapshotDisk *disk = work->disks->pdata[i];
@@ -175,7 +175,7 @@ static gboolean check_disks(const Work *work, GError **error)
 
 /* A rollback restores the saved definition, so a snapshot covers that definition's disks.
  * Checks whether the running VM has others. */
-static gboolean check_live(const Work *work, const KvmXml *live, gboolean memory,
+static gboolean check_live(const SnapshotOp *work, const KvmXml *live, gboolean memory,
                            GError **error)
 {
     const KvmAct *act = work->act;
@@ -198,8 +198,8 @@ static gboolean check_live(const Work *work, const KvmXml *live, gboolean memory
 }
 
 /* Adds the snapshot to the record, in the state "making". */
-static gboolean add_entry(Work *work, KvmXml *saved, const char *description, gboolean memory,
-                          GError **error)
+static gboolean add_entry(SnapshotOp *work, KvmXml *saved, const char *description,
+                          gboolean memory, GError **error)
 {
     xmlNode *root = kvm_edit_root(work->record);
     g_autofree char *nvram = kvm_xml_nvram(saved, work->act->name), *prefix = NULL;
@@ -226,7 +226,7 @@ static gboolean add_entry(Work *work, KvmXml *saved, const char *description, gb
 }
 
 /* Copies the UEFI variables and the TPM's state into the snapshot, or back from it. */
-static gboolean copy_firmware(const Work *work, gboolean back, GError **error)
+static gboolean copy_firmware(const SnapshotOp *work, gboolean back, GError **error)
 {
     g_autoptr(KvmXml) xml = kvm_snapshot_definition(work->entry);
     g_autofree char *nvram = kvm_xml_nvram(xml, work->act->name), *tpm = kvm_xml_tpm(xml);
@@ -242,24 +242,24 @@ static gboolean copy_firmware(const Work *work, gboolean back, GError **error)
 }
 
 /* Called while the guest is paused or off. */
-static gboolean take_in_use(gpointer user, GError **error)
+static gboolean snapshot_active_disks(gpointer user, GError **error)
 {
-    const Work *work = user;
+    const SnapshotOp *work = user;
     return kvm_snapshot_disks_take(work->act, work->disks, TRUE, work->tag, error) &&
            copy_firmware(work, FALSE, error);
 }
 
 /* Storage drivers snapshot one volume at a time, and do not see QEMU's caches. */
-static gboolean needs_pause(const Work *work)
+static gboolean needs_pause(const SnapshotOp *work)
 {
     for (guint i = 0; i < work->disks->len; i++)
         if (disk_at(work->disks, i)->alias &&
-            !kvm_snapshot_disk_is_qemus(work->disks->pdata[i]))
+            !kvm_snapshot_disk_uses_qemu(work->disks->pdata[i]))
             return TRUE;
     return FALSE;
 }
 
-static guint count_in_use(const Work *work)
+static guint count_in_use(const SnapshotOp *work)
 {
     guint count = 0;
     for (guint i = 0; i < work->disks->len; i++)
@@ -269,14 +269,15 @@ static guint count_in_use(const Work *work)
 
 /* QEMU flushes its caches when it pauses. The snapshot of a single volume is atomic, so in that
  * case the VM resumes without waiting for the storage. */
-static gboolean take_paused(Work *work, GError **error)
+static gboolean snapshot_while_paused(SnapshotOp *work, GError **error)
 {
     const KvmAct *act = work->act;
     gboolean waits = count_in_use(work) > 1;
     gint64 began = g_get_monotonic_time();
     if (virDomainSuspend(act->domain) < 0)
         return kvm_fail(error, "vm %s can't be paused for its snapshot", act->name);
-    gboolean taken = waits ? take_in_use(work, error) : copy_firmware(work, FALSE, error);
+    gboolean taken =
+        waits ? snapshot_active_disks(work, error) : copy_firmware(work, FALSE, error);
     if (virDomainResume(act->domain) < 0)
         job_warn(act->job, "vm %s is still paused: run 'gantry guest resume %s'", act->name,
                  act->name);
@@ -287,12 +288,13 @@ static gboolean take_paused(Work *work, GError **error)
            (waits || kvm_snapshot_disks_take(act, work->disks, TRUE, work->tag, error));
 }
 
-static gboolean take_at_rest(Work *work, gboolean pauses, GError **error)
+static gboolean snapshot_quiesced(SnapshotOp *work, gboolean pauses, GError **error)
 {
     KvmDomain *domain = work->act->domain;
     KvmFreeze answer = kvm_agent_freeze(domain, KVM_FREEZE_SECONDS, work->act->job);
     gboolean quiet = answer == KVM_FREEZE_DONE;
-    gboolean taken = pauses ? take_paused(work, error) : take_in_use(work, error);
+    gboolean taken =
+        pauses ? snapshot_while_paused(work, error) : snapshot_active_disks(work, error);
     if (answer != KVM_FREEZE_NONE && !kvm_agent_thaw(domain))
         job_warn(work->act->job, "the guest may be frozen: run 'gantry backup thaw %s'",
                  virDomainGetName(domain));
@@ -307,7 +309,7 @@ static gboolean take_at_rest(Work *work, gboolean pauses, GError **error)
 /* ---- deleting a snapshot, even an incomplete one ---- */
 
 /* Removes the entry, and reparents its children to its parent. */
-static void remove_entry(Work *work)
+static void remove_entry(SnapshotOp *work)
 {
     xmlNode *root = kvm_edit_root(work->record);
     const char *parent = kvm_xml_attribute(work->entry, "parent");
@@ -321,7 +323,7 @@ static void remove_entry(Work *work)
     work->entry = NULL;
 }
 
-static gboolean release(Work *work, GError **error)
+static gboolean release(SnapshotOp *work, GError **error)
 {
     const KvmAct *act = work->act;
     for (guint i = 0; i < work->disks->len; i++) {
@@ -339,10 +341,10 @@ static gboolean release(Work *work, GError **error)
 gboolean kvm_act_snapshot(const KvmAct *act, GError **error)
 {
     const GuestSnapshotParams params = guest_snapshot_params(act->params);
-    g_auto(Work) work = {0};
+    g_auto(SnapshotOp) work = {0};
     g_autoptr(KvmXml) saved = NULL, live = NULL;
     GuestState state;
-    if (!work_open(&work, act, WIRE_OR(params, name, ""), error) || !check_name(&work, error) ||
+    if (!op_open(&work, act, WIRE_OR(params, name, ""), error) || !check_name(&work, error) ||
         !read_live(act, &live, error) || !kvm_state_read(act->domain, &state, NULL, error))
         return FALSE;
     gboolean memory = live && params.memory;
@@ -356,7 +358,7 @@ gboolean kvm_act_snapshot(const KvmAct *act, GError **error)
         !check_disks(&work, error) || !check_live(&work, live, memory, error))
         return FALSE;
     g_autoptr(GuestSpec) spec = kvm_spec_read(live ? live : saved);
-    if (memory && !guest_passthrough_lets_save(spec, error))
+    if (memory && !guest_passthrough_check_save(spec, error))
         return FALSE;
     guest_passthrough_warn(spec, TRUE, "a rollback does not restore its contents", act->job);
     const Journal journal = {.runs = live != NULL,
@@ -365,11 +367,11 @@ gboolean kvm_act_snapshot(const KvmAct *act, GError **error)
     if (!write_journal(&work, journal, error) ||
         !add_entry(&work, saved, params.description, memory, error))
         return FALSE;
-    gboolean taken =
-        kvm_snapshot_disks_take(act, work.disks, FALSE, work.tag, error) &&
-        (memory ? kvm_memory_save(act, file_of(&work, "memory"), take_in_use, &work, error)
-         : live ? take_at_rest(&work, journal.pauses, error)
-                : take_in_use(&work, error));
+    gboolean taken = kvm_snapshot_disks_take(act, work.disks, FALSE, work.tag, error) &&
+                     (memory ? kvm_memory_save(act, file_of(&work, "memory"),
+                                               snapshot_active_disks, &work, error)
+                      : live ? snapshot_quiesced(&work, journal.pauses, error)
+                             : snapshot_active_disks(&work, error));
     if (!taken) {
         if (release(&work, NULL))
             (void)job_note(act->job, NULL, NULL);
@@ -379,10 +381,11 @@ gboolean kvm_act_snapshot(const KvmAct *act, GError **error)
     return set_state(&work, "made", error) && job_note(act->job, NULL, error);
 }
 
-/* Like work_open(), but fails if the snapshot does not exist. */
-static gboolean work_open_known(Work *work, const KvmAct *act, const char *name, GError **error)
+/* Like op_open(), but fails if the snapshot does not exist. */
+static gboolean op_open_existing(SnapshotOp *work, const KvmAct *act, const char *name,
+                                 GError **error)
 {
-    return work_open(work, act, name, error) &&
+    return op_open(work, act, name, error) &&
            (work->entry ||
             wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "snapshot",
                             "vm %s has no snapshot '%s'; 'gantry guest snapshots' lists them",
@@ -392,8 +395,8 @@ static gboolean work_open_known(Work *work, const KvmAct *act, const char *name,
 gboolean kvm_act_snapshot_set(const KvmAct *act, GError **error)
 {
     const GuestSnapshotSetParams params = guest_snapshot_set_params(act->params);
-    g_auto(Work) work = {0};
-    if (!work_open_known(&work, act, WIRE_OR(params, snapshot, ""), error))
+    g_auto(SnapshotOp) work = {0};
+    if (!op_open_existing(&work, act, WIRE_OR(params, snapshot, ""), error))
         return FALSE;
     kvm_edit_text(work.entry, "description", "%s", WIRE_OR(params, description, ""));
     return kvm_snapshots_store(act->domain, work.record, error);
@@ -401,8 +404,8 @@ gboolean kvm_act_snapshot_set(const KvmAct *act, GError **error)
 
 static gboolean delete_snapshot(const KvmAct *act, const char *name, GError **error)
 {
-    g_auto(Work) work = {0};
-    return work_open_known(&work, act, name, error) && open_disks(&work, error) &&
+    g_auto(SnapshotOp) work = {0};
+    return op_open_existing(&work, act, name, error) && open_disks(&work, error) &&
            write_journal(&work, (Journal){0}, error) && set_state(&work, "deleting", error) &&
            release(&work, error) && job_note(act->job, NULL, error);
 }
@@ -415,7 +418,7 @@ gboolean kvm_act_snapshot_delete(const KvmAct *act, GError **error)
 
 /* ---- rolling back ---- */
 
-static gboolean check_entry(const Work *work, GError **error)
+static gboolean check_entry(const SnapshotOp *work, GError **error)
 {
     const char *name =
         kvm_xml_text(kvm_xml_child(kvm_xml_child(work->entry, "domain"), "name"));
@@ -440,7 +443,7 @@ static gboolean check_entry(const Work *work, GError **error)
 
 /* Returns the name of the VM's snapshot for a volume snapshot `tag`, or NULL if it is
  * foreign. */
-static const char *own_name(const Work *work, const char *tag)
+static const char *own_snapshot_name(const SnapshotOp *work, const char *tag)
 {
     const char *name =
         g_str_has_prefix(tag, KVM_SNAPSHOT_PREFIX) ? tag + strlen(KVM_SNAPSHOT_PREFIX) : NULL;
@@ -449,7 +452,7 @@ static const char *own_name(const Work *work, const char *tag)
 
 /* Checks that all volumes have the snapshot. newer receives the volume snapshots that must be
  * discarded, and names their user-visible names (borrowed). */
-static gboolean check_volumes(const Work *work, GPtrArray *newer, GPtrArray *names,
+static gboolean check_volumes(const SnapshotOp *work, GPtrArray *newer, GPtrArray *names,
                               GError **error)
 {
     for (guint i = 0; i < work->disks->len; i++) {
@@ -463,7 +466,7 @@ static gboolean check_volumes(const Work *work, GPtrArray *newer, GPtrArray *nam
                                "snapshot", "its disk %s: %s", disk->target, failure->message);
     }
     for (guint i = 0; i < newer->len; i++) {
-        const char *own = own_name(work, newer->pdata[i]);
+        const char *own = own_snapshot_name(work, newer->pdata[i]);
         g_ptr_array_add(names, own ? (gpointer)(gintptr)own : newer->pdata[i]);
     }
     return TRUE;
@@ -471,9 +474,9 @@ static gboolean check_volumes(const Work *work, GPtrArray *newer, GPtrArray *nam
 
 /* Discards a newer snapshot. One of the VM's own is deleted entirely, from its other disks
  * too. */
-static gboolean discard(const Work *work, const char *tag, GError **error)
+static gboolean discard_snapshot(const SnapshotOp *work, const char *tag, GError **error)
 {
-    const char *name = own_name(work, tag);
+    const char *name = own_snapshot_name(work, tag);
     for (guint i = 0; !name && i < work->disks->len; i++) {
         const StorageHandle *volume = &disk_at(work->disks, i)->volume;
         g_autoptr(GPtrArray) newer = g_ptr_array_new_with_free_func(g_free);
@@ -482,7 +485,7 @@ static gboolean discard(const Work *work, const char *tag, GError **error)
              !volume->driver->snapshot_release(volume, tag, error)))
             return FALSE;
     }
-    g_auto(Work) other = {.act = work->act, .name = name, .tag = g_strdup(tag)};
+    g_auto(SnapshotOp) other = {.act = work->act, .name = name, .tag = g_strdup(tag)};
     other.record = work->record;
     other.entry = name ? kvm_snapshot_find(work->record, name) : NULL;
     gboolean gone = !name || (open_disks(&other, error) &&
@@ -493,10 +496,10 @@ static gboolean discard(const Work *work, const char *tag, GError **error)
     return gone;
 }
 
-static gboolean put_disks_back(const Work *work, const GPtrArray *newer, GError **error)
+static gboolean roll_back_disks(const SnapshotOp *work, const GPtrArray *newer, GError **error)
 {
     for (guint i = 0; i < newer->len; i++)
-        if (!discard(work, newer->pdata[i], error))
+        if (!discard_snapshot(work, newer->pdata[i], error))
             return FALSE;
     for (guint i = 0; i < work->disks->len; i++) {
         const KvmSnapshotDisk *disk = work->disks->pdata[i];
@@ -509,7 +512,7 @@ static gboolean put_disks_back(const Work *work, const GPtrArray *newer, GError 
 }
 
 /* Restores the snapshot's definition, keeping the current name and snapshot record. */
-static gboolean put_definition_back(const Work *work, GError **error)
+static gboolean restore_definition(const SnapshotOp *work, GError **error)
 {
     const KvmAct *act = work->act;
     g_autoptr(KvmXml) now =
@@ -545,7 +548,7 @@ void kvm_checkpoints_forget(KvmDomain *domain)
 
 /* Returns the memory file's definition with the disk addresses from the record, since a
  * migration may have changed them. Returns NULL if none has changed. The caller frees it. */
-static char *relocate_disks(const Work *work, const char *memory)
+static char *relocate_disks(const SnapshotOp *work, const char *memory)
 {
     g_autofree char *text = virDomainSaveImageGetXMLDesc(work->act->connection, memory,
                                                          VIR_DOMAIN_SAVE_IMAGE_XML_SECURE);
@@ -563,7 +566,7 @@ static char *relocate_disks(const Work *work, const char *memory)
     return moved ? kvm_edit_print(xml) : NULL;
 }
 
-static gboolean let_run(const Work *work, gboolean runs, GError **error)
+static gboolean start_after_rollback(const SnapshotOp *work, gboolean runs, GError **error)
 {
     const KvmAct *act = work->act;
     const char *memory = file_of(work, "memory");
@@ -579,8 +582,8 @@ static gboolean let_run(const Work *work, gboolean runs, GError **error)
 }
 
 /* Performs the rollback. Each step is idempotent. */
-static gboolean put_back(const Work *work, const GPtrArray *newer, gboolean runs,
-                         GError **error)
+static gboolean apply_rollback(const SnapshotOp *work, const GPtrArray *newer, gboolean runs,
+                               GError **error)
 {
     const KvmAct *act = work->act;
     if (virDomainIsActive(act->domain) == 1 && virDomainDestroy(act->domain) < 0) {
@@ -588,11 +591,11 @@ static gboolean put_back(const Work *work, const GPtrArray *newer, gboolean runs
         return FALSE;
     }
     (void)virDomainManagedSaveRemove(act->domain, 0);
-    if (!put_disks_back(work, newer, error) || !put_definition_back(work, error) ||
+    if (!roll_back_disks(work, newer, error) || !restore_definition(work, error) ||
         !copy_firmware(work, TRUE, error))
         return FALSE;
     kvm_checkpoints_forget(act->domain);
-    gboolean started = let_run(work, runs, error);
+    gboolean started = start_after_rollback(work, runs, error);
     /* This rollback supersedes an earlier one that was abandoned. */
     XML_EACH (one, kvm_edit_root(work->record), "snapshot")
         if (is_in_state(one, "rolling-back"))
@@ -603,7 +606,7 @@ static gboolean put_back(const Work *work, const GPtrArray *newer, gboolean runs
 }
 
 /* Checks that nothing else uses the disks: a rollback would change its backing image. */
-static gboolean is_alone(const Work *work, GError **error)
+static gboolean check_disks_unshared(const SnapshotOp *work, GError **error)
 {
     g_autoptr(GPtrArray) paths = g_ptr_array_new_with_free_func(g_free);
     for (guint i = 0; i < work->disks->len; i++)
@@ -631,7 +634,7 @@ static gboolean add_attached(const KvmAct *act, unsigned flags, GHashTable *name
 
 /* Refuses to overwrite a detached disk, which the user was told is kept, unless the rollback
  * has already begun. dropped receives the disks that the VM will lose. */
-static gboolean compare_disks(const Work *work, GHashTable *dropped, GError **error)
+static gboolean compare_disks(const SnapshotOp *work, GHashTable *dropped, GError **error)
 {
     if (!add_attached(work->act, 0, dropped, error) ||
         !add_attached(work->act, VIR_DOMAIN_XML_INACTIVE, dropped, error))
@@ -660,7 +663,7 @@ static void plan_clear(Plan *plan)
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Plan, plan_clear)
 
-static gboolean make_plan(Work *work, Plan *plan, GError **error)
+static gboolean make_plan(SnapshotOp *work, Plan *plan, GError **error)
 {
     g_autoptr(GHashTable) dropped =
         g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
@@ -668,8 +671,8 @@ static gboolean make_plan(Work *work, Plan *plan, GError **error)
     gpointer where, name;
     *plan = (Plan){g_ptr_array_new_with_free_func(g_free), g_ptr_array_new(), json_array()};
     if (!check_entry(work, error) || !open_disks(work, error) ||
-        !check_volumes(work, plan->newer, plan->names, error) || !is_alone(work, error) ||
-        !compare_disks(work, dropped, error))
+        !check_volumes(work, plan->newer, plan->names, error) ||
+        !check_disks_unshared(work, error) || !compare_disks(work, dropped, error))
         return FALSE;
     g_hash_table_iter_init(&iterator, dropped);
     while (g_hash_table_iter_next(&iterator, &where, &name)) {
@@ -691,9 +694,9 @@ static gboolean make_plan(Work *work, Plan *plan, GError **error)
 
 json_t *kvm_rollback_plan(const KvmAct *act, const char *snapshot, GError **error)
 {
-    g_auto(Work) work = {0};
+    g_auto(SnapshotOp) work = {0};
     g_auto(Plan) plan = {0};
-    if (work_open(&work, act, snapshot, error) && make_plan(&work, &plan, error))
+    if (op_open(&work, act, snapshot, error) && make_plan(&work, &plan, error))
         return json_pack("{s:o,s:O}", "discards", storage_rollback_list(plan.names), "warnings",
                          plan.warnings);
     return wire_fail_prefix_null(error, "cannot roll back vm %s to '%s': ", act->name,
@@ -703,10 +706,10 @@ json_t *kvm_rollback_plan(const KvmAct *act, const char *snapshot, GError **erro
 /* Runs all possible checks before changing anything. */
 static gboolean roll_back(const KvmAct *act, const GuestRollbackParams *params, GError **error)
 {
-    g_auto(Work) work = {0};
+    g_auto(SnapshotOp) work = {0};
     g_auto(Plan) plan = {0};
     gboolean runs = virDomainIsActive(act->domain) == 1 || params->start;
-    if (!work_open(&work, act, params->snapshot ? params->snapshot : "", error))
+    if (!op_open(&work, act, params->snapshot ? params->snapshot : "", error))
         return FALSE;
     if (!make_plan(&work, &plan, error) ||
         !storage_rollback_confirm(plan.names, params->discard_newer, error))
@@ -717,7 +720,7 @@ static gboolean roll_back(const KvmAct *act, const GuestRollbackParams *params, 
         return FALSE;
     for (size_t i = 0; i < json_array_size(plan.warnings); i++)
         job_warn(act->job, "%s", json_string_value(json_array_get(plan.warnings, i)));
-    return put_back(&work, plan.newer, runs, error);
+    return apply_rollback(&work, plan.newer, runs, error);
 }
 
 gboolean kvm_act_rollback(const KvmAct *act, GError **error)
@@ -730,7 +733,7 @@ gboolean kvm_act_rollback(const KvmAct *act, GError **error)
 
 /* If QEMU died within a transaction, images may have wrong refcounts, which further writes
  * would make worse. */
-static gboolean repair(const Work *work, GError **error)
+static gboolean repair_images(const SnapshotOp *work, GError **error)
 {
     for (guint i = 0; i < work->disks->len; i++) {
         const KvmSnapshotDisk *disk = work->disks->pdata[i];
@@ -742,11 +745,11 @@ static gboolean repair(const Work *work, GError **error)
     return TRUE;
 }
 
-static gboolean undo_taking(const KvmAct *act, const Journal *journal, char **outcome,
-                            GError **error)
+static gboolean undo_snapshot(const KvmAct *act, const Journal *journal, char **outcome,
+                              GError **error)
 {
-    g_auto(Work) work = {0};
-    if (!work_open(&work, act, journal->snapshot, error))
+    g_auto(SnapshotOp) work = {0};
+    if (!op_open(&work, act, journal->snapshot, error))
         return FALSE;
     if (is_in_state(work.entry, "made")) {
         *outcome = g_strdup_printf("vm %s has the snapshot '%s'", act->name, work.name);
@@ -757,7 +760,7 @@ static gboolean undo_taking(const KvmAct *act, const Journal *journal, char **ou
         (void)virDomainResume(act->domain); /* fails if it is running */
     (void)virDomainFSThaw(act->domain, NULL, 0, 0);
     if (work.entry &&
-        (!open_disks(&work, error) || !repair(&work, error) || !release(&work, error)))
+        (!open_disks(&work, error) || !repair_images(&work, error) || !release(&work, error)))
         return FALSE;
     *outcome = g_strdup_printf(
         "vm %s: the snapshot '%s' was not created, and its remains were removed", act->name,
@@ -768,10 +771,10 @@ static gboolean undo_taking(const KvmAct *act, const Journal *journal, char **ou
 /* Returns whether the operation is still unfinished. A failed recovery is retried when the
  * agent starts, maybe weeks later. By then another task may have finished the work, and the
  * guest may have written data that must not be lost. */
-static gboolean is_under_way(const KvmAct *act, const char *name)
+static gboolean is_in_progress(const KvmAct *act, const char *name)
 {
-    g_auto(Work) work = {0};
-    return !work_open(&work, act, name, NULL) ||
+    g_auto(SnapshotOp) work = {0};
+    return !op_open(&work, act, name, NULL) ||
            is_in_state(work.entry,
                        act->act == GUEST_ACT_ROLLBACK ? "rolling-back" : "deleting");
 }
@@ -784,8 +787,8 @@ gboolean kvm_snapshot_recover(const KvmAct *act, char **outcome, GError **error)
     if (!act->domain) {
         *outcome = g_strdup_printf("vm %s no longer exists", act->name);
     } else if (act->act == GUEST_ACT_SNAPSHOT) {
-        good = undo_taking(act, &journal, outcome, error);
-    } else if (!is_under_way(act, name)) {
+        good = undo_snapshot(act, &journal, outcome, error);
+    } else if (!is_in_progress(act, name)) {
         *outcome =
             g_strdup_printf("vm %s and its snapshot '%s' need no recovery", act->name, name);
     } else if (act->act == GUEST_ACT_ROLLBACK) {

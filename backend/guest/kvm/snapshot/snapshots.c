@@ -90,7 +90,7 @@ GPtrArray *kvm_snapshot_files(KvmDomain *domain)
     return files;
 }
 
-gboolean kvm_snapshots_let_start(KvmDomain *domain, GError **error)
+gboolean kvm_snapshots_check_start(KvmDomain *domain, GError **error)
 {
     g_autoptr(KvmXml) record = kvm_snapshots_load(domain, NULL);
     const xmlNode *one =
@@ -221,14 +221,14 @@ GPtrArray *kvm_snapshot_disks(const KvmAct *act, const KvmXml *xml, KvmXml *live
     return g_steal_pointer(&disks);
 }
 
-gboolean kvm_snapshot_disk_is_qemus(const KvmSnapshotDisk *disk)
+gboolean kvm_snapshot_disk_uses_qemu(const KvmSnapshotDisk *disk)
 {
     return disk->alias && disk->volume.address.format == STORAGE_QCOW2;
 }
 
 /* Returns the QMP arguments for the disk's snapshot. The node name changes at each start. */
-static json_t *qemu_snapshot(const KvmAct *act, const KvmSnapshotDisk *disk, const char *tag,
-                             GError **error)
+static json_t *qemu_snapshot_arguments(const KvmAct *act, const KvmSnapshotDisk *disk,
+                                       const char *tag, GError **error)
 {
     g_autoptr(json_t) drives = kvm_monitor(act->domain, "query-block", NULL, -1, error);
     const char *node = wire_get_string(
@@ -244,12 +244,12 @@ typedef struct {
     gboolean in_use; /* which call of kvm_snapshot_disks_take() it is */
     const char *tag;
     const Job *job;
-} Taking;
+} SnapshotRequest;
 
 /* Frees its argument, and returns a GError or NULL. */
-static gpointer take_by_storage(gpointer user)
+static gpointer snapshot_via_storage(gpointer user)
 {
-    g_autofree Taking *taking = user;
+    g_autofree SnapshotRequest *taking = user;
     KvmSnapshotDisk *disk = taking->disk;
     const StorageHandle *volume = &disk->volume;
     const StorageDriver *driver = volume->driver;
@@ -263,14 +263,14 @@ static gpointer take_by_storage(gpointer user)
     return error;
 }
 
-static gboolean take_by_qemu(const KvmAct *act, const GPtrArray *disks, const char *tag,
-                             GError **error)
+static gboolean snapshot_via_qemu(const KvmAct *act, const GPtrArray *disks, const char *tag,
+                                  GError **error)
 {
     g_autoptr(json_t) actions = json_array();
     for (guint i = 0; i < disks->len; i++) {
-        if (!kvm_snapshot_disk_is_qemus(disks->pdata[i]))
+        if (!kvm_snapshot_disk_uses_qemu(disks->pdata[i]))
             continue;
-        json_t *data = qemu_snapshot(act, disks->pdata[i], tag, error);
+        json_t *data = qemu_snapshot_arguments(act, disks->pdata[i], tag, error);
         if (!data)
             return FALSE;
         json_array_append_new(
@@ -288,12 +288,12 @@ gboolean kvm_snapshot_disks_take(const KvmAct *act, const GPtrArray *disks, gboo
 {
     g_autoptr(GPtrArray) threads = g_ptr_array_new();
     for (guint i = 0; i < disks->len; i++) {
-        const Taking taking = {disks->pdata[i], in_use, tag, act->job};
-        if (!kvm_snapshot_disk_is_qemus(taking.disk))
-            g_ptr_array_add(threads, g_thread_new("snapshot", take_by_storage,
+        const SnapshotRequest taking = {disks->pdata[i], in_use, tag, act->job};
+        if (!kvm_snapshot_disk_uses_qemu(taking.disk))
+            g_ptr_array_add(threads, g_thread_new("snapshot", snapshot_via_storage,
                                                   g_memdup2(&taking, sizeof taking)));
     }
-    gboolean good = !in_use || take_by_qemu(act, disks, tag, error);
+    gboolean good = !in_use || snapshot_via_qemu(act, disks, tag, error);
     for (guint i = 0; i < threads->len; i++) {
         GError *failure = g_thread_join(threads->pdata[i]);
         if (!failure)
@@ -308,12 +308,12 @@ gboolean kvm_snapshot_disk_release(const KvmAct *act, const KvmSnapshotDisk *dis
                                    const char *tag, GError **error)
 {
     const StorageHandle *volume = &disk->volume;
-    if (!kvm_snapshot_disk_is_qemus(disk))
+    if (!kvm_snapshot_disk_uses_qemu(disk))
         return volume->driver->snapshot_release(volume, tag, error);
     g_autoptr(GPtrArray) names = volume->driver->snapshots(volume, error);
     if (!names || !g_ptr_array_find_with_equal_func(names, tag, g_str_equal, NULL))
         return names != NULL;
-    json_t *arguments = qemu_snapshot(act, disk, tag, error);
+    json_t *arguments = qemu_snapshot_arguments(act, disk, tag, error);
     return arguments && kvm_monitor_do(act->domain, "blockdev-snapshot-delete-internal-sync",
                                        arguments, error);
 }

@@ -56,7 +56,7 @@ void kvm_definition_keep(KvmXml *xml, const KvmXml *now);
 
 /* Fails with WIRE_ERROR_STATE while a rollback is unfinished, since the disks may then be from
  * different points in time. */
-gboolean kvm_snapshots_let_start(KvmDomain *domain, GError **error);
+gboolean kvm_snapshots_check_start(KvmDomain *domain, GError **error);
 
 /* A disk that the VM writes to. */
 typedef struct {
@@ -71,7 +71,7 @@ typedef struct {
 GPtrArray *kvm_snapshot_disks(const KvmAct *act, const KvmXml *xml, KvmXml *live,
                               GError **error);
 /* Returns whether QEMU must take and delete this disk's snapshots. */
-gboolean kvm_snapshot_disk_is_qemus(const KvmSnapshotDisk *disk);
+gboolean kvm_snapshot_disk_uses_qemu(const KvmSnapshotDisk *disk);
 /* Snapshots the disks that QEMU has open (in_use), or the others. Call it for the others first:
  * that call also does the preparation for the open disks that is not time-critical. tag is the
  * snapshot's name on the volumes. */
@@ -80,8 +80,8 @@ gboolean kvm_snapshot_disks_take(const KvmAct *act, const GPtrArray *disks, gboo
 /* Deletes the disk's snapshot; a missing one is not an error. */
 gboolean kvm_snapshot_disk_release(const KvmAct *act, const KvmSnapshotDisk *disk,
                                    const char *tag, GError **error);
-/* Returns the path prefix for memory, NVRAM and TPM files: next to a file-based disk, or else in a
- * file storage, which is shared if the disk is. The caller frees it. */
+/* Returns the path prefix for memory, NVRAM and TPM files: next to a file-based disk, or else
+ * in a file storage, which is shared if the disk is. The caller frees it. */
 char *kvm_snapshot_state_prefix(const KvmAct *act, const GPtrArray *disks, GError **error);
 
 /* memory.c: saves a running domain's memory to a file that libvirt can restore. still() is

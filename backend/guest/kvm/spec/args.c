@@ -80,7 +80,7 @@ static Plan make_plan(const char *args)
     return plan;
 }
 
-static xmlNode *find_text(xmlNode *domain)
+static xmlNode *find_args_metadata(xmlNode *domain)
 {
     XML_EACH (one, domain, "metadata/args")
         if (one->ns && xmlStrEqual(one->ns->href, BAD_CAST ARGS_URI))
@@ -95,7 +95,7 @@ static gboolean is_uuid_option(char *const *words)
            g_uuid_string_is_valid(words[1] + strlen(UUID_OPTION));
 }
 
-static gboolean has_words(const Plan *plan, char *const *words)
+static gboolean plan_matches_args(const Plan *plan, char *const *words)
 {
     return g_strv_equal((const char *const *)plan->words->pdata, (const char *const *)words);
 }
@@ -108,20 +108,20 @@ void kvm_args_read(xmlNode *domain, GuestSpec *spec)
             g_strv_builder_add(builder, kvm_xml_attribute(one, "value"));
     g_auto(GStrv) all = g_strv_builder_end(builder);
     char **words = all;
-    const char *given = kvm_xml_text(find_text(domain));
+    const char *given = kvm_xml_text(find_args_metadata(domain));
     g_auto(Plan) plan = make_plan(given);
-    if (!has_words(&plan, words) && is_uuid_option(words)) {
+    if (!plan_matches_args(&plan, words) && is_uuid_option(words)) {
         spec->smbios_uuid = guest_spec_keep(spec, words[1] + strlen(UUID_OPTION));
         words += 2;
     }
-    if (has_words(&plan, words))
+    if (plan_matches_args(&plan, words))
         spec->args = guest_spec_keep(spec, given);
     else if (*words)
         spec->args = guest_spec_take(spec, guest_words_join(words));
 }
 
-static xmlNode *add_foreign(xmlNode *parent, const char *name, const char *uri,
-                            const char *prefix)
+static xmlNode *add_namespaced_element(xmlNode *parent, const char *name, const char *uri,
+                                       const char *prefix)
 {
     xmlNode *element = kvm_edit_add(parent, name, NULL);
     xmlNs *space = xmlSearchNsByHref(parent->doc, parent, BAD_CAST uri);
@@ -131,7 +131,7 @@ static xmlNode *add_foreign(xmlNode *parent, const char *name, const char *uri,
 
 xmlNode *kvm_args_add_element(xmlNode *domain, const char *name)
 {
-    return add_foreign(domain, name, QEMU_URI, "qemu");
+    return add_namespaced_element(domain, name, QEMU_URI, "qemu");
 }
 
 static void drop_if_empty(xmlNode *element)
@@ -152,7 +152,7 @@ static void write_files(xmlNode *domain, const Plan *old, const Plan *plan)
 
 /* Writes <qemu:commandline>. libvirt rejects an SMBIOS UUID that differs from the domain's, but
  * QEMU uses the last one on its command line. */
-static void write_words(xmlNode *domain, const char *uuid, const Plan *plan)
+static void write_commandline(xmlNode *domain, const char *uuid, const Plan *plan)
 {
     xmlNode *line = kvm_edit_find(domain, "commandline");
     g_autofree char *option = g_strconcat(UUID_OPTION, uuid, NULL);
@@ -180,13 +180,13 @@ void kvm_args_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec
     const char *uuid = is_copy ? NULL : spec->smbios_uuid;
     if (g_strcmp0(old->args, spec->args) == 0 && g_strcmp0(old->smbios_uuid, uuid) == 0)
         return;
-    g_auto(Plan) before = make_plan(kvm_xml_text(find_text(domain)));
+    g_auto(Plan) before = make_plan(kvm_xml_text(find_args_metadata(domain)));
     g_auto(Plan) plan = make_plan(spec->args);
     write_files(domain, &before, &plan);
-    write_words(domain, uuid, &plan);
-    kvm_edit_drop(find_text(domain));
+    write_commandline(domain, uuid, &plan);
+    kvm_edit_drop(find_args_metadata(domain));
     if (spec->args)
-        xmlNodeAddContent(
-            add_foreign(kvm_edit_element(domain, "metadata"), "args", ARGS_URI, "given"),
-            BAD_CAST spec->args);
+        xmlNodeAddContent(add_namespaced_element(kvm_edit_element(domain, "metadata"), "args",
+                                                 ARGS_URI, "given"),
+                          BAD_CAST spec->args);
 }

@@ -28,7 +28,7 @@ static void read_started_cpu(KvmDomain *domain, GuestSpec *spec, const GuestSpec
 
 /* Copies values from the saved spec into the live one, so that fields which only the saved
  * definition has, or which libvirt fills in at start, do not show as changes. */
-static void align(GuestSpec *spec, const GuestSpec *next)
+static void normalize_live_spec(GuestSpec *spec, const GuestSpec *next)
 {
     spec->remembered = guest_spec_keep(spec, next->remembered);
     spec->hookscript = guest_spec_keep(spec, next->hookscript);
@@ -80,7 +80,7 @@ GuestSpec *kvm_spec(const GuestSettings *settings, const char *native, gboolean 
     }
     if (next) {
         read_started_cpu(domain, spec, next);
-        align(spec, next);
+        normalize_live_spec(spec, next);
     }
     return spec;
 }

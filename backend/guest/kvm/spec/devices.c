@@ -219,7 +219,7 @@ void kvm_devices_read(xmlNode *domain, GuestSpec *spec)
 /* ---- disks ---- */
 
 /* Returns the index of a disk name: sda is 0, sdz 25, sdaa 26. */
-static int place_of(const char *name)
+static int disk_index_from_name(const char *name)
 {
     int place = 0;
     for (size_t i = 2; i < MIN(strlen(name), 4); i++)
@@ -230,7 +230,7 @@ static int place_of(const char *name)
 /* Returns the default bus: that of the first disk, for which the guest OS has a driver. Every
  * installer supports a SATA drive, which cannot be hotplugged; Debian's cloud kernel does
  * not. */
-static const char *usual_bus(const GuestSpec *spec, const GuestDiskSpec *disk, gboolean runs)
+static const char *default_bus(const GuestSpec *spec, const GuestDiskSpec *disk, gboolean runs)
 {
     if (disk->cdrom || disk->seed)
         return disk->cdrom && !runs ? "sata" : "scsi";
@@ -244,7 +244,7 @@ void kvm_spec_name_disks(GuestSpec *spec, const GuestSpec *old, const GuestSpec 
 {
     for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
         if (!disk->bus && !guest_spec_disk(old, disk->name))
-            disk->bus = usual_bus(spec, disk, running != NULL);
+            disk->bus = default_bus(spec, disk, running != NULL);
         for (int place = 0; !disk->name; place++) {
             const char *prefix = g_strcmp0(disk->bus, "virtio") == 0 ? "vd"
                                  : g_strcmp0(disk->bus, "ide") == 0  ? "hd"
@@ -267,7 +267,7 @@ static void add_controllers(xmlNode *devices, const GuestSpec *spec, const char 
     XML_EACH (one, devices, "controller")
         count += g_strcmp0(kvm_xml_attribute(one, "type"), "scsi") == 0;
     const char *model = spec->scsi_controller ? spec->scsi_controller : "virtio-scsi";
-    for (; count <= place_of(name) / DISKS_PER_CONTROLLER; count++) {
+    for (; count <= disk_index_from_name(name) / DISKS_PER_CONTROLLER; count++) {
         xmlNode *added =
             kvm_edit_add(devices, "controller", "type", "scsi", "model", model, NULL);
         if (spec->iothread && g_str_equal(model, "virtio-scsi"))
@@ -282,8 +282,10 @@ static void add_target(xmlNode *element, const GuestSpec *spec, const char *name
     if (g_strcmp0(spec->scsi_controller, "vmpvscsi") != 0 &&
         g_strcmp0(spec->scsi_controller, "lsisas1068") != 0)
         return;
-    g_autofree char *controller = g_strdup_printf("%d", place_of(name) / DISKS_PER_CONTROLLER),
-                    *target = g_strdup_printf("%d", place_of(name) % DISKS_PER_CONTROLLER);
+    g_autofree char *controller = g_strdup_printf("%d", disk_index_from_name(name) /
+                                                            DISKS_PER_CONTROLLER),
+                    *target = g_strdup_printf("%d", disk_index_from_name(name) %
+                                                        DISKS_PER_CONTROLLER);
     (void)kvm_edit_add(element, "address", "type", "drive", "controller", controller, "bus",
                        "0", "target", target, "unit", "0", NULL);
 }
@@ -332,7 +334,7 @@ static void write_disks(xmlNode *domain, const GuestSpec *old, const GuestSpec *
     }
 }
 
-void kvm_seed_leave_ide(xmlNode *domain, const GuestSpec *spec)
+void kvm_seed_move_off_ide(xmlNode *domain, const GuestSpec *spec)
 {
     xmlNode *seed = kvm_edit_choose(domain, "devices/disk", "alias", "name", KVM_SEED_ALIAS);
     if (!seed || g_strcmp0(attribute_at(seed, "target", "bus"), "ide") != 0)
@@ -400,7 +402,7 @@ void kvm_devices_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *s
 
 /* Appends the device with the lowest boot order greater than `above`. Returns its order, or 0
  * if there is none. */
-static gint64 add_next(const GuestSpec *spec, gint64 above, json_t *names)
+static gint64 add_next_boot_device(const GuestSpec *spec, gint64 above, json_t *names)
 {
     const GuestDiskSpec *first = NULL;
     const GuestNicSpec *nic = NULL;
@@ -421,7 +423,7 @@ static gint64 add_next(const GuestSpec *spec, gint64 above, json_t *names)
 }
 
 /* <os><boot dev='hd'/> means the first device of that kind. */
-static void add_first(const GuestSpec *spec, const char *kind, json_t *names)
+static void add_first_boot_device(const GuestSpec *spec, const char *kind, json_t *names)
 {
     const GuestDiskSpec *disk = spec->disks;
     const char *device = g_strcmp0(kind, "hd") == 0 ? "disk" : kind;
@@ -436,10 +438,10 @@ static void add_first(const GuestSpec *spec, const char *kind, json_t *names)
 void kvm_boot_read(xmlNode *domain, GuestSpec *spec)
 {
     json_t *names = guest_spec_take_json(spec, json_array());
-    for (gint64 order = add_next(spec, 0, names); order > 0;)
-        order = add_next(spec, order, names);
+    for (gint64 order = add_next_boot_device(spec, 0, names); order > 0;)
+        order = add_next_boot_device(spec, order, names);
     XML_EACH (kind, domain, "os/boot")
-        add_first(spec, kvm_xml_attribute(kind, "dev"), names);
+        add_first_boot_device(spec, kvm_xml_attribute(kind, "dev"), names);
     GUEST_SET(spec, boot, wire_strings(names));
 }
 

@@ -89,7 +89,7 @@ static gboolean has_medium(const xmlNode *disk)
 
 /* Returns TRUE for ports and sockets that libvirt chose, and for the format of an empty drive,
  * which is not passed to QEMU. */
-static gboolean is_made_up(const xmlNode *node, const char *attribute)
+static gboolean is_generated_attribute(const xmlNode *node, const char *attribute)
 {
     const char *name = (const char *)node->name;
     if (strcmp(name, "graphics") == 0 && strcmp(attribute, "socket") == 0)
@@ -106,7 +106,7 @@ static gboolean is_made_up(const xmlNode *node, const char *attribute)
 
 /* The bridge is configuration for a NIC of type bridge, but runtime data for one of type
  * network. */
-static gboolean is_given_bridge(const xmlNode *node, const char *attribute)
+static gboolean is_configured_bridge(const xmlNode *node, const char *attribute)
 {
     return strcmp(attribute, "bridge") == 0 && node->parent &&
            g_strcmp0(kvm_xml_attribute(node->parent, "type"), "bridge") == 0;
@@ -159,8 +159,8 @@ static void flatten(const xmlNode *node, const char *above, int depth, GPtrArray
     for (const xmlAttr *attribute = node->properties; attribute; attribute = attribute->next) {
         const char *key = (const char *)attribute->name;
         const char *value = kvm_xml_attribute(node, key);
-        if (is_given_bridge(node, key) ||
-            (!skip_attribute(parent, name, key) && !is_made_up(node, key)))
+        if (is_configured_bridge(node, key) ||
+            (!skip_attribute(parent, name, key) && !is_generated_attribute(node, key)))
             g_ptr_array_add(lines,
                             g_strdup_printf("%s@%s=%s", path, key, text_or_empty(value)));
     }

@@ -19,7 +19,7 @@ static xmlNode *child_of(xmlNode *node, const char *name)
 }
 
 /* One step of a path: NAME, or NAME[CHILD@ATTRIBUTE=VALUE] where CHILD may be empty. */
-static xmlNode *step(xmlNode *node, const char *text, gboolean make)
+static xmlNode *resolve_path_step(xmlNode *node, const char *text, gboolean make)
 {
     g_auto(GStrv) part = g_strsplit_set(text, "[@=]", 5);
     xmlNode *child = child_of(node, part[0]);
@@ -34,22 +34,22 @@ static xmlNode *step(xmlNode *node, const char *text, gboolean make)
     return child;
 }
 
-static xmlNode *walk(xmlNode *node, const char *path, gboolean make)
+static xmlNode *resolve_path(xmlNode *node, const char *path, gboolean make)
 {
     g_auto(GStrv) steps = g_strsplit(path, "/", -1);
     for (char **text = steps; node && *text; text++)
-        node = step(node, *text, make);
+        node = resolve_path_step(node, *text, make);
     return node;
 }
 
 xmlNode *kvm_edit_find(xmlNode *node, const char *path)
 {
-    return walk(node, path, FALSE);
+    return resolve_path(node, path, FALSE);
 }
 
 xmlNode *kvm_edit_element(xmlNode *node, const char *path)
 {
-    return walk(node, path, TRUE);
+    return resolve_path(node, path, TRUE);
 }
 
 xmlNode *kvm_edit_choose(const xmlNode *node, const char *path, const char *below,

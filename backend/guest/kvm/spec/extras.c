@@ -52,7 +52,7 @@ void kvm_hv_vendor_write(xmlNode *domain, const GuestSpec *spec)
 }
 
 /* Returns the sign of hv-NAME in cpu_flags: '+', '-', or 0 if it is not listed. */
-static char sign_of(const GuestSpec *spec, const char *name)
+static char hv_flag_sign(const GuestSpec *spec, const char *name)
 {
     g_autofree char *flag = g_strconcat("hv-", name, NULL);
     const char *found = spec->cpu_flags ? strstr(spec->cpu_flags, flag) : NULL;
@@ -68,8 +68,8 @@ static void write_hv_flags(xmlNode *domain, const GuestSpec *old, const GuestSpe
     } flags[] = {{"tlbflush", "vpindex", TRUE}, {"evmcs", "vapic", FALSE}};
     gboolean windows = spec->ostype && g_str_has_prefix(spec->ostype, "win") && !spec->emulated;
     for (size_t i = 0; i < G_N_ELEMENTS(flags); i++) {
-        char sign = sign_of(spec, flags[i].name);
-        if (!sign && !sign_of(old, flags[i].name))
+        char sign = hv_flag_sign(spec, flags[i].name);
+        if (!sign && !hv_flag_sign(old, flags[i].name))
             continue;
         gboolean on = sign ? sign == '+' : windows && flags[i].of_windows;
         xmlNode *hyperv = kvm_edit_element(domain, "features/hyperv");
@@ -98,14 +98,14 @@ void kvm_iommu_write(xmlNode *domain, const GuestSpec *spec)
 /* ---- a passed-through GPU as the primary display ---- */
 
 /* Only SeaBIOS needs the legacy VGA ranges, and many GPUs have none. */
-static gboolean has_ranges(const GuestSpec *spec, const GuestDeviceSpec *device)
+static gboolean needs_vga_ranges(const GuestSpec *spec, const GuestDeviceSpec *device)
 {
     return device && device->primary && g_strcmp0(spec->bios, "ovmf") != 0;
 }
 
 /* Sets or removes x-vga. libvirt has no element for it, but can override a QEMU device
  * property. */
-static void write_ranges(xmlNode *domain, const char *name, gboolean wanted)
+static void write_vga_ranges(xmlNode *domain, const char *name, gboolean wanted)
 {
     g_autofree char *alias = g_strconcat(KVM_ALIAS_PREFIX, name, NULL);
     xmlNode *all = kvm_edit_find(domain, "override");
@@ -128,9 +128,11 @@ void kvm_extras_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *sp
 {
     write_hv_flags(domain, old, spec);
     for (const GuestDeviceSpec *one = old->devices; one; one = one->next)
-        if (has_ranges(old, one) && !has_ranges(spec, guest_spec_device(spec, one->name)))
-            write_ranges(domain, one->name, FALSE);
+        if (needs_vga_ranges(old, one) &&
+            !needs_vga_ranges(spec, guest_spec_device(spec, one->name)))
+            write_vga_ranges(domain, one->name, FALSE);
     for (const GuestDeviceSpec *one = spec->devices; one; one = one->next)
-        if (has_ranges(spec, one) && !has_ranges(old, guest_spec_device(old, one->name)))
-            write_ranges(domain, one->name, TRUE);
+        if (needs_vga_ranges(spec, one) &&
+            !needs_vga_ranges(old, guest_spec_device(old, one->name)))
+            write_vga_ranges(domain, one->name, TRUE);
 }

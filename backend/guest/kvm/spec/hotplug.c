@@ -22,12 +22,12 @@ typedef struct {
     enum { DISK, NIC, DEVICE } kind;
     const char *name;
     const GuestDeviceSpec *device;
-} Part;
+} DeviceRef;
 
 static const char *const nouns[] = {[DISK] = "disk", [NIC] = "NIC", [DEVICE] = "device"};
 
 /* xml may be NULL. */
-static xmlNode *find_device(KvmXml *xml, Part part)
+static xmlNode *find_device(KvmXml *xml, DeviceRef part)
 {
     if (!xml || part.kind == DISK)
         return xml ? kvm_disk_find(xml, part.name) : NULL;
@@ -36,14 +36,15 @@ static xmlNode *find_device(KvmXml *xml, Part part)
     return kvm_edit_choose(kvm_xml_root(xml), "devices/interface", "mac", "address", part.name);
 }
 
-static gboolean tell_qemu(const Hotplug *work, xmlNode *element,
-                          int (*call)(virDomainPtr domain, const char *xml, unsigned flags))
+static gboolean apply_device_live(const Hotplug *work, xmlNode *element,
+                                  int (*call)(virDomainPtr domain, const char *xml,
+                                              unsigned flags))
 {
     g_autofree char *text = kvm_edit_print_element(element);
     return call(work->domain, text, VIR_DOMAIN_AFFECT_LIVE) == 0;
 }
 
-static gboolean plug(const Hotplug *work, Part part, GError **error)
+static gboolean plug(const Hotplug *work, DeviceRef part, GError **error)
 {
     g_autoptr(KvmXml) live = kvm_domain_xml(work->domain, 0, error);
     xmlNode *element = find_device(work->saved, part);
@@ -61,8 +62,8 @@ static gboolean plug(const Hotplug *work, Part part, GError **error)
                          part.name);
     if (kvm_edit_find(element, "target[@bus=scsi]") &&
         !kvm_edit_find(kvm_edit_root(live), scsi))
-        (void)tell_qemu(work, kvm_edit_find(kvm_edit_root(work->saved), scsi),
-                        virDomainAttachDeviceFlags);
+        (void)apply_device_live(work, kvm_edit_find(kvm_edit_root(work->saved), scsi),
+                                virDomainAttachDeviceFlags);
     /* Until the next start, another device may hold this one's boot order or slot. */
     kvm_edit_remove(element, "boot", NULL, NULL);
     for (int attempt = 0; attempt < 2; attempt++) {
@@ -77,7 +78,7 @@ static gboolean plug(const Hotplug *work, Part part, GError **error)
 }
 
 /* The guest OS must release the device, which takes time, and it may refuse. */
-static gboolean unplug(const Hotplug *work, Part part, GError **error)
+static gboolean unplug(const Hotplug *work, DeviceRef part, GError **error)
 {
     Waiter waiter =
         wait_seconds(work->job, part.kind == NIC ? NIC_SECONDS : DISK_SECONDS, POLL_US);
@@ -86,7 +87,7 @@ static gboolean unplug(const Hotplug *work, Part part, GError **error)
         xmlNode *element = find_device(live, part);
         if (!element || virDomainIsActive(work->domain) == 0)
             return live != NULL;
-        if (!asked && !tell_qemu(work, element, virDomainDetachDeviceFlags))
+        if (!asked && !apply_device_live(work, element, virDomainDetachDeviceFlags))
             return kvm_fail(error, "vm %s: cannot unplug the %s %s", work->old->name,
                             nouns[part.kind], part.name);
         job_progress(work->job, -1, "waiting for the guest to release a device");
@@ -116,12 +117,12 @@ static gboolean change_medium(const Hotplug *work, const GuestDiskSpec *drive, G
     /* A pending chipset change may have renamed the seed drive. */
     xmlNode *element = live && drive->seed ? kvm_edit_choose(kvm_xml_root(live), "devices/disk",
                                                              "alias", "name", KVM_SEED_ALIAS)
-                                           : find_device(live, (Part){DISK, drive->name});
+                                           : find_device(live, (DeviceRef){DISK, drive->name});
     if (!element)
         return live != NULL;
     const char *alias = kvm_xml_attribute(kvm_xml_child(element, "alias"), "name");
     kvm_disk_replace_source(element, drive->source ? &drive->address : NULL);
-    if (tell_qemu(work, element, virDomainUpdateDeviceFlags))
+    if (apply_device_live(work, element, virDomainUpdateDeviceFlags))
         return TRUE;
     g_autofree char *text = kvm_edit_print_element(element);
     move_tray(work, alias ? alias : "", TRUE);
@@ -148,20 +149,20 @@ static void update_nic(const Hotplug *work, const GuestNicSpec *old, const Guest
         g_autoptr(KvmXml) live = guest_field_differs(&fields[i], old, nic)
                                      ? kvm_domain_xml(work->domain, 0, NULL)
                                      : NULL;
-        xmlNode *element = find_device(live, (Part){NIC, old->mac});
+        xmlNode *element = find_device(live, (DeviceRef){NIC, old->mac});
         GuestNicSpec step = *old;
         if (!element)
             continue;
         (void)guest_field_set(values, &fields[i], &step, guest_field_get(&fields[i], nic));
         kvm_spec_write_nic(element, old, &step);
-        (void)tell_qemu(work, element, virDomainUpdateDeviceFlags);
+        (void)apply_device_live(work, element, virDomainUpdateDeviceFlags);
     }
 }
 
 /* The link stays down until the bridge port is in the VLAN. */
 static gboolean plug_nic(const Hotplug *work, const GuestNicSpec *nic, GError **error)
 {
-    const Part part = {NIC, nic->mac};
+    const DeviceRef part = {NIC, nic->mac};
     xmlNode *element = find_device(work->saved, part);
     if (!guest_vlan_check_nic(nic, error))
         return FALSE;
@@ -185,8 +186,8 @@ static gboolean change_nic(const Hotplug *work, const GuestNicSpec *old,
         return FALSE;
     update_nic(work, old, nic);
     g_autoptr(KvmXml) live = moves ? kvm_domain_xml(work->domain, 0, NULL) : NULL;
-    if (!live || kvm_xml_child(find_device(live, (Part){NIC, old->mac}), "vlan") ||
-        kvm_xml_child(find_device(work->saved, (Part){NIC, nic->mac}), "vlan"))
+    if (!live || kvm_xml_child(find_device(live, (DeviceRef){NIC, old->mac}), "vlan") ||
+        kvm_xml_child(find_device(work->saved, (DeviceRef){NIC, nic->mac}), "vlan"))
         return TRUE;
     return kvm_vlans_set(work->domain, old->mac, nic->vlan, error);
 }
@@ -256,7 +257,7 @@ static void update_limits(const Hotplug *work)
 
 /* ---- applying a change ---- */
 
-static gboolean stays(const Hotplug *work, const GuestNicSpec *old)
+static gboolean nic_is_kept(const Hotplug *work, const GuestNicSpec *old)
 {
     const GuestNicSpec *nic = work->spec->nics;
     while (nic && guest_spec_nic_before(work->old, work->spec, nic) != old)
@@ -265,7 +266,7 @@ static gboolean stays(const Hotplug *work, const GuestNicSpec *old)
 }
 
 /* Keeps the first failure as the error, and logs later ones as warnings. */
-static void collect(const Hotplug *work, GError **failure, GError **first)
+static void collect_failure(const Hotplug *work, GError **failure, GError **first)
 {
     if (*failure && *first)
         job_warn(work->job, "%s", (*failure)->message);
@@ -288,7 +289,8 @@ static gboolean is_renamed(const GuestSpec *from, const GuestSpec *to,
 
 /* Plugs or unplugs the host devices that `spec` has and `other` lacks. */
 static void change_devices(const Hotplug *work, const GuestSpec *spec, const GuestSpec *other,
-                           gboolean (*how)(const Hotplug *, Part, GError **), GError **first)
+                           gboolean (*how)(const Hotplug *, DeviceRef, GError **),
+                           GError **first)
 {
     for (const GuestDeviceSpec *device = spec->devices; device; device = device->next) {
         const GuestDeviceSpec *same = other->devices;
@@ -298,8 +300,8 @@ static void change_devices(const Hotplug *work, const GuestSpec *spec, const Gue
         g_auto(GStrv) sources = same ? NULL : kvm_spec_host_sources(device);
         GError *failure = NULL;
         for (char **source = sources; source && *source && !failure; source++)
-            (void)how(work, (Part){DEVICE, *source, device}, &failure);
-        collect(work, &failure, first);
+            (void)how(work, (DeviceRef){DEVICE, *source, device}, &failure);
+        collect_failure(work, &failure, first);
     }
 }
 
@@ -310,28 +312,28 @@ static GError *apply(const Hotplug *work)
     for (const GuestDiskSpec *disk = work->old->disks; disk; disk = disk->next)
         if (disk->name && !guest_spec_disk(work->spec, disk->name) &&
             !is_renamed(work->old, work->spec, disk) &&
-            !unplug(work, (Part){DISK, disk->name}, &failure))
-            collect(work, &failure, &first);
+            !unplug(work, (DeviceRef){DISK, disk->name}, &failure))
+            collect_failure(work, &failure, &first);
     for (const GuestNicSpec *nic = work->old->nics; nic; nic = nic->next)
-        if (!stays(work, nic) && !unplug(work, (Part){NIC, nic->mac}, &failure))
-            collect(work, &failure, &first);
+        if (!nic_is_kept(work, nic) && !unplug(work, (DeviceRef){NIC, nic->mac}, &failure))
+            collect_failure(work, &failure, &first);
     change_devices(work, work->old, work->spec, unplug, &first);
     change_devices(work, work->spec, work->old, plug, &first);
     for (const GuestDiskSpec *disk = work->spec->disks; disk; disk = disk->next) {
         const GuestDiskSpec *before = guest_spec_disk(work->old, disk->name);
         if (!before && !is_renamed(work->spec, work->old, disk))
-            (void)plug(work, (Part){DISK, disk->name}, &failure);
+            (void)plug(work, (DeviceRef){DISK, disk->name}, &failure);
         else if (before && (disk->cdrom || disk->seed) &&
                  g_strcmp0(before->source, disk->source) != 0)
             (void)change_medium(work, disk, &failure);
         else if (before)
             update_disk_limits(work, before, disk);
-        collect(work, &failure, &first);
+        collect_failure(work, &failure, &first);
     }
     for (const GuestNicSpec *nic = work->spec->nics; nic; nic = nic->next) {
         const GuestNicSpec *before = guest_spec_nic_before(work->old, work->spec, nic);
         if (before ? !change_nic(work, before, nic, &failure) : !plug_nic(work, nic, &failure))
-            collect(work, &failure, &first);
+            collect_failure(work, &failure, &first);
     }
     return first;
 }

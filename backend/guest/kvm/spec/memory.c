@@ -11,7 +11,7 @@ static void put_number(xmlNode *element, const char *attribute, gint64 number)
 
 /* ---- NUMA ---- */
 
-static void make_cells(xmlNode *domain, const GuestSpec *spec)
+static void create_numa_cells(xmlNode *domain, const GuestSpec *spec)
 {
     gint64 each = CLAMP(spec->cores, 1, 4096) * CLAMP(spec->threads, 1, 4096);
     kvm_edit_drop(kvm_edit_find(domain, "cpu/numa"));
@@ -26,7 +26,7 @@ static void make_cells(xmlNode *domain, const GuestSpec *spec)
 
 /* Divides the memory among the cells. libvirt uses their sum as the VM's memory, and ignores
  * <memory>. */
-static void share_memory(xmlNode *domain, const GuestSpec *spec)
+static void split_memory_over_cells(xmlNode *domain, const GuestSpec *spec)
 {
     gint64 unit = MAX(guest_spec_page_size(spec), MIB), left = spec->memory, count = 0;
     xmlNode *first = kvm_edit_find(domain, "cpu/numa/cell");
@@ -41,14 +41,14 @@ static void share_memory(xmlNode *domain, const GuestSpec *spec)
 }
 
 /* A manual cell layout is kept as long as the CPU topology is unchanged. */
-static void write_cells(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec)
+static void write_numa_cells(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec)
 {
     gboolean anew = spec->numa != old->numa || spec->sockets != old->sockets ||
                     spec->cores != old->cores || MAX(spec->threads, 1) != MAX(old->threads, 1);
     if (anew)
-        make_cells(domain, spec);
+        create_numa_cells(domain, spec);
     if (anew || spec->memory != old->memory)
-        share_memory(domain, spec);
+        split_memory_over_cells(domain, spec);
 }
 
 void kvm_hostnodes_write(xmlNode *domain, const GuestSpec *spec)
@@ -111,6 +111,6 @@ static void write_backing(xmlNode *domain, const GuestSpec *old, const GuestSpec
 
 void kvm_memory_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec)
 {
-    write_cells(domain, old, spec);
+    write_numa_cells(domain, old, spec);
     write_backing(domain, old, spec);
 }

@@ -44,7 +44,7 @@ void kvm_extras_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *sp
 void kvm_devices_read(xmlNode *domain, GuestSpec *spec);
 void kvm_devices_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec);
 /* Moves an existing seed to another bus and renames it to match, because q35 has no IDE. */
-void kvm_seed_leave_ide(xmlNode *domain, const GuestSpec *spec);
+void kvm_seed_move_off_ide(xmlNode *domain, const GuestSpec *spec);
 void kvm_boot_read(xmlNode *domain, GuestSpec *spec);
 void kvm_boot_write(xmlNode *domain, const GuestSpec *spec);
 

@@ -98,7 +98,7 @@ static void write_cpu(xmlNode *domain, const GuestSpec *spec)
     }
 }
 
-static void read_limit(xmlNode *domain, GuestSpec *spec)
+static void read_cpu_limit(xmlNode *domain, GuestSpec *spec)
 {
     gint64 period = number_at(domain, "cputune/global_period");
     GUEST_SET(spec, millicpus,
@@ -106,7 +106,7 @@ static void read_limit(xmlNode *domain, GuestSpec *spec)
                   (period ? period : KVM_CPU_PERIOD));
 }
 
-static void write_limit(xmlNode *domain, const GuestSpec *spec)
+static void write_cpu_limit(xmlNode *domain, const GuestSpec *spec)
 {
     kvm_edit_drop(kvm_edit_find(domain, "cputune/global_period"));
     kvm_edit_drop(kvm_edit_find(domain, "cputune/global_quota"));
@@ -125,13 +125,13 @@ gint64 kvm_spec_shares(gint64 cpuunits)
                : MAX(2, cpuunits * 1024 / 100);
 }
 
-static void read_units(xmlNode *domain, GuestSpec *spec)
+static void read_cpu_units(xmlNode *domain, GuestSpec *spec)
 {
     gint64 shares = number_at(domain, "cputune/shares"), usual = kvm_spec_shares(100);
     GUEST_SET(spec, cpuunits, shares ? (shares * 100 + usual / 2) / usual : 100);
 }
 
-static void write_units(xmlNode *domain, const GuestSpec *spec)
+static void write_cpu_units(xmlNode *domain, const GuestSpec *spec)
 {
     kvm_edit_drop(kvm_edit_find(domain, "cputune/shares"));
     if (spec->cpuunits != 100)
@@ -200,7 +200,7 @@ static void write_machine(xmlNode *domain, const GuestSpec *spec)
     kvm_edit_remove(devices, "controller", "type", "pci");
     kvm_edit_remove(devices, "controller", "type", "ide");
     if (g_strcmp0(spec->machine, "q35") == 0)
-        kvm_seed_leave_ide(domain, spec);
+        kvm_seed_move_off_ide(domain, spec);
     kvm_edit_remove(devices, "watchdog", "model", "itco");
     for (xmlNode *one = xmlFirstElementChild(devices); one; one = xmlNextElementSibling(one))
         kvm_edit_remove(one, "address", "type", "pci");
@@ -490,7 +490,7 @@ static void write_metadata(xmlNode *domain, const GuestSpec *spec)
 }
 
 /* No-op for a field that kvm_memory_write() handles. */
-static void write_later(xmlNode *domain, const GuestSpec *spec)
+static void write_nothing(xmlNode *domain, const GuestSpec *spec)
 {
 }
 
@@ -510,13 +510,13 @@ static const KvmRow rows[] = {
     {AT(cpu), .read = read_cpu, .write = write_cpu},
     {AT(cpu_flags), .write = write_cpu},
     {AT(kvm_hidden), "features/kvm/hidden", "state", .yes = "on"},
-    {AT(numa), "cpu/numa", .form = KVM_PRESENT, .write = write_later},
+    {AT(numa), "cpu/numa", .form = KVM_PRESENT, .write = write_nothing},
     {AT(affinity), "vcpu", "cpuset", .write = write_affinity},
     {AT(hostnodes), "numatune/memory", "nodeset", .write = kvm_hostnodes_write},
     {AT(hugepages), .read = kvm_pages_read, .write = kvm_pages_write},
     {AT(shared_memory), "memoryBacking/access", "mode", .yes = "shared"},
-    {AT(millicpus), .read = read_limit, .write = write_limit},
-    {AT(cpuunits), .read = read_units, .write = write_units},
+    {AT(millicpus), .read = read_cpu_limit, .write = write_cpu_limit},
+    {AT(cpuunits), .read = read_cpu_units, .write = write_cpu_units},
     {AT(ostype), .write = write_ostype},
     {AT(hv_vendor), "features/hyperv/vendor_id[@state=on]", "value",
      .write = kvm_hv_vendor_write},

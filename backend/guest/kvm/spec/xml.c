@@ -44,7 +44,7 @@ const xmlNode *kvm_xml_root(const KvmXml *xml)
     return xmlDocGetRootElement(xml);
 }
 
-static const xmlNode *named(const xmlNode *node, const char *name)
+static const xmlNode *find_named_sibling(const xmlNode *node, const char *name)
 {
     for (; node; node = node->next)
         if (node->type == XML_ELEMENT_NODE && strcmp((const char *)node->name, name) == 0)
@@ -54,12 +54,12 @@ static const xmlNode *named(const xmlNode *node, const char *name)
 
 const xmlNode *kvm_xml_child(const xmlNode *node, const char *name)
 {
-    return node ? named(node->children, name) : NULL;
+    return node ? find_named_sibling(node->children, name) : NULL;
 }
 
 const xmlNode *kvm_xml_next(const xmlNode *node)
 {
-    return node ? named(node->next, (const char *)node->name) : NULL;
+    return node ? find_named_sibling(node->next, (const char *)node->name) : NULL;
 }
 
 /* Returns the content of a single text node, else NULL. Entities are never expanded. */

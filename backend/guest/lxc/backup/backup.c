@@ -45,7 +45,7 @@ typedef struct {
     Archive archive;
     ArchiveStats stats;
     GPtrArray *omitted;
-} Saving;
+} BackupRun;
 
 static void volume_clear(gpointer data)
 {
@@ -55,7 +55,7 @@ static void volume_clear(gpointer data)
         (void)close(volume->directory);
 }
 
-static void saving_clear(Saving *saving)
+static void saving_clear(BackupRun *saving)
 {
     archive_clear(&saving->archive);
     json_decref(saving->limits);
@@ -63,14 +63,14 @@ static void saving_clear(Saving *saving)
     g_ptr_array_unref(saving->mounts);
     g_ptr_array_unref(saving->omitted);
 }
-G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Saving, saving_clear)
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(BackupRun, saving_clear)
 
-static ArchiveVolume *volume_at(const Saving *saving, guint place)
+static ArchiveVolume *volume_at(const BackupRun *saving, guint place)
 {
     return &g_array_index(saving->volumes, ArchiveVolume, place);
 }
 
-static const char *source_at(const Saving *saving, guint place)
+static const char *source_at(const BackupRun *saving, guint place)
 {
     return ((const LxcMount *)saving->mounts->pdata[place])->source;
 }
@@ -85,7 +85,7 @@ static gboolean open_volume_at(ArchiveVolume *volume, const char *path, GError *
 }
 
 /* place: the mount's index among all of the container's mounts. */
-static gboolean add_volume(Saving *saving, LxcMount *mount, guint place, GError **error)
+static gboolean add_volume(BackupRun *saving, LxcMount *mount, guint place, GError **error)
 {
     g_autofree char *inside = g_canonicalize_filename(mount->inside, "/");
     g_autofree char *name = guest_backup_tree_name(place, "");
@@ -109,7 +109,7 @@ static gboolean add_volume(Saving *saving, LxcMount *mount, guint place, GError 
     return TRUE;
 }
 
-static gboolean open_volumes(Saving *saving, const GPtrArray *mounts, GError **error)
+static gboolean open_volumes(BackupRun *saving, const GPtrArray *mounts, GError **error)
 {
     GuestBackup *backup = saving->backup;
     Archive *old = &saving->archive;
@@ -123,21 +123,21 @@ static gboolean open_volumes(Saving *saving, const GPtrArray *mounts, GError **e
             return FALSE;
     }
     old->session = backup->before ? backup->before->session : NULL;
-    old->stamps = guest_backup_known(backup, STAMPS);
-    old->metadata = old->stamps ? guest_backup_known(backup, METADATA) : NULL;
-    old->payload = old->metadata ? guest_backup_known(backup, PAYLOAD) : NULL;
+    old->stamps = guest_backup_previous_index(backup, STAMPS);
+    old->metadata = old->stamps ? guest_backup_previous_index(backup, METADATA) : NULL;
+    old->payload = old->metadata ? guest_backup_previous_index(backup, PAYLOAD) : NULL;
     return TRUE;
 }
 
 /* May be slow, so never call it while the container is frozen. */
-static void flush_volumes(const Saving *saving)
+static void flush_volumes(const BackupRun *saving)
 {
     for (guint i = 0; i < saving->volumes->len; i++)
         volume_at(saving, i)->settled = archive_settle(volume_at(saving, i)->directory);
 }
 
 /* Makes one pass over all volumes. from, to: the progress range in percent. */
-static gboolean read_volumes(Saving *saving, double from, double to, GError **error)
+static gboolean read_volumes(BackupRun *saving, double from, double to, GError **error)
 {
     GuestBackup *backup = saving->backup;
     g_auto(Archive) before = saving->archive;
@@ -168,14 +168,14 @@ typedef struct {
     gint64 start;
 } Pause;
 
-static gboolean has_to_end(gpointer user)
+static gboolean should_abort(gpointer user)
 {
     const Pause *pause = user;
     return g_get_monotonic_time() - pause->start > PAUSE_MAX_US ||
            !job_continue(pause->job, NULL);
 }
 
-static void let_go(gpointer user)
+static void thaw_early(gpointer user)
 {
     const Pause *pause = user;
     if (lxc_act_thaw(pause->handle))
@@ -184,7 +184,8 @@ static void let_go(gpointer user)
 }
 
 /* Runs work() while the container is frozen. Thaws it on failure too. */
-static gboolean while_frozen(Saving *saving, gboolean (*work)(Saving *saving, GError **error),
+static gboolean while_frozen(BackupRun *saving,
+                             gboolean (*work)(BackupRun *saving, GError **error),
                              GError **error)
 {
     LxcHandle *handle = saving->handle;
@@ -198,7 +199,7 @@ static gboolean while_frozen(Saving *saving, gboolean (*work)(Saving *saving, GE
         return FALSE;
     }
     Pause pause = {handle, job, g_get_monotonic_time()};
-    GuestGuard *guard = guest_guard_start(has_to_end, let_go, &pause);
+    GuestGuard *guard = guest_guard_start(should_abort, thaw_early, &pause);
     /* A bandwidth limit would make the pause longer. */
     const Job unlimited = job_limited(job, 0, &(JobLimit){0});
     backup->job = &unlimited;
@@ -212,7 +213,7 @@ static gboolean while_frozen(Saving *saving, gboolean (*work)(Saving *saving, GE
     return good && thawed && backup->on_pause(backup, FALSE, error);
 }
 
-static gboolean read_again(Saving *saving, GError **error)
+static gboolean read_again(BackupRun *saving, GError **error)
 {
     return read_volumes(saving, 90, 97, error);
 }
@@ -230,7 +231,7 @@ static gboolean has_mounts_below(const char *source)
     return !mounts;
 }
 
-static gboolean are_subvolumes(const Saving *saving)
+static gboolean are_subvolumes(const BackupRun *saving)
 {
     struct statx status;
     for (guint i = 0; i < saving->volumes->len; i++) {
@@ -270,7 +271,7 @@ static void remove_snapshots(const GPtrArray *mounts)
             g_free(renew_snapshot(mounts->pdata[i], -1));
 }
 
-static gboolean take_snapshots(Saving *saving, GError **error)
+static gboolean take_snapshots(BackupRun *saving, GError **error)
 {
     for (guint i = 0; i < saving->volumes->len; i++) {
         ArchiveVolume *volume = volume_at(saving, i);
@@ -286,7 +287,7 @@ static gboolean take_snapshots(Saving *saving, GError **error)
     return TRUE;
 }
 
-static gboolean leave_snapshots(Saving *saving, GError **error)
+static gboolean abandon_snapshots(BackupRun *saving, GError **error)
 {
     job_log(saving->backup->job,
             "a snapshot lacks nested subvolumes: the container is read again");
@@ -298,19 +299,19 @@ static gboolean leave_snapshots(Saving *saving, GError **error)
 
 /* ---- the whole backup ---- */
 
-static gboolean is_running(const Saving *saving)
+static gboolean is_running(const BackupRun *saving)
 {
     return g_strcmp0(saving->handle->state(saving->handle), "RUNNING") == 0;
 }
 
 /* The last pass is consistent if it found nothing newer than its start time. */
-static gboolean has_changed_since(const Saving *saving, gint64 time)
+static gboolean has_changed_since(const BackupRun *saving, gint64 time)
 {
     return saving->stats.newest > time || saving->stats.torn > 0;
 }
 
 /* The container may be started or stopped during any pass. */
-static gboolean read_all(Saving *saving, GError **error)
+static gboolean read_all(BackupRun *saving, GError **error)
 {
     double done = 0;
     if (is_running(saving) && are_subvolumes(saving)) {
@@ -319,7 +320,7 @@ static gboolean read_all(Saving *saving, GError **error)
             return FALSE;
         if (saving->stats.hollow == 0)
             return TRUE;
-        if (!leave_snapshots(saving, error))
+        if (!abandon_snapshots(saving, error))
             return FALSE;
         done = 90;
     }
@@ -338,7 +339,7 @@ static gboolean read_all(Saving *saving, GError **error)
     return TRUE;
 }
 
-static gboolean finish(const Saving *saving, GError **error)
+static gboolean finish(const BackupRun *saving, GError **error)
 {
     GuestBackup *backup = saving->backup;
     backup->info.size = (gint64)saving->stats.bytes;
@@ -365,7 +366,7 @@ static LxcHandle *open_container(const GuestSettings *settings, const char *nati
 }
 
 /* A file that the configuration includes may name the root file system. */
-static char *with_root(LxcHandle *handle, const char *config)
+static char *config_with_rootfs(LxcHandle *handle, const char *config)
 {
     g_autofree char *own = lxc_config_find(config, "lxc.rootfs.path");
     g_autofree char *root = own ? NULL : lxc_handle_item(handle, "lxc.rootfs.path");
@@ -379,16 +380,16 @@ static gboolean lxc_backup(const GuestSettings *settings, const char *native,
     g_autoptr(LxcHandle) handle = open_container(settings, native, &written, error);
     if (!handle)
         return FALSE;
-    g_autofree char *config = with_root(handle, written);
+    g_autofree char *config = config_with_rootfs(handle, written);
     g_autoptr(GPtrArray) mounts = lxc_mounts_read(config);
-    g_auto(Saving) saving = {backup,
-                             handle,
-                             settings->storages,
-                             .limits = json_object(),
-                             .ids = guest_restorer_lxc.ids(config),
-                             .volumes = g_array_new(FALSE, FALSE, sizeof(ArchiveVolume)),
-                             .mounts = g_ptr_array_new(),
-                             .omitted = g_ptr_array_new_with_free_func(g_free)};
+    g_auto(BackupRun) saving = {backup,
+                                handle,
+                                settings->storages,
+                                .limits = json_object(),
+                                .ids = guest_restorer_lxc.ids(config),
+                                .volumes = g_array_new(FALSE, FALSE, sizeof(ArchiveVolume)),
+                                .mounts = g_ptr_array_new(),
+                                .omitted = g_ptr_array_new_with_free_func(g_free)};
     g_array_set_clear_func(saving.volumes, volume_clear);
     if (!lxc_mounts_find(mounts, "/"))
         return wire_fail(

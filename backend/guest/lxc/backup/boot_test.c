@@ -44,7 +44,7 @@ static char *write_config(const GuestSpec *spec, const char *console)
     return g_string_free(config, FALSE);
 }
 
-static gboolean act(const BootTest *test, GuestAct which, GError **error)
+static gboolean run_action(const BootTest *test, GuestAct which, GError **error)
 {
     const GuestSettings settings = {.lxc_paths = (const char *const[]){test->path, NULL}};
     g_autofree char *native = g_build_filename(test->path, test->name, NULL);
@@ -53,17 +53,17 @@ static gboolean act(const BootTest *test, GuestAct which, GError **error)
 }
 
 /* The login prompt may appear on the console, on the first tty, or on both. */
-static void watch(BootTest *test, LxcHandle *handle, const char *path)
+static void monitor_boot(BootTest *test, LxcHandle *handle, const char *path)
 {
     int console = open(path, O_RDONLY | O_CLOEXEC), number = 1, terminal = -1;
     int lease = handle->console_getfd(handle, &number, &terminal);
     if (lease >= 0)
         (void)g_unix_set_fd_nonblocking(terminal, TRUE, NULL);
-    while (boot_test_goes_on(test)) {
+    while (boot_test_should_continue(test)) {
         boot_test_read(test, console);
         boot_test_read(test, lease >= 0 ? terminal : -1);
         if (!handle->is_running(handle))
-            boot_test_decide(test, FALSE, "it stopped");
+            boot_test_set_verdict(test, FALSE, "it stopped");
     }
     const int descriptors[] = {console, terminal, lease};
     for (size_t i = 0; i < G_N_ELEMENTS(descriptors); i++)
@@ -80,7 +80,7 @@ static gboolean boot(BootTest *test, const GuestSource *source, const GuestSpec 
     g_autofree char *config = write_config(spec, console);
     if (!lxc_config_create(native, config, error))
         return FALSE;
-    if (!act(test, GUEST_ACT_START, &failure)) {
+    if (!run_action(test, GUEST_ACT_START, &failure)) {
         /* The configuration is known to be good, so the files are at fault, e.g. a missing
          * init. */
         if (wire_error_code(failure) == WIRE_ERROR_FAILED)
@@ -91,7 +91,7 @@ static gboolean boot(BootTest *test, const GuestSource *source, const GuestSpec 
     }
     g_autoptr(LxcHandle) handle = lxc_handle_open(test->path, test->name, error);
     if (handle)
-        watch(test, handle, console);
+        monitor_boot(test, handle, console);
     return handle != NULL;
 }
 

@@ -83,7 +83,7 @@ static ArchiveIds read_ids(const char *config)
 enum { NODE_IDS = 100000 /* those below are the node's own */, MAP_LINES = 64 };
 
 /* Validates an ID map. Sets *reaches if it gives the container some of the node's own IDs. */
-static gboolean is_whole_map(GStrv lines, gboolean *reaches)
+static gboolean is_complete_id_map(GStrv lines, gboolean *reaches)
 {
     gboolean user = FALSE, group = FALSE;
     IdMap map;
@@ -98,13 +98,13 @@ static gboolean is_whole_map(GStrv lines, gboolean *reaches)
     return user && group && g_strv_length(lines) <= MAP_LINES;
 }
 
-static gboolean takes_map(const GuestRestore *restore)
+static gboolean uses_backup_id_map(const GuestRestore *restore)
 {
     GuestSource *source = restore->source;
     gboolean reaches = FALSE;
     if (!source->id_map)
         return FALSE;
-    if (!is_whole_map(source->id_map, &reaches)) {
+    if (!is_complete_id_map(source->id_map, &reaches)) {
         guest_source_warn(source, "its lxc.idmap is left out, since it is not valid or maps to "
                                   "the node's root: it gets this node's usual map");
         return FALSE;
@@ -124,11 +124,11 @@ static gboolean takes_map(const GuestRestore *restore)
 static char *describe(const GuestRestore *restore, GError **error)
 {
     GuestSpec *spec = restore->source->spec;
-    const gboolean has_own = takes_map(restore);
+    const gboolean has_own = uses_backup_id_map(restore);
     LxcMapping usual;
     /* A plan must change nothing, so root is granted its first subordinate IDs only in
      * define(). */
-    if (!has_own && restore->imported && spec->unprivileged && lxc_mapping_foresee(&usual))
+    if (!has_own && restore->imported && spec->unprivileged && lxc_mapping_predict(&usual))
         return g_string_free(lxc_spec_write_new(spec, usual.first, usual.count), FALSE);
     if (!has_own)
         return guest_driver_lxc.spec_definition(restore->settings, spec, restore->job, error);
@@ -210,7 +210,7 @@ static gboolean convert(const GuestRestore *restore, gboolean unprivileged, GErr
 /* Finds hooks, scripts, and includes that may contain them, except those shipped with LXC; also
  * raw lines, which only an admin may set. Returns only the key: viewers can read the refusal,
  * and the value may be a secret. */
-static char *find_privilege(const char *config)
+static char *find_privileged_key(const char *config)
 {
     static const char program[] = "^\\s*lxc\\.(hook|include|net\\S*script)";
     static const char shipped[] = "^[^=]*=\\s*/usr/share/lxc(fs)?(/\\w[\\w.-]*)+/?\\s*$";
@@ -294,8 +294,8 @@ static void restore_uuid(const GuestRestore *restore)
 
 /* Sets the new host name in the restored root's files, and returns the configuration with
  * it. */
-static char *rename_system(const GuestRestore *restore, const GuestSpec *saved,
-                           const GuestSpec *spec, const char *config)
+static char *set_new_hostname(const GuestRestore *restore, const GuestSpec *saved,
+                              const GuestSpec *spec, const char *config)
 {
     g_autoptr(GError) failure = NULL;
     const GuestDiskSpec *disk = guest_spec_disk(spec, "/");
@@ -322,7 +322,7 @@ static gboolean define(const GuestRestore *restore, const GuestSpec *saved, Gues
     g_autofree char *moved =
         lxc_config_move(config->str, was && *was ? was : restore->native, restore->native);
     g_autofree char *text =
-        restore->hostname ? rename_system(restore, saved, spec, moved) : g_strdup(moved);
+        restore->hostname ? set_new_hostname(restore, saved, spec, moved) : g_strdup(moved);
     if (present) {
         g_autofree char *own =
             present->uuid && !spec->uuid ? lxc_config_set_uuid(text, present->uuid) : NULL;
@@ -345,7 +345,7 @@ static gboolean define(const GuestRestore *restore, const GuestSpec *saved, Gues
 const GuestRestorer guest_restorer_lxc = {
     .check = check,
     .describe = describe,
-    .find_privilege = find_privilege,
+    .find_privilege = find_privileged_key,
     .convert = convert,
     .ids = read_ids,
     .define = define,

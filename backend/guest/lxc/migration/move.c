@@ -93,7 +93,7 @@ static gboolean is_offered(const MigrationOffer *offer, const char *path)
 
 /* The container's directory is removed from this node, so nothing that it uses may remain
  * there. */
-static void look_at_directory(const MigrationOffer *offer, MigrationVerdict *verdict)
+static void inspect_directory(const MigrationOffer *offer, MigrationVerdict *verdict)
 {
     g_autofree char *logless = lxc_config_set(offer->definition, "lxc.log.file", "");
     g_autofree char *config = lxc_config_set(logless, "lxc.console.logfile", "");
@@ -147,8 +147,8 @@ static void offer_snapshot(const GuestSettings *settings, MigrationOffer *offer,
                                                 g_strcmp0(current, name) == 0}));
 }
 
-static void look_at_past(const GuestSettings *settings, MigrationOffer *offer,
-                         MigrationVerdict *verdict)
+static void inspect_snapshots(const GuestSettings *settings, MigrationOffer *offer,
+                              MigrationVerdict *verdict)
 {
     g_autofree char *clones = g_build_filename(offer->native, "lxc_snapshots", NULL);
     g_autoptr(GPtrArray) names = lxc_snapshot_names(offer->native);
@@ -158,7 +158,7 @@ static void look_at_past(const GuestSettings *settings, MigrationOffer *offer,
         migration_verdict_add(verdict, "delete them first", "liblxc clones depend on it");
 }
 
-static void look_at_state(const LxcInspection *found, MigrationOffer *offer,
+static void inspect_state(const LxcInspection *found, MigrationOffer *offer,
                           MigrationVerdict *verdict)
 {
     gboolean active = found->summary->state != GUEST_STATE_STOPPED;
@@ -207,18 +207,18 @@ MigrationOffer *lxc_move_offer(const GuestSettings *settings, const char *native
     offer->mode = options->mode >= 0                             ? (MigrationMode)options->mode
                   : found->summary->state != GUEST_STATE_STOPPED ? MIGRATION_RESTART
                                                                  : MIGRATION_OFFLINE;
-    look_at_state(found, offer, verdict);
+    inspect_state(found, offer, verdict);
     offer_trees(handle, offer, verdict);
-    look_at_past(settings, offer, verdict);
-    look_at_directory(offer, verdict);
+    inspect_snapshots(settings, offer, verdict);
+    inspect_directory(offer, verdict);
     return g_steal_pointer(&offer);
 }
 
 /* ---- at the target ---- */
 
 /* Returns the configuration with the volumes at their destinations from the verdict. */
-static GString *repoint(const char *config, const MigrationOffer *offer,
-                        const MigrationVerdict *verdict)
+static GString *repoint_config(const char *config, const MigrationOffer *offer,
+                               const MigrationVerdict *verdict)
 {
     GString *text = g_string_new(config);
     g_autoptr(GPtrArray) mounts = lxc_mounts_read(config);
@@ -265,7 +265,7 @@ static gboolean write_snapshot(const GuestSettings *settings, const MigrationOff
         return wire_fail(error, WIRE_ERROR_PARAMS, "%s sent an invalid snapshot record",
                          offer->from);
     g_autofree char *directory = g_build_filename(offer->native, "snaps", record.name, NULL);
-    g_autoptr(GString) config = repoint(record.config, offer, verdict);
+    g_autoptr(GString) config = repoint_config(record.config, offer, verdict);
     g_autoptr(GString) volumes = g_string_new(NULL);
     PTR_EACH (const MigrationDisk, disk, offer->disks) {
         const MigrationDestination *to = migration_verdict_find(verdict, disk->target);
@@ -298,7 +298,7 @@ char *lxc_move_placed(const GuestSettings *settings, const MigrationOffer *offer
         if (!write_snapshot(settings, offer, verdict,
                             snapshot_record(json_array_get(offer->snapshots, i)), error))
             return NULL;
-    return g_string_free(repoint(offer->definition, offer, verdict), FALSE);
+    return g_string_free(repoint_config(offer->definition, offer, verdict), FALSE);
 }
 
 /* ---- on both nodes ---- */

@@ -80,7 +80,7 @@ static char *subids(const char *program, const char *path)
     if (found && !g_file_get_contents(path, &text, NULL, NULL))
         text = g_strdup("");
     LxcMapping next;
-    if (text && lxc_mapping_foresee(&next))
+    if (text && lxc_mapping_predict(&next))
         return g_strdup_printf("%s\nroot:%u:%u", text, next.first, next.count);
     return g_steal_pointer(&text);
 }

@@ -35,7 +35,7 @@ char *lxc_cgroup_find_mount(const GPtrArray *mounts, const char *controller)
 
 /* Cuts a path down to the container's cgroup, which liblxc names lxc.payload.NAME by default.
  * Groups below it, such as systemd's init.scope, are created by the container. */
-static char *cut_group(const char *group)
+static char *payload_cgroup_path(const char *group)
 {
     const char *payload = strstr(group, "/lxc.payload");
     if (payload) {
@@ -58,7 +58,7 @@ char *lxc_cgroup_find_group(const char *text, const char *controller)
                                     : g_str_equal(parts[0], "0") && !*parts[1];
         /* A group outside our own view of the tree begins with "/..". */
         if (found && *parts[2] == '/' && !g_str_has_prefix(parts[2], "/.."))
-            return cut_group(parts[2]);
+            return payload_cgroup_path(parts[2]);
     }
     return NULL;
 }
@@ -211,8 +211,8 @@ char *lxc_cgroup_directory(pid_t init, const char *controller)
 
 /* Opens the file of the v1 controller, or that of v2 where the controller is not
  * in v1. *is_v2 says which it is. */
-static int open_figure(const char *groups, const char *controller, const char *v1,
-                       const char *v2, gboolean *is_v2)
+static int open_counter_file(const char *groups, const char *controller, const char *v1,
+                             const char *v2, gboolean *is_v2)
 {
     *is_v2 = !mount_of(controller);
     g_autofree char *directory = directory_of(groups, *is_v2 ? NULL : controller);
@@ -227,19 +227,21 @@ LxcCgroup *lxc_cgroup_open(pid_t init)
     LxcCgroup *cgroup = g_new0(LxcCgroup, 1);
     g_autofree char *groups = read_groups(init);
     gboolean same;
-    cgroup->cpu = open_figure(groups, "cpuacct", "cpuacct.usage", "cpu.stat", &cgroup->cpu_v2);
-    cgroup->memory = open_figure(groups, "memory", "memory.usage_in_bytes", "memory.current",
-                                 &cgroup->memory_v2);
-    cgroup->memory_stat = open_figure(groups, "memory", "memory.stat", "memory.stat", &same);
+    cgroup->cpu =
+        open_counter_file(groups, "cpuacct", "cpuacct.usage", "cpu.stat", &cgroup->cpu_v2);
+    cgroup->memory = open_counter_file(groups, "memory", "memory.usage_in_bytes",
+                                       "memory.current", &cgroup->memory_v2);
+    cgroup->memory_stat =
+        open_counter_file(groups, "memory", "memory.stat", "memory.stat", &same);
     cgroup->disk_bytes =
-        open_figure(groups, "blkio", "blkio.throttle.io_service_bytes_recursive", "io.stat",
-                    &cgroup->disk_v2);
+        open_counter_file(groups, "blkio", "blkio.throttle.io_service_bytes_recursive",
+                          "io.stat", &cgroup->disk_v2);
     cgroup->disk_operations =
-        cgroup->disk_v2
-            ? -1
-            : open_figure(groups, "blkio", "blkio.throttle.io_serviced_recursive", "", &same);
-    cgroup->freezer =
-        open_figure(groups, "freezer", "freezer.state", "cgroup.events", &cgroup->freezer_v2);
+        cgroup->disk_v2 ? -1
+                        : open_counter_file(groups, "blkio",
+                                            "blkio.throttle.io_serviced_recursive", "", &same);
+    cgroup->freezer = open_counter_file(groups, "freezer", "freezer.state", "cgroup.events",
+                                        &cgroup->freezer_v2);
     return cgroup;
 }
 

@@ -26,7 +26,7 @@ struct LxcNet {
 typedef struct {
     pid_t init;
     int socket;
-} Entry;
+} NetnsRequest;
 
 static gboolean same_network(int namespace)
 {
@@ -37,9 +37,9 @@ static gboolean same_network(int namespace)
 
 /* Runs in its own thread, which exits in the container's namespace and so need not switch
  * back. */
-static gpointer make_socket(gpointer data)
+static gpointer open_socket_in_netns(gpointer data)
 {
-    Entry *entry = data;
+    NetnsRequest *entry = data;
     g_autofree char *path = g_strdup_printf("/proc/%d/ns/net", (int)entry->init);
     int namespace = open(path, O_RDONLY | O_CLOEXEC);
     if (namespace < 0)
@@ -55,8 +55,8 @@ LxcNet *lxc_net_open(pid_t init, const char *const *names)
 {
     if (!names || !*names)
         return NULL;
-    Entry entry = {init, -1};
-    g_thread_join(g_thread_new("lxc-netns", make_socket, &entry));
+    NetnsRequest entry = {init, -1};
+    g_thread_join(g_thread_new("lxc-netns", open_socket_in_netns, &entry));
     if (entry.socket < 0)
         return NULL;
     LxcNet *net = g_new0(LxcNet, 1);
@@ -99,7 +99,7 @@ typedef void (*Handle)(const struct nlmsghdr *message, gpointer user);
 
 /* Sends a request and calls handle() for each reply. When send() returns, the kernel has
  * already queued the reply, or the first part of a dump. */
-static void ask(LxcNet *net, Request *request, Handle handle, gpointer user)
+static void netlink_request(LxcNet *net, Request *request, Handle handle, gpointer user)
 {
     char answer[ANSWER_MAX] __attribute__((aligned(NLMSG_ALIGNTO)));
     request->header.nlmsg_seq = ++net->sequence;
@@ -129,7 +129,7 @@ typedef struct {
     LxcNetInterface interface;
 } Link;
 
-static void take_link(const struct nlmsghdr *message, gpointer user)
+static void parse_link(const struct nlmsghdr *message, gpointer user)
 {
     Link *link = user;
     if (message->nlmsg_type != RTM_NEWLINK)
@@ -168,20 +168,20 @@ static Link find_link(LxcNet *net, const char *name)
                                   .nlmsg_flags = NLM_F_REQUEST},
                        .link = {.ifi_family = AF_UNSPEC}};
     add_name(&request, name);
-    ask(net, &request, take_link, &link);
+    netlink_request(net, &request, parse_link, &link);
     return link;
 }
 
 typedef struct {
     const char *mac;
     guint peer;
-} Search;
+} PeerSearch;
 
-static void take_peer(const struct nlmsghdr *message, gpointer user)
+static void match_peer(const struct nlmsghdr *message, gpointer user)
 {
-    Search *search = user;
+    PeerSearch *search = user;
     Link link = {0};
-    take_link(message, &link);
+    parse_link(message, &link);
     const guint8 *bytes = link.interface.mac;
     g_autofree char *mac = g_strdup_printf("%02x:%02x:%02x:%02x:%02x:%02x", bytes[0], bytes[1],
                                            bytes[2], bytes[3], bytes[4], bytes[5]);
@@ -191,13 +191,13 @@ static void take_peer(const struct nlmsghdr *message, gpointer user)
 
 guint lxc_net_peer(LxcNet *net, const char *mac)
 {
-    Search search = {mac};
+    PeerSearch search = {mac};
     Request request = {.header = {.nlmsg_len = NLMSG_LENGTH(sizeof(struct ifinfomsg)),
                                   .nlmsg_type = RTM_GETLINK,
                                   .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP},
                        .link = {.ifi_family = AF_UNSPEC}};
     if (mac)
-        ask(net, &request, take_peer, &search);
+        netlink_request(net, &request, match_peer, &search);
     return search.peer ? search.peer : find_link(net, net->names[0]).peer;
 }
 
@@ -231,7 +231,7 @@ static void clear_address(gpointer data)
     g_free(((Address *)data)->text);
 }
 
-static void take_address(const struct nlmsghdr *message, gpointer user)
+static void parse_address(const struct nlmsghdr *message, gpointer user)
 {
     GArray *addresses = user;
     const struct ifaddrmsg *info = NLMSG_DATA(message);
@@ -262,12 +262,13 @@ static GArray *find_addresses(LxcNet *net)
                                   .nlmsg_type = RTM_GETADDR,
                                   .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP},
                        .address = {.ifa_family = AF_UNSPEC}};
-    ask(net, &request, take_address, addresses);
+    netlink_request(net, &request, parse_address, addresses);
     return addresses;
 }
 
 /* Returns the sorted addresses of the interfaces whose index is in indexes. */
-static GStrv pick(const GArray *addresses, const int *indexes, int count, gboolean prefix)
+static GStrv select_addresses(const GArray *addresses, const int *indexes, int count,
+                              gboolean prefix)
 {
     GPtrArray *texts = g_ptr_array_new();
     for (guint i = 0; i < addresses->len; i++) {
@@ -292,7 +293,7 @@ GStrv lxc_net_addresses(LxcNet *net)
             indexes[count++] = link.index;
     }
     g_autoptr(GArray) addresses = find_addresses(net);
-    return pick(addresses, indexes, count, FALSE);
+    return select_addresses(addresses, indexes, count, FALSE);
 }
 
 void lxc_net_interface_clear(LxcNetInterface *interface)
@@ -314,7 +315,7 @@ GArray *lxc_net_interfaces(LxcNet *net)
         Link link = find_link(net, *name);
         if (!link.index)
             continue;
-        link.interface.addresses = pick(addresses, &link.index, 1, TRUE);
+        link.interface.addresses = select_addresses(addresses, &link.index, 1, TRUE);
         g_array_append_val(interfaces, link.interface);
     }
     return interfaces;

@@ -13,7 +13,7 @@ enum {
 };
 
 /* On the full second, together with the rest of the agent. */
-static void tick_at(GuestObserver *observer, gint64 second)
+static void schedule_tick(GuestObserver *observer, gint64 second)
 {
     g_source_set_ready_time(observer->tick, second * G_USEC_PER_SEC);
 }
@@ -25,12 +25,12 @@ static gint64 second_now(void)
 
 void lxc_observer_wake(GuestObserver *observer)
 {
-    tick_at(observer, second_now() + 1);
+    schedule_tick(observer, second_now() + 1);
 }
 
 /* ---- one container ---- */
 
-static gboolean look_again(gpointer data)
+static gboolean recheck_containers(gpointer data)
 {
     GuestObserver *observer = data;
     gboolean more = FALSE;
@@ -38,19 +38,19 @@ static gboolean look_again(gpointer data)
     gpointer watched;
     g_hash_table_iter_init(&iterator, observer->containers);
     while (g_hash_table_iter_next(&iterator, NULL, &watched))
-        more |= lxc_watched_look_again(watched);
+        more |= lxc_watched_recheck(watched);
     if (!more)
         g_clear_pointer(&observer->soon, g_source_unref);
     return more;
 }
 
-static void look_soon(gpointer user)
+static void schedule_recheck(gpointer user)
 {
     GuestObserver *observer = user;
     if (observer->soon)
         return;
     observer->soon = g_timeout_source_new(SOON);
-    g_source_set_callback(observer->soon, look_again, observer, NULL);
+    g_source_set_callback(observer->soon, recheck_containers, observer, NULL);
     g_source_attach(observer->soon, observer->context);
 }
 
@@ -131,7 +131,7 @@ static gboolean on_tick(gpointer data)
             lxc_path_scan(path);
     }
     gboolean idle = g_hash_table_size(observer->containers) == 0 && !is_scanning(observer);
-    tick_at(observer, idle ? observer->slow_due : second + 1);
+    schedule_tick(observer, idle ? observer->slow_due : second + 1);
     return G_SOURCE_CONTINUE;
 }
 
@@ -157,7 +157,7 @@ static gpointer run(gpointer data)
     g_main_context_push_thread_default(observer->context);
     watch_root(observer);
     observer->news = g_unix_fd_source_new(observer->notify, G_IO_IN);
-    g_source_set_callback(observer->news, G_SOURCE_FUNC(lxc_paths_take_news), observer, NULL);
+    g_source_set_callback(observer->news, G_SOURCE_FUNC(lxc_paths_on_inotify), observer, NULL);
     g_source_attach(observer->news, observer->context);
     observer->tick = g_source_new(&tick_functions, sizeof(GSource));
     g_source_set_callback(observer->tick, on_tick, observer, NULL);
@@ -185,14 +185,14 @@ GuestObserver *lxc_observe(const GuestSettings *settings, GMainContext *context,
                            const GuestEvents *events, gpointer user)
 {
     GuestObserver *observer = g_new0(GuestObserver, 1);
-    lxc_silence();
+    lxc_disable_logging();
     observer->context = g_main_context_new();
     observer->loop = g_main_loop_new(observer->context, FALSE);
     observer->shared = (LxcWatchedOwner){.context = observer->context,
                                          .report = guest_report_new(context, events, user),
                                          .work = lxc_work_new(observer->context),
                                          .vanished = lxc_observer_forget,
-                                         .passing = look_soon,
+                                         .passing = schedule_recheck,
                                          .listed = lxc_paths_review,
                                          .user = observer};
     observer->notify = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
@@ -219,8 +219,8 @@ static gboolean quit(gpointer data)
     return G_SOURCE_REMOVE;
 }
 
-static void run_there(GuestObserver *observer, GSourceFunc function, gpointer data,
-                      GDestroyNotify destroy)
+static void run_in_observer(GuestObserver *observer, GSourceFunc function, gpointer data,
+                            GDestroyNotify destroy)
 {
     g_autoptr(GSource) source = g_idle_source_new();
     g_source_set_priority(source, G_PRIORITY_DEFAULT);
@@ -232,7 +232,7 @@ void lxc_observe_stop(GuestObserver *observer)
 {
     if (!observer)
         return;
-    run_there(observer, quit, observer, NULL);
+    run_in_observer(observer, quit, observer, NULL);
     g_thread_join(observer->thread);
     guest_report_stop(observer->shared.report);
     guest_report_unref(observer->shared.report);
@@ -248,26 +248,26 @@ void lxc_observe_stop(GuestObserver *observer)
 typedef struct {
     GuestObserver *observer;
     char *native;
-} Look;
+} RefreshRequest;
 
-static void look_free(gpointer data)
+static void refresh_request_free(gpointer data)
 {
-    Look *look = data;
+    RefreshRequest *look = data;
     g_free(look->native);
     g_free(look);
 }
 
-static gboolean take_look(gpointer data)
+static gboolean handle_refresh(gpointer data)
 {
-    Look *look = data;
+    RefreshRequest *look = data;
     lxc_paths_look(look->observer, look->native);
     return G_SOURCE_REMOVE;
 }
 
 void lxc_observe_look(GuestObserver *observer, const char *native)
 {
-    Look *look = g_new0(Look, 1);
+    RefreshRequest *look = g_new0(RefreshRequest, 1);
     look->observer = observer;
     look->native = g_strdup(native);
-    run_there(observer, take_look, look, look_free);
+    run_in_observer(observer, handle_refresh, look, refresh_request_free);
 }

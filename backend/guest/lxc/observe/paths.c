@@ -40,7 +40,7 @@ static gboolean is_unlisted(gpointer native, gpointer watched, gpointer unused)
 /* Reports the driver's health. A hung path affects only its own containers; the driver is stale
  * only if no path answers. The first report waits until all containers were reported, since the
  * agent then assumes that there are no others. */
-static void tell_health(GuestObserver *observer)
+static void report_health(GuestObserver *observer)
 {
     GuestDriverHealth health = GUEST_DRIVER_ABSENT;
     const char *hung = NULL;
@@ -78,7 +78,7 @@ static void tell_health(GuestObserver *observer)
 void lxc_paths_review(gpointer observer)
 {
     if (!((const GuestObserver *)observer)->health_told)
-        tell_health(observer);
+        report_health(observer);
 }
 
 /* ---- scanning ---- */
@@ -111,7 +111,7 @@ static void drop_missing(LxcPath *path, GHashTable *present)
 }
 
 /* A GHRFunc that always returns TRUE. */
-static gboolean look_now(gpointer native, gpointer unused, gpointer data)
+static gboolean refresh_container(gpointer native, gpointer unused, gpointer data)
 {
     const GuestObserver *observer = data;
     LxcWatched *watched = g_hash_table_lookup(observer->containers, native);
@@ -122,7 +122,7 @@ static gboolean look_now(gpointer native, gpointer unused, gpointer data)
     return TRUE;
 }
 
-static void scanned(gpointer input, gpointer result, gpointer user)
+static void on_scan_done(gpointer input, gpointer result, gpointer user)
 {
     LxcPath *path = user;
     LxcScan *found = result;
@@ -147,21 +147,21 @@ static void scanned(gpointer input, gpointer result, gpointer user)
     }
     drop_missing(path, present);
     lxc_scan_free(found);
-    tell_health(observer);
+    report_health(observer);
     if (path->again)
         lxc_path_scan(path);
     else
-        (void)g_hash_table_foreach_remove(path->looks, look_now, observer);
+        (void)g_hash_table_foreach_remove(path->looks, refresh_container, observer);
 }
 
 typedef struct {
     char *path;
     int notify;
-} ScanQuestion;
+} ScanRequest;
 
-static void scan_question_free(gpointer data)
+static void scan_request_free(gpointer data)
 {
-    ScanQuestion *question = data;
+    ScanRequest *question = data;
     close(question->notify);
     g_free(question->path);
     g_free(question);
@@ -169,16 +169,16 @@ static void scan_question_free(gpointer data)
 
 static gpointer run_scan(gconstpointer input)
 {
-    const ScanQuestion *question = input;
+    const ScanRequest *question = input;
     return lxc_scan(question->path, question->notify);
 }
 
-static void scan_late(gpointer input, gpointer user)
+static void on_scan_overdue(gpointer input, gpointer user)
 {
     LxcPath *path = user;
     (void)input;
     path->late = TRUE;
-    tell_health(path->observer);
+    report_health(path->observer);
 }
 
 static void free_scan(gpointer data)
@@ -188,13 +188,13 @@ static void free_scan(gpointer data)
 
 void lxc_path_scan(LxcPath *path)
 {
-    static const LxcWorkKind kind = {run_scan, scanned, scan_late, scan_question_free,
+    static const LxcWorkKind kind = {run_scan, on_scan_done, on_scan_overdue, scan_request_free,
                                      free_scan};
     path->again = path->busy;
     if (path->busy)
         return;
     path->busy = TRUE;
-    ScanQuestion *question = g_new0(ScanQuestion, 1);
+    ScanRequest *question = g_new0(ScanRequest, 1);
     question->path = g_strdup(path->path);
     question->notify = dup(path->observer->notify); /* a hung scan may outlive the observer */
     lxc_work_submit(path->observer->shared.work, &kind, question, path);
@@ -216,7 +216,7 @@ void lxc_paths_look(GuestObserver *observer, const char *native)
     const char *name = strrchr(native, '/');
     LxcPath *path = name ? find_path(observer, native, (gsize)(name - native)) : NULL;
     if (!path || path->late || g_hash_table_contains(observer->containers, native)) {
-        (void)look_now((gpointer)(gintptr)native, NULL, observer);
+        (void)refresh_container((gpointer)(gintptr)native, NULL, observer);
         return;
     }
     g_hash_table_add(path->looks, g_strdup(native));
@@ -231,7 +231,7 @@ static void scan_again(GuestObserver *observer)
         path->again = path->again || path->busy;
 }
 
-static void take_news(GuestObserver *observer, const struct inotify_event *event)
+static void handle_inotify_event(GuestObserver *observer, const struct inotify_event *event)
 {
     if (event->mask & IN_Q_OVERFLOW) {
         for (guint i = 0; i < observer->paths->len; i++)
@@ -256,7 +256,7 @@ static void take_news(GuestObserver *observer, const struct inotify_event *event
         LxcWatched *watched = g_hash_table_lookup(observer->containers, about);
         path = find_path(observer, about, (gsize)(strrchr(about, '/') - about));
         if (watched)
-            lxc_watched_ask(watched); /* also detects its removal */
+            lxc_watched_inspect(watched); /* also detects its removal */
         else if (path)
             lxc_path_scan(path);
     }
@@ -264,14 +264,14 @@ static void take_news(GuestObserver *observer, const struct inotify_event *event
         g_hash_table_remove(observer->watches, GINT_TO_POINTER(event->wd));
 }
 
-gboolean lxc_paths_take_news(int descriptor, GIOCondition condition, gpointer data)
+gboolean lxc_paths_on_inotify(int descriptor, GIOCondition condition, gpointer data)
 {
     char buffer[8192] __attribute__((aligned(__alignof__(struct inotify_event))));
     (void)condition;
     ssize_t length = read(descriptor, buffer, sizeof buffer);
     for (ssize_t at = 0; at < length;) {
         const struct inotify_event *event = (const void *)(buffer + at);
-        take_news(data, event);
+        handle_inotify_event(data, event);
         at += (ssize_t)(sizeof *event + event->len);
     }
     return G_SOURCE_CONTINUE;

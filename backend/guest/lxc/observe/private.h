@@ -61,4 +61,4 @@ void lxc_paths_look(GuestObserver *observer, const char *native);
  * LxcWatchedOwner.listed. */
 void lxc_paths_review(gpointer observer);
 /* A GUnixFDSourceFunc for the observer's inotify descriptor. */
-gboolean lxc_paths_take_news(int descriptor, GIOCondition condition, gpointer observer);
+gboolean lxc_paths_on_inotify(int descriptor, GIOCondition condition, gpointer observer);

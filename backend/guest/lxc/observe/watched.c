@@ -48,7 +48,7 @@ gboolean lxc_watched_is_listed(const LxcWatched *watched)
 
 /* ---- reporting ---- */
 
-static char *late_reason(const LxcWatched *watched)
+static char *overdue_reason(const LxcWatched *watched)
 {
     int monitor = watched->last ? (int)watched->last->monitor : 0;
     if (monitor > 0)
@@ -58,7 +58,7 @@ static char *late_reason(const LxcWatched *watched)
     return g_strdup("its LXC monitor or its file system does not answer");
 }
 
-static void tell(LxcWatched *watched)
+static void report_summary(LxcWatched *watched)
 {
     GuestSummary bare = {.kind = GUEST_KIND_CT,
                          .native = watched->native,
@@ -71,7 +71,7 @@ static void tell(LxcWatched *watched)
     if (watched->late) {
         summary->state = GUEST_STATE_UNKNOWN;
         g_free(summary->reason);
-        summary->reason = late_reason(watched);
+        summary->reason = overdue_reason(watched);
     }
     if (watched->told && guest_summary_equal(watched->told, summary))
         return;
@@ -84,7 +84,7 @@ static void tell(LxcWatched *watched)
 
 /* ---- lifecycle ---- */
 
-static void drop_exit(LxcWatched *watched)
+static void remove_exit_watch(LxcWatched *watched)
 {
     if (watched->exit) {
         g_source_destroy(watched->exit);
@@ -95,7 +95,7 @@ static void drop_exit(LxcWatched *watched)
 void lxc_watched_free(gpointer data)
 {
     LxcWatched *watched = data;
-    drop_exit(watched);
+    remove_exit_watch(watched);
     lxc_inspection_free(watched->last);
     guest_summary_free(watched->told);
     g_free(watched->path);
@@ -104,7 +104,7 @@ void lxc_watched_free(gpointer data)
     g_free(watched);
 }
 
-static gboolean is_passing(const LxcWatched *watched)
+static gboolean is_in_transition(const LxcWatched *watched)
 {
     const LxcInspection *last = watched->last;
     return last && (last->summary->state == GUEST_STATE_STARTING ||
@@ -118,7 +118,7 @@ static gboolean on_exit_of_init(int descriptor, GIOCondition condition, gpointer
     (void)descriptor;
     (void)condition;
     g_clear_pointer(&watched->exit, g_source_unref);
-    lxc_watched_ask(watched);
+    lxc_watched_inspect(watched);
     return G_SOURCE_REMOVE;
 }
 
@@ -142,9 +142,9 @@ static void keep_orphan(LxcInspection *before, LxcInspection *after)
         "its LXC monitor died, its processes still run (init is process %d)", (int)after->init);
 }
 
-static void take(LxcWatched *watched, LxcInspection *inspection)
+static void apply_inspection(LxcWatched *watched, LxcInspection *inspection)
 {
-    drop_exit(watched);
+    remove_exit_watch(watched);
     keep_orphan(watched->last, inspection);
     gboolean same = watched->last && watched->last->init == inspection->init;
     lxc_inspection_free(watched->last);
@@ -156,7 +156,7 @@ static void take(LxcWatched *watched, LxcInspection *inspection)
         g_source_set_callback(watched->exit, G_SOURCE_FUNC(on_exit_of_init), watched, NULL);
         g_source_attach(watched->exit, watched->owner->context);
     }
-    if (is_passing(watched))
+    if (is_in_transition(watched))
         watched->owner->passing(watched->owner->user);
     else
         watched->soon = 0;
@@ -166,11 +166,11 @@ static void take(LxcWatched *watched, LxcInspection *inspection)
 
 typedef struct {
     char *path, *name;
-} Question;
+} InspectRequest;
 
-static void question_free(gpointer data)
+static void inspect_request_free(gpointer data)
 {
-    Question *question = data;
+    InspectRequest *question = data;
     g_free(question->path);
     g_free(question->name);
     g_free(question);
@@ -178,11 +178,11 @@ static void question_free(gpointer data)
 
 static gpointer inspect(gconstpointer input)
 {
-    const Question *question = input;
+    const InspectRequest *question = input;
     return lxc_inspect(question->path, question->name, NULL);
 }
 
-static void inspected(gpointer input, gpointer result, gpointer user)
+static void on_inspect_done(gpointer input, gpointer result, gpointer user)
 {
     LxcWatched *watched = user;
     (void)input;
@@ -197,23 +197,23 @@ static void inspected(gpointer input, gpointer result, gpointer user)
         watched->owner->vanished(watched, watched->owner->user);
         return;
     }
-    take(watched, result);
-    tell(watched);
+    apply_inspection(watched, result);
+    report_summary(watched);
     if (watched->looking)
         guest_report_looked(watched->owner->report, watched->native);
     watched->looking = watched->look_again;
     watched->look_again = FALSE;
     if (watched->again)
-        lxc_watched_ask(watched);
+        lxc_watched_inspect(watched);
 }
 
-static void inspect_late(gpointer input, gpointer user)
+static void on_inspect_overdue(gpointer input, gpointer user)
 {
     LxcWatched *watched = user;
     (void)input;
     watched->late = TRUE;
     if (!watched->gone)
-        tell(watched);
+        report_summary(watched);
 }
 
 static void free_inspection(gpointer data)
@@ -221,15 +221,15 @@ static void free_inspection(gpointer data)
     lxc_inspection_free(data);
 }
 
-void lxc_watched_ask(LxcWatched *watched)
+void lxc_watched_inspect(LxcWatched *watched)
 {
-    static const LxcWorkKind kind = {inspect, inspected, inspect_late, question_free,
-                                     free_inspection};
+    static const LxcWorkKind kind = {inspect, on_inspect_done, on_inspect_overdue,
+                                     inspect_request_free, free_inspection};
     watched->again = watched->busy;
     if (watched->busy)
         return;
     watched->busy = TRUE;
-    Question *question = g_new0(Question, 1);
+    InspectRequest *question = g_new0(InspectRequest, 1);
     question->path = g_strdup(watched->path);
     question->name = g_strdup(watched->name);
     lxc_work_submit(watched->owner->work, &kind, question, watched);
@@ -242,23 +242,23 @@ void lxc_watched_look(LxcWatched *watched)
         watched->look_again = TRUE;
     else
         watched->looking = TRUE;
-    lxc_watched_ask(watched);
+    lxc_watched_inspect(watched);
 }
 
 void lxc_watched_probe(LxcWatched *watched)
 {
     if (watched->last && !watched->last->init && !watched->busy &&
         lxc_monitor_listens(watched->path, watched->name))
-        lxc_watched_ask(watched);
+        lxc_watched_inspect(watched);
 }
 
-gboolean lxc_watched_look_again(LxcWatched *watched)
+gboolean lxc_watched_recheck(LxcWatched *watched)
 {
-    if (!is_passing(watched) || watched->soon >= SOON_TIMES)
+    if (!is_in_transition(watched) || watched->soon >= SOON_TIMES)
         return FALSE;
     watched->soon++;
     if (!watched->busy)
-        lxc_watched_ask(watched);
+        lxc_watched_inspect(watched);
     return TRUE;
 }
 
@@ -269,7 +269,7 @@ LxcWatched *lxc_watched_new(const LxcWatchedOwner *owner, const char *path, cons
     watched->path = g_strdup(path);
     watched->name = g_strdup(name);
     watched->native = g_strdup_printf("%s/%s", path, name);
-    lxc_watched_ask(watched);
+    lxc_watched_inspect(watched);
     return watched;
 }
 
@@ -278,7 +278,7 @@ void lxc_watched_forget(LxcWatched *watched)
     if (watched->told)
         guest_report_gone(watched->owner->report, watched->native);
     watched->gone = TRUE;
-    drop_exit(watched);
+    remove_exit_watch(watched);
     if (!watched->busy)
         lxc_watched_free(watched);
 }
@@ -293,7 +293,7 @@ static double rate(guint64 now, guint64 before, double seconds)
     return (double)(now - before) / seconds;
 }
 
-static double level(guint64 value)
+static double gauge_value(guint64 value)
 {
     return value == LXC_COUNTER_UNKNOWN ? NAN : (double)value;
 }
@@ -322,17 +322,17 @@ static gboolean measure(LxcWatched *watched, GuestFigures *figures)
     *figures = (GuestFigures){
         .native = watched->native,
         .cpu = rate(now.cpu, before.cpu, seconds) / 1e7,
-        .memory_used = level(now.memory) - (double)MIN(cache, now.memory),
-        .memory_rss = level(now.rss),
+        .memory_used = gauge_value(now.memory) - (double)MIN(cache, now.memory),
+        .memory_rss = gauge_value(now.rss),
         .disk_read = rate(now.disk_read, before.disk_read, seconds),
         .disk_write = rate(now.disk_write, before.disk_write, seconds),
         .disk_operations = rate(now.disk_operations, before.disk_operations, seconds),
         .net_in = has_net ? rate(watched->in, in_before, seconds) : NAN,
         .net_out = has_net ? rate(watched->out, out_before, seconds) : NAN,
-        .disk_read_total = level(now.disk_read),
-        .disk_write_total = level(now.disk_write),
-        .net_in_total = watched->has_net ? level(watched->in) : NAN,
-        .net_out_total = watched->has_net ? level(watched->out) : NAN,
+        .disk_read_total = gauge_value(now.disk_read),
+        .disk_write_total = gauge_value(now.disk_write),
+        .net_in_total = watched->has_net ? gauge_value(watched->in) : NAN,
+        .net_out_total = watched->has_net ? gauge_value(watched->out) : NAN,
     };
     return TRUE;
 }
@@ -349,14 +349,14 @@ static void refresh(LxcWatched *watched, gboolean slowly)
     LxcProcess monitor;
     if (!watched->busy && watched->last->monitor > 0 &&
         (!lxc_process_read(watched->last->monitor, &monitor) || strchr("TtD", monitor.state)))
-        lxc_watched_ask(watched);
-    tell(watched);
+        lxc_watched_inspect(watched);
+    report_summary(watched);
 }
 
 gboolean lxc_watched_measure(LxcWatched *watched, gboolean slowly, GuestFigures *figures)
 {
-    if (is_passing(watched) && !watched->busy)
-        lxc_watched_ask(watched);
+    if (is_in_transition(watched) && !watched->busy)
+        lxc_watched_inspect(watched);
     if (!watched->last || !watched->last->init || !watched->last->cgroup)
         return FALSE;
     gboolean measured = measure(watched, figures);

@@ -17,7 +17,7 @@ typedef struct {
     LxcWork *work;
     /* The container no longer exists and should be forgotten. */
     void (*vanished)(LxcWatched *watched, gpointer user);
-    /* It is starting or stopping: lxc_watched_look_again() should be called soon. */
+    /* It is starting or stopping: lxc_watched_recheck() should be called soon. */
     void (*passing)(gpointer user);
     /* It has been reported for the first time. */
     void (*listed)(gpointer user);
@@ -37,14 +37,14 @@ const char *lxc_watched_path(const LxcWatched *watched);
 gboolean lxc_watched_is_listed(const LxcWatched *watched);
 
 /* Asks liblxc. */
-void lxc_watched_ask(LxcWatched *watched);
-/* Like lxc_watched_ask(), and then reports GuestEvents.looked. */
+void lxc_watched_inspect(LxcWatched *watched);
+/* Like lxc_watched_inspect(), and then reports GuestEvents.looked. */
 void lxc_watched_look(LxcWatched *watched);
 /* Asks liblxc if it was not running and now has a monitor. */
 void lxc_watched_probe(LxcWatched *watched);
 /* Asks liblxc if it is starting or stopping; FALSE when it is neither, or has been
  * for so long that once a second is enough. */
-gboolean lxc_watched_look_again(LxcWatched *watched);
+gboolean lxc_watched_recheck(LxcWatched *watched);
 /* Call once a second. Reports changes that are visible without liblxc and fills in the metrics;
  * returns FALSE if there are none. slowly: also read values that rarely change. */
 gboolean lxc_watched_measure(LxcWatched *watched, gboolean slowly, GuestFigures *figures);

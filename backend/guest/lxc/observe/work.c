@@ -21,11 +21,11 @@ typedef struct {
     gpointer input, result, user;
     gint64 begun; /* monotonic microseconds */
     gboolean late;
-} Piece;
+} WorkItem;
 
-static void piece_free(gpointer data)
+static void work_item_free(gpointer data)
 {
-    Piece *piece = data;
+    WorkItem *piece = data;
     piece->kind->free_input(piece->input);
     if (piece->result)
         piece->kind->free_result(piece->result);
@@ -42,24 +42,24 @@ static void work_unref(LxcWork *work)
     g_free(work);
 }
 
-static void begin(LxcWork *work);
+static void start_waiting_items(LxcWork *work);
 
 static gboolean finish(gpointer data)
 {
-    Piece *piece = data;
+    WorkItem *piece = data;
     LxcWork *work = piece->work;
     g_ptr_array_remove_fast(work->active, piece);
     if (piece->late)
         work->late--;
     piece->kind->done(piece->input, g_steal_pointer(&piece->result), piece->user);
-    piece_free(piece);
-    begin(work);
+    work_item_free(piece);
+    start_waiting_items(work);
     return G_SOURCE_REMOVE;
 }
 
 static gpointer run(gpointer data)
 {
-    Piece *piece = data;
+    WorkItem *piece = data;
     LxcWork *work = piece->work;
     piece->result = piece->kind->run(piece->input);
     g_mutex_lock(&work->mutex);
@@ -74,16 +74,16 @@ static gpointer run(gpointer data)
     g_cond_signal(&work->idle);
     g_mutex_unlock(&work->mutex);
     if (closed)
-        piece_free(piece);
+        work_item_free(piece);
     work_unref(work);
     return NULL;
 }
 
-static void begin(LxcWork *work)
+static void start_waiting_items(LxcWork *work)
 {
     /* Reading closed without the lock is safe: only this thread sets it. */
     while (!work->closed && (int)work->active->len - work->late < LXC_WORK_THREADS) {
-        Piece *piece = g_queue_pop_head(&work->waiting);
+        WorkItem *piece = g_queue_pop_head(&work->waiting);
         if (!piece)
             return;
         piece->begun = g_get_monotonic_time();
@@ -110,33 +110,33 @@ LxcWork *lxc_work_new(GMainContext *context)
 
 void lxc_work_submit(LxcWork *work, const LxcWorkKind *kind, gpointer input, gpointer user)
 {
-    Piece *piece = g_new0(Piece, 1);
+    WorkItem *piece = g_new0(WorkItem, 1);
     piece->work = work;
     piece->kind = kind;
     piece->input = input;
     piece->user = user;
     g_queue_push_tail(&work->waiting, piece);
-    begin(work);
+    start_waiting_items(work);
 }
 
 void lxc_work_check(LxcWork *work)
 {
     gint64 limit = g_get_monotonic_time() - (gint64)LXC_WORK_DEADLINE * G_USEC_PER_SEC;
-    PTR_EACH (Piece, piece, work->active) {
+    PTR_EACH (WorkItem, piece, work->active) {
         if (piece->late || piece->begun > limit)
             continue;
         piece->late = TRUE;
         work->late++;
         piece->kind->late(piece->input, piece->user);
     }
-    begin(work);
+    start_waiting_items(work);
 }
 
 void lxc_work_free(LxcWork *work)
 {
     if (!work)
         return;
-    g_queue_clear_full(&work->waiting, piece_free);
+    g_queue_clear_full(&work->waiting, work_item_free);
     gint64 deadline = g_get_monotonic_time() + G_USEC_PER_SEC;
     g_mutex_lock(&work->mutex);
     while (work->running > work->late && g_cond_wait_until(&work->idle, &work->mutex, deadline))
@@ -146,7 +146,7 @@ void lxc_work_free(LxcWork *work)
     /* Deliver the results that arrived meanwhile. */
     while (g_main_context_iteration(work->context, FALSE))
         ;
-    g_queue_clear_full(&work->waiting, piece_free);
+    g_queue_clear_full(&work->waiting, work_item_free);
     g_ptr_array_free(work->active, TRUE);
     work_unref(work);
 }

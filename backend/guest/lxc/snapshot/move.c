@@ -13,7 +13,7 @@
 #define NOTE "snaps.moving"
 
 /* Returns a record's name for the volume's snapshot: see snapshot.c. The caller frees it. */
-static char *copy_of(const StorageHandle *volume, const char *snapshot)
+static char *snapshot_location(const StorageHandle *volume, const char *snapshot)
 {
     StorageAddress copy = {0};
     return volume->driver->snapshot_locate &&
@@ -37,7 +37,7 @@ gboolean lxc_snapshots_have(const GuestSettings *settings, const char *native, c
         return FALSE;
     *have = FALSE;
     for (guint i = 0; i < names->len; i++) {
-        g_autofree char *copy = copy_of(&volume, names->pdata[i]);
+        g_autofree char *copy = snapshot_location(&volume, names->pdata[i]);
         *have = *have || is_recorded(native, names->pdata[i], copy);
     }
     return TRUE;
@@ -99,9 +99,10 @@ static gboolean repoint(const Move *move, const char *snapshot, const char *old,
            (!list || write_text(place, "volumes", volumes->str, error));
 }
 
-static gboolean follow(const Move *move, const char *snapshot, GError **error)
+static gboolean move_snapshot_record(const Move *move, const char *snapshot, GError **error)
 {
-    g_autofree char *old = copy_of(&move->from, snapshot), *new = copy_of(&move->to, snapshot);
+    g_autofree char *old = snapshot_location(&move->from, snapshot),
+                    *new = snapshot_location(&move->to, snapshot);
     if (is_recorded(move->native, snapshot, old) && !repoint(move, snapshot, old, new, error))
         return FALSE;
     g_autoptr(GPtrArray) paths = g_ptr_array_new();
@@ -116,7 +117,8 @@ static gboolean follow(const Move *move, const char *snapshot, GError **error)
     return TRUE;
 }
 
-static gboolean follow_all(Move *move, const char *from, const char *to, GError **error)
+static gboolean move_snapshot_records(Move *move, const char *from, const char *to,
+                                      GError **error)
 {
     const json_t *catalog = move->settings->storages;
     g_autoptr(GPtrArray) names = lxc_snapshot_names(move->native);
@@ -128,7 +130,7 @@ static gboolean follow_all(Move *move, const char *from, const char *to, GError 
                                        : NULL;
     for (guint i = 0; arrived && i < names->len; i++)
         if (g_ptr_array_find_with_equal_func(arrived, names->pdata[i], g_str_equal, NULL) &&
-            !follow(move, names->pdata[i], error))
+            !move_snapshot_record(move, names->pdata[i], error))
             return FALSE;
     return arrived != NULL;
 }
@@ -145,7 +147,7 @@ gboolean lxc_snapshots_finish_move(const GuestSettings *settings, const char *na
     g_auto(GStrv) paths = g_strsplit(text, "\n", 2);
     g_autoptr(GPtrArray) mounts = lxc_mounts_read(config);
     if (g_strv_length(paths) == 2 && lxc_mounts_find_source(mounts, paths[1]) &&
-        !follow_all(&move, paths[0], paths[1], error))
+        !move_snapshot_records(&move, paths[0], paths[1], error))
         return FALSE;
     (void)unlink(note);
     return TRUE;

@@ -77,7 +77,7 @@ void lxc_snapshot_set_parent(const char *directory, const char *parent)
         (void)!symlink(parent, path);
 }
 
-void lxc_snapshot_hand_down(const char *native, const char *snapshot)
+void lxc_snapshot_reparent_children(const char *native, const char *snapshot)
 {
     g_autofree char *place = g_build_filename(native, "snaps", snapshot, NULL);
     g_autofree char *parent = lxc_snapshot_parent(place);

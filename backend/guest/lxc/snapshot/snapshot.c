@@ -50,19 +50,19 @@ typedef struct {
     char *place;  /* LXCPATH/NAME/snaps/SNAPSHOT */
     char *config; /* the container's configuration */
     int directory;
-} Work;
+} SnapshotOp;
 
-static void work_clear(Work *work)
+static void work_clear(SnapshotOp *work)
 {
     g_free(work->place);
     g_free(work->config);
     if (work->directory >= 0)
         (void)close(work->directory);
 }
-G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Work, work_clear)
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(SnapshotOp, work_clear)
 
 /* Borrows the strings in work. Sets *name to the container's name, which the caller frees. */
-static gboolean work_open(Work *work, char **name, const char *field, GError **error)
+static gboolean op_open(SnapshotOp *work, char **name, const char *field, GError **error)
 {
     if (!lxc_native_split(work->settings, work->native, &work->path, name, error))
         return FALSE;
@@ -83,19 +83,19 @@ static gboolean work_open(Work *work, char **name, const char *field, GError **e
                      work->name);
 }
 
-static gboolean write_journal(const Work *work, Journal journal, GError **error)
+static gboolean write_journal(const SnapshotOp *work, Journal journal, GError **error)
 {
     journal.snapshot = work->snapshot;
     g_autoptr(json_t) json = journal_from_json(&journal);
     return job_note(work->job, json, error);
 }
 
-static gboolean is_running(const Work *work)
+static gboolean is_running(const SnapshotOp *work)
 {
     return lxc_monitor_listens(work->path, work->name);
 }
 
-static gboolean act(const Work *work, GuestAct which, GError **error)
+static gboolean run_action(const SnapshotOp *work, GuestAct which, GError **error)
 {
     g_autoptr(json_t) none = json_object();
     json_t *result = NULL;
@@ -105,7 +105,7 @@ static gboolean act(const Work *work, GuestAct which, GError **error)
     return done;
 }
 
-static gboolean fail_unknown(const Work *work, GError **error)
+static gboolean fail_unknown(const SnapshotOp *work, GError **error)
 {
     return wire_fail_field(
         error, WIRE_ERROR_NOT_FOUND, "snapshot",
@@ -162,7 +162,7 @@ static Part *part_add(GArray *parts)
 }
 
 /* Fills in part for a new snapshot of the volume at path. */
-static gboolean part_plan(const Work *work, const char *path, Part *part, GError **error)
+static gboolean part_plan(const SnapshotOp *work, const char *path, Part *part, GError **error)
 {
     StorageAddress copy = {0};
     const StorageHandle *volume = &part->volume;
@@ -179,8 +179,8 @@ static gboolean part_plan(const Work *work, const char *path, Part *part, GError
 /* Fills in part for a copy named in the record. path: the volume to roll back to it, or NULL
  * for the copy's origin. A copy that is not that volume's native snapshot is a plain
  * directory. */
-static gboolean part_open(const Work *work, const char *copy, const char *path, Part *part,
-                          GError **error)
+static gboolean part_open(const SnapshotOp *work, const char *copy, const char *path,
+                          Part *part, GError **error)
 {
     g_autofree char *origin = lxc_snapshot_origin(copy, work->snapshot);
     if (origin && (!path || g_str_equal(path, origin))) {
@@ -199,7 +199,8 @@ static gboolean part_open(const Work *work, const char *copy, const char *path, 
 
 /* ---- taking a snapshot ---- */
 
-static gboolean write_text(const Work *work, const char *name, const char *text, GError **error)
+static gboolean write_text(const SnapshotOp *work, const char *name, const char *text,
+                           GError **error)
 {
     g_autofree char *path = g_build_filename(work->place, name, NULL);
     g_autoptr(GError) failure = NULL;
@@ -210,7 +211,7 @@ static gboolean write_text(const Work *work, const char *name, const char *text,
     return wire_fail(error, WIRE_ERROR_STORAGE, "%s", failure->message);
 }
 
-static gboolean rename_config(const Work *work, const char *from, const char *to,
+static gboolean rename_config(const SnapshotOp *work, const char *from, const char *to,
                               GError **error)
 {
     g_autofree char *old = g_build_filename(work->place, from, NULL);
@@ -221,7 +222,7 @@ static gboolean rename_config(const Work *work, const char *from, const char *to
 }
 
 /* Records the copies before they are created, so that a crash leaves no orphan. */
-static gboolean write_draft(const Work *work, GArray *parts, const char *description,
+static gboolean write_draft(const SnapshotOp *work, GArray *parts, const char *description,
                             GError **error)
 {
     g_autoptr(GDateTime) now = g_date_time_new_now_local();
@@ -240,7 +241,7 @@ static gboolean write_draft(const Work *work, GArray *parts, const char *descrip
            (!description || write_text(work, "comment", description, error));
 }
 
-static gboolean release(const Work *work, GError **error)
+static gboolean release(const SnapshotOp *work, GError **error)
 {
     g_autofree char *above = g_build_filename(work->native, "snaps", NULL);
     g_autoptr(GPtrArray) copies = lxc_snapshot_files(work->native, work->snapshot);
@@ -250,7 +251,7 @@ static gboolean release(const Work *work, GError **error)
             return FALSE;
     if (!rename_config(work, "config", LXC_SNAPSHOT_DRAFT, error))
         return FALSE;
-    lxc_snapshot_hand_down(work->native, work->snapshot);
+    lxc_snapshot_reparent_children(work->native, work->snapshot);
     job_progress(work->job, -1, "deleting its files");
     for (guint i = 0; i < parts->len; i++) {
         const Part *part = part_at(parts, i);
@@ -268,7 +269,7 @@ gboolean lxc_snapshots_remove(const GuestSettings *settings, const char *native,
 {
     g_autoptr(GPtrArray) names = lxc_snapshot_names(native);
     for (guint i = 0; i < names->len; i++) {
-        g_auto(Work)
+        g_auto(SnapshotOp)
             work = {.settings = settings, .native = native, .job = job, .directory = -1};
         work.place = g_build_filename(native, "snaps", names->pdata[i], NULL);
         work.snapshot = names->pdata[i];
@@ -280,7 +281,8 @@ gboolean lxc_snapshots_remove(const GuestSettings *settings, const char *native,
 }
 
 /* Fills parts, the root file system first. */
-static gboolean check_taking(const Work *work, gboolean runs, GArray *parts, GError **error)
+static gboolean check_can_snapshot(const SnapshotOp *work, gboolean runs, GArray *parts,
+                                   GError **error)
 {
     g_autoptr(GPtrArray) mounts = own_mounts(work->config);
     g_autoptr(GError) failure = NULL;
@@ -307,9 +309,10 @@ static gboolean check_taking(const Work *work, gboolean runs, GArray *parts, GEr
                                    work->snapshot, why);
 }
 
-static gboolean take_parts(const Work *work, gboolean runs, GArray *parts, GError **error)
+static gboolean snapshot_volumes(const SnapshotOp *work, gboolean runs, GArray *parts,
+                                 GError **error)
 {
-    gboolean paused = runs && act(work, GUEST_ACT_PAUSE, NULL), taken = TRUE;
+    gboolean paused = runs && run_action(work, GUEST_ACT_PAUSE, NULL), taken = TRUE;
     g_autoptr(LxcHandle) handle =
         runs && !paused ? lxc_handle_open(work->path, work->name, NULL) : NULL;
     if (handle && g_strcmp0(handle->state(handle), "RUNNING") == 0)
@@ -322,10 +325,11 @@ static gboolean take_parts(const Work *work, gboolean runs, GArray *parts, GErro
         const Part *part = part_at(parts, i);
         taken = part->volume.driver->snapshot(&part->volume, part->name, work->job, error);
     }
-    return (!paused || act(work, GUEST_ACT_RESUME, taken ? error : NULL)) && taken;
+    return (!paused || run_action(work, GUEST_ACT_RESUME, taken ? error : NULL)) && taken;
 }
 
-static gboolean take(const Work *work, const GuestSnapshotParams *params, GError **error)
+static gboolean take_snapshot(const SnapshotOp *work, const GuestSnapshotParams *params,
+                              GError **error)
 {
     gboolean runs = is_running(work);
     g_autoptr(GArray) parts = parts_new();
@@ -334,11 +338,11 @@ static gboolean take(const Work *work, const GuestSnapshotParams *params, GError
         return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "memory",
             "only snapshots of VMs can include memory, not those of containers");
-    if (!check_taking(work, runs, parts, error) ||
+    if (!check_can_snapshot(work, runs, parts, error) ||
         !write_journal(work, (Journal){.runs = runs}, error))
         return FALSE;
     if (write_draft(work, parts, params->description, error) &&
-        take_parts(work, runs, parts, error)) {
+        snapshot_volumes(work, runs, parts, error)) {
         lxc_snapshot_set_parent(work->place, parent);
         lxc_snapshot_set_parent(work->native, work->snapshot);
         if (rename_config(work, LXC_SNAPSHOT_DRAFT, "config", error))
@@ -353,7 +357,8 @@ static gboolean take(const Work *work, const GuestSnapshotParams *params, GError
 
 /* Checks that nothing else uses the paths, such as another container or a disk image in
  * them. */
-static gboolean is_alone(const Work *work, const GPtrArray *paths, GError **error)
+static gboolean check_paths_unshared(const SnapshotOp *work, const GPtrArray *paths,
+                                     GError **error)
 {
     const GuestNeedsQuestion question = {
         .paths = paths, .kind = GUEST_KIND_CT, .native = work->native};
@@ -374,7 +379,7 @@ static void rollback_clear(Rollback *rollback)
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Rollback, rollback_clear)
 
 /* Maps each copy to its volume, using the snapshot's configuration. */
-static gboolean plan_rollback(const Work *work, Rollback *rollback, GError **error)
+static gboolean plan_rollback(const SnapshotOp *work, Rollback *rollback, GError **error)
 {
     g_autofree char *old = lxc_snapshot_text(work->place, "config");
     g_autofree char *root = lxc_config_find(work->config, "lxc.rootfs.path");
@@ -405,7 +410,7 @@ static gboolean plan_rollback(const Work *work, Rollback *rollback, GError **err
 }
 
 /* Adds the newer snapshots that block this part's rollback: see storage_rollback_discards(). */
-static gboolean find_newer(const Part *part, GPtrArray *newer, GError **error)
+static gboolean find_newer_snapshots(const Part *part, GPtrArray *newer, GError **error)
 {
     if (*part->name != '/')
         return storage_rollback_discards(&part->volume, part->name, newer, error);
@@ -416,8 +421,8 @@ static gboolean find_newer(const Part *part, GPtrArray *newer, GError **error)
 
 /* Refuses to overwrite a detached volume, which the user was told is kept. A volume that was
  * deleted since the snapshot is recreated. */
-static gboolean check_rollback(const Work *work, const Rollback *rollback, GPtrArray *newer,
-                               GError **error)
+static gboolean check_rollback(const SnapshotOp *work, const Rollback *rollback,
+                               GPtrArray *newer, GError **error)
 {
     g_autoptr(GPtrArray) mounts = own_mounts(work->config), paths = g_ptr_array_new();
     for (guint i = 0; i < rollback->parts->len; i++) {
@@ -427,14 +432,14 @@ static gboolean check_rollback(const Work *work, const Rollback *rollback, GPtrA
             return wire_fail(
                 error, WIRE_ERROR_STATE,
                 "that would overwrite the detached volume %s; attach it again first", path);
-        if (!find_newer(part, newer, error))
+        if (!find_newer_snapshots(part, newer, error))
             return FALSE;
         g_ptr_array_add(paths, path);
     }
-    return is_alone(work, paths, error);
+    return check_paths_unshared(work, paths, error);
 }
 
-static gboolean stage(const Work *work, const Rollback *rollback, json_t *staged,
+static gboolean stage(const SnapshotOp *work, const Rollback *rollback, json_t *staged,
                       GError **error)
 {
     for (guint i = 0; i < rollback->parts->len; i++) {
@@ -449,18 +454,18 @@ static gboolean stage(const Work *work, const Rollback *rollback, json_t *staged
 }
 
 /* Discards newer snapshots. One of the container's own is deleted from all its volumes. */
-static gboolean discard_newer(const Work *work, const Part *part, GError **error)
+static gboolean discard_newer(const SnapshotOp *work, const Part *part, GError **error)
 {
     g_autoptr(GPtrArray) newer = g_ptr_array_new_with_free_func(g_free);
-    if (part->volume.driver->discards && !find_newer(part, newer, error))
+    if (part->volume.driver->discards && !find_newer_snapshots(part, newer, error))
         return FALSE;
     PTR_EACH (const char, name, newer) {
         g_autofree char *place = g_build_filename(work->native, "snaps", name, NULL);
-        const Work other = {.settings = work->settings,
-                            .native = work->native,
-                            .snapshot = name,
-                            .job = work->job,
-                            .place = place};
+        const SnapshotOp other = {.settings = work->settings,
+                                  .native = work->native,
+                                  .snapshot = name,
+                                  .job = work->job,
+                                  .place = place};
         if ((access(place, F_OK) == 0 && !release(&other, error)) ||
             !part->volume.driver->snapshot_release(&part->volume, name, error))
             return FALSE;
@@ -471,7 +476,8 @@ static gboolean discard_newer(const Work *work, const Part *part, GError **error
 }
 
 /* With `staged`, rolls back the staged volumes, which can be undone; otherwise the rest. */
-static gboolean put_back(const Work *work, Rollback *rollback, gboolean staged, GError **error)
+static gboolean roll_back_volumes(const SnapshotOp *work, Rollback *rollback, gboolean staged,
+                                  GError **error)
 {
     for (guint i = 0; i < rollback->parts->len; i++) {
         const Part *part = part_at(rollback->parts, i);
@@ -499,7 +505,7 @@ static gboolean unstage(const Rollback *rollback, gboolean undo, GError **error)
 }
 
 /* Returns a new array with a warning for each volume that the rollback detaches. */
-static json_t *list_dropped(const Work *work, const Rollback *rollback)
+static json_t *list_dropped(const SnapshotOp *work, const Rollback *rollback)
 {
     g_autoptr(GPtrArray) now = own_mounts(work->config), then = own_mounts(rollback->config);
     json_t *warnings = json_array();
@@ -513,10 +519,11 @@ static json_t *list_dropped(const Work *work, const Rollback *rollback)
     return warnings;
 }
 
-static gboolean switch_over(const Work *work, Rollback *rollback, GError **error)
+static gboolean switch_over(const SnapshotOp *work, Rollback *rollback, GError **error)
 {
-    if ((!is_running(work) || act(work, GUEST_ACT_STOP, error)) &&
-        put_back(work, rollback, TRUE, error) && put_back(work, rollback, FALSE, error) &&
+    if ((!is_running(work) || run_action(work, GUEST_ACT_STOP, error)) &&
+        roll_back_volumes(work, rollback, TRUE, error) &&
+        roll_back_volumes(work, rollback, FALSE, error) &&
         (strcmp(work->config, rollback->config) == 0 ||
          lxc_config_write(work->directory, work->config, rollback->config, error))) {
         rollback->torn = FALSE;
@@ -538,7 +545,7 @@ static gboolean switch_over(const Work *work, Rollback *rollback, GError **error
 
 /* Continues from the journal's state. Always clears the journal, since a later recovery would
  * discard what the container has written since. */
-static gboolean finish_rollback(const Work *work, Rollback *rollback, Journal journal,
+static gboolean finish_rollback(const SnapshotOp *work, Rollback *rollback, Journal journal,
                                 gboolean good, GError **error)
 {
     if (good && journal.staged && !journal.switched) {
@@ -546,12 +553,13 @@ static gboolean finish_rollback(const Work *work, Rollback *rollback, Journal jo
         good = switch_over(work, rollback, error) && write_journal(work, journal, error);
     }
     if (good && journal.switched && journal.runs && !is_running(work))
-        good = act(work, GUEST_ACT_START, error);
+        good = run_action(work, GUEST_ACT_START, error);
     good = (rollback->torn || unstage(rollback, FALSE, good ? error : NULL)) && good;
     return job_note(work->job, NULL, good ? error : NULL) && good;
 }
 
-static gboolean roll_back(const Work *work, const GuestRollbackParams *params, GError **error)
+static gboolean roll_back(const SnapshotOp *work, const GuestRollbackParams *params,
+                          GError **error)
 {
     g_auto(Rollback) rollback = {.parts = parts_new()};
     g_autoptr(json_t) staged = json_array();
@@ -570,7 +578,7 @@ static gboolean roll_back(const Work *work, const GuestRollbackParams *params, G
     return finish_rollback(work, &rollback, journal, good, error);
 }
 
-static gboolean recover_rollback(const Work *work, Journal journal, GError **error)
+static gboolean recover_rollback(const SnapshotOp *work, Journal journal, GError **error)
 {
     g_auto(Rollback) rollback = {.parts = parts_new()};
     if (!plan_rollback(work, &rollback, error)) {
@@ -594,11 +602,11 @@ json_t *lxc_rollback_plan(const GuestSettings *settings, const char *native,
                           const char *snapshot, GError **error)
 {
     g_autofree char *name = NULL;
-    g_auto(Work)
+    g_auto(SnapshotOp)
         work = {.settings = settings, .native = native, .snapshot = snapshot, .directory = -1};
     g_auto(Rollback) rollback = {.parts = parts_new()};
     g_autoptr(GPtrArray) newer = g_ptr_array_new_with_free_func(g_free);
-    if (!work_open(&work, &name, "snapshot", error) || !plan_rollback(&work, &rollback, error))
+    if (!op_open(&work, &name, "snapshot", error) || !plan_rollback(&work, &rollback, error))
         return NULL;
     if (check_rollback(&work, &rollback, newer, error))
         return json_pack("{s:o,s:o}", "discards", storage_rollback_list(newer), "warnings",
@@ -615,10 +623,10 @@ gboolean lxc_read_snapshot(const GuestSettings *settings, const char *native,
                            GError **error)
 {
     g_autofree char *name = NULL;
-    g_auto(Work)
+    g_auto(SnapshotOp)
         work = {.settings = settings, .native = native, .snapshot = snapshot, .directory = -1};
     g_auto(Rollback) then = {.parts = parts_new()};
-    if (!work_open(&work, &name, "snapshot", error) || !plan_rollback(&work, &then, error))
+    if (!op_open(&work, &name, "snapshot", error) || !plan_rollback(&work, &then, error))
         return FALSE;
     g_autoptr(GuestSpec) spec = lxc_spec_read(then.config);
     g_autoptr(GArray) origins = guest_origins_new();
@@ -637,14 +645,14 @@ gboolean lxc_read_snapshot(const GuestSettings *settings, const char *native,
 
 /* ---- operations ---- */
 
-static gboolean forget(const Work *work, GError **error)
+static gboolean delete_snapshot(const SnapshotOp *work, GError **error)
 {
     if (access(work->place, F_OK) != 0)
         return fail_unknown(work, error);
     /* An incomplete snapshot cannot have other users. */
     g_autofree char *whole = lxc_snapshot_text(work->place, "config");
     g_autoptr(GPtrArray) copies = lxc_snapshot_files(work->native, work->snapshot);
-    return (!whole || is_alone(work, copies, error)) &&
+    return (!whole || check_paths_unshared(work, copies, error)) &&
            write_journal(work, (Journal){0}, error) && release(work, error) &&
            job_note(work->job, NULL, error);
 }
@@ -656,20 +664,20 @@ gboolean lxc_snapshot_act(const GuestSettings *settings, const char *native, Gue
     const GuestRollbackParams back = guest_rollback_params(params);
     gboolean takes = which == GUEST_ACT_SNAPSHOT;
     g_autofree char *name = NULL;
-    g_auto(Work) work = {.settings = settings,
-                         .native = native,
-                         .snapshot = takes ? taking.name : back.snapshot,
-                         .job = job,
-                         .directory = -1};
-    if (!work_open(&work, &name, takes ? "name" : "snapshot", error))
+    g_auto(SnapshotOp) work = {.settings = settings,
+                               .native = native,
+                               .snapshot = takes ? taking.name : back.snapshot,
+                               .job = job,
+                               .directory = -1};
+    if (!op_open(&work, &name, takes ? "name" : "snapshot", error))
         return FALSE;
     if (which == GUEST_ACT_SNAPSHOT_SET)
         return access(work.place, F_OK) != 0
                    ? fail_unknown(&work, error)
                    : write_text(&work, "comment", WIRE_OR(taking, description, ""), error);
-    return takes                         ? take(&work, &taking, error)
+    return takes                         ? take_snapshot(&work, &taking, error)
            : which == GUEST_ACT_ROLLBACK ? roll_back(&work, &back, error)
-                                         : forget(&work, error);
+                                         : delete_snapshot(&work, error);
 }
 
 gboolean lxc_snapshot_recover(const GuestSettings *settings, const char *native, GuestAct which,
@@ -680,20 +688,20 @@ gboolean lxc_snapshot_recover(const GuestSettings *settings, const char *native,
     const char *snapshot = WIRE_OR(journal, snapshot, "");
     g_autofree char *name = NULL, *base = g_path_get_basename(native), *whole = NULL;
     g_autoptr(GError) failure = NULL;
-    g_auto(Work) work = {.settings = settings,
-                         .native = native,
-                         .snapshot = snapshot,
-                         .job = job,
-                         .directory = -1};
-    gboolean good = work_open(&work, &name, "snapshot", &failure);
+    g_auto(SnapshotOp) work = {.settings = settings,
+                               .native = native,
+                               .snapshot = snapshot,
+                               .job = job,
+                               .directory = -1};
+    gboolean good = op_open(&work, &name, "snapshot", &failure);
     if (good && which == GUEST_ACT_SNAPSHOT) {
         if (journal.runs)
-            (void)act(&work, GUEST_ACT_RESUME, NULL);
+            (void)run_action(&work, GUEST_ACT_RESUME, NULL);
         whole = lxc_snapshot_text(work.place, "config");
     }
     if (good && !whole)
         good = which == GUEST_ACT_ROLLBACK ? recover_rollback(&work, journal, &failure)
-                                           : forget(&work, &failure);
+                                           : delete_snapshot(&work, &failure);
     if (!good && !g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND)) {
         if (which == GUEST_ACT_ROLLBACK)
             (void)job_note(job, NULL, NULL); /* see finish_rollback() */

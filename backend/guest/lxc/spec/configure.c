@@ -84,7 +84,7 @@ static LxcHandle *open_running(const char *native)
     return lxc_monitor_listens(path, name) ? lxc_handle_open(path, name, NULL) : NULL;
 }
 
-static char *ask_monitor(const char *key, gconstpointer user)
+static char *get_running_item(const char *key, gconstpointer user)
 {
     LxcHandle *handle = (LxcHandle *)(gintptr)user;
     return handle->get_running_config_item(handle, key);
@@ -92,9 +92,9 @@ static char *ask_monitor(const char *key, gconstpointer user)
 
 /* Returns the running values of a list key, without those from the raw lines, which come
  * last. */
-static GStrv ask_own(LxcHandle *handle, const char *key, const GuestSpec *spec)
+static GStrv get_running_list(LxcHandle *handle, const char *key, const GuestSpec *spec)
 {
-    g_autofree char *text = ask_monitor(key, handle);
+    g_autofree char *text = get_running_item(key, handle);
     g_auto(GStrv) raw = lxc_config_all(spec->lxc ? spec->lxc : "", key);
     GStrv values = g_strsplit(text ? text : "", "\n", -1);
     for (char **one = raw; *one; one++)
@@ -109,10 +109,10 @@ static GStrv ask_own(LxcHandle *handle, const char *key, const GuestSpec *spec)
 /* These settings change only at a start, so the monitor has their current values. */
 static void read_features(LxcHandle *handle, GuestSpec *spec)
 {
-    g_autofree char *nesting = ask_monitor("lxc.apparmor.allow_nesting", handle);
-    g_autofree char *filter = ask_monitor("lxc.seccomp.profile", handle);
-    g_auto(GStrv) entries = ask_own(handle, LXC_MOUNT_KEY, spec);
-    g_auto(GStrv) rules = ask_own(handle, LXC_APPARMOR_RULE, spec);
+    g_autofree char *nesting = get_running_item("lxc.apparmor.allow_nesting", handle);
+    g_autofree char *filter = get_running_item("lxc.seccomp.profile", handle);
+    g_auto(GStrv) entries = get_running_list(handle, LXC_MOUNT_KEY, spec);
+    g_auto(GStrv) rules = get_running_list(handle, LXC_APPARMOR_RULE, spec);
     lxc_devices_read(entries, spec);
     lxc_spec_read_mount_types(rules, spec);
     spec->keyctl = g_strcmp0(filter, LXC_NO_KEYCTL) != 0;
@@ -128,7 +128,7 @@ GuestSpec *lxc_spec(const GuestSettings *settings, const char *native, gboolean 
         return NULL;
     g_autoptr(LxcHandle) handle = saved ? NULL : open_running(native);
     GuestSpec *spec =
-        handle ? lxc_spec_read_with(text, ask_monitor, handle) : lxc_spec_read(text);
+        handle ? lxc_spec_read_with(text, get_running_item, handle) : lxc_spec_read(text);
     g_autoptr(json_t) running = handle ? read_running(handle, text) : NULL;
     guest_fields_overlay(spec, running);
     if (handle)
@@ -136,7 +136,7 @@ GuestSpec *lxc_spec(const GuestSettings *settings, const char *native, gboolean 
     for (GuestNicSpec *nic = handle ? spec->nics : NULL; nic; nic = nic->next) {
         g_autofree char *key = g_strdup_printf("lxc.net.%d.veth.pair", (int)nic->index);
         if (g_strcmp0(nic->connection, "veth") == 0)
-            nic->tap = guest_spec_take(spec, ask_monitor(key, handle));
+            nic->tap = guest_spec_take(spec, get_running_item(key, handle));
     }
     spec->name = guest_spec_take(spec, g_path_get_basename(native));
     return spec;
@@ -157,7 +157,7 @@ gboolean lxc_write_system(GString *config, const GuestSpec *old, const GuestSpec
 {
     const GuestDiskSpec *root = guest_spec_disk(spec, "/");
     g_autoptr(json_t) changed = guest_fields_diff(old, spec, FALSE);
-    if (!root && guest_fields_tell_inside(changed))
+    if (!root && guest_fields_any_inside(changed))
         return wire_fail(error, WIRE_ERROR_STATE,
                          "the root file system of container '%s' is not a directory: change "
                          "this setting inside the container",
@@ -182,7 +182,7 @@ gboolean lxc_write_system(GString *config, const GuestSpec *old, const GuestSpec
 }
 
 /* Warns if a new disk hides another: mounts are made in order, and new ones come last. */
-static void warn_hidden(const GuestSpec *old, const GuestDiskSpec *disk, const Job *job)
+static void warn_hidden_mounts(const GuestSpec *old, const GuestDiskSpec *disk, const Job *job)
 {
     g_autofree char *prefix = g_strconcat(disk->path, "/", NULL);
     for (const GuestDiskSpec *other = old->disks; other; other = other->next)
@@ -193,8 +193,8 @@ static void warn_hidden(const GuestSpec *old, const GuestDiskSpec *disk, const J
 }
 
 /* Changes the mounts first: a volume must not count as unused while it is still mounted. */
-static gboolean change_in(int directory, LxcHandle *handle, const GuestSpec *old,
-                          const GuestSpec *spec, const Job *job, GError **error)
+static gboolean apply_change(int directory, LxcHandle *handle, const GuestSpec *old,
+                             const GuestSpec *spec, const Job *job, GError **error)
 {
     g_autoptr(GString) config = g_string_new(old->definition);
     if ((handle && !lxc_hotplug_mounts(handle, old, spec, error)) ||
@@ -221,12 +221,12 @@ gboolean lxc_change(const GuestSettings *settings, const char *native, const Gue
     g_autoptr(LxcHandle) handle = open_running(native);
     if (guest_spec_disk(spec, "/"))
         guest_default_nameservers(spec, old, job);
-    gboolean done = change_in(directory, handle, old, spec, job, error);
+    gboolean done = apply_change(directory, handle, old, spec, job, error);
     (void)close(directory);
     if (!done && handle)
         (void)lxc_hotplug_mounts(handle, spec, old, NULL);
     for (const GuestDiskSpec *disk = spec->disks; done && disk; disk = disk->next)
-        warn_hidden(old, disk, job);
+        warn_hidden_mounts(old, disk, job);
     return done;
 }
 

@@ -17,7 +17,7 @@ typedef struct {
     int tree;          /* the tree to mount; -1: unmount */
     const char *place; /* the path inside the container */
     int failure;       /* an errno, or 0 */
-} Visit;
+} MountWorker;
 
 /* Creates a directory owned by the container's root, with mode 0755 regardless of the umask. */
 static int make_directory(const char *path)
@@ -32,7 +32,7 @@ static int make_directory(const char *path)
 }
 
 /* Creates the mount point. Paths resolve as in the container, and cannot lead outside it. */
-static int make_place(const char *place)
+static int create_mount_point(const char *place)
 {
     for (const char *slash = strchr(place + 1, '/');; slash = strchr(slash + 1, '/')) {
         g_autofree char *part = slash ? g_strndup(place, (gsize)(slash - place)) : NULL;
@@ -46,7 +46,7 @@ static int make_place(const char *place)
 static int mount_tree(int tree, const char *place)
 {
     struct stat wanted, there;
-    int failure = make_place(place);
+    int failure = create_mount_point(place);
     if (failure || (fstat(tree, &wanted) == 0 && stat(place, &there) == 0 &&
                     wanted.st_dev == there.st_dev && wanted.st_ino == there.st_ino))
         return failure;
@@ -58,18 +58,18 @@ static int mount_tree(int tree, const char *place)
 
 /* Runs in its own thread, which exits in the container's namespace and so need not switch
  * back. */
-static gpointer visit(gpointer data)
+static gpointer mount_worker(gpointer data)
 {
-    Visit *visit = data;
-    if (unshare(CLONE_FS) < 0 || setns(visit->space, CLONE_NEWNS) < 0)
-        visit->failure = errno;
-    else if (visit->tree < 0)
-        visit->failure =
-            umount2(visit->place, UMOUNT_NOFOLLOW) < 0 && errno != EINVAL && errno != ENOENT
-                ? errno
-                : 0;
+    MountWorker *mount_worker = data;
+    if (unshare(CLONE_FS) < 0 || setns(mount_worker->space, CLONE_NEWNS) < 0)
+        mount_worker->failure = errno;
+    else if (mount_worker->tree < 0)
+        mount_worker->failure = umount2(mount_worker->place, UMOUNT_NOFOLLOW) < 0 &&
+                                        errno != EINVAL && errno != ENOENT
+                                    ? errno
+                                    : 0;
     else
-        visit->failure = mount_tree(visit->tree, visit->place);
+        mount_worker->failure = mount_tree(mount_worker->tree, mount_worker->place);
     return NULL;
 }
 
@@ -77,7 +77,8 @@ static gboolean change_mount(LxcHandle *handle, const GuestDiskSpec *disk, gbool
                              GError **error)
 {
     g_autofree char *space = g_strdup_printf("/proc/%d/ns/mnt", (int)handle->init_pid(handle));
-    Visit work = {.space = open(space, O_RDONLY | O_CLOEXEC), .tree = -1, .place = disk->path};
+    MountWorker work = {
+        .space = open(space, O_RDONLY | O_CLOEXEC), .tree = -1, .place = disk->path};
     struct mount_attr readonly = {.attr_set = MOUNT_ATTR_RDONLY};
     if (work.space >= 0 && mounts)
         work.tree = open_tree(AT_FDCWD, disk->source, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
@@ -86,7 +87,7 @@ static gboolean change_mount(LxcHandle *handle, const GuestDiskSpec *disk, gbool
          mount_setattr(work.tree, "", AT_EMPTY_PATH, &readonly, sizeof readonly) < 0))
         work.failure = errno;
     else
-        g_thread_join(g_thread_new("lxc-mount", visit, &work));
+        g_thread_join(g_thread_new("lxc-mount", mount_worker, &work));
     if (work.space >= 0)
         (void)close(work.space);
     if (work.tree >= 0)
@@ -131,7 +132,7 @@ gboolean lxc_hotplug_mounts(LxcHandle *handle, const GuestSpec *old, const Guest
 /* ---- limits ---- */
 
 /* "lxc.cgroup.memory.limit_in_bytes" -> "memory.limit_in_bytes"; NULL for a non-cgroup key. */
-static const char *group_of(const char *key)
+static const char *cgroup_file_of(const char *key)
 {
     static const char *const prefixes[] = {"lxc.cgroup2.", "lxc.cgroup."};
     for (size_t i = 0; i < G_N_ELEMENTS(prefixes); i++)
@@ -154,7 +155,7 @@ void lxc_hotplug_limits(LxcHandle *handle, const char *before, const char *after
                 g_strv_length(halves) != 2 || g_hash_table_contains(done, *line))
                 continue;
             const char *key = g_strstrip(halves[0]), *value = g_strstrip(halves[1]);
-            const char *group = group_of(key);
+            const char *group = cgroup_file_of(key);
             gboolean now = group && handle->set_cgroup_item(handle, group, value);
             if (now)
                 g_hash_table_add(done, *line);

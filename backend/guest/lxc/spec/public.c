@@ -10,7 +10,7 @@ static const char *const shown[] = {
     "lxc.pty.",      "lxc.rootfs.", "lxc.start.",  "lxc.tty.",   "lxc.uts.",
 };
 
-static GString *filter(const char *definition)
+static GString *filter_private_lines(const char *definition)
 {
     GString *text = g_string_new(NULL);
     g_auto(GStrv) lines = g_strsplit(definition, "\n", -1);
@@ -28,8 +28,8 @@ static GString *filter(const char *definition)
 char *lxc_public_definition(const char *definition)
 {
     g_autofree char *raw = NULL, *own = lxc_raw_split(definition, &raw);
-    g_autoptr(GString) lines = filter(raw ? raw : "");
-    GString *text = filter(own);
+    g_autoptr(GString) lines = filter_private_lines(raw ? raw : "");
+    GString *text = filter_private_lines(own);
     lxc_raw_append(text, lines->len ? g_strchomp(lines->str) : NULL);
     return g_string_free(text, FALSE);
 }

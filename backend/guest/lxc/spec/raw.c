@@ -70,7 +70,7 @@ void lxc_raw_append(GString *config, const char *raw)
 }
 
 /* Returns the node's UID that the container's root is mapped to. */
-static guint64 root_of(const char *config)
+static guint64 mapped_root_uid(const char *config)
 {
     g_auto(GStrv) maps = lxc_config_all(config, ID_MAP);
     for (char **map = maps; *map; map++) {
@@ -94,11 +94,11 @@ gboolean lxc_raw_check(const char *config, const GuestSpec *old, const GuestSpec
                                    "that snapshots and backups include it",
                                    mount->source);
     g_autofree char *raw = NULL, *own = lxc_raw_split(config, &raw);
-    if (root_of(config) != root_of(own))
+    if (mapped_root_uid(config) != mapped_root_uid(own))
         job_warn(job,
                  "lxc.idmap maps its root to the node's user %" G_GUINT64_FORMAT
                  ", but its files were created for %" G_GUINT64_FORMAT
                  ": their ownership is not changed",
-                 root_of(config), root_of(own));
+                 mapped_root_uid(config), mapped_root_uid(own));
     return TRUE;
 }

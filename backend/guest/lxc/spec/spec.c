@@ -105,7 +105,7 @@ static void write_memory(GString *config, const char *key, const GuestSpec *spec
 }
 
 /* "QUOTA PERIOD" in version 2, where the quota may be "max". */
-static void read_limit(const char *value, const char *config, GuestSpec *spec)
+static void read_cpu_limit(const char *value, const char *config, GuestSpec *spec)
 {
     g_autofree char *v1 = lxc_cgroup_is_v1("cpu") ? lxc_config_find(config, V1_PERIOD) : NULL;
     gint64 period = number_of(v1 || !value ? v1 : strchr(value, ' '));
@@ -113,7 +113,7 @@ static void read_limit(const char *value, const char *config, GuestSpec *spec)
         GUEST_SET(spec, millicpus, number_of(value) * 1000 / (period ? period : PERIOD));
 }
 
-static void write_limit(GString *config, const char *key, const GuestSpec *spec)
+static void write_cpu_limit(GString *config, const char *key, const GuestSpec *spec)
 {
     gint64 quota = spec->millicpus * PERIOD / 1000;
     g_autofree char *v2 = quota ? g_strdup_printf("%" G_GINT64_FORMAT " %d", quota, PERIOD)
@@ -130,7 +130,7 @@ static void write_limit(GString *config, const char *key, const GuestSpec *spec)
 }
 
 /* The default CPU weight is 1024 in cgroup v1 and 100 in cgroup v2. */
-static void read_units(const char *value, const char *config, GuestSpec *spec)
+static void read_cpu_units(const char *value, const char *config, GuestSpec *spec)
 {
     if (value)
         GUEST_SET(spec, cpuunits,
@@ -138,7 +138,7 @@ static void read_units(const char *value, const char *config, GuestSpec *spec)
                                           : number_of(value));
 }
 
-static void write_units(GString *config, const char *key, const GuestSpec *spec)
+static void write_cpu_units(GString *config, const char *key, const GuestSpec *spec)
 {
     gint64 units = spec->cpuunits ? spec->cpuunits : 100;
     if (units != 100 || has_key(config, key))
@@ -242,9 +242,10 @@ static const Row rows[] = {
     {AT(memory), "lxc.cgroup2.memory.max", "lxc.cgroup.memory.limit_in_bytes",
      .write = write_memory},
     {AT(swap), "lxc.cgroup2.memory.swap.max", V1_SWAP, read_swap, write_swap},
-    {AT(millicpus), "lxc.cgroup2.cpu.max", "lxc.cgroup.cpu.cfs_quota_us", read_limit,
-     write_limit},
-    {AT(cpuunits), "lxc.cgroup2.cpu.weight", "lxc.cgroup.cpu.shares", read_units, write_units},
+    {AT(millicpus), "lxc.cgroup2.cpu.max", "lxc.cgroup.cpu.cfs_quota_us", read_cpu_limit,
+     write_cpu_limit},
+    {AT(cpuunits), "lxc.cgroup2.cpu.weight", "lxc.cgroup.cpu.shares", read_cpu_units,
+     write_cpu_units},
     {AT(onboot), "lxc.start.auto"},
     {AT(nesting), "lxc.apparmor.allow_nesting", .write = write_nesting},
     {AT(mount_types), LXC_APPARMOR_RULE, NULL, read_mount_types, write_mount_types},
@@ -557,7 +558,7 @@ static void write_disk(GString *config, const GuestDiskSpec *old, const GuestDis
 
 /* Among the disks with this mount point, returns the one with the same source, else the
  * first. */
-static const GuestDiskSpec *counterpart(const GuestSpec *spec, const GuestDiskSpec *disk)
+static const GuestDiskSpec *find_matching_disk(const GuestSpec *spec, const GuestDiskSpec *disk)
 {
     for (const GuestDiskSpec *other = spec->disks; other; other = other->next)
         if (g_str_equal(other->path, disk->path) && g_str_equal(other->source, disk->source))
@@ -582,10 +583,10 @@ static void write_fields(GString *config, const GuestSpec *old, const GuestSpec 
         else if (guest_spec_nic(old, index))
             remove_nic(config, index);
     for (const GuestDiskSpec *disk = old->disks; disk; disk = disk->next)
-        if (!counterpart(spec, disk))
+        if (!find_matching_disk(spec, disk))
             write_disk(config, disk, NULL);
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
-        write_disk(config, counterpart(old, disk), disk);
+        write_disk(config, find_matching_disk(old, disk), disk);
     lxc_devices_write(config, old, spec);
     g_autofree char *before = lxc_comment_find(config->str, INSIDE);
     g_autofree char *inside = guest_fields_pack(spec, before, is_in_comment);
