@@ -20,6 +20,7 @@ TESTS = {"0.1.0": "proxmox_shell proxmox_https proxmox_guests create",
          "0.2.0": "proxmox_shell proxmox_https proxmox_guests create command_line proxmox_config proxmox_paths "
                   "proxmox_scripts"}
 # Runs an old test. A lab of 0.1.0 stands for a cluster that was upgraded from it, so it gets that cluster's setting.
+# A refusal is judged by its code, since Gantry's messages may be reworded.
 LAUNCHER = """
 import runpy, sys
 sys.path.insert(0, ".")
@@ -33,6 +34,8 @@ def call(lab, *words, **options):
         lab.run("gantry", "cluster", "settings", "--compat", "0.1", node=f"node{number + 1}")
     return printed
 lib.Lab.__call__ = call
+refused = lib.refused
+lib.refused = lambda what, code, _words, /, *rest, **params: refused(what, code, "", *rest, **params)
 sys.argv = [test]
 runpy.run_path(test, run_name="__main__")
 """
