@@ -171,9 +171,10 @@ void backup_restore_begin(Request *request, const SavedGuest *saved)
     g_autoptr(json_t) guests = guest_table_all(agent->guests, NULL),
                       document = document_of(spec);
     g_autofree char *uuid = g_ascii_strdown(spec->uuid ? spec->uuid : "", -1);
-    IdentitySearch search = {
-        spec, unique || !g_uuid_string_is_valid(uuid) || is_taken(guests, "native", uuid),
-        unique};
+    IdentitySearch search = {spec,
+                             as_copy || unique || !g_uuid_string_is_valid(uuid) ||
+                                 is_taken(guests, "native", uuid),
+                             unique};
     store_each(agent->store, GUEST_DOCUMENTS_FOLDER, search_definition, &search);
     if (asked.hostname && guest_driver_of(spec->kind)->volume_format != STORAGE_TREE) {
         request_refuse(request, WIRE_ERROR_PARAMS, "hostname",

@@ -24,7 +24,7 @@ enum { FILE_MAX = 256 << 10 };
 gboolean backup_is_setting(const char *path)
 {
     return !g_regex_match_simple("^(guest|nodes|audit|ha|lost|replica|lock|access|vnet/node)/"
-                                 "|^schedule/.*/|^cluster/(?!settings$)",
+                                 "|^schedule/.*/|^cluster/(?!(settings|upgraded)$)",
                                  path, 0, 0);
 }
 

@@ -29,6 +29,7 @@ typedef enum {
     COMPAT_OFFLINE_STORAGE,  /* a storage could be added before it worked */
     COMPAT_UPLOAD_EXISTS,    /* an upload or download failed if its file was there */
     COMPAT_EXEC_ENVIRONMENT, /* pct exec did not pass on the caller's environment */
+    COMPAT_STOPPED_GUEST,    /* stopping a stopped guest failed; pct exec in one gave 1 */
     COMPAT_MISSING_PATH,     /* pvesm path failed for a volume that was not there */
     COMPAT_API_WORDS,        /* ipv4, not inet; gzip, not tgz; lower-case hwaddr */
     COMPAT_CREATE_PARAMS,    /* the task of guest create had params.mac and params.address */

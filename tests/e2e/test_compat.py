@@ -7,6 +7,7 @@ import json
 import pathlib
 
 import lib
+import making
 from lib import becomes, check, done, holds, refused, same
 
 STATUS_FIELDS = {"uptime", "mem", "maxmem", "disk", "maxdisk", "netin", "netout", "diskread", "diskwrite"}
@@ -87,6 +88,35 @@ def block_disks(lab, rpc):
     same("and stays out", [False, False], [saves("a backup", "new")[0] for _ in range(2)])
 
 
+def old_tools(lab, rpc):
+    follow(rpc, "0.1")
+    making.media(lab)
+    lab.run("qm", "create", 410, "--scsi0", "local:0.01", "--net0", "virtio,bridge=vmbr0", "--tags", "b,a")
+    lab.run("qm", "set", 410, "--boot", "c", "--bootdisk", "scsi0", "--ide2", "local:cloudinit")
+    lab.run("qm", "create", 412, "--ide2", "local:cloudinit")
+    config = get(lab, "qemu/410/config")
+    same("0.1: tags are sorted, and boot is a list", ("a;b", "order=scsi0"), (config["tags"], config["boot"]))
+    same("0.1: cloud-init upgrades no packages", [False, False],
+         ["package_upgrade: true" in lab.run("qm", "cloudinit", "dump", number, "user").replace('"', "")
+          or get(lab, f"qemu/{number}/config").get("ciupgrade") != 0 for number in [410, 412]])
+    lab.run("pct", "create", 411, "local:vztmpl/busybox.tar.gz", "--rootfs", "local:1")
+    same("0.1: the statuses for a stopped guest", [2, 2, 2, 1],
+         [lab.try_run(*line.split()).returncode
+          for line in ["qm stop 410", "qm shutdown 410", "pct stop 411", "pct exec 411 -- true"]])
+    lib.succeeds("0.1: a root on a directory grows", lab.try_run("pct", "resize", 411, "rootfs", "+1G"))
+    holds("0.1: a container's config has Gantry's own lines", "lxc.idmap", lab.run("pct", "config", 411))
+    saved = done("it is backed up", rpc, "backup.run", guest="ct/411", storage="local")["result"]["backup"]
+    text = lab.run("pvesm", "extractconfig", f"local:backup/{saved}")
+    same("its backup has the new size, and none of those lines", (True, False), ("size=2G" in text, "lxc." in text))
+
+    saved = done("the VM is backed up", rpc, "backup.run", guest="vm/410", storage="local")["result"]["backup"]
+    lab.run("qm", "destroy", 410)
+    lab.run("qmrestore", f"local:backup/{saved}", 413)
+    restored = get(lab, "qemu/413/config")
+    same("0.1: qmrestore keeps the MAC address, but not the UUID", [True, False],
+         [restored[key] == config[key] for key in ["net0", "smbios1"]])
+
+
 def node_named_as_verb(lab):
     config = pathlib.Path(lib.LAB_DIRECTORY, "ws/home/.ssh/config")
     config.write_text(config.read_text().replace("Host node1\n", "Host node1 clone\n"))
@@ -117,6 +147,7 @@ def test(lab):
     identifiers(lab, rpc)
     status_fields(lab)
     block_disks(lab, rpc)
+    old_tools(lab, rpc)
     warnings(rpc)
     node_named_as_verb(lab)
 

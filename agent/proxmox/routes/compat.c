@@ -60,12 +60,25 @@ static void fix_boot_order(json_t *keys)
         json_object_set_new(keys, "boot", json_string(order->str));
 }
 
+void proxmox_compat_add_seed_defaults(const json_t *config, json_t *keys)
+{
+    gboolean adds_seed = FALSE;
+    JSON_MEMBERS (key, value, keys)
+        adds_seed |=
+            g_regex_match_simple("^[^,]+:cloudinit(,|$)", wire_get_string(keys, key, ""), 0, 0);
+    if (adds_seed && compat_keeps(COMPAT_CREATE_DEFAULTS) &&
+        !json_object_get(config, "ciupgrade"))
+        (void)json_object_update_missing_new(keys, json_pack("{s:s}", "ciupgrade", "0"));
+}
+
 void proxmox_compat_add_defaults(GuestKind kind, json_t *keys)
 {
     if (!compat_keeps(COMPAT_CREATE_DEFAULTS))
         return;
-    if (kind == GUEST_KIND_VM)
+    if (kind == GUEST_KIND_VM) {
         fix_boot_order(keys);
+        proxmox_compat_add_seed_defaults(NULL, keys);
+    }
     for (size_t i = 0; i < G_N_ELEMENTS(defaults); i++) {
         const char *key = defaults[i].key, *option = defaults[i].option;
         const char *given = wire_get_string(keys, key, NULL);
@@ -116,9 +129,18 @@ static char *container_value(const char *key, const char *text)
     return rest ? g_strconcat(rest, dhcp ? ",ip=dhcp" : "", NULL) : NULL;
 }
 
+static json_t *sorted_tags(const char *text)
+{
+    g_auto(GStrv) tags = g_regex_split_simple("[;, ]+", text, 0, 0);
+    qsort(tags, g_strv_length(tags), sizeof *tags, wire_compare_strings);
+    g_autofree char *sorted = g_strjoinv(";", tags);
+    return wire_string(sorted);
+}
+
 void proxmox_compat_add_keys(const GuestSpec *spec, json_t *config)
 {
-    static const char shown[] = "name|ostype|memory|swap|sockets|cores|machine|scsihw|vga|boot";
+    static const char shown[] =
+        "name|ostype|memory|swap|sockets|cores|machine|scsihw|vga|boot|lxc";
     if (!compat_keeps(COMPAT_CONFIG_KEYS))
         return;
     /* Show these keys as for a guest that was never configured through Proxmox keys. */
@@ -127,7 +149,7 @@ void proxmox_compat_add_keys(const GuestSpec *spec, json_t *config)
     g_autoptr(json_t) all = proxmox_config_write(&native);
     JSON_MEMBERS (key, value, all)
         if (proxmox_is_one_of(key, shown) &&
-            (!json_object_get(config, key) || g_str_equal(key, "machine")))
+            (!json_object_get(config, key) || proxmox_is_one_of(key, "machine|boot|lxc")))
             json_object_set(config, key, value);
     JSON_MEMBERS (key, value, config) {
         g_autofree char *old =
@@ -135,5 +157,7 @@ void proxmox_compat_add_keys(const GuestSpec *spec, json_t *config)
         if (old)
             json_object_set_new(config, key, wire_string(old));
     }
+    if (json_object_get(config, "tags"))
+        json_object_set_new(config, "tags", sorted_tags(wire_get_string(config, "tags", "")));
     (void)json_object_update_missing_new(config, json_pack("{s:i}", "cpuunits", 100));
 }

@@ -93,7 +93,7 @@ static int run_program(Tool *tool, json_t *argv)
     g_autoptr(json_t) words = argv;
     gboolean streams = is_for_gantry(tool);
     if (!streams && check_running(tool))
-        return TOOL_FAILED;
+        return compat_keeps(COMPAT_STOPPED_GUEST) ? 1 : TOOL_FAILED;
     if (!streams && geteuid() == 0 &&
         (!compat_keeps(COMPAT_EXEC_ENVIRONMENT) || tool_switch(tool, "keep-env", FALSE)))
         return run_attached(tool, words);

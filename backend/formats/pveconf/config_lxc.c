@@ -35,12 +35,12 @@ static void add_lines(GPtrArray *lines, const char *text)
             g_ptr_array_add(lines, tidy_line(*line));
 }
 
-static GPtrArray *native_lines(const GuestSpec *spec)
+static GPtrArray *native_lines(const GuestSpec *spec, gboolean with_usual)
 {
     GPtrArray *lines = g_ptr_array_new_with_free_func(g_free);
     const char *line;
     for (gsize i = 0; (line = wire_strings_at(spec->unknown, i)); i++)
-        if (!spec->remembered || compat_keeps(COMPAT_CONFIG_KEYS) || !is_default_line(line))
+        if (!spec->remembered || with_usual || !is_default_line(line))
             add_lines(lines, line);
     return lines;
 }
@@ -64,7 +64,7 @@ static char *variables_of(const char *field)
 
 void proxmox_lxc_write(const GuestSpec *spec, json_t *config)
 {
-    g_autoptr(GPtrArray) lines = native_lines(spec);
+    g_autoptr(GPtrArray) lines = native_lines(spec, FALSE);
     g_autoptr(json_t) list = json_array();
     g_autofree char *variables = variables_of(spec->lxc);
     add_lines(lines, spec->lxc ? spec->lxc : "");
@@ -97,7 +97,8 @@ char *proxmox_env_lines(const json_t *env)
 /* Returns the value of the spec's lxc field that makes the `lxc` list equal to text. */
 static char *field_of(const GuestSpec *spec, const char *text, GError **error)
 {
-    g_autoptr(GPtrArray) native = native_lines(spec),
+    /* With that setting the API lists the usual lines too, and a client may send them back. */
+    g_autoptr(GPtrArray) native = native_lines(spec, compat_keeps(COMPAT_CONFIG_KEYS)),
                          lines = g_ptr_array_new_with_free_func(g_free);
     gboolean whole = TRUE; /* text keeps all native lines */
     guint place;

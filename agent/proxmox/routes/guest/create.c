@@ -378,6 +378,8 @@ static json_t *change(const ProxmoxCall *call, GError **error)
         if (json_equal(value, json_object_get(guest.config, key)))
             (void)json_object_del(keys, key);
     }
+    if (call->kind == GUEST_KIND_VM && !guest_spec_seed(guest.spec))
+        proxmox_compat_add_seed_defaults(guest.config, keys);
     const char *name = guest.spec->name;
     if (!proxmox_config_read(guest.spec, keys, NULL, error) ||
         !postpone_name(call, guest.spec, name, error))

@@ -21,7 +21,11 @@ static const GuestDiskSpec *find_disk(const ProxmoxCall *call, const char *param
 /* The options of one of the guest's keys; a new object, which is empty without the key. */
 static json_t *options_of(const ProxmoxGuest *guest, const char *key)
 {
-    return proxmox_property_parse(wire_get_string(guest->config, key, ""), "file", NULL);
+    /* guest->config may lack the root's size (COMPAT_CONFIG_KEYS). */
+    g_autoptr(json_t) written =
+        g_str_equal(key, "rootfs") ? proxmox_config_write(guest->spec) : NULL;
+    return proxmox_property_parse(wire_get_string(written ? written : guest->config, key, ""),
+                                  "file", NULL);
 }
 
 /* Stores options that are only read back, in a task that is reported as type `as`. */

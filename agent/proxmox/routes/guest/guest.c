@@ -229,6 +229,8 @@ static gboolean is_off(const ProxmoxCall *call)
 static json_t *power_off(const ProxmoxCall *call, const char *method, json_t *params,
                          GError **error)
 {
+    if (compat_keeps(COMPAT_STOPPED_GUEST) && is_off(call))
+        return wire_fail_null(error, WIRE_ERROR_STATE, "%s is not running", call->guest);
     if (!proxmox_state_is_wrong(call)) {
         json_t *upid = start_power_off(call, method, params, error);
         if (!g_error_matches(*error, WIRE_ERROR, WIRE_ERROR_STATE) || !is_off(call))
