@@ -23,6 +23,23 @@ gboolean pools_check(const Store *store, const char *name, GError **error)
                            "pool '%s' does not exist: 'gantry pool add' makes one", name);
 }
 
+gboolean pools_check_move(const Request *request, const char *from, const char *to,
+                          GError **error)
+{
+    if (!to || g_strcmp0(from, to) == 0 || wire_role_permits(request->role, WIRE_ROLE_ADMIN))
+        return TRUE;
+    g_autoptr(json_t) roles = roles_list(request->agent->store);
+    JSON_EACH (role, roles)
+        if (g_strcmp0(wire_get_string(role, "pool", NULL), to) == 0 &&
+            g_str_equal(wire_get_string(role, "role", ""), wire_role_name(WIRE_ROLE_ADMIN)))
+            return wire_fail_field(
+                error, WIRE_ERROR_NOT_ALLOWED, "pool",
+                "cannot move the guest into the pool %s: the pool's admins "
+                "would control it, so this needs the role admin, and %s is %s",
+                to, request->user, wire_role_name(request->role));
+    return TRUE;
+}
+
 void pools_ensure(const Store *store, StoreTransaction *transaction, const char *name)
 {
     static const char empty[] = "{\"comment\":\"\"}";

@@ -8,9 +8,14 @@
  * job. */
 #pragma once
 
+#include "agent/rpc/request.h"
 #include "backend/store/store.h"
 
 /* Fails with WIRE_ERROR_NOT_FOUND if the pool does not exist; "" means no pool. */
 gboolean pools_check(const Store *store, const char *name, GError **error);
+/* Moving a guest into a pool makes the pool's admins its admins. WIRE_ERROR_NOT_ALLOWED if the
+ * pool has any, and the request is not an admin's. from and to may be NULL. */
+gboolean pools_check_move(const Request *request, const char *from, const char *to,
+                          GError **error);
 /* Adds the pool's creation to a transaction, unless it exists. */
 void pools_ensure(const Store *store, StoreTransaction *transaction, const char *name);

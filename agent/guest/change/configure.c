@@ -6,6 +6,7 @@
 #include "agent/guest/create/bridge.h"
 #include "agent/guest/create/provide.h"
 #include "agent/guest/inventory/marks.h"
+#include "agent/guest/pools.h"
 #include "agent/guest/subject.h"
 #include "agent/guest/supervisor.h"
 #include "agent/guest/tasks.h"
@@ -574,6 +575,9 @@ static gboolean check_full_spec(TaskStart *start, GError **error)
     if (!guest_protection_check_change(start->request,
                                        guest_is_protected(start->agent, guest->number),
                                        guest_marks_changes(start->params), error))
+        return FALSE;
+    if (!pools_check_move(start->request, NULL,
+                          guest_set_params(guest_marks_changes(start->params)).pool, error))
         return FALSE;
     if (by_operator && guest_marks_make_template(start->params))
         return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "is_template",

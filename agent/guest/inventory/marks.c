@@ -107,7 +107,9 @@ static json_t *edit_set(const json_t *document, gpointer user, GError **error)
 {
     const Request *request = user;
     if (!guest_protection_check_change(request, document_of(document).protection,
-                                       request->params, error))
+                                       request->params, error) ||
+        !pools_check_move(request, document_of(document).pool,
+                          guest_set_params(request->params).pool, error))
         return NULL;
     return read_changes(request->agent, document, guest_set_params(request->params), error);
 }
