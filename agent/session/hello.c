@@ -52,7 +52,8 @@ static void become_stream(Session *session, gint64 id, const char *stream)
 {
     GError *error = NULL;
     StreamTable *streams = session->table->agent->streams;
-    if (!stream_claim(streams, stream, session->uid, &error)) {
+    g_autoptr(Caller) caller = session_caller(session);
+    if (!stream_claim(streams, stream, caller, &error)) {
         session_refuse(session, id, error);
         return;
     }

@@ -51,7 +51,7 @@ void session_refuse(Session *session, gint64 id, GError *error)
     g_error_free(error);
 }
 
-static Caller *make_caller(const Session *session)
+Caller *session_caller(const Session *session)
 {
     const Identity *identity = session->identity;
     if (!identity)
@@ -67,7 +67,7 @@ static Caller *make_caller(const Session *session)
 
 Request *session_request(Session *session, const WireMessage *message, const WireMethod *method)
 {
-    g_autoptr(Caller) caller = make_caller(session);
+    g_autoptr(Caller) caller = session_caller(session);
     return request_new(session->table->agent, &session->client, session->identity, caller,
                        message, method);
 }

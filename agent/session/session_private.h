@@ -39,6 +39,8 @@ struct SessionTable {
 
 /* ---- session.c ---- */
 
+/* Returns a new reference to the caller of the session, with its current rights. */
+Caller *session_caller(const Session *session);
 /* Closes and frees the session. */
 void session_end(Session *session);
 /* Takes ownership of the error. */

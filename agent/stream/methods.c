@@ -8,7 +8,7 @@ static void serve_resize(Request *request)
 {
     GError *error = NULL;
     const StreamResizeParams params = stream_resize_params(request->params);
-    (void)stream_resize(request->agent->streams, params.stream, request->caller->uid,
+    (void)stream_resize(request->agent->streams, params.stream, request->caller,
                         (int)params.rows, (int)params.columns, &error);
     request_finish(request, error ? NULL : json_object(), error);
 }

@@ -213,10 +213,20 @@ const char *stream_open(const Request *request, const StreamAsk *ask, GError **e
     return stream->name;
 }
 
-static Stream *find(const StreamTable *table, const char *name, uid_t uid, GError **error)
+/* Another token of the same user could not have opened it unless it has the role. */
+static gboolean belongs_to(const Stream *stream, const Caller *caller)
+{
+    if (stream->caller->uid != caller->uid)
+        return FALSE;
+    return !caller->token || g_strcmp0(caller->token, stream->caller->token) == 0 ||
+           caller->role >= stream->needed;
+}
+
+static Stream *find(const StreamTable *table, const char *name, const Caller *caller,
+                    GError **error)
 {
     Stream *stream = g_hash_table_lookup(table->streams, name);
-    if (stream && stream->caller->uid == uid)
+    if (stream && belongs_to(stream, caller))
         return stream;
     return wire_fail_field_null(
         error, WIRE_ERROR_NOT_FOUND, "stream",
@@ -224,9 +234,10 @@ static Stream *find(const StreamTable *table, const char *name, uid_t uid, GErro
         STREAM_CLAIM_DEADLINE);
 }
 
-gboolean stream_claim(StreamTable *table, const char *name, uid_t uid, GError **error)
+gboolean stream_claim(StreamTable *table, const char *name, const Caller *caller,
+                      GError **error)
 {
-    Stream *stream = find(table, name, uid, error);
+    Stream *stream = find(table, name, caller, error);
     if (!stream)
         return FALSE;
     if (stream->claimed)
@@ -367,10 +378,10 @@ void stream_attach(StreamTable *table, const char *name, int descriptor)
                                      wire_string(error ? error->message : g_strerror(errno))));
 }
 
-gboolean stream_resize(StreamTable *table, const char *name, uid_t uid, int rows, int columns,
-                       GError **error)
+gboolean stream_resize(StreamTable *table, const char *name, const Caller *caller, int rows,
+                       int columns, GError **error)
 {
-    Stream *stream = find(table, name, uid, error);
+    Stream *stream = find(table, name, caller, error);
     if (!stream)
         return FALSE;
     json_object_set_new(stream->request, "rows", json_integer(rows));
@@ -385,7 +396,7 @@ gboolean stream_resize(StreamTable *table, const char *name, uid_t uid, int rows
 void stream_wait(StreamTable *table, const char *name, Request *request)
 {
     GError *error = NULL;
-    Stream *stream = find(table, name, request->caller->uid, &error);
+    Stream *stream = find(table, name, request->caller, &error);
     if (!stream)
         request_fail(request, error);
     else if (stream->ended)

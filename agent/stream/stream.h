@@ -45,12 +45,13 @@ typedef gboolean (*StreamPermitted)(const Caller *caller, const char *guest, Wir
                                     gpointer user);
 /* Ends the streams that are no longer permitted. */
 void stream_table_check_access(StreamTable *table, StreamPermitted permitted, gpointer user);
-/* Checks that this user may attach a session to the stream. */
-gboolean stream_claim(StreamTable *table, const char *stream, uid_t uid, GError **error);
+/* Checks that this caller may attach a session to the stream. */
+gboolean stream_claim(StreamTable *table, const char *stream, const Caller *caller,
+                      GError **error);
 /* Starts the child process on the descriptor, and takes ownership of the descriptor. */
 void stream_attach(StreamTable *table, const char *stream, int descriptor);
-gboolean stream_resize(StreamTable *table, const char *stream, uid_t uid, int rows, int columns,
-                       GError **error);
+gboolean stream_resize(StreamTable *table, const char *stream, const Caller *caller, int rows,
+                       int columns, GError **error);
 /* Answers the request when the stream ends. */
 void stream_wait(StreamTable *table, const char *stream, Request *request);
 
