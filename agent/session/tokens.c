@@ -304,7 +304,7 @@ static StoreTransaction *build_set(const Store *store, gpointer user, GError **e
     const Change *change = user;
     g_autoptr(json_t) content = document_read(store, change->path, NULL);
     TokenAddParams token = change->token;
-    if (!content)
+    if (!store_get(store, change->path))
         return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "name", "there is no token %s",
                                     change->path + strlen(FOLDER "/"));
     if (token.given.role)

@@ -48,6 +48,8 @@ def tokens(lab, root):
             name="admin")
     refused("nor lower its role", "not-allowed", "role admin", viewer, "token.set", name="admin", role="viewer")
     admin.call("token.remove", name="viewer")
+    refused("a token that does not exist cannot be changed", "not-found", "viewer", root, "token.set", name="viewer",
+            role="admin")
     same("an admin token can remove a viewer token", 2, len(root.call("token.list")["tokens"]))
 
 
@@ -110,6 +112,16 @@ def results(lab, root):
     done("but can change the memory", anna, "guest.configure", guest="own", memory=128 * MIB)
     holds("a tenant is told why its token cannot be admin", "roles on pools do not count",
           anna.refusal("token.add", name="t", role="admin"))
+
+    root.call("role.set", who="operator", role="admin", pool="red")
+    root.call("pool.add", pool="blue")
+    spec = root.call("guest.spec", guest="web")["spec"]
+    spec.pop("unknown", None)
+    for method, params in (("guest.set", {"pool": "red"}), ("guest.change", {"spec": {**spec, "pool": "red"}})):
+        refused(f"an operator cannot move a guest into its own pool by {method}", "not-allowed", "the pool's admins",
+                operator, method, guest="web", **params)
+    same("but into a pool without admins", None, operator.refusal("guest.set", guest="web", pool="blue"))
+    root.call("role.remove", who="operator", pool="red")
 
     lab.run("mkdir", "-p", "/srv/local/handed")
     done("root gives the container a directory", root, "guest.device_add", guest="own", source="/srv/local/handed",
