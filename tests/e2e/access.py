@@ -44,14 +44,10 @@ def surface(kind):
 
 
 def routes():
-    """{(verb, path): {required parameter: its first choice or None}}"""
+    """{(verb, path): [required parameter]}"""
     facts = surface("route")
-    found = {(verb, path): {} for verb, path, *_ in facts}
-    for verb, path, *rest in facts:
-        if rest[1:2] == ["requires"]:
-            found[verb, path][rest[0]] = next((fact[4] for fact in facts if fact[:4] == [verb, path, rest[0], "takes"]),
-                                              None)
-    return found
+    return {(verb, path): [fact[3] for fact in facts if fact[:3] == [verb, path, "requires"]]
+            for verb, path, *rest in facts if not rest}
 
 
 def paths_of(pattern, **values):
@@ -67,13 +63,17 @@ def paths_of(pattern, **values):
 
 CLIENT = """
 import http.client, json, ssl, sys
+connection = http.client.HTTPSConnection("node1", 8006, context=ssl._create_unverified_context())
 for line in sys.stdin:
     verb, path, query, token = json.loads(line)
-    connection = http.client.HTTPSConnection("node1", 8006, context=ssl._create_unverified_context())
     in_body = verb in ("POST", "PUT")
-    connection.request(verb, "/api2/json" + path + ("" if in_body or not query else "?" + query),
-                       query if in_body else None,
-                       {"Authorization": "PVEAPIToken=" + token, "Content-Type": "application/x-www-form-urlencoded"})
+    body, kind = query if in_body else None, "application/x-www-form-urlencoded"
+    if path.endswith("/upload"):
+        part = '--end\\r\\nContent-Disposition: form-data; name="%s"%s\\r\\n\\r\\n%s\\r\\n'
+        body = part % ("content", "", "iso") + part % ("filename", '; filename="up.iso"', "x" * 999) + "--end--\\r\\n"
+        kind = "multipart/form-data; boundary=end"
+    connection.request(verb, "/api2/json" + path + ("" if in_body or not query else "?" + query), body,
+                       {"Authorization": "PVEAPIToken=" + token, "Content-Type": kind})
     answer = connection.getresponse()
     print(json.dumps([answer.status, answer.reason + " " + answer.read().decode(errors="replace")]), flush=True)
     connection.close()

@@ -1,208 +1,441 @@
 #!/usr/bin/env python3
-"""test_access_matrix.py - every method and route, as each lesser role and token, by each way.
+"""test_access_matrix.py - every method, as each lesser role and token, by each way.
 
-A call in CALLS or ROUTES is first made by every caller that lacks its role, and then by root, for whom it must
-succeed: so the refusals were for the role alone. The others, such as those that rebuild a cluster or wipe a disk, get
-made-up parameters and are made by the lesser callers only. Their lists come from the build, so none is forgotten."""
+Each call is first made by every caller that lacks its role, and then by root, for whom it must succeed: so the refusals
+were for the role alone. A method that is neither called below nor listed in NOT_FOR_ROOT fails the test."""
+import base64
 import json
+import os
 
 import lib
-import proxmox
-from access import ROLES, Https, add_user, make_guests, paths_of, routes, sequence, session
-from lib import check, done, same, until
-from making import MIB
+import spare_disks
+from access import sequence, session
+from access_site import URL, Site, differences, lacks
+from lib import check, same, until
+from making import IMAGES, MIB
 
-BOX, WEB = {"guest": "box"}, {"guest": "web"}
+BOX, WEB, LIVE = {"guest": "box"}, {"guest": "web"}, {"guest": "live"}
 ISO = "local:template/iso/tiny.iso"
-CALLS = [
-    ("pool.add", {"pool": "blue"}), ("guest.set", {**BOX, "pool": "blue"}),
-    ("role.set", {"who": "carl", "role": "admin"}), ("role.list", {}), ("role.remove", {"who": "carl"}),
-    ("audit.list", {}), ("backup.settings", {}), ("node.keys", {}), ("storage.settings", {"storage": "local"}),
-    ("cluster.settings_set", {"description": "x"}),
-    ("notify.add", {"name": "n", "to": "root"}), ("notify.remove", {"name": "n"}),
-    ("schedule.add", {"name": "s", "when": "yearly", "method": "guest.start", "with": ["guest=box"]}),
-    ("schedule.set", {"name": "s", "enabled": False}), ("schedule.remove", {"name": "s"}),
-    ("backup.job_add", {"name": "j", "when": "yearly", "storage": "local"}), ("backup.job_set", {"name": "j", "enabled": False}),
-    ("firewall.group_add", {"name": "web"}), ("firewall.group_remove", {"name": "web"}),
-    ("zone.add", {"zone": "z"}), ("zone.remove", {"zone": "z"}),
-    ("storage.add", {"storage": "more", "kind": "dir", "path": "/srv/shared"}),
-    ("storage.remove", {"storage": "more", "confirm": "more"}),
-    ("volume.create", {"storage": "local", "name": "spare", "size": MIB}),
-    ("guest.configure", {**WEB, "cores": 2}), ("guest.autostart", {**WEB, "enable": False}),
-    ("guest.eject", WEB), ("guest.insert", {**WEB, "iso": ISO}),
-    ("guest.disk_add", {**WEB, "size": MIB}), ("guest.removal", WEB),
-    ("guest.snapshot", {**WEB, "name": "one"}), ("guest.snapshot_set", {**WEB, "snapshot": "one", "description": "d"}),
-    ("guest.rollback", {**WEB, "snapshot": "one"}), ("guest.snapshot_delete", {**WEB, "snapshot": "one"}),
-    ("backup.run", {**WEB, "storage": "local"}), ("backup.verify", {"storage": "local"}),
-    ("guest.clone", {**WEB, "name": "twin"}), ("guest.rename", {"guest": "twin", "name": "other"}),
-    ("guest.template", {"guest": "other"}), ("guest.delete", {"guest": "other", "confirm": "other"}),
-    ("guest.create", {"type": "vm", "name": "new", "disk": 0, "bridge": "none", "number": 110}),
-    ("guest.start", BOX), ("guest.console", BOX), ("guest.shell", BOX), ("guest.exec", {**BOX, "command": ["true"]}),
-    ("guest.attach", {**BOX, "command": ["true"]}), ("guest.stop", BOX),
-    ("task.sequence", sequence("guest.set", **BOX, tags=["t"])),
-]
-VM, CT = "/nodes/node1/qemu/101", "/nodes/node1/lxc/100"
-ROUTES = [
-    ("admin", "POST", "/pools", {"poolid": "green"}), ("admin", "DELETE", "/pools/green", {}),
-    ("admin", "PUT", f"{VM}/config", {"args": "-no-reboot"}), ("admin", "PUT", f"{VM}/config", {"delete": "args"}),
-    ("admin", "PUT", f"{CT}/config", {"memory": 96}), ("operator", "PUT", f"{CT}/config", {"description": "d"}),
-    ("admin", "POST", "/nodes/node1/qemu", {"vmid": 120}), ("admin", "DELETE", "/nodes/node1/qemu/120", {}),
-    ("operator", "POST", f"{VM}/snapshot", {"snapname": "two"}), ("operator", "POST", f"{VM}/snapshot/two/rollback", {}),
-    ("operator", "POST", f"{CT}/status/start", {}), ("operator", "POST", f"{CT}/status/stop", {}),
-    ("admin", "POST", f"{VM}/firewall/rules", {"type": "in", "action": "ACCEPT"}),
-    ("admin", "POST", "/cluster/firewall/aliases", {"name": "office", "cidr": "192.0.2.0/24"}),
-    ("admin", "POST", "/cluster/backup", {"schedule": "yearly", "all": 1, "storage": "local"}),
-]
-# For the parameters of other methods and routes, by name; else "x".
-VALUES = {"guest": "web", "node": "node2", "target": "node2", "storage": "local", "vmid": 130, "newid": 131, "size": "1G",
-          "cidr": "192.0.2.0/24", "subnet": "192.0.2.0/24", "action": "ACCEPT", "schedule": "yearly", "snapname": "two",
-          "snapshot": "two", "sid": "vm:101", "timezone": "UTC", "url": "http://node1:9/x.iso", "filename": "x.iso",
-          "disk": "scsi0", "span": "hour"}
+# Only the lesser callers make these calls, with made-up parameters. The tests of their subjects show them succeeding.
+NOT_FOR_ROOT = {
+    "changes the cluster's members, links or quorum": """
+        cluster.create cluster.add cluster.accept cluster.remove cluster.leave cluster.expected cluster.address
+        cluster.link_add cluster.link_remove cluster.rename cluster.rekey cluster.restart cluster.resync cluster.recover
+        cluster.invitation cluster.enter node.rename""",
+    "needs a quorum device": """
+        cluster.device_prepare cluster.device_certify cluster.device_accept cluster.device_add cluster.device_remove""",
+    "needs a lost or rebooted node": "guest.take guest.recover ha.start replica.drop node.return",
+    "needs a rolling upgrade": """
+        cluster.upgrade cluster.upgrade_resume cluster.upgrade_abandon node.upgrade_turn node.upgrade_record""",
+    "needs systemd or the machine's console": "node.restart node.service node.keyboard",
+}
 
 
-class Site:
+class Matrix(Site):
     def __init__(self, lab):
-        self.lab, self.root, self.https = lab, lab.rpc(), Https(lab)
+        super().__init__(lab)
         self.methods = {method["name"]: method for method in self.root.call("session.methods")["methods"]}
-        add_user(lab, "anna", ("node1", "node2"))
-        self.root.call("pool.add", pool="red")
-        self.root.call("role.set", who="anna", role="admin", pool="red")
-        # Each is (role, token): root's own, and the one kind that a tenant can have.
-        self.tokens = [(role, self.root.call("token.add", name=role, role=role)["token"]) for role in ROLES]
-        self.tokens.append(("viewer", lab.rpc(user="anna").call("token.add", name="own")["token"]))
-        until(lambda: len(lab.rpc("node2").call("token.list")["tokens"]) == 4, "node2 knows the tokens")
+        self.called = {"hello"}
         hellos = [("viewer", "viewer", {"user": "viewer"}), ("operator", "operator", {"user": "operator"}),
                   ("a tenant", "viewer", {"user": "anna"})]
         hellos += [(token.split("=")[0], role, {"token": token}) for role, token in self.tokens if role != "admin"]
         self.callers = [(name + way, role, session(lab, **hello, **forward)) for name, role, hello in hellos
                         for way, forward in (("", {}), (" through node2", {"at": "node2", "node": "node1"}))]
 
-    def state(self):
-        """The settings, the definitions and volumes, and every task that has succeeded."""
-        root = self.root
-        root.await_tasks()
-        return (root.call("backup.settings"),
-                [(guest["id"], guest["state"], root.call("guest.spec", guest=guest["id"]))
-                 for guest in root.call("guest.list")["guests"]],
-                {task["id"] for task in root.call("task.list")["tasks"]
-                 if task["state"] == "done" and task["owner"] != "ha"})
-
-    def unrefused(self, method, params):
+    def unrefused(self, method, params, needed):
         """The lesser callers and ways that got anything but the permission error."""
-        needed, found = self.methods[method]["role"], []
         undo = [{"method": "guest.set", "params": BOX, "undo": {"method": method, "params": params}}]
-        ways = [("directly", method, params), ("as a step", "task.sequence", sequence(method, **params)),
-                ("as an undo", "task.sequence", {"title": "t", "steps": json.dumps(undo)}),
-                ("by a schedule", "schedule.add", {"name": "x", "when": "yearly", "method": method})]
-        for name, role, rpc in self.callers:
-            if not lacks(role, needed):
-                continue
-            for way, number in [(way, rpc.send(called, **given)) for way, called, given in ways]:
-                try:
-                    found.append((method, name, way, rpc.receive(number)))
-                except lib.Refused as error:
-                    if error.code != "not-allowed" and "is no step" not in error.message:
-                        found.append((method, name, way, error.code, error.message))
+        ways = [("directly", method, params), ("as a step", "task.sequence", sequence(method, **params))]
+        if needed == self.methods[method]["role"]:
+            ways.append(("as an undo", "task.sequence", {"title": "t", "steps": json.dumps(undo)}))
+        if self.methods[method]["task"]:
+            ways.append(("by a schedule", "schedule.add", {"name": "x", "when": "yearly", "method": method}))
+        sent = ((name, way, rpc, rpc.send(called, **given)) for name, role, rpc in self.callers if lacks(role, needed)
+                for way, called, given in ways)
+        found = []
+        # All at once, unless it takes a task to refuse them: those would find each other busy.
+        for name, way, rpc, number in list(sent) if needed == self.methods[method]["role"] else sent:
+            try:
+                answer = rpc.receive(number)
+                ended = rpc.call("task.wait", task=answer["task"]) if "task" in answer else answer
+                if ended.get("code") != "not-allowed":
+                    found.append((method, name, way, ended))
+            except lib.Refused as error:
+                if error.code != "not-allowed" and not (way.startswith("as ") and "not a valid step" in error.message):
+                    found.append((method, name, way, error.code, error.message))
         return found
 
+    def __call__(self, method, /, needs=None, waits=True, idle=True, **params):
+        """Returns root's answer, or its task's result. needs: the role, where a parameter raises it. waits: for the
+        task's end. idle: no task is running, so the state can be compared."""
+        self.called.add(method)
+        needed = needs or self.methods[method]["role"]
+        before = idle and self.state()
+        found = self.unrefused(method, params, needed)
+        after = idle and self.state()
+        answer = {}
+        with lib.proves(f"{method} is refused below {needed}, changes nothing then, and succeeds for root"):
+            try:
+                answer = self.root.call(method, **params)
+            except lib.Refused as error:
+                raise lib.Failed(f"root: {error.message}") from error
+            if waits and answer.get("task"):
+                task = self.root.call("task.wait", task=answer["task"])
+                assert task["state"] == "done", f"root: {task['error']}"
+                answer = task["result"]
+            assert not found, found
+            assert before == after, differences(before, after)
+        return answer
 
-def lacks(role, needed):
-    return needed not in ROLES or ROLES.index(role) < ROLES.index(needed)
-
-
-def made_up(method):
-    return {p["name"]: VALUES.get(p["name"], "x") for p in method["parameters"] if p["required"]}
-
-
-def proven_methods(site):
-    for method, params in CALLS:
-        before = site.state()
-        found = site.unrefused(method, params)
-        check(f"{method} is refused to lesser callers, and nothing changes", not found and site.state() == before, found)
-        if site.methods[method]["task"]:
-            done(f"{method} succeeds for root", site.root, method, **params)
-        else:
-            same(f"{method} succeeds for root", None, site.root.refusal(method, **params))
-
-
-def other_methods(site):
-    before = site.state()
-    others = [method for name, method in site.methods.items() if name not in dict(CALLS) and method["role"] != "viewer"]
-    same(f"the other {len(others)} methods are refused to lesser callers", [],
-         [one for method in others for one in site.unrefused(method["name"], made_up(method))])
-    reads = [method for name, method in site.methods.items()
-             if method["role"] == "viewer" and not name.startswith(("token.", "watch.", "hello", "doctor.check"))]
-    differing = []
-    for method in reads:
-        for guest in ("web", "box") if "guest" in made_up(method) else (None,):
-            params = {**made_up(method), **({"guest": guest} if guest else {})}
-            if site.root.refusal(method["name"], **params) is None:
-                differing += [(method["name"], name, error.message) for name, _, rpc in site.callers[::2]
-                              if (error := rpc.refusal(method["name"], **params))]
-    same(f"what root can read with the {len(reads)} reading methods, each lesser caller can", [], differing)
-    same("none of that has changed anything", before, site.state())
+    def read(self, method, /, **params):
+        self.called.add(method)
+        errors = [(name, error.message) for name, _, rpc in [("root", "admin", self.root), *self.callers]
+                  if (error := rpc.refusal(method, **params))]
+        same(f"{method} answers every caller", [], errors)
 
 
-def proven_routes(site):
-    for needed, verb, path, params in ROUTES:
-        before = site.state()
-        answers = [site.https(token, verb, path, **params) for role, token in site.tokens if lacks(role, needed)]
-        check(f"{verb} {path} {params} is refused to lesser tokens, and nothing changes",
-              all(status == 403 for status, _ in answers) and site.state() == before, answers)
-        answer = site.https(dict(site.tokens)["admin"], verb, path, **params)
-        site.root.await_tasks()
-        check("it succeeds for root's admin token", answer[0] == 200 and site.state() != before, answer)
+def settings(call):
+    call("api.enable")
+    call("api.disable")
+    call("pool.add", pool="blue")
+    call("guest.set", **BOX, pool="red", needs="admin")
+    call.root.call("guest.set", **BOX, pool="")
+    call("guest.set", **BOX, protection=True)
+    call("guest.set", **BOX, protection=False, needs="admin")
+    call("pool.remove", pool="blue")
+    call("role.set", who="carl", role="admin")
+    call("role.list")
+    call("role.remove", who="carl")
+    call("audit.list", limit=1)
+    call("cluster.settings_set", description="x")
+    call("cluster.console_set", text="skin: dusk\n")
+    call("cluster.key_accept", key=base64.b64encode(os.urandom(256)).decode())
+    call("cluster.needs", paths=["/srv/shared"])
+    call("task.cancel", task=call("cluster.invite", waits=False)["task"], idle=False)
+    call("notify.add", name="hook", to=f"{URL}/hook")
+    call("notify.test")
+    call("notify.send", subject="s")
+    call("notify.remove", name="hook")
+    call("schedule.add", name="s", when="yearly", method="backup.verify", ping=f"{URL}/ping")
+    call("notify.ping", schedule="s")
+    call("schedule.set", name="s", enabled=False, ping="")
+    call("schedule.run", name="s")
+    call("schedule.remove", name="s")
+    call("doctor.accept", finding="no-backup")
+    call("doctor.revoke", finding="no-backup")
+    call("mapping.add", mapping="media", source="/srv/shared")
+    call("mapping.remove", mapping="media")
 
 
-def other_routes(site):
-    """An operator may use some of these, so its token is held against what only an admin can change."""
-    table = routes()
-    for role, token in sorted(site.tokens[:2] + site.tokens[3:], key=lambda one: one[0] == "operator"):
-        before, statuses = site.state(), {}
-        for (verb, pattern), required in table.items():
-            if role == "operator" and verb != "GET" and any(word in pattern for word in OPERATING):
-                continue
-            for path in paths_of(pattern, snapname="two", sid="vm:101"):
-                params = {name: choice or VALUES.get(name, "x") for name, choice in required.items()
-                          if f"{{{name}}}" not in pattern.replace("*", "")}
-                statuses[verb, path] = site.https(token, verb, path, **params)[0]
-        name = token.split("=")[0]
-        same(f"{name}: none of {len(table)} routes changes anything", before, site.state())
-        changes = [status for (verb, _), status in statuses.items() if verb != "GET"]
-        lib.note({status: changes.count(status) for status in set(changes)})
-        same(f"{name}: no route that changes something answers with success", [],
-             [call for call, status in statuses.items() if call[0] != "GET" and status < 400])
+def node(call):
+    lab = call.lab
+    for method in ("node.setup", "node.keys", "node.syslog", "node.journal", "node.refresh", "node.upgrade",
+                   "disk.scan"):
+        call(method)
+    for method in ("node.reboot", "node.shutdown"):
+        call(method, plan=True)
+    call("node.time", zone="Europe/Berlin")
+    call("node.password", password="a long password")
+    key = lab.sh("ssh-keygen -qt ed25519 -N '' -f /root/spare && cat /root/spare.pub")
+    call("node.key_add", key=key)
+    call("node.key_remove", key=lab.run("ssh-keygen", "-lf", "/root/spare.pub").split()[1])
+    disk = spare_disks.spare(lab)
+    call.read("disk.show", disk=disk)
+    call("disk.init_gpt", disk=disk)
+    call("disk.wipe", **spare_disks.wipe(call.root, disk))
+    call("disk.create_storage", storage="bulk", kind="dir", disks=[disk])
+    call("disk.remove_storage", name="bulk", kind="dir")
 
 
-OPERATING = ("/status/", "/snapshot", "vzdump", "proxy", "migrate", "startall", "stopall", "apt/update", "sendkey",
-             "/tasks/", "schedule_now")
+def networks(call):
+    def confirmed(method, **params):
+        task = call(method, waits=False, **params).get("task")
+        until(lambda: (call.root.call("network.list")["trial"] or {}).get("in_force"), "the change is in force")
+        call("network.confirm", task=task, idle=False)
+
+    call.lab.sh("ip link add spare type veth peer name other && printf 'auto spare\\niface spare inet manual\\n' "
+                ">>/etc/network/interfaces")
+    bridge = {"network": "vmbr7", "options": ["bridge-ports=none"]}
+    call("network.plan", act="add", **bridge)
+    confirmed("network.add", **bridge)
+    confirmed("network.set", network="vmbr7", options=["mtu=1400"])
+    confirmed("network.bridge", network="spare", name="vmbr8")
+    confirmed("network.remove", network="vmbr7")
+    call.lab.sh("printf 'iface vmbr9 inet manual\\n  bridge-ports none\\n' >>/etc/network/interfaces")
+    call("network.restore_plan")
+    confirmed("network.restore")
+
+    for zone in ("a", "b"):
+        call("zone.add", zone=zone)
+    call("zone.allow", zone="a", other="b")
+    call("zone.deny", zone="a", other="b")
+    call("zone.remove", zone="b")
+    call("vnet.add", vnet="lan", subnet="10.9.0.0/24", nat=True)
+    call("vnet.set", vnet="lan", comment="c")
+    call("vnet.apply")
+    call("vnet.sync")
+    call("vnet.assign", guest="ct/100", nics={})
+    call("guest.nic_add", **BOX, bridge="lan")
+    call("vnet.forward", vnet="lan", port=8080, to="box:80")
+    call("vnet.unforward", vnet="lan", port=8080)
+    call("guest.nic_set", **BOX, nic="net0", mtu=1400)
+    call("guest.nic_remove", **BOX, nic="net0")
+    call("vnet.remove", vnet="lan")
 
 
-def files(site):
-    lab = site.lab
-    lab.sh("mkdir -p /etc/pve")
-    lab.popen("run", "node1", "gantry-pvefs")
-    path = "/etc/pve/qemu-server/101.conf"
-    until(lambda: lab.try_run("test", "-e", path).returncode == 0, "/etc/pve is mounted")
-    before, script = site.state(), f"echo 'cores: 3' >>{path}"
-    for user in ("viewer", "operator", "anna"):
-        lib.fails(f"{user} cannot write to /etc/pve", lab.try_run("runuser", "-u", user, "--", "sh", "-c", script))
-    same("nothing has changed", before, site.state())
-    lab.sh(f"sed -i 's/^cores: .*/cores: 3/' {path}")
-    check("root can", site.state() != before)
+def firewall(call):
+    own = {"target": "web"}
+    call("firewall.prepare")
+    call("firewall.add", **own, rule="IN ACCEPT -p tcp -dport 80")
+    call("firewall.set", **own, pos=0, enabled=False)
+    call("firewall.remove", **own, pos=0)
+    call("firewall.option", **own, options=["policy_in=ACCEPT"])
+    call("firewall.enable", **own)
+    call("firewall.disable", **own)
+    call("firewall.import", **own, text="[RULES]\nIN ACCEPT -p tcp -dport 22\n")
+    call("firewall.alias_add", **own, name="office", address="192.0.2.0/24")
+    call("firewall.alias_remove", **own, name="office")
+    call("firewall.ipset_add", **own, name="friends", addresses=["192.0.2.1"])
+    call("firewall.ipset_remove", **own, name="friends")
+    call("firewall.group_add", name="servers")
+    call("firewall.group_remove", name="servers")
+    for method in ("firewall.revert", "firewall.confirm"):
+        call("firewall.enable", target="cluster")
+        call.root = call.lab.rpc()  # only a new connection can confirm
+        call(method, idle=False)
+    call("firewall.disable", target="cluster")
+    call.read("firewall.check", **{"from": "192.0.2.1", "to": "node1", "service": "tcp/22"})
+
+
+def storages(call):
+    call.lab.run("mkdir", "/srv/local/more")
+    call("storage.scan", kind="dir", path="/srv/local/more")
+    call("storage.add", storage="more", kind="dir", path="/srv/local/more")
+    call("storage.settings", storage="more")
+    call("storage.lock", name="lock", token="t")
+    call("storage.unlock", name="lock", token="t")
+    volume = call("volume.create", storage="local", name="spare", size=MIB, format="qcow2")["volume"]
+    call("volume.resize", volume=volume, size=2 * MIB)
+    for verb in ("snapshot", "rollback", "snapshot_delete"):
+        call(f"volume.{verb}", volume=volume, snapshot="one")
+    copy = call("volume.copy", volume=volume, storage="more", name="copy")["volume"]
+    call("volume.delete", volume=copy, confirm=copy)
+    call("storage.remove", storage="more", confirm="more")
+    call("image.probe", url=f"{URL}/a.iso")
+    call("image.get", image="a.iso", url=f"{URL}/a.iso", unchecked=True)
+    call("image.put", image="b.iso", storage="local", size=MIB)
+    call("stream.relay", relay="a" * 32)
+    call("guest.disk_attach", **WEB, volume=volume)
+
+
+def changes(call):
+    root = call.root
+    spec = root.call("guest.spec", **WEB)["spec"]
+    spec.pop("unknown", None)
+    call("guest.change", **WEB, spec={**spec, "args": "-no-reboot"}, needs="admin")
+    call("guest.change", **WEB, spec={**spec, "args": "-no-reboot", "tags": ["t"]})
+    call("guest.define", **WEB, text=root.call("guest.definition", **WEB)["text"].replace("-no-reboot", "-no-shutdown"))
+    call("guest.configure", **WEB, cores=2)
+    call("guest.autostart", **WEB, enable=False)
+    call("guest.eject", **WEB)
+    call("guest.insert", **WEB, iso=ISO)
+    call("guest.drive_add", **WEB)
+    call("guest.disk_add", **WEB, size=MIB)
+    disk = [one["name"] for one in root.call("guest.spec", **WEB)["spec"]["disks"] if not one.get("cdrom")][-1]
+    call("guest.disk_set", **WEB, disk=disk, cache="none")
+    call("guest.disk_backup", **WEB, disk=disk, state="off")
+    call("guest.disk_resize", **WEB, disk=disk, size=16 * MIB)
+    call("guest.disk_move", **WEB, disk=disk, storage="common")
+    call("guest.disk_detach", **WEB, disk=disk)
+    call.lab.run("qemu-img", "create", "-qf", "qcow2", f"{IMAGES}/import/blank.qcow2", "1M")
+    call("guest.disk_import", **WEB, image="blank")
+    call("guest.device_add", **BOX, source="/srv/shared", target="/m")
+    device = root.call("guest.devices", **BOX)["devices"][0]["device"]
+    call("guest.device_set", **BOX, device=device, readonly=True)
+    call("guest.device_remove", **BOX, device=device)
+    call("guest.removal", **WEB)
+    call("guest.snapshot", **WEB, name="one")
+    call("guest.snapshot_set", **WEB, snapshot="one", description="d")
+    call.read("guest.rollback_plan", **WEB, snapshot="one")
+    call.read("guest.spec", **WEB, snapshot="one")
+    call("guest.rollback", **WEB, snapshot="one")
+    call("guest.snapshot_delete", **WEB, snapshot="one")
+    call("task.sequence", **sequence("guest.set", **BOX, tags=["u"]))
+
+    call("guest.create", type="vm", name="new", disk=MIB, memory=64 * MIB, bridge="vmbr0")
+    call("guest.clone", guest="new", name="twin")
+    call("guest.clone_to", guest="new", name="far", target="node2")
+    call("export.guest", guest="twin", file="local:twin.ova")
+    call("guest.rename", guest="twin", name="other")
+    call("guest.template", guest="other")
+    call("guest.delete", guest="other", confirm="other")
+    source = {"source": f"{IMAGES}/import/twin.ova"}
+    call("import.list", **source)
+    plan = call("import.plan", **source, name="imported", bridge="none")
+    call("import.guest", **plan["guests"][0]["params"])
+
+
+def await_key(root):
+    """The agent seals a new key for the other nodes in the background, which changes its document."""
+    nodes = len(root.call("cluster.nodes")["nodes"])
+    until(lambda: any(path.startswith("encryption/key/") and text.count('"box"') == nodes
+                      for path, text in root.call("backup.settings")["documents"].items()), "every node has the key")
+
+
+def backups(call):
+    local = {"storage": "local"}
+    saved = {"backup": call("backup.run", guest="new", **local)["backup"]}
+    # The boot test waits for a login prompt.
+    call.lab.sh("""cd $(sed -n 's/^lxc.rootfs.path = dir://p' /var/lib/lxc/box/config) && printf %s "$1" >prompt &&
+                chmod 755 prompt && echo tty1::once:/prompt >etc/inittab""",
+                "#!/bin/sh\nprintf 'box login: '; sleep 999\n")
+    call("backup.all", guests=["box"], **local)
+    tree = {"backup": call.root.task("backup.run", **BOX, **local)["result"]["backup"]}
+    call("backup.files", **tree)
+    call("backup.get", **tree, path="/etc/passwd")
+    call("backup.test", **tree, test_timeout=120)
+    call("backup.config", **saved)
+    call("backup.set", **saved, notes="n")
+    call("backup.verify", **local)
+    call("backup.export", **saved, to="local")
+    call("backup.restore", **saved, name="restored")
+    call.root.task("guest.delete", guest="new", confirm="new", all_disks=True)
+    call("backup.restore_all", **local)
+    call("backup.settings")
+    call("backup.restore_settings", **local, preview=True)
+    route = {"from": "local", "to": "common"}
+    call("backup.copy", **route)
+    call("backup.copy_add", name="c", when="yearly", **route)
+    call("backup.copy_set", name="c", enabled=False)
+    call("backup.job_add", name="j", when="yearly", **local)
+    call("backup.job_set", name="j", enabled=False)
+    call("backup.prune", last=1, **local)
+    call("backup.delete", **saved, **local)
+    call("backup.clean", **local)
+    call("backup.key_create", name="key")
+    await_key(call.root)
+    key = call("backup.key_export", name="key")["file"]
+    call("backup.key_remove", name="key")
+    call("backup.key_import", name="key", key=key)
+    await_key(call.root)
+    call("backup.encrypt", storage="common", key="key")
+
+
+def cluster(call):
+    root = call.root
+    for name, storage in (("copied", "fast"), ("guarded", "common")):
+        root.task("guest.create", type="ct", name=name, template="busybox", bridge="none", storage=storage,
+                  unprivileged=False)
+    replica = {"guest": "copied", "node": "node2"}
+    call("replica.add", **replica, every=3600)
+    call("replica.run", **replica)
+    call("replica.set", **replica, every=7200)
+    call("replica.remove", **replica)
+    guarded = {"guest": "guarded"}
+    call("ha.add", **guarded)
+    call("ha.set", **guarded, priority=1)
+    call("ha.freeze")
+    call("ha.thaw")
+    call("ha.leave", how="stay")
+    call("ha.remove", **guarded)
+    call("rule.add", name="r", kind="together", guests=["guarded", "copied"])
+    call("rule.set", name="r", comment="c")
+    call("rule.move", name="r", node="node2", with_disks=True, plan=True)
+    call("rule.mend", plan=True)
+    call("rule.remove", name="r")
+    call("cluster.balance", plan=True)
+    call("node.drain", plan=True, skip=True)
+    call("node.undrain", plan=True)
+    call.read("guest.place", guests=["ct/100"], **{"from": "node1"})
+    call("guest.plan", **guarded, node="node2")
+    call("guest.migrate", **guarded, node="node2")
+
+
+def running(call):
+    call("guest.start", **BOX)
+    for method in ("guest.console", "guest.shell"):
+        call(method, **BOX, rows=24, columns=80)
+    for method in ("guest.exec", "guest.attach"):
+        call(method, **BOX, command=["true"])
+    call("guest.reboot", **BOX)
+    call("guest.shutdown", **BOX, then="stop", timeout=1)
+    call.await_agent()
+    call("guest.agent", **LIVE, command="fsfreeze-thaw")
+    call.read("guest.agent_info", **LIVE, command="get-osinfo")
+    call("backup.thaw", of="live")
+    call("guest.sendkey", **LIVE, keys=["KEY_A"])
+    call.root.task("guest.stop", **LIVE)
+    call.root.task("guest.start", **WEB, paused=True)
+    call.root.task("guest.configure", **WEB, cores=1)
+    for verb in "revert resume display screenshot nmi reset pause save discard start stop".split():
+        call(f"guest.{verb}", **WEB)
+
+
+def own_things(call):
+    """What every role may do, but only to its own tokens, watches and streams."""
+    call.called |= set("token.add token.set token.remove watch.open watch.close stream.resize stream.wait".split())
+    call.root.task("guest.start", **BOX)
+    stream = call.root.call("guest.shell", **BOX, rows=24, columns=80)["stream"]
+    before = call.root.call("token.list")
+    for name, _, rpc in call.callers:
+        with lib.proves(f"{name} manages its own token and watch, and no others"):
+            rpc.call("watch.close", watch=rpc.call("watch.open", kinds=["node"])["watch"])
+            rpc.call("token.add", name="mine")
+            rpc.call("token.set", name="mine", days=1)
+            assert rpc.refusal("token.set", name="mine", role="admin").code == "not-allowed"
+            rpc.call("token.remove", name="mine")
+            for method, params in (("add", {"name": "more", "role": "admin"}), ("set", {"name": "admin", "days": 1}),
+                                   ("remove", {"name": "admin"})):
+                assert rpc.refusal(f"token.{method}", user="root", **params).code == "not-allowed", method
+            assert rpc.refusal("stream.resize", stream=stream, rows=1, columns=1), "it resizes root's shell"
+            assert rpc.refusal("stream.wait", stream=stream), "it waits for root's shell"
+    claim = call.lab.rpc(hello=False).refusal("hello", major=1, minor=0, stream=stream, token=call.tokens[1][1])
+    check("root's operator token cannot claim root's shell", claim and claim.code == "not-found", claim)
+    same("the tokens are unchanged", before, call.root.call("token.list"))
+    shell = session(call.lab, stream=stream)
+    call.root.call("stream.resize", stream=stream, rows=30, columns=90)
+    shell.close()
+    call.root.call("stream.wait", stream=stream)
+
+
+def reads(call):
+    """All other methods for viewers. One that requires a parameter without a value here fails."""
+    values = {"guest": ["web", "box"], "storage": ["local"], "span": ["hour"],
+              "task": [call.root.call("task.list", limit=1)["tasks"][0]["id"]]}
+    call.called.add("node.services")
+    check("node.services tells every caller that the lab has no systemd",
+          all("systemd does not run" in rpc.refusal("node.services").message for _, _, rpc in call.callers))
+    for name, method in call.methods.items():
+        if method["role"] == "viewer" and name not in call.called:
+            calls = [{}]
+            for required in (one["name"] for one in method["parameters"] if one["required"]):
+                calls = [{**params, required: value} for params in calls for value in values.get(required, [None])]
+            for params in calls:
+                call.read(name, **params)
+
+
+def others(call):
+    listed = " ".join(NOT_FOR_ROOT.values()).split()
+    for_peers = [name for name, method in call.methods.items() if method["role"] == "peer"]
+    same("every method is called, or listed with the reason", set(),
+         set(call.methods) ^ {*call.called, *listed, *for_peers})
+    before = call.state()
+    for name in listed + for_peers:
+        method = call.methods[name]
+        params = {one["name"]: "x" for one in method["parameters"] if one["required"]}
+        same(f"{name} is refused below {method['role']}", [], call.unrefused(name, params, method["role"]))
+    same("the methods for other agents are refused to root", {"not-allowed"},
+         {call.root.refusal(name).code for name in for_peers})
+    same("none of that has changed anything", before, call.state())
 
 
 def test(lab):
-    make_guests(lab, lab.rpc())
-    proxmox.serve(lab)
-    site = Site(lab)
-    agent = lab.agent_pid()
-    proven_methods(site)
-    proven_routes(site)
-    other_methods(site)
-    other_routes(site)
-    files(site)
-    same("the agent has survived", agent, lab.agent_pid())
+    call = Matrix(lab)
+    call.boot_vm()
+    for part in (settings, node, networks, firewall, storages, changes, backups, cluster, running, own_things, reads,
+                 others):
+        part(call)
+    check("the agent has survived", call.agent == lab.agent_pid())
 
 
-lib.run(test, nodes=2, cluster=True)
+lib.run(test, nodes=3, cluster=True)

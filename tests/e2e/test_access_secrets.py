@@ -67,7 +67,7 @@ def plant(lab, root):
             backup=backup.get("id") or backup["backup"], name="copy")
     done("keys are typed", root, "guest.sendkey", guest="web", keys=["KEY_SCROLLLOCK"])
     root.call("guest.exec", guest="box", command=["echo", f"{MARK}-argument"])
-    root.refusal("guest.agent", guest="web", command="guest-exec", arguments=json.dumps({"path": f"{MARK}-agent"}))
+    root.refusal("guest.agent", guest="web", command="exec", arguments=json.dumps({"path": f"{MARK}-agent"}))
 
     share = {"storage": "smb", "kind": "cifs", "server": "127.0.0.1", "share": "s", "user": "u"}
     refused("a password among mount options is refused", "params", "--password", root, "storage.add", **share,

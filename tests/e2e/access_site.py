@@ -1,0 +1,88 @@
+"""access_site.py - the cluster in which test_access_matrix.py and test_access_routes.py make their calls."""
+import difflib
+import pprint
+import subprocess
+
+import packages
+import proxmox
+from access import ROLES, add_user, make_guests
+from lib import until
+from replica_site import MOUNT
+
+NODES = ("node1", "node2")
+USERS = ("root", "viewer", "operator", "anna")
+URL = "http://127.0.0.1:8099"
+# Serves one small file under every name, and accepts webhooks.
+SERVER = """
+import http.server
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        self.send_response(200)
+        self.end_headers()
+        self.wfile.write(bytes(65536))
+    do_HEAD = do_POST = do_GET
+http.server.HTTPServer(("127.0.0.1", 8099), Handler).serve_forever()
+"""
+
+
+def lacks(role, needed):
+    return needed not in ROLES or ROLES.index(role) < ROLES.index(needed)
+
+
+def differences(before, after):
+    lines = [pprint.pformat(state).splitlines() for state in (before, after)]
+    return "\n".join(difflib.unified_diff(*lines, lineterm=""))
+
+
+class Site:
+    """Three nodes with the storages local, common (shared) and fast (btrfs), the guests of make_guests(), and the
+    tenant anna, whose pool has no guests."""
+
+    def __init__(self, lab):
+        self.lab, self.root = lab, lab.rpc()
+        root = self.root
+        make_guests(lab, root)
+        packages.Repository(lab)
+        lab.popen("run", "node1", "/usr/bin/python3", "-c", SERVER, stderr=subprocess.DEVNULL)
+        lab.sh("cp /opt/gantry/src/conf/pam_gantry /etc/pam.d/gantry; " + proxmox.SWITCH)
+        lab.fault("hup", "gantryd")
+        for node in NODES:
+            lab.sh(f"truncate -s 300M /srv/local/btrfs.img && mkfs.btrfs -q /srv/local/btrfs.img && {MOUNT} && "
+                   "btrfs quota enable /srv/btrfs", node=node)
+        root.call("storage.add", storage="fast", kind="btrfs", path="/srv/btrfs")
+        root.call("storage.add", storage="common", kind="dir", path="/srv/shared", shared=True)
+        add_user(lab, "anna", NODES)
+        root.call("pool.add", pool="red")
+        root.call("role.set", who="anna", role="admin", pool="red")
+        # Each is (role, token): root's own, and the one kind that a tenant can have.
+        self.tokens = [(role, root.call("token.add", name=role, role=role)["token"]) for role in ROLES]
+        self.tokens.append(("viewer", lab.rpc(user="anna").call("token.add", name="own")["token"]))
+        self.far = lab.rpc("node2")
+        until(lambda: len(self.far.call("token.list")["tokens"]) == 4, "node2 knows the tokens")
+        for rpc in (root, self.far):
+            until(lambda rpc=rpc: [one["state"] for one in rpc.call("storage.list")["storages"]] == ["available"] * 3,
+                  "the storages are available")
+        until(lambda: ":8099" in lab.run("ss", "-ltn"), "the server listens")
+        self.agent = lab.agent_pid()
+
+    def state(self):
+        """The settings, the guests' definitions, and the users' tasks that have not failed."""
+        root = self.root
+        root.await_tasks()
+        return (root.call("backup.settings"),
+                [root.call("guest.spec", guest=guest["id"]) for guest in root.call("guest.list")["guests"]],
+                max((task["id"] for task in root.call("task.list", limit=20)["tasks"]
+                     if task["state"] == "done" and task["owner"] in USERS), default=None))
+
+    def await_guest(self, name, state):
+        until(lambda: self.root.state(name) == state, f"{name} is {state}")
+
+    def boot_vm(self):
+        """The VM live, with a screen and QEMU's guest agent. It is started early, since it takes long to boot."""
+        self.lab.vm("live", "--start")
+        self.await_guest("live", "running")
+        return int(self.root.guest("live")["id"].split("/")[1])
+
+    def await_agent(self):
+        until(lambda: not self.root.refusal("guest.agent_info", guest="live", command="ping"), "its agent answers")
