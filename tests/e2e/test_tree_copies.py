@@ -104,7 +104,7 @@ def clones(lab, rpc, whole):
 
     rpc.call("storage.add", storage="poor", kind="dir", path="/srv/poor")
     lab.sh(f"rm {root}/srv/sparse")
-    refused("a file system without ACLs is refused", "storage", "not supported", rpc, "guest.disk_move", guest="twin",
+    refused("a file system without ACLs is refused", "failed", "not supported", rpc, "guest.disk_move", guest="twin",
             disk="/", storage="poor")
     lab.sh(f"cd {root}/srv; setfacl -b tagged shared")
     refused("and one without attributes", "storage", "cannot get its extended attribute", rpc, "guest.disk_move",
