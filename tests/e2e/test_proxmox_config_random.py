@@ -3,7 +3,7 @@
 """test_proxmox_config_random.py - configurations by chance, through libvirt and LXC: each reads back as it was
 given, and the same request again changes no digest, no volume, and leaves nothing pending. SEED=N gives others.
 
-tests/unit/proxmox/test_proxmox_config.c does the same with every row of the schema, but without what libvirt rewrites."""
+test_proxmox_config.c does the same with every row of the schema, but without what libvirt rewrites."""
 import json
 import os
 import random
