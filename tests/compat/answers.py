@@ -13,9 +13,9 @@ MOMENTARY = {"age", "agent", "allocation", "available", "bytes", "changed", "cpu
              "kvm", "log_size", "memory", "ms", "next", "progress", "total", "used", "volumes"}
 # The texts of events and failed tasks are stored, so they must come back unchanged.
 MOMENTARY |= WORDING - {"error", "message"}
-# Fields that are there only on some machines, or only when something is wrong.
+# Fields that are there only on some machines, only once they are measured, or only when something is wrong.
 CIRCUMSTANTIAL = re.compile(r"\.(psi_\w+|\w*reason|cpu_model|physical_cores|sockets|system|time_\w+|\w*updates|"
-                            r"reboot_needed|disk_read|disk_write) "
+                            r"reboot_needed|disk_read|disk_write|cpu_hour|cpu_peak|clock_\w*ms) "
                             r"|^\.(disks|disk_rates|filesystems)\[|^\.unreachable_addresses\.fe80")
 
 
