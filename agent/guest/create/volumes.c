@@ -256,8 +256,8 @@ gboolean guest_volumes_is_owned(const char *volume, const char *guest)
 gboolean guest_volumes_is_of_snapshot(const char *volume)
 {
     return g_regex_match_simple(
-        ":rootdir/.*[.]|[:/]ct-[0-9]+-disk-[0-9]+[.]|@|[.](memory|nvram)$", volume, G_REGEX_RAW,
-        0);
+        ":rootdir/.*[.]|[:/]ct-[0-9]+-disk-[0-9]+[.]|@|[.](memory|nvram|tpm)$", volume,
+        G_REGEX_RAW, 0);
 }
 
 static gboolean allow(const TaskRequest *request, const StorageAddress *address,
