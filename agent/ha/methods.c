@@ -1,5 +1,6 @@
 /* ha.*: user-facing methods that show and configure high availability. */
 #include "agent/agent.h"
+#include "agent/guest/inventory/guests.h"
 #include "agent/ha/away.h"
 #include "agent/ha/maintenance.h"
 #include "agent/ha/manager/manager.h"
@@ -7,6 +8,16 @@
 #include "agent/rpc/handlers.h"
 #include "backend/base/error.h"
 #include "backend/wire/params/ha.h"
+
+static gboolean runs_any(const Agent *agent, const json_t *guests)
+{
+    JSON_EACH (one, guests) {
+        const Guest *guest = guest_table_find(agent->guests, wire_get_string(one, "id", ""));
+        if (guest && guest_state_is_active(guest->summary->state))
+            return TRUE;
+    }
+    return FALSE;
+}
 
 static void serve_list(Request *request)
 {
@@ -18,7 +29,9 @@ static void serve_list(Request *request)
         json_object_set_new(answer, "freeze", freeze);
     if (ha_away_find(agent->store, agent->node) == HA_LEAVES) {
         json_object_set_new(answer, "leaves", wire_string(agent->node));
-        json_object_set_new(answer, "stranded", json_boolean(ha_away_all_others(agent)));
+        json_object_set_new(answer, "stranded",
+                            json_boolean(ha_away_all_others(agent) &&
+                                         !runs_any(agent, json_object_get(answer, "guests"))));
     }
     request_answer(request, answer);
 }

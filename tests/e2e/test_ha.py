@@ -150,9 +150,13 @@ def all_at_once(lab):
     for node in NODES:
         if node != home:
             lab.agent_session(node).call("ha.leave", how="shutdown")
-    lib.succeeds("a node does not wait for guests that have nowhere to go",
-                 lab.try_run("gantryd", "leave", "shutdown", node=home))
+    rpc = lab.agent_session(home)
+    leaving = lab.popen("run", home, "gantryd", "leave", "shutdown")
+    becomes("the last node goes down too", home, lambda: rpc.call("ha.list").get("leaves"))
+    stranded = rpc.call("ha.list")["stranded"]
+    check("it waits while its guest runs", not stranded or not runs_on(lab, "db"))
     lab.try_run("virsh", "destroy", "db", node=home)
+    same("but not for another node to take it", 0, leaving.wait(timeout=lib.SLOW))
     for node in sorted(NODES, key=lambda name: name != home):
         lab.run("rm", "/run/gantry-leaving", node=node)  # as a boot does
     becomes("afterwards they start where they were", [home], lambda: runs_on(lab, "db"))

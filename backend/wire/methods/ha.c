@@ -233,7 +233,7 @@ const WireMethod wire_methods_ha[] = {
         "guests, each with its state (protected, unprotected, recovering, failed or unknown) "
         "and the reason; maintenance: node, since and by, for each node in maintenance mode; "
         "freeze, while there is one; leaves: this node, while it hands its guests over; with "
-        "it stranded: true if no other node stays online to take them"),
+        "it stranded: true once they have stopped, if no other node stays online to take them"),
     STORED_COMMAND(
         "ha.add", ADMIN, add_parameters,
         "puts a guest under high availability: if its node fails, it restarts on another",
