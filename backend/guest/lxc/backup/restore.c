@@ -226,12 +226,20 @@ static char *find_privileged_key(const char *config)
     return spec->hookscript ? g_strconcat("hookscript: ", spec->hookscript, NULL) : NULL;
 }
 
+/* A deleted container leaves its directory. The new one must not adopt its data. */
+static gboolean is_vacant(const char *native)
+{
+    g_autofree char *config = g_build_filename(native, "config", NULL);
+    g_autofree char *root = g_build_filename(native, "rootfs", NULL);
+    g_autoptr(GPtrArray) snapshots = lxc_snapshot_names(native);
+    return snapshots->len == 0 && access(config, F_OK) != 0 && errno == ENOENT &&
+           access(root, F_OK) != 0;
+}
+
 static gboolean check(const GuestRestore *restore, GuestSpec **present, GError **error)
 {
-    /* A deleted container may have left its directory, with its old configuration put aside. */
-    g_autofree char *taken = g_build_filename(restore->native, "config", NULL);
     if (!restore->over)
-        return (lxc_name_valid(restore->name) && access(taken, F_OK) != 0 && errno == ENOENT) ||
+        return (lxc_name_valid(restore->name) && is_vacant(restore->native)) ||
                wire_fail_field(error, WIRE_ERROR_CONFLICT, "name",
                                "cannot create a new container at %s: choose another name",
                                restore->native);
