@@ -55,8 +55,9 @@ static gboolean create_certificate(const ApiCertificate *certificate, GError **e
 gboolean api_certificate_open(const char *directory, ApiCertificate *certificate,
                               GError **error)
 {
-    *certificate = (ApiCertificate){.chain = g_build_filename(directory, "api.pem", NULL),
-                                    .key = g_build_filename(directory, "api.key", NULL)};
+    g_autofree char *whole = g_canonicalize_filename(directory, NULL); /* openssl runs in / */
+    *certificate = (ApiCertificate){.chain = g_build_filename(whole, "api.pem", NULL),
+                                    .key = g_build_filename(whole, "api.key", NULL)};
     return access(certificate->chain, F_OK) == 0 || create_certificate(certificate, error);
 }
 
