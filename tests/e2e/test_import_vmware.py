@@ -141,7 +141,7 @@ def test_export_stopped(lab):
     lab.ct("box")
     lib.until(lambda: rpc.guest("box"), "the container is seen")
     ended = lab.try_run("gantry", "export", "box", f"{HOME}/box.ova")
-    fails("a container is not exported", ended)
+    fails("a container is not exported", ended, status=2)
     holds("and the person is told another way", "--format vzdump", ended.stderr)
 
 

@@ -72,7 +72,7 @@ def restarts(lab, rpc):
     refused("ssh is not stopped", "state", "--force", rpc, "node.service", service="ssh", action="stop")
     refused("a node is no service", "params", "node reboot", rpc, "node.restart", service="node1")
     refused("nor is a pattern", "params", "not a valid service name", rpc, "node.restart", service="*")
-    refused("nor an option", "params", "not a valid service", rpc, "node.restart", service="--all")
+    refused("nor an option", "not-found", "has no service", rpc, "node.restart", service="--all")
     refused("a unit that is none of ours is left alone", "not-found", "use systemctl", rpc, "node.restart",
             service="other")
     refused("an operator may not", "not-allowed", "admin", lab.rpc(user="operator"), "node.restart", service="ssh")
