@@ -130,7 +130,7 @@ def breaks(site, lab):
     task = start(site)
     lib.kill_task(task)
     end = wait_ended(site, "the task killed", "node1", task)
-    check("a killed drain says what became of the moves", end["state"] == "failed" and "succeeded" in end["error"], end)
+    check("a killed drain says what became of the moves", end["state"] == "failed" and "moved" in end["error"], end)
     no_task_left(site, "the task killed")
     same("the list is what is away", sorted(n for n, at in where(site).items() if at == "node2"), remembered(lab))
     undrain(site, "the task killed")
