@@ -32,7 +32,8 @@ def unreachable(lab, nodes):
     settled("joined", nodes, True, 2)
     before = version(nodes[0])
     for address, why in kinds:
-        refused(f"address refuses {why}", "failed", why, nodes[0].rpc, "cluster.address", node="node2", link=1,
+        code = "failed" if why == "bridge guests" else "params"  # only that node knows its bridges
+        refused(f"address refuses {why}", code, why, nodes[0].rpc, "cluster.address", node="node2", link=1,
                 address=address.format(2))
     refuses("so does its command, without a plan", lab, "bridge guests", "address", "node2", "1", "10.250.0.2")
     refuses("and link add", lab, "bridge guests", "link", "add", "node1=10.250.0.1", "node2=10.250.0.2", "--yes")
