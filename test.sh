@@ -7,6 +7,7 @@
 #   SUBJECT   all regular end-to-end tests of one subject (tests/e2e/subjects.txt):
 #             @SUBJECTS@
 #   e2e       all regular end-to-end tests; with sanitizers, except those with "# plain: why" in their head
+#   rest      the same without the quick ones, for a run after plain ./test.sh
 #   sanitize  the unit tests, built with AddressSanitizer and UBSan
 #   fuzz      every fuzz target over its corpus, and a fixed number of runs
 #   lint      shellcheck and flake8 over the scripts; clang-format and clang-tidy over the C
@@ -24,8 +25,8 @@ umask 022
 subjects=$(subjects_list | xargs)
 parts=${*:-unit sim quick}
 for part in $parts; do
-    if [[ " unit sim quick $subjects e2e sanitize fuzz lint server long " != *" $part "* ]]; then
-        sed -n "s/@SUBJECTS@/$subjects/; s/^# \{0,1\}//; 2,15p" "$0"
+    if [[ " unit sim quick $subjects e2e rest sanitize fuzz lint server long " != *" $part "* ]]; then
+        sed -n "s/@SUBJECTS@/$subjects/; s/^# \{0,1\}//; 2,16p" "$0"
         exit 2
     fi
 done
@@ -178,14 +179,14 @@ export UBSAN_OPTIONS=${UBSAN_OPTIONS:-print_stacktrace=1:halt_on_error=1}
 
 read -ra subjects <<<"$subjects"
 roles=(console agent host lab test)
-if wanted "${subjects[@]}" e2e long; then roles+=(full); fi
+if wanted "${subjects[@]}" e2e rest long; then roles+=(full); fi
 if wanted lint fuzz; then roles+=(lint); fi
 if wanted server long; then roles+=(server); fi
 if wanted long; then roles+=(long); fi
 need "Installing what is missing" packages_install packages.txt "${roles[@]}" || exit
-if wanted unit sim quick "${subjects[@]}" e2e lint long; then need "Building" build build-test || exit; fi
+if wanted unit sim quick "${subjects[@]}" e2e rest lint long; then need "Building" build build-test || exit; fi
 if wanted unit; then suite "Unit tests" build-test unit; fi
-if wanted sanitize e2e long; then
+if wanted sanitize e2e rest long; then
     need "Building with sanitizers" build build-test-sanitize "${sanitized[@]}" || exit
 fi
 if wanted sanitize; then suite "Unit tests with sanitizers" build-test-sanitize unit; fi
@@ -198,6 +199,9 @@ if wanted quick "${subjects[@]}"; then
     e2e build-test --short --limit 2400 < <(subjects_regular $parts)
 fi
 if wanted e2e; then e2e build-test-sanitize --short --limit 2400 < <(subjects_regular "${subjects[@]}"); fi
+if wanted rest; then
+    e2e build-test-sanitize --short --limit 2400 < <(subjects_regular "${subjects[@]}" | grep -vFxf <(subjects_files quick))
+fi
 if wanted long; then e2e build-test-sanitize --limit 7200 < <(subjects_long); fi
 if wanted server long && need "Building Debian packages" build_packages; then
     if wanted server; then

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# first: it takes longest
 """test_access_matrix.py - every method, as each lesser role and token, by each way.
 
 Each call is first made by every caller that lacks its role, and then by root, for whom it must succeed: so the refusals

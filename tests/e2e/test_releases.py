@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# first: it takes minutes
 """test_releases.py [RELEASE] - the data of a cluster as each release wrote it opens whole, and its programs still run.
 
 tests/compat has the data and the answers. Agents drop old tasks, events and history, and make up for missed
