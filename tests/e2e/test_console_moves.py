@@ -48,7 +48,7 @@ def planning(lab, console):
         console.go("m", "╭─ Target node for 3 guests")
         console.go("Enter", "╭─ Migrate to node2: 3 guests", "Enter migrate 2 of 3",
                    r"web1 +node1 +node2 +restart .*can go", r"db1 +node1 +node2 +offline .*stays",
-                   "only +│?", "fix: copy it, with d", r"node2 has \d+% of its memory")
+                   "only +│?", "fix: copy it, with d", r"node2 uses \d+% of its memory")
     with proves("with disks nothing is in the way"):
         console.go("d", "disks: yes", "Enter migrate 3 guests", r"db1 .*can go")
         console.lacks("fix: copy")
