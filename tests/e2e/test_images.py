@@ -124,7 +124,8 @@ def refusals(lab, rpc):
                 "cut-disk.vhdx": "failed"}.get(name, "params")
         refused(f"{name} is no disk", code, words, rpc, "guest.create", **vm("no", image=f"{FILES}/{name}"))
     for name, words in NO_ROOTS.items():
-        refused(f"{name} is no template", "params", words, rpc, "guest.create", type="ct", name="no",
+        code = "failed" if name.startswith("cut-") else "params"
+        refused(f"{name} is no template", code, words, rpc, "guest.create", type="ct", name="no",
                 template=f"{FILES}/{name}")
     refused("a web page is no CD", "params", "a web page", rpc, "guest.create", **vm("no", iso=f"{FILES}/page.qcow2"))
     refused("a CPU model that does not exist is refused", "params", "no CPU type 'nonsense'", rpc, "guest.create",

@@ -102,7 +102,7 @@ def container(lab):
 
 def daemons():
     succeeds("libvirtd stops", command("fault", "stop", "node1", "libvirtd"))
-    fails("and does not answer", in_node("timeout", "2", "virsh", "list"))
+    fails("and does not answer", in_node("timeout", "2", "virsh", "list"), status=124)
     succeeds("it goes on", command("fault", "cont", "node1", "libvirtd"))
     in_time("and answers", in_node, "virsh", "list")
     succeeds("sshd is killed", command("fault", "kill", "node1", "sshd"))
