@@ -272,7 +272,7 @@ static json_t *delete_pruned_backups(BackupStore *store, json_t *rows,
                                      const BackupPruneParams *params, GError **error)
 {
     g_autoptr(json_t) victims = json_array();
-    for (size_t i = 0; i < json_array_size(rows); i++) {
+    for (size_t i = 0; store && i < json_array_size(rows); i++) {
         json_t *row = json_array_get(rows, i);
         const char *id = wire_get_string(row, "id", "");
         if (wire_get_boolean(row, "kept", TRUE))

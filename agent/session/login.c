@@ -290,7 +290,7 @@ Identity *login_resolve(const Login *login, GError **error)
     g_autofree char *user = read_ticket(key, ticket);
     if (user && ((login->user && strcmp(user, login->user) != 0) || is_account_locked(user)))
         g_clear_pointer(&user, g_free);
-    if (!user && login->password && !g_str_has_prefix(login->password, "PVE:") &&
+    if (!user && login->user && login->password && !g_str_has_prefix(login->password, "PVE:") &&
         check_password(login->user, login->password))
         user = g_strdup(login->user);
     if (!user) {
