@@ -57,8 +57,7 @@ void describe_node_facts(Page *page, const ModelNode *node)
                node->agent ? node->agent : "-", node->libvirt ? node->libvirt : "-",
                node->qemu ? node->qemu : "-", node->lxc ? node->lxc : "-");
     if (node->updates > 0)
-        page_factf(page, "Updates", "%d %s", node->updates,
-                   node->updates == 1 ? "available" : "available");
+        page_factf(page, "Updates", "%d available", node->updates);
     else
         page_fact(page, "Updates", node->updates == 0 ? "none" : NULL);
     put_time(page, node);
@@ -205,8 +204,7 @@ static void put_software(Page *page, const json_t *node)
                source ? ", says " : "", source ? source : "");
     double updates = page_number(node, "updates");
     if (!isnan(updates))
-        page_factf(page, "Updates", "%.0f %s", updates,
-                   (int)updates == 1 ? "available" : "available");
+        page_factf(page, "Updates", "%.0f available", updates);
 }
 
 void describe_machine(Page *page, const json_t *node)
