@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# first: it takes minutes
+# long: it takes minutes, and test_access_matrix.py covers the methods behind the routes
 """test_access_routes.py - every route of Proxmox's API, and /etc/pve, as each lesser token or user.
 
 Each request is first made with every token that lacks its role, and then with root's admin token, for which it must
