@@ -241,9 +241,10 @@ static gboolean check(Outgoing *outgoing, GError **error)
     job_progress(outgoing->job, 2, "checking");
     MigrationOffer *offer = outgoing->offer = outgoing->driver->mover->offer(
         outgoing->settings, outgoing->request->native, &options, outgoing->verdict, error);
-    if (!offer || !outgoing_find_volumes(outgoing, error))
+    if (!offer || !outgoing_find_volumes(outgoing, error) ||
+        !outgoing_check_replica(outgoing, error))
         return fail_with_replica_advice(outgoing, error);
-    if (!outgoing_check_replica(outgoing, error) || !outgoing_write_journal(outgoing, error))
+    if (!outgoing_write_journal(outgoing, error))
         return FALSE;
     outgoing->mode = offer->mode;
     offer->document = json_deep_copy(outgoing->context.document);
