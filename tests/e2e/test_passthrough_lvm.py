@@ -17,6 +17,11 @@ def test(lab):
     lab.run("modprobe", "-a", "loop", "dm-mod")
     lab.start_libvirt()
     rpc = lab.start_agent()
+    # A tmpfs would not do: QEMU opens the VM's own disk with O_DIRECT.
+    lab.sh('mkdir -m 755 /run/files && mkfs.ext4 -q "$1" && mount "$1" /run/files', lab.disk("64M"))
+    rpc.call("storage.add", storage="local", kind="dir", path="/run/files")
+    lib.becomes("the node has a storage", ["available"],
+                lambda: [one.get("state") for one in rpc.call("storage.list")["storages"]])
     given, own = lab.disk("64M"), lab.disk("64M")
     os.makedirs("/dev/disk/by-id", exist_ok=True)
     for name in "lvm-pv-uuid-abc", "scsi-35000c500", "scsi-SVENDOR_MODEL_1", "wwn-0x5000c500":
