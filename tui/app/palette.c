@@ -11,6 +11,7 @@
 #include "tui/app/page/list_page.h"
 #include "tui/app/page/sections.h"
 #include "tui/app/palette_history.h"
+#include "tui/model/catalog.h"
 #include "tui/model/match.h"
 #include "tui/model/parameter.h"
 
@@ -74,7 +75,6 @@ typedef struct {
     /* The input parsed as a command and the objects it acts on, or NULL. */
     CommandLine *sentence;
     const Action *action; /* if set, the palette lists only targets for this action */
-    GPtrArray *misses;    /* prefixes of search text that are known to match no object */
     /* Only agents know notes and MAC addresses. They are asked in turn once typing pauses. */
     Overlay *picker;
     char *query;
@@ -94,52 +94,56 @@ static gint compare_hits(gconstpointer a, gconstpointer b)
     return x->match == y->match ? y->score - x->score : x->match > y->match ? -1 : 1;
 }
 
-/* Allocates nothing, since it runs for every guest on each keystroke. */
-static Match match_object_against_query(const Model *model, const char *typed,
-                                        const ModelObject *object)
+typedef struct {
+    const char *typed;
+    const Action *action; /* if set, only its targets count */
+    GArray *hits;
+    guint found[MATCH_WHOLE + 1];
+} ObjectSearch;
+
+/* Allocates nothing for a miss, since it runs for every guest on each keystroke. */
+static void match_object(ObjectSearch *search, ModelObject *object, const char *const *texts,
+                         size_t count)
 {
-    const ModelNode *node = model_node_at(model, object->node);
-    const ModelGuest *guest = object->kind == OBJECT_GUEST ? (const ModelGuest *)object : NULL;
-    const char *texts[5] = {model_object_display_name(model, object)};
-    if (guest) {
-        texts[1] = model_object_get_id(object);
-        texts[2] = guest->addresses;
-        texts[3] = guest->tags;
-        texts[4] = guest->pool;
-    } else if (object->kind == OBJECT_NODE) {
-        texts[1] = "node";
-    } else if (node) {
-        texts[1] = node->name;
-    }
-    return match_words_in_texts(typed, texts, G_N_ELEMENTS(texts));
+    const Match match = match_words_in_texts(search->typed, texts, count);
+    if (match == MATCH_NONE || search->found[match] >= SHOWN)
+        return;
+    if (search->action && !action_applies_to(search->action, object))
+        return;
+
+    const Hit hit = {.group = match == MATCH_INSIDE ? HIT_KEYWORD : HIT_OBJECT,
+                     .match = match,
+                     .id = search->action ? (int)(search->action - actions()) : ID_OBJECT,
+                     .object = object};
+    search->found[match]++;
+    g_array_append_val(search->hits, hit);
 }
 
 /* Returns the nodes, guests and storages matching `typed`, at most SHOWN per match quality. */
-static GArray *search_nodes_guests_and_storages(Palette *palette, const char *typed)
+static GArray *search_nodes_guests_and_storages(const Palette *palette, const char *typed)
 {
     const Model *model = palette->model;
-    const Action *action = palette->action;
-    static const ObjectKind kinds[] = {OBJECT_NODE, OBJECT_GUEST, OBJECT_STORAGE};
-    GArray *hits = g_array_new(FALSE, FALSE, sizeof(Hit));
-    guint found[MATCH_WHOLE + 1] = {0};
-    PTR_EACH (const char, miss, palette->misses)
-        if (g_str_has_prefix(typed, miss))
-            return hits;
-    for (size_t k = 0; k < G_N_ELEMENTS(kinds); k++)
-        PTR_EACH (ModelObject, object, model_get_objects_of_kind(model, kinds[k])) {
-            Hit hit = {HIT_OBJECT, match_object_against_query(model, typed, object),
-                       action ? (int)(action - actions()) : ID_OBJECT, object};
-            if (hit.match == MATCH_INSIDE)
-                hit.group = HIT_KEYWORD;
-            if (hit.match != MATCH_NONE && found[hit.match] < SHOWN &&
-                (!action || action_applies_to(action, object))) {
-                found[hit.match]++;
-                g_array_append_val(hits, hit);
-            }
-        }
-    if (!hits->len)
-        g_ptr_array_add(palette->misses, g_strdup(typed));
-    return hits;
+    ObjectSearch search = {.typed = typed,
+                           .action = palette->action,
+                           .hits = g_array_new(FALSE, FALSE, sizeof(Hit))};
+
+    PTR_EACH (ModelObject, node, model_get_objects_of_kind(model, OBJECT_NODE)) {
+        const char *texts[] = {model_object_display_name(model, node), "node"};
+        match_object(&search, node, texts, G_N_ELEMENTS(texts));
+    }
+
+    const guint64 letters = match_get_letters(typed);
+    ARRAY_EACH (const CatalogEntry, entry, catalog_list_guests(model))
+        if ((entry->letters & letters) == letters)
+            match_object(&search, entry->guest, entry->texts, CATALOG_TEXTS);
+
+    PTR_EACH (ModelObject, storage, model_get_objects_of_kind(model, OBJECT_STORAGE)) {
+        const ModelNode *node = model_node_at(model, storage->node);
+        const char *texts[] = {model_object_display_name(model, storage),
+                               node ? node->name : NULL};
+        match_object(&search, storage, texts, G_N_ELEMENTS(texts));
+    }
+    return search.hits;
 }
 
 static bool must_prompt_for_guest_or_node(const Action *action, unsigned where)
@@ -422,8 +426,6 @@ static void on_inventory_changed(ModelChange change, ModelObject *object, guint6
                                  gpointer user)
 {
     const Palette *palette = user;
-    if (change == MODEL_ADDED)
-        g_ptr_array_set_size(palette->misses, 0);
     if (change == MODEL_GONE && palette->sentence)
         g_ptr_array_remove(palette->sentence->targets, object);
 }
@@ -567,6 +569,14 @@ static gboolean on_typing_paused(gpointer user)
     return G_SOURCE_REMOVE;
 }
 
+static bool has_object_hit(const GArray *hits, const ModelObject *object)
+{
+    ARRAY_EACH (const Hit, hit, hits)
+        if (hit->id == ID_OBJECT && hit->object == object)
+            return true;
+    return false;
+}
+
 /* Appends the search results from the nodes last, so that a late reply moves no other line. */
 static void append_remote_guest_search_hits(Palette *palette, GArray *hits, const char *typed)
 {
@@ -585,8 +595,7 @@ static void append_remote_guest_search_hits(Palette *palette, GArray *hits, cons
                                                (guint)wire_get_integer(row, "teller", 0),
                                                OBJECT_GUEST, wire_get_string(row, "id", "")),
                    .found = wire_get_string(row, "match", NULL)};
-        if (hit.object && hit.found &&
-            match_object_against_query(palette->model, typed, hit.object) == MATCH_NONE)
+        if (hit.object && hit.found && !has_object_hit(hits, hit.object))
             g_array_append_val(hits, hit);
     }
 }
@@ -673,8 +682,6 @@ static GPtrArray *list_palette_items(const char *typed, gpointer user)
     GPtrArray *items = picker_items_new();
     palette->selected = selected;
     g_clear_pointer(&palette->sentence, command_line_free);
-    if (!*typed)
-        g_ptr_array_set_size(palette->misses, 0);
     if (!palette->action) {
         add_actions_matching_search(hits, palette->console, typed);
         add_tabs_matching_search(hits, typed);
@@ -799,7 +806,6 @@ static void palette_free(gpointer user)
     g_clear_handle_id(&palette->pause, g_source_remove);
     g_clear_handle_id(&palette->node_timer, g_source_remove);
     json_decref(palette->found);
-    g_ptr_array_unref(palette->misses);
     g_free(palette->query);
     g_strfreev(palette->history);
     g_free(palette);
@@ -815,7 +821,6 @@ static void open_palette(Console *console, const Action *action, const char *typ
     palette->targets = inventory_refs_from_objects(targets);
     palette->subjects = g_array_new(FALSE, TRUE, sizeof(Subject));
     palette->history = palette_history_load(console->state);
-    palette->misses = g_ptr_array_new_with_free_func(g_free);
     palette->action = action;
     palette->model = console_inventory(console);
     model_add_change_listener(palette->model, on_inventory_changed, palette);

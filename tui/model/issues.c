@@ -733,14 +733,14 @@ static bool is_event_already_reported(const Model *model, const ModelEvent *even
 }
 
 /* Adds one line for the guests that a node has not restarted after a crash or power loss. */
-static void add_issue_for_guests_left_down(const Collector *self, const ModelNode *node)
+static void add_issue_for_guests_left_down(const Collector *self, const ModelNode *node,
+                                           const GPtrArray *interrupted)
 {
     g_autoptr(GString) names = g_string_new(NULL), ids = g_string_new(NULL);
     g_autoptr(json_t) guests = json_array();
     double time = 0;
-    PTR_EACH (const ModelGuest, guest, model_get_objects_of_kind(self->model, OBJECT_GUEST)) {
-        if ((double)guest->interrupted <= self->context->dismissed ||
-            guest->base.node != node->base.node || guest->ha ||
+    PTR_EACH (const ModelGuest, guest, interrupted) {
+        if (guest->base.node != node->base.node || guest->ha ||
             find_restored_guest_copy(self, guest) ||
             model_object_is_stale(self->model, &guest->base, NULL))
             continue;
@@ -821,9 +821,15 @@ json_t *issues_collect(const Model *model, const IssueContext *context)
     g_autoptr(GPtrArray) sorted = g_ptr_array_new();
     g_autoptr(GHashTable) copies = index_running_restored_guests(model);
     Collector self = {model, context, by_key, copies};
+
+    g_autoptr(GPtrArray) interrupted = g_ptr_array_new();
+    PTR_EACH (ModelGuest, guest, model_get_objects_of_kind(model, OBJECT_GUEST))
+        if ((double)guest->interrupted > context->dismissed)
+            g_ptr_array_add(interrupted, guest);
+
     PTR_EACH (const ModelNode, node, model_get_objects_of_kind(model, OBJECT_NODE)) {
         add_node_issue(&self, node);
-        add_issue_for_guests_left_down(&self, node);
+        add_issue_for_guests_left_down(&self, node, interrupted);
     }
     add_duplicate_guest_issues(&self);
     add_address_conflicts(&self);

@@ -27,6 +27,19 @@ static Match rate_word_match_in_text(const char *word, size_t length, const char
     return best;
 }
 
+guint64 match_get_letters(const char *text)
+{
+    guint64 letters = 0;
+    for (; *text; text++) {
+        const guchar letter = (guchar)*text;
+        if (letter >= '@') /* both cases share a bit */
+            letters |= G_GUINT64_CONSTANT(1) << letter % 32;
+        else if (letter != ' ')
+            letters |= G_GUINT64_CONSTANT(1) << letter;
+    }
+    return letters;
+}
+
 Match match_words(const char *typed, const char *text)
 {
     return match_words_in_texts(typed, &text, 1);
@@ -72,17 +85,34 @@ static size_t edit_distance(const char *a, const char *b)
     return cost[rows][columns];
 }
 
+/* A quick test that spares most candidates the edit distance. */
+static bool may_be_near(const char *word, const char *candidate, size_t typos_max)
+{
+    const guint64 missing = match_get_letters(word) & ~match_get_letters(candidate);
+    if (!missing)
+        return true; /* it may be a prefix or a suffix */
+
+    if ((size_t)__builtin_popcountll(missing) > typos_max)
+        return false;
+    return strlen(candidate) <= strlen(word) + typos_max;
+}
+
 const char *match_nearest_spelling(const char *word, const GPtrArray *candidates)
 {
+    const size_t length = strlen(word), typos_max = MAX(length / 3, 1);
     const char *nearest = NULL;
-    size_t length = strlen(word), least = G_MAXSIZE;
+    size_t least = G_MAXSIZE;
+
     PTR_EACH (const char, candidate, candidates) {
+        if (!may_be_near(word, candidate, typos_max))
+            continue;
+
         size_t typos = edit_distance(word, candidate);
         /* Rank a prefix or suffix match (mem for memory) between one typo and two. */
         gboolean is_part =
             length >= 3 && typos > 1 &&
             (g_str_has_prefix(candidate, word) || g_str_has_suffix(candidate, word));
-        if (!is_part && typos > MAX(length / 3, 1))
+        if (!is_part && typos > typos_max)
             continue;
         size_t cost = is_part ? 3 : 2 * typos;
         if (cost < least) {

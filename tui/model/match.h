@@ -24,3 +24,7 @@ Match match_words_in_texts(const char *typed, const char *const *texts, size_t c
 
 /* Returns the candidate (char *) that word is most likely a typo of, or NULL. Borrowed. */
 const char *match_nearest_spelling(const char *word, const GPtrArray *candidates);
+
+/* Returns a bit for each letter of the text. Typed words can match only texts that have all
+ * their bits. */
+guint64 match_get_letters(const char *text);

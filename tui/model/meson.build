@@ -2,6 +2,7 @@ model_deps = [wire, doctor, libm]
 model_lib = static_library('model',
   'alarm_groups.c',
   'audit.c',
+  'catalog.c',
   'duplicates.c',
   'cluster_text.c',
   'fields.c',

@@ -42,6 +42,7 @@ Model *model_inventory_new(void)
     model->nodes = g_ptr_array_new();
     model->waiting = g_ptr_array_new_with_free_func(wire_json_free);
     model->subscribers = g_array_new(FALSE, FALSE, sizeof(ModelSubscriber));
+    model->catalog = catalog_new();
     return model;
 }
 
@@ -57,6 +58,7 @@ void model_inventory_free(Model *model)
     g_ptr_array_unref(model->nodes);
     g_ptr_array_unref(model->waiting);
     g_array_unref(model->subscribers);
+    catalog_free(model->catalog);
     g_free(model);
 }
 
@@ -78,8 +80,12 @@ void model_remove_change_listener(Model *model, ModelListener listener, gpointer
 void model_notify_subscribers(const Model *model, ModelChange change, ModelObject *object,
                               guint64 fields)
 {
+    catalog_note_change(model->catalog, change, object, fields);
     ARRAY_EACH (const ModelSubscriber, subscriber, model->subscribers)
         subscriber->listener(change, object, fields, subscriber->user);
+
+    /* A listener may have had it made anew, with a guest that is about to be freed. */
+    catalog_note_change(model->catalog, change, object, fields);
 }
 
 guint64 model_get_field_change_mask(ObjectKind kind, const char *name)

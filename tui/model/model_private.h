@@ -3,6 +3,7 @@
  * (duplicates.h, lost_guests.c). */
 #pragma once
 
+#include "tui/model/catalog.h"
 #include "tui/model/model.h"
 
 /* Limits on the events and objects that the console keeps from one node. */
@@ -29,6 +30,7 @@ struct Model {
     gint64 leave_by;                       /* when to remove migrated-away guests (monotonic) */
     NodeWatch watches[MODEL_NODES_MAX];
     GArray *subscribers;
+    Catalog *catalog;
 };
 
 void model_notify_subscribers(const Model *model, ModelChange change, ModelObject *object,

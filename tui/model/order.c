@@ -228,6 +228,7 @@ void order_sort_objects_by_field(const Model *model, ObjectKind kind, int index,
     g_string_append_c(keys, '\0'); /* offset 0: the empty SortKey.rest of all short sort keys */
     for (guint i = 0; i < objects->len; i++) {
         const ModelObject *object = objects->pdata[i];
+        order_prefetch_row(objects, i);
         rows[i] = (SortKey){.place = i, .tie = id_sort_key(object)};
         if (!by_id)
             set_sort_key(&rows[i], model, field, object, keys, descending);

@@ -15,3 +15,15 @@ void order_sort_objects_by_field(const Model *model, ObjectKind kind, int field,
 /* Compares in natural order, ignoring case. */
 int order_compare_text(const char *a, const char *b);
 int order_compare_objects_by_id(const ModelObject *a, const ModelObject *b);
+
+/* For a walk over thousands of rows that is at `index`: fetches a later row into the
+ * processor's cache. Without this, such a walk mostly waits for memory. */
+static inline void order_prefetch_row(const GPtrArray *rows, guint index)
+{
+    enum { AHEAD = 12, CACHE_LINE = 64 };
+    if (index + AHEAD >= rows->len)
+        return;
+
+    for (gsize offset = 0; offset < sizeof(ModelGuest); offset += CACHE_LINE)
+        __builtin_prefetch((gconstpointer)((guintptr)rows->pdata[index + AHEAD] + offset));
+}

@@ -62,8 +62,10 @@ static void fill_groups(Table *table)
     if (table->all->len && !*table->filter_text)
         table->source->keep_groups(table);
 
-    PTR_EACH (void, row, table->shown)
+    PTR_EACH (void, row, table->shown) {
+        order_prefetch_row(table->shown, EACH_INDEX(row));
         table->source->group(table, row);
+    }
 }
 
 /* Builds table->lines from the rows that are shown and the headings of their groups. */
@@ -144,8 +146,11 @@ static void apply_filter(Table *table)
     guint count = table->all->len;
     bool everything = !*table->filter_text;
     g_autofree bool *fits = g_new(bool, count);
-    for (guint i = 0; i < count; i++)
+    for (guint i = 0; i < count; i++) {
+        order_prefetch_row(table->all, i);
         fits[i] = everything || table->source->matches(table, table->all->pdata[i]);
+    }
+
     g_ptr_array_set_size(table->shown, 0);
     for (guint i = 0; i < count; i++) {
         guint place = g_array_index(table->order, guint, i);

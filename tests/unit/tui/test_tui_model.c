@@ -1,5 +1,6 @@
 #include "backend/base/error.h"
 #include "backend/wire/message.h"
+#include "tui/model/catalog.h"
 #include "tui/model/cluster_text.h"
 #include "tui/model/filter.h"
 #include "tui/model/match.h"
@@ -68,6 +69,34 @@ static void test_counts(void)
     g_assert_cmpuint(counts.running, ==, 1);
     g_assert_cmpuint(counts.stopped, ==, 0);
     g_assert_cmpuint(counts.other, ==, 1);
+}
+
+static void list_catalog(ModelChange change, ModelObject *object, guint64 fields,
+                         gpointer model)
+{
+    (void)catalog_list_guests(model);
+}
+
+static void test_catalog(void)
+{
+    g_autoptr(Model) model = small_cluster();
+    g_assert_cmpuint(catalog_list_guests(model)->len, ==, 3);
+
+    apply(model, 0,
+          "{\"watch\":7,\"seq\":3,\"objects\":[{\"kind\":\"guest\",\"id\":\"vm/"
+          "100\",\"name\":\"shop\"}]}",
+          NULL);
+    const CatalogEntry *first = &g_array_index(catalog_list_guests(model), CatalogEntry, 0);
+    g_assert_true(catalog_entry_is_named(first, "shop"));
+    g_assert_true(catalog_entry_is_named(first, "100"));
+    g_assert_false(catalog_entry_is_named(first, "web2"));
+    g_assert_cmphex(match_get_letters("SHOP Prod FE80:") & ~first->letters, ==, 0);
+    g_assert_cmphex(match_get_letters("z") & first->letters, ==, 0);
+
+    model_add_change_listener(model, list_catalog, model);
+    apply(model, 0, "{\"watch\":7,\"seq\":4,\"gone\":[{\"kind\":\"guest\",\"id\":\"ct/201\"}]}",
+          NULL);
+    g_assert_cmpuint(catalog_list_guests(model)->len, ==, 2);
 }
 
 /* The counts are kept as guests change, come and go. */
@@ -439,6 +468,7 @@ int main(int argc, char **argv)
     g_test_add_func("/tui-model/filter", test_filter);
     g_test_add_func("/tui-model/order", test_order);
     g_test_add_func("/tui-model/order/names", test_order_of_names);
+    g_test_add_func("/tui-model/catalog", test_catalog);
     g_test_add_func("/tui-model/match", test_match);
     g_test_add_func("/tui-model/units", test_units);
     g_test_add_func("/tui-model/device", test_device);

@@ -3,6 +3,7 @@
 #include "backend/wire/message.h"
 #include "backend/wire/values/size_text.h"
 #include "tui/app/page/sections.h"
+#include "tui/model/catalog.h"
 #include "tui/model/parameter.h"
 
 #include <string.h>
@@ -176,12 +177,12 @@ static bool add_guests_matching_id_or_name(const Model *model, const char *word,
                                            GPtrArray *targets)
 {
     bool found = false;
-    PTR_EACH (ModelObject, guest, model_get_objects_of_kind(model, OBJECT_GUEST)) {
-        if (!model_guest_matches_id_or_name(guest, word))
+    ARRAY_EACH (const CatalogEntry, entry, catalog_list_guests(model)) {
+        if (!catalog_entry_is_named(entry, word))
             continue;
         found = true;
-        if (!g_ptr_array_find(targets, guest, NULL))
-            g_ptr_array_add(targets, guest);
+        if (!g_ptr_array_find(targets, entry->guest, NULL))
+            g_ptr_array_add(targets, entry->guest);
     }
     return found;
 }
@@ -195,6 +196,17 @@ static bool is_filter_term(const char *word)
                                    ? filter_parse(OBJECT_GUEST, word, NULL)
                                    : NULL;
     return filter != NULL;
+}
+
+/* A word without a * is a prefix. */
+static void add_guests_matching_glob(const Model *model, const char *word, GPtrArray *targets)
+{
+    g_autofree char *glob = g_strconcat(word, strchr(word, '*') ? "" : "*", NULL);
+    g_autoptr(GPatternSpec) pattern = g_pattern_spec_new(glob);
+
+    ARRAY_EACH (const CatalogEntry, entry, catalog_list_guests(model))
+        if (g_pattern_spec_match_string(pattern, entry->texts[CATALOG_NAME]))
+            g_ptr_array_add(targets, entry->guest);
 }
 
 /* Adds the guests that the first words select, and returns the number of those words. */
@@ -216,17 +228,20 @@ static guint select_guests(const Model *model, char *const *words, bool several,
             term[strcspn(term, ":")] = '=';
         g_string_append_printf(terms, "%s ", term);
     }
-    g_autoptr(Filter) filter = count || g_str_equal(*words, "all")
-                                   ? filter_parse(OBJECT_GUEST, terms->str, NULL)
-                                   : NULL;
-    g_autofree char *glob = g_strconcat(*words, strchr(*words, '*') ? "" : "*", NULL);
-    g_autoptr(GPatternSpec) pattern = g_pattern_spec_new(glob);
+
+    if (!count && !g_str_equal(*words, "all")) {
+        add_guests_matching_glob(model, *words, targets);
+        return targets->len > 0;
+    }
+
+    g_autoptr(Filter) filter = filter_parse(OBJECT_GUEST, terms->str, NULL);
+    if (!filter)
+        return count;
+
     PTR_EACH (ModelObject, guest, model_get_objects_of_kind(model, OBJECT_GUEST))
-        if (filter
-                ? filter_matches(filter, model, guest)
-                : g_pattern_spec_match_string(pattern, model_object_display_name(model, guest)))
+        if (filter_matches(filter, model, guest))
             g_ptr_array_add(targets, guest);
-    return count ? count : filter || targets->len;
+    return MAX(count, 1);
 }
 
 /* Adds the network link named `word` to targets. Link names repeat across nodes, so it is

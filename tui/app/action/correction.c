@@ -1,6 +1,7 @@
 #include "tui/app/action/correction.h"
 
 #include "backend/base/each.h"
+#include "tui/model/catalog.h"
 #include "tui/model/match.h"
 
 #include <string.h>
@@ -13,9 +14,9 @@ void correction_free(Correction *correction)
     g_free(correction);
 }
 
-static void add_names(GPtrArray *names, const Model *model, ObjectKind kind)
+static void add_node_names(GPtrArray *names, const Model *model)
 {
-    PTR_EACH (const ModelObject, object, model_get_objects_of_kind(model, kind))
+    PTR_EACH (const ModelObject, object, model_get_objects_of_kind(model, OBJECT_NODE))
         g_ptr_array_add(names, g_strdup(model_object_display_name(model, object)));
 }
 
@@ -23,7 +24,7 @@ static void add_names(GPtrArray *names, const Model *model, ObjectKind kind)
 static void add_filter_values(GPtrArray *names, const Model *model, const char *term)
 {
     if (g_str_has_prefix(term, "node"))
-        add_names(names, model, OBJECT_NODE);
+        add_node_names(names, model);
 
     PTR_EACH (const ModelGuest, guest, model_get_objects_of_kind(model, OBJECT_GUEST)) {
         if (g_str_has_prefix(term, "pool") && guest->pool)
@@ -50,7 +51,7 @@ static const char *list_candidates(GPtrArray *names, const Model *model,
         SPLIT_EACH (choice, mistake->row->choices, "|")
             g_ptr_array_add(names, g_strdup(choice));
         if (mistake->row->names == WIRE_NAMES_NODE)
-            add_names(names, model, OBJECT_NODE);
+            add_node_names(names, model);
         return equals ? equals + 1 : word;
     }
 
@@ -59,8 +60,9 @@ static const char *list_candidates(GPtrArray *names, const Model *model,
     for (const WireParameter *row = mistake->parameters; row && row->name; row++)
         g_ptr_array_add(names, g_strdup(row->name));
     if (*word != '-' && !equals) {
-        add_names(names, model, OBJECT_GUEST);
-        add_names(names, model, OBJECT_NODE);
+        ARRAY_EACH (const CatalogEntry, entry, catalog_list_guests(model))
+            g_ptr_array_add(names, g_strdup(entry->texts[CATALOG_NAME]));
+        add_node_names(names, model);
     }
     return word + strspn(word, "-");
 }

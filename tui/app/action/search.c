@@ -1,6 +1,7 @@
 #include "tui/app/action/search.h"
 
 #include "backend/base/each.h"
+#include "tui/model/catalog.h"
 #include "tui/model/match.h"
 #include "tui/model/parameter.h"
 
@@ -146,12 +147,9 @@ static ModelObject *find_guest_or_node(const Model *model, const char *word)
     if (node)
         return &node->base;
 
-    PTR_EACH (ModelGuest, guest, model_get_objects_of_kind(model, OBJECT_GUEST)) {
-        if (g_strcmp0(guest->name, word) == 0)
-            return &guest->base;
-        if (g_ascii_isdigit(*word) && model_guest_matches_id_or_name(&guest->base, word))
-            return &guest->base;
-    }
+    ARRAY_EACH (const CatalogEntry, entry, catalog_list_guests(model))
+        if (catalog_entry_is_named(entry, word))
+            return entry->guest;
     return NULL;
 }
 
