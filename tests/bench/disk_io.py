@@ -7,17 +7,18 @@ from replicated import Cluster
 from table import Row
 
 IN_NODE = '/opt/gantry/src/tests/bench/disk_io_node.py'
+PAIRS = [('a new VM', 'QEMU, same devices'), ('a new VM', 'QEMU, only the disk'),
+         ('with --iothread', 'QEMU, only the disk, I/O thread')]
 
 
 def disk_io(place):
-    """four VMs that read copies of one image, in turns"""
+    """five VMs that read copies of one image, in turns"""
     with Cluster(place, 1) as cluster:
         built = cluster.lab('image').split()[-1]
         costs = json.loads(cluster.lab('run', 'node1', '/usr/bin/python3', IN_NODE, built))
     say(f'microseconds a read: {costs}')
-    ours = median(costs.pop('gantry'))
-    return [Row("a guest's random read of 4 KiB, processor time of the node", 'us', ours, None, peer, median(theirs),
-                ratio=1) for peer, theirs in costs.items()]
+    return [Row(f'a random read of 4 KiB, processor time of the node: {ours}', 'us', median(costs[ours]), None,
+                peer, median(costs[peer]), ratio=1) for ours, peer in PAIRS]
 
 
 GROUPS = {'disk-io': disk_io}

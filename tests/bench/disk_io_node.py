@@ -8,7 +8,7 @@ import time
 import tty
 from pathlib import Path
 
-ROUNDS, READS = 5, 2000
+ROUNDS, READS = 21, 1000
 BOOT = f'{sys.argv[1]}/lab.iso'
 DATA = '/srv/local/data.qcow2'
 PROXMOX = 'format=qcow2,cache=none,aio=io_uring,discard=on,detect-zeroes=unmap'
@@ -57,9 +57,9 @@ class Guest:
         return round((self.nanoseconds() - before) / READS / 1000, 1)
 
 
-def with_gantry():
-    sh(f'gantry guest create vm ours --image {DATA} --disk 256M --iso {BOOT} --memory 200M --start')
-    return Guest('/run/libvirt/qemu/ours.pid', sh('virsh ttyconsole ours'))
+def with_gantry(name, options=''):
+    sh(f'gantry guest create vm {name} --image {DATA} --disk 256M --iso {BOOT} --memory 200M {options} --start')
+    return Guest(f'/run/libvirt/qemu/{name}.pid', sh(f'virsh ttyconsole {name}'))
 
 
 def with_qemu(name, controller):
@@ -74,7 +74,8 @@ def main():
     sh(f'cd /srv/local; cc -O2 -static -D_GNU_SOURCE -o reads {Path(__file__).with_name("random_reads.c")}; '
        f'cat reads /dev/urandom | head -c 256M >raw; qemu-img convert -f raw -O qcow2 raw {DATA}')
     guests = {
-        'gantry': with_gantry(),
+        'a new VM': with_gantry('ours'),
+        'with --iothread': with_gantry('threaded', '--iothread'),
         'QEMU, same devices': with_qemu('alike', f'-device virtio-scsi-pci {DEVICES}'),
         'QEMU, only the disk': with_qemu('plain', '-device virtio-scsi-pci'),
         'QEMU, only the disk, I/O thread': with_qemu(
