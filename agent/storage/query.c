@@ -10,6 +10,7 @@
 #include "backend/disk/mount.h"
 #include "backend/disk/smart.h"
 #include "backend/disk/usage.h"
+#include "backend/node/mounts.h"
 #include "backend/storage/document.h"
 #include "backend/storage/driver.h"
 #include "backend/storage/drivers/files.h"
@@ -25,6 +26,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 /* A request to the helper process. */
@@ -221,19 +223,42 @@ static void create_snippets_folder(const json_t *document, const StorageDriver *
         (void)chmod(folder, 0755);
 }
 
+/* Returns the used share as the node's space alarm counts it: reserved blocks are used, and
+ * what is read-only or has no limit never fills. */
+static double measure_directory_fullness(const StorageConfig *storage)
+{
+    g_autofree char *path = storage_files_root_path(storage);
+    struct statvfs space;
+    if (statvfs(path, &space) < 0)
+        return 0;
+    if ((space.f_flag & ST_RDONLY) || space.f_blocks == 0)
+        return 0;
+
+    return 1 - (double)space.f_bavail / (double)space.f_blocks;
+}
+
 static json_t *query_storage_usage(const json_t *catalog, const char *name, GError **error)
 {
     StorageConfig storage = {0};
     StorageUsage space = {0};
     const StorageDriver *driver = storage_config_find(catalog, name, &storage, error);
-    if (!driver || !disk_mount_ensure(storage_options(storage.parameters).path, error) ||
-        !driver->get_usage(&storage, &space, error))
+    if (!driver)
         return NULL;
+    if (!disk_mount_ensure(storage_options(storage.parameters).path, error))
+        return NULL;
+    if (!driver->get_usage(&storage, &space, error))
+        return NULL;
+
     storage_mount_record_save(&storage);
     create_snippets_folder(json_object_get(catalog, name), driver, &storage);
     g_autofree char *filesystem = space.filesystem;
     double used = (double)space.used / (double)MAX(space.total, 1);
-    double fullness = driver->thin ? MAX(space.fullness, used) : 0;
+    double fullness = 0;
+    if (driver->thin)
+        fullness = MAX(space.fullness, used);
+    else if (node_mounts_omit_type(filesystem))
+        fullness = measure_directory_fullness(&storage);
+
     json_t *answer = json_pack(
         "{s:o,s:I,s:I,s:f}", "filesystem", wire_json_string_new(filesystem), "total",
         (json_int_t)space.total, "used", (json_int_t)space.used, "fullness", fullness);

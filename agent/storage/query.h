@@ -8,7 +8,8 @@
  * process and delays nothing else.
  *
  *    measure  {filesystem, total, used, fullness}; a storage fault is an error.
- *             fullness is 0 if running full would stop no guests. A shared storage adds its
+ *             fullness is 0 if running full would stop no guests, or if the node's space
+ *             alarm covers the storage's file system. A shared storage adds its
  *             `marker`, or `marker_error` if that is unreadable. If it has none, it gets one,
  *             unless its document records one already: then it adds `marker_missing`
  *    prepare  the same for a new storage; creates its directory if missing

@@ -14,6 +14,7 @@
 #include "agent/task/manager.h"
 #include "backend/base/error.h"
 #include "backend/guest/host_lvm.h"
+#include "backend/node/mounts.h"
 #include "backend/storage/document.h"
 #include "backend/storage/driver.h"
 #include "backend/storage/handle.h"
@@ -186,14 +187,16 @@ static void publish_unresponsive_storage(StorageTable *table, const Entry *entry
 
 /* ---- the alarm for a storage that is filling up ---- */
 
-enum {
-    RAISE = 80, /* percent */
-    CLEAR = 78,
-    RAISE_ERROR = 90,
-    MINUTE = 60,
-    HOUR = 3600,
-    DAY = 24 * HOUR
-};
+enum { MINUTE = 60, HOUR = 3600, DAY = 24 * HOUR };
+
+typedef struct {
+    int warning, error, clear; /* percent */
+} FullLimits;
+
+/* A full thin-provisioned pool stops all its guests at once, so it warns early. */
+static const FullLimits pool_limits = {.warning = 80, .error = 90, .clear = 78};
+/* As in alarms_check_space(), which this alarm stands in for. */
+static const FullLimits directory_limits = {.warning = 90, .error = 97, .clear = 88};
 
 /* Returns the seconds until the storage is full, or 0 if unknown or if usage is not growing. */
 static gint64 update_forecast(const Agent *agent, Entry *entry, const Measurement *measured)
@@ -225,22 +228,22 @@ static char *format_time_left(gint64 left)
                            (int)(left / (days ? DAY : HOUR)), days ? "days" : "hours");
 }
 
-/* A full thin-provisioned pool stops all its guests at once. Hence a warning at 80% and an
- * error at 90%, with the time left. */
 static void update_storage_full_alarm(const Agent *agent, Entry *entry,
                                       const Measurement *measured)
 {
     g_autofree char *key = g_strdup_printf("full/%s", entry->name);
     const double percent = 100 * measured->fullness;
     g_autofree char *left = format_time_left(update_forecast(agent, entry, measured));
+    const FullLimits *limits =
+        node_mounts_omit_type(measured->filesystem) ? &directory_limits : &pool_limits;
 
-    if (percent >= RAISE)
-        alarms_raise(agent->alarms, percent >= RAISE_ERROR ? EVENT_ERROR : EVENT_WARNING, key,
+    if (percent >= limits->warning)
+        alarms_raise(agent->alarms, percent >= limits->error ? EVENT_ERROR : EVENT_WARNING, key,
                      entry->name,
                      "storage %s on %s is %.0f%% full%s: guests stop when it fills up; delete "
                      "volumes or make it larger",
                      entry->name, agent->node, percent, left);
-    else if (percent < CLEAR)
+    else if (percent < limits->clear)
         alarms_clear_by_key(agent->alarms, key);
 }
 

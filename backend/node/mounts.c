@@ -1,6 +1,7 @@
 #include "backend/node/facts.h"
 
 #include "backend/base/mounts.h"
+#include "backend/node/mounts.h"
 #include "backend/node/text.h"
 #include "backend/storage/filesystem/mount.h"
 
@@ -42,6 +43,11 @@ static const char *const remote_types[] = {"nfs",  "nfs4", "cifs",      "smb3", 
                                            "9p",   "afs",  "ceph",      "ocfs2",  "gfs2",
                                            "coda", "fuse", "glusterfs", "lustre", NULL};
 
+gboolean node_mounts_omit_type(const char *type)
+{
+    return type && g_strv_contains(without_data, type);
+}
+
 void node_mount_free(NodeMount *mount)
 {
     g_free(mount->path);
@@ -81,8 +87,7 @@ GPtrArray *node_mounts_filter_for_report(const GPtrArray *mounts)
         /* Skip container volumes: they are mounted on the node only briefly and have their own
          * alarm. */
         if (!g_str_has_prefix(mount->path, FILESYSTEM_MOUNTS "/") &&
-            !g_strv_contains(without_data, mount->type) &&
-            (!other || is_preferred_mount(mount, other)))
+            !node_mounts_omit_type(mount->type) && (!other || is_preferred_mount(mount, other)))
             g_hash_table_insert(best, mount->device, mount);
     }
     PTR_EACH (const Mount, mount, mounts) {
