@@ -3,10 +3,11 @@
 #include "backend/base/text.h"
 #include "tui/screen/text.h"
 #include "tui/widget/input.h"
+#include "tui/widget/shorten.h"
 
 #include <string.h>
 
-enum { LINE_BYTES = 16384, HANG_ROOM = 16 };
+enum { LINE_BYTES = 16384, HANG_ROOM = 16, ADDRESS_BYTES = 64 };
 
 typedef struct {
     gsize at; /* offset of the line in the text */
@@ -154,18 +155,33 @@ static char *copy_pager_line(const Pager *pager, guint line)
     return g_strndup(pager->text->str + from, MIN(to - from, LINE_BYTES));
 }
 
+/* Returns the width of the text's first word if that is an address, or else 0. */
+static int measure_leading_address(const char *text)
+{
+    const gsize length = strcspn(text, " ");
+    if (length > ADDRESS_BYTES)
+        return 0;
+
+    g_autofree char *word = g_strndup(text, length);
+    return shorten_measure_to_address(word) ? text_display_width(word, true) : 0;
+}
+
 /* Returns how many bytes of the text fit in one row. Breaks at a space if the row's second half
- * has one. */
+ * has one, and before an address rather than in it. */
 static gsize bytes_fitting_in_row(const char *text, int columns)
 {
-    const char *at = text, *here = text, *space = NULL;
+    const char *at = text, *here = text, *word = text, *space = NULL;
     int used = 0, width = 0;
     while (text_next_char(&at, true, &width)) {
         if (used + width > columns && *here == ' ')
             return (gsize)(at - text);
+        if (used + width > columns && word > text && measure_leading_address(word))
+            return (gsize)(word - text);
         if (used + width > columns)
             return (gsize)((space ? space : here > text ? here : at) - text);
         used += width;
+        if (*here == ' ')
+            word = at;
         if (*here == ' ' && used > columns / 2)
             space = at;
         here = at;
@@ -173,15 +189,20 @@ static gsize bytes_fitting_in_row(const char *text, int columns)
     return strlen(text);
 }
 
-static int continuation_indent(const Pager *pager, const Line *line)
+/* Returns the indent of the row that begins at text. It gives way to a long address. */
+static int continuation_indent(const Pager *pager, const Line *line, const char *text)
 {
-    return pager->columns - line->look.hang >= HANG_ROOM ? line->look.hang : 0;
+    if (pager->columns - line->look.hang < HANG_ROOM)
+        return 0;
+
+    const int spare = pager->columns - measure_leading_address(text);
+    return CLAMP(spare, 0, line->look.hang);
 }
 
 /* Returns the length in bytes of the line's row that begins at text. */
 static gsize measure_row(const Pager *pager, const Line *line, guint row, const char *text)
 {
-    int columns = MAX(pager->columns - (row ? continuation_indent(pager, line) : 0), 1);
+    int columns = MAX(pager->columns - (row ? continuation_indent(pager, line, text) : 0), 1);
     return pager->cut ? strlen(text) : bytes_fitting_in_row(text, columns);
 }
 
@@ -270,7 +291,7 @@ static int draw_line(const Pager *pager, Screen *screen, Box box, RowPosition fr
     for (guint row = 0; drawn < box.rows && (row == 0 || *text); row++) {
         gsize length = measure_row(pager, line, row, text);
         g_autofree char *piece = g_strchomp(g_strndup(text, length));
-        int hang = row ? continuation_indent(pager, line) : 0;
+        int hang = row ? continuation_indent(pager, line, text) : 0;
         text += length;
         if (row >= from.row)
             draw_row(pager, screen, box.row + drawn++,
