@@ -10,6 +10,7 @@
 #include "tui/command/help.h"
 #include "tui/command/output.h"
 #include "tui/command/spelling.h"
+#include "tui/command/warning.h"
 
 #include <string.h>
 
@@ -76,7 +77,7 @@ static gboolean set_parameter(Parser *parser, const WireParameter *parameter, co
 
     g_autofree char *doubt = size_text_explain_implausible(parameter, text);
     if (doubt)
-        cmd_print_notice("Warning: %s: %s", parameter->name, doubt);
+        cmd_print_warning("%s: %s", parameter->name, doubt);
 
     /* A repeated list option accumulates: "--tag a --tag b" means "--tag a,b". */
     json_t *earlier = json_object_get(parser->out->params, parameter->name);

@@ -7,7 +7,9 @@
 #include "backend/wire/remedy.h"
 #include "tui/command/extra_parameters.h"
 #include "tui/command/output.h"
+#include "tui/command/warning.h"
 #include "tui/prompt/ask.h"
+#include "tui/screen/markup.h"
 #include "tui/screen/text.h"
 
 #include <stdio.h>
@@ -53,6 +55,29 @@ void cmd_print_notice(const char *format, ...)
 {
     g_autofree char *raw = TEXT_FROM_ARGUMENTS(format), *clean = text_sanitize(raw);
     fprintf(stderr, "%s\n", clean);
+}
+
+/* In the console, both streams lead to the same dialog. */
+static void print_warning_mark(void)
+{
+    if (!prompts_are_shown_in_tui_dialog())
+        return;
+
+    (void)fflush(stdout);
+    (void)fputs(FORM_MARK_WARNING, stderr);
+}
+
+void cmd_print_warning(const char *format, ...)
+{
+    g_autofree char *text = TEXT_FROM_ARGUMENTS(format);
+    print_warning_mark();
+    cmd_print_notice("Warning: %s", text);
+}
+
+void cmd_begin_warning(const CommandContext *cmd)
+{
+    if (!cmd->quiet)
+        print_warning_mark();
 }
 
 gboolean cmd_is_human_output(const CommandContext *cmd)

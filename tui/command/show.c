@@ -12,6 +12,7 @@
 #include "tui/command/guest/guests.h"
 #include "tui/command/output.h"
 #include "tui/command/spelling.h"
+#include "tui/command/warning.h"
 #include "tui/model/audit.h"
 
 #include <string.h>
@@ -167,7 +168,7 @@ static void print_list_notices(const CommandContext *cmd, const json_t *result,
     JSON_MEMBERS (storage, reason, backup_list_result(result).silent) {
         g_autofree char *cause = output_format_cell(NULL, reason);
         if (cmd_is_human_output(cmd))
-            cmd_print_notice("Warning: %s could not list storage %s: %s", node, storage, cause);
+            cmd_print_warning("%s could not list storage %s: %s", node, storage, cause);
     }
 }
 

@@ -13,6 +13,7 @@
 #include "tui/command/extra_parameters.h"
 #include "tui/command/output.h"
 #include "tui/command/steps.h"
+#include "tui/command/warning.h"
 #include "tui/prompt/ask.h"
 #include "tui/screen/text.h"
 
@@ -82,7 +83,8 @@ static void print_notices(WireStrings texts, const char *before, const char *aft
 
 static void print_warnings(const json_t *result)
 {
-    print_notices(result_notes(result).warnings, "Warning: ", "");
+    STRINGS_EACH (warning, result_notes(result).warnings)
+        cmd_print_warning("%s", warning);
 }
 
 json_t *cmd_wait_task(const CommandContext *cmd, Connection *connection, const char *task,
@@ -318,8 +320,10 @@ gboolean cmd_run_method_or_print_plan(const CommandContext *cmd, GError **error)
         (void)cmd_print_line(cmd, "the newer snapshot %s must be deleted (--discard-newer)",
                              json_string_value(name));
     /* A task's warnings were already printed when it ended. */
-    JSON_EACH (warning, result_notes(answer).warnings.items)
+    JSON_EACH (warning, result_notes(answer).warnings.items) {
+        cmd_begin_warning(cmd);
         (void)cmd_print_line(cmd, "Warning: %s", json_string_value(warning));
+    }
     return cmd_print_line(cmd, "This is the plan: nothing was changed.");
 }
 

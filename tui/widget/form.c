@@ -1,6 +1,8 @@
 #include "tui/widget/form.h"
 
+#include "backend/base/each.h"
 #include "backend/base/text.h"
+#include "tui/screen/markup.h"
 #include "tui/screen/text.h"
 #include "tui/widget/dialog.h"
 
@@ -59,21 +61,53 @@ static bool should_ignore_keystrokes(Form *form)
 
 static Role style_for_form_line(const Form *form, const char *line)
 {
-    if (g_str_has_prefix(line, "Warning"))
+    if (g_str_has_prefix(line, FORM_MARK_WARNING))
         return ROLE_WARNING;
     if (!form->setup.difference)
         return ROLE_TEXT;
     return *line == '+' ? ROLE_ACCENT : *line == '-' ? ROLE_WARNING : ROLE_TEXT;
 }
 
-static void draw_lines(Form *form, char **lines, Screen *screen, Box box)
+typedef struct {
+    char *text;
+    Role role;
+} FormLine;
+
+static void clear_line(gpointer data)
 {
-    int count = (int)g_strv_length(lines);
+    const FormLine *line = data;
+    g_free(line->text);
+}
+
+/* Returns the wrapped text as FormLines, each in the role of its paragraph. */
+static GArray *wrap_text(const Form *form, int columns)
+{
+    GArray *lines = g_array_new(FALSE, FALSE, sizeof(FormLine));
+    g_array_set_clear_func(lines, clear_line);
+
+    SPLIT_EACH (paragraph, form->text, "\n") {
+        /* With its newline, an empty paragraph has a row too. The row after it is dropped. */
+        g_autofree char *ended = g_strconcat(paragraph, "\n", NULL);
+        g_auto(GStrv) rows = text_wrap(ended, columns);
+        for (char **row = rows; row[0] && row[1]; row++) {
+            const FormLine line = {.text = g_strdup(*row),
+                                   .role = style_for_form_line(form, paragraph)};
+            g_array_append_val(lines, line);
+        }
+    }
+    return lines;
+}
+
+static void draw_lines(Form *form, const GArray *lines, Screen *screen, Box box)
+{
+    int count = (int)lines->len;
     form->scrolls = count > box.rows;
     form->scroll = CLAMP(form->scroll, 0, MAX(count - box.rows, 0));
-    for (int i = 0; i < box.rows && form->scroll + i < count; i++)
-        draw_text(screen, box.row + i, box.column, box.columns,
-                  style_for_form_line(form, lines[form->scroll + i]), lines[form->scroll + i]);
+    for (int i = 0; i < box.rows && form->scroll + i < count; i++) {
+        const FormLine *line = &g_array_index(lines, FormLine, form->scroll + i);
+        draw_text(screen, box.row + i, box.column, box.columns, line->role, line->text);
+    }
+
     int below = count - box.rows - form->scroll;
     if (below > 0)
         draw_printf(screen, box.row + box.rows, box.column, box.columns, ROLE_WARNING,
@@ -82,7 +116,7 @@ static void draw_lines(Form *form, char **lines, Screen *screen, Box box)
 }
 
 /* Draws the text, and the table below it. The row below the box says what does not fit. */
-static void draw_body(Form *form, char **lines, Screen *screen, Box box)
+static void draw_body(Form *form, const GArray *lines, Screen *screen, Box box)
 {
     Table *table = form->setup.table;
     if (!table) {
@@ -93,7 +127,7 @@ static void draw_body(Form *form, char **lines, Screen *screen, Box box)
     const int wanted = table_preferred_height(table);
     const int spare = MAX(box.rows - 1 - MIN(wanted, TABLE_ROWS_MIN), 0);
     Box text = box;
-    text.rows = MIN((int)g_strv_length(lines), spare);
+    text.rows = MIN((int)lines->len, spare);
     draw_lines(form, lines, screen, text);
 
     const Box rest = {box.row + text.rows + 1, box.column, box.rows - text.rows - 1,
@@ -134,13 +168,13 @@ static void form_draw(Overlay *overlay, Screen *screen)
     Table *table = form->setup.table;
     Box room = {.columns =
                     MIN(table ? TABLE_COLUMNS : COLUMNS, screen_columns(screen) - 2) - 4};
-    g_auto(GStrv) lines = text_wrap(form->text, room.columns);
+    g_autoptr(GArray) lines = wrap_text(form, room.columns);
     int other = dialog_draw_text(NULL, room, 0, ROLE_DIM, form->other_text);
     /* Each section is followed by a blank row; the buttons come last. */
     int fields = form->count ? (int)form->count + 1 : 0;
     int closing = dialog_draw_text(NULL, room, 0, ROLE_TEXT, form->closing);
     closing += closing > 0;
-    int body = (int)g_strv_length(lines) + (table ? 1 + table_preferred_height(table) : 0);
+    int body = (int)lines->len + (table ? 1 + table_preferred_height(table) : 0);
     int below = 1 + closing + fields + (other ? other + 1 : 0) + 1;
     bool ignoring = should_ignore_keystrokes(form);
     Box box = dialog_draw_frame(screen, body + below + 2, room.columns + 4,
@@ -288,7 +322,7 @@ static void form_free(Overlay *overlay)
 
 static char *form_text_to_copy(Overlay *overlay)
 {
-    return g_strdup(((const Form *)overlay)->text);
+    return text_sanitize(((const Form *)overlay)->text);
 }
 
 Overlay *form_new(const FormSetup *setup)

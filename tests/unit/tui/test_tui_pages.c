@@ -6,7 +6,9 @@
 #include "tui/app/summary/describe_guest.h"
 #include "tui/app/summary/describe_node.h"
 #include "tui/app/summary/history.h"
+#include "tui/screen/markup.h"
 #include "tui/view/home/home_layout.h"
+#include "tui/widget/form.h"
 
 #include <locale.h>
 #include <math.h>
@@ -82,6 +84,74 @@ static void test_wrap(void)
     g_assert_true(pager_handle_key(pager, 'l'));
     draw(pager, screen, terminal, 4, 20);
     check_row(terminal, 0, "two three four five…");
+    screen_close(screen);
+    test_terminal_free(terminal);
+}
+
+/* Returns the first of 16 rows that has the text. */
+static int find_row(const TestTerminal *terminal, const char *wanted)
+{
+    for (int row = 0; row < 16; row++) {
+        g_autofree char *text = test_terminal_row(terminal, row);
+        if (strstr(text, wanted))
+            return row;
+    }
+    g_error("no row has '%s'", wanted);
+}
+
+#define LONG_ADDRESS "2001:db8:1234:5678:9abc:def0:1234:5678/64"
+#define LINK_ADDRESS "fe80::5054:ff:fe12:3456/64"
+
+static void test_addresses_stay_whole(void)
+{
+    TestTerminal *terminal = test_terminal_new(16, 80);
+    Screen *screen = test_terminal_screen(terminal, NULL, NULL);
+    g_autoptr(Pager) pager = pager_new(false);
+    pager_add_line(pager, " Addresses     " LONG_ADDRESS " 10.0.0.1/8 " LINK_ADDRESS,
+                   &(PagerStyle){.role = ROLE_TEXT, .label = 15, .hang = 15});
+
+    for (int columns = (int)strlen(LONG_ADDRESS); columns <= 80; columns++) {
+        draw(pager, screen, terminal, 16, columns);
+        g_assert_cmpint(find_row(terminal, LONG_ADDRESS), <=, 1);
+        g_assert_cmpint(find_row(terminal, LINK_ADDRESS) + 1, ==,
+                        pager_count_rows(pager, columns));
+    }
+    screen_close(screen);
+    test_terminal_free(terminal);
+}
+
+static int find_colour(const TestTerminal *terminal, const char *wanted)
+{
+    int red, green, blue;
+    test_terminal_colour(terminal, find_row(terminal, wanted), 5, &red, &green, &blue);
+    return red << 16 | green << 8 | blue;
+}
+
+/* The mark colours all rows of its paragraph, and the wording colours nothing. */
+static void test_form_warning(void)
+{
+    TestTerminal *terminal = test_terminal_new(16, 60);
+    Screen *screen = test_terminal_screen(terminal, NULL, NULL);
+    Overlay *form = form_new(&(FormSetup){
+        .title = "Restore",
+        .text = "Ordinary\n\nWarning-server is running.\n" FORM_MARK_WARNING
+                "Everything that was written since the backup is lost irrevocably."});
+    g_assert_true(screen_begin_frame(screen));
+    form->class->draw(form, screen);
+    screen_end_frame(screen);
+    test_terminal_read(terminal);
+
+    g_assert_cmpint(find_row(terminal, "irrevocably"), ==, find_row(terminal, "Ordinary") + 4);
+    g_assert_cmpint(find_colour(terminal, "Warning"), ==, find_colour(terminal, "Ordinary"));
+    g_assert_cmpint(find_colour(terminal, " Everything"), !=,
+                    find_colour(terminal, "Ordinary"));
+    g_assert_cmpint(find_colour(terminal, "irrevocably"), ==,
+                    find_colour(terminal, "Everything"));
+
+    g_autofree char *copied = form->class->text_to_copy(form);
+    g_assert_null(strstr(copied, FORM_MARK_WARNING));
+
+    form->class->free(form);
     screen_close(screen);
     test_terminal_free(terminal);
 }
@@ -287,6 +357,8 @@ int main(int argc, char **argv)
     (void)setlocale(LC_ALL, "C.UTF-8");
     g_test_init(&argc, &argv, NULL);
     g_test_add_func("/tui-pages/wrap", test_wrap);
+    g_test_add_func("/tui-pages/addresses-stay-whole", test_addresses_stay_whole);
+    g_test_add_func("/tui-pages/form-warning", test_form_warning);
     g_test_add_func("/tui-pages/limit", test_limit);
     g_test_add_func("/tui-pages/page", test_page);
     g_test_add_func("/tui-pages/vm", test_vm);

@@ -7,6 +7,7 @@
 #include "backend/wire/task_text.h"
 #include "tui/app/action/call.h"
 #include "tui/app/action/shutdown_first.h"
+#include "tui/screen/markup.h"
 
 static guint find_node_index(const PendingAction *pending)
 {
@@ -149,7 +150,7 @@ static void describe_rollback_plan(const PendingAction *pending, const json_t *p
             g_string_append_printf(text, "- %s\n", json_string_value(remark));
     JSON_EACH (warning, json_object_get(plan, "warnings"))
         if (json_is_string(warning))
-            g_string_append_printf(text, "Warning: %s\n", json_string_value(warning));
+            g_string_append_printf(text, FORM_WARNING "%s\n", json_string_value(warning));
 }
 
 /* Handles the rollback plan. Keys typed while waiting are dropped, so that the user cannot
@@ -247,10 +248,10 @@ static char *format_remaining_guests_warning(const PendingAction *pending)
         if (node && guest->node == node->base.node && count++ < NAMED)
             g_string_append_printf(names, " %s",
                                    model_object_display_name(pending->model, guest));
-    return count ? g_strdup_printf("Warning: it still has %d guest%s:%s%s. Recover them first: "
-                                   "Enter on the node shows how.\n",
-                                   count, count == 1 ? "" : "s", names->str,
-                                   count > NAMED ? " ..." : "")
+    return count ? g_strdup_printf(
+                       FORM_WARNING "it still has %d guest%s:%s%s. Recover them first: "
+                                    "Enter on the node shows how.\n",
+                       count, count == 1 ? "" : "s", names->str, count > NAMED ? " ..." : "")
                  : NULL;
 }
 

@@ -13,6 +13,7 @@
 #include "tui/command/network/firewall.h"
 #include "tui/command/network/network.h"
 #include "tui/command/steps.h"
+#include "tui/command/warning.h"
 
 #include <string.h>
 
@@ -228,10 +229,10 @@ static gboolean inspect_joiner(Join *join, Connection *connection, GError **erro
     WIRE_EACH (cluster_guest_item, known, joiner->guests ? join->guests : NULL)
         if (g_str_equal(WIRE_OR(known, node, ""), joiner->name) &&
             !wire_array_find(joiner->guests, "native", WIRE_OR(known, native, "")))
-            cmd_print_notice("Warning: the cluster lists %s %s on %s, which does not have it. "
-                             "After the join, restore the guest's definition from the cluster "
-                             "with 'gantry guest take'.",
-                             WIRE_OR(known, id, ""), WIRE_OR(known, name, ""), joiner->name);
+            cmd_print_warning("the cluster lists %s %s on %s, which does not have it. "
+                              "After the join, restore the guest's definition from the cluster "
+                              "with 'gantry guest take'.",
+                              WIRE_OR(known, id, ""), WIRE_OR(known, name, ""), joiner->name);
     joiner->changes = guest_numbers_plan_renumbering(join->taken, joiner->guests);
     if (!choose_link_addresses(join, joiner, interfaces, error))
         return FALSE;

@@ -6,6 +6,7 @@
 #include "backend/wire/params/results.h"
 #include "backend/wire/spec_rows.h"
 #include "tui/command/output.h"
+#include "tui/command/warning.h"
 #include "tui/prompt/ask.h"
 #include "tui/screen/text.h"
 
@@ -28,6 +29,14 @@ static void print_labelled_lines(const CommandContext *cmd, const char *label,
 {
     STRINGS_EACH (sentence, sentences)
         print_labelled_text(cmd, label, sentence);
+}
+
+static void print_warnings(const CommandContext *cmd, WireStrings warnings)
+{
+    STRINGS_EACH (warning, warnings) {
+        cmd_begin_warning(cmd);
+        print_labelled_text(cmd, "Warning", warning);
+    }
 }
 
 /* Appends the settings in the syntax of --set, omitting those that are off or empty. */
@@ -136,12 +145,12 @@ static void print_plan(const CommandContext *cmd, ImportGuestItem plan)
      * dialog, at the bottom in a terminal. */
     if (prompts_are_shown_in_tui_dialog()) {
         print_labelled_lines(cmd, "Obstacle", plan.obstacles);
-        print_labelled_lines(cmd, "Warning", plan.omitted);
+        print_warnings(cmd, plan.omitted);
     }
     if (*plan.id)
         print_guest(cmd, plan);
     if (!prompts_are_shown_in_tui_dialog()) {
-        print_labelled_lines(cmd, "Warning", plan.omitted);
+        print_warnings(cmd, plan.omitted);
         print_labelled_lines(cmd, "Obstacle", plan.obstacles);
     }
 }

@@ -5,6 +5,7 @@
 #include "tui/command/node/updates.h"
 #include "tui/command/output.h"
 #include "tui/command/steps.h"
+#include "tui/command/warning.h"
 #include "tui/prompt/ask.h"
 
 #define TUNE_CHANGE(X) X(TEXT, setting) X(TEXT, change)
@@ -20,8 +21,7 @@ static void advise_virtio(const CommandContext *cmd, Connection *connection)
     g_autoptr(json_t) reply =
         cmd_call_with_command_params(cmd, connection, "guest.spec", &error);
     if (!reply) {
-        cmd_print_notice("Warning: disk buses and NIC models were not checked: %s",
-                         error->message);
+        cmd_print_warning("disk buses and NIC models were not checked: %s", error->message);
         return;
     }
 

@@ -5,6 +5,7 @@
 #include "tui/command/context.h"
 #include "tui/command/extra_parameters.h"
 #include "tui/command/steps.h"
+#include "tui/command/warning.h"
 
 #include <string.h>
 
@@ -38,12 +39,15 @@ static void print_network_change_plan(const CommandContext *cmd, Connection *con
     g_autofree char *when = kept && json_object_get(plan, "kept")
                                 ? g_date_time_format(kept, ", as it worked on %F at %R")
                                 : NULL;
-    g_string_append_printf(text, "%s on %s%s:\n\n%s\n",
-                           when ? "The network" : network_name_from_change_plan(cmd, plan),
-                           connection_name(connection), when ? when : "",
-                           wire_get_string(plan, "difference", ""));
-    JSON_EACH (warning, json_object_get(plan, "warnings"))
-        g_string_append_printf(text, "Warning: %s\n", json_string_value(warning));
+    cli_print_text(cmd, "%s on %s%s:\n\n%s\n",
+                   when ? "The network" : network_name_from_change_plan(cmd, plan),
+                   connection_name(connection), when ? when : "",
+                   wire_get_string(plan, "difference", ""));
+    JSON_EACH (warning, json_object_get(plan, "warnings")) {
+        cmd_begin_warning(cmd);
+        cli_print_text(cmd, "Warning: %s\n", json_string_value(warning));
+    }
+
     const int seconds = (int)wire_get_integer(plan, "seconds", 0);
     if (!confirm_arguments(cmd->params).yes)
         g_string_append_printf(text,

@@ -11,6 +11,7 @@
 #include "tui/command/node/updates.h"
 #include "tui/command/output.h"
 #include "tui/command/steps.h"
+#include "tui/command/warning.h"
 
 /* The dry-run result of node.upgrade, with the members that plan_node_upgrade() adds. */
 /* clang-format off */
@@ -168,7 +169,7 @@ static void print_new_progress(const CommandContext *cmd, ClusterUpgradeStatusRe
         JSON_EACH (warning, node.warnings.items)
             if (g_hash_table_add(printed,
                                  g_strconcat(name, "!", json_string_value(warning), NULL)))
-                cmd_print_notice("Warning: %s: %s", name, json_string_value(warning));
+                cmd_print_warning("%s: %s", name, json_string_value(warning));
         if (g_hash_table_add(printed, g_strconcat(name, ":", node.text, NULL)))
             upgrade_print_progress(cmd, "%s: %s", name, node.text);
     }

@@ -4,6 +4,7 @@
 #include "tui/command/context.h"
 #include "tui/command/extra_parameters.h"
 #include "tui/command/output.h"
+#include "tui/command/warning.h"
 
 enum { FOLLOW_PAUSE = 500, RETURN_PAUSE = 500 /* ms */, RETURN_TRIES = 120 };
 
@@ -63,10 +64,9 @@ gboolean cmd_node_log(const CommandContext *cmd, GError **error)
     gboolean wants_more =
         params.given.lines ? (gint64)count < params.lines : params.given.since;
     if (wants_more && node_journal_result(answer).more)
-        cmd_print_notice(
-            "Warning: only the newest %zu entries are shown: narrow it with --since, "
-            "--until or --unit",
-            count);
+        cmd_print_warning("only the newest %zu entries are shown: narrow it with --since, "
+                          "--until or --unit",
+                          count);
     if (!follows && !cmd_is_human_output(cmd))
         return cmd_print_result(cmd, answer);
     if (!follows && !count)

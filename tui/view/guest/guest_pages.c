@@ -3,6 +3,7 @@
 
 #include "backend/wire/params/results.h"
 #include "tui/app/action/call.h"
+#include "tui/screen/markup.h"
 #include "tui/view/guest/hardware_rows.h"
 #include "tui/view/storage/storage.h"
 #include "tui/view/views.h"
@@ -236,7 +237,7 @@ static void add_guest_fields_to_backup_row(const ListPage *page, json_t *row)
 static char *backup_name_mismatch_warning(const ListPage *page, const json_t *row)
 {
     const char *other = wire_get_string(row, "other", NULL);
-    return other ? g_strdup_printf("Warning: this backup is of a guest named %s.", other)
+    return other ? g_strdup_printf(FORM_WARNING "this backup is of a guest named %s.", other)
                  : NULL;
 }
 

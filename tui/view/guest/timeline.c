@@ -3,6 +3,7 @@
 #include "backend/base/error.h"
 #include "backend/wire/params/results.h"
 #include "backend/wire/remedy.h"
+#include "tui/screen/markup.h"
 #include "tui/view/list_view.h"
 #include "tui/view/views.h"
 
@@ -53,8 +54,8 @@ static void undo_change(ListPage *page, const json_t *row, const char *action)
         g_string_append_printf(plan, "%s %s %s %s\n", change.item, WIRE_OR(change, now, "none"),
                                becomes, WIRE_OR(change, before, "none"));
         if (g_strcmp0(change.now, change.after) != 0)
-            g_string_append_printf(plan, "Warning: this also undoes a later change of %s.\n",
-                                   change.item);
+            g_string_append_printf(
+                plan, FORM_WARNING "this also undoes a later change of %s.\n", change.item);
     }
     list_begin_action(page, action,
                       (ActionCall){.node = list_page_get_node_for_row(page, row),
@@ -98,7 +99,7 @@ static char *describe_restore(const json_t *result)
     STRINGS_EACH (remark, wire_strings_from_json(json_object_get(result, "remarks")))
         g_string_append_printf(text, "- %s\n", remark);
     STRINGS_EACH (warning, wire_strings_from_json(json_object_get(result, "warnings")))
-        g_string_append_printf(text, "Warning: %s\n", warning);
+        g_string_append_printf(text, FORM_WARNING "%s\n", warning);
     return g_string_free(text, FALSE);
 }
 
