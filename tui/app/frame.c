@@ -1,5 +1,6 @@
 #include "tui/app/frame.h"
 
+#include "backend/base/each.h"
 #include "backend/base/text.h"
 #include "tui/app/page/list_page.h"
 #include "tui/app/page/sections.h"
@@ -117,15 +118,37 @@ static bool has_own_layout(const Console *console, const View *view)
     return view->class->lay_out && view->class->lay_out(view->self, &panel);
 }
 
-/* A list's detail gives way to the list's columns. */
-static int choose_detail_width(const View *view, int columns)
+/* Returns the length of the longest address in a table of interfaces; 0 for other tables. */
+static int measure_longest_address(const Console *console, const Table *table)
+{
+    if (table_object_kind(table) != OBJECT_LINK)
+        return 0;
+
+    int longest = 0;
+    PTR_EACH (const ModelLink, link,
+              model_get_objects_of_kind(console_inventory(console), OBJECT_LINK)) {
+        if (!link->addresses)
+            continue;
+
+        SPLIT_EACH (address, link->addresses, " ")
+            longest = MAX(longest, (int)strlen(address));
+    }
+    return longest;
+}
+
+/* A list's detail gives way to the list's columns, but keeps room for a whole address. */
+static int choose_detail_width(const Console *console, const View *view, int columns)
 {
     const int usual = MIN(columns * 2 / 5, DETAIL_MAX);
     if (!view->class->list)
         return usual;
 
-    const int spare = columns - BORDERS - table_preferred_width(view->class->table(view->self));
-    return CLAMP(spare, DETAIL_NARROWEST, usual);
+    enum { MARGINS = 2 };
+    const Table *table = view->class->table(view->self);
+    const int spare = columns - BORDERS - table_preferred_width(table);
+    const int needed = measure_longest_address(console, table) + BORDERS + MARGINS;
+    const int wanted = MAX(spare, needed);
+    return CLAMP(wanted, DETAIL_NARROWEST, usual);
 }
 
 /* Returns the view's main panel: the area left by its detail() and below() panels. */
@@ -136,7 +159,7 @@ static Box compute_main_panel_area(const Console *console, const View *view)
         return box;
 
     if (view->class->detail && box.columns >= DETAIL_FROM)
-        box.columns -= choose_detail_width(view, box.columns);
+        box.columns -= choose_detail_width(console, view, box.columns);
     int rows = G_MAXINT; /* the height of the list, if panels may go below it */
     if (view->class->below && box.rows >= BELOW_FROM)
         rows = table_preferred_height(view->class->table(view->self)) + AROUND_LIST;
