@@ -46,5 +46,8 @@ guest_sources += files(
   'spec/raw.c',
   'spec/spec.c',
   'template/architecture.c',
+  'template/changes.c',
+  'template/fetch.c',
+  'template/image.c',
   'template/snakeoil.c',
 )

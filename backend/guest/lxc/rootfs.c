@@ -106,14 +106,53 @@ gboolean lxc_rootfs_is_dangling_symlink(const LxcRootfs *root, const char *path)
            !can_open_path_in_rootfs(root, path, 0);
 }
 
-char *lxc_rootfs_realpath_basename(const LxcRootfs *root, const char *path)
+static char *find_path_on_node(const LxcRootfs *root, const char *path)
 {
     g_auto(Descriptor) file = open_in_root(root, path, O_PATH, 0);
     if (file < 0)
         return NULL;
+
     g_autofree char *link = g_strdup_printf("/proc/self/fd/%d", file);
-    g_autofree char *target = g_file_read_link(link, NULL);
+    return g_file_read_link(link, NULL);
+}
+
+char *lxc_rootfs_realpath_basename(const LxcRootfs *root, const char *path)
+{
+    g_autofree char *target = find_path_on_node(root, path);
+
     return target ? g_path_get_basename(target) : NULL;
+}
+
+char *lxc_rootfs_resolve(const LxcRootfs *root, const char *path)
+{
+    g_autofree char *top = find_path_on_node(root, ".");
+    g_autofree char *target = find_path_on_node(root, path);
+    if (!top || !target || !g_str_has_prefix(target, top))
+        return NULL;
+
+    return g_build_filename("/", target + strlen(top), NULL);
+}
+
+int lxc_rootfs_open_directory(const LxcRootfs *root, const char *path)
+{
+    return open_in_root(root, path, O_RDONLY | O_DIRECTORY, 0);
+}
+
+gint64 lxc_rootfs_status_to_mtime(const struct stat *status)
+{
+    const gint64 seconds = CLAMP(status->st_mtime, 0, G_MAXINT64 / G_USEC_PER_SEC - 1);
+
+    return seconds * G_USEC_PER_SEC + status->st_mtim.tv_nsec / 1000;
+}
+
+gint64 lxc_rootfs_get_mtime(const LxcRootfs *root, const char *path)
+{
+    g_auto(Descriptor) file = open_in_root(root, path, O_PATH, 0);
+    struct stat status;
+    if (file < 0 || fstat(file, &status) < 0)
+        return 0;
+
+    return lxc_rootfs_status_to_mtime(&status);
 }
 
 char *lxc_rootfs_read_file(const LxcRootfs *root, const char *path, GError **error)

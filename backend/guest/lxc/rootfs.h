@@ -8,7 +8,7 @@
 #pragma once
 
 #include <glib.h>
-#include <sys/types.h>
+#include <sys/stat.h>
 
 typedef struct LxcRootfs LxcRootfs;
 
@@ -22,6 +22,14 @@ gboolean lxc_rootfs_exists(const LxcRootfs *root, const char *path);
 gboolean lxc_rootfs_is_dangling_symlink(const LxcRootfs *root, const char *path);
 /* Returns the path's base name after resolving all symlinks, or NULL. The caller frees it. */
 char *lxc_rootfs_realpath_basename(const LxcRootfs *root, const char *path);
+/* Returns the absolute path (g_free) in the container without symlinks, or NULL if it is
+ * missing. */
+char *lxc_rootfs_resolve(const LxcRootfs *root, const char *path);
+/* Returns a descriptor for reading, or -1. */
+int lxc_rootfs_open_directory(const LxcRootfs *root, const char *path);
+/* These return a modification time in microseconds since 1970; 0 if the file is missing. */
+gint64 lxc_rootfs_get_mtime(const LxcRootfs *root, const char *path);
+gint64 lxc_rootfs_status_to_mtime(const struct stat *status);
 
 /* Returns the file's text (g_free), or "" if it is missing. Returns NULL if it is not a regular
  * file, not text, or larger than 16 MiB. */
