@@ -14,7 +14,8 @@ typedef struct {
 #define HARDWARE                                                                               \
     "ostype sockets cores cpu cpulimit cpuunits memory balloon swap numa bios secureboot tpm " \
     "machine machine_type scsi_controller vga serial agent rng iothread "
-#define SYSTEM "nameserver searchdomain user password sshkeys shell upgrade userdata "
+#define SYSTEM      "nameserver searchdomain user password sshkeys shell upgrade userdata "
+#define APPLICATION "env env_file entrypoint command run_as workdir stop_signal restart "
 #define BACKUP                                                                                 \
     "storage notes chunk_size full full_days freeze_timeout no_freeze mode stop_timeout "      \
     "format exclude_disks exclude_paths bandwidth test_timeout "
@@ -28,11 +29,13 @@ typedef struct {
 static const TenantParameters table[] = {
     /* The methods of pool_roles.c. */
     {"guest.create",
-     .open = NIC DISK_IO HARDWARE SYSTEM "type name start onboot unprivileged number pool tags "
-                                         "image iso template storage disk format bus spec",
+     .open = NIC DISK_IO HARDWARE SYSTEM APPLICATION
+     "type name start onboot unprivileged number pool tags "
+     "image iso template storage disk format volume bus spec",
      .closed = OF_NODE},
     {"guest.configure",
-     .open = NIC DISK_IO HARDWARE SYSTEM "digest seed boot hotplug vcpus revert unset",
+     .open = NIC DISK_IO HARDWARE SYSTEM APPLICATION
+     "digest seed boot hotplug vcpus revert unset unset_env",
      .closed = OF_NODE},
     {"guest.nic_add", .open = NIC "queues", .closed = "vlan no_firewall"},
     {"guest.nic_set", .open = NIC "nic queues unset", .closed = "vlan no_firewall"},
@@ -47,6 +50,7 @@ static const TenantParameters table[] = {
     {"guest.reboot", .open = "timeout apply"},
     {"guest.sendkey", .open = "keys hold"},
     {"guest.console", .open = "rows columns take what"},
+    {"guest.logs", .open = "lines cursor"},
     {"guest.snapshot", .open = "name memory description"},
     {"guest.rollback", .open = "snapshot start discard_newer old_settings"},
     {"guest.snapshot_delete", .open = "snapshot"},
@@ -56,7 +60,7 @@ static const TenantParameters table[] = {
     {"guest.clone_plan", .open = CLONE},
     {"guest.change", .open = "spec digest password live"},
     {"guest.rename", .open = "name"},
-    {"guest.disk_add", .open = "size storage format bus path label"},
+    {"guest.disk_add", .open = "size storage format bus path label copy"},
     {"guest.disk_import", .open = "image storage format bus label"},
     {"guest.disk_attach", .open = "volume bus path label"},
     {"guest.disk_detach", .open = "disk"},

@@ -58,6 +58,7 @@ typedef struct {
     GuestState state;
     GuestCause cause;
     char *reason;       /* for people; may be NULL */
+    char *failure;      /* how its application has failed, with the last lines; or NULL */
     gint64 started;     /* seconds since 1970; 0: does not run, or not known */
     int pid;            /* PID of QEMU or of the container's init; 0: none or unknown */
     int vcpus;          /* 0: not known */
@@ -278,6 +279,9 @@ typedef struct {
      * from the hook just before the new init. NULL if a reboot undoes nothing. */
     gboolean (*reapply_changes)(const char *native, const GuestSpec *spec, pid_t init,
                                 GError **error);
+    /* Puts the node's init into an application container, from the same hook. */
+    gboolean (*supply_init)(const char *native, const GuestSpec *spec, pid_t init,
+                            GError **error);
     /* Creates a stopped guest from the definition of `source`, as of `snapshot` unless that is
      * NULL. spec is the source's, with a new name, MAC addresses and volumes. */
     gboolean (*clone)(const GuestSettings *settings, const char *source, const char *snapshot,
@@ -287,11 +291,17 @@ typedef struct {
      * *exit_status is the program's, or -1. */
     gboolean (*stream)(const GuestSettings *settings, const char *native,
                        const GuestStreamRequest *request, int *exit_status, GError **error);
+    /* Returns the result of guest.logs for its params. Blocks like describe(). NULL: no output
+     * is kept for guests of this kind. */
+    json_t *(*read_output)(const GuestSettings *settings, const char *native,
+                           const json_t *params, GError **error);
     /* Runs one QEMU guest agent command and returns its result as a new reference. Blocks like
      * describe(). NULL: guests of this kind have no agent. */
     json_t *(*call_guest_agent)(const GuestSettings *settings, const char *native,
                                 const char *command, const json_t *arguments, GError **error);
     const struct GuestDisks *disks; /* disks.h */
+    const struct GuestRootOps
+        *roots; /* root.h; NULL if the node does not see a guest's files */
     const struct GuestMigrationOps *mover;
     const char *start_hook; /* path of the hook that must approve each guest start, or NULL */
     const struct GuestBackupOps *saver; /* backup/backup.h */

@@ -15,6 +15,7 @@ void guest_summary_free(GuestSummary *summary)
     g_free(summary->native);
     g_free(summary->name);
     g_free(summary->reason);
+    g_free(summary->failure);
     g_strfreev(summary->addresses);
     g_free(summary);
 }
@@ -25,6 +26,7 @@ GuestSummary *guest_summary_copy(const GuestSummary *summary)
     copy->native = g_strdup(summary->native);
     copy->name = g_strdup(summary->name);
     copy->reason = g_strdup(summary->reason);
+    copy->failure = g_strdup(summary->failure);
     copy->addresses = g_strdupv(summary->addresses);
     return copy;
 }
@@ -47,5 +49,5 @@ gboolean guest_summary_equal(const GuestSummary *a, const GuestSummary *b)
            a->ungated == b->ungated && a->snapshots == b->snapshots &&
            a->busy_since == b->busy_since && g_strcmp0(a->native, b->native) == 0 &&
            g_strcmp0(a->name, b->name) == 0 && g_strcmp0(a->reason, b->reason) == 0 &&
-           strings_equal(a->addresses, b->addresses);
+           g_strcmp0(a->failure, b->failure) == 0 && strings_equal(a->addresses, b->addresses);
 }

@@ -18,6 +18,9 @@
 
 #define WIRE_STRING_MAX 65536 /* default limit of a string, in bytes */
 
+/* The form page whose fields apply only to a container from an OCI image. */
+#define WIRE_PAGE_APPLICATION "Application"
+
 typedef enum {
     WIRE_TYPE_STRING,  /* min and max limit the string's length in bytes */
     WIRE_TYPE_INTEGER, /* min and max limit the value */
@@ -70,6 +73,7 @@ typedef enum {
     WIRE_SYNTAX_RATE_BYTES,
     WIRE_SYNTAX_SSH_KEYS,  /* lines of authorized_keys */
     WIRE_SYNTAX_USER_DATA, /* for cloud-init */
+    WIRE_SYNTAX_VARIABLES, /* NAME=VALUE, one in each item */
     WIRE_SYNTAX_URL,       /* is or may be an HTTP URL */
     /* These are typed openly, but may hold a password: */
     WIRE_SYNTAX_MOUNT_OPTIONS,

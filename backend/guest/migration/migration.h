@@ -140,6 +140,7 @@ typedef struct MigrationVerdict {
     GPtrArray *obstacles;    /* of MigrationObstacle */
     GPtrArray *destinations; /* of MigrationDestination, one per disk in the MigrationOffer */
     gboolean streams;        /* the target node accepts volumes via storage_receive() */
+    gboolean applications;   /* it supplies the init of an application container */
     MigrationTargetIo io;
 } MigrationVerdict;
 

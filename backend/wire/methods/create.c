@@ -68,6 +68,10 @@ static const WireParameter create_parameters[] = {
     {"format", WIRE_TYPE_STRING, false, .choices = "qcow2|raw", .label = "Format",
      .since = "0.3.0",
      .help = "raw puts a container into an image file, which enforces its size in a directory"},
+    {"volume", WIRE_TYPE_STRINGS, false, 0, 32, .label = "Volumes", .when = "type=ct",
+     .offers = "guest.image_volumes", .since = "0.4.0",
+     .help = "PATH:SIZE[:STORAGE], e.g. /data:20G: a volume that starts with that directory's "
+             "files"},
     {"bus", WIRE_TYPE_STRING, false, .choices = "scsi|virtio|sata", .label = "Bus",
      .when = "type=vm", .initial = "scsi", .unless = {WINDOWS, "sata"},
      .help = "the bus that the disks are attached to"},
@@ -110,6 +114,9 @@ static const WireParameter configure_parameters[] = {
     HOTPLUG,
     {"vcpus", WIRE_TYPE_INTEGER, false, 1, 4096, .label = "vCPUs", .when = "type=vm",
      .since = "0.3.0", .help = "how many of its CPUs are plugged in" BY_DEFAULT("all")},
+    {"unset_env", WIRE_TYPE_STRINGS, false, 1, 512, .page = WIRE_PAGE_APPLICATION,
+     .label = "Remove variables", .when = "type=ct", .since = "0.4.0",
+     .help = "the names of your variables to remove; the image's values apply again"},
     {"revert", WIRE_TYPE_STRINGS, false, 1, 64, .page = "Pending", .label = "Revert",
      .help = "settings whose pending change is to be discarded"},
     UNSET,
@@ -177,6 +184,28 @@ static const WireParameter clone_parameters[] = {
      .help = "its host name, and its name for Proxmox VE's clients" BY_DEFAULT("the name")},
     END_OF_PARAMETERS};
 
+static const WireParameter update_parameters[] = {
+    GUEST,
+    {"template", WIRE_TYPE_STRING, false, 1, 1024, .label = "Image", .names = WIRE_NAMES_MEDIUM,
+     .help = "docker://IMAGE, or an archive" BY_DEFAULT("the present one, fetched again")},
+    {"trial", WIRE_TYPE_INTEGER, false, 0, 3600, .unit = "s", .label = "Trial",
+     .help = "how long the new application must stay up; 0: no trial" BY_DEFAULT("15")},
+    {"timeout", WIRE_TYPE_INTEGER, false, 1, SECONDS_MAX, .unit = "s", .label = "Timeout",
+     .help = "how long to wait for the shutdown" BY_DEFAULT("180")},
+    {"leave_data", WIRE_TYPE_BOOLEAN, false, .label = "Leave data behind",
+     .help = "update although a data directory of the image has files and no volume"},
+    {"force", WIRE_TYPE_BOOLEAN, false, .label = "Even if unchanged",
+     .help = "replace the root even if the image's digest is unchanged"},
+    END_OF_PARAMETERS};
+
+FIELDS(update_fields, FIELD("image", STRING, "the new image"),
+       FIELD("digest", STRING, "its digest"),
+       FIELD("old_digest", STRING, "that of the old image, if it is known"),
+       FIELD("changed", BOOLEAN, "whether the root is replaced"),
+       FIELD("old_root", STRING, "the volume that keeps the old root"),
+       FIELD("outside", JSON, "path, files and bytes of what was written outside the volumes"),
+       FIELD("remarks", STRINGS, "the same for people"));
+
 const WireMethod wire_methods_create[] = {
     READ("guest.media", NULL, "the disk images, ISOs and container templates on this node",
          "image, iso and template: lists of STORAGE:VOLUME"),
@@ -207,6 +236,17 @@ const WireMethod wire_methods_create[] = {
     {"guest.configure", ADMIN, true, true, configure_parameters,
      "changes the given settings of a guest", "task, the identifier of the task",
      .words = "guest set"},
+    TASK_ROW(
+        "guest.update", ADMIN, update_parameters,
+        "replaces a container's root by a new OCI image, and keeps its volumes and settings",
+        .fields = update_fields),
+    TASK_ROW("guest.update_plan", ADMIN, update_parameters,
+             "says what guest.update would do, and which files it would leave behind",
+             .fields = update_fields),
+    {"guest.image_volumes", ADMIN, false, false,
+     PARAMETERS({"template", WIRE_TYPE_STRING, true, 1, 1024, .names = WIRE_NAMES_MEDIUM,
+                 .help = "docker://IMAGE, or an archive"}),
+     "the directories in which an OCI image keeps its data", "offers, with volume"},
     TASK_COMMAND("guest.clone", ADMIN, clone_parameters,
                  "clones a guest; the clone gets its own name, addresses and keys"),
     TASK_ROW("guest.clone_plan", ADMIN, clone_parameters,
@@ -337,6 +377,12 @@ const WireParameter wire_spec_guest[] = {
     {"node_nameserver", WIRE_TYPE_STRING, false, CT, .since = "0.2.0",
      .help =
          "the nameserver inherited from the node because the Proxmox configuration set none"},
+    {"oci_image", WIRE_TYPE_STRING, false, CT, .label = "Image", .since = "0.4.0",
+     .help = "the OCI image that the root was made from"},
+    {"oci_digest", WIRE_TYPE_STRING, false, CT, .label = "Digest", .since = "0.4.0",
+     .help = "that image's digest"},
+    {"oci_config", WIRE_TYPE_STRING, false, CT, .secret = true, .since = "0.4.0",
+     .help = "that image's defaults for the application, as JSON"},
     {"unknown", WIRE_TYPE_STRINGS, false, CT,
      .help = "configuration lines that match no field, as 'key = value'"},
     END_OF_PARAMETERS};

@@ -31,6 +31,9 @@ static const WireParameter add_parameters[] = {
     FORMAT,
     BUS,
     PATH,
+    {"copy", WIRE_TYPE_BOOLEAN, false, .label = "Copy its files", .when = "type=ct",
+     .since = "0.4.0",
+     .help = "copy the mount point's files into the disk; the container must be shut down"},
     LABEL,
     END_OF_PARAMETERS};
 

@@ -140,6 +140,13 @@ static const WireParameter console_parameters[] = {
          "shell is the same as guest shell, and needs the role admin" BY_DEFAULT("console")},
     END_OF_PARAMETERS};
 
+static const WireParameter logs_parameters[] = {
+    GUEST,
+    {"lines", WIRE_TYPE_INTEGER, false, 0, G_MAXINT32,
+     .help = "only this many of the last lines" BY_DEFAULT("all")},
+    {"cursor", WIRE_TYPE_STRING, false, 1, 64, .help = "continue after an earlier reply"},
+    END_OF_PARAMETERS};
+
 static const WireParameter exec_parameters[] = {
     GUEST,
     {"command", WIRE_TYPE_STRINGS, true, 1, 256, .syntax = WIRE_SYNTAX_COMMAND,
@@ -263,6 +270,13 @@ const WireMethod wire_methods_guest[] = {
                    "sets tags, notes, description and pool", "an empty object"),
     CHANGE("guest.console", OPERATOR, console_parameters,
            "opens a guest's console, which may ask for a login", "stream"),
+    /* The output is that of the console, and needs the same role. */
+    ROW("guest.logs", OPERATOR, false, false, logs_parameters,
+        "the output of a container's application, also after its end", "the members below",
+        RETURNS(FIELD("text", TEXT, "the output, without escape sequences"),
+                FIELD("cursor", STRING, "where the next call continues"),
+                FIELD("skipped", BOOLEAN, "output after the given cursor is no longer kept"),
+                FIELD("running", BOOLEAN, "more may follow"))),
     CHANGE("guest.display", OPERATOR, guest_parameters, "opens a VM's screen as a VNC stream",
            "stream"),
     CHANGE("guest.screenshot", OPERATOR, guest_parameters, "takes a screenshot of a VM",
