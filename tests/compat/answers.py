@@ -76,7 +76,7 @@ def check_reasons(lines):
     for line in lines:
         if not line or (line.startswith("#") and not previous.startswith("#")):
             reason = line
-        elif not line.startswith("#") and not re.match("# (Unsafe|False|Against its manual|No change): ", reason):
+        elif not line.startswith("#") and not re.match("# (Unsafe|False|Against its manual|No change|Speed): ", reason):
             raise ValueError(f"exceptions.txt gives no accepted reason for: {line}")
         previous = line
 
