@@ -49,6 +49,7 @@ subdir('backend')
 subdir('conf')
 if build_agent
   subdir('agent')
+  subdir('init')
 endif
 if build_console
   subdir('tui')

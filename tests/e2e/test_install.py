@@ -73,6 +73,8 @@ AGENT_FILES = """\
 755 usr/bin/pvesh
 755 usr/bin/vma
 755 usr/lib/gantry/before-start
+755 usr/lib/gantry/init/init
+755 usr/lib/gantry/init/network
 755 usr/lib/gantry/own-screen
 755 usr/lib/gantry/vz-directory
 777 usr/bin/ha-manager

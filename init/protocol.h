@@ -1,0 +1,37 @@
+/* init/protocol - what the node and the init of an application container agree on.
+ *
+ * Before each start, the node puts three files into the container's /dev, which is a new tmpfs.
+ * A container may outlive an upgrade of its node, so the paths, the arguments and the records
+ * must stay compatible. The format of the settings need not. */
+#pragma once
+
+#define INIT_FOLDER    ".gantry"
+#define INIT_DIRECTORY "/dev/" INIT_FOLDER
+
+/* Without arguments, this is process 1. With arguments, it runs them with the application's
+ * variables. */
+#define INIT_PROGRAM INIT_DIRECTORY "/init"
+#define INIT_NETWORK INIT_DIRECTORY "/network"
+
+/* Entries KEY=VALUE, each ended by a NUL:
+ *
+ *   argument, variable   one for each word of the command, and for each NAME=VALUE
+ *   network              one for each word of the command that sets up the network
+ *   user, directory      USER[:GROUP]; an absolute path
+ *   signal               the number of the stop signal
+ *   restart              no, on-failure or always
+ *   input                "open" if standard input must not be at its end */
+#define INIT_SETTINGS INIT_DIRECTORY "/settings"
+
+/* Records are lines on the console, among the application's output: the tag, the time in UTC,
+ * and one of
+ *
+ *   starting                    written by the node
+ *   started restarts=N
+ *   exited status=N restart=N   the delay in seconds, 0 for no restart; a signal adds 128
+ *   stopped status=N            on request */
+#define INIT_RECORD_TAG  "[gantry-init] "
+#define INIT_RECORD_TIME "%Y-%m-%dT%H:%M:%SZ"
+
+/* After a run of this length, earlier failures are forgotten. */
+enum { INIT_STABLE_SECONDS = 60 };
