@@ -18,6 +18,7 @@
 #include "backend/guest/disks.h"
 #include "backend/guest/driver.h"
 #include "backend/guest/passthrough.h"
+#include "backend/guest/spec/application.h"
 #include "backend/guest/spec/fields.h"
 #include "backend/guest/spec/pending.h"
 #include "backend/wire/message.h"
@@ -237,6 +238,8 @@ static void hide_secrets(json_t *fields, gboolean is_admin)
     for (size_t i = 0; !is_admin && i < G_N_ELEMENTS(for_admins); i++)
         if (json_is_string(json_object_get(fields, for_admins[i])))
             json_object_set_new(fields, for_admins[i], json_string(GUEST_PASSWORD_HIDDEN));
+    if (!is_admin)
+        guest_application_hide_secrets(fields);
     if (json_is_string(json_object_get(fields, "password")))
         json_object_set_new(fields, "password", json_string(GUEST_PASSWORD_HIDDEN));
 }
@@ -523,6 +526,16 @@ static void serve_guest_agent_command(Request *request)
 
 /* ---- consoles and programs ---- */
 
+static gpointer run_read_output(gpointer data, GError **error)
+{
+    const GuestQuery *query = data;
+    if (!query->driver->read_output)
+        return wire_fail_null(error, WIRE_ERROR_STATE,
+                              "the output of %s is not kept: use 'gantry guest console'",
+                              query->driver->label);
+    return query->driver->read_output(&query->settings, query->native, query->params, error);
+}
+
 static void open_console_or_exec_stream(Request *request, GuestStreamKind kind)
 {
     GError *error = NULL;
@@ -591,6 +604,7 @@ const HandlerRow handlers_guest[] = {
     {"guest.definition", serve_guest_definition},
     {"guest.set", guest_serve_set_metadata},
     {"guest.console", serve_console},
+    {"guest.logs", serve_guest_details_query, .run = run_read_output},
     {"guest.display", serve_guest_stream_open,
      .data = &(const GuestStreamKind){GUEST_STREAM_SCREEN}},
     {"guest.screenshot", serve_guest_stream_open,

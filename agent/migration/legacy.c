@@ -2,6 +2,7 @@
 
 #include "agent/migration/directory.h"
 #include "backend/base/error.h"
+#include "backend/guest/spec/application.h"
 #include "backend/guest/spec/check.h"
 #include "backend/storage/tree/metadata.h"
 
@@ -25,6 +26,17 @@ gboolean legacy_prerelease_can_receive_guest(const MigrationOffer *offer, const 
                                "receive this migration from a later version",
                                node);
     return takes;
+}
+
+void legacy_check_migration_to_0_3_0(const GuestDriver *driver, const MigrationOffer *offer,
+                                     const char *node, MigrationVerdict *verdict)
+{
+    g_autoptr(GuestSpec) spec = driver->read_spec(offer->definition, NULL);
+    if (guest_is_application(spec))
+        migration_add_obstacle(verdict, UPGRADE,
+                               "%s runs a Gantry before 0.4.0, which has no init for the "
+                               "container's application",
+                               node);
 }
 
 void legacy_check_migration_to_0_1_0(const GuestDriver *driver, const MigrationOffer *offer,

@@ -14,6 +14,9 @@
 /* Returns FALSE and adds an obstacle if a pre-0.1.0 target would drop parts of the guest. */
 gboolean legacy_prerelease_can_receive_guest(const MigrationOffer *offer, const char *node,
                                              MigrationVerdict *verdict);
+/* For a target whose check result lacks `applications`: adds an obstacle for such a guest. */
+void legacy_check_migration_to_0_3_0(const GuestDriver *driver, const MigrationOffer *offer,
+                                     const char *node, MigrationVerdict *verdict);
 /* If the migration target runs release 0.1.0 (its check result has no `streams`), adds an
  * obstacle for each thing that it cannot receive. */
 void legacy_check_migration_to_0_1_0(const GuestDriver *driver, const MigrationOffer *offer,

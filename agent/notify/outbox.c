@@ -16,8 +16,9 @@ enum { FORGET_S = 3600, LINES_OF_KIND_MAX = 3, SUBJECTS_MAX = 50 };
 enum { SLOW_EXTRA_S = 120 };
 
 /* Alarms that each guest has for itself. The rest of the key names the guest. */
-static const char *const guest_alarms[] = {
-    "guest/", "boot/", "crashed/", "ended/", "replica/", "replica-volumes/", "ha/guest/"};
+static const char *const guest_alarms[] = {"guest/",           "boot/",       "crashed/",
+                                           "ended/",           "restarting/", "replica/",
+                                           "replica-volumes/", "ha/guest/"};
 
 typedef struct {
     char *text;     /* text of the active alarm or failure; NULL: none */

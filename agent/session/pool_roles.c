@@ -71,6 +71,7 @@ static const PoolMethod basic[] = {
     {"guest.start", authorize_guest}, {"guest.shutdown", authorize_guest}, {"guest.stop", authorize_guest},
     {"guest.reboot", authorize_guest}, {"guest.reset", authorize_guest}, {"guest.pause", authorize_guest},
     {"guest.resume", authorize_guest}, {"guest.sendkey", authorize_guest}, {"guest.console", authorize_guest},
+    {"guest.logs", authorize_guest},
     {"guest.display", authorize_guest}, {"guest.screenshot", authorize_guest},
     {"guest.snapshot", authorize_guest}, {"guest.rollback", authorize_guest, DEFINES},
     {"guest.snapshot_delete", authorize_guest}, {"guest.snapshot_set", authorize_guest},

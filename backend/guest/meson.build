@@ -1,5 +1,6 @@
 # Without libvirt and LXC, for whoever only describes guests.
 spec_lib = static_library('spec',
+  'spec/application.c',
   'spec/check.c',
   'spec/cloud_init.c',
   'spec/config_drive.c',

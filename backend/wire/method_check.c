@@ -345,6 +345,9 @@ static json_t *normalize_string_parameter(const WireParameter *parameter, const 
 
 static json_t *parse_list_parameter(const WireParameter *parameter, const char *text)
 {
+    if (parameter->syntax == WIRE_SYNTAX_VARIABLES) /* a value may have commas */
+        return json_pack("[s]", text);
+
     json_t *list = json_array();
     g_auto(GStrv) words = parameter->syntax == WIRE_SYNTAX_SSH_KEYS ? ssh_keys_split_list(text)
                                                                     : g_strsplit(text, ",", -1);

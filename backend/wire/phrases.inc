@@ -134,6 +134,7 @@
  "Snapshot[ {snapshot}] of {@} described"},
 {"guest.console", "Open the console of {@}", "Console of {@} opened"},
 {"guest.display", "Open the screen of {@}", "Screen of {@} opened"},
+{"guest.logs", "Read the output of {@}"},
 {"guest.screenshot", "Take a screenshot of {@}", "Screenshot of {@} taken"},
 {"guest.shell", "Open a shell in {@}", "Shell in {@} opened"},
 {"guest.exec", "Run a program in {@}", "Program started in {@}"},

@@ -68,6 +68,7 @@ if build_agent
     ['proxmox/proxmox_edit', [proxmox]],
     ['base/rate', [agent]],
     ['store/replica', [store]],
+    ['guest/application', [guest]],
     ['guest/spec', [random_spec, guest]],
     ['storage/storage', [storage]],
     ['storage/storage_blocks', [storage]],

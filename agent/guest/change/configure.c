@@ -18,6 +18,7 @@
 #include "agent/storage/media.h"
 #include "backend/base/error.h"
 #include "backend/firewall/file.h"
+#include "backend/guest/spec/application.h"
 #include "backend/guest/spec/fields.h"
 #include "backend/guest/spec/pending.h"
 #include "backend/wire/compat.h"
@@ -93,7 +94,14 @@ static gboolean apply_params_to_guest_fields(GuestChange *change, const char *pr
         if (!unset_field(changes, field, error))
             return FALSE;
     }
-    (void)json_object_update_new(changes, guest_configure_extract_fields(given, prefix));
+
+    g_autoptr(json_t) fields = guest_configure_extract_fields(given, prefix);
+    if (wire_strings_contain(params.unset, "env"))
+        change->spec->env = (WireStrings){0};
+    if (!guest_application_merge_variables(change->spec, fields, error))
+        return FALSE;
+    (void)json_object_update(changes, fields);
+
     STRINGS_EACH (name, params.revert)
         if (json_object_set(changes, name, json_object_get(running, name)) != 0 &&
             !unset_field(changes, name, error))

@@ -6,6 +6,7 @@
 #include "agent/guest/steps/vnets.h"
 #include "agent/storage/images.h"
 #include "backend/base/error.h"
+#include "backend/guest/spec/application.h"
 #include "backend/guest/spec/check.h"
 #include "backend/guest/spec/fields.h"
 #include "backend/wire/compat.h"
@@ -70,6 +71,8 @@ static gboolean apply_create_params_to_spec(GuestSpec *spec, const json_t *given
                                                      .size = params.disk};
         GUEST_SET(spec, unprivileged, WIRE_OR(params, unprivileged, true));
     }
+    if (!guest_application_merge_variables(spec, fields, error))
+        return FALSE;
     if (!guest_fields_apply(spec, fields, error))
         return FALSE;
     if (seeded && gets_generation_id(spec))
@@ -200,6 +203,8 @@ gboolean guest_create_run(const TaskRequest *request, const Job *job, json_t **r
     if (!creation.driver->create(&creation.settings, request->native, spec, job, error) ||
         !guest_creation_end(&creation, result, error))
         return FALSE;
+    if (guest_is_application(spec))
+        wire_array_add_printf(remarks, "Read its output: gantry guest logs %s", spec->name);
     if (spec->emulated && json_array_size(remarks) > 0 &&
         !guest_create_params(request->params).spec)
         wire_array_add_printf(

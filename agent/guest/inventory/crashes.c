@@ -5,6 +5,10 @@
  * across restarts of the agent. A shutdown from inside the guest raises none. HA reports its
  * own guests.
  *
+ * An application's init records why it ended, so its failure needs neither that file nor a
+ * guess about tasks. While the init restarts it, which HA cannot see, the alarm is
+ * restarting/ID.
+ *
  * A guest that was running when its node or agent went down, and is then found stopped, is
  * `interrupted` until it runs again. That is no alarm, because it may be about to autostart, or
  * may have been recovered elsewhere. A file in the state directory keeps the time across
@@ -56,9 +60,21 @@ static void clear_interruption_marker(const Agent *agent, Guest *guest)
     guest->interrupted = 0;
 }
 
+/* failure: NULL clears the alarm. */
+static void set_restart_alarm(const Agent *agent, const Guest *guest, const char *failure)
+{
+    g_autofree char *key = g_strconcat("restarting/", guest->id, NULL);
+    if (failure)
+        alarms_raise(agent->alarms, EVENT_WARNING, key, guest->id, "%s is being restarted: %s",
+                     guest->summary->name, failure);
+    else
+        alarms_clear_by_key(agent->alarms, key);
+}
+
 void guest_clear_crash_alarms(const GuestTable *table, Guest *guest)
 {
     clear_alarms(table->agent, guest);
+    set_restart_alarm(table->agent, guest, NULL);
     clear_interruption_marker(table->agent, guest);
 }
 
@@ -103,6 +119,9 @@ static gboolean has_init_exited(const GuestTable *table, const Guest *guest,
     const Agent *agent = table->agent;
     if (guest->summary->state != GUEST_STATE_STOPPED)
         return FALSE;
+    if (guest->summary->failure)
+        return TRUE;
+
     g_autofree char *marker = path_of_pid1_exit_marker(agent, guest);
     if (!was_active || guest->summary->cause != GUEST_CAUSE_INIT_DIED ||
         may_be_stopped_by_task(table, guest) || agent->supervisor->node_is_leaving())
@@ -139,6 +158,11 @@ void guest_detect_crash(const GuestTable *table, Guest *guest, gboolean was_acti
         guest_detect_unobserved_stop(table, guest);
     if (guest->summary->state != GUEST_STATE_STOPPED)
         clear_interruption_marker(agent, guest);
+
+    const char *failure = guest->summary->failure;
+    set_restart_alarm(agent, guest,
+                      guest_state_is_active(guest->summary->state) ? failure : NULL);
+
     if (agent->supervisor->has(agent, guest) || agent->supervisor->hides(agent, guest) ||
         (!crashed && !has_init_exited(table, guest, was_active))) {
         clear_alarms(agent, guest);
@@ -147,6 +171,7 @@ void guest_detect_crash(const GuestTable *table, Guest *guest, gboolean was_acti
     g_autofree char *key = g_strconcat(crashed ? "crashed/" : "ended/", guest->id, NULL);
     /* Log no separate event for a crash, which already has an error event. */
     alarms_raise_full(agent->alarms, crashed ? EVENT_ERROR : EVENT_WARNING, key, guest->id,
-                      crashed, "%s %s, and is still down", guest->summary->name,
-                      crashed ? "crashed" : "stopped unexpectedly");
+                      crashed, "%s %s, and is still down%s%s", guest->summary->name,
+                      crashed ? "crashed" : "stopped unexpectedly", failure ? ": " : "",
+                      failure ? failure : "");
 }

@@ -7,6 +7,7 @@
 #include "agent/guest/steps/start.h"
 #include "backend/base/error.h"
 #include "backend/base/text.h"
+#include "backend/guest/spec/application.h"
 #include "backend/guest/spec/fields.h"
 #include "backend/guest/spec/pending.h"
 #include "backend/wire/message.h"
@@ -87,6 +88,8 @@ static gboolean run_reboot(const TaskRequest *request, const GuestSettings *sett
         const char *item = wire_get_string(one, "item", "");
         if (driver->reapply_changes && g_str_equal(item, "memory"))
             continue; /* any reboot applies it */
+        if (guest_application_has_field(item))
+            continue; /* likewise */
 
         applies |= g_str_has_suffix(item, ".bridge") || g_str_has_suffix(item, ".vlan");
         text_append_item(items, ", ", "%s", item);

@@ -66,6 +66,8 @@ static gboolean run_hook(const char *what, const GuestSpec *spec, const char *na
         return check_start_allowed(spec, native, error);
     if (g_str_equal(what, "reapply") && driver->reapply_changes)
         return driver->reapply_changes(native, spec, init, error);
+    if (g_str_equal(what, "init") && driver->supply_init)
+        return driver->supply_init(native, spec, init, error);
     if (text_is_any(what, "mount", "unmount"))
         return mount_volumes(spec, g_str_equal(what, "mount"), error);
     if (g_str_equal(what, "devices"))
@@ -88,7 +90,7 @@ int guest_hook_main(int argc, char **argv)
         (void)fprintf(
             stderr,
             "usage: gantryd guest-hook starting|ended|devices|unplug|mounts|mount|unmount|"
-            "reapply vm|ct\n");
+            "reapply|init vm|ct\n");
         return 2;
     }
     const char *file = g_str_equal(argv[2], "ct") ? g_getenv("LXC_CONFIG_FILE") : NULL;

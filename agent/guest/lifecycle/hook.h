@@ -6,6 +6,7 @@
  *              hookscript. The agent then starts it (boot.h), with its script.
  *   mounts     Refuses to start a privileged container that has a symbolic link in the path
  *              of a mount point.
+ *   init       Puts the node's init into an application container.
  *   ended      Spawns the hookscript's post-stop phase.
  *   devices    Gives a container the device files that have their own owner and mode, and
  *              limits or disconnects its NICs. */

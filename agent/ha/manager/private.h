@@ -87,7 +87,8 @@ typedef struct {
     GuestKind kind;
     char *id, *name, *native, *node, *from;
     GuestState state;
-    gint64 memory; /* bytes; 0: not read from its definition yet */
+    gint64 memory;           /* bytes; 0: not read from its definition yet */
+    gboolean is_application; /* read together with `memory` */
 } HaOwner;
 
 /* The state of placement/rule_repair.c. */

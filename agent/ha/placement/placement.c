@@ -10,7 +10,7 @@
 #include "agent/store/document.h"
 #include "agent/task/manager.h"
 #include "backend/base/error.h"
-#include "backend/guest/spec/spec.h"
+#include "backend/guest/spec/application.h"
 #include "backend/wire/params/node.h"
 
 /* Caps a guest's memory, so that sums cannot overflow whatever the definitions say. */
@@ -116,8 +116,21 @@ static gint64 guest_memory_size(const HaManager *manager, HaOwner *owner)
     if (owner->memory)
         return owner->memory;
     g_autoptr(GuestSpec) spec = ha_read_guest_spec(manager, owner->kind, owner->number);
+    owner->is_application = guest_is_application(spec);
     owner->memory = spec && spec->memory > 0 ? MIN(spec->memory, MEMORY_MAX) : HA_MEMORY_STEP;
     return owner->memory;
+}
+
+/* An older node cannot report that it lacks this. */
+static const char *find_missing_release(const HaManager *manager, const HaOwner *owner,
+                                        const char *node)
+{
+    if (!owner || !owner->is_application)
+        return NULL;
+
+    g_autofree char *older =
+        cluster_nodes_find_older_than_release(manager->agent->store, "0.4.0", node);
+    return older ? "Gantry 0.4.0, for the application's init" : NULL;
 }
 
 static guint32 node_bitmask(const HaManager *manager, const char *node)
@@ -166,7 +179,7 @@ PlacementGuest ha_placement_build_guest_input(const HaManager *manager, int numb
         guest.gaps[i] = (PlacementMissing){
             .disks = is_saved ? "its saved memory" : disks,
             .disks_absent = !is_saved && disks != look.unreached && disks != look.shared,
-            .others = look.lacks,
+            .others = look.lacks ? look.lacks : find_missing_release(manager, owner, node),
             .loss = purpose == PLACEMENT_MIGRATION
                         ? 0
                         : replica_expected_age_at_next_run(replica, node),

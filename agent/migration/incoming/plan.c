@@ -510,6 +510,7 @@ MigrationVerdict *incoming_plan_migration(const GuestSettings *settings,
     g_autoptr(GPtrArray) spaces = g_ptr_array_new_with_free_func(target_storage_info_destroy);
     const Planner planner = {settings->storages, offer, verdict, spaces};
     verdict->streams = TRUE;
+    verdict->applications = TRUE;
     if (offer->storage && !json_object_get(settings->storages, offer->storage))
         migration_add_obstacle(verdict, "gantry storage ls lists that node's storages",
                                "the target node has no storage %s", offer->storage);

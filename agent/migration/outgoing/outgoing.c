@@ -260,6 +260,9 @@ static void check_disk_destinations(const Outgoing *outgoing)
     if (!outgoing->verdict->streams)
         legacy_check_migration_to_0_1_0(outgoing->driver, outgoing->offer, outgoing->route.node,
                                         outgoing->verdict);
+    if (!outgoing->verdict->applications)
+        legacy_check_migration_to_0_3_0(outgoing->driver, outgoing->offer, outgoing->route.node,
+                                        outgoing->verdict);
     outgoing_migration_check_volumes(outgoing);
     check_disks_to_copy_exist(outgoing);
 }

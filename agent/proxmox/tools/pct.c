@@ -4,6 +4,7 @@
 #include "backend/base/io.h"
 #include "backend/storage/filesystem/mount.h"
 #include "backend/wire/compat.h"
+#include "init/protocol.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -51,6 +52,12 @@ static int run_in_container_via_cli(const Tool *tool, json_t *argv, int input, i
     return tool_spawn(command, input, output);
 }
 
+static gboolean runs_application(const char *native)
+{
+    g_autofree char *config = io_read_text("%s/config", native);
+    return config && strstr(config, "\nlxc.init.cmd = " INIT_PROGRAM "\n");
+}
+
 /* Runs the program with lxc-attach. Scripts export variables for pct exec, and call it in loops
  * that read standard input. So for root the program inherits the caller's environment and
  * descriptors, which a stream through the agent cannot provide. PATH is not inherited: under
@@ -69,6 +76,8 @@ static int run_with_lxc_attach(Tool *tool, const json_t *argv)
         "[s,s,s,s,s,s,s,s,s]", "lxc-attach", "-P", top, "-n", name,
         tool_get_bool_cli_option(tool, "keep-env", TRUE) ? "--keep-env" : "--clear-env",
         "--set-var", PATH, "--");
+    if (runs_application(native))
+        wire_array_add(command, INIT_PROGRAM); /* which adds its variables */
     (void)json_array_extend(command, (json_t *)(gintptr)argv);
     return tool_spawn(command, -1, -1);
 }

@@ -2,6 +2,8 @@
  * the description as comments. */
 #include "backend/base/text.h"
 #include "backend/formats/pveconf/config.h"
+#include "backend/guest/spec/application.h"
+#include "backend/guest/spec/fields.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
@@ -12,6 +14,8 @@ enum { LINES_MAX = 4096 };
 #define PLAIN " !\"$&'()*+,/;<=>?@[\\]^`{|}"
 /* Keys that describe the guest's state on the source host, not the guest itself. */
 #define BOOKKEEPING "^(lock|parent|snaptime|meta|digest|vmstate|running.*|unused[0-9]+)$"
+/* Proxmox VE has no keys for most of an application, so an archive has this one, with JSON. */
+#define APPLICATION "gantry_application"
 
 GuestSpec *proxmox_config_parse(GuestKind kind, const char *text, GPtrArray *skipped)
 {
@@ -40,6 +44,9 @@ GuestSpec *proxmox_config_parse(GuestKind kind, const char *text, GPtrArray *ski
     if (description->len > 0)
         wire_set_string(keys, "description", description->str);
     GuestSpec *spec = guest_spec_new(kind);
+    guest_fields_deserialize(spec, wire_get_string(keys, APPLICATION, NULL),
+                             guest_application_has_field);
+    (void)json_object_del(keys, APPLICATION);
     (void)proxmox_config_apply_to_spec(spec, keys, skipped, NULL);
     return spec;
 }
@@ -83,10 +90,22 @@ static void add_firewall_option_to_nics(const GuestSpec *spec, json_t *keys)
     }
 }
 
+static void replace_application_keys(const GuestSpec *spec, json_t *keys)
+{
+    if (!guest_is_application(spec))
+        return;
+
+    g_autofree char *fields = guest_fields_serialize(spec, NULL, guest_application_has_field);
+    wire_set_string(keys, APPLICATION, fields);
+    (void)json_object_del(keys, "env");
+    (void)json_object_del(keys, "entrypoint");
+}
+
 char *proxmox_config_print(const GuestSpec *spec)
 {
     g_autoptr(json_t) keys = proxmox_config_from_spec(spec);
     add_firewall_option_to_nics(spec, keys);
+    replace_application_keys(spec, keys);
     g_autofree char *description =
         g_uri_escape_string(wire_get_string(keys, "description", ""), PLAIN "\n", TRUE);
     GString *text = g_string_new(description);

@@ -2,12 +2,16 @@
  *
  * The Proxmox key `lxc` lists the lines of the LXC configuration that no spec field covers,
  * then those in the spec's field `lxc`. Setting a Proxmox key changes only that field. As in
- * Proxmox, the field's lxc.environment.runtime lines appear under the key `env` instead. */
+ * Proxmox, the field's lxc.environment.runtime lines appear under the key `env` instead.
+ *
+ * For an application, `env` and `entrypoint` are fields of the spec. */
 #include "backend/base/error.h"
 #include "backend/formats/pveconf/config.h"
 #include "backend/formats/pveconf/schema.h"
+#include "backend/guest/spec/application.h"
 #include "backend/wire/compat.h"
 #include "backend/wire/message.h"
+#include "backend/wire/values/variables.h"
 
 #include <string.h>
 
@@ -62,11 +66,41 @@ static char *extract_env_variables(const char *field)
     return g_string_free(text, FALSE);
 }
 
+/* Proxmox's variables have one line each. */
+static char *escape_variable(const char *variable)
+{
+    GString *text = g_string_new(variable);
+    (void)g_string_replace(text, "\n", "\\n", 0);
+    (void)g_string_replace(text, "\r", "\\r", 0);
+    return g_string_free(text, FALSE);
+}
+
+static char *format_variables(const GuestSpec *spec)
+{
+    g_autofree char *raw = extract_env_variables(spec->lxc);
+    GString *text = g_string_new(raw);
+    STRINGS_EACH (variable, spec->env) {
+        g_autofree char *line = escape_variable(variable);
+        text_append_item(text, "\n", "%s", line);
+    }
+    return g_string_free(text, FALSE);
+}
+
+/* Proxmox's entry point is the whole command. Returns NULL for the image's. */
+static char *format_entry_point(const GuestSpec *spec)
+{
+    return spec->entrypoint ? g_strjoin(" ", spec->entrypoint, spec->command, NULL) : NULL;
+}
+
 void proxmox_lxc_keys_from_spec(const GuestSpec *spec, json_t *config)
 {
     g_autoptr(GPtrArray) lines = list_raw_lxc_config_lines(spec, FALSE);
     g_autoptr(json_t) list = json_array();
-    g_autofree char *variables = extract_env_variables(spec->lxc);
+    g_autofree char *entry_point = format_entry_point(spec);
+    if (entry_point)
+        wire_set_string(config, "entrypoint", entry_point);
+
+    g_autofree char *variables = format_variables(spec);
     add_normalized_lines(lines, spec->lxc);
     PTR_EACH (const char, line, lines) {
         g_auto(GStrv) halves = g_strsplit(line, " =", 2);
@@ -144,8 +178,50 @@ static gboolean append_env_variables(GString *field, const char *text, GError **
     return TRUE;
 }
 
-gboolean proxmox_lxc_keys_to_spec(const GuestSpec *spec, json_t *keys, GError **error)
+/* Both take their key out of `keys`. A value that is sent back as it was shown stays. */
+static void take_variables(GuestSpec *spec, json_t *keys)
 {
+    if (!guest_is_application(spec) || !json_object_get(keys, "env"))
+        return;
+
+    g_autofree char *lines = proxmox_env_to_lines(json_object_get(keys, "env"));
+    json_t *variables = guest_spec_own_json_ref(spec, json_array());
+    SPLIT_EACH (line, lines, "\n") {
+        const char *before = variables_find(spec->env.items, line);
+        g_autofree char *shown = before ? g_strchomp(escape_variable(before)) : NULL;
+        if (*line)
+            variables_set(variables, g_strcmp0(shown, line) == 0 ? before : line);
+    }
+
+    spec->env = wire_strings_from_json(variables);
+    spec->given.env = spec->env.count > 0;
+    (void)json_object_del(keys, "env");
+}
+
+static void take_entry_point(GuestSpec *spec, json_t *keys)
+{
+    const char *given = wire_get_string(keys, "entrypoint", "");
+    const gboolean is_new = spec->kind == GUEST_KIND_CT && !spec->name;
+    if (!json_object_get(keys, "entrypoint") || (!is_new && !guest_is_application(spec)))
+        return;
+
+    /* Clients send Proxmox's default, which the schema remembers. */
+    const gboolean is_default = text_is_any(given, "", "/sbin/init");
+    const char *wanted = is_default ? NULL : given;
+    g_autofree char *shown = format_entry_point(spec);
+    if (g_strcmp0(wanted, shown) != 0) {
+        spec->entrypoint = guest_spec_strdup(spec, wanted);
+        spec->command = NULL;
+    }
+    if (!is_default)
+        (void)json_object_del(keys, "entrypoint");
+}
+
+gboolean proxmox_lxc_keys_to_spec(GuestSpec *spec, json_t *keys, GError **error)
+{
+    take_variables(spec, keys);
+    take_entry_point(spec, keys);
+
     const json_t *list = json_object_get(keys, "lxc"), *env = json_object_get(keys, "env");
     if (spec->kind != GUEST_KIND_CT || (!list && !env))
         return TRUE;

@@ -108,5 +108,6 @@ const char *proxmox_find_key_for_disk(GHashTable *disks, const GuestDiskSpec *di
 void proxmox_lxc_keys_from_spec(const GuestSpec *spec, json_t *config);
 /* Merges a request's `lxc` and `env` into the key `lxc`, in the syntax of the spec's field; it
  * is empty if there are no lines. Each line of the request's `lxc` is "KEY: VALUE" or "KEY =
- * VALUE", and of its `env` "NAME=VALUE". An error has one of the two as its field. */
-gboolean proxmox_lxc_keys_to_spec(const GuestSpec *spec, json_t *keys, GError **error);
+ * VALUE", and of its `env` "NAME=VALUE". An error has one of the two as its field. An
+ * application's `env` and `entrypoint` go into the spec instead. */
+gboolean proxmox_lxc_keys_to_spec(GuestSpec *spec, json_t *keys, GError **error);

@@ -1,15 +1,18 @@
 /* Creating a container from a template, or as a clone with a new name, addresses and SSH host
  * keys. Its root file system comes first, then its configuration. */
 #include "backend/guest/lxc/action.h"
+#include "backend/guest/lxc/application/config.h"
 #include "backend/guest/lxc/identity.h"
 #include "backend/guest/lxc/network.h"
 #include "backend/guest/lxc/observe/describe.h"
+#include "backend/guest/lxc/oci.h"
 #include "backend/guest/lxc/ports.h"
 #include "backend/guest/lxc/root.h"
 #include "backend/guest/lxc/spec/mounts.h"
 #include "backend/guest/lxc/spec/raw.h"
 #include "backend/guest/lxc/spec/spec.h"
 #include "backend/guest/lxc/template/architecture.h"
+#include "backend/guest/lxc/template/image.h"
 
 #include "backend/base/error.h"
 #include "backend/base/io.h"
@@ -35,7 +38,8 @@ static gboolean fail_cannot_create_path(const char *native, GError **error)
 
 gboolean lxc_set_aside_stale_snapshot_records(const char *native, GError **error)
 {
-    static const char *const names[] = {"snaps", "snaps.moving", "parent", "unused"};
+    static const char *const names[] = {"snaps",  "snaps.moving",      "parent",
+                                        "unused", LXC_APPLICATION_LOG, LXC_APPLICATION_OLD_LOG};
     const gint64 now = g_get_real_time();
     for (size_t i = 0; i < G_N_ELEMENTS(names); i++) {
         g_autofree char *path = g_build_filename(native, names[i], NULL);
@@ -67,7 +71,11 @@ gboolean lxc_config_create(const char *native, const char *text, GError **error)
         return FALSE;
     if (chmod(native, 0711) < 0)
         return fail_cannot_create_path(native, error);
-    g_autofree char *uuid = g_uuid_string_random(), *own = lxc_config_set_uuid(text, uuid);
+
+    g_autoptr(GString) config = g_string_new(text);
+    lxc_application_set_log_path(config, native);
+    g_autofree char *uuid = g_uuid_string_random();
+    g_autofree char *own = lxc_config_set_uuid(config->str, uuid);
     g_autofree char *draft = g_build_filename(native, DRAFT, NULL);
     if (!g_file_set_contents_full(draft, own, -1, G_FILE_SET_CONTENTS_DURABLE, 0640, &failure))
         return wire_fail(error, WIRE_ERROR_STORAGE, "%s", failure->message);
@@ -87,6 +95,17 @@ gboolean lxc_undo_partial_create(const GuestSettings *settings, const char *nati
     return TRUE;
 }
 
+static gboolean fill_root(const GuestDiskSpec *root, const LxcSubidRange *mapping,
+                          GuestSpec *spec, const Job *job, GError **error)
+{
+    if (lxc_image_is_oci(root->archive))
+        return lxc_oci_unpack(root->source, root->archive, mapping, spec, job, error);
+
+    if (!guest_application_check_applies(spec, error))
+        return FALSE;
+    return lxc_unpack_template(root->source, root->archive, mapping, job, error);
+}
+
 gboolean lxc_create(const GuestSettings *settings, const char *native, GuestSpec *spec,
                     const Job *job, GError **error)
 {
@@ -101,14 +120,14 @@ gboolean lxc_create(const GuestSettings *settings, const char *native, GuestSpec
         return FALSE;
     if (chown(root->source, mapping.first, mapping.first) < 0)
         return fail_cannot_create_path(root->source, error);
-    g_autoptr(LxcRootfs) rootfs =
-        lxc_unpack_template(root->source, root->archive, &mapping, job, error)
-            ? lxc_rootfs_open(root->source, error)
-            : NULL;
+    if (!fill_root(root, &mapping, spec, job, error))
+        return FALSE;
+
+    g_autoptr(LxcRootfs) rootfs = lxc_rootfs_open(root->source, error);
     if (!rootfs)
         return FALSE;
     g_autofree char *init = lxc_rootfs_realpath_basename(rootfs, "sbin/init");
-    if (!init)
+    if (!init && !guest_is_application(spec))
         return wire_fail_remedy(
             error, REMEDY("image.list"), WIRE_ERROR_PARAMS, "template",
             "%s has no /sbin/init, so the container could not start: use the "
@@ -119,7 +138,8 @@ gboolean lxc_create(const GuestSettings *settings, const char *native, GuestSpec
     guest_set_default_nameservers(spec, NULL, job);
     spec->distribution = guest_spec_own_pointer(spec, lxc_identity_read_distribution(rootfs));
     g_autoptr(GString) config = lxc_spec_to_new_config(spec, mapping.first, mapping.count);
-    g_string_append(config, lxc_config_lines_for_init_system(rootfs));
+    if (!guest_is_application(spec))
+        g_string_append(config, lxc_config_lines_for_init_system(rootfs));
     if (!lxc_raw_validate_config_lines(config->str, NULL, spec, job, error) ||
         !lxc_identity_renew(rootfs, spec->hostname ? spec->hostname : spec->name, job, error) ||
         !lxc_identity_set_root_credentials(rootfs, spec, job, error) ||

@@ -4,6 +4,8 @@
 #include "backend/guest/backup/backup.h"
 #include "backend/guest/disks.h"
 #include "backend/guest/lxc/action.h"
+#include "backend/guest/lxc/application/log.h"
+#include "backend/guest/lxc/application/supply.h"
 #include "backend/guest/lxc/nics.h"
 #include "backend/guest/lxc/observe/describe.h"
 #include "backend/guest/lxc/observe/observe.h"
@@ -53,6 +55,8 @@ const GuestDriver guest_driver_lxc = {
     .read_spec = read_spec,
     .definition_from_spec = lxc_definition_from_spec,
     .get_definition = lxc_get_definition,
+    .supply_init = lxc_application_supply_init,
+    .read_output = lxc_application_read_output,
     .redact_definition = lxc_redact_definition,
     .collect_paths_in_use = lxc_collect_paths_in_use,
     .collect_definition_paths = lxc_collect_paths_in_definition,

@@ -7,7 +7,9 @@
 #include "backend/guest/lxc/ports.h"
 #include "backend/guest/lxc/spec/config.h"
 #include "backend/guest/lxc/spec/spec.h"
+#include "backend/guest/spec/application.h"
 #include "backend/wire/message.h"
+#include "init/protocol.h"
 
 #include <arpa/inet.h>
 #include <string.h>
@@ -272,8 +274,8 @@ enum { MANAGER_SECONDS = 30 };
 #define BUSYBOX "/" LXC_OCI_BUSYBOX
 
 /* Shell commands. $1 is the interface, and $2 the former text of the file that all NICs share:
- * ifdown must know how the interface was brought up. $3 is set if it uses DHCP for IPv4. A
- * manager without `stop` finds out by itself what has changed. */
+ * ifdown must know how the interface was brought up. $3 is set if it uses DHCP for IPv4, and $4
+ * is its MTU or 0. A manager without `stop` finds out by itself what has changed. */
 typedef struct {
     const LxcNetworkFormat *format; /* NULL for an OCI container, which has no such files */
     const char *stop, *start;
@@ -298,11 +300,20 @@ static const ManagerCommands manager_commands[] = {
      "nic=$1; [ -z \"$3\" ] || " LXC_OCI_DHCP},
 };
 
+static const ManagerCommands application_commands = {
+    .stop = INIT_NETWORK " release \"$1\"",
+    .start = "[ -z \"$3\" ] || " INIT_NETWORK " dhcp \"$1\" \"$4\"",
+};
+
 /* Returns NULL if the container has no known network manager. */
 static const ManagerCommands *find_network_manager_commands(LxcHandle *handle)
 {
     g_autofree char *path = g_strdup_printf("/proc/%d/root/.", (int)handle->init_pid(handle));
     g_autoptr(LxcRootfs) root = lxc_rootfs_open(path, NULL);
+    g_autofree char *init = lxc_get_config_item(handle, "lxc.init.cmd");
+    if (text_is_any(init, INIT_PROGRAM))
+        return &application_commands;
+
     const NetworkBackend *manager = root ? find_network_manager(root) : NULL;
     if (!root || (!manager && !lxc_rootfs_exists(root, LXC_OCI_BUSYBOX)))
         return NULL;
@@ -324,6 +335,7 @@ static void run_network_manager_command(LxcHandle *handle, const ManagerCommands
 {
     const char *name = lxc_ports_guest_ifname(nic);
     g_autofree char *script = g_strconcat("exec </dev/null >/dev/null 2>&1; ", command, NULL);
+    g_autofree char *mtu = g_strdup_printf("%d", (int)nic->mtu);
     g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
     g_strv_builder_add_many(builder, "lxc-attach", "-P", handle->config_path, "-n",
                             handle->name, "--clear-env", "-v",
@@ -331,7 +343,7 @@ static void run_network_manager_command(LxcHandle *handle, const ManagerCommands
                             "--", commands->format ? NULL : BUSYBOX, NULL);
     g_strv_builder_add_many(builder, "sh", "-c", script, "sh", name, old_file,
                             guest_nic_ip(nic, GUEST_IPV4).mode == GUEST_IP_DHCP ? "dhcp" : "",
-                            NULL);
+                            mtu, NULL);
     g_auto(GStrv) argv = g_strv_builder_end(builder);
     const gboolean paused = lxc_state_parse(handle->state(handle)) != GUEST_STATE_RUNNING;
     if (paused || !program_run((const char *const *)argv, MANAGER_SECONDS, NULL, NULL))
@@ -339,6 +351,33 @@ static void run_network_manager_command(LxcHandle *handle, const ManagerCommands
                  "the network manager in container '%s' has not reconfigured %s, because %s. "
                  "Static addresses apply anyway; reboot the container for the rest",
                  handle->name, name, paused ? "the container is paused" : "its command failed");
+}
+
+void lxc_network_update_application_dns(LxcHandle *handle, const GuestSpec *old,
+                                        const GuestSpec *spec, const Job *job)
+{
+    if (!guest_is_application(spec))
+        return;
+    if (g_strcmp0(old->nameserver, spec->nameserver) == 0 &&
+        g_strcmp0(old->searchdomain, spec->searchdomain) == 0)
+        return;
+    if (lxc_state_parse(handle->state(handle)) != GUEST_STATE_RUNNING) {
+        job_warn(job, "container '%s' is paused: reboot it, or DHCP may undo the DNS settings",
+                 handle->name);
+        return;
+    }
+
+    const char *script = INIT_NETWORK;
+    const char *servers = spec->nameserver ? spec->nameserver : "";
+    const char *domains = spec->searchdomain ? spec->searchdomain : "";
+    const char *argv[] = {"lxc-attach", "-P",         handle->config_path,
+                          "-n",         handle->name, "--clear-env",
+                          "--",         script,       "dns",
+                          servers,      domains,      NULL};
+    g_autoptr(GError) failure = NULL;
+    if (!program_run(argv, MANAGER_SECONDS, NULL, &failure))
+        job_warn(job, "reboot container '%s', or DHCP may undo the DNS settings: %s",
+                 handle->name, failure->message);
 }
 
 void lxc_network_stop_nic(LxcHandle *handle, const GuestSpec *running, const GuestNicSpec *nic,

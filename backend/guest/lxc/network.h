@@ -32,3 +32,8 @@ void lxc_network_start_nic(LxcHandle *handle, const GuestNicSpec *nic, const Job
 gboolean lxc_network_manager_sets_dns(const LxcRootfs *root);
 /* Whether LXC assigns the IP addresses; a reboot from inside then keeps the old ones. */
 gboolean lxc_network_is_set_by_lxc(const LxcRootfs *root);
+
+/* Tells a running application container's DHCP script of changed DNS settings. Failures are
+ * warnings. */
+void lxc_network_update_application_dns(LxcHandle *handle, const GuestSpec *old,
+                                        const GuestSpec *spec, const Job *job);

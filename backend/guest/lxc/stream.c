@@ -5,8 +5,11 @@
 #include "backend/base/program.h"
 #include "backend/base/wait.h"
 #include "backend/guest/lxc/action.h"
+#include "backend/guest/lxc/application/log.h"
+#include "backend/guest/lxc/oci.h"
 #include "backend/guest/lxc/pump.h"
 #include "backend/wire/compat.h"
+#include "init/protocol.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -25,6 +28,12 @@
 #include <unistd.h>
 
 enum { HANGUP_SECONDS = 2, EXEC_SECONDS = 60, PASSWD_MAX = 65536 };
+
+static gboolean runs_application(LxcHandle *handle)
+{
+    g_autofree char *init = lxc_get_config_item(handle, "lxc.init.cmd");
+    return g_strcmp0(init, INIT_PROGRAM) == 0;
+}
 
 /* ---- console ---- */
 
@@ -48,9 +57,15 @@ static int open_console(LxcHandle *handle, int number, gboolean take, int *termi
     }
 }
 
-/* Sends the earlier output of /dev/console, if a buffer is configured. */
-static void send_console_log(LxcHandle *handle, int data)
+/* Sends the earlier output of /dev/console, from an application's log or LXC's buffer. */
+static void send_console_log(LxcHandle *handle, const char *native, int data)
 {
+    if (runs_application(handle)) {
+        g_autoptr(GString) tail = lxc_application_read_tail(native);
+        (void)io_write_all(data, tail->str, tail->len);
+        return;
+    }
+
     guint64 length = 0;
     struct lxc_console_log log = {.read = true, .read_max = &length};
     if (handle->console_log(handle, &log) != 0 || !log.data)
@@ -126,7 +141,7 @@ static gboolean run_console(const char *native, const GuestStreamRequest *reques
                 ? " outside Gantry, for example by lxc-console; 'pgrep -a lxc-console' finds it"
                 : "; it can be taken over");
     if (number == 0)
-        send_console_log(handle, request->data);
+        send_console_log(handle, native, request->data);
     lxc_terminal_set_size(terminal, request->rows, request->columns);
     pump_console(request, terminal, hold, number == 0);
     return TRUE;
@@ -312,6 +327,23 @@ static int reap_child(pid_t process, int watch, gboolean kill_now)
     return WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
 }
 
+/* The init adds the application's variables. The shell is no login shell, since /etc/profile
+ * would reset PATH. An image without one gets busybox's. */
+static GStrv wrap_in_application_init(const char *const *command)
+{
+    static const char shell[] = "cd 2>/dev/null; for shell in /bin/bash /bin/sh; do [ ! -x "
+                                "$shell ] || exec $shell; done; "
+                                "exec /" LXC_OCI_BUSYBOX " sh";
+
+    g_autoptr(GStrvBuilder) words = g_strv_builder_new();
+    g_strv_builder_add(words, INIT_PROGRAM);
+    if (command)
+        g_strv_builder_addv(words, (const char **)(gintptr)command);
+    else
+        g_strv_builder_add_many(words, "/" LXC_OCI_BUSYBOX, "sh", "-c", shell, NULL);
+    return g_strv_builder_end(words);
+}
+
 static gboolean run_process_in_container(const char *native, const GuestStreamRequest *request,
                                          int *exit_status, GError **error)
 {
@@ -321,6 +353,13 @@ static gboolean run_process_in_container(const char *native, const GuestStreamRe
     g_autoptr(LxcHandle) handle = lxc_open_for_action(native, GUEST_ACTION_EXEC, error);
     if (!handle)
         return FALSE;
+
+    g_auto(GStrv) wrapped = NULL;
+    if (runs_application(handle)) {
+        wrapped = wrap_in_application_init(program.command);
+        program.command = (const char *const *)wrapped;
+    }
+
     ChildChannels ends;
     if (!open_pty_or_pipes(handle, request, &ends))
         return wire_fail_errno(error, WIRE_ERROR_FAILED,

@@ -8,7 +8,6 @@
 #include "backend/base/subprocess.h"
 #include "backend/base/text.h"
 #include "backend/base/wait.h"
-#include "backend/guest/lxc/oci.h"
 #include "backend/storage/image/image.h"
 #include "backend/wire/remedy.h"
 
@@ -238,8 +237,6 @@ static char *format_tar_exclude_dev_option(const char *prefix)
 gboolean lxc_unpack_template(const char *root, const char *archive,
                              const LxcSubidRange *mapping, const Job *job, GError **error)
 {
-    if (lxc_oci_is_image(archive))
-        return lxc_oci_unpack(root, archive, mapping, job, error);
     g_autofree char *prefix = find_rootfs_prefix(archive, mapping, job, error);
     if (!prefix)
         return FALSE;

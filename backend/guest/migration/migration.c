@@ -157,7 +157,7 @@ WIRE_STRUCT(DestinationForm, destination_form, DESTINATION_FORM)
 WIRE_STRUCT(ObstacleForm, obstacle_form, OBSTACLE_FORM)
 
 #define VERDICT_FORM(X)                                                                        \
-    X(JSON, obstacles) X(JSON, disks) X(BOOLEAN, streams)                                      \
+    X(JSON, obstacles) X(JSON, disks) X(BOOLEAN, streams) X(BOOLEAN, applications)             \
     X(BOOLEAN, io_uring) X(BOOLEAN, native_aio) X(BOOLEAN, no_iothreads)
 WIRE_STRUCT(VerdictForm, verdict_form, VERDICT_FORM)
 /* clang-format on */
@@ -460,6 +460,7 @@ void migration_verdict_merge(MigrationVerdict *verdict, const MigrationVerdict *
     g_ptr_array_unref(verdict->destinations);
     verdict->destinations = g_ptr_array_ref(other->destinations);
     verdict->streams = other->streams;
+    verdict->applications = other->applications;
     verdict->io = other->io;
 }
 
@@ -519,6 +520,7 @@ json_t *migration_verdict_json(const MigrationVerdict *verdict)
     return verdict_form_json(&(VerdictForm){.obstacles = obstacles,
                                             .disks = disks,
                                             .streams = verdict->streams,
+                                            .applications = verdict->applications,
                                             .io_uring = verdict->io.io_uring,
                                             .native_aio = verdict->io.native,
                                             .no_iothreads = verdict->io.no_iothreads});
@@ -556,6 +558,7 @@ MigrationVerdict *migration_verdict_parse(const json_t *json, GError **error)
         return wire_fail_null(error, WIRE_ERROR_PARSE,
                               "the other node sent an invalid migration check result");
     verdict->streams = form.streams;
+    verdict->applications = form.applications;
     verdict->io = (MigrationTargetIo){.io_uring = form.io_uring,
                                       .native = form.native_aio,
                                       .no_iothreads = form.no_iothreads};

@@ -1,6 +1,7 @@
 #include "backend/guest/spec/check.h"
 
 #include "backend/base/error.h"
+#include "backend/guest/spec/application.h"
 #include "backend/guest/spec/fields.h"
 #include "backend/guest/spec/list_syntax.h"
 #include "backend/wire/message.h"
@@ -161,6 +162,9 @@ void guest_spec_fill_defaults(GuestSpec *spec, const GuestSpec *old)
         spec->args = old ? guest_spec_strdup(spec, old->args) : NULL;
     if (is_set_and_equal(spec->lxc, GUEST_PASSWORD_HIDDEN))
         spec->lxc = old ? guest_spec_strdup(spec, old->lxc) : NULL;
+    guest_application_restore_secrets(spec, old);
+    if (guest_is_application(spec) && !spec->restart)
+        spec->restart = "no";
     if (spec->kind == GUEST_KIND_VM)
         fill_vm_defaults(spec, old);
     else
@@ -470,6 +474,9 @@ gboolean guest_spec_check(const GuestSpec *spec, const GuestSpec *old, GError **
         ((DIFFERS(memory) || DIFFERS(hugepages) || DIFFERS(numa) || DIFFERS(sockets)) &&
          !check_hugepages(spec, error)) ||
         (DIFFERS(boot) && !check_boot_devices_exist(spec, error)))
+        return FALSE;
+    /* A new container's image is not known yet. */
+    if (old && !guest_application_check_applies(spec, error))
         return FALSE;
     if (old && (DIFFERS(uuid) || spec->unprivileged != old->unprivileged))
         return fail_invalid_field(NULL, DIFFERS(uuid) ? "uuid" : "unprivileged",

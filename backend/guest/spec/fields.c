@@ -1,6 +1,7 @@
 #include "backend/guest/spec/fields.h"
 
 #include "backend/base/error.h"
+#include "backend/guest/spec/application.h"
 #include "backend/guest/spec/list_syntax.h"
 #include "backend/wire/message.h"
 #include "backend/wire/values/ssh_key.h"
@@ -207,6 +208,11 @@ static gboolean is_valid_command_line(const char *text)
     return words && *words && !g_regex_match_simple("[\\x01-\\x08\\x0a-\\x1f]", text, 0, 0);
 }
 
+static gboolean is_signal(const char *text)
+{
+    return guest_application_parse_signal(text) != 0;
+}
+
 static gboolean is_vlan_list(const char *text)
 {
     return guest_vlans_parse(text, &(GuestVlans){0});
@@ -254,6 +260,9 @@ gboolean guest_fields_check(const json_t *fields, GError **error)
         {"uuid", "0c5e8f2a-6a35-4d0c-9d55-0123456789ab", g_uuid_string_is_valid},
         {"mac", "52:54:00:12:34:56", .pattern = "^[0-9a-f]{2}(:[0-9a-f]{2}){5}$"},
         {"user", "anna", .pattern = "^[a-z0-9_][a-z0-9_.@$-]*$"},
+        {"run_as", "postgres or 1000:1000", .pattern = "^[\\w.@$-]+(:[\\w.@$-]+)?$"},
+        {"workdir", "/srv/app", .pattern = "^/"},
+        {"stop_signal", "SIGTERM, INT or 3", is_signal},
         {"affinity", "0-3,8", .pattern = NUMBERS},
         {"hostnodes", "0 or 0-1", .pattern = NUMBERS},
         {"machine_type", "pc-q35-7.2 or pc-i440fx-7.2", .pattern = "^[a-z][\\w.-]*$"},
@@ -294,6 +303,8 @@ gboolean guest_fields_check(const json_t *fields, GError **error)
     if (!check_mac_is_usable(wire_get_string(fields, "mac", NULL), error))
         return FALSE;
     if (!check_lxc_lines(wire_get_string(fields, "lxc", NULL), error))
+        return FALSE;
+    if (!guest_application_check_fields(fields, error))
         return FALSE;
     if (!check_user_data(wire_get_string(fields, "userdata", NULL), error))
         return FALSE;

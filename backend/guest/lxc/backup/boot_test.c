@@ -4,12 +4,18 @@
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/guest/lxc/action.h"
+#include "backend/guest/lxc/application/config.h"
+#include "backend/guest/lxc/application/log.h"
+#include "backend/guest/lxc/oci.h"
+#include "backend/guest/lxc/rootfs.h"
 #include "backend/guest/lxc/spec/mounts.h"
 
 #include <fcntl.h>
 #include <glib-unix.h>
 
 #define SHIPPED "/usr/share/lxc/config/"
+
+enum { STAYS_UP_SECONDS = 10 };
 
 /* Configuration lines that refer to no resource of the node. */
 static const char harmless[] =
@@ -37,6 +43,7 @@ static char *build_lxc_config_for_boot_test(const GuestSpec *spec, const char *c
         else if (disk->own)
             lxc_mounts_add(config, disk->path, disk->source);
     }
+    lxc_application_write_config(config, NULL, spec);
     return g_string_free(config, FALSE);
 }
 
@@ -58,6 +65,38 @@ static void wait_for_boot_test_result(BootTest *test, LxcHandle *handle, const c
     io_close(&lease);
 }
 
+/* This includes the containers of 0.3.0, which have their own init. */
+static gboolean is_from_oci_image(const GuestSpec *spec)
+{
+    if (guest_is_application(spec))
+        return TRUE;
+
+    const GuestDiskSpec *disk = guest_spec_disk(spec, "/");
+    g_autoptr(LxcRootfs) root = disk ? lxc_rootfs_open(disk->source, NULL) : NULL;
+    return root && lxc_rootfs_exists(root, LXC_OCI_BUSYBOX);
+}
+
+/* An application shows no login prompt. It passes if it stays up, or finishes its work. */
+static void wait_for_application(BootTest *test, const char *native)
+{
+    const gint64 needed =
+        MIN(STAYS_UP_SECONDS * G_TIME_SPAN_SECOND, test->seconds * G_TIME_SPAN_SECOND / 2);
+    const gint64 began = g_get_monotonic_time();
+
+    while (boot_test_should_continue(test)) {
+        const gboolean runs = lxc_monitor_is_listening(native);
+        g_auto(LxcApplicationState) state = lxc_application_read_state(native);
+        if (state.status != 0)
+            test->verdict.text = lxc_application_describe_exit(native, &state);
+        else if (state.has_exited)
+            boot_test_set_verdict(test, TRUE, "its application finished");
+        else if (!runs)
+            boot_test_set_verdict(test, FALSE, "it stopped");
+        else if (state.has_started && g_get_monotonic_time() - began >= needed)
+            boot_test_set_verdict(test, TRUE, "its application was still running");
+    }
+}
+
 static gboolean run_boot_test(BootTest *test, const RestoreSource *source,
                               const GuestSpec *spec, GError **error)
 {
@@ -77,6 +116,12 @@ static gboolean run_boot_test(BootTest *test, const RestoreSource *source,
         test->verdict.text = g_strdup(failure->message);
         return TRUE;
     }
+
+    if (is_from_oci_image(spec)) {
+        wait_for_application(test, native);
+        return TRUE;
+    }
+
     g_autoptr(LxcHandle) handle = lxc_open_container_handle(native, error);
     if (handle)
         wait_for_boot_test_result(test, handle, console);

@@ -6,6 +6,7 @@
 #include "backend/base/io.h"
 #include "backend/base/program.h"
 #include "backend/guest/lxc/action.h"
+#include "backend/guest/lxc/application/config.h"
 #include "backend/guest/lxc/identity.h"
 #include "backend/guest/lxc/migration/check.h"
 #include "backend/guest/lxc/network.h"
@@ -335,7 +336,8 @@ static gboolean add_init_and_network_config(const GuestSpec *spec, GString *conf
     unaddressed.nics = NULL;
     if (!root)
         return TRUE;
-    g_string_append(config, lxc_config_lines_for_init_system(root));
+    if (!guest_is_application(spec))
+        g_string_append(config, lxc_config_lines_for_init_system(root));
     return !lxc_network_is_set_by_lxc(root) ||
            lxc_network_write(root, &unaddressed, spec, config, NULL, error);
 }
@@ -354,6 +356,7 @@ static gboolean define_container(const GuestRestore *restore, const GuestSpec *s
     if (restore->imported && spec->unprivileged && !restore->source->id_map)
         (void)lxc_subid_range_ensure(&(LxcSubidRange){0}, restore->job, NULL);
     grant_subids(restore->job, config->str); /* warns if the range is still missing */
+    lxc_application_set_log_path(config, restore->native);
     g_autofree char *moved = lxc_config_rewrite_container_dir(
         config->str, was && *was ? was : restore->native, restore->native);
     g_autofree char *text =

@@ -4,6 +4,8 @@
 #include "backend/base/io.h"
 #include "backend/base/text.h"
 #include "backend/guest/lxc/action.h"
+#include "backend/guest/lxc/application/config.h"
+#include "backend/guest/lxc/application/log.h"
 #include "backend/guest/lxc/process.h"
 #include "backend/guest/lxc/spec/config.h"
 #include "backend/guest/spec/spec.h"
@@ -142,6 +144,20 @@ static void fill_summary_from_lxc_config(GuestSummary *summary, LxcHandle *handl
     summary->vcpus = lxc_inspect_cpu_count(handle);
 }
 
+static void inspect_application(LxcInspection *inspection)
+{
+    GuestSummary *summary = inspection->summary;
+    const gboolean runs = summary->state != GUEST_STATE_STOPPED;
+    if (inspection->monitor > 0)
+        inspection->log_read_at = lxc_process_read_cpu_time(inspection->monitor);
+
+    summary->failure = lxc_application_find_failure(summary->native, runs);
+    if (summary->failure && !runs) {
+        summary->cause = GUEST_CAUSE_INIT_DIED;
+        summary->reason = g_strdup("init failed");
+    }
+}
+
 LxcInspection *lxc_inspect(const char *native, GError **error)
 {
     g_autoptr(GError) local = NULL;
@@ -172,5 +188,7 @@ LxcInspection *lxc_inspect(const char *native, GError **error)
                                                       : GUEST_STATE_STOPPED;
     if (summary->state != GUEST_STATE_STOPPED)
         inspect_running_state(inspection, handle);
+    if (lxc_application_is_configured(config))
+        inspect_application(inspection);
     return inspection;
 }

@@ -17,6 +17,8 @@ typedef struct {
     LxcCgroup *cgroup; /* NULL if not running */
     LxcNet *net;       /* NULL if not running, or on the host's network */
     gboolean no_nic;   /* the container runs in its own network namespace, with no NIC */
+    /* The monitor's CPU time when a running application's log was read; otherwise 0. */
+    gint64 log_read_at;
 } LxcInspection;
 
 /* Fails with WIRE_ERROR_NOT_FOUND if the container does not exist. An unusable configuration is

@@ -1,6 +1,7 @@
 /* The container paths: scans them for containers, and handles inotify events for their
  * files. */
 #include "backend/base/text.h"
+#include "backend/guest/lxc/application/config.h"
 #include "backend/guest/lxc/observe/private.h"
 #include "backend/wire/message.h"
 
@@ -284,7 +285,9 @@ static void handle_inotify_event(GuestObserver *observer, const struct inotify_e
     LxcPath *path = find_lxc_path(observer, about, strlen(about));
     if (path) {
         lxc_path_scan_for_containers(path);
-    } else if (event->len && text_is_any(event->name, "config", "partial")) {
+    } else if (event->len &&
+               text_is_any(event->name, "config", "partial", LXC_APPLICATION_LOG)) {
+        /* The log is closed at each end, even of a run that was too short to be seen. */
         LxcContainerWatch *watched = g_hash_table_lookup(observer->containers, about);
         path = find_lxc_path(observer, about, (gsize)(strrchr(about, '/') - about));
         if (watched)

@@ -336,6 +336,17 @@ static gboolean is_monitor_dead_or_stuck(LxcContainerWatch *watched, gboolean sl
     return !is_well;
 }
 
+/* A restart inside the container shows only in its log, which the monitor writes. A failure
+ * also ends with time. */
+static gboolean may_have_application_news(const LxcInspection *last)
+{
+    if (!last->log_read_at)
+        return FALSE;
+    if (last->summary->failure)
+        return TRUE;
+    return lxc_process_read_cpu_time(last->monitor) != last->log_read_at;
+}
+
 static void refresh_running_container_state(LxcContainerWatch *watched, gboolean slowly)
 {
     GuestSummary *summary = watched->last->summary;
@@ -348,6 +359,8 @@ static void refresh_running_container_state(LxcContainerWatch *watched, gboolean
     }
 
     if (!watched->busy && is_monitor_dead_or_stuck(watched, slowly))
+        lxc_container_watch_query_state(watched);
+    if (!watched->busy && slowly && may_have_application_news(watched->last))
         lxc_container_watch_query_state(watched);
     if (slowly || summary->state != before)
         report_summary_if_changed(watched);

@@ -1,6 +1,8 @@
 /* Reading and changing a container's spec. Limits, mounts and veth NICs take effect at once,
  * everything else at the next start. */
 #include "backend/guest/lxc/action.h"
+#include "backend/guest/lxc/application/config.h"
+#include "backend/guest/lxc/application/supply.h"
 #include "backend/guest/lxc/spec/config.h"
 #include "backend/guest/lxc/spec/hotplug.h"
 
@@ -143,6 +145,7 @@ GuestSpec *lxc_get_spec(const GuestSettings *settings, const char *native, gbool
         g_autoptr(json_t) running = load_settings_from_container_start(handle, text);
         guest_fields_set_values(spec, running);
         read_running_container_settings(handle, spec);
+        lxc_application_read_started(native, spec);
         lxc_hotplug_read_kept_memory(handle, spec);
         lxc_nics_merge_hotplugged(native, handle->init_pid(handle), spec);
     }
@@ -203,14 +206,16 @@ static void warn_of_hidden_mounts(const GuestSpec *old, const GuestDiskSpec *dis
 }
 
 /* Changes the mounts first: a volume must not count as unused while it is still mounted. */
-static gboolean apply_spec_to_container(int directory, LxcHandle *handle, const GuestSpec *old,
-                                        const GuestSpec *spec, const Job *job, GError **error)
+static gboolean apply_spec_to_container(const char *native, int directory, LxcHandle *handle,
+                                        const GuestSpec *old, const GuestSpec *spec,
+                                        const Job *job, GError **error)
 {
     g_autoptr(GString) config = g_string_new(old->definition);
     if ((handle &&
          !lxc_hotplug_mounts(old->name, handle->init_pid(handle), old, spec, error)) ||
         !lxc_write_config_and_rootfs(config, old, spec, job, error))
         return FALSE;
+    lxc_application_set_log_path(config, native);
     if (g_str_equal(config->str, old->definition))
         return TRUE;
     record_running_settings_in_config(handle, old, spec, config);
@@ -240,7 +245,7 @@ gboolean lxc_change_definition(const GuestSettings *settings, const char *native
         guest_set_default_nameservers(spec, old, job);
     gboolean done = (!handle || lxc_reboot_save_start_config(native, handle->init_pid(handle),
                                                              old->definition, error)) &&
-                    apply_spec_to_container(directory, handle, old, spec, job, error);
+                    apply_spec_to_container(native, directory, handle, old, spec, job, error);
     if (!done && handle)
         (void)lxc_hotplug_mounts(old->name, handle->init_pid(handle), spec, old, NULL);
     for (const GuestDiskSpec *disk = spec->disks; done && disk; disk = disk->next)
@@ -258,6 +263,7 @@ gboolean lxc_hotplug(const GuestSettings *settings, const char *native, const Gu
     lxc_hotplug_limits(handle, old->definition, config, job);
     g_autoptr(GuestSpec) running = lxc_get_spec(settings, native, FALSE, error);
     g_autoptr(GuestSpec) saved = lxc_spec_read(config);
+    lxc_network_update_application_dns(handle, old, saved, job);
     return running && lxc_nics_hotplug(handle, running, old, saved, job, error);
 }
 

@@ -1,5 +1,6 @@
 #include "backend/guest/lxc/spec/spec.h"
 
+#include "backend/guest/lxc/application/config.h"
 #include "backend/guest/lxc/cpuset.h"
 #include "backend/guest/lxc/observe/cgroup.h"
 #include "backend/guest/lxc/spec/config.h"
@@ -408,6 +409,7 @@ GuestSpec *lxc_spec_read_with_nic_lookup(const char *whole, LxcKeyLookup find,
         add_mount_as_spec_disk(config, mount, spec);
     g_auto(GStrv) entries = lxc_config_find_all(config, LXC_MOUNT_KEY);
     lxc_devices_read(entries, spec);
+    lxc_application_read_config(config, spec, known);
     read_unknown_keys(config, known, mounts, spec);
     guest_fields_deserialize(spec, inside, is_field_kept_in_config_comment);
     return spec;
@@ -562,6 +564,7 @@ static void write_spec_changes_to_config(GString *config, const GuestSpec *old,
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         apply_disk_change_to_config(config, find_matching_disk(old, disk), disk);
     lxc_devices_write(config, old, spec);
+    lxc_application_write_config(config, old, spec);
     g_autofree char *before = lxc_get_setting_from_comment(config->str, INSIDE);
     g_autofree char *inside =
         guest_fields_serialize(spec, before, is_field_kept_in_config_comment);
