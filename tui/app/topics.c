@@ -62,8 +62,8 @@ static const Topic table[] = {
      "too.",
      "backup"},
     {"a guest's log", "boot console output journal syslog crash init failed debug",
-     "Its tab Tasks has the log of each start. For a container's own output, add "
-     "lxc.console.logfile = /var/log/lxc/NAME.console to its definition: press a, then E. QEMU "
+     "Its tab Tasks has the log of each start. For a container from an OCI image, "
+     "press a and choose \"application output\". QEMU "
      "logs to /var/log/libvirt/qemu/NAME.log on the node.",
      "troubleshooting"},
     {"unlock a guest", "locked busy",

@@ -62,6 +62,7 @@ static const char *const examples[] = {
     "guest exec web -- df -h",
     "guest view web",
     "guest display web",
+    "guest logs db --lines 20 --follow",
     "guest screenshot web screen.png",
     "guest sendkey web KEY_LEFTCTRL KEY_LEFTALT KEY_DELETE",
     "guest history web",

@@ -38,6 +38,7 @@ command_sources += files(
   'guest/guests.c',
   'guest/import.c',
   'guest/import_plan.c',
+  'guest/logs.c',
   'guest/migrate.c',
   'guest/take.c',
   'guest/tune.c',

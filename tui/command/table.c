@@ -3,6 +3,7 @@
 #include "tui/command/cluster/invite.h"
 #include "tui/command/context.h"
 #include "tui/command/extra_parameters.h"
+#include "tui/command/guest/logs.h"
 #include "tui/command/network/firewall.h"
 #include "tui/command/node/updates.h"
 
@@ -108,6 +109,7 @@ static const Command commands[] = {
     {"guest", "display", cmd_guest_display, "guest.display",
      .help = "opens a VM's screen in a VNC viewer of this machine"},
     {"guest", "console", cmd_console, "guest.console"},
+    {"guest", "logs", cmd_guest_logs, "guest.logs", OWN(GUEST_LOGS)},
     {"guest", "shell", cmd_console, "guest.shell"},
     {"guest", "exec", cmd_exec, "guest.exec", OWN(EXEC)},
     {"guest", "migrate", cmd_guest_migrate, "guest.migrate", .without = "mode", OWN(MIGRATE),

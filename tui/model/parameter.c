@@ -7,6 +7,7 @@
 #include "backend/wire/values/ssh_key.h"
 #include "backend/wire/values/url.h"
 #include "backend/wire/values/user_data.h"
+#include "backend/wire/values/variables.h"
 
 #include <glob.h>
 #include <string.h>
@@ -34,6 +35,17 @@ static void append_parameter_to_argv(GPtrArray *words, const WireParameter *row,
                 text_array_add_printf(words, "%s=%s", option, value);
 }
 
+/* The values are secret, and then come from the environment. A file's path stays whole. */
+static void append_variable_names(GPtrArray *words, const WireParameter *row,
+                                  const json_t *items, bool assigns)
+{
+    JSON_EACH (item, items) {
+        const char *text = json_string_value(item);
+        g_autofree char *name = g_strndup(text, strcspn(text, "="));
+        append_parameter_to_argv(words, row, name, assigns);
+    }
+}
+
 GPtrArray *parameters_to_cli_argv(const WireParameter *rows, const json_t *params, bool assigns)
 {
     GPtrArray *words = g_ptr_array_new_with_free_func(g_free);
@@ -41,7 +53,12 @@ GPtrArray *parameters_to_cli_argv(const WireParameter *rows, const json_t *param
         for (const WireParameter *row = rows; row->name; row++) {
             g_autofree char *text =
                 wire_parameter_to_text(row, json_object_get(params, row->name));
-            if (text && row->required == (needed == 1))
+            if (!text || row->required != (needed == 1))
+                continue;
+
+            if (row->syntax == WIRE_SYNTAX_VARIABLES)
+                append_variable_names(words, row, json_object_get(params, row->name), assigns);
+            else
                 append_parameter_to_argv(words, row, row->secret ? PARAMETER_ASK : text,
                                          assigns);
         }
@@ -167,9 +184,48 @@ static gboolean add_literal(json_t *items, const WireParameter *row, const char 
     return TRUE;
 }
 
+/* As in Docker, a bare NAME has its value from this process's environment. */
+static gboolean add_variable(json_t *items, const char *text, GError **error)
+{
+    const char *value = strchr(text, '=') ? variables_get_value(text) : g_getenv(text);
+    if (!value)
+        return wire_fail(error, WIRE_ERROR_PARAMS,
+                         "'%s' has no value, and is not in your environment: write NAME=VALUE",
+                         text);
+
+    g_autofree char *variable =
+        g_strdup_printf("%.*s=%s", (int)strcspn(text, "="), text, value);
+    if (!g_utf8_validate(variable, -1, NULL))
+        return wire_fail(error, WIRE_ERROR_PARAMS, "the value of %s is not UTF-8", text);
+
+    variables_set(items, variable);
+    return TRUE;
+}
+
+static gboolean add_variables_file(json_t *items, const char *path, bool allows_streams,
+                                   GError **error)
+{
+    g_autofree char *text = read_file(path, allows_streams, error);
+    if (!text)
+        return FALSE;
+
+    g_autoptr(json_t) variables = variables_parse_file(text, error);
+    if (!variables)
+        return wire_fail_prefix(error, "%s, ", text_file_display_name(path));
+
+    JSON_EACH (variable, variables)
+        if (!add_variable(items, json_string_value(variable), error))
+            return wire_fail_prefix(error, "%s: ", text_file_display_name(path));
+    return TRUE;
+}
+
 static gboolean add_literal_or_file(json_t *items, const WireParameter *row, const char *word,
                                     bool allows_streams, GError **error)
 {
+    if (row->syntax == WIRE_SYNTAX_VARIABLES && row->names == WIRE_NAMES_FILE)
+        return add_variables_file(items, word, allows_streams, error);
+    if (row->syntax == WIRE_SYNTAX_VARIABLES)
+        return add_variable(items, word, error);
     if (!names_file(row, word))
         return add_literal(items, row, word, error);
 
@@ -199,7 +255,9 @@ static gboolean expand_values(const WireParameter *rows, json_t *params, bool al
 {
     for (const WireParameter *row = rows; row && row->name; row++) {
         json_t *value = json_object_get(params, row->name);
-        if (row->names != WIRE_NAMES_FILE || !value || json_is_object(value))
+        const bool expands =
+            row->names == WIRE_NAMES_FILE || row->syntax == WIRE_SYNTAX_VARIABLES;
+        if (!expands || !value || json_is_object(value))
             continue;
         g_autoptr(json_t) words =
             json_is_array(value) ? json_incref(value) : json_pack("[O]", value);
@@ -244,6 +302,9 @@ json_t *parameter_complete_path(const char *typed)
 
 bool parameters_give_guest_no_login(const WireParameter *rows, const json_t *params)
 {
+    if (g_str_has_prefix(wire_get_string(params, "template", ""), "docker://"))
+        return false; /* an application needs none */
+
     return wire_parameters_find(rows, "sshkeys") &&
            (json_object_get(params, "image") || json_object_get(params, "template")) &&
            !json_object_get(params, "sshkeys") && !json_object_get(params, "password");

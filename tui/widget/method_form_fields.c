@@ -1,6 +1,7 @@
 /* The fields of a method's form: their creation, initial texts, values and validation. */
 #include "tui/widget/method_form_private.h"
 
+#include "backend/base/error.h"
 #include "backend/base/text.h"
 #include "backend/wire/message.h"
 #include "backend/wire/values/size_text.h"
@@ -30,8 +31,26 @@ bool field_is_switch(const Field *field)
     return field->row && is_boolean_param(field->row);
 }
 
+/* Only an application has a restart policy. Of a new guest, only the template's name is known:
+ * an image is saved as a plain tar file, and a system's template is compressed. */
+static bool is_about_application(const MethodForm *form)
+{
+    if (form->now)
+        return json_object_get(form->now, "restart") != NULL;
+
+    ARRAY_EACH (const Field, field, form->fields)
+        if (field->row && g_str_equal(field->row->name, "template"))
+            return g_regex_match_simple("^docker://|\\boci\\b|\\.tar$", field_text(field), 0,
+                                        0);
+    return false;
+}
+
 bool field_applies(const MethodForm *form, const Field *field)
 {
+    const char *page = form->pages[field->page].name;
+    if (g_strcmp0(page, WIRE_PAGE_APPLICATION) == 0 && !is_about_application(form))
+        return false;
+
     return field->row && !field->absent &&
            wire_parameter_condition_holds(field->row, form->chosen);
 }
@@ -53,6 +72,9 @@ static bool should_default_ct_nesting_off(const MethodForm *form, const WirePara
  * operating system of a new guest. */
 static char *initial_field_text(const MethodForm *form, const WireParameter *row)
 {
+    if (row->syntax == WIRE_SYNTAX_VARIABLES)
+        return g_strdup(""); /* they are added to the present ones, which are secret */
+
     const json_t *of_device =
         json_object_get(form->now, wire_get_string(form->chosen, CHOSEN_DEVICE, ""));
     const char *usual = should_default_ct_nesting_off(form, row)
@@ -98,9 +120,23 @@ bool field_should_be_submitted(const MethodForm *form, const Field *field)
     return !same && (*field_text(field) || form->now);
 }
 
+/* A form has one line for all variables, or for all their files. */
+static json_t *parse_variables(const Field *field, GError **error)
+{
+    g_auto(GStrv) words = NULL;
+    if (!g_shell_parse_argv(field_text(field), NULL, &words, NULL))
+        return wire_fail_null(error, WIRE_ERROR_PARAMS,
+                              "%s must be words as in a shell, with each quote closed",
+                              field->label);
+    return wire_array_from_strv(words);
+}
+
 /* Returns a new reference, or NULL if the text is invalid. An empty optional number is 0. */
 static json_t *parse_field_value(const Field *field, GError **error)
 {
+    if (field->row->syntax == WIRE_SYNTAX_VARIABLES)
+        return parse_variables(field, error);
+
     /* The error names the field as the form does. */
     WireParameter row = *field->row;
     row.name = field->label;
@@ -323,6 +359,9 @@ static const char *get_separators(const MethodForm *form, const WireParameter *r
     if (row->type != WIRE_TYPE_STRINGS)
         return parameter_name_in_list(row->name, form->setup.spaced) ? " ," : "";
 
+    if (row->syntax == WIRE_SYNTAX_VARIABLES)
+        return "";
+
     const bool items_have_spaces =
         row->verbatim || row->assigns || row->names == WIRE_NAMES_FILE ||
         parameter_name_in_list(row->name, "command options set paths exclude_disks");
@@ -432,6 +471,14 @@ static bool defaults_to_first_choice(const Field *field, const MethodFormSetup *
            !(names == WIRE_NAMES_NODE && lacks_guest);
 }
 
+/* A webhook's URL and an application's settings are secret, but a typo must be visible. */
+static bool is_typed_blindly(const WireParameter *row)
+{
+    if (row->syntax == WIRE_SYNTAX_URL || row->syntax == WIRE_SYNTAX_VARIABLES)
+        return false;
+    return row->secret && !parameter_name_in_list(row->name, "entrypoint command");
+}
+
 static void add_field(MethodForm *form, const WireParameter *row, guint page,
                       const MethodFormSetup *setup)
 {
@@ -454,8 +501,7 @@ static void add_field(MethodForm *form, const WireParameter *row, guint page,
                                     : NULL};
     field_set_choices(form, &field, setup->offers);
     text_input_init(&field.input, given ? given : preset ? preset : field.before);
-    /* A webhook's URL is secret, but a typo in it must be visible. */
-    field.input.hidden = row->secret && row->syntax != WIRE_SYNTAX_URL;
+    field.input.hidden = is_typed_blindly(row);
     if (field.choices.words && defaults_to_first_choice(&field, setup))
         text_input_set_text(&field.input, field.choices.words->pdata[0]);
     /* Unfold "More" if it would hide a value that is sent, or a pending change. */

@@ -98,8 +98,9 @@ enum {
     RUN_TAKES = 1 << 9,     /* removes something: the palette lists it last */
     RUN_ON_VM = 1 << 10,    /* VMs only; not offered for containers */
     RUN_ON_ONE = 1 << 11,   /* the action's form handles only one guest at a time */
-    RUN_IN_PANE = 1 << 12,  /* runs in a terminal pane, since it draws a VM's screen */
-    RUN_TRAITS = RUN_TAKES | RUN_ON_VM | RUN_ON_ONE |
+    RUN_IN_PANE = 1 << 12,  /* runs in a terminal pane, since its output goes on */
+    RUN_ON_CT = 1 << 13,    /* containers only */
+    RUN_TRAITS = RUN_TAKES | RUN_ON_VM | RUN_ON_CT | RUN_ON_ONE |
                  RUN_IN_PANE, /* descriptive RUN_ flags; the others are preconditions */
 };
 

@@ -504,7 +504,8 @@ bool background_command_start(Console *console, const BackgroundRun *run, GError
     if (!argv)
         return false;
     if (run->action->needs & RUN_IN_PANE) {
-        g_autofree char *title = g_strdup_printf("screen of %s", run->name);
+        const char *shown = run->action->needs & RUN_ON_VM ? "screen" : "output";
+        g_autofree char *title = g_strdup_printf("%s of %s", shown, run->name);
         console_run_in_pane(console, title, argv);
         run->end(NULL, NULL, false, run->user);
         return true;

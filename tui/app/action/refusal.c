@@ -179,7 +179,7 @@ bool action_applies_to(const Action *action, const ModelObject *object)
     if (object->kind != OBJECT_GUEST)
         return true;
     GuestKind kind = (GuestKind)((const ModelGuest *)object)->kind;
-    if (action->command == DO_SHELL)
+    if (action->command == DO_SHELL || action->needs & RUN_ON_CT)
         return kind == GUEST_KIND_CT;
     if (action->needs & RUN_ON_VM && kind != GUEST_KIND_VM)
         return false;
@@ -222,6 +222,8 @@ char *action_refusal(const Action *action, const Model *model, const ModelObject
         const ModelGuest *guest = (const ModelGuest *)object;
         if (action->needs & RUN_ON_VM && guest->kind != GUEST_KIND_VM)
             return g_strdup("it is a container");
+        if (action->needs & RUN_ON_CT && guest->kind != GUEST_KIND_CT)
+            return g_strdup("it is a VM");
         if (action->act >= 0)
             return why_guest_cannot_run_action(action, guest);
         if (action->command == DO_SHELL && guest->kind == GUEST_KIND_VM)

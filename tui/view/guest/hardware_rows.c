@@ -16,6 +16,7 @@
 /* Settings that share a row. All others get a row only while a change to them is pending. */
 static const struct {
     const char *what, *fields, *none;
+    bool of_application;
 } groups[] = {
     {"CPU", "sockets cores vcpus cpu millicpus cpulimit cpuunits numa affinity", "no limit"},
     {"Memory", "memory balloon swap hugepages hostnodes", "no limit"},
@@ -26,6 +27,9 @@ static const struct {
     {"Features", "nesting fuse keyctl", "none"},
     {"DNS", "nameserver searchdomain", "not set"},
     {"Login", "user password sshkeys shell upgrade userdata", "as set inside the guest"},
+    {"Application", "oci_image entrypoint command run_as workdir stop_signal restart", "",
+     true},
+    {"Variables", "env env_file unset_env", "the image's", true},
 };
 
 /* Text to show before and after a field's value. If `is` is set, the entry applies only to that
@@ -46,6 +50,7 @@ static const struct {
     {"vlan", NULL, "VLAN ", ""},
     {"readonly", "yes", "read-only"},
     {"disconnect", "yes", "disconnected"},
+    {"restart", "no", "no restarts"},
     {"path", NULL, "at ", ""},
     {"target", NULL, "as ", ""},
 };
@@ -77,6 +82,17 @@ static bool is_empty_value(const json_t *value)
            (json_is_array(value) && !json_array_size(value));
 }
 
+static char *list_variable_names(const json_t *variables)
+{
+    GString *names = g_string_new(NULL);
+    JSON_EACH (variable, variables) {
+        const char *text = json_string_value(variable);
+        if (text)
+            text_append_item(names, ", ", "%.*s", (int)strcspn(text, "="), text);
+    }
+    return g_string_free(names, FALSE);
+}
+
 /* Formats a field; the caller frees the result. Returns NULL for an unchanged field that is not
  * worth showing. */
 static char *describe_field(const WireParameter *row, const json_t *value, bool changed)
@@ -95,6 +111,8 @@ static char *describe_field(const WireParameter *row, const json_t *value, bool 
                                NULL);
     if (strcmp(row->name, "millicpus") == 0)
         return g_strdup_printf("limit %g CPUs", json_number_value(value) / 1000);
+    if (row->syntax == WIRE_SYNTAX_VARIABLES)
+        return list_variable_names(value);
     if (row->type == WIRE_TYPE_BOOLEAN || row->secret || row->names == WIRE_NAMES_FILE)
         return g_steal_pointer(&label);
     const char *shown =
@@ -314,6 +332,8 @@ void hardware_spec_to_rows(const json_t *answer, const char *becomes, json_t *ro
     for (size_t i = 0; hardware.next && i < G_N_ELEMENTS(groups); i++) {
         for (size_t p = 0; i == BEFORE_DEVICES && p < G_N_ELEMENTS(parts); p++)
             add_device_rows(&hardware, &parts[p]);
+        if (groups[i].of_application && !json_object_get(hardware.next, "oci_config"))
+            continue;
         add_setting_group_row(&hardware, groups[i].what, groups[i].fields, groups[i].none);
     }
     add_ungrouped_settings_row(&hardware);
