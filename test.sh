@@ -192,16 +192,25 @@ check() { # TITLE COMMAND...: a step that counts as a test
     if need "$@"; then passed=$((passed + 1)); fi
 }
 
+# Scripts that are sourced have no first line to know them by.
+shell_scripts() {
+    {
+        grep -rlzP '\A#!/(usr/)?bin/(env )?(ba)?sh\b' ./*.sh .ci agent backend conf init tests tui debian/*.{postinst,postrm,prerm}
+        printf '%s\n' {conf,tests/{lib,e2e,vmlab},tui/command/install}/*.sh tests/lab/lib/* tests/kernel-lab/init init/network
+    } | sort -u
+}
+
 lint() {
-    check "shellcheck" shellcheck -S warning -e SC1091,SC2154 demo.sh test.sh .ci/run conf/*.sh conf/own-screen conf/before-start conf/bridge-vlans conf/vz-directory tests/lib/*.sh \
-        conf/lxc-systemd-hook tui/command/install/machine.sh tests/lab/lab tests/lab/lib/* tests/e2e/{run,*.sh} tests/kernel-lab/{boot,emulate,init} tests/fuzz/grow \
-        tests/vmlab/{*.sh,readme-lines,vmlab} debian/*.{postinst,postrm,prerm}
+    local scripts
+    mapfile -t scripts < <(shell_scripts)
+    check "shellcheck" shellcheck -S warning -e SC1091,SC2154 "${scripts[@]}"
     check "flake8" /usr/bin/python3 -m flake8 . tests/vmlab/{server,upgrade}
     check "each test and folder has a subject" subjects_check
     check "the code's shape" tests/lib/shape.sh
     check "advised packages and commands exist" tests/lib/advice.py build-test
-    check "clang-format" find agent backend conf man tests tui -name '*.[ch]' -exec clang-format --dry-run -Werror {} +
+    check "clang-format" find agent backend conf init man tests tui -name '*.[ch]' -exec clang-format --dry-run -Werror {} +
     check "clang-tidy" with_huge_pages tests/lib/tidy.py build-test
+    check "clang-tidy of the init" clang-tidy -quiet init/*.c -- -std=gnu17 -D_GNU_SOURCE
 }
 
 # The parts that only compute. No clock matters to them, so they run beside the others at a low
