@@ -101,6 +101,7 @@ static gboolean fill_root(const GuestDiskSpec *root, const LxcSubidRange *mappin
     if (lxc_image_is_oci(root->archive))
         return lxc_oci_unpack(root->source, root->archive, mapping, spec, job, error);
 
+    spec->oci_image = spec->oci_digest = spec->oci_config = NULL; /* of a copied spec */
     if (!guest_application_check_applies(spec, error))
         return FALSE;
     return lxc_unpack_template(root->source, root->archive, mapping, job, error);

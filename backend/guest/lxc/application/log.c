@@ -34,7 +34,7 @@ typedef struct {
 static int open_log(const char *native, const char *name, int flags)
 {
     g_autofree char *path = g_build_filename(native, name, NULL);
-    return open(path, flags | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    return open(path, flags | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600);
 }
 
 static void prepend_range(GString *text, int file, guint64 begin, guint64 end)
@@ -84,7 +84,7 @@ GString *lxc_application_read_tail(const char *native)
 
 void lxc_application_log_start(const char *native)
 {
-    g_auto(Descriptor) file = open_log(native, LXC_APPLICATION_LOG, O_WRONLY | O_APPEND);
+    g_auto(Descriptor) file = open_log(native, LXC_APPLICATION_LOG, O_WRONLY | O_APPEND | O_CREAT);
     if (file < 0)
         return;
 

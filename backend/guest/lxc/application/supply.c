@@ -11,6 +11,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/fsuid.h>
@@ -35,13 +36,21 @@ static void add_number(GString *settings, const char *key, gint64 number)
     add_entry(settings, key, text);
 }
 
-/* The command of a base image is an interpreter, which exits at the end of its input. */
+/* The command of a base image is an interpreter, which exits at the end of its input. An entry
+ * point may come before it. */
 static gboolean ends_with_interpreter(GStrv command)
 {
     const char *last = "";
-    for (char **word = command; *word; word++)
-        if (**word != '-')
+    guint count = 0;
+    for (char **word = command; *word; word++) {
+        if (!text_is_any(*word, "-i", "-l", "--login")) {
             last = *word;
+            count++;
+        }
+    }
+    if (count > 2)
+        return FALSE;
+
     return g_regex_match_simple("^(\\S*/)?((a|ba|da|k|z)?sh|python[0-9.]*|node|irb|jshell)$",
                                 last, G_REGEX_RAW, 0);
 }
@@ -88,10 +97,13 @@ static GString *format_settings(const GuestSpec *spec)
 
     add_entry(settings, "user", launch.user);
     add_entry(settings, "directory", launch.directory);
-    add_number(settings, "signal", launch.stop_signal);
     add_entry(settings, "restart", spec->restart);
-    if (ends_with_interpreter(launch.command))
-        add_entry(settings, "input", "open");
+
+    /* A shell ignores some of the signals that are meant for an image's server. */
+    const gboolean waits = ends_with_interpreter(launch.command);
+    add_entry(settings, "input", waits ? "open" : "");
+    add_number(settings, "signal", waits && !spec->stop_signal ? SIGHUP : launch.stop_signal);
+
     add_network_command(settings, spec);
     return settings;
 }
