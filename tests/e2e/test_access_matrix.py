@@ -28,6 +28,7 @@ NOT_FOR_ROOT = {
         replica.test guest.take guest.recover node.upgrade_record""",
     "test_ceph.py": "ceph.init ceph.add ceph.replace ceph.remove ceph.remove_node",
     "test_cluster_outlive.py": "cluster.resync cluster.recover",
+    "test_container_application.py": "guest.logs",
     "test_new_node.py": "node.keyboard",
     "test_replica_disk_loss.py": "replica.drop",
     "test_services.py": "node.restart node.service",

@@ -31,6 +31,7 @@ NOT_RUN = {
     r"cluster device add ": "needs a fourth machine, and a cluster of two",
     r"gantry install ": "needs bare machines",
     r"gantry node (upgrade|reboot|shutdown) |--refresh": "needs package sources, or takes a node away",
+    r"docker://REGISTRY|guest logs db|-- psql ": "needs a registry",
     r"guest display ": "waits for a VNC viewer",
     r"gantry import root@pve1": "needs a Proxmox VE host",
 }
