@@ -14,7 +14,7 @@
 #include "backend/guest/lxc/spec/hotplug.h"
 #include "backend/guest/lxc/spec/raw.h"
 #include "backend/guest/lxc/spec/spec.h"
-#include "backend/guest/lxc/stream.h"
+#include "backend/guest/lxc/terminal/stream.h"
 
 static char *build_new_container_path(const GuestSettings *settings, const char *name,
                                       GError **error)

@@ -16,10 +16,8 @@ guest_sources += files(
   'oci.c',
   'ports.c',
   'process.c',
-  'pump.c',
   'rename.c',
   'rootfs.c',
-  'stream.c',
   'unpack.c',
   'application/config.c',
   'application/log.c',
@@ -53,4 +51,6 @@ guest_sources += files(
   'template/fetch.c',
   'template/image.c',
   'template/snakeoil.c',
+  'terminal/pump.c',
+  'terminal/stream.c',
 )

@@ -5,10 +5,10 @@
 #include "backend/guest/lxc/observe/cgroup.h"
 #include "backend/guest/lxc/observe/work.h"
 #include "backend/guest/lxc/process.h"
-#include "backend/guest/lxc/pump.h"
 #include "backend/guest/lxc/spec/config.h"
 #include "backend/guest/lxc/spec/raw.h"
 #include "backend/guest/lxc/spec/spec.h"
+#include "backend/guest/lxc/terminal/pump.h"
 
 #include <fcntl.h>
 #include <glib/gstdio.h>
@@ -479,8 +479,8 @@ int main(int argc, char **argv)
     g_test_add_func("/lxc/redact", test_redact);
     g_test_add_func("/lxc/config-move", test_config_move);
     g_test_add_func("/lxc/config-file", test_config_file);
-    g_test_add_func("/lxc/pump-pipes", test_pump_pipes);
-    g_test_add_func("/lxc/pump-terminal", test_pump_terminal);
+    g_test_add_func("/lxc/terminal/pump-pipes", test_pump_pipes);
+    g_test_add_func("/lxc/terminal/pump-terminal", test_pump_terminal);
     g_test_add_func("/lxc/work", test_work);
     return g_test_run();
 }

@@ -1,4 +1,4 @@
-#include "backend/guest/lxc/stream.h"
+#include "backend/guest/lxc/terminal/stream.h"
 
 #include "backend/base/error.h"
 #include "backend/base/io.h"
@@ -7,7 +7,7 @@
 #include "backend/guest/lxc/action.h"
 #include "backend/guest/lxc/application/log.h"
 #include "backend/guest/lxc/oci.h"
-#include "backend/guest/lxc/pump.h"
+#include "backend/guest/lxc/terminal/pump.h"
 #include "backend/wire/compat.h"
 #include "init/protocol.h"
 

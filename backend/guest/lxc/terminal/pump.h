@@ -1,4 +1,4 @@
-/* guest/lxc/pump - copies bytes between a user and a program in a container.
+/* guest/lxc/terminal/pump - copies bytes between a user and a program in a container.
  *
  * There is one buffer per direction, and a side is read only after its previous data has been
  * written, so a peer that does not read blocks the program instead of consuming memory. Lines

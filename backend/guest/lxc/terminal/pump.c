@@ -1,4 +1,4 @@
-#include "backend/guest/lxc/pump.h"
+#include "backend/guest/lxc/terminal/pump.h"
 
 #include "backend/base/io.h"
 

@@ -1,4 +1,4 @@
-/* guest/lxc/stream - a container's console, or a shell or program inside it.
+/* guest/lxc/terminal/stream - a container's console, or a shell or program inside it.
  *
  *   console  the container's tty1 with getty's login prompt, as in lxc-console. If the
  *            container has no ttys (lxc.tty.max 0) or its systemd runs nothing on tty1,
