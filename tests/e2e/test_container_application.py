@@ -107,7 +107,7 @@ def failures(lab):
     text = lib.until(lambda: alarm(lab, "restarting", "ct/303"), "the restarts are reported")
     check("without the secret", "status 4" in text and "wrong" in text and "hunter" not in text, text)
     becomes("the delay doubles", ["restart=1", "restart=2", "restart=4"], lambda: [
-        line.split()[-1] for line in rpc.call("guest.logs", guest="bad")["text"].splitlines() if "status=4" in line][:3])
+        line.split()[-1] for line in lab.gantry("guest", "logs", "bad").splitlines() if "status=4" in line][:3])
     inside(lab, "bad", "touch", "/mended")
     prints("it recovers", rpc, "bad", "up: 0 / /image ")
     becomes("the failed runs left no process", 2, lambda: inside(lab, "bad", "ps").count("sleep 9999"))
@@ -181,8 +181,10 @@ def copies(lab):
     lab.gantry("guest", "shutdown", "restored")
     done("it migrates", rpc, "guest.migrate", guest="restored", node="node2", with_disks=True)
     runs("a migration", "restored", "node2")
+    records = [lab.rpc("node2").call(f"{noun}.list") for noun in ("task", "audit")]
+    check("which records no secret", "hunter" not in json.dumps(records), records)
 
-    lab.gantry("guest", "set", "first", "--unset", "env")
+    lab.gantry("guest", "set", "first", "--unset", "env,run-as")
     refused("a failing application fails the test", "failed", "no password", rpc, "backup.test", backup=back_up(),
             storage="safe")
 
@@ -221,6 +223,16 @@ def console(lab):
         screen.go("Enter", "up: 0 / /image default")
     same("as they were typed", [f"PASSWORD={SECRET}", "A=b, c", "D=e"],
          rpc.call("guest.spec", guest="shown")["spec"]["env"])
+
+    with Terminal("node1") as screen, lib.proves("the form for a new guest has a page for an image's application"):
+        screen.shows("node1 +● ")
+        steps.guest(screen, "shown")
+        steps.form(screen, "+", "Create a guest")
+        steps.fill(screen, "Name", "made", "BTab")
+        screen.shows("▌ Type")
+        screen.type("Space")
+        steps.fill(screen, "Template", IMAGE)
+        screen.shows("Network +Application")
 
 
 lib.run_cases([settings, pct, failures, output, network, copies, own_init, console],

@@ -246,7 +246,7 @@ bool field_check(const MethodForm *form, Field *field)
     g_autoptr(json_t) value = parse_field_value(field, &error);
     if (value && !field->remark)
         field_set_remark(field, explain_unknown_name(form, field), true);
-    else if (!value)
+    else if (error)
         field_set_remark(field,
                          *field_text(field) || !field->row->required
                              ? g_strdup_printf("%s.", error->message)

@@ -91,6 +91,7 @@ static gboolean apply_params_to_guest_fields(GuestChange *change, const char *pr
     json_t *changes = change->asked = json_pack("{s:s*}", bridge_field, bridge);
     STRINGS_EACH (name, params.unset) {
         g_autofree char *field = g_strconcat(prefix, name, NULL);
+        (void)g_strdelimit(field + strlen(prefix), "-", '_'); /* as the option is spelled */
         if (!unset_field(changes, field, error))
             return FALSE;
     }

@@ -470,7 +470,9 @@ static gboolean check_hugepages(const GuestSpec *spec, GError **error)
 gboolean guest_spec_check(const GuestSpec *spec, const GuestSpec *old, GError **error)
 {
     /* A guest from an archive brings its image's fields. */
-    const GuestSpec blank = {.oci_image = spec->oci_image, .oci_digest = spec->oci_digest, .oci_config = spec->oci_config};
+    const GuestSpec blank = {.oci_image = spec->oci_image,
+                             .oci_digest = spec->oci_digest,
+                             .oci_config = spec->oci_config};
     const GuestSpec *before = old ? old : &blank;
     if (!check_changed_fields(spec, &guest_spec_part_guest, before, spec, NULL, error) ||
         ((DIFFERS(memory) || DIFFERS(hugepages) || DIFFERS(numa) || DIFFERS(sockets)) &&

@@ -84,7 +84,8 @@ GString *lxc_application_read_tail(const char *native)
 
 void lxc_application_log_start(const char *native)
 {
-    g_auto(Descriptor) file = open_log(native, LXC_APPLICATION_LOG, O_WRONLY | O_APPEND | O_CREAT);
+    g_auto(Descriptor) file =
+        open_log(native, LXC_APPLICATION_LOG, O_WRONLY | O_APPEND | O_CREAT);
     if (file < 0)
         return;
 
