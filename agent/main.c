@@ -11,6 +11,7 @@
 #include "agent/ha/disk_check.h"
 #include "agent/ha/gate.h"
 #include "agent/ha/maintenance.h"
+#include "agent/installer/command.h"
 #include "agent/migration/connection.h"
 #include "agent/migration/rsync.h"
 #include "agent/net/change.h"
@@ -217,6 +218,7 @@ static int dispatch_command(int argc, char **argv)
         {"accounts", accounts_main},
         {"vnets", vnet_helper_process_main},
         {"prepare-host", run_prepare_host_subcommand},
+        {"install", installer_main},
         {"restore-network", net_undo_unconfirmed_main},
         {"join", migration_rsync_rsh_main},
         {"launcher", run_gantryd_launcher},

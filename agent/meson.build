@@ -33,6 +33,7 @@ subdir('import')
 subdir('proxmox')
 subdir('service')
 subdir('doctor')
+subdir('installer')
 subdir('session')
 
 agent_deps = [wire, ha, keeper, guest, guest_import, node, updates, ceph, doctor, net, vnet, firewall, storage, disk, store, membership, local, task, peer, move, conf,

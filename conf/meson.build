@@ -1,5 +1,6 @@
 # No implicit include directories: <yaml.h> is libyaml's, not the one here.
 conf_lib = static_library('conf', 'agent.c', 'console.c', 'schema.c', 'yaml.c',
+  'installer/answers.c', 'installer/medium.c',
   include_directories: root_inc, implicit_include_directories: false,
   dependencies: [wire, yaml])
 conf = declare_dependency(link_with: conf_lib, dependencies: wire)
@@ -12,7 +13,7 @@ endif
 
 examples = get_option('datadir') / 'doc/gantry/examples'
 if build_console
-  install_data('clusters.yaml', 'config.yaml', install_dir: examples)
+  install_data('clusters.yaml', 'config.yaml', 'installer/answers.yaml', install_dir: examples)
 endif
 if build_agent
   install_data('images.yaml', install_dir: get_option('datadir') / 'gantry')
@@ -65,7 +66,7 @@ if build_agent
       install_dir: get_option('prefix') / 'lib/systemd/system')
   endforeach
   foreach socket : ['libvirtd-ro', 'virtqemud-ro', 'virtproxyd-ro']
-    install_data('libvirt-ro-socket.conf', rename: 'gantry.conf',
+    install_data('drop-ins/libvirt-ro-socket.conf', rename: 'gantry.conf',
       install_dir: get_option('prefix') / 'lib/systemd/system' / socket + '.socket.d')
   endforeach
   ceph_mgr = get_option('prefix') / 'lib/gantry/ceph-mgr'
@@ -78,15 +79,25 @@ if build_agent
     install_dir: get_option('prefix') / 'lib/udev/rules.d')
   install_data('gantry.preset', rename: '60-gantry.preset',
     install_dir: get_option('prefix') / 'lib/systemd/system-preset')
-  install_data('lxc-net.conf', rename: 'gantry.conf',
+  install_data('drop-ins/lxc-net.conf', rename: 'gantry.conf',
     install_dir: get_option('prefix') / 'lib/systemd/system/lxc-net.service.d')
+  # Nothing enables these units: the installation medium boots into the target.
+  install_data('installer/installer-screen', install_dir: get_option('prefix') / 'lib/gantry',
+    install_mode: 'rwxr-xr-x')
+  foreach unit : ['gantry-installer.target', 'gantry-installer.service',
+                  'gantry-installer-screen@.service', 'gantry-first-boot.service']
+    configure_file(input: 'installer' / unit, output: unit, format: 'meson',
+      configuration: {'bindir': get_option('prefix') / get_option('bindir'),
+                      'screen': get_option('prefix') / 'lib/gantry/installer-screen'},
+      install_dir: get_option('prefix') / 'lib/systemd/system')
+  endforeach
   # The machine's own screen, where a person may stand in front of it: its first console, and the
   # first serial line.
   own_screen = get_option('prefix') / 'lib/gantry/own-screen'
   install_data('own-screen', install_dir: get_option('prefix') / 'lib/gantry',
     install_mode: 'rwxr-xr-x')
   foreach getty : ['getty@tty1', 'serial-getty@ttyS0']
-    configure_file(input: 'own-screen.conf', output: getty + '.conf', format: 'meson',
+    configure_file(input: 'drop-ins/own-screen.conf', output: getty + '.conf', format: 'meson',
       configuration: {'ownscreen': own_screen})
     install_data(meson.current_build_dir() / getty + '.conf', rename: 'gantry.conf',
       install_dir: get_option('prefix') / 'lib/systemd/system' / getty + '.service.d')

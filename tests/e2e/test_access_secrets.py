@@ -123,7 +123,7 @@ def libvirt_socket(lab):
     if not own_systemd.is_possible(lab):
         return
     unit = lab.sh("sed -n '/^.Socket/,/^$/{s,/run/libvirt/,/run/test-,;p}' /lib/systemd/system/libvirtd-ro.socket")
-    lab.sh("install -D -m 644 /opt/gantry/src/conf/libvirt-ro-socket.conf $1/libvirtd-ro.socket.d/gantry.conf",
+    lab.sh("install -D -m 644 /opt/gantry/src/conf/drop-ins/libvirt-ro-socket.conf $1/libvirtd-ro.socket.d/gantry.conf",
            own_systemd.UNITS)
     own_systemd.start(lab, {"test.target": "Wants=libvirtd-ro.socket\n", "libvirtd-ro.socket": unit + "\n",
                             "libvirtd.service": "[Service]\nExecStart=/bin/true\n"})

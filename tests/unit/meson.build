@@ -42,6 +42,7 @@ if build_agent
     ['network/interfaces', [net]],
     ['network/vnet', [vnet]],
     ['node/disk', [disk]],
+    ['node/installer', [agent]],
     ['guest/inventory', [agent]],
     ['guest/kvm', [guest]],
     ['guest/kvm_files', [guest]],

@@ -11,6 +11,7 @@
 
 #include "tui/command/guest/take.h"
 #include "tui/command/guest/tune.h"
+#include "tui/command/install/installer.h"
 #include "tui/command/table_columns.inc"
 
 #define OWN_ROW(type, name, ...) {#name, WIRE_TYPE_##type, __VA_ARGS__},
@@ -163,6 +164,11 @@ static const Command commands[] = {
      .optional = "guests", PLANNED, .lengthy = true,
      .help =
          "imports guests from a file, or from a Proxmox VE or ESXi host; shows a plan first"},
+    {"installer", "check", cmd_installer_check, OWN(INSTALLER_CHECK), .unconnected = true,
+     .help = "checks the answers for an unattended installation"},
+    {"installer", "run", cmd_installer_run, OWN(INSTALLER_RUN), .optional = "disks", PLANNED,
+     .unconnected = true,
+     .help = "on the booted medium: installs the system; shows a plan first"},
     {"install", NULL, cmd_install, OWN(INSTALL), PLANNED, .unconnected = true,
      .help = "makes a cluster of bare Debian machines, adds nodes to it, or upgrades Gantry"},
     {"export", NULL, cmd_export, "export.guest", .without = "relay", OWN(EXPORT),

@@ -44,6 +44,9 @@ ANYWHERE("disk.remove", "take down a storage's disks", "disk.remove_storage",
          .rare = "thin_pool no_storage", .synonyms = "destroy vgremove unmount"),
 OF_ROW("disk.wipe", "wipe a disk", NONE, "disk.wipe", "erase an unused disk",
        .needs = RUN_TAKES, .confirms = "disk", .synonyms = "erase clear"),
+/* Only the Set up page of the installation medium offers this. */
+RUN("installer.run", "install", NULL, IN_ANY, AT_NODE, "disk.create_storage", "installer run",
+    "install this system on one disk or a mirror; shows a plan, then asks", .retired = true),
 
 #define CEPH_DISKS(needed) \
     {"disks", WIRE_TYPE_STRING, needed, 1, 4096, .label = "Disks", \

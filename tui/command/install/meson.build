@@ -5,6 +5,7 @@ configure_file(output: 'machine_script.h', configuration: {'MACHINE_SCRIPT': '"'
 command_sources += files(
   'apply.c',
   'facts.c',
+  'installer.c',
   'packages.c',
   'plan.c',
   'run.c',

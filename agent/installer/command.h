@@ -1,0 +1,12 @@
+/* installer/command - `gantryd install`, which does the work of the installation medium.
+ *
+ *     unattended                 installs as the medium's answers say
+ *     disks                      checks the settings, and prints installer_disks_list() as JSON
+ *     plan ROOT_SIZE DISK...     prints the plan; a size of 0 is the default
+ *     write ROOT_SIZE DISK...    installs, and prints a line for each step and warning
+ *     first-boot                 completes the installation, on the new node
+ *
+ * All but the last refuse to run unless the machine was booted from the medium. */
+#pragma once
+
+int installer_main(int argc, char **argv);

@@ -1,0 +1,362 @@
+#include "agent/installer/disks.h"
+
+#include "backend/base/error.h"
+#include "backend/base/size.h"
+#include "backend/base/text.h"
+#include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
+#include "conf/installer/medium.h"
+
+#include <fnmatch.h>
+#include <string.h>
+
+#define DISK_MIN_GIB 8
+
+enum {
+    ROOT_MIN_MIB = INSTALLER_ROOT_MIN_GIB * 1024,
+    ROOT_DEFAULT_MAX_MIB = 96 * 1024,
+    GUESTS_MIN_MIB = 1024,
+    SPARE_MIB = 128, /* for the partition tables, and for a replacement that is a bit smaller */
+};
+
+/* ---- one disk ---- */
+
+static gboolean is_drive(BlockDevice disk)
+{
+    return g_str_equal(disk.type, "disk");
+}
+
+static char *format_id(BlockDevice disk)
+{
+    return g_strdup_printf("%s@%s", disk.kname, disk.sequence);
+}
+
+static char *describe_hardware(BlockDevice disk)
+{
+    g_autofree char *size = size_format((guint64)disk.size);
+    g_autoptr(GString) text = g_string_new(NULL);
+
+    g_string_printf(text, "%s, %s", disk.kname, size);
+    if (*disk.model)
+        text_append_item(text, ", ", "%s", disk.model);
+    if (*disk.serial)
+        text_append_item(text, ", ", "%s", disk.serial);
+    return wire_text_sanitize(text->str, -1, FALSE);
+}
+
+static gboolean is_blank(BlockDevice disk)
+{
+    return !*disk.fstype && !*disk.pttype && json_array_size(disk.children) == 0;
+}
+
+static gboolean has_installation(BlockDevice disk)
+{
+    return wire_array_find(disk.children, "partlabel", INSTALLER_COMPLETE_LABEL) != NULL;
+}
+
+static void append_signature(GString *text, BlockDevice device)
+{
+    if (!*device.fstype)
+        return;
+
+    text_append_item(text, ", ", "%s", device.fstype);
+    if (*device.label)
+        g_string_append_printf(text, " \"%s\"", device.label);
+}
+
+static char *describe_content(BlockDevice disk)
+{
+    if (disk.unread || disk.remote)
+        return g_strdup("unknown content");
+    if (is_blank(disk))
+        return g_strdup("blank");
+    if (has_installation(disk))
+        return g_strdup("a Gantry node and its guests");
+
+    g_autoptr(GString) text = g_string_new(NULL);
+    append_signature(text, disk);
+
+    guint unknown = 0;
+    WIRE_EACH (block_device, child, disk.children) {
+        append_signature(text, child);
+        unknown += !*child.fstype;
+    }
+    if (unknown)
+        text_append_item(text, ", ", "%u unidentified partition%s", unknown,
+                         unknown == 1 ? "" : "s");
+    return wire_text_sanitize(text->len ? text->str : "a partition table", -1, FALSE);
+}
+
+/* Returns why the disk cannot be used, to follow its name, or NULL. */
+static const char *find_refusal(BlockDevice disk)
+{
+    g_autoptr(json_t) alone = json_pack("[O]", disk.json);
+    g_autoptr(GPtrArray) family = disk_devices_flatten(alone);
+
+    PTR_EACH (const json_t, device, family) {
+        if (wire_array_has(block_device(device).mountpoints, INSTALLER_MEDIUM))
+            return "is the installation medium";
+        if (disk_device_mount_point(device))
+            return "is mounted";
+    }
+
+    if (disk.remote)
+        return "is a LUN of a SAN";
+    if (disk.ro)
+        return "is read-only";
+    if (disk.unread)
+        return "cannot be read";
+    if (disk.size >> 30 < DISK_MIN_GIB)
+        return "is smaller than " G_STRINGIFY(DISK_MIN_GIB) " GiB";
+    return NULL;
+}
+
+json_t *installer_disks_list(const json_t *devices)
+{
+    json_t *items = json_array();
+    WIRE_EACH (block_device, disk, devices) {
+        if (!is_drive(disk))
+            continue;
+
+        g_autofree char *id = format_id(disk);
+        g_autofree char *hardware = describe_hardware(disk);
+        g_autofree char *content = describe_content(disk);
+        json_t *item = json_pack("{s:s,s:s,s:s}", "id", id, "label", hardware, "note", content);
+        wire_set_nonempty_string(item, "refusal", find_refusal(disk));
+        json_array_append_new(items, item);
+    }
+    return items;
+}
+
+/* ---- choosing ---- */
+
+static gboolean matches(const char *pattern, const char *text)
+{
+    return *text && fnmatch(pattern, text, FNM_CASEFOLD) == 0;
+}
+
+static gboolean has_name(BlockDevice disk, const char *name)
+{
+    g_autofree char *id = format_id(disk);
+    g_autofree char *path = g_strconcat("/dev/", disk.kname, NULL);
+    if (text_is_any(name, id, path, disk.kname))
+        return TRUE;
+
+    JSON_EACH (item, disk.links) {
+        const char *link = json_string_value(item);
+        /* Other links describe the content, or the order of detection. */
+        if (!strstr(link, "/by-id/") && !strstr(link, "/by-path/"))
+            continue;
+        if (matches(name, *name == '/' ? link : strrchr(link, '/') + 1))
+            return TRUE;
+    }
+    return matches(name, disk.serial) || matches(name, disk.wwn);
+}
+
+/* A disk with two cables appears twice. */
+static gboolean is_chosen(const InstallerDisks *chosen, BlockDevice disk)
+{
+    for (guint i = 0; i < chosen->count; i++) {
+        const BlockDevice *other = &chosen->disks[i];
+        if (other->json == disk.json)
+            return TRUE;
+        if (*disk.wwn && g_str_equal(disk.wwn, other->wwn) &&
+            g_str_equal(disk.serial, other->serial))
+            return TRUE;
+    }
+    return FALSE;
+}
+
+gboolean installer_disks_add(InstallerDisks *chosen, const json_t *devices, const char *name,
+                             GError **error)
+{
+    if (chosen->count == INSTALLER_DISKS_MAX)
+        return wire_fail(error, WIRE_ERROR_PARAMS, "choose one disk, or two for a mirror");
+
+    g_autoptr(GString) names = g_string_new(NULL);
+    BlockDevice found = block_device(NULL);
+    guint count = 0;
+    WIRE_EACH (block_device, disk, devices) {
+        if (!is_drive(disk) || !has_name(disk, name))
+            continue;
+        text_append_item(names, ", ", "%s", disk.kname);
+        found = disk;
+        count++;
+    }
+
+    if (count == 0)
+        return wire_fail(error, WIRE_ERROR_NOT_FOUND, "no disk matches \"%s\"", name);
+    if (count > 1)
+        return wire_fail(error, WIRE_ERROR_AMBIGUOUS,
+                         "\"%s\" matches %u disks (%s): give a whole serial number, or a name "
+                         "in /dev/disk/by-path",
+                         name, count, names->str);
+
+    const char *refusal = find_refusal(found);
+    if (refusal)
+        return wire_fail(error, WIRE_ERROR_STATE, "%s %s: choose another disk", found.kname,
+                         refusal);
+    if (is_chosen(chosen, found))
+        return wire_fail(error, WIRE_ERROR_PARAMS,
+                         "%s is chosen twice: a mirror needs two disks", found.kname);
+
+    chosen->disks[chosen->count++] = found;
+    return TRUE;
+}
+
+gboolean installer_disks_divide(InstallerDisks *chosen, guint64 root_bytes, GError **error)
+{
+    if (chosen->count == 0)
+        return wire_fail(error, WIRE_ERROR_PARAMS, "choose one disk, or two for a mirror");
+
+    gint64 size = G_MAXINT64;
+    for (guint i = 0; i < chosen->count; i++)
+        size = MIN(size, chosen->disks[i].size >> 20);
+
+    const gint64 room = size - INSTALLER_BIOS_MIB - INSTALLER_EFI_MIB - SPARE_MIB;
+    gint64 root = CLAMP(size / 4, ROOT_MIN_MIB, ROOT_DEFAULT_MAX_MIB);
+    if (root_bytes)
+        root = (gint64)(root_bytes >> 20);
+    if (root < ROOT_MIN_MIB || root > room - GUESTS_MIN_MIB)
+        return wire_fail(error, WIRE_ERROR_PARAMS,
+                         "the system's size must be from %dG to %" G_GINT64_FORMAT
+                         "G here, to leave room for guests",
+                         INSTALLER_ROOT_MIN_GIB, (room - GUESTS_MIN_MIB) >> 10);
+
+    chosen->root_mib = root;
+    chosen->guests_mib = room - root;
+    return TRUE;
+}
+
+static gboolean add_only_disk(InstallerDisks *chosen, const json_t *devices,
+                              const ConfNode *use, GError **error)
+{
+    guint count = 0;
+    WIRE_EACH (block_device, disk, devices) {
+        if (!is_drive(disk))
+            continue;
+        /* The intended disk may be the one that has failed. */
+        if (disk.unread)
+            return conf_node_fail(use, error, "disks.use is needed, because %s cannot be read",
+                                  disk.kname);
+        if (find_refusal(disk))
+            continue;
+        chosen->disks[0] = disk;
+        count++;
+    }
+
+    if (count == 0)
+        return conf_node_fail(use, error, "disks: this machine has no disk that can be used");
+    if (count > 1)
+        return conf_node_fail(use, error,
+                              "disks.use is needed, because this machine has %u disks", count);
+    chosen->count = 1;
+    return TRUE;
+}
+
+gboolean installer_disks_from_answers(InstallerDisks *chosen, const json_t *devices,
+                                      const ConfNode *answers, GError **error)
+{
+    const ConfNode *section = conf_member(answers, "disks");
+    const ConfNode *use = conf_member(section, "use");
+    const ConfNode *erase = conf_member(section, "erase");
+    g_autoptr(GError) failure = NULL;
+    InstallerDisks found = {0};
+
+    if (!use->given && !add_only_disk(&found, devices, use, error))
+        return FALSE;
+    PTR_EACH (const ConfNode, name, use->children)
+        if (!installer_disks_add(&found, devices, name->text, &failure))
+            return conf_node_fail(name, error, "disks.use: %s", failure->message);
+
+    for (guint i = 0; i < found.count; i++) {
+        if (erase->number || is_blank(found.disks[i]))
+            continue;
+
+        g_autofree char *content = describe_content(found.disks[i]);
+        return conf_node_fail(erase, error,
+                              "disks: %s holds %s: set \"erase: true\" if nobody needs that",
+                              found.disks[i].kname, content);
+    }
+
+    if (!installer_disks_divide(&found, conf_answers_root_size(answers), &failure))
+        return conf_node_fail(conf_member(section, "root_size"), error, "disks.root_size: %s",
+                              failure->message);
+    *chosen = found;
+    return TRUE;
+}
+
+/* ---- the other disks ---- */
+
+static gboolean is_in_pool(BlockDevice device, const json_t *members)
+{
+    WIRE_EACH (block_device, child, device.children)
+        if (is_in_pool(child, members))
+            return TRUE;
+    return wire_array_has(members, device.kname);
+}
+
+gboolean installer_disks_check_group(const InstallerDisks *chosen, const json_t *devices,
+                                     const json_t *pools, GError **error)
+{
+    WIRE_EACH (disk_pool_item, pool, pools) {
+        if (!g_str_equal(pool.kind, "lvm") || !g_str_equal(pool.pool, INSTALLER_GROUP))
+            continue;
+
+        WIRE_EACH (block_device, disk, devices)
+            if (!is_chosen(chosen, disk) && is_in_pool(disk, pool.disks.items))
+                return wire_fail(error, WIRE_ERROR_CONFLICT,
+                                 "%s already has a volume group \"" INSTALLER_GROUP
+                                 "\": remove that disk, or rename the group with vgrename",
+                                 disk.kname);
+    }
+    return TRUE;
+}
+
+const char *installer_disks_find_installation(const json_t *devices)
+{
+    WIRE_EACH (block_device, disk, devices)
+        if (has_installation(disk))
+            return disk.kname;
+    return NULL;
+}
+
+/* GPT's types for EFI and BIOS boot partitions. A DOS table needs neither to boot. */
+static gboolean may_boot(BlockDevice disk)
+{
+    WIRE_EACH (block_device, child, disk.children)
+        if (text_is_any(child.parttype, "c12a7328-f81f-11d2-ba4b-00a0c93ec93b",
+                        "21686148-6449-6e6f-744e-656564454649"))
+            return TRUE;
+    return g_str_equal(disk.pttype, "dos");
+}
+
+static void append_disk(GString *plan, const char *fate, BlockDevice disk)
+{
+    g_autofree char *hardware = describe_hardware(disk);
+    g_autofree char *content = describe_content(disk);
+    g_string_append_printf(plan, "%-9s%s: %s\n", fate, hardware, content);
+}
+
+void installer_disks_describe(const InstallerDisks *chosen, const json_t *devices,
+                              GString *plan)
+{
+    for (guint i = 0; i < chosen->count; i++)
+        append_disk(plan, "ERASE", chosen->disks[i]);
+
+    WIRE_EACH (block_device, disk, devices) {
+        if (!is_drive(disk) || is_chosen(chosen, disk))
+            continue;
+
+        append_disk(plan, "Keep", disk);
+        if (may_boot(disk) && !find_refusal(disk))
+            g_string_append(plan,
+                            "         It may be bootable: check the firmware's boot order.\n");
+    }
+
+    g_autofree char *root = size_format((guint64)chosen->root_mib << 20);
+    g_autofree char *guests = size_format((guint64)chosen->guests_mib << 20);
+    const char *mirrored = chosen->count > 1 ? ", mirrored" : "";
+    g_string_append_printf(plan, "System   %s, ext4%s\n", root, mirrored);
+    g_string_append_printf(plan, "Guests   %s, thin pool%s\n", guests, mirrored);
+}

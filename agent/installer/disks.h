@@ -1,0 +1,45 @@
+/* installer/disks - chooses the disks of an installation, and divides them. Pure.
+ *
+ * `devices` and `pools` are those of backend/disk/devices.h and pools.h. Unlike a node, the
+ * medium uses no array or volume group, so being in one does not protect a disk. */
+#pragma once
+
+#include "backend/disk/devices.h"
+#include "conf/installer/answers.h"
+
+#define INSTALLER_GROUP "gantry" /* the volume group, and its thin pool */
+/* The root partition gets this name last, so it marks a complete installation. */
+#define INSTALLER_COMPLETE_LABEL "gantry-root"
+
+enum { INSTALLER_BIOS_MIB = 1, INSTALLER_EFI_MIB = 512 };
+
+/* Borrows from `devices`. Two disks make a mirror, and have the same partitions. */
+typedef struct {
+    BlockDevice disks[INSTALLER_DISKS_MAX];
+    guint count;
+    gint64 root_mib, guests_mib;
+} InstallerDisks;
+
+/* Returns a new array with {id, label, note, refusal} for each disk. An id matches no other
+ * disk, not even one that later gets the same kernel name. */
+json_t *installer_disks_list(const json_t *devices);
+
+/* Adds the one disk that name matches: an id, a kernel name, or a pattern for its serial
+ * number, WWN or links. Fails with WIRE_ERROR_NOT_FOUND, _AMBIGUOUS, _STATE or _PARAMS. */
+gboolean installer_disks_add(InstallerDisks *chosen, const json_t *devices, const char *name,
+                             GError **error);
+/* Sets the sizes. root_bytes may be 0, for the default. Fails with WIRE_ERROR_PARAMS. */
+gboolean installer_disks_divide(InstallerDisks *chosen, guint64 root_bytes, GError **error);
+/* Does both as the answers say. Fails with WIRE_ERROR_CONFIG and the answer's line. */
+gboolean installer_disks_from_answers(InstallerDisks *chosen, const json_t *devices,
+                                      const ConfNode *answers, GError **error);
+
+/* Fails with WIRE_ERROR_CONFLICT if a disk that is kept has a volume group of our name. */
+gboolean installer_disks_check_group(const InstallerDisks *chosen, const json_t *devices,
+                                     const json_t *pools, GError **error);
+/* Returns the name of a disk with a complete installation, borrowed, or NULL. */
+const char *installer_disks_find_installation(const json_t *devices);
+
+/* Appends the plan's lines: what is erased, made and kept. */
+void installer_disks_describe(const InstallerDisks *chosen, const json_t *devices,
+                              GString *plan);

@@ -1,0 +1,11 @@
+agent_sources += files(
+  'boot.c',
+  'command.c',
+  'disks.c',
+  'first_boot.c',
+  'network.c',
+  'settings.c',
+  'system.c',
+  'target.c',
+  'volumes.c',
+)

@@ -1,0 +1,234 @@
+/* The node's settings: made on the medium, checked, and copied to the new system. */
+#include "agent/installer/installation.h"
+
+#include "agent/installer/network.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/base/wait.h"
+#include "backend/net/files.h"
+#include "backend/net/link.h"
+#include "backend/node/keyboard.h"
+#include "backend/node/setup.h"
+
+#include <shadow.h>
+#include <sys/utsname.h>
+
+enum { LINK_SECONDS = 10 /* 10GBASE-T takes most of that to negotiate */ };
+
+/* ---- from the answers ---- */
+
+static gboolean apply_name(const Installation *self, const ConfNode *value, GError **error)
+{
+    return node_hostname_set(value->text, error);
+}
+
+static gboolean apply_keyboard(const Installation *self, const ConfNode *value, GError **error)
+{
+    return keyboard_set_layout(value->text, conf_string(self->answers, "keyboard_variant"),
+                               self->job, error);
+}
+
+static gboolean apply_time_zone(const Installation *self, const ConfNode *value, GError **error)
+{
+    return node_timezone_set(value->text, error);
+}
+
+static gboolean apply_time_servers(const Installation *self, const ConfNode *value,
+                                   GError **error)
+{
+    /* chrony must run to accept them. If it does not, the next call says so. */
+    (void)installer_run(NULL, NULL, "systemctl", "start", "chrony.service", NULL);
+
+    g_auto(GStrv) servers = conf_strings(self->answers, value->key);
+    return node_time_servers_set((const char *const *)servers, error);
+}
+
+static gboolean set_password_hash(const char *root, const char *hash, GError **error)
+{
+    if (!hash)
+        return TRUE;
+
+    g_autofree char *line = g_strdup_printf("root:%s\n", hash);
+    return installer_run(error, line, "chroot", root, "chpasswd", "--encrypted", NULL);
+}
+
+static gboolean apply_root(const Installation *self, const ConfNode *value, GError **error)
+{
+    guint added;
+    PTR_EACH (const ConfNode, key, conf_member(value, "ssh_keys")->children)
+        if (!node_ssh_keys_add(NODE_ROOT_KEYS, key->text, &added, error))
+            return FALSE;
+    return set_password_hash("/", conf_string(value, "password_hash"), error);
+}
+
+static gboolean apply_resolver(const Installation *self, const ConfNode *value, GError **error)
+{
+    g_autofree char *text = installer_network_format_resolver(value);
+    return installer_write_text("/etc/resolv.conf", text, error);
+}
+
+gboolean installer_apply_answers(Installation *self, GError **error)
+{
+    static const struct {
+        const char *key;
+        gboolean (*apply)(const Installation *self, const ConfNode *value, GError **error);
+    } settings[] = {
+        {"name", apply_name},          {"keyboard", apply_keyboard},
+        {"timezone", apply_time_zone}, {"time_servers", apply_time_servers},
+        {"root", apply_root},          {"network", apply_resolver},
+    };
+
+    for (size_t i = 0; i < G_N_ELEMENTS(settings); i++) {
+        const ConfNode *value = conf_member(self->answers, settings[i].key);
+        g_autoptr(GError) failure = NULL;
+        if (value->given && !settings[i].apply(self, value, &failure))
+            return conf_node_fail(value, error, "%s: %s", value->key, failure->message);
+    }
+    return TRUE;
+}
+
+/* ---- checking ---- */
+
+/* Returns NULL if root has no password. Valid until the next call. */
+static const char *read_password_hash(void)
+{
+    const struct spwd *entry = getspnam("root");
+    if (!entry || *entry->sp_pwdp != '$')
+        return NULL;
+    return entry->sp_pwdp;
+}
+
+static guint count_root_keys(void)
+{
+    g_autoptr(GPtrArray) keys = node_ssh_keys_read(NODE_ROOT_KEYS);
+    return keys->len;
+}
+
+/* A port shows whether it has a link only while it is up. */
+static gboolean raise_ports(GError **error)
+{
+    g_autoptr(GPtrArray) links = net_links_read(error);
+    if (!links)
+        return FALSE;
+
+    guint ports = 0, raised = 0;
+    PTR_EACH (const NetLink, link, links) {
+        if (link->type != NET_LINK_PHYSICAL)
+            continue;
+
+        ports++;
+        if (link->state == NET_LINK_DOWN)
+            raised += (guint)installer_run(NULL, NULL, "ip", "link", "set", "dev", link->name,
+                                           "up", NULL);
+    }
+
+    if (ports < 2 || raised == 0)
+        return TRUE;
+    return wait_sleep_cancellable(NULL, (gint64)LINK_SECONDS * G_USEC_PER_SEC, error);
+}
+
+static char *make_interfaces(const ConfNode *network, GError **error)
+{
+    const gboolean named = network && conf_length(conf_member(network, "ports")) > 0;
+    if (!named && !raise_ports(error))
+        return NULL;
+
+    g_autoptr(GPtrArray) links = net_links_read(error);
+    if (!links)
+        return NULL;
+    return installer_network_format(network, links, error);
+}
+
+static char *choose_interfaces(const Installation *self, GError **error)
+{
+    if (self->answers)
+        return make_interfaces(conf_member(self->answers, "network"), error);
+
+    NetTrial trial;
+    if (net_trial_find("/var/lib/gantry", &trial)) {
+        g_free(trial.task);
+        return wire_fail_null(error, WIRE_ERROR_BUSY,
+                              "a network change is on trial: keep or undo it first");
+    }
+
+    g_autofree char *text = net_file_read(NET_INTERFACES, error);
+    if (!text)
+        return NULL;
+
+    g_autofree char *addresses = installer_network_describe(text);
+    if (!addresses)
+        return make_interfaces(NULL, error);
+    return g_steal_pointer(&text);
+}
+
+gboolean installer_check_settings(Installation *self, GError **error)
+{
+    if (!read_password_hash() && count_root_keys() == 0)
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "nobody could log in to the new node: set a password or add an SSH key first");
+
+    self->interfaces = choose_interfaces(self, error);
+    return self->interfaces != NULL;
+}
+
+void installer_describe_settings(const Installation *self, GString *plan)
+{
+    g_autofree char *zone = node_timezone_read();
+    g_autofree char *network = installer_network_describe(self->interfaces);
+    const guint keys = count_root_keys();
+    struct utsname host = {0};
+    (void)uname(&host);
+
+    g_string_append_printf(plan, "Node     %s, time zone %s\n", host.nodename,
+                           zone ? zone : "UTC");
+    g_string_append_printf(plan, "Network  %s\n", network);
+    g_string_append_printf(plan, "Login    root, with %s password and %u SSH key%s\n",
+                           read_password_hash() ? "a" : "no", keys, keys == 1 ? "" : "s");
+}
+
+/* ---- copying ---- */
+
+static gboolean write_hosts(GError **error)
+{
+    g_autofree char *hosts = net_file_read("/etc/hosts", error);
+    if (!hosts)
+        return FALSE;
+
+    struct utsname host = {0};
+    (void)uname(&host);
+    g_autofree char *named = node_rename_in_etc_hosts_text(hosts, "localhost", host.nodename);
+    return installer_write_text(INSTALLER_TARGET "/etc/hosts", named, error);
+}
+
+gboolean installer_copy_settings(Installation *self, GError **error)
+{
+    static const char *const paths[] = {
+        "/etc/hostname",
+        "/etc/localtime",
+        "/etc/timezone",
+        "/etc/chrony/sources.d",
+        "/etc/systemd/timesyncd.conf.d",
+        KEYBOARD_FILE,
+        "/etc/console-setup",
+        "/etc/network/interfaces.d",
+        "/etc/resolv.conf",
+        "/etc/resolv.conf.head",
+        "/etc/dhcp/dhclient-enter-hooks.d",
+        NODE_ROOT_KEYS,
+    };
+
+    g_autoptr(GString) present = g_string_new(NULL);
+    for (size_t i = 0; i < G_N_ELEMENTS(paths); i++)
+        if (g_file_test(paths[i], G_FILE_TEST_EXISTS))
+            g_string_append_printf(present, "%s\n", paths[i]);
+    if (!installer_run(error, present->str, "rsync", "--archive", "--recursive",
+                       "--ignore-times", "--files-from=-", "/", INSTALLER_TARGET, NULL))
+        return FALSE;
+
+    if (!write_hosts(error))
+        return FALSE;
+    if (!installer_write_text(INSTALLER_TARGET NET_INTERFACES, self->interfaces, error))
+        return FALSE;
+    return set_password_hash(INSTALLER_TARGET, read_password_hash(), error);
+}

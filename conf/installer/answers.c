@@ -1,0 +1,414 @@
+#include "conf/installer/answers.h"
+
+#include "backend/base/each.h"
+#include "backend/base/size.h"
+#include "backend/base/text_file.h"
+#include "backend/wire/values/ssh_key.h"
+
+#include <arpa/inet.h>
+#include <string.h>
+
+#define ZONES   "/usr/share/zoneinfo"
+#define LAYOUTS "/usr/share/X11/xkb/symbols"
+
+/* ---- single values ---- */
+
+static bool matches(const char *pattern, const char *text)
+{
+    return g_regex_match_simple(pattern, text, G_REGEX_RAW, 0);
+}
+
+static bool is_node_name(const char *text)
+{
+    return matches("^(?!localhost$)[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$", text);
+}
+
+static bool is_cluster_name(const char *text)
+{
+    return g_ascii_isalnum(*text) && conf_check_name(text);
+}
+
+/* A workstation may lack the directory. The medium has it, and checks again. */
+static bool may_be_file_in(const char *directory, const char *name)
+{
+    if (!matches("^[\\w+-]+(/[\\w+-]+)*$", name))
+        return false;
+    if (!g_file_test(directory, G_FILE_TEST_IS_DIR))
+        return true;
+
+    g_autofree char *path = g_build_filename(directory, name, NULL);
+    return g_file_test(path, G_FILE_TEST_IS_REGULAR);
+}
+
+static bool is_time_zone(const char *text)
+{
+    return g_ascii_isupper(*text) && may_be_file_in(ZONES, text);
+}
+
+static bool is_layout(const char *text)
+{
+    return may_be_file_in(LAYOUTS, text);
+}
+
+typedef struct {
+    guint8 bytes[16];
+    guint bits; /* 32 or 128 */
+    guint prefix;
+} Address;
+
+static bool parse_address(const char *text, Address *address)
+{
+    const bool six = strchr(text, ':');
+    address->bits = address->prefix = six ? 128 : 32;
+    return inet_pton(six ? AF_INET6 : AF_INET, text, address->bytes) == 1;
+}
+
+static bool parse_address_with_prefix(const char *text, Address *address)
+{
+    g_auto(GStrv) parts = g_strsplit(text, "/", 2);
+    if (g_strv_length(parts) != 2)
+        return false;
+    if (!parse_address(parts[0], address))
+        return false;
+
+    guint64 prefix;
+    if (!g_ascii_string_to_unsigned(parts[1], 10, 1, address->bits, &prefix, NULL))
+        return false;
+    address->prefix = (guint)prefix;
+    return true;
+}
+
+static guint address_bit(const Address *address, guint index)
+{
+    return (address->bytes[index / 8] >> (7 - index % 8)) & 1;
+}
+
+static bool is_address(const char *text)
+{
+    return parse_address(text, &(Address){0});
+}
+
+static bool is_own_address(const char *text)
+{
+    if (g_str_equal(text, "dhcp"))
+        return true;
+
+    Address address = {0};
+    if (!parse_address_with_prefix(text, &address))
+        return false;
+    if (address.bits != 32 || address.prefix > 30)
+        return true;
+
+    /* The first and the last address of an IPv4 network belong to no host. */
+    guint ones = 0;
+    for (guint i = address.prefix; i < address.bits; i++)
+        ones += address_bit(&address, i);
+    return ones > 0 && ones < address.bits - address.prefix;
+}
+
+static bool is_domain(const char *text)
+{
+    return matches("^(?![0-9.]+$)[[:alnum:]][[:alnum:]-]*(\\.[[:alnum:]-]+)*\\.?$", text);
+}
+
+static bool is_host(const char *text)
+{
+    return is_address(text) || is_domain(text);
+}
+
+static bool is_mac(const char *text)
+{
+    return matches("^[[:xdigit:]]{2}([:-][[:xdigit:]]{2}){5}$", text);
+}
+
+static bool is_port(const char *text)
+{
+    return is_mac(text) || matches("^[a-z][\\w-]{0,14}$", text);
+}
+
+static bool is_stable_disk_name(const char *text)
+{
+    return !matches("^(/dev/)?((sd|vd|hd|xvd)[a-z*?]{1,2}|nvme\\d+n\\d+|mmcblk\\d+)$", text);
+}
+
+static bool is_root_size(const char *text)
+{
+    guint64 bytes;
+    if (!size_parse(text, SIZE_TYPED, &bytes))
+        return false;
+    return bytes >> 30 >= INSTALLER_ROOT_MIN_GIB;
+}
+
+static bool is_url(const char *text)
+{
+    return matches("^https?://[[:alnum:][][!-~]*$", text);
+}
+
+static bool is_suite(const char *text)
+{
+    return matches("^[\\w./-]+$", text);
+}
+
+/* The first packet must be a public key, in either header format: RFC 4880, section 4.2. */
+static bool is_signing_key(const char *text)
+{
+    if (strlen(text) % 4 != 0 || !matches("^[A-Za-z0-9+/]{64,}={0,2}$", text))
+        return false;
+
+    gsize size;
+    g_autofree guchar *bytes = g_base64_decode(text, &size);
+    return (bytes[0] & 0xfc) == 0x98 || bytes[0] == 0xc6;
+}
+
+/* SHA-512, SHA-256, yescrypt and bcrypt, with the lengths of crypt(5). */
+static bool is_password_hash(const char *text)
+{
+    return matches("^\\$(6(\\$[^$: ]+){1,2}\\$[./\\w]{86}|[5y](\\$[^$: ]+){1,2}\\$[./\\w]{43}|"
+                   "2[aby]\\$\\d\\d\\$[./\\w]{53})$",
+                   text);
+}
+
+/* ---- the schema ---- */
+
+#define LIST_OF(...) CONF_LIST, .item = (&(const ConfEntry){"", CONF_STRING, __VA_ARGS__})
+#define AN_ADDRESS   .check = is_address, .expected = "an IP address without a prefix"
+#define A_HOST       .check = is_host, .expected = "a host name or an IP address"
+#define A_URL        .check = is_url, .expected = "an http or https URL"
+
+static const ConfEntry root_keys[] = {
+    {"password_hash", CONF_STRING},
+    {"ssh_keys", LIST_OF(.min = 1, .max = 16384), .max = 100},
+    {NULL},
+};
+
+static const ConfEntry network_keys[] = {
+    {"ports", LIST_OF(.check = is_port, .expected = "a MAC address or the name of a port"),
+     .max = 8},
+    {"bond", CONF_CHOICE, .choices = "active-backup|802.3ad", .fallback = "active-backup"},
+    {"vlan", CONF_INTEGER, .min = 1, .max = 4094},
+    {"address", CONF_STRING, .fallback = "dhcp", .check = is_own_address,
+     .expected = "dhcp, or a host's address with its prefix, such as 192.0.2.11/24"},
+    {"gateway", CONF_STRING, AN_ADDRESS},
+    {"dns", LIST_OF(AN_ADDRESS), .max = 3},
+    {"search", LIST_OF(.check = is_domain, .expected = "a domain"), .max = 6},
+    {NULL},
+};
+
+static const ConfEntry disk_keys[] = {
+    {"use",
+     LIST_OF(.check = is_stable_disk_name,
+             .expected = "a serial number, a WWN, or a name in /dev/disk/by-id or by-path "
+                         "(the kernel's names change between boots)"),
+     .min = 1, .max = INSTALLER_DISKS_MAX},
+    {"erase", CONF_BOOLEAN, .fallback = "false"},
+    {"root_size", CONF_STRING, .check = is_root_size,
+     .expected = "a size with its unit, at least " G_STRINGIFY(INSTALLER_ROOT_MIN_GIB) "G"},
+    {NULL},
+};
+
+static const ConfEntry apt_keys[] = {
+    {"mirror", CONF_STRING, A_URL},
+    {"repository", CONF_STRING, A_URL},
+    {"suite", CONF_STRING, .fallback = "./", .check = is_suite, .expected = "a suite, or ./"},
+    {"key", CONF_STRING, .min = 1, .max = 65536},
+    {NULL},
+};
+
+static const ConfEntry cluster_keys[] = {
+    {"create", CONF_STRING, .min = 1, .max = 32, .check = is_cluster_name,
+     .expected = "a name of letters, digits and dashes"},
+    {"member", CONF_STRING, A_HOST},
+    {"code", CONF_STRING},
+    {NULL},
+};
+
+static const ConfEntry answer_keys[] = {
+    {"name", CONF_STRING, .required = true, .check = is_node_name,
+     .expected = "a host name of lower-case letters, digits and dashes, without a domain"},
+    {"keyboard", CONF_STRING, .check = is_layout, .expected = "a layout such as us, gb or de"},
+    {"keyboard_variant", CONF_STRING, .check = conf_check_name,
+     .expected = "a variant such as nodeadkeys"},
+    {"timezone", CONF_STRING, .check = is_time_zone,
+     .expected = "a time zone such as Europe/Berlin or UTC"},
+    {"time_servers", LIST_OF(A_HOST), .max = 8},
+    {"root", CONF_MAPPING, .required = true, .members = root_keys},
+    {"network", CONF_MAPPING, .members = network_keys},
+    {"disks", CONF_MAPPING, .members = disk_keys},
+    {"apt", CONF_MAPPING, .members = apt_keys},
+    {"cluster", CONF_MAPPING, .members = cluster_keys},
+    {"finish", CONF_CHOICE, .choices = "reboot|poweroff", .fallback = "reboot"},
+    {NULL},
+};
+
+/* ---- secrets, and rules between keys ---- */
+
+static gboolean check_companions(const ConfNode *answers, GError **error)
+{
+    static const struct {
+        const char *section, *key, *needs;
+    } rules[] = {
+        {NULL, "keyboard_variant", "keyboard"}, {"apt", "repository", "key"},
+        {"apt", "key", "repository"},           {"apt", "suite", "repository"},
+        {"cluster", "member", "code"},          {"cluster", "code", "member"},
+    };
+
+    for (size_t i = 0; i < G_N_ELEMENTS(rules); i++) {
+        const ConfNode *section =
+            rules[i].section ? conf_member(answers, rules[i].section) : answers;
+        const ConfNode *node = conf_member(section, rules[i].key);
+        if (node->given && !conf_member(section, rules[i].needs)->given)
+            return conf_node_fail(node, error, "\"%s\" needs the key \"%s\" beside it",
+                                  rules[i].key, rules[i].needs);
+    }
+    return TRUE;
+}
+
+static gboolean check_root(const ConfNode *root, GError **error)
+{
+    const ConfNode *hash = conf_member(root, "password_hash");
+    const ConfNode *keys = conf_member(root, "ssh_keys");
+
+    if (!hash->given && conf_length(keys) == 0)
+        return conf_node_fail(root, error,
+                              "root: nobody could log in: give password_hash or ssh_keys");
+    if (hash->given && !is_password_hash(hash->text))
+        return conf_node_fail(
+            hash, error,
+            "root.password_hash: expected the whole output of 'openssl passwd -6'");
+
+    PTR_EACH (const ConfNode, key, keys->children) {
+        g_autoptr(GError) failure = NULL;
+        if (!ssh_key_check(key->text, &failure))
+            return conf_node_fail(key, error, "root.ssh_keys[%u]: %s", EACH_INDEX(key),
+                                  failure->message);
+    }
+    return TRUE;
+}
+
+static gboolean check_distinct(const ConfNode *list, const char *path, GError **error)
+{
+    PTR_EACH (const ConfNode, item, list->children)
+        for (guint i = 0; i < EACH_INDEX(item); i++)
+            if (g_ascii_strcasecmp(item->text, conf_item(list, i)->text) == 0)
+                return conf_node_fail(item, error, "%s: \"%s\" is named twice", path,
+                                      item->text);
+    return TRUE;
+}
+
+static bool can_be_gateway(const char *gateway_text, const char *own_text)
+{
+    Address own = {0}, gateway = {0};
+    (void)parse_address_with_prefix(own_text, &own);
+    (void)parse_address(gateway_text, &gateway);
+    if (own.bits != gateway.bits)
+        return false;
+
+    guint common = 0;
+    while (common < own.bits && address_bit(&own, common) == address_bit(&gateway, common))
+        common++;
+    if (common == own.bits)
+        return false;
+
+    /* Hosting providers route a single address through a gateway outside of it. */
+    if (own.prefix == own.bits)
+        return true;
+    return common >= own.prefix || matches("^(?i)fe80:", gateway_text);
+}
+
+static gboolean check_network(const ConfNode *network, GError **error)
+{
+    static const char *const leased[] = {"gateway", "dns", "search"};
+    const ConfNode *ports = conf_member(network, "ports");
+    const ConfNode *bond = conf_member(network, "bond");
+    const ConfNode *gateway = conf_member(network, "gateway");
+    const char *address = conf_string(network, "address");
+
+    if (bond->given && conf_length(ports) < 2)
+        return conf_node_fail(bond, error, "network.bond: a bond needs two or more ports");
+
+    for (size_t i = 0; i < G_N_ELEMENTS(leased); i++) {
+        const ConfNode *node = conf_member(network, leased[i]);
+        if (node->given && g_str_equal(address, "dhcp"))
+            return conf_node_fail(
+                node, error, "network.%s: DHCP would replace it: remove it, or give an address",
+                leased[i]);
+    }
+
+    if (gateway->given && !can_be_gateway(gateway->text, address))
+        return conf_node_fail(gateway, error,
+                              "network.gateway: %s is not another host in the network of %s",
+                              gateway->text, address);
+    return check_distinct(ports, "network.ports", error);
+}
+
+static gboolean check_cluster(const ConfNode *cluster, GError **error)
+{
+    const ConfNode *code = conf_member(cluster, "code");
+    const ConfNode *create = conf_member(cluster, "create");
+    if (!code->given)
+        return TRUE;
+
+    if (create->given)
+        return conf_node_fail(create, error, "cluster: give either create, or member and code");
+    if (!matches("^([[:alnum:]][ -]*){20}$", code->text))
+        return conf_node_fail(code, error,
+                              "cluster.code: expected the 20 letters and digits that 'gantry "
+                              "cluster invite' shows");
+    return TRUE;
+}
+
+static gboolean check_answers(const ConfNode *answers, GError **error)
+{
+    if (!check_companions(answers, error))
+        return FALSE;
+    if (!check_root(conf_member(answers, "root"), error))
+        return FALSE;
+    if (!check_network(conf_member(answers, "network"), error))
+        return FALSE;
+    if (!check_distinct(conf_member(conf_member(answers, "disks"), "use"), "disks.use", error))
+        return FALSE;
+
+    const ConfNode *key = conf_member(conf_member(answers, "apt"), "key");
+    if (key->given && !is_signing_key(key->text))
+        return conf_node_fail(
+            key, error,
+            "apt.key: expected a public key in one line, from 'gpg --export KEY | base64 -w0'");
+    return check_cluster(conf_member(answers, "cluster"), error);
+}
+
+ConfNode *conf_answers_parse(const char *name, const char *text, GError **error)
+{
+    g_autoptr(ConfNode) answers = conf_yaml_parse(name, text, strlen(text), error);
+    if (!answers)
+        return NULL;
+
+    if (!conf_schema_apply(answers, answer_keys, error))
+        return NULL;
+    if (!check_answers(answers, error))
+        return NULL;
+    return g_steal_pointer(&answers);
+}
+
+ConfNode *conf_answers_load(const char *path, GError **error)
+{
+    g_autofree char *text = text_file_read_allow_latin1(path, CONF_SIZE_MAX, error);
+    if (!text)
+        return NULL;
+    return conf_answers_parse(text_file_display_name(path), text, error);
+}
+
+guint64 conf_answers_root_size(const ConfNode *answers)
+{
+    const char *text = conf_string(conf_member(answers, "disks"), "root_size");
+    guint64 bytes = 0;
+    if (text)
+        (void)size_parse(text, SIZE_TYPED, &bytes);
+    return bytes;
+}
+
+char *conf_answers_normalize_port(const char *port)
+{
+    if (!is_mac(port))
+        return g_strdup(port);
+    return g_strdelimit(g_ascii_strdown(port, -1), "-", ':');
+}

@@ -1,0 +1,214 @@
+#include "tui/command/install/installer.h"
+
+#include "backend/base/io.h"
+#include "backend/base/program.h"
+#include "backend/base/subprocess.h"
+#include "conf/installer/answers.h"
+#include "conf/installer/medium.h"
+#include "tui/command/steps.h"
+#include "tui/prompt/ask.h"
+
+#include <signal.h>
+#include <stdio.h>
+
+enum { OUTPUT_MAX = 1 << 20, REBOOT_SECONDS = 60 };
+
+gboolean cmd_installer_check(const CommandContext *cmd, GError **error)
+{
+    const char *file = installer_check_arguments(cmd->params).file;
+    g_autoptr(ConfNode) answers = conf_answers_load(file, error);
+    if (!answers)
+        return FALSE;
+
+    const char *name = conf_string(answers, "name");
+    return cli_print_text_or_data(
+        cmd, json_pack("{s:s}", "name", name),
+        "The answers for %s are valid. Disks and ports are checked on the machine.\n", name);
+}
+
+/* ---- the helper ---- */
+
+typedef struct {
+    json_t *disks; /* their names */
+    char *root_size;
+} Choice;
+
+static void choice_clear(Choice *choice)
+{
+    json_decref(choice->disks);
+    g_free(choice->root_size);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Choice, choice_clear)
+
+static void show_progress(const char *line)
+{
+    const gboolean passing =
+        prompts_are_shown_in_tui_dialog() && !g_str_has_prefix(line, JOB_WARNING);
+    g_autofree char *text = wire_text_sanitize(line, -1, FALSE);
+    fprintf(stderr, "%s%s\n", passing ? "\r" : "", text);
+}
+
+/* Appends the helper's lines to output or, if that is NULL, shows them. choice may be NULL. */
+static gboolean run_helper(const char *verb, const Choice *choice, GString *output,
+                           GError **error)
+{
+    g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
+    g_strv_builder_add_many(builder, "gantryd", "install", verb, NULL);
+    if (choice) {
+        g_strv_builder_add(builder, *choice->root_size ? choice->root_size : "0");
+        JSON_EACH (disk, choice->disks)
+            g_strv_builder_add(builder, json_string_value(disk));
+    }
+
+    g_auto(GStrv) argv = g_strv_builder_end(builder);
+    g_auto(Subprocess) child = {.death_signal = SIGKILL};
+    if (!subprocess_start(&child, (const char *const *)argv, SUBPROCESS_NULL, SUBPROCESS_PIPE,
+                          error))
+        return FALSE;
+
+    g_auto(Descriptor) lines = child.pipes[1];
+    for (char *line; (line = io_read_line(lines, OUTPUT_MAX)); g_free(line)) {
+        if (output)
+            g_string_append_printf(output, "%s\n", line);
+        else
+            show_progress(line);
+    }
+
+    g_autofree char *message = NULL;
+    if (!subprocess_finish(&child, &message))
+        return wire_fail(error, WIRE_ERROR_FAILED, "%s", message);
+    return TRUE;
+}
+
+static json_t *list_disks(GError **error)
+{
+    g_autoptr(GString) output = g_string_new(NULL);
+    if (!run_helper("disks", NULL, output, error))
+        return NULL;
+
+    g_autoptr(json_t) items = json_loads(output->str, 0, NULL);
+    if (json_array_size(items) == 0)
+        return wire_fail_null(
+            error, WIRE_ERROR_NOT_FOUND,
+            "no disk was found: check the cables, and the controller's mode in the firmware");
+    return g_steal_pointer(&items);
+}
+
+/* ---- the questions ---- */
+
+static gboolean print_disks(const CommandContext *cmd, GError **error)
+{
+    static const CommandColumn columns[] = {
+        {"label", "DISK"}, {"note", "CONTENT"}, {"refusal", "OBSTACLE"}, {NULL}};
+    g_autoptr(json_t) items = list_disks(error);
+    if (!items)
+        return FALSE;
+
+    if (!cmd_is_human_output(cmd))
+        return cmd_print_result(cmd, items);
+    return cmd_print_table(cmd, columns, items);
+}
+
+static gboolean ask_for_disks(Choice *choice, GError **error)
+{
+    g_autoptr(json_t) items = list_disks(error);
+    if (!items)
+        return FALSE;
+
+    g_autoptr(json_t) marked =
+        ask_select_items("Install on one disk, or mark two for a mirror", items);
+    if (!marked)
+        return wire_fail(error, WIRE_ERROR_CANCELLED, "no disk was changed");
+
+    choice->disks = json_array();
+    JSON_EACH (index, marked) {
+        const json_t *item = json_array_get(items, (size_t)json_integer_value(index));
+        json_array_append(choice->disks, json_object_get(item, "id"));
+    }
+    return TRUE;
+}
+
+/* Asks until the size fits, and replaces the plan. Esc keeps both as they were. */
+static void ask_for_root_size(Choice *choice, GString *plan)
+{
+    g_autofree char *text =
+        g_strdup("The system also holds images and backups. Guests get the rest of the disk.");
+    for (;;) {
+        g_autoptr(Prompt) prompt = prompt_new(PROMPT_QUESTIONS, "Size of the system", text);
+        prompt_add_field(prompt, "Size, such as 32G", TRUE);
+        g_auto(AskAnswers) answers = ask_on_terminal(prompt);
+        if (!answers)
+            return;
+
+        const Choice tried = {.disks = choice->disks, .root_size = answers[0]};
+        g_autoptr(GString) output = g_string_new(NULL);
+        g_autoptr(GError) failure = NULL;
+        if (run_helper("plan", &tried, output, &failure)) {
+            text_replace_with_copy(&choice->root_size, answers[0]);
+            g_string_assign(plan, output->str);
+            return;
+        }
+        text_replace_with_copy(&text, failure->message);
+    }
+}
+
+static gboolean confirm_plan(const CommandContext *cmd, Choice *choice, GError **error)
+{
+    g_autoptr(GString) plan = g_string_new(NULL);
+    if (!run_helper("plan", choice, plan, error))
+        return FALSE;
+
+    for (;;) {
+        cli_print_text(cmd, "%s", plan->str);
+        if (!prompts_are_shown_in_tui_dialog())
+            return cli_ask_to_continue(cmd, "changed", error);
+
+        const AskAnswer answer =
+            ask_yes_no_or_change("All data on the disks marked ERASE is lost. Install?", TRUE);
+        if (answer == ASK_YES)
+            return TRUE;
+        if (answer == ASK_NO)
+            return wire_fail(error, WIRE_ERROR_CANCELLED, "no disk was changed");
+        ask_for_root_size(choice, plan);
+    }
+}
+
+static gboolean offer_restart(const CommandContext *cmd, GError **error)
+{
+    static const char *const reboot[] = {"systemctl", "--no-block", "reboot", NULL};
+
+    cli_print_text(cmd, "The installation is complete. After the restart, remove the medium. "
+                        "Then log in, and create or join a cluster in Set up.\n");
+    if (ask_yes_no_or_change("Restart now?", FALSE) == ASK_YES)
+        return program_run(reboot, REBOOT_SECONDS, NULL, error);
+
+    cli_print_text(cmd, "Installed. Further changes here do not reach the new node.\n");
+    return TRUE;
+}
+
+gboolean cmd_installer_run(const CommandContext *cmd, GError **error)
+{
+    if (!installer_medium_require(error))
+        return FALSE;
+
+    const InstallerRunArguments given = installer_run_arguments(cmd->params);
+    g_auto(Choice) choice = {.disks = json_deep_copy(given.disks.items),
+                             .root_size = g_strdup(WIRE_OR(given, root_size, ""))};
+    if (!choice.disks && !prompts_are_shown_in_tui_dialog())
+        return print_disks(cmd, error);
+    if (!choice.disks && !ask_for_disks(&choice, error))
+        return FALSE;
+    if (!confirm_plan(cmd, &choice, error))
+        return FALSE;
+
+    /* No main loop runs meanwhile that would notice Ctrl-C. The helper ends with this process.
+     */
+    (void)signal(SIGINT, SIG_DFL);
+    if (!run_helper("write", &choice, NULL, error))
+        return wire_fail_prefix(error, "the installation stopped: ");
+
+    if (prompts_are_shown_in_tui_dialog())
+        return offer_restart(cmd, error);
+    return cli_print_text_or_data(cmd, json_object(),
+                                  "The installation is complete. Restart the machine.\n");
+}

@@ -1,0 +1,20 @@
+/* install/installer - `installer check`, and `installer run`, which is the last step of Set up
+ * on the installation medium. It asks the questions; `gantryd install` does the work. */
+#pragma once
+
+#include "backend/wire/struct.h"
+#include "tui/command/context.h"
+
+/* clang-format off */
+#define INSTALLER_CHECK(X) X(STRING, file, true, 1, 4096, .help = "the answers, in YAML")
+WIRE_STRUCT(InstallerCheckArguments, installer_check_arguments, INSTALLER_CHECK)
+
+#define INSTALLER_RUN(X) \
+    X(STRINGS, disks, false, 1, 2, \
+      .help = "one disk, or two for a mirror, by name or serial number; default: list the disks") \
+    X(STRING, root_size, false, 1, 32, \
+      .help = "the system's size, such as 32G; default: a quarter of the disk, from 6G to 96G")
+WIRE_STRUCT(InstallerRunArguments, installer_run_arguments, INSTALLER_RUN)
+/* clang-format on */
+
+CommandFunction cmd_installer_check, cmd_installer_run;
