@@ -28,7 +28,9 @@ static void test_roles_and_audit(void)
     for (const WireMethod *method = wire_method_get_all(); method->name; method++) {
         if (method->task)
             g_assert_cmpint(method->role, >=, WIRE_ROLE_OPERATOR);
-        if (method->role == WIRE_ROLE_OPERATOR || method->task)
+        /* This one changes nothing, and is polled. Its role is that of the console. */
+        const gboolean only_reads = g_str_equal(method->name, "guest.logs");
+        if ((method->role == WIRE_ROLE_OPERATOR && !only_reads) || method->task)
             g_assert_true(method->audited);
         g_assert_nonnull(method->help);
         g_assert_nonnull(method->result);
