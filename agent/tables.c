@@ -52,6 +52,8 @@
     TABLE(services)                                                                            \
     TABLE(session)                                                                             \
     TABLE(settings)                                                                            \
+    TABLE(snapshot_jobs)                                                                       \
+    TABLE(snapshot_list)                                                                       \
     TABLE(storage)                                                                             \
     TABLE(stream)                                                                              \
     TABLE(task)                                                                                \
@@ -101,6 +103,7 @@
     TABLE(password)                                                                            \
     TABLE(sequence)                                                                            \
     TABLE(service)                                                                             \
+    TABLE(snapshot)                                                                            \
     TABLE(updates)                                                                             \
     TABLE(zfs_cache)                                                                           \
     TABLE(vnet)                                                                                \

@@ -130,10 +130,10 @@ static int run_console(const Options *options, char *const *targets)
 }
 
 /* Words that look like a mistyped command are targets if SSH knows them all, since a node may
- * be named "clone". A noun always begins a command. */
+ * be named "clone". */
 static gboolean argv_is_command_not_ssh_targets(const Options *options, char *const *words)
 {
-    if (command_is_top_level_name(words[0]))
+    if (command_argv_is_reserved(words))
         return TRUE;
     if (!command_argv_looks_like_command(words))
         return FALSE;

@@ -1,5 +1,4 @@
 agent_sources += files(
-  'all.c',
   'appliance.c',
   'selection.c',
   'copy.c',
@@ -10,7 +9,9 @@ agent_sources += files(
   'health/days.c',
   'health/health.c',
   'hook.c',
-  'jobs.c',
+  'job/all.c',
+  'job/batch.c',
+  'job/jobs.c',
   'keys.c',
   'methods.c',
   'monitor.c',

@@ -9,6 +9,7 @@
 #include "agent/guest/inventory/facts.h"
 #include "agent/guest/inventory/guests.h"
 #include "agent/guest/inventory/pools.h"
+#include "agent/guest/lifecycle/snapshots.h"
 #include "agent/guest/rules/protection.h"
 #include "agent/guest/rules/tenant.h"
 #include "agent/guest/steps/metadata.h"
@@ -317,6 +318,7 @@ static void on_restore_ended(Agent *agent, const TaskInfo *info)
 
 typedef struct {
     GuestCreation creation;
+    json_t *snapshots;          /* the automatic ones of the replaced guest, to drop; or NULL */
     json_t *changes, *document; /* copied from the GuestTransition */
     gboolean keeps_seed;        /* the guest keeps its current cloud-init seed */
 } Restore;
@@ -325,6 +327,7 @@ static void restore_task_clear(Restore *task)
 {
     guest_creation_clear(&task->creation);
     json_decref(task->changes);
+    json_decref(task->snapshots);
     json_decref(task->document);
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Restore, restore_task_clear)
@@ -466,6 +469,36 @@ static gboolean convert_container_privilege(const GuestRestore *restore, gboolea
     return restorer->convert(restore, unprivileged, error);
 }
 
+/* The driver refuses to replace a guest that has other snapshots than automatic ones. */
+static gboolean plan_snapshots(Restore *task, const BackupRestoreParams *params, gboolean plan,
+                               GError **error)
+{
+    const GuestCreation *creation = &task->creation;
+    if (params->over)
+        task->snapshots = task_snapshots_list_if_automatic(creation->request);
+    if (!task->snapshots)
+        return TRUE;
+
+    if (plan) {
+        g_autofree char *count = task_snapshots_count_text(task->snapshots);
+        job_warn(creation->job, "the restore %s %s of %s",
+                 params->drop_snapshots ? "deletes" : "needs --drop-snapshots, which deletes",
+                 count, creation->request->name);
+        return TRUE;
+    }
+
+    if (!params->drop_snapshots)
+        return task_snapshots_fail_in_the_way(creation->request, task->snapshots, "a restore",
+                                              error);
+    return TRUE;
+}
+
+static gboolean drop_snapshots(const GuestRestore *restore, GError **error)
+{
+    const Restore *task = restore->user;
+    return task_snapshots_drop(task->creation.request, task->snapshots, restore->job, error);
+}
+
 /* Only a record tells a later migration or deletion of a volume whose storage is away. */
 static void record_replaced_volumes(const GuestCreation *task, const GuestSpec *before)
 {
@@ -506,6 +539,8 @@ static gboolean restore_guest(const TaskRequest *request, gboolean plan, const J
         return FALSE;
 
     backup_warn_if_of_predecessor(request, job);
+    if (!plan_snapshots(&task, &params, plan, error))
+        return FALSE;
 
     task.creation.volumes.plan = plan;
     g_autoptr(json_t) remarks =
@@ -534,6 +569,7 @@ static gboolean restore_guest(const TaskRequest *request, gboolean plan, const J
                                   .discards = params.replace_disks,
                                   .make = create_volume,
                                   .claim = claim_disk_quota,
+                                  .drop_snapshots = task.snapshots ? drop_snapshots : NULL,
                                   .admit = run_guest_admission_checks,
                                   .complete = lacks_seed ? rebuild_cloud_init_seed : NULL,
                                   .user = &task,

@@ -4,6 +4,7 @@
 #include "agent/drain/private.h"
 #include "agent/migration/outgoing/outgoing.h"
 #include "agent/migration/protocol.h"
+#include "agent/migration/snapshots.h"
 #include "backend/base/text.h"
 #include "backend/storage/drivers/lvm_active.h"
 #include "backend/storage/filesystem/mount.h"
@@ -64,7 +65,8 @@ json_t *drain_check_local_guest(Drain *drain, DrainGuest *guest)
     static const JobEvents events = {
         .progress = ignore_progress, .log = ignore_line, .save_journal = save_probe_files};
     const Job job = {.events = &events, .user = drain, .parent = drain->job};
-    json_t *plan = outgoing_plan_migration(&request, &job, get_session(drain, guest->to), NULL);
+    json_t *plan =
+        migration_plan_with_snapshots(&request, &job, get_session(drain, guest->to), NULL);
     (void)job_save_journal(drain->job, NULL, NULL);
 
     /* The guest cannot migrate while this process holds its volumes. */

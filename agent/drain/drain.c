@@ -187,14 +187,16 @@ const char *drain_get_migration_rpc_name(const Drain *drain)
 json_t *drain_migration_params(const Drain *drain, const DrainGuest *guest, gboolean plan)
 {
     const NodeDrainParams *params = &drain->params;
-    return migration_send_params_json(&(MigrationSendParams){.guest = guest->id,
-                                                             .node = guest->to,
-                                                             .with_disks = params->with_disks,
-                                                             .storage = params->storage,
-                                                             .bandwidth = params->bandwidth,
-                                                             .link = params->link,
-                                                             .plan = plan,
-                                                             .given.link = params->given.link});
+    return migration_send_params_json(
+        &(MigrationSendParams){.guest = guest->id,
+                               .node = guest->to,
+                               .with_disks = params->with_disks,
+                               .drop_snapshots = params->drop_snapshots,
+                               .storage = params->storage,
+                               .bandwidth = params->bandwidth,
+                               .link = params->link,
+                               .plan = plan,
+                               .given.link = params->given.link});
 }
 
 /* ---- results and errors ---- */

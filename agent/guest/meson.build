@@ -78,6 +78,7 @@ agent_sources += files(
   'lifecycle/hook.c',
   'lifecycle/orphans.c',
   'lifecycle/rollback.c',
+  'lifecycle/snapshots.c',
   'lifecycle/sequence.c',
   'lifecycle/stop_all.c',
   'lifecycle/template.c',

@@ -25,5 +25,6 @@ agent_sources += files(
   'clone_to.c',
   'connection.c',
   'methods.c',
+  'snapshots.c',
   'tasks.c',
 )

@@ -8,6 +8,7 @@
 #include "agent/migration/incoming/incoming.h"
 #include "agent/migration/outgoing/outgoing.h"
 #include "agent/migration/peer.h"
+#include "agent/migration/snapshots.h"
 #include "agent/replication/document.h"
 #include "agent/task/kind.h"
 #include "agent/task/manager.h"
@@ -28,7 +29,7 @@ static double measured_throughput(const TaskStart *start, const GuestMigratePara
     g_autoptr(GPtrArray) tasks = task_engine_list(engine, THROUGHPUT_TASKS);
     PTR_EACH (const TaskInfo, info, tasks) {
         const TaskKind *kind = task_manager_get_hooks(start->agent->tasks)->find(info->method);
-        if (info->state != TASK_DONE || !kind || kind->run != outgoing_run_migration)
+        if (info->state != TASK_DONE || !kind || kind->run != migration_run)
             continue;
 
         const MigrationResult result = migration_result(info->result);
@@ -107,7 +108,7 @@ const TaskKind move_task_kinds[] = {
      .lane = TASK_LANE_BULK,
      .check = check_migration,
      .migrates = TRUE,
-     .run = outgoing_run_migration,
+     .run = migration_run,
      .recover = outgoing_recover_migration,
      .ended = on_outgoing_migration_ended},
     {.method = "guest.plan",
@@ -115,7 +116,7 @@ const TaskKind move_task_kinds[] = {
      .peers_cancel = TRUE,
      .lane = TASK_LANE_POWER,
      .check = check_migration,
-     .run = outgoing_dry_run_migration,
+     .run = migration_plan_run,
      .recover = outgoing_recover_migration},
     {.method = "migration.receive",
      .history = TASK_HISTORY_CHANGES,

@@ -180,9 +180,9 @@ gboolean replica_disk_inventory_collect(const ReplicaContext *site,
         survey->spec ? list_disks_to_replicate(site, survey, error) : NULL;
     if (!disks)
         return FALSE;
-    survey->has_snapshots = json_object_size(description.snapshots) > 0;
+
     g_autofree char *unsent = NULL;
-    if (survey->has_snapshots && !survey->streams) {
+    if (json_object_size(description.snapshots) > 0 && !survey->streams) {
         unsent = join_snapshot_names(description.snapshots, replicator->snapshot_prefix);
         wire_array_add(survey->warnings,
                        "its snapshots are not replicated: only those on btrfs and ZFS are");

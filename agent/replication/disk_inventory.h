@@ -12,7 +12,6 @@ typedef struct {
     json_t *moment;   /* a partial ReplicaSyncPoint; completed while the disks are sent */
     GArray *volumes;  /* a VolumeHandle for each disk to replicate */
     gboolean streams; /* disks are sent as ZFS or btrfs streams, including snapshots */
-    gboolean has_snapshots;
     json_t *shared;   /* paths of its disks on shared storage */
     json_t *excluded; /* paths of the guest's local disks that are marked no_replicate */
     json_t *warnings; /* messages about what a replica will lack */

@@ -5,6 +5,7 @@
 #include "agent/rpc/handlers.h"
 #include "agent/schedule/calendar.h"
 #include "agent/schedule/schedules.h"
+#include "agent/store/schedule_guests.h"
 #include "agent/store/schedule_record.h"
 #include "backend/base/error.h"
 #include "backend/wire/message.h"
@@ -143,20 +144,29 @@ StoreTransaction *schedule_build_create_transaction(const Request *request, cons
     return build_transaction_if_schedule_valid(store, path, schedule, error);
 }
 
-StoreTransaction *schedule_build_update_transaction(const Request *request, const char *method,
-                                                    const json_t *params, GError **error)
+json_t *schedule_read_document(const Request *request, const char *method, GError **error)
 {
-    const Store *store = request->agent->store;
-    guint64 revision = 0;
     g_autofree char *path = schedule_document_path(request, error);
     if (!path)
         return NULL;
-    g_autoptr(json_t) schedule = document_read(store, path, &revision);
+
+    guint64 revision = 0;
+    g_autoptr(json_t) schedule = document_read(request->agent->store, path, &revision);
     if (!revision || (method && strcmp(schedule_document(schedule).method, method) != 0))
-        return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "name",
-                                    method ? "there is no backup job %s"
-                                           : "there is no schedule %s",
-                                    strchr(path, '/') + 1);
+        return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "name", "there is no %s %s",
+                                    schedule_noun_for_method(method), strchr(path, '/') + 1);
+    return g_steal_pointer(&schedule);
+}
+
+StoreTransaction *schedule_build_update_transaction(const Request *request, const char *method,
+                                                    const json_t *params, GError **error)
+{
+    g_autoptr(json_t) schedule = schedule_read_document(request, method, error);
+    if (!schedule)
+        return NULL;
+
+    const Store *store = request->agent->store;
+    g_autofree char *path = schedule_document_path(request, NULL);
     apply_common_schedule_params(schedule, request);
     json_t *own = json_object_get(schedule, "params");
     g_autoptr(json_t) before = json_copy(own);

@@ -86,8 +86,7 @@ static char *find_schedule_document_path(const Store *store, const Request *requ
 }
 
 /* Also deletes each node's record of the schedule's last run. */
-static StoreTransaction *build_schedule_removal(const Store *store, gpointer user,
-                                                GError **error)
+StoreTransaction *schedule_build_removal(const Store *store, gpointer user, GError **error)
 {
     g_autofree char *path = find_schedule_document_path(store, user, error);
     if (!path)
@@ -99,8 +98,7 @@ static StoreTransaction *build_schedule_removal(const Store *store, gpointer use
     return transaction;
 }
 
-static StoreTransaction *build_run_schedule_now_transaction(const Store *store, gpointer user,
-                                                            GError **error)
+StoreTransaction *schedule_build_run_request(const Store *store, gpointer user, GError **error)
 {
     g_autofree char *path = find_schedule_document_path(store, user, error);
     if (!path)
@@ -128,8 +126,8 @@ const HandlerRow handlers_schedule[] = {
     {"schedule.list", serve_schedule_list},
     {"schedule.add", schedule_serve_change_request, .build = build_add_schedule_transaction},
     {"schedule.set", schedule_serve_change_request, .build = build_schedule_set_transaction},
-    {"schedule.remove", schedule_serve_change_request, .build = build_schedule_removal},
-    {"schedule.run", schedule_serve_change_request, .build = build_run_schedule_now_transaction,
+    {"schedule.remove", schedule_serve_change_request, .build = schedule_build_removal},
+    {"schedule.run", schedule_serve_change_request, .build = schedule_build_run_request,
      .data = &(const StoreDone){on_schedule_run_request_stored}},
     {NULL, NULL},
 };

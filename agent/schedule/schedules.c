@@ -10,6 +10,7 @@
 #include "agent/schedule/readiness.h"
 #include "agent/schedule/summary.h"
 #include "agent/store/document.h"
+#include "agent/store/schedule_guests.h"
 #include "agent/store/schedule_record.h"
 #include "agent/task/manager.h"
 #include "backend/base/error.h"
@@ -292,9 +293,11 @@ static void raise_failure_alarm(const Schedule *schedule)
 {
     g_autofree char *key = alarm_key(schedule, FAILED);
     g_autofree char *text = describe_failure(schedule);
+    const gboolean takes_snapshots =
+        g_str_equal(schedule->document.method, SCHEDULE_SNAPSHOT_METHOD);
     g_autoptr(json_t) remedy = NULL;
     if (wire_get_boolean(schedule->run, "bad_selection", FALSE))
-        remedy = REMEDY("backup.jobs");
+        remedy = REMEDY(takes_snapshots ? "snapshot.jobs" : "backup.jobs");
     else if (wire_get_boolean(schedule->run, "common", FALSE))
         remedy = REMEDY("backup.list");
 
@@ -810,7 +813,9 @@ static void load_schedule(ScheduleTable *table, const StoreDocument *document)
     Schedule *schedule = find_schedule(table, name);
     if (!schedule) {
         schedule = g_new(Schedule, 1);
-        *schedule = (Schedule){table, g_strdup(name), schedule_document(NULL)};
+        *schedule = (Schedule){.table = table,
+                               .name = g_strdup(name),
+                               .document = schedule_document(json_incref(content))};
         g_autofree char *path = last_scheduled_run_store_path(schedule);
         schedule->run = document_read(table->agent->store, path, NULL);
         g_tree_insert(table->schedules, schedule->name, schedule);

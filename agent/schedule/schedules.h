@@ -89,6 +89,11 @@ StoreTransaction *schedule_build_create_transaction(const Request *request, cons
  * method that the schedule must have, or NULL. */
 StoreTransaction *schedule_build_update_transaction(const Request *request, const char *method,
                                                     const json_t *params, GError **error);
+/* Returns the document of the schedule that the request names. method: as above. */
+json_t *schedule_read_document(const Request *request, const char *method, GError **error);
+/* HandlerRow.build of schedule.run and schedule.remove; user is the request. */
+StoreTransaction *schedule_build_run_request(const Store *store, gpointer user, GError **error);
+StoreTransaction *schedule_build_removal(const Store *store, gpointer user, GError **error);
 /* Replies with answer, which contains rows from schedule_table_to_json(). First computes the
  * next run time of any new schedule that still lacks one in the table. Takes ownership of
  * answer. */

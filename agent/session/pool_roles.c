@@ -89,6 +89,7 @@ static const PoolMethod self_service[] = {
     {"guest.insert", authorize_guest, DEFINES}, {"guest.eject", authorize_guest, DEFINES},
     {"guest.set", authorize_guest}, {"guest.autostart", authorize_guest}, {"guest.template", authorize_guest},
     {"guest.agent", authorize_guest}, {"volume.delete", authorize_volume},
+    {"snapshot.protect", authorize_guest}, {"snapshot.drop", authorize_guest},
     {"backup.run", authorize_guest}, {"backup.all", authorize_guest_selection},
     {"backup.restore", authorize_restore, DEFINES | NAMES},
     {"backup.restore_plan", authorize_restore, DEFINES | NAMES},

@@ -186,7 +186,14 @@ static void copy_json_members(json_t *to, const json_t *from, const char *member
         (void)json_object_set(to, member, json_object_get(from, member));
 }
 
-/* Adds the jobs that back up a visible guest. Their selections and errors name other guests, so
+static gboolean is_snapshot_of_callers_guest(const Agent *agent, const Caller *caller,
+                                             const json_t *snapshot)
+{
+    const char *id = wire_get_string(snapshot, "guest", NULL);
+    return acl_role_on_guest(agent, caller->pools, id) != WIRE_ROLE_NONE;
+}
+
+/* Adds the jobs that select a visible guest. Their selections and errors name other guests, so
  * each selection is replaced by the visible guests. */
 static void add_visible_backup_jobs(const Request *request, const json_t *unfiltered,
                                     json_t *result)
@@ -284,6 +291,8 @@ static const ReadMethod reads[] = {
     {"problem.list", .list = "problems", is_about_callers_guest},
     {"backup.list", .list = "backups", is_callers_backup, "silent"},
     {"backup.jobs", .list = "uncovered", is_callers_guest, .add = add_visible_backup_jobs},
+    {"snapshot.list", .list = "snapshots", is_snapshot_of_callers_guest},
+    {"snapshot.jobs", .list = "jobs", .add = add_visible_backup_jobs},
     {"ha.list", .list = "guests", is_about_callers_guest},
     {"replica.list", .list = "replicas", is_about_callers_guest},
     {"volume.list", .list = "volumes", is_volume_visible_to_caller, "silent"},

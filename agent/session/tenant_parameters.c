@@ -20,7 +20,8 @@ typedef struct {
     "storage notes chunk_size full full_days freeze_timeout no_freeze mode stop_timeout "      \
     "format exclude_disks exclude_paths bandwidth test_timeout "
 #define RESTORE                                                                                \
-    "backup name number over to disks same_macs hostname unprivileged unique old_settings "    \
+    "backup name number over to disks drop_snapshots same_macs hostname unprivileged unique "  \
+    "old_settings "                                                                            \
     "replace_disks salvage bandwidth storage "
 #define CLONE                                                                                  \
     "name snapshot target storage format linked start number address address6 hostname "
@@ -55,6 +56,8 @@ static const TenantParameters table[] = {
     {"guest.rollback", .open = "snapshot start discard_newer old_settings"},
     {"guest.snapshot_delete", .open = "snapshot"},
     {"guest.snapshot_set", .open = "snapshot description"},
+    {"snapshot.protect", .open = "snapshot off"},
+    {"snapshot.drop", .open = "job"},
     {"task.sequence", .open = "title steps"},
     {"guest.clone", .open = CLONE},
     {"guest.clone_plan", .open = CLONE},
@@ -130,6 +133,7 @@ static const TenantParameters table[] = {
     {"task.list", .open = "limit"},
     {"event.list", .open = "limit"},
     {"backup.list", .open = "of storage brief"},
+    {"snapshot.list", .open = "of job"},
     {"replica.list", .open = "here"},
     {"volume.list", .open = "storage unused"},
     {"storage.show", .open = "storage"},

@@ -21,6 +21,7 @@ typedef struct {
 
 static const ScheduleKind kinds[] = {
     {.method = SCHEDULE_BACKUP_METHOD, .noun = "backup job"},
+    {.method = SCHEDULE_SNAPSHOT_METHOD, .noun = "snapshot job"},
     {.method = "backup.copy", .noun = "copy job", .any_node = TRUE},
     {.method = "backup.restore_all", .any_node = TRUE, .for_deleted = TRUE},
 };
@@ -31,6 +32,12 @@ static ScheduleKind find_kind(const char *method)
         if (g_str_equal(kinds[i].method, method))
             return kinds[i];
     return (ScheduleKind){.method = method};
+}
+
+const char *schedule_noun_for_method(const char *method)
+{
+    const char *noun = method ? find_kind(method).noun : NULL;
+    return noun ? noun : "schedule";
 }
 
 static gboolean names_guests(const char *method, const char *parameter)

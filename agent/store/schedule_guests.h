@@ -11,6 +11,11 @@
 
 /* The method whose schedules are backup jobs. */
 #define SCHEDULE_BACKUP_METHOD "backup.all"
+/* Likewise for snapshot jobs. */
+#define SCHEDULE_SNAPSHOT_METHOD "snapshot.all"
+
+/* Returns what users call a schedule of this method, which may be NULL: "backup job". */
+const char *schedule_noun_for_method(const char *method);
 
 /* Returns a new array with the words of all schedules. */
 json_t *schedule_guests_list_words(const Store *store);

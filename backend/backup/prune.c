@@ -17,16 +17,20 @@ static const char *find_prune_exemption_reason(const Backup *backup)
     return backup->manifest ? NULL : backup->problem ? "damaged" : "unfinished";
 }
 
-gboolean prune_keeps_all(const PruneKeep *keep)
+guint prune_count_most_kept(const PruneKeep *keep)
 {
     return keep->last + keep->hourly + keep->daily + keep->weekly + keep->monthly +
-               keep->yearly ==
-           0;
+           keep->yearly;
 }
 
-static char *format_retention_period(const Backup *backup, const char *format)
+gboolean prune_keeps_all(const PruneKeep *keep)
 {
-    g_autoptr(GDateTime) moment = g_date_time_new_from_unix_local(backup->time);
+    return prune_count_most_kept(keep) == 0;
+}
+
+static char *format_retention_period(gint64 time, const char *format)
+{
+    g_autoptr(GDateTime) moment = g_date_time_new_from_unix_local(time);
     return moment ? g_date_time_format(moment, format) : g_strdup("");
 }
 
@@ -37,33 +41,51 @@ static gboolean has_failed_boot_test(const Backup *backup)
     return g_strcmp0(notes.tested, "failed") == 0;
 }
 
-/* indexes: the positions (guint) in `backups` of those that count towards retention rules. */
-static void keep_one_backup_per_period(const char *format, const char *name, guint count,
-                                       const GPtrArray *backups, const GArray *indexes,
-                                       const char **reason)
+static void keep_one_per_period(const char *format, const char *name, guint count,
+                                const GArray *times, const char **reason)
 {
     g_autoptr(GHashTable) covered =
         g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
-    ARRAY_EACH (const guint, i, indexes)
-        if (reason[*i])
-            g_hash_table_add(covered, format_retention_period(backups->pdata[*i], format));
-    ARRAY_EACH (const guint, i, indexes)
-        if (count > 0 && !reason[*i] &&
-            g_hash_table_add(covered, format_retention_period(backups->pdata[*i], format))) {
-            reason[*i] = name;
+    ARRAY_EACH (const gint64, time, times)
+        if (reason[EACH_INDEX(time)])
+            g_hash_table_add(covered, format_retention_period(*time, format));
+
+    ARRAY_EACH (const gint64, time, times) {
+        if (count == 0 || reason[EACH_INDEX(time)])
+            continue;
+
+        if (g_hash_table_add(covered, format_retention_period(*time, format))) {
+            reason[EACH_INDEX(time)] = name;
             count--;
         }
+    }
 }
 
-static void apply_keep_rules(const PruneKeep *keep, const GPtrArray *backups,
-                             const GArray *indexes, const char **reason)
+void prune_select_kept_times(const PruneKeep *keep, const GArray *times, const char **reason)
 {
     const guint numbers[] = {keep->last,   keep->hourly,  keep->daily,
                              keep->weekly, keep->monthly, keep->yearly};
-    ARRAY_EACH (const guint, i, indexes)
-        reason[*i] = prune_keeps_all(keep) ? "no rule" : NULL;
+    for (guint i = 0; i < times->len; i++)
+        reason[i] = prune_keeps_all(keep) ? "no rule" : NULL;
+
     for (size_t i = 0; i < G_N_ELEMENTS(numbers); i++)
-        keep_one_backup_per_period(formats[i], names[i], numbers[i], backups, indexes, reason);
+        keep_one_per_period(formats[i], names[i], numbers[i], times, reason);
+}
+
+/* indexes: the positions (guint) in `backups` of those that count towards retention rules. */
+static void apply_keep_rules(const PruneKeep *keep, const GPtrArray *backups,
+                             const GArray *indexes, const char **reason)
+{
+    g_autoptr(GArray) times = g_array_new(FALSE, FALSE, sizeof(gint64));
+    ARRAY_EACH (const guint, i, indexes) {
+        const Backup *backup = backups->pdata[*i];
+        g_array_append_val(times, backup->time);
+    }
+
+    g_autofree const char **found = g_new0(const char *, times->len + 1);
+    prune_select_kept_times(keep, times, found);
+    ARRAY_EACH (const guint, i, indexes)
+        reason[*i] = found[EACH_INDEX(i)];
 }
 
 void prune_select_kept(const PruneKeep *keep, const GPtrArray *backups, const char **reason)

@@ -16,8 +16,13 @@ typedef struct {
     guint last, hourly, daily, weekly, monthly, yearly;
 } PruneKeep;
 
+/* Returns how many the rules keep at most, or 0 if none is set. */
+guint prune_count_most_kept(const PruneKeep *keep);
 /* Returns TRUE if no rule is set. */
 gboolean prune_keeps_all(const PruneKeep *keep);
 /* backups: of one group, newest first. Sets reason[i] to the rule that keeps backup i, such as
  * "daily", or to NULL if it is to be pruned. */
 void prune_select_kept(const PruneKeep *keep, const GPtrArray *backups, const char **reason);
+/* The same for anything else that has a time. times: gint64 seconds since 1970, newest first.
+ */
+void prune_select_kept_times(const PruneKeep *keep, const GArray *times, const char **reason);

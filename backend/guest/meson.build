@@ -35,6 +35,7 @@ guest_sources = files(
   'backup/boot_test.c',
   'backup/guard.c',
   'backup/restore.c',
+  'backup/snapshots.c',
   'backup/source.c',
   'migration/migration.c',
   'migration/replicated.c',

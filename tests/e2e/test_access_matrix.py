@@ -26,6 +26,7 @@ NOT_FOR_ROOT = {
         cluster.enter cluster.device_prepare cluster.device_certify cluster.device_accept cluster.device_add
         cluster.device_remove cluster.upgrade cluster.upgrade_resume cluster.upgrade_abandon node.rename
         replica.test guest.take guest.recover node.upgrade_record""",
+    "test_guest_snapshot_jobs.py": "snapshot.all snapshot.job_run",
     "test_ceph.py": "ceph.init ceph.add ceph.replace ceph.remove ceph.remove_node",
     "test_cluster_outlive.py": "cluster.resync cluster.recover",
     "test_container_application.py": "guest.logs",
@@ -287,7 +288,13 @@ def changes(call):
     call.read("guest.rollback_plan", **WEB, snapshot="one")
     call.read("guest.spec", **WEB, snapshot="one")
     call("guest.rollback", **WEB, snapshot="one")
+    call("snapshot.protect", **WEB, snapshot="one", off=True)
     call("guest.snapshot_delete", **WEB, snapshot="one")
+    call("snapshot.rotate", **WEB, job="s", keep_last=1, max_used=100)
+    call("snapshot.drop", **WEB)
+    call("snapshot.job_add", name="s", when="yearly", keep_last=1)
+    call("snapshot.job_set", name="s", enabled=False)
+    call("snapshot.job_remove", name="s")
     call("task.sequence", **sequence("guest.set", **BOX, tags=["u"]))
 
     call("guest.create", type="vm", name="new", disk=MIB, memory=64 * MIB, bridge="vmbr0")

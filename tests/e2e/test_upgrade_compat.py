@@ -83,6 +83,9 @@ def rolling(lab):
     switch(lab, "node2")
     same("it stays on when the last node is upgraded", ["0.1", "0.1"], [setting(lab, "node1"), setting(lab, "node2")])
     same("0.1 includes 0.2", True, follows_0_2(lab, "node2", "win"))
+    job = {"name": "often", "when": "yearly", "keep_last": 1}
+    lib.refused("it prevents a snapshot job", "state", "node2", rpc, "snapshot.job_add", **job)
+    same("unless that is for another node", None, rpc.refusal("snapshot.job_add", **job, node="node1"))
     lab("gantry", "-H", "node1", "cluster", "join", "node3", "--yes")
     becomes("a new node that joins takes it over", "0.1", lambda: setting(lab, "node3"))
     same("and behaves so", 2048, memory_of_new_vm(lab, "node3", 303))

@@ -36,6 +36,15 @@ gboolean command_is_top_level_name(const char *word)
     return cli_is_command_noun(word) || text_is_any(word, "help", "version", "__complete");
 }
 
+gboolean command_argv_is_reserved(char *const *words)
+{
+    /* Until 0.3.0 this was no noun, so without a verb it can still be a host. */
+    if (g_str_equal(words[0], "snapshot"))
+        return cli_find_command_or_alias(words[0], words[1]) != NULL;
+
+    return command_is_top_level_name(words[0]);
+}
+
 gboolean command_argv_looks_like_command(char *const *words)
 {
     return command_is_top_level_name(words[0]) || cli_argv_looks_like_command(words);

@@ -46,6 +46,12 @@ static const struct {
     {"backup", "job-show", "schedule", "show"},
     {"backup", "job-run", "schedule", "run"},
     {"backup", "job-rm", "schedule", "remove"},
+    {"snapshot", "job-ls", "snapshot", "jobs"},
+    {"snapshot", "job-show", "schedule", "show"},
+    {"snapshot", "add", "guest", "snapshot"},
+    {"snapshot", "set", "guest", "snapshot-set"},
+    {"snapshot", "rm", "guest", "snapshot-delete"},
+    {"snapshot", "rollback", "guest", "rollback"},
     {"cluster", "ls", "cluster", "nodes"},
     {"cluster", "add", "cluster", "join"},
     {"cluster", "set", "cluster", "settings"},
@@ -188,7 +194,7 @@ gboolean cli_argv_looks_like_command(char *const *words)
            (noun && words[1] && command_find(noun, words[1]));
 }
 
-/* Guesses the command for arguments that do not begin with a noun: "iso ls", "snapshot ls",
+/* Guesses the command for arguments that do not begin with a noun: "iso ls", "nic ls",
  * "list storage", "start web". */
 static const Command *guess_command(const char *word, const char *next)
 {
@@ -217,6 +223,8 @@ char *cli_explain_unknown_command(char *const *words)
         meant = guess_mistyped_subcommand(noun, verb);
     if (!meant && known && first_command_for_noun(noun)->type)
         meant = cli_find_command_or_alias("guest", verb);
+    if (!meant && known)
+        meant = command_find("guest", noun); /* "snapshot web before" */
     if (meant && !known && g_str_equal(meant->noun, "guest") &&
         list_contains("reboot|shutdown", meant->verb) && !noun &&
         !(verb && cli_is_command_noun(verb)))

@@ -51,6 +51,8 @@ static const SectionRow rows[] = {
     {SECTION_BACKUP, "Days", &view_backup_days, "calendar nights week saved retry"},
     {SECTION_BACKUP, "Copies", &view_backup_copies, "sync offsite"},
     {SECTION_BACKUP, "Keys", &view_backup_keys, "encryption passphrase"},
+    {SECTION_BACKUP, "Snapshots", &view_snapshot_jobs, "rotating"},
+    {SECTION_BACKUP, NULL, &view_snapshot_list},
     {SECTION_BACKUP, "Not covered", &view_uncovered, "uncovered unprotected"},
 
     {SECTION_CLUSTER, "Status", &view_quorum},

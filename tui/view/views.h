@@ -20,10 +20,11 @@ extern const ViewClass view_dashboard, view_nodes, view_node, view_guests, view_
     view_storage, view_quorum, view_links, view_tasks, view_task, view_events, view_alarms,
     view_clusters, view_help, view_audit, view_messages, view_settings, view_backups, view_ha,
     view_replicas, view_setup, view_repair, view_recovery, view_volumes, view_images,
-    view_backup_list, view_backup_files, view_backup_copies, view_backup_keys, view_uncovered,
-    view_users, view_notifications, view_schedules, view_pools, view_mappings,
-    view_cluster_settings, view_rules, view_preview, view_balance, view_ceph, view_doctor,
-    view_vnets, view_zones, view_vnet_addresses, view_vnet_forwards;
+    view_backup_list, view_backup_files, view_backup_copies, view_snapshot_jobs,
+    view_snapshot_list, view_backup_keys, view_uncovered, view_users, view_notifications,
+    view_schedules, view_pools, view_mappings, view_cluster_settings, view_rules, view_preview,
+    view_balance, view_ceph, view_doctor, view_vnets, view_zones, view_vnet_addresses,
+    view_vnet_forwards;
 /* Tabs of a guest's page. */
 extern const ViewClass view_guest_history;
 extern const ViewClass view_guest_hardware, view_guest_snapshots, view_guest_backups,

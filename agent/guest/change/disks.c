@@ -6,6 +6,7 @@
 #include "agent/guest/disks/lookup.h"
 #include "agent/guest/disks/sizes.h"
 #include "agent/guest/disks/unused.h"
+#include "agent/guest/lifecycle/snapshots.h"
 #include "agent/guest/rules/tenant.h"
 #include "agent/guest/steps/creation.h"
 #include "backend/base/error.h"
@@ -142,12 +143,20 @@ static gboolean run_disk_resize(GuestCreation *work, json_t **result, GError **e
 static gboolean decide_if_snapshots_move_with_disk(const GuestCreation *work,
                                                    const GuestDiskMoveParams *params,
                                                    const GuestDisk *disk,
+                                                   const StorageDriver *target,
                                                    const StorageSendOptions *options,
                                                    StorageOrigin *origin, GError **error)
 {
     const VolumeHandle *volume = origin->volume;
     gboolean needed = origin->history;
     g_autoptr(GError) failure = NULL;
+    if (needed && disk->address.format == STORAGE_TREE && ext4_layer_uses_raw_volumes(target) &&
+        !storage_driver_check_support(target, STORAGE_TREE, STORAGE_CAN_SNAPSHOT, FALSE, NULL))
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "the disk %s can't move: its snapshots cannot be kept on storage %s. "
+                         "Delete them first",
+                         disk->name, params->storage);
+
     /* A container can roll back to a directory snapshot wherever that is, so such snapshots
      * need not move with the disk. */
     if (disk->address.format == STORAGE_TREE && volume->driver->snapshot_locate) {
@@ -176,6 +185,38 @@ static gboolean decide_if_snapshots_move_with_disk(const GuestCreation *work,
                              : "its snapshots can be moved only while the VM is shut down",
                      needed ? "Delete them first: 'gantry guest snapshots' lists them"
                             : "Delete them first, or leave them in the old volume with --keep");
+}
+
+/* Like decide_if_snapshots_move_with_disk(), but drops automatic snapshots that cannot move, or
+ * offers to. */
+static gboolean plan_snapshots(const GuestCreation *work, const GuestDiskMoveParams *params,
+                               const GuestDisk *disk, const StorageDriver *target,
+                               const StorageSendOptions *options, StorageOrigin *origin,
+                               GError **error)
+{
+    const gboolean is_in_snapshots = origin->history;
+    g_autoptr(GError) refusal = NULL;
+    if (decide_if_snapshots_move_with_disk(work, params, disk, target, options, origin,
+                                           &refusal))
+        return TRUE;
+    if (!is_in_snapshots || wire_error_code(refusal) != WIRE_ERROR_STATE)
+        return wire_pass(error, &refusal);
+
+    g_autoptr(json_t) automatic = task_snapshots_list_if_automatic(work->request);
+    if (!automatic)
+        return wire_pass(error, &refusal);
+
+    if (!params->drop_snapshots) {
+        (void)task_snapshots_fail_in_the_way(work->request, automatic, "this move", error);
+        return wire_fail_prefix(error, "%s. ", refusal->message);
+    }
+
+    if (!task_snapshots_drop(work->request, automatic, work->job, error))
+        return FALSE;
+
+    origin->history = FALSE;
+    return decide_if_snapshots_move_with_disk(work, params, disk, target, options, origin,
+                                              error);
 }
 
 /* Returns TRUE for thin devices, whose holes QEMU can neither detect nor skip when writing. */
@@ -254,12 +295,6 @@ static gboolean create_target_volume(GuestCreation *work, const GuestDiskMovePar
                                "a VM's disk is raw or qcow2");
     spec.image = format ? g_str_equal(format, "raw") : volume.lower != NULL;
     driver = ext4_layer_pick_storage_driver(driver, spec.format, spec.image);
-    if (tree && history && ext4_layer_uses_raw_volumes(driver) &&
-        !storage_driver_check_support(driver, STORAGE_TREE, STORAGE_CAN_SNAPSHOT, FALSE, NULL))
-        return wire_fail(error, WIRE_ERROR_STATE,
-                         "the disk %s can't move: its snapshots cannot be kept on storage %s. "
-                         "Delete them first",
-                         disk->name, storage.name);
     if (format && !tree)
         (void)storage_format_from_name(format, &spec.format);
     const StorageSendOptions options = {.kind = driver->kind,
@@ -267,6 +302,9 @@ static gboolean create_target_volume(GuestCreation *work, const GuestDiskMovePar
                                                       ? spec.format
                                                       : driver->abilities[0].format,
                                         .history = TRUE};
+    if (!plan_snapshots(work, params, disk, driver, &options, &origin, error))
+        return FALSE;
+
     /* Unmount the volume completely first: a process that outlived the container could still
      * write to its file system. */
     if (volume.lower && (!filesystem_unmount_when_unused(disk->address.path, error) ||
@@ -279,8 +317,7 @@ static gboolean create_target_volume(GuestCreation *work, const GuestDiskMovePar
     }
     gboolean overlay = FALSE;
     disk->limit = storage_config_get_write_limit(&storage);
-    if (!decide_if_snapshots_move_with_disk(work, params, disk, &options, &origin, error) ||
-        !decide_overlay_for_disk_move(disk, &volume, driver, &overlay, &spec.reserve, error) ||
+    if (!decide_overlay_for_disk_move(disk, &volume, driver, &overlay, &spec.reserve, error) ||
         !guest_volumes_copy(&work->volumes, params->storage,
                             disk->role == GUEST_VOLUME_SEED ? "cloudinit" : "disk", spec,
                             disk->runs ? NULL : &origin, to, error))

@@ -3,6 +3,7 @@
 #include "agent/guest/disks/task_refs.h"
 #include "agent/guest/inventory/settings.h"
 #include "agent/guest/lifecycle/rollback.h"
+#include "agent/guest/lifecycle/snapshots.h"
 #include "agent/guest/rules/admission.h"
 #include "agent/guest/steps/start.h"
 #include "backend/base/error.h"
@@ -145,6 +146,25 @@ static gboolean check_new_definition_allowed(const GuestTask *task, const TaskRe
                                        error);
 }
 
+static gboolean take_snapshot(const TaskRequest *request, const GuestSettings *settings,
+                              const Job *job, GError **error)
+{
+    if (!guest_check_operation_preconditions(GUEST_ADMIT_SNAPSHOT, request, settings, job,
+                                             error))
+        return FALSE;
+
+    const GuestSnapshotParams params = guest_snapshot_params(request->params);
+    const SnapshotItem item = {.name = params.name, .description = params.description};
+    return task_snapshot_take(request, &item, params.memory, job, error);
+}
+
+static gboolean describe_snapshot(const TaskRequest *request, const Job *job, GError **error)
+{
+    const GuestSnapshotSetParams params = guest_snapshot_set_params(request->params);
+    const SnapshotItem change = {.name = params.snapshot, .description = params.description};
+    return task_snapshot_edit(request, &change, job, error);
+}
+
 static gboolean perform_action(const GuestTask *task, const TaskRequest *request,
                                const Job *job, json_t **result, GError **error)
 {
@@ -158,15 +178,17 @@ static gboolean perform_action(const GuestTask *task, const TaskRequest *request
     case GUEST_ACTION_ROLLBACK:
         return guest_rollback_run(request, settings, job, result, error);
     case GUEST_ACTION_SNAPSHOT_DELETE:
-        return guest_snapshot_delete_run(request, settings, job, result, error);
+        return guest_snapshot_delete(request, settings,
+                                     guest_snapshot_delete_params(request->params).snapshot,
+                                     job, error);
     case GUEST_ACTION_START:
         admitted = guest_check_operation_preconditions(GUEST_ADMIT_START, request, settings,
                                                        job, error);
         break;
     case GUEST_ACTION_SNAPSHOT:
-        admitted = guest_check_operation_preconditions(GUEST_ADMIT_SNAPSHOT, request, settings,
-                                                       job, error);
-        break;
+        return take_snapshot(request, settings, job, error);
+    case GUEST_ACTION_SNAPSHOT_SET:
+        return describe_snapshot(request, job, error);
     case GUEST_ACTION_DEFINE:
         admitted = check_new_definition_allowed(task, request, job, error);
         break;

@@ -8,12 +8,15 @@
 #include "agent/guest/steps/volumes.h"
 #include "agent/storage/owner.h"
 #include "backend/base/error.h"
+#include "backend/guest/backup/snapshots.h"
 #include "backend/guest/disks.h"
 #include "backend/storage/filesystem/layer.h"
 #include "backend/storage/snapshot.h"
 #include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
+#include "backend/wire/params/results.h"
+#include "backend/wire/remedy.h"
 
 #include <string.h>
 #include <unistd.h>
@@ -33,6 +36,28 @@ static void rollback_clear(Rollback *rollback)
     json_decref(rollback->plan);
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Rollback, rollback_clear)
+
+/* Fails if one of the snapshots with these names is protected. */
+static gboolean check_unprotected(const GuestContext *guest, const json_t *names,
+                                  GError **error)
+{
+    if (json_array_size(names) == 0)
+        return TRUE;
+
+    g_autoptr(json_t) all =
+        guest_snapshots_list(guest->driver->kind, guest->settings, guest->native, error);
+    if (!all)
+        return FALSE;
+
+    WIRE_EACH (snapshot_item, item, all)
+        if (item.protected && wire_array_has(names, item.name))
+            return wire_fail_remedy(error, REMEDY("guest.snapshots"), WIRE_ERROR_STATE,
+                                    "snapshot",
+                                    "the snapshot '%s' is protected: run 'gantry snapshot "
+                                    "protect %s %s --off' first",
+                                    item.name, guest->id, item.name);
+    return TRUE;
+}
 
 /* ---- planning a rollback ---- */
 
@@ -129,6 +154,9 @@ static gboolean build_rollback_plan(Rollback *rollback, const json_t *params,
                                                   &definition, error);
     if (!rollback->plan)
         return FALSE;
+
+    if (!check_unprotected(guest, json_object_get(rollback->plan, "discards"), error))
+        return wire_fail_prefix(error, "the rollback must delete newer snapshots, but ");
 
     rollback->after = driver->read_spec(definition, error);
     if (!rollback->after)
@@ -255,22 +283,34 @@ static gboolean copy_guest_spec_callback(GuestSpec *spec, const GArray *origins,
     return TRUE;
 }
 
-gboolean guest_snapshot_delete_run(const TaskRequest *request, const GuestSettings *settings,
-                                   const Job *job, json_t **result, GError **error)
+gboolean guest_snapshot_delete(const TaskRequest *request, const GuestSettings *settings,
+                               const char *name, const Job *job, GError **error)
 {
     const GuestDriver *driver = guest_driver_for_guest_id(request->object);
+    const GuestContext guest = {.driver = driver,
+                                .settings = settings,
+                                .id = request->object,
+                                .native = request->native};
+    g_autoptr(json_t) names = json_pack("[s]", name);
+    if (!check_unprotected(&guest, names, error))
+        return FALSE;
+
     g_autoptr(GuestSpec)
         then = NULL,
         now = driver->seeded ? driver->get_spec(settings, request->native, TRUE, NULL) : NULL;
     /* Release the snapshot's cloud-init seed only if the guest still has a seed. A seed that
      * the user has detached is an unused volume, and is kept. */
     if (now && guest_spec_find_cloud_init_disk(now))
-        (void)driver->disks->read_snapshot(
-            settings, request->native, guest_snapshot_delete_params(request->params).snapshot,
-            copy_guest_spec_callback, &then, NULL);
-    if (!driver->run_action(settings, request->native, GUEST_ACTION_SNAPSHOT_DELETE,
-                            request->params, job, result, error))
+        (void)driver->disks->read_snapshot(settings, request->native, name,
+                                           copy_guest_spec_callback, &then, NULL);
+
+    g_autoptr(json_t) unused = NULL;
+    g_autoptr(json_t) params =
+        guest_snapshot_delete_params_json(&(GuestSnapshotDeleteParams){.snapshot = name});
+    if (!driver->run_action(settings, request->native, GUEST_ACTION_SNAPSHOT_DELETE, params,
+                            job, &unused, error))
         return FALSE;
+
     delete_old_cloudinit_seed(request, settings, then, now, job);
     return TRUE;
 }

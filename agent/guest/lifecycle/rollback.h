@@ -16,6 +16,7 @@ json_t *guest_rollback_plan(const GuestContext *guest, const json_t *params, GEr
 gboolean guest_rollback_run(const TaskRequest *request, const GuestSettings *settings,
                             const Job *job, json_t **result, GError **error);
 
-/* The task guest.snapshot_delete. Also frees a cloud-init seed used only by this snapshot. */
-gboolean guest_snapshot_delete_run(const TaskRequest *request, const GuestSettings *settings,
-                                   const Job *job, json_t **result, GError **error);
+/* Deletes a snapshot of the task's guest, and a cloud-init seed that only this snapshot used.
+ * Fails with WIRE_ERROR_STATE if it is protected. */
+gboolean guest_snapshot_delete(const TaskRequest *request, const GuestSettings *settings,
+                               const char *name, const Job *job, GError **error);

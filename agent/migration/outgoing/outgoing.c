@@ -426,13 +426,6 @@ json_t *outgoing_plan_migration(const TaskRequest *request, const Job *job,
     return is_checked ? build_migration_plan(&outgoing) : NULL;
 }
 
-gboolean outgoing_dry_run_migration(const TaskRequest *request, const Job *job, json_t **result,
-                                    GError **error)
-{
-    *result = outgoing_plan_migration(request, job, NULL, error);
-    return *result != NULL;
-}
-
 /* ---- the migration ---- */
 
 /* Journals the migration's start. From here on, recovery decides which node has the guest. */

@@ -26,8 +26,9 @@
 WIRE_STRUCT(PreparedCheck, prepared_check, PREPARED_CHECK)
 
 /* Set in those parameters. The plan's `kept` then lists all files that the migration would
- * remove, without `why`, and the caller finds out which of them others use. */
-#define CHECK_OPTIONS(X) X(BOOLEAN, defers_kept)
+ * remove, without `why`, and the caller finds out which of them others use.
+ * ignored_snapshots: SnapshotItems that a plan takes for deleted. */
+#define CHECK_OPTIONS(X) X(BOOLEAN, defers_kept) X(JSON, ignored_snapshots)
 WIRE_STRUCT(CheckOptions, check_options, CHECK_OPTIONS)
 
 /* Returns a new array of MigrationKept: the paths that others use, or may use. */
@@ -39,10 +40,8 @@ json_t *outgoing_find_kept_paths(const struct GuestSettings *settings,
 json_t *outgoing_plan_migration(const TaskRequest *request, const Job *job,
                                 PeerSession *session, GError **error);
 
-/* Entry points of the tasks guest.migrate and guest.plan: see tasks.c. */
+/* The migration, and the recovery of a migration or its plan. */
 gboolean outgoing_run_migration(const TaskRequest *request, const Job *job, json_t **result,
                                 GError **error);
 gboolean outgoing_recover_migration(const TaskRequest *request, const json_t *note,
                                     const Job *job, char **outcome, GError **error);
-gboolean outgoing_dry_run_migration(const TaskRequest *request, const Job *job, json_t **result,
-                                    GError **error);

@@ -39,7 +39,7 @@ gboolean outgoing_migration_check_replica(Outgoing *outgoing, GError **error)
         migration_add_obstacle(
             outgoing->verdict, "leave out --storage, or run " WHOLE,
             "the guest has a replica on %s, so its disks must keep their storage names", node);
-    if (survey.has_snapshots && !survey.streams)
+    if (json_array_size(offer->snapshots) > 0 && !survey.streams)
         migration_add_obstacle(outgoing->verdict, "delete the snapshots, or run " WHOLE,
                                "its replica on %s does not have its snapshots", node);
     PTR_EACH (MigrationDisk, disk, offer->disks) {

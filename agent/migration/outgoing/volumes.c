@@ -3,10 +3,12 @@
 #include "agent/migration/outgoing/private.h"
 #include "agent/migration/volume.h"
 #include "agent/storage/owner.h"
+#include "backend/guest/migration/replicator.h"
 #include "backend/storage/drivers/files.h"
 #include "backend/storage/handle.h"
 #include "backend/storage/tool.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 
 static VolumeHandle *get_volume_handle_by_index(const Outgoing *outgoing, guint index)
 {
@@ -39,6 +41,24 @@ static gboolean describe_volume(const VolumeHandle *volume, MigrationDisk *disk,
     return TRUE;
 }
 
+static void remove_snapshot_from_offer(const Outgoing *outgoing, const char *name)
+{
+    const char *prefix = guest_replicator_for_kind(outgoing->driver->kind)->snapshot_prefix;
+    g_autofree char *on_volume = g_strconcat(prefix, name, NULL);
+    PTR_EACH (const MigrationDisk, disk, outgoing->offer->disks) {
+        guint index;
+        if (g_ptr_array_find_with_equal_func(disk->snapshots, on_volume, g_str_equal, &index))
+            g_ptr_array_remove_index(disk->snapshots, index);
+    }
+
+    /* A container's offer has records, and a VM's only names. */
+    JSON_EACH (record, outgoing->offer->snapshots)
+        if (g_strcmp0(wire_get_string(record, "name", json_string_value(record)), name) == 0) {
+            json_array_remove(outgoing->offer->snapshots, EACH_INDEX(record));
+            return;
+        }
+}
+
 /* The storage is not queried for a disk that cannot be copied anyway or does not exist. */
 gboolean outgoing_migration_open_volumes(Outgoing *outgoing, GError **error)
 {
@@ -53,6 +73,10 @@ gboolean outgoing_migration_open_volumes(Outgoing *outgoing, GError **error)
                  !describe_volume(volume, disk, error))
             return FALSE;
     }
+
+    WIRE_EACH (snapshot_item, ignored,
+               check_options(outgoing->request->params).ignored_snapshots)
+        remove_snapshot_from_offer(outgoing, ignored.name);
     return TRUE;
 }
 

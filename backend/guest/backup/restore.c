@@ -537,6 +537,23 @@ static void match_backup_disks_to_existing(RestoreSource *source, const GuestSpe
     }
 }
 
+/* Also updates present->definition, which may have the snapshots' records. */
+static gboolean drop_snapshots(const GuestRestore *restore, const GuestRestorer *restorer,
+                               GuestSpec *present, GError **error)
+{
+    if (!present || !restore->drop_snapshots)
+        return TRUE;
+    if (!restore->drop_snapshots(restore, error))
+        return FALSE;
+
+    g_autoptr(GuestSpec) now = NULL;
+    if (!restorer->check(restore, &now, error))
+        return FALSE;
+
+    present->definition = guest_spec_strdup(present, now->definition);
+    return TRUE;
+}
+
 static void report_restore_remarks_and_warnings(const GuestRestore *restore)
 {
     PTR_EACH (const char, change, restore->source->changes)
@@ -592,6 +609,8 @@ gboolean guest_restore(const GuestRestore *restore, GError **error)
     ARRAY_EACH (const Volume, volume, volumes)
         guest_spec_disk(saved, volume->disk->name)->source = "";
     if (restore->complete && !restore->complete(restore, spec, error))
+        return FALSE;
+    if (!drop_snapshots(restore, restorer, present, error))
         return FALSE;
     /* Tells a recovery that the volumes have all their data. */
     (void)json_object_set_new(restore->journal, "written", json_true());

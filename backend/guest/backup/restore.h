@@ -40,6 +40,9 @@ typedef struct GuestRestore {
      * ends up referencing it. */
     gboolean (*make)(const struct GuestRestore *restore, const GuestDiskSpec *disk,
                      VolumeSpec volume, VolumeLocator *address, GError **error);
+    /* If set, the replaced guest may have snapshots. This deletes them once the disks are
+     * restored. */
+    gboolean (*drop_snapshots)(const struct GuestRestore *restore, GError **error);
     /* Approves or refuses growing a volume by `bytes`. May be NULL. */
     gboolean (*claim)(const struct GuestRestore *restore, guint64 bytes, GError **error);
     /* If set, is called with the spec and its new volumes, and the guest driver is not. No

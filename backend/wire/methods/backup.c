@@ -80,15 +80,7 @@ static const WireParameter run_parameters[] = {
 
 /* Parameters that select the guests a job backs up; see agent/backup/selection.h. */
 #define CHOICE                                                                                 \
-    ROW("guests", WIRE_TYPE_STRINGS, false, 0, 1000, .label = "Only these guests",             \
-        .names = WIRE_NAMES_GUEST,                                                             \
-        .help = "vm/100, 100 or names" BY_DEFAULT("all guests, including future ones")),       \
-        ROW("except", WIRE_TYPE_STRINGS, false, 0, 1000, .label = "Except",                    \
-            .names = WIRE_NAMES_GUEST, .help = "guests that are left out"),                    \
-        ROW("tags", WIRE_TYPE_STRINGS, false, 0, 100, .label = "Only these tags",              \
-            .names = WIRE_NAMES_TAG, .help = "only guests that have one of these tags"),       \
-        ROW("pools", WIRE_TYPE_STRINGS, false, 0, 100, .label = "Only these pools",            \
-            .names = WIRE_NAMES_POOL, .help = "only guests that are in one of these pools"),   \
+    GUEST_SELECTION,                                                                           \
         ROW("storage", WIRE_TYPE_STRING, false, 0, 256, .label = "Storage",                    \
             .names = WIRE_NAMES_STORAGE,                                                       \
             .help = "where the backups go" BY_DEFAULT("the oldest backup storage")),           \
@@ -176,6 +168,7 @@ static const WireParameter restore_parameters[] = {
      .loses = "the guest's present disks are deleted for good",
      .help = "with --over, delete the replaced disks once the restore has succeeded; a pool's "
              "quota then needs no room for both"},
+    DROP_SNAPSHOTS("with --over, ", .loses = LOSES_AUTOMATIC_SNAPSHOTS),
     {"salvage", WIRE_TYPE_BOOLEAN, false,
      .help = "restore what is left of a damaged backup, and list what is lost"},
     {"trust", WIRE_TYPE_BOOLEAN, false, .label = "Trust it",

@@ -179,7 +179,11 @@ FIELDS(snapshot_fields, FIELD("name", STRING, "its name", "SNAPSHOT"),
        FIELD("state", STRING, "the guest's state in it", "WHAT"),
        FIELD("parent", STRING, "the snapshot before it", "AFTER"),
        FIELD("current", BOOLEAN, "the guest is based on it", "CURRENT"),
-       FIELD("description", STRING, "the user's note", "NOTE"));
+       FIELD("description", STRING, "the user's note", "NOTE"),
+       FIELD("job", STRING, "the job that took it", "JOB", .since = "0.4.0"),
+       FIELD("protected", BOOLEAN, "it cannot be deleted", "PROTECTED", AS_YES,
+             .since = "0.4.0"),
+       FIELD("expendable", BOOLEAN, "a migration may delete it"));
 
 const WireMethod wire_methods_guest[] = {
     READ("guest.list", guest_list_parameters, "all guests", "guests",

@@ -128,7 +128,8 @@ static const WireParameter rule_set_parameters[] = {
             .help =                                                                            \
                 "bandwidth limit per migration in MiB/s" BY_DEFAULT("the cluster setting")),   \
         ROW("plan", WIRE_TYPE_BOOLEAN, false,                                                  \
-            .help = "only show the migrations and their obstacles")
+            .help = "only show the migrations and their obstacles"),                           \
+        DROP_SNAPSHOTS("", )
 #define BALANCING                                                                              \
     ROW("by", WIRE_TYPE_STRING, false, .choices = "memory|cpu",                                \
         .help =                                                                                \

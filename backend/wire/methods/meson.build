@@ -27,6 +27,7 @@ method_sources = files(
   'service.c',
   'session.c',
   'setup.c',
+  'snapshot.c',
   'storage.c',
   'task.c',
   'token.c',

@@ -16,7 +16,7 @@
             .help = "the target storage for copied disks" BY_DEFAULT("the same paths")),       \
         ROW("bandwidth", WIRE_TYPE_INTEGER, false, 1, 1048576,                                 \
             .help = "bandwidth limit in MiB/s" BY_DEFAULT("the cluster setting")),             \
-        LINK
+        LINK, DROP_SNAPSHOTS("", )
 
 static const WireParameter migrate_parameters[] = {
     MIGRATE_PARAMETERS,
@@ -59,7 +59,8 @@ static const WireParameter send_parameters[] = {
         ROW("skip", WIRE_TYPE_BOOLEAN, false,                                                  \
             .help = "skip guests that cannot migrate; otherwise they block all the others"),   \
         ROW("plan", WIRE_TYPE_BOOLEAN, false,                                                  \
-            .help = "only report each guest's target and all obstacles")
+            .help = "only report each guest's target and all obstacles"),                      \
+        DROP_SNAPSHOTS("", )
 
 static const WireParameter drain_parameters[] = {
     {"targets", WIRE_TYPE_STRINGS, false, 1, 31,
@@ -133,21 +134,23 @@ const WireMethod wire_methods_move[] = {
         LISTS({"guests", "drained_guest", drained_guest_fields})),
     TASK_ROW("node.undrain", OPERATOR, PARAMETERS(DRAIN_PARAMETERS),
              "brings back the guests that node.drain migrated away"),
-    TASK_ROW("guest.plan", OPERATOR, migrate_parameters,
-             "checks whether a guest can migrate, and lists the obstacles",
-             RETURNS(FIELD("guest", STRING, "the guest, as vm/100"),
-                     FIELD("name", STRING, "its name"), FIELD("from", STRING, "its node"),
-                     FIELD("node", STRING, "the target node"),
-                     FIELD("mode", STRING, "live, offline or restart"),
-                     FIELD("disk_bytes", INTEGER, "disk data to copy", NULL, AS_BYTES),
-                     FIELD("memory_bytes", INTEGER, "memory to copy", NULL, AS_BYTES),
-                     FIELD("seconds", INTEGER, "the estimated duration"),
-                     FIELD("disks", JSON, "how each disk gets to the target"),
-                     FIELD("kept", JSON,
-                           "files that also stay on the source, each with path and why"),
-                     FIELD("reason", TEXT, "in a plan of several guests: why it goes there"),
-                     FIELD("warnings", STRINGS, "side effects")),
-             LISTS({"obstacles", "obstacle", obstacle_fields})),
+    TASK_ROW(
+        "guest.plan", OPERATOR, migrate_parameters,
+        "checks whether a guest can migrate, and lists the obstacles",
+        RETURNS(
+            FIELD("guest", STRING, "the guest, as vm/100"), FIELD("name", STRING, "its name"),
+            FIELD("from", STRING, "its node"), FIELD("node", STRING, "the target node"),
+            FIELD("mode", STRING, "live, offline or restart"),
+            FIELD("disk_bytes", INTEGER, "disk data to copy", NULL, AS_BYTES),
+            FIELD("memory_bytes", INTEGER, "memory to copy", NULL, AS_BYTES),
+            FIELD("seconds", INTEGER, "the estimated duration"),
+            FIELD("disks", JSON, "how each disk gets to the target"),
+            FIELD("kept", JSON, "files that also stay on the source, each with path and why"),
+            FIELD("reason", TEXT, "in a plan of several guests: why it goes there"),
+            FIELD("droppable", INTEGER, "automatic snapshots that drop_snapshots would delete"),
+            FIELD("drops", INTEGER, "automatic snapshots that the migration deletes"),
+            FIELD("warnings", STRINGS, "side effects")),
+        LISTS({"obstacles", "obstacle", obstacle_fields})),
     TASK_ROW("guest.migrate", OPERATOR, migrate_parameters,
              "migrates a guest to another node of the cluster", .sends = true),
     TASK_ROW("guest.recover", ADMIN, recover_parameters,

@@ -59,6 +59,24 @@ enum { SECONDS_MAX = 86400 };
         ROW("mailto", WIRE_TYPE_STRINGS, false, 0, 32, .label = "Mail to", .since = "0.3.0",   \
             .help = "addresses that get its reports, besides the cluster's recipients")
 
+/* Parameters that select the guests of a job; see agent/backup/selection.h. */
+#define GUEST_SELECTION                                                                        \
+    ROW("guests", WIRE_TYPE_STRINGS, false, 0, 1000, .label = "Only these guests",             \
+        .names = WIRE_NAMES_GUEST,                                                             \
+        .help = "vm/100, 100 or names" BY_DEFAULT("all guests, including future ones")),       \
+        ROW("except", WIRE_TYPE_STRINGS, false, 0, 1000, .label = "Except",                    \
+            .names = WIRE_NAMES_GUEST, .help = "guests that are left out"),                    \
+        ROW("tags", WIRE_TYPE_STRINGS, false, 0, 100, .label = "Only these tags",              \
+            .names = WIRE_NAMES_TAG, .help = "only guests that have one of these tags"),       \
+        ROW("pools", WIRE_TYPE_STRINGS, false, 0, 100, .label = "Only these pools",            \
+            .names = WIRE_NAMES_POOL, .help = "only guests that are in one of these pools")
+
+#define DROP_SNAPSHOTS(condition, ...)                                                         \
+    ROW("drop_snapshots", WIRE_TYPE_BOOLEAN, false, .since = "0.4.0",                          \
+        .label = "Drop snapshots",                                                             \
+        .help = condition "delete unprotected snapshots of jobs if they are in the way",       \
+        __VA_ARGS__)
+
 /* The revision that the caller read, for a conditional update: see agent/store/document.h. */
 #define REVISION                                                                               \
     ROW("revision", WIRE_TYPE_INTEGER, false, 0, G_MAXINT64,                                   \
@@ -95,6 +113,9 @@ enum { SECONDS_MAX = 86400 };
 #define LOSES_LATER_DATA "everything written since the snapshot is lost"
 #define LOSES_SNAPSHOT   "the snapshot is deleted for good, and nothing can be rolled back to it"
 
+#define LOSES_AUTOMATIC_SNAPSHOTS                                                              \
+    "the unprotected snapshots that jobs took are deleted for good"
+
 /* The RPC method tables, in wire_method_get_all() order. Each ends with a row without a name.
  */
 /* clang-format off */
@@ -102,7 +123,7 @@ enum { SECONDS_MAX = 86400 };
     X(api) X(backup) X(cluster) X(create) X(device) X(disk) X(firewall) X(guest) X(ha) X(move) \
     X(needs) X(net) X(node) X(notify) X(pool) X(record) X(role) X(schedule) X(session)         \
     X(storage) X(task) X(token) X(vnet) X(volume) X(offsite) X(replica) X(import) X(export)    \
-    X(doctor) X(service) X(node_disk) X(updates) X(setup) X(ceph)
+    X(doctor) X(service) X(node_disk) X(updates) X(setup) X(ceph) X(snapshot)
 /* clang-format on */
 #define DECLARE_TABLE(noun) extern const WireMethod wire_methods_##noun[];
 METHOD_TABLES(DECLARE_TABLE)

@@ -312,8 +312,8 @@ static void test_lines(void)
         {"list storage", "there is no command 'list'. Did you mean storage ls?"},
         {"user add anna", "user add: {'user':'anna'}"},
         {"migrate web n2", "there is no command 'migrate'. Did you mean guest migrate?"},
-        {"snapshot web s1", "there is no command 'snapshot'. Did you mean guest snapshot?"},
-        {"snapshot ls web", "there is no command 'snapshot'. Did you mean guest snapshots?"},
+        {"snapshot web s1", "snapshot has no verb 'web'. Did you mean guest snapshot?"},
+        {"snapshot ls web", "snapshot ls: {'of':'web'}"},
         {"template ls", "there is no command 'template'. Did you mean image ls?"},
         {"ha status", "ha ls: {}"},
         {"storage status", "storage ls: {}"},
@@ -428,13 +428,14 @@ static void test_methods_have_commands(void)
         "guest.clone_plan", "backup.restore_plan", /* --plan */
         "cluster.rename", "guest.plan",            /* guest migrate */
         "guest.migrate", "cluster.settings", "cluster.console", "cluster.console_set",
-        "image.put",                      /* after a file's sum is known */
-        "backup.settings",                /* each backup calls it */
-        "ha.start",                       /* the manager calls it */
-        "guest.place", "guest.place_new", /* node drain, guest recover and guest create */
-        "storage.defaults",               /* the console's forms */
-        "cluster.moves",                  /* cluster balance, rule mend and rule move */
-        "storage.settings",               /* storage set */
+        "image.put",                       /* after a file's sum is known */
+        "backup.settings",                 /* each backup calls it */
+        "snapshot.all", "snapshot.rotate", /* a snapshot job calls them */
+        "ha.start",                        /* the manager calls it */
+        "guest.place", "guest.place_new",  /* node drain, guest recover and guest create */
+        "storage.defaults",                /* the console's forms */
+        "cluster.moves",                   /* cluster balance, rule mend and rule move */
+        "storage.settings",                /* storage set */
         "storage.lock", "storage.unlock", "volume.assign", "pool.claim", /* tasks call them */
         "disk.scan",                                                     /* likewise */
         "vnet.assign", "vnet.sync",                                      /* tasks call them */

@@ -100,6 +100,7 @@ static const struct {
      "a step of another action"},
     {"node.boot node.return node.upgrade_turn node.upgrade_record",
      "the steps of a reboot or a rolling upgrade"},
+    {"snapshot.all snapshot.rotate", "the steps of a snapshot job"},
     {"import.list import.plan import.taken", "the steps of an import"},
     {"backup.settings ha.start notify.ping vnet.assign vnet.sync", "the agent calls it"},
     {"guest.change guest.agent guest.exec task.sequence guest.sizes storage.kinds "

@@ -80,7 +80,8 @@
 #define HA_FORM                                                                                \
     .form = cluster_form_ha, .then = cluster_form_build_affinity_call,                         \
     .usual = "prefer priority"
-#define RESTORE_FIELDS "name number over to disks unique old_settings salvage trust bandwidth"
+#define RESTORE_FIELDS                                                                         \
+    "name number over to disks unique old_settings drop_snapshots salvage trust bandwidth"
 
 /* Drops the start order and delay, which the form prefills, if autostart is turned off. */
 static void drop_start_order_unless_autostart(json_t *params)
@@ -375,6 +376,8 @@ static const Action table[] = {
     FORM("guest.snapshot.delete", "delete a snapshot", NULL, SNAPSHOT_DELETE,
          "guest.snapshot_delete", "the guest and its other snapshots stay as they are",
          .confirms = "snapshot"),
+    FORM("snapshot.drop", "drop automatic snapshots", NULL, SNAPSHOT_DELETE, "snapshot.drop",
+         "delete those that jobs took, except protected ones", .button = "Delete"),
     FORM("guest.snapshot.set", "describe a snapshot", NULL, SNAPSHOT_SET, "guest.snapshot_set",
          "change the note about a snapshot", .synonyms = "edit description"),
     ROW("guest.pool", "put into a pool", NULL, ON_GUEST, NONE, "guest.set",

@@ -46,7 +46,7 @@ struct MovePlan {
     Row *head;          /* the node's single plan for all guests; NULL: one plan per guest */
     GHashTable *places; /* guest id -> target node that the user chose for it */
     guint mode;         /* index of modes */
-    bool with_disks;
+    bool with_disks, drop_snapshots;
     TableDialog list; /* a record for each row, whose index is its "place" */
 };
 
@@ -192,8 +192,21 @@ static void show_memory_use_after_migrations(Page *page, const MovePlan *plan,
                    (double)node->mem_used / (double)node->mem_total * 100, percent);
 }
 
+static bool offers_dropping_snapshots(const MovePlan *plan)
+{
+    PTR_EACH (const Row, row, plan->rows)
+        if (json_object_get(row->plan, "droppable"))
+            return true;
+    return plan->drop_snapshots;
+}
+
 static void add_migration_plan_notes(Page *page, const MovePlan *plan)
 {
+    if (offers_dropping_snapshots(plan))
+        page_add_linef(page, ROLE_WARNING,
+                       "Press x to %s the automatic snapshots that are in the way.",
+                       plan->drop_snapshots ? "keep" : "drop");
+
     const json_t *record = table_record_at_cursor(plan->list.table);
     const Row *selected = record ? get_row(plan, record) : NULL;
     if (selected)
@@ -294,6 +307,8 @@ static json_t *migration_params(const MovePlan *plan, const char *node)
     }
     if (plan->with_disks)
         wire_set_boolean(params, "with_disks", TRUE);
+    if (plan->drop_snapshots)
+        wire_set_boolean(params, "drop_snapshots", TRUE);
     wire_set_nonempty_string(params, "mode", modes[plan->mode].mode);
     return params;
 }
@@ -499,6 +514,9 @@ static bool migration_plan_handle_key(Overlay *overlay, Key key)
         open_target_node_picker(plan);
     } else if (key == 'd') {
         plan->with_disks = !plan->with_disks;
+        recompute_plan(plan);
+    } else if (key == 'x' && offers_dropping_snapshots(plan)) {
+        plan->drop_snapshots = !plan->drop_snapshots;
         recompute_plan(plan);
     } else if (key == 'o' && !plan->head) {
         plan->mode = (plan->mode + 1) % G_N_ELEMENTS(modes);

@@ -26,6 +26,7 @@ static const struct {
     {"replica.list", .view = "replicas"},
     {"pool.usage", .view = "pools"},
     {"rule.list", .view = "rules"},
+    {"snapshot.jobs", .view = "snapshot-jobs"},
     {"storage.list", .view = "storage"},
     {"task.list", .view = "tasks"},
     {"vnet.addresses", .view = "addresses"},

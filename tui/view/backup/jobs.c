@@ -1,5 +1,5 @@
 /* Scheduled tasks: backup jobs and their results, the guests that no job covers, the jobs that
- * copy backups to another storage, and other schedules. */
+ * copy backups to another storage, snapshot jobs and their snapshots, and other schedules. */
 #include "tui/view/list_view.h"
 
 #include "backend/wire/task_text.h"
@@ -179,6 +179,66 @@ static const ListSetup copies = {
 LIST_VIEW(view_backup_copies, copies, .name = "backup-copies", .title = "Copy jobs",
           .top = true);
 
+/* ---- snapshot jobs ---- */
+
+static const ListColumn snapshot_job_columns[] = {
+    {"name", "Job"},
+    {"when", "When"},
+    {"guests", "Guests"},
+    {"result", "Result", LIST_STATE},
+    {"keeps", "Keeps"},
+    {"next", "Next", LIST_WHEN},
+    {"last", "Last", LIST_WHEN},
+    {"node", "Node"},
+    {"error", "Problem", LIST_PROBLEM, .detail = true},
+    {0}};
+
+static const ListAction snapshot_job_actions[] = {
+    {"Enter", "change", "snapshot.job.set", "name", .now = "settings"},
+    {"+ n", "add", "snapshot.job.add"},
+    {"- D", "remove", "snapshot.job.remove", "name"},
+    {"R", "run now", "snapshot.job.run", "name"},
+    {"v", "snapshots", .opens = &view_snapshot_list},
+    {0}};
+
+static const ListSetup snapshot_jobs = {
+    .sources = ONE_SOURCE(.method = "snapshot.jobs", .member = "jobs",
+                          .amend = add_backup_job_row_fields),
+    .columns = snapshot_job_columns,
+    .actions = snapshot_job_actions,
+    .empty = "No snapshot job yet. Press + to add one. Snapshots do not replace backups."};
+
+LIST_VIEW(view_snapshot_jobs, snapshot_jobs, .name = "snapshot-jobs", .title = "Snapshot jobs",
+          .top = true);
+
+static const ListColumn snapshot_columns[] = {{"name", "Guest"},
+                                              {"snapshot", "Snapshot"},
+                                              {"created", "Taken", LIST_WHEN},
+                                              {"job", "Job"},
+                                              {"protected", "Protected"},
+                                              {"node", "Node"},
+                                              {"description", "Note"},
+                                              {0}};
+
+static const ListAction snapshot_actions[] = {
+    {"Enter", "open guest", .when = "guest", .run = open_page_of_selected_guest},
+    {"X", "protection", "snapshot.protect", "guest snapshot off=protected"},
+    {0}};
+
+static const ListSetup snapshots = {
+    .sources =
+        ONE_SOURCE(.method = "snapshot.list", .member = "snapshots", .ask = LIST_ASK_ALL),
+    .columns = snapshot_columns,
+    .actions = snapshot_actions,
+    .identity = "guest snapshot",
+    .name = "snapshot",
+    .sort = "name -created",
+    .guest = "guest",
+    .empty = "No guest has a snapshot.",
+    .again = 30};
+
+LIST_VIEW(view_snapshot_list, snapshots, .name = "snapshot-list", .title = "All snapshots");
+
 /* ---- other schedules ---- */
 
 static void schedules_to_rows(const ListPage *page, const json_t *answer, json_t *rows)
@@ -221,6 +281,6 @@ static const ListSetup schedules = {
     .columns = schedule_columns,
     .actions = schedule_actions,
     .empty = "No schedules yet. Press + to schedule a task, such as "
-             "a nightly snapshot. Backup jobs are under b Backup."};
+             "a weekly reboot. Backup jobs are under b Backup."};
 
 LIST_VIEW(view_schedules, schedules, .name = "schedules", .title = "Schedules", .top = true);

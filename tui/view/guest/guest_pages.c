@@ -172,6 +172,9 @@ static void snapshots_to_rows(const ListPage *page, const json_t *answer, json_t
         const char *state = wire_get_string(row, "state", "");
         bool memory = wire_get_boolean(row, "memory", text_is_any(state, "running", "paused"));
         json_object_set_new(row, "holds", json_string(memory ? "disks, memory" : "disks"));
+        if (snapshot_item(row).protected)
+            wire_set_string_printf(row, "holds", "%s (protected)",
+                                   wire_get_string(row, "holds", ""));
         if (snapshot_item(row).current)
             wire_set_string(row, "now", "runs on it");
     }
@@ -183,6 +186,7 @@ static const ListColumn snapshot_columns[] = {{"name", "Snapshot"},
                                               {"parent", "After"},
                                               {"now", "The guest"},
                                               {"description", "Note"},
+                                              {"job", "Job", .detail = true},
                                               {0}};
 
 static const ListAction snapshot_actions[] = {
@@ -190,6 +194,8 @@ static const ListAction snapshot_actions[] = {
     {"+", "take one", "guest.snapshot"},
     {"-", "delete", "guest.snapshot.delete", "snapshot=name"},
     {"Ctrl-N", "new guest", "guest.clone", "snapshot=name"},
+    {"X", "protection", "snapshot.protect", "snapshot=name off=protected"},
+    {NULL, NULL, "snapshot.drop"},
     {0}};
 
 static void show_why_snapshot_unavailable(const ListPage *page, const json_t *answer, Page *out)
@@ -209,6 +215,7 @@ static const ListSetup snapshots = {
     .columns = snapshot_columns,
     .actions = snapshot_actions,
     .identity = "name",
+    .sort = "-created",
     .empty = "No snapshots yet. A snapshot is a state to return to.",
     .plain = true,
     .again = AGAIN};

@@ -132,11 +132,14 @@ static gboolean install_nvram_and_tpm_files(const json_t *files, GError **error)
 
 /* ---- the VM's definition ---- */
 
-static gboolean check_restore_can_replace_vm(KvmDomain *domain, KvmXml *xml, GError **error)
+static gboolean check_restore_can_replace_vm(const GuestRestore *restore, KvmDomain *domain,
+                                             KvmXml *xml, GError **error)
 {
     const char *name = virDomainGetName(domain);
     if (virDomainIsActive(domain) == 1 || virDomainHasManagedSaveImage(domain, 0) == 1)
         return wire_fail(error, WIRE_ERROR_STATE, "vm %s is not off: shut it down first", name);
+    if (restore->drop_snapshots)
+        return TRUE;
     if (virDomainSnapshotNum(domain, 0) > 0 ||
         kvm_edit_find_element(kvm_xml_root(xml), "metadata/snapshots"))
         return wire_fail(error, WIRE_ERROR_STATE,
@@ -160,7 +163,7 @@ static gboolean check_restore_target(const GuestRestore *restore, GuestSpec **pr
     }
     g_autoptr(KvmDomain) old = kvm_domain_find(connection, restore->native, error);
     g_autoptr(KvmXml) xml = old ? kvm_domain_xml(old, KVM_XML_EDITABLE, error) : NULL;
-    g_autofree char *text = xml && check_restore_can_replace_vm(old, xml, error)
+    g_autofree char *text = xml && check_restore_can_replace_vm(restore, old, xml, error)
                                 ? kvm_edit_serialize_xml(xml)
                                 : NULL;
     return text && (*present = kvm_spec_parse(text, error));

@@ -1,4 +1,5 @@
 #include "backend/guest/kvm/observe/describe.h"
+#include "backend/guest/backup/snapshots.h"
 #include "backend/guest/kvm/image.h"
 #include "backend/guest/kvm/snapshot/snapshots.h"
 #include "backend/guest/kvm/spec/xml.h"
@@ -102,6 +103,15 @@ static json_t *list_snapshots(virDomainPtr domain)
     }
     kvm_snapshots_describe(domain, list);
     return list;
+}
+
+json_t *kvm_list_snapshots(const GuestSettings *settings, const char *native, GError **error)
+{
+    g_autoptr(KvmDomain) domain = kvm_domain_open(settings, native, error);
+    if (!domain)
+        return NULL;
+
+    return list_snapshots(domain);
 }
 
 static void add_summary_to_json(json_t *object, const GuestSummary *summary)

@@ -1,6 +1,7 @@
 /* Taking and deleting a VM's snapshots, and recovering from a crash: see snapshots.h. */
 #include "backend/guest/kvm/snapshot/operation.h"
 
+#include "backend/guest/backup/snapshots.h"
 #include "backend/guest/file.h"
 #include "backend/guest/kvm/backup/fleecing.h"
 #include "backend/guest/kvm/firmware.h"
@@ -248,7 +249,7 @@ static gboolean check_new_snapshot_name(const SnapshotOp *work, GError **error)
         reason = "a name can have at most 40 characters";
     else if (work->entry)
         reason = "a snapshot of that name already exists";
-    else if (xmlChildElementCount(kvm_xml_root(work->record)) >= KVM_SNAPSHOTS_MAX)
+    else if (xmlChildElementCount(kvm_xml_root(work->record)) >= GUEST_SNAPSHOTS_MAX)
         reason = "it has too many snapshots; delete some first";
     return !reason ||
            wire_fail_field(error, WIRE_ERROR_PARAMS, "name",

@@ -1,5 +1,6 @@
 #include "backend/guest/kvm/snapshot/snapshots.h"
 
+#include "backend/guest/backup/snapshots.h"
 #include "backend/guest/kvm/disk.h"
 #include "backend/guest/kvm/refs.h"
 #include "backend/storage/handle.h"
@@ -64,6 +65,7 @@ void kvm_snapshots_describe(KvmDomain *domain, json_t *list)
             created <= G_MAXINT64)
             wire_set_integer(object, "created", created);
         wire_set_boolean(object, "current", g_strcmp0(name, current) == 0);
+        guest_snapshot_decode_marks(object);
         json_array_append_new(list, object);
     }
 }

@@ -28,7 +28,6 @@
 #include "backend/guest/kvm/spec/edit.h"
 
 #define KVM_SNAPSHOT_PREFIX "gantry-"
-#define KVM_SNAPSHOTS_MAX   100
 /* The <snapshot> attributes that hold the paths of its memory, NVRAM and TPM files. */
 #define KVM_SNAPSHOT_FILES "memory", "nvram", "tpm"
 

@@ -266,7 +266,7 @@ static gboolean check_restore_target(const GuestRestore *restore, GuestSpec **pr
     g_autoptr(GPtrArray) snapshots = handle ? lxc_snapshot_names(restore->native, error) : NULL;
     if (!snapshots)
         return FALSE;
-    if (snapshots->len > 0)
+    if (snapshots->len > 0 && !restore->drop_snapshots)
         return wire_fail(error, WIRE_ERROR_STATE,
                          "container '%s' has snapshots, which depend on its current files: "
                          "delete them first, or restore the backup as a new container",

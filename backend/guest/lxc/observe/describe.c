@@ -2,6 +2,7 @@
 
 #include "backend/base/error.h"
 #include "backend/base/io.h"
+#include "backend/guest/backup/snapshots.h"
 #include "backend/guest/lxc/action.h"
 #include "backend/guest/lxc/nics.h"
 #include "backend/guest/lxc/observe/inspect.h"
@@ -282,22 +283,52 @@ static json_t *parse_snapshot_time(const char *text)
     return time ? json_integer(g_date_time_to_unix(time)) : json_null();
 }
 
+static json_t *describe_snapshot(const char *native, const char *name)
+{
+    g_autofree char *place = g_build_filename(native, "snaps", name, NULL);
+    g_autofree char *comment = g_build_filename(place, "comment", NULL);
+    g_autofree char *time = io_read_text("%s/ts", place);
+    g_autofree char *parent = lxc_snapshot_parent(place);
+    g_autofree char *current = lxc_snapshot_parent(native);
+
+    json_t *snapshot = json_object();
+    wire_set_string(snapshot, "name", name);
+    json_object_set_new(snapshot, "created", parse_snapshot_time(time));
+    json_object_set_new(snapshot, "description", read_comment(comment));
+    wire_set_nonempty_string(snapshot, "parent", parent);
+    wire_set_boolean(snapshot, "current", g_strcmp0(current, name) == 0);
+    guest_snapshot_decode_marks(snapshot);
+    return snapshot;
+}
+
+json_t *lxc_list_snapshots(const GuestSettings *settings, const char *native, GError **error)
+{
+    if (!lxc_check_container_path(settings, native, error))
+        return NULL;
+
+    g_autoptr(GPtrArray) names = lxc_snapshot_names(native, error);
+    if (!names)
+        return NULL;
+
+    json_t *snapshots = json_array();
+    PTR_EACH (const char, name, names) {
+        g_autofree char *config = g_build_filename(native, "snaps", name, "config", NULL);
+        const gboolean is_whole = g_file_test(config, G_FILE_TEST_EXISTS);
+
+        json_t *snapshot = describe_snapshot(native, name);
+        wire_set_string(snapshot, "state", is_whole ? "disks" : GUEST_SNAPSHOT_INCOMPLETE);
+        json_array_append_new(snapshots, snapshot);
+    }
+    return snapshots;
+}
+
 static json_t *describe_snapshots(const char *native, LxcHandle *handle)
 {
     json_t *array = json_array();
     struct lxc_snapshot *list = NULL;
     int count = handle->snapshot_list(handle, &list);
-    g_autofree char *current = lxc_snapshot_parent(native);
     for (int i = 0; i < count; i++) {
-        g_autofree char *place = g_build_filename(native, "snaps", list[i].name, NULL);
-        g_autofree char *parent = lxc_snapshot_parent(place);
-        (void)json_array_append_new(
-            array,
-            json_pack("{s:o, s:o, s:o, s:o*, s:b}", "name", wire_json_string_new(list[i].name),
-                      "created", parse_snapshot_time(list[i].timestamp), "description",
-                      read_comment(list[i].comment_pathname), "parent",
-                      parent ? wire_json_string_new(parent) : NULL, "current",
-                      g_strcmp0(current, list[i].name) == 0));
+        json_array_append_new(array, describe_snapshot(native, list[i].name));
         list[i].free(&list[i]);
     }
     free(list); /* allocated by liblxc */

@@ -1,6 +1,7 @@
 /* Backup jobs: presents the schedules (schedule/schedules.h) of the task backup.all in backup
  * terms, and lists the guests that no job covers. Copy jobs are those of backup.copy. */
-#include "agent/agent.h"
+#include "agent/backup/job/jobs.h"
+
 #include "agent/backup/dump.h"
 #include "agent/backup/hook.h"
 #include "agent/backup/prune.h"
@@ -48,17 +49,16 @@ static gboolean record_guest_backup_job_coverage(const json_t *jobs, ClusterGues
     return covered;
 }
 
-static void serve_backup_job_list(Request *request)
+json_t *guest_jobs_list(const Agent *agent, const char *method, json_t *uncovered)
 {
-    const Agent *agent = request->agent;
-    json_t *jobs = schedule_table_to_json(agent->schedules, METHOD);
+    json_t *jobs = schedule_table_to_json(agent->schedules, method);
     g_autoptr(json_t) guests = guest_table_list_cluster_guests(agent->guests, NULL);
-    json_t *uncovered = json_array();
     JSON_EACH (row, jobs)
         json_object_set_new(row, "covered", json_array());
     JSON_EACH (guest, guests)
         if (!record_guest_backup_job_coverage(jobs, cluster_guest_item(guest)))
             json_array_append(uncovered, guest);
+
     WIRE_EACH (backup_job_item, job, jobs) {
         BackupAllParams params = backup_all_params(job.params);
         g_autofree char *choice = backup_selection_describe(&params);
@@ -68,8 +68,17 @@ static void serve_backup_job_list(Request *request)
             wire_set_string(job.json, "error", problem);
         wire_set_string(job.json, "guests", choice);
         wire_set_string(job.json, "keeps", keeps);
-        wire_set_string(job.json, "storage", params.storage);
     }
+    return jobs;
+}
+
+static void serve_backup_job_list(Request *request)
+{
+    json_t *uncovered = json_array();
+    json_t *jobs = guest_jobs_list(request->agent, METHOD, uncovered);
+    WIRE_EACH (backup_job_item, job, jobs)
+        wire_set_string(job.json, "storage", backup_all_params(job.params).storage);
+
     schedule_reply_with_next_run_times(
         request, json_pack("{s:o,s:o}", "jobs", jobs, "uncovered", uncovered), jobs);
 }
@@ -91,24 +100,33 @@ static gboolean is_vzdump_on_encrypted_storage(const Agent *agent, const char *f
     return backup_format_is_vzdump(format) && store_get(agent->store, encrypts);
 }
 
-/* Returns the task's parameters as a new object. Checks the names in them: with a mistyped one
- * the job would succeed every night and back up nothing. */
+gboolean guest_jobs_check_selection(const Agent *agent, const BackupAllParams *selection,
+                                    GError **error)
+{
+    STRINGS_EACH (pool, selection->pools)
+        if (!resource_pool_check_exists(agent->store, pool, error))
+            return FALSE;
+
+    g_autoptr(json_t) guests = guest_table_list_cluster_guests(agent->guests, NULL);
+    const char *guest = backup_selection_find_unknown_guest(selection, guests);
+    if (guest)
+        return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "guests",
+                               "the cluster has no guest '%s'", guest);
+    return TRUE;
+}
+
+/* Returns the task's parameters as a new object, if the names in them exist. */
 static json_t *extract_task_params(const Request *request, GError **error)
 {
     const Agent *agent = request->agent;
-    g_autoptr(json_t) guests = guest_table_list_cluster_guests(agent->guests, NULL);
-    g_autoptr(json_t) storages = storage_catalog_read_for_cluster(agent);
-    BackupAllParams params = backup_all_params(request->params);
-    const char *guest = backup_selection_find_unknown_guest(&params, guests);
-    const char *storage = WIRE_OR(params, storage, "");
-    STRINGS_EACH (pool, params.pools)
-        if (!resource_pool_check_exists(agent->store, pool, error))
-            return NULL;
+    const BackupAllParams params = backup_all_params(request->params);
+    if (!guest_jobs_check_selection(agent, &params, error))
+        return NULL;
     if (params.hook && *params.hook && !backup_hook_parse_name(params.hook, error))
         return NULL;
-    if (guest)
-        return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "guests",
-                                    "the cluster has no guest '%s'", guest);
+
+    g_autoptr(json_t) storages = storage_catalog_read_for_cluster(agent);
+    const char *storage = WIRE_OR(params, storage, "");
     if (*storage && job_runs_on_this_node(request) && !json_object_get(storages, storage))
         return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "storage",
                                     "the cluster has no storage '%s'", storage);

@@ -1,0 +1,15 @@
+/* job/jobs - what the methods for backup jobs and for snapshot jobs share. */
+#pragma once
+
+#include "agent/agent.h"
+#include "backend/wire/params/backup.h"
+
+/* Returns a new array with the schedules of a method, with their selection and retention as in
+ * BackupJobItem. Appends the guests that no enabled one selects to `uncovered`, which may be
+ * NULL. */
+json_t *guest_jobs_list(const Agent *agent, const char *method, json_t *uncovered);
+
+/* Checks that the selected guests and pools exist. With a mistyped name, a job would succeed
+ * every night and do nothing. */
+gboolean guest_jobs_check_selection(const Agent *agent, const BackupAllParams *selection,
+                                    GError **error);

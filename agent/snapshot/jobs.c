@@ -1,0 +1,103 @@
+/* Snapshot jobs: the schedules (schedule/schedules.h) of the task snapshot.all. */
+#include "agent/backup/job/jobs.h"
+#include "agent/cluster/nodes.h"
+#include "agent/rpc/handlers.h"
+#include "agent/schedule/schedules.h"
+#include "agent/snapshot/rotate.h"
+#include "agent/store/schedule_guests.h"
+#include "backend/base/error.h"
+#include "backend/base/text.h"
+#include "backend/wire/params/snapshot.h"
+
+#define METHOD SCHEDULE_SNAPSHOT_METHOD
+
+static void serve_job_list(Request *request)
+{
+    json_t *jobs = guest_jobs_list(request->agent, METHOD, NULL);
+    schedule_reply_with_next_run_times(request, json_pack("{s:o}", "jobs", jobs), jobs);
+}
+
+/* node: the job's, or NULL. */
+static gboolean check_releases(const Store *store, const char *node, GError **error)
+{
+    const char *only = text_is_any(node, "", "all") ? NULL : node;
+    g_autofree char *old = cluster_nodes_find_older_than_release(store, "0.4.0", only);
+    if (!old)
+        return TRUE;
+
+    return wire_fail_field(error, WIRE_ERROR_STATE, "node",
+                           "snapshot jobs need Gantry 0.4.0: upgrade %s first, or limit the "
+                           "job to another node with --node",
+                           old);
+}
+
+/* Returns the request's parameters for the task as a new object, if they are valid together
+ * with those of the stored job, which may be NULL. */
+static json_t *extract_task_params(const Request *request, const json_t *stored, GError **error)
+{
+    const ScheduleDocument before = schedule_document(stored);
+    const SnapshotJobSetParams settings = snapshot_job_set_params(request->params);
+    if (!check_releases(request->agent->store, WIRE_OR(settings, node, before.node), error))
+        return NULL;
+
+    const BackupAllParams selection = backup_all_params(request->params);
+    if (!guest_jobs_check_selection(request->agent, &selection, error))
+        return NULL;
+
+    const SnapshotAllParams params = snapshot_all_params(request->params);
+    g_autoptr(json_t) merged = snapshot_all_params_json(&params);
+    (void)json_object_update_missing(merged, json_object_get(stored, "params"));
+    if (!snapshot_check_retention(merged, error))
+        return NULL;
+
+    return snapshot_all_params_json(&params);
+}
+
+static StoreTransaction *build_addition(const Store *store, gpointer request, GError **error)
+{
+    g_autoptr(json_t) params = extract_task_params(request, NULL, error);
+    if (!params)
+        return NULL;
+
+    return schedule_build_create_transaction(request, METHOD, params, error);
+}
+
+static StoreTransaction *build_change(const Store *store, gpointer request, GError **error)
+{
+    g_autoptr(json_t) stored = schedule_read_document(request, METHOD, error);
+    if (!stored)
+        return NULL;
+
+    g_autoptr(json_t) params = extract_task_params(request, stored, error);
+    if (!params)
+        return NULL;
+
+    return schedule_build_update_transaction(request, METHOD, params, error);
+}
+
+static StoreTransaction *build_run(const Store *store, gpointer request, GError **error)
+{
+    g_autoptr(json_t) stored = schedule_read_document(request, METHOD, error);
+    if (!stored)
+        return NULL;
+
+    return schedule_build_run_request(store, request, error);
+}
+
+static StoreTransaction *build_removal(const Store *store, gpointer request, GError **error)
+{
+    g_autoptr(json_t) stored = schedule_read_document(request, METHOD, error);
+    if (!stored)
+        return NULL;
+
+    return schedule_build_removal(store, request, error);
+}
+
+const HandlerRow handlers_snapshot_jobs[] = {
+    {"snapshot.jobs", serve_job_list},
+    {"snapshot.job_add", schedule_serve_change_request, .build = build_addition},
+    {"snapshot.job_set", schedule_serve_change_request, .build = build_change},
+    {"snapshot.job_run", schedule_serve_change_request, .build = build_run},
+    {"snapshot.job_remove", schedule_serve_change_request, .build = build_removal},
+    {NULL, NULL},
+};

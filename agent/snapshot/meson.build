@@ -1,0 +1,6 @@
+agent_sources += files(
+  'jobs.c',
+  'list.c',
+  'rotate.c',
+  'tasks.c',
+)
