@@ -256,7 +256,7 @@ def console(site, lab, node, far):
         terminal.go("Tab", r"\[Zones\]", r"red +red")
         terminal.go("Tab", r"\[Addresses\]", r"10\.9\.0\.2 +lan +ct/100 +web")
         terminal.go("Tab", r"\[Forwards\]", r"lan +udp +5353")
-        terminal.go("+", "│▌lan")
+        terminal.go("+", "│ lan +│")
         terminal.go(["lan", "Tab", "8443", "Tab", "db:443", "F10"], r"lan +tcp +8443 +node1 +ct/101 +db +443")
 
 
