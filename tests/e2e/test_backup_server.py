@@ -367,7 +367,7 @@ def in_console():
     with Terminal("node1", size=(120, 40)) as console:
         console.shows(r"\d/\d node")
         console.go("b", "^╭─ Backup jobs ")
-        console.go(["BTab", "BTab"], r"\[Keys\]", "main +.*available +usb")
+        console.go(["BTab", "BTab", "BTab"], r"\[Keys\]", "main +.*available +usb")
         console_steps.form(console, "+", "Create a key")
         console.type("spare")
         console_steps.submit(console, "Key file", '"data": ')
