@@ -144,6 +144,30 @@ def identity(lab, rpc):
     same("no key of the template's is left", "", in_root(lab, "three", "grep -r shared etc/ssh || true"))
 
 
+def own_configuration(lab, rpc):
+    """What a template says about itself is read, not assumed."""
+    others = "source /etc/network/interfaces.d/*\nauto wg0\niface wg0 inet manual\n    up true\n"
+    files = {"sbin/ifup": "", "etc/passwd": "root:x:0:0::/var/admin:/bin/sh\n", "etc/hosts": "10.0.0.1 db\n",
+             "etc/network/interfaces": "auto lo eth0\niface lo inet loopback\niface eth0 inet dhcp\n" + others}
+    settings = dict(searchdomain="example.com other.test", address="192.0.2.5/24")
+    create(rpc, "own", template(lab, files), sshkeys=["ssh-ed25519 AAAA x"], **settings)
+    holds("the key is in root's home", "AAAA", read(lab, "own", "var/admin/.ssh/authorized_keys"))
+    holds("the host name has the domain", "127.0.1.1\town.example.com own\n", read(lab, "own", "etc/hosts"))
+
+    done("its network changes", rpc, "guest.configure", guest="own", address="192.0.2.6/24", searchdomain="new.test")
+    done("and its name", rpc, "guest.rename", guest="own", name="mine")
+    holds("/etc/hosts follows both", "127.0.1.1\tmine.new.test mine\n", read(lab, "mine", "etc/hosts"))
+    interfaces = read(lab, "mine", "etc/network/interfaces")
+    check("other interfaces stay, and eth0 is Gantry's",
+          others in interfaces and "192.0.2.6" in interfaces and "dhcp" not in interfaces, interfaces)
+
+    files.update({"etc/.pve-ignore.hosts": "", "etc/network/interfaces.d/eth0": "iface eth0 inet dhcp\n"})
+    create(rpc, "marked", template(lab, files), **settings)
+    same("a marked file is left alone", "10.0.0.1 db\n.", read(lab, "marked", "etc/hosts"))
+    interfaces = read(lab, "marked", "etc/network/interfaces")
+    check("a second definition of eth0 is not included", "source" not in interfaces, interfaces)
+
+
 def links(lab, rpc):
     """Links in a template name files of the node."""
     lab.sh("mkdir -p /srv/node/ssh && echo mine | tee /srv/node/file >/srv/node/ssh/ssh_host_dsa_key")
@@ -325,7 +349,7 @@ def test(lab):
     rpc = lab.rpc()
     media(lab)
     for part in (unpacking, identity, links, networks, networks_of_old_version, live_addresses, live_nics,
-                 cpus, way_in, seed):
+                 cpus, way_in, seed, own_configuration):
         part(lab, rpc)
 
 

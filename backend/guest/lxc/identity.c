@@ -8,9 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#define PLACEHOLDER     "LXC_NAME" /* host name placeholder in LXC templates */
-#define OWN_ADDRESS     "127.0.1.1"
-#define AUTHORIZED_KEYS "root/.ssh/authorized_keys"
+#define PLACEHOLDER "LXC_NAME" /* host name placeholder in LXC templates */
+#define OWN_ADDRESS "127.0.1.1"
 
 enum { KEYGEN_SECONDS = 300 };
 
@@ -23,6 +22,32 @@ static void ensure_trailing_newline(GString *text)
 {
     if (text->len > 0 && text->str[text->len - 1] != '\n')
         g_string_append_c(text, '\n');
+}
+
+/* Returns the first match of a pattern (g_free) in a file's lines, or NULL. */
+static char *find_in_file(const LxcRootfs *root, const char *path, const char *pattern)
+{
+    g_autofree char *text = lxc_rootfs_read_file(root, path, NULL);
+    if (!text)
+        return NULL;
+
+    g_autoptr(GRegex) regex = g_regex_new(pattern, G_REGEX_MULTILINE | G_REGEX_RAW, 0, NULL);
+    g_autoptr(GMatchInfo) match = NULL;
+    if (!g_regex_match(regex, text, 0, &match))
+        return NULL;
+    return g_match_info_fetch(match, 0);
+}
+
+gboolean lxc_identity_leaves_file(const LxcRootfs *root, const char *path, const Job *job)
+{
+    g_autofree char *directory = g_path_get_dirname(path);
+    g_autofree char *name = g_path_get_basename(path);
+    g_autofree char *marker = g_strdup_printf("%s/.pve-ignore.%s", directory, name);
+    if (!lxc_rootfs_exists(root, marker))
+        return FALSE;
+
+    job_warn(job, "the container's /%s is left as it is, because it has /%s", path, marker);
+    return TRUE;
 }
 
 /* ---- the host name ---- */
@@ -50,9 +75,10 @@ static gboolean parse_loopback_hosts_line(const char *line, const char *old, con
     return TRUE;
 }
 
-/* Maps the name to a loopback address, as on Debian, so it resolves even without a network. */
+/* Maps the name to a loopback address, as on Debian, so it resolves even without a network.
+ * domain, which may be NULL, completes a name that has none. */
 static gboolean write_hosts(const LxcRootfs *root, const char *old, const char *new,
-                            GError **error)
+                            const char *domain, GError **error)
 {
     g_autofree char *before = lxc_rootfs_read_file(root, "etc/hosts", error);
     if (!before)
@@ -72,8 +98,61 @@ static gboolean write_hosts(const LxcRootfs *root, const char *old, const char *
     g_string_append_printf(text, OWN_ADDRESS "\t%s", new);
     if (strchr(new, '.'))
         g_string_append_printf(text, " %.*s", (int)strcspn(new, "."), new);
+    else if (domain)
+        g_string_append_printf(text, ".%s %s", domain, new);
     g_string_append_printf(text, "%s\n", aliases->str);
     return lxc_rootfs_write_file(root, "etc/hosts", 0644, text->str, error);
+}
+
+static void update_hosts(const LxcRootfs *root, const char *old, const char *new,
+                         const char *domain, const Job *job)
+{
+    if (lxc_identity_leaves_file(root, "etc/hosts", job))
+        return;
+
+    g_autoptr(GError) failure = NULL;
+    if (!write_hosts(root, old, new, domain, &failure))
+        job_warn(job, "%s; add the name %s to the container's /etc/hosts yourself",
+                 failure->message, new);
+}
+
+/* Returns the domain (g_free) with which /etc/hosts completes a short host name, or NULL. */
+static char *read_domain(const LxcRootfs *root, const char *name)
+{
+    if (!regex_matches("\\A[\\w-]{1,63}\\z", name))
+        return NULL;
+
+    g_autofree char *pattern = g_strdup_printf("^" OWN_ADDRESS "[ \\t]+%s\\.\\K[\\w.-]+", name);
+    return find_in_file(root, "etc/hosts", pattern);
+}
+
+static char *get_first_search_domain(const GuestSpec *spec)
+{
+    const char *domains = spec->searchdomain;
+    if (!domains || !g_ascii_isalnum(*domains))
+        return NULL;
+
+    return g_strndup(domains, strcspn(domains, " "));
+}
+
+void lxc_identity_update_domain(const LxcRootfs *root, const GuestSpec *old,
+                                const GuestSpec *spec, const Job *job)
+{
+    if (old && g_strcmp0(old->searchdomain, spec->searchdomain) == 0)
+        return;
+
+    g_autofree char *name = lxc_identity_read_hostname(root, NULL);
+    if (!name || !*name || strchr(name, '.'))
+        return;
+
+    g_autofree char *present = read_domain(root, name);
+    g_autofree char *former = old ? get_first_search_domain(old) : NULL;
+    if (old && present && g_strcmp0(present, former) != 0)
+        return; /* it was set inside the container */
+
+    g_autofree char *domain = get_first_search_domain(spec);
+    if (g_strcmp0(present, domain) != 0)
+        update_hosts(root, name, name, domain, job);
 }
 
 /* The Red Hat family stores the host name here too. On openSUSE the path is a directory. */
@@ -100,13 +179,15 @@ char *lxc_identity_read_hostname(const LxcRootfs *root, GError **error)
 static gboolean write_hostname(const LxcRootfs *root, const char *old, const char *new,
                                const Job *job, GError **error)
 {
-    g_autoptr(GError) failure = NULL;
+    g_autofree char *domain = read_domain(root, old);
+    update_hosts(root, old, new, domain, job);
+    if (!write_sysconfig_hostname(root, new, error))
+        return FALSE;
+    if (lxc_identity_leaves_file(root, "etc/hostname", job))
+        return TRUE;
+
     g_autofree char *text = g_strconcat(new, "\n", NULL);
-    if (!write_hosts(root, old, new, &failure))
-        job_warn(job, "%s; add the name %s to the container's /etc/hosts yourself",
-                 failure->message, new);
-    return write_sysconfig_hostname(root, new, error) &&
-           lxc_rootfs_write_file(root, "etc/hostname", 0644, text, error);
+    return lxc_rootfs_write_file(root, "etc/hostname", 0644, text, error);
 }
 
 gboolean lxc_identity_update_hostname(const LxcRootfs *root, const char *old, const char *new,
@@ -264,10 +345,19 @@ static gboolean unlock_root_for_ssh(const LxcRootfs *root, GError **error)
            set_root_password(root, "*", error);
 }
 
+static char *find_authorized_keys(const LxcRootfs *root)
+{
+    g_autofree char *home =
+        find_in_file(root, "etc/passwd", "^root:(?:[^:\\n]*:){4}/\\K[^:\\n]*");
+
+    return g_build_filename(home ? home : "root", ".ssh", "authorized_keys", NULL);
+}
+
 static gboolean add_authorized_keys(const LxcRootfs *root, WireStrings keys, const Job *job,
                                     GError **error)
 {
-    g_autofree char *before = lxc_rootfs_read_file(root, AUTHORIZED_KEYS, error);
+    g_autofree char *path = find_authorized_keys(root);
+    g_autofree char *before = lxc_rootfs_read_file(root, path, error);
     if (!before)
         return FALSE;
     g_autoptr(GString) text = g_string_new(before);
@@ -278,8 +368,10 @@ static gboolean add_authorized_keys(const LxcRootfs *root, WireStrings keys, con
     if (!has_sshd(root) && !lxc_rootfs_exists(root, "usr/sbin/dropbear"))
         job_warn(job, "the container has no SSH server: install one inside it to log in with "
                       "the keys");
-    return lxc_rootfs_write_file(root, AUTHORIZED_KEYS, 0600, text->str, error) &&
-           unlock_root_for_ssh(root, error);
+
+    if (!lxc_rootfs_write_file(root, path, 0600, text->str, error))
+        return FALSE;
+    return unlock_root_for_ssh(root, error);
 }
 
 gboolean lxc_identity_set_root_credentials(const LxcRootfs *root, const GuestSpec *spec,
@@ -287,6 +379,55 @@ gboolean lxc_identity_set_root_credentials(const LxcRootfs *root, const GuestSpe
 {
     return (!spec->password || set_root_password(root, spec->password, error)) &&
            (!spec->sshkeys.count || add_authorized_keys(root, spec->sshkeys, job, error));
+}
+
+/* ---- from an old root to a new one ---- */
+
+static gboolean copy_credentials(const LxcRootfs *from, const LxcRootfs *to, GError **error)
+{
+    g_autofree char *hash = find_in_file(from, "etc/shadow", "^root:\\K\\$[^:\\n]*");
+    if (hash && !set_root_password(to, hash, error))
+        return FALSE;
+
+    g_autofree char *old_path = find_authorized_keys(from);
+    g_autofree char *keys = lxc_rootfs_read_file(from, old_path, error);
+    if (!keys)
+        return FALSE;
+    if (!*keys)
+        return TRUE;
+
+    g_autofree char *path = find_authorized_keys(to);
+    if (!lxc_rootfs_write_file(to, path, 0600, keys, error))
+        return FALSE;
+    return unlock_root_for_ssh(to, error);
+}
+
+gboolean lxc_identity_copy(const LxcRootfs *from, const LxcRootfs *to, GError **error)
+{
+    static const struct {
+        const char *path;
+        mode_t mode;
+    } files[] = {
+        {"etc/hostname", 0644},
+        {"etc/hosts", 0644},
+        {"etc/machine-id", 0444},
+        {"var/lib/dbus/machine-id", 0444},
+        {"etc/ssh/ssh_host_rsa_key", 0600},
+        {"etc/ssh/ssh_host_rsa_key.pub", 0644},
+        {"etc/ssh/ssh_host_ecdsa_key", 0600},
+        {"etc/ssh/ssh_host_ecdsa_key.pub", 0644},
+        {"etc/ssh/ssh_host_ed25519_key", 0600},
+        {"etc/ssh/ssh_host_ed25519_key.pub", 0644},
+    };
+
+    for (size_t i = 0; i < G_N_ELEMENTS(files); i++) {
+        g_autofree char *text = lxc_rootfs_read_file(from, files[i].path, error);
+        if (!text)
+            return FALSE;
+        if (*text && !lxc_rootfs_write_file(to, files[i].path, files[i].mode, text, error))
+            return FALSE;
+    }
+    return copy_credentials(from, to, error);
 }
 
 /* ---- the time zone ---- */

@@ -17,6 +17,14 @@ char *lxc_identity_read_hostname(const LxcRootfs *root, GError **error);
  * is kept. Idempotent. */
 gboolean lxc_identity_update_hostname(const LxcRootfs *root, const char *old, const char *new,
                                       const Job *job, GError **error);
+/* Completes the host name in /etc/hosts with the first search domain, unless another domain was
+ * set inside the container. old is NULL for a new root. A failure is a warning. */
+void lxc_identity_update_domain(const LxcRootfs *root, const GuestSpec *old,
+                                const GuestSpec *spec, const Job *job);
+/* Returns TRUE, and warns, if Proxmox VE's marker .pve-ignore.NAME lies beside the file. */
+gboolean lxc_identity_leaves_file(const LxcRootfs *root, const char *path, const Job *job);
+/* Gives a container's new root the identity that its old one has, and its /etc/hosts. */
+gboolean lxc_identity_copy(const LxcRootfs *from, const LxcRootfs *to, GError **error);
 /* Sets the time zone: "Europe/Berlin", "host" for the node's current one, NULL to keep it. */
 gboolean lxc_identity_set_timezone(const LxcRootfs *root, const char *zone, const Job *job,
                                    GError **error);

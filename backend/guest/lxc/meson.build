@@ -50,6 +50,7 @@ guest_sources += files(
   'template/changes.c',
   'template/fetch.c',
   'template/image.c',
+  'template/interfaces.c',
   'template/snakeoil.c',
   'terminal/pump.c',
   'terminal/stream.c',

@@ -2,11 +2,13 @@
 
 #include "backend/base/error.h"
 #include "backend/base/program.h"
+#include "backend/guest/lxc/identity.h"
 #include "backend/guest/lxc/network_files.h"
 #include "backend/guest/lxc/oci.h"
 #include "backend/guest/lxc/ports.h"
 #include "backend/guest/lxc/spec/config.h"
 #include "backend/guest/lxc/spec/spec.h"
+#include "backend/guest/lxc/template/interfaces.h"
 #include "backend/guest/spec/application.h"
 #include "backend/wire/message.h"
 #include "init/protocol.h"
@@ -175,16 +177,34 @@ static gboolean check_file_unedited(const LxcRootfs *root, const char *path,
                                     const char *const *own, GError **error)
 {
     g_autofree char *text = lxc_rootfs_read_file(root, path, error);
-    return text && (!*text || g_strv_contains(own, text) || is_template_default_ifcfg(text) ||
-                    wire_fail(error, WIRE_ERROR_CONFLICT,
-                              "/%s in the container was edited by hand: change the address in "
-                              "that file, or delete the file",
-                              path));
+    if (!text)
+        return FALSE;
+
+    lxc_interfaces_cut_to_own(text);
+    if (!*text || g_strv_contains(own, text) || is_template_default_ifcfg(text))
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_CONFLICT,
+                     "/%s in the container was edited by hand: change the address in "
+                     "that file, or delete the file",
+                     path);
+}
+
+static gboolean write_network_file(const LxcRootfs *root, const char *path, mode_t mode,
+                                   const char *text, gboolean is_first, const Job *job,
+                                   GError **error)
+{
+    if (!*text)
+        return lxc_rootfs_remove(root, path, error);
+    if (!g_str_equal(path, LXC_INTERFACES))
+        return lxc_rootfs_write_file(root, path, mode, text, error);
+
+    g_autofree char *merged = lxc_interfaces_merge(root, text, is_first, job);
+    return lxc_rootfs_write_file(root, path, mode, merged, error);
 }
 
 static gboolean write_network_files(const LxcRootfs *root, const NetworkBackend *manager,
                                     const GuestSpec *before, const GuestSpec *after,
-                                    GString *config, GError **error)
+                                    GString *config, const Job *job, GError **error)
 {
     g_autoptr(GHashTable) old = lxc_network_render(manager->format, before, FALSE);
     g_autoptr(GHashTable) legacy = lxc_network_render(manager->format, before, TRUE);
@@ -194,6 +214,10 @@ static gboolean write_network_files(const LxcRootfs *root, const NetworkBackend 
         return TRUE;
     g_autoptr(GPtrArray) paths =
         find_changed_files(old, new, !before || remove_lxc_addresses(before, config));
+    for (guint i = paths->len; i-- > 0;)
+        if (lxc_identity_leaves_file(root, paths->pdata[i], job))
+            g_ptr_array_remove_index(paths, i);
+
     PTR_EACH (const char, path, paths) {
         const char *own[] = {lookup_text_by_path(old, path), lookup_text_by_path(legacy, path),
                              lookup_text_by_path(new, path), NULL};
@@ -202,8 +226,7 @@ static gboolean write_network_files(const LxcRootfs *root, const NetworkBackend 
     }
     PTR_EACH (const char, path, paths) {
         const char *text = lookup_text_by_path(new, path);
-        if (!(*text ? lxc_rootfs_write_file(root, path, manager->format->mode, text, error)
-                    : lxc_rootfs_remove(root, path, error)))
+        if (!write_network_file(root, path, manager->format->mode, text, !before, job, error))
             return FALSE;
     }
     return !manager->link ||
@@ -215,13 +238,16 @@ static gboolean write_network_files(const LxcRootfs *root, const NetworkBackend 
 /* Rewrites only the lines that change. If resolv.conf is a dangling symlink (to a resolver that
  * would not get the new settings), replaces it with a file. */
 static gboolean write_resolv_conf(const LxcRootfs *root, const GuestSpec *before,
-                                  const GuestSpec *after, GError **error)
+                                  const GuestSpec *after, const Job *job, GError **error)
 {
     gboolean servers = g_strcmp0(before ? before->nameserver : NULL, after->nameserver) != 0;
     gboolean search = g_strcmp0(before ? before->searchdomain : NULL, after->searchdomain) != 0;
     const char *domains = after->searchdomain;
     if ((!servers && !search) || lxc_network_manager_sets_dns(root))
         return TRUE;
+    if (lxc_identity_leaves_file(root, RESOLVER, job))
+        return TRUE;
+
     g_autofree char *old = lxc_rootfs_read_file(root, RESOLVER, error);
     if (!old || (lxc_rootfs_is_dangling_symlink(root, RESOLVER) &&
                  !lxc_rootfs_remove(root, RESOLVER, error)))
@@ -249,8 +275,13 @@ gboolean lxc_network_write(const LxcRootfs *root, const GuestSpec *before,
     if (!manager)
         write_lxc_addresses(before, after, config,
                             lxc_rootfs_exists(root, LXC_OCI_BUSYBOX) ? NULL : job);
-    return (!manager || write_network_files(root, manager, before, after, config, error)) &&
-           write_resolv_conf(root, before, after, error);
+    if (manager && !write_network_files(root, manager, before, after, config, job, error))
+        return FALSE;
+    if (!write_resolv_conf(root, before, after, job, error))
+        return FALSE;
+
+    lxc_identity_update_domain(root, before, after, job);
+    return TRUE;
 }
 
 void lxc_network_write_after_restore(const GuestSpec *before, const GuestSpec *after,

@@ -1,9 +1,10 @@
 #include "backend/guest/lxc/network_files.h"
 
+#include "backend/guest/lxc/template/interfaces.h"
+
 #include <string.h>
 
-#define INTERFACES "etc/network/interfaces"
-#define LOOPBACK   "auto lo\niface lo inet loopback\n"
+#define LOOPBACK "auto lo\niface lo inet loopback\n"
 
 G_GNUC_PRINTF(2, 3)
 static GString *ensure_file_buffer(GHashTable *files, const char *format, ...)
@@ -41,7 +42,7 @@ static void add_interfaces_stanzas(const LxcNic *nic, const char *slaac, GHashTa
 {
     const char *const methods[] = {
         [GUEST_IP_STATIC] = "static", [GUEST_IP_DHCP] = "dhcp", [GUEST_IP_AUTO] = slaac};
-    GString *text = ensure_file_buffer(files, INTERFACES);
+    GString *text = ensure_file_buffer(files, LXC_INTERFACES);
     add_line(text, "\nauto ", nic->name);
     for (GuestIpFamily family = 0; family < GUEST_IP_FAMILIES; family++) {
         const GuestIp *ip = &nic->ip[family];
@@ -199,10 +200,10 @@ static void render_wicked(const LxcNic *nic, GHashTable *files)
 
 /* ---- all formats ---- */
 
-const LxcNetworkFormat lxc_format_ifupdown = {render_ifupdown, INTERFACES, LOOPBACK,
+const LxcNetworkFormat lxc_format_ifupdown = {render_ifupdown, LXC_INTERFACES, LOOPBACK,
                                               .mode = 0644};
-const LxcNetworkFormat lxc_format_alpine = {render_alpine_network_config, INTERFACES, LOOPBACK,
-                                            .mode = 0644};
+const LxcNetworkFormat lxc_format_alpine = {render_alpine_network_config, LXC_INTERFACES,
+                                            LOOPBACK, .mode = 0644};
 const LxcNetworkFormat lxc_format_networkd = {render_networkd, .mode = 0644,
                                               .sets_resolver = TRUE};
 const LxcNetworkFormat lxc_format_network_manager = {render_networkmanager_keyfile,
