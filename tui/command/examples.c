@@ -217,6 +217,8 @@ static const char *const examples[] = {
     "backup restore vm/100/2026-12-17T20:00:00Z --over web",
     "export web web.ova",
     "export web local:web.ova",
+    "installer build gantry.iso --packages ..",
+    "installer build node1.iso --from gantry.iso --answers node1.yaml",
     "installer check node.yaml",
     "installer run sda sdb --root-size 32G",
     "install root@node1 root@node2 root@node3 --packages ./debs --plan",

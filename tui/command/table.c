@@ -11,6 +11,7 @@
 
 #include "tui/command/guest/take.h"
 #include "tui/command/guest/tune.h"
+#include "tui/command/install/image/build.h"
 #include "tui/command/install/installer.h"
 #include "tui/command/table_columns.inc"
 
@@ -164,6 +165,8 @@ static const Command commands[] = {
      .optional = "guests", PLANNED, .lengthy = true,
      .help =
          "imports guests from a file, or from a Proxmox VE or ESXi host; shows a plan first"},
+    {"installer", "build", cmd_installer_build, OWN(INSTALLER_BUILD), .unconnected = true,
+     .help = "makes a bootable image that installs Debian and Gantry on an empty server"},
     {"installer", "check", cmd_installer_check, OWN(INSTALLER_CHECK), .unconnected = true,
      .help = "checks the answers for an unattended installation"},
     {"installer", "run", cmd_installer_run, OWN(INSTALLER_RUN), .optional = "disks", PLANNED,

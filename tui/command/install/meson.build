@@ -11,3 +11,4 @@ command_sources += files(
   'run.c',
   'shell.c',
 )
+subdir('image')
