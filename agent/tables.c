@@ -84,6 +84,7 @@
     TABLE(guest_change)                                                                        \
     TABLE(disk)                                                                                \
     TABLE(export)                                                                              \
+    TABLE(guest_update)                                                                        \
     TABLE(guest_port)                                                                          \
     TABLE(guest_disk)                                                                          \
     TABLE(ha)                                                                                  \

@@ -22,6 +22,7 @@
 #include "backend/base/text.h"
 #include "backend/guest/disks.h"
 #include "backend/guest/spec/remembered.h"
+#include "backend/guest/spec/root_ops.h"
 #include "backend/storage/filesystem/layer.h"
 #include "backend/wire/message.h"
 #include "backend/wire/object.h"
@@ -507,6 +508,32 @@ static void serve_guests_using_paths(Request *request)
         submit_path_references_query(request, NULL);
 }
 
+/* ---- guest.image_volumes ---- */
+
+static gpointer run_list_image_volumes(gpointer query, GError **error)
+{
+    const char *template = wire_get_string(query, "template", "");
+    g_autoptr(json_t) image = storage_run_query("image", template, query, LIST_SECONDS, error);
+    if (!image)
+        return NULL;
+
+    json_t *volumes = json_array();
+    const WireStrings paths = guest_root_image(image).volumes;
+    STRINGS_EACH (path, paths)
+        wire_array_add_printf(volumes, "%s:8G", path);
+    return json_pack("{s:{s:o}}", "offers", "volume", volumes);
+}
+
+static void serve_image_volumes(Request *request)
+{
+    json_t *query = json_pack("{s:o,s:s,s:b}", "catalog", storage_catalog_build(request->agent),
+                              "template", guest_image_volumes_params(request->params).template,
+                              "by_root", request_caller_is_root(request));
+
+    request_serve_in_worker(request, "an OCI image", LIST_DEADLINE, run_list_image_volumes,
+                            query, wire_json_free);
+}
+
 const HandlerRow handlers_needs[] = {
     {"cluster.needs", serve_guests_using_paths, .run = query_guests_using_paths},
     {"migration.needs", serve_local_users, .run = query_local_guests_using_paths},
@@ -516,6 +543,7 @@ const HandlerRow handlers_needs[] = {
      .data = &(const guint){LIST_DEADLINE}},
     {"guest.unused", serve_guest_disks_list, .run = run_list_unused_volumes,
      .data = &(const guint){UNUSED_DEADLINE}},
+    {"guest.image_volumes", serve_image_volumes},
     {"guest.sizes", serve_guest_disks_measure},
     {NULL, NULL},
 };

@@ -101,6 +101,8 @@ static const TenantParameters table[] = {
     {"firewall.ipset_remove", .open = "target name addresses digest client"},
     {"task.cancel", .open = "task"},
     {"guest.revert", .open = "items"},
+    {"guest.update", .open = "template trial timeout leave_data force"},
+    {"guest.update_plan", .open = "template trial timeout leave_data force"},
     {"guest.tune", .open = "keep plan"},
     {"image.put", .open = "image storage size checksum replace keep_case"},
     {"user.set", .open = "user sshkeys", .closed = "shell comment role pool guest"},

@@ -10,6 +10,7 @@
 #include "backend/disk/mount.h"
 #include "backend/disk/smart.h"
 #include "backend/disk/usage.h"
+#include "backend/guest/spec/root_ops.h"
 #include "backend/node/mounts.h"
 #include "backend/storage/document.h"
 #include "backend/storage/driver.h"
@@ -362,6 +363,24 @@ static json_t *list_media(const json_t *catalog, const char *name, GError **erro
     return guest_volumes_list_media(catalog);
 }
 
+static json_t *inspect_image(const json_t *query, const char *name, GError **error)
+{
+    const char *template = wire_get_string(query, "template", "");
+    const gboolean by_root = wire_get_boolean(query, "by_root", FALSE);
+    if (g_str_has_prefix(template, "docker://")) {
+        if (!by_root)
+            return wire_fail_field_null(error, WIRE_ERROR_NOT_ALLOWED, "template",
+                                        "only root may read an image from a registry");
+        return guest_root_ops_lxc.inspect_image(template, NULL, error);
+    }
+
+    g_auto(VolumeLocator) archive = {0};
+    if (!guest_volumes_find_medium(json_object_get(query, "catalog"), template,
+                                   STORAGE_TEMPLATE, by_root, &archive, error))
+        return NULL;
+    return guest_root_ops_lxc.inspect_image(archive.path, NULL, error);
+}
+
 static json_t *list_inodes(const json_t *catalog, const char *unused, GError **error)
 {
     json_t *inodes = json_object();
@@ -427,6 +446,7 @@ static const struct {
                   {"space", survey_space},
                   {"scan", scan_storage},
                   {"media", list_media},
+                  {"image", inspect_image},
                   {"inodes", list_inodes},
                   {"disks", scan_disks_and_pools},
                   {"smart", read_smart},

@@ -23,6 +23,7 @@
  * These take other input in place of the catalog. Local disks and Ceph can hang too:
  *
  *    volume   {size, used} of {catalog, volume}, by ext4_layer_read_volume_usage(); or {}
+ *    image    the GuestRootImage of {catalog, template, by_root}
  *    space    storage_survey_space() of a SpaceOrder
  *    disks    disk_scan_disks_and_pools() with the agent's data
  *    smart    disk_smart_read() of {disk}

@@ -30,6 +30,7 @@ NOT_FOR_ROOT = {
     "test_ceph.py": "ceph.init ceph.add ceph.replace ceph.remove ceph.remove_node",
     "test_cluster_outlive.py": "cluster.resync cluster.recover",
     "test_container_application.py": "guest.logs",
+    "test_container_update.py": "guest.update guest.update_plan guest.image_volumes",
     "test_new_node.py": "node.keyboard",
     "test_replica_disk_loss.py": "replica.drop",
     "test_services.py": "node.restart node.service",

@@ -74,6 +74,7 @@ static const char *const examples[] = {
     "guest clone web web2 --start",
     "guest template golden",
     "guest disks web",
+    "guest update db --template docker://REGISTRY/postgres:17.1 --plan",
     "guest disk-add web 100G --storage fast",
     "guest disk-import web local:data.qcow2",
     "guest disk-attach web unused0",

@@ -98,6 +98,7 @@ static const Command commands[] = {
     {"guest", "devices", cmd_list, "guest.devices", "devices"},
     {"guest", "pending", cmd_list, "guest.pending", "pending"},
     {"guest", "revert", cmd_run_method, "guest.revert", .optional = "items"},
+    {"guest", "update", cmd_run_method_or_print_plan, "guest.update", OWN(PLAN)},
     {"guest", "tune", cmd_guest_tune, "guest.tune", PLANNED},
     {"guest", "take", cmd_guest_take, "guest.take", OWN(AT_NODE), .at_node = true,
      .takes_over = true},

@@ -45,10 +45,16 @@ static bool is_about_application(const MethodForm *form)
     return false;
 }
 
+static bool is_only_for_applications(const MethodForm *form, const Field *field)
+{
+    if (field->row && text_is_any(field->row->offers, "guest.image_volumes"))
+        return true;
+    return text_is_any(form->pages[field->page].name, WIRE_PAGE_APPLICATION);
+}
+
 bool field_applies(const MethodForm *form, const Field *field)
 {
-    const char *page = form->pages[field->page].name;
-    if (g_strcmp0(page, WIRE_PAGE_APPLICATION) == 0 && !is_about_application(form))
+    if (is_only_for_applications(form, field) && !is_about_application(form))
         return false;
 
     return field->row && !field->absent &&
@@ -378,7 +384,8 @@ static bool takes_unlisted_values(const MethodForm *form, const WireParameter *r
         return true;
     if (row->offers)
         return parameter_name_in_list(
-            row->offers, "storage.scan disk.scan node.devices vnet.addresses zone.list");
+            row->offers,
+            "storage.scan disk.scan node.devices vnet.addresses zone.list guest.image_volumes");
 
     const WireNames names = wire_parameter_get_object_kind(row);
     if (names != WIRE_NAMES_NOTHING)
@@ -406,7 +413,8 @@ void field_set_choices(const MethodForm *form, Field *field, const json_t *offer
     field->choices.ordered = field->choices.several && g_str_equal(row->name, "boot");
     field->choices.closed = fixed && !field->choices.several;
     field->choices.examples = takes_unlisted_values(form, row);
-    field->choices.none = row->names == WIRE_NAMES_MEDIUM;
+    field->choices.none = row->names == WIRE_NAMES_MEDIUM &&
+                          (!row->default_text || g_str_equal(row->default_text, "none"));
     choices_set_from_json(&field->choices, fixed ? own : json_object_get(offers, row->name),
                           may_be_unset);
     choices_set_labels(&field->choices, json_object_get(offers, row->name));

@@ -171,6 +171,7 @@ static gboolean revert_pending_guest_changes(GuestChange *change, GError **error
 /* The parameters of disk_add, disk_import and disk_attach together. */
 #define NEW_DISK(X)                                                                            \
     X(INTEGER, size)                                                                           \
+    X(BOOLEAN, copy)                                                                           \
     X(STRING, image)                                                                           \
     X(STRING, volume)                                                                          \
     X(STRING, storage) X(STRING, format) X(STRING, bus) X(STRING, path) X(STRING, label)
@@ -200,6 +201,7 @@ static gboolean add_disk(GuestChange *change, GError **error)
                             .format = params.format,
                             .bus = params.bus,
                             .path = params.path,
+                            .takes_files = params.copy,
                             .label = params.label,
                             .cache = first ? first->cache : NULL,
                             .discard = change->task.driver->volume_format != STORAGE_TREE &&

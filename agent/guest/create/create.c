@@ -1,5 +1,6 @@
 #include "agent/guest/create/create.h"
 
+#include "agent/guest/create/mount_points.h"
 #include "agent/guest/rules/bridge.h"
 #include "agent/guest/steps/params.h"
 #include "agent/guest/steps/provision.h"
@@ -93,6 +94,9 @@ GuestSpec *guest_create_build_spec(GuestKind kind, const json_t *given, GError *
     spec->name = params.name;
     if (!params.spec && !apply_create_params_to_spec(spec, given, error))
         return NULL;
+    if (!guest_create_add_mount_points(spec, params.volume, params.format, error))
+        return NULL;
+
     for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         if (!disk->volume && !disk->cdrom && !disk->storage)
             disk->storage = params.storage;

@@ -14,6 +14,7 @@
 #include "backend/guest/spec/check.h"
 #include "backend/guest/spec/cloud_init.h"
 #include "backend/guest/spec/remembered.h"
+#include "backend/guest/spec/root_ops.h"
 #include "backend/storage/drivers/files.h"
 #include "backend/storage/filesystem/layer.h"
 #include "backend/storage/handle.h"
@@ -80,6 +81,13 @@ static gboolean find_iso_image_or_template(const GuestCreation *task, const char
     const GError *why =
         unlisted && wire_error_code(unlisted) != WIRE_ERROR_NOT_FOUND ? unlisted : missing;
     return wire_fail_field(error, wire_error_code(why), field, "%s: %s", field, why->message);
+}
+
+gboolean guest_provision_find_template(const GuestCreation *task, const char *text,
+                                       VolumeLocator *address, GError **error)
+{
+    return find_iso_image_or_template(task, text, "template", STORAGE_TEMPLATE, FALSE, address,
+                                      error);
 }
 
 /* Whether the change detaches the volume, so that it can move to another bus or path. */
@@ -238,6 +246,9 @@ static gboolean create_disk_volume(GuestCreation *task, GuestSpec *spec, GuestDi
     task->volumes.in_folder = spec->disks_in_folder;
     volume.format = guest_choose_disk_format(task->volumes.catalog, storage, volume.format);
     volume.image = g_strcmp0(disk->format, "raw") == 0;
+    if (disk->takes_files && !tree)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "copy",
+                               "only a container's files can be copied to a new disk");
     if (tree && disk->format && !volume.image)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "format",
                                "a container's image file must be raw, not %s", disk->format);
@@ -253,6 +264,7 @@ static gboolean create_disk_volume(GuestCreation *task, GuestSpec *spec, GuestDi
               : guest_volumes_create(&task->volumes, storage, "disk", volume, NULL, address,
                                      error)))
         return FALSE;
+    disk->fresh = tree;
     if (tree)
         disk->archive = guest_spec_strdup(spec, image.path);
     if (tree && volume.image && !ext4_layer_is_container_mount(address->path))
@@ -408,7 +420,15 @@ gboolean guest_provision_volume(GuestCreation *task, GuestSpec *spec, GuestDiskS
         return FALSE;
     guest_spec_set_disk_source(spec, disk, &address);
     guest_spec_resolve_volume_names(spec, task->volumes.catalog);
-    disk->image = disk->storage = NULL;
+    disk->storage = NULL;
+    if (!disk->archive) /* a container records the name of its image */
+        disk->image = NULL;
+
+    /* A new container has no files yet, so GuestDriver.create does this. */
+    if (old && disk->fresh &&
+        !task->driver->roots->prepare_volume(task->request->native, old, disk, task->job,
+                                             error))
+        return FALSE;
     return job_may_continue(task->job, error);
 }
 

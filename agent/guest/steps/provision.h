@@ -15,6 +15,10 @@ gboolean guest_provision_volume(GuestCreation *task, GuestSpec *spec, GuestDiskS
 /* Calls guest_provision_volume() for each disk that needs it, existing volumes first. */
 gboolean guest_provision_volumes(GuestCreation *task, GuestSpec *spec, const GuestSpec *old,
                                  GError **error);
+/* Finds a container template that the caller may use. A docker:// reference becomes the path.
+ */
+gboolean guest_provision_find_template(const GuestCreation *task, const char *text,
+                                       VolumeLocator *address, GError **error);
 /* Returns the storage's setting `format` for a new disk that would by default be qcow2, or else
  * `usual`. storage may be NULL. */
 StorageFormat guest_choose_disk_format(const json_t *catalog, const char *storage,

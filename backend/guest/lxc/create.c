@@ -13,6 +13,7 @@
 #include "backend/guest/lxc/spec/spec.h"
 #include "backend/guest/lxc/template/architecture.h"
 #include "backend/guest/lxc/template/image.h"
+#include "backend/guest/lxc/template/volumes.h"
 
 #include "backend/base/error.h"
 #include "backend/base/io.h"
@@ -147,6 +148,9 @@ gboolean lxc_create(const GuestSettings *settings, const char *native, GuestSpec
         !lxc_identity_set_timezone(rootfs, spec->timezone, job, error) ||
         !lxc_network_write(rootfs, NULL, spec, config, job, error))
         return FALSE;
+    if (!lxc_volumes_prepare_first(spec, job, error))
+        return FALSE;
+
     if (access("/var/lib/lxcfs/proc", F_OK) < 0)
         job_log(job, "lxcfs does not run on this node, so the container will see the node's "
                      "memory and uptime: apt install lxcfs");

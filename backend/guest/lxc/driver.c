@@ -15,6 +15,7 @@
 #include "backend/guest/lxc/spec/raw.h"
 #include "backend/guest/lxc/spec/spec.h"
 #include "backend/guest/lxc/terminal/stream.h"
+#include "backend/guest/spec/root_ops.h"
 
 static char *build_new_container_path(const GuestSettings *settings, const char *name,
                                       GError **error)
@@ -75,6 +76,7 @@ const GuestDriver guest_driver_lxc = {
     .clone = lxc_clone,
     .reapply_changes = lxc_reboot_reapply_changes,
     .stream = lxc_run_console_or_command,
+    .roots = &guest_root_ops_lxc,
     .disks = &guest_disks_lxc,
     .mover = &guest_mover_lxc,
     .saver = &guest_saver_lxc,

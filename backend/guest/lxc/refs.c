@@ -8,6 +8,7 @@
 #include "backend/guest/lxc/action.h"
 #include "backend/guest/lxc/container.h"
 #include "backend/guest/lxc/live_mounts.h"
+#include "backend/guest/lxc/snapshot/former_root.h"
 #include "backend/guest/lxc/spec/config.h"
 #include "backend/guest/refs_bridge.h"
 #include "backend/storage/filesystem/layer.h"
@@ -164,6 +165,19 @@ gboolean lxc_find_unreachable_disks(const GuestSettings *settings, const GuestRe
     return TRUE;
 }
 
+static void add_former_root(GuestRefs *refs, const char *native, const char *snapshot)
+{
+    g_autofree char *config = lxc_config_load(native, NULL);
+    g_autofree char *place = g_build_filename(native, "snaps", snapshot, NULL);
+    g_autofree char *then = lxc_config_load(place, NULL);
+    if (!config || !then)
+        return;
+
+    g_autofree char *former = lxc_snapshot_get_former_root(config, then, snapshot);
+    if (former)
+        guest_refs_add_directory_tree(refs, former);
+}
+
 /* ---- all containers ---- */
 
 static gboolean add_paths_used_by_snapshots(GuestRefs *refs, const char *native, GError **error)
@@ -175,6 +189,7 @@ static gboolean add_paths_used_by_snapshots(GuestRefs *refs, const char *native,
     PTR_EACH (const char, name, names) {
         g_autofree char *config = g_build_filename(snapshots, name, "config", NULL);
         collect_paths_from_config_file(&(ConfigScan){refs}, config);
+        add_former_root(refs, native, name);
 
         /* lxc_snapshot_list_volume_paths() reads these, but reports no failure. */
         g_autofree char *draft = g_build_filename(snapshots, name, LXC_SNAPSHOT_DRAFT, NULL);

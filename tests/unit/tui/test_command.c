@@ -433,6 +433,8 @@ static void test_methods_have_commands(void)
         "snapshot.all", "snapshot.rotate", /* a snapshot job calls them */
         "ha.start",                        /* the manager calls it */
         "guest.place", "guest.place_new",  /* node drain, guest recover and guest create */
+        "guest.update_plan",               /* --plan */
+        "guest.image_volumes",             /* the form of a new guest */
         "storage.defaults",                /* the console's forms */
         "cluster.moves",                   /* cluster balance, rule mend and rule move */
         "storage.settings",                /* storage set */

@@ -88,7 +88,7 @@ static const struct {
     {"problem.list", "Home and Doctor show the same, with advice"},
     {"guest.console guest.shell", "c and S open a pane"},
     {"guest.media guest.fields network.list node.keys node.zones storage.scan guest.place "
-     "guest.place_new guest.devices guest.pending disk.scan node.keyboards",
+     "guest.place_new guest.devices guest.pending disk.scan node.keyboards guest.image_volumes",
      "a form or a plan asks it what there is to choose from"},
     {"guest.clone_plan backup.restore_plan firewall.prepare firewall.trace guest.plan "
      "network.plan "

@@ -75,7 +75,7 @@
 #define USUAL_OF_NICS "bridge vlan address gateway"
 #define USUAL_OF_GUESTS                                                                        \
     "start onboot number ostype image iso template storage disk discard cores cpu memory "     \
-    "swap "                                                                                    \
+    "swap volume "                                                                             \
     "bios secureboot tpm nesting user password sshkeys boot revert " USUAL_OF_NICS
 #define HA_FORM                                                                                \
     .form = cluster_form_ha, .then = cluster_form_build_affinity_call,                         \
@@ -359,6 +359,14 @@ static const Action table[] = {
     RUN("guest.logs", "application output", NULL, ON_GUEST, AT_GUEST | RUN_ON_CT | RUN_IN_PANE,
         "guest.logs", "-H {at} guest logs {guest} --lines 1000 --follow",
         "follow what a container from an OCI image prints", .synonyms = "logs stdout tail"),
+    DISK("guest.update", "replace its image", NULL,
+         "restart an application from a new OCI image, with the same volumes",
+         RUN_ON_CT | RUN_ON_ONE, .usual = "template", .button = "Update",
+         .synonyms = "update docker pull"),
+    RUN("guest.update_plan", "check its image", NULL, ON_GUEST, AT_GUEST | RUN_ON_CT,
+        "guest.update_plan", "-H {at} guest update {guest} --plan",
+        "shows whether its OCI image has changed, and data outside the volumes",
+        .synonyms = "digest"),
     RUN("guest.view", "screen in a pane", "W", ON_GUEST, AT_GUEST | RUN_ON_VM | RUN_IN_PANE,
         "guest.display", "-H {at} guest view {guest}",
         "use the VM's screen and keyboard in this terminal"),

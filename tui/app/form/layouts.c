@@ -225,6 +225,7 @@ static const FormLayoutField disk_add_fields[] = {
     {"size", NULL, "such as 20G or 1T"},
     {"storage", NULL, "where the disk is created"},
     {"path"},
+    {"copy"},
     {NULL}};
 
 /* Proposes the storage of the guest's first disk. It is sent explicitly, because the agent's

@@ -14,6 +14,7 @@
 #include "backend/guest/lxc/observe/inspect.h"
 #include "backend/guest/lxc/refs.h"
 #include "backend/guest/lxc/root.h"
+#include "backend/guest/lxc/snapshot/former_root.h"
 #include "backend/guest/lxc/spec/config.h"
 #include "backend/guest/lxc/spec/mounts.h"
 #include "backend/guest/migration/replicator.h"
@@ -137,6 +138,20 @@ static void add_snapshot_volumes_to_migration(MigrationOffer *offer, const char 
                          mount->source, root->owner, verdict);
 }
 
+static void add_former_root_to_migration(MigrationOffer *offer, const char *config,
+                                         const char *snapshot, MigrationVerdict *verdict)
+{
+    const MigrationDisk *root = migration_offer_find_disk(offer, "rootfs");
+    if (!root || !config)
+        return;
+
+    g_autofree char *former =
+        lxc_snapshot_find_former_root(offer->definition, config, snapshot);
+    if (former && !migration_includes_disk_path(offer, former))
+        offer_volume(offer, g_strdup_printf(MIGRATION_HELD "%u", offer->disks->len), former,
+                     root->owner, verdict);
+}
+
 /* Adds a snapshot to the offer sent to the target node. A snapshot migrates as part of its
  * volumes, so one that is stored as a separate copy cannot migrate. */
 static void add_snapshot_to_migration_offer(const GuestSettings *settings,
@@ -151,6 +166,7 @@ static void add_snapshot_to_migration_offer(const GuestSettings *settings,
     g_autofree char *current = lxc_snapshot_parent(offer->native);
     g_autoptr(GPtrArray) copies = lxc_snapshot_list_volume_paths(offer->native, name);
     add_snapshot_volumes_to_migration(offer, config, verdict);
+    add_former_root_to_migration(offer, config, name, verdict);
     PTR_EACH (const MigrationDisk, disk, offer->disks) {
         guint index;
         g_auto(VolumeHandle) volume = {0};
@@ -290,6 +306,19 @@ static gboolean create_parent_snapshot_symlink(const char *directory, const char
            wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot create %s", path);
 }
 
+/* Returns the volume that was the root when the snapshot was taken: see former_root.h. */
+static const MigrationDisk *find_root_of_snapshot(const MigrationOffer *offer,
+                                                  SnapshotRecord record)
+{
+    g_autofree char *former =
+        lxc_snapshot_get_former_root(offer->definition, record.config, record.name);
+
+    PTR_EACH (const MigrationDisk, disk, offer->disks)
+        if (g_strcmp0(disk->path, former) == 0)
+            return disk;
+    return migration_offer_find_disk(offer, "rootfs");
+}
+
 static gboolean write_snapshot_record(const GuestSettings *settings,
                                       const MigrationOffer *offer,
                                       const MigrationVerdict *verdict, SnapshotRecord record,
@@ -310,7 +339,7 @@ static gboolean write_snapshot_record(const GuestSettings *settings,
             settings, migration_destination_path(to), record.name, &volume, error);
         if (!copy)
             return FALSE;
-        if (g_str_equal(disk->target, "rootfs"))
+        if (disk == find_root_of_snapshot(offer, record))
             lxc_mounts_set_source(config, &(LxcMount){0}, copy);
         else
             g_string_append_printf(volumes, "%s\n", copy);
@@ -489,7 +518,8 @@ static gboolean is_snapshot_volume_attached(const char *native, const char *name
     g_autoptr(GPtrArray) copies = lxc_snapshot_list_volume_paths(native, name);
     g_autofree char *origin =
         copies->len ? lxc_snapshot_origin_volume(copies->pdata[0], name) : NULL;
-    return origin && strstr(definition, origin);
+    g_autoptr(GPtrArray) mounts = lxc_mounts_read(definition);
+    return origin && lxc_mounts_find_source(mounts, origin);
 }
 
 static gboolean describe_container(const GuestSettings *settings, const char *native,

@@ -23,7 +23,9 @@
 
 #include "backend/base/error.h"
 #include "backend/base/io.h"
+#include "backend/base/text.h"
 #include "backend/guest/lxc/network.h"
+#include "backend/guest/lxc/snapshot/former_root.h"
 #include "backend/guest/lxc/spec/mounts.h"
 #include "backend/guest/lxc/spec/spec.h"
 #include "backend/guest/parts.h"
@@ -373,6 +375,11 @@ static gboolean open_snapshot_volumes(const SnapshotOp *work, Rollback *rollback
                          "the snapshot '%s' of container '%s' is not a directory: roll back to "
                          "it with lxc-snapshot",
                          work->snapshot, work->name);
+
+    g_autofree char *former = lxc_snapshot_find_former_root(work->config, old, work->snapshot);
+    if (former)
+        text_set_printf(&root, "dir:%s", former);
+
     rollback->config = lxc_config_set(old, "lxc.rootfs.path", root);
     g_autoptr(GPtrArray) mounts = list_volumes(rollback->config);
     g_autoptr(GPtrArray) copies = lxc_snapshot_list_volume_paths(work->native, work->snapshot);

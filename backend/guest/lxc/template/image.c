@@ -4,7 +4,10 @@
 #include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
+#include "backend/base/lock.h"
 #include "backend/base/program.h"
+#include "backend/base/subprocess.h"
+#include "backend/base/wait.h"
 #include "backend/guest/lxc/template/architecture.h"
 #include "backend/guest/lxc/template/changes.h"
 #include "backend/guest/lxc/template/fetch.h"
@@ -12,9 +15,9 @@
 #include "backend/wire/message.h"
 
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -23,7 +26,7 @@
 #define SCRATCH_PREFIX "gantry-oci-"
 #define WORK           ".gantry" /* in the root */
 
-enum { CHOWN_SECONDS = 60 };
+enum { CHOWN_SECONDS = 60, POLL_US = 50000 };
 
 void lxc_image_free(LxcImage *image)
 {
@@ -70,7 +73,7 @@ static gboolean scratch_lock(Scratch *scratch, const char *path)
     scratch->lock = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (scratch->lock < 0)
         return FALSE;
-    if (flock(scratch->lock, LOCK_EX | LOCK_NB) < 0)
+    if (!lock_flock_retry_eintr(scratch->lock, LOCK_EX | LOCK_NB))
         return FALSE;
 
     scratch->path = g_strdup(path);
@@ -223,6 +226,33 @@ static gboolean fail_too_small(const char *layout, GError **error)
         packed, unpacked);
 }
 
+/* umoci is a child of lxc-usernsexec, and would outlive it. */
+static void lead_process_group(void)
+{
+    (void)setpgid(0, 0);
+}
+
+static gboolean await_umoci(Subprocess *umoci, const char *layout, const Job *job,
+                            GError **error)
+{
+    job_report_progress(job, -1, "unpacking the image");
+    while (!subprocess_has_ended(umoci))
+        if (!wait_sleep_cancellable(job, POLL_US, error)) {
+            (void)kill(-umoci->pid, SIGKILL);
+            return FALSE;
+        }
+
+    g_autofree char *output = NULL;
+    if (subprocess_wait(umoci, &output) == 0)
+        return TRUE;
+
+    /* umoci has one exit status for all, and has emptied the volume again. */
+    if (strstr(output, "no space left") || strstr(output, "quota exceeded"))
+        return fail_too_small(layout, error);
+    return wire_fail_field(error, WIRE_ERROR_FAILED, "template", "cannot unpack the image: %s",
+                           *output ? g_strstrip(output) : "umoci was killed");
+}
+
 static gboolean run_umoci(const Scratch *scratch, const char *bundle,
                           const LxcSubidRange *mapping, const Job *job, GError **error)
 {
@@ -240,14 +270,10 @@ static gboolean run_umoci(const Scratch *scratch, const char *bundle,
     g_autofree char *map = g_strdup_printf("b:0:%u:%u", mapping->first, mapping->count);
     const char *argv[] = {"lxc-usernsexec", "-m",      map,   "--",   "umoci",
                           "unpack",         "--image", image, bundle, NULL};
-    g_autoptr(GError) failure = NULL;
-    if (program_run_with_progress(argv, job, "unpacking the image", &failure))
-        return TRUE;
-
-    /* umoci has one exit status for all, and has emptied the volume again. */
-    if (strstr(failure->message, "no space left") || strstr(failure->message, "quota exceeded"))
-        return fail_too_small(layout, error);
-    return wire_pass_prefix(error, &failure, "cannot unpack the image: ");
+    g_auto(Subprocess) umoci = {.death_signal = SIGKILL, .set_up = lead_process_group};
+    if (!subprocess_start(&umoci, argv, SUBPROCESS_NULL, SUBPROCESS_NULL, error))
+        return FALSE;
+    return await_umoci(&umoci, layout, job, error);
 }
 
 static gboolean move_files_to_root(const char *bundle, const char *root, GError **error)

@@ -1,0 +1,208 @@
+#include "backend/guest/lxc/template/volumes.h"
+
+#include "backend/base/directory.h"
+#include "backend/base/each.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/guest/lxc/action.h"
+#include "backend/guest/lxc/rootfs.h"
+#include "backend/storage/filesystem/layer.h"
+#include "backend/storage/image/copy.h"
+#include "backend/storage/tree/tree.h"
+
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+gboolean lxc_path_is_within(const char *path, const char *directory)
+{
+    if (g_str_equal(directory, "/") || g_str_equal(path, directory))
+        return TRUE;
+    return g_str_has_prefix(path, directory) && path[strlen(directory)] == '/';
+}
+
+/* The directory at a mount point. */
+typedef struct {
+    int descriptor;   /* -1 if there is none */
+    char *path;       /* leads to the descriptor, whatever the container renames */
+    GPtrArray *names; /* of its entries */
+    gboolean blocked; /* a link or a file is in the way */
+} Covered;
+
+static void covered_clear(Covered *covered)
+{
+    io_close(&covered->descriptor);
+    g_free(covered->path);
+    g_clear_pointer(&covered->names, g_ptr_array_unref);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Covered, covered_clear)
+
+/* Returns the disk that has the mount point, or NULL. Disks are mounted in their order. */
+static const GuestDiskSpec *find_disk_below(const GuestSpec *spec, const GuestDiskSpec *disk)
+{
+    const GuestDiskSpec *below = guest_spec_disk(spec, "/");
+
+    for (const GuestDiskSpec *other = spec->disks; other && other != disk; other = other->next)
+        if (lxc_path_is_within(disk->path, other->path) &&
+            !g_str_equal(disk->path, other->path))
+            below = other;
+    return below;
+}
+
+static gboolean covered_open(Covered *covered, const GuestDiskSpec *below,
+                             const char *mount_point, GError **error)
+{
+    g_autoptr(LxcRootfs) volume = lxc_rootfs_open(below->source, error);
+    if (!volume)
+        return FALSE;
+
+    g_autofree char *inside = g_build_filename("/", mount_point + strlen(below->path), NULL);
+    g_autofree char *real = lxc_rootfs_resolve(volume, inside);
+    if (!real)
+        return TRUE;
+
+    if (g_str_equal(real, inside))
+        covered->descriptor = lxc_rootfs_open_directory(volume, inside);
+    covered->blocked = covered->descriptor < 0;
+    if (covered->blocked)
+        return TRUE;
+
+    covered->path = g_strdup_printf("/proc/%d/fd/%d/.", (int)getpid(), covered->descriptor);
+    covered->names = directory_list(covered->path, error);
+    return covered->names != NULL;
+}
+
+static gboolean covered_remove_files(const Covered *covered, GError **error)
+{
+    PTR_EACH (const char, name, covered->names) {
+        g_autofree char *path = g_build_filename(covered->path, name, NULL);
+        if (!dir_tree_remove(path, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+static gboolean copy_owner_and_mode(const Covered *covered, const char *volume, GError **error)
+{
+    struct stat status;
+
+    if (fstat(covered->descriptor, &status) < 0)
+        return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot examine the mount point");
+    if (chown(volume, status.st_uid, status.st_gid) < 0)
+        return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot set the owner of %s", volume);
+    if (chmod(volume, status.st_mode & ALLPERMS) < 0)
+        return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot set the mode of %s", volume);
+    return TRUE;
+}
+
+/* Leaves *covered without a directory if there is nothing to take over. */
+static gboolean open_volume_and_covered(const GuestSpec *spec, const GuestDiskSpec *disk,
+                                        Covered *covered, GError **error)
+{
+    const GuestDiskSpec *below = find_disk_below(spec, disk);
+    if (!below || below->passthrough)
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, "path",
+            "%s is in a directory of the node, whose files and owner a volume "
+            "does not take over",
+            disk->path);
+
+    if (!covered_open(covered, below, disk->path, error))
+        return FALSE;
+    if (covered->blocked)
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, "path",
+            "%s is a file, or leads through a symbolic link: mount the volume "
+            "at a real directory",
+            disk->path);
+    return ext4_layer_acquire_volume_mount(disk->source, error);
+}
+
+static gboolean prepare_empty_volume(const GuestSpec *spec, const GuestDiskSpec *disk,
+                                     const Job *job, GError **error)
+{
+    g_auto(Covered) covered = {.descriptor = -1};
+    if (!open_volume_and_covered(spec, disk, &covered, error))
+        return FALSE;
+    if (!covered.path)
+        return TRUE;
+
+    if (covered.names->len)
+        job_warn(
+            job,
+            "the new disk is empty, and hides the files in %s. To use them, detach it, shut "
+            "%s down, and add a disk with 'gantry guest disk-add --copy'",
+            disk->path, spec->name);
+    return copy_owner_and_mode(&covered, disk->source, error);
+}
+
+static gboolean prepare_volume(const GuestSpec *spec, const GuestDiskSpec *disk, gboolean moves,
+                               const Job *job, GError **error)
+{
+    if (!disk->takes_files) {
+        g_autoptr(GError) failure = NULL;
+        if (!prepare_empty_volume(spec, disk, job, &failure))
+            job_warn(job, "%s", failure->message);
+        return TRUE;
+    }
+
+    g_auto(Covered) covered = {.descriptor = -1};
+    if (!open_volume_and_covered(spec, disk, &covered, error))
+        return FALSE;
+    if (!covered.path)
+        return TRUE;
+
+    if (!storage_copy_tree(covered.path, disk->source, job, error))
+        return wire_fail_prefix(error,
+                                "cannot copy the files of %s to the new disk: ", disk->path);
+    if (moves)
+        return covered_remove_files(&covered, error);
+
+    job_log(job, "copied the files of %s; the originals stay, hidden by the disk", disk->path);
+    return TRUE;
+}
+
+gboolean lxc_volumes_prepare_added(const char *native, const GuestSpec *old,
+                                   const GuestDiskSpec *disk, const Job *job, GError **error)
+{
+    if (disk->takes_files && lxc_monitor_is_listening(native))
+        return wire_fail_field(error, WIRE_ERROR_STATE, "copy",
+                               "cannot copy the files of %s while container '%s' may change "
+                               "them: shut it down first",
+                               disk->path, old->name);
+
+    return prepare_volume(old, disk, FALSE, job, error);
+}
+
+gboolean lxc_volumes_prepare_first(const GuestSpec *spec, const Job *job, GError **error)
+{
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        if (!disk->fresh || g_str_equal(disk->path, "/"))
+            continue;
+        if (!prepare_volume(spec, disk, TRUE, job, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+gboolean lxc_volumes_clear_mount_points(const GuestSpec *spec, GError **error)
+{
+    const GuestDiskSpec *root = guest_spec_disk(spec, "/");
+
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        if (disk == root || !disk->own)
+            continue;
+
+        g_auto(Covered) covered = {.descriptor = -1};
+        if (!covered_open(&covered, root, disk->path, error))
+            return FALSE;
+        if (covered.blocked)
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, "template",
+                                   "in the new image, the mount point %s is a file or leads "
+                                   "through a symbolic link: attach the volume at another path",
+                                   disk->path);
+        if (!covered_remove_files(&covered, error))
+            return FALSE;
+    }
+    return TRUE;
+}

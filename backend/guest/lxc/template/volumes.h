@@ -1,0 +1,18 @@
+/* template/volumes - gives a container's new volume what the directory under it has: its owner
+ * and mode, and its files if GuestDiskSpec.takes_files is set. Otherwise the job is warned of
+ * the files that the volume hides. All functions block. */
+#pragma once
+
+#include "backend/guest/driver.h"
+#include "backend/guest/spec/spec.h"
+
+/* Whether a canonical absolute path is the directory, or is below it. Pure. */
+gboolean lxc_path_is_within(const char *path, const char *directory);
+
+/* See GuestRootOps.prepare_volume. */
+gboolean lxc_volumes_prepare_added(const char *native, const GuestSpec *old,
+                                   const GuestDiskSpec *disk, const Job *job, GError **error);
+/* Prepares the fresh volumes of a container that is being created. The files are moved. */
+gboolean lxc_volumes_prepare_first(const GuestSpec *spec, const Job *job, GError **error);
+/* Deletes the files that volumes cover in a root that was just unpacked. */
+gboolean lxc_volumes_clear_mount_points(const GuestSpec *spec, GError **error);
