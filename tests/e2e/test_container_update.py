@@ -126,7 +126,7 @@ def conversion(lab):
     create(lab, rpc, "old", start=False)
     lab.sh("""set -e; config=/var/lib/lxc/old/config; cd "$(sed -n 's/^lxc.rootfs.path = dir://p' $config)"; umask 022
         sed -i '/gantry.application\\|lxc.init.cmd\\|lxc.console/d' $config; rm .gantry/files
-        touch -r .gantry/busybox .gantry/dhcp; mkdir sbin; printf %s "$1" >sbin/init; chmod +x sbin/init
+        touch -r .gantry/busybox .gantry/dhcp; mkdir -p sbin; printf %s "$1" >sbin/init; chmod +x sbin/init
         echo mine >etc/stray""", OLD_INIT)
     done("a container with its own init starts", rpc, "guest.start", guest="old")
     has_started(lab, "old", "1it's,")
