@@ -1,11 +1,14 @@
 #include "backend/backup/disk.h"
 
+#include "backend/backup/blob.h"
+#include "backend/backup/sha256.h"
 #include "backend/base/error.h"
 #include "backend/base/parallel.h"
 
 #include <string.h>
 
-enum { RESTORE_THREADS = 4 };
+/* The threads also hide the latency of a distant store. */
+enum { RESTORE_THREADS = 8, RESTORE_BUFFERS = RESTORE_THREADS + 2 * SHA256_LANES };
 
 /* ---- backing up ---- */
 
@@ -113,7 +116,21 @@ BackupIndex *disk_back_up(const DiskServer *server, ChunkWriter *packer,
 
 /* ---- restoring ---- */
 
-/* State shared by the restore threads, each of which claims the next chunk. */
+typedef struct {
+    guint position;
+    guint8 data[];
+} Chunk;
+
+typedef struct {
+    guint count;
+    Chunk *chunks[SHA256_LANES];
+} Batch;
+
+/* State shared by the restore threads, each of which claims the next chunk.
+ *
+ * Hashing one chunk at a time would take longer than all the rest. So a chunk is written first,
+ * and verified in a batch with the next ones. If it proves wrong, it is written again or the
+ * restore fails. */
 typedef struct {
     DiskWriter *writer;
     const DiskServer *server;
@@ -122,34 +139,140 @@ typedef struct {
     ChunkDigest zeros;
     gboolean salvage;
     guint next;
-    gint lost; /* atomic */
+    gint lost;         /* atomic */
+    GAsyncQueue *idle; /* of Chunk */
+    GMutex mutex;      /* protects `unverified` */
+    Batch unverified;
 } Restore;
 
-typedef struct {
-    guint position;
-    guint8 data[];
-} Chunk;
+/* overwrites: wrong data has been written in the chunk's place. */
+static gboolean write_verified_chunk(Restore *restore, Chunk *chunk, gboolean overwrites,
+                                     GError **error)
+{
+    const ChunkDigest *digest = backup_index_digest_at(restore->index, chunk->position);
+    const size_t length = backup_index_chunk_length(restore->index, chunk->position);
+    const guint64 start = backup_index_chunk_offset(restore->index, chunk->position);
+
+    g_autoptr(GError) damage = NULL;
+    if (backup_chunk_read(restore->session, digest, chunk->data, length, &damage))
+        return disk_writer_write(restore->writer, start, chunk->data, length, error);
+    if (!restore->salvage || !backup_error_is_damage(damage))
+        return backup_fail_damaged(error, g_steal_pointer(&damage));
+
+    g_atomic_int_inc(&restore->lost);
+    job_log(restore->server->job, "%s: %zu bytes at offset %" G_GUINT64_FORMAT " are lost: %s",
+            restore->server->what, length, start, damage->message);
+    if (!overwrites)
+        return TRUE;
+    return disk_writer_write(restore->writer, start, NULL, length, error);
+}
+
+static void hash_batch(const BackupIndex *index, const Batch *batch, ChunkDigest *digests)
+{
+    const guint8 *messages[SHA256_LANES];
+    for (guint i = 0; i < batch->count; i++)
+        messages[i] = batch->chunks[i]->data;
+
+    if (batch->count == SHA256_LANES) {
+        backup_key_hash_chunks_multibuffer(index->key, messages, index->chunk_size, digests);
+        return;
+    }
+    for (guint i = 0; i < batch->count; i++)
+        backup_key_hash_chunk(index->key, messages[i], index->chunk_size, &digests[i]);
+}
+
+static gboolean verify_batch(Restore *restore, const Batch *batch, GError **error)
+{
+    ChunkDigest digests[SHA256_LANES];
+    hash_batch(restore->index, batch, digests);
+
+    for (guint i = 0; i < batch->count; i++) {
+        Chunk *chunk = batch->chunks[i];
+        if (chunk_digest_equal(&digests[i],
+                               backup_index_digest_at(restore->index, chunk->position)))
+            continue;
+        if (!write_verified_chunk(restore, chunk, TRUE, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+/* The most recent buffer is used first, so that spare ones never take memory. */
+static void release_batch(Restore *restore, const Batch *batch)
+{
+    for (guint i = 0; i < batch->count; i++)
+        g_async_queue_push_front(restore->idle, batch->chunks[i]);
+}
+
+/* Takes the chunk. Returns a full batch for the caller to verify, or an empty one. */
+static Batch add_to_batch(Restore *restore, Chunk *chunk)
+{
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&restore->mutex);
+    restore->unverified.chunks[restore->unverified.count++] = chunk;
+    if (restore->unverified.count < SHA256_LANES)
+        return (Batch){0};
+
+    const Batch full = restore->unverified;
+    restore->unverified.count = 0;
+    return full;
+}
+
+static gboolean read_unverified_chunk(const Restore *restore, Chunk *chunk, GError **error)
+{
+    BackupSession *session = restore->session;
+    const BackupIndex *index = restore->index;
+    g_autoptr(GBytes) blob = session->store->ops->get_chunk(
+        session, backup_index_digest_at(index, chunk->position), error);
+    if (!blob)
+        return FALSE;
+
+    size_t size;
+    if (!blob_decode(index->key, g_bytes_get_data(blob, NULL), g_bytes_get_size(blob),
+                     chunk->data, index->chunk_size, &size, error))
+        return FALSE;
+    if (size != index->chunk_size)
+        return wire_fail(error, WIRE_ERROR_PARSE, "the chunk is too short");
+    return TRUE;
+}
+
+/* held: the one chunk to restore; on return, the chunks that the caller must release. */
+static gboolean write_chunk(Restore *restore, Batch *held, GError **error)
+{
+    const BackupIndex *index = restore->index;
+    Chunk *chunk = held->chunks[0];
+    const size_t length = backup_index_chunk_length(index, chunk->position);
+    if (length != index->chunk_size || !sha256_has_multibuffer())
+        return write_verified_chunk(restore, chunk, FALSE, error);
+
+    g_autoptr(GError) failure = NULL;
+    if (!read_unverified_chunk(restore, chunk, &failure)) {
+        if (backup_error_is_damage(failure))
+            return write_verified_chunk(restore, chunk, FALSE, error);
+        return wire_pass_prefix(error, &failure,
+                                "a chunk in %s: ", restore->session->store->label);
+    }
+
+    if (!disk_writer_write(restore->writer, backup_index_chunk_offset(index, chunk->position),
+                           chunk->data, length, error))
+        return FALSE;
+
+    *held = add_to_batch(restore, chunk);
+    return verify_batch(restore, held, error);
+}
 
 static gboolean restore_chunk(gpointer user, gpointer item, GError **error)
 {
     Restore *restore = user;
-    const guint position = ((Chunk *)item)->position;
-    guint8 *buffer = ((Chunk *)item)->data;
-    const BackupIndex *index = restore->index;
-    const ChunkDigest *digest = backup_index_digest_at(index, position);
-    size_t length = backup_index_chunk_length(index, position);
-    if (chunk_digest_equal(digest, &restore->zeros))
+    const guint position = *(guint *)item;
+    if (chunk_digest_equal(backup_index_digest_at(restore->index, position), &restore->zeros))
         return TRUE;
-    guint64 start = backup_index_chunk_offset(index, position);
-    g_autoptr(GError) damage = NULL;
-    if (backup_chunk_read(restore->session, digest, buffer, length, &damage))
-        return disk_writer_write(restore->writer, start, buffer, length, error);
-    if (!restore->salvage || !backup_error_is_damage(damage))
-        return backup_fail_damaged(error, g_steal_pointer(&damage));
-    g_atomic_int_inc(&restore->lost);
-    job_log(restore->server->job, "%s: %zu bytes at offset %" G_GUINT64_FORMAT " are lost: %s",
-            restore->server->what, length, start, damage->message);
-    return TRUE;
+
+    Batch held = {.count = 1, .chunks = {g_async_queue_pop(restore->idle)}};
+    held.chunks[0]->position = position;
+
+    const gboolean written = write_chunk(restore, &held, error);
+    release_batch(restore, &held);
+    return written;
 }
 
 static gboolean next_chunk(gpointer user, gpointer item, GError **error)
@@ -160,7 +283,7 @@ static gboolean next_chunk(gpointer user, gpointer item, GError **error)
         return FALSE;
     disk_report_progress(restore->server, "restoring",
                          backup_index_chunk_offset(index, restore->next), index->size);
-    ((Chunk *)item)->position = restore->next++;
+    *(guint *)item = restore->next++;
     return job_may_continue(restore->server->job, error);
 }
 
@@ -182,14 +305,37 @@ guint64 disk_data_size(const BackupIndex *index)
     return size;
 }
 
+static gboolean restore_chunks(Restore *restore, GError **error)
+{
+    const Parallel work = {.threads = RESTORE_THREADS,
+                           .item_size = sizeof(guint),
+                           .next = next_chunk,
+                           .process = restore_chunk};
+    if (!parallel_run(&work, restore, error))
+        return FALSE;
+    return verify_batch(restore, &restore->unverified, error);
+}
+
 gboolean disk_restore(DiskWriter *writer, BackupSession *session, const BackupIndex *index,
                       gboolean salvage, GError **error)
 {
     const DiskServer *server = disk_writer_get_nbd_server(writer);
-    Restore restore = {writer, server, session, index, disk_zero_chunk_digest(index), salvage};
-    const Parallel work = {RESTORE_THREADS, sizeof(Chunk) + index->chunk_size, next_chunk,
-                           restore_chunk};
-    const gboolean ok = parallel_run(&work, &restore, error);
+    g_autoptr(GAsyncQueue) idle = g_async_queue_new_full(g_free);
+    for (guint i = 0; i < RESTORE_BUFFERS; i++)
+        g_async_queue_push(idle, g_malloc(sizeof(Chunk) + index->chunk_size));
+
+    Restore restore = {.writer = writer,
+                       .server = server,
+                       .session = session,
+                       .index = index,
+                       .zeros = disk_zero_chunk_digest(index),
+                       .salvage = salvage,
+                       .idle = idle};
+    g_mutex_init(&restore.mutex);
+    const gboolean ok = restore_chunks(&restore, error);
+    release_batch(&restore, &restore.unverified);
+    g_mutex_clear(&restore.mutex);
+
     if (restore.lost)
         job_warn(
             server->job,

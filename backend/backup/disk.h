@@ -23,6 +23,6 @@ ChunkDigest disk_zero_chunk_digest(const BackupIndex *index);
 /* Returns an upper bound on the bytes disk_restore() writes: the size of all nonzero chunks. */
 guint64 disk_data_size(const BackupIndex *index);
 /* Writes the image of a fixed index. With salvage, chunks that cannot be read stay zeros, and
- * the job is warned. */
+ * the job is warned. After a failure, the image may hold wrong data. */
 gboolean disk_restore(DiskWriter *writer, BackupSession *session, const BackupIndex *index,
                       gboolean salvage, GError **error);

@@ -1,8 +1,8 @@
 /* backup/sha256 - multi-buffer SHA-256 of several messages of equal length.
  *
  * The rounds of a single message depend on each other, but eight messages in parallel fill the
- * vector registers. OpenSSL has no such interface. Restores and verification check every digest
- * with OpenSSL.
+ * vector registers. OpenSSL has no such interface. Verification checks every digest with
+ * OpenSSL.
  */
 #pragma once
 
