@@ -7,6 +7,7 @@
 #include "agent/guest/lifecycle/hook.h"
 #include "agent/guest/lifecycle/stop_all.h"
 #include "agent/guest/rules/quota.h"
+#include "agent/guest/rules/restoring.h"
 #include "agent/ha/away.h"
 #include "agent/ha/disk_check.h"
 #include "agent/ha/gate.h"
@@ -118,6 +119,9 @@ static int run_config_check(void)
 static gboolean prepare_task(const TaskKind *kind, const TaskRequest *request,
                              gboolean recovers, const Job *job, GError **error)
 {
+    if (!recovers && !guest_restoring_admit_task(kind, request, job, error))
+        return FALSE;
+
     if (!recovers)
         ha_maintenance_warn_of_arrival(kind, request, job);
     return replica_pre_task_hook(kind, request, recovers, job, error);

@@ -1,4 +1,5 @@
 #include "agent/run.h"
+#include "agent/backup/live/monitor.h"
 #include "agent/ha/supervisor.h"
 #include "agent/tables.h"
 
@@ -248,6 +249,7 @@ static void on_cluster_store_loaded(gpointer user)
     run->agent.notifier = notifier_new(&run->agent);
     run->heartbeats = heartbeats_new(&run->agent);
     run->backups = backup_monitor_new(&run->agent);
+    live_restore_monitor_start(&run->agent);
     run->doctor = doctor_monitor_new(&run->agent);
     users_watch(&run->agent);
     run->startup_timer = g_timeout_add(TASKS_TIMEOUT, on_startup_timeout, run);
@@ -372,6 +374,7 @@ static void stop_subsystems(AgentProcess *run)
         agent->store); /* run pending store callbacks while their owners still exist */
     firewall_free(agent->firewall);
     backup_monitor_free(run->backups);
+    live_restore_monitor_stop();
     heartbeats_free(run->heartbeats);
     notifier_free(agent->notifier);
     schedule_table_free(agent->schedules);

@@ -71,6 +71,7 @@
     TABLE(backup)                                                                              \
     TABLE(backup_copy)                                                                         \
     TABLE(backup_export)                                                                       \
+    TABLE(backup_live)                                                                         \
     TABLE(backup_restore)                                                                      \
     TABLE(backup_run)                                                                          \
     TABLE(backup_test)                                                                         \

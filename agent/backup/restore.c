@@ -1,6 +1,8 @@
 #include "agent/backup/restore.h"
 
 #include "agent/backup/firewall_rules.h"
+#include "agent/backup/live/begin.h"
+#include "agent/backup/live/monitor.h"
 #include "agent/backup/storage.h"
 #include "agent/backup/tasks.h"
 #include "agent/guest/create/create.h"
@@ -9,6 +11,7 @@
 #include "agent/guest/inventory/facts.h"
 #include "agent/guest/inventory/guests.h"
 #include "agent/guest/inventory/pools.h"
+#include "agent/guest/inventory/settings.h"
 #include "agent/guest/lifecycle/snapshots.h"
 #include "agent/guest/rules/protection.h"
 #include "agent/guest/rules/tenant.h"
@@ -16,6 +19,7 @@
 #include "agent/guest/steps/old_disks.h"
 #include "agent/guest/steps/params.h"
 #include "agent/guest/steps/provision.h"
+#include "agent/guest/steps/start.h"
 #include "agent/replication/tasks.h"
 #include "agent/storage/owner.h"
 #include "agent/store/document.h"
@@ -264,6 +268,11 @@ static gboolean check_restore_over_guest(TaskStart *start, GError **error)
             error, WIRE_ERROR_PARAMS, "over",
             "the backup cannot replace %s %s, which is a different kind of guest", guest->id,
             guest->summary->name);
+    if (params.live && guest->template)
+        return wire_fail_field(
+            error, WIRE_ERROR_STATE, "live",
+            "%s is a template, which cannot be started: restore it without --live",
+            guest->summary->name);
     return guest_check_unprotected(start->agent, guest->id, "can't be restored over", error);
 }
 
@@ -291,8 +300,12 @@ static void on_document_set(const json_t *result, const GError *error, gpointer 
 static void on_restore_ended(Agent *agent, const TaskInfo *info)
 {
     const json_t *document = restore_extras(info->params).document;
-    if (backup_restore_params(info->params).over)
+    const BackupRestoreParams params = backup_restore_params(info->params);
+    if (params.live)
+        live_restore_monitor_wake();
+    if (params.over)
         return;
+
     guest_create_on_ended(agent, info);
     const GuestSetParams saved = guest_set_params(document);
     const GuestSetParams set = {
@@ -417,8 +430,13 @@ static gboolean run_guest_admission_checks(const GuestRestore *restore,
     for (GuestDiskSpec *disk = parts->spec->disks; disk; disk = disk->next)
         if (disk->own && !g_ptr_array_find(parts->kept_disks, disk, NULL))
             choose_storage(restore, disk);
-    const GuestAdmission admission = {GUEST_ADMIT_COPY,     request,     restore->settings,
-                                      parts->present,       parts->spec, restore->job,
+    const GuestAdmission admission = {.reason = GUEST_ADMIT_COPY,
+                                      .request = request,
+                                      .settings = restore->settings,
+                                      .before = parts->present,
+                                      .after = parts->spec,
+                                      .job = restore->job,
+                                      .starts = restore->live_disks != NULL,
                                       .plan = restore->plan};
     if (!guest_check_admission_rules(&admission, error))
         return FALSE;
@@ -524,6 +542,15 @@ static void record_replaced_volumes(const GuestCreation *task, const GuestSpec *
     }
 }
 
+static json_t *describe_outcome(const TaskRequest *request, const BackupRestoreParams *params)
+{
+    if (params->live)
+        return json_sprintf("%s %s starts from %s; a second task copies its disks meanwhile",
+                            request->object, request->name, params->backup);
+    return json_sprintf("%s is restored as %s %s; it is not started", params->backup,
+                        request->object, request->name);
+}
+
 static gboolean restore_guest(const TaskRequest *request, gboolean plan, const Job *job,
                               json_t **result, GError **error)
 {
@@ -543,10 +570,18 @@ static gboolean restore_guest(const TaskRequest *request, gboolean plan, const J
         return FALSE;
 
     task.creation.volumes.plan = plan;
-    g_autoptr(json_t) remarks =
-        plan ? json_array()
-             : json_pack("[o]", json_sprintf("%s is restored as %s %s; it is not started",
-                                             params.backup, request->object, request->name));
+    json_t *live_disks = NULL;
+    if (params.live) {
+        live_disks =
+            live_restore_prepare(request, store, source, task.creation.volumes.note, error);
+        if (!live_disks)
+            return FALSE;
+    }
+
+    g_autoptr(json_t) remarks = json_array();
+    if (!plan)
+        json_array_append_new(remarks, describe_outcome(request, &params));
+
     const GuestDiskSpec *seed = guest_spec_find_cloud_init_disk(source->spec);
     const gboolean lacks_seed =
         seed && !restore_source_get_disk_file_name(source, seed) && !params.disks.count;
@@ -574,6 +609,7 @@ static gboolean restore_guest(const TaskRequest *request, gboolean plan, const J
                                   .complete = lacks_seed ? rebuild_cloud_init_seed : NULL,
                                   .user = &task,
                                   .journal = task.creation.volumes.note,
+                                  .live_disks = live_disks,
                                   .remarks = remarks,
                                   .job = &limited};
     if (params.given.unprivileged &&
@@ -588,6 +624,8 @@ static gboolean restore_guest(const TaskRequest *request, gboolean plan, const J
         before = task.creation.driver->get_spec(restore.settings, request->native, TRUE, NULL);
 
     if (!guest_restore(&restore, error))
+        return FALSE;
+    if (!live_restore_commit(request, restore.journal, error))
         return FALSE;
 
     if (!plan && !guest_old_disks_delete(request, restore.journal, job, error))
@@ -619,7 +657,15 @@ static gboolean restore_guest(const TaskRequest *request, gboolean plan, const J
 static gboolean run_restore(const TaskRequest *request, const Job *job, json_t **result,
                             GError **error)
 {
-    return restore_guest(request, FALSE, job, result, error);
+    if (!restore_guest(request, FALSE, job, result, error))
+        return FALSE;
+    if (!backup_restore_params(request->params).live)
+        return TRUE;
+
+    const GuestSettings settings = guest_task_settings_read(request->settings);
+    if (!guest_start(request, &settings, job, error))
+        return wire_fail_prefix(error, "the restore goes on without starting the VM: ");
+    return TRUE;
 }
 
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(BackedUpGuest, backed_up_guest_free)
@@ -703,10 +749,23 @@ static gboolean clean_up_interrupted_restore(const TaskRequest *request, const j
     if (!guest_creation_resume(&creation, request, job, error))
         return FALSE;
     const GuestRestorer *restorer = creation.driver->saver->restorer;
+    if (restorer->recover && !restorer->recover(&creation.settings, note, job, error))
+        return FALSE;
+
+    gboolean continues = FALSE;
+    if (!live_restore_recover(request, note, &continues, error))
+        return FALSE;
+    if (continues) {
+        *outcome = g_strdup_printf("the live restore of %s goes on: check its tags, notes and "
+                                   "firewall rules, and start it",
+                                   request->name);
+        return TRUE;
+    }
+
     gboolean used = FALSE;
-    if ((restorer->recover && !restorer->recover(&creation.settings, note, job, error)) ||
-        !find_restored_volume_in_use(request, note, &used, error) ||
-        !guest_volumes_delete_journal_listed(request, note, job, error))
+    if (!find_restored_volume_in_use(request, note, &used, error))
+        return FALSE;
+    if (!guest_volumes_delete_journal_listed(request, note, job, error))
         return FALSE;
 
     const gboolean is_complete = used && wire_get_boolean(note, "written", FALSE);

@@ -51,6 +51,7 @@ agent_sources += files(
   'rules/presence.c',
   'rules/protection.c',
   'rules/quota.c',
+  'rules/restoring.c',
   'rules/room.c',
   'rules/tenant.c',
 )

@@ -178,7 +178,7 @@ const TaskKind guest_task_kinds[] = {
      .run = guest_delete_run,
      .recover = guest_delete_finish_interrupted,
      .ended = guest_delete_task_ended_cb},
-    ACT("discard", POWER, .helps = TRUE),
+    ACT("discard", POWER, .helps = TRUE, .while_restoring = TRUE),
     ACT("nmi", POWER, .power = TRUE),
     ACT("pause", POWER, .power = TRUE, .helps = TRUE),
     {.method = "guest.reboot",

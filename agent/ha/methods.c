@@ -1,5 +1,6 @@
 /* ha.*: user-facing methods that show and configure high availability. */
 #include "agent/guest/recovery/originals.h"
+#include "agent/guest/rules/restoring.h"
 #include "agent/ha/away.h"
 #include "agent/ha/keeper_protocol.h"
 #include "agent/ha/maintenance.h"
@@ -220,6 +221,8 @@ static gboolean check_can_add_guest_to_ha(const HaManager *manager, const Guest 
             "'gantry ha set %s'",
             guest->id, guest->summary->name, guest->id);
     if (!guest_originals_check_not_held(manager->agent->guests, guest, error))
+        return FALSE;
+    if (!guest_check_not_restoring(guest->summary->native, guest->summary->name, error))
         return FALSE;
 
     guint count = (guint)json_array_size(keeper_members(manager->members).nodes);

@@ -25,10 +25,11 @@
  *
  * Locks. From submission to its end, a task locks its object and those that locks() adds. It
  * takes all locks at once, so tasks cannot deadlock. The engine refuses another task on a
- * locked object with WIRE_ERROR_BUSY, with four exceptions:
+ * locked object with WIRE_ERROR_BUSY, with five exceptions:
  *
  *    - Both tasks only read the object (`reads`). They run concurrently.
  *    - One has `lets_power` and the other has `power`. They run concurrently.
+ *    - The new task `continues` the holder. They run concurrently.
  *    - The new task `overrules` the holder. The engine cancels the holder, and the new task
  *      waits for it to end.
  *    - The new task has `power` and `helps`, like a stop, and the holder is still queued in the
@@ -79,7 +80,10 @@ typedef struct TaskKind {
     gboolean power;      /* the task only changes the power state: start, stop, failover */
     gboolean lets_power; /* tasks with `power` may run on this task's objects meanwhile */
     const char *const *overrules; /* methods whose tasks it preempts; NULL-terminated or NULL */
-    gboolean elsewhere;  /* the guest may be on an offline node, so check() looks it up */
+    const char
+        *continues; /* the method whose task starts this one, and waits for it; or NULL */
+    gboolean while_restoring; /* allowed during a live restore of its guest, as `power` is */
+    gboolean elsewhere;       /* the guest may be on an offline node, so check() looks it up */
     gboolean takes_over; /* takes over a guest from a failed node, possibly from a replica */
     gboolean helps; /* the task frees space, or is needed on a full disk, so it runs even if its
                        task record cannot be written */

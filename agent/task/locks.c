@@ -16,6 +16,9 @@ static gboolean task_only_reads_object(const TaskKind *kind, const TaskInfo *inf
 static gboolean conflicts_with_lock_holder(const Task *holder, const TaskKind *kind,
                                            const TaskInfo *info, const char *object)
 {
+    if (kind && g_strcmp0(kind->continues, holder->info->method) == 0)
+        return FALSE;
+
     return !lock_holder_allows_power_task(holder->kind, kind) &&
            !lock_holder_allows_power_task(kind, holder->kind) &&
            !(task_only_reads_object(holder->kind, holder->info, object) &&

@@ -16,7 +16,8 @@
 
 enum { REQUEST_MAGIC = 0x25609513, REPLY_MAGIC = 0x67446698 };
 enum { OPTION_EXPORT_NAME = 1, OPTION_ABORT = 2, COMMAND_READ = 0, FLAG_NO_ZEROES = 2 };
-enum { OPTION_MAX = 8192, READ_MAX = 32 << 20 };
+enum { REQUEST_SIZE = 28, REPLY_SIZE = 16 };
+enum { OPTION_MAX = 8192, READ_MAX = 32 << 20, QUEUE_MAX = 64 };
 /* Several chunks are cached: a file system alternates between reading metadata and data. */
 enum { CACHED_CHUNKS = 8 };
 
@@ -34,11 +35,15 @@ struct DiskExport {
     guint64 size;
     DiskExportRead read;
     gpointer user;
+    guint threads;
     char *path;
     int listener;
     GThread *thread;
     ChunkCache *chunks; /* read()'s user data when exporting a backup's disk; else NULL */
-    GMutex mutex;
+    GMutex sending;     /* held for each reply */
+    GMutex mutex;       /* protects the rest */
+    int client;         /* -1: none; changes only while no read is under way */
+    gboolean stopping;
     GError *failure;
 };
 
@@ -82,36 +87,81 @@ static int read_exported_disk_bytes(DiskExport *export, guint64 offset, guint8 *
     return EIO;
 }
 
-/* Serves reads. Any other request ends the connection: it is a disconnect, or invalid for a
- * read-only disk. */
-static void serve_nbd_reads(DiskExport *export, int client)
+/* Frees the request. */
+static void answer_read(gpointer data, gpointer user)
 {
-    guint8 request[28], reply[16];
-    while (io_read_all(client, request, sizeof request) &&
-           bytes_get_be(request, 4) == REQUEST_MAGIC &&
-           bytes_get_be(request + 6, 2) == COMMAND_READ &&
-           bytes_get_be(request + 24, 4) <= READ_MAX) {
-        const guint64 offset = bytes_get_be(request + 16, 8);
-        const size_t length = bytes_get_be(request + 24, 4);
-        g_autofree guint8 *data = g_malloc(length);
-        const int problem = read_exported_disk_bytes(export, offset, data, length);
-        bytes_put_be(reply, 4, REPLY_MAGIC);
-        bytes_put_be(reply + 4, 4, (guint64)problem);
-        memcpy(reply + 8, request + 8, 8);
-        if (!io_send_all(client, reply, sizeof reply) ||
-            (!problem && !io_send_all(client, data, length)))
-            return;
+    g_autofree guint8 *request = data;
+    DiskExport *export = user;
+    const size_t length = bytes_get_be(request + 24, 4);
+    g_autofree guint8 *reply = g_malloc(REPLY_SIZE + length);
+
+    const int problem = read_exported_disk_bytes(export, bytes_get_be(request + 16, 8),
+                                                 reply + REPLY_SIZE, length);
+    bytes_put_be(reply, 4, REPLY_MAGIC);
+    bytes_put_be(reply + 4, 4, (guint64)problem);
+    memcpy(reply + 8, request + 8, 8);
+
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&export->sending);
+    if (!io_send_all(export->client, reply, REPLY_SIZE + (problem ? 0 : length)))
+        (void)shutdown(export->client, SHUT_RDWR);
+}
+
+/* Returns the next request (g_free), or NULL unless it is a read: any other is a disconnect, or
+ * invalid for a read-only disk. */
+static guint8 *receive_read(int client)
+{
+    guint8 request[REQUEST_SIZE];
+    if (!io_read_all(client, request, sizeof request))
+        return NULL;
+
+    if (bytes_get_be(request, 4) != REQUEST_MAGIC)
+        return NULL;
+    if (bytes_get_be(request + 6, 2) != COMMAND_READ)
+        return NULL;
+    if (bytes_get_be(request + 24, 4) > READ_MAX)
+        return NULL;
+    return g_memdup2(request, sizeof request);
+}
+
+static void serve_client(DiskExport *export)
+{
+    if (!negotiate_nbd(export, export->client))
+        return;
+
+    GThreadPool *pool = NULL;
+    if (export->threads > 1)
+        pool = g_thread_pool_new(answer_read, export, (int)export->threads, TRUE, NULL);
+
+    for (guint8 *request; (request = receive_read(export->client));) {
+        if (pool && g_thread_pool_unprocessed(pool) < QUEUE_MAX)
+            (void)g_thread_pool_push(pool, request, NULL);
+        else
+            answer_read(request, export);
     }
+
+    if (pool)
+        g_thread_pool_free(pool, FALSE, TRUE);
+}
+
+/* Closes the previous client. Returns FALSE if the export is being stopped. */
+static gboolean replace_client(DiskExport *export, int client)
+{
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&export->mutex);
+    io_close(&export->client);
+    export->client = client;
+    return !export->stopping;
 }
 
 static gpointer run_nbd_accept_loop(gpointer data)
 {
     DiskExport *export = data;
-    for (int client; (client = accept4(export->listener, NULL, NULL, SOCK_CLOEXEC)) >= 0 ||
-                     errno == EINTR;) {
-        if (client >= 0 && negotiate_nbd(export, client))
-            serve_nbd_reads(export, client);
-        io_close(&client);
+
+    while (replace_client(export, -1)) {
+        const int client = accept4(export->listener, NULL, NULL, SOCK_CLOEXEC);
+        if (client < 0 && errno != EINTR)
+            break;
+        if (client >= 0 && replace_client(export, client))
+            serve_client(export);
     }
     return NULL;
 }
@@ -119,10 +169,22 @@ static gpointer run_nbd_accept_loop(gpointer data)
 DiskExport *disk_export_start_with_callback(guint64 size, DiskExportRead read, gpointer user,
                                             const char *path, GError **error)
 {
+    return disk_export_start_concurrent(size, read, user, 1, path, error);
+}
+
+DiskExport *disk_export_start_concurrent(guint64 size, DiskExportRead read, gpointer user,
+                                         guint threads, const char *path, GError **error)
+{
     (void)unlink(path);
     DiskExport *export = g_new(DiskExport, 1);
-    *export =
-        (DiskExport){size, read, user, g_strdup(path), socket_listen(path, SOCK_STREAM, 4)};
+    *export = (DiskExport){.size = size,
+                           .read = read,
+                           .user = user,
+                           .threads = threads,
+                           .path = g_strdup(path),
+                           .listener = socket_listen(path, SOCK_STREAM, 4),
+                           .client = -1};
+    g_mutex_init(&export->sending);
     g_mutex_init(&export->mutex);
     if (export->listener < 0) {
         wire_error_set_errno(error, WIRE_ERROR_FAILED, "cannot export a disk over NBD at %s",
@@ -189,6 +251,12 @@ DiskExport *disk_export_start(BackupSession *session, BackupIndex *index, const 
 
 void disk_export_stop(DiskExport *export)
 {
+    g_mutex_lock(&export->mutex);
+    export->stopping = TRUE;
+    if (export->client >= 0)
+        (void)shutdown(export->client, SHUT_RDWR);
+    g_mutex_unlock(&export->mutex);
+
     (void)shutdown(export->listener, SHUT_RDWR);
     if (export->thread)
         (void)g_thread_join(export->thread);
@@ -197,6 +265,7 @@ void disk_export_stop(DiskExport *export)
     g_clear_pointer(&export->chunks, chunks_free);
     g_clear_error(&export->failure);
     g_mutex_clear(&export->mutex);
+    g_mutex_clear(&export->sending);
     g_free(export->path);
     g_free(export);
 }

@@ -18,7 +18,11 @@ typedef gboolean (*DiskExportRead)(gpointer user, guint64 offset, guint8 *data, 
                                    GError **error);
 DiskExport *disk_export_start_with_callback(guint64 size, DiskExportRead read, gpointer user,
                                             const char *socket, GError **error);
-/* Stops the export and removes its socket. The client must have disconnected. */
+/* The same, but up to `threads` calls of read() run at once, so that a slow one delays no
+ * other. */
+DiskExport *disk_export_start_concurrent(guint64 size, DiskExportRead read, gpointer user,
+                                         guint threads, const char *socket, GError **error);
+/* Disconnects the client, waits for its reads, and removes the socket. */
 void disk_export_stop(DiskExport *export);
 /* Returns the error of a read that failed since the last call, or NULL; the caller frees it.
  * The NBD client sees only EIO. */

@@ -34,6 +34,7 @@ guest_sources = files(
   'backup/backup.c',
   'backup/boot_test.c',
   'backup/guard.c',
+  'backup/live.c',
   'backup/restore.c',
   'backup/snapshots.c',
   'backup/source.c',

@@ -219,6 +219,8 @@
 {"guest.unschedule", "Take a deleted guest out of the backup jobs", "Backup jobs updated"},
 {"backup.restore", "Restore {@} from a backup", "{@} restored[ from {backup}]"},
 {"backup.restore_plan", "Plan the restore of {backup|a backup}", "Restore planned"},
+{"backup.restore_resume", "Copy the disks of {@} from its backup", "Live restore of {@} finished"},
+{"backup.restore_abandon", "Abandon the live restore of {@}", "Live restore of {@} abandoned"},
 {"backup.restore_all", "Restore the missing guests", "Missing guests restored[: {restored}]"},
 {"backup.restore_settings", "Compare the cluster's settings with a backup",
  "Settings compared with the backup; nothing was changed", "preview"},

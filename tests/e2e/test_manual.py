@@ -33,6 +33,7 @@ NOT_RUN = {
     r"gantry installer ": "needs an image: test_installer_image.py, and vmlab/installer.py",
     r"gantry node (upgrade|reboot|shutdown) |--refresh": "needs package sources, or takes a node away",
     r"docker://REGISTRY|guest logs db|-- psql ": "needs a registry",
+    r"backup restore .* --live": "holds its VM after the command has ended: test_backup_live.py",
     r"guest display ": "waits for a VNC viewer",
     r"gantry import root@pve1": "needs a Proxmox VE host",
 }

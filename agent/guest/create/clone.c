@@ -3,6 +3,7 @@
  * A running guest is cloned from a temporary snapshot, or through QEMU if it is a VM that
  * cannot have snapshots. Both are steps with their own journal, nested in the task's
  * journal. */
+#include "agent/guest/rules/restoring.h"
 #include "agent/guest/steps/creation.h"
 
 #include "agent/guest/create/create.h"
@@ -503,6 +504,8 @@ gboolean guest_clone_run(const TaskRequest *request, const Job *job, json_t **re
 {
     g_auto(Clone) clone = {0};
     if (!begin_clone_task(&clone, request, job, error))
+        return FALSE;
+    if (!guest_check_not_restoring(clone.source, clone.params.guest, error))
         return FALSE;
     if (!clone_from_source(&clone, error))
         return FALSE;

@@ -11,6 +11,7 @@
 #include "agent/history/history.h"
 #include "agent/storage/catalog.h"
 #include "backend/base/text.h"
+#include "backend/guest/backup/live.h"
 #include "backend/storage/handle.h"
 #include "backend/storage/snapshot.h"
 #include "backend/wire/message.h"
@@ -124,13 +125,19 @@ static void update_disk_alarm(const GuestTable *table, const Guest *guest)
 {
     const GuestSummary *now = guest->summary;
     g_autofree char *key = g_strdup_printf("guest/%s/disk", guest->id);
-    if (now->state == GUEST_STATE_PAUSED && now->cause == GUEST_CAUSE_DISK_ERROR)
+
+    if (now->state != GUEST_STATE_PAUSED || now->cause != GUEST_CAUSE_DISK_ERROR)
+        alarms_clear_by_key(table->agent->alarms, key);
+    else if (live_record_exists(now->native))
+        alarms_raise(table->agent->alarms, EVENT_ERROR, key, guest->id,
+                     "%s is paused until its live restore goes on. If that is running, the "
+                     "storage is full: free some space, then resume it",
+                     now->name);
+    else
         alarms_raise(table->agent->alarms, EVENT_ERROR, key, guest->id,
                      "%s is paused: it could not write to its disk, usually because the "
                      "storage is full; free some space, then resume it",
                      now->name);
-    else
-        alarms_clear_by_key(table->agent->alarms, key);
 }
 
 static void clear_metrics(Guest *guest)

@@ -8,6 +8,7 @@
 #include "agent/guest/rules/obstacle.h"
 #include "agent/guest/rules/presence.h"
 #include "agent/guest/rules/quota.h"
+#include "agent/guest/rules/restoring.h"
 #include "agent/guest/rules/tenant.h"
 #include "agent/storage/media.h"
 #include "backend/base/each.h"
@@ -162,6 +163,11 @@ static gboolean check_ha_lease_allows_start(const GuestAdmission *admission, GEr
 {
     const gboolean writes = admission->starts || admission->reason == GUEST_ADMIT_ROLLBACK;
     return !writes || ha_watchdog_check_guest_may_start(admission->request->native, error);
+}
+
+static gboolean export_restoring_disks(const GuestAdmission *admission, GError **error)
+{
+    return guest_restoring_prepare_start(admission->request, admission->job, error);
 }
 
 static gboolean reserve_addresses(const GuestAdmission *admission, GError **error)
@@ -572,6 +578,7 @@ static const struct {
     {check_bind_mounts, ON(ROLLBACK) | ON(START)},
     {check_vlans, DEFINING | ON(START) | LISTING},
     {check_ha_lease_allows_start, ON(ROLLBACK) | ON(START)},
+    {export_restoring_disks, ON(START)},
     {warn_if_change_impairs_failover, DEFINING},
     {warn_unreplicated_snapshots, ON(SNAPSHOT)},
 };

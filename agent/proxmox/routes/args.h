@@ -35,7 +35,7 @@
     X(BOOLEAN, destroy_unreferenced_disks, "destroy-unreferenced-disks") X(BOOLEAN, download)  \
     X(BOOLEAN, enabled) X(BOOLEAN, encode) X(BOOLEAN, errors) X(BOOLEAN, failback)             \
     X(BOOLEAN, force) X(BOOLEAN, force_stop, "force-stop") X(BOOLEAN, forceStop)               \
-    X(BOOLEAN, full) X(BOOLEAN, healthonly)                                                    \
+    X(BOOLEAN, full) X(BOOLEAN, healthonly) X(BOOLEAN, live_restore, "live-restore")           \
     X(BOOLEAN, include_partitions, "include-partitions") X(BOOLEAN, nofailback)                \
     X(BOOLEAN, nomatch) X(BOOLEAN, online) X(BOOLEAN, protected) X(BOOLEAN, purge)             \
     X(BOOLEAN, remove) X(BOOLEAN, restore) X(BOOLEAN, restricted) X(BOOLEAN, start)            \

@@ -3,6 +3,7 @@
 #include "backend/base/error.h"
 #include "backend/base/size.h"
 #include "backend/guest/backup/backup.h"
+#include "backend/guest/backup/live.h"
 #include "backend/guest/spec/check.h"
 #include "backend/guest/spec/fields.h"
 #include "backend/storage/filesystem/layer.h"
@@ -294,6 +295,10 @@ static gboolean create_and_open_volume(const RestoreState *restoring, Volume *vo
     if (restore->plan)
         return TRUE;
 
+    /* On a thin pool with stale blocks, opening a writer clears the first one. */
+    if (live_restore_defers_disk(restore, volume->disk) && !volume->address.stale_block)
+        return TRUE;
+
     const DiskServer server = {
         .what = volume->disk->name, .job = restore->job, .from = from, .to = to};
     JobLimit *throttle = storage_get_throttle_for_location(
@@ -334,6 +339,9 @@ static gboolean close_volume(const GuestRestore *restore, Volume *volume, GError
 {
     if (volume->writer)
         return disk_writer_close(volume->writer, error);
+    if (live_restore_defers_disk(restore, volume->disk))
+        return TRUE;
+
     int problem = storage_flush_path_to_disk(volume->address.path);
     if (problem)
         return wire_fail(error, WIRE_ERROR_STORAGE, "cannot sync %s to disk: %s",
@@ -409,8 +417,9 @@ static gboolean restore_data_into_volumes(const RestoreState *restoring,
 static gboolean restore_disks(RestoreState *restoring, GError **error)
 {
     const GuestRestore *restore = restoring->restore;
-    const guint count = restoring->volumes->len;
-    g_autofree RestoreSourceTarget *targets = g_new(RestoreSourceTarget, count + 1);
+    g_autofree RestoreSourceTarget *targets =
+        g_new(RestoreSourceTarget, restoring->volumes->len + 1);
+    guint count = 0;
     double all = 1, done = 0;
     ARRAY_EACH (const Volume, volume, restoring->volumes)
         all += (double)volume->saved->size;
@@ -419,7 +428,10 @@ static gboolean restore_disks(RestoreState *restoring, GError **error)
         done += 98 * (double)volume->saved->size / all;
         if (!create_and_open_volume(restoring, volume, from, done, error))
             return FALSE;
-        targets[EACH_INDEX(volume)] = (RestoreSourceTarget){
+        if (live_restore_defers_disk(restore, volume->disk))
+            continue;
+
+        targets[count++] = (RestoreSourceTarget){
             volume->saved, volume->writer, volume->writer ? NULL : volume->address.path,
             volume->writer ? disk_writer_get_nbd_server(volume->writer)->socket : NULL};
     }
@@ -431,7 +443,12 @@ static gboolean restore_disks(RestoreState *restoring, GError **error)
     ARRAY_EACH (Volume, volume, restoring->volumes) {
         if (!close_volume(restore, volume, error))
             return FALSE;
+
         guest_spec_set_disk_source(restoring->spec, volume->disk, &volume->address);
+        if (!live_restore_defers_disk(restore, volume->disk))
+            continue;
+        if (!live_restore_add_disk(restore, volume->saved, &volume->address, error))
+            return FALSE;
     }
     return TRUE;
 }
@@ -567,6 +584,9 @@ gboolean guest_restore(const GuestRestore *restore, GError **error)
     RestoreSource *source = restore->source;
     const GuestDriver *driver = guest_driver_of(source->spec->kind);
     const GuestRestorer *restorer = driver->saver->restorer;
+    if (restore->live_disks && !live_restore_check(restore, error))
+        return FALSE;
+
     g_autoptr(GuestSpec) present = NULL;
     if (!read_existing_spec(restore, driver, &present, error))
         return FALSE;

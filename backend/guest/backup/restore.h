@@ -53,6 +53,9 @@ typedef struct GuestRestore {
     gboolean (*complete)(const struct GuestRestore *restore, GuestSpec *spec, GError **error);
     gpointer user;
     json_t *journal; /* the task's recovery journal; the driver may add to it */
+    /* For a live restore (live.h): an array in the journal, which gets a LiveRecordDisk for
+     * each disk whose volume is left empty. Otherwise NULL. */
+    json_t *live_disks;
     json_t *remarks; /* messages for the user; the driver may add some */
     const Job *job;
 } GuestRestore;
@@ -99,6 +102,7 @@ typedef struct GuestRestorer {
     /* Optional. After a crash, completes or removes the extra files that define() created. */
     gboolean (*recover)(const GuestSettings *settings, const json_t *journal, const Job *job,
                         GError **error);
+    const struct GuestLiveRestorer *live; /* live.h; NULL: no live restores */
 } GuestRestorer;
 
 extern const GuestRestorer guest_restorer_kvm, guest_restorer_lxc;

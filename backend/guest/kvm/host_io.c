@@ -3,6 +3,7 @@
 #include "backend/base/io.h"
 #include "backend/base/mounts.h"
 #include "backend/base/text.h"
+#include "backend/guest/kvm/backup/live.h"
 #include "backend/guest/kvm/disk.h"
 
 #include <errno.h>
@@ -76,7 +77,8 @@ static const char *choose_mode(const xmlNode *disk, KvmHostIo host, const GPtrAr
     if (!text_is_any(kvm_xml_attribute_at(disk, "driver", "cache"), "none", "directsync"))
         return NULL;
 
-    if (file && host.io_uring && !is_on_smb(mounts, file))
+    const gboolean stays_file = file && !kvm_live_restore_ends_on_device(disk);
+    if (stays_file && host.io_uring && !is_on_smb(mounts, file))
         return "io_uring";
     return host.native ? "native" : NULL;
 }

@@ -26,6 +26,7 @@ guest_sources += files(
   'backup/backup.c',
   'backup/boot_test.c',
   'backup/fleecing.c',
+  'backup/live.c',
   'backup/restore.c',
   'backup/restore_definition.c',
   'backup/scratch_copy.c',

@@ -334,6 +334,22 @@ gboolean disk_writer_write(DiskWriter *writer, guint64 offset, const void *data,
     return wait_for_rate_limit(server->job, writer->target.throttle, data ? length : 0, error);
 }
 
+/* All connections share one open image, so a flush on any of them covers the others. */
+gboolean disk_writer_flush(DiskWriter *writer, GError **error)
+{
+    g_autoptr(Nbd) nbd = g_async_queue_try_pop(writer->idle);
+    if (!nbd)
+        nbd = connect_nbd(&writer->server, NULL, error);
+    if (!nbd)
+        return FALSE;
+
+    if (nbd_flush(nbd, 0) < 0)
+        return fail_nbd(&writer->server, "written", 0, error);
+
+    g_async_queue_push(writer->idle, g_steal_pointer(&nbd));
+    return TRUE;
+}
+
 gboolean disk_writer_close(DiskWriter *writer, GError **error)
 {
     for (;;) {

@@ -74,5 +74,7 @@ const DiskServer *disk_writer_get_nbd_server(const DiskWriter *writer);
 /* Writes data, or zeros if it is NULL. Up to 8 threads may write different ranges at once. */
 gboolean disk_writer_write(DiskWriter *writer, guint64 offset, const void *data, size_t length,
                            GError **error);
+/* Makes the finished writes durable. No write may be under way. */
+gboolean disk_writer_flush(DiskWriter *writer, GError **error);
 /* Flushes all written data to disk and stops the NBD server. No writes are possible after. */
 gboolean disk_writer_close(DiskWriter *writer, GError **error);

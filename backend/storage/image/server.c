@@ -58,15 +58,19 @@ static void append_qemu_option(GString *options, const char *name, const char *v
         g_string_append_printf(options, ",%s=%s", name, escaped->str);
 }
 
-static char *build_image_options(const VolumeLocator *image, const char *format,
-                                 gboolean read_only, gboolean has_key)
+typedef enum { ACCESS_WRITE, ACCESS_READ, ACCESS_READ_UNLOCKED } Access;
+
+static char *build_image_options(const VolumeLocator *image, const char *format, Access mode,
+                                 gboolean has_key)
 {
     const StorageNetwork network = storage_network(image->network);
     GString *options =
-        g_string_new(read_only ? "force-share=on,read-only=on" : "discard=unmap");
+        g_string_new(mode != ACCESS_WRITE ? "force-share=on,read-only=on" : "discard=unmap");
     g_auto(GStrv) name = g_strsplit(WIRE_OR(network, name, ""), "/", 2);
     append_qemu_option(options, "driver", format);
     append_qemu_option(options, "file.filename", image->path);
+    if (mode == ACCESS_READ_UNLOCKED && image->path)
+        append_qemu_option(options, "file.locking", "off");
     if (name[0]) {
         append_qemu_option(options, "file.driver", network.protocol);
         append_qemu_option(options, "file.pool", name[0]);
@@ -91,7 +95,7 @@ static const char *choose_qemu_cache_option(const VolumeLocator *image)
 }
 
 static gboolean start_qemu_nbd(ImageNbdServer *server, const VolumeLocator *image,
-                               const char *format, gboolean read_only, const char *snapshot,
+                               const char *format, Access mode, const char *snapshot,
                                GError **error)
 {
     if (!storage_device_acquire(image->path, error))
@@ -104,11 +108,12 @@ static gboolean start_qemu_nbd(ImageNbdServer *server, const VolumeLocator *imag
     }
     server->socket = g_build_filename(server->directory, "nbd", NULL);
     g_autofree char *key = storage_credential_find_key_file(image->network);
-    g_autofree char *options = build_image_options(image, format, read_only, key != NULL);
+    g_autofree char *options = build_image_options(image, format, mode, key != NULL);
     g_autofree char *secret =
         key ? g_strconcat("--object=secret,id=key,format=base64,file=", key, NULL) : NULL;
     g_autofree char *at =
         snapshot ? g_strconcat("--load-snapshot=snapshot.name=", snapshot, NULL) : NULL;
+    const gboolean read_only = mode != ACCESS_WRITE;
     const char *argv[] = {
         "qemu-nbd",           "--persistent",
         "--shared=8",         "--socket",
@@ -138,14 +143,22 @@ static gboolean start_qemu_nbd(ImageNbdServer *server, const VolumeLocator *imag
 gboolean image_nbd_server_start(ImageNbdServer *server, const VolumeLocator *image,
                                 const char *format, gboolean read_only, GError **error)
 {
-    return start_qemu_nbd(server, image, format, read_only, NULL, error);
+    return start_qemu_nbd(server, image, format, read_only ? ACCESS_READ : ACCESS_WRITE, NULL,
+                          error);
+}
+
+gboolean image_nbd_server_start_unlocked(ImageNbdServer *server, const VolumeLocator *image,
+                                         GError **error)
+{
+    return start_qemu_nbd(server, image, storage_format_to_string(image->format),
+                          ACCESS_READ_UNLOCKED, NULL, error);
 }
 
 gboolean image_nbd_server_export_snapshot(ImageNbdServer *server, const VolumeLocator *image,
                                           const char *snapshot, GError **error)
 {
     return (!snapshot || qcow2_check_snapshot_fits(image->path, snapshot, error)) &&
-           start_qemu_nbd(server, image, storage_format_to_string(image->format), TRUE,
+           start_qemu_nbd(server, image, storage_format_to_string(image->format), ACCESS_READ,
                           snapshot, error);
 }
 

@@ -19,5 +19,8 @@ gboolean image_nbd_server_start(ImageNbdServer *server, const VolumeLocator *ima
  * state). */
 gboolean image_nbd_server_export_snapshot(ImageNbdServer *server, const VolumeLocator *image,
                                           const char *snapshot, GError **error);
+/* Like image_nbd_server_start(), read-only, but also lets QEMU mirror onto the image. */
+gboolean image_nbd_server_start_unlocked(ImageNbdServer *server, const VolumeLocator *image,
+                                         GError **error);
 /* Stops the server. Returns FALSE if written data may not have been flushed. */
 gboolean image_nbd_server_stop(ImageNbdServer *server, GError **error);

@@ -169,12 +169,26 @@ static const WireParameter restore_parameters[] = {
      .help = "with --over, delete the replaced disks once the restore has succeeded; a pool's "
              "quota then needs no room for both"},
     DROP_SNAPSHOTS("with --over, ", .loses = LOSES_AUTOMATIC_SNAPSHOTS),
+    {"live", WIRE_TYPE_BOOLEAN, false, .admin = true, .label = "Start at once",
+     .since = "0.4.0", .help = "start a VM at once, and copy its disks while it runs"},
     {"salvage", WIRE_TYPE_BOOLEAN, false,
      .help = "restore what is left of a damaged backup, and list what is lost"},
     {"trust", WIRE_TYPE_BOOLEAN, false, .label = "Trust it",
      .help = "allow the definition to use the node's programs, files and devices"},
     BANDWIDTH,
     STORAGE,
+    END_OF_PARAMETERS};
+
+static const WireParameter restore_resume_parameters[] = {
+    GUEST,
+    {"storage", WIRE_TYPE_STRING, false, 1, 256, .label = "Backup storage",
+     .names = WIRE_NAMES_STORAGE,
+     .help = "another storage with a copy of the backup" BY_DEFAULT("as before")},
+    {"bandwidth", WIRE_TYPE_INTEGER, false, 0, 1 << 20, .unit = "MiB/s",
+     .label = "Bandwidth limit",
+     .help = "a new limit in MiB/s, or 0 for none" BY_DEFAULT("as before")},
+    {"salvage", WIRE_TYPE_BOOLEAN, false,
+     .help = "put zeros in the place of damaged data, and list what is lost"},
     END_OF_PARAMETERS};
 
 static const WireParameter restore_all_parameters[] = {
@@ -314,6 +328,13 @@ const WireMethod wire_methods_backup[] = {
                  "restores a backup, by default as a new guest"),
     TASK_ROW("backup.restore_plan", ADMIN, restore_parameters,
              "lists what backup.restore would change, keep or leave out"),
+    TASK_COMMAND(
+        "backup.restore_resume", ADMIN, restore_resume_parameters,
+        "continues a VM's live restore; the agent does that itself, unless it was cancelled"),
+    TASK_COMMAND(
+        "backup.restore_abandon", ADMIN, PARAMETERS(GUEST),
+        "gives up the live restore of a stopped VM, and deletes its unfinished disks",
+        .loses = "the unfinished disks are deleted, with all that the VM has written to them"),
     TASK_COMMAND("backup.restore_all", ADMIN, restore_all_parameters,
                  "restores each guest that is missing from the cluster from its newest backup"),
     TASK_COMMAND("backup.export", ADMIN, export_parameters,

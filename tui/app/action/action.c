@@ -81,7 +81,8 @@
     .form = cluster_form_ha, .then = cluster_form_build_affinity_call,                         \
     .usual = "prefer priority"
 #define RESTORE_FIELDS                                                                         \
-    "name number over to disks unique old_settings drop_snapshots salvage trust bandwidth"
+    "name number over to live disks unique old_settings drop_snapshots salvage trust "         \
+    "bandwidth"
 
 /* Drops the start order and delay, which the form prefills, if autostart is turned off. */
 static void drop_start_order_unless_autostart(json_t *params)
@@ -415,10 +416,11 @@ static const Action table[] = {
     OF_GUEST("guest.backup.delete", "delete a backup", NULL, "backup.delete",
              "the next clean-up reclaims the backup's space", RUN_ON_ONE, .only = ""),
     OF_TAB("guest.restore.new", "restore as a new guest", FORM, "backup.restore",
-           "leaves this guest unchanged", .only = "name number to disks unique salvage trust"),
+           "leaves this guest unchanged",
+           .only = "name number to live disks unique salvage trust"),
     OF_TAB("guest.restore.over", "restore over this guest", FORM, "backup.restore",
-           "replace the stopped guest's disks from backup", .only = "to disks salvage trust",
-           .confirms = "over"),
+           "replace the stopped guest's disks from backup",
+           .only = "to live disks salvage trust", .confirms = "over"),
     OF_TAB("guest.unused.delete", "delete the unused disk", NONE, "volume.delete",
            "its data is lost"),
     OF_TAB("guest.revert.row", "undo the pending change", NONE, "guest.revert",

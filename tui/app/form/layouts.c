@@ -398,6 +398,7 @@ static const FormLayoutField restore_fields[] = {
     {"over", NULL,
      "a stopped guest that the backup replaces" BY_DEFAULT("none, make a new guest")},
     {"to", NULL, "the storage for the restored disks" BY_DEFAULT("the same storage")},
+    {"live"},
     {NULL}};
 
 static void suggest_restore_name(const PendingAction *pending)
@@ -414,7 +415,9 @@ static void describe_restore(const PendingAction *pending, const json_t *texts, 
 {
     const ModelGuest *over = find_guest(pending, field_text_or(texts, "over", ""));
     if (field_text_equals(texts, "over", ""))
-        g_string_append_printf(out, "Creates a stopped guest on %s, and changes no other.",
+        g_string_append_printf(out, "Creates a %s on %s, and changes no other.",
+                               field_text_equals(texts, "live", "yes") ? "running VM"
+                                                                       : "stopped guest",
                                pending->node);
     else if (!over)
         g_string_append(out, "Choose the guest to replace.");

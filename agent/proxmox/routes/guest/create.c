@@ -598,6 +598,10 @@ static json_t *restore_guest(const ProxmoxCall *call, json_t *keys, const char *
     if (!proxmox_config_apply_to_spec(given, keys, NULL, error) ||
         (existing && !proxmox_guest_check_unprotected(call, "restore", error)))
         return NULL;
+    if (call->args.live_restore && given->is_template)
+        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "live-restore",
+                                    "a template cannot be started");
+
     /* The container gets the requested hostname even if that guest name is taken. */
     if (given->hostname && !existing)
         given->name = guest_spec_own_pointer(
@@ -607,6 +611,8 @@ static json_t *restore_guest(const ProxmoxCall *call, json_t *keys, const char *
     json_object_set_new(params, existing ? "over" : "number",
                         existing ? json_string(call->guest) : json_integer(call->number));
     proxmox_copy_param(params, "to", call, "storage");
+    if (call->args.live_restore)
+        wire_set_boolean(params, "live", TRUE);
     wire_set_nonempty_string(params, "hostname", given->hostname);
     if (*wire_get_string(keys, "unprivileged", ""))
         wire_set_boolean(params, "unprivileged", given->unprivileged);
@@ -625,7 +631,7 @@ static json_t *restore_guest(const ProxmoxCall *call, json_t *keys, const char *
                                                                    : NULL);
     proxmox_steps_append_agent_call(steps, call->guest, "guest.template",
                                     given->is_template ? json_object() : NULL);
-    if (call->args.start)
+    if (call->args.start && !call->args.live_restore)
         json_array_append_new(steps,
                               json_pack("{s:s,s:{s:s},s:b}", "method", "guest.start", "params",
                                         "guest", call->guest, "needs_success", TRUE));
@@ -635,6 +641,10 @@ static json_t *restore_guest(const ProxmoxCall *call, json_t *keys, const char *
 static json_t *create_or_restore_guest(const ProxmoxCall *call, GError **error)
 {
     const char *archive = call->args.restore ? call->args.ostemplate : call->args.archive;
+    if (call->args.live_restore && !archive)
+        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "live-restore",
+                                    "only a backup can be restored live, not an imported disk");
+
     g_autoptr(json_t) keys = requested_config_keys(call);
     return archive ? restore_guest(call, keys, archive, error)
                    : create_guest(call, keys, error);
@@ -662,7 +672,7 @@ static json_t *create_or_restore_guest(const ProxmoxCall *call, GError **error)
 /* clang-format off */
 static const ProxmoxParameter vm_parameters[] = {
     CREATION TEXT("archive") TEXT("cdrom")
-    IDLE("import-working-storage", STRING) REFUSED("live-restore", BOOLEAN)
+    IDLE("import-working-storage", STRING) SWITCH("live-restore")
 #include "backend/formats/pveconf/schema_vm.inc"
     PROXMOX_END};
 static const ProxmoxParameter ct_parameters[] = {

@@ -8,6 +8,7 @@
 #include "backend/guest/backup/restore.h"
 
 #include "backend/guest/file.h"
+#include "backend/guest/kvm/backup/live.h"
 #include "backend/guest/kvm/firmware.h"
 #include "backend/guest/kvm/kvm.h"
 #include "backend/guest/kvm/snapshot/snapshots.h"
@@ -209,6 +210,9 @@ static gboolean define_domain(const GuestRestore *restore, const GuestSpec *save
         kvm_edit_remove_xml_node(kvm_firmware_find_tpm_state_source(xml));
     if (!guest_restore_is_partial(restore))
         plan_nvram_and_tpm_restore(&defining);
+    if (!kvm_live_restore_insert_overlays(xml, restore->live_disks, error))
+        return FALSE;
+
     g_autofree char *old_variables = now ? plan_keeping_old_nvram(&defining, now) : NULL;
     const Journal journal = {
         .uuid = restore->native, .mark = find_new_disk_source(saved, spec), .files = files};
@@ -302,6 +306,7 @@ static gboolean recover_interrupted_restore(const GuestSettings *settings, const
 
 const GuestRestorer guest_restorer_kvm = {
     .check = check_restore_target,
+    .live = &guest_live_restorer_kvm,
     .build_definition = kvm_restore_build_definition,
     .find_privilege = find_privileged_setting,
     .define = define_domain,

@@ -1,4 +1,5 @@
 /* Describes a domain for migration, and finds the obstacles on the source node. */
+#include "backend/guest/backup/live.h"
 #include "backend/guest/kvm/host_io.h"
 #include "backend/guest/kvm/image.h"
 #include "backend/guest/kvm/migration/migration.h"
@@ -319,6 +320,9 @@ MigrationOffer *kvm_migration_build_offer(const GuestSettings *settings, const c
     add_nvram_and_tpm_to_migration(&work);
     add_hostdev_migration_obstacles(&work);
     check_apparmor_profile(&work);
+    if (live_record_exists(native))
+        migration_add_obstacle(verdict, "wait for its end",
+                               "its live restore has not finished");
     describe_snapshots_for_migration(&work);
     add_libvirt_state_obstacles(&work);
     return g_steal_pointer(&offer);

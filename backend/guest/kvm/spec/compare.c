@@ -5,6 +5,7 @@
  * type), so the order of devices does not matter. Values that libvirt fills in at runtime are
  * skipped. */
 #include "backend/base/text.h"
+#include "backend/guest/kvm/backup/live.h"
 #include "backend/guest/kvm/spec/edit.h"
 #include "backend/guest/kvm/spec/tuning.h"
 #include "backend/wire/message.h"
@@ -89,7 +90,7 @@ static gboolean has_medium(const xmlNode *disk)
     return FALSE;
 }
 
-/* Returns TRUE for ports and sockets that libvirt chose, for an I/O mode that Gantry chose,
+/* Returns TRUE for ports and sockets that libvirt chose, for I/O settings that Gantry chose,
  * and for the format of an empty drive, which is not passed to QEMU. */
 static gboolean is_generated_attribute(const xmlNode *node, const char *attribute)
 {
@@ -101,6 +102,8 @@ static gboolean is_generated_attribute(const xmlNode *node, const char *attribut
                kvm_xml_has_attribute(node, "autoport", "yes");
     if (strcmp(name, "driver") == 0 && strcmp(attribute, "io") == 0)
         return kvm_tuning_chose_io_mode(node->parent);
+    if (strcmp(name, "driver") == 0 && text_is_any(attribute, "error_policy", "rerror_policy"))
+        return kvm_live_restore_chose_error_policy(node->parent);
     return node->parent && strcmp(name, "driver") == 0 && strcmp(attribute, "type") == 0 &&
            xmlStrEqual(node->parent->name, (const xmlChar *)"disk") &&
            !has_medium(node->parent);

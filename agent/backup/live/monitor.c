@@ -1,0 +1,247 @@
+#include "agent/backup/live/monitor.h"
+
+#include "agent/core/alarms.h"
+#include "agent/core/inventory.h"
+#include "agent/guest/inventory/guests.h"
+#include "agent/storage/catalog.h"
+#include "agent/task/manager.h"
+#include "backend/guest/backup/live.h"
+#include "backend/wire/params/results.h"
+#include "backend/wire/remedy.h"
+
+enum { TICK_MS = 1000, DEADLINE_MS = 10000 };
+/* In seconds. Damage does not heal, and each attempt makes the store look for more. */
+enum { PAUSE_MAX = 120, DAMAGE_PAUSE_MAX = 3600 };
+
+typedef struct {
+    char *id;         /* vm/100 */
+    gint64 submitted; /* monotonic; 0: never */
+    guint pause;      /* seconds from then to the next attempt */
+    double progress;  /* the highest that a task has reported */
+    gboolean is_listed;
+} Watched;
+
+static struct {
+    Agent *agent;
+    GHashTable *restores; /* of Watched, by the guest's ID */
+    guint timer;
+    gboolean is_listing, is_woken;
+    guint storages; /* how many were available at the last tick */
+} monitor;
+
+static void watched_free(gpointer data)
+{
+    Watched *watched = data;
+    g_free(watched->id);
+    g_free(watched);
+}
+
+const TaskInfo *live_restore_find_task(const Agent *agent, const char *id)
+{
+    const TaskEngine *engine = task_manager_get_engine(agent->tasks);
+    g_autoptr(GPtrArray) tasks = task_engine_list(engine, G_MAXINT);
+
+    PTR_EACH (const TaskInfo, task, tasks)
+        if (g_str_equal(task->object, id) && g_str_equal(task->method, LIVE_RESTORE_METHOD))
+            return task;
+    return NULL;
+}
+
+static gboolean has_found_damage(const TaskInfo *task)
+{
+    return task && g_strcmp0(task->field, "salvage") == 0;
+}
+
+/* ---- the alarm ---- */
+
+static char *format_alarm_key(const char *id)
+{
+    return g_strdup_printf("guest/%s/restore", id);
+}
+
+static const char *advise(const TaskInfo *task)
+{
+    if (has_found_damage(task))
+        return "Run 'gantry backup restore-resume' with --storage for a copy of the backup, or "
+               "with --salvage";
+    if (task->state == TASK_CANCELLED)
+        return "Run 'gantry backup restore-resume' or 'gantry backup restore-abandon'";
+    return "It continues by itself once that is mended";
+}
+
+static void update_alarm(const Guest *guest, const TaskInfo *task)
+{
+    g_autofree char *key = format_alarm_key(guest->id);
+    if (!task || task->state == TASK_DONE)
+        return;
+
+    /* A new attempt ends the error only when it has got to the data. */
+    if (!task_info_has_ended(task)) {
+        if (task->progress >= 0 || !alarms_get_news_time(monitor.agent->alarms, key))
+            alarms_raise(monitor.agent->alarms, EVENT_WARNING, key, guest->id,
+                         "%s is being restored live: until that ends, it needs its backup, and "
+                         "can't be changed, backed up or migrated",
+                         guest->summary->name);
+        return;
+    }
+
+    g_autoptr(json_t) remedy =
+        REMEDY(LIVE_RESTORE_METHOD, "guest", guest->id, "node", monitor.agent->node);
+    g_autofree char *text = g_strdup_printf(
+        "the live restore of %s is interrupted, so the VM pauses, and keeps its writes: %s. %s",
+        guest->summary->name, task->error ? task->error : "its task has ended", advise(task));
+    const Problem problem = {.key = key,
+                             .severity = EVENT_ERROR,
+                             .object = guest->id,
+                             .text = text,
+                             .remedy = remedy};
+    alarms_raise_problem(monitor.agent->alarms, &problem);
+}
+
+/* ---- the task ---- */
+
+static gboolean is_attempt_due(const Watched *watched, const TaskInfo *task)
+{
+    TaskManager *tasks = monitor.agent->tasks;
+
+    if (task && !task_manager_has_ended(tasks, task))
+        return FALSE;
+    if (task && task->state == TASK_CANCELLED &&
+        !task_manager_task_ended_before_startup(tasks, task->id))
+        return FALSE;
+
+    /* backup.restore submits the first one itself. */
+    const TaskInfo *holder =
+        task_engine_find_by_object(task_manager_get_engine(tasks), watched->id);
+    if (holder && g_str_has_prefix(holder->method, "backup."))
+        return FALSE;
+
+    return g_get_monotonic_time() >= watched->submitted + watched->pause * G_TIME_SPAN_SECOND;
+}
+
+static void on_submitted(const json_t *result, const GError *error, gpointer user)
+{
+    if (error)
+        g_message("cannot resume a live restore yet: %s", error->message);
+}
+
+static Watched *watch_restore(const char *id)
+{
+    Watched *watched = g_hash_table_lookup(monitor.restores, id);
+    if (watched)
+        return watched;
+
+    watched = g_new(Watched, 1);
+    *watched = (Watched){.id = g_strdup(id)};
+    g_hash_table_insert(monitor.restores, watched->id, watched);
+    return watched;
+}
+
+static void supervise_restore(const Guest *guest, gboolean storage_is_back)
+{
+    const TaskInfo *task = live_restore_find_task(monitor.agent, guest->id);
+    Watched *watched = watch_restore(guest->id);
+    watched->is_listed = TRUE;
+    update_alarm(guest, task);
+
+    if (task && task->progress > watched->progress) {
+        watched->progress = task->progress;
+        watched->pause = 0;
+    }
+    if (storage_is_back)
+        watched->pause = 0;
+    if (!is_attempt_due(watched, task))
+        return;
+
+    const guint longest = has_found_damage(task) ? DAMAGE_PAUSE_MAX : PAUSE_MAX;
+    watched->pause = MIN(watched->pause * 3 / 2 + 1, longest);
+    watched->submitted = g_get_monotonic_time();
+    request_dispatch_as_agent(monitor.agent, "live restore", LIVE_RESTORE_METHOD,
+                              json_pack("{s:s}", "guest", guest->id), on_submitted, NULL);
+}
+
+/* ---- the monitor ---- */
+
+static guint count_available_storages(void)
+{
+    g_autoptr(json_t) catalog = storage_catalog_read_for_this_node(monitor.agent);
+    guint count = 0;
+
+    JSON_MEMBERS (name, document, catalog) {
+        const json_t *item = inventory_find(monitor.agent->inventory, OBJECT_STORAGE, name);
+        count += g_strcmp0(storage_item(item).state, "available") == 0;
+    }
+    return count;
+}
+
+static void forget_ended_restores(void)
+{
+    HASH_EACH (Watched, watched, monitor.restores) {
+        if (watched->is_listed) {
+            watched->is_listed = FALSE;
+            continue;
+        }
+
+        g_autofree char *key = format_alarm_key(watched->id);
+        alarms_clear_by_key(monitor.agent->alarms, key);
+        HASH_REMOVE(watched);
+    }
+}
+
+static void on_listed(gpointer result, const GError *error, gpointer user)
+{
+    g_autoptr(json_t) natives = result;
+    monitor.is_listing = FALSE;
+    if (!natives)
+        return;
+
+    const guint before = monitor.storages;
+    monitor.storages = count_available_storages();
+    STRINGS_EACH (native, wire_strings_from_json(natives)) {
+        const Guest *guest = guest_table_find_by_uuid_or_path(monitor.agent->guests, native);
+        if (guest)
+            supervise_restore(guest, monitor.storages > before);
+    }
+    forget_ended_restores();
+
+    if (json_array_size(natives) == 0 && !monitor.is_woken)
+        g_clear_handle_id(&monitor.timer, g_source_remove);
+}
+
+static gpointer list_records(gpointer data, GError **error)
+{
+    return live_record_list();
+}
+
+static gboolean on_tick(gpointer user)
+{
+    if (monitor.is_listing)
+        return G_SOURCE_CONTINUE;
+
+    monitor.is_listing = TRUE;
+    monitor.is_woken = FALSE;
+    worker_submit_json_in_out(monitor.agent->workers, "the list of live restores", DEADLINE_MS,
+                              list_records, NULL, on_listed, NULL);
+    return G_SOURCE_CONTINUE;
+}
+
+void live_restore_monitor_wake(void)
+{
+    monitor.is_woken = TRUE;
+    if (monitor.agent && !monitor.timer)
+        monitor.timer = g_timeout_add(TICK_MS, on_tick, NULL);
+}
+
+void live_restore_monitor_start(Agent *agent)
+{
+    monitor.agent = agent;
+    monitor.restores = g_hash_table_new_full(g_str_hash, g_str_equal, NULL, watched_free);
+    live_restore_monitor_wake();
+}
+
+void live_restore_monitor_stop(void)
+{
+    g_clear_handle_id(&monitor.timer, g_source_remove);
+    g_clear_pointer(&monitor.restores, g_hash_table_unref);
+    monitor.agent = NULL;
+}

@@ -1,0 +1,112 @@
+#include "agent/backup/live/protection.h"
+
+#include "agent/backup/storage.h"
+#include "agent/backup/tasks.h"
+#include "backend/base/error.h"
+#include "backend/base/wait.h"
+#include "backend/guest/backup/live.h"
+
+enum { BUSY_SECONDS = 5, BUSY_POLL_US = 250000 };
+
+static gboolean is_protected_for_other_vm(const char *native, const LiveRecord *own)
+{
+    g_autoptr(json_t) natives = live_record_list();
+
+    STRINGS_EACH (other, wire_strings_from_json(natives)) {
+        g_autoptr(json_t) json = live_record_read(other, NULL);
+        const LiveRecord record = live_record(json);
+        if (g_str_equal(other, native) || !record.protects)
+            continue;
+        if (g_str_equal(record.backup, own->backup))
+            return TRUE;
+    }
+    return FALSE;
+}
+
+static gboolean read_flag(BackupStore *store, const char *name, gboolean *is_set,
+                          GError **error)
+{
+    g_autofree char *group = g_path_get_dirname(name);
+    g_autoptr(GPtrArray) backups = backup_list(store, group, error);
+    if (!backups)
+        return FALSE;
+
+    PTR_EACH (const Backup, backup, backups) {
+        if (!g_str_equal(backup->name, name))
+            continue;
+
+        *is_set = backup->is_protected;
+        return TRUE;
+    }
+    return wire_fail(error, WIRE_ERROR_NOT_FOUND, "there is no backup %s in %s", name,
+                     store->label);
+}
+
+/* A server takes a moment to notice that the last reader has gone. */
+static gboolean write_flag(BackupStore *store, const char *name, gboolean on, GError **error)
+{
+    Waiter waiter = waiter_with_retry_timeout(NULL, BUSY_SECONDS, BUSY_POLL_US);
+    for (;;) {
+        g_autoptr(GError) failure = NULL;
+        if (store->ops->protect(store, name, on, &failure))
+            return TRUE;
+        if (wire_error_code(failure) != WIRE_ERROR_BUSY)
+            return wire_pass(error, &failure);
+        if (!wait_before_retry(&waiter))
+            return wire_pass(error, &failure);
+    }
+}
+
+gboolean live_restore_protect_backup(const TaskRequest *request, BackupStore *store,
+                                     json_t *record, const Job *job, GError **error)
+{
+    const LiveRecord fields = live_record(record);
+
+    gboolean is_protected = FALSE;
+    if (!read_flag(store, fields.backup, &is_protected, error))
+        return FALSE;
+    if (is_protected && !is_protected_for_other_vm(request->native, &fields))
+        return TRUE;
+
+    wire_set_boolean(record, "protects", TRUE);
+    if (!live_record_write(request->native, record, error))
+        return FALSE;
+
+    g_autoptr(GError) failure = NULL;
+    if (!is_protected && !write_flag(store, fields.backup, TRUE, &failure))
+        job_warn(job, "%s cannot be protected (%s): do not delete it until the restore ends",
+                 fields.backup, failure->message);
+    return TRUE;
+}
+
+static gboolean clear_flag(const TaskRequest *request, const LiveRecord *record, GError **error)
+{
+    g_autoptr(BackupStore) store = backup_storage_open(backup_task_storages(request),
+                                                       record->storage, record->backup, error);
+    if (!store)
+        return FALSE;
+
+    gboolean is_protected = FALSE;
+    if (!read_flag(store, record->backup, &is_protected, error))
+        return FALSE;
+    if (!is_protected)
+        return TRUE;
+    return write_flag(store, record->backup, FALSE, error);
+}
+
+gboolean live_restore_release_backup(const TaskRequest *request, json_t *record, const Job *job,
+                                     GError **error)
+{
+    const LiveRecord fields = live_record(record);
+    if (!fields.protects)
+        return TRUE;
+
+    g_autoptr(GError) failure = NULL;
+    const gboolean is_last = !is_protected_for_other_vm(request->native, &fields);
+    if (is_last && !clear_flag(request, &fields, &failure))
+        job_warn(job, "%s may still be protected (%s): clear that with 'gantry backup set'",
+                 fields.backup, failure->message);
+
+    wire_set_boolean(record, "protects", FALSE);
+    return live_record_write(request->native, record, error);
+}
