@@ -7,6 +7,7 @@ if build_agent
   subdir('ha')
   subdir('client')
   subdir('pbs')
+  subdir('s3')
   subdir('storage')
   subdir('disk')
   subdir('backup')

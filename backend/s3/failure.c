@@ -1,0 +1,112 @@
+/* Turns a failed request into an error that names its cause, and decides about a retry. */
+#include "backend/s3/private.h"
+#include "backend/wire/foreign.h"
+
+enum { CLOCK_SKEW_MAX = 15 * 60 }; /* seconds that a signature's date may be off */
+
+#define UNREADABLE "backup" /* the field of s3_error_is_unreadable() */
+
+#define REFUSAL(X) X(TEXT, code, "Code") X(TEXT, detail, "Message") X(STRING, region, "Region")
+FOREIGN_STRUCT(Refusal, refusal_of, REFUSAL)
+
+#define fail_for_setting(error, field, ...)                                                    \
+    (wire_error_set_field(error, WIRE_ERROR_UNAVAILABLE, field, __VA_ARGS__), S3_FAILED)
+
+static gboolean is_temporary(long status, const char *code)
+{
+    if (text_is_any(code, "RequestTimeout", "OperationAborted", "BadDigest", "IncompleteBody"))
+        return TRUE;
+    return status == 408 || status == 429 || (status >= 500 && status != 501 && status != 507);
+}
+
+static S3Outcome explain_other_refusal(const S3Client *client, const S3Request *request,
+                                       long status, const Refusal *refusal, GError **error)
+{
+    const char *advice = "check the server";
+    if (status == 507 || g_str_equal(refusal->code, "QuotaExceeded"))
+        advice = "the bucket is full, so prune its backups or raise its quota";
+    else if (g_str_equal(refusal->code, "InvalidObjectState"))
+        advice = "bring the object back from its archive storage class";
+    else if (status == 403)
+        advice = "check the access key's permissions for the bucket";
+    else if (status < 500)
+        advice = "check that the URL is that of an S3 bucket";
+
+    g_autofree char *words =
+        g_strdup_printf("%ld %.60s %.200s", status, refusal->code, refusal->detail);
+    const gboolean may_pass = is_temporary(status, refusal->code);
+    const gboolean is_download = request->key && g_str_equal(request->method, "GET");
+    const gboolean is_unreadable = is_download && !may_pass && (status == 400 || status == 403);
+    wire_error_set_field(error, WIRE_ERROR_UNAVAILABLE, is_unreadable ? UNREADABLE : NULL,
+                         "%s %s/%s failed (HTTP %s): %s", request->method, client->url,
+                         request->key ? request->key : "", g_strchomp(words), advice);
+    return may_pass ? S3_RETRY : S3_FAILED;
+}
+
+gboolean s3_error_is_unreadable(const GError *error)
+{
+    return g_strcmp0(wire_error_get_field_name(error), UNREADABLE) == 0;
+}
+
+S3Outcome s3_explain_refusal(const S3Client *client, const S3Request *request,
+                             const S3Reply *reply, const char *region, GError **error)
+{
+    g_autoptr(json_t) document = s3_xml_parse(reply->body);
+    const Refusal refusal = refusal_of(document);
+
+    /* A bare 404 may be a proxy's, and proves nothing about the object. */
+    if (request->key && text_is_any(refusal.code, "NoSuchKey", "NoSuchVersion")) {
+        wire_error_set(error, WIRE_ERROR_NOT_FOUND, "%s/%s does not exist", client->url,
+                       request->key);
+        return S3_FAILED;
+    }
+
+    const gint64 skew = reply->date ? wire_now_unix_seconds() - reply->date : 0;
+    if (g_str_equal(refusal.code, "RequestTimeTooSkewed") ||
+        (reply->status == 403 && ABS(skew) > CLOCK_SKEW_MAX))
+        return fail_for_setting(error, NULL,
+                                "this node's clock is %d minutes %s that of %s, which refuses "
+                                "its requests: set the clock that is wrong",
+                                (int)((ABS(skew) + 30) / 60), skew > 0 ? "ahead of" : "behind",
+                                client->host);
+
+    if (g_str_equal(refusal.code, "InvalidAccessKeyId"))
+        return fail_for_setting(error, "access_key",
+                                "%s does not know the access key: check --access-key",
+                                client->host);
+    if (g_str_equal(refusal.code, "SignatureDoesNotMatch"))
+        return fail_for_setting(error, "secret",
+                                "%s rejects the secret of the access key: check --secret",
+                                client->host);
+    if (text_is_any(refusal.code, "NoSuchBucket", "InvalidBucketName"))
+        return fail_for_setting(error, "url", "%s has no bucket %s: create it, or check --url",
+                                client->host, client->bucket);
+
+    if (refusal.region)
+        region = refusal.region;
+    if (reply->status >= 300 && reply->status < 400)
+        return fail_for_setting(error, "url",
+                                "the bucket %s is not at %s: give the address of its region "
+                                "(%.60s) in --url",
+                                client->bucket, client->host, region ? region : "not named");
+    if (text_is_any(refusal.code, "AuthorizationHeaderMalformed", "InvalidRegion"))
+        return fail_for_setting(error, "region",
+                                "the bucket %s is not in the region %s: give --region %.60s",
+                                client->bucket, client->region, region ? region : "NAME");
+
+    return explain_other_refusal(client, request, reply->status, &refusal, error);
+}
+
+S3Outcome s3_explain_transfer(const S3Context *context, CURLcode code, GError **error)
+{
+    if (!job_may_continue(context->job, error))
+        return S3_FAILED;
+
+    const S3Client *client = context->client;
+    const gboolean is_late = code == CURLE_ABORTED_BY_CALLBACK;
+    wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
+                   "no answer from %s%s (%s): check the address, the server and the network",
+                   client->origin, client->proxy ? " through the proxy" : "",
+                   curl_easy_strerror(is_late ? CURLE_OPERATION_TIMEDOUT : code));
+    return is_late ? S3_FAILED : S3_RETRY;
+}

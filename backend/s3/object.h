@@ -1,0 +1,24 @@
+/* s3/object - deleting objects, and Object Lock. Errors are those of client.h.
+ *
+ * Neither bulk deletion nor conditional writes are used: servers differ in both. */
+#pragma once
+
+#include "backend/s3/listing.h"
+
+/* Deletes a version for good; one that is gone already counts as deleted. Fails with
+ * WIRE_ERROR_STATE and the field "lock_days" if it is locked. */
+gboolean s3_delete_version(const S3Context *context, const char *key, const char *version,
+                           GError **error);
+/* Deletes all versions and markers. It begins with the newest version, so that a failure
+ * leaves the original. Fails like s3_delete_version(). */
+gboolean s3_delete_object(const S3Context *context, const S3Object *object, GError **error);
+/* Deletes the current version without naming it. In a bucket with versions, that only hides it
+ * behind a marker, and no lock prevents it. */
+gboolean s3_hide_key(const S3Context *context, const char *key, GError **error);
+
+/* Ensures that the version is locked at least until then. */
+gboolean s3_extend_lock(const S3Context *context, const char *key, const char *version,
+                        gint64 until, GError **error);
+/* Checks that the bucket has Object Lock: a server may ignore the locks of uploads to one
+ * without. The error has the field "lock_days". */
+gboolean s3_check_object_lock(const S3Context *context, GError **error);
