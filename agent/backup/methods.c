@@ -172,6 +172,8 @@ static json_t *backup_json_if_guest_matches(const Backup *backup, gconstpointer 
 
     if (!owner.id && has_successor(list->owners, backup))
         wire_set_boolean(row, "earlier_guest", TRUE);
+    if (backup->locked_until)
+        wire_set_integer(row, "locked_until", backup->locked_until);
     return row;
 }
 

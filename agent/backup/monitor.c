@@ -11,7 +11,7 @@
 #include "agent/task/engine.h"
 #include "agent/task/manager.h"
 #include "backend/storage/document.h"
-#include "backend/storage/driver.h"
+#include "backend/storage/drivers/backups_only.h"
 #include "backend/wire/params/results.h"
 
 #include <time.h>
@@ -229,7 +229,7 @@ static gboolean is_due(const WatchedStorage *storage, const StorageDriver *drive
     if (storage->is_outdated)
         return waited >= storage->took * PAUSE_PER_DURATION;
 
-    const gint64 every = g_str_equal(driver->kind, "pbs") && storage->failures == 0
+    const gint64 every = storage_holds_only_backups(driver) && storage->failures == 0
                              ? SERVER_EVERY
                              : DIRECTORY_EVERY;
     const gint64 pause = MAX(storage->cpu * PAUSE_PER_CPU, storage->took * PAUSE_PER_DURATION);

@@ -2,6 +2,7 @@
 
 #include "agent/backup/owner.h"
 #include "backend/backup/copy.h"
+#include "backend/backup/name.h"
 #include "backend/base/error.h"
 #include "backend/base/text.h"
 #include "backend/peer/directory.h"
@@ -33,17 +34,30 @@ char *backup_retention_describe(const BackupAllParams *params)
     return g_string_free(g_string_append(text, text->len ? "" : "all"), FALSE);
 }
 
+/* The row gets "locked_until" only if nothing but the lock keeps the backup. */
+static void keep_while_locked(json_t *row, const Backup *backup)
+{
+    char date[BACKUP_TIME_LENGTH + 1];
+    backup_time_format(backup->locked_until, date);
+
+    g_autofree char *reason = g_strconcat("locked until ", date, NULL);
+    backup_prune_mark_kept(row, reason);
+    wire_set_integer(row, "locked_until", backup->locked_until);
+}
+
 static void plan_guest_backup_retention(const PruneKeep *keep, GPtrArray *group, json_t *rows)
 {
     g_autofree const char **reason = g_new0(const char *, group->len + 1);
     prune_select_kept(keep, group, reason);
     for (guint i = 0; i < group->len; i++) {
         const Backup *backup = group->pdata[i];
-        json_array_append_new(
-            rows,
+        json_t *row =
             json_pack("{s:s,s:o,s:b,s:o}", "id", backup->name, "name",
                       wire_json_string_new(backup_info_from_manifest(backup->manifest).name),
-                      "kept", reason[i] != NULL, "why", wire_json_string_new(reason[i])));
+                      "kept", reason[i] != NULL, "why", wire_json_string_new(reason[i]));
+        if (!reason[i] && backup->locked_until)
+            keep_while_locked(row, backup);
+        json_array_append_new(rows, row);
     }
 }
 
@@ -174,14 +188,20 @@ guint backup_prune_apply(BackupStore *store, json_t *rows, const Job *job, GErro
     guint deleted = 0;
     WIRE_EACH (pruned_backup_item, row, rows) {
         g_autoptr(GError) failure = NULL;
+        if (json_object_get(row.json, "locked_until"))
+            job_log(job, "%s stays: it is %s", row.id, row.why);
         if (WIRE_OR(row, kept, TRUE))
             continue;
+
         if (store->ops->remove(store, row.id, &failure)) {
             job_log(job, "%s is deleted from %s", row.id, store->label);
             deleted++;
         } else if (wire_error_code(failure) == WIRE_ERROR_BUSY) {
             job_warn(job, "backup %s is in use, and stays until the next prune", row.id);
             backup_prune_mark_kept(row.json, "in use");
+        } else if (g_strcmp0(wire_error_get_field_name(failure), "lock_days") == 0) {
+            job_log(job, "%s", failure->message);
+            backup_prune_mark_kept(row.json, "locked");
         } else if (wire_error_code(failure) != WIRE_ERROR_NOT_FOUND) {
             (void)wire_pass(error, &failure);
             break;

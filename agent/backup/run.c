@@ -314,6 +314,20 @@ static void warn_of_default_storage(const TaskRequest *request, const Job *job)
              backup_storage_choose(backup_task_storages(request), NULL, NULL), of_job, of_job);
 }
 
+static gboolean request_lock(BackupStore *store, gint64 days, GError **error)
+{
+    if (days == 0)
+        return TRUE;
+    if (!store->ops->lock_new_backups)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "lock_days",
+                               "%s cannot lock backups: choose a storage of the kind s3, or do "
+                               "without --lock-days",
+                               store->label);
+
+    store->ops->lock_new_backups(store, days * DAY_S);
+    return TRUE;
+}
+
 static gboolean run_backup(const TaskRequest *request, const Job *job, json_t **result,
                            GError **error)
 {
@@ -332,6 +346,9 @@ static gboolean run_backup(const TaskRequest *request, const Job *job, json_t **
         backup_task_storages(request), params.storage, params.format, TRUE, error);
     if (!store)
         return FALSE;
+    if (!request_lock(store, params.lock_days, error))
+        return FALSE;
+
     backup_reclaim_failed_writes(store, FALSE, job);
     warn_of_default_storage(request, job);
 

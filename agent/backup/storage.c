@@ -4,12 +4,15 @@
 #include "backend/backup/datastore/datastore.h"
 #include "backend/backup/name.h"
 #include "backend/backup/pbs/server.h"
+#include "backend/backup/s3/bucket.h"
 #include "backend/base/error.h"
 #include "backend/formats/backup.h"
 #include "backend/formats/vzdump/vzdump.h"
 #include "backend/storage/document.h"
+#include "backend/storage/drivers/backups_only.h"
 #include "backend/storage/drivers/files.h"
 #include "backend/storage/drivers/pbs.h"
+#include "backend/storage/drivers/s3.h"
 #include "backend/storage/mount_record.h"
 #include "backend/wire/message.h"
 #include "backend/wire/remedy.h"
@@ -24,7 +27,7 @@
 /* A storage that is online. */
 typedef struct {
     StorageConfig config;
-    char *top;    /* the storage's directory; NULL for a backup server */
+    char *top;    /* the storage's directory; NULL for a backup server or a bucket */
     gint64 added; /* creation time; distinguishes storages that had the same name */
     Encryption encryption;
 } ActiveStorage;
@@ -106,8 +109,22 @@ static gboolean check_backup_folder_mounted(const ActiveStorage *active, const c
 
 /* ---- opening ---- */
 
+static BackupStore *open_bucket(const StorageConfig *storage, GError **error)
+{
+    S3Client *client = storage_s3_client_new(storage, error);
+    if (!client)
+        return NULL;
+
+    BackupStore *store = bucket_open(client);
+    store->ops->lock_new_backups(store, storage_s3_get_lock_seconds(storage));
+    return store;
+}
+
 static BackupStore *open_datastore(const ActiveStorage *active, gboolean create, GError **error)
 {
+    if (active->config.base == &storage_driver_s3)
+        return open_bucket(&active->config, error);
+
     if (!active->top) {
         PbsClient *client = storage_pbs_client_new(&active->config, error);
         return client ? backup_server_open(client) : NULL;
@@ -125,11 +142,13 @@ static BackupStore *open_datastore(const ActiveStorage *active, gboolean create,
 /* Returns the directory for vzdump archives. The caller frees it. */
 static char *vzdump_directory_path(const ActiveStorage *active, GError **error)
 {
-    return active->top ? g_build_filename(active->top, DUMPS, NULL)
-                       : wire_fail_null(error, WIRE_ERROR_NOT_FOUND,
-                                        "storage %s is a backup server, which holds no vzdump "
-                                        "archives",
-                                        active->config.name);
+    if (active->top)
+        return g_build_filename(active->top, DUMPS, NULL);
+
+    const gboolean is_bucket = active->config.base == &storage_driver_s3;
+    return wire_fail_null(error, WIRE_ERROR_NOT_FOUND,
+                          "storage %s is %s, which holds no vzdump archives",
+                          active->config.name, is_bucket ? "an S3 bucket" : "a backup server");
 }
 
 static BackupStore *open_vzdump_store(const ActiveStorage *active, gboolean create,
@@ -170,7 +189,7 @@ static gboolean can_hold_backups(const json_t *storages, const char *name)
 static gboolean is_configured_for_backups(StorageDocument storage)
 {
     return wire_array_has(storage.content.items, "backup") ||
-           storage_driver_find(storage.kind) == &storage_driver_pbs;
+           storage_holds_only_backups(storage_driver_find(storage.kind));
 }
 
 /* The default backup storage is the oldest one meant for backups, else the oldest
@@ -216,7 +235,7 @@ static gboolean activate_storage(const json_t *storages, const char *name,
     if (!driver || !driver->activate(&active->config, error))
         return FALSE;
     active->top =
-        driver == &storage_driver_pbs ? NULL : storage_files_root_path(&active->config);
+        storage_holds_only_backups(driver) ? NULL : storage_files_root_path(&active->config);
     const StorageDocument document = storage_document(json_object_get(storages, storage));
     active->added = document.added;
     active->encryption = encryption_of(document.encryption);

@@ -2,9 +2,9 @@
  *
  * A storage that is itself a datastore, such as one created by Proxmox Backup Server, is used
  * directly; otherwise its directory "backup" is the datastore. The vzdump archives in "dump"
- * are a second store, and a backup's name shows which store it is in. A storage of kind pbs is
- * a single store. Other storages that are not directories cannot hold backups. An opened store
- * has the cluster's keys (agent/storage/encryption.h). */
+ * are a second store, and a backup's name shows which store it is in. A storage of kind pbs or
+ * s3 is a single store. Other storages that are not directories cannot hold backups. An opened
+ * store has the cluster's keys (agent/storage/encryption.h). */
 #pragma once
 
 #include "backend/backup/backup.h"

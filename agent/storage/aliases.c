@@ -18,17 +18,10 @@ gboolean storage_aliases_have_same_place(const json_t *one, const json_t *other)
     static const struct {
         const char *key, *fallback;
     } places[] = {
-        {"path", ""},
-        {"server", ""},
-        {"export", ""},
-        {"share", ""},
-        {"subdirectory", ""},
-        {"datastore", ""},
-        {"namespace", ""},
-        {"target", ""},
-        {"group", ""},
-        {"pool", ""},
-        {"config", "/etc/ceph/ceph.conf"},
+        {"path", ""},      {"server", ""},       {"export", ""},
+        {"share", ""},     {"subdirectory", ""}, {"datastore", ""},
+        {"namespace", ""}, {"url", ""},          {"target", ""},
+        {"group", ""},     {"pool", ""},         {"config", "/etc/ceph/ceph.conf"},
     };
     const StorageDocument first = storage_document(one), second = storage_document(other);
     if (!g_str_equal(first.kind, second.kind))

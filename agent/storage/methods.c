@@ -1,6 +1,7 @@
 /* storage.*: the storages of this node, and the cluster's documents of them. */
 #include "agent/agent.h"
 #include "agent/cluster/cluster.h"
+#include "agent/cluster/nodes.h"
 #include "agent/core/inventory.h"
 #include "agent/rpc/handlers.h"
 #include "agent/storage/aliases.h"
@@ -19,6 +20,8 @@
 #include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/storage.h"
+
+#include <string.h>
 
 enum { SCAN_SECONDS = 20, SCAN_DEADLINE = 25000 /* ms */ };
 /* Timeout for setting up a storage, including the wait for a lock and for a volume group. */
@@ -46,7 +49,8 @@ static json_t *storage_settings_without_secrets(const json_t *document)
 /* Also returns each storage's settings: the inventory lacks new and other nodes' storages. */
 static void serve_storage_list(Request *request)
 {
-    static const char *const for_admins[] = {"options", "user", "token", "domain"};
+    static const char *const for_admins[] = {"options", "user",       "token",
+                                             "domain",  "access_key", "proxy"};
     const Agent *agent = request->agent;
     g_autoptr(json_t) documents = storage_catalog_read_for_cluster(agent);
     json_t *definitions = json_object();
@@ -121,17 +125,56 @@ static gboolean check_absolute_path(const char *path, GError **error)
                            "'%s' is not an absolute path: begin it with /", path);
 }
 
+static gboolean check_nodes_know_kind(const Store *store, const StorageAddParams *params,
+                                      GError **error)
+{
+    if (!g_str_equal(params->kind, "s3"))
+        return TRUE;
+
+    g_autofree char *old = NULL;
+    if (params->nodes.count == 0)
+        old = cluster_nodes_find_older_than_release(store, "0.4.0", NULL);
+    STRINGS_EACH (node, params->nodes)
+        if (!old)
+            old = cluster_nodes_find_older_than_release(store, "0.4.0", node);
+
+    if (old)
+        return wire_fail_field(error, WIRE_ERROR_STATE, "nodes",
+                               "%s needs Gantry 0.4.0 for a storage of the kind s3: upgrade it "
+                               "first, or name only upgraded nodes in --nodes",
+                               old);
+    return TRUE;
+}
+
+/* Everyone can see a storage's URL, so not even --unchecked may store a login in it. */
+static gboolean check_url_has_no_login(const char *url, GError **error)
+{
+    if (url && strpbrk(url, "@?"))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "url",
+                               "the URL must have no login and no query: give the credentials "
+                               "as --access-key and --secret");
+    return TRUE;
+}
+
 static json_t *storage_config_from_request(const Request *request, GError **error)
 {
     const StorageAddParams params = storage_add_params(request->params);
     const StorageDriver *driver = storage_driver_find(params.kind);
     const json_t *content = params.content.items;
-    if (!check_name(requested_storage(request), error) ||
-        !storage_driver_check_content(driver, storage_content_from_names(content), "content",
-                                      error) ||
-        !check_nodes_exist(request, params.nodes, error) ||
-        !check_absolute_path(params.path, error))
+    if (!check_name(requested_storage(request), error))
         return NULL;
+    if (!storage_driver_check_content(driver, storage_content_from_names(content), "content",
+                                      error))
+        return NULL;
+    if (!check_nodes_exist(request, params.nodes, error))
+        return NULL;
+    if (!check_nodes_know_kind(request->agent->store, &params, error))
+        return NULL;
+    if (!check_absolute_path(params.path, error))
+        return NULL;
+    if (!check_url_has_no_login(params.url, error))
+        return NULL;
+
     json_t *parameters = storage_driver_extract_params(driver, request->params, error);
     if (!parameters)
         return NULL;

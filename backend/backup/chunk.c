@@ -43,30 +43,57 @@ static gboolean decode_chunk(const BackupSession *session, GBytes *encoded,
                      "the chunk is damaged: its data does not match its digest");
 }
 
+/* Verifies a chunk so that corruption does not spread to a copy. Without the key, only the
+ * checksum can be verified. */
+static gboolean verify_chunk_for_copy(const BackupSession *session, GBytes *encoded,
+                                      const ChunkDigest *digest, void *data, size_t length,
+                                      GError **error)
+{
+    gsize stored;
+    const void *blob = g_bytes_get_data(encoded, &stored);
+    if (session->key || !blob_is_encrypted(blob, stored))
+        return decode_chunk(session, encoded, digest, data, length, error);
+
+    if (!blob_is_intact(blob, stored))
+        return wire_fail(error, WIRE_ERROR_PARSE, "the data is damaged: its checksum is wrong");
+    return TRUE;
+}
+
+typedef gboolean (*ChunkCheck)(const BackupSession *session, GBytes *encoded,
+                               const ChunkDigest *digest, void *data, size_t length,
+                               GError **error);
+
+static GBytes *get_checked_blob(BackupSession *session, const ChunkDigest *digest,
+                                ChunkCheck check, void *data, size_t length, GError **error)
+{
+    const BackupStoreOps *ops = session->store->ops;
+    g_autoptr(GBytes) blob = ops->get_chunk(session, digest, error);
+    if (!blob)
+        return NULL;
+
+    g_autoptr(GError) failure = NULL;
+    if (check(session, blob, digest, data, length, &failure))
+        return g_steal_pointer(&blob);
+    if (!ops->recover_chunk)
+        return wire_pass_null(error, &failure);
+
+    g_autoptr(GBytes) other = ops->recover_chunk(session, digest, error);
+    if (!other)
+        return NULL;
+    if (!check(session, other, digest, data, length, error))
+        return NULL;
+    return g_steal_pointer(&other);
+}
+
 gboolean backup_chunk_read(BackupSession *session, const ChunkDigest *digest, void *data,
                            size_t length, GError **error)
 {
     g_autoptr(GError) failure = NULL;
-    g_autoptr(GBytes) blob = session->store->ops->get_chunk(session, digest, &failure);
+    g_autoptr(GBytes) blob =
+        get_checked_blob(session, digest, decode_chunk, data, length, &failure);
     if (!blob)
         return fail_chunk_read(session, digest, &failure, error);
-
-    if (!decode_chunk(session, blob, digest, data, length, &failure))
-        return fail_chunk_read(session, digest, &failure, error);
     return TRUE;
-}
-
-/* Verifies a chunk so that corruption does not spread to a copy. Without the key, only the
- * checksum can be verified. */
-static gboolean verify_chunk_for_copy(const BackupChunk *chunk, GBytes *encoded, GError **error)
-{
-    gsize stored;
-    const void *blob = g_bytes_get_data(encoded, &stored);
-    if (!chunk->from->key && blob_is_encrypted(blob, stored))
-        return blob_is_intact(blob, stored) ||
-               wire_fail(error, WIRE_ERROR_PARSE, "the data is damaged: its checksum is wrong");
-    g_autofree guint8 *data = g_malloc(chunk->length);
-    return decode_chunk(chunk->from, encoded, &chunk->digest, data, chunk->length, error);
 }
 
 GBytes *backup_chunk_to_blob(const BackupSession *session, const BackupChunk *chunk,
@@ -81,13 +108,12 @@ GBytes *backup_chunk_to_blob(const BackupSession *session, const BackupChunk *ch
     }
 
     g_autoptr(GError) failure = NULL;
-    g_autoptr(GBytes) blob =
-        chunk->from->store->ops->get_chunk(chunk->from, &chunk->digest, &failure);
-    if (blob && verify_chunk_for_copy(chunk, blob, &failure))
-        return g_steal_pointer(&blob);
-
-    (void)fail_chunk_read(chunk->from, &chunk->digest, &failure, error);
-    return NULL;
+    g_autofree guint8 *data = g_malloc(chunk->length);
+    GBytes *blob = get_checked_blob(chunk->from, &chunk->digest, verify_chunk_for_copy, data,
+                                    chunk->length, &failure);
+    if (!blob)
+        (void)fail_chunk_read(chunk->from, &chunk->digest, &failure, error);
+    return blob;
 }
 
 gboolean backup_error_is_damage(const GError *error)

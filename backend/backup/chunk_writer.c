@@ -109,6 +109,8 @@ ChunkWriter *chunk_writer_new(BackupSession *session, guint threads)
 {
     ChunkWriter *packer = g_new0(ChunkWriter, 1);
     if (threads == 0)
+        threads = session->store->writer_threads;
+    if (threads == 0)
         threads =
             MIN(g_get_num_processors() + 1 /* a thread may be waiting on I/O */, THREADS_MAX);
     packer->session = session;

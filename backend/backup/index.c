@@ -28,6 +28,18 @@ gboolean chunk_digest_equal(const ChunkDigest *a, const ChunkDigest *b)
     return memcmp(a->bytes, b->bytes, sizeof a->bytes) == 0;
 }
 
+gboolean chunk_digest_from_hex(const char *text, ChunkDigest *digest)
+{
+    for (size_t i = 0; i < sizeof digest->bytes; i++) {
+        int high = g_ascii_xdigit_value(text[2 * i]);
+        int low = high < 0 ? -1 : g_ascii_xdigit_value(text[2 * i + 1]);
+        if (low < 0)
+            return FALSE;
+        digest->bytes[i] = (guint8)(high << 4 | low);
+    }
+    return TRUE;
+}
+
 void chunk_digest_to_hex(const ChunkDigest *digest, char text[CHUNK_DIGEST_TEXT])
 {
     static const char digits[] = "0123456789abcdef";

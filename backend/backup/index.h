@@ -28,6 +28,8 @@ typedef struct {
 void chunk_digest_compute(const void *data, size_t length, ChunkDigest *digest);
 gboolean chunk_digest_equal(const ChunkDigest *a, const ChunkDigest *b);
 void chunk_digest_to_hex(const ChunkDigest *digest, char text[CHUNK_DIGEST_TEXT]);
+/* Parses the digest with which the text begins. */
+gboolean chunk_digest_from_hex(const char *text, ChunkDigest *digest);
 
 /* Returns a hash table keyed by digest, which owns its keys and values. */
 GHashTable *chunk_table_new(void);

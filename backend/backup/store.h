@@ -10,7 +10,7 @@
  *   - While a session is open, no chunk is deleted that it has put, that an index it has read
  *     references, or for which has_chunk() returned TRUE.
  *   - Data from a store is untrusted: backup.h verifies it against checksums and digests.
- *   - A store neither encrypts nor decrypts: it stores and returns blobs.
+ *   - A store keeps and returns blobs. It decrypts them only to check them.
  *   - Group and backup names have been validated by name.h before a store sees them.
  *
  * An unreachable store fails with WIRE_ERROR_UNAVAILABLE or WIRE_ERROR_TIMEOUT, which is never
@@ -29,8 +29,9 @@
 /* Base structs: each kind embeds these two as the first members of its own structs. */
 typedef struct {
     const struct BackupStoreOps *ops;
-    char *label;      /* for display: a directory, or a server and its datastore */
-    guint chunk_size; /* the only chunk size accepted for disks; 0: any */
+    char *label;          /* for display: a directory, or a server and its datastore */
+    guint chunk_size;     /* the only chunk size accepted for disks; 0: any */
+    guint writer_threads; /* that it takes to keep put_chunk() busy; 0: by the number of CPUs */
     /* Set by the code that opens the store; backup_store_close() frees them. */
     GPtrArray *keys;      /* of BackupKey: the decryption keys; may be NULL */
     const BackupKey *key; /* the one of `keys` that encrypts new backups; NULL: unencrypted */
@@ -50,8 +51,9 @@ typedef struct {
     json_t *manifest; /* has keys "files", "unprotected"; NULL: backup unfinished or damaged */
     char *problem;    /* why the backup is damaged; may be NULL */
     gboolean is_protected;
-    gboolean future;    /* dated in the future: some node's clock was wrong */
-    gboolean abandoned; /* will never be finished, yet garbage collection leaves it */
+    gint64 locked_until; /* nobody can delete it before then; 0: it is not locked (any more) */
+    gboolean future;     /* dated in the future: some node's clock was wrong */
+    gboolean abandoned;  /* will never be finished, yet garbage collection leaves it */
 } Backup;
 
 /* A chunk to store. Its blob is made only if the store needs it: see backup_chunk_to_blob(). */
@@ -77,6 +79,7 @@ typedef struct {
 typedef struct {
     guint64 chunks, bytes;  /* still in use */
     guint64 removed, freed; /* chunks removed, and their bytes */
+    guint64 locked;         /* bytes of unused chunks that cannot be deleted yet */
     guint unfinished;       /* number of unfinished backups (no manifest) that were removed */
 } CollectStats;
 
@@ -104,11 +107,13 @@ typedef struct BackupStoreOps {
      * listing provides. NULL for a store where reading manifests is cheap. */
     gboolean (*list_brief)(BackupStore *store, GPtrArray *backups, GError **error);
     /* Removes a backup, even an unfinished one, but not its chunks. WIRE_ERROR_STATE if it is
-     * protected. */
+     * protected or, with the field "lock_days", locked. */
     gboolean (*remove)(BackupStore *store, const char *name, GError **error);
     gboolean (*protect)(BackupStore *store, const char *name, gboolean on, GError **error);
     gboolean (*set_notes)(BackupStore *store, const char *name, const char *notes,
                           GError **error);
+    /* Locks the backups that are written from now on for at least that long. May be NULL. */
+    void (*lock_new_backups)(BackupStore *store, gint64 seconds);
 
     /* The operations below are NULL for a store that keeps each backup as one archive file
      * (formats/vzdump/vzdump.h). */
@@ -150,6 +155,9 @@ typedef struct BackupStoreOps {
     /* Returns a chunk's blob. A reader can get the chunks of the indexes that it has read, and
      * a writer those that it has put with `reread`. */
     GBytes *(*get_chunk)(BackupSession *session, const ChunkDigest *digest, GError **error);
+    /* Called when the blob from get_chunk() has proved wrong: returns the best of the chunk's
+     * versions. NULL for a store that has only one. */
+    GBytes *(*recover_chunk)(BackupSession *session, const ChunkDigest *digest, GError **error);
 
     /* For write sessions: whether an index may reference the chunk without put_chunk(). Called
      * only for chunks of this or the group's previous backup. FALSE is always safe. */

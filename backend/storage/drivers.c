@@ -247,7 +247,7 @@ const StorageDriver *storage_config_find(const json_t *catalog, const char *name
 
 const char *storage_display_location(const json_t *parameters)
 {
-    static const char *const names[] = {"path", "pool", "group", "server", "target"};
+    static const char *const names[] = {"path", "pool", "group", "server", "target", "url"};
     const char *value = NULL;
     for (size_t i = 0; i < G_N_ELEMENTS(names) && !value; i++)
         value = wire_get_string(parameters, names[i], NULL);

@@ -19,4 +19,5 @@
     KIND(lvmthin, "an LVM thin pool", "lvmthin", "images")                                     \
     KIND(zfs, "a ZFS pool", "zfspool", "images,rootdir")                                       \
     KIND(rbd, "a Ceph pool", "rbd", "images")                                                  \
-    KIND(pbs, "a Proxmox Backup Server", "pbs", "backup")
+    KIND(pbs, "a Proxmox Backup Server", "pbs", "backup")                                      \
+    KIND(s3, "an S3 bucket for backups", "s3", "backup")

@@ -5,7 +5,7 @@
 #define KIND(name, words, theirs, content) {theirs, #name},
 static const char *const kinds[][2] = {WIRE_STORAGE_KINDS(KIND)};
 
-#define ALWAYS_SHARED "nfs|cifs|iscsi|rbd|pbs"
+#define ALWAYS_SHARED "nfs|cifs|iscsi|rbd|pbs|s3"
 
 /* Snippets need no content type of their own; they count as import. */
 static const char *const contents[][2] = {{"vztmpl", "template"}, {"snippets", "import"}};

@@ -445,7 +445,7 @@ static int run_vzdump(Tool *tool)
     if (!guests)
         return TOOL_FAILED;
     /* Scripts expect an archive file afterwards, except on a backup server, which has none. */
-    if (!g_str_equal(pve_storage(storage).type, "pbs"))
+    if (!proxmox_word_is_one_of(pve_storage(storage).type, "pbs|s3"))
         (void)json_object_update_missing_new(tool->options,
                                              json_pack("{s:s}", "format", "vzdump"));
     if (dump.piped && json_array_size(guests) != 1)

@@ -208,7 +208,7 @@ static int prune_backups(Tool *tool)
     g_autoptr(json_t) storage = tool_pve_api_get_or_null(tool, "/storage/{storage}");
     /* Except on a backup server, prune the vzdump archives, since that is what vzdump
      * creates. */
-    if (!g_str_equal(pve_storage(storage).type, "pbs"))
+    if (!proxmox_word_is_one_of(pve_storage(storage).type, "pbs|s3"))
         wire_array_add(argv, "--format=vzdump");
     JSON_MEMBERS (name, value, tool->options)
         if (proxmox_word_is_one_of(name, KEEPS "|vmid"))

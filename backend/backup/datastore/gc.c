@@ -113,23 +113,11 @@ static gboolean mark_chunks_in_directory(const GcState *gc, const char *path, gu
 
 /* ---- garbage collection: sweep ---- */
 
-static gboolean parse_digest(const char *name, ChunkDigest *digest)
-{
-    for (size_t i = 0; i < sizeof digest->bytes; i++) {
-        int high = g_ascii_xdigit_value(name[2 * i]);
-        int low = high < 0 ? -1 : g_ascii_xdigit_value(name[2 * i + 1]);
-        if (low < 0)
-            return FALSE;
-        digest->bytes[i] = (guint8)(high << 4 | low);
-    }
-    return TRUE;
-}
-
 /* Returns whether a chunk file, or a .tmp_ or .bad file named after a chunk, can be deleted. */
 static gboolean is_garbage_chunk_file(const GcState *gc, int folder, const char *name)
 {
     ChunkDigest digest;
-    if (strlen(name) < CHUNK_DIGEST_TEXT - 1 || !parse_digest(name, &digest))
+    if (strlen(name) < CHUNK_DIGEST_TEXT - 1 || !chunk_digest_from_hex(name, &digest))
         return FALSE;
     const char *rest = name + CHUNK_DIGEST_TEXT - 1;
     if (!*rest)

@@ -1,8 +1,8 @@
 #include "backend/storage/drivers/pbs.h"
 
 #include "backend/base/error.h"
+#include "backend/storage/drivers/backups_only.h"
 #include "backend/storage/secret.h"
-#include "backend/storage/tool.h"
 #include "backend/wire/message.h"
 #include "backend/wire/struct.h"
 
@@ -74,70 +74,12 @@ static gboolean pbs_get_usage(const StorageConfig *storage, StorageUsage *usage,
     return TRUE;
 }
 
-/* ---- volume operations: this kind has no volumes ---- */
-
-/* Does not contact the server: a search for a volume in all storages must not block on it. */
-static gboolean pbs_activate(const StorageConfig *storage, GError **error)
-{
-    return TRUE;
-}
-
-static gboolean pbs_list_volumes(const StorageConfig *storage, StorageListing *listing,
-                                 GError **error)
-{
-    *listing = storage_listing_new();
-    return TRUE;
-}
-
-static gboolean pbs_locate_volume(const StorageConfig *storage, const char *volume,
-                                  VolumeLocator *address, GError **error)
-{
-    return wire_fail(error, WIRE_ERROR_NOT_FOUND,
-                     "storage %s has no volume %s: it holds only backups", storage->name,
-                     volume);
-}
-
-static char *pbs_volume_name_for_path(const StorageConfig *storage, const char *location)
-{
-    return NULL;
-}
-
-static char *pbs_volume_path(const StorageConfig *storage, const char *volume,
-                             StorageFormat format)
-{
-    return g_strconcat(storage->name, ":", volume, NULL);
-}
-
-static gboolean pbs_remove_partial(const StorageConfig *storage, const char *volume,
-                                   GError **error)
-{
-    return TRUE;
-}
-
-static const char *pbs_why_unsupported(StorageOperation operation)
-{
-    return "it holds only backups";
-}
-
-/* PBS supports no volume operations, but callers read the default format from row 0. */
-static const StorageCapability no_abilities[] = {{STORAGE_RAW}};
-
 const StorageDriver storage_driver_pbs = {
     .kind = "pbs",
     .label = "Proxmox Backup Server",
     .parameters = "server datastore token secret namespace fingerprint timeout",
     .needed = 3,
-    .contents = STORAGE_BACKUP,
-    .shared = TRUE,
-    .abilities = no_abilities,
-    .why_unsupported = pbs_why_unsupported,
     .set_up = pbs_set_up,
-    .activate = pbs_activate,
     .get_usage = pbs_get_usage,
-    .list = pbs_list_volumes,
-    .locate = pbs_locate_volume,
-    .volume_for_location = pbs_volume_name_for_path,
-    .volume_path = pbs_volume_path,
-    .new_volume_name = storage_volume_name_from_spec,
-    .remove_partial = pbs_remove_partial,
+    STORAGE_BACKUPS_ONLY,
 };

@@ -24,6 +24,11 @@
     ROW("protected", WIRE_TYPE_BOOLEAN, false, .admin = true, .label = "Protected",            \
         .help = "protect the backup from deletion and pruning")
 
+#define LOCK_DAYS                                                                              \
+    ROW("lock_days", WIRE_TYPE_INTEGER, false, 0, 3650, .since = "0.4.0", .admin = true,       \
+        .unit = "days", .label = "Lock for",                                                   \
+        .help = "on S3, lock the backups for longer than the storage does")
+
 /* Parameters that control how a guest's data is read. */
 #define FULL                                                                                   \
     ROW("full", WIRE_TYPE_BOOLEAN, false, .since = "0.2.0",                                    \
@@ -62,7 +67,7 @@
 #define EXTRAS FORMAT("vzdump writes a whole archive into dump/ each time" \
                       BY_DEFAULT("datastore")), ROW("exclude_disks", WIRE_TYPE_STRINGS, false, 0, 256, .since = "0.2.0", .label = "Exclude disks", .help = "disks or mount points to leave out, e.g. sdb,/srv"), ROW("exclude_paths", WIRE_TYPE_STRINGS, false, 0, 256, .since = "0.2.0", .label = "Exclude paths", .help = "patterns of a container's paths to leave out, e.g. /var/cache/*,*.tmp"), BANDWIDTH, SCRATCH, ROW("hook", WIRE_TYPE_STRING, false, 0, 128, .since = "0.2.0", .admin = true, .label = "Hook", .help = "a program in /etc/gantry/backup-hooks to run at each phase, as vzdump does"), ROW("hook_timeout", WIRE_TYPE_INTEGER, false, 0, SECONDS_MAX, .since = "0.2.0", .admin = true, .unit = "s", .label = "Hook timeout", .help = "seconds that the hook may run " \
                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                               "in each phase" \
-                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                              BY_DEFAULT("300")), ROW("test", WIRE_TYPE_BOOLEAN, false, .since = "0.2.0", .admin = true, .label = "Boot test", .help = "boot a copy of each new backup, and fail if it does not come up"), TEST_TIMEOUT
+                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                              BY_DEFAULT("300")), ROW("test", WIRE_TYPE_BOOLEAN, false, .since = "0.2.0", .admin = true, .label = "Boot test", .help = "boot a copy of each new backup, and fail if it does not come up"), TEST_TIMEOUT, LOCK_DAYS
 /* clang-format on */
 
 static const WireParameter run_parameters[] = {
@@ -281,6 +286,7 @@ FIELDS(backup_fields, FIELD("id", TEXT, "its identifier", "BACKUP"),
        FIELD("guest", TEXT, "the guest's ID, after its namespace"),
        FIELD("time", INTEGER, "when it was made", NULL, AS_WHEN),
        FIELD("problem", STRING, "what is wrong with it"),
+       FIELD("locked_until", INTEGER, "when its Object Lock ends", NULL, AS_WHEN),
        FIELD("current_name", STRING, "the guest's name now, if the cluster still has it"),
        FIELD("earlier_guest", BOOLEAN, "its guest is gone, and another has the name or ID"));
 

@@ -183,7 +183,7 @@ static const Action table[] = {
         "add storage for disks, images and backups", .needs = AT_NODE,
         .rare = "mountpoint options config limit nodes unchecked replace",
         .synonyms = "nfs cifs smb iscsi lvm zfs mount share nas pbs proxmox backup server "
-                    "directory lvm-thin btrfs rbd cephfs"),
+                    "directory lvm-thin btrfs rbd cephfs s3 bucket cloud"),
 
     ANYWHERE("pool.add", "add a pool", "pool.add", "create a named group of guests",
              .synonyms = "resource"),

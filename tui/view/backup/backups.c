@@ -51,23 +51,25 @@ void backup_open_prune_form(ListPage *page, const json_t *row)
                                          "format", is_archive ? "vzdump" : NULL)});
 }
 
-static const ListColumn columns[] = {{"label", "Name"},
-                                     {"guest", "Guest"},
-                                     {"time", "Made", LIST_WHEN},
-                                     {"size", "Size", LIST_BYTES},
-                                     {"state", "State", LIST_STATE},
-                                     {"tested", "Boot test"},
-                                     {"storage", "Storage"},
-                                     {"kept", "Protected"},
-                                     {"node", "Node"},
-                                     {"notes", "Notes"},
-                                     {"problem", "Problem", LIST_PROBLEM, .detail = true},
-                                     {"job", "Job", .detail = true},
-                                     {"checked", "Verified", .detail = true},
-                                     {"test", "Last test", .detail = true},
-                                     {"key", "Encrypted by", .detail = true},
-                                     {"id", "Backup", .detail = true},
-                                     {0}};
+static const ListColumn columns[] = {
+    {"label", "Name"},
+    {"guest", "Guest"},
+    {"time", "Made", LIST_WHEN},
+    {"size", "Size", LIST_BYTES},
+    {"state", "State", LIST_STATE},
+    {"tested", "Boot test"},
+    {"storage", "Storage"},
+    {"kept", "Protected"},
+    {"node", "Node"},
+    {"notes", "Notes"},
+    {"problem", "Problem", LIST_PROBLEM, .detail = true},
+    {"locked_until", "Locked until", LIST_WHEN, .detail = true},
+    {"job", "Job", .detail = true},
+    {"checked", "Verified", .detail = true},
+    {"test", "Last test", .detail = true},
+    {"key", "Encrypted by", .detail = true},
+    {"id", "Backup", .detail = true},
+    {0}};
 
 static const ListAction actions_of_backups[] = {
     {"Enter", "restore", "backup.restore.this", "backup=id storage"},

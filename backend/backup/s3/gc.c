@@ -1,0 +1,207 @@
+/* Garbage collection: marks the chunks of all backups, and deletes the others.
+ *
+ * Only deleting a version frees space, and a locked one stays for a later run. Of a chunk in
+ * use, one intact version is kept; so a run also removes what an intruder has put on top.
+ * Objects whose keys are not this store's are never touched. */
+#include "backend/backup/s3/private.h"
+#include "backend/base/size.h"
+
+#include <string.h>
+
+enum { MARK_THREADS = 4 }; /* each holds an index */
+
+typedef struct {
+    BackupStore *store;
+    S3Context context;
+    BucketLease *lease;
+    GMutex mutex;     /* protects the fields below */
+    GHashTable *used; /* a set of abbreviate(); a collision only keeps a chunk */
+    CollectStats stats;
+} Collection;
+
+static gpointer abbreviate(const ChunkDigest *digest)
+{
+    gpointer start;
+    memcpy((void *)&start, digest->bytes, sizeof start);
+    return start;
+}
+
+/* ---- marking ---- */
+
+static gboolean mark_index(Collection *gc, const BucketFolder *folder, const Backup *backup,
+                           const char *file, GError **error)
+{
+    g_autoptr(BackupIndex) index =
+        bucket_folder_read_index(&gc->context, folder, backup->manifest, file, error);
+    if (!index)
+        return FALSE;
+
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&gc->mutex);
+    for (guint i = 0; i < index->count; i++)
+        g_hash_table_add(gc->used, abbreviate(backup_index_digest_at(index, i)));
+    return TRUE;
+}
+
+static gboolean mark_backup(Collection *gc, const BucketFolder *folder, const Backup *backup,
+                            GError **error)
+{
+    if (!backup->manifest)
+        return wire_fail(error, WIRE_ERROR_PARSE, "%s", backup->problem);
+
+    WIRE_EACH (manifest_file, file, backup_manifest(backup->manifest).files) {
+        if (g_str_has_suffix(file.filename, ".blob"))
+            continue;
+        if (!mark_index(gc, folder, backup, file.filename, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+static gboolean remove_unfinished(Collection *gc, const BucketFolder *folder, GError **error)
+{
+    S3Context leased = gc->context;
+    if (!bucket_lease_limit(gc->lease, &leased, error))
+        return FALSE;
+
+    gboolean emptied;
+    if (!bucket_folder_clear(&leased, folder, &emptied, error))
+        return FALSE;
+
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&gc->mutex);
+    gc->stats.unfinished += emptied;
+    return TRUE;
+}
+
+static gboolean was_deleted(const Collection *gc, const char *name)
+{
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(BucketFolder) folder = bucket_find_folder(&gc->context, name, &failure);
+    return !folder && wire_error_code(failure) == WIRE_ERROR_NOT_FOUND;
+}
+
+static gboolean mark_folder(gpointer item, gpointer user, GError **error)
+{
+    const BucketFolder *folder = item;
+    Collection *gc = user;
+    if (!bucket_folder_get_manifest(folder))
+        return remove_unfinished(gc, folder, error);
+
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(Backup) backup = bucket_read_backup(&gc->context, folder, &failure);
+    if (backup && mark_backup(gc, folder, backup, &failure))
+        return TRUE;
+    if (!backup_error_is_damage(failure))
+        return wire_pass(error, &failure);
+    if (was_deleted(gc, folder->name))
+        return TRUE;
+
+    /* Nobody could delete this obstacle, and the locks keep its chunks. */
+    if (backup && backup->locked_until) {
+        job_warn(gc->context.job, "the locked backup %s is damaged: %s", folder->name,
+                 failure->message);
+        return TRUE;
+    }
+    return wire_pass_prefix(error, &failure,
+                            "nothing is cleaned up, since %s can't be read (delete that backup "
+                            "if it is lost): ",
+                            folder->name);
+}
+
+/* ---- sweeping ---- */
+
+static gboolean delete_version(Collection *gc, const S3Object *object, const S3Version *version,
+                               GError **error)
+{
+    S3Context leased = gc->context;
+    if (!bucket_lease_limit(gc->lease, &leased, error))
+        return FALSE;
+
+    g_autoptr(GError) failure = NULL;
+    const gboolean deleted = s3_delete_version(&leased, object->key, version->id, &failure);
+    if (!deleted && wire_error_code(failure) != WIRE_ERROR_STATE)
+        return wire_pass(error, &failure);
+
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&gc->mutex);
+    if (!deleted) {
+        gc->stats.locked += version->size;
+    } else if (version->size > 0) {
+        gc->stats.removed++;
+        gc->stats.freed += version->size;
+    }
+    return TRUE;
+}
+
+static void count_kept(Collection *gc, const S3Version *version)
+{
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&gc->mutex);
+    gc->stats.chunks++;
+    gc->stats.bytes += version->size;
+}
+
+static gboolean sweep_chunk(const ChunkDigest *digest, const S3Object *object, gpointer user,
+                            GError **error)
+{
+    Collection *gc = user;
+    const gboolean is_used = g_hash_table_contains(gc->used, abbreviate(digest));
+    const gboolean has_choice = is_used && object->versions->len > 1;
+    g_auto(ChunkCopy) best = {0};
+    if (has_choice &&
+        !bucket_search_chunk(gc->store, gc->context.job, digest, object, &best, error))
+        return FALSE;
+
+    PTR_EACH (const S3Version, version, object->versions) {
+        const gboolean is_spare = best.state == CHUNK_INTACT && version != best.version;
+        if (is_used && !is_spare)
+            count_kept(gc, version);
+        else if (!delete_version(gc, object, version, error))
+            return FALSE;
+    }
+
+    PTR_EACH (const S3Version, marker, object->markers)
+        if (!delete_version(gc, object, marker, error))
+            return FALSE;
+    return TRUE;
+}
+
+static gboolean collect(Collection *gc, GError **error)
+{
+    job_report_progress(gc->context.job, 0, "finding the chunks in use");
+    g_autoptr(GPtrArray) folders = bucket_list_folders(&gc->context, NULL, error);
+    if (!folders)
+        return FALSE;
+    if (!bucket_for_each(folders, MARK_THREADS, mark_folder, gc, error))
+        return FALSE;
+
+    job_report_progress(gc->context.job, 50, "deleting unused chunks");
+    return bucket_visit_chunks(&gc->context, NULL, sweep_chunk, gc, error);
+}
+
+gboolean bucket_gc(BackupStore *store, CollectOptions options, const Job *job,
+                   CollectStats *stats, GError **error)
+{
+    if (options.complete)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "complete",
+                               "Proxmox Backup Server cannot adopt %s: copy the backups to it "
+                               "with 'gantry backup copy'",
+                               store->label);
+
+    const S3Context context = bucket_context(store, job);
+    g_autoptr(BucketLease) lease = bucket_lease_for_cleaning(&context, options.wait, error);
+    if (!lease)
+        return FALSE;
+
+    g_autoptr(GHashTable) used = g_hash_table_new(NULL, NULL);
+    Collection gc = {.store = store, .context = context, .lease = lease, .used = used};
+    g_mutex_init(&gc.mutex);
+    const gboolean collected = collect(&gc, error);
+    g_mutex_clear(&gc.mutex);
+    if (!collected)
+        return FALSE;
+
+    g_autofree char *locked = size_format(gc.stats.locked);
+    if (gc.stats.locked > 0)
+        job_log(job, "%s of unused chunks are still locked: a later clean-up frees them",
+                locked);
+    *stats = gc.stats;
+    return TRUE;
+}

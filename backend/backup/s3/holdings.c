@@ -1,0 +1,285 @@
+/* What a writer knows of the chunks in the bucket.
+ *
+ * Most chunks of a backup are those of the one before, its parent. The note on a manifest says
+ * until when all chunks of that backup are locked. While that is long enough for the new
+ * backup, they cost no request at all. */
+#include "backend/backup/s3/private.h"
+
+enum { UNCONFIRMED = -1 };
+
+typedef struct {
+    gint64 locked_until; /* 0: it exists without a lock; or UNCONFIRMED */
+    bool is_own;         /* this writer has uploaded or verified it */
+    bool is_used;
+} Holding;
+
+struct BucketHoldings {
+    BackupStore *store;
+    S3Context context;
+    char *parent;          /* may be NULL */
+    gint64 parent_written; /* by the server's clock */
+    gint64 extend_to;
+    gboolean lacks_key; /* the backup is a copy that the store's keys do not decrypt */
+    GMutex mutex;       /* protects the table */
+    GHashTable *chunks; /* ChunkDigest -> Holding */
+};
+
+void bucket_holdings_free(BucketHoldings *holdings)
+{
+    if (!holdings)
+        return;
+
+    g_hash_table_unref(holdings->chunks);
+    g_mutex_clear(&holdings->mutex);
+    g_free(holdings->parent);
+    g_free(holdings);
+}
+
+/* Sets *version to one that has the chunk's data, or NULL. It is downloaded only if somebody
+ * may have replaced it. */
+static gboolean find_sound_version(const BucketHoldings *holdings, const ChunkDigest *digest,
+                                   const S3Object *object, gboolean is_own,
+                                   const S3Version **version, GError **error)
+{
+    const S3Version *only = object->versions->len == 1 ? object->versions->pdata[0] : NULL;
+    if (only && (is_own || only->modified <= holdings->parent_written)) {
+        *version = only;
+        return TRUE;
+    }
+
+    g_auto(ChunkCopy) copy = {0};
+    if (!bucket_search_chunk(holdings->store, holdings->context.job, digest, object, &copy,
+                             error))
+        return FALSE;
+
+    const ChunkState enough = holdings->lacks_key ? CHUNK_SEALED : CHUNK_INTACT;
+    *version = copy.state >= enough ? copy.version : NULL;
+    return TRUE;
+}
+
+/* ---- the parent's chunks ---- */
+
+static gboolean inherit_if_present(const ChunkDigest *digest, const S3Object *object,
+                                   gpointer user, GError **error)
+{
+    BucketHoldings *holdings = user;
+    const S3Version *version;
+    if (!find_sound_version(holdings, digest, object, FALSE, &version, error))
+        return FALSE;
+
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&holdings->mutex);
+    if (version)
+        chunk_table_add(holdings->chunks, digest, &(Holding){0}, sizeof(Holding));
+    return TRUE;
+}
+
+static gboolean add_indexed_chunks(const S3Context *context, const BucketFolder *folder,
+                                   const json_t *manifest, const Holding *holding,
+                                   GHashTable *chunks, GError **error)
+{
+    WIRE_EACH (manifest_file, file, backup_manifest(manifest).files) {
+        if (g_str_has_suffix(file.filename, ".blob"))
+            continue;
+
+        g_autoptr(BackupIndex) index =
+            bucket_folder_read_index(context, folder, manifest, file.filename, error);
+        if (!index)
+            return FALSE;
+
+        for (guint i = 0; i < index->count; i++)
+            chunk_table_add(chunks, backup_index_digest_at(index, i), holding, sizeof *holding);
+    }
+    return TRUE;
+}
+
+static gboolean inherit(BucketHoldings *holdings, const BucketFolder *parent, GError **error)
+{
+    const S3Context *context = &holdings->context;
+    const S3Version *version = bucket_folder_get_manifest(parent);
+    g_auto(S3Reply) reply = {0};
+    if (!bucket_folder_read(context, parent, BACKUP_MANIFEST, version,
+                            blob_max_size(BACKUP_FILE_MAX), &reply, error))
+        return FALSE;
+
+    g_autoptr(json_t) manifest = backup_manifest_parse(reply.body, parent->name, error);
+    if (!manifest)
+        return FALSE;
+
+    /* Chunks under a bucket's default lock in governance mode are uploaded again. */
+    const gboolean is_locking = ((const Bucket *)holdings->store)->lock_seconds > 0;
+    if (is_locking && reply.locked_until && !reply.is_compliant)
+        return TRUE;
+
+    holdings->parent = g_strdup(parent->name);
+    holdings->parent_written = version->modified;
+
+    /* A copy of the bucket has the notes, but not the locks. */
+    const gboolean has_lock = reply.note && reply.is_compliant;
+    const Holding holding = {.locked_until = has_lock ? backup_time_parse(reply.note) : 0};
+    if (holding.locked_until && !is_locking)
+        job_warn(context->job,
+                 "this backup is not locked, unlike the last one: if it should be, "
+                 "see --lock-days of 'gantry storage set'");
+    if (holding.locked_until > wire_now_unix_seconds())
+        return add_indexed_chunks(context, parent, manifest, &holding, holdings->chunks, error);
+
+    g_autoptr(GHashTable) unlocked = chunk_table_new();
+    if (!add_indexed_chunks(context, parent, manifest, &holding, unlocked, error))
+        return FALSE;
+    return bucket_visit_chunks(context, unlocked, inherit_if_present, holdings, error);
+}
+
+static const BucketFolder *choose_parent(const GPtrArray *folders, const char *name)
+{
+    for (guint i = folders->len; i-- > 0;) {
+        const BucketFolder *folder = folders->pdata[i];
+        if (g_strcmp0(folder->name, name) < 0 && bucket_folder_get_manifest(folder) &&
+            !bucket_is_marked_damaged(folder))
+            return folder;
+    }
+    return NULL;
+}
+
+BucketHoldings *bucket_holdings_new(BackupStore *store, const char *name, const Job *job,
+                                    const GPtrArray *folders, GError **error)
+{
+    BucketHoldings *holdings = g_new(BucketHoldings, 1);
+    *holdings = (BucketHoldings){
+        .store = store, .context = bucket_context(store, job), .chunks = chunk_table_new()};
+    g_mutex_init(&holdings->mutex);
+
+    const BucketFolder *parent = choose_parent(folders, name);
+    g_autoptr(GError) failure = NULL;
+    if (!parent || inherit(holdings, parent, &failure))
+        return holdings;
+
+    if (backup_error_is_damage(failure) || s3_error_is_unreadable(failure)) {
+        job_log(job, "cannot build on the backup %s: %s", parent->name, failure->message);
+        return holdings;
+    }
+
+    bucket_holdings_free(holdings);
+    return wire_pass_null(error, &failure);
+}
+
+/* ---- while the backup is written ---- */
+
+gboolean bucket_holdings_has(BucketHoldings *holdings, const ChunkDigest *digest)
+{
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&holdings->mutex);
+    return g_hash_table_contains(holdings->chunks, digest);
+}
+
+static Holding *find_or_add(BucketHoldings *holdings, const ChunkDigest *digest)
+{
+    const Holding unknown = {.locked_until = UNCONFIRMED};
+    if (!g_hash_table_contains(holdings->chunks, digest))
+        chunk_table_add(holdings->chunks, digest, &unknown, sizeof unknown);
+    return g_hash_table_lookup(holdings->chunks, digest);
+}
+
+gboolean bucket_holdings_claim(BucketHoldings *holdings, const ChunkDigest *digest)
+{
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&holdings->mutex);
+    if (g_hash_table_contains(holdings->chunks, digest))
+        return FALSE;
+
+    (void)find_or_add(holdings, digest);
+    return TRUE;
+}
+
+void bucket_holdings_set_lock(BucketHoldings *holdings, const ChunkDigest *digest, gint64 until)
+{
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&holdings->mutex);
+    Holding *holding = find_or_add(holdings, digest);
+    holding->locked_until = until;
+    holding->is_own = true;
+}
+
+void bucket_holdings_use(BucketHoldings *holdings, const BackupIndex *index)
+{
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&holdings->mutex);
+    for (guint i = 0; i < index->count; i++)
+        find_or_add(holdings, backup_index_digest_at(index, i))->is_used = true;
+}
+
+/* ---- before the manifest ---- */
+
+static gboolean fail_for_lost_chunk(GError **error)
+{
+    return wire_fail(error, WIRE_ERROR_STORAGE,
+                     "a chunk was found damaged, or was deleted, while the backup was written: "
+                     "run 'gantry backup verify', and take the backup again");
+}
+
+static gboolean secure_chunk(const ChunkDigest *digest, const S3Object *object, gpointer user,
+                             GError **error)
+{
+    const BucketHoldings *holdings = user;
+    const Holding *holding = g_hash_table_lookup(holdings->chunks, digest);
+    const S3Version *version;
+    if (!find_sound_version(holdings, digest, object, holding->is_own, &version, error))
+        return FALSE;
+    if (!version)
+        return fail_for_lost_chunk(error);
+
+    if (!holdings->extend_to)
+        return TRUE;
+    return s3_extend_lock(&holdings->context, object->key, version->id, holdings->extend_to,
+                          error);
+}
+
+static gboolean check_parent_still_sound(const BucketHoldings *holdings, GError **error)
+{
+    if (!holdings->parent)
+        return TRUE;
+
+    g_autoptr(GPtrArray) folders =
+        bucket_list_folders(&holdings->context, holdings->parent, error);
+    if (!folders)
+        return FALSE;
+    if (folders->len > 0 && bucket_is_marked_damaged(folders->pdata[0]))
+        return fail_for_lost_chunk(error);
+    return TRUE;
+}
+
+static gboolean lacks_key_of(const BackupStore *store, const json_t *manifest)
+{
+    PTR_EACH (const BackupKey, key, store->keys)
+        if (g_strcmp0(key->fingerprint, backup_signing_key_fingerprint(manifest)) == 0)
+            return FALSE;
+    return backup_is_encrypted(manifest);
+}
+
+char *bucket_holdings_secure(BucketHoldings *holdings, const json_t *manifest, gint64 needed,
+                             gint64 until, GError **error)
+{
+    g_autoptr(GHashTable) weak = chunk_table_new();
+    gint64 earliest = until;
+    HASH_EACH (const Holding, holding, holdings->chunks) {
+        if (!holding->is_used)
+            continue;
+
+        if (holding->locked_until < needed)
+            chunk_table_add(weak, HASH_KEY(holding), NULL, 0);
+        else
+            earliest = MIN(earliest, holding->locked_until);
+    }
+
+    if (needed && g_hash_table_size(weak) > 0) {
+        job_log(holdings->context.job, "extending the locks of %u chunks",
+                g_hash_table_size(weak));
+        job_report_progress(holdings->context.job, -1, "extending the locks of older chunks");
+    }
+
+    holdings->extend_to = until;
+    holdings->lacks_key = lacks_key_of(holdings->store, manifest);
+    if (!bucket_visit_chunks(&holdings->context, weak, secure_chunk, holdings, error))
+        return NULL;
+    if (!check_parent_still_sound(holdings, error))
+        return NULL;
+
+    char note[BACKUP_TIME_LENGTH + 1];
+    backup_time_format(earliest, note);
+    return g_strdup(note);
+}

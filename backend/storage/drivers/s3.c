@@ -1,0 +1,109 @@
+#include "backend/storage/drivers/s3.h"
+
+#include "backend/base/error.h"
+#include "backend/s3/object.h"
+#include "backend/storage/drivers/backups_only.h"
+#include "backend/storage/secret.h"
+
+/* clang-format off */
+#define S3_PARAMETERS(X)                                                                       \
+    X(STRING, url) X(STRING, access_key) X(STRING, region) X(STRING, fingerprint)              \
+    X(STRING, proxy) X(INTEGER, timeout) X(INTEGER, lock_days)
+WIRE_STRUCT(S3Parameters, s3_parameters, S3_PARAMETERS)
+/* clang-format on */
+
+/* Proxmox Backup Server claims a prefix with this object. */
+#define PROXMOX_CLAIM ".in-use"
+
+enum { DAY_SECONDS = 86400, QUERY_SECONDS = 10 };
+
+S3Client *storage_s3_client_new(const StorageConfig *storage, GError **error)
+{
+    g_autofree char *secret = NULL;
+    if (!storage_read_secret(storage, "secret", &secret, error))
+        return NULL;
+
+    const S3Parameters given = s3_parameters(storage->parameters);
+    const S3Settings settings = {.url = given.url,
+                                 .access_key = given.access_key,
+                                 .secret = secret,
+                                 .region = given.region,
+                                 .fingerprint = given.fingerprint,
+                                 .proxy = given.proxy,
+                                 .timeout = (guint)given.timeout};
+    return s3_client_new(&settings, error);
+}
+
+gint64 storage_s3_get_lock_seconds(const StorageConfig *storage)
+{
+    return s3_parameters(storage->parameters).lock_days * DAY_SECONDS;
+}
+
+/* A claim on top of Gantry's backups may be an intruder's, and must not hinder a recovery. */
+static gboolean check_unclaimed(const S3Context *context, GError **error)
+{
+    g_autoptr(S3Object) claim = s3_list_key(context, PROXMOX_CLAIM, error);
+    if (!claim)
+        return FALSE;
+    if (!s3_object_get_current(claim))
+        return TRUE;
+
+    g_autoptr(S3Listing) backups = s3_listing_new(context, "backups/");
+    g_autoptr(S3Object) first = NULL;
+    if (!s3_listing_next(backups, &first, error))
+        return FALSE;
+    if (first)
+        return TRUE;
+
+    return wire_fail_field(error, WIRE_ERROR_STATE, "url",
+                           "%s is a datastore of a Proxmox Backup Server: add that server as a "
+                           "storage of the kind pbs, or choose another prefix",
+                           s3_client_get_url(context->client));
+}
+
+/* Writes nothing, so that read-only credentials suffice for a recovery. */
+static gboolean s3_set_up(const StorageConfig *storage, GError **error)
+{
+    g_autoptr(S3Client) client = storage_s3_client_new(storage, error);
+    if (!client)
+        return FALSE;
+
+    const S3Context context = {.client = client};
+    if (!check_unclaimed(&context, error))
+        return FALSE;
+
+    if (storage_s3_get_lock_seconds(storage) == 0)
+        return TRUE;
+    return s3_check_object_lock(&context, error);
+}
+
+/* A bucket has no size. Asking for a missing object is the cheapest request that tests the
+ * address, the credentials and the bucket. */
+static gboolean s3_get_usage(const StorageConfig *storage, StorageUsage *usage, GError **error)
+{
+    g_autoptr(S3Client) client = storage_s3_client_new(storage, error);
+    if (!client)
+        return FALSE;
+
+    const S3Context context = {.client = client,
+                               .deadline =
+                                   g_get_monotonic_time() + QUERY_SECONDS * G_TIME_SPAN_SECOND};
+    g_autoptr(GError) failure = NULL;
+    (void)s3_send(&context, &(S3Request){.method = "GET", .key = PROXMOX_CLAIM}, NULL,
+                  &failure);
+    if (failure && wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
+        return wire_pass(error, &failure);
+
+    *usage = (StorageUsage){0};
+    return TRUE;
+}
+
+const StorageDriver storage_driver_s3 = {
+    .kind = "s3",
+    .label = "S3 bucket",
+    .parameters = "url access_key secret lock_days region fingerprint proxy timeout",
+    .needed = 2,
+    .set_up = s3_set_up,
+    .get_usage = s3_get_usage,
+    STORAGE_BACKUPS_ONLY,
+};
