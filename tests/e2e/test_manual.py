@@ -25,6 +25,7 @@ CLUSTER_PAGES = ("clusters", "command-line", "migration", "placement", "replicat
 TESTED_ELSEWHERE = ("drills", "rented-server")  # test_drills.py, test_network_rented.py
 NOT_RUN = {
     r"storage add \w+ (btrfs|nfs|rbd|cifs|iscsi|lvm|pbs) ": "needs that file system or server",
+    r" --lock-days ": "needs an S3 server: test_backup_s3.py",
     r"storage (scan iscsi|show san)|san:lun-": "needs a SAN",
     r"gantry ceph init ": "needs Ceph's daemons: test_ceph.py",
     r"gantry notify |--ping ": "needs a mail server or the internet",

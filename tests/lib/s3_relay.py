@@ -1,0 +1,76 @@
+#!/usr/bin/env python3
+"""s3_relay.py HOST - stands at http://127.0.0.1:7480 before the lab's S3 server, and spoils requests as the word in
+/run/s3-fault says. It is also a proxy, for that server alone. Requests are listed in /run/s3-requests."""
+import contextlib
+import http.client
+import http.server
+import itertools
+import select
+import socket
+import ssl
+import sys
+from pathlib import Path
+
+HOST = sys.argv[1]
+TRUST = ssl.create_default_context(cafile="/srv/local/s3/public.crt")
+TURNS = itertools.cycle(["slow-down", "", "", "cut", "", "", "lost-reply", "", "", "half", "", ""])
+# The fault: a part of the requests that it hits, and the answer to them.
+REFUSALS = {
+    "slow-down": ("", 503, "<Error><Code>SlowDown</Code></Error>"),
+    "no-chunks": ("/chunks/", 503, "<Error><Code>SlowDown</Code></Error>"),
+    "bare-404": ("/chunks/", 404, "<html>not found</html>"),
+    "no-versions": ("versions=", 501, "<Error><Code>NotImplemented</Code></Error>"),
+    "no-list": ("prefix=backups", 200, "<html>welcome</html>"),
+    "read-only": ("PUT ", 403, "<Error><Code>AccessDenied</Code></Error>"),
+    "region": ("", 400, "<Error><Code>AuthorizationHeaderMalformed</Code><Region>eu-west-3</Region></Error>"),
+}
+
+
+class Relay(http.server.BaseHTTPRequestHandler):
+    def log_message(self, *_):
+        with open("/run/s3-requests", "a") as log:
+            print(self.command, self.path, file=log)
+
+    def answer(self, status, headers, body, share=1):
+        self.send_response(status)
+        for name, value in headers:
+            if name.lower().startswith("x-amz"):
+                self.send_header(name, value)
+        self.send_header("Content-Length", len(body))
+        self.end_headers()
+        self.wfile.write(body[:int(len(body) * share)])
+
+    def relay(self):
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        fault = Path("/run/s3-fault").read_text().strip()
+        if fault == "flaky":
+            fault = next(TURNS)
+        if fault == "cut":
+            return
+        if fault in REFUSALS and REFUSALS[fault][0] in self.requestline:
+            self.answer(REFUSALS[fault][1], [], REFUSALS[fault][2].encode())
+            return
+
+        with contextlib.closing(http.client.HTTPSConnection(HOST, context=TRUST)) as server:
+            server.request(self.command, self.path, body, dict(self.headers))
+            reply = server.getresponse()
+            if fault != "lost-reply":
+                self.answer(reply.status, reply.getheaders(), reply.read(), 0.5 if fault == "half" else 1)
+
+    do_GET = do_HEAD = do_PUT = do_DELETE = relay
+
+    def do_CONNECT(self):
+        with socket.create_connection(tuple(HOST.split(":"))) as server, contextlib.suppress(OSError):
+            self.answer(200, [], b"")
+            other = {server: self.connection, self.connection: server}
+            while data := (source := select.select(list(other), [], [])[0][0]).recv(1 << 16):
+                other[source].sendall(data)
+
+
+class Server(http.server.ThreadingHTTPServer):
+    request_queue_size = 64
+
+
+with Server(("127.0.0.1", 7480), Relay) as listener:
+    print("ready", flush=True)
+    listener.serve_forever()
