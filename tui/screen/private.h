@@ -36,6 +36,7 @@ struct Screen {
     FILE *paint, *keys; /* ncurses's output (a memory file) and input */
     TtyWriter *relay;
     ScreenStyle styles[ROLE_COUNT];
+    gint64 rewritten; /* monotonic time at which every cell was last written */
     Skin *skin;
     int cursor_row, cursor_column;
     ScreenMouse mouse;

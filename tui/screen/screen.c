@@ -463,8 +463,24 @@ bool screen_begin_frame(Screen *screen)
     return true;
 }
 
+/* The kernel and daemons write over a machine's own console. Writing every cell again removes
+ * their messages, without the flicker of clearing the screen. */
+static void rewrite_linux_console(Screen *screen)
+{
+    enum { INTERVAL = 10 * G_USEC_PER_SEC };
+    const gint64 now = g_get_monotonic_time();
+    if (!g_str_has_prefix(screen->term, "linux") || now - screen->rewritten < INTERVAL)
+        return;
+
+    screen->rewritten = now;
+    (void)mvcur(-1, -1, 0, 0); /* a message has also moved the cursor */
+    (void)redrawwin(stdscr);
+}
+
 void screen_end_frame(Screen *screen)
 {
+    rewrite_linux_console(screen);
+
     bool shown = screen->cursor_row >= 0 && screen->cursor_row < LINES &&
                  screen->cursor_column >= 0 && screen->cursor_column < COLS;
     if (shown)
