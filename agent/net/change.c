@@ -2,14 +2,17 @@
 
 #include "agent/guest/inventory/guests.h"
 #include "agent/guest/inventory/settings.h"
+#include "agent/net/management.h"
 #include "agent/task/start.h"
 #include "backend/base/error.h"
 #include "backend/base/proc.h"
+#include "backend/base/program.h"
 #include "backend/base/text.h"
 #include "backend/base/wait.h"
 #include "backend/guest/refs_bridge.h"
 #include "backend/guest/spec/spec.h"
 #include "backend/net/apply.h"
+#include "backend/net/dns.h"
 #include "backend/net/files.h"
 #include "backend/net/kernel.h"
 #include "backend/net/known_good.h"
@@ -23,7 +26,9 @@
 #include <string.h>
 
 #define NET_JOURNAL(X)                                                                         \
-    X(STRING, manager) X(STRING, applied) X(STRING, earlier) X(STRING, boot) X(JSON, kernel)
+    X(STRING, manager)                                                                         \
+    X(STRING, applied)                                                                         \
+    X(STRING, earlier) X(STRING, boot) X(JSON, kernel) X(BOOLEAN, dns) X(STRING, resolv_conf)
 WIRE_STRUCT(NetJournal, net_journal, NET_JOURNAL)
 
 enum { POLL_INTERVAL = 200 /* ms */ };
@@ -141,36 +146,71 @@ NetPlan *net_change_build_plan(NetAction action, const NetworkPlanParams *params
 }
 
 /* Journals how to undo the change before touching any link: "kernel", the state to restore;
- * "applied", the new stanzas; and "boot", the boot in which these are valid. Under
- * systemd-networkd it also has "manager", and "earlier", the old stanzas. */
-static gboolean apply_plan(const TaskRequest *request, const NetPlan *plan, json_t *journal,
-                           const Job *job, GError **error)
+ * "applied", the new stanzas; and "boot", the boot in which these are valid. */
+static gboolean apply_to_links(const NetPlan *plan, json_t *journal, const Job *job,
+                               GError **error)
 {
     const NetTransition step = {plan->manager, plan->before, plan->after, plan->kernel, job};
+    g_autofree char *applied = net_config_render(plan->after, NULL, NULL);
+    g_autofree char *encoded = g_base64_encode((const guchar *)applied, strlen(applied) + 1);
+    g_autofree char *boot = proc_boot_id();
+
+    json_object_set_new(journal, "kernel", net_snapshot_links_to_be_changed(&step));
+    json_object_set_new(journal, "applied", json_string(encoded));
+    wire_set_string(journal, "boot", boot);
+    if (!job_save_journal(job, journal, error))
+        return FALSE;
+
+    if (!net_apply(&step, error))
+        return FALSE;
+    net_restore_unmanaged_ips_and_routes(&step);
+    net_warn_of_firewall_conflicts(&step);
+    return TRUE;
+}
+
+/* Journals "dns" if the resolver changes, and the text of a plain "resolv_conf", which a DHCP
+ * client may overwrite. Under systemd-networkd: "manager", and "earlier", the old stanzas. */
+static void begin_journal(json_t *journal, const TaskRequest *request, const NetPlan *plan)
+{
     json_object_set_new(journal, "began", json_string(request->method));
+    wire_set_boolean(journal, "dns", plan->dns_servers != NULL);
+
+    const gboolean dhcp =
+        net_config_uses_address_method(plan->after, plan->network, NULL, "dhcp");
+    if ((dhcp || plan->dns_servers) && net_dns_detect_resolver() == NET_RESOLVER_FILE) {
+        g_autofree char *text = net_file_read(NET_RESOLV_CONF, NULL);
+        json_object_set_new(journal, "resolv_conf", json_string(text));
+    }
+
     if (net_manager_uses_networkd(plan->manager)) {
         g_autofree char *earlier = net_config_render(plan->before, NULL, NULL);
         wire_set_nonempty_string(journal, "manager", net_manager_name(plan->manager));
         json_object_set_new(journal, "earlier", json_string(earlier));
     }
-    if (!job_save_journal(job, journal, error) ||
-        !net_trial_begin(gantryd_state_directory(request), request->id, plan->files, error))
+}
+
+static gboolean apply_plan(const TaskRequest *request, const NetPlan *plan, json_t *journal,
+                           const Job *job, GError **error)
+{
+    begin_journal(journal, request, plan);
+    if (!job_save_journal(job, journal, error))
         return FALSE;
+    if (!net_trial_begin(gantryd_state_directory(request), request->id, plan->files, error))
+        return FALSE;
+
+    /* Unprivileged daemons read what the change and its hooks create. */
+    (void)program_reset_umask();
     PTR_EACH (const NetFile, file, plan->files)
         if (!net_file_install(file, error))
             return FALSE;
-    g_autofree char *applied = net_config_render(plan->after, NULL, NULL),
-                    *boot = proc_boot_id();
-    g_autofree char *encoded = g_base64_encode((const guchar *)applied, strlen(applied) + 1);
-    json_object_set_new(journal, "kernel", net_snapshot_links_to_be_changed(&step));
-    json_object_set_new(journal, "applied", json_string(encoded));
-    wire_set_string(journal, "boot", boot);
+
     job_log(job, "%s", plan->difference->str);
     job_report_progress(job, -1, "applying the new network configuration");
-    if (!job_save_journal(job, journal, error) || !net_apply(&step, error))
+    if (plan->manager != NET_MANAGER_NONE && !apply_to_links(plan, journal, job, error))
         return FALSE;
-    net_restore_unmanaged_ips_and_routes(&step);
-    net_warn_of_firewall_conflicts(&step);
+    if (!net_dns_apply(plan, job, error))
+        return FALSE;
+
     return net_trial_set_deadline(gantryd_state_directory(request), NET_CONFIRM, error);
 }
 
@@ -246,6 +286,18 @@ static gboolean roll_back_network_links(const NetConfig *applied, const json_t *
     return !failure || wire_pass(error, &failure);
 }
 
+static gboolean roll_back_resolver(const json_t *journal, GError **error)
+{
+    const NetJournal saved = net_journal(journal);
+    g_autofree char *text = net_file_read(NET_RESOLV_CONF, NULL);
+
+    if (saved.resolv_conf && g_strcmp0(text, saved.resolv_conf) != 0)
+        return net_file_write(NET_RESOLV_CONF, saved.resolv_conf, error);
+    if (saved.dns)
+        return net_dns_reload(TRUE, error);
+    return TRUE;
+}
+
 /* Rolls back the network change, unless it was confirmed. *undone: whether there was anything
  * to undo. The links are restored even if the files cannot be, to keep the node reachable. */
 static gboolean revert_unless_confirmed(const TaskRequest *request, const json_t *journal,
@@ -260,8 +312,12 @@ static gboolean revert_unless_confirmed(const TaskRequest *request, const json_t
     if (*undone)
         job_report_progress(job, -1, "restoring the previous network configuration");
     gboolean files = net_trial_undo(gantryd_state_directory(request), NULL, error);
-    return (!applied || roll_back_network_links(applied, journal, job, files ? error : NULL)) &&
-           files;
+    if (applied && !roll_back_network_links(applied, journal, job, files ? error : NULL))
+        return FALSE;
+    if (!files)
+        return FALSE;
+
+    return *undone ? roll_back_resolver(journal, error) : TRUE;
 }
 
 static void save_known_good_config(const TaskRequest *request, const NetConfig *config,
@@ -287,7 +343,7 @@ static gboolean apply_and_await_confirmation(const TaskRequest *request, const N
     gboolean ended = revert_unless_confirmed(request, journal, job, &undone, &undo_failure);
     /* Check again: only the rename of the trial file decides if the change was confirmed. */
     if (net_trial_is_confirmed(gantryd_state_directory(request), request->id)) {
-        if (!net_manager_uses_networkd(plan->manager))
+        if (plan->manager != NET_MANAGER_NONE && !net_manager_uses_networkd(plan->manager))
             save_known_good_config(request, plan->after, job);
         *result = json_pack("{s:o}", "network", wire_json_string_new(plan->network));
         return TRUE;
@@ -323,11 +379,28 @@ static gboolean run_network_change(const TaskRequest *request, const Job *job, j
     return apply_and_await_confirmation(request, plan, job, result, error);
 }
 
+static gboolean prepare_node_task(TaskStart *start, GError **error)
+{
+    task_start_set_object(start, "network", start->agent->node, "");
+    return TRUE;
+}
+
+static gboolean run_setup(const TaskRequest *request, const Job *job, json_t **result,
+                          GError **error)
+{
+    g_autoptr(NetPlan) plan = net_management_plan(request->params, error);
+    if (!plan)
+        return FALSE;
+    if (!net_manager_check_dhcp(plan->manager, plan->after, plan->network, error))
+        return FALSE;
+
+    return apply_and_await_confirmation(request, plan, job, result, error);
+}
+
 static gboolean prepare_restore_task(TaskStart *start, GError **error)
 {
     add_local_guests_to_params(start);
-    task_start_set_object(start, "network", start->agent->node, "");
-    return TRUE;
+    return prepare_node_task(start, error);
 }
 
 /* Restores the last known good network. Removing a bridge that is in use only warns, since the
@@ -380,6 +453,15 @@ const TaskKind net_task_kinds[] = {KIND("network.add", NET_ADD),
                                    KIND("network.bridge", NET_BRIDGE),
                                    KIND("network.remove", NET_REMOVE),
                                    KIND("network.set", NET_SET),
+                                   {.method = "network.setup",
+                                    .lane = TASK_LANE_POWER,
+                                    .check = prepare_node_task,
+                                    .run = run_setup,
+                                    .recover = recover_network_change},
+                                   {.method = "network.ports_up",
+                                    .lane = TASK_LANE_POWER,
+                                    .check = prepare_node_task,
+                                    .run = net_management_run_ports_up},
                                    {.method = "network.restore",
                                     .lane = TASK_LANE_POWER,
                                     .check = prepare_restore_task,
@@ -389,19 +471,33 @@ const TaskKind net_task_kinds[] = {KIND("network.add", NET_ADD),
 
 /* ---- at boot ---- */
 
+static gboolean undo_unconfirmed(GError **error)
+{
+    g_autoptr(AgentConfig) config = conf_agent_load(NULL, error);
+    if (!config)
+        return FALSE;
+
+    gboolean undone = FALSE;
+    if (!net_trial_undo(config->state, &undone, error))
+        return FALSE;
+    if (!undone)
+        return TRUE;
+
+    /* netplan's generator and systemd-resolved have already read the unconfirmed files. */
+    g_autofree char *netplan = g_find_program_in_path("netplan");
+    if (netplan && !networkd_run_netplan_generate(error))
+        return FALSE;
+
+    puts("an unconfirmed network change was undone");
+    return net_dns_reload(FALSE, error);
+}
+
 int net_undo_unconfirmed_main(int argc, char **argv)
 {
-    gboolean undone = FALSE;
     g_autoptr(GError) error = NULL;
-    g_autoptr(AgentConfig) config = conf_agent_load(NULL, &error);
-    /* Rerun netplan after the undo: its generator has already run on the unconfirmed files. */
-    g_autofree char *netplan = g_find_program_in_path("netplan");
-    if (config && net_trial_undo(config->state, &undone, &error) &&
-        (!undone || !netplan || networkd_run_netplan_generate(&error))) {
-        if (undone)
-            puts("an unconfirmed network change was undone");
+    if (undo_unconfirmed(&error))
         return 0;
-    }
+
     fprintf(stderr, "gantryd: %s\n", error->message);
     return 1;
 }

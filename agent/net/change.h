@@ -1,5 +1,5 @@
-/* net/change - the tasks network.set, add, bridge, remove and restore: change a network, and
- * roll back unless a user confirms over the new network that it works.
+/* net/change - the tasks network.setup, set, add, bridge, remove and restore: change a network,
+ * and roll back unless a user confirms over the new network that it works.
  *
  *   1. the files (backend/net/files.h) and the kernel's state (kernel.h) are saved
  *   2. the files are written and applied, and the kernel is compared with them (apply.h)

@@ -2,14 +2,16 @@
  * change.h. */
 #include "agent/agent.h"
 #include "agent/net/change.h"
+#include "agent/net/management.h"
 #include "agent/rpc/handlers.h"
 #include "backend/net/files.h"
 #include "backend/net/kernel.h"
 #include "backend/net/known_good.h"
 #include "backend/net/networkd.h"
+#include "backend/net/probe.h"
 #include "backend/wire/message.h"
 
-enum { DEADLINE = 20000 /* ms */, WARNINGS_MAX = 20 };
+enum { DEADLINE = 20000 /* ms */, TEST_DEADLINE = 58000 /* ms */, WARNINGS_MAX = 20 };
 
 #define NETWORK_JOB(X) X(TEXT, state) X(TEXT, node) X(JSON, params) X(BOOLEAN, is_admin)
 WIRE_STRUCT(NetworkJob, network_job, NETWORK_JOB)
@@ -162,10 +164,48 @@ static gpointer run_confirm_network_change(gpointer data, GError **error)
                : NULL;
 }
 
+/* ---- the management network ---- */
+
+static gpointer describe_management(gpointer data, GError **error)
+{
+    return net_management_describe(network_job(data).node, error);
+}
+
+static gpointer plan_setup(gpointer data, GError **error)
+{
+    g_autoptr(NetPlan) plan = net_management_plan(network_job(data).params, error);
+    if (!plan)
+        return NULL;
+
+    g_auto(GStrv) addresses = net_config_addresses(plan->after, plan->network, NULL);
+    json_t *answer = net_plan_to_json(plan);
+    json_object_set_new(answer, "addresses", wire_array_from_strv(addresses));
+    return answer;
+}
+
+static gpointer run_test(gpointer data, GError **error)
+{
+    const NetworkTestParams params = network_test_params(data);
+    json_t *checks = net_probe_run(WIRE_OR(params, name, NET_PROBE_NAME), error);
+    if (!checks)
+        return NULL;
+    return json_pack("{s:o}", "checks", checks);
+}
+
+/* The test has its own queue, so that it does not delay the confirmation of a change. */
+static void serve_test(Request *request)
+{
+    request_serve_in_worker(request, "the network test", TEST_DEADLINE, run_test,
+                            json_incref(request->params), wire_json_free);
+}
+
 const HandlerRow handlers_net[] = {
     {"network.confirm", serve_in_worker, .run = run_confirm_network_change},
     {"network.list", serve_in_worker, .run = list_networks},
     {"network.plan", serve_in_worker, .run = plan_network_change},
     {"network.restore_plan", serve_in_worker, .run = plan_restore},
+    {"network.management", serve_in_worker, .run = describe_management},
+    {"network.setup_plan", serve_in_worker, .run = plan_setup},
+    {"network.test", serve_test},
     {NULL, NULL},
 };

@@ -4,6 +4,7 @@
 #include "backend/base/proc.h"
 #include "backend/base/program.h"
 #include "backend/net/address.h"
+#include "backend/net/dns.h"
 #include "backend/net/files.h"
 #include "backend/net/kernel.h"
 #include "backend/net/networkd.h"
@@ -359,10 +360,17 @@ gboolean net_apply(const NetTransition *transition, GError **error)
     for (char **name = names; *name; name++)
         copy_dhcp_lease_to_bridge_or_bond(transition, *name);
     stop_networks(transition, names);
-    return remove_stale_links_and_addresses(transition, names, error) &&
-           prepare_mac_addresses(transition, names, error) &&
-           start_networks(transition, names, error) &&
-           net_verify_change_applied(transition, (const char *const *)names, error);
+
+    if (!remove_stale_links_and_addresses(transition, names, error))
+        return FALSE;
+    if (!prepare_mac_addresses(transition, names, error))
+        return FALSE;
+    if (!start_networks(transition, names, error))
+        return FALSE;
+    if (!net_dns_update_resolvconf(transition, error))
+        return FALSE;
+
+    return net_verify_change_applied(transition, (const char *const *)names, error);
 }
 
 /* ---- addresses and routes that are in no file ---- */

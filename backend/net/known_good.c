@@ -2,6 +2,7 @@
 
 #include "backend/base/error.h"
 #include "backend/net/address.h"
+#include "backend/net/dns.h"
 #include "backend/net/files.h"
 #include "backend/net/kernel.h"
 #include "backend/net/plan_private.h"
@@ -281,6 +282,8 @@ NetPlan *net_known_good_make_restore_plan(const char *state, gint64 *kept, GErro
             first_warning = g_strdup(plan->warnings->pdata[0]);
         if (!plan->difference->len)
             continue;
+
+        net_dns_follow_stanzas(plan);
         *kept = kept_network(entry).time;
         return net_plan_check_managers(plan, error) ? g_steal_pointer(&plan) : NULL;
     }

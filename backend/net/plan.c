@@ -3,6 +3,7 @@
 #include "backend/base/error.h"
 #include "backend/base/text.h"
 #include "backend/net/address.h"
+#include "backend/net/dns.h"
 #include "backend/net/files.h"
 #include "backend/net/kernel.h"
 #include "backend/wire/message.h"
@@ -23,6 +24,8 @@ void net_plan_free(NetPlan *plan)
     g_ptr_array_unref(plan->files);
     g_string_free(plan->difference, TRUE);
     g_ptr_array_unref(plan->warnings);
+    g_strfreev(plan->dns_servers);
+    g_free(plan->resolv_conf);
     g_free(plan);
 }
 
@@ -325,7 +328,25 @@ static gboolean apply_change_to_planned_config(NetPlan *plan, const NetChange *c
     return check_network_exists(plan, error) && net_plan_check_removal(plan, error);
 }
 
-static gboolean collect_changed_files(NetPlan *plan, GError **error)
+gboolean net_plan_set_options(NetPlan *plan, const char *family, const char *const *options,
+                              GError **error)
+{
+    const NetChange change = {
+        .action = NET_SET, .network = plan->network, .family = family, .options = options};
+    g_autoptr(NetPlan) step =
+        net_plan_new_empty(plan->network, plan->kernel, plan->manager,
+                           net_config_copy(plan->after), net_config_copy(plan->after));
+    if (!apply_change_to_planned_config(step, &change, error))
+        return FALSE;
+
+    net_config_free(plan->after);
+    plan->after = g_steal_pointer(&step->after);
+    PTR_EACH (const char, warning, step->warnings)
+        net_plan_warn(plan, "%s", warning);
+    return TRUE;
+}
+
+gboolean net_plan_collect_files(NetPlan *plan, GError **error)
 {
     for (guint i = 0; i < plan->after->files->len; i++) {
         const NetConfigFile *was = plan->before->files->pdata[i];
@@ -340,8 +361,7 @@ static gboolean collect_changed_files(NetPlan *plan, GError **error)
         g_string_append(plan->difference, difference);
         g_ptr_array_add(plan->files, net_file_new(is->path, is->text));
     }
-    return plan->files->len ||
-           wire_fail(error, WIRE_ERROR_STATE, "%s already has these settings", plan->network);
+    return TRUE;
 }
 
 NetPlan *net_plan_new_empty(const char *network, json_t *kernel, NetManager manager,
@@ -364,10 +384,15 @@ NetPlan *net_plan_new_for_kernel_state(const NetChange *change, const NetConfig 
 {
     g_autoptr(NetPlan) plan = net_plan_new_empty(
         change->network, kernel, manager, net_config_copy(config), net_config_copy(config));
-    return apply_change_to_planned_config(plan, change, error) &&
-                   collect_changed_files(plan, error)
-               ? g_steal_pointer(&plan)
-               : NULL;
+    if (!apply_change_to_planned_config(plan, change, error))
+        return NULL;
+    if (!net_plan_collect_files(plan, error))
+        return NULL;
+
+    if (!plan->files->len)
+        return wire_fail_null(error, WIRE_ERROR_STATE, "%s already has these settings",
+                              plan->network);
+    return g_steal_pointer(&plan);
 }
 
 gboolean net_plan_check_managers(NetPlan *plan, GError **error)
@@ -402,5 +427,15 @@ NetPlan *net_plan_new(const NetChange *change, GError **error)
         return NULL;
     g_autoptr(NetPlan) plan = net_plan_new_for_kernel_state(
         change, config, kernel, net_manager_detect_ifupdown(), error);
-    return plan && net_plan_check_managers(plan, error) ? g_steal_pointer(&plan) : NULL;
+    if (!plan)
+        return NULL;
+    if (!net_plan_check_managers(plan, error))
+        return NULL;
+
+    /* Options that only move to a bridge, or go with their network, are no wish for other DNS.
+     */
+    for (const char *const *option = change->options; *option && !plan->dns_servers; option++)
+        if (g_str_has_prefix(*option, "dns"))
+            net_dns_follow_stanzas(plan);
+    return g_steal_pointer(&plan);
 }

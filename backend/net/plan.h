@@ -21,13 +21,15 @@ typedef struct {
 } NetChange;
 
 typedef struct {
-    char *network; /* name of the changed network; for NET_BRIDGE, the bridge's name */
-    NetManager manager;
-    json_t *kernel; /* the state that the plan is based on: kernel.h */
+    char *network;      /* name of the changed network; for NET_BRIDGE, the bridge's name */
+    NetManager manager; /* NET_MANAGER_NONE: only the resolver changes */
+    json_t *kernel;     /* the state that the plan is based on: kernel.h */
     NetConfig *before, *after;
     GPtrArray *files;    /* of NetFile: the changed files, with their new text */
     GString *difference; /* diff of all files, from interfaces_diff() */
     GPtrArray *warnings; /* of char *: sentences */
+    GStrv dns_servers;   /* to be in use afterwards; NULL if the resolver is not changed */
+    char *resolv_conf;   /* that file's new text, unless a program writes it; see dns.h */
 } NetPlan;
 
 /* Plans a change against the node's current state. Blocks. Fails with WIRE_ERROR_NOT_FOUND;

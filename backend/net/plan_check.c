@@ -274,11 +274,6 @@ static void warn_of_unusual_config(NetPlan *plan)
         net_plan_warn(plan, "No 'auto' line names %s, so it does not come up at boot.", name);
     if (is_option_changed(plan, NULL, "mtu") && find_guest_port(plan))
         net_plan_warn(plan, "Running guests on %s see the new MTU when they next start.", name);
-    if (is_option_changed(plan, NULL, "dns-nameservers") &&
-        !net_manager_uses_networkd(plan->manager) &&
-        !g_file_test("/sbin/resolvconf", G_FILE_TEST_IS_EXECUTABLE))
-        net_plan_warn(plan, "dns-nameservers has no effect without resolvconf. Install it, or "
-                            "edit /etc/resolv.conf.");
     for (const char *const *option = (const char *[]){"bridge-pvid", "bridge-access", NULL};
          *option && plan->manager == NET_MANAGER_IFUPDOWN; option++)
         if (planned_option_value(plan, *option))

@@ -123,6 +123,10 @@ static void strip_stanza_to_port_options(NetPlan *plan, const char *port, guint 
 {
     const InterfaceStanza *old = net_config_nth_stanza(plan->before, port, NULL, nth);
     PTR_EACH (const InterfaceLine, line, old->options) {
+        /* The plan may already have changed such an option. */
+        if (is_link_level_option(line) && !net_option_is_hook(line->name))
+            continue;
+
         g_autoptr(GStrvBuilder) kept = g_strv_builder_new();
         PTR_EACH (const InterfaceLine, other, old->options)
             if (strcmp(other->name, line->name) == 0 && is_link_level_option(other))
@@ -174,33 +178,48 @@ static void warn_of_lost_addresses(NetPlan *plan, const char *port)
         net_plan_warn(plan, "%s gives up the address that it has from DHCP.", port);
 }
 
-static gboolean move_port_config_to_master(NetPlan *plan, const char *port, gboolean inet,
-                                           gboolean inet6, GError **error)
+void net_plan_strip_addresses(NetPlan *plan, const char *link)
+{
+    g_autoptr(GPtrArray) own = net_config_find_stanzas(plan->before, link, NULL);
+    for (guint i = own->len; i-- > 0;)
+        if (net_stanza_has_address(own->pdata[i]))
+            strip_stanza_to_port_options(plan, link, i);
+}
+
+gboolean net_plan_move_addresses(NetPlan *plan, const char *link, gboolean inet, gboolean inet6)
 {
     g_autoptr(GPtrArray) all = net_config_find_stanzas(plan->before, NULL, NULL);
-    g_autofree char *alias = g_strconcat(port, ":", NULL);
-    g_auto(GStrv) live = net_kernel_addresses(net_kernel_find_link(plan->kernel, port), "inet");
+    g_autofree char *alias = g_strconcat(link, ":", NULL);
     gboolean moved = FALSE;
+
     PTR_EACH (const InterfaceStanza, stanza, all) {
         gboolean is_alias = g_str_has_prefix(stanza->name, alias);
-        if ((!is_alias && strcmp(stanza->name, port) != 0) || !net_stanza_has_address(stanza))
+        if ((!is_alias && strcmp(stanza->name, link) != 0) || !net_stanza_has_address(stanza))
             continue;
-        copy_stanza_to_bridge_or_bond(
-            plan, stanza, port,
-            !is_alias && (strcmp(stanza->family, "inet6") == 0 ? inet6 : inet));
+
+        const gboolean replaced = g_str_equal(stanza->family, "inet6") ? inet6 : inet;
+        copy_stanza_to_bridge_or_bond(plan, stanza, link, replaced && !is_alias);
         if (is_alias)
             net_config_remove_network(plan->after, stanza->name);
         moved = TRUE;
     }
-    g_autoptr(GPtrArray) own = net_config_find_stanzas(plan->before, port, NULL);
-    for (guint i = own->len; i-- > 0;)
-        if (net_stanza_has_address(own->pdata[i]))
-            strip_stanza_to_port_options(plan, port, i);
+
+    net_plan_strip_addresses(plan, link);
+    return moved;
+}
+
+static gboolean move_port_config_to_master(NetPlan *plan, const char *port, gboolean inet,
+                                           gboolean inet6, GError **error)
+{
+    g_auto(GStrv) live = net_kernel_addresses(net_kernel_find_link(plan->kernel, port), "inet");
+    const gboolean moved = net_plan_move_addresses(plan, port, inet, inet6);
     if (!moved && *live && !inet)
         return wire_fail(error, WIRE_ERROR_STATE,
                          "%s has the address %s, which is in no interfaces file and would stop "
                          "working: add it first with 'gantry network %s %s address=%s'",
-                         port, *live, own->len ? "set" : "add", port, *live);
+                         port, *live,
+                         net_config_has_network(plan->before, port) ? "set" : "add", port,
+                         *live);
     if (moved || *live)
         give_port_mac_to_master(plan, port);
     warn_of_lost_addresses(plan, port);

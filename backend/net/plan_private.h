@@ -12,6 +12,11 @@ NetPlan *net_plan_new_empty(const char *network, json_t *kernel, NetManager mana
 /* Runs the checks of manager.h on all networks that the plan affects. */
 gboolean net_plan_check_managers(NetPlan *plan, GError **error);
 void net_plan_warn(NetPlan *plan, const char *format, ...) G_GNUC_PRINTF(2, 3);
+/* Edits plan->network as NET_SET does, on top of the edits that plan->after already has. */
+gboolean net_plan_set_options(NetPlan *plan, const char *family, const char *const *options,
+                              GError **error);
+/* Fills plan->files and plan->difference from the edits. */
+gboolean net_plan_collect_files(NetPlan *plan, GError **error);
 
 /* Validates one option as the user gave it. The value may be empty. */
 gboolean net_plan_check_option(NetPlan *plan, const char *option, const char *value,
@@ -29,6 +34,11 @@ gboolean net_plan_is_gateway_on_link(const NetPlan *plan, const InterfaceStanza 
  * dropped. */
 gboolean net_plan_move_port_config_to_master(NetPlan *plan, gboolean inet, gboolean inet6,
                                              GError **error);
+/* Does that for one link, with plan->network as the target. Returns whether it had any. */
+gboolean net_plan_move_addresses(NetPlan *plan, const char *link, gboolean inet,
+                                 gboolean inet6);
+/* Leaves only the options of the link itself in its stanzas. */
+void net_plan_strip_addresses(NetPlan *plan, const char *link);
 /* Keeps a bridge accepting IPv6 router advertisements if it or a port has an address from
  * one. */
 void net_plan_keep_slaac(NetPlan *plan);

@@ -191,6 +191,11 @@ def networks(call):
     call.lab.sh("printf 'iface vmbr9 inet manual\\n  bridge-ports none\\n' >>/etc/network/interfaces")
     call("network.restore_plan")
     confirmed("network.restore")
+    call.lab.sh("rm -f /etc/resolv.conf")
+    call("network.setup_plan", dns="127.0.0.1")
+    confirmed("network.setup", dns="127.0.0.1")
+    call("network.test")
+    call("network.ports_up")
 
     for zone in ("a", "b"):
         call("zone.add", zone=zone)

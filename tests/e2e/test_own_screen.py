@@ -86,11 +86,8 @@ def set_up(lab, screen):
         screen.type("C-u", "Europe/Berlin")
         submit(screen, "Time zone +Europe/Berlin")
         select(screen, "Network")
-        form(screen, "Enter", "Change the network: vmbr0")
-        screen.shows(r"Ports +\[ eth0")
-        screen.go("PageDown", r"Configured +\[ static", r"Addresses +\[ 10\.77\.")
-        screen.type("Escape")
-        screen.no_dialog()
+        screen.go("Enter", "Management network", r"\[x\] eth0", r"Address +\[ 10\.77\.")
+        screen.go("Escape", "─ Set up")
     with proves("a bridge is made by a form, and stays when it is confirmed"):
         screen.go([":", "add a network", "Enter"], "─ Add a network", r"Type +\[ bridge")
         screen.go(["vmbr1", "PageDown", "Tab", "10.9.9.1/24"], r"Addresses +\[ 10\.9\.9\.1/24")

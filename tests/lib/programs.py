@@ -11,7 +11,8 @@ import re
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-REQUIRED = {"apt", "coreutils", "dpkg", "gzip", "mount", "passwd", "tar", "util-linux"}  # Debian's priority "required"
+# Debian's priority "required"
+REQUIRED = {"apt", "coreutils", "dpkg", "gzip", "libc-bin", "mount", "passwd", "tar", "util-linux"}
 OWN = {"gantry", "gantryd"}
 STARTS = re.compile(r"base/(program|subprocess)\.h|storage/tool\.h|execvp")
 NAME = r'\s*"([a-z][a-z0-9-]*)"'

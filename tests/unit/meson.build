@@ -56,6 +56,7 @@ if build_agent
     ['guest/needs', [guest]],
     ['network/net', [net]],
     ['network/net_plan', [net]],
+    ['network/net_setup', [net]],
     ['node/ceph', [ceph]],
     ['node/new_node', [node, peer]],
     ['node/node', [node]],

@@ -421,7 +421,7 @@ static bool handle_pasted_key(Console *console, const View *view, Key key)
     }
     if (top)
         return !top->class->takes_text || key < 32 || key >= KEY_FIRST;
-    if (console->filtering)
+    if (console->filtering || (view->class->takes_text && view->class->takes_text(view->self)))
         return key < 32 || key >= KEY_FIRST;
     return !view->class->whole;
 }

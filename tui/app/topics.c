@@ -37,8 +37,8 @@ static const Topic table[] = {
     {"SPICE and audio", "sound rdp add device enhancements",
      "Gantry has neither. Use RDP, or press a and then V for VNC.", "guests"},
     {"a node's DNS servers", "host nameserver resolver resolv.conf search domain change set",
-     "Edit /etc/resolv.conf in the node's shell. Press S on the node to open it. /etc/hosts is "
-     "edited there too.",
+     "Press I on the node and open Network. /etc/hosts is edited in the node's shell, which S "
+     "opens.",
      "networks"},
     {"disable a user", "lock suspend block expire account",
      "Take the user's role away, and revoke the tokens. Press - on those rows under Cluster, "

@@ -145,7 +145,7 @@ CommandFunction cmd_node_drain, cmd_guest_recover, cmd_rebalance;  /* node/drain
 CommandFunction cmd_ha_freeze, cmd_ha_preview, cmd_replica_test;   /* cluster/ha.c */
 CommandFunction cmd_import;                                        /* guest/import.c */
 CommandFunction cmd_install;                                       /* install/run.c */
-CommandFunction cmd_network_change;                                /* network/networks.c */
+CommandFunction cmd_network_change, cmd_network_test;              /* network/networks.c */
 CommandFunction cmd_node_password;                                 /* node/password.c */
 CommandFunction cmd_export;                                        /* guest/export.c */
 CommandFunction cmd_image_upload;                                  /* upload.c */

@@ -33,6 +33,8 @@ view_sources += files(
   'home/plain.c',
   'network/firewall.c',
   'network/links.c',
+  'network/management.c',
+  'network/management_draw.c',
   'network/vnets.c',
   'node/devices.c',
   'node/machine.c',

@@ -15,6 +15,7 @@ static const SectionRow rows[] = {
     {SECTION_NODES, NULL, &view_node},
     {SECTION_NODES, NULL, &view_setup},
     {SECTION_NODES, NULL, &view_repair},
+    {SECTION_NODES, NULL, &view_management},
     {SECTION_NODES, NULL, &view_recovery},
     {SECTION_NODES, NULL, &view_returned},
 

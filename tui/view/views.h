@@ -34,6 +34,8 @@ extern const ViewClass view_node_links, view_node_devices, view_node_services, v
     view_node_updates, view_node_storages;
 /* The pages of incidents: a full storage, failed backups, and a node that is back. */
 extern const ViewClass view_storage_space, view_backup_days, view_returned;
+/* A node's management network. It begins with a test if InventoryRef.what is "test". */
+extern const ViewClass view_management;
 /* Plain-text pages: a guest's definition, a node's hardware and a node's log. */
 extern const ViewClass view_definition, view_machine, view_node_log;
 /* The firewall's pages. A page's InventoryRef.id says whose rules it shows. */

@@ -453,6 +453,7 @@ static void test_methods_have_commands(void)
         "guest.attach",                                     /* pct exec */
         "guest.unused",                                     /* guest disks */
         "network.plan",                                     /* network set, add and remove */
+        "network.setup_plan",                               /* network setup */
         "network.restore_plan", "cluster.invitation",       /* before they ask */
         "guest.configure", "guest.set",                     /* guest set */
         "guest.sizes", "disk.init_gpt", "backup.config",    /* Proxmox's API */

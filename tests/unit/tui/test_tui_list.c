@@ -85,6 +85,7 @@ static const struct {
      "guest.disks guest.unused guest.spec guest.agent_info doctor.guest task.log",
      "the page of a node, a guest or a task shows it"},
     {"storage.show task.show disk.show", "a list has the same: Volumes, Tasks, Disks"},
+    {"network.setup_plan network.test", "the management network's page calls it"},
     {"problem.list", "Home and Doctor show the same, with advice"},
     {"guest.console guest.shell", "c and S open a pane"},
     {"guest.media guest.fields network.list node.keys node.zones storage.scan guest.place "

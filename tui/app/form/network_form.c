@@ -41,7 +41,7 @@ enum { TEXT_MAX = 1024 };
               .max = 64),                                                                      \
         TEXT("gateway", NULL, "Gateway", "the default gateway; on one network only"),          \
         TEXT("dns-nameservers", NULL, "DNS servers",                                           \
-             "without resolvconf, edit /etc/resolv.conf instead"),                             \
+             "the node's DNS servers, separated by spaces"),                                   \
         TEXT("mtu", NULL, "MTU", "maximum packet size in bytes; 1500 if empty"),               \
         TEXT("post-up", NULL, "Run when up",                                                   \
              "a command, e.g. ip route add 10.0.0.0/8 via 192.0.2.1; only root may set it"),   \

@@ -46,6 +46,8 @@ struct ViewClass {
     void (*draw)(gpointer view, Screen *screen, Box box);
     /* Gets keys before the action table; returns TRUE if it handled the key. May be NULL. */
     bool (*handle_key)(gpointer view, Key key);
+    /* Returns whether the cursor is in a text field, which gets pasted text. May be NULL. */
+    bool (*takes_text)(gpointer view);
     /* The view's keys for the key bar: pairs of key and label, then NULL. May be NULL. */
     const char *const *keys;
     /* Replaces `keys` if the hints vary, e.g. by tab. May be NULL, and may return NULL. */

@@ -1,7 +1,8 @@
-/* network set, add, bridge, remove and restore: show the diff, apply the change, reconnect to
- * the node over the new network, and ask the user whether to keep it. Without confirmation, the
- * node reverts the change. */
+/* network setup, set, add, bridge, remove and restore: show the diff, apply the change,
+ * reconnect to the node over the new network, and ask the user whether to keep it. Without
+ * confirmation, the node reverts the change. Also network test. */
 #include "backend/wire/params/network.h"
+#include "backend/wire/params/results.h"
 #include "tui/command/context.h"
 #include "tui/command/extra_parameters.h"
 #include "tui/command/steps.h"
@@ -134,15 +135,45 @@ static gboolean await_network_change_applied(Trial *trial, gboolean *open, GErro
                      connection_name(trial->connection));
 }
 
+/* Prints the test of the new network. It gets at most half of the time to confirm. */
+static void test_new_network(Trial *trial)
+{
+    const CommandContext *cmd = trial->cmd;
+    g_autoptr(GError) error = NULL;
+
+    cli_print_text(cmd, "\nTesting the gateway, DNS and time:\n");
+    g_autoptr(json_t) result =
+        client_call(cmd->client, trial->connection, "network.test", json_object(),
+                    (guint)MAX(trial->left, 1) * 500, &error);
+    if (!result)
+        cli_print_text(cmd, "The test did not finish: %s\n", error->message);
+
+    WIRE_EACH (network_check_item, check, network_test_result(result).checks) {
+        g_autofree char *target =
+            check.given.target ? g_strconcat(check.target, " ", NULL) : g_strdup("");
+        cli_print_text(cmd, "%-7s %-7s %s%s\n", check.state, check.check, target, check.text);
+    }
+
+    (void)poll_network_trial_state(trial);
+    trial->left = MAX(trial->left, 1);
+}
+
+static gboolean is_setup(const CommandContext *cmd)
+{
+    return g_str_equal(cmd->command->verb, "setup");
+}
+
 static gboolean ask_to_keep_network_change(const Trial *trial, GError **error)
 {
     const char *name = connection_name(trial->connection);
-    gboolean remote = connection_target(trial->connection)->host != NULL;
-    g_autofree char *question = g_strdup_printf(
-        "\n%s%s.\nKeep it? [y/N] (undone in %d s) ", name,
-        remote ? " answers over the new network"
-               : " has the new network, but cannot check whether others can reach it",
-        trial->left);
+    const char *state = "has the new network, but cannot check whether others can reach it";
+    if (connection_target(trial->connection)->host)
+        state = "answers over the new network";
+    else if (is_setup(trial->cmd))
+        state = "has the new network";
+
+    g_autofree char *question =
+        g_strdup_printf("\n%s %s.\nKeep it? [y/N] (undone in %d s) ", name, state, trial->left);
     gboolean keep = cmd_ask_yes_no(trial->cmd, question, trial->left);
     g_autoptr(json_t) done =
         cli_call_rpc(trial->cmd, trial->connection, keep ? "network.confirm" : "task.cancel",
@@ -156,6 +187,9 @@ static gboolean supervise_network_trial(Trial *trial, GError **error)
     g_autoptr(GError) failure = NULL;
     if (!await_network_change_applied(trial, &open, error))
         return FALSE;
+    if (open && is_setup(trial->cmd))
+        test_new_network(trial);
+
     /* If the confirmation came too late, the task's error is more informative. */
     if (open && !ask_to_keep_network_change(trial, &failure) &&
         wire_error_code(failure) != WIRE_ERROR_STATE)
@@ -168,16 +202,24 @@ static gboolean supervise_network_trial(Trial *trial, GError **error)
                                   trial->network);
 }
 
-gboolean cmd_network_change(const CommandContext *cmd, GError **error)
+static json_t *request_plan(const CommandContext *cmd, Connection *connection, GError **error)
 {
+    if (is_setup(cmd))
+        return cli_call_rpc(cmd, connection, "network.setup_plan",
+                            cmd_params_for_method(cmd, cmd->method), error);
+    if (g_str_equal(cmd->command->verb, "restore"))
+        return cli_call_rpc(cmd, connection, "network.restore_plan", NULL, error);
+
     NetworkPlanParams params = network_plan_params(cmd->params);
     params.act = cmd->command->verb;
+    return cli_call_rpc(cmd, connection, "network.plan", network_plan_params_json(&params),
+                        error);
+}
+
+gboolean cmd_network_change(const CommandContext *cmd, GError **error)
+{
     Connection *connection = cmd_find_connection(cmd, error);
-    g_autoptr(json_t) plan =
-        g_str_equal(params.act, "restore")
-            ? cli_call_rpc(cmd, connection, "network.restore_plan", NULL, error)
-            : cli_call_rpc(cmd, connection, "network.plan", network_plan_params_json(&params),
-                           error);
+    g_autoptr(json_t) plan = request_plan(cmd, connection, error);
     if (!plan)
         return FALSE;
     print_network_change_plan(cmd, connection, plan);
@@ -191,4 +233,19 @@ gboolean cmd_network_change(const CommandContext *cmd, GError **error)
     Trial trial = {cmd, connection, network_name_from_change_plan(cmd, plan),
                    wire_get_string(begun, "task", ""), addresses};
     return supervise_network_trial(&trial, error);
+}
+
+gboolean cmd_network_test(const CommandContext *cmd, GError **error)
+{
+    g_autoptr(json_t) result = cmd_call_method(cmd, NULL, error);
+    if (!result)
+        return FALSE;
+
+    const json_t *checks = network_test_result(result).checks;
+    if (wire_array_find(checks, "state", "failed"))
+        *cmd->status = EXIT_FAILURE;
+
+    if (!cmd_is_human_output(cmd))
+        return cmd_print_result(cmd, checks);
+    return cmd_print_table(cmd, command_get_columns_for_compat_mode(cmd), checks);
 }

@@ -8,6 +8,7 @@ static const struct {
     const char *step, *label, *does;
 } remedies[] = {
     {"doctor", "Doctor", "find problems and their remedies"},
+    {"test", "Test", "check the cables, gateway, DNS and time"},
     {"network", "Network", "restore the last working network"},
     {"services", "Services", "list and restart services"},
     {"log", "Log", "read what the system has logged"},
@@ -23,12 +24,20 @@ static void repair_actions_to_rows(const ListPage *page, const json_t *nothing, 
                                         remedies[i].label, "does", remedies[i].does));
 }
 
+static void test_network(ListPage *page, const json_t *row)
+{
+    InventoryRef node = *list_page_get_inventory_ref(page);
+    g_strlcpy(node.what, "test", sizeof node.what);
+    console_open_view(list_page_get_console(page), &view_management, &node);
+}
+
 static const ListColumn columns[] = {{"label", ""}, {"does", ""}, {0}};
 
 static const ListAction steps[] = {
     {"Enter", "open", .when = "step=doctor", .opens = &view_doctor},
     {"Enter", "open", .when = "step=services", .opens = &view_node_services},
     {"Enter", "open", .when = "step=log", .opens = &view_node_log},
+    {"Enter", "test", .when = "step=test", .run = test_network},
     {"Enter", "show the difference", "network.restore", .when = "step=network"},
     {"Enter", "plan", "node.reboot", .when = "step=reboot"},
     {"Enter", "plan", "node.shutdown", .when = "step=shutdown"},

@@ -1,10 +1,14 @@
 /* The setup steps of a new machine, in order: keyboard, host name, network, time, password and
- * keys, updates, disks and storage, cluster. Each row shows the current value; Enter changes it
- * with the console's usual actions. */
+ * keys, updates, disks and storage, cluster. Each row shows the current value and whether the
+ * step is done; Enter changes it with the console's usual actions. */
 #include "tui/view/list_view.h"
 
 #include "backend/net/private_bridge.h"
+#include "backend/wire/params/results.h"
+#include "conf/installer/medium.h"
 #include "tui/view/views.h"
+
+enum { SOURCE_SETUP, SOURCE_NETWORK, SOURCE_DISKS };
 
 /* ---- current values ---- */
 
@@ -14,7 +18,9 @@ static gboolean is_external_address(const char *address)
            !g_str_has_prefix(address, "::1") && !g_str_has_prefix(address, "fe80");
 }
 
-/* Formats the addresses at which other hosts can reach the node: "vmbr0 192.0.2.10/24". */
+/* These return NULL if there is nothing to list.
+ *
+ * Formats the addresses at which other hosts can reach the node: "vmbr0 192.0.2.10/24". */
 static char *describe_node_addresses(const Model *model, guint node)
 {
     g_autoptr(GString) text = g_string_new(NULL);
@@ -25,7 +31,7 @@ static char *describe_node_addresses(const Model *model, guint node)
             if (is_external_address(*word) && !net_is_third_party_nat_bridge(link->base.id))
                 text_append_item(text, ", ", "%s %s", link->base.id, *word);
     }
-    return g_strdup(text->len ? text->str : "no address yet");
+    return text->len ? g_strdup(text->str) : NULL;
 }
 
 static char *describe_bridges(const Model *model, guint node)
@@ -35,7 +41,7 @@ static char *describe_bridges(const Model *model, guint node)
         if (link->base.node == node && g_strcmp0(link->type, "bridge") == 0 &&
             !net_is_third_party_nat_bridge(link->base.id))
             text_append_item(text, ", ", "%s", link->base.id);
-    return g_strdup(text->len ? text->str : "none yet: guests need one to join your network");
+    return text->len ? g_strdup(text->str) : NULL;
 }
 
 static char *describe_storages(const Model *model, guint node)
@@ -44,52 +50,248 @@ static char *describe_storages(const Model *model, guint node)
     PTR_EACH (const ModelObject, storage, model_get_objects_of_kind(model, OBJECT_STORAGE))
         if (storage->node == node)
             text_append_item(text, ", ", "%s", storage->id);
-    return g_strdup(text->len ? text->str : "none yet");
+    return text->len ? g_strdup(text->str) : NULL;
 }
 
-/* Takes ownership of value. */
-static json_t *add_setup_row(json_t *rows, const char *step, const char *label, char *value,
-                             const char *help)
+/* ---- the steps ---- */
+
+typedef enum { STEP_UNKNOWN, STEP_OPTIONAL, STEP_TO_DO, STEP_NEXT, STEP_DONE } StepState;
+
+typedef struct {
+    const char *step, *label, *help;
+    const char *value; /* NULL while it is unknown, which also hides the state */
+    StepState state;
+} Step;
+
+/* Returns the new row, borrowed. The first step that is to do becomes the next one. */
+static json_t *add_step(json_t *rows, Step step)
 {
-    json_t *row = json_pack("{s:s,s:s,s:o,s:s}", "step", step, "label", label, "value",
-                            wire_json_string_new(value), "help", help);
-    g_free(value);
+    static const struct {
+        const char *word;
+        Role role;
+    } marks[] = {[STEP_UNKNOWN] = {"", ROLE_DIM},
+                 [STEP_OPTIONAL] = {"optional", ROLE_DIM},
+                 [STEP_TO_DO] = {"to do", ROLE_WARNING},
+                 [STEP_NEXT] = {"next", ROLE_ACCENT},
+                 [STEP_DONE] = {"done", ROLE_RUNNING}};
+
+    if (!step.value)
+        step.state = STEP_UNKNOWN;
+    if (step.state == STEP_TO_DO && !wire_array_find(rows, "state", "next"))
+        step.state = STEP_NEXT;
+
+    json_t *mark = json_array();
+    table_add_span(mark, marks[step.state].role, marks[step.state].word);
+
+    json_t *row = json_pack("{s:s,s:s,s:o,s:s,s:s,s:o}", "step", step.step, "label", step.label,
+                            "value", wire_json_string_new(step.value), "help", step.help,
+                            "state", marks[step.state].word, "mark", mark);
     json_array_append_new(rows, row);
     return row;
 }
 
-static void add_ssh_key_rows(json_t *rows, const json_t *keys)
+static StepState done_if(bool done)
 {
-    if (json_array_size(keys) == 0)
-        (void)add_setup_row(rows, "key", "SSH key", keys ? g_strdup("none yet") : NULL,
-                            "Enter lets a public key log in as root.");
-    JSON_EACH (key, keys) {
-        const char *comment = wire_get_string(key, "comment", "");
-        json_t *row = add_setup_row(
-            rows, "key", "SSH key",
-            g_strdup(*comment ? comment : wire_get_string(key, "print", "")),
-            "This key may log in as root. Enter adds another, or removes this one.");
-        json_object_set(row, "print", json_object_get(key, "print"));
-    }
+    return done ? STEP_DONE : STEP_TO_DO;
 }
 
-static void add_keyboard_layout_row(json_t *rows, const json_t *setup)
+static void add_keyboard_step(json_t *rows, const json_t *setup)
 {
-    const char *layout = wire_get_string(setup, "layout", setup ? "not set: us" : NULL);
+    const char *layout = wire_get_string(setup, "layout", NULL);
     const char *variant = wire_get_string(setup, "variant", NULL);
-    json_t *row = add_setup_row(
-        rows, "keyboard", "Keyboard", layout ? g_strjoin(" ", layout, variant, NULL) : NULL,
-        "Enter sets the keyboard layout of the machine's local console.");
-    wire_set_nonempty_string(row, "layout", wire_get_string(setup, "layout", NULL));
+    g_autofree char *value = g_strjoin(" ", layout ? layout : "not set: us", variant, NULL);
+
+    json_t *row = add_step(
+        rows, (Step){.step = "keyboard",
+                     .label = "Keyboard",
+                     .value = setup ? value : NULL,
+                     .state = layout ? STEP_DONE : STEP_OPTIONAL,
+                     .help = "Enter sets the keyboard layout of the machine's local console."});
+    wire_set_nonempty_string(row, "layout", layout);
     wire_set_nonempty_string(row, "variant", variant);
 }
 
-static char *describe_root_password(const json_t *setup)
+static void add_name_step(json_t *rows, const json_t *setup)
 {
-    const char *state = wire_get_string(setup, "password", NULL);
-    return g_strdup(g_strcmp0(state, "locked") == 0  ? "none: root cannot log in at this screen"
-                    : g_strcmp0(state, "empty") == 0 ? "empty: anybody can log in as root"
-                                                     : state);
+    const char *name = wire_get_string(setup, "name", NULL);
+    const bool preset = text_is_any(name, "localhost", "debian", "gantry");
+
+    json_t *row = add_step(
+        rows, (Step){.step = "name",
+                     .label = "Host name",
+                     .value = name,
+                     .state = done_if(!preset),
+                     .help = "Enter renames the machine. Do that before it joins a cluster."});
+    wire_set_nonempty_string(row, "name", name);
+}
+
+static void add_network_step(json_t *rows, const ListPage *page)
+{
+    const NetworkManagementResult network =
+        network_management_result(list_page_get_query_reply(page, SOURCE_NETWORK));
+    g_autofree char *addresses = describe_node_addresses(
+        list_page_get_inventory_model(page), list_page_get_inventory_ref(page)->node);
+    const bool lacks_dns = network.json && !*WIRE_OR(network, dns, "");
+    g_autofree char *value = g_strconcat(addresses, lacks_dns ? "; no DNS server" : "", NULL);
+
+    (void)add_step(
+        rows,
+        (Step){.step = "network",
+               .label = "Network",
+               .value = addresses ? value : "no address yet",
+               .state = done_if(addresses && !lacks_dns),
+               .help = "Enter sets the ports, bond, VLAN, address and DNS, and tests them."});
+}
+
+static void add_time_step(json_t *rows, const json_t *setup)
+{
+    const char *zone = wire_get_string(setup, "zone", NULL);
+
+    json_t *row = add_step(
+        rows, (Step){.step = "time",
+                     .label = "Time zone",
+                     .value = zone,
+                     .state = text_is_any(zone, "UTC", "Etc/UTC") ? STEP_OPTIONAL : STEP_DONE,
+                     .help = "Enter sets the time zone and the time servers."});
+    wire_set_nonempty_string(row, "zone", zone);
+}
+
+static void add_password_step(json_t *rows, const json_t *setup)
+{
+    Step step = {.step = "password",
+                 .label = "Password",
+                 .value = wire_get_string(setup, "password", NULL),
+                 .state = STEP_TO_DO,
+                 .help = "Enter sets root's password."};
+
+    if (text_is_any(step.value, "locked"))
+        step.value = "none: root cannot log in at this screen";
+    else if (text_is_any(step.value, "empty"))
+        step.value = "empty: anybody can log in as root";
+    else
+        step.state = STEP_DONE;
+    (void)add_step(rows, step);
+}
+
+static void add_key_steps(json_t *rows, const json_t *keys)
+{
+    if (json_array_size(keys) == 0)
+        (void)add_step(rows, (Step){.step = "key",
+                                    .label = "SSH key",
+                                    .value = keys ? "none yet" : NULL,
+                                    .state = STEP_OPTIONAL,
+                                    .help = "Enter lets a public key log in as root."});
+
+    JSON_EACH (key, keys) {
+        const char *comment = wire_get_string(key, "comment", "");
+        const char *print = wire_get_string(key, "print", "");
+        json_t *row = add_step(
+            rows,
+            (Step){
+                .step = "key",
+                .label = "SSH key",
+                .value = *comment ? comment : print,
+                .state = STEP_DONE,
+                .help =
+                    "This key may log in as root. Enter adds another, or removes this one."});
+        wire_set_string(row, "print", print);
+    }
+}
+
+static void add_updates_step(json_t *rows, const ModelNode *node)
+{
+    const int count = node ? node->updates : -1;
+    g_autofree char *number = g_strdup_printf("%d to install", count);
+    Step step = {.step = "updates",
+                 .label = "Updates",
+                 .value = number,
+                 .state = done_if(count == 0),
+                 .help = "Enter lists the updates, and installs them."};
+
+    if (count < 0)
+        step.value = "not checked yet";
+    else if (count == 0)
+        step.value = "none to install";
+    (void)add_step(rows, step);
+}
+
+static void add_bridge_step(json_t *rows, const Model *model, guint node)
+{
+    g_autofree char *bridges = describe_bridges(model, node);
+    (void)add_step(
+        rows,
+        (Step){.step = "bridge",
+               .label = "Bridge",
+               .value = bridges ? bridges : "none yet: guests need one to join your network",
+               .state = done_if(bridges != NULL),
+               .help = "Enter puts the network card into a new bridge, for guests."});
+}
+
+static void add_disks_step(json_t *rows, const json_t *reply)
+{
+    guint used = 0, unused = 0, failing = 0;
+    JSON_EACH (disk, json_object_get(reply, "disks")) {
+        if (text_is_any(wire_get_string(disk, "health", NULL), "failing"))
+            failing++;
+        else if (wire_get_boolean(disk, "unused", FALSE))
+            unused++;
+        else
+            used++;
+    }
+
+    g_autoptr(GString) value = g_string_new(NULL);
+    StepState state = unused ? STEP_OPTIONAL : STEP_DONE;
+    g_string_printf(value, "%u in use, %u unused", used, unused);
+    if (failing) {
+        text_append_item(value, ", ", "%u failing", failing);
+        state = STEP_TO_DO;
+    }
+
+    (void)add_step(
+        rows, (Step){.step = "disks",
+                     .label = "Disks",
+                     .value = reply ? value->str : NULL,
+                     .state = state,
+                     .help = "Enter lists the disks, and makes a storage of unused ones."});
+}
+
+static void add_storage_step(json_t *rows, const Model *model, guint node)
+{
+    g_autofree char *storages = describe_storages(model, node);
+    (void)add_step(rows, (Step){.step = "storage",
+                                .label = "Storage",
+                                .value = storages ? storages : "none yet",
+                                .state = done_if(storages != NULL),
+                                .help = "Enter adds storage for disks, images and backups."});
+}
+
+static void add_cluster_step(json_t *rows, const ModelNode *node)
+{
+    if (node && node->cluster)
+        (void)add_step(
+            rows, (Step){.step = "member",
+                         .label = "Cluster",
+                         .value = node->cluster,
+                         .state = STEP_DONE,
+                         .help = "Enter invites a machine by a code, or adds one by SSH."});
+    else
+        (void)add_step(rows, (Step){.step = "alone",
+                                    .label = "Cluster",
+                                    .value = "none: standalone node",
+                                    .state = STEP_OPTIONAL,
+                                    .help = "Enter creates a cluster, or joins one."});
+}
+
+static void add_install_step(json_t *rows)
+{
+    (void)add_step(
+        rows,
+        (Step){.step = "install",
+               .label = "Install",
+               .value = "on one disk, or on a mirror of two",
+               .state = STEP_TO_DO,
+               .help =
+                   "Enter lists the disks. Nothing is written before you confirm the plan."});
 }
 
 /* Builds the rows even without a reply, since only an admin may read the host name, the time
@@ -97,40 +299,31 @@ static char *describe_root_password(const json_t *setup)
 static void node_setup_steps_to_rows(const ListPage *page, const json_t *nothing, json_t *rows)
 {
     const Model *model = list_page_get_inventory_model(page);
-    const json_t *setup = list_page_get_query_reply(page, 0);
-    guint node = list_page_get_inventory_ref(page)->node;
-    const ModelNode *own = model_node_at(model, node);
-    add_keyboard_layout_row(rows, setup);
-    json_t *row =
-        add_setup_row(rows, "name", "Host name", page_format_value(setup, "name"),
-                      "Enter renames the machine. Do that before it joins a cluster.");
-    json_object_set(row, "name", json_object_get(setup, "name"));
-    (void)add_setup_row(
-        rows, "network", "Network", describe_node_addresses(model, node),
-        "Enter changes the address. The change is undone unless you confirm it.");
-    row = add_setup_row(rows, "time", "Time zone", page_format_value(setup, "zone"),
-                        "Enter sets the time zone and the time servers.");
-    json_object_set(row, "zone", json_object_get(setup, "zone"));
-    (void)add_setup_row(rows, "password", "Password", describe_root_password(setup),
-                        "Enter sets root's password.");
-    add_ssh_key_rows(rows, json_object_get(setup, "keys"));
-    (void)add_setup_row(rows, "updates", "Updates", g_strdup("of the system's packages"),
-                        "Enter lists the updates, and installs them.");
-    (void)add_setup_row(rows, "bridge", "Bridge", describe_bridges(model, node),
-                        "Enter puts the network card into a new bridge, for guests.");
-    (void)add_setup_row(rows, "disks", "Disks", g_strdup("their use and health"),
-                        "Enter lists the disks, and makes a storage of unused ones.");
-    (void)add_setup_row(rows, "storage", "Storage", describe_storages(model, node),
-                        "Enter adds storage for disks, images and backups.");
-    if (own && own->cluster)
-        (void)add_setup_row(rows, "member", "Cluster", g_strdup(own->cluster),
-                            "Enter invites a machine by a code, or adds one by SSH.");
-    else
-        (void)add_setup_row(rows, "alone", "Cluster", g_strdup("none: standalone node"),
-                            "Enter creates a cluster, or joins one.");
-    (void)add_setup_row(rows, "repair", "Repair",
-                        g_strdup("network, services, log, doctor, power"),
-                        "Enter lists the troubleshooting tools.");
+    const json_t *setup = list_page_get_query_reply(page, SOURCE_SETUP);
+    const guint node = list_page_get_inventory_ref(page)->node;
+
+    add_keyboard_step(rows, setup);
+    add_name_step(rows, setup);
+    add_network_step(rows, page);
+    add_bridge_step(rows, model, node);
+    add_time_step(rows, setup);
+    add_password_step(rows, setup);
+    add_key_steps(rows, json_object_get(setup, "keys"));
+
+    /* The medium keeps nothing, so the other steps come after the restart. */
+    if (installer_medium_is_booted()) {
+        add_install_step(rows);
+    } else {
+        add_updates_step(rows, model_node_at(model, node));
+        add_disks_step(rows, list_page_get_query_reply(page, SOURCE_DISKS));
+        add_storage_step(rows, model, node);
+        add_cluster_step(rows, model_node_at(model, node));
+    }
+
+    (void)add_step(rows, (Step){.step = "repair",
+                                .label = "Repair",
+                                .value = "network, services, log, doctor, power",
+                                .help = "Enter lists the troubleshooting tools."});
 }
 
 /* ---- changes ---- */
@@ -170,7 +363,14 @@ static void pick_interface_and_run_action(ListPage *page, const char *name)
 
 static void begin_network_change_action(ListPage *page, const json_t *row)
 {
-    pick_interface_and_run_action(page, "network.set");
+    const InventoryRef *subject = list_page_get_inventory_ref(page);
+    const ModelNode *node = model_node_at(list_page_get_inventory_model(page), subject->node);
+
+    /* An older agent can only change one interface at a time. */
+    if (node && node->agent && strverscmp(node->agent, "0.4.0") < 0)
+        pick_interface_and_run_action(page, "network.set");
+    else
+        console_open_view(list_page_get_console(page), &view_management, subject);
 }
 
 static void create_bridge(ListPage *page, const json_t *row)
@@ -178,12 +378,18 @@ static void create_bridge(ListPage *page, const json_t *row)
     pick_interface_and_run_action(page, "network.bridge");
 }
 
-static const ListSource sources[] = {{.method = "node.setup", .ask = LIST_ASK_SUBJECT},
-                                     {.shape = node_setup_steps_to_rows},
-                                     {0}};
+static const ListSource sources[] = {
+    [SOURCE_SETUP] = {.method = "node.setup", .ask = LIST_ASK_SUBJECT},
+    [SOURCE_NETWORK] = {.method = "network.management",
+                        .ask = LIST_ASK_SUBJECT,
+                        .optional = true},
+    [SOURCE_DISKS] = {.method = "disk.list", .ask = LIST_ASK_SUBJECT, .optional = true},
+    {.shape = node_setup_steps_to_rows},
+    {0}};
 
 static const ListColumn columns[] = {{"label", ""},
                                      {"value", ""},
+                                     {"mark", "", LIST_SPANS, .rank = COLUMN_ESSENTIAL},
                                      {"help", "", .detail = true},
                                      {"print", "Fingerprint", .detail = true},
                                      {0}};
@@ -192,7 +398,9 @@ static const ListAction steps[] = {
     {"Enter", "change", "node.keyboard", "", "step=keyboard", .now = "", .whole = true},
     {"Enter", "change", "node.password", .when = "step=password"},
     {"Enter", "change", "node.rename", .when = "step=name"},
-    {"Enter", "change", .when = "step=network", .run = begin_network_change_action},
+    {"Enter", "change", "network.setup", .when = "step=network",
+     .run = begin_network_change_action},
+    {NULL, NULL, "network.ports_up", "", .when = "step=network"},
     {"Enter", "change", "node.time", "", "step=time", .now = ""},
     {"Enter +", "add a key", "node.key.add", .when = "step=key"},
     {"- Enter", "remove", "node.key.revoke", "key=print", "print"},
@@ -206,6 +414,7 @@ static const ListAction steps[] = {
     {"Enter +", "add a node", "cluster.invite", .when = "step=member"},
     {"Enter +", "add a node", "cluster.join", .when = "step=member"},
     {"Enter", NULL, "cluster.invite.withdraw", .when = "step=member"},
+    {"Enter", "choose disks", "installer.run", .when = "step=install"},
     {"Enter", "open", .when = "step=repair", .opens = &view_repair},
     {0}};
 
