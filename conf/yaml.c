@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <yaml.h>
@@ -84,6 +85,22 @@ void conf_node_free(ConfNode *node)
     g_free(node);
 }
 
+/* Returns advice on an invisible character near a syntax error, or "". */
+static const char *explain_invisible_character(const Reader *reader)
+{
+    const yaml_mark_t *mark = &reader->parser.problem_mark;
+    g_autofree char *text = g_strndup(reader->text, reader->length);
+    g_auto(GStrv) lines = g_strsplit(text, "\n", -1);
+
+    for (size_t i = 0; i <= mark->line && lines[i]; i++) {
+        if (i == mark->line && lines[i][strspn(lines[i], " ")] == '\t')
+            return "; indent with spaces, not tabs";
+        if (i + 1 >= mark->line && strstr(lines[i], "\u00a0"))
+            return "; replace the no-break space in this line or the one before";
+    }
+    return "";
+}
+
 /* Reports a parser error: a syntax error, which has a mark, or invalid UTF-8, for which only
  * the offset is known. */
 static void fail_parser(Reader *reader)
@@ -104,11 +121,12 @@ static void fail_parser(Reader *reader)
         return;
     }
     const char *problem = parser->problem ? parser->problem : "not YAML";
+    const char *advice = explain_invisible_character(reader);
     if (parser->context)
-        fail_at(reader, &parser->problem_mark, "%s %s that begins in line %zu", problem,
-                parser->context, parser->context_mark.line + 1);
+        fail_at(reader, &parser->problem_mark, "%s %s that begins in line %zu%s", problem,
+                parser->context, parser->context_mark.line + 1, advice);
     else
-        fail_at(reader, &parser->problem_mark, "%s", problem);
+        fail_at(reader, &parser->problem_mark, "%s%s", problem, advice);
 }
 
 static gboolean next_event(Reader *reader, yaml_event_t *event)

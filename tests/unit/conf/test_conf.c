@@ -13,7 +13,9 @@ static const BadFile bad_yaml[] = {
     {"node: [a", "f:2:1: did not find expected ',' or ']' while parsing a flow sequence that "
                  "begins in line 1"},
     {"node: a\n\tb: c", "f:2:1: found a tab character that violates indentation while scanning "
-                        "a plain scalar that begins in line 1"},
+                        "a plain scalar that begins in line 1; indent with spaces, not tabs"},
+    {"a:\u00a0b\nc: d", "f:2:2: mapping values are not allowed in this context; replace the "
+                        "no-break space in this line or the one before"},
     {"node: a\nnode: b\n", "f:2:1: the key \"node\" is already defined in line 1"},
     {"tasks: {parallel: 1, parallel: 2}",
      "f:1:22: the key \"parallel\" is already defined in line 1"},
