@@ -335,7 +335,8 @@ static void append_disk(GString *plan, const char *fate, BlockDevice disk)
 {
     g_autofree char *hardware = describe_hardware(disk);
     g_autofree char *content = describe_content(disk);
-    g_string_append_printf(plan, "%-9s%s: %s\n", fate, hardware, content);
+    const char *refusal = find_refusal(disk);
+    g_string_append_printf(plan, "%-9s%s: %s\n", fate, hardware, refusal ? refusal : content);
 }
 
 void installer_disks_describe(const InstallerDisks *chosen, const json_t *devices,

@@ -13,7 +13,7 @@
 #include <shadow.h>
 #include <sys/utsname.h>
 
-enum { LINK_SECONDS = 10 /* 10GBASE-T takes most of that to negotiate */ };
+enum { APPLY_TRIES = 4, LINK_SECONDS = 10 /* 10GBASE-T takes most of that to negotiate */ };
 
 /* ---- from the answers ---- */
 
@@ -67,11 +67,26 @@ static gboolean apply_resolver(const Installation *self, const ConfNode *value, 
     return installer_write_text("/etc/resolv.conf", text, error);
 }
 
+typedef gboolean ApplyAnswer(const Installation *self, const ConfNode *value, GError **error);
+
+/* A program's first start can time out on a slow medium, such as a BMC's virtual drive. */
+static gboolean apply_with_retries(ApplyAnswer *apply, const Installation *self,
+                                   const ConfNode *value, GError **error)
+{
+    for (int tries = 1;; tries++) {
+        g_autoptr(GError) failure = NULL;
+        if (apply(self, value, &failure))
+            return TRUE;
+        if (wire_error_code(failure) != WIRE_ERROR_TIMEOUT || tries == APPLY_TRIES)
+            return conf_node_fail(value, error, "%s: %s", value->key, failure->message);
+    }
+}
+
 gboolean installer_apply_answers(Installation *self, GError **error)
 {
     static const struct {
         const char *key;
-        gboolean (*apply)(const Installation *self, const ConfNode *value, GError **error);
+        ApplyAnswer *apply;
     } settings[] = {
         {"name", apply_name},          {"keyboard", apply_keyboard},
         {"timezone", apply_time_zone}, {"time_servers", apply_time_servers},
@@ -80,9 +95,8 @@ gboolean installer_apply_answers(Installation *self, GError **error)
 
     for (size_t i = 0; i < G_N_ELEMENTS(settings); i++) {
         const ConfNode *value = conf_member(self->answers, settings[i].key);
-        g_autoptr(GError) failure = NULL;
-        if (value->given && !settings[i].apply(self, value, &failure))
-            return conf_node_fail(value, error, "%s: %s", value->key, failure->message);
+        if (value->given && !apply_with_retries(settings[i].apply, self, value, error))
+            return FALSE;
     }
     return TRUE;
 }
