@@ -38,8 +38,8 @@ gboolean command_is_top_level_name(const char *word)
 
 gboolean command_argv_is_reserved(char *const *words)
 {
-    /* Until 0.3.0 this was no noun, so without a verb it can still be a host. */
-    if (g_str_equal(words[0], "snapshot"))
+    /* Until 0.3.0 these were no nouns, so without a verb each can still be a host. */
+    if (text_is_any(words[0], "installer", "snapshot"))
         return cli_find_command_or_alias(words[0], words[1]) != NULL;
 
     return command_is_top_level_name(words[0]);
