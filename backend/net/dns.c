@@ -247,8 +247,9 @@ static gboolean update_record(const NetTransition *step, const char *name, const
                                       SECONDS, NULL, error);
 
     /* openresolv fails if the record is already gone. */
-    return program_run_ignore_status((const char *[]){"resolvconf", "-d", record, NULL},
-                                     SECONDS, NULL, error);
+    const char *const argv[] = {"resolvconf", "-d", record, NULL};
+    g_autofree char *messages = NULL;
+    return program_run_ignore_status(argv, SECONDS, &messages, error);
 }
 
 gboolean net_dns_update_resolvconf(const NetTransition *step, GError **error)
