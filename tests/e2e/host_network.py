@@ -22,18 +22,18 @@ exec /bin/ip.real "$@"
 """
 
 
-def unpack():
+def unpack(packages=PACKAGES):
     """ifupdown conflicts with the machine's ifupdown2, so these are only unpacked. Returns their name in the cache."""
-    name = "+".join(PACKAGES)
+    name = "+".join(packages)
     os.makedirs(CACHE, exist_ok=True)
     with open(f"{CACHE}/{name}.lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not os.path.isdir(f"{CACHE}/{name}"):
             with tempfile.TemporaryDirectory(dir=CACHE) as work:
-                subprocess.run(["apt-get", "-qq", "-o", "APT::Sandbox::User=root", "download", *PACKAGES], cwd=work,
+                subprocess.run(["apt-get", "-qq", "-o", "APT::Sandbox::User=root", "download", *packages], cwd=work,
                                check=True, stdout=subprocess.DEVNULL)
                 os.mkdir(f"{work}/all")
-                for package in PACKAGES:
+                for package in packages:
                     subprocess.run(f"dpkg-deb -x {package}_*.deb all/{package}", shell=True, cwd=work, check=True)
                 shutil.move(f"{work}/all", f"{CACHE}/{name}")
     return name
