@@ -12,6 +12,7 @@ TEMPLATES = f"{IMAGES}/template/cache"
 OLD_INIT = """#!/.gantry/busybox sh
 set -- \\
     'PATH=/bin' \\
+    'discovery.type=single' \\
     'WORD=it'\\''s' \\
     '/bin/busybox' 'sh' '/main'
 trap exit PWR

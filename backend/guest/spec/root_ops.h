@@ -34,7 +34,7 @@ typedef struct GuestRootOps {
     /* Returns a new array of GuestRootFiles for what lies outside the mounts, without temporary
      * files. data_paths: the new image's volumes. */
     json_t *(*survey)(const GuestSpec *spec, WireStrings data_paths, GError **error);
-    /* Adds to spec the settings that a container of release 0.3.0 has only in its root. */
+    /* Adds to spec the settings that the container has only in an edited /sbin/init. */
     gboolean (*convert)(GuestSpec *spec, const json_t *image, const Job *job, GError **error);
     /* Unpacks the `archive` of spec's empty root, gives that the old root's identity, and sets
      * the image's fields. Returns the definition (g_free) for it; the guest is not changed. */

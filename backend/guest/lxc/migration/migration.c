@@ -10,6 +10,7 @@
 #include "backend/base/io.h"
 #include "backend/guest/backup/restore.h"
 #include "backend/guest/lxc/action.h"
+#include "backend/guest/lxc/application/config.h"
 #include "backend/guest/lxc/migration/check.h"
 #include "backend/guest/lxc/observe/inspect.h"
 #include "backend/guest/lxc/refs.h"
@@ -485,7 +486,15 @@ static gboolean define_container(const GuestSettings *settings, const char *nati
 static void remove_container_dir_if_unused(const char *native)
 {
     g_autofree char *log = g_strconcat(lxc_native_name(native), ".log", NULL);
-    const char *const own[] = {LXC_MOVED, log, "rootfs.dev", "apparmor", "unused", NULL};
+    const char *const own[] = {LXC_MOVED,
+                               log,
+                               "rootfs.dev",
+                               "apparmor",
+                               "unused",
+                               LXC_APPLICATION_LOG,
+                               LXC_APPLICATION_OLD_LOG,
+                               "application.started",
+                               NULL};
     g_autoptr(GDir) listing = g_dir_open(native, 0, NULL);
     const char *file;
     /* Keep the directory if it has other files or snapshots, which need their configuration. */

@@ -1,11 +1,15 @@
 #include "backend/guest/lxc/template/init_script.h"
 
 #include "backend/base/text.h"
+#include "backend/guest/lxc/oci.h"
+#include "backend/guest/spec/application.h"
 #include "backend/wire/message.h"
+#include "backend/wire/values/variables.h"
 
 #include <string.h>
 
 #define SCRIPT       "sbin/init"
+#define ORIGINAL     ".gantry/init.original"
 #define WRITTEN_NEXT ".gantry/dhcp"
 
 enum { SCRIPT_MAX = 64 << 10 };
@@ -28,18 +32,11 @@ static GStrv read_words(const char *script)
             continue;
 
         /* The variables end where the program begins. */
-        for (char **word = words; *word && g_regex_match_simple("^\\w+=", *word, 0, 0); word++)
+        for (char **word = words; *word && strchr(*word, '=') && variables_name_is_valid(*word);
+             word++)
             g_strv_builder_add(all, *word);
     }
     return g_strv_builder_end(all);
-}
-
-static const char *find_variable(WireStrings variables, const char *name)
-{
-    STRINGS_EACH (variable, variables)
-        if (g_str_has_prefix(variable, name) && variable[strlen(name)] == '=')
-            return variable;
-    return NULL;
 }
 
 /* Returns NAME=VALUE by name, as a new object. The last of a name counts. */
@@ -59,10 +56,24 @@ static json_t *read_variables(const LxcRootfs *root)
     return variables;
 }
 
+static gboolean is_edited(const LxcRootfs *root, const GuestSpec *spec)
+{
+    if (guest_is_application(spec)) {
+        g_autofree char *original = lxc_rootfs_read_file(root, ORIGINAL, NULL);
+        g_autofree char *script = lxc_rootfs_read_file(root, SCRIPT, NULL);
+        return original && *original && g_strcmp0(original, script) != 0;
+    }
+
+    /* Release 0.3.0 kept no copy, but wrote the script between these two files. */
+    const gint64 written = lxc_rootfs_get_mtime(root, SCRIPT);
+    return written < lxc_rootfs_get_mtime(root, LXC_OCI_BUSYBOX) ||
+           written > lxc_rootfs_get_mtime(root, WRITTEN_NEXT);
+}
+
 void lxc_init_script_convert(const LxcRootfs *root, WireStrings image_env, GuestSpec *spec,
                              const Job *job)
 {
-    if (lxc_rootfs_get_mtime(root, SCRIPT) <= lxc_rootfs_get_mtime(root, WRITTEN_NEXT))
+    if (!is_edited(root, spec))
         return;
 
     json_t *env = guest_spec_own_json_ref(spec, json_array());
@@ -73,24 +84,24 @@ void lxc_init_script_convert(const LxcRootfs *root, WireStrings image_env, Guest
     g_autoptr(GString) kept = g_string_new(NULL);
     g_autoptr(GString) replaced = g_string_new(NULL);
     JSON_MEMBERS (name, variable, variables) {
-        if (find_variable(spec->env, name))
-            continue;
+        const char *winner = variables_find(spec->env.items, name);
+        if (!winner)
+            winner = variables_find(image_env.items, name);
 
-        const char *in_image = find_variable(image_env, name);
-        if (!in_image) {
+        if (!winner) {
             json_array_append(env, variable);
             text_append_item(kept, ", ", "%s", name);
-        } else if (!g_str_equal(in_image, json_string_value(variable))) {
+        } else if (!g_str_equal(winner, json_string_value(variable))) {
             text_append_item(replaced, ", ", "%s", name);
         }
     }
 
     if (kept->len)
         GUEST_SET(spec, env, wire_strings_from_json(env));
-    job_warn(
-        job,
-        "the edited /sbin/init of %s is no longer used after the update. Variables that "
-        "become settings: %s. Variables that get the new image's value: %s. Repeat any other "
-        "edit with 'gantry guest set'",
-        spec->name, kept->len ? kept->str : "none", replaced->len ? replaced->str : "none");
+    job_warn(job,
+             "the edited /sbin/init of %s is no longer used after the update. Variables that "
+             "become settings: %s. Variables that get another value: %s. Repeat any other "
+             "edit with 'gantry guest set'",
+             spec->name, kept->len ? kept->str : "none",
+             replaced->len ? replaced->str : "none");
 }

@@ -1,5 +1,5 @@
-/* template/init_script - reads the /sbin/init that Gantry 0.3.0 wrote into a container from an
- * OCI image. Editing it was the way to set variables and the command. */
+/* template/init_script - reads the /sbin/init that Gantry writes into a container from an
+ * OCI image. In release 0.3.0, editing it was the way to set variables and the command. */
 #pragma once
 
 #include "backend/guest/lxc/rootfs.h"

@@ -73,9 +73,6 @@ static uid_t get_owner(const GuestSpec *spec)
 
 static gboolean convert(GuestSpec *spec, const json_t *image, const Job *job, GError **error)
 {
-    if (guest_is_application(spec))
-        return TRUE;
-
     g_autoptr(LxcRootfs) root = open_root(spec, error);
     if (!root)
         return FALSE;
