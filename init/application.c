@@ -78,21 +78,52 @@ const Application *application_read(void)
     application = (Application){
         .arguments = list_values(entries, "argument"),
         .variables = list_values(entries, "variable"),
+        .overrides = list_values(entries, "override"),
         .network = list_values(entries, "network"),
         .user = find_value(entries, "user"),
         .directory = find_value(entries, "directory"),
         .restart = find_value(entries, "restart"),
         .input = find_value(entries, "input"),
         .stop_signal = (int)strtol(find_value(entries, "signal"), NULL, 10),
+        .script_signal = (int)strtol(find_value(entries, "script_signal"), NULL, 10),
     };
     return &application;
 }
 
-void application_export_variables(const Application *application)
+const Application *application_apply_script(const Application *settings, char **words)
 {
-    for (char **variable = application->variables; *variable; variable++)
+    static Application application;
+    application = *settings;
+
+    size_t count = 0;
+    while (words[count] && strchr(words[count], '='))
+        count++;
+
+    application.variables = calloc(count + 1, sizeof *words);
+    if (!application.variables)
+        err(STATUS_SETUP, "cannot take the variables of /" INIT_SCRIPT);
+    memcpy(application.variables, words, count * sizeof *words);
+
+    /* Below process 1, the user's command may be what has run the script. */
+    if (settings->script_signal || getpid() != 1) {
+        application.arguments = words + count;
+        application.stop_signal = settings->script_signal;
+        application.input = "";
+    }
+    return &application;
+}
+
+static void export_variables(char **variables)
+{
+    for (char **variable = variables; *variable; variable++)
         if (putenv(*variable) != 0)
             err(STATUS_SETUP, "cannot set the environment");
+}
+
+void application_export_variables(const Application *application)
+{
+    export_variables(application->variables);
+    export_variables(application->overrides);
 }
 
 /* ---- the user: getpwnam() would load the image's libraries, so the files are read ---- */

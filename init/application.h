@@ -10,12 +10,16 @@ enum { STATUS_SETUP = 125, STATUS_CANNOT_RUN = 126, STATUS_NOT_FOUND = 127 };
 
 /* See INIT_SETTINGS. Lists end with NULL. The memory lasts as long as the process. */
 typedef struct {
-    char **arguments, **variables, **network;
+    char **arguments, **variables, **overrides, **network;
     const char *user, *directory, *restart, *input;
-    int stop_signal;
+    int stop_signal, script_signal;
 } Application;
 
 const Application *application_read(void);
+
+/* Returns the application with the words after INIT_FROM_SCRIPT in place of the image's values.
+ */
+const Application *application_apply_script(const Application *settings, char **words);
 
 void application_export_variables(const Application *application);
 

@@ -217,19 +217,9 @@ static int supervise(const Application *application)
     return status;
 }
 
-int main(int argc, char **argv)
+/* Returns the exit status of process 1. */
+static int run_until_end(const Application *application)
 {
-    block_signals(); /* first, since process 1 loses a signal that it does not expect */
-
-    const Application *application = application_read();
-    if (argc > 1) {
-        application_export_variables(application);
-        execute(argv + 1);
-    }
-    if (getpid() != 1)
-        errx(STATUS_SETUP, "usage: " INIT_PROGRAM " PROGRAM [ARGUMENT...]");
-
-    set_up_container(application);
     const int status = supervise(application);
     if (!request) {
         print_record("exited status=%d restart=0", status);
@@ -240,4 +230,65 @@ int main(int argc, char **argv)
     if (request == SIGINT)
         (void)reboot(RB_AUTOBOOT);
     return 0;
+}
+
+/* ---- the script in the root ---- */
+
+static bool have_same_content(FILE *one, FILE *other)
+{
+    for (;;) {
+        const int byte = getc(one);
+        if (byte != getc(other))
+            return false;
+        if (byte == EOF)
+            return true;
+    }
+}
+
+static bool is_script_edited(void)
+{
+    FILE *original = fopen("/" INIT_SCRIPT_ORIGINAL, "re");
+    if (!original)
+        return false;
+
+    bool edited = false;
+    FILE *script = fopen("/" INIT_SCRIPT, "re");
+    if (script) {
+        edited = !have_same_content(original, script);
+        (void)fclose(script);
+    }
+    (void)fclose(original);
+    return edited;
+}
+
+static noreturn void execute_script(void)
+{
+    static char path[] = "/" INIT_SCRIPT;
+
+    print_record("started by the edited %s", path);
+    execute((char *[]){path, NULL});
+}
+
+int main(int argc, char **argv)
+{
+    block_signals(); /* first, since process 1 loses a signal that it does not expect */
+
+    const Application *application = application_read();
+    if (argc > 1 && strcmp(argv[1], INIT_FROM_SCRIPT) == 0) {
+        application = application_apply_script(application, argv + 2);
+        if (getpid() != 1)
+            application_execute(application);
+        return run_until_end(application);
+    }
+    if (argc > 1) {
+        application_export_variables(application);
+        execute(argv + 1);
+    }
+    if (getpid() != 1)
+        errx(STATUS_SETUP, "usage: " INIT_PROGRAM " PROGRAM [ARGUMENT...]");
+
+    set_up_container(application);
+    if (!request && is_script_edited())
+        execute_script();
+    return run_until_end(application);
 }

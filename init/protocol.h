@@ -13,9 +13,19 @@
 #define INIT_PROGRAM INIT_DIRECTORY "/init"
 #define INIT_NETWORK INIT_DIRECTORY "/network"
 
+/* In the root, a script with the image's variables and command, which users may edit or
+ * replace. If it differs from its original, it becomes process 1. It hands back with
+ *
+ *   INIT_PROGRAM INIT_FROM_SCRIPT [NAME=VALUE...] PROGRAM [ARGUMENT...] */
+#define INIT_SCRIPT          "sbin/init"
+#define INIT_SCRIPT_ORIGINAL ".gantry/init.original"
+#define INIT_FROM_SCRIPT     "--from-script"
+
 /* Entries KEY=VALUE, each ended by a NUL:
  *
  *   argument, variable   one for each word of the command, and for each NAME=VALUE
+ *   override             one for each variable that wins over the script's
+ *   script_signal        the stop signal for the script's command; 0 if the user's command wins
  *   network              one for each word of the command that sets up the network
  *   user, directory      USER[:GROUP]; an absolute path
  *   signal               the number of the stop signal
@@ -27,7 +37,7 @@
  * and one of
  *
  *   starting                    written by the node
- *   started restarts=N
+ *   started restarts=N          or other words, if the script takes over
  *   exited status=N restart=N   the delay in seconds, 0 for no restart; a signal adds 128
  *   stopped status=N            on request */
 #define INIT_RECORD_TAG  "[gantry-init] "

@@ -7,6 +7,7 @@
 #include "backend/guest/spec/application.h"
 #include "backend/wire/message.h"
 #include "backend/wire/values/variables.h"
+#include "init/protocol.h"
 
 #include <string.h>
 #include <sys/stat.h>
@@ -107,6 +108,48 @@ static char *find_program(const LxcRootfs *root, const GuestLaunch *launch)
     return NULL;
 }
 
+static void append_quoted(GString *script, const char *separator, const char *word)
+{
+    g_autofree char *quoted = g_shell_quote(word);
+    g_string_append_printf(script, "%s%s", separator, quoted);
+}
+
+/* Programs edit the command `set`, so its layout is that of release 0.3.0. It has none of the
+ * user's values, which are secret. */
+static GString *format_init_script(const LxcRootfs *root, const char *oci_config)
+{
+    static const char next_line[] = " \\\n    ";
+    const GuestSpec image = {.oci_config = oci_config};
+    g_auto(GuestLaunch) launch = guest_application_resolve(&image);
+
+    GString *script = g_string_new("#!" BUSYBOX " sh\n"
+                                   "# Values from 'gantry guest set' win over these.\n"
+                                   "trap 'exit 0' PWR TERM\n"
+                                   "set --");
+    STRINGS_EACH (variable, wire_strings_from_json(launch.variables))
+        append_quoted(script, next_line, variable);
+
+    if (launch.command[0]) {
+        g_autofree char *program = find_program(root, &launch);
+        append_quoted(script, next_line, program ? program : launch.command[0]);
+        for (char **word = launch.command + 1; *word; word++)
+            append_quoted(script, " ", *word);
+    }
+    return g_string_append(script, "\nexec " INIT_PROGRAM " " INIT_FROM_SCRIPT " \"$@\"\n");
+}
+
+static gboolean write_init_script(const LxcRootfs *root, const GuestSpec *spec, GError **error)
+{
+    /* The image's may be a link to a program that it needs. */
+    if (!lxc_rootfs_remove(root, INIT_SCRIPT, error))
+        return FALSE;
+
+    g_autoptr(GString) script = format_init_script(root, spec->oci_config);
+    if (!lxc_rootfs_write_file(root, INIT_SCRIPT, 0755, script->str, error))
+        return FALSE;
+    return lxc_rootfs_write_file(root, INIT_SCRIPT_ORIGINAL, 0644, script->str, error);
+}
+
 static gboolean set_up_system(const LxcRootfs *root, GuestSpec *spec, GError **error)
 {
     spec->oci_image = spec->oci_digest = spec->oci_config = NULL;
@@ -140,6 +183,9 @@ static gboolean set_up_application(const LxcRootfs *root, GuestSpec *spec, const
     adopt_raw_variables(spec);
     if (!spec->restart)
         spec->restart = "no";
+
+    if (!write_init_script(root, spec, error))
+        return FALSE;
 
     /* The image has the resolv.conf of the machine that built it. */
     if (!lxc_rootfs_remove(root, "etc/resolv.conf", error))

@@ -6,7 +6,6 @@
 #include "backend/guest/lxc/ports.h"
 #include "backend/guest/lxc/spec/config.h"
 #include "backend/guest/spec/fields.h"
-#include "backend/wire/values/variables.h"
 #include "init/protocol.h"
 
 #include <errno.h>
@@ -82,14 +81,16 @@ static void add_network_command(GString *settings, const GuestSpec *spec)
 static GString *format_settings(const GuestSpec *spec)
 {
     g_auto(GuestLaunch) launch = guest_application_resolve(spec);
+    GString *settings = g_string_new(NULL);
 
     /* An administrator's own lines also win over the image. */
     g_auto(GStrv) lines = lxc_config_find_all(spec->definition, "lxc.environment");
     for (char **line = lines; *line; line++)
-        if (strchr(*line, '=') && !variables_find(spec->env.items, *line))
-            variables_set(launch.variables, *line);
+        if (strchr(*line, '='))
+            add_entry(settings, "override", *line);
+    STRINGS_EACH (variable, spec->env)
+        add_entry(settings, "override", variable);
 
-    GString *settings = g_string_new(NULL);
     for (char **word = launch.command; *word; word++)
         add_entry(settings, "argument", *word);
     STRINGS_EACH (variable, wire_strings_from_json(launch.variables))
@@ -103,6 +104,9 @@ static GString *format_settings(const GuestSpec *spec)
     const gboolean waits = ends_with_interpreter(launch.command);
     add_entry(settings, "input", waits ? "open" : "");
     add_number(settings, "signal", waits && !spec->stop_signal ? SIGHUP : launch.stop_signal);
+
+    const gboolean has_own_command = spec->entrypoint || spec->command;
+    add_number(settings, "script_signal", has_own_command ? 0 : launch.stop_signal);
 
     add_network_command(settings, spec);
     return settings;
