@@ -11,6 +11,7 @@
 #include "backend/base/io.h"
 #include "backend/base/wait.h"
 #include "backend/guest/migration/activate.h"
+#include "backend/guest/spec/application.h"
 #include "backend/storage/drivers/files.h"
 #include "backend/storage/filesystem/layer.h"
 #include "backend/storage/handle.h"
@@ -382,6 +383,11 @@ static gboolean check_migration_on_both_nodes(Outgoing *outgoing, GError **error
                  "--storage has no effect without --with-disks or --shared-disks");
     guest_vnets_warn_if_node_local(outgoing->request, spec, outgoing->route.node,
                                    outgoing->job);
+    if (guest_is_application(spec))
+        job_warn(outgoing->job,
+                 "the output of %s is not migrated: on %s, 'gantry guest logs' begins anew",
+                 outgoing->request->name, outgoing->route.node);
+
     write_shared_storage_test_files(outgoing);
     return check_migration_on_target(outgoing, error);
 }

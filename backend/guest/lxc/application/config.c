@@ -62,3 +62,13 @@ void lxc_application_set_log_path(GString *config, const char *native)
     g_autofree char *path = g_build_filename(native, LXC_APPLICATION_LOG, NULL);
     lxc_config_update(config, LOG_KEY, path);
 }
+
+char *lxc_application_find_custom_log(const char *config)
+{
+    g_auto(GStrv) paths = lxc_config_find_all(config, LOG_KEY);
+    const guint count = g_strv_length(paths);
+    if (count == 0 || g_str_has_suffix(paths[count - 1], "/" LXC_APPLICATION_LOG))
+        return NULL;
+
+    return g_strdup(paths[count - 1]);
+}

@@ -21,5 +21,7 @@ void lxc_application_read_config(const char *config, GuestSpec *spec, GHashTable
 void lxc_application_write_config(GString *config, const GuestSpec *old, const GuestSpec *spec);
 /* Puts an application's log into the container's directory, which a spec does not know. */
 void lxc_application_set_log_path(GString *config, const char *native);
+/* Returns the path (g_free) that an administrator has given the log instead, or NULL. */
+char *lxc_application_find_custom_log(const char *config);
 /* Whether the configuration is that of an application. config may be NULL. */
 gboolean lxc_application_is_configured(const char *config);

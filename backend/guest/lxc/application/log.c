@@ -17,6 +17,7 @@
 #include <sys/stat.h>
 
 enum {
+    FILE_BYTES = 1 << 20, /* lxc.console.size */
     TAIL_BYTES = 128 << 10,
     REPLY_BYTES = 2 << 20,
     LAST_LINES = 10,
@@ -25,6 +26,11 @@ enum {
 };
 
 /* ---- the two files ---- */
+
+/* When LXC splits a write between the files, it writes the beginning again instead of the rest.
+ */
+#define ROTATION_NOTICE                                                                        \
+    "\n[gantry] LXC began a new log file here, and may have garbled up to 1 KiB\n"
 
 /* A place in the log that survives a rotation. */
 typedef struct {
@@ -45,8 +51,9 @@ static void prepend_range(GString *text, int file, guint64 begin, guint64 end)
 }
 
 /* Reads the last `max` bytes after the cursor into the empty text, and moves the cursor to the
- * end. Returns whether the text begins at the cursor. */
-static gboolean read_log(const char *native, Cursor *cursor, gsize max, GString *text)
+ * end. `seam` is put between the two files. Returns whether the text begins at the cursor. */
+static gboolean read_log(const char *native, Cursor *cursor, gsize max, const char *seam,
+                         GString *text)
 {
     static const char *const names[] = {LXC_APPLICATION_LOG, LXC_APPLICATION_OLD_LOG};
     const Cursor from = *cursor;
@@ -63,11 +70,14 @@ static gboolean read_log(const char *native, Cursor *cursor, gsize max, GString 
         const guint64 size = (guint64)status.st_size;
         if (!newer)
             *cursor = (Cursor){.inode = status.st_ino, .offset = size};
+        else if (max > 0)
+            g_string_prepend(text, seam);
         newer = status.st_ino;
 
         const gboolean has_cursor = status.st_ino == from.inode && from.offset <= size;
         const guint64 unread = has_cursor ? size - from.offset : size;
-        const guint64 length = MIN(unread, max - text->len);
+        const guint64 length = MIN(unread, max);
+        max -= length;
         prepend_range(text, file, size - length, size);
         if (has_cursor)
             return length == unread;
@@ -78,7 +88,7 @@ static gboolean read_log(const char *native, Cursor *cursor, gsize max, GString 
 GString *lxc_application_read_tail(const char *native)
 {
     GString *text = g_string_new(NULL);
-    (void)read_log(native, &(Cursor){0}, TAIL_BYTES, text);
+    (void)read_log(native, &(Cursor){0}, TAIL_BYTES, "", text);
     return text;
 }
 
@@ -92,6 +102,14 @@ void lxc_application_log_start(const char *native)
     g_autoptr(GDateTime) now = g_date_time_new_now_utc();
     g_autofree char *record =
         g_date_time_format(now, INIT_RECORD_TAG INIT_RECORD_TIME " starting\r\n");
+
+    /* LXC never again writes to a log that is over its limit, nor rotates it. The end of a full
+     * one, where the last run's record is, has to give way. */
+    const off_t latest = FILE_BYTES - (off_t)strlen(record);
+    const off_t size = lseek(file, 0, SEEK_END);
+    if (size > latest && size <= FILE_BYTES)
+        (void)!ftruncate(file, latest);
+
     (void)io_write_text(file, record);
 }
 
@@ -151,6 +169,14 @@ json_t *lxc_application_read_output(const GuestSettings *settings, const char *n
             "image, 'gantry guest update' converts it",
             lxc_native_name(native));
 
+    g_autofree char *elsewhere = lxc_application_find_custom_log(config);
+    if (elsewhere)
+        return wire_fail_null(
+            error, WIRE_ERROR_STATE,
+            "container '%s' writes its output to %s: read that file, or remove "
+            "that line with 'gantry guest edit'",
+            lxc_native_name(native), elsewhere);
+
     const GuestLogsParams asked = guest_logs_params(params);
     char *rest = NULL;
     Cursor cursor = {.inode = g_ascii_strtoull(WIRE_OR(asked, cursor, ""), &rest, 10)};
@@ -160,7 +186,7 @@ json_t *lxc_application_read_output(const GuestSettings *settings, const char *n
     /* Ask first: once the monitor is gone, the log is complete. */
     const gboolean runs = lxc_monitor_is_listening(native);
     g_autoptr(GString) bytes = g_string_new(NULL);
-    const gboolean is_whole = read_log(native, &cursor, REPLY_BYTES, bytes);
+    const gboolean is_whole = read_log(native, &cursor, REPLY_BYTES, ROTATION_NOTICE, bytes);
     if (runs)
         hold_back_partial_character(bytes, &cursor);
 

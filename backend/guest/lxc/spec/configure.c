@@ -215,7 +215,11 @@ static gboolean apply_spec_to_container(const char *native, int directory, LxcHa
          !lxc_hotplug_mounts(old->name, handle->init_pid(handle), old, spec, error)) ||
         !lxc_write_config_and_rootfs(config, old, spec, job, error))
         return FALSE;
-    lxc_application_set_log_path(config, native);
+
+    g_autofree char *custom_log = lxc_application_find_custom_log(config->str);
+    if (!custom_log)
+        lxc_application_set_log_path(config, native);
+
     if (g_str_equal(config->str, old->definition))
         return TRUE;
     record_running_settings_in_config(handle, old, spec, config);
