@@ -1,9 +1,9 @@
 /* inventory/crashes - guests that ended without a request.
  *
  * The alarm crashed/ID lasts while a VM's state is crashed. ended/ID is raised when a
- * container's init is killed or fails outside a task; a file beside the agent's socket keeps it
- * across restarts of the agent. A shutdown from inside the guest raises none. HA reports its
- * own guests.
+ * container's init is killed or fails, unless a task may have stopped it; a file beside the
+ * agent's socket keeps it across restarts of the agent. A shutdown from inside the guest raises
+ * none. HA reports its own guests.
  *
  * An application's init records why it ended, so its failure needs neither that file nor a
  * guess about tasks. While the init restarts it, which HA cannot see, the alarm is
@@ -23,6 +23,7 @@
 #include "backend/wire/message.h"
 #include "backend/wire/task.h"
 
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -88,8 +89,20 @@ static gboolean is_end_published(const Agent *agent, const TaskInfo *task)
     return task_state_has_ended(task_state_of(published));
 }
 
+/* A start, or a creation from a template that ends with one. */
+static gboolean only_starts_container(const TaskInfo *task)
+{
+    const char *dot = strchr(task->method, '.');
+    GuestAction action;
+    if (dot && guest_action_from_name(dot + 1, &action) && action == GUEST_ACTION_START)
+        return TRUE;
+
+    return json_object_get(task->params, "template") &&
+           wire_get_boolean(task->params, "start", FALSE);
+}
+
 /* A task kills a container just as a fault does. One that lets other tasks change the power
- * state, like a backup, does not do so itself. */
+ * state, like a backup, does not do so itself, nor does one that only starts it. */
 static gboolean may_be_stopped_by_task(const GuestTable *table, const Guest *guest)
 {
     enum { RECENT_TASKS = 100 };
@@ -106,11 +119,25 @@ static gboolean may_be_stopped_by_task(const GuestTable *table, const Guest *gue
         if (!g_str_equal(task->object, guest->id))
             continue;
 
+        is_listed = TRUE;
+        if (only_starts_container(task))
+            continue;
         if (!is_end_published(table->agent, task) && !task_engine_lets_power(engine, task->id))
             return TRUE;
-        is_listed = TRUE;
     }
     return !is_listed;
+}
+
+/* A run may be so short that only its end is reported. */
+static gboolean has_init_just_died(const Agent *agent, const Guest *guest, gboolean was_active)
+{
+    if (guest->summary->cause != GUEST_CAUSE_INIT_DIED)
+        return FALSE;
+    if (was_active)
+        return TRUE;
+
+    const json_t *published = inventory_find(agent->inventory, OBJECT_GUEST, guest->id);
+    return !*wire_get_string(published, "reason", "");
 }
 
 static gboolean has_init_exited(const GuestTable *table, const Guest *guest,
@@ -123,8 +150,8 @@ static gboolean has_init_exited(const GuestTable *table, const Guest *guest,
         return TRUE;
 
     g_autofree char *marker = path_of_pid1_exit_marker(agent, guest);
-    if (!was_active || guest->summary->cause != GUEST_CAUSE_INIT_DIED ||
-        may_be_stopped_by_task(table, guest) || agent->supervisor->node_is_leaving())
+    if (!has_init_just_died(agent, guest, was_active) || may_be_stopped_by_task(table, guest) ||
+        agent->supervisor->node_is_leaving())
         return g_file_test(marker, G_FILE_TEST_EXISTS);
     create_empty_marker_file(marker);
     return TRUE;

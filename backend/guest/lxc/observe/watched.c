@@ -118,8 +118,9 @@ static void keep_watching_orphaned_init(LxcInspection *before, LxcInspection *af
 
 static void record_container_stop_reason(LxcContainerWatch *watched, GuestSummary *summary)
 {
+    /* Also for a stopped container, whose next run may be too short to be seen. */
+    lxc_exit_tracker_listen(watched->path->exits);
     if (summary->state != GUEST_STATE_STOPPED) {
-        lxc_exit_tracker_listen(watched->path->exits);
         watched->end = NULL;
         return;
     }
