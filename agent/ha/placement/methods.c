@@ -111,7 +111,8 @@ void ha_placement_set_unmet_guest_needs(const HaManager *manager, const json_t *
                                                               look.unreached, look.shared);
         guest->gaps[i].disks = disks;
         guest->gaps[i].disks_absent = disks != look.unreached && disks != look.shared;
-        guest->gaps[i].others = look.lacks;
+        if (look.lacks) /* an older node does not know all that it lacks */
+            guest->gaps[i].others = look.lacks;
         guest->gaps[i].unknown = json_object_size(answer) == 0;
     }
 }

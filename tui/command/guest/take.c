@@ -5,6 +5,8 @@
 #include "backend/wire/params/results.h"
 #include "tui/command/steps.h"
 
+#include <string.h>
+
 enum { RELEASE_SECONDS = 30, POLL_US = 200000 };
 
 /* Returns NULL if that node is offline, or is the one that has taken the guest. */
@@ -53,13 +55,38 @@ static void await_release(const CommandContext *cmd, Connection *taker, GuestTak
                      params.guest, connection_name(taker));
 }
 
+/* An agent before 0.4.0 would take an application container, and then fail to start it. */
+static gboolean check_taker_has_init(const CommandContext *cmd, Connection *taker,
+                                     GError **error)
+{
+    if (strverscmp(connection_peer(taker)->agent, "0.4.0") >= 0)
+        return TRUE;
+
+    const GuestShowParams show = {.guest = guest_take_params(cmd->params).guest};
+    g_autoptr(json_t) definition =
+        cli_call_rpc(cmd, taker, "guest.definition", guest_show_params_json(&show), NULL);
+    if (!strstr(wire_get_string(definition, "text", ""), "\n# gantry.application:"))
+        return TRUE;
+
+    return wire_fail(error, WIRE_ERROR_STATE,
+                     "%s runs a Gantry before 0.4.0, which has no init for the application of "
+                     "%s: upgrade it, or choose another node",
+                     connection_name(taker), show.guest);
+}
+
 gboolean cmd_guest_take(const CommandContext *cmd, GError **error)
 {
     if (!cmd_confirm_by_typing_name(cmd, error))
         return FALSE;
 
-    Connection *taker = NULL;
-    g_autoptr(json_t) reply = cmd_call_method(cmd, &taker, error);
+    Connection *taker = cmd_find_connection(cmd, error);
+    if (!taker)
+        return FALSE;
+    if (!check_taker_has_init(cmd, taker, error))
+        return FALSE;
+
+    g_autoptr(json_t) reply =
+        cmd_call_with_command_params(cmd, taker, cmd->method->name, error);
     if (!cmd_await_and_print_result(cmd, taker, reply, error))
         return FALSE;
 
