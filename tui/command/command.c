@@ -10,6 +10,7 @@
 #include "tui/command/node/updates.h"
 #include "tui/command/output.h"
 #include "tui/command/spelling.h"
+#include "tui/command/warning.h"
 #include "tui/model/parameter.h"
 #include "tui/prompt/ask.h"
 
@@ -200,8 +201,13 @@ static int run_command(const Command *command, CommandOptions *options, char *co
         return cmd_report_error(error);
     if (!ask_for_secrets(command->parameters, arguments.params, &error))
         return cmd_report_error(error);
-    if (!parameter_expand_files_and_pipes(command->parameters, arguments.params, &error))
+
+    g_autoptr(GString) warning = g_string_new(NULL);
+    if (!parameter_expand_files_and_pipes(command->parameters, arguments.params, warning,
+                                          &error))
         return cmd_report_error(error);
+    if (warning->len)
+        cmd_print_warning("%s", warning->str);
 
     int status = 0;
     g_autoptr(Client) client =

@@ -202,8 +202,32 @@ static gboolean add_variable(json_t *items, const char *text, GError **error)
     return TRUE;
 }
 
+/* A file does not say whether it is for Compose or for `docker run`, which takes each line as
+ * it is. */
+static void warn_of_ambiguous_values(GString *warning, const char *text,
+                                     const json_t *variables)
+{
+    g_autoptr(json_t) literals = json_array();
+    g_auto(GStrv) lines = g_strsplit_set(text, "\r\n", -1);
+    for (char **line = lines; *line; line++)
+        variables_set(literals, g_strchug(*line));
+
+    g_autoptr(GString) names = g_string_new(NULL);
+    JSON_EACH (item, variables) {
+        const char *variable = json_string_value(item);
+        const char *literal = variables_find(literals, variable);
+        if (literal && !g_str_equal(literal, variable))
+            text_append_item(names, ", ", "%.*s", (int)strcspn(variable, "="), variable);
+    }
+    if (names->len)
+        text_append_item(warning, " ",
+                         "%s lost quotes, blanks or a # comment, as in Compose. To keep them, "
+                         "as 'docker run' does, quote the whole value.",
+                         names->str);
+}
+
 static gboolean add_variables_file(json_t *items, const char *path, bool allows_streams,
-                                   GError **error)
+                                   GString *warning, GError **error)
 {
     g_autofree char *text = read_file(path, allows_streams, error);
     if (!text)
@@ -213,6 +237,7 @@ static gboolean add_variables_file(json_t *items, const char *path, bool allows_
     if (!variables)
         return wire_fail_prefix(error, "%s, ", text_file_display_name(path));
 
+    warn_of_ambiguous_values(warning, text, variables);
     JSON_EACH (variable, variables)
         if (!add_variable(items, json_string_value(variable), error))
             return wire_fail_prefix(error, "%s: ", text_file_display_name(path));
@@ -220,10 +245,10 @@ static gboolean add_variables_file(json_t *items, const char *path, bool allows_
 }
 
 static gboolean add_literal_or_file(json_t *items, const WireParameter *row, const char *word,
-                                    bool allows_streams, GError **error)
+                                    bool allows_streams, GString *warning, GError **error)
 {
     if (row->syntax == WIRE_SYNTAX_VARIABLES && row->names == WIRE_NAMES_FILE)
-        return add_variables_file(items, word, allows_streams, error);
+        return add_variables_file(items, word, allows_streams, warning, error);
     if (row->syntax == WIRE_SYNTAX_VARIABLES)
         return add_variable(items, word, error);
     if (!names_file(row, word))
@@ -251,7 +276,7 @@ static json_t *join_lines(const json_t *lines)
 }
 
 static gboolean expand_values(const WireParameter *rows, json_t *params, bool allows_streams,
-                              GError **error)
+                              GString *warning, GError **error)
 {
     for (const WireParameter *row = rows; row && row->name; row++) {
         json_t *value = json_object_get(params, row->name);
@@ -265,7 +290,7 @@ static gboolean expand_values(const WireParameter *rows, json_t *params, bool al
         g_autoptr(GError) cause = NULL;
         JSON_EACH (word, words)
             if (!add_literal_or_file(lines, row, json_string_value(word), allows_streams,
-                                     &cause))
+                                     warning, &cause))
                 return wire_fail_field(error, WIRE_ERROR_PARAMS, row->name, "%s",
                                        cause->message);
 
@@ -277,13 +302,22 @@ static gboolean expand_values(const WireParameter *rows, json_t *params, bool al
 
 gboolean parameter_expand_file_values(const WireParameter *rows, json_t *params, GError **error)
 {
-    return expand_values(rows, params, false, error);
+    g_autoptr(GString) unused = g_string_new(NULL);
+    return expand_values(rows, params, false, unused, error);
+}
+
+char *parameter_find_file_warning(const WireParameter *rows, const json_t *params)
+{
+    g_autoptr(json_t) copy = json_deep_copy(params);
+    GString *warning = g_string_new(NULL);
+    (void)expand_values(rows, copy, false, warning, NULL);
+    return g_string_free(warning, warning->len == 0);
 }
 
 gboolean parameter_expand_files_and_pipes(const WireParameter *rows, json_t *params,
-                                          GError **error)
+                                          GString *warning, GError **error)
 {
-    return expand_values(rows, params, true, error);
+    return expand_values(rows, params, true, warning, error);
 }
 
 json_t *parameter_complete_path(const char *typed)

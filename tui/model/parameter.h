@@ -27,9 +27,12 @@ void parameter_add_choice(json_t *offers, const char *parameter, const char *wor
  * since keys go to the node and into its audit log. */
 gboolean parameter_expand_file_values(const WireParameter *rows, json_t *params,
                                       GError **error);
-/* The same for a command, which may block: also reads pipes, and standard input for "-". */
+/* The same for a command, which may block: also reads pipes, and standard input for "-".
+ * Appends to `warning` if a file may have been meant otherwise than it was read. */
 gboolean parameter_expand_files_and_pipes(const WireParameter *rows, json_t *params,
-                                          GError **error);
+                                          GString *warning, GError **error);
+/* Returns that warning (g_free) for params that are not expanded yet, or NULL. */
+char *parameter_find_file_warning(const WireParameter *rows, const json_t *params);
 /* Returns a new sorted array of the local paths that begin with `typed`; directories end with
  * "/". If nothing is typed, returns the user's public SSH keys. */
 json_t *parameter_complete_path(const char *typed);

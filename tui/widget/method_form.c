@@ -180,6 +180,18 @@ static bool finish_last_input(const MethodForm *form)
     return field->row->type != WIRE_TYPE_BYTES || had_remark || !field->remark;
 }
 
+/* Returns true if it shows a warning that the user has not seen yet. */
+static bool show_file_warning(MethodForm *form, const json_t *params)
+{
+    g_autofree char *warning = parameter_find_file_warning(form->setup.parameters, params);
+    if (!warning || g_strcmp0(warning, form->file_warning) == 0)
+        return false;
+
+    text_replace_with_copy(&form->file_warning, warning);
+    text_replace_owned(&form->problem, g_strconcat("Repeat to accept: ", warning, NULL));
+    return true;
+}
+
 /* Returns true if the form was submitted, else moves the cursor to the first invalid field. */
 static bool submit_form(MethodForm *form)
 {
@@ -194,6 +206,8 @@ static bool submit_form(MethodForm *form)
             return false;
         }
     g_autoptr(json_t) params = fields_to_params(form, true);
+    if (show_file_warning(form, params))
+        return false;
     if (!parameter_expand_file_values(form->setup.parameters, params, &error)) {
         show_form_error(form, error);
         return false;
@@ -418,6 +432,7 @@ static void form_free(Overlay *overlay)
     g_free(form->verb);
     g_free(form->problem);
     g_free(form->notice);
+    g_free(form->file_warning);
     g_free(form);
 }
 

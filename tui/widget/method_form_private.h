@@ -41,8 +41,9 @@ typedef struct {
     /* `problem` and `notice` replace the help text until the next key press. */
     char *problem; /* an error that names no field */
     char *notice;
-    bool leaving;   /* the last key was Esc, and another Esc discards what was typed */
-    bool cancels;   /* the Cancel button has the focus */
+    char *file_warning; /* the last one shown, which the next submission accepts */
+    bool leaving;       /* the last key was Esc, and another Esc discards what was typed */
+    bool cancels;       /* the Cancel button has the focus */
     GArray *fields; /* of Field, by page; in a page: common ones, the "More" row, rare ones */
     FormPage pages[METHOD_FORM_PAGES_MAX + 1];
     guint page_count, page; /* page == page_count denotes the final summary page */
