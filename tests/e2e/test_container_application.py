@@ -85,6 +85,43 @@ def settings(lab):
         refused(f"a bad {field} is refused", "params", "", rpc, "guest.configure", guest="set", **{field: value})
 
 
+def ambiguous_file(lab):
+    create(lab, "file")
+    told = lab.try_gantry("guest", "set", "file", "--env-file", "-",
+                          input='PLAIN=a b#c\nQUOTED="hunter"\nCUT=hunter #2\nPADDED=hunter \n')
+    same("the variables that `docker run` reads otherwise are named", (0, ["QUOTED", "CUT", "PADDED"]),
+         (told.returncode, [word for word in ("PLAIN", "QUOTED", "CUT", "PADDED", "hunter") if word in told.stderr]))
+
+
+def edited_init(lab):
+    """As the manual of 0.3.0 says."""
+    def edit(command):
+        lab.sh(f"""cd "$(sed -n 's/^lxc.rootfs.path = dir://p' /var/lib/lxc/edited/config)" && {command}""")
+
+    def runs(what, line):
+        lab.gantry("guest", "start", "edited")
+        prints(what, rpc, "edited", line)
+        lab.gantry("guest", "stop", "edited")
+
+    rpc = lab.rpc()
+    create(lab, "edited", "--number", 304)
+    edit("sed -i 's/^set --/& PASSWORD=x/; s,DATA=/image,DATA=/edited,; s/default/changed/' sbin/init")
+    runs("an edit of /sbin/init counts", "up: 0 / /edited changed")
+    lab.gantry("guest", "set", "edited", "--env", "DATA=/set", "--command", "own")
+    runs("settings win over it", "up: 0 / /set own")
+
+    edit(r"printf '#!/opt/sh\necho process $$; exit 5\n' >sbin/init")
+    lab.try_gantry("guest", "start", "edited")
+    prints("a replacement is process 1", rpc, "edited", "process 1")
+    becomes("and its immediate failure raises an alarm", True, lambda: bool(alarm(lab, "ended", "ct/304")))
+
+    line = "lxc.console.logfile = /var/log/lxc/edited.console"
+    lab.sh('echo "$1" >>/var/lib/lxc/edited/config', line)
+    lab.gantry("guest", "set", "edited", "--restart", "always")
+    lib.holds("a log file of one's own stays", line, lab.gantry("guest", "definition", "edited"))
+    refused("and is named", "state", "edited.console", rpc, "guest.logs", guest="edited")
+
+
 def pct(lab):
     rpc = lab.rpc()
     lab.run("pct", "create", 302, IMAGE, "--hostname", "pve", "--unprivileged", 1, "--env", "PASSWORD=x\nDATA=/a",
@@ -235,5 +272,5 @@ def console(lab):
         screen.shows("Network +Application")
 
 
-lib.run_cases([settings, pct, failures, output, network, copies, own_init, console],
+lib.run_cases([settings, ambiguous_file, edited_init, pct, failures, output, network, copies, own_init, console],
               nodes=2, cluster=True, prepare=prepare)
