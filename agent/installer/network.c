@@ -3,64 +3,65 @@
 #include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/base/text.h"
-#include "backend/net/address.h"
-#include "backend/net/interfaces.h"
-#include "backend/net/link.h"
+#include "backend/net/files.h"
+#include "backend/net/kernel.h"
+#include "backend/net/management.h"
+#include "backend/wire/message.h"
 
-#include <net/if.h>
-#include <string.h>
+#define ONLY_LOOPBACK "source /etc/network/interfaces.d/*\n\nauto lo\niface lo inet loopback\n"
 
-static char *describe_ports(const GPtrArray *links)
+static char *describe_ports(const NetConfig *config, const json_t *kernel)
 {
     g_autoptr(GString) text = g_string_new(NULL);
-    PTR_EACH (const NetLink, link, links)
-        if (link->type == NET_LINK_PHYSICAL && link->mac)
-            text_append_item(text, ", ", "%s (%s)", link->name, link->mac);
+    JSON_MEMBERS (name, link, net_kernel(kernel).links)
+        if (net_link_is_port(config, link))
+            text_append_item(text, ", ", "%s (%s)", name, net_port_mac_address(link));
     return g_strdup(text->len ? text->str : "none");
 }
 
 /* Returns the port that has this name or MAC (NULL: any), if there is exactly one. */
-static NetLink *find_only_port(const GPtrArray *links, const char *name, gboolean connected)
+static const char *find_only_port(const NetConfig *config, const json_t *kernel,
+                                  const char *word, gboolean connected)
 {
-    NetLink *found = NULL;
-    PTR_EACH (NetLink, link, links) {
-        if (link->type != NET_LINK_PHYSICAL || !link->mac)
+    const char *found = NULL;
+    JSON_MEMBERS (name, link, net_kernel(kernel).links) {
+        if (!net_link_is_port(config, link))
             continue;
-        if (name && !text_is_any(name, link->name, link->mac))
+        if (word && !text_is_any(word, name, net_port_mac_address(link)))
             continue;
-        if (connected && link->state != NET_LINK_UP)
+        if (connected && !wire_strings_contain(ip_link(link).flags, "LOWER_UP"))
             continue;
 
         if (found)
             return NULL;
-        found = link;
+        found = name;
     }
     return found;
 }
 
-static gboolean choose_ports(const ConfNode *network, const GPtrArray *links, GPtrArray *ports,
-                             GError **error)
+static gboolean choose_ports(const ConfNode *network, const NetConfig *config,
+                             const json_t *kernel, GPtrArray *ports, GError **error)
 {
-    g_autofree char *all = describe_ports(links);
+    g_autofree char *all = describe_ports(config, kernel);
 
     PTR_EACH (const ConfNode, item, network ? conf_member(network, "ports")->children : NULL) {
-        g_autofree char *name = conf_answers_normalize_port(item->text);
-        NetLink *port = find_only_port(links, name, FALSE);
+        g_autofree char *word = conf_answers_normalize_port(item->text);
+        const char *port = find_only_port(config, kernel, word, FALSE);
         if (!port)
             return conf_node_fail(
                 item, error,
-                "network.ports: %s must match exactly one port; this machine has %s", name,
+                "network.ports: %s must match exactly one port; this machine has %s", word,
                 all);
-        if (g_ptr_array_find(ports, port, NULL))
-            return conf_node_fail(item, error, "network.ports: %s is named twice", port->name);
-        g_ptr_array_add(ports, port);
+        if (g_ptr_array_find_with_equal_func(ports, port, g_str_equal, NULL))
+            return conf_node_fail(item, error, "network.ports: %s is named twice", port);
+        g_ptr_array_add(ports, g_strdup(port));
     }
     if (ports->len)
         return TRUE;
 
-    NetLink *port = find_only_port(links, NULL, FALSE);
+    const char *port = find_only_port(config, kernel, NULL, FALSE);
     if (!port)
-        port = find_only_port(links, NULL, TRUE);
+        port = find_only_port(config, kernel, NULL, TRUE);
     if (!port && !network)
         return wire_fail(error, WIRE_ERROR_CONFIG,
                          "no network port is chosen: do the step Network first");
@@ -69,88 +70,71 @@ static gboolean choose_ports(const ConfNode *network, const GPtrArray *links, GP
             network, error,
             "network.ports is needed unless exactly one port has a link; this machine has %s",
             all);
-    g_ptr_array_add(ports, port);
+    g_ptr_array_add(ports, g_strdup(port));
     return TRUE;
 }
 
-static void append_bond(GString *text, const GPtrArray *ports, const char *mode)
-{
-    g_string_append(text, "\nauto bond0\niface bond0 inet manual\n\tbond-slaves");
-    PTR_EACH (const NetLink, port, ports)
-        g_string_append_printf(text, " %s", port->name);
-    g_string_append_printf(text, "\n\tbond-mode %s\n\tbond-miimon 100\n", mode);
-}
-
-static void append_list(GString *text, const char *option, const ConfNode *network,
-                        const char *key)
+/* Returns NULL for an empty list. */
+static char *join_list(const ConfNode *network, const char *key)
 {
     g_auto(GStrv) items = conf_strings(network, key);
-    g_autofree char *line = g_strjoinv(" ", items);
-    if (*line)
-        g_string_append_printf(text, "%s %s\n", option, line);
+    return *items ? g_strjoinv(" ", items) : NULL;
 }
 
-static void append_addressing(GString *text, const ConfNode *network)
+static NetPlan *plan_network(const ConfNode *network, const char *ports,
+                             const NetConfig *config, json_t *kernel, GError **error)
 {
-    if (!network || g_str_equal(conf_string(network, "address"), "dhcp")) {
-        g_string_append(text, "inet dhcp\n");
-        return;
-    }
+    if (!network)
+        return net_setup_plan_for_state(&(NetSetup){.ports = ports}, config, kernel,
+                                        NET_MANAGER_IFUPDOWN, error);
 
-    const char *address = conf_string(network, "address");
-    const char *gateway = conf_string(network, "gateway");
-    g_string_append_printf(text, "%s static\n\taddress %s\n", net_address_family(address),
-                           address);
-    if (gateway)
-        g_string_append_printf(text, "\tgateway %s\n", gateway);
-    append_list(text, "\tdns-nameservers", network, "dns");
-    append_list(text, "\tdns-search", network, "search");
+    g_autofree char *dns = join_list(network, "dns");
+    g_autofree char *search = join_list(network, "search");
+    const NetSetup setup = {.ports = ports,
+                            .bond = conf_string(network, "bond"),
+                            .vlan = conf_string(network, "vlan"),
+                            .address = conf_string(network, "address"),
+                            .gateway = conf_string(network, "gateway"),
+                            .dns = dns,
+                            .search = search};
+
+    g_autoptr(GError) failure = NULL;
+    NetPlan *plan =
+        net_setup_plan_for_state(&setup, config, kernel, NET_MANAGER_IFUPDOWN, &failure);
+    if (!plan)
+        conf_node_error(network, error, "network: %s", failure->message);
+    return plan;
 }
 
-static gboolean append_bridge(GString *text, const ConfNode *network, const GPtrArray *ports,
-                              GError **error)
+char *installer_network_format(const ConfNode *network, const json_t *kernel, GError **error)
 {
-    const NetLink *first = ports->pdata[0];
-    g_autofree char *uplink = g_strdup(ports->len > 1 ? "bond0" : first->name);
-
-    const ConfNode *vlan = network ? conf_member(network, "vlan") : NULL;
-    if (vlan && vlan->given) {
-        text_set_printf(&uplink, "%s.%d", uplink, (int)vlan->number);
-        if (strlen(uplink) >= IFNAMSIZ)
-            return conf_node_fail(
-                vlan, error,
-                "network.vlan: the name %s is too long for Linux: boot with net.ifnames=0",
-                uplink);
-        g_string_append_printf(text, "\nauto %s\niface %s inet manual\n", uplink, uplink);
-    }
-
-    g_string_append(text, "\nauto vmbr0\niface vmbr0 ");
-    append_addressing(text, network);
-    /* With the port's MAC address, the bridge gets the lease that is reserved for the port. */
-    g_string_append_printf(text, "\tbridge-ports %s\n\tbridge-hw %s\n", uplink, first->mac);
-    g_string_append(text, "\tbridge-stp off\n\tbridge-fd 0\n");
-    return TRUE;
-}
-
-char *installer_network_format(const ConfNode *network, const GPtrArray *links, GError **error)
-{
-    g_autoptr(GPtrArray) ports = g_ptr_array_new();
-    if (!choose_ports(network, links, ports, error))
+    g_autoptr(NetConfig) config = net_config_from_text(ONLY_LOOPBACK);
+    g_autoptr(GPtrArray) ports = g_ptr_array_new_null_terminated(1, g_free, TRUE);
+    if (!choose_ports(network, config, kernel, ports, error))
         return NULL;
 
-    g_autoptr(GString) text =
-        g_string_new("source /etc/network/interfaces.d/*\n\nauto lo\niface lo inet loopback\n");
-    if (ports->len > 1)
-        append_bond(text, ports, conf_string(network, "bond"));
-    if (!append_bridge(text, network, ports, error))
+    /* The new node inherits no address or route that a router has announced to the medium. */
+    g_autoptr(json_t) bare = json_deep_copy(kernel);
+    json_object_del(bare, "routes");
+    JSON_MEMBERS (name, link, net_kernel(bare).links)
+        json_object_del(link, "addr_info");
+
+    g_autofree char *names = g_strjoinv(" ", (char **)ports->pdata);
+    g_autoptr(NetPlan) plan = plan_network(network, names, config, bare, error);
+    if (!plan)
         return NULL;
-    return g_strdup(text->str);
+
+    const NetFile *file = plan->files->pdata[0];
+    return g_strdup(file->text);
 }
 
 char *installer_network_format_resolver(const ConfNode *network)
 {
     GString *text = g_string_new(NULL);
-    append_list(text, "search", network, "search");
+    g_autofree char *search = join_list(network, "search");
+    if (search)
+        g_string_append_printf(text, "search %s\n", search);
+
     PTR_EACH (const ConfNode, server, conf_member(network, "dns")->children)
         g_string_append_printf(text, "nameserver %s\n", server->text);
     return g_string_free(text, FALSE);

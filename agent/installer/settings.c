@@ -6,9 +6,11 @@
 #include "backend/base/io.h"
 #include "backend/base/wait.h"
 #include "backend/net/files.h"
+#include "backend/net/kernel.h"
 #include "backend/net/link.h"
 #include "backend/node/keyboard.h"
 #include "backend/node/setup.h"
+#include "backend/wire/message.h"
 
 #include <shadow.h>
 #include <sys/utsname.h>
@@ -147,10 +149,10 @@ static char *make_interfaces(const ConfNode *network, GError **error)
     if (!named && !raise_ports(error))
         return NULL;
 
-    g_autoptr(GPtrArray) links = net_links_read(error);
-    if (!links)
+    g_autoptr(json_t) kernel = net_kernel_read(error);
+    if (!kernel)
         return NULL;
-    return installer_network_format(network, links, error);
+    return installer_network_format(network, kernel, error);
 }
 
 static char *choose_interfaces(const Installation *self, GError **error)

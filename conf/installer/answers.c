@@ -184,7 +184,7 @@ static const ConfEntry root_keys[] = {
 static const ConfEntry network_keys[] = {
     {"ports", LIST_OF(.check = is_port, .expected = "a MAC address or the name of a port"),
      .max = 8},
-    {"bond", CONF_CHOICE, .choices = "active-backup|802.3ad", .fallback = "active-backup"},
+    {"bond", CONF_CHOICE, .choices = "active-backup|802.3ad"},
     {"vlan", CONF_INTEGER, .min = 1, .max = 4094},
     {"address", CONF_STRING, .fallback = "dhcp", .check = is_own_address,
      .expected = "dhcp, or a host's address with its prefix, such as 192.0.2.11/24"},

@@ -4,7 +4,6 @@
 #include "agent/installer/network.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
-#include "backend/net/link.h"
 #include "backend/wire/message.h"
 #include "conf/installer/medium.h"
 
@@ -236,34 +235,37 @@ static void test_earlier_installation_is_noticed(void)
 /* ---- network ---- */
 
 /* eno2 has a link. */
-static char *format_network(const char *text, NetLinkState eno1, GError **error)
+static char *format_network(const char *text, const char *eno1_flag, GError **error)
 {
-    g_autoptr(GPtrArray) links = g_ptr_array_new_with_free_func((GDestroyNotify)net_link_free);
+    json_t *links = json_object();
+    g_autoptr(json_t) kernel = json_pack("{s:o}", "links", links);
     for (int i = 1; i <= 2; i++) {
-        const NetLink link = {.name = g_strdup_printf("eno%d", i),
-                              .mac = g_strdup_printf("52:54:00:ab:00:0%d", i),
-                              .type = NET_LINK_PHYSICAL,
-                              .state = i == 1 ? eno1 : NET_LINK_UP};
-        g_ptr_array_add(links, g_memdup2(&link, sizeof link));
+        g_autofree char *name = g_strdup_printf("eno%d", i);
+        g_autofree char *mac = g_strdup_printf("52:54:00:ab:00:0%d", i);
+        json_object_set_new(links, name,
+                            json_pack("{s:s,s:s,s:s,s:[s]}", "ifname", name, "address", mac,
+                                      "link_type", "ether", "flags",
+                                      i == 1 ? eno1_flag : "LOWER_UP"));
     }
 
     g_autoptr(ConfNode) answers = parse(text);
-    return installer_network_format(conf_member(answers, "network"), links, error);
+    return installer_network_format(conf_member(answers, "network"), kernel, error);
 }
 
 static void test_network(void)
 {
-    g_autofree char *plain = format_network("", NET_LINK_NO_CARRIER, NULL);
+    g_autofree char *plain = format_network("", "NO-CARRIER", NULL);
     assert_has(plain, "iface vmbr0 inet dhcp\n");
     assert_has(plain, "bridge-ports eno2\n");
+    assert_has(plain, "bridge-hw 52:54:00:ab:00:02\n");
 
     g_autofree char *bonded =
         format_network("network: {ports: [52-54-00-AB-00-01, eno2], bond: 802.3ad, vlan: 10, "
                        "address: 192.0.2.11/24, gateway: 192.0.2.1}",
-                       NET_LINK_UP, NULL);
+                       "LOWER_UP", NULL);
     assert_has(bonded, "bond-slaves eno1 eno2\n");
     assert_has(bonded, "bond-mode 802.3ad\n");
-    assert_has(bonded, "0.10 inet ");
+    assert_has(bonded, "iface vmbr0.10 inet static\n");
     assert_has(bonded, "address 192.0.2.11/24\n");
     assert_has(bonded, "gateway 192.0.2.1\n");
 }
@@ -274,7 +276,7 @@ static void test_doubtful_port_stops(void)
                                         "network: {ports: [eno1, '52:54:00:ab:00:01']}"};
     for (size_t i = 0; i < G_N_ELEMENTS(texts); i++) {
         g_autoptr(GError) error = NULL;
-        g_assert_null(format_network(texts[i], NET_LINK_UP, &error));
+        g_assert_null(format_network(texts[i], "LOWER_UP", &error));
         assert_names_line(error, 3);
     }
 }
