@@ -18,7 +18,7 @@
 #define TIMESYNCD            "/etc/systemd/timesyncd.conf.d"
 #define HOST_NAME_LENGTH_MAX 63
 
-enum { SECONDS = 15 };
+enum { SECONDS = 35 /* a service may first have to load from a slow medium */ };
 
 /* ---- host name ---- */
 

@@ -45,7 +45,8 @@ ANYWHERE("disk.remove", "take down a storage's disks", "disk.remove_storage",
 OF_ROW("disk.wipe", "wipe a disk", NONE, "disk.wipe", "erase an unused disk",
        .needs = RUN_TAKES, .confirms = "disk", .synonyms = "erase clear"),
 /* Only the Set up page of the installation medium offers this. */
-RUN("installer.run", "install", NULL, IN_ANY, AT_NODE, "disk.create_storage", "installer run",
+RUN("installer.run", "install", NULL, IN_ANY, AT_NODE, "disk.create_storage",
+    "-H {at} installer run",
     "install this system on one disk or a mirror; shows a plan, then asks", .retired = true),
 
 #define CEPH_DISKS(needed) \

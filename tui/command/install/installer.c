@@ -6,6 +6,7 @@
 #include "conf/installer/answers.h"
 #include "conf/installer/medium.h"
 #include "tui/command/steps.h"
+#include "tui/connection/target.h"
 #include "tui/prompt/ask.h"
 
 #include <signal.h>
@@ -188,6 +189,10 @@ static gboolean offer_restart(const CommandContext *cmd, GError **error)
 
 gboolean cmd_installer_run(const CommandContext *cmd, GError **error)
 {
+    PTR_EACH (const char, target, cmd->options->targets)
+        if (!text_is_any(target, "local", "unix:" TARGET_LOCAL_SOCKET))
+            return wire_fail(error, WIRE_ERROR_PARAMS,
+                             "the installer works only on this machine, not on %s", target);
     if (!installer_medium_require(error))
         return FALSE;
 
