@@ -162,13 +162,19 @@ def output(lab):
     lab.gantry("guest", "shutdown", "loud")
     same("a shell stays up, and --follow ends with it", 1, follower.communicate(timeout=lib.SLOW)[0].count("news\n"))
 
-    lab.gantry("guest", "set", "loud", "--entrypoint", "sh -c 'seq 500000 | cat'")
+    lab.gantry("guest", "set", "loud", "--entrypoint", "sh -c 'yes $(printf %04000d 0) | head -n 550; seq 2000 | cat'")
     lab.run("lxc-start", "-n", "loud")
     lab.run("lxc-wait", "-n", "loud", "-s", "STOPPED")
-    lines = rpc.call("guest.logs", guest="loud", lines=20001)["text"].splitlines()[:-1]
-    check("the last output is whole", lines == [str(number) for number in range(480001, 500001)], lines[-3:])
+    lines = rpc.call("guest.logs", guest="loud", lines=2001)["text"].splitlines()[:-1]
+    check("the last output is whole", lines == [str(number) for number in range(1, 2001)], lines[-3:])
     size = int(lab.sh("cat /var/lib/lxc/loud/console.log* | wc -c"))
     check("and bounded", 1 << 20 <= size <= 2 << 20, size)
+    same("the place of the rotation is marked", 1, rpc.call("guest.logs", guest="loud")["text"].count("[gantry] "))
+
+    lab.sh("yes | head -c 1048570 >/var/lib/lxc/loud/console.log")
+    lab.gantry("guest", "set", "loud", "--env", "PASSWORD=x", "--unset", "entrypoint")
+    lab.run("lxc-start", "-n", "loud")
+    prints("a log that is full at the start goes on", rpc, "loud", "up: 0 / /image default")
 
 
 def network(lab):
