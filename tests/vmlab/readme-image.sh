@@ -54,10 +54,11 @@ build() { # [COMMIT]
 }
 
 mirror() {
-    local needs
-    needs=$(for deb in "$place"/packages/*.deb; do dpkg-deb -f "$deb" Depends Recommends; done)
+    local needs suggested='busybox-static skopeo umoci' # for application containers
+    needs=$(for deb in "$place"/packages/*.deb; do dpkg-deb -f "$deb" Depends Recommends; done; echo "$suggested")
     if [ -e "$place/mirror/needs" ] && [ "$needs" = "$(cat "$place/mirror/needs")" ]; then return; fi
-    inside download packages 'apt-get -qq update; apt-get -qq autoclean; apt-get -qq --download-only install ./*.deb'
+    inside download packages "apt-get -qq update; apt-get -qq autoclean; apt-get -qq --download-only install ./*.deb
+        apt-get -qq --download-only --no-install-recommends install $suggested"
     rm -rf "$place/mirror"
     mkdir "$place/mirror"
     # The name of a file with an epoch has a "%", which apt would read as an escape.
