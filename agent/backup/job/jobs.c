@@ -172,6 +172,11 @@ static json_t *find_storage_warning(const Agent *agent, const char *name)
             "job %s will fail: storage %s is of the kind %s, which can't hold backups; "
             "choose another with 'gantry backup job-set %s --storage'",
             name, storage, driver->kind, name);
+    if (driver && params.lock_days > 0 && !g_str_equal(driver->kind, "s3"))
+        return json_sprintf(
+            "job %s will fail: storage %s cannot lock backups; choose one of the "
+            "kind s3, or --lock-days 0, with 'gantry backup job-set %s'",
+            name, storage, name);
     if (driver && is_vzdump_on_encrypted_storage(agent, params.format, storage))
         return json_sprintf(
             "job %s will fail: storage %s encrypts its backups, and a vzdump archive can't be "
