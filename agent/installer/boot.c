@@ -52,6 +52,10 @@ static gboolean write_mdadm_conf(const Installation *self, GError **error)
         if (!program_run(argv, INSTALLER_PROGRAM_SECONDS, &arrays, error))
             return FALSE;
         g_string_append_printf(text, "%s\n", arrays);
+    } else {
+        g_string_append(
+            text, "# Without an ARRAY line, the initrd would start every array that it finds.\n"
+                  "ARRAY <ignore> UUID=00000000:00000000:00000000:00000000\n");
     }
     return installer_write_text(INSTALLER_TARGET "/" MDADM_CONF, text->str, error);
 }
@@ -150,7 +154,16 @@ char *installer_select_boot_options(char *const *words)
     GString *kept = g_string_new(NULL);
     gboolean for_node = FALSE; /* as in Debian's installer, after "---" */
 
+    /* Linux uses only the first serial console, but the last one is the user's choice. */
+    const char *serial = NULL;
+    for (char *const *word = words; *word; word++)
+        if (g_str_has_prefix(*word, "console=ttyS"))
+            serial = *word;
+
     for (; *words; words++) {
+        if (g_str_has_prefix(*words, "console=ttyS") && *words != serial)
+            continue;
+
         if (g_str_equal(*words, "---"))
             for_node = TRUE;
         else if (g_str_has_prefix(*words, "gantry.installer="))
@@ -182,10 +195,6 @@ gboolean installer_write_boot_menu(Installation *self, GError **error)
 {
     g_auto(GStrv) words = installer_medium_read_boot_options();
     g_autofree char *options = installer_select_boot_options(words);
-    /* Whoever installs over the serial line needs a login there. */
-    if (text_is_any(g_getenv("GANTRY_INSTALLER_LINE"), "ttyS0") &&
-        !strstr(options, "console=ttyS0"))
-        text_set_printf(&options, "%s console=tty0 console=ttyS0,115200", options);
 
     g_autofree char *quoted = g_shell_quote(options);
     g_autoptr(GString) text =

@@ -137,6 +137,25 @@ static void await_all_disks(void)
     } while (count_block_devices() > before);
 }
 
+/* Copies of an image have the same UUID, so the answers could be those of the other one. */
+static gboolean check_single_medium(GError **error)
+{
+    static const char *const argv[] = {"lsblk",    "--nodeps",    "--raw",
+                                       "--output", "FSTYPE,UUID", NULL};
+    g_autofree char *output = NULL;
+    if (!program_run(argv, INSTALLER_PROGRAM_SECONDS, &output, error))
+        return FALSE;
+
+    g_auto(GStrv) lines = g_strsplit(output, "\n", -1);
+    for (char **line = lines; *line; line++)
+        if (g_str_has_prefix(*line, "iso9660 ") &&
+            g_strv_contains((const char *const *)line + 1, *line))
+            return wire_fail(error, WIRE_ERROR_AMBIGUOUS,
+                             "two drives hold copies of one image, whose answers may differ: "
+                             "remove one and restart");
+    return TRUE;
+}
+
 static void print_disks(const Installation *self)
 {
     g_autoptr(json_t) items = installer_disks_list(self->devices);
@@ -154,6 +173,8 @@ static gboolean plan_from_answers(Installation *self, GError **error)
         return FALSE;
 
     await_all_disks();
+    if (!check_single_medium(error))
+        return FALSE;
     if (!read_disks(self, error))
         return FALSE;
 

@@ -135,21 +135,39 @@ static gboolean matches(const char *pattern, const char *text)
     return *text && fnmatch(pattern, text, FNM_CASEFOLD) == 0;
 }
 
-static gboolean has_name(BlockDevice disk, const char *name)
+static gboolean link_matches(const char *pattern, const char *link, const char *directory)
+{
+    if (!g_str_has_prefix(link, directory))
+        return FALSE;
+    return matches(pattern, *pattern == '/' ? link : link + strlen(directory));
+}
+
+/* Disks that share a serial number or a WWN share its link, and udev gives it to either. */
+static gboolean may_own_link(BlockDevice disk, BlockDevice owner, const char *link)
+{
+    if (disk.json == owner.json)
+        return TRUE;
+    if (g_regex_match_simple("/(wwn-|nvme-(eui|nvme|uuid)\\.|scsi-\\d)", link, G_REGEX_RAW, 0))
+        return *disk.wwn && g_str_equal(disk.wwn, owner.wwn);
+    return *disk.serial && g_str_equal(disk.serial, owner.serial);
+}
+
+/* Links in other directories describe the content, or the order of detection. */
+static gboolean has_name(const json_t *devices, BlockDevice disk, const char *name)
 {
     g_autofree char *id = format_id(disk);
     g_autofree char *path = g_strconcat("/dev/", disk.kname, NULL);
     if (text_is_any(name, id, path, disk.kname))
         return TRUE;
 
-    JSON_EACH (item, disk.links) {
-        const char *link = json_string_value(item);
-        /* Other links describe the content, or the order of detection. */
-        if (!strstr(link, "/by-id/") && !strstr(link, "/by-path/"))
-            continue;
-        if (matches(name, *name == '/' ? link : strrchr(link, '/') + 1))
+    STRINGS_EACH (link, wire_strings_from_json(disk.links))
+        if (link_matches(name, link, "/dev/disk/by-path/"))
             return TRUE;
-    }
+
+    WIRE_EACH (block_device, owner, devices)
+        STRINGS_EACH (link, wire_strings_from_json(owner.links))
+            if (link_matches(name, link, "/dev/disk/by-id/") && may_own_link(disk, owner, link))
+                return TRUE;
     return matches(name, disk.serial) || matches(name, disk.wwn);
 }
 
@@ -177,7 +195,7 @@ gboolean installer_disks_add(InstallerDisks *chosen, const json_t *devices, cons
     BlockDevice found = block_device(NULL);
     guint count = 0;
     WIRE_EACH (block_device, disk, devices) {
-        if (!is_drive(disk) || !has_name(disk, name))
+        if (!is_drive(disk) || !has_name(devices, disk, name))
             continue;
         text_append_item(names, ", ", "%s", disk.kname);
         found = disk;

@@ -31,6 +31,9 @@ static const char *find_only_port(const NetConfig *config, const json_t *kernel,
             continue;
         if (connected && !wire_strings_contain(ip_link(link).flags, "LOWER_UP"))
             continue;
+        /* A BMC appears as a USB port that always has a link. */
+        if (connected && text_is_any(wire_get_string(link, "parentbus", NULL), "usb"))
+            continue;
 
         if (found)
             return NULL;

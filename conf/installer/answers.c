@@ -341,6 +341,18 @@ static gboolean check_network(const ConfNode *network, GError **error)
     return check_distinct(ports, "network.ports", error);
 }
 
+static gboolean check_disks(const ConfNode *disks, GError **error)
+{
+    const ConfNode *use = conf_member(disks, "use");
+    const ConfNode *erase = conf_member(disks, "erase");
+
+    /* If the intended disk were dead, a disk with data would be the only one. */
+    if (erase->number && !use->given)
+        return conf_node_fail(erase, error,
+                              "disks.erase: name the disks to erase, with \"use\"");
+    return check_distinct(use, "disks.use", error);
+}
+
 static gboolean check_cluster(const ConfNode *cluster, GError **error)
 {
     const ConfNode *code = conf_member(cluster, "code");
@@ -365,7 +377,7 @@ static gboolean check_answers(const ConfNode *answers, GError **error)
         return FALSE;
     if (!check_network(conf_member(answers, "network"), error))
         return FALSE;
-    if (!check_distinct(conf_member(conf_member(answers, "disks"), "use"), "disks.use", error))
+    if (!check_disks(conf_member(answers, "disks"), error))
         return FALSE;
 
     const ConfNode *key = conf_member(conf_member(answers, "apt"), "key");

@@ -24,7 +24,7 @@ disks:
   # Serial numbers, WWNs, or names in /dev/disk/by-id or by-path, with * as a wildcard.
   # Each must match exactly one disk; two make a mirror. Default: the only disk.
   use: [S4EVNX0N101, S4EVNX0N102]
-  erase: false                  # true: also use disks that are not blank
+  erase: false                  # true: the named disks need not be blank
   root_size: 32G                # default: a quarter, 6G to 96G; guests get the rest
 
 apt:

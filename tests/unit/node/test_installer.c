@@ -76,6 +76,7 @@ static void test_bad_answer_names_its_line(void)
         BASE "network:\n  ports: ['52:54:00:12:34']",
         BASE "disks:\n  use: [/dev/sda]",
         BASE "disks:\n  use: []",
+        BASE "disks:\n  erase: true",
         BASE "disks:\n  use: [A, B, C]",
         BASE "disks:\n  use:\n  - A1\n  - a1",
         BASE "disks:\n  root_size: 32",
@@ -183,7 +184,7 @@ static void test_mirror_fits_the_smaller_disk(void)
 static void test_doubtful_disk_stops(void)
 {
     static const char *const texts[] = {
-        "disks: {erase: true}",
+        "disks: {}",
         "disks: {use: ['SSD*']}",
         "disks: {use: [SSD]}",
         "disks: {use: [7]}",
@@ -201,6 +202,19 @@ static void test_doubtful_disk_stops(void)
         assert_names_line(error, 3);
     }
     g_assert_cmpuint(choose(devices, "disks: {use: [DATA], erase: true}", NULL).count, ==, 1);
+}
+
+static void test_shared_link_is_ambiguous(void)
+{
+    g_autoptr(json_t) devices = json_array();
+    json_object_set_new(
+        add_disk(devices, "sda", "0000", 100), "links",
+        json_pack("[s,s]", "/dev/disk/by-id/ata-SSD_0000", "/dev/disk/by-path/ata-1"));
+    g_assert_cmpuint(choose(devices, "disks: {use: [ata-SSD_0000]}", NULL).count, ==, 1);
+
+    add_disk(devices, "sdb", "0000", 100);
+    g_assert_cmpuint(choose(devices, "disks: {use: [ata-SSD_0000]}", NULL).count, ==, 0);
+    g_assert_cmpuint(choose(devices, "disks: {use: [ata-1]}", NULL).count, ==, 1);
 }
 
 static void test_swapped_disk_loses_its_id(void)
@@ -285,10 +299,10 @@ static void test_doubtful_port_stops(void)
 
 static void test_boot_options(void)
 {
-    g_auto(GStrv) words =
-        g_strsplit("boot=live console=ttyS1,9600 systemd.unit=gantry-installer.target --- "
-                   "iommu=pt gantry.installer=again",
-                   " ", -1);
+    g_auto(GStrv) words = g_strsplit(
+        "boot=live console=ttyS0 console=ttyS1,9600 systemd.unit=gantry-installer.target --- "
+        "iommu=pt gantry.installer=again",
+        " ", -1);
     g_autofree char *kept = installer_select_boot_options(words);
     g_assert_cmpstr(kept, ==, "console=ttyS1,9600 iommu=pt");
 }
@@ -310,6 +324,7 @@ int main(int argc, char **argv)
     g_test_add_func("/installer/mirror-fits-the-smaller-disk",
                     test_mirror_fits_the_smaller_disk);
     g_test_add_func("/installer/doubtful-disk-stops", test_doubtful_disk_stops);
+    g_test_add_func("/installer/shared-link-is-ambiguous", test_shared_link_is_ambiguous);
     g_test_add_func("/installer/swapped-disk-loses-its-id", test_swapped_disk_loses_its_id);
     g_test_add_func("/installer/earlier-installation-is-noticed",
                     test_earlier_installation_is_noticed);
