@@ -230,6 +230,7 @@ gboolean installer_copy_settings(Installation *self, GError **error)
         "/etc/network/interfaces.d",
         "/etc/resolv.conf",
         "/etc/resolv.conf.head",
+        "/etc/resolv.conf.tail",
         "/etc/dhcp/dhclient-enter-hooks.d",
         NODE_ROOT_KEYS,
     };

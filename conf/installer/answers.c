@@ -185,7 +185,7 @@ static const ConfEntry network_keys[] = {
     {"ports", LIST_OF(.check = is_port, .expected = "a MAC address or the name of a port"),
      .max = 8},
     {"bond", CONF_CHOICE, .choices = "active-backup|802.3ad"},
-    {"vlan", CONF_INTEGER, .min = 1, .max = 4094},
+    {"vlan", CONF_INTEGER, .min = 2, .max = 4094}, /* 1 is the bridge's untagged network */
     {"address", CONF_STRING, .fallback = "dhcp", .check = is_own_address,
      .expected = "dhcp, or a host's address with its prefix, such as 192.0.2.11/24"},
     {"gateway", CONF_STRING, AN_ADDRESS},

@@ -76,6 +76,7 @@ static void test_bad_answer_names_its_line(void)
         BASE "network:\n  ports: ['52:54:00:12:34']",
         BASE "disks:\n  use: [/dev/sda]",
         BASE "disks:\n  use: []",
+        BASE "network:\n  vlan: 1",
         BASE "disks:\n  erase: true",
         BASE "disks:\n  use: [A, B, C]",
         BASE "disks:\n  use:\n  - A1\n  - a1",

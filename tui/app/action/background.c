@@ -207,20 +207,22 @@ static void on_change_button_pressed(gpointer user)
     send_prompt_answers_to_command(self, json_pack("[s]", "change"));
 }
 
-/* Each JSON item has a label, and perhaps a note or refusal; "marked" is its checkbox state. */
+/* Each JSON item has a label, and perhaps a note or refusal; "marked" is its checkbox state.
+ * An item with "singly" must be chosen by itself, so there is then no row for all. */
 static GPtrArray *list_checkbox_items(const char *typed, gpointer user)
 {
     const BackgroundCommand *self = user;
     GPtrArray *items = picker_items_new();
-    bool all_marked = true;
+    bool all_marked = true, singly = false;
     JSON_EACH (one, self->marks) {
         PickerItem *item = picker_add(items, (int)items->len, wire_get_string(one, "label", ""),
                                       wire_get_string(one, "note", NULL));
         item->refusal = g_strdup(wire_get_string(one, "refusal", NULL));
         item->checked = wire_get_boolean(one, "marked", FALSE);
         all_marked &= item->checked || json_object_get(one, "refusal");
+        singly |= wire_get_boolean(one, "singly", FALSE);
     }
-    if (items->len > 1)
+    if (items->len > 1 && !singly)
         picker_add(items, MARK_ALL, "all", NULL)->checked = all_marked;
     return items;
 }

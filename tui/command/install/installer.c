@@ -110,11 +110,30 @@ static gboolean print_disks(const CommandContext *cmd, GError **error)
     return cmd_print_table(cmd, columns, items);
 }
 
+/* The content needs room too. A label keeps its name and size, and the serial number's end. */
+static void fit_to_picker(json_t *item)
+{
+    enum { HEAD = 30, TAIL = 10 };
+    const char *label = wire_get_string(item, "label", "");
+    const glong length = g_utf8_strlen(label, -1);
+
+    wire_set_boolean(item, "singly", true);
+    if (length <= HEAD + TAIL + 2)
+        return;
+
+    g_autofree char *head = g_utf8_substring(label, 0, HEAD);
+    wire_set_string_printf(item, "label", "%s..%s", head,
+                           g_utf8_offset_to_pointer(label, length - TAIL));
+}
+
 static gboolean ask_for_disks(Choice *choice, GError **error)
 {
     g_autoptr(json_t) items = list_disks(error);
     if (!items)
         return FALSE;
+
+    JSON_EACH (item, items)
+        fit_to_picker(item);
 
     g_autoptr(json_t) marked =
         ask_select_items("Install on one disk, or mark two for a mirror", items);
