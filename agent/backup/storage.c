@@ -227,9 +227,8 @@ static gboolean activate_storage(const json_t *storages, const char *name,
     if (!storage)
         return FALSE;
     if (!can_hold_backups(storages, storage))
-        return wire_fail_field(
-            error, WIRE_ERROR_NOT_FOUND, "storage",
-            "this node has no storage %s that is a directory or a backup server", storage);
+        return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "storage",
+                               "this node has no storage %s that can hold backups", storage);
     const StorageDriver *driver =
         storage_config_find(storages, storage, &active->config, error);
     if (!driver || !driver->activate(&active->config, error))

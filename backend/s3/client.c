@@ -4,7 +4,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-enum { INTERACTIVE_SECONDS = 8, BUFFER_BYTES = 128 << 10 };
+enum { INTERACTIVE_SILENCE = 20 /* seconds */, BUFFER_BYTES = 128 << 10 };
 
 #define HOST "(?:[A-Za-z0-9._-]+|\\[[0-9A-Fa-f:.]+\\])(?::[0-9]{1,5})?"
 #define NAME "[A-Za-z0-9_][A-Za-z0-9._-]*"
@@ -131,10 +131,11 @@ const char *s3_client_get_url(const S3Client *client)
     return client->url;
 }
 
-guint s3_context_get_timeout(const S3Context *context)
+char *s3_client_seal(const S3Client *client, const char *text)
 {
-    const guint timeout = context->client->timeout;
-    return context->job ? timeout : MIN(timeout, INTERACTIVE_SECONDS);
+    g_autofree char *message = g_strjoin("\n", "gantry", client->url, text, NULL);
+    return g_compute_hmac_for_string(G_CHECKSUM_SHA256, (const guint8 *)client->secret,
+                                     strlen(client->secret), message, -1);
 }
 
 static int on_progress(void *user, curl_off_t expected, curl_off_t received, curl_off_t size,
@@ -156,7 +157,8 @@ static curl_socket_t open_socket(void *user, curlsocktype purpose,
 void s3_set_connection_options(const S3Context *context, CURL *curl)
 {
     const S3Client *client = context->client;
-    const long timeout = s3_context_get_timeout(context);
+    const long timeout =
+        context->job ? client->timeout : MIN(client->timeout, INTERACTIVE_SILENCE);
 
     /* The empty strings override the environment's variables. */
     curl_easy_setopt(curl, CURLOPT_PROXY, client->proxy ? client->proxy : "");

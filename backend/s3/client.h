@@ -35,6 +35,9 @@ S3Client *s3_client_new(const S3Settings *settings, GError **error);
 void s3_client_free(S3Client *client); /* accepts NULL */
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(S3Client, s3_client_free)
 const char *s3_client_get_url(const S3Client *client);
+/* Returns a hexadecimal code (g_free) for the text and the URL, which takes the secret to make.
+ */
+char *s3_client_seal(const S3Client *client, const char *text);
 
 /* On whose behalf requests are made. Without a job somebody is waiting for the answer, so the
  * timeout is at most a few seconds. */
@@ -61,7 +64,6 @@ typedef struct {
     char *version, *note;      /* may be NULL */
     gint64 date, locked_until; /* the server's clock, and the end of the object's lock; or 0 */
     gboolean is_compliant;     /* the lock is in compliance mode, which nobody can lift */
-    gboolean legal_hold;
 } S3Reply;
 
 void s3_reply_clear(S3Reply *reply);

@@ -72,11 +72,13 @@ S3Outcome s3_explain_refusal(const S3Client *client, const S3Request *request,
 
     if (g_str_equal(refusal.code, "InvalidAccessKeyId"))
         return fail_for_setting(error, "access_key",
-                                "%s does not know the access key: check --access-key",
+                                "%s does not know the access key: give the right --access-key "
+                                "to 'gantry storage add' or 'gantry storage set'",
                                 client->host);
     if (g_str_equal(refusal.code, "SignatureDoesNotMatch"))
         return fail_for_setting(error, "secret",
-                                "%s rejects the secret of the access key: check --secret",
+                                "%s rejects the secret of the access key: give the right one "
+                                "as --secret - to 'gantry storage add' or 'gantry storage set'",
                                 client->host);
     if (text_is_any(refusal.code, "NoSuchBucket", "InvalidBucketName"))
         return fail_for_setting(error, "url", "%s has no bucket %s: create it, or check --url",

@@ -141,6 +141,7 @@ static void add_entry(S3Listing *listing, const Entry *entry, gint64 date)
                            .etag = g_strdup(entry->etag),
                            .modified = s3_time_parse(entry->modified),
                            .size = g_ascii_strtoull(entry->size, NULL, 10),
+                           .is_multipart = strchr(entry->etag, '-') != NULL,
                            .is_current = !g_str_equal(entry->latest, "false")};
     const gboolean is_marker = g_str_equal(entry->element, "DeleteMarker");
     g_ptr_array_insert(is_marker ? object->markers : object->versions, 0, version);

@@ -13,6 +13,7 @@ typedef struct {
     gint64 modified; /* by the server's clock */
     guint64 size;
     gboolean is_current;
+    gboolean is_multipart; /* then its date and its place are those of the upload's start */
 } S3Version;
 
 typedef struct {

@@ -4,19 +4,29 @@
 
 #include <string.h>
 
-/* Servers disagree on the status and the code for a locked version, so after a refusal the lock
- * itself is read. Returns an empty reply if that fails. */
-static S3Reply inspect_refused(const S3Context *context, const S3Request *refused, long status)
+/* Returns NULL on any failure. */
+static json_t *read_setting(const S3Context *context, const char *key, const char *version,
+                            const char *query)
 {
-    const S3Request request = {
-        .method = "HEAD", .key = refused->key, .version = refused->version};
-    S3Reply reply = {0};
-    if (status < 400 || status >= 500)
-        return reply;
-
+    const S3Request request = {.method = "GET", .key = key, .query = query, .version = version};
+    g_auto(S3Reply) reply = {0};
     if (!s3_send(context, &request, &reply, NULL))
-        s3_reply_clear(&reply);
-    return reply;
+        return NULL;
+    return s3_xml_parse(reply.body);
+}
+
+S3Lock s3_read_lock(const S3Context *context, const char *key, const char *version)
+{
+    g_autoptr(json_t) lock = read_setting(context, key, version, "retention=");
+    return (S3Lock){.until = s3_time_parse(wire_get_string(lock, "RetainUntilDate", NULL)),
+                    .is_compliant =
+                        g_str_equal(wire_get_string(lock, "Mode", ""), "COMPLIANCE")};
+}
+
+/* Servers disagree on the status and the code for a locked version. */
+static gboolean may_be_due_to_lock(const S3Reply *refusal)
+{
+    return refusal->status >= 400 && refusal->status < 500;
 }
 
 gboolean s3_delete_version(const S3Context *context, const char *key, const char *version,
@@ -29,19 +39,21 @@ gboolean s3_delete_version(const S3Context *context, const char *key, const char
         return TRUE;
     if (wire_error_code(failure) == WIRE_ERROR_NOT_FOUND)
         return TRUE;
-
-    g_auto(S3Reply) state = inspect_refused(context, &request, reply.status);
-    if (state.legal_hold)
-        return wire_fail_field(error, WIRE_ERROR_STATE, "lock_days",
-                               "it is under a legal hold");
-
-    /* The lock may have ended in the second of the refusal. */
-    if (!state.locked_until || state.locked_until + 1 < reply.date)
+    if (!may_be_due_to_lock(&reply))
         return wire_pass(error, &failure);
 
-    g_autofree char *until = s3_time_format(state.locked_until);
-    return wire_fail_field(error, WIRE_ERROR_STATE, "lock_days", "it is locked until %s",
-                           until);
+    /* The lock may have ended in the second of the refusal. */
+    const S3Lock lock = s3_read_lock(context, key, version);
+    g_autofree char *until = s3_time_format(lock.until);
+    if (lock.until && lock.until + 1 >= reply.date)
+        return wire_fail_field(error, WIRE_ERROR_STATE, "lock_days", "it is locked until %s",
+                               until);
+
+    g_autoptr(json_t) hold = read_setting(context, key, version, "legal-hold=");
+    if (g_str_equal(wire_get_string(hold, "Status", ""), "ON"))
+        return wire_fail_field(error, WIRE_ERROR_STATE, "lock_days",
+                               "it is under a legal hold");
+    return wire_pass(error, &failure);
 }
 
 gboolean s3_delete_object(const S3Context *context, const S3Object *object, GError **error)
@@ -78,9 +90,11 @@ gboolean s3_extend_lock(const S3Context *context, const char *key, const char *v
     g_autoptr(GError) failure = NULL;
     if (s3_send(context, &request, &reply, &failure))
         return TRUE;
+    if (!may_be_due_to_lock(&reply))
+        return wire_pass(error, &failure);
 
-    g_auto(S3Reply) state = inspect_refused(context, &request, reply.status);
-    if (state.locked_until >= until && state.is_compliant)
+    const S3Lock lock = s3_read_lock(context, key, version);
+    if (lock.until >= until && lock.is_compliant)
         return TRUE;
     return wire_pass_prefix(error, &failure, "cannot extend a lock: ");
 }

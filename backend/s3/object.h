@@ -16,6 +16,13 @@ gboolean s3_delete_object(const S3Context *context, const S3Object *object, GErr
  * behind a marker, and no lock prevents it. */
 gboolean s3_hide_key(const S3Context *context, const char *key, GError **error);
 
+typedef struct {
+    gint64 until;          /* 0: there is none, or it cannot be read */
+    gboolean is_compliant; /* as in S3Reply */
+} S3Lock;
+
+/* Also works for a version that cannot be downloaded. */
+S3Lock s3_read_lock(const S3Context *context, const char *key, const char *version);
 /* Ensures that the version is locked at least until then. */
 gboolean s3_extend_lock(const S3Context *context, const char *key, const char *version,
                         gint64 until, GError **error);

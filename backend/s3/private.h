@@ -33,7 +33,6 @@ typedef enum { S3_DONE, S3_RETRY, S3_FAILED } S3Outcome;
 
 /* Sets the options that every transfer has. The context must outlive the transfer. */
 void s3_set_connection_options(const S3Context *context, CURL *curl);
-guint s3_context_get_timeout(const S3Context *context);
 
 /* ---- certificate.c ---- */
 

@@ -4,6 +4,7 @@
 
 enum { DOCUMENT_MAX = 8 << 20, REFUSAL_MAX = 64 << 10 };       /* bytes */
 enum { FIRST_PAUSE = 100000, PAUSE_MAX = 4 * G_USEC_PER_SEC }; /* microseconds */
+enum { INTERACTIVE_RETRIES = 8 };                              /* seconds */
 
 typedef struct {
     GByteArray *data;
@@ -66,7 +67,6 @@ static void read_headers(CURL *curl, S3Reply *reply)
     reply->locked_until = s3_time_parse(find_header(curl, S3_LOCK_HEADER));
     reply->is_compliant =
         text_is_any(find_header(curl, "x-amz-object-lock-mode"), "COMPLIANCE");
-    reply->legal_hold = text_is_any(find_header(curl, "x-amz-object-lock-legal-hold"), "ON");
 
     const char *date = find_header(curl, "date");
     const gint64 time = date ? curl_getdate(date, NULL) : 0;
@@ -84,7 +84,6 @@ static CURLcode transfer(const S3Context *context, const S3Request *request, CUR
     curl_easy_setopt(curl, CURLOPT_URL, url);
     curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
     curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request->method);
-    curl_easy_setopt(curl, CURLOPT_NOBODY, (long)g_str_equal(request->method, "HEAD"));
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_data);
     curl_easy_setopt(curl, CURLOPT_WRITEDATA, download);
     if (request->body) {
@@ -145,7 +144,9 @@ gboolean s3_send(const S3Context *context, const S3Request *request, S3Reply *re
     if (!reply)
         reply = &unwanted;
 
-    const gint64 patience = s3_context_get_timeout(context) * G_TIME_SPAN_SECOND;
+    const guint timeout = context->client->timeout;
+    const gint64 patience =
+        (context->job ? timeout : MIN(timeout, INTERACTIVE_RETRIES)) * G_TIME_SPAN_SECOND;
     gint64 limit = g_get_monotonic_time() + patience;
     for (gint32 pause = FIRST_PAUSE;; pause = MIN(2 * pause, PAUSE_MAX)) {
         CURL *curl = take_connection(context->client);

@@ -1,12 +1,15 @@
 #!/usr/bin/env python3
 """test_backup_s3.py - backups in an S3 bucket, over TLS: they survive whoever has the node's credentials."""
 import glob
+import hashlib
 import time
 
 import buckets
 import lib
 from buckets import DAY, Bucket, Server, disk_sum, make_container, make_vm, result_of, scribble
-from lib import becomes, check, holds, refused, same
+from console_steps import fill, form, submit
+from lib import becomes, check, holds, proves, refused, same
+from terminal import Terminal
 
 
 def tree_sum(lab, rpc, guest, node):
@@ -63,6 +66,29 @@ def break_in(lab):
     same("a clean-up leaves one version of each chunk", vault("keys", "site/a/chunks/"),
          [key for key, _, _ in vault("versions", "site/a/chunks/")])
     same("and those are the right ones", None, result_of(new.task("backup.verify")).get("warnings"))
+
+
+def planted_objects(lab):
+    """The bucket locks whatever the intruder puts there."""
+    with Bucket(lab, "mined", "retained") as bucket:
+        first = bucket.write("vm/900", DAY, 0, 2)
+        later = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 1))
+        bucket("duplicate", f"backups/{first}", f"backups/vm/900/{later}", "2099-01-01T00:00:00Z")
+        bucket.write("vm/900", 30 * DAY, 0, 2)
+        locks = bucket("locks", "chunks/")
+        check("a forged backup does not keep locks from being extended",
+              min(locks.values()) > time.time() + 29 * DAY, locks)
+
+        digest = hashlib.sha256(b"7".ljust(4096, b"\0")).hexdigest()
+        bucket("overwrite", "", "encrypted", f"chunks/{digest[:4]}/{digest}", "chunks/0000/" + "0" * 64,
+               "backups/ct/1/2026-01-01T00:00:00Z/index.json.blob")
+        bucket.write("vm/901", DAY, 7, 1)
+        bucket.write("vm/901", 30 * DAY, 7, 1)
+        bucket("hide", "chunks/")
+        bucket.task("backup.verify")
+        same("unreadable objects keep no backup from being verified", ["ok"] * 5,
+             [one["checked"] for one in bucket.backups().values() if one["guest"] != "ct/1"])
+        same("a clean-up warns, and goes on", 1, len(bucket.run("backup.clean")["warnings"]))
 
 
 def longer_locks(lab):
@@ -165,5 +191,26 @@ def wrong_settings(lab):
               bucket.url in shown and "testkey" not in shown and "testsecret" not in shown, shown)
 
 
+def in_console(lab):
+    bucket = Bucket(lab, "cloud")
+    bucket.write("vm/900", DAY, 0, 1)
+    with Terminal("node1", size=(160, 45)) as console:
+        console.shows("node1")
+        console.go("4", r"\[Storages\]", "local +node1")
+        with proves("the form adds a bucket"):
+            form(console, "+", "Add a storage")
+            console.go(["cloud", "Tab", "s3", "Tab"], r"Kind +\[ s3", "Access key", "Lock for")
+            for label, value in (("URL", bucket.url), ("Access key", "testkey"), ("Secret", "testsecret"),
+                                 ("Lock for", "1"), ("Fingerprint", Server.fingerprint)):
+                fill(console, label, value)
+            submit(console)
+            console.shows("cloud +.*available +s3")
+        with proves("a backup's details have its lock"):
+            console.go(["b", "Tab"], r"\[Backups\]", "vm/900")
+            console.go(["/", "vm/900", "Enter"], "Locked until")
+    bucket.call("storage.remove", confirm="cloud")
+
+
 if __name__ == "__main__":
-    lib.run_cases([break_in, longer_locks, everyday_use, damage, wrong_settings], nodes=2, prepare=buckets.prepare)
+    lib.run_cases([break_in, planted_objects, longer_locks, everyday_use, damage, wrong_settings, in_console],
+                  nodes=2, prepare=buckets.prepare)

@@ -8,6 +8,7 @@ import hmac
 import http.client
 import json
 import ssl
+import subprocess
 import sys
 import time
 import zlib
@@ -15,6 +16,10 @@ from urllib.parse import quote
 from xml.etree import ElementTree
 
 PLAIN_BLOB = bytes.fromhex("42ab3807be8370a1")
+
+
+def blob(data):
+    return PLAIN_BLOB + zlib.crc32(data).to_bytes(4, "little") + data
 
 
 def md5(data):
@@ -85,14 +90,25 @@ class Bucket:
     def put(self, key, text=""):
         self.send("PUT", key, body=text.encode())
 
-    def overwrite(self, prefix, how):
-        """With junk; with a forged blob, whose checksum is right; or with one that the server encrypts."""
-        body = b"junk" if how == "junk" else PLAIN_BLOB + zlib.crc32(b"forged").to_bytes(4, "little") + b"forged"
+    def overwrite(self, prefix, how, *new_keys):
+        """With junk; with a forged blob, whose size and checksum fit; or with one that the server encrypts."""
         secret, name = b"s" * 32, "x-amz-server-side-encryption-customer"
         headers = {f"{name}-algorithm": "AES256", f"{name}-key": base64.b64encode(secret).decode(),
                    f"{name}-key-md5": md5(secret)}
-        for key in self.keys(prefix):
+        for key in new_keys or self.keys(prefix):
+            data = b"f" * (4 << 20 if "chunks/" in key else 8)
+            body = blob(data) if how == "forged" else b"junk"
             self.send("PUT", key, body=body, headers=headers if how == "encrypted" else None)
+
+    def duplicate(self, prefix, other, note):
+        """Copies a backup, as if it had the other's date, with that note on the locks of its chunks."""
+        for key in self.keys(prefix):
+            body = self.send("GET", key).body
+            if key.endswith("index.json.blob"):
+                manifest = json.loads(subprocess.check_output(["zstd", "-dcf"], input=body[12:]))
+                manifest["backup-time"] = int(datetime.datetime.fromisoformat(other.split("/")[-1]).timestamp())
+                body = blob(json.dumps(manifest).encode())
+            self.send("PUT", key.replace(prefix, other), body=body, headers={"x-amz-meta-gantry": note})
 
     def hide(self, prefix=""):
         for key in self.keys(prefix):

@@ -67,9 +67,9 @@ static gboolean read_small_file(const S3Context *context, const BucketFolder *fo
                                 const char *file, const S3Version *version, S3Reply *reply,
                                 GError **error)
 {
-    g_autofree char *identity =
-        g_strdup_printf("%s %s/%s %s %" G_GINT64_FORMAT, s3_client_get_url(context->client),
-                        folder->name, file, version->etag, version->modified);
+    g_autofree char *identity = g_strdup_printf(
+        "%s %s/%s %s %s %" G_GINT64_FORMAT, s3_client_get_url(context->client), folder->name,
+        file, version->id ? version->id : "", version->etag, version->modified);
     if (recall(identity, reply))
         return TRUE;
 
@@ -118,7 +118,7 @@ static gboolean add_notes(const S3Context *context, const BucketFolder *folder,
     g_auto(S3Reply) reply = {0};
     g_autoptr(GError) failure = NULL;
     if (!read_small_file(context, folder, NOTES, version, &reply, &failure)) {
-        if (backup_error_is_damage(failure) || s3_error_is_unreadable(failure))
+        if (bucket_error_is_local(failure))
             return TRUE;
         return wire_pass(error, &failure);
     }
@@ -131,6 +131,34 @@ static gboolean add_notes(const S3Context *context, const BucketFolder *folder,
     return TRUE;
 }
 
+/* An intruder can get a version in front of the original, by finishing a multipart upload that
+ * began earlier. Gantry makes none. */
+const S3Version *bucket_choose_manifest(const S3Context *context, const BucketFolder *folder,
+                                        GError **error)
+{
+    const S3Object *object = g_hash_table_lookup(folder->files, BACKUP_MANIFEST);
+    if (object->versions->len == 1)
+        return object->versions->pdata[0];
+
+    PTR_EACH (const S3Version, version, object->versions) {
+        if (version->is_multipart)
+            continue;
+
+        g_auto(S3Reply) reply = {0};
+        g_autoptr(GError) failure = NULL;
+        if (!read_small_file(context, folder, BACKUP_MANIFEST, version, &reply, &failure)) {
+            if (!bucket_error_is_local(failure))
+                return wire_pass_null(error, &failure);
+            continue;
+        }
+
+        g_autoptr(json_t) manifest = backup_manifest_parse(reply.body, folder->name, NULL);
+        if (manifest)
+            return version;
+    }
+    return object->versions->pdata[0];
+}
+
 Backup *bucket_read_backup(const S3Context *context, const BucketFolder *folder, GError **error)
 {
     g_autofree char *group = NULL;
@@ -138,11 +166,14 @@ Backup *bucket_read_backup(const S3Context *context, const BucketFolder *folder,
     if (!backup_name_split(folder->name, &group, &time, error))
         return NULL;
 
+    const S3Version *version = bucket_choose_manifest(context, folder, error);
+    if (!version)
+        return NULL;
+
     /* A manifest that is too large arrives truncated, and so counts as damaged. */
     g_auto(S3Reply) reply = {0};
     g_autoptr(GError) failure = NULL;
-    (void)read_small_file(context, folder, BACKUP_MANIFEST, bucket_folder_get_manifest(folder),
-                          &reply, &failure);
+    (void)read_small_file(context, folder, BACKUP_MANIFEST, version, &reply, &failure);
     if (failure && wire_error_code(failure) != WIRE_ERROR_PARSE)
         return wire_pass_null(error, &failure);
 
@@ -175,7 +206,7 @@ gboolean bucket_list_groups(BackupStore *store, GPtrArray *groups, GError **erro
 
     g_autoptr(GHashTable) seen = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     PTR_EACH (const BucketFolder, folder, folders) {
-        if (!bucket_folder_get_manifest(folder))
+        if (!bucket_folder_is_finished(folder))
             continue;
         if (g_hash_table_add(seen, g_path_get_dirname(folder->name)))
             g_ptr_array_add(groups, g_path_get_dirname(folder->name));
@@ -200,7 +231,7 @@ static Backup *describe_unreadable(const BucketFolder *folder, const GError *fai
 static gboolean list_backup(gpointer folder, gpointer user, GError **error)
 {
     GroupListing *listing = user;
-    if (!bucket_folder_get_manifest(folder))
+    if (!bucket_folder_is_finished(folder))
         return TRUE;
 
     g_autoptr(GError) failure = NULL;

@@ -7,7 +7,7 @@
  *
  * With Object Lock, whoever has the credentials can still add versions and delete markers, but
  * cannot remove what was written first. So markers are ignored, a manifest is its key's oldest
- * version, and a file or chunk is whichever version has the right checksum.
+ * valid version, and a file or chunk is whichever version has the right checksum.
  *
  * Invariant: a manifest is written only after each file and chunk that it needs is locked for
  * at least as long. A backup without a manifest is not listed. */

@@ -83,10 +83,17 @@ gboolean bucket_search_chunk(const BackupStore *store, const Job *job,
                              const ChunkDigest *digest, const S3Object *object, ChunkCopy *copy,
                              GError **error)
 {
+    g_autoptr(GError) unreadable = NULL;
     PTR_EACH (const S3Version, version, object->versions) {
         g_auto(ChunkCopy) candidate = {.version = version};
-        if (!bucket_check_chunk(store, job, digest, &candidate, error))
-            return FALSE;
+        g_autoptr(GError) failure = NULL;
+        if (!bucket_check_chunk(store, job, digest, &candidate, &failure)) {
+            if (!s3_error_is_unreadable(failure))
+                return wire_pass(error, &failure);
+            if (!unreadable)
+                unreadable = g_steal_pointer(&failure);
+            continue;
+        }
 
         if (candidate.state > copy->state) {
             chunk_copy_clear(copy);
@@ -96,6 +103,9 @@ gboolean bucket_search_chunk(const BackupStore *store, const Job *job,
         if (copy->state == CHUNK_INTACT)
             break;
     }
+
+    if (unreadable && copy->state < CHUNK_SEALED)
+        return wire_pass(error, &unreadable);
     return TRUE;
 }
 

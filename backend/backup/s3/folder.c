@@ -72,15 +72,15 @@ BucketFolder *bucket_find_folder(const S3Context *context, const char *name, GEr
     if (!folders)
         return NULL;
 
-    if (folders->len == 0 || !bucket_folder_get_manifest(folders->pdata[0]))
+    if (folders->len == 0 || !bucket_folder_is_finished(folders->pdata[0]))
         return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "there is no backup %s", name);
     return g_ptr_array_steal_index(folders, 0);
 }
 
-const S3Version *bucket_folder_get_manifest(const BucketFolder *folder)
+gboolean bucket_folder_is_finished(const BucketFolder *folder)
 {
     const S3Object *object = g_hash_table_lookup(folder->files, BACKUP_MANIFEST);
-    return object && object->versions->len > 0 ? object->versions->pdata[0] : NULL;
+    return object && object->versions->len > 0;
 }
 
 gboolean bucket_folder_read(const S3Context *context, const BucketFolder *folder,
@@ -128,16 +128,25 @@ GBytes *bucket_folder_read_original(const S3Context *context, const BucketFolder
     if (!object || object->versions->len == 0)
         return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "%s is missing", file);
 
+    g_autoptr(GError) failure = NULL;
     PTR_EACH (const S3Version, version, object->versions) {
         if (version->size > max)
             continue;
 
         g_auto(S3Reply) reply = {0};
-        if (!bucket_folder_read(context, folder, file, version, max, &reply, error))
-            return NULL;
-        if (matches_manifest(manifest, file, reply.body))
-            return g_steal_pointer(&reply.body);
+        g_autoptr(GError) unread = NULL;
+        if (bucket_folder_read(context, folder, file, version, max, &reply, &unread)) {
+            if (matches_manifest(manifest, file, reply.body))
+                return g_steal_pointer(&reply.body);
+        } else if (!bucket_error_is_local(unread)) {
+            return wire_pass_null(error, &unread);
+        } else if (!failure) {
+            failure = g_steal_pointer(&unread);
+        }
     }
+
+    if (failure)
+        return wire_pass_null(error, &failure);
     return wire_fail_null(error, WIRE_ERROR_PARSE,
                           "%s is damaged: its checksum does not match the manifest", file);
 }

@@ -28,6 +28,13 @@ static gpointer abbreviate(const ChunkDigest *digest)
 
 /* ---- marking ---- */
 
+static void mark_chunks(Collection *gc, const BackupIndex *index)
+{
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&gc->mutex);
+    for (guint i = 0; i < index->count; i++)
+        g_hash_table_add(gc->used, abbreviate(backup_index_digest_at(index, i)));
+}
+
 static gboolean mark_index(Collection *gc, const BucketFolder *folder, const Backup *backup,
                            const char *file, GError **error)
 {
@@ -36,9 +43,7 @@ static gboolean mark_index(Collection *gc, const BucketFolder *folder, const Bac
     if (!index)
         return FALSE;
 
-    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&gc->mutex);
-    for (guint i = 0; i < index->count; i++)
-        g_hash_table_add(gc->used, abbreviate(backup_index_digest_at(index, i)));
+    mark_chunks(gc, index);
     return TRUE;
 }
 
@@ -79,27 +84,58 @@ static gboolean was_deleted(const Collection *gc, const char *name)
     return !folder && wire_error_code(failure) == WIRE_ERROR_NOT_FOUND;
 }
 
+static gboolean is_locked(const Collection *gc, const BucketFolder *folder)
+{
+    const S3Object *manifest = g_hash_table_lookup(folder->files, BACKUP_MANIFEST);
+    PTR_EACH (const S3Version, version, manifest->versions)
+        if (s3_read_lock(&gc->context, manifest->key, version->id).until > manifest->listed)
+            return TRUE;
+    return FALSE;
+}
+
+/* Marks by every version of every index, whatever the manifest says. */
+static gboolean mark_remains(Collection *gc, const BucketFolder *folder, GError **error)
+{
+    HASH_EACH (const S3Object, object, folder->files) {
+        if (!g_str_has_suffix(object->key, "idx"))
+            continue;
+
+        PTR_EACH (const S3Version, version, object->versions) {
+            g_auto(S3Reply) reply = {0};
+            if (!bucket_folder_read(&gc->context, folder, HASH_KEY(object), version,
+                                    INDEX_FILE_MAX, &reply, error))
+                return FALSE;
+
+            g_autoptr(BackupIndex) index = backup_index_parse(
+                g_bytes_get_data(reply.body, NULL), g_bytes_get_size(reply.body), NULL);
+            if (index)
+                mark_chunks(gc, index);
+        }
+    }
+    return TRUE;
+}
+
 static gboolean mark_folder(gpointer item, gpointer user, GError **error)
 {
     const BucketFolder *folder = item;
     Collection *gc = user;
-    if (!bucket_folder_get_manifest(folder))
+    if (!bucket_folder_is_finished(folder))
         return remove_unfinished(gc, folder, error);
 
     g_autoptr(GError) failure = NULL;
     g_autoptr(Backup) backup = bucket_read_backup(&gc->context, folder, &failure);
     if (backup && mark_backup(gc, folder, backup, &failure))
         return TRUE;
-    if (!backup_error_is_damage(failure))
+    if (!bucket_error_is_local(failure))
         return wire_pass(error, &failure);
     if (was_deleted(gc, folder->name))
         return TRUE;
 
-    /* Nobody could delete this obstacle, and the locks keep its chunks. */
-    if (backup && backup->locked_until) {
-        job_warn(gc->context.job, "the locked backup %s is damaged: %s", folder->name,
+    /* Nobody could delete this obstacle. */
+    if (is_locked(gc, folder)) {
+        job_warn(gc->context.job, "the locked backup %s can't be read: %s", folder->name,
                  failure->message);
-        return TRUE;
+        return mark_remains(gc, folder, error);
     }
     return wire_pass_prefix(error, &failure,
                             "nothing is cleaned up, since %s can't be read (delete that backup "

@@ -2,10 +2,13 @@
  *
  * Most chunks of a backup are those of the one before, its parent. The note on a manifest says
  * until when all chunks of that backup are locked. While that is long enough for the new
- * backup, they cost no request at all. */
+ * backup, they cost no request at all. The note is sealed with the access key's secret: once
+ * that is replaced, no note that an intruder wrote counts any more. */
 #include "backend/backup/s3/private.h"
 
-enum { UNCONFIRMED = -1 };
+#include <string.h>
+
+enum { UNCONFIRMED = -1, CLOCK_SKEW_MAX = 20 * 60 };
 
 typedef struct {
     gint64 locked_until; /* 0: it exists without a lock; or UNCONFIRMED */
@@ -16,6 +19,7 @@ typedef struct {
 struct BucketHoldings {
     BackupStore *store;
     S3Context context;
+    char *name;
     char *parent;          /* may be NULL */
     gint64 parent_written; /* by the server's clock */
     gint64 extend_to;
@@ -31,6 +35,7 @@ void bucket_holdings_free(BucketHoldings *holdings)
 
     g_hash_table_unref(holdings->chunks);
     g_mutex_clear(&holdings->mutex);
+    g_free(holdings->name);
     g_free(holdings->parent);
     g_free(holdings);
 }
@@ -42,7 +47,9 @@ static gboolean find_sound_version(const BucketHoldings *holdings, const ChunkDi
                                    const S3Version **version, GError **error)
 {
     const S3Version *only = object->versions->len == 1 ? object->versions->pdata[0] : NULL;
-    if (only && (is_own || only->modified <= holdings->parent_written)) {
+    const gboolean is_old =
+        only && !only->is_multipart && only->modified <= holdings->parent_written;
+    if (only && (is_own || is_old)) {
         *version = only;
         return TRUE;
     }
@@ -55,6 +62,16 @@ static gboolean find_sound_version(const BucketHoldings *holdings, const ChunkDi
     const ChunkState enough = holdings->lacks_key ? CHUNK_SEALED : CHUNK_INTACT;
     *version = copy.state >= enough ? copy.version : NULL;
     return TRUE;
+}
+
+static char *format_note(const BucketHoldings *holdings, const char *backup, gint64 until)
+{
+    char date[BACKUP_TIME_LENGTH + 1];
+    backup_time_format(until, date);
+
+    g_autofree char *claim = g_strconcat(backup, " ", date, NULL);
+    g_autofree char *seal = s3_client_seal(holdings->context.client, claim);
+    return g_strconcat(date, ".", seal, NULL);
 }
 
 /* ---- the parent's chunks ---- */
@@ -95,7 +112,12 @@ static gboolean add_indexed_chunks(const S3Context *context, const BucketFolder 
 static gboolean inherit(BucketHoldings *holdings, const BucketFolder *parent, GError **error)
 {
     const S3Context *context = &holdings->context;
-    const S3Version *version = bucket_folder_get_manifest(parent);
+    const S3Version *version = bucket_choose_manifest(context, parent, error);
+    if (!version)
+        return FALSE;
+    if (backup_time_parse(strrchr(parent->name, '/') + 1) > version->modified + CLOCK_SKEW_MAX)
+        return wire_fail(error, WIRE_ERROR_PARSE, "it was written before its own date");
+
     g_auto(S3Reply) reply = {0};
     if (!bucket_folder_read(context, parent, BACKUP_MANIFEST, version,
                             blob_max_size(BACKUP_FILE_MAX), &reply, error))
@@ -113,13 +135,16 @@ static gboolean inherit(BucketHoldings *holdings, const BucketFolder *parent, GE
     holdings->parent = g_strdup(parent->name);
     holdings->parent_written = version->modified;
 
-    /* A copy of the bucket has the notes, but not the locks. */
-    const gboolean has_lock = reply.note && reply.is_compliant;
-    const Holding holding = {.locked_until = has_lock ? backup_time_parse(reply.note) : 0};
-    if (holding.locked_until && !is_locking)
+    g_autofree char *date = g_strndup(reply.note, BACKUP_TIME_LENGTH);
+    const gint64 noted = date ? backup_time_parse(date) : 0;
+    if (noted && !is_locking)
         job_warn(context->job,
                  "this backup is not locked, unlike the last one: if it should be, "
                  "see --lock-days of 'gantry storage set'");
+
+    g_autofree char *sealed = format_note(holdings, parent->name, noted);
+    const gboolean is_trusted = reply.is_compliant && g_strcmp0(reply.note, sealed) == 0;
+    const Holding holding = {.locked_until = is_trusted ? noted : 0};
     if (holding.locked_until > wire_now_unix_seconds())
         return add_indexed_chunks(context, parent, manifest, &holding, holdings->chunks, error);
 
@@ -133,7 +158,7 @@ static const BucketFolder *choose_parent(const GPtrArray *folders, const char *n
 {
     for (guint i = folders->len; i-- > 0;) {
         const BucketFolder *folder = folders->pdata[i];
-        if (g_strcmp0(folder->name, name) < 0 && bucket_folder_get_manifest(folder) &&
+        if (g_strcmp0(folder->name, name) < 0 && bucket_folder_is_finished(folder) &&
             !bucket_is_marked_damaged(folder))
             return folder;
     }
@@ -144,8 +169,10 @@ BucketHoldings *bucket_holdings_new(BackupStore *store, const char *name, const 
                                     const GPtrArray *folders, GError **error)
 {
     BucketHoldings *holdings = g_new(BucketHoldings, 1);
-    *holdings = (BucketHoldings){
-        .store = store, .context = bucket_context(store, job), .chunks = chunk_table_new()};
+    *holdings = (BucketHoldings){.store = store,
+                                 .name = g_strdup(name),
+                                 .context = bucket_context(store, job),
+                                 .chunks = chunk_table_new()};
     g_mutex_init(&holdings->mutex);
 
     const BucketFolder *parent = choose_parent(folders, name);
@@ -153,7 +180,7 @@ BucketHoldings *bucket_holdings_new(BackupStore *store, const char *name, const 
     if (!parent || inherit(holdings, parent, &failure))
         return holdings;
 
-    if (backup_error_is_damage(failure) || s3_error_is_unreadable(failure)) {
+    if (bucket_error_is_local(failure)) {
         job_log(job, "cannot build on the backup %s: %s", parent->name, failure->message);
         return holdings;
     }
@@ -279,7 +306,5 @@ char *bucket_holdings_secure(BucketHoldings *holdings, const json_t *manifest, g
     if (!check_parent_still_sound(holdings, error))
         return NULL;
 
-    char note[BACKUP_TIME_LENGTH + 1];
-    backup_time_format(earliest, note);
-    return g_strdup(note);
+    return format_note(holdings, holdings->name, earliest);
 }

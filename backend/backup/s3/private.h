@@ -25,6 +25,12 @@ static inline S3Context bucket_context(const BackupStore *store, const Job *job)
     return (S3Context){.client = ((const Bucket *)store)->client, .job = job};
 }
 
+/* Whether a read failed because of that object or version, so that others may still work. */
+static inline gboolean bucket_error_is_local(const GError *error)
+{
+    return backup_error_is_damage(error) || s3_error_is_unreadable(error);
+}
+
 /* ---- bucket.c ---- */
 
 typedef gboolean (*BucketStep)(gpointer item, gpointer user, GError **error);
@@ -65,8 +71,7 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(BucketFolder, bucket_folder_free)
 GPtrArray *bucket_list_folders(const S3Context *context, const char *path, GError **error);
 /* Returns a finished backup's folder, or fails with WIRE_ERROR_NOT_FOUND. */
 BucketFolder *bucket_find_folder(const S3Context *context, const char *name, GError **error);
-/* Returns NULL if the backup is unfinished. */
-const S3Version *bucket_folder_get_manifest(const BucketFolder *folder);
+gboolean bucket_folder_is_finished(const BucketFolder *folder);
 char *bucket_file_key(const char *backup, const char *file);
 gboolean bucket_folder_read(const S3Context *context, const BucketFolder *folder,
                             const char *file, const S3Version *version, size_t max,
@@ -83,6 +88,9 @@ gboolean bucket_folder_clear(const S3Context *context, const BucketFolder *folde
 
 /* ---- backups.c ---- */
 
+/* Returns the version that counts as a finished backup's manifest. */
+const S3Version *bucket_choose_manifest(const S3Context *context, const BucketFolder *folder,
+                                        GError **error);
 /* Reads a finished backup. WIRE_ERROR_NOT_FOUND if it was deleted meanwhile. */
 Backup *bucket_read_backup(const S3Context *context, const BucketFolder *folder,
                            GError **error);

@@ -86,7 +86,7 @@ GBytes *bucket_get_chunk(BackupSession *base, const ChunkDigest *digest, GError 
     g_auto(S3Reply) reply = {0};
     g_autoptr(GError) failure = NULL;
     if (!s3_send(&session->context, &request, &reply, &failure)) {
-        if (!backup_error_is_damage(failure) && !s3_error_is_unreadable(failure))
+        if (!bucket_error_is_local(failure))
             return wire_pass_null(error, &failure);
         return bucket_recover_chunk(base, digest, error);
     }

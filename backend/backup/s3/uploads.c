@@ -1,6 +1,8 @@
 /* Many uploads are in flight at once, so that a distant server is as fast as a near one. */
 #include "backend/backup/s3/private.h"
 
+#include <malloc.h>
+
 enum { BYTES_MAX = 48 << 20, CONNECTIONS = 24, QUEUED_MAX = 2 * CONNECTIONS };
 
 struct BucketUploads {
@@ -78,7 +80,10 @@ static void run_upload(gpointer data, gpointer user)
     if (job_may_continue(&uploads->job, &failure))
         (void)s3_send(&uploads->context, &request, NULL, &failure);
 
+    /* Or the heap of each thread that makes blobs would stay at its own peak. */
     g_bytes_unref(upload->blob);
+    (void)malloc_trim(0);
+
     release(uploads, upload->reserved, failure);
 }
 

@@ -98,7 +98,13 @@ static gboolean verify_new_chunks(Verification *verify, const BackupIndex *index
                         sizeof(ChunkState));
         g_ptr_array_add(digests, digest);
     }
-    return bucket_for_each(digests, BUCKET_DOWNLOADS, verify_chunk, verify, error);
+
+    if (bucket_for_each(digests, BUCKET_DOWNLOADS, verify_chunk, verify, error))
+        return TRUE;
+
+    PTR_EACH (const ChunkDigest, digest, digests) /* not all were checked */
+        g_hash_table_remove(verify->states, digest);
+    return FALSE;
 }
 
 /* ---- backups ---- */
@@ -154,6 +160,11 @@ static gboolean verify_backup(Verification *verify, const char *name, GError **e
 
     g_autoptr(GError) damage = NULL;
     const gboolean is_sound = verify_files(verify, name, &damage);
+    if (!is_sound && s3_error_is_unreadable(damage)) {
+        job_log(verify->context.job, "backup %s can't be read: %s", name, damage->message);
+        verify->stats.damaged_backups++; /* but it gets no mark */
+        return TRUE;
+    }
     if (!is_sound && !backup_error_is_damage(damage))
         return wire_pass(error, &damage);
     if (is_sound && verify->suspects)
@@ -181,7 +192,7 @@ static gboolean verify_remaining_backups(Verification *verify, GError **error)
         return FALSE;
 
     PTR_EACH (const BucketFolder, folder, folders) {
-        if (!bucket_folder_get_manifest(folder))
+        if (!bucket_folder_is_finished(folder))
             continue;
 
         if (!verify->suspects)

@@ -59,7 +59,7 @@ static gboolean begin_backup(BucketSession *session, GError **error)
         return FALSE;
 
     PTR_EACH (const BucketFolder, folder, folders)
-        if (g_str_equal(folder->name, name) && bucket_folder_get_manifest(folder))
+        if (g_str_equal(folder->name, name) && bucket_folder_is_finished(folder))
             return wire_fail(error, WIRE_ERROR_CONFLICT, "%s has a backup %s already",
                              store->label, name);
 
@@ -200,10 +200,13 @@ static gboolean confirm_lock(const BucketSession *session, GBytes *manifest, gin
     if (!folder)
         return FALSE;
 
+    const S3Version *version = bucket_choose_manifest(context, folder, error);
+    if (!version)
+        return FALSE;
+
     g_auto(S3Reply) reply = {0};
-    if (!bucket_folder_read(context, folder, BACKUP_MANIFEST,
-                            bucket_folder_get_manifest(folder), blob_max_size(BACKUP_FILE_MAX),
-                            &reply, error))
+    if (!bucket_folder_read(context, folder, BACKUP_MANIFEST, version,
+                            blob_max_size(BACKUP_FILE_MAX), &reply, error))
         return FALSE;
 
     if (!g_bytes_equal(reply.body, manifest))

@@ -78,7 +78,7 @@ static gboolean s3_set_up(const StorageConfig *storage, GError **error)
 }
 
 /* A bucket has no size. Asking for a missing object is the cheapest request that tests the
- * address, the credentials and the bucket. */
+ * address, the credentials and the bucket. Who had an earlier secret cannot know its name. */
 static gboolean s3_get_usage(const StorageConfig *storage, StorageUsage *usage, GError **error)
 {
     g_autoptr(S3Client) client = storage_s3_client_new(storage, error);
@@ -88,9 +88,9 @@ static gboolean s3_get_usage(const StorageConfig *storage, StorageUsage *usage, 
     const S3Context context = {.client = client,
                                .deadline =
                                    g_get_monotonic_time() + QUERY_SECONDS * G_TIME_SPAN_SECOND};
+    g_autofree char *key = s3_client_seal(client, "check");
     g_autoptr(GError) failure = NULL;
-    (void)s3_send(&context, &(S3Request){.method = "GET", .key = PROXMOX_CLAIM}, NULL,
-                  &failure);
+    (void)s3_send(&context, &(S3Request){.method = "GET", .key = key}, NULL, &failure);
     if (failure && wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
         return wire_pass(error, &failure);
 
