@@ -8,6 +8,7 @@ import buckets
 import lib
 from buckets import Bucket, Server, make_vm, result_of, scribble
 from lib import becomes, check, refused, same
+from live_restore import Vm
 
 RELAY = "http://127.0.0.1:7480"
 
@@ -130,6 +131,19 @@ def rivals(lab):
         same("and then goes on", [disk], [bucket.restored_sum(backup) for backup in bucket.backups()])
 
 
+def live_restore(lab):
+    with Bucket(lab, "running", lock_days=1) as bucket:
+        vm = Vm(lab, bucket.rpc, "early", storage="running")
+        bucket("overwrite", "", "forged")
+        result_of(bucket.rpc.task("backup.restore", **vm.begin()))
+        vm.write()
+        buckets.kill_server(lab)
+        vm.write(64 << 10)
+        buckets.start_server(lab)
+        vm.await_end(bucket.rpc)
+        vm.verify(bucket.rpc)
+
+
 def kills(lab):
     chance = lib.chance()
     with Bucket(lab, "killed", timeout=240) as bucket:
@@ -165,4 +179,5 @@ def kills(lab):
 
 
 if __name__ == "__main__":
-    lib.run_cases([unreliable_server, long_lists, locks_end, default_retention, rivals, kills], prepare=prepare)
+    lib.run_cases([unreliable_server, long_lists, locks_end, default_retention, rivals, live_restore, kills],
+                  prepare=prepare)

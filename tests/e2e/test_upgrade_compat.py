@@ -4,6 +4,7 @@
 import functools
 import json
 
+import buckets
 import lib
 from lib import becomes, same, until
 from releases import COMMITS, build
@@ -83,9 +84,6 @@ def rolling(lab):
     switch(lab, "node2")
     same("it stays on when the last node is upgraded", ["0.1", "0.1"], [setting(lab, "node1"), setting(lab, "node2")])
     same("0.1 includes 0.2", True, follows_0_2(lab, "node2", "win"))
-    job = {"name": "often", "when": "yearly", "keep_last": 1}
-    lib.refused("it prevents a snapshot job", "state", "node2", rpc, "snapshot.job_add", **job)
-    same("unless that is for another node", None, rpc.refusal("snapshot.job_add", **job, node="node1"))
     lab("gantry", "-H", "node1", "cluster", "join", "node3", "--yes")
     becomes("a new node that joins takes it over", "0.1", lambda: setting(lab, "node3"))
     same("and behaves so", 2048, memory_of_new_vm(lab, "node3", 303))
@@ -143,6 +141,9 @@ def from_0_2(lab):
 
     switch(lab, "node2", "0.3.0")
     same("0.3.0 does not take it for 0.1", ["0.2", "none"], [setting(lab, "node1"), setting(lab, "node2")])
+    job = {"name": "often", "when": "yearly", "keep_last": 1}
+    lib.refused("it prevents a snapshot job", "state", "node2", rpc, "snapshot.job_add", **job)
+    same("unless that is for another node", None, rpc.refusal("snapshot.job_add", **job, node="node1"))
     lab("gantry", "-H", "node1", "cluster", "join", "node3", "--yes")
     becomes("a new node that joins takes it over", "0.2", lambda: setting(lab, "node3"))
 
@@ -216,10 +217,34 @@ def start_order_of_0_3(lab):
          [rpc.call("guest.show", guest=name).get("start_queue") for name in ("usual", "endless")])
 
 
+def bucket_beside_0_3(lab):
+    cluster(lab, "0.3.0")
+    switch(lab, "node1")
+    buckets.start_server(lab)
+    bucket = buckets.Bucket(lab, "vault", lock_days=1)
+    lib.refused("a bucket for all nodes waits for the one with 0.3.0", "state", "node2", bucket.rpc, "storage.add",
+                **bucket.settings)
+
+    bucket.rpc.call("storage.add", **bucket.settings, nodes=["node1"])
+    for node in "node1", "node2":
+        lib.done(f"{node} has a VM", lab.rpc(node), "guest.create", type="vm", name=f"on-{node}", disk=8 << 20,
+                 memory=64 << 20)
+    backup = bucket.run("backup.run", guest="on-node1")["backup"]
+    for words in ("storage", "ls"), ("backup", "ls"), ("backup", "run", "on-node2"):
+        lib.succeeds(f"0.3.0 still runs {' '.join(words)}", lab.try_gantry(*words, node="node2"))
+
+    switch(lab, "node2")
+    becomes("once upgraded, it may have the storage", 0,
+            lambda: lab.try_gantry("storage", "set", "vault", "--nodes", "node1,node2").returncode)
+    rpc = lab.rpc("node2")
+    until(lambda: not rpc.refusal("backup.list", storage="vault"), "node2 has the secret")
+    lib.done("and restores the other's backup", rpc, "backup.restore", backup=backup, storage="vault")
+
+
 def build_releases(_lab):
     for release in ["0.1.0", "0.2.0", "0.3.0"]:
         build(COMMITS[release])
 
 
-SCENARIOS = [rolling, beside_0_2, from_0_2, from_0_3, single_0_2, start_order_of_0_3]
+SCENARIOS = [rolling, beside_0_2, from_0_2, from_0_3, single_0_2, start_order_of_0_3, bucket_beside_0_3]
 lib.run_cases([in_own_lab(scenario) for scenario in SCENARIOS], nodes=0, prepare=build_releases)
