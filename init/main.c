@@ -154,9 +154,27 @@ static bool kill_orphans(void)
 
 /* ---- the container's life ---- */
 
+/* An application that drops root opens the console again as /dev/stdout. A terminal of the node
+ * stays private, since the node's users could write to it too. */
+static void let_all_users_print(void)
+{
+    struct stat console, terminals;
+    if (fstat(STDOUT_FILENO, &console) < 0)
+        return;
+    if (stat("/dev/pts", &terminals) < 0)
+        return;
+    if (console.st_dev != terminals.st_dev)
+        return;
+
+    if (fchmod(STDOUT_FILENO, 0622) < 0)
+        warn("cannot let all users write to /dev/stdout");
+}
+
 /* Images expect what Docker provides: /dev/shm, and low ports for every user. */
 static void set_up_container(const Application *application)
 {
+    let_all_users_print();
+
     (void)umask(022);
     (void)mkdir("/dev/shm", 0755);
     if (mount("shm", "/dev/shm", "tmpfs", MS_NOSUID | MS_NODEV, NULL) < 0)

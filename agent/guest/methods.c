@@ -204,6 +204,13 @@ static void on_guest_described(gpointer result, const GError *error, gpointer us
         redact_process_command_lines(detail);
     json_object_set(answer, "detail", detail ? detail : json_null());
     wire_set_string(answer, "problem", error ? error->message : NULL);
+
+    g_autofree char *restart_alarm = g_strconcat("restarting/", guest->id, NULL);
+    if (!error && inventory_find(request->agent->inventory, OBJECT_ALARM, restart_alarm))
+        wire_set_string_printf(
+            answer, "problem",
+            "its application failed and is being restarted: see 'gantry guest logs %s'",
+            guest->id);
     request_reply_with_result(request, answer);
 }
 

@@ -91,6 +91,7 @@ def ambiguous_file(lab):
                           input='PLAIN=a b#c\nQUOTED="hunter"\nCUT=hunter #2\nPADDED=hunter \n')
     same("the variables that `docker run` reads otherwise are named", (0, ["QUOTED", "CUT", "PADDED"]),
          (told.returncode, [word for word in ("PLAIN", "QUOTED", "CUT", "PADDED", "hunter") if word in told.stderr]))
+    lib.holds("the values are said to be hidden", "not shown", told.stdout + told.stderr)
 
 
 def edited_init(lab):
@@ -143,6 +144,7 @@ def failures(lab):
     lab.gantry("guest", "start", "bad")
     text = lib.until(lambda: alarm(lab, "restarting", "ct/303"), "the restarts are reported")
     check("without the secret", "status 4" in text and "wrong" in text and "hunter" not in text, text)
+    check("guest show has the problem too", bool(rpc.call("guest.show", guest="bad")["problem"]), text)
     becomes("the delay doubles", ["restart=1", "restart=2", "restart=4"], lambda: [
         line.split()[-1] for line in lab.gantry("guest", "logs", "bad").splitlines() if "status=4" in line][:3])
     inside(lab, "bad", "touch", "/mended")
@@ -157,8 +159,9 @@ def output(lab):
     rpc = lab.rpc()
     create(lab, "loud", "--entrypoint", "sh", "--start")
     follower = lab.popen("run", "node1", "gantry", "guest", "logs", "loud", "-f", stdout=subprocess.PIPE, text=True)
-    follower.stdout.readline()
-    inside(lab, "loud", "sh", "-c", "echo news >/dev/console")
+    next(line for line in follower.stdout if " started " in line)
+    # A user other than the application's prints, and does not end the line.
+    inside(lab, "loud", "sh", "-c", "busybox nsenter -F -S 33 -G 44 -- sh -c 'printf news >/dev/stdout' >/dev/console")
     lab.gantry("guest", "shutdown", "loud")
     same("a shell stays up, and --follow ends with it", 1, follower.communicate(timeout=lib.SLOW)[0].count("news\n"))
 

@@ -22,7 +22,7 @@ static void print_changed_settings(const WireMethod *method, const json_t *befor
             continue;
 
         if (row->secret)
-            cmd_print_notice("%s: a new one", row->name);
+            cmd_print_notice("%s: a new value (not shown)", row->name);
         else
             cmd_print_notice("%s: %s%s%s", row->name, old ? old : "", old ? " -> " : "", new);
     }

@@ -125,6 +125,35 @@ static char *to_plain_text(const char *bytes, gsize length)
     return wire_text_sanitize(g_strdelimit(bare ? bare : valid, "\r", '\n'), -1, TRUE);
 }
 
+static gboolean is_inside_line(const char *native, Cursor cursor)
+{
+    g_auto(Descriptor) file = open_log(native, LXC_APPLICATION_LOG, O_RDONLY);
+    struct stat status;
+    if (fstat(file, &status) < 0)
+        return FALSE;
+    if (status.st_ino != cursor.inode || cursor.offset == 0)
+        return FALSE;
+
+    char last = '\n';
+    (void)io_pread_up_to(file, &last, 1, (off_t)(cursor.offset - 1));
+    return last != '\n';
+}
+
+/* Puts each record on its own line: the init cannot know if the application ended its last. */
+static char *separate_records(const char *text, gboolean begins_inside_line)
+{
+    GString *lines = g_string_new(NULL);
+
+    gboolean inside_line = begins_inside_line;
+    for (const char *next = text; *next; next++) {
+        if (inside_line && strncmp(next, INIT_RECORD_TAG, strlen(INIT_RECORD_TAG)) == 0)
+            g_string_append_c(lines, '\n');
+        g_string_append_c(lines, *next);
+        inside_line = *next != '\n';
+    }
+    return g_string_free(lines, FALSE);
+}
+
 static const char *find_last_lines(const char *text, gint64 count)
 {
     const char *begin = text + strlen(text);
@@ -182,6 +211,7 @@ json_t *lxc_application_read_output(const GuestSettings *settings, const char *n
     Cursor cursor = {.inode = g_ascii_strtoull(WIRE_OR(asked, cursor, ""), &rest, 10)};
     cursor.offset = g_ascii_strtoull(rest, NULL, 10);
     const gboolean continues = cursor.inode != 0;
+    const gboolean continues_line = is_inside_line(native, cursor);
 
     /* Ask first: once the monitor is gone, the log is complete. */
     const gboolean runs = lxc_monitor_is_listening(native);
@@ -190,7 +220,8 @@ json_t *lxc_application_read_output(const GuestSettings *settings, const char *n
     if (runs)
         hold_back_partial_character(bytes, &cursor);
 
-    g_autofree char *text = to_plain_text(bytes->str, bytes->len);
+    g_autofree char *plain = to_plain_text(bytes->str, bytes->len);
+    g_autofree char *text = separate_records(plain, continues_line);
     json_t *result = json_object();
     wire_set_string(result, "text",
                     asked.given.lines ? find_last_lines(text, asked.lines) : text);
