@@ -55,6 +55,7 @@ def update(lab):
             template=image(lab, "app:3"))
     refused("an application that ends is reported", "failed", "no such table", rpc, "guest.update", guest="db",
             template=image(lab, "app:dies"), trial=200)
+    becomes("with what is not undone", True, lambda: "wrote to volumes" in str(rpc.call("task.list")))
     has_started(lab, "db", "1w,1w,")
     same("all is as before", (before, old), (definition(lab, "db"), disks(rpc, "db")))
 
@@ -103,6 +104,23 @@ def data_in_root(lab):
     same("the archive is found again", False, rpc.task("guest.update", guest="bare")["result"]["changed"])
     done("it starts", rpc, "guest.start", guest="bare")
     has_started(lab, "bare", "1,2,")
+
+
+def linked_volume(lab):
+    rpc, linked = lab.rpc(), f"{WORK}/run.tar"
+    lab.sh("""set -e; cd $1; umask 022; mkdir -p more/run/bip more/var more/tmp; ln -s /run more/var/run
+        tar cf layer.tar -C more .; umoci raw add-layer --image all:1 --tag run layer.tar
+        umoci config --image all:run --config.volume /var/run/bip --config.volume /tmp
+        skopeo copy -q oci:all:run oci-archive:run.tar""", WORK)
+    for path in "/run/bip", "/run/absent":
+        refused(f"the real path of /var{path} is named", "params", f" {path}", rpc, "guest.create", type="ct",
+                name="link", template=linked, bridge="none", volume=[f"/var{path}:8M"])
+
+    create(lab, rpc, "link", template=linked)
+    has_started(lab, "link", "1,")
+    inside(lab, "link", "echo scratch >/tmp/file; echo mine >/var/run/bip/db")
+    refused("a VOLUME in /run is data, unlike /tmp", "state", "/run/bip", rpc, "guest.update", guest="link",
+            template="two.tar")
 
 
 def snapshots(lab):
@@ -195,4 +213,5 @@ def bad_input(lab):
     refused("a whole system is not updated", "state", "system", rpc, "guest.update", guest="system", template="two.tar")
 
 
-lib.run_cases([update, interrupted, data_in_root, snapshots, conversion, quota, console, bad_input], prepare=prepare)
+lib.run_cases([update, interrupted, data_in_root, linked_volume, snapshots, conversion, quota, console, bad_input],
+              prepare=prepare)

@@ -337,7 +337,9 @@ static gboolean restore_definition(const GuestCreation *task, const char *defini
     if (!task->driver->roots->replace(native, now->definition, definition, error))
         return FALSE;
 
-    g_string_printf(outcome, "%s has its old root again", task->request->name);
+    g_string_printf(outcome,
+                    "%s has its old root again (what the new version wrote to volumes stays)",
+                    task->request->name);
     return TRUE;
 }
 

@@ -24,12 +24,13 @@ static gboolean is_in_a_mount(const GuestSpec *spec, const char *path)
     return FALSE;
 }
 
+static const char *const temporary_directories[] = {"/tmp", "/run", "/var/run", "/var/cache",
+                                                    NULL};
+
 static gboolean is_temporary(const char *path)
 {
-    static const char *const directories[] = {"/tmp", "/run", "/var/run", "/var/cache"};
-
-    for (size_t i = 0; i < G_N_ELEMENTS(directories); i++)
-        if (lxc_path_is_within(path, directories[i]))
+    for (size_t i = 0; temporary_directories[i]; i++)
+        if (lxc_path_is_within(path, temporary_directories[i]))
             return TRUE;
     return FALSE;
 }
@@ -85,7 +86,12 @@ static void add_data_directory(const Survey *survey, const LxcRootfs *root, cons
     g_autofree char *path = g_canonicalize_filename(name, "/");
     g_autofree char *real = lxc_rootfs_resolve(root, path);
     g_autofree char *shown = wire_text_sanitize(real ? real : path, -1, FALSE);
-    if (is_in_a_mount(survey->spec, shown) || is_temporary(shown))
+    if (is_in_a_mount(survey->spec, shown))
+        return;
+
+    /* VOLUME /tmp asks for scratch space, but VOLUME /run/NAME may hold an application's data.
+     */
+    if (g_strv_contains(temporary_directories, shown))
         return;
 
     wire_set_boolean(ensure_group(survey, shown), "is_data", TRUE);

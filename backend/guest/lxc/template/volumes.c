@@ -4,11 +4,13 @@
 #include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
+#include "backend/base/text.h"
 #include "backend/guest/lxc/action.h"
 #include "backend/guest/lxc/rootfs.h"
 #include "backend/storage/filesystem/layer.h"
 #include "backend/storage/image/copy.h"
 #include "backend/storage/tree/tree.h"
+#include "backend/wire/message.h"
 
 #include <string.h>
 #include <sys/stat.h>
@@ -26,13 +28,14 @@ typedef struct {
     int descriptor;   /* -1 if there is none */
     char *path;       /* leads to the descriptor, whatever the container renames */
     GPtrArray *names; /* of its entries */
-    gboolean blocked; /* a link or a file is in the way */
+    char *obstacle;   /* the link or file that is in the way, and what to do; or NULL */
 } Covered;
 
 static void covered_clear(Covered *covered)
 {
     io_close(&covered->descriptor);
     g_free(covered->path);
+    g_free(covered->obstacle);
     g_clear_pointer(&covered->names, g_ptr_array_unref);
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Covered, covered_clear)
@@ -49,6 +52,21 @@ static const GuestDiskSpec *find_disk_below(const GuestSpec *spec, const GuestDi
     return below;
 }
 
+/* Follows the links in the part of an absolute path that exists. */
+static char *resolve_existing_part(const LxcRootfs *volume, const char *path)
+{
+    for (gsize length = strlen(path); length > 1; length--) {
+        if (path[length] != '/' && path[length] != '\0')
+            continue;
+
+        g_autofree char *head = g_strndup(path, length);
+        g_autofree char *real = lxc_rootfs_resolve(volume, head);
+        if (real)
+            return g_build_filename(real, path + length, NULL);
+    }
+    return g_strdup(path);
+}
+
 static gboolean covered_open(Covered *covered, const GuestDiskSpec *below,
                              const char *mount_point, GError **error)
 {
@@ -57,15 +75,26 @@ static gboolean covered_open(Covered *covered, const GuestDiskSpec *below,
         return FALSE;
 
     g_autofree char *inside = g_build_filename("/", mount_point + strlen(below->path), NULL);
-    g_autofree char *real = lxc_rootfs_resolve(volume, inside);
-    if (!real)
+    g_autofree char *real = resolve_existing_part(volume, inside);
+    if (!g_str_equal(real, inside)) {
+        g_autofree char *target = g_build_filename(below->path, real, NULL);
+        g_autofree char *shown = wire_text_sanitize(target, -1, FALSE);
+        covered->obstacle =
+            g_strdup_printf("%s leads through a symbolic link: mount the volume at %s instead",
+                            mount_point, shown);
+        return TRUE;
+    }
+
+    g_autofree char *existing = lxc_rootfs_resolve(volume, inside);
+    if (!existing)
         return TRUE;
 
-    if (g_str_equal(real, inside))
-        covered->descriptor = lxc_rootfs_open_directory(volume, inside);
-    covered->blocked = covered->descriptor < 0;
-    if (covered->blocked)
+    covered->descriptor = lxc_rootfs_open_directory(volume, inside);
+    if (covered->descriptor < 0) {
+        covered->obstacle =
+            g_strdup_printf("%s is a file: mount the volume at a directory", mount_point);
         return TRUE;
+    }
 
     covered->path = g_strdup_printf("/proc/%d/fd/%d/.", (int)getpid(), covered->descriptor);
     covered->names = directory_list(covered->path, error);
@@ -109,12 +138,8 @@ static gboolean open_volume_and_covered(const GuestSpec *spec, const GuestDiskSp
 
     if (!covered_open(covered, below, disk->path, error))
         return FALSE;
-    if (covered->blocked)
-        return wire_fail_field(
-            error, WIRE_ERROR_PARAMS, "path",
-            "%s is a file, or leads through a symbolic link: mount the volume "
-            "at a real directory",
-            disk->path);
+    if (covered->obstacle)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "path", "%s", covered->obstacle);
     return ext4_layer_acquire_volume_mount(disk->source, error);
 }
 
@@ -196,11 +221,9 @@ gboolean lxc_volumes_clear_mount_points(const GuestSpec *spec, GError **error)
         g_auto(Covered) covered = {.descriptor = -1};
         if (!covered_open(&covered, root, disk->path, error))
             return FALSE;
-        if (covered.blocked)
-            return wire_fail_field(error, WIRE_ERROR_PARAMS, "template",
-                                   "in the new image, the mount point %s is a file or leads "
-                                   "through a symbolic link: attach the volume at another path",
-                                   disk->path);
+        if (covered.obstacle)
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, "template", "in the new image, %s",
+                                   covered.obstacle);
         if (!covered_remove_files(&covered, error))
             return FALSE;
     }
