@@ -537,9 +537,14 @@ json_t *guest_describe_hardware_changes(const GuestTransition *transition)
         if (!is_hardware_setting(transition, item))
             continue;
         json_array_append(changes, one);
-        wire_array_add_printf(transition->remarks, "%s changes from %s to %s", item,
-                              wire_get_string(one, "now", "none"),
-                              wire_get_string(one, "next", "none"));
+
+        const char *now = wire_get_string(one, "now", "none");
+        const char *next = wire_get_string(one, "next", "none");
+        if (g_str_equal(now, next)) /* the values are hidden */
+            wire_array_add_printf(transition->remarks, "%s changes", item);
+        else
+            wire_array_add_printf(transition->remarks, "%s changes from %s to %s", item, now,
+                                  next);
     }
     return json_pack("{s:o,s:O,s:O}", "changes", changes, "remarks", transition->remarks,
                      "warnings", transition->warnings);

@@ -142,6 +142,19 @@ static void test_rollback(void)
     }
 }
 
+static void test_hidden_change(void)
+{
+    g_autoptr(GuestSpec) now = guest_spec_new(GUEST_KIND_CT);
+    g_autoptr(GuestSpec) spec = guest_spec_new(GUEST_KIND_CT);
+    now->oci_config = "{\"User\":\"new\"}";
+    spec->oci_config = "{\"User\":\"old\"}";
+
+    g_auto(GuestTransition) parts = {GUEST_OP_ROLLBACK, spec, now};
+    guest_carry_over_or_drop_settings(&parts);
+    json_decref(guest_describe_hardware_changes(&parts));
+    g_assert_true(wire_array_has(parts.remarks, "oci_config changes"));
+}
+
 /* The backup's sda is vda today: keeping vda would show the guest its file systems twice. */
 static void test_other_bus(void)
 {
@@ -172,6 +185,7 @@ int main(int argc, char **argv)
     g_test_add_func("/parts/manual", test_manual);
     g_test_add_func("/parts/facts", test_facts);
     g_test_add_func("/parts/rollback", test_rollback);
+    g_test_add_func("/parts/hidden-change", test_hidden_change);
     g_test_add_func("/parts/other-bus", test_other_bus);
     return g_test_run();
 }
