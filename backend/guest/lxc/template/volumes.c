@@ -7,6 +7,7 @@
 #include "backend/base/text.h"
 #include "backend/guest/lxc/action.h"
 #include "backend/guest/lxc/rootfs.h"
+#include "backend/guest/spec/application.h"
 #include "backend/storage/filesystem/layer.h"
 #include "backend/storage/image/copy.h"
 #include "backend/storage/tree/tree.h"
@@ -158,6 +159,10 @@ static gboolean prepare_empty_volume(const GuestSpec *spec, const GuestDiskSpec 
             "the new disk is empty, and hides the files in %s. To use them, detach it, shut "
             "%s down, and add a disk with 'gantry guest disk-add --copy'",
             disk->path, spec->name);
+
+    /* Scripts rely on a system's empty volume belonging to root. */
+    if (!guest_is_application(spec))
+        return TRUE;
     return copy_owner_and_mode(&covered, disk->source, error);
 }
 
