@@ -110,7 +110,7 @@ def targets(site, console):
         console.go("Enter", "Which guest")
         console.escape()
     with proves("management access is restricted, and the built-in rule says to what"):
-        search(console, "management", "restrict management access")
+        search(console, "management access", "restrict management access")
         form(console, "Enter", "Restrict management access")
         fill(console, "Allowed network", "10.77.0.0/16")
         submit(console, "includes 10.77.0.0/16")

@@ -16,6 +16,7 @@ from lib import SLOW, becomes, check, eventually, same, skip, succeeds
 TREE = pathlib.Path(lib.HERE).parents[1]
 CONSOLE_FILES = """\
 644 usr/share/bash-completion/completions/gantry
+644 usr/share/doc/gantry/examples/answers.yaml
 644 usr/share/doc/gantry/examples/clusters.yaml
 644 usr/share/doc/gantry/examples/config.yaml
 644 usr/share/man/man1/gantry.1
@@ -33,7 +34,11 @@ AGENT_FILES = """\
 644 usr/lib/systemd/system/ceph-mgr@.service.d/gantry.conf
 644 usr/lib/systemd/system/gantry-api.service
 644 usr/lib/systemd/system/gantry-firewall.service
+644 usr/lib/systemd/system/gantry-first-boot.service
 644 usr/lib/systemd/system/gantry-host.service
+644 usr/lib/systemd/system/gantry-installer-screen@.service
+644 usr/lib/systemd/system/gantry-installer.service
+644 usr/lib/systemd/system/gantry-installer.target
 644 usr/lib/systemd/system/gantry-keeper.service
 644 usr/lib/systemd/system/gantry-launcher.service
 644 usr/lib/systemd/system/gantry-leave.service
@@ -97,7 +102,8 @@ AGENT_FILES = """\
 777 usr/sbin/qmrestore""".splitlines()
 if subprocess.run(["pkg-config", "--atleast-version=6", "lxc"], check=False).returncode == 0:
     AGENT_FILES += ["644 usr/share/lxc/config/common.conf.d/gantry-systemd.conf",
-                    "644 usr/share/lxc/config/userns.conf.d/gantry-systemd.conf", "755 usr/lib/gantry/lxc-systemd-hook"]
+                    "644 usr/share/lxc/config/userns.conf.d/gantry-systemd.conf", "755 usr/lib/gantry/installer-screen
+755 usr/lib/gantry/lxc-systemd-hook"]
 # FILE WORD...: prints what bash offers for the last word.
 BASH = r"""
 [ ! -r /usr/share/bash-completion/bash_completion ] || . /usr/share/bash-completion/bash_completion
