@@ -60,12 +60,19 @@ static gboolean parse_guest_kind(const BackupRestoreParams *params, GuestKind *k
                                  GError **error)
 {
     g_autofree char *group = backup_storage_parse_group(params->backup, error);
-    if (!group || !guest_backup_parse_kind(group, kind, error))
+    if (!group)
         return FALSE;
-    return guest_driver_of(*kind)->volume_format != STORAGE_TREE || !params->given.disks ||
-           wire_fail_field(error, WIRE_ERROR_PARAMS, "disks",
-                           "a %s is always restored with all its volumes",
-                           guest_driver_of(*kind)->noun);
+    if (!guest_backup_parse_kind(group, kind, error))
+        return FALSE;
+
+    const GuestDriver *driver = guest_driver_of(*kind);
+    if (driver->volume_format == STORAGE_TREE && params->given.disks)
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, "disks",
+            "a %s is always restored with all its volumes: for the files of one, use 'gantry "
+            "backup get BACKUP PATH --to FILE.tar', or restore under another --name",
+            driver->noun);
+    return TRUE;
 }
 
 /* ---- in a worker ---- */

@@ -140,6 +140,21 @@ def snapshots(lab):
         same("with that image", image(lab, f"app:{tag}"), rpc.call("guest.spec", guest="back")["spec"]["oci_image"])
 
 
+def restore(lab):
+    rpc = lab.rpc()
+    lab.sh("set -e; mkdir /srv/local/tight; mount -t tmpfs -o size=2G,mode=755 none /srv/local/tight")
+    rpc.call("storage.add", storage="tight", kind="dir", path="/srv/local/tight", content=["rootdir", "backup"])
+    create(lab, rpc, "saved", start=False)
+    backup = done("it is backed up", rpc, "backup.run", guest="saved", storage="tight")["result"]["backup"]
+    command = "backup", "restore", backup, "--storage", "tight", "--over", "saved"
+
+    holds("the way to one volume is named", "backup get", lab.try_gantry(*command, "--disks", "/data").stderr)
+    plan = lab.try_gantry(*command, "--to", "tight", "--plan")
+    check("a small backup fits", plan.returncode == 0 and "may need" not in plan.stdout + plan.stderr, plan)
+    result = done("it is restored", rpc, "backup.restore", backup=backup, storage="tight", over="saved")["result"]
+    holds("the replaced volume is named", "old disk /data", str(result["remarks"]))
+
+
 def conversion(lab):
     rpc = lab.rpc()
     create(lab, rpc, "old", start=False)
@@ -213,5 +228,5 @@ def bad_input(lab):
     refused("a whole system is not updated", "state", "system", rpc, "guest.update", guest="system", template="two.tar")
 
 
-lib.run_cases([update, interrupted, data_in_root, linked_volume, snapshots, conversion, quota, console, bad_input],
-              prepare=prepare)
+lib.run_cases([update, interrupted, data_in_root, linked_volume, snapshots, restore, conversion, quota, console,
+               bad_input], prepare=prepare)

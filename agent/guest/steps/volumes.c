@@ -353,6 +353,9 @@ gboolean guest_volumes_copy(GuestVolumes *volumes, const char *storage, const ch
     if (counts && !admit_new_volume(volumes, placeholder, &spec, origin, error))
         return FALSE;
     if (volumes->plan) {
+        /* A directory takes only what its files need. */
+        if (spec.format == STORAGE_TREE && spec.reserve && !ext4_layer_uses_raw_volumes(driver))
+            spec.capacity = spec.reserve;
         plan_volume(volumes, config.name, &spec, origin);
         return TRUE;
     }

@@ -281,8 +281,13 @@ static gboolean create_and_open_volume(const RestoreState *restoring, Volume *vo
      * current settings, decide by that guest's current disk, not by the disk in the backup. */
     const GuestDiskSpec *now =
         restore->old_settings ? NULL : guest_spec_disk(restoring->present, volume->disk->name);
+    /* For a plan, a volume without a limit holds at most all files of the backup. Of a vzdump
+     * archive, only the compressed size is known. */
+    const gboolean plans_by_data = restore->plan && !disk_size_in_backup(volume->saved) &&
+                                   !restore->source->proxmox_config;
     const VolumeSpec tree = {
         .format = STORAGE_TREE,
+        .reserve = plans_by_data ? restore->source->stored : 0,
         .uid = user,
         .gid = group,
         .image = ext4_layer_is_container_mount((now ? now : volume->saved)->source),
@@ -456,8 +461,8 @@ static gboolean restore_disks(RestoreState *restoring, GError **error)
 /* ---- the restore as a whole ---- */
 
 /* The old disks are kept; the user decides whether to delete them. */
-static void log_disks_left_unused(const Job *job, const GuestSpec *present,
-                                  const GuestSpec *spec)
+static void report_disks_left_unused(const GuestRestore *restore, const GuestSpec *present,
+                                     const GuestSpec *spec)
 {
     for (const GuestDiskSpec *old = present ? present->disks : NULL; old; old = old->next) {
         if (!old->own || !old->source || guest_find_disk_with_same_volume(spec, old))
@@ -465,10 +470,11 @@ static void log_disks_left_unused(const Job *job, const GuestSpec *present,
 
         const gboolean is_file = old->address.kind == STORAGE_AT_FILE && *old->source == '/';
         if (is_file && !guest_refs_path_exists_and_is_unused(NULL, old->source))
-            job_log(job, "the old disk %s was not found at %s", old->name, old->source);
+            job_log(restore->job, "the old disk %s was not found at %s", old->name,
+                    old->source);
         else
-            job_log(
-                job,
+            wire_array_add_printf(
+                restore->remarks,
                 "the old disk %s stays in %s, unused: remove it when it is no longer needed",
                 old->name, old->source);
     }
@@ -639,6 +645,6 @@ gboolean guest_restore(const GuestRestore *restore, GError **error)
         return FALSE;
     report_restore_remarks_and_warnings(restore);
     if (!restore->discards)
-        log_disks_left_unused(restore->job, present, spec);
+        report_disks_left_unused(restore, present, spec);
     return TRUE;
 }
