@@ -8,8 +8,10 @@
 #include "backend/client/call.h"
 #include "backend/net/files.h"
 #include "backend/wire/params/cluster.h"
+#include "backend/wire/params/results.h"
 #include "backend/wire/params/storage.h"
 
+#include <stdio.h>
 #include <unistd.h>
 
 #define WORK_FILE "/var/lib/gantry-installer/first-boot.json"
@@ -20,6 +22,7 @@
 WIRE_STRUCT(FirstBoot, first_boot, FIRST_BOOT)
 
 enum { CALL_SECONDS = 120, RETRY_SECONDS = 300, RETRY_INTERVAL = 3 * G_USEC_PER_SEC };
+enum { CLUSTER_TRIES = 20, CLUSTER_INTERVAL = 15 * G_USEC_PER_SEC };
 
 static const StorageAddParams thin_storage = {.storage = "local-thin",
                                               .kind = "lvmthin",
@@ -123,6 +126,40 @@ static gboolean await_member(FirstBoot work, GError **error)
     }
 }
 
+static gboolean is_in_quorate_cluster(void)
+{
+    g_autoptr(json_t) status = call("cluster.status", json_object(), NULL);
+    const ClusterStatusResult result = cluster_status_result(status);
+    return result.quorate && !text_is_any(result.state, "none");
+}
+
+static gboolean try_cluster(FirstBoot work, GError **error)
+{
+    if (work.create)
+        return installer_run(error, NULL, "gantry", "cluster", "create", work.create, NULL);
+
+    g_autofree char *line = g_strconcat(work.code, "\n", NULL);
+    return installer_run(error, line, "gantry", "cluster", "enter", work.member, "--yes", NULL);
+}
+
+/* So early in the boot, the link may be down and libvirt may not have listed its guests. */
+static gboolean provide_cluster(FirstBoot work, GError **error)
+{
+    Waiter waiter = waiter_with_max_attempts(NULL, CLUSTER_TRIES, CLUSTER_INTERVAL);
+    for (;;) {
+        g_autoptr(GError) failure = NULL;
+        if (try_cluster(work, &failure))
+            return TRUE;
+        if (!wait_before_retry(&waiter))
+            return wire_pass(error, &failure);
+
+        /* The task of a command that timed out may have succeeded since. */
+        if (is_in_quorate_cluster())
+            return TRUE;
+        fprintf(stderr, "%s; trying again\n", failure->message);
+    }
+}
+
 static gboolean join_cluster(FirstBoot work, GError **error)
 {
     if (!await_member(work, error))
@@ -131,8 +168,7 @@ static gboolean join_cluster(FirstBoot work, GError **error)
             "cannot join the cluster; get a new code and run 'gantry cluster enter %s': ",
             work.member);
 
-    g_autofree char *line = g_strconcat(work.code, "\n", NULL);
-    if (!installer_run(error, line, "gantry", "cluster", "enter", work.member, "--yes", NULL))
+    if (!provide_cluster(work, error))
         return FALSE;
 
     /* The cluster's storages have replaced the node's. */
@@ -155,8 +191,7 @@ gboolean installer_run_first_boot(GError **error)
     const FirstBoot work = first_boot(object);
     gboolean succeeded = TRUE;
     if (work.create)
-        succeeded =
-            installer_run(error, NULL, "gantry", "cluster", "create", work.create, NULL);
+        succeeded = provide_cluster(work, error);
     else if (work.member)
         succeeded = join_cluster(work, error);
 
