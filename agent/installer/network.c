@@ -131,18 +131,6 @@ char *installer_network_format(const ConfNode *network, const json_t *kernel, GE
     return g_strdup(file->text);
 }
 
-char *installer_network_format_resolver(const ConfNode *network)
-{
-    GString *text = g_string_new(NULL);
-    g_autofree char *search = join_list(network, "search");
-    if (search)
-        g_string_append_printf(text, "search %s\n", search);
-
-    PTR_EACH (const ConfNode, server, conf_member(network, "dns")->children)
-        g_string_append_printf(text, "nameserver %s\n", server->text);
-    return g_string_free(text, FALSE);
-}
-
 char *installer_network_describe(const char *interfaces)
 {
     g_autoptr(Interfaces) parsed = interfaces_parse(interfaces);

@@ -10,7 +10,5 @@
 /* Returns the text (g_free) of /etc/network/interfaces, with the bridge vmbr0. kernel is that
  * of net_kernel_read(). Fails with WIRE_ERROR_CONFIG if a port is missing or ambiguous. */
 char *installer_network_format(const ConfNode *network, const json_t *kernel, GError **error);
-/* Returns the text (g_free) of /etc/resolv.conf. network must not be NULL. */
-char *installer_network_format_resolver(const ConfNode *network);
 /* Returns a line (g_free) about the addresses in an interfaces file, or NULL if it has none. */
 char *installer_network_describe(const char *interfaces);

@@ -5,6 +5,7 @@
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/base/wait.h"
+#include "backend/net/dns.h"
 #include "backend/net/files.h"
 #include "backend/net/kernel.h"
 #include "backend/net/link.h"
@@ -63,10 +64,28 @@ static gboolean apply_root(const Installation *self, const ConfNode *value, GErr
     return set_password_hash("/", conf_string(value, "password_hash"), error);
 }
 
+static gboolean write_resolver_file(const char *path, const char *servers, const char *search,
+                                    GError **error)
+{
+    g_autofree char *text = net_dns_edit_resolv_conf("", servers, search);
+    if (!*text)
+        return TRUE;
+    return installer_write_text(path, text, error);
+}
+
 static gboolean apply_resolver(const Installation *self, const ConfNode *value, GError **error)
 {
-    g_autofree char *text = installer_network_format_resolver(value);
-    return installer_write_text("/etc/resolv.conf", text, error);
+    g_auto(GStrv) addresses = conf_strings(value, "dns");
+    g_auto(GStrv) domains = conf_strings(value, "search");
+    g_autofree char *servers = g_strjoinv(" ", addresses);
+    g_autofree char *search = g_strjoinv(" ", domains);
+    if (!g_str_equal(conf_string(value, "address"), "dhcp"))
+        return write_resolver_file(NET_RESOLV_CONF, servers, search, error);
+
+    /* dhcpcd puts its lease between the two. The first servers and the last domains count. */
+    if (!write_resolver_file(NET_RESOLV_CONF ".head", servers, NULL, error))
+        return FALSE;
+    return write_resolver_file(NET_RESOLV_CONF ".tail", NULL, search, error);
 }
 
 typedef gboolean ApplyAnswer(const Installation *self, const ConfNode *value, GError **error);

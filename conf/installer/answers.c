@@ -20,7 +20,7 @@ static bool matches(const char *pattern, const char *text)
 
 static bool is_node_name(const char *text)
 {
-    return matches("^(?!localhost$)[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$", text);
+    return matches("^(?!localhost$|\\d+$)[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$", text);
 }
 
 static bool is_cluster_name(const char *text)
@@ -184,7 +184,8 @@ static const ConfEntry root_keys[] = {
 static const ConfEntry network_keys[] = {
     {"ports", LIST_OF(.check = is_port, .expected = "a MAC address or the name of a port"),
      .max = 8},
-    {"bond", CONF_CHOICE, .choices = "active-backup|802.3ad"},
+    {"bond", CONF_CHOICE,
+     .choices = "active-backup|802.3ad|balance-alb|balance-tlb|balance-xor|balance-rr"},
     {"vlan", CONF_INTEGER, .min = 2, .max = 4094}, /* 1 is the bridge's untagged network */
     {"address", CONF_STRING, .fallback = "dhcp", .check = is_own_address,
      .expected = "dhcp, or a host's address with its prefix, such as 192.0.2.11/24"},
@@ -224,7 +225,8 @@ static const ConfEntry cluster_keys[] = {
 
 static const ConfEntry answer_keys[] = {
     {"name", CONF_STRING, .required = true, .check = is_node_name,
-     .expected = "a host name of lower-case letters, digits and dashes, without a domain"},
+     .expected = "a host name of lower-case letters, digits and dashes, without a domain (not "
+                 "a number or localhost)"},
     {"keyboard", CONF_STRING, .check = is_layout, .expected = "a layout such as us, gb or de"},
     {"keyboard_variant", CONF_STRING, .check = conf_check_name,
      .expected = "a variant such as nodeadkeys"},
@@ -317,7 +319,6 @@ static bool can_be_gateway(const char *gateway_text, const char *own_text)
 
 static gboolean check_network(const ConfNode *network, GError **error)
 {
-    static const char *const leased[] = {"gateway", "dns", "search"};
     const ConfNode *ports = conf_member(network, "ports");
     const ConfNode *bond = conf_member(network, "bond");
     const ConfNode *gateway = conf_member(network, "gateway");
@@ -326,14 +327,9 @@ static gboolean check_network(const ConfNode *network, GError **error)
     if (bond->given && conf_length(ports) < 2)
         return conf_node_fail(bond, error, "network.bond: a bond needs two or more ports");
 
-    for (size_t i = 0; i < G_N_ELEMENTS(leased); i++) {
-        const ConfNode *node = conf_member(network, leased[i]);
-        if (node->given && g_str_equal(address, "dhcp"))
-            return conf_node_fail(
-                node, error, "network.%s: DHCP would replace it: remove it, or give an address",
-                leased[i]);
-    }
-
+    if (gateway->given && g_str_equal(address, "dhcp"))
+        return conf_node_fail(gateway, error,
+                              "network.gateway: DHCP sets it: remove it, or give an address");
     if (gateway->given && !can_be_gateway(gateway->text, address))
         return conf_node_fail(gateway, error,
                               "network.gateway: %s is not another host in the network of %s",

@@ -15,7 +15,7 @@ network:                        # becomes the bridge vmbr0
   ports: ["52:54:00:12:34:56", "52:54:00:12:34:57"]
   bond: active-backup           # or 802.3ad
   vlan: 10                      # of the node's address, not of its guests
-  address: 192.0.2.11/24        # default: dhcp, without the next three keys
+  address: 192.0.2.11/24        # default: dhcp, without a gateway
   gateway: 192.0.2.1
   dns: [192.0.2.1]
   search: [example.org]

@@ -57,6 +57,7 @@ static void test_bad_answer_names_its_line(void)
     static const char *const texts[] = {
         "root: {}\nname: Node1",
         "root: {}\nname: node1.example.org",
+        "root: {}\nname: 123",
         "name: a\nroot: {}",
         "name: a\nroot:\n  password_hash: hunter2",
         "name: a\nroot:\n  password_hash: $6$salt$hunter2",
@@ -269,7 +270,7 @@ static char *format_network(const char *text, const char *eno1_flag, GError **er
 
 static void test_network(void)
 {
-    g_autofree char *plain = format_network("", "NO-CARRIER", NULL);
+    g_autofree char *plain = format_network("network: {dns: [192.0.2.1]}", "NO-CARRIER", NULL);
     assert_has(plain, "iface vmbr0 inet dhcp\n");
     assert_has(plain, "bridge-ports eno2\n");
     assert_has(plain, "bridge-hw 52:54:00:ab:00:02\n");

@@ -21,6 +21,12 @@ gboolean cmd_installer_check(const CommandContext *cmd, GError **error)
     if (!answers)
         return FALSE;
 
+    const ConfNode *network = conf_member(answers, "network");
+    const gboolean dhcp = g_str_equal(conf_string(network, "address"), "dhcp");
+    if (!dhcp && conf_length(conf_member(network, "dns")) == 0)
+        cmd_print_notice("warning: without network.dns, the node cannot look up time servers "
+                         "or package sources");
+
     const char *name = conf_string(answers, "name");
     return cli_print_text_or_data(
         cmd, json_pack("{s:s}", "name", name),
