@@ -4,6 +4,7 @@
 #include "backend/base/io.h"
 #include "backend/base/text.h"
 #include "backend/guest/index.h"
+#include "backend/guest/kvm/backup/live.h"
 #include "backend/guest/kvm/observe/files.h"
 #include "backend/guest/refs_bridge.h"
 #include "backend/storage/credentials.h"
@@ -161,7 +162,9 @@ gboolean kvm_find_unreachable_disks(const GuestSettings *settings, const GuestRe
         if (!disk->own)
             continue;
         g_auto(VolumeLocator) address = kvm_resolve_disk_source(connection, disk);
-        if (!address.path && disk->pool)
+        if (address.path && kvm_live_restore_lists_disk(xml, disk->name))
+            g_ptr_array_add(disks, g_steal_pointer(&address.path)); /* its export is local */
+        else if (!address.path && disk->pool)
             text_array_add_printf(disks, "%s/%s", disk->pool, disk->source);
         else if (address.path && !guest_refs_path_exists_and_is_unused(
                                      disk->shareable ? NULL : here, address.path))

@@ -26,14 +26,14 @@ static xmlNode *find_list(KvmXml *xml)
     return kvm_edit_find_in_namespace(kvm_xml_root(xml), "metadata/" LIST_NAME, LIST_URI);
 }
 
-static xmlNode *find_entry(KvmXml *xml, const LiveRecordDisk *disk)
+static xmlNode *find_entry(KvmXml *xml, const char *name)
 {
-    return kvm_edit_find_element_by_attr(find_list(xml), "disk", "", "dev", disk->name);
+    return kvm_edit_find_element_by_attr(find_list(xml), "disk", "", "dev", name);
 }
 
 static void remove_entry(KvmXml *xml, const LiveRecordDisk *disk)
 {
-    kvm_edit_remove_xml_node(find_entry(xml, disk));
+    kvm_edit_remove_xml_node(find_entry(xml, disk->name));
     kvm_edit_remove_element_if_empty(find_list(xml));
 }
 
@@ -68,6 +68,11 @@ static void insert_overlay(xmlNode *element, xmlNode *list, const LiveRecordDisk
     (void)kvm_edit_add_element(below, "backingStore", NULL);
 }
 
+gboolean kvm_live_restore_lists_disk(KvmXml *xml, const char *name)
+{
+    return find_entry(xml, name) != NULL;
+}
+
 gboolean kvm_live_restore_chose_error_policy(const xmlNode *disk)
 {
     return find_list(disk->doc) != NULL;
@@ -76,9 +81,7 @@ gboolean kvm_live_restore_chose_error_policy(const xmlNode *disk)
 gboolean kvm_live_restore_ends_on_device(const xmlNode *disk)
 {
     const char *name = kvm_xml_attribute_at(disk, "target", "dev");
-    const xmlNode *entry =
-        kvm_edit_find_element_by_attr(find_list(disk->doc), "disk", "", "dev", name);
-    const char *volume = kvm_xml_attribute(entry, "volume");
+    const char *volume = kvm_xml_attribute(find_entry(disk->doc, name), "volume");
 
     return volume && g_str_has_prefix(volume, "/dev/");
 }
@@ -122,7 +125,7 @@ static gboolean define_with_volume(KvmDomain *domain, const LiveRecordDisk *disk
         return FALSE;
 
     xmlNode *element = kvm_disk_find(xml, disk->name);
-    const xmlNode *entry = find_entry(xml, disk);
+    const xmlNode *entry = find_entry(xml, disk->name);
     if (element) {
         g_auto(VolumeLocator) volume = live_record_get_volume(disk);
         kvm_disk_replace_source(element, &volume);

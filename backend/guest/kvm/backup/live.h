@@ -15,6 +15,8 @@
 /* Replaces the volumes in a definition by their overlays. disks: of LiveRecordDisk, or NULL. */
 gboolean kvm_live_restore_insert_overlays(KvmXml *xml, const json_t *disks, GError **error);
 
+/* Whether the restore of that disk is unfinished. */
+gboolean kvm_live_restore_lists_disk(KvmXml *xml, const char *name);
 /* Whether the error policy of a <disk> may be that of a live restore. */
 gboolean kvm_live_restore_chose_error_policy(const xmlNode *disk);
 /* Whether a <disk> is an overlay that will be replaced by a block device. */
