@@ -494,6 +494,24 @@ static gboolean convert_container_privilege(const GuestRestore *restore, gboolea
     return restorer->convert(restore, unprivileged, error);
 }
 
+/* The driver would refuse too, but cannot say why --drop-snapshots has not helped. */
+static gboolean check_no_spared_snapshot(const TaskRequest *request, GError **error)
+{
+    g_autoptr(json_t) snapshots = task_snapshots_list(request, NULL);
+
+    WIRE_EACH (snapshot_item, item, snapshots) {
+        if (item.job && !item.protected)
+            continue;
+
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s has snapshots that --drop-snapshots spares: %s %s. Delete it "
+                         "first, or restore the backup as a new guest",
+                         request->name, item.name,
+                         item.protected ? "is protected" : "was not taken by a job");
+    }
+    return TRUE;
+}
+
 /* The driver refuses to replace a guest that has other snapshots than automatic ones. */
 static gboolean plan_snapshots(Restore *task, const BackupRestoreParams *params, gboolean plan,
                                GError **error)
@@ -501,8 +519,17 @@ static gboolean plan_snapshots(Restore *task, const BackupRestoreParams *params,
     const GuestCreation *creation = &task->creation;
     if (params->over)
         task->snapshots = task_snapshots_list_if_automatic(creation->request);
+    if (!task->snapshots && params->over && params->drop_snapshots && !plan)
+        return check_no_spared_snapshot(creation->request, error);
     if (!task->snapshots)
         return TRUE;
+
+    if (params->live)
+        return wire_fail_field(
+            error, WIRE_ERROR_STATE, "live",
+            "%s has snapshots, which a live restore would have to delete before "
+            "it has read the backup: restore as a new VM, or without --live",
+            creation->request->name);
 
     if (plan) {
         g_autofree char *count = task_snapshots_count_text(task->snapshots);
@@ -671,7 +698,8 @@ static gboolean run_restore(const TaskRequest *request, const Job *job, json_t *
 
     const GuestSettings settings = guest_task_settings_read(request->settings);
     if (!guest_start(request, &settings, job, error))
-        return wire_fail_prefix(error, "the restore goes on without starting the VM: ");
+        return wire_fail_prefix(error, "the restore goes on, and 'gantry alarm ls' shows its "
+                                       "state, but you must start the VM yourself: ");
     return TRUE;
 }
 

@@ -39,12 +39,16 @@ struct LiveDisk {
 static gboolean handle_unreadable_chunk(const LiveDiskSetup *setup, guint position,
                                         GError **failure, GError **error)
 {
-    if (!backup_error_is_damage(*failure))
+    /* Zeros that the VM has read are final, and an I/O error may be the whole store's. */
+    const WireErrorCode code = wire_error_code(*failure);
+    if (code != WIRE_ERROR_PARSE && code != WIRE_ERROR_NOT_FOUND)
         return wire_pass(error, failure);
+    if (code == WIRE_ERROR_NOT_FOUND && !setup->check_store(setup->user, error))
+        return FALSE;
+
     if (!setup->salvage)
-        return wire_fail_field(error, wire_error_code(*failure), "salvage",
-                               "the backup of %s is damaged: %s", setup->name,
-                               (*failure)->message);
+        return wire_fail_field(error, code, "salvage", "the backup of %s is damaged: %s",
+                               setup->name, (*failure)->message);
 
     job_log(setup->job, "%s: %zu bytes at offset %" G_GUINT64_FORMAT " are lost: %s",
             setup->name, backup_index_chunk_length(setup->index, position),

@@ -23,6 +23,10 @@ typedef struct {
     gboolean salvage;   /* damaged chunks become zeros, with a warning */
     JobLimit *throttle; /* like the job's limit, it does not delay the client's reads */
     const Job *job;
+    /* Fails if the whole backup is gone, which makes a missing chunk an outage, not damage.
+     * Called by any thread. */
+    gboolean (*check_store)(gconstpointer user, GError **error);
+    gconstpointer user;
 } LiveDiskSetup;
 
 typedef struct {

@@ -72,6 +72,10 @@ class Vm:
                 self.io(disk, f"write -f {f'-P {byte}' if byte else '-z'} {offset} {length}").check_returncode()
                 content[offset:offset + length] = bytes([byte]) * length
 
+    def finish(self, rpc):
+        rpc.refusal(RESUME, guest=self.name, bandwidth=0)  # unless it has ended
+        self.await_end(rpc)
+
     def await_end(self, rpc):
         lib.becomes("the restore ends, and leaves nothing behind", [], lambda: leftovers(self.lab))
         rpc.await_tasks()

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """test_backup_live.py - a VM runs while its backup is restored, and loses no write when that is interrupted."""
+import hashlib
 import re
 
 import lib
@@ -107,33 +108,45 @@ def stopped_meanwhile(lab):
     done("a start resumes the restore", rpc, "guest.start", guest="off")
     vm.write()
     done("it is stopped again", rpc, "guest.stop", guest="off")
-    done("the restore ends without it", rpc, RESUME, guest="off", bandwidth=0)
+    vm.finish(rpc)
     vm.verify(rpc)
     check("the backup keeps the protection that it had", is_protected(rpc, vm.backup, "local"))
 
 
-def damaged_backup(lab):
+def lost_backup(lab):
     rpc = lab.rpc()
     for storage in ("first", "second"):
         lab.run("mkdir", f"/srv/local/{storage}")
         lab.gantry("storage", "add", storage, "dir", "--path", f"/srv/local/{storage}", "--content", "backup")
     vm = Vm(lab, rpc, "hurt", "first", sizes=(101,))
     lab.run("cp", "-a", "/srv/local/first/backup", "/srv/local/second")
-    done("a live restore begins", rpc, "backup.restore", **vm.begin())
+    done("a live restore begins", rpc, "backup.restore", **vm.begin(salvage=True))
     vm.write()
 
-    lab.sh("rm -r /srv/local/first/backup/.chunks/*")
-    becomes("lost chunks interrupt it", "error", lambda: alarm(rpc, "hurt").get("severity"))
+    lab.sh("cd /srv/local/first/backup && rm -r vm .chunks/*")
+    becomes("the loss of its backup interrupts even a salvage", "error", lambda: alarm(rpc, "hurt").get("severity"))
     done("a copy of the backup completes it", rpc, RESUME, guest="hurt", storage="second", bandwidth=0)
     vm.verify(rpc)
-    same("neither stays protected", [False, False], [is_protected(rpc, vm.backup, one) for one in ("first", "second")])
-
-    done("a salvage begins", rpc, "backup.restore", **vm.begin(bandwidth=0, salvage=True))
-    vm.await_end(rpc)
-    vm.disks = {"vda": bytes(101 * MIB)}
-    vm.verify(rpc)
+    same("and does not stay protected", False, is_protected(rpc, vm.backup, "second"))
     for storage in ("first", "second"):
         rpc.call("storage.remove", storage=storage, confirm=storage)
+
+
+def swapped_chunk(lab):
+    """Its blob is intact, so only its digest tells. An ordinary restore checks that after it has written the chunk."""
+    rpc = lab.rpc()
+    vm = Vm(lab, rpc, "swapped")
+    digests = [hashlib.sha256(vm.saved["vda"][at * MIB:(at + 4) * MIB]).hexdigest() for at in (8, 0)]
+    paths = [f"{IMAGES}/backup/.chunks/{digest[:4]}/{digest}" for digest in digests]
+
+    lab.run("cp", *paths)
+    same("a restore finds it", "failed", rpc.task("backup.restore", **vm.begin(live=False, bandwidth=0))["state"])
+    for live in (False, True):
+        lab.run("cp", *paths)  # it was set aside
+        done("a salvage", rpc, "backup.restore", **vm.begin(live=live, bandwidth=0, salvage=True))
+        vm.await_end(rpc)
+        vm.disks["vda"][:4 * MIB] = bytes(4 * MIB)
+        vm.verify(rpc)
 
 
 def unsuitable_backups(lab):
@@ -151,6 +164,29 @@ def unsuitable_backups(lab):
     done("a plan", rpc, "backup.restore_plan", **vm.begin())
     same("changes nothing", ([], "shut off"), (leftovers(lab), lab.domstate("small")))
 
+    lab.sh(f"rm {IMAGES}/backup/$1/*.fidx", vm.backup)
+    before = lab.virsh("dumpxml", "small")
+    same("a backup without its index fails", "failed", rpc.task("backup.restore", **vm.begin())["state"])
+    same("before it replaces the VM", ([], before), (leftovers(lab), lab.virsh("dumpxml", "small")))
+
+
+def automatic_snapshots(lab):
+    rpc = lab.rpc()
+    lab.vm("kept")
+    until(lambda: rpc.guest("kept"), "the agent lists the VM")
+    backup = rpc.task("backup.run", guest="kept")["result"]["backup"]
+    lab.gantry("snapshot", "job-add", "often", lib.distant_time_of_day(), "--guests", "kept", "--keep-last", 2)
+    lab.gantry("snapshot", "job-run", "often")
+    until(lambda: rpc.call("guest.snapshots", guest="kept")["snapshots"], "the job has taken a snapshot")
+    rpc.await_tasks()
+
+    refused("they are not dropped for a backup that is still unread", "state", "--live", rpc, "backup.restore",
+            backup=backup, over="kept", live=True, drop_snapshots=True)
+
+    done("one is taken by hand", rpc, "guest.snapshot", guest="kept", name="mine")
+    refused("a restore names it", "state", "mine", rpc, "backup.restore", backup=backup, over="kept",
+            drop_snapshots=True)
+
 
 def proxmox_option(lab):
     rpc = lab.rpc()
@@ -166,4 +202,5 @@ def proxmox_option(lab):
     lab.gantry("guest", "stop", 301)
 
 
-lib.run_cases([stopped_meanwhile, refusals_meanwhile, damaged_backup, unsuitable_backups, proxmox_option, booted_guest])
+lib.run_cases([stopped_meanwhile, refusals_meanwhile, lost_backup, swapped_chunk, unsuitable_backups,
+               automatic_snapshots, proxmox_option, booted_guest])

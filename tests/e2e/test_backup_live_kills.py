@@ -6,7 +6,7 @@ import time
 
 import lib
 from backup_servers import Server
-from live_restore import RESUME, Vm, copying_task, is_protected, leftovers
+from live_restore import Vm, copying_task, is_protected, leftovers
 from packages import boot_id
 
 CLUSTER = 64 << 10
@@ -98,7 +98,7 @@ def node_reboot(lab):
     lib.becomes("the VM starts with its node", "running", lambda: lab.domstate("survivor"))
 
     vm.write()
-    lib.done("the restore ends", rpc, RESUME, guest="survivor", bandwidth=0)
+    vm.finish(rpc)
     vm.verify(rpc)
 
 

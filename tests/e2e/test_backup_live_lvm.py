@@ -4,7 +4,7 @@
 """test_backup_live_lvm.py - live restores onto LVM volumes, which are larger than the disk and lie over old data."""
 import kernel_lab
 import lib
-from live_restore import RESUME, Vm
+from live_restore import Vm
 
 
 def restore(lab, rpc, vm, storage, stops):
@@ -13,8 +13,7 @@ def restore(lab, rpc, vm, storage, stops):
     if stops:
         lab.run("virsh", "destroy", vm.name)
 
-    rpc.refusal(RESUME, guest=vm.name, bandwidth=0)  # unless it has ended
-    vm.await_end(rpc)
+    vm.finish(rpc)
     lib.holds("the VM has the volume", f"/dev/{storage}/", lab.run("virsh", "domblklist", vm.name))
     if not stops:
         vm.write()

@@ -8,7 +8,8 @@
 
 enum { BUSY_SECONDS = 5, BUSY_POLL_US = 250000 };
 
-static gboolean is_protected_for_other_vm(const char *native, const LiveRecord *own)
+static gboolean is_protected_for_other_vm(const char *native, const char *store,
+                                          const char *backup)
 {
     g_autoptr(json_t) natives = live_record_list();
 
@@ -17,7 +18,7 @@ static gboolean is_protected_for_other_vm(const char *native, const LiveRecord *
         const LiveRecord record = live_record(json);
         if (g_str_equal(other, native) || !record.protects)
             continue;
-        if (g_str_equal(record.backup, own->backup))
+        if (g_str_equal(record.store, store) && g_str_equal(record.backup, backup))
             return TRUE;
     }
     return FALSE;
@@ -65,10 +66,12 @@ gboolean live_restore_protect_backup(const TaskRequest *request, BackupStore *st
     gboolean is_protected = FALSE;
     if (!read_flag(store, fields.backup, &is_protected, error))
         return FALSE;
-    if (is_protected && !is_protected_for_other_vm(request->native, &fields))
+    if (is_protected &&
+        !is_protected_for_other_vm(request->native, store->label, fields.backup))
         return TRUE;
 
     wire_set_boolean(record, "protects", TRUE);
+    wire_set_string(record, "store", store->label);
     if (!live_record_write(request->native, record, error))
         return FALSE;
 
@@ -85,6 +88,8 @@ static gboolean clear_flag(const TaskRequest *request, const LiveRecord *record,
                                                        record->storage, record->backup, error);
     if (!store)
         return FALSE;
+    if (!g_str_equal(store->label, record->store))
+        return wire_fail(error, WIRE_ERROR_NOT_FOUND, "%s was not found", record->store);
 
     gboolean is_protected = FALSE;
     if (!read_flag(store, record->backup, &is_protected, error))
@@ -102,10 +107,13 @@ gboolean live_restore_release_backup(const TaskRequest *request, json_t *record,
         return TRUE;
 
     g_autoptr(GError) failure = NULL;
-    const gboolean is_last = !is_protected_for_other_vm(request->native, &fields);
+    const gboolean is_last =
+        !is_protected_for_other_vm(request->native, fields.store, fields.backup);
     if (is_last && !clear_flag(request, &fields, &failure))
-        job_warn(job, "%s may still be protected (%s): clear that with 'gantry backup set'",
-                 fields.backup, failure->message);
+        job_warn(job,
+                 "%s may still be protected (%s): clear that with 'gantry backup set %s "
+                 "--protected=no'",
+                 fields.backup, failure->message, fields.backup);
 
     wire_set_boolean(record, "protects", FALSE);
     return live_record_write(request->native, record, error);

@@ -40,6 +40,7 @@ typedef struct {
     BackupReader *reader; /* NULL once the volumes are complete */
     int exporting;        /* the lock LIVE_EXPORTING, or -1 */
     gint64 next_resume;   /* monotonic */
+    gboolean runs;        /* the VM ran at the last merge */
 } Restore;
 
 static void stop_exports(Restore *restore)
@@ -190,6 +191,23 @@ static gboolean open_backup(Restore *restore, GError **error)
     return TRUE;
 }
 
+static gboolean check_store(gconstpointer user, GError **error)
+{
+    const Restore *restore = user;
+    const LiveRecord record = live_record(restore->record);
+
+    g_autoptr(BackupStore) store = backup_storage_open(backup_task_storages(restore->request),
+                                                       record.storage, record.backup, error);
+    if (!store)
+        return FALSE;
+    if (!g_str_equal(store->label, restore->store->label))
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "%s is no longer found in %s",
+                         record.backup, restore->store->label);
+
+    g_autoptr(BackupReader) reader = backup_reader_open(store, record.backup, NULL, error);
+    return reader != NULL;
+}
+
 static gboolean change_storage(Restore *restore, const char *storage, GError **error)
 {
     if (!open_store(restore, storage, error))
@@ -237,7 +255,9 @@ static gboolean start_export(const Restore *restore, Disk *disk, uid_t qemu, GEr
         .threads = MAX(THREADS / restore->disks->len, THREADS_PER_DISK_MIN),
         .salvage = live_record(restore->record).salvage,
         .throttle = storage_get_throttle_for_location(restore->settings.storages, location),
-        .job = restore->job};
+        .job = restore->job,
+        .check_store = check_store,
+        .user = restore};
     disk->export = live_disk_start(&setup, error);
     if (!disk->export)
         return FALSE;
@@ -375,13 +395,13 @@ static gboolean try_merge_and_finish(Restore *restore, GError **error)
     if (!check_definition(restore, error))
         return FALSE;
 
-    const gboolean runs = state != GUEST_STATE_STOPPED;
-    if (!runs)
+    restore->runs = state != GUEST_STATE_STOPPED;
+    if (!restore->runs)
         stop_exports(restore);
 
     job_report_progress(restore->job, COPY_PERCENT, "merging the VM's writes");
     ARRAY_EACH (const Disk, disk, restore->disks)
-        if (!restore->restorer->merge(&restore->settings, native, &disk->fields, runs,
+        if (!restore->restorer->merge(&restore->settings, native, &disk->fields, restore->runs,
                                       restore->job, error))
             return FALSE;
 
@@ -487,6 +507,10 @@ gboolean live_restore_run(const TaskRequest *request, const Job *job, json_t **r
     if (!merge_and_finish(&restore, error))
         return FALSE;
 
-    job_log(job, "%s has all its disks, and no longer needs the backup", request->name);
+    *result =
+        json_pack("{s:[o]}", "remarks",
+                  json_sprintf("%s has all its disks, and %s", request->name,
+                               restore.runs ? "no longer needs the backup"
+                                            : "is stopped: 'gantry guest start' starts it"));
     return TRUE;
 }

@@ -27,6 +27,7 @@
     X(INTEGER, bandwidth) /* MiB a second */                                                   \
     X(BOOLEAN, salvage)                                                                        \
     X(BOOLEAN, protects)  /* the backup is protected only for live restores */                 \
+    X(TEXT, store)        /* with `protects`: the label of the store that has the flag */      \
     X(BOOLEAN, copied)    /* all volumes have the backup's data */                             \
     X(BOOLEAN, abandoned) /* the disks are being removed */
 WIRE_STRUCT(LiveRecord, live_record, LIVE_RECORD)

@@ -419,6 +419,22 @@ static gboolean restore_data_into_volumes(const RestoreState *restoring,
     }
 }
 
+static gboolean defer_disk(const RestoreState *restoring, const Volume *volume, GError **error)
+{
+    const GuestRestore *restore = restoring->restore;
+    RestoreSource *source = restore->source;
+
+    /* This reads the disk's index, so a backup without one fails before it replaces a VM. */
+    guint64 bytes;
+    if (!source->ops->data_size(source, volume->saved, &restoring->read, &bytes, error))
+        return FALSE;
+
+    g_autofree char *size = size_format(bytes);
+    job_log(restore->job, "%s of %s will be copied while the VM runs", size,
+            volume->disk->name);
+    return live_restore_add_disk(restore, volume->saved, &volume->address, error);
+}
+
 static gboolean restore_disks(RestoreState *restoring, GError **error)
 {
     const GuestRestore *restore = restoring->restore;
@@ -452,7 +468,7 @@ static gboolean restore_disks(RestoreState *restoring, GError **error)
         guest_spec_set_disk_source(restoring->spec, volume->disk, &volume->address);
         if (!live_restore_defers_disk(restore, volume->disk))
             continue;
-        if (!live_restore_add_disk(restore, volume->saved, &volume->address, error))
+        if (!defer_disk(restoring, volume, error))
             return FALSE;
     }
     return TRUE;
