@@ -35,6 +35,7 @@ static void ignore_authorities(CURL *curl)
     curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, 0L);
     curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, 0L);
     curl_easy_setopt(curl, CURLOPT_CAINFO, NULL);
+    curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
 }
 
 static CURLcode fetch_certificate(const S3Context *context, X509 **certificate)

@@ -165,8 +165,6 @@ void s3_set_connection_options(const S3Context *context, CURL *curl)
     curl_easy_setopt(curl, CURLOPT_NOPROXY, "");
     curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     curl_easy_setopt(curl, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
-    /* GnuTLS would parse each authority twice for a connection: the bundle has them too. */
-    curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
     curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L);
     curl_easy_setopt(curl, CURLOPT_USERAGENT, "gantry");
     curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
