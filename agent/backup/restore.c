@@ -445,8 +445,18 @@ static gboolean run_guest_admission_checks(const GuestRestore *restore,
                                       .job = restore->job,
                                       .starts = restore->live_disks != NULL,
                                       .plan = restore->plan};
-    if (!guest_check_admission_rules(&admission, error))
-        return FALSE;
+    g_autoptr(GError) refusal = NULL;
+    if (!guest_check_admission_rules(&admission, &refusal)) {
+        if (!admission.starts || wire_error_code(refusal) != WIRE_ERROR_STATE)
+            return wire_pass(error, &refusal);
+
+        /* Its remedy would be for a guest that does not exist yet. */
+        return wire_fail_field(error, WIRE_ERROR_STATE, "live",
+                               "%s. Nothing was restored: to change the VM before it starts, "
+                               "restore it without --live",
+                               refusal->message);
+    }
+
     if (restore->discards &&
         !guest_old_disks_plan(&task->creation.volumes, restore, parts, error))
         return FALSE;

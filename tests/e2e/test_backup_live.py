@@ -67,7 +67,7 @@ def apparmor_allows_socket(lab, name):
 
 def refusals_meanwhile(lab):
     rpc = lab.rpc()
-    vm = Vm(lab, rpc, "held", sizes=(121,))
+    vm = Vm(lab, rpc, "held", sizes=(181,))
     done("a live restore begins", rpc, "backup.restore", **vm.begin())
     refused("the task holds the VM", "busy", "", rpc, "guest.snapshot", guest="held", name="s")
     cancel(rpc, "held")
@@ -98,7 +98,7 @@ def refusals_meanwhile(lab):
 
 def stopped_meanwhile(lab):
     rpc = lab.rpc()
-    vm = Vm(lab, rpc, "off", sizes=(101, 9))
+    vm = Vm(lab, rpc, "off", sizes=(181, 9))
     rpc.call("backup.set", backup=vm.backup, protected=True)
     done("a live restore begins", rpc, "backup.restore", **vm.begin())
     vm.write()
@@ -118,7 +118,7 @@ def lost_backup(lab):
     for storage in ("first", "second"):
         lab.run("mkdir", f"/srv/local/{storage}")
         lab.gantry("storage", "add", storage, "dir", "--path", f"/srv/local/{storage}", "--content", "backup")
-    vm = Vm(lab, rpc, "hurt", "first", sizes=(101,))
+    vm = Vm(lab, rpc, "hurt", "first", sizes=(241,))
     lab.run("cp", "-a", "/srv/local/first/backup", "/srv/local/second")
     done("a live restore begins", rpc, "backup.restore", **vm.begin(salvage=True))
     vm.write()
