@@ -205,6 +205,10 @@ static gboolean list_storage_backups(const WorkerInput *work, const char *storag
 
 static const char *empty_list_hint(const json_t *storages, const BackupListParams *params)
 {
+    const json_t *named = params->storage ? json_object_get(storages, params->storage) : NULL;
+    if (!params->of && g_str_equal(storage_document(named).kind, "s3"))
+        return "if the bucket should have some, check the prefix in the storage's URL";
+
     JSON_MEMBERS (name, storage, storages)
         if ((!params->storage || g_str_equal(name, params->storage)) &&
             g_str_equal(storage_document(storage).kind, "pbs"))
