@@ -263,6 +263,14 @@ static bool start_curses(Screen *screen, GError **error)
     return true;
 }
 
+static void read_font(Screen *screen)
+{
+    font_free(screen->font);
+    screen->font = font_read(screen->output, screen->term);
+    if (!screen->ascii)
+        screen->glyphs = glyph_set_for_font(screen->font);
+}
+
 static bool init_terminal_and_curses(Screen *screen, const ScreenOptions *options,
                                      GError **error)
 {
@@ -275,9 +283,7 @@ static bool init_terminal_and_curses(Screen *screen, const ScreenOptions *option
     if (!screen_check_term(screen->term, screen->output, error))
         return false;
     open_terminal(screen);
-    screen->font = font_read(screen->output, screen->term);
-    if (!screen->ascii)
-        screen->glyphs = glyph_set_for_font(screen->font);
+    read_font(screen);
     (void)tcgetattr(screen->output, &screen->before);
     set_raw_mode(screen);
     screen->relay =
@@ -473,7 +479,13 @@ static void rewrite_linux_console(Screen *screen)
         return;
 
     screen->rewritten = now;
-    (void)mvcur(-1, -1, 0, 0); /* a message has also moved the cursor */
+    read_font(screen); /* console-setup may have loaded another one */
+
+    /* A message has also moved the cursor: put it back where ncurses believes it is. mvcur()
+     * would write to stdout, not to this screen. */
+    g_autofree char *position =
+        g_strdup_printf("\033[%d;%dH", getcury(curscr) + 1, getcurx(curscr) + 1);
+    screen_write_raw_bytes(screen, position, strlen(position));
     (void)redrawwin(stdscr);
 }
 
