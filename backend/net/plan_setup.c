@@ -249,6 +249,21 @@ static NetManagement *choose_links(const NetPlan *plan, const NetSetup *setup,
     return g_steal_pointer(&new);
 }
 
+/* A bridge delivers its own VLAN untagged, so a VLAN link above it would receive nothing. */
+static gboolean check_tag(const NetPlan *plan, const NetManagement *old,
+                          const NetManagement *new, GError **error)
+{
+    if (!new->vlan || has_vlan_below_bridge(new) || text_is_any(old->vlan, new->vlan))
+        return TRUE;
+
+    const char *untagged = net_config_value(plan->before, new->bridge, NULL, "bridge-pvid");
+    if (g_str_equal(new->tag, untagged ? untagged : "1"))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "vlan",
+                               "VLAN %s is the untagged network of %s: give 0 for no tag",
+                               new->tag, new->bridge);
+    return TRUE;
+}
+
 /* Refuses a change that would take over or cut off another network. */
 static gboolean check_other_networks(const NetPlan *plan, const NetManagement *old,
                                      const NetManagement *new, GError **error)
@@ -438,6 +453,8 @@ static gboolean plan_links(NetPlan *plan, const NetSetup *setup, const NetManage
     g_autoptr(NetManagement) new = choose_links(plan, setup, old, error);
     if (!new)
         return FALSE;
+    if (!check_tag(plan, old, new, error))
+        return FALSE;
     if (!check_other_networks(plan, old, new, error))
         return FALSE;
 
@@ -592,6 +609,9 @@ static void plan_resolver(NetPlan *plan, const NetSetup *setup)
     else if (!servers && !had_dhcp && has_dhcp)
         servers =
             g_strdup(net_config_value(plan->after, plan->network, NULL, "dns-nameservers"));
+
+    if (!search && !had_dhcp && has_dhcp)
+        search = g_strdup(net_config_value(plan->after, plan->network, NULL, "dns-search"));
     net_dns_add_to_plan(plan, servers, search);
 }
 

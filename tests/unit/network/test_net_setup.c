@@ -105,6 +105,8 @@ static const Case refused[] = {
     {PLAIN "iface eth0.5 inet manual\n", {.ports = "eth0,eth1"}, "ports"},
     {TAGGED "iface vmbr0.7 inet static\n\taddress 10.0.0.1/24\n", {.vlan = "7"}, "vlan"},
     {PLAIN, {.vlan = "4095"}, "vlan"},
+    {PLAIN, {.vlan = "1"}, "vlan"},
+    {BRIDGE("eth0") "\tbridge-pvid 7\n", {.vlan = "7"}, "vlan"},
     {PLAIN, {.address = "192.0.2.9"}, "address"},
     {PLAIN, {.address = "dhcp", .gateway = "192.0.2.254"}, "gateway"},
     {PLAIN, {.address = "192.0.2.9/24", .gateway = "192.0.2.9"}, "gateway"},
