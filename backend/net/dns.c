@@ -13,6 +13,7 @@
 #define RESOLVED_SERVERS "/run/systemd/resolve/resolv.conf"
 #define RESOLVED_DROP_IN "/etc/systemd/resolved.conf.d/gantry.conf"
 #define DHCPCD_HEAD      "/etc/resolv.conf.head"
+#define DHCPCD_TAIL      "/etc/resolv.conf.tail"
 #define DHCLIENT_HOOK    "/etc/dhcp/dhclient-enter-hooks.d/gantry-dns"
 
 enum { SECONDS = 60 };
@@ -25,7 +26,8 @@ static gboolean has_program(const char *name)
     return path != NULL;
 }
 
-/* Returns the words of all lines of a resolv.conf that begin with the keyword. */
+/* Returns a resolv.conf's values of "nameserver" or "search". As in the C library, servers add
+ * up, while each search or domain line replaces the earlier ones. */
 static char *read_values(const char *path, const char *keyword)
 {
     g_autofree char *text = net_file_read(path, NULL);
@@ -34,7 +36,9 @@ static char *read_values(const char *path, const char *keyword)
     SPLIT_EACH (line, text, "\n") {
         line[strcspn(line, "#;\r")] = '\0';
         g_auto(GStrv) words = interfaces_split_value(line);
-        if (g_strcmp0(words[0], keyword) != 0)
+        if (g_str_equal(keyword, "search") && text_is_any(words[0], "search", "domain"))
+            g_string_truncate(values, 0);
+        else if (g_strcmp0(words[0], keyword) != 0)
             continue;
 
         for (char **word = words + 1; *word; word++)
@@ -75,10 +79,7 @@ char *net_dns_read_servers(void)
 
 char *net_dns_read_search(void)
 {
-    g_autofree char *search = read_values(NET_RESOLV_CONF, "search");
-    if (*search)
-        return g_steal_pointer(&search);
-    return read_values(NET_RESOLV_CONF, "domain");
+    return read_values(NET_RESOLV_CONF, "search");
 }
 
 /* Returns the values of the options that begin with `prefix`. NULL selects all stanzas. */
@@ -127,16 +128,34 @@ static void plan_file(NetPlan *plan, const char *path, const char *text)
         net_plan_add_file(plan, path, text, NET_FILE_MODE);
 }
 
+static void plan_dhcpcd_file(NetPlan *plan, const char *path, const char *servers,
+                             const char *search)
+{
+    const gboolean dhcp = net_config_uses_address_method(plan->after, NULL, NULL, "dhcp");
+    g_autofree char *old = net_file_read(path, NULL);
+    if (!old && !(dhcp && has_program("dhcpcd")))
+        return;
+
+    g_autofree char *text = net_dns_edit_resolv_conf(old, servers, search);
+    plan_file(plan, path, *text ? text : NULL);
+}
+
 /* A DHCP client rewrites resolv.conf with each lease. */
 static void plan_dhcp_clients(NetPlan *plan, const char *servers, const char *search)
 {
     const gboolean dhcp = net_config_uses_address_method(plan->after, NULL, NULL, "dhcp");
 
-    g_autofree char *old = net_file_read(DHCPCD_HEAD, NULL);
-    if (old || (dhcp && has_program("dhcpcd"))) {
-        g_autofree char *head = net_dns_edit_resolv_conf(old, servers, search);
-        plan_file(plan, DHCPCD_HEAD, *head ? head : NULL);
-    }
+    /* The first servers count, but the last search list. */
+    if (servers)
+        plan_dhcpcd_file(plan, DHCPCD_HEAD, servers, NULL);
+    if (search)
+        plan_dhcpcd_file(plan, DHCPCD_TAIL, NULL, search);
+
+    const gboolean leased_servers =
+        dhcp && !net_config_value(plan->after, plan->network, NULL, "dns-nameservers");
+    if (search && *search && leased_servers && has_program("dhclient"))
+        net_plan_warn(plan, "dhclient replaces the search domains with each lease. To keep "
+                            "them, also set the DNS servers.");
 
     if (!servers)
         return;
@@ -277,13 +296,28 @@ gboolean net_dns_reload(gboolean wait, GError **error)
     return program_run(argv, SECONDS, NULL, error);
 }
 
+/* A DHCP client that has just been stopped has emptied the file. One that has just started has
+ * added servers, which the plan could not know. */
+static gboolean rewrite_resolv_conf(const NetPlan *plan, GError **error)
+{
+    g_autofree char *leased = NULL;
+    if (!*plan->dns_servers &&
+        net_config_uses_address_method(plan->after, plan->network, NULL, "dhcp"))
+        leased = read_values(NET_RESOLV_CONF, "nameserver");
+
+    if (!leased || !*leased)
+        return net_file_write(NET_RESOLV_CONF, plan->resolv_conf, error);
+
+    g_autofree char *text = net_dns_edit_resolv_conf(plan->resolv_conf, leased, NULL);
+    return net_file_write(NET_RESOLV_CONF, text, error);
+}
+
 gboolean net_dns_apply(const NetPlan *plan, const Job *job, GError **error)
 {
     if (!plan->dns_servers)
         return TRUE;
 
-    /* Write it once more: a DHCP client that has just been stopped empties the file. */
-    if (plan->resolv_conf && !net_file_write(NET_RESOLV_CONF, plan->resolv_conf, error))
+    if (plan->resolv_conf && !rewrite_resolv_conf(plan, error))
         return FALSE;
     if (!net_dns_reload(TRUE, error))
         return FALSE;

@@ -7,6 +7,7 @@
 #include "backend/net/dns.h"
 #include "backend/net/files.h"
 #include "backend/net/kernel.h"
+#include "backend/net/management.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/results.h"
 
@@ -133,6 +134,28 @@ static gboolean probe_gateway(const IpRoute *route, GError **error)
     return wire_fail(error, WIRE_ERROR_TIMEOUT, "does not answer: check cable, VLAN, address");
 }
 
+/* Fails if no port of the management network has a link. Passes if `network` is another one;
+ * NULL stands for any. */
+static gboolean probe_cables(const json_t *kernel, const char *network, GError **error)
+{
+    g_autoptr(NetConfig) config = net_manager_load_config(kernel, NULL);
+    if (!config)
+        return TRUE;
+
+    g_autoptr(NetManagement) management = net_management_find(config, kernel);
+    if (!*management->ports || (network && !text_is_any(management->network, network)))
+        return TRUE;
+
+    for (char **port = management->ports; *port; port++)
+        if (wire_strings_contain(ip_link(net_kernel_find_link(kernel, *port)).flags,
+                                 "LOWER_UP"))
+            return TRUE;
+
+    g_autofree char *ports = g_strjoinv(", ", management->ports);
+    return wire_fail(error, WIRE_ERROR_UNREACHABLE,
+                     "no link on %s: check cable, or change port", ports);
+}
+
 static void check_gateways(json_t *checks, const json_t *kernel)
 {
     guint count = 0;
@@ -147,12 +170,21 @@ static void check_gateways(json_t *checks, const json_t *kernel)
 
         g_autoptr(GError) error = NULL;
         g_autofree char *text = g_strconcat("answers on ", hop.dev, NULL);
-        (void)probe_gateway(&hop, &error);
-        add_check(checks, "gateway", hop.gateway, text, error);
+        g_autoptr(GError) cause = NULL;
+        if (!probe_gateway(&hop, &error))
+            (void)probe_cables(kernel, hop.dev, &cause);
+        add_check(checks, "gateway", hop.gateway, text, cause ? cause : error);
     }
 
-    if (!count)
+    if (count)
+        return;
+
+    /* A DHCP client removes the route when the link goes. */
+    g_autoptr(GError) error = NULL;
+    if (probe_cables(kernel, NULL, &error))
         add_missing(checks, "gateway", "the node has no default gateway");
+    else
+        add_missing(checks, "gateway", error->message);
 }
 
 /* ---- DNS ---- */
@@ -291,14 +323,17 @@ static void check_time(json_t *checks)
         return;
     }
 
+    const gint64 patience = g_get_monotonic_time() + TRIES * G_TIME_SPAN_SECOND;
     for (guint i = 0; i < SERVERS_MAX && servers[i]; i++) {
+        /* After a slow failure of DNS, further names would only wait for it again. */
+        if (i > 0 && wire_error_code(error) == WIRE_ERROR_NOT_FOUND &&
+            g_get_monotonic_time() > patience && !g_hostname_is_ip_address(servers[i]))
+            continue;
+
         if (probe_time(servers[i], i == 0 ? &error : NULL)) {
             add_check(checks, "time", servers[i], "agrees with this node's clock", NULL);
             return;
         }
-        /* Further names would only wait for the same DNS servers. */
-        if (wire_error_code(error) == WIRE_ERROR_NOT_FOUND)
-            break;
     }
     add_check(checks, "time", servers[0], NULL, error);
 }
