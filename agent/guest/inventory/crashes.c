@@ -21,6 +21,7 @@
 #include "agent/task/engine.h"
 #include "agent/task/manager.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
 #include "backend/wire/task.h"
 
 #include <string.h>
@@ -97,8 +98,8 @@ static gboolean only_starts_container(const TaskInfo *task)
     if (dot && guest_action_from_name(dot + 1, &action) && action == GUEST_ACTION_START)
         return TRUE;
 
-    return json_object_get(task->params, "template") &&
-           wire_get_boolean(task->params, "start", FALSE);
+    const GuestCreateParams params = guest_create_params(task->params);
+    return params.given.template && params.start;
 }
 
 /* A task kills a container just as a fault does. One that lets other tasks change the power
