@@ -159,7 +159,7 @@ static void print_list_notices(const CommandContext *cmd, const json_t *result,
     const char *filter = "";
     if (volume_list_params(cmd->params).unused)
         filter = "unused ";
-    else if (json_object_get(cmd->params, "of") || backup_list_params(cmd->params).storage)
+    else if (json_object_get(cmd->params, "of") || json_object_get(cmd->params, "storage"))
         filter = "such ";
 
     if (!json_array_size(rows) && cmd_is_human_output(cmd))
