@@ -63,6 +63,10 @@ def other_answers(_lab):
     build("two.iso", "--from", "one.iso", "--answers", "-", input=ANSWERS.format("node2"), check=True)
     same("answers from a pipe replace them", ANSWERS.format("node2"), read("two.iso", "/answers.yaml"))
 
+    build("com2.iso", "--from", "base.iso", "--kernel-options", "console=ttyS1", check=True)
+    same("another serial console replaces the first", [True, False],
+         ["ttyS0" in read(image, "/boot/grub/options.cfg") for image in ("one.iso", "com2.iso")])
+
     build("none.iso", "--from", "one.iso", check=True)
     content = pathlib.Path("none.iso").read_bytes()
     check("a plain copy has no trace of them", b"saltsalt" not in content and b"iommu" not in content)

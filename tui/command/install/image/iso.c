@@ -95,8 +95,11 @@ static gboolean compress_system(Workspace *workspace, GError **error)
 static gboolean write_settings(Workspace *workspace, const IsoSettings *settings,
                                GError **error)
 {
-    g_autofree char *options = g_strdup_printf(
-        "set options='%s'\n", settings->kernel_options ? settings->kernel_options : "");
+    /* Linux uses only the first serial console that it is given. */
+    const char *words = settings->kernel_options ? settings->kernel_options : "";
+    const char *serial = strstr(words, "console=ttyS") ? "" : "console=ttyS0,115200";
+    g_autofree char *options =
+        g_strdup_printf("set options='%s'\nset serial='%s'\n", words, serial);
     if (!workspace_write(workspace, "iso/boot/grub/options.cfg", options, error))
         return FALSE;
 
