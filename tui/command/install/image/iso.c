@@ -30,7 +30,8 @@ static const struct {
     {"root/usr/lib/grub/i386-pc", "iso/boot/grub/i386-pc"},
     {"root/usr/lib/shim/shimx64.efi.signed", "efi/EFI/BOOT/BOOTX64.EFI"},
     {"root/usr/lib/shim/mmx64.efi.signed", "efi/EFI/BOOT/mmx64.efi"},
-    {"root/usr/lib/grub/x86_64-efi-signed/gcdx64.efi.signed", "efi/EFI/BOOT/grubx64.efi"},
+    /* Not gcdx64, the one for CDs: it cannot find an installed node on a mirror. */
+    {"root/usr/lib/grub/x86_64-efi-signed/grubx64.efi.signed", "efi/EFI/BOOT/grubx64.efi"},
 };
 
 static gboolean gather_boot_files(Workspace *workspace, GError **error)
@@ -62,12 +63,14 @@ static gboolean write_menu(Workspace *workspace, const char *version, const char
 
 static gboolean make_efi_partition(Workspace *workspace, const char *uuid, GError **error)
 {
-    /* Otherwise the signed GRUB takes the menu of the first Debian medium that it finds. */
+    /* The signed GRUB reads this from the EFI partition of a stick, but from a CD itself. */
     g_autofree char *pointer = g_strdup_printf("search --fs-uuid --set=root %s\n"
                                                "set prefix=($root)/boot/grub\n"
                                                "source $prefix/grub.cfg\n",
                                                uuid);
-    if (!workspace_write(workspace, "efi/boot/grub/grub.cfg", pointer, error))
+    if (!workspace_write(workspace, "efi/EFI/debian/grub.cfg", pointer, error))
+        return FALSE;
+    if (!workspace_write(workspace, "iso/EFI/debian/grub.cfg", pointer, error))
         return FALSE;
 
     const char *image = workspace_path(workspace, "efi.img");
@@ -77,8 +80,7 @@ static gboolean make_efi_partition(Workspace *workspace, const char *uuid, GErro
         return FALSE;
 
     const char *const *fill =
-        TOOL("mcopy", "-i", image, "-s", workspace_path(workspace, "efi/EFI"),
-             workspace_path(workspace, "efi/boot"), "::");
+        TOOL("mcopy", "-i", image, "-s", workspace_path(workspace, "efi/EFI"), "::");
     return workspace_run(workspace, fill, error);
 }
 

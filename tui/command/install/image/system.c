@@ -72,6 +72,8 @@ static const SystemFile neutral_files[] = {
 static const SystemFile initrd_files[] = {
     {"root/tmp/initrd/initramfs.conf", "MODULES=most\nBUSYBOX=y\nKEYMAP=n\nCOMPRESS=zstd\n"
                                        "COMPRESSLEVEL=3\nFSTYPE=ext4\nRESUME=none\n"},
+    /* mdadm's scripts mount it, but its hook adds it only on a machine with UEFI. */
+    {"root/tmp/initrd/modules", "efivarfs\n"},
     {"root/tmp/initrd/scripts/live-premount/gantry", IMAGE_AWAIT_MEDIUM},
 };
 
