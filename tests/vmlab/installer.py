@@ -1,0 +1,428 @@
+#!/usr/bin/python3
+"""installer.py [STAGE...] - from two empty servers (metal.py) and the installer's image to a cluster. Prints TAP.
+
+    image      builds this tree's packages, unless VMLAB_BUILT=yes, and the image
+    answers    installs node2 unattended, from a CD by BIOS
+    keyboard   installs node1 by hand onto a mirror, from a stick under Secure Boot
+    cluster    boots both with their media left in; node1 joins by a code, and runs a guest
+    degraded   boots node1 from each half of its mirror
+
+Each stage can run alone, from the image and disks that earlier ones have saved in $VMLAB/installer. Pictures of the
+screens are there too. With VMLAB_KEEP=yes the servers stay on after a failure.
+"""
+import os
+import pathlib
+import re
+import shutil
+import signal
+import sys
+import tempfile
+import traceback
+
+import metal
+import whole
+from metal import PATIENCE, PLACE, SHARED
+from whole import PASSWORD, lib, output
+
+NODE1, NODE2 = metal.Server(1, secure_boot=True), metal.Server(2, secure_boot=False)
+MIRROR = ["MIRROR1", "MIRROR2"]
+IMAGE, STICK, CD = PLACE / "gantry.iso", PLACE / "node1.iso", PLACE / "node2.iso"
+ANSWERS = """name: node2
+timezone: Europe/Berlin
+root:
+  ssh_keys: ["{key}"]
+network:
+  ports: ["{node.mac}"]
+  address: {node.address}/24
+  dns: [192.0.2.53]
+disks:
+  use: ["SINGLE*"]
+cluster:
+  create: lab
+finish: poweroff
+"""
+
+
+def build(image, *options):
+    image.unlink(missing_ok=True)
+    output(f"{lib.BUILD}/tui/gantry", "installer", "build", image, *options)
+
+
+def copy_image(image, *options):
+    build(image, "--from", IMAGE, "--kernel-options", metal.KERNEL_OPTIONS, *options)
+
+
+def is_unwritten(serial):
+    """Whether the disk's own file, as opposed to its backing file, is still empty."""
+    return "allocated" not in output("qemu-img", "check", "--force-share", metal.disk_path(serial))
+
+
+def skip_units(node, units):
+    """For those that take the emulator minutes, and that the stage does not need."""
+    node.run(f"systemctl stop --no-block {units}")
+
+
+def await_menu(node, picture):
+    node.await_line("executed automatically")
+    node.picture(picture)
+
+
+# ---- image ----
+
+def stage_image():
+    whole.build()
+    build(IMAGE, "--packages", f"{whole.PLACE}/packages")
+    check_image()
+
+
+def check_image():
+    with tempfile.TemporaryDirectory(dir=PLACE) as place:
+        root = pathlib.Path(place, "root")
+        output("xorriso", "-osirrox", "on", "-indev", IMAGE, "-extract", "/live", f"{place}/live")
+        output("unsquashfs", "-dest", root, f"{place}/live/filesystem.squashfs", "etc", "var", "root")
+
+        traces = re.compile(rb"PRIVATE KEY|gantry-image-|^InitiatorName=|^force-unsafe-io", re.M)
+        files = [path for path in root.rglob("*") if path.is_file() and not path.is_symlink()]
+        lib.same("it has no key, and no trace of the build", [],
+                 [path for path in files if traces.search(path.read_bytes())])
+        lib.same("nor a machine's ID, name or resolver", ["", "gantry\n", ""],
+                 [(root / "etc" / name).read_text() for name in ("machine-id", "hostname", "resolv.conf")])
+        lib.check("the agent has never run in it", not (root / "var/lib/gantry").exists())
+
+        # Modules are compressed already, so the initrd holds them in a plain archive.
+        initrd = pathlib.Path(place, "live/initrd.img").read_bytes()
+        drivers = "ahci nvme vmd megaraid_sas mpt3sas mpi3mr smartpqi hpsa aacraid vmw_pvscsi hv_storvsc uas raid1"
+        lib.same("its initrd has the drivers of servers' disks", [],
+                 [name for name in drivers.split() if f"/{name}.ko".encode() not in initrd])
+
+
+# ---- answers ----
+
+def boot_with_answers():
+    if not (SHARED / "key").exists():
+        output("ssh-keygen", "-t", "ed25519", "-N", "", "-f", SHARED / "key")
+    (PLACE / "node2.yaml").write_text(ANSWERS.format(node=NODE2, key=(SHARED / "key.pub").read_text().strip()))
+    copy_image(CD, "--answers", PLACE / "node2.yaml")
+
+    metal.blank_disk("SINGLE1")
+    metal.blank_disk("SINGLE2")
+    NODE2.start(["SINGLE1", "SINGLE2"], cd=CD)
+    await_menu(NODE2, "answers-menu")
+
+
+def await_outcome():
+    return NODE2.await_line(r"The installation (is complete|stopped).*\n")
+
+
+def ambiguous_disk():
+    lib.holds("an ambiguous disk stops the installation, with its line", "answers.yaml:10:", await_outcome())
+    NODE2.await_screen("Press Enter")
+    NODE2.picture("answers-stopped")
+    lib.check("no disk was written", is_unwritten("SINGLE1") and is_unwritten("SINGLE2"))
+
+
+def install_unattended():
+    """Without the second disk. Restarting the units saves a boot."""
+    NODE2.run("basename $(realpath /sys/block/vdb/device) >/sys/bus/virtio/drivers/virtio_blk/unbind")
+    NODE2.run("rm /run/gantry-installer.log")
+    NODE2.forget_line()
+    NODE2.run("systemctl restart gantry-installer.service 'gantry-installer-screen@*'")
+
+    outcome = await_outcome()
+    NODE2.picture("answers-complete")
+    if not lib.holds("with one disk, node2 installs itself", "is complete", outcome):
+        raise lib.Failed("there is no node to save")
+
+    NODE2.await_off()
+    metal.save_disk("SINGLE1")
+
+
+def stage_answers():
+    whole.steps(boot_with_answers, ambiguous_disk, install_unattended)
+
+
+# ---- keyboard ----
+
+def make_data_disk():
+    """Its file system was not unmounted, so even a read-only mount would write to it."""
+    raw = PLACE / "data.raw"
+    output("mkfs.ext4", "-qF", "-L", "photos", "-J", "size=4", "-d", whole.HERE, raw, "16G")
+    output("debugfs", "-w", "-R", "feature needs_recovery", raw)
+    output("qemu-img", "convert", "-O", "qcow2", raw, metal.disk_path("DATA"))
+    raw.unlink()
+    metal.save_disk("DATA")
+    metal.restore_disk("DATA")
+
+
+def boot_stick():
+    copy_image(STICK)
+    make_data_disk()
+    for serial in MIRROR:
+        metal.blank_disk(serial)
+
+    NODE1.start([*MIRROR, "DATA"], stick=STICK)
+    await_menu(NODE1, "keyboard-menu")
+    NODE1.press("ret")
+    with lib.proves("the installer appears on the serial line"):
+        NODE1.await_line("Host name")
+    skip_units(NODE1, "gantry-installer-screen@ttyS0 'libvirtd*'")
+    check_secure_boot()
+
+
+def check_secure_boot():
+    lib.holds("Secure Boot is on", "Secure boot enabled", NODE1.ask("dmesg | grep secureboot"))
+
+
+def see(pattern, picture):
+    NODE1.await_screen(pattern)
+    NODE1.picture(picture)
+
+
+def open_step(label):
+    lines = NODE1.await_screen(rf"(?m)^.. +{label}  ").split("\n")
+    first, wanted = (next(number for number, line in enumerate(lines) if re.match(rf".. +{each}  ", line))
+                     for each in ("Keyboard", label))
+    NODE1.press("home", *["down"] * (wanted - first), "ret")
+
+
+def fill(*values):
+    """Replaces the text of consecutive fields."""
+    for value in values:
+        NODE1.press("ctrl-u")
+        NODE1.type(value)
+        NODE1.press("down")
+
+
+def set_name():
+    see("Host name +gantry", "setup-new")
+    open_step("Host name")
+    see(r"Host name +\[", "setup-name")
+    fill(NODE1.name)
+    NODE1.run("systemctl start systemd-hostnamed")  # takes an emulator longer than D-Bus waits
+    NODE1.press("f10")
+    NODE1.await_screen(f"Host name +{NODE1.name} +done")
+
+
+def set_network():
+    open_step("Network")
+    see(rf"\[ \] \w+ +up .*{NODE1.mac}", "setup-ports")
+    NODE1.press("ret")
+    NODE1.await_screen(r"\[x\]")
+    NODE1.press("tab", "down")
+    fill(f"{NODE1.address}/24", "", "192.0.2.53")
+    see("192.0.2.53", "setup-network")
+
+    NODE1.press("f10")
+    see("y yes", "setup-network-plan")
+    NODE1.press("y")
+    see("Keep it", "setup-network-test")
+    NODE1.press("y")
+    NODE1.await_screen(f"(?s)vmbr0 has {NODE1.address}.*Esc back")
+    NODE1.press("esc")
+
+
+def set_password():
+    open_step("Password")
+    see("Once more", "setup-password")
+    fill(PASSWORD, PASSWORD)
+    NODE1.press("f10")
+    see("Password +set", "setup-done")
+
+
+def choose_disks():
+    open_step("Install")
+    lib.holds("the installer shows what a disk holds", "photos", NODE1.await_screen("mark two"))
+    NODE1.press("down", "spc", "down", "spc")  # the stick comes first
+    see("mark two", "install-disks")
+
+    NODE1.press("ret")
+    see(r"Install\?", "install-plan")
+    lib.same("its plan erases the two marked disks", MIRROR, re.findall(r"ERASE .*, (\w+):", NODE1.screen()))
+    lib.check("nothing is written before that is confirmed", all(map(is_unwritten, MIRROR)))
+
+
+def install_by_hand():
+    NODE1.press("y")
+    see("Copying the system|stopped", "install-progress")
+    NODE1.run("systemctl kill --kill-whom=main -s STOP gantryd")  # the page's queries take most of the processor
+    see("Restart now|stopped", "install-complete")
+    if not lib.holds("node1 is installed", "is complete", NODE1.screen()):
+        raise lib.Failed("there is no node to save")
+
+    NODE1.monitor("set-action", reboot="shutdown")
+    NODE1.press("y")
+    NODE1.await_off()
+    lib.same("only the mirror was written", ["DATA"], list(filter(is_unwritten, [*MIRROR, "DATA"])))
+    for serial in MIRROR:
+        metal.save_disk(serial)
+
+
+def stage_keyboard():
+    whole.steps(boot_stick, set_name, set_network, set_password, choose_disks, install_by_hand)
+
+
+# ---- cluster ----
+
+def await_first_boot(node):
+    node.await_screen(re.escape(node.address))
+    lib.same(f"{node.name} has started, and no unit has failed", "running",
+             node.ask("systemctl is-system-running --wait; "
+                      "while systemctl -q is-active gantry-first-boot; do sleep 10; done; "
+                      "systemctl --failed --no-legend --plain"))
+
+
+def check_storages(node):
+    lib.becomes("it has its storages", {"local": "available", "local-thin": "available"},
+                lambda: {storage["id"]: storage["state"] for storage in node.gantry("storage ls")})
+
+
+def boot_installed():
+    for serial in *MIRROR, "DATA", "SINGLE1":
+        metal.restore_disk(serial)
+
+    NODE1.start([*MIRROR, "DATA"], stick=STICK)
+    NODE2.start(["SINGLE1"], cd=CD)
+    for node in NODE2, NODE1:
+        await_menu(node, f"{node.name}-installed-menu")
+        if "installed node" not in node.await_line("Start the installed node|executed automatically"):
+            raise lib.Failed(f"the medium does not find {node.name} on its disks")
+
+    for node in NODE2, NODE1:
+        skip_units(node, "serial-getty@ttyS0 'libvirt*'")
+        # With this script, enabling the unit reloads systemd three times, which outlasts the agent's patience here.
+        node.run("until [ -w /etc ]; do sleep 3; done; rm /etc/init.d/corosync")
+
+
+def check_installed():
+    for node in NODE2, NODE1:
+        await_first_boot(node)
+        node.picture(f"{node.name}-first-page")
+        lib.same("it runs from its disk, although the medium is in", "ext4", node.run("findmnt -no FSTYPE /"))
+        lib.holds("its bridge has the address", f"{node.address}/24", node.run("ip -br address show vmbr0"))
+        lib.holds("it has its DNS server", "nameserver 192.0.2.53", node.run("cat /etc/resolv.conf"))
+        check_storages(node)
+        lib.holds("apt has Debian's sources", "trixie-security", node.run("apt-get update --print-uris"))
+    check_secure_boot()
+
+    identity = "cut -d' ' -f2 /etc/machine-id /etc/ssh/*_key.pub && grep ^Init /etc/iscsi/initiatorname.iscsi"
+    lib.same("the nodes share no key or ID", set(), {*NODE1.run(identity).split()} & {*NODE2.run(identity).split()})
+
+    NODE1.mount_shared()
+    lib.same("the answers' key logs in, and their time zone is set", "+0100",
+             NODE1.ask(f"ssh -qi /run/shared/key -o StrictHostKeyChecking=accept-new {NODE2.address} date -d @0 +%z"))
+
+
+def log_in():
+    NODE1.press("ret")
+    for prompt, answer in ("login:", "root"), ("Password:", PASSWORD):
+        see(prompt, "login")
+        NODE1.type(answer)
+        NODE1.press("ret")
+    see("Cluster +none", "setup-installed")
+
+
+def join_by_code():
+    invitation = NODE2.gantry("cluster invite")
+    open_step("Cluster")
+    see("join by a code", "join-menu")
+    NODE1.press("down", "ret")
+    NODE1.await_screen(r"Member +\[")
+    fill(invitation["address"])
+    NODE1.press("f10")
+
+    see("Type the code", "join-code")
+    NODE1.type(invitation["code"].lower())
+    NODE1.press("ret")
+    see("Go on", "join-plan")
+    NODE1.press("y")
+    NODE1.await_screen("Cluster +lab")
+    see(r"(?s)\A(?!.*give up)", "join-done")
+
+    def members():
+        return sorted(node["name"] for node in NODE2.gantry("api cluster.status")["nodes"] if node["member"])
+    lib.becomes("the nodes form a cluster", ["node1", "node2"], members)
+
+
+def run_guest():
+    shutil.copy(pathlib.Path(whole.tiny_vm()).with_name("rootfs.tar"), SHARED)
+    NODE1.run("install -Dt /var/lib/libvirt/images/template/cache /run/shared/rootfs.tar")
+    NODE1.run("gantry -H local guest create ct box --template local:vztmpl/rootfs.tar --disk 1G --start")
+    lib.holds("a guest runs from the thin pool", "/dev/mapper/gantry-",
+              NODE1.ask("lxc-attach -n box -- grep ' / ' /proc/mounts"))
+
+    with lib.proves("it reaches node2 through the bridge"):
+        NODE1.run("lxc-attach -n box -- sh -ec 'ip link set eth0 up; ip address add 192.0.2.50/24 dev eth0; "
+                  f"ping -c 1 -W 60 {NODE2.address}'")
+
+
+def stage_cluster():
+    whole.steps(boot_installed, check_installed, log_in, join_by_code, run_guest)
+    lib.check("the third disk is still untouched", is_unwritten("DATA"))
+
+
+# ---- degraded ----
+
+def boot_half(serial):
+    """The disk is the first, and a blank one the second."""
+    NODE1.pull_plug()
+    metal.restore_disk(serial)
+    metal.blank_disk("SPARE")
+    NODE1.start([serial, "SPARE"])
+    lib.same(f"node1 boots from {serial} alone", "1",
+             NODE1.run("cat /sys/dev/block/$(mountpoint -d /)/md/degraded"))
+
+
+def check_degraded():
+    skip_units(NODE1, "serial-getty@ttyS0 apparmor lxc 'libvirt*'")
+    await_first_boot(NODE1)
+    check_storages(NODE1)
+    lib.becomes("and has an alarm for each array", 3,
+                lambda: len(set(re.findall(r"disk-pool/md/\w+", NODE1.ask("gantry -o json alarm ls")))), PATIENCE)
+    see("Alarms +[1-9]", "degraded")
+
+
+def replace_disk():
+    manual = pathlib.Path(whole.HERE, "../../docs/installer.md").read_text()
+    with lib.proves("the manual's lines add a new disk to the mirror"):
+        for line in re.findall(r"(?m)^    (.*/dev/sdb.*)", manual):
+            NODE1.run(line.replace("/dev/sd", "/dev/vd"))
+        NODE1.run("ls /sys/block/md*/slaves/vdb{2,3,4}")
+
+
+def stage_degraded():
+    for serial in MIRROR:
+        boot_half(serial)
+    whole.steps(check_degraded, replace_disk)
+
+
+STAGES = {name.removeprefix("stage_"): stage for name, stage in globals().items() if name.startswith("stage_")}
+
+
+def pull_plugs():
+    NODE1.pull_plug()
+    NODE2.pull_plug()
+
+
+def main(names):
+    if not set(names) <= set(STAGES):
+        sys.exit(__doc__)
+
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    SHARED.mkdir(parents=True, exist_ok=True)
+    try:
+        for name in names or STAGES:
+            lib.Results.case = f"{name}: "
+            pull_plugs()
+            STAGES[name]()
+    except Exception:
+        lib.check("the stage came to its end", False, traceback.format_exc())
+    finally:
+        if not (lib.Results.failed and os.environ.get("VMLAB_KEEP")):
+            pull_plugs()
+
+    print(f"1..{lib.Results.count}")
+    sys.exit(1 if lib.Results.failed else 0)
+
+
+if __name__ == "__main__":
+    main(sys.argv[1:])
