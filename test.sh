@@ -185,7 +185,8 @@ whole_machines() {
         BUILD=$PWD/build-test tests/vmlab/zfs_replica.py &&
         BUILD=$PWD/build-test tests/vmlab/ceph.py &&
         BUILD=$PWD/build-test VMLAB_SUITE=bookworm VMLAB_ZFS=no tests/vmlab/vmlab test packages ha &&
-        BUILD=$PWD/build-test VMLAB_SUITE=bookworm tests/vmlab/cluster.py
+        BUILD=$PWD/build-test VMLAB_SUITE=bookworm tests/vmlab/cluster.py &&
+        BUILD=$PWD/build-test tests/vmlab/installer.py
 }
 
 check() { # TITLE COMMAND...: a step that counts as a test
