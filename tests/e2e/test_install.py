@@ -70,6 +70,7 @@ AGENT_FILES = """\
 644 usr/share/man/man8/gantry-pvefs.8
 644 usr/share/man/man8/gantryd.8
 755 etc/libvirt/hooks/qemu.d/gantry
+755 usr/lib/gantry/installer-screen
 755 etc/network/if-pre-up.d/gantry
 755 usr/bin/gantry-api
 755 usr/bin/gantry-keeper
@@ -102,8 +103,7 @@ AGENT_FILES = """\
 777 usr/sbin/qmrestore""".splitlines()
 if subprocess.run(["pkg-config", "--atleast-version=6", "lxc"], check=False).returncode == 0:
     AGENT_FILES += ["644 usr/share/lxc/config/common.conf.d/gantry-systemd.conf",
-                    "644 usr/share/lxc/config/userns.conf.d/gantry-systemd.conf", "755 usr/lib/gantry/installer-screen
-755 usr/lib/gantry/lxc-systemd-hook"]
+                    "644 usr/share/lxc/config/userns.conf.d/gantry-systemd.conf", "755 usr/lib/gantry/lxc-systemd-hook"]
 # FILE WORD...: prints what bash offers for the last word.
 BASH = r"""
 [ ! -r /usr/share/bash-completion/bash_completion ] || . /usr/share/bash-completion/bash_completion
