@@ -196,7 +196,8 @@ check() { # TITLE COMMAND...: a step that counts as a test
 # Scripts that are sourced have no first line to know them by.
 shell_scripts() {
     {
-        grep -rlzP '\A#!/(usr/)?bin/(env )?(ba)?sh\b' ./*.sh .ci agent backend conf init tests tui debian/*.{postinst,postrm,prerm}
+        grep -rlzP '\A#!/(usr/)?bin/(env )?(ba)?sh\b' ./*.sh .ci agent backend conf init tests tui \
+            debian/{*.{postinst,postrm,prerm},make-repository}
         printf '%s\n' {conf,tests/{lib,e2e,vmlab},tui/command/install}/*.sh tests/lab/lib/* tests/kernel-lab/init init/network
     } | sort -u
 }
