@@ -49,6 +49,7 @@ static const char *const usual[][2] = {
     {",arc,", "node.zfs_cache"},
     {",encrypt,", "backup.encrypt.any"},
     {",block ip,", "firewall.add"},
+    {",management,", "firewall.restrict"},
     {",bandwidth,", "cluster.settings"},
 };
 
