@@ -83,7 +83,7 @@ static void add_missing_mount_points(const GuestSpec *spec, GPtrArray *unreached
         if (g_ptr_array_find_with_equal_func(unreached, disk->source, g_str_equal, NULL))
             continue;
 
-        if (!guest_refs_path_exists_and_is_unused(NULL, disk->source))
+        if (!guest_refs_path_exists(disk->source))
             g_ptr_array_add(unreached, g_strdup(disk->source));
     }
 }

@@ -22,7 +22,7 @@ gboolean ha_gate_await_start_permission(const char *native, GError **error)
     Waiter waiter = waiter_with_max_attempts(NULL, TRIES, AGAIN_US);
     for (;;) {
         g_autoptr(GError) failure = NULL;
-        if (ha_watchdog_check_guest_may_start(native, &failure))
+        if (keeper_check_guest_may_start(native, &failure))
             return TRUE;
         if (wire_error_code(failure) != WIRE_ERROR_STATE || !wait_before_retry(&waiter))
             return wire_pass(error, &failure);

@@ -12,7 +12,7 @@
 
 #include <glib.h>
 
-/* Like ha_watchdog_check_guest_may_start(), but retries for two seconds, since gantry-keeper
+/* Like keeper_check_guest_may_start(), but retries for two seconds, since gantry-keeper
  * may be about to learn that a guest arriving from another node may run here. */
 gboolean ha_gate_await_start_permission(const char *native, GError **error);
 

@@ -1,7 +1,7 @@
 /* ha/guest_list - a local file that lists the HA guests.
  *
  * At boot, libvirt and LXC may start guests before the agent and the keeper know their current
- * owners. So every start checks this list first (ha_watchdog_check_guest_may_start(), and
+ * owners. So every start checks this list first (keeper_check_guest_may_start(), and
  * conf/before-start for other programs). A guest is listed here before the cluster learns that
  * it is under HA.
  *

@@ -356,7 +356,7 @@ static gboolean start_with_hooks(const HookedAction *act, HookscriptMarker *mark
                                 guest_kind_name(act->guest->driver->kind), act->guest->number);
     /* The script may have taken minutes, in which another node may have taken over the
      * guest. */
-    if (!ha_watchdog_check_guest_may_start(act->guest->native, error) ||
+    if (!keeper_check_guest_may_start(act->guest->native, error) ||
         !run_guest_driver_action(act, error)) {
         /* post-stop releases what pre-start acquired, such as the node's GPU. */
         if (volume && !guest_may_be_active(act->guest))

@@ -207,7 +207,7 @@ static void check_disk_source_exists(const ResourceCheck *search, const GuestDis
     const MissingResourceKind kind =
         disk->cdrom && !disk->seed ? GUEST_LACKS_MEDIUM : GUEST_LACKS_VOLUME;
     if ((search->kinds & kind) && disk->source && *disk->source == '/' && !disk->optional &&
-        !disk->passthrough && !guest_refs_path_exists_and_is_unused(NULL, disk->source))
+        !disk->passthrough && !guest_refs_path_exists(disk->source))
         record_missing_resource(search, kind, "", disk->source,
                                 kind == GUEST_LACKS_MEDIUM
                                     ? "put the file there, or eject it"

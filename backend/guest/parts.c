@@ -57,12 +57,12 @@ static GuestPartPolicy find_policy(const GuestTransition *transition, guint more
     const GuestPartPolicy cell = find_cell(transition, more);
 
     switch (cell) {
-    case GUEST_FATE_SETTING:
-        return transition->old_settings ? GUEST_FATE_CARRIED : GUEST_FATE_KEPT;
-    case GUEST_FATE_OPTION:
-        return transition->old_settings ? GUEST_FATE_CARRIED : GUEST_FATE_DROPPED;
-    case GUEST_FATE_REFUSED:
-        return GUEST_FATE_KEPT;
+    case GUEST_PART_SETTING:
+        return transition->old_settings ? GUEST_PART_CARRIED : GUEST_PART_KEPT;
+    case GUEST_PART_OPTION:
+        return transition->old_settings ? GUEST_PART_CARRIED : GUEST_PART_DROPPED;
+    case GUEST_PART_REFUSED:
+        return GUEST_PART_KEPT;
     default:
         return cell;
     }
@@ -88,7 +88,7 @@ static gboolean is_data_disk(const GuestDiskSpec *disk)
 static gboolean disk_source_exists(const GuestDiskSpec *disk)
 {
     return disk && disk->source &&
-           (*disk->source != '/' || guest_refs_path_exists_and_is_unused(NULL, disk->source));
+           (*disk->source != '/' || guest_refs_path_exists(disk->source));
 }
 
 /* Returns the disk of spec in the same slot or at the same mount point, or NULL. */
@@ -194,7 +194,7 @@ static void detach_unreplicated_disks(GuestTransition *transition)
 static void keep_or_warn_of_disks_not_backed_up(GuestTransition *transition,
                                                 GuestPartPolicy policy)
 {
-    if (policy == GUEST_FATE_DROPPED)
+    if (policy == GUEST_PART_DROPPED)
         detach_unreplicated_disks(transition);
     if (!transition->present)
         return;
@@ -203,9 +203,9 @@ static void keep_or_warn_of_disks_not_backed_up(GuestTransition *transition,
         if (!is_data_disk(disk) || !is_omitted_from_source(transition, disk))
             continue;
 
-        if (policy == GUEST_FATE_KEPT)
+        if (policy == GUEST_PART_KEPT)
             keep_disk_attached(transition, disk);
-        else if (policy == GUEST_FATE_DROPPED && disk->source)
+        else if (policy == GUEST_PART_DROPPED && disk->source)
             wire_array_add_printf(
                 transition->warnings, "%s is not in the %s: its volume %s is detached and kept",
                 disk->name, backup_or_snapshot_noun(transition), disk->source);
@@ -217,7 +217,7 @@ static void choose_restored_disk_storages(GuestTransition *transition, GuestPart
     for (GuestDiskSpec *disk = transition->spec->disks; transition->backup && disk;
          disk = disk->next) {
         const GuestDiskSpec *now =
-            policy == GUEST_FATE_KEPT ? find_disk_in_current_spec(transition, disk) : NULL;
+            policy == GUEST_PART_KEPT ? find_disk_in_current_spec(transition, disk) : NULL;
         const char *where = now ? now->source : disk->source;
         g_autofree char *volume = NULL;
         if (disk->own && where)
@@ -237,7 +237,7 @@ static void reassign_mac_addresses_by_policy(GuestTransition *transition,
                                              GuestPartPolicy policy)
 {
     GuestSpec *spec = transition->spec;
-    for (GuestNicSpec *nic = spec->nics; policy != GUEST_FATE_CARRIED && nic; nic = nic->next) {
+    for (GuestNicSpec *nic = spec->nics; policy != GUEST_PART_CARRIED && nic; nic = nic->next) {
         const GuestNicSpec *now = find_nic_in_current_spec(transition, nic);
         const char *old = nic->mac;
         if (old)
@@ -264,7 +264,7 @@ static void keep_or_replace_nic_ip_addresses(GuestTransition *transition,
             continue;
 
         const gboolean has_moved = !is_same_network(nic, now);
-        if (find_policy(transition, has_moved ? GUEST_IF_OTHER_NETWORK : 0) != GUEST_FATE_KEPT)
+        if (find_policy(transition, has_moved ? GUEST_IF_OTHER_NETWORK : 0) != GUEST_PART_KEPT)
             continue;
 
         if (has_moved)
@@ -295,7 +295,7 @@ static void apply_nic_network_policy(GuestTransition *transition, GuestPartPolic
                                   "net%d comes back from the %s, connected to %s",
                                   (int)nic->index, backup_or_snapshot_noun(transition),
                                   nic->source ? nic->source : "no network");
-        else if (policy == GUEST_FATE_KEPT)
+        else if (policy == GUEST_PART_KEPT)
             nic->source = now->source;
     }
 }
@@ -304,7 +304,7 @@ static void apply_nic_network_policy(GuestTransition *transition, GuestPartPolic
  * guest may still use them. */
 static void warn_of_dropped_forwards(GuestTransition *transition, GuestPartPolicy policy)
 {
-    JSON_EACH (one, policy == GUEST_FATE_DROPPED
+    JSON_EACH (one, policy == GUEST_PART_DROPPED
                         ? json_object_get(transition->facts, "forwards")
                         : NULL)
         wire_array_add_printf(
@@ -334,7 +334,7 @@ static void keep_cloud_init_seed_if_needed(GuestTransition *transition, GuestPar
                           storage_ensure_mounted(transition->storages, seed->source, NULL);
     if (!lost && !(transition->circumstances & GUEST_IF_READDRESSED))
         return;
-    if (!disk_source_exists(now) || (policy != GUEST_FATE_KEPT && !lost)) {
+    if (!disk_source_exists(now) || (policy != GUEST_PART_KEPT && !lost)) {
         wire_array_add_printf(
             transition->warnings,
             "the %s's cloud-init seed %s: 'gantry guest set' writes a new one when you "
@@ -362,7 +362,7 @@ static void keep_cloud_init_seed_if_needed(GuestTransition *transition, GuestPar
 /* A new generation ID tells the guest that it was copied, or has gone back in time. */
 static void apply_genid_policy(GuestTransition *transition, GuestPartPolicy policy)
 {
-    if (policy == GUEST_FATE_RENEWED && transition->spec->genid)
+    if (policy == GUEST_PART_RENEWED && transition->spec->genid)
         transition->spec->genid =
             guest_spec_own_pointer(transition->spec, g_uuid_string_random());
 }
@@ -370,7 +370,7 @@ static void apply_genid_policy(GuestTransition *transition, GuestPartPolicy poli
 /* libvirt finds the TPM state by the VM's UUID, so a new VM starts with none. */
 static void warn_of_new_tpm(GuestTransition *transition, GuestPartPolicy policy)
 {
-    if (policy == GUEST_FATE_RENEWED && transition->spec->tpm)
+    if (policy == GUEST_PART_RENEWED && transition->spec->tpm)
         wire_array_add_printf(transition->warnings,
                               "%s has a new, empty TPM: disks that the original's TPM unlocks "
                               "(BitLocker, LUKS) need their recovery key",
@@ -379,14 +379,14 @@ static void warn_of_new_tpm(GuestTransition *transition, GuestPartPolicy policy)
 
 /* ---- the table of parts ---- */
 
-#define CARRY   GUEST_FATE_CARRIED
-#define KEEP    GUEST_FATE_KEPT
-#define SETTING GUEST_FATE_SETTING
-#define OPTION  GUEST_FATE_OPTION
-#define RENEW   GUEST_FATE_RENEWED
-#define DROP    GUEST_FATE_DROPPED
-#define REFUSE  GUEST_FATE_REFUSED
-#define USUAL   GUEST_FATE_NONE
+#define CARRY   GUEST_PART_CARRIED
+#define KEEP    GUEST_PART_KEPT
+#define SETTING GUEST_PART_SETTING
+#define OPTION  GUEST_PART_OPTION
+#define RENEW   GUEST_PART_RENEWED
+#define DROP    GUEST_PART_DROPPED
+#define REFUSE  GUEST_PART_REFUSED
+#define USUAL   GUEST_PART_NONE
 
 /* The guest parts are processed in table order: the addresses depend on the source's network
  * connection, and the cloud-init seed on the addresses. */

@@ -25,14 +25,14 @@ typedef enum {
 } GuestOperation;
 
 typedef enum {
-    GUEST_FATE_NONE,    /* an empty cell */
-    GUEST_FATE_CARRIED, /* taken from the source */
-    GUEST_FATE_KEPT,    /* the existing guest's current value is kept */
-    GUEST_FATE_SETTING, /* like GUEST_FATE_KEPT; with old_settings, like GUEST_FATE_CARRIED */
-    GUEST_FATE_RENEWED,
-    GUEST_FATE_DROPPED,
-    GUEST_FATE_OPTION,  /* the part is dropped, or with old_settings taken from the source */
-    GUEST_FATE_REFUSED, /* the operation refuses a guest that has the part, and adds none */
+    GUEST_PART_NONE,    /* an empty cell */
+    GUEST_PART_CARRIED, /* taken from the source */
+    GUEST_PART_KEPT,    /* the existing guest's current value is kept */
+    GUEST_PART_SETTING, /* like GUEST_PART_KEPT; with old_settings, like GUEST_PART_CARRIED */
+    GUEST_PART_RENEWED,
+    GUEST_PART_DROPPED,
+    GUEST_PART_OPTION,  /* the part is dropped, or with old_settings taken from the source */
+    GUEST_PART_REFUSED, /* the operation refuses a guest that has the part, and adds none */
 } GuestPartPolicy;
 
 /* The circumstances in which a part can have another fate. */
@@ -51,7 +51,7 @@ typedef enum {
 
 typedef struct {
     GuestCircumstance when;
-    GuestPartPolicy fates[GUEST_OP_COUNT]; /* GUEST_FATE_NONE: as usual */
+    GuestPartPolicy fates[GUEST_OP_COUNT]; /* GUEST_PART_NONE: as usual */
 } GuestPartException;
 
 typedef struct {

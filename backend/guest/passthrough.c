@@ -431,7 +431,7 @@ static gboolean is_host_device_present(const GuestSettings *settings, const Item
         item->mapping ? mapping_of(json_object_get(settings->mappings, item->mapping)).source
                       : item->source;
     if (!source || *source == '/')
-        return source && guest_refs_path_exists_and_is_unused(NULL, source);
+        return source && guest_refs_path_exists(source);
     return find_host_device(settings, item, TRUE, &found, NULL) &&
            (item->mapping || check_pci_id_unchanged(&found, item->id, NULL));
 }

@@ -148,12 +148,20 @@ gboolean guest_refs_path_is_unresponsive(const char *path)
     return found;
 }
 
+gboolean guest_refs_path_exists(const char *path)
+{
+    if (guest_refs_path_is_unresponsive(path))
+        return FALSE;
+
+    return access(path, F_OK) == 0 || storage_device_is_reachable(path) ||
+           ext4_layer_volume_exists(path);
+}
+
 gboolean guest_refs_path_exists_and_is_unused(const GuestRefs *others, const char *path)
 {
-    if (guest_refs_path_is_unresponsive(path) ||
-        (access(path, F_OK) != 0 && !storage_device_is_reachable(path) &&
-         !ext4_layer_volume_exists(path)))
+    if (!guest_refs_path_exists(path))
         return FALSE;
+
     g_autofree char *whom = others ? guest_refs_find_users_of_path(others, path) : NULL;
     return !whom;
 }

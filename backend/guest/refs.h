@@ -36,8 +36,9 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(GuestRefs, guest_refs_free_path_index)
  * and copied. */
 void guest_refs_set_hung_dirs_to_skip(const char *const *directories);
 gboolean guest_refs_path_is_unresponsive(const char *path);
-/* Returns whether the file exists and `others` (may be NULL) does not reference it. A file on
- * an unresponsive storage counts as missing. */
+/* A file on an unresponsive storage counts as missing. */
+gboolean guest_refs_path_exists(const char *path);
+/* Also requires that `others` (may be NULL) does not reference the file. */
 gboolean guest_refs_path_exists_and_is_unused(const GuestRefs *others, const char *path);
 
 /* Excludes the guest that the query is about. Call before adding anything. */

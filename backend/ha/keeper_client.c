@@ -14,8 +14,8 @@
 
 enum { ANSWER_MAX = 64 << 10, REPLY_TIMEOUT = 5, OVERDUE = 30 /* seconds */ };
 
-struct HaWatchdogClient {
-    HaWatchdogReplyCallback answered;
+struct KeeperClient {
+    KeeperReplyCallback answered;
     gpointer user;
     int socket;
     guint source;
@@ -23,7 +23,7 @@ struct HaWatchdogClient {
     gint64 sent; /* of the last request, in monotonic microseconds */
 };
 
-static void disconnect_from_ha_lease_keeper(HaWatchdogClient *client)
+static void disconnect_from_ha_lease_keeper(KeeperClient *client)
 {
     g_clear_handle_id(&client->source, g_source_remove);
     io_close(&client->socket);
@@ -32,7 +32,7 @@ static void disconnect_from_ha_lease_keeper(HaWatchdogClient *client)
 
 static gboolean on_ha_keeper_socket_readable(int socket, GIOCondition condition, gpointer user)
 {
-    HaWatchdogClient *client = user;
+    KeeperClient *client = user;
     g_autofree char *packet = g_malloc(ANSWER_MAX);
     ssize_t size = recv(socket, packet, ANSWER_MAX, MSG_DONTWAIT);
     if (size < 0 && errno == EAGAIN)
@@ -47,7 +47,7 @@ static gboolean on_ha_keeper_socket_readable(int socket, GIOCondition condition,
     return answer ? G_SOURCE_CONTINUE : G_SOURCE_REMOVE;
 }
 
-gboolean ha_watchdog_client_send(HaWatchdogClient *client, json_t *request)
+gboolean keeper_client_send(KeeperClient *client, json_t *request)
 {
     g_autoptr(json_t) owned = request;
     if (client->is_waiting)
@@ -70,20 +70,20 @@ gboolean ha_watchdog_client_send(HaWatchdogClient *client, json_t *request)
     return TRUE;
 }
 
-gboolean ha_watchdog_client_is_overdue(const HaWatchdogClient *client)
+gboolean keeper_client_is_overdue(const KeeperClient *client)
 {
     return client->is_waiting &&
            g_get_monotonic_time() - client->sent > OVERDUE * G_TIME_SPAN_SECOND;
 }
 
-HaWatchdogClient *ha_watchdog_client_new(HaWatchdogReplyCallback answered, gpointer user)
+KeeperClient *keeper_client_new(KeeperReplyCallback answered, gpointer user)
 {
-    HaWatchdogClient *client = g_new0(HaWatchdogClient, 1);
-    *client = (HaWatchdogClient){.answered = answered, .user = user, .socket = -1};
+    KeeperClient *client = g_new0(KeeperClient, 1);
+    *client = (KeeperClient){.answered = answered, .user = user, .socket = -1};
     return client;
 }
 
-void ha_watchdog_client_free(HaWatchdogClient *client)
+void keeper_client_free(KeeperClient *client)
 {
     if (!client)
         return;
@@ -110,7 +110,7 @@ static json_t *query_start_permission(const char *native, gboolean *runs)
     return size > 0 ? json_loadb(packet, (size_t)size, 0, NULL) : NULL;
 }
 
-gboolean ha_watchdog_check_guest_may_start(const char *native, GError **error)
+gboolean keeper_check_guest_may_start(const char *native, GError **error)
 {
     gboolean runs;
     g_autoptr(json_t) answer = query_start_permission(native, &runs);

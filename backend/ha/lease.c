@@ -423,7 +423,7 @@ void lease_init(Lease *lease, const LeaseVoters *voters, guint64 run, const Leas
     lease->ending = now - LEASE_HURRY;
 }
 
-void lease_resume_on_ha_watchdog_restart(Lease *lease, guint session, gint64 begin, gint64 time)
+void lease_resume_on_keeper_restart(Lease *lease, guint session, gint64 begin, gint64 time)
 {
     lease->time = CLAMP(time, LEASE_SHORTEST, LEASE_LONGEST);
     lease->phase = LEASE_HELD;

@@ -148,8 +148,7 @@ void lease_init(Lease *lease, const LeaseVoters *voters, guint64 run, const Leas
                 gint64 before, gint64 now);
 /* Restores this node's HA lease, with its start and duration, after the lease daemon (the
  * keeper) restarted while guests were running here. */
-void lease_resume_on_ha_watchdog_restart(Lease *lease, guint session, gint64 begin,
-                                         gint64 time);
+void lease_resume_on_keeper_restart(Lease *lease, guint session, gint64 begin, gint64 time);
 /* Sets the times for future requests. The current lease is unchanged. */
 void lease_set_durations(Lease *lease, const LeaseTimes *times, gint64 now);
 /* Returns the longest lease that this voter renews, or that it granted and a node may still

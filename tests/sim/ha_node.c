@@ -150,8 +150,8 @@ void ha_node_start_keeper(HaWorld *world, guint node)
     if (machine->record.session)
         machine->lease.session = machine->record.session;
     if (machine->record.is_held)
-        lease_resume_on_ha_watchdog_restart(&machine->lease, machine->record.session,
-                                            machine->record.begin, machine->record.time);
+        lease_resume_on_keeper_restart(&machine->lease, machine->record.session,
+                                       machine->record.begin, machine->record.time);
     ha_node_step(world, node, (LeaseEvent){.kind = LEASE_TICK});
 }
 

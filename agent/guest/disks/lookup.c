@@ -59,9 +59,8 @@ gboolean guest_volumes_check_storages(const json_t *catalog, const GuestSpec *sp
 {
     for (const GuestDiskSpec *disk = spec ? spec->disks : NULL; disk; disk = disk->next) {
         const char *path = disk->own && !disk->optional ? disk->address.path : NULL;
-        if (path && !guest_refs_path_is_unresponsive(path) &&
-            !guest_refs_path_exists_and_is_unused(NULL, path) && !disk->path &&
-            !storage_ensure_mounted(catalog, path, error))
+        if (path && !guest_refs_path_is_unresponsive(path) && !guest_refs_path_exists(path) &&
+            !disk->path && !storage_ensure_mounted(catalog, path, error))
             return FALSE;
     }
     return TRUE;

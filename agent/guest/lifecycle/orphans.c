@@ -133,7 +133,7 @@ static gboolean are_disks_present_and_unused(const TaskRequest *request,
         return FALSE;
 
     PTR_EACH (const char, path, disks)
-        if (*path != '/' || !guest_refs_path_exists_and_is_unused(NULL, path))
+        if (*path != '/' || !guest_refs_path_exists(path))
             return FALSE;
 
     const GuestRefsQuery query = {

@@ -162,7 +162,7 @@ static gboolean check_quota(const GuestAdmission *admission, GError **error)
 static gboolean check_ha_lease_allows_start(const GuestAdmission *admission, GError **error)
 {
     const gboolean writes = admission->starts || admission->reason == GUEST_ADMIT_ROLLBACK;
-    return !writes || ha_watchdog_check_guest_may_start(admission->request->native, error);
+    return !writes || keeper_check_guest_may_start(admission->request->native, error);
 }
 
 static gboolean export_restoring_disks(const GuestAdmission *admission, GError **error)

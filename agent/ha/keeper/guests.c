@@ -36,24 +36,24 @@ typedef struct {
     GHashTable *sockets; /* "socket:[INODE]" -> container whose LXC monitor has that socket */
 } ProcessSearch;
 
-HaWatchdogGuest *ha_watchdog_guest_new(const char *native)
+KeeperGuest *keeper_guest_new(const char *native)
 {
-    HaWatchdogGuest *guest = g_new0(HaWatchdogGuest, 1);
+    KeeperGuest *guest = g_new0(KeeperGuest, 1);
     guest->native = g_strdup(native);
     guest->process = -1;
     return guest;
 }
 
-void ha_watchdog_guest_free(gpointer data)
+void keeper_guest_free(gpointer data)
 {
-    HaWatchdogGuest *guest = data;
+    KeeperGuest *guest = data;
     io_close(&guest->process);
     g_free(guest->native);
     g_free(guest->cgroup);
     g_free(guest);
 }
 
-static gboolean should_kill_guest(const ProcessSearch *search, const HaWatchdogGuest *guest)
+static gboolean should_kill_guest(const ProcessSearch *search, const KeeperGuest *guest)
 {
     return search->kills_all || guest->is_stray;
 }
@@ -73,7 +73,7 @@ static gsize read_proc_file(pid_t pid, const char *name, char *text, gsize size)
 
 /* Records the cgroup only if libvirt or LXC created it for one guest, because all its processes
  * get killed. */
-static void record_guest_cgroup(const ProcessSearch *search, HaWatchdogGuest *guest, pid_t pid)
+static void record_guest_cgroup(const ProcessSearch *search, KeeperGuest *guest, pid_t pid)
 {
     static const char *const names[] = {"/lxc.payload.", "/machine-qemu", "/qemu-"};
     char text[8192] = "\n";
@@ -137,7 +137,7 @@ static gboolean scan_or_kill_cgroup(const ProcessSearch *search, const char *pat
 }
 
 /* Checks the guest's known cgroup and process, and forgets those that have ended. */
-static void check_or_kill_guest_processes(const ProcessSearch *search, HaWatchdogGuest *guest)
+static void check_or_kill_guest_processes(const ProcessSearch *search, KeeperGuest *guest)
 {
     struct stat status;
     struct pollfd ended = {guest->process, POLLIN, 0};
@@ -155,7 +155,7 @@ static void check_or_kill_guest_processes(const ProcessSearch *search, HaWatchdo
 /* ---- VMs ---- */
 
 /* libvirt starts QEMU with the arguments -uuid UUID. */
-static HaWatchdogGuest *find_vm_by_pid(const ProcessSearch *search, pid_t pid)
+static KeeperGuest *find_vm_by_pid(const ProcessSearch *search, pid_t pid)
 {
     static char arguments[ARGUMENTS_MAX];
     static const char option[] = "-uuid";
@@ -164,7 +164,7 @@ static HaWatchdogGuest *find_vm_by_pid(const ProcessSearch *search, pid_t pid)
     while (at < end && strcmp(at, option) != 0)
         at += strlen(at) + 1;
     for (guint i = 0; at + sizeof option < end && i < search->guests->len; i++) {
-        HaWatchdogGuest *guest = search->guests->pdata[i];
+        KeeperGuest *guest = search->guests->pdata[i];
         if (!guest->is_container && strcmp(at + sizeof option, guest->native) == 0)
             return guest;
     }
@@ -173,7 +173,7 @@ static HaWatchdogGuest *find_vm_by_pid(const ProcessSearch *search, pid_t pid)
 
 static void record_qemu_and_kill_if_fencing(const ProcessSearch *search, pid_t pid)
 {
-    HaWatchdogGuest *guest = find_vm_by_pid(search, pid);
+    KeeperGuest *guest = find_vm_by_pid(search, pid);
     if (!guest)
         return;
     guest->is_alive = TRUE;
@@ -211,7 +211,7 @@ static void find_lxc_command_sockets(ProcessSearch *search)
             continue;
         name[0] = name[1 + strcspn(name + 1, "\n")] = 0;
         for (guint i = 0; strstr(line, " 00010000 ") && i < search->guests->len; i++) {
-            HaWatchdogGuest *guest = search->guests->pdata[i];
+            KeeperGuest *guest = search->guests->pdata[i];
             if (!guest->is_container || !is_liblxc_command_socket(name + 2, guest->native))
                 continue;
             guest->is_alive = TRUE;
@@ -237,7 +237,7 @@ static gboolean is_process_in_container(pid_t pid)
 /* One child of the monitor is the container's init, whose death makes the kernel kill all its
  * other processes. The monitor outlives it. */
 static void record_container_and_kill_if_fencing(const ProcessSearch *search,
-                                                 HaWatchdogGuest *guest, pid_t monitor)
+                                                 KeeperGuest *guest, pid_t monitor)
 {
     char name[48], children[512];
     (void)g_snprintf(name, sizeof name, "task/%d/children", monitor);
@@ -260,7 +260,7 @@ static void detect_lxc_monitor_by_open_sockets(const ProcessSearch *search, pid_
         ssize_t length =
             readlinkat(dirfd(descriptors), entry->d_name, target, sizeof target - 1);
         target[MAX(length, 0)] = 0;
-        HaWatchdogGuest *guest = g_hash_table_lookup(search->sockets, target);
+        KeeperGuest *guest = g_hash_table_lookup(search->sockets, target);
         if (guest)
             record_container_and_kill_if_fencing(search, guest, pid);
     }
@@ -286,7 +286,7 @@ static void scan_all_processes(const ProcessSearch *search, gboolean has_machine
         (void)closedir(processes);
 }
 
-guint ha_watchdog_find_or_kill_guest_procs(GPtrArray *guests, gboolean kills_all, gint64 now)
+guint keeper_find_or_kill_guest_procs(GPtrArray *guests, gboolean kills_all, gint64 now)
 {
     g_autoptr(GHashTable) sockets =
         g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
@@ -294,7 +294,7 @@ guint ha_watchdog_find_or_kill_guest_procs(GPtrArray *guests, gboolean kills_all
                             sockets};
     gboolean has_machines = FALSE, has_containers = FALSE;
     guint count = 0;
-    PTR_EACH (HaWatchdogGuest, guest, guests) {
+    PTR_EACH (KeeperGuest, guest, guests) {
         guest->is_alive = FALSE;
         check_or_kill_guest_processes(&search, guest);
         *(guest->is_container ? &has_containers : &has_machines) = TRUE;
@@ -302,7 +302,7 @@ guint ha_watchdog_find_or_kill_guest_procs(GPtrArray *guests, gboolean kills_all
     if (has_containers)
         find_lxc_command_sockets(&search);
     scan_all_processes(&search, has_machines);
-    PTR_EACH (HaWatchdogGuest, guest, guests) {
+    PTR_EACH (KeeperGuest, guest, guests) {
         if (guest->is_alive || now > guest->begins + LEASE_S(PATIENCE))
             guest->begins = 0;
         count += guest->is_alive || guest->begins ? 1 : 0;

@@ -80,17 +80,16 @@ static void save_last_gantryd_request(const Keeper *keeper)
 
 /* ---- the guests ---- */
 
-/* Calls ha_watchdog_find_or_kill_guest_procs(), and saves the guests' cgroups for a restarted
+/* Calls keeper_find_or_kill_guest_procs(), and saves the guests' cgroups for a restarted
  * keeper. */
 static guint scan_guests(Keeper *keeper, gboolean kills_all)
 {
     keeper->scanned = clock_now();
-    guint count =
-        ha_watchdog_find_or_kill_guest_procs(keeper->guests, kills_all, keeper->scanned);
+    guint count = keeper_find_or_kill_guest_procs(keeper->guests, kills_all, keeper->scanned);
     g_autoptr(json_t) cgroups = json_object();
     keeper->has_processes = count > 0;
     keeper->is_awaiting = count > 0 && !keeper->needed && keeper->lease.phase == LEASE_HELD;
-    PTR_EACH (const HaWatchdogGuest, guest, keeper->guests) {
+    PTR_EACH (const KeeperGuest, guest, keeper->guests) {
         keeper->is_awaiting |=
             guest->begins > 0 || (guest->is_alive && (guest->is_stray || !guest->runs));
         if (guest->cgroup)
@@ -214,7 +213,7 @@ static void trim_memory_after_member_change(Keeper *keeper)
     if (keeper->is_settled || clock_now() < keeper->listed + LEASE_S(SETTLING))
         return;
     keeper->is_settled = TRUE;
-    ha_watchdog_drop_readonly_elf_pages();
+    keeper_drop_readonly_elf_pages();
     (void)scan_guests(keeper, FALSE);
 }
 
@@ -313,24 +312,24 @@ static void apply_cluster_member_list(Keeper *keeper, KeeperMembers members)
     if (record->session)
         keeper->lease.session = record->session;
     if (record->is_held)
-        lease_resume_on_ha_watchdog_restart(&keeper->lease, record->session, record->begin,
-                                            record->seconds ? LEASE_S(record->seconds)
-                                                            : times.wanted);
+        lease_resume_on_keeper_restart(&keeper->lease, record->session, record->begin,
+                                       record->seconds ? LEASE_S(record->seconds)
+                                                       : times.wanted);
 }
 
-static HaWatchdogGuest *find_guest(const Keeper *keeper, const char *native)
+static KeeperGuest *find_guest(const Keeper *keeper, const char *native)
 {
     for (guint i = 0; i < keeper->guests->len; i++)
-        if (g_strcmp0(((HaWatchdogGuest *)keeper->guests->pdata[i])->native, native) == 0)
+        if (g_strcmp0(((KeeperGuest *)keeper->guests->pdata[i])->native, native) == 0)
             return keeper->guests->pdata[i];
     return NULL;
 }
 
 static void replace_guest_list(Keeper *keeper, const json_t *list)
 {
-    GPtrArray *guests = g_ptr_array_new_with_free_func(ha_watchdog_guest_free);
+    GPtrArray *guests = g_ptr_array_new_with_free_func(keeper_guest_free);
     WIRE_EACH (keeper_listed_guest, item, list) {
-        HaWatchdogGuest *guest = ha_watchdog_guest_new(item.native);
+        KeeperGuest *guest = keeper_guest_new(item.native);
         const KeeperCgroup cgroup =
             keeper_cgroup(json_object_get(keeper_request(keeper->told).cgroups, guest->native));
         guest->is_container = g_str_equal(item.kind, "ct");
@@ -339,7 +338,7 @@ static void replace_guest_list(Keeper *keeper, const json_t *list)
         guest->is_stray = item.stray;
         guest->cgroup = g_strdup(cgroup.path);
         guest->inode = (guint64)cgroup.inode;
-        HaWatchdogGuest *known = find_guest(keeper, guest->native);
+        KeeperGuest *known = find_guest(keeper, guest->native);
         if (known) {
             guest->begins = known->begins;
             guest->process = known->process;
@@ -425,7 +424,7 @@ static void apply_quorum_overrides_to_lease(Keeper *keeper, KeeperRequest reques
  * not in this process's list of HA guests may always start. */
 static gboolean may_start_guest(Keeper *keeper, const char *native)
 {
-    HaWatchdogGuest *guest = find_guest(keeper, native);
+    KeeperGuest *guest = find_guest(keeper, native);
     gint64 now = clock_now();
     if (!guest)
         return TRUE;
@@ -440,7 +439,7 @@ static gboolean may_start_guest(Keeper *keeper, const char *native)
 static json_t *list_guests_with_stray_processes(const Keeper *keeper)
 {
     json_t *natives = json_array();
-    PTR_EACH (const HaWatchdogGuest, guest, keeper->guests)
+    PTR_EACH (const KeeperGuest, guest, keeper->guests)
         if (guest->is_alive && !guest->runs)
             json_array_append_new(natives, json_string(guest->native));
     return natives;
@@ -604,7 +603,7 @@ static LeaseRecord *mmap_lease_record(void)
 static void set_realtime_priority(void)
 {
     const struct sched_param priority = {.sched_priority = PRIORITY};
-    ha_watchdog_mlock_process_memory();
+    keeper_mlock_process_memory();
     if (sched_setscheduler(0, SCHED_RR, &priority) < 0)
         (void)fprintf(stderr, "cannot set real-time priority: %s\n", g_strerror(errno));
 }
@@ -627,7 +626,7 @@ static void install_sigterm_handler(Keeper *keeper)
 
 int main(void)
 {
-    Keeper keeper = {.guests = g_ptr_array_new_with_free_func(ha_watchdog_guest_free),
+    Keeper keeper = {.guests = g_ptr_array_new_with_free_func(keeper_guest_free),
                      .told = json_object(),
                      .fence = fence_new(""),
                      .listed = clock_now()};

@@ -8,7 +8,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-void ha_watchdog_mlock_process_memory(void)
+void keeper_mlock_process_memory(void)
 {
     if (mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) < 0)
         (void)fprintf(stderr, "cannot lock memory: %s\n", g_strerror(errno));
@@ -28,7 +28,7 @@ static int drop_readonly_elf_segments(struct dl_phdr_info *object, size_t size, 
     return 0;
 }
 
-void ha_watchdog_drop_readonly_elf_pages(void)
+void keeper_drop_readonly_elf_pages(void)
 {
     (void)dl_iterate_phdr(drop_readonly_elf_segments, NULL);
 }

@@ -29,9 +29,9 @@ gboolean ha_syncfs_start_or_poll(HaSyncfsProcess *flush);
 
 /* ---- memory.c ---- */
 
-void ha_watchdog_mlock_process_memory(void);
+void keeper_mlock_process_memory(void);
 /* Releases library pages that are no longer used; they are faulted in again if needed. */
-void ha_watchdog_drop_readonly_elf_pages(void);
+void keeper_drop_readonly_elf_pages(void);
 
 /* ---- guests.c ---- */
 
@@ -46,14 +46,14 @@ typedef struct {
     char *cgroup;  /* path of the guest's cgroup directory; NULL if unknown */
     guint64 inode; /* the cgroup's inode, since another guest may reuse its path */
     int process;   /* a pidfd of a QEMU that has no cgroup of its own, or -1 */
-} HaWatchdogGuest;
+} KeeperGuest;
 
-HaWatchdogGuest *ha_watchdog_guest_new(const char *native);
-void ha_watchdog_guest_free(gpointer guest);
+KeeperGuest *keeper_guest_new(const char *native);
+void keeper_guest_free(gpointer guest);
 /* Scans for these guests' processes, however they were started, and sets is_alive. Kills guests
  * that belong to another node, or all guests with kills_all. Returns how many guests have
  * processes, or were permitted to start and may have some shortly. */
-guint ha_watchdog_find_or_kill_guest_procs(GPtrArray *guests, gboolean kills_all, gint64 now);
+guint keeper_find_or_kill_guest_procs(GPtrArray *guests, gboolean kills_all, gint64 now);
 
 /* ---- net.c ---- */
 

@@ -72,7 +72,7 @@ json_t *ha_nodes_to_watch(const HaManager *manager, gboolean *need)
 void ha_manager_send_watchdog_request(HaManager *manager)
 {
     /* No watchdog resets a node that only stands by. The next reply clears the alarm. */
-    if (ha_watchdog_client_is_overdue(manager->link))
+    if (keeper_client_is_overdue(manager->link))
         ha_health_update_node_alarms(
             manager->agent, "its keeper does not answer: restart gantry-keeper.service",
             g_hash_table_size(manager->entries) > 0);
@@ -88,13 +88,13 @@ void ha_manager_send_watchdog_request(HaManager *manager)
                                  ha_lease_durations_to_json(manager->lease), "need", need);
     ha_add_lease_grant_to_request(manager, question);
     manager->asked = ha_clock_now();
-    if (!ha_watchdog_client_send(manager->link, question))
+    if (!keeper_client_send(manager->link, question))
         return;
     manager->is_stale = FALSE;
     ha_clear_sent_lease_grant(manager);
 }
 
-static gboolean on_idle_send_ha_watchdog_request(gpointer user)
+static gboolean on_idle_send_ask_keeper(gpointer user)
 {
     HaManager *manager = user;
     manager->soon = 0;
@@ -110,5 +110,5 @@ void ha_manager_update_watchdog_soon(HaManager *manager)
     manager->is_stale = TRUE;
     g_clear_pointer(&manager->paths, json_decref);
     if (!manager->soon)
-        manager->soon = g_idle_add(on_idle_send_ha_watchdog_request, manager);
+        manager->soon = g_idle_add(on_idle_send_ask_keeper, manager);
 }

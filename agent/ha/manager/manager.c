@@ -656,7 +656,7 @@ HaManager *ha_manager_new(Agent *agent)
 {
     HaManager *manager = g_new0(HaManager, 1);
     manager->agent = agent;
-    manager->link = ha_watchdog_client_new(on_watchdog_keeper_reply, manager);
+    manager->link = keeper_client_new(on_watchdog_keeper_reply, manager);
     manager->roll = ha_guest_list_new(agent);
     manager->entries = g_hash_table_new_full(NULL, NULL, NULL, ha_entry_free);
     manager->statuses = json_object();
@@ -692,7 +692,7 @@ void ha_manager_free(HaManager *manager)
     for (guint i = 0; i < G_N_ELEMENTS(manager->watches); i++)
         store_unwatch(manager->agent->store, manager->watches[i]);
     ha_cancel_all_node_queries(manager);
-    ha_watchdog_client_free(manager->link);
+    keeper_client_free(manager->link);
     ha_guest_list_free(manager->roll);
     g_hash_table_unref(manager->entries);
     json_decref(manager->members);

@@ -102,7 +102,7 @@ typedef struct {
 
 struct HaManager {
     Agent *agent;
-    HaWatchdogClient *link;
+    KeeperClient *link;
     HaGuestList *roll;
     GHashTable *entries; /* number -> HaEntry */
     GHashTable *owners;  /* number -> HaOwner */

@@ -485,7 +485,7 @@ static void report_disks_left_unused(const GuestRestore *restore, const GuestSpe
             continue;
 
         const gboolean is_file = old->address.kind == STORAGE_AT_FILE && *old->source == '/';
-        if (is_file && !guest_refs_path_exists_and_is_unused(NULL, old->source))
+        if (is_file && !guest_refs_path_exists(old->source))
             job_log(restore->job, "the old disk %s was not found at %s", old->name,
                     old->source);
         else

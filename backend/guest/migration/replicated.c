@@ -101,7 +101,7 @@ void guest_replica_find_unreachable_disks(int number, GPtrArray *paths)
 {
     g_autoptr(json_t) claim = read_or_rebuild_replica_claim(number);
     STRINGS_EACH (path, replica_claim(claim).shared)
-        if (!guest_refs_path_exists_and_is_unused(NULL, path))
+        if (!guest_refs_path_exists(path))
             g_ptr_array_add(paths, g_strdup(path));
 }
 

@@ -21,12 +21,12 @@ static void test_cells(void)
         for (GuestOperation operation = 0; operation < GUEST_OP_COUNT; operation++) {
             const GuestPartPolicy fate = part->fates[operation];
             g_test_message("%s, column %d", part->name, operation);
-            g_assert_cmpint(fate, !=, GUEST_FATE_NONE);
+            g_assert_cmpint(fate, !=, GUEST_PART_NONE);
             /* Only a guest that goes back has something to keep. */
-            if (fate == GUEST_FATE_KEPT || fate == GUEST_FATE_SETTING)
+            if (fate == GUEST_PART_KEPT || fate == GUEST_PART_SETTING)
                 g_assert_true(operation == GUEST_OP_ROLLBACK ||
                               operation == GUEST_OP_RESTORE_OVER);
-            if (fate == GUEST_FATE_DROPPED) /* it must be reported */
+            if (fate == GUEST_PART_DROPPED) /* it must be reported */
                 g_assert_true(part->keys || part->apply);
         }
     }
@@ -105,10 +105,10 @@ static void test_facts(void)
             g_autofree char *drop =
                 g_strconcat("not taken over from the original: ", part->name, NULL);
             g_assert_cmpint(json_equal(parts.document, facts), ==,
-                            part->fates[operation] == GUEST_FATE_CARRIED);
+                            part->fates[operation] == GUEST_PART_CARRIED);
             g_assert_cmpint(wire_array_has(parts.remarks, drop), ==,
-                            part->fates[operation] == GUEST_FATE_DROPPED ||
-                                part->fates[operation] == GUEST_FATE_OPTION);
+                            part->fates[operation] == GUEST_PART_DROPPED ||
+                                part->fates[operation] == GUEST_PART_OPTION);
         }
 }
 

@@ -156,8 +156,7 @@ static void add_snapshot_only_disk_to_offer(const OfferBuilder *work, const Gues
     g_autofree char *target = g_strdup_printf(MIGRATION_HELD "%u", work->offer->disks->len);
     GuestDiskSpec held = *disk;
     held.name = target;
-    if (!disk->pool &&
-        (!address.path || guest_refs_path_exists_and_is_unused(NULL, address.path)))
+    if (!disk->pool && (!address.path || guest_refs_path_exists(address.path)))
         add_migration_disk_or_obstacle(work, &held);
     else if (!disk->seed)
         migration_add_obstacle(
