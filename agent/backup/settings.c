@@ -108,8 +108,7 @@ static gboolean restore_node_files(const json_t *files, const char *directory, g
             continue;
         if (!preview)
             (void)g_mkdir_with_parents(directory, 0700); /* the write reports errors */
-        if (!preview && !g_file_set_contents_full(copy, json_string_value(text), -1,
-                                                  G_FILE_SET_CONTENTS_CONSISTENT, 0600, error))
+        if (!preview && !io_replace_path(copy, json_string_value(text), -1, 0600, error))
             return FALSE;
         wire_array_add(written, copy);
     }

@@ -6,6 +6,7 @@
 #include "backend/backup/pbs/server.h"
 #include "backend/backup/s3/bucket.h"
 #include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "backend/formats/backup.h"
 #include "backend/formats/vzdump/vzdump.h"
 #include "backend/storage/document.h"
@@ -63,7 +64,7 @@ static void mark_backup_store_as_seen(const ActiveStorage *active, const char *f
 {
     g_autofree char *file = seen_marker_path(active, folder);
     if (!backup_store_was_seen_before(active, folder) && g_mkdir_with_parents(SEEN, 0700) == 0)
-        (void)g_file_set_contents(file, "", 0, NULL);
+        (void)io_replace_path(file, "", 0, 0644, NULL);
 }
 
 /* Returns whether a missing backup folder of a storage never existed. A dangling symlink or

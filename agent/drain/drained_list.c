@@ -1,6 +1,7 @@
 #include "agent/drain/drained_list.h"
 
 #include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "backend/wire/message.h"
 #include "backend/wire/struct.h"
 
@@ -32,10 +33,7 @@ static gboolean save_list_of_drained_guests(const char *state, const json_t *gue
     g_autoptr(json_t) root = json_pack("{s:O}", "guests", guests);
     g_autoptr(GError) failure = NULL;
     g_autofree char *text = json_dumps(root, JSON_INDENT(1));
-    gboolean ok = text && g_file_set_contents_full(path, text, -1,
-                                                   G_FILE_SET_CONTENTS_CONSISTENT |
-                                                       G_FILE_SET_CONTENTS_DURABLE,
-                                                   0600, &failure);
+    gboolean ok = text && io_replace_path(path, text, -1, 0600, &failure);
     return ok || wire_fail(error, WIRE_ERROR_STORAGE,
                            "the list of drained guests can't be written: %s",
                            failure ? failure->message : "it cannot be encoded as JSON");

@@ -10,6 +10,7 @@
 #include "agent/replication/document.h"
 #include "agent/store/document.h"
 #include "agent/task/manager.h"
+#include "backend/base/io.h"
 #include "backend/wire/params/ha.h"
 #include "backend/wire/params/replica.h"
 #include "backend/wire/params/results.h"
@@ -119,7 +120,7 @@ static void on_node_shutdown_state_stored(guint64 revision, const GError *error,
 static void create_or_remove_marker_file(const char *path, gboolean exists)
 {
     if (exists)
-        (void)g_file_set_contents_full(path, "", 0, G_FILE_SET_CONTENTS_NONE, 0600, NULL);
+        (void)io_write_path(path, "", 0, 0600, NULL);
     else
         (void)unlink(path);
 }

@@ -11,6 +11,7 @@
 #include "agent/ha/manager/private.h"
 #include "agent/store/document.h"
 #include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "backend/guest/file.h"
 
 #include <errno.h>
@@ -302,9 +303,7 @@ static gboolean restore_nvram_or_tpm_file(SavedFile file, GError **error)
     if (!guest_directories_make(directory) || (rename(path, aside) < 0 && errno != ENOENT))
         return wire_fail_errno(error, WIRE_ERROR_STORAGE, "%s can't be written", path);
     g_autoptr(GError) failure = NULL;
-    return g_file_set_contents_full(
-               path, (const char *)content, (gssize)size,
-               G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE, 0600, &failure) ||
+    return io_replace_path(path, (const char *)content, (gssize)size, 0600, &failure) ||
            wire_fail(error, WIRE_ERROR_STORAGE, "%s", failure->message);
 }
 

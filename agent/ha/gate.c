@@ -3,6 +3,7 @@
 #include "agent/guest/recovery/start_gate.h"
 #include "agent/task/agent_call.h"
 #include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "backend/base/wait.h"
 #include "backend/guest/migration/replicated.h"
 #include "backend/ha/gate_files.h"
@@ -126,7 +127,7 @@ int ha_override_guest_start_block_main(int argc, char **argv)
     g_autofree char *mark = native ? ha_force_start_marker_path(native) : NULL;
     if (mark) {
         (void)mkdir(KEEPER_DIRECTORY, 0700); /* the directory may not exist without HA */
-        (void)g_file_set_contents(mark, "", 0, &error);
+        (void)io_replace_path(mark, "", 0, 0644, &error);
     }
     if (error) {
         (void)fprintf(stderr, "gantryd let-start: %s\n", error->message);

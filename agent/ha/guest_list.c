@@ -1,4 +1,5 @@
 #include "agent/ha/guest_list.h"
+#include "backend/base/io.h"
 #include "backend/base/text.h"
 #include "backend/wire/message.h"
 
@@ -12,9 +13,7 @@ struct HaGuestList {
 
 static gpointer write_ha_guest_list_file(gpointer text, GError **error)
 {
-    (void)g_file_set_contents_full(HA_ROLL, text, -1,
-                                   G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE,
-                                   0600, error);
+    (void)io_replace_path(HA_ROLL, text, -1, 0600, error);
     return NULL;
 }
 

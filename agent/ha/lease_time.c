@@ -4,6 +4,7 @@
 #include "agent/cluster/settings/settings.h"
 #include "agent/core/alarms.h"
 #include "agent/ha/keeper_protocol.h"
+#include "backend/base/io.h"
 #include "backend/corosync/quorum_device.h"
 
 enum {
@@ -57,9 +58,7 @@ json_t *ha_lease_durations_to_json(const HaLeaseDurationTracker *time)
 
 static gpointer write_ha_lease_duration_file(gpointer text, GError **error)
 {
-    (void)g_file_set_contents_full(HA_LEASE_FILE, text, -1,
-                                   G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE,
-                                   0600, error);
+    (void)io_replace_path(HA_LEASE_FILE, text, -1, 0600, error);
     return NULL;
 }
 

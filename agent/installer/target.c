@@ -3,6 +3,7 @@
 
 #include "backend/base/directory.h"
 #include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "backend/base/program.h"
 #include "backend/net/files.h"
 #include "conf/installer/medium.h"
@@ -48,8 +49,7 @@ gboolean installer_write(const char *path, const char *data, gssize length, int 
     g_autofree char *directory = g_path_get_dirname(path);
     if (!directory_make(directory, error))
         return FALSE;
-    return g_file_set_contents_full(path, data, length, G_FILE_SET_CONTENTS_CONSISTENT, mode,
-                                    error);
+    return io_replace_path(path, data, length, mode, error);
 }
 
 gboolean installer_write_text(const char *path, const char *text, GError **error)

@@ -76,9 +76,7 @@ static void save_node_identity(const char *path, const NodeIdentity *identity)
     g_autoptr(json_t) object =
         json_pack("{s:s,s:s}", "id", identity->id, "name", identity->name);
     g_autofree char *text = json_dumps(object, JSON_COMPACT);
-    if (!g_file_set_contents_full(path, text, -1,
-                                  G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE,
-                                  0600, &error))
+    if (!io_replace_path(path, text, -1, 0600, &error))
         g_warning("cannot save this node's ID and name: %s", error->message);
 }
 

@@ -2,6 +2,7 @@
 #include "agent/agent.h"
 #include "agent/task/start.h"
 #include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "backend/wire/params/node.h"
 
 #include <unistd.h>
@@ -12,7 +13,7 @@
 static gboolean write_zfs_arc_limit_file(const char *path, const char *text, GError **error)
 {
     g_autoptr(GError) failure = NULL;
-    return g_file_set_contents_full(path, text, -1, G_FILE_SET_CONTENTS_NONE, 0644, &failure) ||
+    return io_write_path(path, text, -1, 0644, &failure) ||
            wire_fail(error, WIRE_ERROR_FAILED, "cannot limit the ZFS cache: %s",
                      failure->message);
 }

@@ -8,6 +8,7 @@
 #include "agent/rpc/request.h"
 #include "agent/store/document.h"
 #include "agent/task/manager.h"
+#include "backend/base/io.h"
 #include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 #include "backend/wire/method.h"
@@ -248,7 +249,7 @@ static Target *get_or_create_notify_target(const Notifier *notifier, const char 
 static gpointer write_state_file(gpointer data, GError **error)
 {
     g_autofree char *text = json_dumps(json_object_get(data, "content"), JSON_COMPACT);
-    (void)g_file_set_contents(wire_get_string(data, "path", NULL), text, -1, error);
+    (void)io_replace_path(wire_get_string(data, "path", NULL), text, -1, 0644, error);
     return NULL;
 }
 

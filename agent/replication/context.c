@@ -113,7 +113,7 @@ void replica_set_guest_start_allowed(int number, gboolean open)
     if (!open)
         (void)unlink(path);
     else if (access(path, F_OK) != 0 && g_mkdir_with_parents(REPLICA_RUN, 0700) == 0)
-        (void)g_file_set_contents_full(path, "", 0, G_FILE_SET_CONTENTS_NONE, 0600, NULL);
+        (void)io_write_path(path, "", 0, 0600, NULL);
 }
 
 json_t *replica_list_on_this_node(GError **error)

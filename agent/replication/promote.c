@@ -6,6 +6,7 @@
 #include "agent/replication/handover.h"
 #include "agent/replication/send.h"
 #include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "backend/guest/file.h"
 #include "backend/guest/parts.h"
 #include "backend/guest/spec/fields.h"
@@ -103,10 +104,7 @@ static gboolean install_replicated_file(const ReplicaContext *site, ReplicaFile 
                   (file.size > REPLICA_FILE_SMALL
                        ? rename(copy, file.path) == 0
                        : g_file_get_contents(copy, &content, &length, NULL) &&
-                             g_file_set_contents_full(file.path, content, (gssize)length,
-                                                      G_FILE_SET_CONTENTS_CONSISTENT |
-                                                          G_FILE_SET_CONTENTS_DURABLE,
-                                                      0600, NULL) &&
+                             io_replace_path(file.path, content, (gssize)length, 0600, NULL) &&
                              unlink(copy) == 0);
     return ok || wire_fail_errno(error, WIRE_ERROR_STORAGE, "%s can't be written", file.path);
 }
@@ -251,9 +249,7 @@ static gboolean stage_own_file(const ReplicaContext *site, ReplicaFile file, jso
     gsize length = 0;
     if (!g_file_get_contents(file.path, &content, &length, NULL))
         return FALSE;
-    return g_file_set_contents_full(
-        copy, content, (gssize)length,
-        G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE, 0600, NULL);
+    return io_replace_path(copy, content, (gssize)length, 0600, NULL);
 }
 
 static gboolean stage_own_files(const ReplicaContext *site, const json_t *moment,

@@ -55,9 +55,7 @@ static gboolean save_journal(const json_t *note, gpointer user, GError **error)
     g_autofree char *text = json_dumps(all, JSON_COMPACT);
     if (!note)
         (void)unlink(path);
-    return !note ||
-           g_file_set_contents_full(path, text, -1, G_FILE_SET_CONTENTS_CONSISTENT, 0600,
-                                    NULL) ||
+    return !note || io_replace_path(path, text, -1, 0600, NULL) ||
            wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be written", path);
 }
 
@@ -155,7 +153,7 @@ static char *ensure_guest_generation_id(const ReplicaContext *site)
     if (g_file_get_contents(path, &word, NULL, NULL))
         return word;
     word = g_uuid_string_random();
-    if (!g_file_set_contents_full(path, word, -1, G_FILE_SET_CONTENTS_CONSISTENT, 0600, NULL))
+    if (!io_replace_path(path, word, -1, 0600, NULL))
         g_clear_pointer(&word, g_free);
     return word;
 }
@@ -406,7 +404,7 @@ static void mark_disks_as_fully_replicated(const Sender *sender)
     const char *token = replica_sync_point(sender->survey.moment).final;
     g_autofree char *path =
         replica_state_file_path(REPLICA_DIRECTORY, sender->site->number, "final");
-    if (token && g_file_set_contents(path, token, -1, NULL) &&
+    if (token && io_replace_path(path, token, -1, 0644, NULL) &&
         !(is_guest_stopped(sender->site) && check_stopped_guest_unchanged(sender, NULL)))
         guest_replica_mark_outdated(sender->site->number);
 }

@@ -4,6 +4,7 @@
 #include "agent/replication/tasks.h"
 #include "backend/base/each.h"
 #include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "backend/guest/file.h"
 #include "backend/guest/spec/spec.h"
 #include "backend/peer/stream.h"
@@ -56,9 +57,7 @@ static gboolean decode_base64_to_file(const char *path, const char *base64, GErr
     g_autofree guchar *content = g_base64_decode(base64, &size);
     g_autofree char *directory = g_path_get_dirname(path);
     return (guest_directories_make(directory) &&
-            g_file_set_contents_full(
-                path, (const char *)content, (gssize)size,
-                G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE, 0600, NULL)) ||
+            io_replace_path(path, (const char *)content, (gssize)size, 0600, NULL)) ||
            wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot write %s", path);
 }
 

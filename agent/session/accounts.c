@@ -80,8 +80,7 @@ static gboolean write_authorized_keys(const struct passwd *account, const char *
         (void)mkdir(folder, 0700);
         (void)unlink(second);
         done = (present && g_str_equal(present->str, text)) ||
-               g_file_set_contents_full(path, text, -1, G_FILE_SET_CONTENTS_CONSISTENT, 0600,
-                                        error);
+               io_replace_path(path, text, -1, 0600, error);
     } else if (done) {
         (void)unlink(path);
         (void)rmdir(folder);
@@ -121,8 +120,7 @@ static gboolean quarantine_cron_job(const char *path, const char *quarantine, co
         return errno == ENOENT ||
                wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot read %s", path);
     (void)mkdir(quarantine, 0700);
-    return g_file_set_contents_full(copy, text->str, (gssize)text->len,
-                                    G_FILE_SET_CONTENTS_CONSISTENT, 0600, error) &&
+    return io_replace_path(copy, text->str, (gssize)text->len, 0600, error) &&
            (unlink(path) == 0 ||
             wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot remove %s", path));
 }
@@ -222,9 +220,7 @@ static gboolean create_or_update_unix_account(const char *name, const json_t *wa
         return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot create %s", account->pw_dir);
     g_autofree char *text = json_dumps(wanted, JSON_COMPACT);
     return apply_ssh_keys(account, user, before, error) &&
-           (json_equal(record, wanted) ||
-            g_file_set_contents_full(path, text, -1, G_FILE_SET_CONTENTS_CONSISTENT, 0600,
-                                     error));
+           (json_equal(record, wanted) || io_replace_path(path, text, -1, 0600, error));
 }
 
 /* Kills processes and quarantines files first, since a later account may get the same UID. */

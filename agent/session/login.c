@@ -357,7 +357,7 @@ static gboolean check_token_account_not_deleted(const char *state, const char *h
     if (had || identity_is_root_account(account->uid))
         return TRUE;
     (void)g_mkdir_with_parents(directory, 0700); /* if this fails, the write below reports it */
-    if (!g_file_set_contents(path, "", 0, &error))
+    if (!io_replace_path(path, "", 0, 0644, &error))
         g_warning("cannot record that the API token's user %s has a local account: %s",
                   account->user, error->message);
     return TRUE;

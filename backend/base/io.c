@@ -173,21 +173,91 @@ GString *io_read_file(int directory, const char *name, size_t max)
     return text;
 }
 
+/* Returns FALSE, and preserves errno. */
+static gboolean discard_draft(int directory, const char *draft)
+{
+    const int cause = errno;
+    (void)unlinkat(directory, draft, 0);
+    errno = cause;
+    return FALSE;
+}
+
+/* Fills the open file `draft`, and renames it. A draft that fails is removed. */
+static gboolean commit_draft(int file, int directory, const char *draft, const char *name,
+                             const void *data, size_t length, gboolean durable)
+{
+    if (!io_write_all(file, data, length))
+        return discard_draft(directory, draft);
+    if (durable && fsync(file) < 0)
+        return discard_draft(directory, draft);
+    if (renameat(directory, draft, directory, name) < 0)
+        return discard_draft(directory, draft);
+    return TRUE;
+}
+
 gboolean io_replace_file(int directory, const char *name, const void *data, size_t length,
                          mode_t mode, gboolean durable)
 {
     g_autofree char *draft = g_strconcat(name, ".new", NULL);
-    int file =
+    g_auto(Descriptor) file =
         openat(directory, draft, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, mode);
-    gboolean ok = file >= 0 && io_write_all(file, data, length) &&
-                  (!durable || fsync(file) == 0) &&
-                  renameat(directory, draft, directory, name) == 0;
-    int cause = errno;
-    if (!ok && file >= 0)
-        (void)unlinkat(directory, draft, 0);
+    if (file < 0)
+        return FALSE;
+
+    if (!commit_draft(file, directory, draft, name, data, length, durable))
+        return FALSE;
+    return !durable || fsync(directory) == 0;
+}
+
+static gboolean fail_to_write(const char *path, GError **error)
+{
+    const int cause = errno;
+    g_autofree char *shown = g_filename_display_name(path);
+
+    g_set_error(error, G_FILE_ERROR, g_file_error_from_errno(cause), "cannot write %s: %s",
+                shown, g_strerror(cause));
     errno = cause;
-    io_close(&file);
-    return ok && (!durable || fsync(directory) == 0);
+    return FALSE;
+}
+
+gboolean io_replace_path(const char *path, const char *data, gssize length, mode_t mode,
+                         GError **error)
+{
+    g_return_val_if_fail(path && (data || length == 0), FALSE);
+
+    g_autofree char *draft = g_strconcat(path, ".XXXXXX", NULL);
+    g_auto(Descriptor) file = g_mkstemp_full(draft, O_WRONLY | O_CLOEXEC, (int)mode);
+    if (file < 0)
+        return fail_to_write(path, error);
+
+    const size_t size = length < 0 ? strlen(data) : (size_t)length;
+    if (!commit_draft(file, AT_FDCWD, draft, path, data, size, TRUE))
+        return fail_to_write(path, error);
+
+    /* The file is replaced by now, and not every file system can sync a directory. */
+    g_autofree char *directory = g_path_get_dirname(path);
+    (void)io_sync_path(directory);
+    return TRUE;
+}
+
+gboolean io_write_path(const char *path, const char *data, gssize length, mode_t mode,
+                       GError **error)
+{
+    g_return_val_if_fail(path && (data || length == 0), FALSE);
+
+    g_auto(Descriptor) file =
+        open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, mode);
+    if (file < 0 && errno == ELOOP)
+        return io_replace_path(path, data, length, mode, error);
+    if (file < 0)
+        return fail_to_write(path, error);
+
+    const size_t size = length < 0 ? strlen(data) : (size_t)length;
+    if (!io_write_all(file, data, size))
+        return fail_to_write(path, error);
+    if (close(g_steal_fd(&file)) < 0)
+        return fail_to_write(path, error);
+    return TRUE;
 }
 
 gboolean io_sync_path(const char *path)

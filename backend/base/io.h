@@ -42,6 +42,13 @@ GString *io_read_file(int directory, const char *name, size_t max);
  * durable, the replacement is also atomic across a power failure. */
 gboolean io_replace_file(int directory, const char *name, const void *data, size_t length,
                          mode_t mode, gboolean durable);
+/* Like a durable io_replace_file(), for any number of writers, and with an error in the domain
+ * G_FILE_ERROR. length is -1 for a string. */
+gboolean io_replace_path(const char *path, const char *data, gssize length, mode_t mode,
+                         GError **error);
+/* Like io_replace_path(), but in place and unsynced: for marks, scratch files and sysfs. */
+gboolean io_write_path(const char *path, const char *data, gssize length, mode_t mode,
+                       GError **error);
 /* Calls fsync() on a file or directory. */
 gboolean io_sync_path(const char *path);
 /* Returns the descriptor of an in-memory file that holds text, at offset 0, or -1. */

@@ -91,7 +91,7 @@ static gboolean ensure_mounted(const char *mount_point, const char *uuid, GError
     if (is_mounted(mount_point) &&
         is_mount_on_device(mount_point, device, was_mounted && recorded) &&
         g_mkdir_with_parents(SEEN, 0700) == 0)
-        (void)g_file_set_contents(seen, sequence, -1, NULL);
+        (void)io_replace_path(seen, sequence, -1, 0644, NULL);
     return TRUE;
 }
 

@@ -1,5 +1,6 @@
 #include "backend/guest/host_lvm.h"
 
+#include "backend/base/io.h"
 #include "backend/guest/host_devices.h"
 #include "backend/storage/drivers/lvm_tool.h"
 #include "backend/wire/message.h"
@@ -68,7 +69,7 @@ void host_lvm_record_storage_vgs(const json_t *storages)
         return;
     g_autofree char *text = json_dumps(groups, 0);
     if (text)
-        (void)g_file_set_contents(STORAGE_GROUPS, text, -1, NULL);
+        (void)io_replace_path(STORAGE_GROUPS, text, -1, 0644, NULL);
 }
 
 void host_lvm_deactivate_guest_vgs(const GuestSpec *spec, const json_t *storages,

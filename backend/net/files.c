@@ -93,9 +93,7 @@ static gboolean write_atomically(const char *path, const char *bytes, gssize len
     const char *real = resolved ? resolved : path;
     g_autofree char *parent = g_path_get_dirname(real);
     mode = net_file_get_permissions(real, mode);
-    if (!g_file_set_contents_full(real, bytes, length,
-                                  G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE,
-                                  (int)mode, &failure))
+    if (!io_replace_path(real, bytes, length, (int)mode, &failure))
         return wire_fail(error, WIRE_ERROR_STORAGE, "%s", failure->message);
     /* Override the umask: users expect to be able to read these files. */
     if (chmod(real, mode) < 0)
@@ -230,8 +228,7 @@ gboolean net_trial_set_deadline(const char *state, guint seconds, GError **error
     g_autofree char *path = state_file_path(state, "pending/" DEADLINE);
     g_autofree char *text =
         g_strdup_printf("%" G_GINT64_FORMAT, net_trial_system_uptime_seconds() + seconds);
-    return g_file_set_contents_full(path, text, -1, G_FILE_SET_CONTENTS_CONSISTENT, 0600,
-                                    &failure) ||
+    return io_replace_path(path, text, -1, 0600, &failure) ||
            wire_fail(error, WIRE_ERROR_STORAGE, "%s", failure->message);
 }
 

@@ -1,6 +1,7 @@
 #include "backend/net/known_good.h"
 
 #include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "backend/net/address.h"
 #include "backend/net/dns.h"
 #include "backend/net/files.h"
@@ -91,9 +92,7 @@ gboolean net_known_good_save(const char *state, const NetConfig *config, GError 
     g_autofree char *path = record_path(state), *directory = g_path_get_dirname(path);
     g_autofree char *text = json_dumps(record, WIRE_DUMP);
     (void)g_mkdir_with_parents(directory, 0700); /* if this fails, so does the write below */
-    return g_file_set_contents_full(
-               path, text, -1, G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE,
-               0600, &failure) ||
+    return io_replace_path(path, text, -1, 0600, &failure) ||
            wire_fail(error, WIRE_ERROR_STORAGE, "%s", failure->message);
 }
 

@@ -57,8 +57,7 @@ static gboolean write_file(const char *storage, const char *ending, const char *
     g_autoptr(GError) failure = NULL;
     g_autofree char *path = credential_path(storage, ending);
     (void)mkdir(DIRECTORY, 0700);
-    return g_file_set_contents_full(path, text, -1, G_FILE_SET_CONTENTS_CONSISTENT, 0600,
-                                    &failure) ||
+    return io_replace_path(path, text, -1, 0600, &failure) ||
            wire_fail(error, WIRE_ERROR_UNAVAILABLE,
                      "storage %s: cannot save its Ceph client key: %s", storage,
                      failure->message);

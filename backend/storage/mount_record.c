@@ -111,7 +111,7 @@ void storage_mount_record_save(const StorageConfig *storage)
         is_recorded_mount_gone(recorded, current))
         return;
     if (g_mkdir_with_parents(RECORDS, 0700) == 0)
-        (void)g_file_set_contents(record, current, -1, NULL);
+        (void)io_replace_path(record, current, -1, 0644, NULL);
 }
 
 void storage_mount_record_delete(const StorageConfig *storage)

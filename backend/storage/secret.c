@@ -2,6 +2,7 @@
 
 #include "backend/base/directory.h"
 #include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "backend/storage/image/copy.h"
 #include "backend/wire/struct.h"
 
@@ -30,9 +31,7 @@ static gboolean generate_node_keypair_seed_file(const char *path, GError **error
     randombytes_buf(seed, sizeof seed);
     if (!directory_make(directory, error))
         return FALSE;
-    if (!g_file_set_contents_full(fresh, seed, sizeof seed,
-                                  G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE,
-                                  0400, &failure))
+    if (!io_replace_path(fresh, seed, sizeof seed, 0400, &failure))
         return wire_fail(error, WIRE_ERROR_STORAGE,
                          "cannot generate this node's encryption key (secret.key): %s",
                          failure->message);

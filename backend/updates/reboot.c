@@ -192,7 +192,7 @@ void reboot_set_requested(gboolean requested)
 {
     g_autofree char *boot = proc_boot_id();
     /* Errors are ignored: a full /run must not prevent a reboot. */
-    (void)(requested ? g_file_set_contents(GOING_FILE, boot, -1, NULL) : unlink(GOING_FILE));
+    (void)(requested ? io_replace_path(GOING_FILE, boot, -1, 0644, NULL) : unlink(GOING_FILE));
 }
 
 static gboolean is_reboot_requested(void)

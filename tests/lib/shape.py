@@ -122,6 +122,8 @@ RULES = [
     Rule("whole reads and writes are backend/base/io.h's, and removing a tree is dir_tree_remove()",
          r"^\w[^;(=\n]*\b\w*((write|read|send)_(all|exactly)\(int |remove_(tree|directory)\((int|const char) )",
          but=("backend/base/io.",)),
+    Rule("files are written and replaced with backend/base/io.h", r"\bg_file_set_contents\w*\(",
+         but=("backend/wire/params/generate.c",)),  # a tool of the build
     Rule("root's rights are tested with caller_is_root()", r"\b(pw_)?uid [!=]= 0|![\w.>-]*\buid\b", ("agent/",),
          but=("agent/local/caller.c", "agent/rpc/identity.c", "agent/core/launch.c")),  # the launcher has no callers
     Rule("the boot ID is read by proc_boot_id()", r'[/"]boot_id"', ("agent/", "backend/"),

@@ -2,6 +2,7 @@
  * the editor exits. An invalid file changes nothing in the running console, but the next
  * `gantry` would refuse to start with it, so the console reports where the error is. */
 #include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "tui/app/setup.h"
 #include "tui/app/shared_settings.h"
 #include "tui/screen/edit.h"
@@ -20,8 +21,7 @@ static bool create_default_config(const char *path, GError **error)
 {
     g_autofree char *directory = g_path_get_dirname(path);
     if (g_mkdir_with_parents(directory, 0700) == 0)
-        return g_file_set_contents_full(path, first_text, -1, G_FILE_SET_CONTENTS_NONE, 0600,
-                                        error);
+        return io_write_path(path, first_text, -1, 0600, error);
     return wire_fail_errno(error, WIRE_ERROR_FAILED, "cannot create %s", directory);
 }
 

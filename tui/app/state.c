@@ -1,5 +1,6 @@
 #include "tui/app/console_private.h"
 
+#include "backend/base/io.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>
@@ -61,7 +62,7 @@ static char *write_file(const State *state)
         return g_strdup_printf("%s: %s", directory, g_strerror(errno));
     g_autofree char *text = json_dumps(state->values, JSON_INDENT(2) | JSON_SORT_KEYS);
     g_autoptr(GError) error = NULL;
-    gboolean written = g_file_set_contents(state->path, text, -1, &error);
+    gboolean written = io_replace_path(state->path, text, -1, 0644, &error);
     return written ? NULL : g_strdup(error->message);
 }
 

@@ -54,7 +54,7 @@ char *edit_text(const char *text, const char *name, gsize max, GError **error)
         return wire_fail_null(error, WIRE_ERROR_FAILED,
                               "cannot create a file for the editor: %s", failure->message);
     g_autofree char *path = g_build_filename(directory, name, NULL);
-    if (!g_file_set_contents_full(path, text, -1, G_FILE_SET_CONTENTS_NONE, 0600, &failure))
+    if (!io_write_path(path, text, -1, 0600, &failure))
         wire_error_set(error, WIRE_ERROR_FAILED, "cannot write the file for the editor: %s",
                        failure->message);
     else if (edit_file(path, error))

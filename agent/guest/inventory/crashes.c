@@ -20,6 +20,7 @@
 #include "agent/guest/inventory/supervisor.h"
 #include "agent/task/engine.h"
 #include "agent/task/manager.h"
+#include "backend/base/io.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
 #include "backend/wire/task.h"
@@ -40,7 +41,7 @@ static char *interrupted_guest_marker_path(const Agent *agent, const Guest *gues
 
 static void create_empty_marker_file(const char *path)
 {
-    (void)g_file_set_contents_full(path, "", 0, G_FILE_SET_CONTENTS_NONE, 0600, NULL);
+    (void)io_write_path(path, "", 0, 0600, NULL);
 }
 
 static void clear_alarms(const Agent *agent, const Guest *guest)

@@ -13,6 +13,7 @@
 #include "agent/storage/catalog.h"
 #include "agent/task/manager.h"
 #include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "backend/base/proc.h"
 #include "backend/guest/start_order.h"
 #include "backend/storage/driver.h"
@@ -89,7 +90,7 @@ static void write_autostart_list(const GuestBoot *boot, const char *text)
     g_autoptr(GError) error = NULL;
     if (!*text)
         (void)unlink(boot->path);
-    else if (!g_file_set_contents(boot->path, text, -1, &error))
+    else if (!io_replace_path(boot->path, text, -1, 0644, &error))
         g_warning("cannot write the list of guests to start at boot: %s", error->message);
 }
 
@@ -101,7 +102,7 @@ static void detect_new_boot(const GuestBoot *boot)
     g_autofree char *path = g_build_filename(boot->agent->config->state, "boot", NULL);
     g_autofree char *now = read_boot_id_and_init_start_time(), *before = NULL;
     (void)g_file_get_contents(path, &before, NULL, NULL);
-    if (now && g_strcmp0(now, before) != 0 && g_file_set_contents(path, now, -1, NULL))
+    if (now && g_strcmp0(now, before) != 0 && io_replace_path(path, now, -1, 0644, NULL))
         write_autostart_list(boot, before ? DUE_ALL : DUE_ORDERED);
 
     /* Even if the boot could not be recorded, the starts that were refused are made up for. */
@@ -146,9 +147,7 @@ gboolean guest_boot_save_resume_list(const char *state, const json_t *guests, GE
     }
     g_autofree char *path = g_build_filename(state, RESUME_FILE, NULL),
                     *text = json_dumps(ids, 0);
-    return g_file_set_contents_full(
-               path, text, -1, G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE,
-               0600, &failure) ||
+    return io_replace_path(path, text, -1, 0600, &failure) ||
            wire_fail(error, WIRE_ERROR_STORAGE, "cannot record the running guests: %s",
                      failure->message);
 }

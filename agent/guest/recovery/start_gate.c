@@ -92,9 +92,7 @@ static void save_held_list(StartGate *gate)
 
 static gpointer write_autostart_list(gpointer text, GError **error)
 {
-    (void)g_file_set_contents_full(AUTOSTART_LIST, text, -1,
-                                   G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE,
-                                   0600, error);
+    (void)io_replace_path(AUTOSTART_LIST, text, -1, 0600, error);
     return NULL;
 }
 

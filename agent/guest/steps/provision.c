@@ -283,7 +283,7 @@ static gboolean write_json_members_as_files(const char *directory, json_t *files
         g_autofree char *path = g_build_filename(directory, name, NULL);
         g_autofree char *folder = g_path_get_dirname(path);
         (void)g_mkdir_with_parents(folder, 0700); /* if this fails, so does the write below */
-        if (!g_file_set_contents(path, json_string_value(text), -1, error))
+        if (!io_replace_path(path, json_string_value(text), -1, 0644, error))
             return FALSE;
     }
     return TRUE;

@@ -7,6 +7,7 @@
 #include "agent/ha/away.h"
 #include "agent/ha/manager/private.h"
 #include "agent/replication/document.h"
+#include "backend/base/io.h"
 
 /* Created once this boot's wait for the other nodes is over, so that a restarted agent does not
  * wait again and delay a failover. */
@@ -54,6 +55,5 @@ void ha_cold_start_mark_waiting_guests(HaManager *manager)
         waits |= entry->awaits_boot;
     }
     if (!waits)
-        (void)g_file_set_contents_full(BOOTED_MARK, "", 0, G_FILE_SET_CONTENTS_NONE, 0600,
-                                       NULL);
+        (void)io_write_path(BOOTED_MARK, "", 0, 0600, NULL);
 }

@@ -638,8 +638,7 @@ static int copy_guest_file_to_scratch(const char *from, const PvefsPath *source,
     g_autofree char *spare = new_scratch_path(to), *text = read_file_content(source, &error);
     if (!text)
         return error_to_errno("read", from, error);
-    return g_file_set_contents_full(spare, text, -1, G_FILE_SET_CONTENTS_CONSISTENT, 0640,
-                                    &error)
+    return io_replace_path(spare, text, -1, 0640, &error)
                ? 0
                : refuse_with_errno("write", to, EIO, error->message);
 }

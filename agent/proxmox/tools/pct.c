@@ -388,7 +388,7 @@ static int mount_rootfs_and_mark_mounted(const Tool *tool, const char *path,
                                          const json_t *volumes)
 {
     g_autofree char *mark = build_container_mount_path(tool, MARK);
-    if (!g_file_set_contents(mark, "", 0, NULL))
+    if (!io_replace_path(mark, "", 0, 0644, NULL))
         return tool_fail_printf("%s cannot be written", mark);
     int status = mkdir(path, 0700) == 0 ? mount_volumes(path, volumes) : tool_fail_errno(path);
     if (status)

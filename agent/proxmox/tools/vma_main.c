@@ -148,7 +148,7 @@ static gboolean extract_archive(const VmaJob *job, GError **error)
     for (char **name = names; ok && *name; name++) {
         g_autofree char *text = vma_reader_config(job->reader, *name);
         g_autofree char *path = g_build_filename(job->directory, *name, NULL);
-        ok = g_file_set_contents_full(path, text, -1, G_FILE_SET_CONTENTS_NONE, 0600, error);
+        ok = io_write_path(path, text, -1, 0600, error);
     }
     for (guint i = 0; i < VMA_DEVICES; i++) {
         disks[i] = -1;

@@ -212,8 +212,8 @@ static void write_log_and_notes_files(const RestoreSource *source, const char *p
                                             source->spec->name, lines);
     g_autofree char *notes_path = g_strconcat(path, ".notes", NULL);
     g_autoptr(GError) failure = NULL;
-    if (!g_file_set_contents(log, line, -1, &failure) ||
-        (notes && !g_file_set_contents(notes_path, notes, -1, &failure)))
+    if (!io_replace_path(log, line, -1, 0644, &failure) ||
+        (notes && !io_replace_path(notes_path, notes, -1, 0644, &failure)))
         job_warn(job, "cannot write the archive's log or notes: %s", failure->message);
 }
 

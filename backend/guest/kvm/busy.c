@@ -1,5 +1,6 @@
 #include "backend/guest/kvm/busy.h"
 
+#include "backend/base/io.h"
 #include "backend/base/wait.h"
 
 #include <fcntl.h>
@@ -24,7 +25,7 @@ void kvm_domain_set_busy_marker(const char *native, gboolean busy)
     if (!busy)
         (void)unlink(path);
     else if (utimensat(AT_FDCWD, path, NULL, 0) != 0)
-        (void)g_file_set_contents(path, "", 0, NULL);
+        (void)io_replace_path(path, "", 0, 0644, NULL);
 }
 
 gboolean kvm_domain_has_busy_marker(const char *native)

@@ -6,6 +6,7 @@
 #include "backend/guest/kvm/kvm.h"
 #include "backend/guest/kvm/refs.h"
 
+#include "backend/base/io.h"
 #include "backend/guest/kvm/snapshot/snapshots.h"
 #include "backend/guest/kvm/spec/spec.h"
 #include "backend/guest/passthrough.h"
@@ -181,8 +182,7 @@ static gboolean copy_nvram(KvmXml *xml, const char *before, const GuestSpec *clo
         return TRUE;
     kvm_mark_file_to_delete_if_no_vm(clone->uuid, copy);
     if (g_file_get_contents(from, &content, &length, &failure) &&
-        g_file_set_contents_full(copy, content, (gssize)length, G_FILE_SET_CONTENTS_DURABLE,
-                                 0600, &failure))
+        io_replace_path(copy, content, (gssize)length, 0600, &failure))
         return TRUE;
     kvm_keep_or_delete_marked_file(clone->uuid, FALSE);
     return wire_fail(error, WIRE_ERROR_STORAGE, "the firmware's variables can't be copied: %s",

@@ -78,7 +78,7 @@ gboolean lxc_config_create(const char *native, const char *text, GError **error)
     g_autofree char *uuid = g_uuid_string_random();
     g_autofree char *own = lxc_config_set_uuid(config->str, uuid);
     g_autofree char *draft = g_build_filename(native, DRAFT, NULL);
-    if (!g_file_set_contents_full(draft, own, -1, G_FILE_SET_CONTENTS_DURABLE, 0640, &failure))
+    if (!io_replace_path(draft, own, -1, 0640, &failure))
         return wire_fail(error, WIRE_ERROR_STORAGE, "%s", failure->message);
     g_auto(Descriptor) directory = open(native, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (directory < 0 || renameat(directory, DRAFT, directory, "config") < 0 ||

@@ -115,7 +115,7 @@ static gboolean disks_write_unused_list(const GuestSettings *settings, const cha
 {
     g_autofree char *path = g_build_filename(native, "unused", NULL);
     g_autoptr(GError) failure = NULL;
-    return g_file_set_contents(path, word, -1, &failure) ||
+    return io_replace_path(path, word, -1, 0644, &failure) ||
            wire_fail(error, WIRE_ERROR_STORAGE, "%s", failure->message);
 }
 

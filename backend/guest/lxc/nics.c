@@ -1,6 +1,7 @@
 #include "backend/guest/lxc/nics.h"
 
 #include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "backend/guest/lxc/network.h"
 #include "backend/guest/lxc/ports.h"
 #include "backend/guest/lxc/process.h"
@@ -83,8 +84,7 @@ static gboolean write_file(const char *path, const json_t *json, GError **error)
 {
     g_autofree char *directory = g_path_get_dirname(path), *text = json_dumps(json, 0);
     (void)g_mkdir_with_parents(directory, 0700);
-    return g_file_set_contents_full(path, text, -1, G_FILE_SET_CONTENTS_CONSISTENT, 0600,
-                                    NULL) ||
+    return io_replace_path(path, text, -1, 0600, NULL) ||
            wire_fail_errno(error, WIRE_ERROR_FAILED, "cannot write %s", path);
 }
 

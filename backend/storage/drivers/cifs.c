@@ -122,8 +122,7 @@ static gboolean mount_share(const StorageConfig *storage, const char *source, co
         return FALSE;
     }
     g_autofree char *digest = hash_mount_options_and_login(storage, credentials);
-    return g_file_set_contents_full(digest_path, digest, -1, G_FILE_SET_CONTENTS_CONSISTENT,
-                                    0600, error);
+    return io_replace_path(digest_path, digest, -1, 0600, error);
 }
 
 static char *build_unc_path(const StorageConfig *storage)

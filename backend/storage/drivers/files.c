@@ -159,7 +159,7 @@ gboolean storage_files_create_marker(const StorageConfig *storage, GError **erro
     g_autofree char *part = g_strdup_printf("%s.%s", path, marker);
     g_autoptr(GError) failure = NULL;
 
-    if (g_file_set_contents(part, marker, -1, &failure))
+    if (io_replace_path(part, marker, -1, 0644, &failure))
         (void)storage_files_rename_durably(part, path, &failure);
     (void)unlink(part);
 

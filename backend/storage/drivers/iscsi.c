@@ -4,6 +4,7 @@
  *
  * If multipathd is running, there is a session to every portal. Otherwise there is only one, to
  * the first portal that answers: LVM rejects a disk that it sees twice. */
+#include "backend/base/io.h"
 #include "backend/base/size.h"
 #include "backend/storage/device.h"
 #include "backend/storage/drivers/lun.h"
@@ -136,7 +137,7 @@ static gboolean write_iscsi_record(const char *path, const char *text, const cha
                                    GError **error)
 {
     g_autofree char *all = g_strconcat(text, more, NULL);
-    return g_file_set_contents_full(path, all, -1, G_FILE_SET_CONTENTS_CONSISTENT, 0600, error);
+    return io_replace_path(path, all, -1, 0600, error);
 }
 
 static gboolean add_login_to_iscsi_record(const StorageConfig *storage, const Portal *portal,
@@ -181,7 +182,7 @@ static gboolean log_in_to_portal(const StorageConfig *storage, const Portal *por
     (void)g_mkdir_with_parents(OWN_SESSIONS, 0700);
     if ((!own || (run_iscsiadm_on_node_record(storage, portal, "--op=new", error) &&
                   add_login_to_iscsi_record(storage, portal, login, error) &&
-                  g_file_set_contents(mark, "", 0, error))) &&
+                  io_replace_path(mark, "", 0, 0644, error))) &&
         run_iscsiadm_on_node_record(storage, portal, "--login", error))
         return TRUE;
     if (own)

@@ -352,7 +352,7 @@ void lun_update_symlinks(const char *storage, const char *target, const GPtrArra
     (void)g_mkdir_with_parents(STORAGE_DEVICES, 0700);
     (void)directory_make(directory, NULL);
     if (!sysfs_value_is(directory, TARGET, NULL, target))
-        (void)g_file_set_contents(target_file, target, -1, NULL);
+        (void)io_replace_path(target_file, target, -1, 0644, NULL);
     PTR_EACH (const Lun, lun, luns)
         update_symlink(directory, lun);
 }

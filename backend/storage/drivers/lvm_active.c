@@ -66,7 +66,7 @@ static void set_flag_file(const StorageConfig *storage, const char *name, const 
     if (!text)
         (void)unlink(flag);
     else if (!g_file_get_contents(flag, &present, NULL, NULL) || !g_str_equal(present, text))
-        (void)g_file_set_contents(flag, text, -1, NULL);
+        (void)io_replace_path(flag, text, -1, 0644, NULL);
 }
 
 void lvm_record_vg_online_state(const StorageConfig *storage, const char *uuid)

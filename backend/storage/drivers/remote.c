@@ -2,6 +2,7 @@
 
 #include "backend/base/directory.h"
 #include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "backend/base/mounts.h"
 #include "backend/base/program.h"
 #include "backend/storage/drivers/files.h"
@@ -111,7 +112,8 @@ gboolean remote_ensure_share_mounted(const StorageConfig *storage, const char *s
     if (!remote_unmount_network_storage(storage, error))
         return wire_fail_prefix(
             error, "storage %s: cannot unmount its previous source: ", storage->name);
-    return directory_make(path, error) && g_file_set_contents(source_file, source, -1, error) &&
+    return directory_make(path, error) &&
+           io_replace_path(source_file, source, -1, 0644, error) &&
            mount(storage, source, path, error);
 }
 

@@ -183,7 +183,7 @@ static char *start_qemu_storage_daemon(const char *state, json_t *image, const c
     if (qemu_storage_daemon_pid(state))
         return g_steal_pointer(&file);
     (void)stop_storage_daemon(state);
-    return g_file_set_contents(file, "", 0, error) &&
+    return io_replace_path(file, "", 0, 0644, error) &&
                    RUN(NULL, error, "qemu-storage-daemon", "--daemonize", "--pidfile", pid,
                        "--object", secret, "--blockdev", blockdev, "--export", export)
                ? g_steal_pointer(&file)

@@ -1,6 +1,7 @@
 #include "backend/storage/filesystem/layer.h"
 
 #include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "backend/base/text.h"
 #include "backend/storage/drivers/files.h"
 #include "backend/storage/handle.h"
@@ -99,9 +100,7 @@ static void write_if_changed_or_unlink(const char *path, const char *text)
     if (!text)
         (void)unlink(path);
     else if (!g_file_get_contents(path, &present, NULL, NULL) || !g_str_equal(present, text))
-        (void)g_file_set_contents_full(
-            path, text, -1, G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE, 0600,
-            NULL);
+        (void)io_replace_path(path, text, -1, 0600, NULL);
 }
 
 static void save_storage_config(const StorageConfig *storage)

@@ -297,7 +297,7 @@ void filesystem_set_guest_starting(const char *path, gboolean starting)
     g_autofree char *deadline = g_strdup_printf(
         "%" G_GINT64_FORMAT, g_get_monotonic_time() + START_SECONDS * G_TIME_SPAN_SECOND);
     if (starting)
-        (void)g_file_set_contents(file, deadline, -1, NULL);
+        (void)io_replace_path(file, deadline, -1, 0644, NULL);
     else
         (void)unlink(file);
 }

@@ -175,7 +175,7 @@ static char *make_jump_config(const Tunnel *tunnel)
         directory, file ? file : "~/.ssh/config", file ? "" : " /etc/ssh/ssh_config",
         TUNNEL_CONNECT_TIMEOUT);
     g_autofree char *path = directory ? g_build_filename(directory, "config", NULL) : NULL;
-    return path && g_file_set_contents(path, text, -1, NULL) ? g_steal_pointer(&path) : NULL;
+    return path && io_replace_path(path, text, -1, 0644, NULL) ? g_steal_pointer(&path) : NULL;
 }
 
 /* As a URL, a jump host named "local" or "unix" is not mistaken for a socket target. */

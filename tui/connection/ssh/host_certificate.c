@@ -272,5 +272,5 @@ void host_certificate_update_cache(const char *name, const HostCertificate *cert
     if (!certificate)
         (void)g_unlink(path);
     else if (g_mkdir_with_parents(directory, 0700) == 0)
-        (void)g_file_set_contents(path, certificate->text, -1, NULL);
+        (void)io_replace_path(path, certificate->text, -1, 0644, NULL);
 }

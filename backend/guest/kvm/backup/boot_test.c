@@ -126,9 +126,8 @@ static gboolean write_state_file(const char *path, GBytes *content, GError **err
         return TRUE;
     g_autofree char *directory = g_path_get_dirname(path);
     (void)guest_directories_make(directory); /* the write below reports any error */
-    return g_file_set_contents_full(path, g_bytes_get_data(content, NULL),
-                                    (gssize)g_bytes_get_size(content), G_FILE_SET_CONTENTS_NONE,
-                                    0600, &failure) ||
+    return io_write_path(path, g_bytes_get_data(content, NULL),
+                         (gssize)g_bytes_get_size(content), 0600, &failure) ||
            wire_fail(error, WIRE_ERROR_STORAGE, "%s", failure->message);
 }
 

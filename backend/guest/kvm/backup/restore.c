@@ -7,6 +7,7 @@
  * references yet, are removed. */
 #include "backend/guest/backup/restore.h"
 
+#include "backend/base/io.h"
 #include "backend/guest/file.h"
 #include "backend/guest/kvm/backup/live.h"
 #include "backend/guest/kvm/firmware.h"
@@ -100,9 +101,8 @@ static gboolean write_nvram_and_tpm_files(const DefineContext *defining, GError 
         g_autofree char *directory = g_path_get_dirname(path);
         g_autoptr(GError) failure = NULL;
         (void)guest_directories_make(directory); /* the write below reports any error */
-        if (!g_file_set_contents_full(path, g_bytes_get_data(defining->contents[i], NULL),
-                                      (gssize)g_bytes_get_size(defining->contents[i]),
-                                      G_FILE_SET_CONTENTS_CONSISTENT, 0600, &failure))
+        if (!io_replace_path(path, g_bytes_get_data(defining->contents[i], NULL),
+                             (gssize)g_bytes_get_size(defining->contents[i]), 0600, &failure))
             return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be written: %s", path,
                              failure->message);
     }

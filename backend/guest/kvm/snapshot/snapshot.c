@@ -1,6 +1,7 @@
 /* Taking and deleting a VM's snapshots, and recovering from a crash: see snapshots.h. */
 #include "backend/guest/kvm/snapshot/operation.h"
 
+#include "backend/base/io.h"
 #include "backend/guest/backup/snapshots.h"
 #include "backend/guest/file.h"
 #include "backend/guest/kvm/backup/fleecing.h"
@@ -65,9 +66,7 @@ static gboolean copy_state_file(const char *own, const char *saved, gboolean bac
     if (!guest_directories_make(directory))
         return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot create %s", directory);
     if (g_file_get_contents(from, &content, &length, &failure) &&
-        g_file_set_contents_full(to, content, (gssize)length,
-                                 G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE,
-                                 0600, &failure))
+        io_replace_path(to, content, (gssize)length, 0600, &failure))
         return TRUE;
     return wire_fail(error, WIRE_ERROR_STORAGE,
                      "cannot copy the UEFI variables or the TPM's state: %s", failure->message);

@@ -17,9 +17,7 @@ gboolean lxc_snapshot_write_file(const char *directory, const char *name, const 
 {
     g_autofree char *path = g_build_filename(directory, name, NULL);
     g_autoptr(GError) failure = NULL;
-    const GFileSetContentsFlags flags =
-        G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE;
-    return !text || g_file_set_contents_full(path, text, -1, flags, 0640, &failure) ||
+    return !text || io_replace_path(path, text, -1, 0640, &failure) ||
            wire_fail(error, WIRE_ERROR_STORAGE, "%s", failure->message);
 }
 

@@ -345,8 +345,7 @@ gboolean lxc_reboot_save_start_config(const char *native, pid_t init, const char
     g_autofree char *text = g_strconcat(monitor, config, NULL);
     g_autoptr(GError) failure = NULL;
     (void)g_mkdir_with_parents(directory, 0700); /* the write below reports any error */
-    return g_file_set_contents_full(path, text, -1, G_FILE_SET_CONTENTS_CONSISTENT, 0600,
-                                    &failure) ||
+    return io_replace_path(path, text, -1, 0600, &failure) ||
            wire_fail(error, WIRE_ERROR_STORAGE,
                      "the change would not outlast a reboot, because it could not be saved: %s",
                      failure->message);

@@ -90,7 +90,7 @@ static gboolean write_file(const char *path, const char *data, gsize size, mode_
     if (!make_parent(path, error))
         return FALSE;
 
-    if (!g_file_set_contents(path, data, (gssize)size, error))
+    if (!io_replace_path(path, data, (gssize)size, 0644, error))
         return FALSE;
 
     if (chmod(path, mode) != 0)
