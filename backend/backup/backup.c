@@ -18,6 +18,7 @@ BackupWriter *backup_writer_new(BackupStore *store, const char *group, const Job
 {
     if (!backup_group_is_valid(group))
         return wire_fail_null(error, WIRE_ERROR_PARAMS, "invalid backup group name %s", group);
+
     g_autoptr(GPtrArray) present = backup_list(store, group, error);
     gint64 earliest = 0;
     if (!present)
@@ -25,6 +26,7 @@ BackupWriter *backup_writer_new(BackupStore *store, const char *group, const Job
     PTR_EACH (const Backup, other, present)
         if (!other->future)
             earliest = MAX(earliest, other->time + 1);
+
     const Backup *newest = present->len ? present->pdata[0] : NULL;
     g_autoptr(GError) failure = NULL;
     BackupSession *session = store->ops->open_writer(store, group, earliest, job, &failure);
@@ -36,17 +38,20 @@ BackupWriter *backup_writer_new(BackupStore *store, const char *group, const Job
             store->label, newest->name);
     if (!session)
         return wire_pass_null(error, &failure);
+
     if (newest && newest->future)
         job_warn(job,
                  "the backup %s is dated in the future, and retention ignores it: check this "
                  "node's clock, and delete that backup if the clock is right",
                  newest->name);
+
     session->key = store->key;
     if (!store->key && newest && backup_is_encrypted(newest->manifest)) {
         job_warn(job, "this backup is not encrypted, unlike the last one: if it should be, see "
                       "'gantry backup encrypt'");
         job_offer_remedy(job, REMEDY("backup.encrypt"));
     }
+
     return g_memdup2(&(BackupWriter){session, json_array()}, sizeof(BackupWriter));
 }
 
@@ -88,9 +93,11 @@ static gboolean add_blob_to_backup(BackupWriter *writer, const char *name, const
     if (length > BACKUP_FILE_MAX)
         return wire_fail(error, WIRE_ERROR_LIMIT, "%s is too large for a backup: %zu bytes",
                          name, length);
+
     g_autoptr(GBytes) blob = encode_blob(writer->session->key, data, length);
     if (!writer->session->store->ops->put_blob(writer->session, name, blob, secret, error))
         return FALSE;
+
     chunk_digest_compute(g_bytes_get_data(blob, NULL), g_bytes_get_size(blob), &sum);
     add_manifest_entry(writer, name, g_bytes_get_size(blob), &sum);
     return TRUE;
@@ -141,6 +148,7 @@ gboolean backup_writer_finish(BackupWriter *writer, const json_t *unprotected, G
         "{s:s,s:s,s:I,s:O,s:o,s:n}", "backup-type", last[-2], "backup-id", last[-1],
         "backup-time", (json_int_t)backup_time_parse(*last), "files", writer->files,
         "unprotected", unprotected ? json_deep_copy(unprotected) : json_object(), "signature");
+
     if (key) {
         char signature[CHUNK_DIGEST_TEXT];
         backup_key_sign(key, manifest, signature);
@@ -148,6 +156,7 @@ gboolean backup_writer_finish(BackupWriter *writer, const json_t *unprotected, G
         wire_set_string(json_object_get(manifest, "unprotected"), "key-fingerprint",
                         key->fingerprint);
     }
+
     g_autoptr(GBytes) blob = backup_manifest_encode(manifest);
     return writer->session->store->ops->finish(writer->session, blob, error);
 }
@@ -160,6 +169,7 @@ gboolean backup_protect(BackupStore *store, const char *name, const Job *job, GE
             return TRUE;
         if (wire_error_code(failure) != WIRE_ERROR_BUSY)
             return wire_pass(error, &failure);
+
         job_report_progress(job, -1,
                             "waiting to protect the backup, which is being verified or read");
     } while (wait_sleep_cancellable(job, G_USEC_PER_SEC, error));

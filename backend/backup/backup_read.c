@@ -27,6 +27,7 @@ static GBytes *decode_blob(const BackupKey *key, GBytes *blob, const char *name,
     if (blob_decode(key, g_bytes_get_data(blob, NULL), g_bytes_get_size(blob), usual,
                     sizeof usual, &size, NULL))
         return g_bytes_new(usual, size);
+
     g_autofree guint8 *data = g_malloc(BACKUP_FILE_MAX);
     if (blob_decode(key, g_bytes_get_data(blob, NULL), g_bytes_get_size(blob), data,
                     BACKUP_FILE_MAX, &size, error))
@@ -43,6 +44,7 @@ static gboolean manifest_is_valid(const json_t *manifest, const char *name)
     if (!backup_name_split(name, &group, &time, NULL) || !g_str_has_suffix(group, end) ||
         fields.time != time || !json_is_array(fields.files))
         return FALSE;
+
     JSON_EACH (entry, fields.files) {
         const ManifestFile file = manifest_file(entry);
         const char *named = WIRE_OR(file, filename, "");
@@ -58,6 +60,7 @@ json_t *backup_manifest_parse(GBytes *blob, const char *name, GError **error)
     g_autoptr(GBytes) text = decode_blob(NULL, blob, name, BACKUP_MANIFEST, error);
     if (!text)
         return NULL;
+
     g_autoptr(json_t) manifest = json_loadb(
         g_bytes_get_data(text, NULL), g_bytes_get_size(text), JSON_REJECT_DUPLICATES, NULL);
     if (manifest && manifest_is_valid(manifest, name))
@@ -73,9 +76,12 @@ static const json_t *find_file(const json_t *manifest, const char *file)
 
 gint64 backup_file_size(const json_t *manifest, const char *file)
 {
+    if (file) {
+        const ManifestFile entry = manifest_file(find_file(manifest, file));
+        return WIRE_OR(entry, size, -1);
+    }
+
     guint64 all = 0;
-    if (file)
-        return WIRE_OR(manifest_file(find_file(manifest, file)), size, -1);
     WIRE_EACH (manifest_file, one, backup_manifest(manifest).files)
         all += (guint64)one.size;
     return (gint64)MIN(all, G_MAXINT64);
@@ -128,7 +134,9 @@ Backup *backup_new(const char *group, gint64 time, GBytes *manifest)
     backup->name = backup_name_from_group_and_time(group, time);
     backup->group = g_strdup(group);
     backup->time = time;
-    backup->manifest = manifest ? backup_manifest_parse(manifest, backup->name, &error) : NULL;
+
+    if (manifest)
+        backup->manifest = backup_manifest_parse(manifest, backup->name, &error);
     backup->problem = error ? g_strdup(error->message) : NULL;
     return backup;
 }
@@ -137,6 +145,7 @@ void backup_free(Backup *backup)
 {
     if (!backup)
         return;
+
     json_decref(backup->manifest);
     g_free(backup->problem);
     g_free(backup->name);
@@ -178,8 +187,11 @@ static GBytes *fetch_backup_file(const BackupReader *reader, const char *file, s
     if (reader->manifest && !backup_reader_has_file(reader, file))
         return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "the backup %s has no %s",
                               session->name, file);
+
     GBytes *bytes = session->store->ops->get_file(session, file, max, error);
-    return bytes ? bytes : wire_fail_prefix_null(error, "backup %s: ", session->name);
+    if (!bytes)
+        return wire_fail_prefix_null(error, "backup %s: ", session->name);
+    return bytes;
 }
 
 /* Finds the key by the manifest's signature, as the oldest Proxmox backups have no key
@@ -210,18 +222,26 @@ BackupReader *backup_reader_open_allow_missing_key(BackupStore *store, const cha
 {
     if (!backup_name_split(name, NULL, NULL, error))
         return NULL;
+
     BackupSession *session = store->ops->open_reader(store, name, job, error);
     if (!session)
         return NULL;
+
     g_autoptr(BackupReader) reader = g_new0(BackupReader, 1);
     reader->session = session;
     backup_damage_watch(session, job);
+
     g_autoptr(GBytes) blob =
         fetch_backup_file(reader, BACKUP_MANIFEST, blob_max_size(BACKUP_FILE_MAX), error);
-    reader->manifest = blob ? backup_manifest_parse(blob, name, error) : NULL;
-    return reader->manifest && find_key_that_signed_manifest(reader, error)
-               ? g_steal_pointer(&reader)
-               : NULL;
+    if (!blob)
+        return NULL;
+    reader->manifest = backup_manifest_parse(blob, name, error);
+    if (!reader->manifest)
+        return NULL;
+
+    if (!find_key_that_signed_manifest(reader, error))
+        return NULL;
+    return g_steal_pointer(&reader);
 }
 
 gboolean backup_reader_lacks_key(const BackupReader *reader)
@@ -234,15 +254,19 @@ BackupReader *backup_reader_open(BackupStore *store, const char *name, const Job
 {
     g_autoptr(BackupReader) reader =
         backup_reader_open_allow_missing_key(store, name, job, error);
-    const char *fingerprint = reader ? backup_signing_key_fingerprint(reader->manifest) : NULL;
-    if (reader && backup_reader_lacks_key(reader))
+    if (!reader)
+        return NULL;
+
+    const char *fingerprint = backup_signing_key_fingerprint(reader->manifest);
+    if (backup_reader_lacks_key(reader))
         return wire_fail_remedy_null(
             error, REMEDY("backup.key_import"), WIRE_ERROR_STATE, NULL,
             "the backup %s is encrypted with %s%.*s, which this node does not "
             "have: add its key file with 'gantry backup key-import'",
             name, fingerprint ? "the key " : "a key", BACKUP_KEY_SHORT,
             fingerprint ? fingerprint : "");
-    if (reader && store->key && !reader->session->key)
+
+    if (store->key && !reader->session->key)
         job_warn(job,
                  "the backup %s is not signed with a key of this cluster, so anyone with write "
                  "access to %s could have made it",
@@ -269,12 +293,15 @@ static gboolean verify_checksum(const BackupReader *reader, const char *file,
                                 const ChunkDigest *sum, GError **error)
 {
     char text[CHUNK_DIGEST_TEXT];
-    const char *listed = WIRE_OR(manifest_file(find_file(reader->manifest, file)), csum, "");
     chunk_digest_to_hex(sum, text);
-    return g_ascii_strcasecmp(listed, text) == 0 ||
-           wire_fail(error, WIRE_ERROR_PARSE,
-                     "%s of the backup %s is damaged: its checksum does not match the manifest",
-                     file, reader->session->name);
+
+    const ManifestFile entry = manifest_file(find_file(reader->manifest, file));
+    if (g_ascii_strcasecmp(WIRE_OR(entry, csum, ""), text) != 0)
+        return wire_fail(
+            error, WIRE_ERROR_PARSE,
+            "%s of the backup %s is damaged: its checksum does not match the manifest", file,
+            reader->session->name);
+    return TRUE;
 }
 
 /* Takes ownership of *failure, and returns NULL. */
@@ -305,8 +332,9 @@ GBytes *backup_reader_read_raw_blob(const BackupReader *reader, const char *file
 GBytes *backup_reader_read_blob(const BackupReader *reader, const char *file, GError **error)
 {
     g_autoptr(GBytes) blob = backup_reader_read_raw_blob(reader, file, error);
-    return blob ? decode_blob(reader->session->key, blob, reader->session->name, file, error)
-                : NULL;
+    if (!blob)
+        return NULL;
+    return decode_blob(reader->session->key, blob, reader->session->name, file, error);
 }
 
 static BackupIndex *read_index(const BackupReader *reader, const char *file, GError **error)
@@ -315,14 +343,17 @@ static BackupIndex *read_index(const BackupReader *reader, const char *file, GEr
     g_autoptr(GBytes) bytes = fetch_backup_file(reader, file, INDEX_FILE_MAX, error);
     if (!bytes)
         return NULL;
+
     g_autoptr(BackupIndex) index =
         backup_index_parse(g_bytes_get_data(bytes, NULL), g_bytes_get_size(bytes), error);
     if (!index)
         return wire_fail_prefix_null(error, "%s of the backup %s: ", file,
                                      reader->session->name);
+
     backup_index_checksum(index, &sum);
     if (!verify_checksum(reader, file, &sum, error))
         return NULL;
+
     /* The checksum covers only the chunks, so check the size and the index type separately. */
     if (backup_file_size(reader->manifest, file) != (gint64)index->size ||
         index->fixed != g_str_has_suffix(file, ".fidx"))
@@ -330,6 +361,7 @@ static BackupIndex *read_index(const BackupReader *reader, const char *file, GEr
             error, WIRE_ERROR_PARSE,
             "%s of the backup %s is damaged: its size or type does not match the manifest",
             file, reader->session->name);
+
     if (g_str_equal(manifest_file(find_file(reader->manifest, file)).crypt_mode, "encrypt"))
         index->key = reader->session->key;
     return g_steal_pointer(&index);

@@ -50,6 +50,7 @@ static ZSTD_CCtx *get_compressor(void)
     ZSTD_CCtx *context = g_private_get(&cached);
     if (context)
         return context;
+
     if (!(context = ZSTD_createCCtx()))
         g_error("out of memory for zstd");
     (void)ZSTD_CCtx_setParameter(context, ZSTD_c_compressionLevel, LEVEL);
@@ -85,8 +86,10 @@ size_t blob_encode(const BackupKey *key, void *blob, const void *data, size_t le
         if (length > 0)
             memcpy(payload, data, length);
     }
+
     if (key)
         backup_key_encrypt_data(key, (guint8 *)blob + BLOB_HEAD, size);
+
     memcpy(blob, magics[kind], MAGIC);
     bytes_put_le((guint8 *)blob + MAGIC, 4, libdeflate_crc32(0, payload, size));
     return head + size;
@@ -106,10 +109,12 @@ gboolean blob_decode(const BackupKey *key, const void *blob, size_t length, void
 {
     if (!blob_is_intact(blob, length))
         return wire_fail(error, WIRE_ERROR_PARSE, "the data is damaged: its checksum is wrong");
+
     Kind kind = detect_blob_kind(blob, length);
     const gboolean compressed = kind == COMPRESSED || kind == COMPRESSED_ENCRYPTED;
     const guint8 *payload = (const guint8 *)blob + BLOB_HEAD;
     size_t found = length - BLOB_HEAD;
+
     g_autofree guint8 *clear = NULL;
     if (blob_is_encrypted(blob, length)) {
         if (!key)
@@ -122,6 +127,7 @@ gboolean blob_decode(const BackupKey *key, const void *blob, size_t length, void
                              "the data is damaged: the backup's key does not decrypt it");
         payload = clear;
     }
+
     if (compressed)
         found = ZSTD_decompressDCtx(get_decompressor(), data, capacity, payload, found);
     else if (found <= capacity && found > 0)
@@ -129,6 +135,7 @@ gboolean blob_decode(const BackupKey *key, const void *blob, size_t length, void
     if ((compressed && ZSTD_isError(found)) || found > capacity)
         return wire_fail(error, WIRE_ERROR_PARSE,
                          "the data is damaged, or exceeds the limit of %zu bytes", capacity);
+
     *size = found;
     return TRUE;
 }

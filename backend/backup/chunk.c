@@ -37,10 +37,12 @@ static gboolean decode_chunk(const BackupSession *session, GBytes *encoded,
     const BackupKey *key = blob_is_encrypted(blob, stored) ? session->key : NULL;
     if (!blob_decode(key, blob, stored, data, length, &size, error))
         return FALSE;
+
     backup_key_hash_chunk(key, data, size, &found);
-    return (size == length && chunk_digest_equal(&found, digest)) ||
-           wire_fail(error, WIRE_ERROR_PARSE,
-                     "the chunk is damaged: its data does not match its digest");
+    if (size != length || !chunk_digest_equal(&found, digest))
+        return wire_fail(error, WIRE_ERROR_PARSE,
+                         "the chunk is damaged: its data does not match its digest");
+    return TRUE;
 }
 
 /* Verifies a chunk so that corruption does not spread to a copy. Without the key, only the

@@ -38,11 +38,13 @@ static gboolean store_chunk(const ChunkWriter *packer, ChunkJob *piece, ChunkPut
     ChunkDigest *digest = &piece->digest;
     if (!backup_store_check_chunk_size(packer->session->store, piece->index, error))
         return FALSE;
+
     if (!piece->has_digest)
         backup_key_hash_chunk(packer->session->key, piece->buffer, piece->length, digest);
     if (piece->has_previous && chunk_digest_equal(digest, &piece->previous) &&
         packer->ops->has_chunk(packer->session, digest))
         return TRUE;
+
     const BackupChunk chunk = {*digest, piece->length, piece->buffer, .reread = piece->reread,
                                .index = piece->index};
     return packer->ops->put_chunk(packer->session, &chunk, put, error);
@@ -65,7 +67,9 @@ static void hash_chunk_batch(const ChunkWriter *packer, ChunkJob *pieces)
     ChunkJob *piece = pieces;
     for (size_t lane = 0; lane < SHA256_LANES; lane++, piece = piece->next)
         chunks[lane] = piece->buffer;
+
     backup_key_hash_chunks_multibuffer(packer->session->key, chunks, pieces->length, digests);
+
     piece = pieces;
     for (size_t lane = 0; lane < SHA256_LANES; lane++, piece = piece->next) {
         piece->digest = digests[lane];
@@ -113,6 +117,7 @@ ChunkWriter *chunk_writer_new(BackupSession *session, guint threads)
     if (threads == 0)
         threads =
             MIN(g_get_num_processors() + 1 /* a thread may be waiting on I/O */, THREADS_MAX);
+
     packer->session = session;
     packer->ops = session->store->ops;
     packer->buffers = threads + 3; /* an archive's three streams each hold a buffer */
@@ -127,6 +132,7 @@ void chunk_writer_free(ChunkWriter *packer)
 {
     if (!packer)
         return;
+
     (void)chunk_writer_flush(packer, NULL);
     g_thread_pool_free(packer->pool, FALSE, TRUE);
     g_ptr_array_unref(packer->idle);
@@ -150,6 +156,7 @@ guint8 *chunk_writer_acquire_buffer(ChunkWriter *packer, GError **error)
         g_cond_wait(&packer->changed, &packer->mutex);
     if (has_chunk_writer_failed(packer, error))
         return NULL;
+
     if (packer->idle->len > 0)
         return g_ptr_array_steal_index_fast(packer->idle, packer->idle->len - 1);
     packer->buffers--;
@@ -172,6 +179,7 @@ static void add_chunk_to_hash_batch(ChunkWriter *packer, ChunkJob *piece)
         queue_each_chunk_job_of_batch(packer, g_steal_pointer(&packer->batch));
     piece->next = packer->batch;
     packer->batch = piece;
+
     size_t count = 0;
     for (; piece; piece = piece->next)
         count++;
@@ -182,6 +190,7 @@ static void add_chunk_to_hash_batch(ChunkWriter *packer, ChunkJob *piece)
 static void queue_chunk(ChunkWriter *packer, ChunkJob piece, gboolean append)
 {
     const gboolean gathers = !append && sha256_has_multibuffer();
+
     g_mutex_lock(&packer->mutex);
     if (append)
         piece.position = backup_index_append(piece.index, piece.length);
@@ -191,6 +200,7 @@ static void queue_chunk(ChunkWriter *packer, ChunkJob piece, gboolean append)
     }
     packer->busy++;
     g_mutex_unlock(&packer->mutex);
+
     if (gathers)
         add_chunk_to_hash_batch(packer, g_memdup2(&piece, sizeof piece));
     else
@@ -241,6 +251,7 @@ gboolean chunk_writer_put_zero_chunk(ChunkWriter *packer, BackupIndex *index, gu
         packer->zeros = digest;
         packer->zeros_length = length;
     }
+
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&packer->mutex);
     packer->stats.stored += put.stored;
     *backup_index_digest_at(index, position) = digest;

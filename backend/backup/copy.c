@@ -56,21 +56,33 @@ static void load_previous_chunk_map(const CopyState *state)
     const BackupKey *key = state->writer.session->key;
     g_autoptr(BackupReader) theirs =
         backup_reader_open_allow_missing_key(copy->to, copy->previous, copy->job, NULL);
-    g_autoptr(BackupReader) ours =
-        theirs && key
-            ? backup_reader_open_allow_missing_key(copy->from, copy->previous, copy->job, NULL)
-            : NULL;
-    if (!theirs || (key && (!ours || !is_encrypted_copy_of(ours, theirs, key))))
+    if (!theirs)
         return;
+
+    g_autoptr(BackupReader) ours = NULL;
+    if (key) {
+        ours =
+            backup_reader_open_allow_missing_key(copy->from, copy->previous, copy->job, NULL);
+        if (!ours || !is_encrypted_copy_of(ours, theirs, key))
+            return;
+    }
+
     WIRE_EACH (manifest_file, entry, backup_manifest(theirs->manifest).files) {
         const char *file = entry.filename;
-        g_autoptr(BackupIndex) target = g_str_has_suffix(file, ".blob")
-                                            ? NULL
-                                            : backup_reader_read_index(theirs, file, NULL);
-        g_autoptr(BackupIndex) plain =
-            target && ours ? backup_reader_read_index(ours, file, NULL) : NULL;
+        if (g_str_has_suffix(file, ".blob"))
+            continue;
+        g_autoptr(BackupIndex) target = backup_reader_read_index(theirs, file, NULL);
+        if (!target)
+            continue;
+
+        g_autoptr(BackupIndex) plain = NULL;
+        if (ours)
+            plain = backup_reader_read_index(ours, file, NULL);
         const BackupIndex *source = ours ? plain : target;
-        for (guint k = 0; source && target && k < MIN(source->count, target->count); k++)
+        if (!source)
+            continue;
+
+        for (guint k = 0; k < MIN(source->count, target->count); k++)
             chunk_table_add(state->copied, backup_index_digest_at(source, k),
                             backup_index_digest_at(target, k), sizeof(ChunkDigest));
     }
@@ -85,6 +97,7 @@ static gboolean reuse_chunk_if_already_copied(CopyState *state, ChunkDigest *dig
     const ChunkDigest *copied = g_hash_table_lookup(state->copied, digest);
     if (!copied || !session->store->ops->has_chunk(session, copied))
         return FALSE;
+
     *digest = *copied;
     return TRUE;
 }
@@ -94,14 +107,18 @@ static gboolean send_chunk(CopyState *state, ChunkDigest *digest, size_t length,
     BackupSession *session = state->writer.session;
     g_autofree guint8 *data = session->key ? g_malloc(length) : NULL;
     BackupChunk chunk = {*digest, length, data, state->reader->session, .index = state->index};
-    ChunkPut put = {0};
-    if (data && !backup_chunk_read(chunk.from, digest, data, length, error))
-        return FALSE;
-    if (data)
+    if (data) {
+        if (!backup_chunk_read(chunk.from, digest, data, length, error))
+            return FALSE;
         backup_key_hash_chunk(session->key, data, length, &chunk.digest);
-    if (!session->store->ops->put_chunk(session, &chunk, &put, error) ||
-        !wait_for_rate_limit(state->copy->job, &state->limit, put.stored, error))
+    }
+
+    ChunkPut put = {0};
+    if (!session->store->ops->put_chunk(session, &chunk, &put, error))
         return FALSE;
+    if (!wait_for_rate_limit(state->copy->job, &state->limit, put.stored, error))
+        return FALSE;
+
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&state->mutex);
     chunk_table_add(state->copied, digest, &chunk.digest, sizeof chunk.digest);
     state->stats.chunks += put.stored > 0;
@@ -114,12 +131,14 @@ static gboolean report_progress_and_check_cancel(CopyState *state, size_t length
                                                  GError **error)
 {
     const BackupCopy *copy = state->copy;
+
     g_mutex_lock(&state->mutex);
     state->done += (double)length;
     double share =
         state->done / (double)MAX(backup_file_size(state->reader->manifest, NULL), 1);
     job_report_progress(copy->job, copy->start + (copy->end - copy->start) * share, copy->name);
     g_mutex_unlock(&state->mutex);
+
     return job_may_continue(copy->job, error);
 }
 
@@ -148,11 +167,14 @@ static gboolean copy_index_and_chunks(CopyState *state, const char *file, GError
     g_autoptr(BackupIndex) index = backup_reader_read_index(state->reader, file, error);
     if (!index || !backup_store_check_chunk_size(state->copy->to, index, error))
         return FALSE;
+
     backup_writer_begin_index(&state->writer, file);
     state->index = index;
     state->next = 0;
-    return parallel_run(&work, state, error) &&
-           backup_writer_add_index(&state->writer, file, index, error);
+    if (!parallel_run(&work, state, error))
+        return FALSE;
+
+    return backup_writer_add_index(&state->writer, file, index, error);
 }
 
 /* Copies a blob. Which blobs hold secrets is not known here, so all are stored as secret. */
@@ -177,11 +199,13 @@ static gboolean finish_backup_copy(CopyState *state, GError **error)
     backup_mark_as_copy(manifest);
     json_t *unprotected = json_object_get(manifest, "unprotected");
     (void)json_object_del(unprotected, "verify_state");
+
     if (session->key) {
         backup_key_sign(session->key, manifest, signature);
         json_object_set_new(unprotected, ORIGINAL, json_string(signature));
         return backup_writer_finish(&state->writer, unprotected, error);
     }
+
     g_autoptr(GBytes) blob = backup_manifest_encode(manifest);
     return session->store->ops->finish(session, blob, error);
 }
@@ -190,11 +214,16 @@ static gboolean copy_files(CopyState *state, GError **error)
 {
     if (state->copy->previous)
         load_previous_chunk_map(state);
-    WIRE_EACH (manifest_file, file, backup_manifest(state->reader->manifest).files)
-        if (g_str_has_suffix(file.filename, ".blob")
-                ? !copy_blob(state, file.filename, error)
-                : !copy_index_and_chunks(state, file.filename, error))
+
+    WIRE_EACH (manifest_file, file, backup_manifest(state->reader->manifest).files) {
+        if (g_str_has_suffix(file.filename, ".blob")) {
+            if (!copy_blob(state, file.filename, error))
+                return FALSE;
+        } else if (!copy_index_and_chunks(state, file.filename, error)) {
             return FALSE;
+        }
+    }
+
     return finish_backup_copy(state, error);
 }
 
@@ -203,18 +232,22 @@ gboolean backup_copy_between_stores(const BackupCopy *copy, BackupCopyStats *sta
 {
     g_autoptr(BackupReader) reader =
         backup_reader_open_allow_missing_key(copy->from, copy->name, copy->job, error);
-    BackupSession *session =
-        reader ? copy->to->ops->open_copy(copy->to, copy->name, copy->job, error) : NULL;
+    if (!reader)
+        return FALSE;
+    BackupSession *session = copy->to->ops->open_copy(copy->to, copy->name, copy->job, error);
     if (!session)
         return FALSE;
+
     session->key = backup_is_encrypted(reader->manifest) ? NULL : copy->to->key;
     g_autoptr(json_t) files = json_array();
     g_autoptr(GHashTable) copied = chunk_table_new();
     CopyState state = {copy, reader, {session, files}, {.rate = copy->limit}, .copied = copied};
+
     g_mutex_init(&state.mutex);
     gboolean ok = copy_files(&state, error);
     g_mutex_clear(&state.mutex);
     copy->to->ops->close_session(session);
+
     stats->chunks += state.stats.chunks;
     stats->bytes += state.stats.bytes;
     return ok;

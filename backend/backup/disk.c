@@ -34,11 +34,13 @@ static gboolean read_chunk(DiskReader *reader, ChunkWriter *packer, BackupIndex 
     guint8 *buffer = chunk_writer_acquire_buffer(packer, error);
     if (!buffer)
         return FALSE;
+
     if (!disk_reader_read(reader, backup_index_chunk_offset(index, position), buffer, length,
                           error)) {
         chunk_writer_release_buffer(packer, buffer);
         return FALSE;
     }
+
     chunk_writer_put_chunk(packer, index, position, buffer, length, before);
     job_throttle(reader->server.job, length);
     return TRUE;
@@ -50,12 +52,14 @@ static const ChunkDigest *previous_backup_chunk_digest(const BackupIndex *index,
                                                        const BackupIndex *previous,
                                                        guint position)
 {
-    return previous && previous->fixed && previous->chunk_size == index->chunk_size &&
-                   position < previous->count &&
-                   backup_index_chunk_length(previous, position) ==
-                       backup_index_chunk_length(index, position)
-               ? backup_index_digest_at(previous, position)
-               : NULL;
+    if (!previous || !previous->fixed || previous->chunk_size != index->chunk_size)
+        return NULL;
+    if (position >= previous->count)
+        return NULL;
+    if (backup_index_chunk_length(previous, position) !=
+        backup_index_chunk_length(index, position))
+        return NULL;
+    return backup_index_digest_at(previous, position);
 }
 
 static gboolean read_chunks(DiskReader *reader, ChunkWriter *packer, const guint8 *wanted,
@@ -66,6 +70,7 @@ static gboolean read_chunks(DiskReader *reader, ChunkWriter *packer, const guint
         const ChunkDigest *last = previous_backup_chunk_digest(index, previous, i);
         if (!job_may_continue(reader->server.job, error))
             return FALSE;
+
         if (wanted[i]) {
             if (!read_chunk(reader, packer, index, i, last, error))
                 return FALSE;
@@ -75,6 +80,7 @@ static gboolean read_chunks(DiskReader *reader, ChunkWriter *packer, const guint
         } else if (!chunk_writer_put_zero_chunk(packer, index, i, error)) {
             return FALSE;
         }
+
         disk_report_progress(&reader->server, "saving", backup_index_chunk_offset(index, i),
                              index->size);
     }
@@ -88,6 +94,7 @@ BackupIndex *disk_back_up(const DiskServer *server, ChunkWriter *packer,
     g_auto(DiskReader) reader = {0};
     if (!disk_reader_open(&reader, server, bitmap, error))
         return NULL;
+
     const guint64 size = reader.size;
     if (size > (guint64)server->chunk_size * CHUNK_COUNT_MAX)
         return wire_fail_null(
@@ -95,12 +102,15 @@ BackupIndex *disk_back_up(const DiskServer *server, ChunkWriter *packer,
             "%s is too large: a backup in chunks of %u MiB holds a disk of %u TiB",
             server->what, server->chunk_size >> 20,
             (server->chunk_size >> 20) * (CHUNK_COUNT_MAX >> 20));
-    if (!size ||
-        (bitmap && (!previous || !previous->fixed ||
-                    previous->chunk_size != server->chunk_size || previous->size != size)))
+
+    const gboolean same_layout = previous && previous->fixed &&
+                                 previous->chunk_size == server->chunk_size &&
+                                 previous->size == size;
+    if (!size || (bitmap && !same_layout))
         return wire_fail_null(
             error, WIRE_ERROR_UNAVAILABLE,
             "cannot back up %s: its size or its dirty bitmap is not as expected", server->what);
+
     g_autoptr(BackupIndex) index = backup_index_new_fixed(size, server->chunk_size);
     g_autofree guint8 *chunks = g_malloc0(index->count);
     DiskStats found = {.size = size};
@@ -110,6 +120,7 @@ BackupIndex *disk_back_up(const DiskServer *server, ChunkWriter *packer,
         (void)chunk_writer_flush(packer, NULL);
         return NULL;
     }
+
     *stats = found;
     return g_steal_pointer(&index);
 }
@@ -281,6 +292,7 @@ static gboolean next_chunk(gpointer user, gpointer item, GError **error)
     const BackupIndex *index = restore->index;
     if (restore->next == index->count)
         return FALSE;
+
     disk_report_progress(restore->server, "restoring",
                          backup_index_chunk_offset(index, restore->next), index->size);
     *(guint *)item = restore->next++;

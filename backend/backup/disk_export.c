@@ -53,6 +53,7 @@ static gboolean negotiate_nbd(const DiskExport *export, int client)
     guint8 flags[4], head[16], data[OPTION_MAX], reply[134] = {0};
     if (!io_send_all(client, "NBDMAGICIHAVEOPT\0\3", 18) || !io_read_all(client, flags, 4))
         return FALSE;
+
     while (io_read_all(client, head, sizeof head) && bytes_get_be(head, 8) == OPTION_MAGIC &&
            bytes_get_be(head + 12, 4) <= OPTION_MAX &&
            io_read_all(client, data, bytes_get_be(head + 12, 4))) {
@@ -63,6 +64,7 @@ static gboolean negotiate_nbd(const DiskExport *export, int client)
             bytes_put_be(reply + 8, 2, 3); /* NBD flags: HAS_FLAGS, READ_ONLY */
             return io_send_all(client, reply, flags[3] & FLAG_NO_ZEROES ? 10 : sizeof reply);
         }
+
         bytes_put_be(reply, 8, OPTION_REPLY_MAGIC);
         bytes_put_be(reply + 8, 4, option);
         bytes_put_be(reply + 12, 4, REPLY_UNSUPPORTED);
@@ -81,6 +83,7 @@ static int read_exported_disk_bytes(DiskExport *export, guint64 offset, guint8 *
         return EINVAL;
     if (export->read(export->user, offset, data, length, &failure))
         return 0;
+
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&export->mutex);
     g_clear_error(&export->failure);
     export->failure = failure;
@@ -186,12 +189,14 @@ DiskExport *disk_export_start_concurrent(guint64 size, DiskExportRead read, gpoi
                            .client = -1};
     g_mutex_init(&export->sending);
     g_mutex_init(&export->mutex);
+
     if (export->listener < 0) {
         wire_error_set_errno(error, WIRE_ERROR_FAILED, "cannot export a disk over NBD at %s",
                              path);
         disk_export_stop(export);
         return NULL;
     }
+
     export->thread = g_thread_new("disk-export", run_nbd_accept_loop, export);
     return export;
 }
@@ -201,6 +206,7 @@ static ChunkReader *get_cached_chunk_reader(ChunkCache *chunks, guint position)
     size_t at = 0;
     while (at < CACHED_CHUNKS - 1 && chunks->slots[at].position != position)
         at++;
+
     const Slot slot = {chunks->slots[at].reader, position};
     memmove(chunks->slots + 1, chunks->slots, at * sizeof slot);
     chunks->slots[0] = slot;
@@ -236,12 +242,14 @@ DiskExport *disk_export_start(BackupSession *session, BackupIndex *index, const 
     chunks->index = index;
     for (size_t i = 0; i < CACHED_CHUNKS; i++)
         chunks->slots[i] = (Slot){chunk_reader_new(session, index), G_MAXUINT};
-    DiskExport *export =
-        index->fixed
-            ? disk_export_start_with_callback(index->size, read_chunks, chunks, path, error)
-            : wire_fail_null(error, WIRE_ERROR_FAILED,
-                             "cannot export a disk over NBD at %s: %s", path,
-                             g_strerror(EINVAL));
+
+    DiskExport *export = NULL;
+    if (index->fixed)
+        export = disk_export_start_with_callback(index->size, read_chunks, chunks, path, error);
+    else
+        wire_error_set(error, WIRE_ERROR_FAILED, "cannot export a disk over NBD at %s: %s",
+                       path, g_strerror(EINVAL));
+
     if (export)
         export->chunks = chunks;
     else

@@ -58,6 +58,7 @@ static guint hash_digest_as_table_key(gconstpointer digest)
     guint64 words[sizeof(ChunkDigest) / sizeof(guint64)];
     if (g_once_init_enter(&seed))
         g_once_init_leave(&seed, g_random_int() | 1);
+
     guint64 hash = seed;
     memcpy(words, digest, sizeof words);
     for (size_t i = 0; i < G_N_ELEMENTS(words); i++) {
@@ -149,6 +150,7 @@ guint backup_index_find_chunk(const BackupIndex *index, guint64 offset)
 {
     if (index->fixed)
         return (guint)(offset / index->chunk_size);
+
     guint low = 0, high = index->count - 1;
     while (low < high) {
         guint middle = low + (high - low) / 2;
@@ -194,6 +196,7 @@ GBytes *backup_index_serialize(const BackupIndex *index)
     ChunkDigest sum;
     serialize_chunk_index_entries(index, file + HEAD);
     chunk_digest_compute(file + HEAD, length, &sum);
+
     memcpy(file, magics[index->fixed], sizeof magics[0]);
     (void)RAND_bytes(file + UUID, UUID_LENGTH);
     bytes_put_le(file + CREATED, 8, (guint64)index->created);
@@ -222,6 +225,7 @@ static gboolean parse_chunk_index_entries(BackupIndex *index, const guint8 *at)
             g_array_index(index->ends, guint64, i) = index->size = end;
             at += END_LENGTH;
         }
+
         memcpy(backup_index_digest_at(index, i), at, sizeof(ChunkDigest));
         at += sizeof(ChunkDigest);
     }
@@ -233,15 +237,20 @@ static BackupIndex *parse_chunk_index_file(const guint8 *file, size_t length)
     if (length < HEAD)
         return NULL;
     gboolean fixed = memcmp(file, magics[TRUE], sizeof magics[0]) == 0;
-    size_t rest = length - HEAD, count = rest / chunk_index_entry_size(fixed);
-    ChunkDigest sum;
-    if ((!fixed && memcmp(file, magics[FALSE], sizeof magics[0]) != 0) ||
-        rest % chunk_index_entry_size(fixed) != 0 || count > CHUNK_COUNT_MAX ||
-        (fixed && !is_valid_fixed_index_header(file, count)))
+    if (!fixed && memcmp(file, magics[FALSE], sizeof magics[0]) != 0)
         return NULL;
+
+    size_t rest = length - HEAD, count = rest / chunk_index_entry_size(fixed);
+    if (rest % chunk_index_entry_size(fixed) != 0 || count > CHUNK_COUNT_MAX)
+        return NULL;
+    if (fixed && !is_valid_fixed_index_header(file, count))
+        return NULL;
+
+    ChunkDigest sum;
     chunk_digest_compute(file + HEAD, rest, &sum);
     if (memcmp(file + SUM, &sum, sizeof sum) != 0)
         return NULL;
+
     g_autoptr(BackupIndex) index = allocate_chunk_index(fixed, (guint)count);
     index->created = (gint64)bytes_get_le(file + CREATED, 8);
     if (fixed) {
@@ -254,7 +263,8 @@ static BackupIndex *parse_chunk_index_file(const guint8 *file, size_t length)
 BackupIndex *backup_index_parse(const void *data, size_t length, GError **error)
 {
     BackupIndex *index = parse_chunk_index_file(data, length);
-    return index ? index
-                 : wire_fail_null(error, WIRE_ERROR_PARSE,
-                                  "the file is damaged: it is not a chunk index");
+    if (!index)
+        return wire_fail_null(error, WIRE_ERROR_PARSE,
+                              "the file is damaged: it is not a chunk index");
+    return index;
 }

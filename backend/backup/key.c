@@ -64,9 +64,11 @@ BackupKey *backup_key_new(const guint8 bytes[BACKUP_KEY_BYTES])
         memcpy(key->cipher, bytes, sizeof key->cipher);
     else
         require(RAND_priv_bytes(key->cipher, sizeof key->cipher) == 1);
+
     require(PKCS5_PBKDF2_HMAC((const char *)key->cipher, sizeof key->cipher,
                               (const guint8 *)salt, (int)strlen(salt), DERIVED_ROUNDS,
                               EVP_sha256(), sizeof key->derived, key->derived));
+
     chunk_digest_compute(subject, strlen(subject), &input);
     backup_key_hash_chunk(key, input.bytes, sizeof input.bytes, &digest);
     for (size_t i = 0; i < sizeof digest.bytes; i++) /* g_snprintf() cuts off the last colon */
@@ -89,6 +91,7 @@ void backup_key_sign(const BackupKey *key, const json_t *manifest,
     g_autoptr(json_t) covered = json_deep_copy(manifest);
     (void)json_object_del(covered, "unprotected");
     (void)json_object_del(covered, "signature");
+
     g_autofree char *text = json_dumps(covered, JSON_COMPACT | JSON_SORT_KEYS);
     require(HMAC(EVP_sha256(), key->derived, sizeof key->derived, (const guint8 *)text,
                  strlen(text), code.bytes, NULL) != NULL);
@@ -126,6 +129,7 @@ gboolean backup_key_decrypt_data(const BackupKey *key, const guint8 *box, size_t
     int done = 0;
     guint8 tag[BACKUP_KEY_TAG];
     memcpy(tag, box + BACKUP_KEY_NONCE, sizeof tag);
+
     EVP_CIPHER_CTX *context = start_cipher(key, box, FALSE);
     gboolean ok = EVP_CipherUpdate(context, data, &done, box + BOX_HEAD, (int)length) &&
                   EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_GCM_SET_TAG, sizeof tag, tag) &&
@@ -144,17 +148,23 @@ static BackupKey *derive_key_from_passphrase(const json_t *kdf, const char *pass
     const Derivation how = derivation_of(scrypt ? scrypt : json_object_get(kdf, "PBKDF2"));
     gsize length = 0;
     g_autofree guint8 *salt = g_base64_decode(WIRE_OR(how, salt, ""), &length);
+
     g_autoptr(BackupKey) key = g_new0(BackupKey, 1);
-    gboolean ok = scrypt
-                      ? how.p <= SCRYPT_P_MAX &&
-                            EVP_PBE_scrypt(passphrase, strlen(passphrase), salt, length,
-                                           (guint64)how.n, (guint64)how.r, (guint64)how.p,
-                                           SCRYPT_MEMORY_MAX, key->cipher, sizeof key->cipher)
-                      : how.iter > 0 && how.iter <= PBKDF2_ROUNDS_MAX &&
-                            PKCS5_PBKDF2_HMAC(passphrase, (int)strlen(passphrase), salt,
-                                              (int)length, (int)how.iter, EVP_sha256(),
-                                              sizeof key->cipher, key->cipher);
-    return ok ? g_steal_pointer(&key) : NULL;
+    if (scrypt) {
+        if (how.p > SCRYPT_P_MAX)
+            return NULL;
+        if (!EVP_PBE_scrypt(passphrase, strlen(passphrase), salt, length, (guint64)how.n,
+                            (guint64)how.r, (guint64)how.p, SCRYPT_MEMORY_MAX, key->cipher,
+                            sizeof key->cipher))
+            return NULL;
+    } else {
+        if (how.iter <= 0 || how.iter > PBKDF2_ROUNDS_MAX)
+            return NULL;
+        if (!PKCS5_PBKDF2_HMAC(passphrase, (int)strlen(passphrase), salt, (int)length,
+                               (int)how.iter, EVP_sha256(), sizeof key->cipher, key->cipher))
+            return NULL;
+    }
+    return g_steal_pointer(&key);
 }
 
 static BackupKey *fail_invalid_key_file(GError **error)
@@ -174,12 +184,14 @@ static BackupKey *decrypt_key_file(const KeyFile *file, const guint8 *box,
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "passphrase",
                                     "the key file needs its passphrase%s: add '--passphrase -'",
                                     hint);
+
     g_autoptr(BackupKey) lock = derive_key_from_passphrase(file->kdf, passphrase);
     if (!lock)
         return fail_invalid_key_file(error);
     if (!backup_key_decrypt_data(lock, box, sizeof bytes, bytes))
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "passphrase",
                                     "wrong passphrase for the key file%s", hint);
+
     BackupKey *key = backup_key_new(bytes);
     OPENSSL_cleanse(bytes, sizeof bytes);
     return key;
@@ -194,13 +206,18 @@ BackupKey *backup_key_parse(const char *text, const char *passphrase, GError **e
     g_autofree guint8 *data = g_base64_decode(WIRE_OR(file, data, ""), &length);
     if (length != (locked ? BOX_HEAD : 0) + BACKUP_KEY_BYTES)
         return fail_invalid_key_file(error);
-    g_autoptr(BackupKey) key =
-        locked ? decrypt_key_file(&file, data, passphrase, error) : backup_key_new(data);
+
+    g_autoptr(BackupKey) key = NULL;
+    if (locked)
+        key = decrypt_key_file(&file, data, passphrase, error);
+    else
+        key = backup_key_new(data);
     OPENSSL_cleanse(data, length);
     if (!key)
         return NULL;
     if (file.fingerprint && g_ascii_strcasecmp(file.fingerprint, key->fingerprint) != 0)
         return fail_invalid_key_file(error);
+
     g_autoptr(GDateTime) created =
         g_date_time_new_from_iso8601(WIRE_OR(file, created, ""), NULL);
     if (created)
@@ -225,17 +242,20 @@ char *backup_key_serialize(const BackupKey *key, const char *passphrase, GError 
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "passphrase",
                                     "a passphrase must have at least %d characters",
                                     BACKUP_PASSPHRASE_MIN);
+
     g_autoptr(json_t) kdf = passphrase ? new_scrypt_params() : json_null();
     g_autoptr(BackupKey) lock = passphrase ? derive_key_from_passphrase(kdf, passphrase) : NULL;
     if (passphrase && !lock)
         return wire_fail_null(error, WIRE_ERROR_FAILED,
                               "not enough memory on the node to encrypt the key file");
+
     memcpy(box + BOX_HEAD, key->cipher, sizeof key->cipher);
     if (lock)
         backup_key_encrypt_data(lock, box, sizeof key->cipher);
     g_autofree char *data = lock ? g_base64_encode(box, sizeof box)
                                  : g_base64_encode(key->cipher, sizeof key->cipher);
     OPENSSL_cleanse(box, sizeof box);
+
     backup_time_format(key->created, created);
     backup_time_format(wire_now_unix_seconds(), now);
     g_autoptr(json_t) file =

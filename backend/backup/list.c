@@ -13,9 +13,11 @@ static gboolean list_group_backups(BackupStore *store, const char *group, GPtrAr
                                    GError **error)
 {
     const guint first = found->len;
-    if (group ? !store->ops->list(store, group, found, error)
-              : !store->ops->list_brief(store, found, error))
+    if (group && !store->ops->list(store, group, found, error))
         return FALSE;
+    if (!group && !store->ops->list_brief(store, found, error))
+        return FALSE;
+
     const gint64 now = wire_now_unix_seconds();
     for (guint i = first; i < found->len; i++) {
         Backup *backup = found->pdata[i];
@@ -30,10 +32,12 @@ GPtrArray *backup_list(BackupStore *store, const char *group, GError **error)
     g_autoptr(GPtrArray) found = g_ptr_array_new_with_free_func((GDestroyNotify)backup_free);
     if (group && !backup_group_is_valid(group))
         return wire_fail_null(error, WIRE_ERROR_PARAMS, "there are no backups of %s", group);
+
     if (group)
         g_ptr_array_add(groups, g_strdup(group));
     else if (!store->ops->list_groups(store, groups, error))
         return NULL;
+
     for (guint i = 0; i < groups->len && found->len < LIST_MAX; i++)
         if (!list_group_backups(store, groups->pdata[i], found, error))
             return NULL;

@@ -23,11 +23,13 @@ gboolean backup_group_is_valid(const char *group)
 {
     if (strlen(group) > BACKUP_NAME_MAX)
         return FALSE;
+
     g_auto(GStrv) words = g_strsplit(group, "/", 2 * NAMESPACES_MAX + 4);
     guint count = g_strv_length(words);
     if (count < 2 || count % 2 != 0 || count > 2 * NAMESPACES_MAX + 2 ||
         !text_is_any(words[count - 2], "vm", "ct", "host"))
         return FALSE;
+
     for (guint i = 0; i < count; i++)
         if (!backup_name_part_is_valid(words[i], strlen(words[i])) ||
             (i % 2 == 0 && i < count - 2 && !g_str_equal(words[i], "ns")))
@@ -56,6 +58,7 @@ gint64 backup_time_parse(const char *text)
     char again[BACKUP_TIME_LENGTH + 1];
     if (strlen(text) != BACKUP_TIME_LENGTH)
         return 0;
+
     g_autoptr(GDateTime) moment = g_date_time_new_from_iso8601(text, NULL);
     gint64 time = moment ? g_date_time_to_unix(moment) : 0;
     backup_time_format(time, again);
@@ -73,6 +76,7 @@ gboolean backup_name_split(const char *name, char **group, gint64 *time, GError 
             "a backup is named like vm/100/2026-12-17T20:00:00Z, not %s: %s", name,
             *name == '/' ? "put an archive into a storage's dump/, and give only its file name"
                          : "'gantry backup ls' lists them");
+
     if (group)
         *group = g_steal_pointer(&before);
     if (time)

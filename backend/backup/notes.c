@@ -12,6 +12,7 @@ BackupNotes backup_notes_split_test_result(const char *notes)
         tested = "failed";
     else
         return (BackupNotes){g_strdup(notes)};
+
     return (BackupNotes){end ? g_strndup(notes, (gsize)(end - notes)) : NULL, g_strdup(last),
                          tested};
 }

@@ -99,10 +99,12 @@ void prune_select_kept(const PruneKeep *keep, const GPtrArray *backups, const ch
         reason[i] = useless ? NULL : find_prune_exemption_reason(backup);
         if (useless || reason[i])
             continue;
+
         g_array_append_val(counted, i);
         if (!has_failed_boot_test(backup))
             g_array_append_val(sound, i);
     }
+
     apply_keep_rules(keep, backups, counted, reason);
     apply_keep_rules(keep, backups, sound, reason);
 }

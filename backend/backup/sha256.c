@@ -43,6 +43,7 @@ INLINE void load_sha256_input_words(WordVector w[4], const guint8 *const data[SH
         rows[i] = _mm256_shuffle_epi8(
             _mm256_loadu2_m128i((const void *)(data[i + 4] + at), (const void *)(data[i] + at)),
             swap);
+
     const __m256i a = _mm256_unpacklo_epi32(rows[0], rows[1]),
                   b = _mm256_unpacklo_epi32(rows[2], rows[3]),
                   c = _mm256_unpackhi_epi32(rows[0], rows[1]),
@@ -61,6 +62,7 @@ INLINE void sha256_round(WordVector v[8], WordVector w[16], int t)
         w[t & 15] += (ROTR(x, 7) ^ ROTR(x, 18) ^ x >> 3) + w[(t - 7) & 15] +
                      (ROTR(y, 17) ^ ROTR(y, 19) ^ y >> 10);
     }
+
     const WordVector a = v[-t & 7], b = v[(1 - t) & 7], c = v[(2 - t) & 7], e = v[(4 - t) & 7],
                      f = v[(5 - t) & 7], g = v[(6 - t) & 7];
     const WordVector t1 = v[(7 - t) & 7] + K[t] + w[t & 15] + (g ^ (e & (f ^ g))) +
@@ -81,6 +83,7 @@ INLINE void compress_blocks(WordVector state[8], const guint8 *const data[SHA256
         UNROLL
         for (size_t i = 0; i < 16; i += 4)
             load_sha256_input_words(w + i, data, at + 4 * i);
+
         UNROLL
         for (int i = 0; i < 8; i++)
             v[i] = state[i];
@@ -133,6 +136,7 @@ void sha256_multibuffer(const guint8 *const messages[SHA256_LANES], size_t lengt
     const guint8 *tails[SHA256_LANES];
     /* Without AVX enabled, the compiler would align `state` to only 16 bytes. */
     _Alignas(sizeof(WordVector)) WordVector state[8];
+
     for (size_t lane = 0; lane < SHA256_LANES; lane++) {
         memcpy(room[lane], messages[lane] + length - rest, rest);
         if (suffix_length > 0)
@@ -143,9 +147,11 @@ void sha256_multibuffer(const guint8 *const messages[SHA256_LANES], size_t lengt
         for (size_t i = 0; i < 8; i++)
             state[i][lane] = H[i];
     }
+
     hash(state, messages, length - rest);
     hash(state, tails, padded);
     explicit_bzero(room, sizeof room); /* wipe the copy of the suffix, which is a secret key */
+
     for (size_t lane = 0; lane < SHA256_LANES; lane++)
         for (size_t i = 0; i < 8; i++)
             memcpy(digests[lane].bytes + 4 * i, &(guint32){GUINT32_TO_BE(state[i][lane])}, 4);

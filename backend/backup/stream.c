@@ -68,6 +68,7 @@ static size_t find_chunk_boundary(ChunkStream *stream)
         if (at >= SMALLEST && (hash & CUT_MASK) == 0)
             return at;
     }
+
     stream->hash = hash;
     stream->scanned = stream->length;
     return stream->length == CHUNK_WRITER_BUFFER ? CHUNK_WRITER_BUFFER : 0;
@@ -84,8 +85,10 @@ static gboolean emit_chunk(ChunkStream *stream, size_t length, GError **error)
             return FALSE;
         memcpy(next, stream->buffer + length, rest);
     }
+
     chunk_writer_append_chunk(stream->packer, stream->index, stream->buffer, length,
                               stream->reread);
+
     stream->buffer = next;
     stream->start += length;
     stream->length = rest;
@@ -100,10 +103,12 @@ guint8 *chunk_stream_get_buffer(ChunkStream *stream, size_t *length, GError **er
     while (stream->buffer && (cut = find_chunk_boundary(stream)) > 0)
         if (!emit_chunk(stream, cut, error))
             return NULL;
+
     if (!stream->buffer)
         stream->buffer = chunk_writer_acquire_buffer(stream->packer, error);
     if (!stream->buffer)
         return NULL;
+
     *length = CHUNK_WRITER_BUFFER - stream->length;
     return stream->buffer + stream->length;
 }
@@ -132,6 +137,7 @@ gboolean chunk_stream_end_chunk(ChunkStream *stream, GError **error)
     size_t length;
     if (!stream->buffer)
         return TRUE;
+
     while ((length = find_chunk_boundary(stream)) > 0 && length < stream->length)
         if (!emit_chunk(stream, length, error))
             return FALSE;
@@ -145,6 +151,7 @@ gboolean chunk_stream_write_zeros(ChunkStream *stream, guint64 length, GError **
     for (; length >= CHUNK_SIZE; length -= CHUNK_SIZE, stream->start += CHUNK_SIZE)
         if (!chunk_writer_append_zero_chunk(stream->packer, stream->index, CHUNK_SIZE, error))
             return FALSE;
+
     for (size_t capacity; length > 0; length -= capacity) {
         guint8 *to = chunk_stream_get_buffer(stream, &capacity, error);
         if (!to)
@@ -204,15 +211,18 @@ static gboolean load_chunk(ChunkReader *reader, guint position, GError **error)
         chunk_digest_equal(backup_index_digest_at(index, reader->position),
                            backup_index_digest_at(index, position)))
         return TRUE;
+
     if (!reader->data || reader->capacity < length) {
         g_free(reader->data);
         reader->data = g_malloc(length);
         reader->capacity = length;
     }
+
     reader->position = position;
     if (backup_chunk_read(reader->session, backup_index_digest_at(index, position),
                           reader->data, length, error))
         return TRUE;
+
     g_clear_pointer(&reader->data, g_free);
     return FALSE;
 }
@@ -223,10 +233,12 @@ gboolean chunk_reader_read(ChunkReader *reader, guint64 offset, void *data, size
     const BackupIndex *index = reader->index;
     if (offset > index->size || length > index->size - offset)
         return wire_fail(error, WIRE_ERROR_PARSE, "the data is truncated");
+
     for (size_t done = 0, part; done < length; done += part) {
         guint position = backup_index_find_chunk(index, offset + done);
         if (!load_chunk(reader, position, error))
             return FALSE;
+
         size_t skipped = offset + done - backup_index_chunk_offset(index, position);
         part = MIN(length - done, backup_index_chunk_length(index, position) - skipped);
         memcpy((guint8 *)data + done, reader->data + skipped, part);
@@ -238,6 +250,7 @@ static gboolean is_zero_chunk(ChunkReader *reader, guint position)
 {
     if (backup_index_chunk_length(reader->index, position) != CHUNK_SIZE)
         return FALSE;
+
     if (!reader->has_zero_digest) {
         g_autofree guint8 *zeros = g_malloc0(CHUNK_SIZE);
         backup_key_hash_chunk(reader->index->key, zeros, CHUNK_SIZE, &reader->zeros);

@@ -39,6 +39,7 @@ static int open_backup(const BackupStore *store, const char *name, GError **erro
 {
     if (!backup_name_split(name, NULL, NULL, error))
         return -1;
+
     int directory = file_tree_open_directory(store_as_datastore(store)->directory, name);
     if (directory < 0 && errno == ENOENT)
         wire_error_set(error, WIRE_ERROR_NOT_FOUND, "there is no backup %s", name);
@@ -66,6 +67,7 @@ static gboolean collect_backup_groups(const Datastore *store, const char *space,
                 g_ptr_array_add(groups, g_steal_pointer(&group));
         }
     }
+
     g_autofree char *below = g_strconcat(space, "ns", NULL);
     g_autoptr(GPtrArray) spaces = datastore_list_directory(store, below, error);
     for (guint i = 0; spaces && i < spaces->len && depth < NAMESPACES_MAX; i++) {
@@ -111,11 +113,15 @@ static Backup *read_backup(const BackupStore *store, const char *group, gint64 t
     g_autoptr(GError) failure = NULL;
     g_autofree char *name = backup_name_from_group_and_time(group, time);
     g_auto(Descriptor) directory = open_backup(store, name, &failure);
-    g_autoptr(GBytes) manifest = directory < 0 ? NULL : read_manifest(directory, &failure);
+    g_autoptr(GBytes) manifest = NULL;
+    if (directory >= 0)
+        manifest = read_manifest(directory, &failure);
+
     g_autoptr(Backup) backup = backup_new(group, time, manifest);
     if (failure && wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
         backup->problem = g_strdup(failure->message);
     backup->is_protected = directory >= 0 && is_protected(directory);
+
     if (!failure || backup_error_is_damage(failure))
         return g_steal_pointer(&backup);
     return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE, "backup %s in %s: %s", name,
@@ -127,7 +133,10 @@ static gboolean datastore_list_backups(BackupStore *store, const char *group,
 {
     g_autoptr(GPtrArray) names =
         datastore_list_directory(store_as_datastore(store), group, error);
-    for (guint i = names ? names->len : 0; i-- > 0;) {
+    if (!names)
+        return FALSE;
+
+    for (guint i = names->len; i-- > 0;) {
         gint64 time = backup_time_parse(names->pdata[i]);
         if (time <= 0)
             continue;
@@ -136,7 +145,7 @@ static gboolean datastore_list_backups(BackupStore *store, const char *group,
             return FALSE;
         g_ptr_array_add(backups, backup);
     }
-    return names != NULL;
+    return TRUE;
 }
 
 /* ---- changing backups ---- */
@@ -170,6 +179,7 @@ static gboolean remove_backup_files(int directory)
     if ((unlinkat(directory, BACKUP_MANIFEST, 0) < 0 && errno != ENOENT) ||
         fsync(directory) < 0)
         return FALSE;
+
     g_autoptr(GPtrArray) names = file_tree_list_directory(directory);
     PTR_EACH (const char, name, names)
         if (unlinkat(directory, name, 0) < 0 && errno != ENOENT)
@@ -205,10 +215,13 @@ static gboolean datastore_set_backup_protected(BackupStore *store, const char *n
     g_auto(Descriptor) directory = open_and_lock_backup(store, name, error);
     if (directory < 0)
         return FALSE;
-    return on ? datastore_file_write(store_as_datastore(store), directory, PROTECTED, empty,
-                                     0644, error)
-              : unlinkat(directory, PROTECTED, 0) == 0 || errno == ENOENT ||
-                    fail_with_errno(error, "change", name);
+
+    if (on)
+        return datastore_file_write(store_as_datastore(store), directory, PROTECTED, empty,
+                                    0644, error);
+    if (unlinkat(directory, PROTECTED, 0) != 0 && errno != ENOENT)
+        return fail_with_errno(error, "change", name);
+    return TRUE;
 }
 
 gboolean datastore_set_manifest_field(BackupStore *store, const char *name, const char *key,
@@ -218,13 +231,18 @@ gboolean datastore_set_manifest_field(BackupStore *store, const char *name, cons
     g_auto(Descriptor) directory = open_and_lock_backup(store, name, error);
     if (directory < 0)
         return FALSE;
+
     g_autoptr(GBytes) before = read_manifest(directory, error);
-    g_autoptr(json_t) manifest = before ? backup_manifest_parse(before, name, error) : NULL;
+    if (!before)
+        return FALSE;
+    g_autoptr(json_t) manifest = backup_manifest_parse(before, name, error);
     if (!manifest)
         return FALSE;
+
     if (!json_is_object(json_object_get(manifest, "unprotected")))
         json_object_set_new(manifest, "unprotected", json_object());
     json_object_set(json_object_get(manifest, "unprotected"), key, taken);
+
     g_autoptr(GBytes) after = backup_manifest_encode(manifest);
     return datastore_file_write(store_as_datastore(store), directory, BACKUP_MANIFEST, after,
                                 0644, error);
@@ -246,6 +264,7 @@ static void datastore_close_session(BackupSession *base)
     io_close(&session->directory);
     if (session->unfinished)
         (void)datastore_remove_backup(base->store, base->name, NULL);
+
     io_close(&session->lock);
     g_clear_pointer(&session->chunks, g_array_unref);
     g_free(base->name);
@@ -286,9 +305,11 @@ static gboolean create_backup_group_directory(const Datastore *store, const char
         if (!datastore_make_folder(store, store->directory, path, 0755))
             return fail_with_errno(error, "write", group);
     }
+
     g_auto(Descriptor) folder = file_tree_open_directory(store->directory, group);
     if (folder < 0)
         return fail_with_errno(error, "write", group);
+
     g_autoptr(GBytes) owner = g_bytes_new_static(OWNER, strlen(OWNER));
     return faccessat(folder, "owner", F_OK, AT_SYMLINK_NOFOLLOW) == 0 ||
            datastore_file_write(store, folder, "owner", owner, 0644, error);
@@ -324,15 +345,31 @@ static gboolean claim_backup_directory(Session *session, GError **error)
         return fail_with_errno(error, "write", name);
     if ((session->directory = open_backup(&store->base, name, error)) < 0)
         return FALSE;
+
     if (!lock_flock_retry_eintr(session->directory, LOCK_EX | LOCK_NB) && errno == EWOULDBLOCK)
         return wire_fail(error, WIRE_ERROR_BUSY, "another task is writing %s to %s", name,
                          store->base.label);
     if (faccessat(session->directory, BACKUP_MANIFEST, F_OK, AT_SYMLINK_NOFOLLOW) == 0)
         return wire_fail(error, WIRE_ERROR_CONFLICT, "%s has a backup %s already",
                          store->base.label, name);
+
     session->unfinished = TRUE;
     datastore_chown_file(store, session->directory);
     return TRUE;
+}
+
+static gboolean prepare_backup_directory(Session *session, const char *group, gint64 earliest,
+                                         GError **error)
+{
+    const Datastore *store = store_as_datastore(session->base.store);
+    if (!datastore_check_free_space(store, CHUNK_SIZE, error))
+        return FALSE;
+    if (!create_backup_group_directory(store, group, error))
+        return FALSE;
+
+    if (session->base.name)
+        return claim_backup_directory(session, error);
+    return create_backup_directory(session, group, earliest, error);
 }
 
 /* If name is NULL, names the backup after the first unused timestamp from `earliest` on. */
@@ -344,13 +381,12 @@ static BackupSession *begin_writing_backup(BackupStore *base, const char *group,
     Session *session = g_new(Session, 1);
     *session = (Session){
         {base, g_strdup(name)}, job, -1, datastore_lock(store, FALSE, TRUE, job, error), FALSE};
-    if (session->lock >= 0 && datastore_check_free_space(store, CHUNK_SIZE, error) &&
-        create_backup_group_directory(store, group, error) &&
-        (name ? claim_backup_directory(session, error)
-              : create_backup_directory(session, group, earliest, error)))
-        return &session->base;
-    datastore_close_session(&session->base);
-    return NULL;
+
+    if (session->lock < 0 || !prepare_backup_directory(session, group, earliest, error)) {
+        datastore_close_session(&session->base);
+        return NULL;
+    }
+    return &session->base;
 }
 
 static BackupSession *datastore_open_writer(BackupStore *store, const char *group,

@@ -35,6 +35,7 @@ gboolean datastore_has_chunk(BackupSession *session, const ChunkDigest *digest)
     if (fstatat(store->chunks, path, &status, AT_SYMLINK_NOFOLLOW) != 0 ||
         !S_ISREG(status.st_mode) || status.st_size <= BLOB_HEAD)
         return FALSE;
+
     touch_chunk_atime(store, path);
     return TRUE;
 }
@@ -69,6 +70,7 @@ static gboolean write_chunk(const Datastore *store, const char *path, const void
                g_atomic_int_add(&serial, 1));
     g_autofree char *folder = g_strndup(path, 4);
     (void)datastore_make_folder(store, store->chunks, folder, 0750);
+
     int file = openat(store->chunks, draft,
                       O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0644);
     gboolean ok = file >= 0 && write_bypassing_page_cache(file, blob, length);
@@ -76,8 +78,10 @@ static gboolean write_chunk(const Datastore *store, const char *path, const void
         datastore_chown_file(store, file);
     if (file >= 0)
         ok = close(file) == 0 && ok;
+
     if (ok && renameat(store->chunks, draft, store->chunks, path) == 0)
         return TRUE;
+
     wire_error_set_errno(error, WIRE_ERROR_STORAGE, "can't write a chunk of the backup to %s",
                          store->base.label);
     (void)unlinkat(store->chunks, draft, 0);
@@ -103,11 +107,17 @@ gboolean datastore_put_chunk(BackupSession *session, const BackupChunk *chunk, C
         *put = (ChunkPut){0};
         return TRUE;
     }
+
     g_autoptr(GBytes) blob = backup_chunk_to_blob(session, chunk, error);
-    size_t size = blob ? g_bytes_get_size(blob) : 0;
-    if (!blob || !datastore_check_free_space(store, size, error) ||
-        !write_chunk(store, path, g_bytes_get_data(blob, NULL), size, error))
+    if (!blob)
         return FALSE;
+
+    const size_t size = g_bytes_get_size(blob);
+    if (!datastore_check_free_space(store, size, error))
+        return FALSE;
+    if (!write_chunk(store, path, g_bytes_get_data(blob, NULL), size, error))
+        return FALSE;
+
     *put = (ChunkPut){.stored = size, .repaired = present};
     return TRUE;
 }

@@ -44,6 +44,7 @@ static gboolean create_datastore_layout(const Datastore *store)
 {
     if (!datastore_make_folder(store, store->directory, ".chunks", 0750))
         return FALSE;
+
     g_auto(Descriptor) lock =
         openat(store->directory, ".lock", O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0644);
     if (lock < 0)
@@ -58,20 +59,24 @@ BackupStore *datastore_open(const char *path, gboolean create, GError **error)
     if (create && g_mkdir_with_parents(path, 0755) != 0)
         return wire_fail_errno_null(error, WIRE_ERROR_STORAGE,
                                     "cannot create the backup directory %s", path);
+
     int directory =
         stat(path, &status) == 0 ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
     if (directory < 0)
         return wire_fail_errno_null(
             error, errno == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_UNAVAILABLE,
             "cannot open the backup directory %s", path);
+
     Datastore *store = g_new(Datastore, 1);
     *store = (Datastore){
         {&datastore_operations, g_strdup(path)}, directory, -1, status.st_uid, status.st_gid};
     g_autoptr(BackupStore) base = &store->base;
+
     if (create && faccessat(directory, ".lock", F_OK, 0) != 0 &&
         !create_datastore_layout(store))
         return wire_fail_errno_null(error, WIRE_ERROR_STORAGE,
                                     "cannot prepare the backup directory %s", path);
+
     store->chunks = file_tree_open_directory(directory, ".chunks");
     if (store->chunks >= 0)
         return g_steal_pointer(&base);
@@ -114,6 +119,7 @@ GPtrArray *datastore_list_directory(const Datastore *store, const char *path, GE
     while (stream && (errno = 0, entry = readdir(stream)) != NULL)
         if (*entry->d_name != '.')
             g_ptr_array_add(names, g_strdup(entry->d_name));
+
     const int reason = errno;
     if (stream)
         (void)closedir(stream);
@@ -122,6 +128,7 @@ GPtrArray *datastore_list_directory(const Datastore *store, const char *path, GE
     if (reason != 0 && reason != ENOENT && reason != ENOTDIR && reason != ELOOP)
         return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE, "can't read %s/%s: %s",
                               store->base.label, path, g_strerror(reason));
+
     g_ptr_array_sort(names, wire_compare_strings);
     return g_steal_pointer(&names);
 }
@@ -170,6 +177,7 @@ static gboolean acquire_lock(const Datastore *store, int file, gboolean exclusiv
         if (!wait)
             return wire_fail(error, WIRE_ERROR_BUSY, "%s is in use: %s", store->base.label,
                              waiting);
+
         if (!told) {
             job_report_progress(job, -1, waiting);
             job_log(job, "%s", waiting);
@@ -188,11 +196,14 @@ int datastore_lock(const Datastore *store, gboolean exclusive, gboolean wait, co
     gboolean without = file < 0 && !exclusive && (errno == EACCES || errno == EROFS);
     if (without)
         file = fcntl(store->directory, F_DUPFD_CLOEXEC, 0);
-    if (file < 0)
+
+    if (file < 0) {
         (void)fail_cannot_lock_datastore(store, error);
-    if (file < 0 || without || acquire_lock(store, file, exclusive, wait, job, error))
-        return g_steal_fd(&file);
-    return -1;
+        return -1;
+    }
+    if (!without && !acquire_lock(store, file, exclusive, wait, job, error))
+        return -1;
+    return g_steal_fd(&file);
 }
 
 /* ---- free space ---- */
@@ -239,12 +250,14 @@ gboolean datastore_file_write(const Datastore *store, int directory, const char 
     if (file < 0)
         return wire_fail_errno(error, WIRE_ERROR_STORAGE, "can't write %s", name);
     datastore_chown_file(store, file);
+
     gboolean ok =
         io_write_all(file, g_bytes_get_data(content, NULL), g_bytes_get_size(content)) &&
         fsync(file) == 0;
     if (close(file) == 0 && ok && renameat(directory, draft, directory, name) == 0 &&
         fsync(directory) == 0)
         return TRUE;
+
     wire_error_set_errno(error, WIRE_ERROR_STORAGE, "can't write %s", name);
     (void)unlinkat(directory, draft, 0);
     return FALSE;

@@ -54,14 +54,18 @@ static gboolean mark_chunks_of_index(const GcState *gc, int directory, const cha
                                      GError **error)
 {
     g_autoptr(GBytes) bytes = datastore_file_read(directory, name, INDEX_FILE_MAX, error);
-    g_autoptr(BackupIndex) index = bytes ? backup_index_parse(g_bytes_get_data(bytes, NULL),
-                                                              g_bytes_get_size(bytes), error)
-                                         : NULL;
-    for (guint i = 0; index && i < index->count; i++) {
+    if (!bytes)
+        return FALSE;
+    g_autoptr(BackupIndex) index =
+        backup_index_parse(g_bytes_get_data(bytes, NULL), g_bytes_get_size(bytes), error);
+    if (!index)
+        return FALSE;
+
+    for (guint i = 0; i < index->count; i++) {
         guint32 bit = bit_index_for_digest(gc, backup_index_digest_at(index, i));
         gc->bits[bit / 8] |= (guint8)(1u << bit % 8);
     }
-    return index != NULL;
+    return TRUE;
 }
 
 static gboolean mark_chunks_in_directory(const GcState *gc, const char *path, guint depth,
@@ -72,6 +76,7 @@ static gboolean mark_chunks_in_directory(const GcState *gc, const char *path, gu
         return wire_fail(
             error, WIRE_ERROR_STORAGE,
             "%s is nested too deeply, so nothing is cleaned up in the backup store", path);
+
     int directory = file_tree_open_directory(gc->store->directory, path);
     DIR *stream = directory < 0 ? NULL : fdopendir(directory);
     if (!stream) {
@@ -81,6 +86,7 @@ static gboolean mark_chunks_in_directory(const GcState *gc, const char *path, gu
         io_close(&directory);
         return FALSE;
     }
+
     gboolean ok = TRUE;
     const struct dirent *entry;
     while (ok && (errno = 0, entry = readdir(stream)) != NULL) {
@@ -92,6 +98,7 @@ static gboolean mark_chunks_in_directory(const GcState *gc, const char *path, gu
                 break;
             continue;
         }
+
         g_autofree char *below = g_build_filename(path, name, NULL);
         /* Symlinks are not followed but may lead to backups, so one aborts garbage
          * collection. */
@@ -107,6 +114,7 @@ static gboolean mark_chunks_in_directory(const GcState *gc, const char *path, gu
     }
     if (ok && errno != 0)
         ok = wire_fail_errno(error, WIRE_ERROR_STORAGE, "%s can't be read", path);
+
     (void)closedir(stream);
     return ok;
 }
@@ -119,11 +127,13 @@ static gboolean is_garbage_chunk_file(const GcState *gc, int folder, const char 
     ChunkDigest digest;
     if (strlen(name) < CHUNK_DIGEST_TEXT - 1 || !chunk_digest_from_hex(name, &digest))
         return FALSE;
+
     const char *rest = name + CHUNK_DIGEST_TEXT - 1;
     if (!*rest)
         return !is_chunk_marked_in_use(gc, &digest);
     if (g_str_has_prefix(rest, ".tmp_"))
         return TRUE;
+
     /* A damaged chunk can be deleted once it has been replaced. */
     g_autofree char *good = g_strndup(name, CHUNK_DIGEST_TEXT - 1);
     return g_str_has_suffix(rest, ".bad") &&
@@ -139,6 +149,7 @@ static void sweep_chunk_directory(GcState *gc, int folder)
         if (*entry->d_name == '.' ||
             fstatat(folder, entry->d_name, &status, AT_SYMLINK_NOFOLLOW) != 0)
             continue;
+
         guint64 bytes = (guint64)status.st_blocks * 512;
         if (!is_garbage_chunk_file(gc, folder, entry->d_name)) {
             gc->stats.chunks++;
@@ -148,6 +159,7 @@ static void sweep_chunk_directory(GcState *gc, int folder)
             gc->stats.freed += bytes;
         }
     }
+
     if (stream)
         (void)closedir(stream);
     else
@@ -159,12 +171,14 @@ static gboolean sweep_chunks(GcState *gc, GError **error)
     g_autoptr(GPtrArray) names = datastore_list_chunk_directories(gc->store, error);
     if (!names)
         return FALSE;
+
     for (guint i = 0; i < names->len; i++) {
         if (i % 256 == 0) {
             job_report_progress(gc->job, 10 + 90.0 * i / names->len, "deleting unused chunks");
             if (!job_may_continue(gc->job, error))
                 return FALSE;
         }
+
         int folder = file_tree_open_directory(gc->store->chunks, names->pdata[i]);
         if (folder >= 0)
             sweep_chunk_directory(gc, folder);
@@ -210,15 +224,22 @@ gboolean datastore_gc(BackupStore *base, CollectOptions options, const Job *job,
     g_auto(Descriptor) lock = datastore_lock(store, TRUE, options.wait, job, error);
     if (lock < 0)
         return FALSE;
+
     g_autofree guint8 *bits = g_malloc0((1u << BITS) / 8);
     GcState gc = {store, job, bits, (guint)g_random_int_range(0, DIGEST_OFFSETS + 1)};
     job_report_progress(job, 0, "finding the chunks in use");
     gc.stats.unfinished = remove_unfinished_backups(base);
+
     /* Removed first, so that a collection that cannot succeed does not delay every backup. */
     (void)unlinkat(store->directory, GC_DUE, 0);
-    if ((options.complete && !create_chunk_directories(store, error)) ||
-        !mark_chunks_in_directory(&gc, ".", 0, error) || !sweep_chunks(&gc, error))
+
+    if (options.complete && !create_chunk_directories(store, error))
         return FALSE;
+    if (!mark_chunks_in_directory(&gc, ".", 0, error))
+        return FALSE;
+    if (!sweep_chunks(&gc, error))
+        return FALSE;
+
     *stats = gc.stats;
     return TRUE;
 }

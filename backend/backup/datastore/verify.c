@@ -75,6 +75,7 @@ static gboolean digest_matches(const VerifyState *verify, const BackupKey *key, 
     if (!blob_decode(key, g_bytes_get_data(blob, NULL), g_bytes_get_size(blob), verify->data,
                      CHUNK_MAX, &size, NULL))
         return FALSE;
+
     backup_key_hash_chunk(key, verify->data, size, &digest);
     chunk_digest_to_hex(&digest, text);
     return g_str_equal(text, name);
@@ -86,9 +87,11 @@ static gboolean chunk_is_intact(VerifyState *verify, GBytes *blob, const char *n
     verify->stats.bytes += g_bytes_get_size(blob);
     if (!blob_is_encrypted(g_bytes_get_data(blob, NULL), g_bytes_get_size(blob)))
         return digest_matches(verify, NULL, blob, name);
+
     PTR_EACH (const BackupKey, key, keys)
         if (digest_matches(verify, key, blob, name))
             return TRUE;
+
     if (keys && keys->len > 0)
         g_hash_table_add(verify->unopened, g_strdup(name));
     return blob_is_intact(g_bytes_get_data(blob, NULL), g_bytes_get_size(blob));
@@ -106,6 +109,7 @@ static void quarantine_chunk(VerifyState *verify, const char *name)
     g_autofree char *path = chunk_relative_path(name);
     g_hash_table_add(verify->damaged, g_strdup(name));
     job_log(verify->job, "chunk %s is damaged", name);
+
     for (int i = 0; i < BAD_MAX; i++) {
         g_autofree char *bad = g_strdup_printf("%s.%d.bad", path, i);
         /* NFS has no RENAME_NOREPLACE. */
@@ -114,6 +118,7 @@ static void quarantine_chunk(VerifyState *verify, const char *name)
         if (renameat(chunks, path, chunks, bad) == 0)
             return;
     }
+
     g_hash_table_add(verify->unusable, g_strdup(name)); /* e.g. read-only storage */
 }
 
@@ -124,6 +129,7 @@ static gboolean verify_chunk(VerifyState *verify, const char *name, GError **err
     g_autoptr(GBytes) blob = datastore_file_read(store_as_datastore(verify->store)->chunks,
                                                  path, blob_max_size(CHUNK_MAX), &failure);
     verify->stats.chunks++;
+
     if (blob ? chunk_is_intact(verify, blob, name)
              : wire_error_code(failure) == WIRE_ERROR_NOT_FOUND)
         return TRUE;
@@ -133,6 +139,7 @@ static gboolean verify_chunk(VerifyState *verify, const char *name, GError **err
     }
     if (!backup_error_is_damage(failure))
         return wire_pass(error, &failure);
+
     verify->stats.unreadable_chunks++;
     g_hash_table_add(verify->unusable, g_strdup(name));
     job_log(verify->job, "%s", failure->message);
@@ -143,20 +150,29 @@ static gboolean verify_chunks(VerifyState *verify, GError **error)
 {
     const Datastore *store = store_as_datastore(verify->store);
     g_autoptr(GPtrArray) folders = datastore_list_chunk_directories(store, error);
-    for (guint i = 0; folders && i < folders->len; i++) {
+    if (!folders)
+        return FALSE;
+
+    for (guint i = 0; i < folders->len; i++) {
         if (i % 64 == 0)
             job_report_progress(verify->job, 95.0 * i / folders->len, "reading all chunks");
+
         g_autofree char *path = g_strconcat(".chunks/", folders->pdata[i], NULL);
         g_autoptr(GPtrArray) names = datastore_list_directory(store, path, error);
         if (!names)
             return FALSE;
-        PTR_EACH (const char, name, names)
-            if (strlen(name) == CHUNK_DIGEST_TEXT - 1 &&
-                g_str_has_prefix(name, folders->pdata[i]) &&
-                (!verify_chunk(verify, name, error) || !job_may_continue(verify->job, error)))
+
+        PTR_EACH (const char, name, names) {
+            if (strlen(name) != CHUNK_DIGEST_TEXT - 1 ||
+                !g_str_has_prefix(name, folders->pdata[i]))
+                continue;
+            if (!verify_chunk(verify, name, error))
                 return FALSE;
+            if (!job_may_continue(verify->job, error))
+                return FALSE;
+        }
     }
-    return folders != NULL;
+    return TRUE;
 }
 
 /* ---- backups ---- */
@@ -192,21 +208,27 @@ static gboolean verify_file(VerifyState *verify, const BackupReader *reader, con
                             GError **error)
 {
     if (g_str_has_suffix(name, ".blob")) {
-        g_autoptr(GBytes) content = backup_reader_lacks_key(reader)
-                                        ? backup_reader_read_raw_blob(reader, name, error)
-                                        : backup_reader_read_blob(reader, name, error);
+        g_autoptr(GBytes) content = NULL;
+        if (backup_reader_lacks_key(reader))
+            content = backup_reader_read_raw_blob(reader, name, error);
+        else
+            content = backup_reader_read_blob(reader, name, error);
         return content != NULL;
     }
+
     g_autoptr(BackupIndex) index = backup_reader_read_index(reader, name, error);
+    if (!index)
+        return FALSE;
+
     guint missing = 0;
-    for (guint i = 0; index && i < index->count; i++)
+    for (guint i = 0; i < index->count; i++)
         if (!count_chunk_if_missing(verify, index, i, &missing, error))
             return FALSE;
     if (missing > 0)
-        wire_error_set(error, WIRE_ERROR_PARSE,
-                       "%u of %u chunks of %s are damaged, missing or unreadable", missing,
-                       index->count, name);
-    return index && missing == 0;
+        return wire_fail(error, WIRE_ERROR_PARSE,
+                         "%u of %u chunks of %s are damaged, missing or unreadable", missing,
+                         index->count, name);
+    return TRUE;
 }
 
 /* Builds the verify state in Proxmox Backup Server's format, which requires a task ID (UPID) of
@@ -239,16 +261,21 @@ static gboolean find_damaged_files(VerifyState *verify, const char *name, GPtrAr
     g_autoptr(GError) failure = NULL;
     g_autoptr(BackupReader) reader =
         backup_reader_open_allow_missing_key(verify->store, name, verify->job, &failure);
-    if (!reader)
-        return wire_error_code(failure) == WIRE_ERROR_NOT_FOUND
-                   ? wire_pass(error, &failure)
-                   : record_damage_or_propagate_error(damage, &failure, error);
+    if (!reader) {
+        if (wire_error_code(failure) == WIRE_ERROR_NOT_FOUND)
+            return wire_pass(error, &failure);
+        return record_damage_or_propagate_error(damage, &failure, error);
+    }
+
     backup_damage_unwatch(reader->session); /* or it would start another verification */
     verify->stats.locked += backup_reader_lacks_key(reader);
-    WIRE_EACH (manifest_file, file, backup_manifest(reader->manifest).files)
-        if (!verify_file(verify, reader, file.filename, &failure) &&
-            !record_damage_or_propagate_error(damage, &failure, error))
+
+    WIRE_EACH (manifest_file, file, backup_manifest(reader->manifest).files) {
+        if (verify_file(verify, reader, file.filename, &failure))
+            continue;
+        if (!record_damage_or_propagate_error(damage, &failure, error))
             return FALSE;
+    }
     return TRUE;
 }
 
@@ -258,6 +285,7 @@ static gboolean verify_backup(VerifyState *verify, const Backup *backup, GError 
     g_autoptr(GError) failure = NULL;
     if (!find_damaged_files(verify, backup->name, damage, &failure))
         return wire_error_code(failure) == WIRE_ERROR_NOT_FOUND || wire_pass(error, &failure);
+
     if (backup->manifest &&
         !datastore_set_manifest_field(
             verify->store, backup->name, "verify_state",
@@ -266,10 +294,25 @@ static gboolean verify_backup(VerifyState *verify, const Backup *backup, GError 
             return TRUE; /* deleted during verification */
         job_log(verify->job, "%s", failure->message);
     }
+
     verify->stats.backups += backup->manifest != NULL;
     verify->stats.damaged_backups += damage->len > 0;
     PTR_EACH (const char, reason, damage)
         job_log(verify->job, "backup %s is damaged: %s", backup->name, reason);
+    return TRUE;
+}
+
+static gboolean verify_chunks_and_backups(VerifyState *verify, GError **error)
+{
+    if (!verify_chunks(verify, error))
+        return FALSE;
+
+    g_autoptr(GPtrArray) all = backup_list(verify->store, NULL, error);
+    if (!all)
+        return FALSE;
+    PTR_EACH (const Backup, backup, all)
+        if (!verify_backup(verify, backup, error))
+            return FALSE;
     return TRUE;
 }
 
@@ -282,13 +325,9 @@ gboolean datastore_verify(BackupStore *store, const char *node, const Job *job,
         return FALSE;
 
     g_auto(VerifyState) verify = verify_state_new(store, node, job);
-    g_autoptr(GPtrArray) all =
-        verify_chunks(&verify, error) ? backup_list(store, NULL, error) : NULL;
-    gboolean ok = all != NULL;
-    for (guint i = 0; ok && i < all->len; i++)
-        ok = verify_backup(&verify, all->pdata[i], error);
-    if (!ok)
+    if (!verify_chunks_and_backups(&verify, error))
         return wire_fail_prefix(error, "the verification of %s did not finish: ", store->label);
+
     *stats = verify.stats;
     stats->damaged_chunks = g_hash_table_size(verify.damaged);
     return TRUE;

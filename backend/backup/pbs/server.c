@@ -60,19 +60,23 @@ static gboolean append_pbs_namespace_listing(PbsClient *client, const char *path
     g_autofree char *prefix = pbs_namespace_to_group_prefix(client->namespace, space);
     if (!prefix)
         return TRUE;
+
     g_autoptr(json_t) rows = pbs_client_get_json_array(
         client, path, json_pack("{s:s*}", "ns", *space ? space : NULL), error);
-    if (rows && json_array_size(all) + json_array_size(rows) > ROWS_MAX)
+    if (!rows)
+        return FALSE;
+    if (json_array_size(all) + json_array_size(rows) > ROWS_MAX)
         return pbs_client_fail_invalid_reply(client, error);
+
     JSON_EACH (row, rows) {
-        g_autofree char *group = g_strdup_printf("%s%s/%s", prefix, backup_manifest(row).type,
-                                                 backup_manifest(row).id);
+        const BackupManifest fields = backup_manifest(row);
+        g_autofree char *group = g_strdup_printf("%s%s/%s", prefix, fields.type, fields.id);
         if (!backup_group_is_valid(group))
             return pbs_client_fail_invalid_reply(client, error);
         wire_set_nonempty_string(row, "group", group);
         json_array_append(all, row);
     }
-    return rows != NULL;
+    return TRUE;
 }
 
 /* Never fails with WIRE_ERROR_NOT_FOUND, which would look like a storage without backups. */
@@ -88,9 +92,12 @@ static json_t *list_across_pbs_namespaces(PbsClient *client, const char *path, G
     for (size_t i = 0; !failure && i < json_array_size(spaces); i++)
         (void)append_pbs_namespace_listing(
             client, path, wire_get_string(json_array_get(spaces, i), "ns", ""), rows, &failure);
+
     if (failure && wire_error_code(failure) == WIRE_ERROR_NOT_FOUND)
         return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE, "%s", failure->message);
-    return failure ? wire_pass_null(error, &failure) : g_steal_pointer(&rows);
+    if (failure)
+        return wire_pass_null(error, &failure);
+    return g_steal_pointer(&rows);
 }
 
 static const char *backup_group_of_row(const json_t *row)
@@ -138,6 +145,7 @@ static GBytes *manifest_cache_get(const char *key)
         cache.bytes = 0;
         cache.expires = g_get_monotonic_time() + (gint64)CACHE_S * G_USEC_PER_SEC;
     }
+
     GBytes *blob = g_hash_table_lookup(cache.blobs, key);
     blob = blob ? g_bytes_ref(blob) : NULL;
     G_UNLOCK(cache);
@@ -168,6 +176,7 @@ static GBytes *read_manifest(BackupStore *store, const char *group, gint64 time,
     GBytes *blob = manifest_cache_get(key);
     if (blob)
         return blob;
+
     json_t *params = pbs_store_build_backup_id_params(store, group, time);
     json_object_set_new(params, "file-name", json_string(BACKUP_MANIFEST));
     blob = pbs_client_download(pbs_client_of_store(store), "download", params,
@@ -197,12 +206,14 @@ static Backup *read_backup(BackupStore *store, const char *group, gint64 time, j
                            gboolean brief, GError **error)
 {
     g_autoptr(GError) failure = NULL;
-    g_autoptr(GBytes) blob =
-        is_finished(row) && !brief ? read_manifest(store, group, time, row, &failure) : NULL;
+    g_autoptr(GBytes) blob = NULL;
+    if (is_finished(row) && !brief)
+        blob = read_manifest(store, group, time, row, &failure);
     const WireErrorCode code = failure ? wire_error_code(failure) : WIRE_ERROR_NOT_FOUND;
     if (code != WIRE_ERROR_NOT_FOUND && code != WIRE_ERROR_NOT_ALLOWED &&
         code != WIRE_ERROR_FAILED)
         return wire_pass_null(error, &failure);
+
     const ListedBackup listed = listed_backup(row);
     const gboolean from_row = code == WIRE_ERROR_NOT_ALLOWED || (brief && is_finished(row));
     Backup *backup = backup_new(group, time, blob);
@@ -242,6 +253,7 @@ static gboolean read_backups_from_pbs_rows(BackupStore *store, const char *group
         g_ptr_array_add(sorted, row);
     }
     g_ptr_array_sort(sorted, compare_group_then_newest);
+
     for (guint i = 0; i < sorted->len; i++) {
         json_t *row = sorted->pdata[i];
         const gint64 time = backup_manifest(row).time;
@@ -251,9 +263,11 @@ static gboolean read_backups_from_pbs_rows(BackupStore *store, const char *group
         if (backup_time_parse(text) == 0 ||
             (i > 0 && compare_group_then_newest(&row, &sorted->pdata[i - 1]) == 0))
             return pbs_client_fail_invalid_reply(pbs_client_of_store(store), error);
+
         Backup *backup = read_backup(store, backup_group_of_row(row), time, row, !group, error);
         if (!backup)
             return FALSE;
+
         if (i > 0 &&
             !g_str_equal(backup_group_of_row(row), backup_group_of_row(sorted->pdata[i - 1])))
             has_newer = FALSE;
@@ -297,10 +311,12 @@ static gboolean call_backup_endpoint(BackupStore *store, const char *name, const
     if (!params)
         return FALSE;
     (void)json_object_update(params, taken);
+
     g_autoptr(json_t) done =
         pbs_client_call(pbs_client_of_store(store), method, path, params, &failure);
     if (done)
         return TRUE;
+
     if (wire_error_code(failure) == WIRE_ERROR_NOT_FOUND)
         return wire_fail(error, WIRE_ERROR_NOT_FOUND, "there is no backup %s", name);
     if (wire_error_code(failure) == WIRE_ERROR_BUSY)

@@ -78,11 +78,13 @@ static Session *open_pbs_session_for_backup(BackupStore *store, const char *name
                                             gboolean writes, const Job *job, GError **error)
 {
     json_t *params = pbs_store_backup_params_from_name(store, name, error);
+    if (!params)
+        return NULL;
     PbsHttp2 *connection =
-        params ? pbs_session_open(pbs_client_of_store(store), writes, params, job, error)
-               : NULL;
+        pbs_session_open(pbs_client_of_store(store), writes, params, job, error);
     if (!connection)
         return NULL;
+
     Session *session = g_new(Session, 1);
     *session =
         (Session){{store, g_strdup(name)},      connection, writes, .known = chunk_table_new(),
@@ -98,6 +100,7 @@ BackupSession *pbs_store_open_reader(BackupStore *store, const char *name, const
     Session *session = open_pbs_session_for_backup(store, name, FALSE, job, &failure);
     if (session)
         return &session->base;
+
     if (wire_error_code(failure) == WIRE_ERROR_NOT_FOUND)
         return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "there is no backup %s", name);
     return wire_pass_null(error, &failure);
@@ -137,6 +140,7 @@ static gboolean load_previous_indexes(const Session *session, GError **error)
     if (!download_file_of_previous_backup(session, BACKUP_MANIFEST,
                                           blob_max_size(BACKUP_FILE_MAX), &blob, error))
         return FALSE;
+
     g_autoptr(json_t) manifest = blob ? parse_manifest(blob) : NULL;
     const json_t *files = json_object_get(manifest, "files");
     for (size_t i = 0; i < MIN(json_array_size(files), FILES_MAX); i++) {
@@ -145,6 +149,7 @@ static gboolean load_previous_indexes(const Session *session, GError **error)
         if (g_str_has_suffix(file, "idx") && backup_name_part_is_valid(file, strlen(file)) &&
             !download_file_of_previous_backup(session, file, INDEX_FILE_MAX, &content, error))
             return FALSE;
+
         g_autoptr(BackupIndex) index = content
                                            ? backup_index_parse(g_bytes_get_data(content, NULL),
                                                                 g_bytes_get_size(content), NULL)
@@ -187,6 +192,7 @@ static void explain_backup_session_refusal(BackupStore *store, const char *name,
     g_autoptr(GPtrArray) present = g_ptr_array_new_with_free_func((GDestroyNotify)backup_free);
     if (wire_error_code(*failure) == WIRE_ERROR_FAILED)
         (void)store->ops->list(store, group, present, NULL);
+
     PTR_EACH (const Backup, backup, present) {
         if (backup->problem)
             g_prefix_error(failure,
@@ -196,6 +202,7 @@ static void explain_backup_session_refusal(BackupStore *store, const char *name,
         if (backup->problem || backup->manifest)
             break;
     }
+
     g_propagate_error(error, g_steal_pointer(failure));
 }
 
@@ -210,6 +217,7 @@ BackupSession *pbs_store_open_writer_for_copy(BackupStore *store, const char *na
         session = open_pbs_session_for_backup(store, name, TRUE, job, error);
     if (!session)
         return NULL;
+
     if (load_previous_indexes(session, error))
         return &session->base;
     pbs_store_close_session(&session->base);
@@ -241,6 +249,7 @@ static GBytes *read_spooled_chunk(Session *session, const ChunkDigest *digest, G
     if (!spooled)
         return wire_fail_null(error, WIRE_ERROR_NOT_FOUND,
                               "the backup chunk has no temporary copy in /var/tmp");
+
     g_autofree guint8 *blob = g_malloc(spooled->length);
     if (lseek(session->spool, spooled->offset, SEEK_SET) < 0 ||
         !io_read_all(session->spool, blob, spooled->length))
@@ -271,16 +280,21 @@ static gint64 create_pbs_chunk_index(const Session *session, const char *file,
     const PbsClient *client = pbs_client_of_store(session->base.store);
     if (!backup_store_check_chunk_size(session->base.store, index, error))
         return 0;
+
     const PbsSessionCall what = {
         "POST", index->fixed ? "/fixed_index" : "/dynamic_index",
         json_pack("{s:s,s:o*}", "archive-name", file, "size",
                   index->fixed ? json_integer((json_int_t)index->size) : NULL)};
     g_autoptr(json_t) number =
         pbs_client_parse_reply(client, send_pbs_session_request(session, what, error), error);
-    return number && (json_integer_value(number) > 0 ||
-                      pbs_client_fail_invalid_reply(client, error))
-               ? json_integer_value(number)
-               : 0;
+    if (!number)
+        return 0;
+
+    if (json_integer_value(number) <= 0) {
+        (void)pbs_client_fail_invalid_reply(client, error);
+        return 0;
+    }
+    return json_integer_value(number);
 }
 
 static gboolean upload_index_entries(const Session *session, gint64 number,
@@ -295,6 +309,7 @@ static gboolean upload_index_entries(const Session *session, gint64 number,
             json_array_append_new(
                 offsets, json_integer((json_int_t)backup_index_chunk_offset(index, i)));
         }
+
         if (!call_discarding_reply(
                 session,
                 (PbsSessionCall){"PUT", index->fixed ? "/fixed_index" : "/dynamic_index",
@@ -303,6 +318,7 @@ static gboolean upload_index_entries(const Session *session, gint64 number,
                 error))
             return FALSE;
     }
+
     backup_index_checksum(index, &sum);
     return call_discarding_reply(
         session,
@@ -336,10 +352,15 @@ gboolean pbs_store_put_index(BackupSession *base, const char *file, const Backup
                              GError **error)
 {
     Session *session = (Session *)base;
-    const gint64 number = g_strcmp0(file, session->begun) == 0
-                              ? get_or_create_upload_index_id(session, index, error)
-                              : create_pbs_chunk_index(session, file, index, error);
-    return number > 0 && upload_index_entries(session, number, index, error);
+    gint64 number;
+    if (g_strcmp0(file, session->begun) == 0)
+        number = get_or_create_upload_index_id(session, index, error);
+    else
+        number = create_pbs_chunk_index(session, file, index, error);
+    if (number <= 0)
+        return FALSE;
+
+    return upload_index_entries(session, number, index, error);
 }
 
 /* ---- chunks ---- */
@@ -358,6 +379,7 @@ static gboolean spool_chunk(Session *session, const ChunkDigest *digest, GBytes 
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&session->mutex);
     if (g_hash_table_contains(session->spooled, digest))
         return TRUE;
+
     if (session->spool < 0 && (session->spool = mkostemp(path, O_CLOEXEC)) >= 0)
         (void)unlink(path);
     const SpooledChunk spooled = {session->spool < 0 ? -1 : lseek(session->spool, 0, SEEK_END),
@@ -366,6 +388,7 @@ static gboolean spool_chunk(Session *session, const ChunkDigest *digest, GBytes 
         !io_write_all(session->spool, g_bytes_get_data(blob, NULL), spooled.length))
         return wire_fail_errno(error, WIRE_ERROR_STORAGE,
                                "cannot store the container's file list in /var/tmp");
+
     chunk_table_add(session->spooled, digest, &spooled, sizeof spooled);
     return TRUE;
 }
@@ -378,11 +401,15 @@ gboolean pbs_store_put_chunk(BackupSession *base, const BackupChunk *chunk, Chun
     *put = (ChunkPut){0};
     if (known && !chunk->reread)
         return TRUE;
+
     g_autoptr(GBytes) blob = backup_chunk_to_blob(base, chunk, error);
-    if (!blob || (chunk->reread && !spool_chunk(session, &chunk->digest, blob, error)))
+    if (!blob)
+        return FALSE;
+    if (chunk->reread && !spool_chunk(session, &chunk->digest, blob, error))
         return FALSE;
     if (known)
         return TRUE;
+
     const gint64 number = get_or_create_upload_index_id(session, chunk->index, error);
     if (!number ||
         !call_discarding_reply(
@@ -395,6 +422,7 @@ gboolean pbs_store_put_chunk(BackupSession *base, const BackupChunk *chunk, Chun
                              blob},
             error))
         return FALSE;
+
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&session->mutex);
     chunk_table_add(session->known, &chunk->digest, NULL, 0);
     put->stored = g_bytes_get_size(blob);

@@ -14,13 +14,17 @@ static gboolean run_task(PbsClient *client, const char *path, json_t *params, co
                          char **outcome, char **upid, GError **error)
 {
     g_autoptr(json_t) id = pbs_client_call(client, "POST", path, params, error);
-    if (!id || (!json_is_string(id) && !pbs_client_fail_invalid_reply(client, error)))
+    if (!id)
         return FALSE;
+    if (!json_is_string(id))
+        return pbs_client_fail_invalid_reply(client, error);
+
     g_autofree char *escaped = g_uri_escape_string(json_string_value(id), NULL, FALSE);
     g_autofree char *task = g_strconcat("/nodes/localhost/tasks/", escaped, NULL);
     g_autofree char *status = g_strconcat(task, "/status", NULL);
     job_log(job, "the server started the task %.200s", json_string_value(id));
     job_report_progress(job, -1, "waiting for the server's task");
+
     for (gint64 pause = POLL_FIRST_US; wait_sleep_cancellable(job, pause, error);
          pause = MIN(2 * pause, POLL_MAX_US)) {
         g_autoptr(json_t) state = pbs_client_call(client, "GET", status, NULL, error);
@@ -34,6 +38,7 @@ static gboolean run_task(PbsClient *client, const char *path, json_t *params, co
             return TRUE;
         }
     }
+
     json_decref(pbs_client_call(client, "DELETE", task, NULL, NULL));
     return FALSE;
 }
@@ -59,7 +64,9 @@ static guint64 get_gc_status_counter(const json_t *status, const char *name)
 static GPtrArray *list_all_backups(BackupStore *store, GError **error)
 {
     GPtrArray *all = backup_list_without_details(store, NULL);
-    return all ? all : backup_list(store, NULL, error);
+    if (all)
+        return all;
+    return backup_list(store, NULL, error);
 }
 
 /* Deletes abandoned backups: a server that crashes during a backup keeps the partial one. */
@@ -71,6 +78,7 @@ static guint remove_abandoned_backups(BackupStore *store, const Job *job)
         g_autoptr(GError) failure = NULL;
         if (!backup->abandoned)
             continue;
+
         if (store->ops->remove(store, backup->name, &failure))
             job_log(job, "deleted the unfinished backup %s", backup->name);
         else
@@ -81,30 +89,41 @@ static guint remove_abandoned_backups(BackupStore *store, const Job *job)
     return removed;
 }
 
+/* Returns the server's status after the collection. */
+static json_t *run_gc_task(PbsClient *client, const Job *job, GError **error)
+{
+    g_autofree char *outcome = NULL;
+    if (!run_task(client, "gc", NULL, job, &outcome, NULL, error))
+        return NULL;
+    if (!check_task_outcome(client, outcome, job, error))
+        return NULL;
+
+    return pbs_client_call(client, "GET", "gc", NULL, error);
+}
+
 /* Garbage collection takes hours and affects all users of the datastore, so it runs only on a
  * user's request. */
 gboolean pbs_store_gc(BackupStore *store, CollectOptions options, const Job *job,
                       CollectStats *stats, GError **error)
 {
     PbsClient *client = pbs_client_of_store(store);
-    g_autofree char *outcome = NULL;
     if (!options.wait)
         return wire_fail(error, WIRE_ERROR_BUSY,
                          "the server collects garbage on its own schedule");
+
     const guint unfinished = remove_abandoned_backups(store, job);
-    g_autoptr(json_t) status = run_task(client, "gc", NULL, job, &outcome, NULL, error) &&
-                                       check_task_outcome(client, outcome, job, error)
-                                   ? pbs_client_call(client, "GET", "gc", NULL, error)
-                                   : NULL;
+    g_autoptr(json_t) status = run_gc_task(client, job, error);
     if (!status && error && wire_error_code(*error) == WIRE_ERROR_NOT_ALLOWED)
         return wire_fail_prefix(error, "this needs DatastoreAdmin on the whole datastore: ");
     if (!status)
         return FALSE;
+
     g_autofree char *pending = size_format(get_gc_status_counter(status, "pending-bytes"));
     if (get_gc_status_counter(status, "pending-bytes") > 0)
         job_log(job,
                 "the server keeps another %s of chunks until they have been unused for a day",
                 pending);
+
     *stats = (CollectStats){get_gc_status_counter(status, "disk-chunks"),
                             get_gc_status_counter(status, "disk-bytes"),
                             get_gc_status_counter(status, "removed-chunks"),
@@ -121,9 +140,13 @@ gboolean pbs_store_verify(BackupStore *store, const char *node, const Job *job,
     json_t *params =
         json_pack("{s:s*,s:b}", "ns", *client->namespace ? client->namespace : NULL,
                   "ignore-verified", FALSE);
-    g_autoptr(GPtrArray) all = run_task(client, "verify", params, job, &outcome, &upid, error)
-                                   ? list_all_backups(store, error)
-                                   : NULL;
+    if (!run_task(client, "verify", params, job, &outcome, &upid, error))
+        return FALSE;
+
+    g_autoptr(GPtrArray) all = list_all_backups(store, error);
+    if (!all)
+        return FALSE;
+
     VerifyStats found = {0};
     const char *unfinished = NULL;
     PTR_EACH (const Backup, backup, all) {
@@ -132,6 +155,7 @@ gboolean pbs_store_verify(BackupStore *store, const char *node, const Job *job,
             unfinished = backup->name;
             continue;
         }
+
         const char *state = backup_manifest_get_verify_state(backup->manifest);
         const gboolean hurt = backup->problem || g_strcmp0(state, "failed") == 0;
         /* Count only results of this task: earlier ones say nothing about the backup's state
@@ -143,13 +167,13 @@ gboolean pbs_store_verify(BackupStore *store, const char *node, const Job *job,
         found.locked += read && backup_is_encrypted(backup->manifest);
         if (!read)
             job_log(job, "the server did not verify backup %s", backup->name);
+
         found.damaged_backups += hurt;
         if (hurt)
             job_log(job, "backup %s is damaged: %s", backup->name,
                     backup->problem ? backup->problem : "see the log of the server's task");
     }
-    if (!all)
-        return FALSE;
+
     /* An unfinished backup makes the server's task fail too, but the other backups have still
      * been verified. */
     if (unfinished && !found.skipped && g_str_has_prefix(outcome, "verification failed"))
@@ -159,6 +183,7 @@ gboolean pbs_store_verify(BackupStore *store, const char *node, const Job *job,
                  unfinished);
     else if (found.damaged_backups == 0 && !check_task_outcome(client, outcome, job, error))
         return FALSE;
+
     *stats = found;
     return TRUE;
 }

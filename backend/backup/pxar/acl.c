@@ -28,6 +28,7 @@ static GArray *parse_acl(const guint8 *value, size_t length)
 {
     if (length < 4 || (length - 4) % ENTRY != 0 || value[0] != VERSION)
         return NULL;
+
     GArray *entries = g_array_new(FALSE, FALSE, sizeof(AclEntry));
     for (const guint8 *at = value + 4; at < value + length; at += ENTRY) {
         AclEntry entry = {.tag = (guint16)bytes_get_le(at, 2),
@@ -61,6 +62,7 @@ void archive_acl_from_xattr(GByteArray *items, const char *name, const guint8 *v
     g_autoptr(GArray) entries = parse_acl(value, length);
     if (!entries)
         return;
+
     if (g_str_equal(name, ACL_ACCESS)) {
         /* The permissions of owner and others need no item: they are in the file mode, whose
          * group bits hold the mask. */
@@ -71,6 +73,7 @@ void archive_acl_from_xattr(GByteArray *items, const char *name, const guint8 *v
             (guint64[]){find_acl_permissions_by_tag(entries, GROUP_OBJECT, 0)}, 1);
         return;
     }
+
     archive_put_le64_array_item(
         items, ITEM_ACL_DEFAULT,
         (guint64[]){find_acl_permissions_by_tag(entries, USER_OBJECT, 0),
@@ -94,6 +97,7 @@ static gboolean add_acl_entry(GArray **entries, guint16 tag, guint64 permissions
 {
     if (permissions > 7 || id > NO_ID || (*entries && (*entries)->len >= ENTRIES_MAX))
         return FALSE;
+
     if (!*entries)
         *entries = g_array_new(FALSE, FALSE, sizeof(AclEntry));
     AclEntry entry = {.tag = tag, .permissions = (guint16)permissions, .id = (guint32)id};
@@ -109,6 +113,7 @@ gboolean archive_acl_add(ArchiveAcl *acl, guint64 type, const guint8 *content, s
         return FALSE;
     for (size_t i = 0; i < count; i++)
         numbers[i] = archive_get_le64(content + i * sizeof *numbers);
+
     switch (type) {
     case ITEM_ACL_USER:
         return add_acl_entry(&acl->access, USER, numbers[1], numbers[0]);
@@ -143,6 +148,7 @@ static void add_acl_xattr(GPtrArray *attributes, const char *name, GArray *entri
     GByteArray *bytes = g_byte_array_new();
     g_byte_array_append(bytes, (const guint8 *)name, (guint)strlen(name) + 1);
     g_byte_array_append(bytes, (const guint8[]){VERSION, 0, 0, 0}, 4);
+
     g_array_sort(entries, compare_acl_entries);
     ARRAY_EACH (const AclEntry, entry, entries) {
         guint8 packed[ENTRY];
@@ -151,6 +157,7 @@ static void add_acl_xattr(GPtrArray *attributes, const char *name, GArray *entri
         bytes_put_le(packed + 4, 4, entry->id);
         g_byte_array_append(bytes, packed, sizeof packed);
     }
+
     g_ptr_array_add(attributes, g_byte_array_free_to_bytes(bytes));
 }
 
@@ -164,6 +171,7 @@ void archive_acl_to_xattrs(ArchiveAcl *acl, mode_t mode, GPtrArray *attributes)
             (void)add_acl_entry(&acl->access, GROUP_OBJECT, mode >> 3 & 7, NO_ID);
         add_acl_xattr(attributes, ACL_ACCESS, acl->access);
     }
+
     if (acl->fallback)
         add_acl_xattr(attributes, ACL_DEFAULT, acl->fallback);
 }

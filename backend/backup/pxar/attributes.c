@@ -46,6 +46,7 @@ static void add_id_mapped_xattr(GPtrArray *attributes, const ArchiveIdmap *ids,
         hidden ? NULL : archive_map_ids_in_xattr(ids, ARCHIVE_TO_INSIDE, node, &whole);
     g_autoptr(GBytes) back =
         inside ? archive_map_ids_in_xattr(ids, ARCHIVE_TO_NODE, inside, &whole) : NULL;
+
     if (inside)
         g_ptr_array_add(attributes, inside);
     if (!back || !g_bytes_equal(back, node))
@@ -64,6 +65,7 @@ static gboolean read_file_xattrs(const ArchiveFile *file, const ArchiveIdmap *id
                              : flistxattr(file->open, names, XATTR_LIST_MAX);
     if (all < 0)
         return errno == ENOTSUP || errno == ENOENT;
+
     for (const char *name = names; name < names + all; name += strlen(name) + 1) {
         if (!pxar_item_type_for_xattr(name) || g_str_has_prefix(name, ARCHIVE_NODE))
             continue;
@@ -101,15 +103,18 @@ gboolean archive_put_entry(GByteArray *items, const ArchiveFile *file, guint64 f
     if (!has_user || !has_group)
         g_ptr_array_add(attributes,
                         xattr_bytes_new("", ARCHIVE_NODE_OWNER, owner, sizeof owner));
+
     if ((file->open >= 0 || file->parent >= 0) &&
         !read_file_xattrs(file, ids, buffer, attributes))
         return FALSE;
+
     const guint64 uid = has_user ? user : ARCHIVE_NOBODY,
                   gid = has_group ? group : ARCHIVE_NOBODY;
     const guint64 fields[] = {file->status.st_mode, flags, uid | gid << 32,
                               (guint64)file->status.st_mtim.tv_sec,
                               (guint64)file->status.st_mtim.tv_nsec};
     archive_put_le64_array_item(items, ITEM_ENTRY, fields, G_N_ELEMENTS(fields));
+
     for (size_t i = 0; i < G_N_ELEMENTS(order); i++)
         PTR_EACH (GBytes, attribute, attributes)
             if (pxar_item_type_for_xattr(g_bytes_get_data(attribute, NULL)) == order[i])
@@ -137,6 +142,7 @@ guint64 archive_read_inode_flags(int file, gboolean subvolume)
     guint64 flags = subvolume ? ARCHIVE_SUBVOLUME : 0;
     if (subvolume && subvolume_is_read_only(file))
         flags |= ARCHIVE_SUBVOLUME_READ_ONLY;
+
     if (ioctl(file, FS_IOC_GETFLAGS, &present) != 0)
         return flags;
     for (size_t i = 0; i < G_N_ELEMENTS(flag_bits); i++)
@@ -157,6 +163,7 @@ gboolean archive_apply_inode_flags(int file, guint64 flags)
         wanted |= flag_bits[i].kernel;
         all = known && ioctl(file, FS_IOC_SETFLAGS, &wanted) == 0 && all;
     }
+
     if (flags & ARCHIVE_SUBVOLUME_READ_ONLY)
         all = subvolume_set_read_only(file, TRUE) == 0 && all;
     return all;

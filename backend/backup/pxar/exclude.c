@@ -9,9 +9,11 @@ gboolean exclude_pattern_matches(const char *given, const char *path)
     while (length > 0 && given[length - 1] == '/')
         length--;
     g_autofree char *pattern = g_strndup(given, length);
+
     const int flags = FNM_PATHNAME | FNM_LEADING_DIR;
     if (length == 0 || *pattern == '/')
         return length > 0 && fnmatch(pattern, path, flags) == 0;
+
     for (const char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/'))
         if (fnmatch(pattern, slash + 1, flags) == 0)
             return TRUE;
@@ -22,6 +24,7 @@ gboolean exclude_may_match_below(const char *pattern, const char *directory, gbo
 {
     if (*pattern != '/')
         return TRUE;
+
     g_auto(GStrv) parts = g_strsplit(pattern + 1, "/", -1);
     g_auto(GStrv) names = g_strsplit(directory + 1, "/", -1);
     char **part = parts;

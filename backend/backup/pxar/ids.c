@@ -73,11 +73,13 @@ static gboolean map_file_capability_root_id(const ArchiveIdmap *ids,
     static const guint8 root[CAPS_3 - CAPS_2];
     if (caps->len == head + CAPS_2 && direction == ARCHIVE_TO_INSIDE)
         return TRUE;
+
     if (caps->len == head + CAPS_2)
         g_byte_array_append(caps, root, sizeof root);
     if (caps->len != head + CAPS_3 ||
         !map_uid_or_gid_in_place(ids, direction, FALSE, caps->data + head + CAPS_2))
         return FALSE;
+
     const gboolean own = direction == ARCHIVE_TO_INSIDE &&
                          memcmp(caps->data + head + CAPS_2, root, sizeof root) == 0;
     caps->data[head + CAPS_VERSION_AT] = own ? 2 : 3;
@@ -94,6 +96,7 @@ GBytes *archive_map_ids_in_xattr(const ArchiveIdmap *ids, ArchiveIdDirection dir
     *whole = TRUE;
     if (ids->count == 0 || (!is_acl && !g_str_equal(name, CAPABILITIES)))
         return g_bytes_ref(attribute);
+
     g_autoptr(GByteArray) copy = g_bytes_unref_to_array(g_bytes_ref(attribute));
     *whole = is_acl ? map_uids_and_gids_in_acl(ids, direction, copy, head)
                     : map_file_capability_root_id(ids, direction, copy, head);

@@ -57,6 +57,7 @@ guint64 archive_name_hash(const char *name)
     size_t size = sizeof hash, length;
     bytes_put_le(key, 8, 0x83ac3f1cfbb450db);
     bytes_put_le(key + 8, 8, 0xaa4f1b6879369fbd);
+
     OSSL_PARAM parameters[] = {OSSL_PARAM_construct_size_t(OSSL_MAC_PARAM_SIZE, &size),
                                OSSL_PARAM_construct_end()};
     EVP_MAC_CTX *context = get_thread_siphash_context();

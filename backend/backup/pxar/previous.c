@@ -34,11 +34,13 @@ PreviousArchive *previous_archive_new(const Archive *previous)
 {
     if (!previous)
         return NULL;
+
     PreviousArchive *walk = g_new0(PreviousArchive, 1);
     walk->metadata = chunk_reader_new(previous->session, previous->metadata);
     walk->payload = chunk_reader_new(previous->session, previous->payload);
     walk->stamps = chunk_reader_new(previous->session, previous->stamps);
     walk->reader = archive_reader_new(walk->metadata, walk->payload);
+
     /* Checking the payload up front would read the whole previous backup. */
     archive_reader_defer_payload_checks(walk->reader);
     previous_archive_read_next_entry(walk);
@@ -49,6 +51,7 @@ void previous_archive_free(PreviousArchive *walk)
 {
     if (!walk)
         return;
+
     archive_reader_free(walk->reader);
     chunk_reader_free(walk->metadata);
     chunk_reader_free(walk->payload);
@@ -130,13 +133,17 @@ gboolean is_unchanged_since_last_backup(PreviousArchive *walk, const struct stat
                                         const FileStamp *stamp)
 {
     const ArchiveEntry *entry = walk->entry;
+    if (!stamp->changed || !S_ISREG(status->st_mode) || !S_ISREG(entry->mode))
+        return FALSE;
+    if (entry->size != (guint64)status->st_size ||
+        entry->modified.tv_sec != status->st_mtim.tv_sec ||
+        entry->modified.tv_nsec != status->st_mtim.tv_nsec)
+        return FALSE;
+
     FileStamp old;
-    return stamp->changed && S_ISREG(status->st_mode) && S_ISREG(entry->mode) &&
-           entry->size == (guint64)status->st_size &&
-           entry->modified.tv_sec == status->st_mtim.tv_sec &&
-           entry->modified.tv_nsec == status->st_mtim.tv_nsec &&
-           chunk_reader_read(walk->stamps, walk->files * sizeof old, &old, sizeof old, NULL) &&
-           memcmp(&old, stamp, sizeof old) == 0;
+    if (!chunk_reader_read(walk->stamps, walk->files * sizeof old, &old, sizeof old, NULL))
+        return FALSE;
+    return memcmp(&old, stamp, sizeof old) == 0;
 }
 
 /* ---- finding the chunks that are still in use ---- */
@@ -181,6 +188,7 @@ static void scan_subdirectory(const LiveChunkScan *scan, int parent, const char 
     const ArchiveVolume *mounted =
         file_tree_find_volume_mounted_at(scan->source, scan->path->str, &leads);
     g_auto(Descriptor) inner = mounted ? -1 : file_tree_open_directory(parent, name);
+
     previous_archive_read_next_entry(scan->walk);
     if (mounted)
         scan_volume_for_reuse(scan, mounted, depth);
@@ -191,6 +199,7 @@ static void scan_subdirectory(const LiveChunkScan *scan, int parent, const char 
                        depth);
     else if (leads)
         scan_directory(scan, -1, device, volume, depth);
+
     previous_archive_leave_directory(scan->walk, depth);
 }
 
@@ -222,9 +231,11 @@ gboolean *previous_archive_find_reusable_chunks(const ArchiveSource *source)
     g_autoptr(PreviousArchive) walk = previous_archive_new(source->previous);
     g_autoptr(GString) path = g_string_new(NULL);
     const LiveChunkScan scan = {source, walk, path, used};
+
     previous_archive_read_next_entry(walk);
     if (!source->use_all)
         scan_volume_for_reuse(&scan, source->volumes, 1);
+
     gboolean *worth = g_new0(gboolean, payload->count + 1);
     for (guint i = 0; i < payload->count; i++)
         worth[i] = source->use_all || 2 * used[i] >= backup_index_chunk_length(payload, i);

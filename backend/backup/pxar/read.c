@@ -44,6 +44,7 @@ void archive_reader_free(ArchiveReader *reader)
 {
     if (!reader)
         return;
+
     g_byte_array_unref(reader->content);
     g_ptr_array_unref(reader->entry.attributes);
     archive_acl_clear(&reader->acl);
@@ -73,6 +74,7 @@ static gboolean peek_pxar_item_header(ArchiveReader *reader, Item *item, GError 
     guint8 head[ITEM_HEAD];
     if (!chunk_reader_read(reader->metadata, reader->position, head, sizeof head, error))
         return FALSE;
+
     item->type = archive_get_le64(head);
     guint64 size = archive_get_le64(head + 8);
     if (size < ITEM_HEAD || size > chunk_reader_size(reader->metadata) - reader->position)
@@ -91,11 +93,13 @@ static gboolean read_pxar_item_content(ArchiveReader *reader, const Item *item, 
 {
     if (item->size > ITEM_MAX)
         return fail_archive_damaged(reader, "an item is too large", error);
+
     g_byte_array_set_size(reader->content, (guint)item->size + 1);
     reader->content->data[item->size] = 0;
     if (!chunk_reader_read(reader->metadata, reader->position + ITEM_HEAD,
                            reader->content->data, item->size, error))
         return FALSE;
+
     skip_archive_item(reader, item);
     return TRUE;
 }
@@ -126,6 +130,7 @@ static gboolean parse_name(ArchiveReader *reader, const Item *item, GError **err
     reader->entry.position = reader->position;
     if (!read_pxar_item_content(reader, item, error))
         return FALSE;
+
     char *name = reader->entry.name = copy_pxar_item_as_string(reader, 0, item->size);
     if (!name || strlen(name) > 255 || strchr(name, '/') || text_is_any(name, ".", ".."))
         return fail_archive_damaged(reader, "a file name is invalid", error);
@@ -140,6 +145,7 @@ static gboolean parse_pxar_file_metadata(ArchiveReader *reader, const Item *item
         return fail_archive_damaged(reader, "an entry has the wrong size", error);
     if (!read_pxar_item_content(reader, item, error))
         return FALSE;
+
     const guint8 *at = reader->content->data;
     ArchiveEntry *entry = &reader->entry;
     guint64 owners = archive_get_le64(at + 16), time = archive_get_le64(at + 24);
@@ -150,6 +156,7 @@ static gboolean parse_pxar_file_metadata(ArchiveReader *reader, const Item *item
     entry->modified.tv_sec = old ? (time_t)(time / 1000000000) : (time_t)time;
     entry->modified.tv_nsec =
         old ? (long)(time % 1000000000) : (long)(archive_get_le64(at + 32) & G_MAXUINT32);
+
     if (entry->modified.tv_nsec >= 1000000000 || (entry->mode & S_IFMT) == 0)
         return fail_archive_damaged(reader, "a file's type or time is invalid", error);
     return TRUE;
@@ -163,6 +170,7 @@ static gboolean add_xattr_to_entry(ArchiveReader *reader, const Item *item, cons
         g_byte_array_append(bytes, (const guint8 *)name, (guint)strlen(name) + 1);
     g_byte_array_append(bytes, content, (guint)item->size);
     g_ptr_array_add(reader->entry.attributes, g_byte_array_free_to_bytes(bytes));
+
     return reader->entry.attributes->len <= ATTRIBUTES_MAX &&
            (name || memchr(content, 0, item->size) != NULL);
 }
@@ -178,17 +186,20 @@ static gboolean locate_file_content(ArchiveReader *reader, const Item *item, GEr
         return !reader->payload ||
                fail_archive_damaged(reader, "inline content in a split archive", error);
     }
+
     guint8 head[ITEM_HEAD];
     if (!reader->payload || item->size != 16)
         return fail_archive_damaged(reader, "a payload reference is invalid", error);
     if (!read_pxar_item_content(reader, item, error))
         return FALSE;
+
     guint64 offset = archive_get_le64(reader->content->data);
     entry->size = archive_get_le64(reader->content->data + 8);
     entry->content = offset + ITEM_HEAD;
     guint64 end = chunk_reader_size(reader->payload);
     if (offset > end || entry->content > end || entry->size > end - entry->content)
         return fail_archive_damaged(reader, "a file's content is past the end", error);
+
     if (reader->trusting)
         return TRUE;
     if (!chunk_reader_read(reader->payload, offset, head, sizeof head, error))
@@ -207,27 +218,33 @@ static gboolean parse_item_of_pxar_entry(ArchiveReader *reader, const Item *item
     switch (item->type) {
     case ITEM_XATTR:
     case ITEM_FCAPS:
-        return read_pxar_item_content(reader, item, error) &&
-               (add_xattr_to_entry(reader, item,
-                                   item->type == ITEM_FCAPS ? CAPABILITIES : NULL) ||
-                fail_archive_damaged(reader, "an extended attribute is invalid", error));
+        if (!read_pxar_item_content(reader, item, error))
+            return FALSE;
+        if (!add_xattr_to_entry(reader, item, item->type == ITEM_FCAPS ? CAPABILITIES : NULL))
+            return fail_archive_damaged(reader, "an extended attribute is invalid", error);
+        return TRUE;
     case ITEM_ACL_USER:
     case ITEM_ACL_GROUP:
     case ITEM_ACL_GROUP_OBJECT:
     case ITEM_ACL_DEFAULT:
     case ITEM_ACL_DEFAULT_USER:
     case ITEM_ACL_DEFAULT_GROUP:
-        return read_pxar_item_content(reader, item, error) &&
-               (archive_acl_add(&reader->acl, item->type, reader->content->data, item->size) ||
-                fail_archive_damaged(reader, "an ACL is invalid", error));
+        if (!read_pxar_item_content(reader, item, error))
+            return FALSE;
+        if (!archive_acl_add(&reader->acl, item->type, reader->content->data, item->size))
+            return fail_archive_damaged(reader, "an ACL is invalid", error);
+        return TRUE;
     case ITEM_PROJECT:
         skip_archive_item(reader, item);
         return TRUE;
     case ITEM_SYMLINK:
         *last = TRUE;
-        return read_pxar_item_content(reader, item, error) &&
-               ((entry->target = copy_pxar_item_as_string(reader, 0, item->size)) ||
-                fail_archive_damaged(reader, "a link's target is invalid", error));
+        if (!read_pxar_item_content(reader, item, error))
+            return FALSE;
+        entry->target = copy_pxar_item_as_string(reader, 0, item->size);
+        if (!entry->target)
+            return fail_archive_damaged(reader, "a link's target is invalid", error);
+        return TRUE;
     case ITEM_DEVICE:
         *last = TRUE;
         if (item->size != 16)
@@ -278,10 +295,12 @@ static gboolean parse_hardlink(ArchiveReader *reader, const Item *link, GError *
     g_autofree char *target = copy_pxar_item_as_string(reader, 8, link->size);
     if (!target)
         return fail_archive_damaged(reader, "a link's target is invalid", error);
+
     if (!reader->top || g_str_has_prefix(target, reader->top)) {
         entry->target = g_strdup(target + (reader->top ? strlen(reader->top) : 0));
         return TRUE;
     }
+
     const guint64 next = reader->position, back = archive_get_le64(reader->content->data);
     reader->position = entry->position - MIN(back, entry->position);
     if (!peek_pxar_item_header(reader, &item, error))
@@ -292,6 +311,7 @@ static gboolean parse_hardlink(ArchiveReader *reader, const Item *link, GError *
         return FALSE;
     if (!named || item.type == ITEM_HARDLINK)
         return fail_archive_damaged(reader, "a link's target is invalid", error);
+
     if (!parse_pxar_entry(reader, error))
         return FALSE;
     reader->position = next;
@@ -311,6 +331,7 @@ static gboolean parse_pxar_entry(ArchiveReader *reader, GError **error)
         return fail_archive_damaged(reader, "an entry is missing", error);
     if (!parse_pxar_file_metadata(reader, &item, error))
         return FALSE;
+
     while (!last) {
         if (!peek_pxar_item_header(reader, &item, error))
             return FALSE;
@@ -321,6 +342,7 @@ static gboolean parse_pxar_entry(ArchiveReader *reader, GError **error)
     }
     if (!is_pxar_entry_complete(reader, item.type))
         return fail_archive_damaged(reader, "an entry is not complete", error);
+
     archive_acl_to_xattrs(&reader->acl, reader->entry.mode, reader->entry.attributes);
     if (S_ISDIR(reader->entry.mode) && ++reader->depth > ARCHIVE_DEPTH_MAX)
         return fail_archive_damaged(reader, "directories are nested too deeply", error);
@@ -339,10 +361,13 @@ static gboolean parse_pxar_root_directory(ArchiveReader *reader, GError **error)
             break;
         skip_archive_item(reader, &item);
     }
+
     reader->entry.name = g_strdup("");
-    return parse_pxar_entry(reader, error) &&
-           (S_ISDIR(reader->entry.mode) ||
-            fail_archive_damaged(reader, "the archive has no root directory", error));
+    if (!parse_pxar_entry(reader, error))
+        return FALSE;
+    if (!S_ISDIR(reader->entry.mode))
+        return fail_archive_damaged(reader, "the archive has no root directory", error);
+    return TRUE;
 }
 
 gboolean archive_reader_next(ArchiveReader *reader, ArchiveEvent *event,
@@ -352,12 +377,14 @@ gboolean archive_reader_next(ArchiveReader *reader, ArchiveEvent *event,
     *entry = &reader->entry;
     *event = ARCHIVE_ENTRY;
     clear_current_archive_entry(reader);
+
     if (!reader->begun)
         return parse_pxar_root_directory(reader, error);
     if (reader->depth == 0) {
         *event = ARCHIVE_END;
         return TRUE;
     }
+
     if (!peek_pxar_item_header(reader, &item, error))
         return FALSE;
     if (item.type == ITEM_GOODBYE) {
@@ -366,6 +393,7 @@ gboolean archive_reader_next(ArchiveReader *reader, ArchiveEvent *event,
         skip_archive_item(reader, &item);
         return TRUE;
     }
+
     if (item.type != ITEM_NAME)
         return fail_archive_damaged(reader, "a name is missing", error);
     return parse_name(reader, &item, error) && parse_pxar_entry(reader, error);
@@ -388,10 +416,13 @@ const ArchiveEntry *archive_reader_entry_at(ArchiveReader *reader, guint64 start
     archive_reader_set_root_directory(reader, start, ".");
     reader->begun = start > 0;
     reader->depth = start > 0;
-    if (!archive_reader_next(reader, &event, &entry, error) ||
-        !((event == ARCHIVE_ENTRY && entry->mode) ||
-          fail_archive_damaged(reader, "an entry is missing", error)))
+
+    if (!archive_reader_next(reader, &event, &entry, error))
         return NULL;
+    if (event != ARCHIVE_ENTRY || !entry->mode) {
+        (void)fail_archive_damaged(reader, "an entry is missing", error);
+        return NULL;
+    }
     return entry;
 }
 
@@ -452,6 +483,7 @@ GArray *archive_find_entries(ChunkReader *metadata, ArchiveSpan directory, const
     if (row.hash != ITEM_GOODBYE_TAIL || row.size < ITEM_HEAD + ROW || row.size > length ||
         (row.size - ITEM_HEAD) % ROW != 0 || row.size / ROW > ROWS_MAX)
         return fail_damaged_goodbye_table(directory, error);
+
     const guint64 table = directory.end - row.size;
     g_autoptr(GArray) spans = g_array_new(FALSE, FALSE, sizeof(ArchiveSpan));
     for (guint64 at = table + ITEM_HEAD; at < directory.end - ROW; at += ROW) {
@@ -459,10 +491,12 @@ GArray *archive_find_entries(ChunkReader *metadata, ArchiveSpan directory, const
             return NULL;
         if (row.offset >= table - directory.start || row.size > row.offset)
             return fail_damaged_goodbye_table(directory, error);
+
         const ArchiveSpan span = {table - row.offset, table - row.offset + row.size};
         if (!name || row.hash == hash)
             g_array_append_val(spans, span);
     }
+
     g_array_sort(spans, compare_byte_range_starts);
     return g_steal_pointer(&spans);
 }

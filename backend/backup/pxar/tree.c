@@ -18,12 +18,14 @@ GPtrArray *file_tree_list_directory(int directory)
         io_close(&again);
         return NULL;
     }
+
     GPtrArray *names = g_ptr_array_new_with_free_func(g_free);
     while (errno = 0, (entry = readdir(stream)) != NULL)
         if (!text_is_any(entry->d_name, ".", ".."))
             g_ptr_array_add(names, g_strdup(entry->d_name));
     int problem = errno;
     (void)closedir(stream);
+
     g_ptr_array_sort(names, wire_compare_strings);
     if (problem)
         g_clear_pointer(&names, g_ptr_array_unref);
@@ -85,6 +87,7 @@ int file_tree_open_parent_directory(int root, const char *path, const char **nam
         io_close(&directory);
         directory = inner;
     }
+
     *name = path;
     return directory;
 }

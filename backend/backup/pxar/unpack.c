@@ -111,6 +111,7 @@ static gboolean restore_xattr(Unpacker *unpacker, const char *path, GBytes *attr
     size_t head = strlen(key) + 1;
     if (lsetxattr(path, key, key + head, length - head, 0) == 0)
         return TRUE;
+
     if (errno != ENOTSUP && errno != E2BIG && errno != ERANGE &&
         !(errno == EPERM && g_str_has_prefix(key, "trusted.")))
         return fail_with_errno(unpacker, error);
@@ -147,6 +148,7 @@ static gboolean map_owner_to_host(const Unpacker *unpacker, const ArchiveEntry *
     const gboolean has_exact =
         exact && g_bytes_get_size(exact) == sizeof ARCHIVE_NODE_OWNER + sizeof(guint64);
     const guint8 *saved = has_exact ? g_bytes_get_data(exact, NULL) : NULL;
+
     owner[0] = entry->uid;
     owner[1] = entry->gid;
     /* Handle user and group separately: an ID that exists in the container follows its ID map,
@@ -188,6 +190,7 @@ static gboolean restore_entry_metadata(Unpacker *unpacker, int directory, const 
     if (fchownat(directory, name, owner[0], owner[1], AT_SYMLINK_NOFOLLOW) != 0 ||
         (!S_ISLNK(entry->mode) && fchmodat(directory, name, entry->mode & 07777, 0) != 0))
         return fail_with_errno(unpacker, error);
+
     PTR_EACH (GBytes, saved, entry->attributes) {
         gboolean whole;
         g_autoptr(GBytes) attribute = map_xattr_to_host(unpacker, entry, saved, &whole);
@@ -195,6 +198,7 @@ static gboolean restore_entry_metadata(Unpacker *unpacker, int directory, const 
             return fail_id_out_of_range(unpacker, error);
         if (!attribute)
             continue;
+
         if (S_ISDIR(entry->mode) &&
             g_str_equal(g_bytes_get_data(attribute, NULL), ACL_DEFAULT)) {
             g_bytes_unref(current_directory(unpacker)->default_acl);
@@ -203,6 +207,7 @@ static gboolean restore_entry_metadata(Unpacker *unpacker, int directory, const 
             return FALSE;
         }
     }
+
     const struct timespec times[] = {entry->modified, entry->modified};
     return utimensat(directory, name, times, AT_SYMLINK_NOFOLLOW) == 0 ||
            fail_with_errno(unpacker, error);
@@ -212,6 +217,7 @@ static void restore_inode_flags(Unpacker *unpacker, int file, guint64 flags)
 {
     if (!archive_apply_inode_flags(file, flags & ~(guint64)ARCHIVE_FLAGS_LOCKS))
         count_unrestored_item(unpacker, LOST_FLAGS, path_being_unpacked(unpacker));
+
     if (flags & ARCHIVE_FLAGS_LOCKS) {
         const char *path = unpacker->path->str;
         const gboolean is_top = !*path || find_mount(unpacker, path + 1, FALSE);
@@ -260,6 +266,29 @@ static gboolean skip_damaged_file(Unpacker *unpacker, const ArchiveEntry *entry,
     return TRUE;
 }
 
+/* A failure to read the archive is reported in `damage`, any other in `error`. */
+static gboolean restore_file_content(Unpacker *unpacker, int file, guint64 size,
+                                     GError **damage, GError **error)
+{
+    if (ftruncate(file, (off_t)size) != 0)
+        return fail_with_errno(unpacker, error);
+
+    for (guint64 offset = 0; offset < size; offset += BLOCK) {
+        offset += archive_reader_extent_length(unpacker->reader, offset, size - offset, TRUE);
+        const size_t length = MIN(size - offset, BLOCK);
+        job_throttle(unpacker->target->job, length);
+        if (!job_may_continue(unpacker->target->job, error))
+            return FALSE;
+
+        if (!archive_reader_read_content(unpacker->reader, offset, unpacker->block, length,
+                                         damage))
+            return FALSE;
+        if (!write_sparse(file, unpacker->block, length, offset))
+            return fail_with_errno(unpacker, error);
+    }
+    return TRUE;
+}
+
 static gboolean restore_file(Unpacker *unpacker, const ArchiveEntry *entry, GError **error)
 {
     g_autoptr(GError) damage = NULL;
@@ -267,29 +296,24 @@ static gboolean restore_file(Unpacker *unpacker, const ArchiveEntry *entry, GErr
                       O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (file < 0)
         return fail_with_errno(unpacker, error);
+
     restore_inode_flags(unpacker, file, entry->flags & ARCHIVE_FLAGS_EARLY);
-    gboolean ok = ftruncate(file, (off_t)entry->size) == 0 || fail_with_errno(unpacker, error);
-    for (guint64 offset = 0; ok && offset < entry->size; offset += BLOCK) {
-        offset +=
-            archive_reader_extent_length(unpacker->reader, offset, entry->size - offset, TRUE);
-        size_t length = MIN(entry->size - offset, BLOCK);
-        job_throttle(unpacker->target->job, length);
-        ok = job_may_continue(unpacker->target->job, error) &&
-             archive_reader_read_content(unpacker->reader, offset, unpacker->block, length,
-                                         &damage) &&
-             (write_sparse(file, unpacker->block, length, offset) ||
-              fail_with_errno(unpacker, error));
-    }
+    gboolean ok = restore_file_content(unpacker, file, entry->size, &damage, error);
     if (ok)
         restore_inode_flags(unpacker, file, entry->flags & ~(guint64)ARCHIVE_FLAGS_EARLY);
     if (close(file) != 0 && ok)
         ok = fail_with_errno(unpacker, error);
-    if (damage)
-        return unpacker->target->salvage && backup_error_is_damage(damage)
-                   ? skip_damaged_file(unpacker, entry, damage->message)
-                   : backup_fail_damaged(error, g_steal_pointer(&damage));
-    return ok && restore_entry_metadata(unpacker, current_directory(unpacker)->file,
-                                        entry->name, entry, error);
+
+    if (damage) {
+        if (unpacker->target->salvage && backup_error_is_damage(damage))
+            return skip_damaged_file(unpacker, entry, damage->message);
+        return backup_fail_damaged(error, g_steal_pointer(&damage));
+    }
+    if (!ok)
+        return FALSE;
+
+    return restore_entry_metadata(unpacker, current_directory(unpacker)->file, entry->name,
+                                  entry, error);
 }
 
 /* Creates a hard link to a file restored earlier. The path must not go through symlinks from
@@ -301,6 +325,7 @@ static gboolean restore_hard_link(Unpacker *unpacker, const ArchiveEntry *entry,
     if (parent >= 0 &&
         linkat(parent, name, current_directory(unpacker)->file, entry->name, 0) == 0)
         return TRUE;
+
     if (errno == ENOENT && unpacker->lost[LOST_CONTENT])
         return skip_damaged_file(unpacker, entry, "it is a hard link to a damaged file");
     return fail_with_errno(unpacker, error);
@@ -329,6 +354,7 @@ static gboolean enter_directory(Unpacker *unpacker, const ArchiveEntry *entry, G
     level.file =
         is_root ? file_tree_open_directory(unpacker->target->directory, ".")
                 : make_directory(current_directory(unpacker)->file, entry->name, &level.flags);
+
     if (mount && level.file >= 0) { /* the new directory is a volume's mount point */
         const guint32 root = archive_idmap_find_root_uid_range(unpacker->ids).first;
         gboolean ok = fchown(level.file, root, root) == 0 && fchmod(level.file, 0755) == 0;
@@ -337,6 +363,7 @@ static gboolean enter_directory(Unpacker *unpacker, const ArchiveEntry *entry, G
     }
     if (level.file < 0)
         return fail_with_errno(unpacker, error);
+
     g_array_append_val(unpacker->levels, level);
     if (is_root || mount) { /* drop the ACLs inherited from the storage's directory */
         (void)fremovexattr(level.file, ACL_DEFAULT);
@@ -350,10 +377,14 @@ static gboolean leave_directory(Unpacker *unpacker, GError **error)
     const OpenDirectory *level = current_directory(unpacker);
     const struct timespec times[] = {level->modified, level->modified};
     g_autofree char *path = g_strdup_printf("/proc/self/fd/%d/.", level->file);
+
     restore_inode_flags(unpacker, level->file, level->flags);
-    gboolean ok =
-        (!level->default_acl || restore_xattr(unpacker, path, level->default_acl, error)) &&
-        (futimens(level->file, times) == 0 || fail_with_errno(unpacker, error));
+    gboolean ok = TRUE;
+    if (level->default_acl)
+        ok = restore_xattr(unpacker, path, level->default_acl, error);
+    if (ok && futimens(level->file, times) != 0)
+        ok = fail_with_errno(unpacker, error);
+
     g_array_set_size(unpacker->levels, unpacker->levels->len - 1);
     return ok;
 }
@@ -363,24 +394,31 @@ static gboolean restore_archive_entry(Unpacker *unpacker, const ArchiveEntry *en
 {
     if (*entry->name)
         g_string_append_printf(unpacker->path, "/%s", entry->name);
+
     if (S_ISDIR(entry->mode))
         return enter_directory(unpacker, entry, error);
     if (entry->mode == 0)
         return restore_hard_link(unpacker, entry, error);
     if (S_ISREG(entry->mode))
         return restore_file(unpacker, entry, error);
+
     /* Skip devices, which the container's root cannot create. Device 0 is an overlayfs
      * whiteout. */
     if (unpacker->target->foreign && unpacker->ids->count && entry->device) {
         count_unrestored_item(unpacker, LOST_DEVICE, path_being_unpacked(unpacker));
         return TRUE;
     }
+
     int parent = current_directory(unpacker)->file;
-    int made = S_ISLNK(entry->mode)
-                   ? symlinkat(entry->target, parent, entry->name)
-                   : mknodat(parent, entry->name, (entry->mode & S_IFMT) | 0600, entry->device);
-    return made == 0 ? restore_entry_metadata(unpacker, parent, entry->name, entry, error)
-                     : fail_with_errno(unpacker, error);
+    int made;
+    if (S_ISLNK(entry->mode))
+        made = symlinkat(entry->target, parent, entry->name);
+    else
+        made = mknodat(parent, entry->name, (entry->mode & S_IFMT) | 0600, entry->device);
+    if (made != 0)
+        return fail_with_errno(unpacker, error);
+
+    return restore_entry_metadata(unpacker, parent, entry->name, entry, error);
 }
 
 /* Ends the restore at damaged metadata: later entries cannot be found, and earlier ones are
@@ -409,15 +447,23 @@ static gboolean unpack_archive_entries(Unpacker *unpacker, GError **error)
         gboolean inside = unpacker->levels->len > 0;
         g_string_truncate(unpacker->path,
                           inside ? current_directory(unpacker)->path_length : 0);
-        if (!archive_reader_next(unpacker->reader, &event, &entry, inside ? &damage : error))
-            return damage && (unpacker->target->salvage && backup_error_is_damage(damage)
-                                  ? end_restore_at_damaged_metadata(unpacker, damage, error)
-                                  : backup_fail_damaged(error, g_steal_pointer(&damage)));
+
+        if (!archive_reader_next(unpacker->reader, &event, &entry, inside ? &damage : error)) {
+            if (!damage)
+                return FALSE;
+            if (unpacker->target->salvage && backup_error_is_damage(damage))
+                return end_restore_at_damaged_metadata(unpacker, damage, error);
+            return backup_fail_damaged(error, g_steal_pointer(&damage));
+        }
+
         if (event == ARCHIVE_END)
             return TRUE;
-        if (event == ARCHIVE_LEAVE ? !leave_directory(unpacker, error)
-                                   : !restore_archive_entry(unpacker, entry, error))
+        if (event == ARCHIVE_LEAVE) {
+            if (!leave_directory(unpacker, error))
+                return FALSE;
+        } else if (!restore_archive_entry(unpacker, entry, error)) {
             return FALSE;
+        }
     }
 }
 
@@ -444,12 +490,14 @@ gboolean archive_unpack(ArchiveReader *reader, const ArchiveTarget *target, GErr
                          path,   block};
     g_array_set_clear_func(levels, close_open_directory);
     g_array_set_clear_func(locks, deferred_inode_flags_clear);
+
     raise_open_file_limit();
     if (target->salvage)
         archive_reader_defer_payload_checks(reader);
     gboolean ok = unpack_archive_entries(&unpacker, error);
     if (ok)
         set_immutable_flags(&unpacker);
+
     for (Loss loss = 0; loss < LOSS_KINDS; loss++) {
         g_autofree char *first = unpacker.first_lost[loss];
         if (ok && first)

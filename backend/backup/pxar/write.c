@@ -94,12 +94,14 @@ static gboolean reuse_previous_chunks(Writer *writer, const Node *node, const Fi
     const ArchiveEntry *entry = node->previous;
     if (!entry || !is_unchanged_since_last_backup(writer->walk, &node->status, stamp))
         return FALSE;
+
     guint64 start = entry->content - ITEM_HEAD, end = entry->content + entry->size;
     guint first = backup_index_find_chunk(previous->payload, start);
     guint last = backup_index_find_chunk(previous->payload, end - 1);
     for (guint i = first; i <= last; i++)
         if (!writer->reusable[i])
             return FALSE;
+
     if (writer->reused_chunk != first || start < writer->reused_end) {
         if (!chunk_stream_end_chunk(writer->payload, error))
             return FALSE;
@@ -107,11 +109,13 @@ static gboolean reuse_previous_chunks(Writer *writer, const Node *node, const Fi
                         backup_index_chunk_offset(previous->payload, first);
         writer->reused_chunk = (gint64)first - 1;
     }
+
     for (guint i = (guint)(writer->reused_chunk + 1); i <= last; i++)
         if (!chunk_stream_append_stored_chunk(
                 writer->payload, backup_index_digest_at(previous->payload, i),
                 backup_index_chunk_length(previous->payload, i), error))
             return FALSE;
+
     writer->reused_chunk = last;
     writer->reused_end = end;
     *offset = start + writer->shift;
@@ -127,17 +131,20 @@ static gboolean copy_extent_to_payload(Writer *writer, const Node *node, guint64
         guint8 *buffer = chunk_stream_get_buffer(writer->payload, &capacity, error);
         if (!buffer || !job_may_continue(writer->source->job, error))
             return FALSE;
+
         ssize_t got = pread(node->file, buffer, MIN(capacity, to - from), (off_t)from);
         if (got < 0 && errno == EINTR)
             continue;
         if (got < 0)
             return fail_read(writer, error);
+
         *ended = got == 0;
         chunk_stream_commit_buffer(writer->payload, (size_t)got);
         from += (guint64)got;
         writer->stats->read += (guint64)got;
         job_throttle(writer->source->job, (guint64)got);
     }
+
     return chunk_stream_write_zeros(writer->payload, to - from, error);
 }
 
@@ -166,6 +173,7 @@ static gboolean copy_file_to_pxar_payload(Writer *writer, const Node *node, GErr
             return FALSE;
         done = hole;
     }
+
     if (ended || fstat(node->file, &after) != 0 || after.st_size != node->status.st_size ||
         after.st_mtim.tv_sec != node->status.st_mtim.tv_sec ||
         after.st_mtim.tv_nsec != node->status.st_mtim.tv_nsec)
@@ -197,10 +205,12 @@ static gboolean write_file_content(Writer *writer, const Node *node, GError **er
         stamp = file_change_stamp_from_stat(&node->status, node->volume, node->device);
     if (!chunk_stream_write(writer->stamps, &stamp, sizeof stamp, error))
         return FALSE;
+
     if (!reuse_previous_chunks(writer, node, &stamp, &offset, &failure)) {
         g_autoptr(GByteArray) head = g_byte_array_new();
         if (failure)
             return wire_pass(error, &failure);
+
         writer->reused_chunk = -1;
         offset = chunk_stream_position(writer->payload);
         archive_put_item_header(head, ITEM_PAYLOAD, size);
@@ -208,6 +218,7 @@ static gboolean write_file_content(Writer *writer, const Node *node, GError **er
             !copy_file_to_pxar_payload(writer, node, error))
             return FALSE;
     }
+
     archive_put_le64_array_item(writer->items, ITEM_PAYLOAD_REF, (guint64[]){offset, size}, 2);
     writer->stats->bytes += size;
     report_progress(writer);
@@ -223,6 +234,7 @@ static gboolean try_write_hard_link(Writer *writer, const Node *node, guint64 po
     /* Link only regular files: Proxmox's readers fail at a hard link to anything else. */
     if (!S_ISREG(node->status.st_mode) || node->status.st_nlink < 2)
         return FALSE;
+
     g_autofree char *key =
         g_strdup_printf("%td:%" G_GUINT64_FORMAT ":%" G_GUINT64_FORMAT,
                         node->containing_volume - writer->source->volumes,
@@ -235,6 +247,7 @@ static gboolean try_write_hard_link(Writer *writer, const Node *node, guint64 po
         g_hash_table_insert(writer->links, g_steal_pointer(&key), first);
         return FALSE;
     }
+
     archive_put_item_header(writer->items, ITEM_HARDLINK, 8 + strlen(first->path) + 1);
     archive_put_le64(writer->items, position - first->position);
     g_byte_array_append(writer->items, (const guint8 *)first->path,
@@ -253,14 +266,16 @@ static gboolean write_file_to_archive(Writer *writer, const Node *node, guint de
     track_newest_ctime(writer, &node->status);
     append_pxar_string_item(writer->items, ITEM_NAME, node->name);
     writer->stats->files++;
+
     if (try_write_hard_link(writer, node, chunk_stream_position(writer->metadata)))
         return flush_buffered_pxar_records(writer, writer->metadata, error);
     if (S_ISDIR(node->status.st_mode))
         return write_pxar_directory(writer, node, depth, error);
-    if (!put_pxar_entry_for_file(
-            writer, node, node->file < 0 ? 0 : archive_read_inode_flags(node->file, FALSE),
-            error))
+
+    const guint64 flags = node->file < 0 ? 0 : archive_read_inode_flags(node->file, FALSE);
+    if (!put_pxar_entry_for_file(writer, node, flags, error))
         return FALSE;
+
     if (S_ISREG(node->status.st_mode) && !write_file_content(writer, node, error))
         return FALSE;
     if (S_ISLNK(node->status.st_mode))
@@ -279,6 +294,7 @@ static gboolean read_link_target(const Node *node, char target[PATH_MAX])
         errno = EIO;
     else if (length < 0 && errno == EINVAL) /* replaced since fstatat() */
         errno = ENOENT;
+
     target[MAX(length, 0)] = '\0';
     return length > 0;
 }
@@ -294,12 +310,14 @@ static gboolean stat_and_open_tree_entry(const Writer *writer, Node *node)
         return read_link_target(node, writer->link_target);
     if (!S_ISREG(node->status.st_mode) && !S_ISDIR(node->status.st_mode))
         return TRUE;
+
     int flags = O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC;
     node->file = openat(node->parent, node->name, flags | O_NOATIME);
     if (node->file < 0 && errno == EPERM)
         node->file = openat(node->parent, node->name, flags);
     if (node->file < 0)
         return FALSE;
+
     /* The entry may have been replaced between fstatat() and openat(). */
     errno = ENOENT;
     return fstat(node->file, &node->status) == 0 &&
@@ -336,6 +354,7 @@ static gboolean open_volume(Node *node, const ArchiveVolume *volume)
     node->file = file_tree_open_directory(volume->directory, ".");
     if (node->file < 0 || fstat(node->file, &node->status) != 0)
         return FALSE;
+
     node->containing_volume = volume;
     node->volume = volume->volume;
     node->device = node->status.st_dev;
@@ -350,12 +369,15 @@ static gboolean open_mount_path(const Writer *writer, Node *node, const ArchiveV
     const gboolean directory = there && S_ISDIR(node->status.st_mode);
     if ((!there && node->parent >= 0 && !is_vanished_errno(errno)) || (directory && !volume))
         return there;
+
     g_autoptr(GPtrArray) covered = directory ? file_tree_list_directory(node->file) : NULL;
     if (there && (!covered || covered->len > 0))
         record_omitted_path(writer, "a volume is mounted over it, and is backed up instead");
     io_close(&node->file);
+
     if (volume)
         return open_volume(node, volume);
+
     node->parent = node->file = -1;
     node->status = (struct stat){.st_mode = S_IFDIR | 0755, .st_dev = node->device};
     (void)archive_idmap_translate(writer->ids, ARCHIVE_TO_NODE, FALSE, &node->status.st_uid);
@@ -367,6 +389,7 @@ static gboolean is_current_path_excluded(const Writer *writer)
 {
     if (!writer->source->exclude.count)
         return FALSE;
+
     g_autofree char *path = g_strconcat("/", writer->path->str, NULL);
     STRINGS_EACH (pattern, writer->source->exclude)
         if (exclude_pattern_matches(pattern, path))
@@ -383,6 +406,7 @@ static gboolean write_directory_entry(Writer *writer, Node node, gboolean known,
         file_tree_find_volume_mounted_at(writer->source, writer->path->str, &leads);
     if (!leads && is_current_path_excluded(writer))
         return TRUE;
+
     if (leads ? open_mount_path(writer, &node, volume) : open_with_retry(writer, &node)) {
         GoodbyeRow row = {archive_name_hash(name), chunk_stream_position(writer->metadata), 0};
         node.previous = known ? previous_archive_seek_entry(writer->walk, depth, name) : NULL;
@@ -394,6 +418,7 @@ static gboolean write_directory_entry(Writer *writer, Node node, gboolean known,
     } else {
         ok = fail_read(writer, error);
     }
+
     io_close(&node.file);
     return ok;
 }
@@ -403,12 +428,14 @@ static void put_goodbye_table(Writer *writer, GArray *rows, guint64 entry)
     guint64 start = chunk_stream_position(writer->metadata);
     guint64 length = (rows->len + 1) * sizeof(GoodbyeRow);
     archive_goodbye_build_tree(rows);
+
     archive_put_item_header(writer->items, ITEM_GOODBYE, length);
     ARRAY_EACH (const GoodbyeRow, row, rows) {
         archive_put_le64(writer->items, row->hash);
         archive_put_le64(writer->items, start - row->offset);
         archive_put_le64(writer->items, row->size);
     }
+
     archive_put_le64(writer->items, ITEM_GOODBYE_TAIL);
     archive_put_le64(writer->items, start - entry);
     archive_put_le64(writer->items, ITEM_HEAD + length);
@@ -443,13 +470,16 @@ static gboolean write_directory_children(Writer *writer, const Node *node, gbool
                                 ? node->volume
                                 : archive_get_fsid_of_directory(node->file),
                   .containing_volume = node->containing_volume};
+
     g_autoptr(GPtrArray) names =
         file_tree_list_entries_and_mounts(writer->source, writer->path->str, child.parent);
     if (!names)
         return is_vanished_errno(errno) || fail_read(writer, error);
+
     /* The directory may have changed between its stat and its listing. */
     if (child.parent >= 0 && fstat(child.parent, &listed) == 0)
         track_newest_ctime(writer, &listed);
+
     PTR_EACH (const char, name, names) {
         child.name = name;
         g_string_append_printf(writer->path, "%s%s", length ? "/" : "", name);
@@ -470,23 +500,28 @@ static gboolean write_pxar_directory(Writer *writer, const Node *node, guint dep
     const char *omit = why_directory_content_is_omitted(node, depth);
     writer->stats->empty_subvolumes +=
         !omit && is_on_btrfs_with_inode_number(node, PLACEHOLDER_INODE);
-    const guint64 flags =
-        omit || node->file < 0
-            ? 0
-            : archive_read_inode_flags(node->file,
-                                       is_on_btrfs_with_inode_number(node, SUBVOLUME_INODE));
-    if (!put_pxar_entry_for_file(writer, node, flags, error) ||
-        !flush_buffered_pxar_records(writer, writer->metadata, error) ||
-        !job_may_continue(writer->source->job, error))
+
+    guint64 flags = 0;
+    if (!omit && node->file >= 0)
+        flags = archive_read_inode_flags(node->file,
+                                         is_on_btrfs_with_inode_number(node, SUBVOLUME_INODE));
+    if (!put_pxar_entry_for_file(writer, node, flags, error))
+        return FALSE;
+    if (!flush_buffered_pxar_records(writer, writer->metadata, error))
+        return FALSE;
+
+    if (!job_may_continue(writer->source->job, error))
         return FALSE;
     if (omit)
         record_omitted_path(writer, omit);
+
     if (known)
         previous_archive_read_next_entry(writer->walk);
     if (!write_directory_children(writer, node, known, omit != NULL, depth, rows, error))
         return FALSE;
     if (known)
         previous_archive_leave_directory(writer->walk, depth + 1);
+
     put_goodbye_table(writer, rows, entry);
     return flush_buffered_pxar_records(writer, writer->metadata, error);
 }
@@ -497,9 +532,12 @@ static gboolean write_root_directory(Writer *writer, GError **error)
 {
     static const ArchiveEntry root_before = {.mode = S_IFDIR};
     Node root = {.previous = writer->walk ? &root_before : NULL};
-    gboolean ok = open_volume(&root, writer->source->volumes)
-                      ? write_pxar_directory(writer, &root, 0, error)
-                      : fail_read(writer, error);
+    gboolean ok;
+    if (open_volume(&root, writer->source->volumes))
+        ok = write_pxar_directory(writer, &root, 0, error);
+    else
+        ok = fail_read(writer, error);
+
     io_close(&root.file);
     return ok;
 }
@@ -509,18 +547,27 @@ static gboolean write_archive_streams(Writer *writer, GError **error)
     archive_put_le64_array_item(writer->items, ITEM_VERSION, (guint64[]){VERSION}, 1);
     if (!flush_buffered_pxar_records(writer, writer->metadata, error))
         return FALSE;
+
     archive_put_item_header(writer->items, ITEM_PAYLOAD_START, 0);
+    if (!flush_buffered_pxar_records(writer, writer->payload, error))
+        return FALSE;
+
     /* Write a dummy FileStamp (used to detect changed files) for the root directory first, so
      * that the stream of stamps is never empty. */
-    if (!flush_buffered_pxar_records(writer, writer->payload, error) ||
-        !chunk_stream_write(writer->stamps, &(FileStamp){0}, sizeof(FileStamp), error) ||
-        !write_root_directory(writer, error))
+    if (!chunk_stream_write(writer->stamps, &(FileStamp){0}, sizeof(FileStamp), error))
         return FALSE;
+    if (!write_root_directory(writer, error))
+        return FALSE;
+
     archive_put_item_header(writer->items, ITEM_PAYLOAD_TAIL, 0);
-    return flush_buffered_pxar_records(writer, writer->payload, error) &&
-           chunk_stream_end_chunk(writer->payload, error) &&
-           chunk_stream_end_chunk(writer->stamps, error) &&
-           chunk_stream_end_chunk(writer->metadata, error);
+    if (!flush_buffered_pxar_records(writer, writer->payload, error))
+        return FALSE;
+
+    if (!chunk_stream_end_chunk(writer->payload, error))
+        return FALSE;
+    if (!chunk_stream_end_chunk(writer->stamps, error))
+        return FALSE;
+    return chunk_stream_end_chunk(writer->metadata, error);
 }
 
 void archive_clear(Archive *archive)
@@ -537,6 +584,7 @@ gboolean archive_write(const ArchiveSource *source, Archive *archive, ArchiveSta
     ArchiveStats found = {0};
     char link_target[PATH_MAX];
     raise_open_file_limit();
+
     *archive = (Archive){backup_index_new_dynamic(), backup_index_new_dynamic(),
                          backup_index_new_dynamic(), source->session};
     g_autoptr(ChunkStream) metadata = chunk_stream_new(source->packer, archive->metadata, TRUE);
@@ -545,6 +593,7 @@ gboolean archive_write(const ArchiveSource *source, Archive *archive, ArchiveSta
     g_autoptr(PreviousArchive) walk = previous_archive_new(source->previous);
     g_autofree gboolean *worth =
         source->previous ? previous_archive_find_reusable_chunks(source) : NULL;
+
     Writer writer = {.source = source,
                      .metadata = metadata,
                      .payload = payload,
@@ -559,11 +608,13 @@ gboolean archive_write(const ArchiveSource *source, Archive *archive, ArchiveSta
                      .links = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free),
                      .path = g_string_new(NULL),
                      .items = g_byte_array_new()};
+
     gboolean ok = write_archive_streams(&writer, error);
     g_hash_table_unref(writer.links);
     g_string_free(writer.path, TRUE);
     g_byte_array_unref(writer.items);
     g_free(writer.scratch);
+
     if (ok)
         *stats = found;
     return ok;

@@ -66,6 +66,7 @@ gboolean bucket_check_chunk(const BackupStore *store, const Job *job, const Chun
                                .key = key,
                                .version = copy->version ? copy->version->id : NULL,
                                .max = blob_max_size(CHUNK_MAX)};
+
     g_autoptr(GError) failure = NULL;
     if (s3_send(&context, &request, &copy->reply, &failure))
         copy->state = judge_blob(store, copy->reply.body, digest);

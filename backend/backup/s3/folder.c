@@ -115,8 +115,9 @@ static gboolean matches_manifest(const json_t *manifest, const char *file, GByte
 
     char text[CHUNK_DIGEST_TEXT];
     chunk_digest_to_hex(&sum, text);
-    const json_t *entry = wire_array_find(backup_manifest(manifest).files, "filename", file);
-    return g_ascii_strcasecmp(WIRE_OR(manifest_file(entry), csum, ""), text) == 0;
+    const ManifestFile entry =
+        manifest_file(wire_array_find(backup_manifest(manifest).files, "filename", file));
+    return g_ascii_strcasecmp(WIRE_OR(entry, csum, ""), text) == 0;
 }
 
 /* The oldest version need not be the one: an interrupted copy may have left it. */
