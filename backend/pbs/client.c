@@ -27,22 +27,24 @@ static gboolean check_setting_format(const char *field, const char *text, const 
 
 PbsClient *pbs_client_new(const PbsSettings *settings, GError **error)
 {
-    if (!check_setting_format("server", settings->server, "[][A-Za-z0-9_.:-]+",
-                              "HOST or HOST:PORT", error) ||
-        !check_setting_format("datastore", settings->datastore, NAME, "its name on the server",
-                              error) ||
-        !check_setting_format("namespace", settings->namespace, "|" NAME "(/" NAME "){0,6}",
-                              "like berlin or berlin/test", error) ||
-        !check_setting_format(
-            "token", settings->token, "[^\\s:/[:cntrl:]]+@" NAME "(!" NAME ")?",
-            "USER@REALM!NAME, in single quotes for the shell, or USER@REALM for a password",
-            error) ||
-        !check_setting_format("secret", settings->secret, ".+", "given with the token",
-                              error) ||
-        !check_setting_format("fingerprint", settings->fingerprint,
-                              "|([[:xdigit:]]{2}:){31}[[:xdigit:]]{2}",
-                              "32 pairs of hexadecimal digits with colons between", error))
-        return NULL;
+    const struct {
+        const char *field, *value, *pattern, *expected;
+    } formats[] = {
+        {"server", settings->server, "[][A-Za-z0-9_.:-]+", "HOST or HOST:PORT"},
+        {"datastore", settings->datastore, NAME, "its name on the server"},
+        {"namespace", settings->namespace, "|" NAME "(/" NAME "){0,6}",
+         "like berlin or berlin/test"},
+        {"token", settings->token, "[^\\s:/[:cntrl:]]+@" NAME "(!" NAME ")?",
+         "USER@REALM!NAME, in single quotes for the shell, or USER@REALM for a password"},
+        {"secret", settings->secret, ".+", "given with the token"},
+        {"fingerprint", settings->fingerprint, "|([[:xdigit:]]{2}:){31}[[:xdigit:]]{2}",
+         "32 pairs of hexadecimal digits with colons between"},
+    };
+    for (size_t i = 0; i < G_N_ELEMENTS(formats); i++)
+        if (!check_setting_format(formats[i].field, formats[i].value, formats[i].pattern,
+                                  formats[i].expected, error))
+            return NULL;
+
     g_autofree char *secret = g_uri_escape_string(settings->secret, NULL, FALSE);
     const gboolean pinned = settings->fingerprint && *settings->fingerprint;
     PbsClient *client = g_new(PbsClient, 1);
@@ -55,6 +57,7 @@ PbsClient *pbs_client_new(const PbsSettings *settings, GError **error)
                           .namespace = g_strdup(settings->namespace ? settings->namespace : ""),
                           .seconds = settings->seconds,
                           .connect = pbs_link_connect_tls};
+
     if (strchr(settings->token, '!'))
         client->authorization =
             g_strdup_printf("Authorization: PBSAPIToken %s:%s\r\n", settings->token, secret);
@@ -69,6 +72,7 @@ void pbs_client_free(PbsClient *client)
 {
     if (!client)
         return;
+
     pbs_link_close(client->link);
     g_free(client->server);
     g_free(client->fingerprint);
@@ -207,6 +211,7 @@ json_t *pbs_client_parse_reply(const PbsClient *client, GBytes *body, GError **e
     g_autoptr(GBytes) taken = body;
     if (!taken)
         return NULL;
+
     gsize length;
     const char *text = g_bytes_get_data(taken, &length);
     g_autoptr(json_t) answer = json_loadb(text ? text : "", length, 0, NULL);
@@ -228,8 +233,10 @@ static gboolean send_request_with_reconnect(PbsClient *client, const PbsRequest 
     if (!kept && !(client->link = client->connect(client->server, client->fingerprint,
                                                   MIN(client->seconds, CONNECT_S), job, error)))
         return FALSE;
+
     if (pbs_http_call(client->link, request, headers, job, response, &failure))
         return TRUE;
+
     g_clear_pointer(&client->link, pbs_link_close);
     const gboolean again =
         kept && response->status == 0 && wire_error_code(failure) == WIRE_ERROR_UNAVAILABLE;
@@ -244,6 +251,7 @@ static gboolean ensure_login_ticket(PbsClient *client, const Job *job, GError **
 {
     if (!client->login || g_get_monotonic_time() < client->ticket_expires)
         return TRUE;
+
     g_auto(PbsResponse) response = {0};
     g_autoptr(GBytes) body = params_to_request_body(client->login);
     const PbsRequest request = {
@@ -252,6 +260,7 @@ static gboolean ensure_login_ticket(PbsClient *client, const Job *job, GError **
     if (!send_request_with_reconnect(client, &request, "", job, &response, error) ||
         !check_http_status(&response, 200, error))
         return prefix_error_with_server(client, error);
+
     g_autoptr(json_t) data =
         pbs_client_parse_reply(client, steal_response_body(&response), error);
     if (!data)
@@ -264,6 +273,7 @@ static gboolean ensure_login_ticket(PbsClient *client, const Job *job, GError **
                          client->server);
     if (!*ticket || strpbrk(csrf, "\r\n"))
         return pbs_client_fail_invalid_reply(client, error);
+
     g_autofree char *escaped = g_uri_escape_string(ticket, NULL, FALSE);
     text_set_printf(&client->authorization,
                     "Cookie: PBSAuthCookie=%s\r\nCSRFPreventionToken: %s\r\n", escaped, csrf);
@@ -277,12 +287,14 @@ static GBytes *send_request(PbsClient *client, PbsRequest request, const char *p
 {
     if (!ensure_login_ticket(client, job, error))
         return NULL;
+
     g_autofree char *headers = protocol
                                    ? g_strdup_printf("%sConnection: upgrade\r\nUpgrade: %s\r\n",
                                                      client->authorization, protocol)
                                    : g_strdup(client->authorization);
     request.host = client->server;
     request.seconds = client->seconds;
+
     Waiter waiter = waiter_with_max_attempts(NULL, LOCK_TRIES, LOCK_PAUSE_US);
     for (;;) {
         g_auto(PbsResponse) response = {0};
@@ -366,10 +378,12 @@ GBytes *pbs_session_call(const PbsClient *client, PbsHttp2 *session, PbsSessionC
                                 body ? body : call.upload,
                                 call.max ? call.max : JSON_MAX,
                                 client->seconds * (call.slow ? SLOW : 1)};
+
     g_auto(PbsResponse) response = {0};
     if (pbs_http2_call(session, &request, &response, error) &&
         check_http_status(&response, 200, error))
         return steal_response_body(&response);
+
     prefix_error_with_server(client, error);
     return NULL;
 }

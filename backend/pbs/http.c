@@ -44,10 +44,14 @@ static gboolean transfer_bytes(Exchange *exchange, gboolean sending, void *data,
 {
     PbsLink *link = exchange->link;
     for (guint8 *at = data; length > 0;) {
-        gssize moved = sending ? link->write(link, at, length, error)
-                               : link->read(link, at, length, error);
+        gssize moved;
+        if (sending)
+            moved = link->write(link, at, length, error);
+        else
+            moved = link->read(link, at, length, error);
         if (moved < 0 || !pbs_deadline_check_may_continue(&exchange->wait, error))
             return FALSE;
+
         if (moved == 0)
             pbs_link_poll_socket(link, link->events, -1);
         at += moved;
@@ -92,11 +96,13 @@ static gboolean read_headers(Exchange *exchange, guint64 *length, gboolean *chun
     for (int count = 0; count < HEADERS_MAX; count++) {
         if (!read_line(exchange, error))
             return FALSE;
+
         char *value = strchr(name, ':');
         if (!value)
             return !*name || fail_not_http(error);
         *value++ = '\0';
         (void)g_strstrip(value);
+
         if (g_ascii_strcasecmp(name, "Transfer-Encoding") == 0)
             *chunked = g_ascii_strcasecmp(value, "chunked") == 0;
         else if (g_ascii_strcasecmp(name, "Content-Length") == 0 &&
@@ -116,6 +122,7 @@ static gboolean read_chunks(Exchange *exchange, GError **error)
             return fail_not_http(error);
         if (length == 0)
             return read_headers(exchange, &length, &chunked, error);
+
         if (!read_body(exchange, length, error) || !read_line(exchange, error))
             return FALSE;
         if (*exchange->line)
@@ -134,10 +141,15 @@ static gboolean read_response(Exchange *exchange, GError **error)
                               0))
         return fail_not_http(error);
     exchange->answer->status = (guint)g_ascii_strtoull(strchr(exchange->line, ' '), NULL, 10);
+
     if (!read_headers(exchange, &length, &chunked, error))
         return FALSE;
-    return exchange->answer->status == 101 ||
-           (chunked ? read_chunks(exchange, error) : read_body(exchange, length, error));
+
+    if (exchange->answer->status == 101)
+        return TRUE;
+    if (chunked)
+        return read_chunks(exchange, error);
+    return read_body(exchange, length, error);
 }
 
 gboolean pbs_http_call(PbsLink *link, const PbsRequest *request, const char *headers,
@@ -145,6 +157,7 @@ gboolean pbs_http_call(PbsLink *link, const PbsRequest *request, const char *hea
 {
     Exchange exchange = {link, request, response,
                          pbs_deadline_after_seconds(request->seconds, job)};
+
     g_autoptr(GString) text = g_string_new(NULL);
     g_string_printf(text, "%s %s HTTP/1.1\r\nHost: %s\r\nUser-Agent: gantry\r\n%s",
                     request->method, request->path, request->host, headers);
@@ -155,6 +168,7 @@ gboolean pbs_http_call(PbsLink *link, const PbsRequest *request, const char *hea
     if (request->body)
         g_string_append_len(text, g_bytes_get_data(request->body, NULL),
                             (gssize)g_bytes_get_size(request->body));
+
     response->body = g_byte_array_new();
     return transfer_bytes(&exchange, TRUE, text->str, text->len, error) &&
            read_response(&exchange, error);

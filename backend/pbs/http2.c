@@ -54,6 +54,7 @@ static ssize_t provide_request_body(nghttp2_session *session, int32_t stream, ui
     length = MIN(length, size - call->sent);
     memcpy(buffer, body + call->sent, length);
     call->sent += length;
+
     if (call->sent == size)
         *flags |= NGHTTP2_DATA_FLAG_EOF;
     pbs_deadline_extend_for_bytes(&((PbsHttp2 *)user)->wait, length);
@@ -78,6 +79,7 @@ static int on_data_chunk_recv(nghttp2_session *session, uint8_t flags, int32_t s
     const Call *call = nghttp2_session_get_stream_user_data(session, stream);
     if (!call || length == 0)
         return 0;
+
     guint8 *buffer =
         pbs_response_grow_body(call->answer, call->request, length, &connection->failure);
     if (!buffer)
@@ -97,6 +99,7 @@ static int on_http2_frame_received(nghttp2_session *session, const nghttp2_frame
     if (!call || !(frame->hd.flags & NGHTTP2_FLAG_END_STREAM) ||
         (frame->hd.type != NGHTTP2_DATA && frame->hd.type != NGHTTP2_HEADERS))
         return 0;
+
     call->answered = TRUE;
     if (nghttp2_session_get_stream_local_close(session, stream) == 0)
         (void)nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, stream, NGHTTP2_CANCEL);
@@ -110,6 +113,7 @@ static int on_http2_stream_close(nghttp2_session *session, int32_t stream, uint3
     Call *call = nghttp2_session_get_stream_user_data(session, stream);
     if (!call)
         return 0;
+
     call->closed = TRUE;
     if (!call->answered && !connection->failure)
         wire_error_set(&connection->failure, WIRE_ERROR_UNAVAILABLE,
@@ -139,10 +143,13 @@ static gboolean do_nonblocking_http2_io(PbsHttp2 *connection)
     link->events = 0;
     for (int i = 0; i < READS_IN_A_ROW; i++) {
         gssize got = link->read(link, buffer, sizeof buffer, &connection->failure);
-        if (got < 0 ||
-            !check_nghttp2_result(connection,
-                                  nghttp2_session_mem_recv(session, buffer, (size_t)got)) ||
-            !check_nghttp2_result(connection, nghttp2_session_send(session)))
+        if (got < 0)
+            return FALSE;
+        if (!check_nghttp2_result(connection,
+                                  nghttp2_session_mem_recv(session, buffer, (size_t)got)))
+            return FALSE;
+
+        if (!check_nghttp2_result(connection, nghttp2_session_send(session)))
             return FALSE;
         if (got == 0)
             return TRUE;
@@ -157,6 +164,7 @@ static void run_http2_io_iteration(PbsHttp2 *connection, const Call *own)
     (void)eventfd_read(connection->wake, &count);
     gboolean idle = do_nonblocking_http2_io(connection);
     g_cond_broadcast(&connection->changed);
+
     if (connection->failure || own->closed ||
         !pbs_deadline_check_may_continue(&connection->wait, &connection->failure))
         return;
@@ -166,6 +174,7 @@ static void run_http2_io_iteration(PbsHttp2 *connection, const Call *own)
                        "the server has ended the session, or does not speak HTTP/2 properly");
         return;
     }
+
     const short events = (short)(connection->link->events | POLLIN);
     connection->pumping = TRUE;
     g_mutex_unlock(&connection->mutex);
@@ -207,12 +216,14 @@ gboolean pbs_http2_call(PbsHttp2 *connection, const PbsRequest *request, PbsResp
         connection->wait = pbs_deadline_after_seconds(request->seconds, connection->wait.job);
     if (!connection->failure)
         submit_request(connection, &call);
+
     while (!call.closed && !connection->failure) {
         if (connection->pumping)
             g_cond_wait(&connection->changed, &connection->mutex);
         else
             run_http2_io_iteration(connection, &call);
     }
+
     connection->calls--;
     g_cond_broadcast(&connection->changed);
     if (call.answered)
@@ -221,15 +232,33 @@ gboolean pbs_http2_call(PbsHttp2 *connection, const PbsRequest *request, PbsResp
     return FALSE;
 }
 
-PbsHttp2 *pbs_http2_new(PbsLink *link, const Job *job)
+/* A failure is left in the connection, and reported by its first call. */
+static void start_session(PbsHttp2 *connection, const nghttp2_session_callbacks *callbacks)
 {
+    int result = nghttp2_session_client_new(&connection->session, callbacks, connection);
+    if (!check_nghttp2_result(connection, result))
+        return;
+
     const nghttp2_settings_entry settings[] = {{NGHTTP2_SETTINGS_ENABLE_PUSH, 0},
                                                {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, WINDOW}};
+    result = nghttp2_submit_settings(connection->session, NGHTTP2_FLAG_NONE, settings,
+                                     G_N_ELEMENTS(settings));
+    if (!check_nghttp2_result(connection, result))
+        return;
+
+    result = nghttp2_session_set_local_window_size(connection->session, NGHTTP2_FLAG_NONE, 0,
+                                                   WINDOW);
+    (void)check_nghttp2_result(connection, result);
+}
+
+PbsHttp2 *pbs_http2_new(PbsLink *link, const Job *job)
+{
     nghttp2_session_callbacks *callbacks = NULL;
     PbsHttp2 *connection = g_new(PbsHttp2, 1);
     *connection = (PbsHttp2){link, eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK), .wait.job = job};
     g_mutex_init(&connection->mutex);
     g_cond_init(&connection->changed);
+
     if (!check_nghttp2_result(connection, nghttp2_session_callbacks_new(&callbacks)))
         return connection;
     nghttp2_session_callbacks_set_send_callback(callbacks, on_nghttp2_send);
@@ -237,14 +266,8 @@ PbsHttp2 *pbs_http2_new(PbsLink *link, const Job *job)
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, on_data_chunk_recv);
     nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, on_http2_frame_received);
     nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_http2_stream_close);
-    nghttp2_session **session = &connection->session;
-    (void)(check_nghttp2_result(connection,
-                                nghttp2_session_client_new(session, callbacks, connection)) &&
-           check_nghttp2_result(connection,
-                                nghttp2_submit_settings(*session, NGHTTP2_FLAG_NONE, settings,
-                                                        G_N_ELEMENTS(settings))) &&
-           check_nghttp2_result(connection, nghttp2_session_set_local_window_size(
-                                                *session, NGHTTP2_FLAG_NONE, 0, WINDOW)));
+
+    start_session(connection, callbacks);
     nghttp2_session_callbacks_del(callbacks);
     return connection;
 }
@@ -253,10 +276,12 @@ void pbs_http2_free(PbsHttp2 *connection)
 {
     if (!connection)
         return;
+
     /* Without a GOAWAY, the server logs the session as failed. */
     if (!connection->failure &&
         nghttp2_session_terminate_session(connection->session, NGHTTP2_NO_ERROR) == 0)
         (void)nghttp2_session_send(connection->session);
+
     nghttp2_session_del(connection->session);
     pbs_link_close(connection->link);
     io_close(&connection->wake);

@@ -61,6 +61,7 @@ static gssize map_ssl_result(Tls *tls, int result, GError **error)
         tls->base.events = state == SSL_ERROR_WANT_READ ? POLLIN : POLLOUT;
         return 0;
     }
+
     const char *cause =
         state == SSL_ERROR_SSL ? ERR_reason_error_string(ERR_peek_error()) : NULL;
     if (cause)
@@ -93,6 +94,7 @@ static void tls_close(PbsLink *link)
     Tls *tls = (Tls *)link;
     if (tls->ssl && SSL_is_init_finished(tls->ssl))
         (void)SSL_shutdown(tls->ssl);
+
     SSL_free(tls->ssl);
     ERR_clear_error();
     g_object_unref(tls->connection);
@@ -113,12 +115,14 @@ static SSL *new_ssl(int socket, const char *host, gboolean pinned)
                   (pinned || SSL_CTX_set_default_verify_paths(context));
     SSL *ssl = ok ? SSL_new(context) : NULL;
     SSL_CTX_free(context);
+
     g_autofree char *name = g_strdup(host);
     if (!ssl || !SSL_set_fd(ssl, socket) || !SSL_set1_host(ssl, host) ||
         (!g_hostname_is_ip_address(host) && !SSL_set_tlsext_host_name(ssl, name))) {
         SSL_free(ssl);
         return NULL;
     }
+
     (void)SSL_set_options(ssl, SSL_OP_IGNORE_UNEXPECTED_EOF | SSL_OP_NO_RENEGOTIATION);
     (void)SSL_set_mode(ssl, SSL_MODE_ENABLE_PARTIAL_WRITE);
     return ssl;
@@ -131,9 +135,11 @@ static gboolean check_certificate(const SSL *ssl, const char *fingerprint, GErro
     const X509 *certificate = SSL_get0_peer_certificate(ssl);
     if (!certificate || !X509_digest(certificate, EVP_sha256(), digest, &length))
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "the server presented no certificate");
+
     g_autoptr(GString) seen = g_string_new(NULL);
     for (unsigned i = 0; i < length; i++)
         g_string_append_printf(seen, "%s%02x", i ? ":" : "", digest[i]);
+
     long verdict = SSL_get_verify_result(ssl);
     if (fingerprint ? g_ascii_strcasecmp(fingerprint, seen->str) == 0 : verdict == X509_V_OK)
         return TRUE;
@@ -163,14 +169,17 @@ PbsLink *pbs_link_connect_tls(const char *server, const char *fingerprint, guint
     g_autoptr(GSocketClient) client = g_socket_client_new();
     g_socket_client_set_timeout(client, seconds);
     g_socket_client_set_enable_proxy(client, FALSE);
+
     g_autoptr(GSocketConnectable) address = g_network_address_parse(server, PBS_PORT, &failure);
-    GSocketConnection *connection =
-        address ? g_socket_client_connect(client, address, NULL, &failure) : NULL;
+    GSocketConnection *connection = NULL;
+    if (address)
+        connection = g_socket_client_connect(client, address, NULL, &failure);
     if (!connection)
         return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE, "the server can't be reached: %s",
                               failure ? failure->message : "no address");
     GSocket *socket = g_socket_connection_get_socket(connection);
     set_socket_options(socket);
+
     Tls *tls = g_new(Tls, 1);
     *tls = (Tls){{tls_read, tls_write, tls_close, g_socket_get_fd(socket)}, connection};
     g_autoptr(PbsLink) link = &tls->base;
@@ -178,12 +187,17 @@ PbsLink *pbs_link_connect_tls(const char *server, const char *fingerprint, guint
                        fingerprint != NULL);
     if (!tls->ssl)
         return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE, "cannot set up TLS");
+
     const PbsDeadline wait = pbs_deadline_after_seconds(seconds, job);
     gssize done;
     ERR_clear_error();
     while ((done = map_ssl_result(tls, SSL_connect(tls->ssl), error)) == 0 &&
            pbs_deadline_check_may_continue(&wait, error))
         pbs_link_poll_socket(link, link->events, -1);
-    return done > 0 && check_certificate(tls->ssl, fingerprint, error) ? g_steal_pointer(&link)
-                                                                       : NULL;
+    if (done <= 0)
+        return NULL;
+
+    if (!check_certificate(tls->ssl, fingerprint, error))
+        return NULL;
+    return g_steal_pointer(&link);
 }
