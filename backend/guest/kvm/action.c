@@ -90,6 +90,7 @@ static gboolean action_sendkey(const KvmAction *action, GError **error)
     if (count < 1 || count > G_N_ELEMENTS(codes))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "keys", "give 1 to %u keys to send",
                                (unsigned)G_N_ELEMENTS(codes));
+
     for (size_t i = 0; i < count; i++) {
         const char *name = wire_strings_get_nth(params.keys, i);
         if (!kvm_keycode_from_name(name, &codes[i]))
@@ -97,6 +98,7 @@ static gboolean action_sendkey(const KvmAction *action, GError **error)
                 error, WIRE_ERROR_PARAMS, "keys",
                 "unknown key '%s'; use the kernel's key names, such as KEY_ENTER", name);
     }
+
     gint64 hold = WIRE_OR(params, hold, HOLD_DEFAULT);
     return check_libvirt_result(action,
                                 virDomainSendKey(action->domain, VIR_KEYCODE_SET_LINUX,
@@ -159,9 +161,11 @@ static gboolean is_valid_name(const char *name)
 
 static gboolean action_rename(const KvmAction *action, GError **error)
 {
-    const char *name = WIRE_OR(guest_rename_params(action->params), name, "");
+    const GuestRenameParams params = guest_rename_params(action->params);
+    const char *name = WIRE_OR(params, name, "");
     if (strcmp(name, action->name) == 0)
         return TRUE;
+
     if (!is_valid_name(name))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "name",
                                "cannot rename vm %s to '%s': a name must not be empty, begin "
@@ -172,9 +176,11 @@ static gboolean action_rename(const KvmAction *action, GError **error)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "name",
                                "vm %s can't be renamed: there is a vm %s already", action->name,
                                name);
+
     g_autofree char *before = NULL, *after = NULL;
     if (!link_nvram_to_new_name(action, name, &before, &after, error))
         return FALSE;
+
     gboolean done =
         check_libvirt_result(action, virDomainRename(action->domain, name, 0), error);
     if (after) {
@@ -264,6 +270,7 @@ gboolean kvm_run_action(const GuestSettings *settings, const char *native, Guest
     if ((unsigned)which >= GUEST_ACTION_COUNT || !handlers[which])
         return wire_fail(error, WIRE_ERROR_METHOD, "VMs do not support the action '%s'",
                          guest_action_name(which));
+
     g_autoptr(GError) failure = NULL;
     (void)kvm_events_start();
     g_auto(KvmAction) action = {.kind = which,
@@ -274,6 +281,7 @@ gboolean kvm_run_action(const GuestSettings *settings, const char *native, Guest
                                 .result = result};
     if (!kvm_action_open_domain(&action, error) || !kvm_action_check_state(&action, error))
         return FALSE;
+
     if (handlers[which](&action, &failure))
         return TRUE;
     clarify_domain_state_error(&action, &failure);
@@ -300,10 +308,12 @@ gboolean kvm_recover_interrupted_action(const GuestSettings *settings, const cha
         return wire_fail(error, WIRE_ERROR_INTERNAL,
                          "cannot recover the interrupted task: its action has no recovery "
                          "procedure for VMs");
+
     (void)kvm_events_start();
     g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
     if (!connection)
         return FALSE;
+
     g_auto(KvmAction) action = {.kind = which,
                                 .connection = connection,
                                 .native = native,
@@ -315,6 +325,7 @@ gboolean kvm_recover_interrupted_action(const GuestSettings *settings, const cha
     if (!kvm_domain_find_optional(connection, native, &action.domain, error) ||
         !recoveries[which](&action, &text, error))
         return FALSE;
+
     if (outcome)
         *outcome = g_steal_pointer(&text);
     return TRUE;

@@ -18,15 +18,18 @@ gboolean kvm_list_volumes(const GuestSettings *settings, const char *native,
                           GuestVolumeFound found, gpointer user, GError **error)
 {
     g_autoptr(KvmDomain) domain = kvm_domain_open(settings, native, error);
-    g_autoptr(KvmXml) xml =
-        domain ? kvm_domain_xml(domain, VIR_DOMAIN_XML_INACTIVE, error) : NULL;
+    if (!domain)
+        return FALSE;
+    g_autoptr(KvmXml) xml = kvm_domain_xml(domain, VIR_DOMAIN_XML_INACTIVE, error);
     if (!xml)
         return FALSE;
+
     if (virDomainIsActive(domain) == 1 || virDomainHasManagedSaveImage(domain, 0) == 1)
         return wire_fail(
             error, WIRE_ERROR_STATE,
             "vm %s can't be copied while it runs or its memory is saved: shut it down",
             virDomainGetName(domain));
+
     g_autoptr(GuestSpec) spec = kvm_spec_read(xml);
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
         if (!disk->own)
@@ -80,11 +83,14 @@ gboolean kvm_read_snapshot_disks(const GuestSettings *settings, const char *nati
     g_auto(KvmAction) action = {.settings = settings, .native = native};
     if (!kvm_action_open_domain(&action, error))
         return FALSE;
+
     g_autoptr(KvmXml) record = kvm_snapshots_load(action.domain, error);
-    xmlNode *entry =
-        record ? find_complete_snapshot(record, action.domain, snapshot, error) : NULL;
+    if (!record)
+        return FALSE;
+    xmlNode *entry = find_complete_snapshot(record, action.domain, snapshot, error);
     if (!entry)
         return FALSE;
+
     g_autofree char *tag = g_strconcat(KVM_SNAPSHOT_PREFIX, snapshot, NULL);
     g_autoptr(KvmXml) then = kvm_snapshot_dup_domain_xml(entry);
     g_autoptr(GuestSpec) spec = kvm_spec_read(then);
@@ -135,11 +141,17 @@ gboolean kvm_read_running_disks(const GuestSettings *settings, const char *nativ
     g_auto(KvmAction) action = {.settings = settings, .native = native, .job = job};
     if (!kvm_action_open_domain(&action, error))
         return FALSE;
+
     g_autoptr(KvmXml) xml = kvm_domain_xml(action.domain, VIR_DOMAIN_XML_INACTIVE, error);
-    g_autoptr(GuestSpec) live = xml ? kvm_domain_spec(action.domain, FALSE, error) : NULL;
-    g_autoptr(GArray) origins = live ? open_source_volumes(&action, xml, NULL, error) : NULL;
+    if (!xml)
+        return FALSE;
+    g_autoptr(GuestSpec) live = kvm_domain_spec(action.domain, FALSE, error);
+    if (!live)
+        return FALSE;
+    g_autoptr(GArray) origins = open_source_volumes(&action, xml, NULL, error);
     if (!origins)
         return FALSE;
+
     g_autoptr(GuestSpec) spec = kvm_spec_read(xml);
     g_autoptr(json_t) note = json_object();
     const GuestBackup reader = {.chunk_size = SCRATCH_CLUSTER,
@@ -151,6 +163,7 @@ gboolean kvm_read_running_disks(const GuestSettings *settings, const char *nativ
                                 .note = note};
     g_auto(KvmFleecing)
         frozen = {.domain = action.domain, .backup = &reader, .bitmap = "gantry-clone"};
+
     gboolean ok = kvm_fleecing_find_writable_disks(&frozen, error) &&
                   kvm_fleecing_start_and_export(&frozen, error);
     if (ok) {
@@ -163,6 +176,7 @@ gboolean kvm_read_running_disks(const GuestSettings *settings, const char *nativ
                 error,
                 "%s filled up with blocks that the VM overwrote during the copy: ", scratch);
     }
+
     return kvm_fleecing_tear_down(&frozen, FALSE, ok ? error : NULL) && ok;
 }
 
@@ -180,10 +194,12 @@ static gboolean copy_nvram(KvmXml *xml, const char *before, const GuestSpec *clo
     g_autoptr(GError) failure = NULL;
     if (!copy || !from || (!entry && !g_file_test(from, G_FILE_TEST_EXISTS)))
         return TRUE;
+
     kvm_mark_file_to_delete_if_no_vm(clone->uuid, copy);
     if (g_file_get_contents(from, &content, &length, &failure) &&
         io_replace_path(copy, content, (gssize)length, 0600, &failure))
         return TRUE;
+
     kvm_keep_or_delete_marked_file(clone->uuid, FALSE);
     return wire_fail(error, WIRE_ERROR_STORAGE, "the firmware's variables can't be copied: %s",
                      failure->message);
@@ -204,12 +220,25 @@ gboolean kvm_clone(const GuestSettings *settings, const char *source, const char
                    const char *native, GuestSpec *spec, const Job *job, GError **error)
 {
     g_autoptr(KvmDomain) domain = kvm_domain_open(settings, source, error);
-    g_autoptr(KvmXml) now = domain ? kvm_domain_xml(domain, KVM_XML_EDITABLE, error) : NULL;
-    g_autoptr(KvmXml) record = now && snapshot ? kvm_snapshots_load(domain, error) : NULL;
-    xmlNode *entry = record ? find_complete_snapshot(record, domain, snapshot, error) : NULL;
-    if (!now || (snapshot && !entry) ||
-        (!snapshot && !kvm_check_no_pending_rollback(domain, "clone", error)))
+    if (!domain)
         return FALSE;
+    g_autoptr(KvmXml) now = kvm_domain_xml(domain, KVM_XML_EDITABLE, error);
+    if (!now)
+        return FALSE;
+
+    g_autoptr(KvmXml) record = NULL;
+    xmlNode *entry = NULL;
+    if (snapshot) {
+        record = kvm_snapshots_load(domain, error);
+        if (!record)
+            return FALSE;
+        entry = find_complete_snapshot(record, domain, snapshot, error);
+        if (!entry)
+            return FALSE;
+    } else if (!kvm_check_no_pending_rollback(domain, "clone", error)) {
+        return FALSE;
+    }
+
     g_autoptr(KvmXml) xml = entry ? kvm_snapshot_dup_domain_xml(entry) : g_steal_pointer(&now);
     if (entry)
         kvm_definition_keep_protected_xml(xml, now);
@@ -217,6 +246,7 @@ gboolean kvm_clone(const GuestSettings *settings, const char *source, const char
     spec->uuid = guest_spec_strdup(spec, native);
     if (!copy_nvram(xml, old->name, spec, entry, error))
         return FALSE;
+
     kvm_spec_write(xml, old, spec);
     strip_vm_identity(kvm_xml_root(xml));
     gboolean made =
@@ -224,6 +254,7 @@ gboolean kvm_clone(const GuestSettings *settings, const char *source, const char
     kvm_keep_or_delete_marked_file(native, made);
     if (!made)
         return kvm_fail(error, "libvirt rejects the definition of vm %s", spec->name);
+
     guest_passthrough_warn_per_device(spec, FALSE, "the clone has it too", job);
     return TRUE;
 }

@@ -24,6 +24,7 @@ KvmConnection *kvm_connect(const char *uri, GError **error)
         virSetErrorFunc(NULL, ignore_libvirt_error);
         g_once_init_leave(&once, 1);
     }
+
     virConnectPtr connection = virConnectOpen(uri);
     if (!connection)
         wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
@@ -64,6 +65,7 @@ KvmDomain *kvm_domain_find(KvmConnection *connection, const char *native, GError
     virDomainPtr domain = virDomainLookupByUUIDString(connection, native);
     if (domain)
         return domain;
+
     if (virGetLastErrorCode() == VIR_ERR_NO_DOMAIN)
         return wire_fail_null(error, WIRE_ERROR_NOT_FOUND,
                               "libvirt has no domain %s any more: it was undefined, or it was "
@@ -83,20 +85,25 @@ gboolean kvm_domain_find_optional(KvmConnection *connection, const char *native,
 KvmDomain *kvm_domain_open(const GuestSettings *settings, const char *native, GError **error)
 {
     g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
-    return connection ? kvm_domain_find(connection, native, error) : NULL;
+    if (!connection)
+        return NULL;
+    return kvm_domain_find(connection, native, error);
 }
 
 char *kvm_domain_xml_text(KvmDomain *domain, unsigned flags, GError **error)
 {
     char *text = virDomainGetXMLDesc(domain, flags);
-    return text ? text
-                : kvm_domain_fail_null(error, domain, "the definition of ", "can't be read");
+    if (!text)
+        return kvm_domain_fail_null(error, domain, "the definition of ", "can't be read");
+    return text;
 }
 
 KvmXml *kvm_domain_xml(KvmDomain *domain, unsigned flags, GError **error)
 {
     g_autofree char *text = kvm_domain_xml_text(domain, flags, error);
-    return text ? kvm_xml_parse(text, strlen(text), error) : NULL;
+    if (!text)
+        return NULL;
+    return kvm_xml_parse(text, strlen(text), error);
 }
 
 static WireErrorCode map_error_code(int code)

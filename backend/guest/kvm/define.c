@@ -98,9 +98,11 @@ static gboolean wait_for_pending_domain_define(const GuestSettings *settings,
     g_autofree char *mark = pending_define_marker_path(native);
     if (!mark || access(mark, F_OK) != 0)
         return TRUE;
+
     g_autoptr(KvmConnection) connection = kvm_connect_with_retry(settings->libvirt_uri, error);
     if (!connection)
         return FALSE;
+
     /* Waits for the only slow step of a define: libvirt's probing of a new QEMU. */
     free(virConnectGetCapabilities(connection));
     g_autoptr(KvmDomain) before = kvm_domain_find(connection, native, NULL);
@@ -111,6 +113,7 @@ static gboolean wait_for_pending_domain_define(const GuestSettings *settings,
         if (appeared)
             break;
     }
+
     (void)unlink(mark);
     return TRUE;
 }
@@ -144,6 +147,7 @@ gboolean kvm_recover_interrupted_define(const GuestSettings *settings, const cha
     GuestPresence here = {0};
     if (!wait_for_pending_domain_define(settings, native, error))
         return FALSE;
+
     if (!g_file_test(link, G_FILE_TEST_IS_SYMLINK))
         return TRUE;
     if (!guest_driver_of(GUEST_KIND_VM)->mover->probe_presence(settings, native, &here, error))
@@ -158,12 +162,14 @@ char *kvm_definition_from_spec(const GuestSettings *settings, GuestSpec *spec, c
     g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
     if (!connection)
         return NULL;
+
     g_autofree char *kvm =
         virConnectGetDomainCapabilities(connection, NULL, NULL, NULL, "kvm", 0);
     if (!kvm && !spec->emulated) {
         job_log(job, "the node has no KVM: the VM's processor is emulated, which is slow");
         GUEST_SET(spec, emulated, true);
     }
+
     g_autoptr(KvmXml) xml = kvm_spec_to_new_xml(spec);
     kvm_tuning_add_defaults(kvm_xml_root(xml), spec);
     kvm_host_io_set_sector_sizes(xml, NULL, job);
@@ -225,22 +231,31 @@ static gboolean check_same_name_and_uuid(const KvmAction *action, const KvmXml *
         reason = "use 'gantry guest rename' to change its name";
     else if (!uuid || g_ascii_strcasecmp(uuid, action->native) != 0)
         reason = "its UUID must not change";
-    return !reason || wire_fail_field(error, WIRE_ERROR_PARAMS, "text",
-                                      "vm %s was not changed: %s", action->name, reason);
+
+    if (reason)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "text", "vm %s was not changed: %s",
+                               action->name, reason);
+    return TRUE;
 }
 
 gboolean kvm_action_define(const KvmAction *action, GError **error)
 {
-    const char *text = WIRE_OR(guest_define_params(action->params), text, "");
+    const GuestDefineParams params = guest_define_params(action->params);
+    const char *text = WIRE_OR(params, text, "");
     g_autoptr(KvmXml) xml = kvm_xml_parse(text, strlen(text), error);
-    g_autoptr(KvmXml) now =
-        xml ? kvm_domain_xml(action->domain, KVM_XML_EDITABLE, error) : NULL;
-    if (!now || !check_same_name_and_uuid(action, xml, error))
+    if (!xml)
         return FALSE;
+    g_autoptr(KvmXml) now = kvm_domain_xml(action->domain, KVM_XML_EDITABLE, error);
+    if (!now)
+        return FALSE;
+    if (!check_same_name_and_uuid(action, xml, error))
+        return FALSE;
+
     kvm_definition_keep_protected_xml(xml, now);
     if (!kvm_define_xml(action->connection, xml, VIR_DOMAIN_DEFINE_VALIDATE))
         return kvm_fail(error, "vm %s was not changed, libvirt rejects the definition",
                         action->name);
+
     if (virDomainIsActive(action->domain) == 1)
         job_log(action->job,
                 "the VM is running: the definition takes effect at its next start");

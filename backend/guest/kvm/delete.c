@@ -45,6 +45,7 @@ static gboolean delete_file(const KvmAction *action, KvmRemovalFile entry, GErro
         return wire_fail(error, WIRE_ERROR_INTERNAL,
                          "cannot delete a file of the VM: the task's recovery record has no "
                          "valid path for the file");
+
     if (guest_file_get_inode(entry.path, &now, NULL) && now.device == meant.device &&
         now.inode == meant.inode) {
         g_autoptr(virStorageVol) volume =
@@ -74,13 +75,16 @@ static gboolean delete_disk_files(const KvmAction *action, const json_t *files,
             job_log(action->job, "deleted %s", entry.path);
         if (!failure)
             continue;
+
         job_log(action->job, "%s", failure->message);
         if (!first)
             first = g_steal_pointer(&failure);
     }
-    return !first ||
-           wire_pass_prefix(error, &first,
-                            "vm %s was deleted, but not all of its disks: ", action->name);
+
+    if (first)
+        return wire_pass_prefix(error, &first,
+                                "vm %s was deleted, but not all of its disks: ", action->name);
+    return TRUE;
 }
 
 static gboolean save_vm_delete_journal(const KvmAction *action, const char *step,
@@ -101,6 +105,7 @@ static gboolean finish_vm_delete(const KvmAction *action, const json_t *files,
         kvm_firmware_remove_old_nvram(action->native);
     if (action->domain)
         job_log(action->job, "removed the definition of %s", action->name);
+
     if (json_array_size(files) &&
         !save_vm_delete_journal(action, "files", files, keep_tpm, error))
         return FALSE;
@@ -116,10 +121,17 @@ gboolean kvm_action_delete(const KvmAction *action, GError **error)
         return FALSE;
     const json_t *files = json_object_get(plan, "files"), *kept = json_object_get(plan, "kept");
     gboolean keep_tpm = wire_get_boolean(plan, "disks_kept", FALSE);
-    if (!job_may_continue(action->job, error) || !kvm_action_check_state(action, error) ||
-        !save_vm_delete_journal(action, "undefine", files, keep_tpm, error) ||
-        !finish_vm_delete(action, files, keep_tpm, NULL, error))
+
+    if (!job_may_continue(action->job, error))
         return FALSE;
+    if (!kvm_action_check_state(action, error))
+        return FALSE;
+
+    if (!save_vm_delete_journal(action, "undefine", files, keep_tpm, error))
+        return FALSE;
+    if (!finish_vm_delete(action, files, keep_tpm, NULL, error))
+        return FALSE;
+
     *action->result = json_pack("{s:O}", "kept", kept);
     return TRUE;
 }
@@ -131,6 +143,7 @@ gboolean kvm_recover_interrupted_delete(const KvmAction *action, char **outcome,
         return wire_fail(
             error, WIRE_ERROR_INTERNAL,
             "cannot resume deleting the VM: the task's recovery record is incomplete");
+
     gboolean runs = action->domain && virDomainIsActive(action->domain) == 1;
     if (runs || (action->domain && strcmp(journal.step, "undefine") != 0)) {
         *outcome =
@@ -138,6 +151,7 @@ gboolean kvm_recover_interrupted_delete(const KvmAction *action, char **outcome,
                             runs ? "it is running again" : "it has since been redefined");
         return job_save_journal(action->job, NULL, error);
     }
+
     g_autoptr(GPtrArray) users =
         kvm_removal_find_guests_using_files(action, journal.files, error);
     *outcome = g_strdup_printf("the deletion of vm %s was finished", action->name);

@@ -35,6 +35,7 @@ gboolean kvm_disks_add_ceph_auth(xmlNode *domain)
         g_autofree char *user = NULL;
         if (!image || !config || find_auth_element(disk))
             continue;
+
         g_autofree char *storage = storage_credential_find(config, image, &user);
         add_auth_element(source, user, storage);
         changed |= storage != NULL;
@@ -52,6 +53,7 @@ static void add_network_disk_source(xmlNode *disk, StorageNetwork network)
         (void)kvm_edit_add_element(source, "host", "name", name, "port",
                                    colon ? colon + 1 : NULL, NULL);
     }
+
     (void)kvm_edit_add_element(source, "config", "file", network.config, NULL);
     add_auth_element(source, network.user, network.credential);
 }
@@ -65,6 +67,7 @@ void kvm_disk_replace_source(xmlNode *disk, const VolumeLocator *address)
         kvm_edit_set_attr(disk, "type", "file");
         return;
     }
+
     switch (address->kind) {
     case STORAGE_AT_FILE:
         kvm_edit_set_attr(disk, "type", "file");
@@ -84,6 +87,7 @@ void kvm_disk_replace_source(xmlNode *disk, const VolumeLocator *address)
         add_network_disk_source(disk, storage_network(address->network));
         break;
     }
+
     kvm_edit_set_attr(kvm_edit_ensure_element(disk, "driver"), "type",
                       storage_format_to_string(address->format));
 }

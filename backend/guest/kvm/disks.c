@@ -47,6 +47,7 @@ static gboolean read_definitions(DomainDefinitions *subject, GError **error)
 {
     g_clear_pointer(&subject->live, xmlFreeDoc);
     g_clear_pointer(&subject->saved, xmlFreeDoc);
+
     subject->runs = virDomainIsActive(subject->domain) == 1;
     if (subject->runs && !(subject->live = kvm_domain_xml(subject->domain, 0, error)))
         return FALSE;
@@ -105,9 +106,11 @@ static json_t *disks_list(const GuestSettings *settings, const char *native, GEr
     g_autoptr(GuestSpec) now = kvm_spec_read(live_or_saved_xml(&subject));
     g_autoptr(GuestSpec) next =
         subject.live && subject.saved ? kvm_spec_read(subject.saved) : NULL;
+
     json_t *list = json_array();
     for (const GuestDiskSpec *disk = now->disks; disk; disk = disk->next)
         json_array_append_new(list, describe_disk(&subject, disk));
+
     for (const GuestDiskSpec *disk = next ? next->disks : NULL; disk; disk = disk->next) {
         if (kvm_disk_find(subject.live, disk->name))
             continue;
@@ -124,6 +127,7 @@ static gboolean disks_find(const GuestSettings *settings, const char *native, co
     g_auto(DomainDefinitions) subject = {0};
     if (!open_domain_for_disk_operation(&subject, settings, native, error))
         return FALSE;
+
     g_autoptr(GuestSpec) spec = kvm_spec_read(live_or_saved_xml(&subject));
     const GuestDiskSpec *disk = guest_spec_disk(spec, name);
     if (!disk)
@@ -135,6 +139,7 @@ static gboolean disks_find(const GuestSettings *settings, const char *native, co
             error, WIRE_ERROR_STATE, "disk",
             "%s is the node's disk %s, which Gantry neither resizes nor moves", disk->name,
             disk->source);
+
     found->name = g_strdup(disk->name);
     found->role = disk->seed    ? GUEST_VOLUME_SEED
                   : disk->cdrom ? GUEST_VOLUME_CD
@@ -187,6 +192,7 @@ static gboolean add_qcow2_overlay_to_disk(const DomainDefinitions *subject,
             (void)kvm_edit_add_element(element, "source", "file", disk->overlay, NULL);
     }
     g_autofree char *text = kvm_edit_serialize_xml(request);
+
     if (!qcow2_overlay_create(disk->overlay, &disk->address, size, error))
         return FALSE;
     g_autoptr(virDomainSnapshot) made = virDomainSnapshotCreateXML(
@@ -211,6 +217,7 @@ static gboolean point_disk_at_backing_store(xmlNode *disk)
     const char *format = kvm_xml_attribute_at(below, "format", "type");
     if (!format || !kvm_xml_child(below, "source"))
         return FALSE;
+
     kvm_edit_set_attr(disk, "type", kvm_xml_attribute(below, "type"));
     kvm_edit_set_attr(kvm_edit_ensure_element(disk, "driver"), "type", format);
     kvm_edit_remove_children(disk, "source", NULL, NULL);
@@ -231,14 +238,18 @@ static gboolean commit_overlay_offline(DomainDefinitions *subject, const char *n
                          "the newest data of the disk %s is in %s, which vm %s still needs: "
                          "start the VM, and move the disk again",
                          name, overlay, subject->name);
+
     g_autoptr(GuestSpec) spec = kvm_spec_read(subject->saved);
     g_auto(VolumeLocator) below =
         kvm_resolve_disk_source(subject->connection, guest_spec_disk(spec, name));
     if (!storage_device_acquire(below.path, error) || !qcow2_overlay_commit(overlay, error))
         return FALSE;
-    return kvm_define_xml(subject->connection, subject->saved, 0) ||
-           kvm_fail(error, "libvirt rejects the restored definition of the disk %s of vm %s",
-                    name, subject->name);
+
+    if (!kvm_define_xml(subject->connection, subject->saved, 0))
+        return kvm_fail(error,
+                        "libvirt rejects the restored definition of the disk %s of vm %s", name,
+                        subject->name);
+    return TRUE;
 }
 
 /* Deletes the file if it exists. Fails with WIRE_ERROR_BUSY while the VM uses it. Checks QEMU
@@ -248,18 +259,25 @@ static gboolean delete_overlay_file_if_unused(KvmDomain *domain, const char *ove
 {
     g_autofree char *base = g_path_get_basename(overlay);
     g_autoptr(KvmXml) saved = kvm_domain_xml(domain, VIR_DOMAIN_XML_INACTIVE, error);
-    g_autoptr(json_t) nodes = NULL;
-    if (!saved || (virDomainIsActive(domain) != 0 &&
-                   !(nodes = kvm_monitor_call(domain, "query-named-block-nodes",
-                                              json_pack("{s:b}", "flat", 1), -1, error))))
+    if (!saved)
         return FALSE;
+    g_autoptr(json_t) nodes = NULL;
+    if (virDomainIsActive(domain) != 0) {
+        nodes = kvm_monitor_call(domain, "query-named-block-nodes",
+                                 json_pack("{s:b}", "flat", 1), -1, error);
+        if (!nodes)
+            return FALSE;
+    }
+
     g_autofree char *text = kvm_edit_serialize_xml(saved);
     if (strstr(text, base) || wire_array_find(nodes, "file", overlay))
         return wire_fail(error, WIRE_ERROR_BUSY,
                          "%s was not deleted: vm %s still uses it, see 'virsh domblklist'",
                          overlay, virDomainGetName(domain));
-    return unlink(overlay) == 0 || errno == ENOENT ||
-           wire_fail_errno(error, WIRE_ERROR_STORAGE, "%s can't be deleted", overlay);
+
+    if (unlink(overlay) != 0 && errno != ENOENT)
+        return wire_fail_errno(error, WIRE_ERROR_STORAGE, "%s can't be deleted", overlay);
+    return TRUE;
 }
 
 /* ---- moving ---- */
@@ -270,12 +288,14 @@ static gboolean disks_check_movable(const GuestSettings *settings, const char *n
     g_auto(DomainDefinitions) subject = {0};
     if (!open_domain_for_disk_operation(&subject, settings, native, error))
         return FALSE;
+
     if (virDomainSnapshotNum(subject.domain, 0) > 0)
         return wire_fail(
             error, WIRE_ERROR_STATE,
             "cannot move the disk %s of vm %s: it contains libvirt snapshots, which would be "
             "lost; delete them first, 'virsh snapshot-list' lists them",
             disk->name, subject.name);
+
     *history = subject.saved && kvm_snapshots_replace_volume(
                                     subject.connection, subject.saved,
                                     volume_locator_path_or_rbd_image(&disk->address), NULL);
@@ -289,14 +309,17 @@ static gboolean redefine_disk(DomainDefinitions *subject, const GuestDisk *disk,
     xmlNode *element = subject->saved ? kvm_disk_find(subject->saved, disk->name) : NULL;
     if (!element)
         return TRUE;
+
     kvm_disk_replace_source(element, to);
     if (!subject->runs)
         (void)kvm_snapshots_replace_volume(subject->connection, subject->saved,
                                            volume_locator_path_or_rbd_image(&disk->address),
                                            to);
-    return kvm_define_xml(subject->connection, subject->saved, VIR_DOMAIN_DEFINE_VALIDATE) ||
-           kvm_fail(error, "libvirt rejects the new location of the disk %s of vm %s",
-                    disk->name, subject->name);
+
+    if (!kvm_define_xml(subject->connection, subject->saved, VIR_DOMAIN_DEFINE_VALIDATE))
+        return kvm_fail(error, "libvirt rejects the new location of the disk %s of vm %s",
+                        disk->name, subject->name);
+    return TRUE;
 }
 
 /* Waits until the copy is in sync; QEMU mirrors writes to both sides meanwhile. */
@@ -314,6 +337,7 @@ static gboolean wait_for_block_copy(const DomainDefinitions *subject, const char
                              "cannot copy the disk %s of vm %s: QEMU aborted the copy; the "
                              "storage may be full or failing",
                              name, subject->name);
+
         if (info.end > 0 && info.cur == info.end)
             return TRUE;
         if (info.end > 1)
@@ -346,11 +370,15 @@ static gboolean add_overlay_and_copy_base_image(const DomainDefinitions *subject
                                                 const Job *job, GError **error)
 {
     g_auto(VolumeHandle) old = {0}, new = {0};
-    if (!volume_handle_find_and_mount(settings->storages, &disk->address, &old, error) ||
-        !volume_handle_find_and_mount(settings->storages, to, &new, error) ||
-        !add_qcow2_overlay_to_disk(subject, disk, error))
+    if (!volume_handle_find_and_mount(settings->storages, &disk->address, &old, error))
+        return FALSE;
+    if (!volume_handle_find_and_mount(settings->storages, to, &new, error))
+        return FALSE;
+
+    if (!add_qcow2_overlay_to_disk(subject, disk, error))
         return FALSE;
     job_log(job, "until the copy is complete, the VM writes to %s", disk->overlay);
+
     return storage_copy_into_volume(&old, &new, job, error);
 }
 
@@ -364,6 +392,7 @@ static gboolean grow_disk_to_target(KvmDomain *domain, const GuestDisk *disk,
         return FALSE;
     if (size <= disk->size)
         return TRUE;
+
     g_autofree char *text = size_format(size);
     if (virDomainBlockResize(domain, disk->name, size, VIR_DOMAIN_BLOCK_RESIZE_BYTES) != 0)
         return kvm_fail(error,
@@ -385,6 +414,7 @@ static gboolean move_disk_live(DomainDefinitions *subject, const GuestDisk *disk
     virTypedParameter limit = {.field = VIR_DOMAIN_BLOCK_COPY_BANDWIDTH,
                                .type = VIR_TYPED_PARAM_ULLONG,
                                .value.ul = disk->limit};
+
     (void)storage_sync_libvirt_secrets(subject->connection, NULL);
     if (virDomainBlockCopy(subject->domain, disk->name, text, &limit, disk->limit ? 1 : 0,
                            VIR_DOMAIN_BLOCK_COPY_REUSE_EXT |
@@ -393,6 +423,7 @@ static gboolean move_disk_live(DomainDefinitions *subject, const GuestDisk *disk
                                VIR_DOMAIN_BLOCK_COPY_TRANSIENT_JOB) != 0)
         return kvm_fail(error, "the disk %s of vm %s can't be copied while it runs", disk->name,
                         subject->name);
+
     if (wait_for_block_copy(subject, disk->name, job, error) &&
         pivot_to_copy(subject, disk->name, job, error))
         return TRUE;
@@ -466,6 +497,7 @@ static gboolean persist_live_disk_source(DomainDefinitions *subject, const char 
     g_auto(GuestDisk) disk = {.name = g_strdup(name)};
     if (!now || !next || g_strcmp0(now->source, next->source) == 0)
         return TRUE;
+
     disk.address = kvm_resolve_disk_source(subject->connection, now);
     return redefine_disk(subject, &disk, &disk.address, error);
 }
@@ -481,8 +513,12 @@ static gboolean commit_overlay_live(DomainDefinitions *subject, const char *name
             error,
             "cannot merge the data that vm %s wrote during the move back into its disk %s",
             subject->name, name);
-    return wait_for_block_copy(subject, name, NULL, error) &&
-           pivot_to_copy(subject, name, NULL, error) && read_definitions(subject, error);
+
+    if (!wait_for_block_copy(subject, name, NULL, error))
+        return FALSE;
+    if (!pivot_to_copy(subject, name, NULL, error))
+        return FALSE;
+    return read_definitions(subject, error);
 }
 
 /* The block job query waits until libvirt has finished any call of the killed task. */
@@ -494,10 +530,13 @@ static gboolean recover_live_disk_move(DomainDefinitions *subject, const char *n
         virDomainBlockJobAbort(subject->domain, name, 0) != 0)
         return kvm_fail(error, "cannot abort the copy of the disk %s of vm %s", name,
                         subject->name);
-    return read_definitions(subject, error) &&
-           (!is_overlay_active_disk_source(subject->live, name, overlay) ||
-            commit_overlay_live(subject, name, error)) &&
-           persist_live_disk_source(subject, name, error);
+
+    if (!read_definitions(subject, error))
+        return FALSE;
+    if (is_overlay_active_disk_source(subject->live, name, overlay) &&
+        !commit_overlay_live(subject, name, error))
+        return FALSE;
+    return persist_live_disk_source(subject, name, error);
 }
 
 static gboolean disks_recover_move(const GuestSettings *settings, const char *native,

@@ -39,6 +39,7 @@ static json_t *run_agent_command(KvmDomain *domain, const char *command, json_t 
     if (!answer)
         return kvm_domain_fail_null(error, domain, "the guest agent of ",
                                     "failed to run the request");
+
     g_autoptr(json_t) parsed = json_loads(answer, 0, NULL);
     json_t *result = json_object_get(parsed, "return");
     if (!result)
@@ -52,7 +53,9 @@ json_t *kvm_guest_agent_call(const GuestSettings *settings, const char *native,
                              const char *command, const json_t *arguments, GError **error)
 {
     g_autoptr(KvmDomain) domain = kvm_domain_open(settings, native, error);
-    return domain ? run_agent_command(domain, command, json_deep_copy(arguments), error) : NULL;
+    if (!domain)
+        return NULL;
+    return run_agent_command(domain, command, json_deep_copy(arguments), error);
 }
 
 static gboolean write_base64_output(const GuestStreamRequest *request, const char *text)
@@ -70,6 +73,7 @@ gboolean kvm_exec_via_guest_agent(KvmDomain *domain, const GuestStreamRequest *r
     const char *name = virDomainGetName(domain);
     gint64 timeout = request->timeout > 0 ? request->timeout : TIMEOUT_DEFAULT;
     gint64 deadline = g_get_monotonic_time() + timeout * G_USEC_PER_SEC;
+
     g_autoptr(KvmXml) xml = kvm_domain_xml(domain, 0, error);
     if (!xml)
         return FALSE;
@@ -78,6 +82,7 @@ gboolean kvm_exec_via_guest_agent(KvmDomain *domain, const GuestStreamRequest *r
                          "no guest agent is connected in vm %s; install and start "
                          "qemu-guest-agent in it",
                          name);
+
     json_t *arguments =
         json_pack("{s:o, s:o, s:b}", "path", wire_json_string_new(request->command[0]), "arg",
                   wire_array_from_strv((char *const *)(gintptr)(request->command + 1)),
@@ -85,6 +90,7 @@ gboolean kvm_exec_via_guest_agent(KvmDomain *domain, const GuestStreamRequest *r
     g_autoptr(json_t) started = run_agent_command(domain, "guest-exec", arguments, error);
     if (!started)
         return FALSE;
+
     const gint64 pid = wire_get_integer(started, "pid", 0);
     for (int interval = POLL_FIRST;; interval = MIN(interval * 2, POLL_MAX)) {
         g_autoptr(json_t) status = run_agent_command(
@@ -92,6 +98,7 @@ gboolean kvm_exec_via_guest_agent(KvmDomain *domain, const GuestStreamRequest *r
         const ExecStatus program = exec_status(status);
         if (!status)
             return FALSE;
+
         if (program.exited) {
             (void)(write_base64_output(request, program.out) &&
                    write_base64_output(request, program.err));
@@ -99,6 +106,7 @@ gboolean kvm_exec_via_guest_agent(KvmDomain *domain, const GuestStreamRequest *r
             *exit_status = (int)(program.signal ? 128 + program.signal : program.exitcode);
             return TRUE;
         }
+
         if (g_get_monotonic_time() >= deadline)
             return wire_fail(
                 error, WIRE_ERROR_TIMEOUT,

@@ -1,5 +1,6 @@
 #include "backend/guest/kvm/firmware.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/io.h"
 #include "backend/guest/kvm/observe/files.h"
 #include "backend/guest/kvm/spec/edit.h"
@@ -69,6 +70,7 @@ char *kvm_firmware_renew_nvram_path(KvmXml *xml, const char *name)
     g_autofree char *old = kvm_xml_nvram_path(xml, old_name);
     if (!*candidates)
         return NULL;
+
     g_autofree char *directory = g_path_get_dirname(*candidates);
     char *path = g_strdup_printf("%s/%s_VARS-%08x.%s", directory, name, g_random_int(),
                                  old && g_str_has_suffix(old, ".qcow2") ? "qcow2" : "fd");
@@ -86,7 +88,8 @@ char *kvm_firmware_old_nvram_path(const char *path, const char *uuid, const char
 void kvm_firmware_remove_old_nvram(const char *uuid)
 {
     g_autofree char *prefix = g_strconcat(uuid, ".before-", NULL);
-    DIR_EACH (name, VARIABLES) {
+    g_autoptr(GPtrArray) names = directory_list(VARIABLES, NULL);
+    PTR_EACH (const char, name, names) {
         g_autofree char *path = g_build_filename(VARIABLES, name, NULL);
         if (g_str_has_prefix(name, prefix))
             (void)unlink(path);
@@ -101,6 +104,7 @@ static gboolean avoid_nvram_collision(KvmConnection *connection, KvmXml *xml)
     g_auto(GStrv) paths = name ? kvm_xml_possible_nvram_paths(xml, name) : NULL;
     if (!uuid || !paths || !*paths)
         return FALSE;
+
     g_autoptr(KvmDomain) existing = virDomainLookupByUUIDString(connection, uuid);
     g_autofree char *user = existing ? NULL : kvm_firmware_find_nvram_user(connection, xml);
     g_autofree char *path = user ? kvm_firmware_renew_nvram_path(xml, name) : NULL;
@@ -118,6 +122,7 @@ static gboolean disable_firmware_autoselect(KvmConnection *connection, KvmXml *x
     if (!os || !kvm_xml_text_at(kvm_xml_root(xml), "os/loader") ||
         virConnectGetLibVersion(connection, &version) < 0 || version >= LIBVIRT_KEEPS_LOADER)
         return FALSE;
+
     kvm_edit_set_attr(os, "firmware", NULL);
     kvm_edit_remove_children(os, "firmware", NULL, NULL);
     for (size_t i = 0; i < G_N_ELEMENTS(formats); i++) {

@@ -115,6 +115,7 @@ json_t *kvm_image_backing_chain(const char *path, const char *format)
         g_autofree char *kind = NULL, *below = kvm_image_backing_file(path, format, &kind);
         if (!below)
             break;
+
         json_t *link = json_pack("{s:o,s:o}", "source", wire_json_string_new(below), "format",
                                  wire_json_string_new(kind));
         json_array_append_new(chain, link);

@@ -13,12 +13,14 @@ json_t *kvm_monitor_call(KvmDomain *domain, const char *command, json_t *argumen
     if (arguments)
         json_object_set_new(request, "arguments", arguments);
     g_autofree char *text = json_dumps(request, JSON_COMPACT);
+
     g_autofree char *reply = NULL;
     int sent = file >= 0 ? virDomainQemuMonitorCommandWithFiles(domain, text, 1, &file, NULL,
                                                                 NULL, &reply, 0)
                          : virDomainQemuMonitorCommand(domain, text, &reply, 0);
     if (sent != 0)
         return kvm_fail_null(error, "cannot send %s to QEMU", command);
+
     g_autoptr(json_t) answer = json_loads(reply, 0, NULL);
     json_t *result = json_object_get(answer, "return");
     if (!result)

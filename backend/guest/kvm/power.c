@@ -29,7 +29,8 @@ static void on_reboot(virConnectPtr connection, virDomainPtr domain, void *event
 
 static gint64 shutdown_timeout_seconds(const KvmAction *action)
 {
-    return WIRE_OR(guest_shutdown_params(action->params), timeout, TIMEOUT_DEFAULT);
+    const GuestShutdownParams params = guest_shutdown_params(action->params);
+    return WIRE_OR(params, timeout, TIMEOUT_DEFAULT);
 }
 
 /* Returns libvirt's callback ID, or -1. The callback holds its own reference to the queue,
@@ -56,6 +57,7 @@ static gboolean wait_for_event(const Wait *wait, gint64 until, GError **error)
                              "lost the connection to libvirt while waiting for vm %s; the "
                              "guest may still carry out the request",
                              wait->act->name);
+
         gint64 left = until - g_get_monotonic_time();
         if (g_async_queue_timeout_pop(wait->events, (guint64)CLAMP(left, 0, ASK_JOB_EVERY)))
             return TRUE;
@@ -76,6 +78,7 @@ static gboolean request_power_change_and_wait(const Wait *wait, GError **error)
     const KvmAction *action = wait->act;
     const char *verb = wait->reboot ? "reboot" : "shut down";
     gboolean asked = FALSE;
+
     g_autoptr(KvmXml) xml = kvm_domain_xml(action->domain, 0, NULL);
     if (xml && kvm_xml_summary(xml).agent) {
         job_log(action->job, "asking the guest agent to %s", verb);
@@ -95,6 +98,7 @@ static gboolean request_power_change_and_wait(const Wait *wait, GError **error)
                     virGetLastErrorMessage());
         }
     }
+
     job_log(action->job, "pressing the power button (ACPI)");
     job_report_progress(action->job, -1,
                         wait->reboot ? "waiting for the reboot" : "waiting for the guest");
@@ -120,8 +124,10 @@ static gboolean change_power_state(const KvmAction *action, gboolean reboot, GEr
     if (reboot)
         ids[1] = subscribe_to_domain_event(&wait, VIR_DOMAIN_EVENT_ID_REBOOT,
                                            VIR_DOMAIN_EVENT_CALLBACK(on_reboot));
+
     wait.deadline = g_get_monotonic_time() + shutdown_timeout_seconds(action) * G_USEC_PER_SEC;
     gboolean done = request_power_change_and_wait(&wait, error);
+
     for (size_t i = 0; i < G_N_ELEMENTS(ids); i++)
         if (ids[i] >= 0)
             (void)virConnectDomainEventDeregisterAny(action->connection, ids[i]);
@@ -133,6 +139,7 @@ gboolean kvm_action_shutdown(const KvmAction *action, GError **error)
     g_autoptr(GError) failure = NULL;
     if (change_power_state(action, FALSE, &failure))
         return TRUE;
+
     gint64 timeout = shutdown_timeout_seconds(action);
     if (failure)
         return wire_pass(error, &failure);
@@ -152,6 +159,7 @@ gboolean kvm_action_reboot(const KvmAction *action, GError **error)
     gboolean done = change_power_state(action, TRUE, &failure);
     if (done && virDomainIsActive(action->domain) == 1)
         return TRUE;
+
     if (done)
         return wire_fail(error, WIRE_ERROR_FAILED,
                          "vm %s stopped instead of rebooting: the guest powered off, or its "
@@ -172,6 +180,7 @@ gboolean kvm_action_stop(const KvmAction *action, GError **error)
     job_log(action->job, "stopping %s", action->name);
     if (virDomainDestroyFlags(action->domain, VIR_DOMAIN_DESTROY_GRACEFUL) == 0)
         return TRUE;
+
     int code = virGetLastErrorCode();
     if (code != VIR_ERR_OPERATION_INVALID && code != VIR_ERR_NO_DOMAIN &&
         code != VIR_ERR_OPERATION_TIMEOUT) {

@@ -31,6 +31,7 @@ VolumeLocator kvm_resolve_disk_source(KvmConnection *connection, const GuestDisk
                 ? STORAGE_AT_FILE
                 : STORAGE_AT_BLOCK;
     }
+
     /* A Ceph disk without <auth> uses the key of the storage that has its pool. */
     const char *config = wire_get_string(address.network, "config", NULL);
     g_autofree char *user = NULL;
@@ -96,6 +97,7 @@ static void mark_file_paths_in_xml_used(GuestRefs *refs, const xmlNode *node, in
         if (node->type != XML_ELEMENT_NODE ||
             text_is_any((const char *)node->name, "description", "title"))
             continue;
+
         /* A Ceph image, including one in a snapshot's saved definition. */
         if (kvm_xml_attribute(node, "protocol") && kvm_xml_attribute(node, "name"))
             guest_refs_mark_path_in_use(refs, kvm_xml_attribute(node, "name"));
@@ -113,12 +115,14 @@ static void mark_vm_resources_in_use(GuestRefs *refs, KvmConnection *connection,
 {
     g_autoptr(GuestSpec) spec = kvm_spec_read(xml);
     mark_file_paths_in_xml_used(refs, kvm_xml_root(xml), 0);
+
     /* The VM uses the whole tree of each writable shared directory. */
     XML_EACH (one, kvm_xml_root(xml), "devices/filesystem") {
         const char *path = kvm_xml_attribute_at(one, "source", "dir");
         if (path && path[strspn(path, "/")] && !kvm_xml_child(one, "readonly"))
             guest_refs_add_directory_tree(refs, path);
     }
+
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         kvm_mark_disk_paths_in_use(refs, connection, disk);
 }

@@ -82,6 +82,7 @@ static gboolean is_snapshot_overlay(const Removal *removal, const char *path)
     GuestFile file, other;
     if (!guest_file_get_inode(path, &file, NULL))
         return FALSE;
+
     PTR_EACH (const char, layer, removal->layers)
         if (guest_file_get_inode(layer, &other, NULL) && other.device == file.device &&
             other.inode == file.inode)
@@ -101,6 +102,7 @@ static void plan_backing_chain_removal(const Removal *removal, const GuestDiskSp
             record_file_to_keep(removal, below, reason);
             return;
         }
+
         add_file_to_delete(removal, disk->name, real, TRUE);
         char *next_kind = NULL;
         text_replace_owned(&below, kvm_image_backing_file(below, kind, &next_kind));
@@ -137,6 +139,7 @@ static gboolean plan_disk_removal(const Removal *removal, const GuestDiskSpec *d
                                                   disk->type ? disk->type : "unknown");
         return leave_disk_for_storage_to_delete(removal, disk, disk->source, reason, error);
     }
+
     g_auto(VolumeLocator) address = kvm_resolve_disk_source(removal->act->connection, disk);
     const char *path = address.path;
     if (!path && g_strcmp0(disk->type, "volume") == 0)
@@ -150,6 +153,7 @@ static gboolean plan_disk_removal(const Removal *removal, const GuestDiskSpec *d
         record_file_to_keep(removal, path, "its storage does not answer");
         return TRUE;
     }
+
     g_autofree char *resolved = realpath(path, NULL);
     if (!resolved || !guest_file_get_inode(resolved, &file, &regular)) {
         job_log(removal->act->job, "%s: %s does not exist", disk->name, path);
@@ -157,6 +161,7 @@ static gboolean plan_disk_removal(const Removal *removal, const GuestDiskSpec *d
     }
     if (!regular)
         return fail_cannot_delete_disk(removal, disk, error, "it is a device, not a file");
+
     add_file_to_delete(removal, disk->name, resolved, FALSE);
     plan_backing_chain_removal(removal, disk, path);
     return TRUE;
@@ -200,10 +205,12 @@ GPtrArray *kvm_removal_find_guests_using_files(const KvmAction *action, const js
     g_autoptr(GPtrArray) paths = g_ptr_array_new();
     WIRE_EACH (kvm_removal_file, entry, files)
         g_ptr_array_add(paths, (gpointer)(gintptr)entry.path);
+    if (!paths->len)
+        return g_ptr_array_new_with_free_func(g_free);
+
     const GuestRefsQuery query = {
         .paths = paths, .kind = GUEST_KIND_VM, .native = action->native};
-    return paths->len ? guest_refs_query_who_uses_paths(action->settings, &query, error)
-                      : g_ptr_array_new_with_free_func(g_free);
+    return guest_refs_query_who_uses_paths(action->settings, &query, error);
 }
 
 /* Returns what else uses each file to delete: another guest, or a disk that this VM keeps. */
@@ -212,11 +219,13 @@ static GPtrArray *find_users_of_files_to_delete(const Removal *removal, GError *
     GPtrArray *users = kvm_removal_find_guests_using_files(removal->act, removal->files, error);
     if (!users || users->len == 0)
         return users;
+
     g_autoptr(GuestRefs) own = guest_refs_new_path_index(NULL);
     guest_refs_set_current_path_user(own, "another of its disks, which is kept");
     for (const GuestDiskSpec *disk = removal->disks; disk; disk = disk->next)
         if (!should_delete_disk(removal, disk))
             kvm_mark_disk_paths_in_use(own, removal->act->connection, disk);
+
     WIRE_EACH (kvm_removal_file, entry, removal->files)
         if (!users->pdata[EACH_INDEX(entry)])
             users->pdata[EACH_INDEX(entry)] = guest_refs_find_users_of_path(own, entry.path);
@@ -240,6 +249,7 @@ static gboolean exclude_files_in_use(const Removal *removal, GError **error)
                                    "disk %s of vm %s can't be deleted: %s is also used by %s; "
                                    "delete that first, or the vm without this disk",
                                    WIRE_OR(entry, target, "?"), removal->act->name, path, user);
+
         g_autofree char *reason = g_strdup_printf("it is also used by %s", user);
         record_file_to_keep(removal, path, reason);
         (void)json_array_remove(removal->files, i - 1);
@@ -283,18 +293,21 @@ json_t *kvm_plan_guest_deletion(const KvmAction *action, GError **error)
     g_autoptr(KvmXml) xml = kvm_domain_xml(action->domain, VIR_DOMAIN_XML_INACTIVE, error);
     if (!xml)
         return NULL;
+
     g_autoptr(GuestSpec) spec = kvm_spec_read(xml);
     g_autoptr(GPtrArray) layers = kvm_snapshot_overlay_paths(action->domain);
     g_autoptr(json_t) files = json_array(), kept = json_array();
     const Removal removal = {action, removal_params(action->params), spec->disks, layers, files,
                              kept};
     gboolean disk_kept = keeps_any_disk(&removal);
+
     if (!check_disk_names(&removal, error) || !plan_disk_removals(&removal, error))
         return NULL;
     plan_nvram_removal(&removal, xml, disk_kept);
     plan_snapshot_file_removal(&removal, disk_kept);
     if (!exclude_files_in_use(&removal, error))
         return NULL;
+
     return json_pack("{s:O,s:O,s:b}", "files", files, "kept", kept, "disks_kept", disk_kept);
 }
 
@@ -302,6 +315,7 @@ json_t *kvm_preview_guest_deletion(const GuestSettings *settings, const char *na
                                    const json_t *params, GError **error)
 {
     g_auto(KvmAction) action = {.settings = settings, .native = native, .params = params};
-    return kvm_action_open_domain(&action, error) ? kvm_plan_guest_deletion(&action, error)
-                                                  : NULL;
+    if (!kvm_action_open_domain(&action, error))
+        return NULL;
+    return kvm_plan_guest_deletion(&action, error);
 }

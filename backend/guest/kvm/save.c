@@ -38,6 +38,7 @@ static void report_save_progress(const KvmAction *action)
     unsigned long long total = 0, processed = 0;
     if (virDomainGetJobStats(action->domain, &type, &parameters, &count, 0) < 0)
         return;
+
     if (type != VIR_DOMAIN_JOB_NONE &&
         virTypedParamsGetULLong(parameters, count, VIR_DOMAIN_JOB_DATA_TOTAL, &total) == 1 &&
         virTypedParamsGetULLong(parameters, count, VIR_DOMAIN_JOB_DATA_PROCESSED, &processed) ==
@@ -77,9 +78,11 @@ gboolean kvm_action_save(const KvmAction *action, GError **error)
     g_autoptr(GuestSpec) running = kvm_domain_spec(action->domain, FALSE, error);
     if (!running || !guest_passthrough_check_ram_save(running, error))
         return FALSE;
+
     g_autoptr(json_t) note = json_pack("{s:o}", "name", wire_json_string_new(action->name));
     if (!job_may_continue(action->job, error) || !job_save_journal(action->job, note, error))
         return FALSE;
+
     g_autoptr(GAsyncQueue) ended = g_async_queue_new();
     SaveThread saving = {action, ended};
     job_log(action->job, "saving the memory of %s", action->name);
@@ -88,6 +91,7 @@ gboolean kvm_action_save(const KvmAction *action, GError **error)
     g_autoptr(GError) failure = g_thread_join(thread);
     if (!failure)
         return TRUE;
+
     if (has_managed_save(action->domain)) {
         job_log(action->job, "the save finished before libvirt could abort it");
         return TRUE;
@@ -117,6 +121,7 @@ gboolean kvm_save_recover_interrupted(const KvmAction *action, char **outcome, G
     if (domain_has_active_job(action->domain))
         return wire_fail(error, WIRE_ERROR_TIMEOUT,
                          "libvirt is still saving vm %s and did not abort", action->name);
+
     if (action->domain && has_managed_save(action->domain))
         *outcome = g_strdup_printf(
             "the save of vm %s had already finished: start the VM to resume it", action->name);

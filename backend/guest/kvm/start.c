@@ -75,10 +75,12 @@ static gboolean prepare_vlans_and_passthrough(const KvmAction *action, GError **
     g_autoptr(GuestSpec) spec = kvm_domain_spec(action->domain, TRUE, NULL);
     if (!spec)
         return TRUE;
+
     if (!guest_vlans_check(spec, error) ||
         !guest_passthrough_update_addresses(action->settings, action->native, spec, TRUE,
                                             action->job, error))
         return wire_fail_prefix(error, "vm %s can't be started: ", action->name);
+
     if (strstr(spec->definition, "<vlan") && !kvm_libvirt_supports_vlans(action->connection))
         (void)apply_domain_xml_fixup(action, kvm_vlans_move_to_metadata,
                                      "Gantry sets its VLAN tags, as this libvirt cannot");
@@ -102,17 +104,21 @@ gboolean kvm_start(const KvmAction *action, gboolean paused, GError **error)
             return FALSE;
         job_log(action->job, "starting %s%s", action->name, paused ? ", paused" : "");
     }
+
     if (!storage_sync_libvirt_secrets(action->connection, &failure))
         job_warn(action->job, "%s", failure->message);
     g_clear_error(&failure);
+
     if (start_domain(action, paused, &failure))
         return TRUE;
+
     /* Add Ceph <auth> only after QEMU has failed to connect: a VM that can read the keyring
      * stays unchanged, so it can still migrate to a 0.1.0 node, which has no libvirt secret. */
     if (!saved && strstr(failure->message, "error connecting") &&
         apply_domain_xml_fixup(action, kvm_disks_add_ceph_auth,
                                "its Ceph disks take their key from libvirt"))
         return start_domain(action, paused, error);
+
     if (strstr(failure->message, "Cannot access storage file") &&
         strstr(failure->message, g_strerror(ENOENT)))
         return wire_fail_remedy(

@@ -69,6 +69,7 @@ static gpointer copy_from_guest(gpointer pointer)
         if (length <= 0 || !io_write_all(console->data, piece, (size_t)length))
             break;
     }
+
     announce_console_thread_exit(console);
     return NULL;
 }
@@ -95,14 +96,17 @@ static gpointer copy_to_guest(gpointer pointer)
             break;
         if (!wait[0].revents)
             continue;
+
         ssize_t length = read(console->data, piece, sizeof piece);
         if (length < 0 && (errno == EINTR || errno == EAGAIN))
             continue;
+
         g_atomic_int_inc(&console->sends);
         if (length <= 0 || !send_all(console->stream, piece, (size_t)length))
             break;
         g_atomic_int_inc(&console->sends);
     }
+
     announce_console_thread_exit(console);
     return NULL;
 }
@@ -137,6 +141,7 @@ static void wait_for_console_end(Console *console)
             g_thread_unref(
                 g_thread_new("console-wake", wake_reader, g_atomic_rc_box_acquire(console)));
     }
+
     (void)eventfd_write(console->end, 1);
 }
 
@@ -147,6 +152,7 @@ static GError *abort_console_stream(Console *console)
     gint64 until = g_get_monotonic_time() + END_TIMEOUT;
     /* Take the error first: aborting the stream causes a second, expected error. */
     GError *failure = g_atomic_pointer_exchange(&console->failure, NULL);
+
     (void)virStreamAbort(console->stream);
     for (int thread = 0; thread < 2; thread++) {
         gint64 left = until - g_get_monotonic_time();
@@ -176,6 +182,7 @@ static gboolean was_console_taken_over(KvmConnection *connection, KvmDomain *dom
     g_autoptr(virStream) stream = virStreamNew(connection, 0);
     if (!stream)
         return FALSE;
+
     gboolean taken = virDomainOpenConsole(domain, NULL, stream, VIR_DOMAIN_CONSOLE_SAFE) < 0 &&
                      is_console_busy_error();
     if (!taken)
@@ -191,10 +198,12 @@ static virStreamPtr open_console(KvmConnection *connection, KvmDomain *domain, g
         return wire_fail_null(
             error, WIRE_ERROR_STATE,
             "vm %s has no serial console; give it a <console type='pty'> device", name);
+
     g_autoptr(virStream) stream = virStreamNew(connection, 0);
     unsigned flags = VIR_DOMAIN_CONSOLE_SAFE | (take ? VIR_DOMAIN_CONSOLE_FORCE : 0u);
     if (stream && virDomainOpenConsole(domain, NULL, stream, flags) == 0)
         return g_steal_pointer(&stream);
+
     if (!take && is_console_busy_error())
         return wire_fail_null(
             error, WIRE_ERROR_BUSY,
@@ -209,17 +218,20 @@ static gboolean run_console(KvmDomain *domain, const GuestStreamRequest *request
     virStreamPtr stream = open_console(connection, domain, request->take, error);
     if (!stream)
         return FALSE;
+
     Console *console = g_atomic_rc_box_new0(Console);
     *console = (Console){connection, stream, .data = dup(request->data),
                          .end = eventfd(0, EFD_CLOEXEC), .ended = g_async_queue_new()};
     g_thread_unref(
         g_thread_new("console-out", copy_from_guest, g_atomic_rc_box_acquire(console)));
     g_thread_unref(g_thread_new("console-in", copy_to_guest, g_atomic_rc_box_acquire(console)));
+
     wait_for_console_end(console);
     g_autoptr(GError) failure = abort_console_stream(console);
     console_unref(console);
     if (!failure)
         return TRUE;
+
     if (virConnectIsAlive(connection) == 1 && was_console_taken_over(connection, domain))
         return wire_fail(error, WIRE_ERROR_BUSY, "the console of vm %s was taken over",
                          virDomainGetName(domain));
@@ -265,19 +277,25 @@ gboolean kvm_run_console_or_exec_stream(const GuestSettings *settings, const cha
     action.kind = request->kind == GUEST_STREAM_EXEC ? GUEST_ACTION_EXEC : GUEST_ACTION_CONSOLE;
     if (!kvm_action_open_domain(&action, error))
         return FALSE;
+
     if (request->kind == GUEST_STREAM_SHELL)
         return wire_fail(error, WIRE_ERROR_STATE,
                          "vm %s has no shell to attach to: VMs have a console only",
                          action.name);
     if (!kvm_action_check_state(&action, error))
         return FALSE;
+
     KvmDomain *domain = action.domain;
     if (request->kind == GUEST_STREAM_EXEC)
         return kvm_exec_via_guest_agent(domain, request, exit_status, error);
-    gboolean ok = request->kind == GUEST_STREAM_SCREEN ? run_vnc_stream(domain, request, error)
-                  : request->kind == GUEST_STREAM_PICTURE
-                      ? write_screenshot(domain, request, error)
-                      : run_console(domain, request, error);
+
+    gboolean ok;
+    if (request->kind == GUEST_STREAM_SCREEN)
+        ok = run_vnc_stream(domain, request, error);
+    else if (request->kind == GUEST_STREAM_PICTURE)
+        ok = write_screenshot(domain, request, error);
+    else
+        ok = run_console(domain, request, error);
     if (ok)
         *exit_status = -1;
     return ok;

@@ -43,6 +43,7 @@ static void set_vlan_tag_in_metadata(xmlNode *domain, const char *mac, const cha
 {
     xmlNode *list = find_vlan_metadata(domain);
     kvm_edit_remove_xml_node(find_nic_vlan_entry(domain, mac));
+
     if (!list) {
         list = kvm_edit_add_element(kvm_edit_ensure_element(domain, "metadata"), "vlans", NULL);
         xmlSetNs(list, xmlNewNs(list, BAD_CAST VLANS_URI, BAD_CAST "gantry"));
@@ -63,10 +64,13 @@ gboolean kvm_vlans_move_to_metadata(xmlNode *domain)
     XML_EACH (nic, domain, "devices/interface") {
         xmlNode *vlan = kvm_edit_find_element(nic, "vlan"),
                 *tag = kvm_edit_find_element(vlan, "tag");
-        if (!tag || kvm_xml_next_same_name_sibling(tag) || kvm_xml_attribute(vlan, "trunk") ||
-            !nic_mac_address(nic) || kvm_xml_child(nic, "virtualport") ||
-            !kvm_xml_has_attribute(nic, "type", "bridge"))
+        const gboolean has_single_tag =
+            tag && !kvm_xml_next_same_name_sibling(tag) && !kvm_xml_attribute(vlan, "trunk");
+        const gboolean is_on_linux_bridge =
+            !kvm_xml_child(nic, "virtualport") && kvm_xml_has_attribute(nic, "type", "bridge");
+        if (!has_single_tag || !is_on_linux_bridge || !nic_mac_address(nic))
             continue;
+
         set_vlan_tag_in_metadata(domain, nic_mac_address(nic), kvm_xml_attribute(tag, "id"));
         kvm_edit_remove_xml_node(vlan);
         moved = TRUE;
@@ -83,6 +87,7 @@ gboolean kvm_vlans_move_metadata_to_nics(xmlNode *domain)
         if (tag && !kvm_xml_child(nic, "vlan"))
             kvm_edit_set_attr(kvm_edit_ensure_element(nic, "vlan/tag"), "id", tag);
     }
+
     kvm_edit_remove_xml_node(list);
     return list != NULL;
 }
@@ -103,14 +108,22 @@ gboolean kvm_vlans_apply(KvmXml *live, GError **error)
 gboolean kvm_vlans_set_nic_tag(KvmDomain *domain, const char *mac, gint64 tag, GError **error)
 {
     g_autoptr(KvmXml) live = kvm_domain_xml(domain, 0, error);
-    g_autoptr(GuestSpec) spec = live ? kvm_spec_read(live) : NULL;
-    GuestNicSpec *nic = guest_spec_nic_by_mac(spec, mac);
-    if (!spec || !nic || !nic->tap || (!tag && !nic->vlan && !nic->trunks))
-        return live != NULL;
-    nic->vlan = tag;
-    if (!guest_vlan_check_bridge(nic, error) ||
-        !guest_vlan_apply_to_port(nic->tap, tag, nic->trunks, error))
+    if (!live)
         return FALSE;
+
+    g_autoptr(GuestSpec) spec = kvm_spec_read(live);
+    GuestNicSpec *nic = guest_spec_nic_by_mac(spec, mac);
+    if (!nic || !nic->tap)
+        return TRUE;
+    if (!tag && !nic->vlan && !nic->trunks)
+        return TRUE;
+
+    nic->vlan = tag;
+    if (!guest_vlan_check_bridge(nic, error))
+        return FALSE;
+    if (!guest_vlan_apply_to_port(nic->tap, tag, nic->trunks, error))
+        return FALSE;
+
     set_vlan_tag_in_metadata(kvm_xml_root(live), mac, tag ? KVM_DECIMAL(tag) : NULL);
     /* libvirt adds the namespace. */
     g_autoptr(GString) list = g_string_new("<vlans>");
@@ -119,12 +132,14 @@ gboolean kvm_vlans_set_nic_tag(KvmDomain *domain, const char *mac, gint64 tag, G
         if (its)
             g_string_append_printf(list, "<nic mac='%s' tag='%d'/>", one->mac, (int)its);
     }
-    return virDomainSetMetadata(domain, VIR_DOMAIN_METADATA_ELEMENT,
-                                g_string_append(list, "</vlans>")->str, "gantry", VLANS_URI,
-                                VIR_DOMAIN_AFFECT_LIVE) == 0 ||
-           kvm_fail(error,
-                    "the VLAN tag of the NIC %s can't be recorded in the VM's libvirt metadata",
-                    mac);
+    g_string_append(list, "</vlans>");
+
+    if (virDomainSetMetadata(domain, VIR_DOMAIN_METADATA_ELEMENT, list->str, "gantry",
+                             VLANS_URI, VIR_DOMAIN_AFFECT_LIVE) != 0)
+        return kvm_fail(
+            error, "the VLAN tag of the NIC %s can't be recorded in the VM's libvirt metadata",
+            mac);
+    return TRUE;
 }
 
 int guest_vlans_hook_main(int argc, char **argv)
@@ -134,6 +149,7 @@ int guest_vlans_hook_main(int argc, char **argv)
     g_autoptr(KvmXml) live = kvm_xml_parse(text, fread(text, 1, KVM_XML_MAX, stdin), &error);
     if (live && kvm_vlans_apply(live, &error))
         return 0;
+
     (void)fprintf(stderr, "gantry: %s\n", error->message);
     return 1;
 }

@@ -59,9 +59,11 @@ static gboolean back_up_nvram_or_tpm_file(const GuestBackup *backup, const char 
     gsize length;
     if (!path || !g_file_test(path, G_FILE_TEST_EXISTS))
         return TRUE;
+
     if (!g_file_get_contents(path, &content, &length, &failure))
         return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be read: %s", path,
                          failure->message);
+
     *kept = g_bytes_new_take(content, length);
     return backup_writer_add_blob(backup->writer, name, content, length, error);
 }
@@ -86,10 +88,15 @@ static GuestSpec *back_up_xml_nvram_and_tpm(GuestBackup *backup, KvmDomain *doma
                                             KvmXml *live, GError **error)
 {
     g_autofree char *text = kvm_domain_xml_text(domain, KVM_XML_EDITABLE, error);
-    g_autoptr(KvmXml) xml = text ? kvm_xml_parse(text, strlen(text), error) : NULL;
-    if (!xml || !backup_writer_add_blob(backup->writer, guest_saver_kvm.definition, text,
-                                        strlen(text), error))
+    if (!text)
         return NULL;
+    g_autoptr(KvmXml) xml = kvm_xml_parse(text, strlen(text), error);
+    if (!xml)
+        return NULL;
+    if (!backup_writer_add_blob(backup->writer, guest_saver_kvm.definition, text, strlen(text),
+                                error))
+        return NULL;
+
     g_autofree char *variables = kvm_xml_nvram_path(xml, virDomainGetName(domain));
     g_autofree char *tpm = kvm_xml_tpm_path(xml);
     kvm_firmware_warn_tpm_omitted(xml, "backup", backup->job);
@@ -97,10 +104,12 @@ static GuestSpec *back_up_xml_nvram_and_tpm(GuestBackup *backup, KvmDomain *doma
                                    error) ||
         !back_up_nvram_or_tpm_file(backup, GUEST_BACKUP_TPM, tpm, &backup->tpm, error))
         return NULL;
+
     GuestSpec *spec = kvm_spec_parse(text, error);
     if (!spec)
         return NULL;
     mark_passthrough_disks_for_backup(backup, spec, live);
+
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         if (disk->name && !disk->own && !disk->cdrom)
             job_warn(backup->job, "disk %s is not in the backup: it is %s", disk->name,
@@ -185,18 +194,23 @@ static gboolean back_up_disk(LiveBackup *live, guint disk_index, GError **error)
                          .job = &job,
                          .from = 98.0 * (double)live->done / (double)live->all,
                          .to = 98.0 * (double)(live->done + disk->size) / (double)live->all};
+
     g_autoptr(GError) failure = NULL;
     backup_writer_begin_index(live->backup->writer, archive);
     g_autoptr(BackupIndex) index =
         disk_back_up(&server, live->backup->packer, live->before->pdata[disk_index],
                      disk->changes ? live->frozen.before : NULL, &stats, &failure);
+    if (!index && watch.failure)
+        return wire_pass(error, &watch.failure);
     if (!index)
-        return watch.failure ? wire_pass(error, &watch.failure) : wire_pass(error, &failure);
+        return wire_pass(error, &failure);
+
     live->done += disk->size;
     live->backup->info.size += (gint64)stats.size;
     live->backup->info.read += (gint64)stats.read;
-    return chunk_writer_flush(live->backup->packer, error) &&
-           backup_writer_add_index(live->backup->writer, archive, index, error);
+    if (!chunk_writer_flush(live->backup->packer, error))
+        return FALSE;
+    return backup_writer_add_index(live->backup->writer, archive, index, error);
 }
 
 /* The backup watchdog's is_due() callback. A cancelled disk reader ends by itself, unless it is
@@ -263,6 +277,7 @@ static gboolean back_up_running_vm(GuestBackup *backup, KvmDomain *domain, GErro
                                   .bitmap = bitmap,
                                   .before = before.bitmap},
                        .before = indexes};
+
     gboolean ok = kvm_fleecing_find_writable_disks(&live.frozen, error);
     if (ok) {
         choose_disks_to_read_incrementally(&live);
@@ -271,6 +286,7 @@ static gboolean back_up_running_vm(GuestBackup *backup, KvmDomain *domain, GErro
         ok =
             kvm_fleecing_tear_down(&live.frozen, ok && !backup->alone, ok ? error : NULL) && ok;
     }
+
     kvm_fleecing_clear(&live.frozen);
     return ok;
 }
@@ -287,10 +303,12 @@ static gboolean back_up_inactive_disk(GuestBackup *backup, KvmConnection *connec
     if (!address.path && !address.network)
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
                          "the disk %s was not found on this node", disk->name);
+
     g_autoptr(BackupIndex) previous = guest_backup_read_previous_index(backup, archive);
     if (!image_nbd_server_start(&images, &address, disk->format ? disk->format : "raw", TRUE,
                                 error))
         return FALSE;
+
     DiskServer server = {.socket = images.socket,
                          .name = "",
                          .what = disk->name,
@@ -303,6 +321,7 @@ static gboolean back_up_inactive_disk(GuestBackup *backup, KvmConnection *connec
     (void)image_nbd_server_stop(&images, NULL);
     if (!index || !chunk_writer_flush(backup->packer, error))
         return FALSE;
+
     backup->info.size += (gint64)stats.size;
     backup->info.read += (gint64)stats.read;
     return backup_writer_add_index(backup->writer, archive, index, error);
@@ -316,13 +335,17 @@ static gboolean back_up_inactive_disks(GuestBackup *backup, KvmDomain *domain, K
     g_autoptr(KvmXml) xml = kvm_domain_xml(domain, VIR_DOMAIN_XML_INACTIVE, error);
     if (!xml || !guest_backup_write_journal(backup, json_object(), error))
         return FALSE;
+
     g_autoptr(GuestSpec) spec = kvm_spec_read(xml);
     mark_passthrough_disks_for_backup(backup, spec, live);
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
         if (!disk->name || !disk->own ||
-            wire_strings_contain(backup->info.excluded_disks, disk->name) ||
-            (live && !disk->seed && kvm_disk_find(live, disk->name)))
+            wire_strings_contain(backup->info.excluded_disks, disk->name))
             continue;
+        const gboolean is_read_live = live && !disk->seed && kvm_disk_find(live, disk->name);
+        if (is_read_live)
+            continue;
+
         if (!back_up_inactive_disk(backup, virDomainGetConnect(domain), disk, error))
             return FALSE;
     }
@@ -348,11 +371,13 @@ static gboolean back_up_stopped_vm(const GuestSettings *settings, const char *na
     g_autoptr(KvmDomain) domain = kvm_domain_open(settings, native, error);
     if (!domain)
         return FALSE;
+
     KvmConnection *connection = virDomainGetConnect(domain);
     gint started = 0;
     int callback = virConnectDomainEventRegisterAny(
         connection, domain, VIR_DOMAIN_EVENT_ID_LIFECYCLE,
         VIR_DOMAIN_EVENT_CALLBACK((void (*)(void))on_lifecycle), &started, NULL);
+
     int active = callback < 0 ? -1 : virDomainIsActive(domain);
     gboolean ok = active != 0 || back_up_inactive_disks(backup, domain, NULL, error);
     if (ok && active == 0)
@@ -360,10 +385,12 @@ static gboolean back_up_stopped_vm(const GuestSettings *settings, const char *na
     if (ok && active < 0)
         kvm_error_set(error, "libvirt can't tell whether the VM was off during its backup: "
                              "take the backup again");
+
     kvm_events_flush();
     if (callback >= 0)
         (void)virConnectDomainEventDeregisterAny(connection, callback);
     kvm_events_flush();
+
     if (!ok || active < 0)
         return FALSE;
     if (!active && !g_atomic_int_get(&started))
@@ -378,23 +405,35 @@ static gboolean kvm_backup(const GuestSettings *settings, const char *native,
                            GuestBackup *backup, GError **error)
 {
     g_autoptr(KvmDomain) domain = kvm_domain_open(settings, native, error);
-    const gboolean runs = domain && virDomainIsActive(domain) == 1;
-    g_autoptr(KvmXml) live = runs ? kvm_domain_xml(domain, 0, error) : NULL;
-    if (!domain || (runs && !live) || !kvm_check_no_pending_rollback(domain, "back up", error))
+    if (!domain)
         return FALSE;
+
+    const gboolean runs = virDomainIsActive(domain) == 1;
+    g_autoptr(KvmXml) live = NULL;
+    if (runs) {
+        live = kvm_domain_xml(domain, 0, error);
+        if (!live)
+            return FALSE;
+    }
+    if (!kvm_check_no_pending_rollback(domain, "back up", error))
+        return FALSE;
+
     g_autoptr(GuestSpec) spec = back_up_xml_nvram_and_tpm(backup, domain, live, error);
     G_GNUC_UNUSED g_autoptr(GBytes) nvram = backup->nvram;
     G_GNUC_UNUSED g_autoptr(GBytes) tpm = backup->tpm;
     if (!spec)
         return FALSE;
+
     g_autoptr(json_t) archives = map_disks_to_archive_names(spec);
     guest_backup_decide_exclusions(backup, spec);
     backup->definition = spec->definition;
     backup->info.disks = archives;
+
     if (!runs)
         return back_up_stopped_vm(settings, native, backup, error);
-    return back_up_inactive_disks(backup, domain, live, error) &&
-           back_up_running_vm(backup, domain, error);
+    if (!back_up_inactive_disks(backup, domain, live, error))
+        return FALSE;
+    return back_up_running_vm(backup, domain, error);
 }
 
 static gboolean kvm_recover_interrupted_backup(const GuestSettings *settings,
@@ -405,6 +444,7 @@ static gboolean kvm_recover_interrupted_backup(const GuestSettings *settings,
     g_autoptr(KvmDomain) domain = NULL;
     if (!connection || !kvm_domain_find_optional(connection, native, &domain, error))
         return FALSE;
+
     if (domain)
         kvm_fleecing_clean_up_after_crash(domain, note, job);
     return TRUE;
@@ -419,10 +459,14 @@ static gboolean kvm_thaw(const GuestSettings *settings, const char *native, cons
     for (gint64 pause = 0; wait_sleep_cancellable(job, pause, error); pause = G_USEC_PER_SEC) {
         g_autoptr(KvmConnection) connection =
             kvm_connect_with_retry(settings->libvirt_uri, error);
-        g_autoptr(KvmDomain) domain =
-            connection ? kvm_domain_find(connection, native, error) : NULL;
-        if (!domain || kvm_agent_ensure_thawed(domain))
-            return domain != NULL;
+        if (!connection)
+            return FALSE;
+        g_autoptr(KvmDomain) domain = kvm_domain_find(connection, native, error);
+        if (!domain)
+            return FALSE;
+
+        if (kvm_agent_ensure_thawed(domain))
+            return TRUE;
     }
     return FALSE;
 }

@@ -53,6 +53,7 @@ static void redirect_disks_to_files(xmlNode *devices, const GuestSpec *spec)
             kvm_edit_remove_xml_node(element);
             continue;
         }
+
         remove_children_except(
             element, " target address alias boot readonly serial wwn blockio geometry ");
         kvm_edit_set_attr(element, "type", "file");
@@ -71,11 +72,13 @@ static void isolate_test_vm_devices(xmlNode *devices, const GuestSpec *spec,
         remove_children_except(video, " model address ");
         remove_children_except(find_element_and_drop_duplicates(video, "model"), "");
     }
+
     xmlNode *tpm = find_element_and_drop_duplicates(devices, "tpm"),
             *backend = find_element_and_drop_duplicates(tpm, "backend");
     remove_children_except(backend, " encryption active_pcr_banks ");
     if (!kvm_xml_has_attribute(backend, "type", "emulator"))
         kvm_edit_remove_xml_node(tpm);
+
     xmlNode *serial = kvm_edit_add_element(devices, "serial", "type", "file", NULL);
     (void)kvm_edit_add_element(serial, "source", "path", console, NULL);
     xmlNode *agent = kvm_edit_add_element(devices, "channel", "type", "unix", NULL);
@@ -92,6 +95,7 @@ static void use_private_nvram(xmlNode *os, const char *variables)
             *nvram = find_element_and_drop_duplicates(os, "nvram");
     if (kvm_xml_get_element_text(loader))
         kvm_edit_set_attr(loader, "readonly", "yes");
+
     if (nvram) {
         remove_children_except(nvram, "");
         kvm_edit_set_attr(nvram, "type", NULL);
@@ -113,6 +117,7 @@ static void isolate_domain_xml_for_boot_test(KvmXml *xml, const BootTest *test,
     kvm_edit_set_attr(kvm_edit_ensure_element(domain, "vcpu"), "cpuset", NULL);
     kvm_edit_remove_children(find_element_and_drop_duplicates(domain, "cpu"), "numa", NULL,
                              NULL);
+
     (void)find_element_and_drop_duplicates(domain, "os");
     (void)find_element_and_drop_duplicates(domain, "devices");
     use_private_nvram(kvm_edit_ensure_element(domain, "os"), variables);
@@ -167,6 +172,7 @@ static gboolean wait_for_boot_test_result(BootTest *test, KvmDomain *domain, con
             boot_test_set_verdict(test, TRUE, "its agent answered");
         active = virDomainIsActive(domain);
     }
+
     if (active == 0 || (active < 0 && virGetLastErrorCode() == VIR_ERR_NO_DOMAIN))
         boot_test_set_verdict(test, FALSE, "it powered off");
     else if (active < 0 && !test->verdict.text)
@@ -182,11 +188,13 @@ static gboolean run_boot_test(BootTest *test, const RestoreSource *source,
     g_autoptr(KvmXml) xml = kvm_xml_parse(spec->definition, strlen(spec->definition), error);
     if (!xml || !check_free_memory(spec, error))
         return FALSE;
+
     isolate_domain_xml_for_boot_test(xml, test, spec, variables, console);
     g_autofree char *text = kvm_edit_serialize_xml(xml), *tpm = kvm_xml_tpm_path(xml);
     if (!write_state_file(variables, source->nvram, error) ||
         !write_state_file(tpm, source->tpm, error))
         return FALSE;
+
     g_autoptr(KvmConnection) connection = kvm_connect(test->settings->libvirt_uri, error);
     if (!connection)
         return FALSE;
@@ -194,6 +202,7 @@ static gboolean run_boot_test(BootTest *test, const RestoreSource *source,
         virDomainCreateXML(connection, text, VIR_DOMAIN_START_AUTODESTROY);
     if (!domain)
         return kvm_fail(error, "the boot test's VM can't be started");
+
     job_log(test->job, "the test copy runs as %s, without network", test->name);
     gboolean ok = wait_for_boot_test_result(test, domain, console, error);
     (void)virDomainDestroy(domain);
@@ -207,11 +216,13 @@ static gboolean stop_boot_test_guest(const BootTest *test, GError **error)
         kvm_connect_with_retry(test->settings->libvirt_uri, error);
     if (!connection)
         return FALSE;
+
     g_autoptr(KvmDomain) domain = virDomainLookupByUUIDString(connection, test->uuid);
     if (domain && virDomainDestroy(domain) != 0 && virDomainIsActive(domain) == 1)
         return wire_fail(error, WIRE_ERROR_FAILED,
                          "the boot test's VM can't be stopped: run 'virsh destroy %s'",
                          test->name);
+
     g_autofree char *tpm = g_build_filename(TPM_STATES, test->uuid, NULL);
     return dir_tree_remove(tpm, error);
 }

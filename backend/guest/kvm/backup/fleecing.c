@@ -72,6 +72,7 @@ static gboolean add_disk(KvmFleecing *frozen, const json_t *drives, KvmXml *xml,
     if (g_str_has_prefix(node, KVM_NODE_PREFIX))
         return wire_fail(error, WIRE_ERROR_BUSY, "another backup is reading the disk %s",
                          target);
+
     KvmFleecingDisk *disk = g_new0(KvmFleecingDisk, 1);
     disk->target = g_strdup(target);
     disk->device = g_strdup(drive.qdev);
@@ -140,11 +141,13 @@ static gboolean add_scratch_file_block_node(KvmFleecing *frozen, KvmFleecingDisk
     if (disk->scratch < 0 || ftruncate(disk->scratch, size) != 0)
         return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot create a scratch file in %s",
                                frozen->backup->scratch);
+
     g_autofree char *opaque = g_strdup_printf(KVM_NODE_PREFIX "%s", disk->target);
     g_autoptr(json_t) set = kvm_monitor_call(
         frozen->domain, "add-fd", json_pack("{s:s}", "opaque", opaque), disk->scratch, error);
     if (!set)
         return FALSE;
+
     g_autofree char *node = kvm_fleecing_format_name("scratch", disk->target);
     g_autofree char *path = g_strdup_printf("/dev/fdset/%d", (int)qemu_fdset(set).id);
     return kvm_monitor_run(frozen->domain, "blockdev-add",
@@ -220,17 +223,22 @@ static gboolean insert_copy_before_write_filter(const KvmFleecing *frozen,
     if (!kvm_monitor_run(frozen->domain, "transaction", json_pack("{s:o}", "actions", actions),
                          error))
         return FALSE;
+
     json_t *options = json_pack("{s:s,s:s,s:s,s:s,s:s,s:i}", "driver", "copy-before-write",
                                 "node-name", filter, "file", disk->node, "target", scratch,
                                 "on-cbw-error", "break-snapshot", "cbw-timeout", CBW_SECONDS);
     if (limits_to_changes)
         json_object_set_new(options, "bitmap",
                             dirty_bitmap_qmp_arguments(disk->node, frozen->before));
-    return kvm_monitor_run(frozen->domain, "blockdev-add", options, error) &&
-           set_drive_block_node(frozen->domain, disk->device, filter, error) &&
-           (limits_to_changes || !disk->changes ||
-            kvm_monitor_run(frozen->domain, "block-dirty-bitmap-disable",
-                            dirty_bitmap_qmp_arguments(disk->node, frozen->before), error));
+    if (!kvm_monitor_run(frozen->domain, "blockdev-add", options, error))
+        return FALSE;
+    if (!set_drive_block_node(frozen->domain, disk->device, filter, error))
+        return FALSE;
+
+    if (limits_to_changes || !disk->changes)
+        return TRUE;
+    return kvm_monitor_run(frozen->domain, "block-dirty-bitmap-disable",
+                           dirty_bitmap_qmp_arguments(disk->node, frozen->before), error);
 }
 
 static gboolean start_preserving_disks(const KvmFleecing *frozen, GError **error)
@@ -276,6 +284,7 @@ KvmFreeze kvm_agent_freeze(KvmDomain *domain, guint seconds, const Job *job)
     gint64 deadline = g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC;
     job_report_progress(job, -1, "freezing the guest's file systems");
     job_log(job, "asking the guest's agent to freeze its file systems");
+
     set_guest_agent_timeout(domain, (int)seconds);
     gboolean done = virDomainFSFreeze(domain, NULL, 0, 0) >= 0;
     /* A VM without a running agent is no cause for a warning. */
@@ -288,6 +297,7 @@ KvmFreeze kvm_agent_freeze(KvmDomain *domain, guint seconds, const Job *job)
                  "crash-consistent: %s",
                  virGetLastErrorMessage());
     set_guest_agent_timeout(domain, VIR_DOMAIN_AGENT_RESPONSE_TIMEOUT_BLOCK);
+
     if (done || g_get_monotonic_time() < deadline - G_USEC_PER_SEC / 10)
         return done ? KVM_FREEZE_DONE : KVM_FREEZE_NONE;
     job_warn(job,
@@ -313,6 +323,7 @@ gboolean kvm_agent_thaw(KvmDomain *domain, const Job *job)
         g_autoptr(json_t) status = text ? json_loads(text, 0, NULL) : NULL;
         done = g_str_equal(wire_get_string(status, "return", ""), "thawed");
     }
+
     set_guest_agent_timeout(domain, VIR_DOMAIN_AGENT_RESPONSE_TIMEOUT_BLOCK);
     return done;
 }
@@ -336,6 +347,7 @@ static gboolean capture_disks_at_point_in_time(KvmFleecing *frozen, GError **err
     frozen->held = runs;
     if (!save_fleecing_journal(frozen, error))
         return FALSE;
+
     const GuestBackup *backup = frozen->backup;
     KvmFreeze answer =
         runs && backup->freeze_seconds
@@ -360,9 +372,13 @@ static gboolean capture_disks_at_point_in_time(KvmFleecing *frozen, GError **err
         /* Check the VM's state, not the resume's result: the VM may just have been killed. */
         frozen->held = virDomainGetState(frozen->domain, &state, NULL, 0) != 0 ||
                        state == VIR_DOMAIN_PAUSED;
-        if (frozen->held && ok)
-            ok = failure ? wire_pass(error, &failure) : kvm_fail(error, what);
+        if (frozen->held && ok) {
+            if (!failure)
+                kvm_error_set(&failure, what);
+            ok = wire_pass(error, &failure);
+        }
     }
+
     if (answer == KVM_FREEZE_LATE || frozen->held ||
         (quiesced && !kvm_agent_thaw(frozen->domain, backup->job)))
         backup->thaw_later(backup);
@@ -484,6 +500,7 @@ static void remove_block_node(KvmDomain *domain, const char *kind, const char *t
                             &error))
             return;
     }
+
     if (error)
         job_log(job, "%s", error->message);
 }
@@ -523,12 +540,14 @@ static void tear_down_disk_fleecing(KvmDomain *domain, JournalDisk disk, const c
     g_autofree char *filter = kvm_fleecing_format_name("cbw", target);
     g_autofree char *present = query_drive_block_node(domain, device);
     g_autoptr(GError) error = NULL;
+
     kvm_scratch_copy_cancel(domain, target);
     remove_block_node(domain, "snap", target, job);
     if (g_strcmp0(present, filter) == 0 && !set_drive_block_node(domain, device, node, &error))
         job_log(job, "%s: %s", target, error->message);
     remove_block_node(domain, "cbw", target, job);
     remove_block_node(domain, "scratch", target, job);
+
     if (ok && *before)
         kvm_monitor_remove_bitmap(domain, node, before);
     else if (!ok && disk.changes)
@@ -561,6 +580,7 @@ static void tear_down_point_in_time_export(KvmDomain *domain, FrozenJournal froz
         if (frozen.paused)
             resume_and_thaw(domain, job);
     }
+
     if (g_str_has_prefix(frozen.place, "/run/gantry-backup-")) {
         g_autofree char *socket = g_build_filename(frozen.place, "nbd", NULL);
         (void)g_unlink(socket);
@@ -575,10 +595,13 @@ static KvmDomain *ref_domain_on_live_connection(KvmDomain *domain, GError **erro
     char native[VIR_UUID_STRING_BUFLEN];
     if (virDomainIsActive(domain) >= 0)
         return virDomainRef(domain) == 0 ? domain : NULL;
+
     g_autofree char *uri = virConnectGetURI(virDomainGetConnect(domain));
     g_autoptr(KvmConnection) connection = kvm_connect_with_retry(uri, error);
     (void)virDomainGetUUIDString(domain, native);
-    return connection ? kvm_domain_find(connection, native, error) : NULL;
+    if (!connection)
+        return NULL;
+    return kvm_domain_find(connection, native, error);
 }
 
 gboolean kvm_fleecing_tear_down(KvmFleecing *frozen, gboolean ok, GError **error)
@@ -587,6 +610,7 @@ gboolean kvm_fleecing_tear_down(KvmFleecing *frozen, gboolean ok, GError **error
      * reader's. */
     if (!frozen->place)
         return TRUE;
+
     g_autoptr(json_t) all = build_fleecing_cleanup_journal(frozen);
     g_autoptr(GError) failure = NULL;
     /* If libvirtd exits during the cleanup, retry with the next one. */
@@ -598,10 +622,14 @@ gboolean kvm_fleecing_tear_down(KvmFleecing *frozen, gboolean ok, GError **error
         if (!domain || virDomainIsActive(domain) >= 0)
             break;
     }
+
     /* A scratch file's space is freed once QEMU has closed it too. */
     PTR_EACH (KvmFleecingDisk, disk, frozen->disks)
         io_close(&disk->scratch);
-    return !failure || failure->code == WIRE_ERROR_NOT_FOUND || wire_pass(error, &failure);
+
+    if (failure && failure->code != WIRE_ERROR_NOT_FOUND)
+        return wire_pass(error, &failure);
+    return TRUE;
 }
 
 void kvm_fleecing_clean_up_after_crash(KvmDomain *domain, const json_t *note, const Job *job)

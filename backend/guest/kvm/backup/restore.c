@@ -61,6 +61,7 @@ static void plan_nvram_and_tpm_restore(DefineContext *defining)
     xmlNode *os = kvm_edit_ensure_element(kvm_xml_root(defining->xml), "os");
     const char *old = kvm_xml_text_at(os, "nvram");
     g_autofree char *tpm = kvm_xml_tpm_path(defining->xml);
+
     if (old || (source->nvram && kvm_xml_has_attribute(os, "firmware", "efi"))) {
         g_autofree char *directory =
             old ? g_path_get_dirname(old) : g_strdup("/var/lib/libvirt/qemu/nvram");
@@ -70,6 +71,7 @@ static void plan_nvram_and_tpm_restore(DefineContext *defining)
             queue_state_file_for_restore(defining, "nvram", source->nvram, path, FALSE);
         kvm_edit_set_text(os, "nvram", "%s", path);
     }
+
     if (tpm && source->tpm)
         queue_state_file_for_restore(defining, "tpm", source->tpm, tpm, TRUE);
 }
@@ -83,6 +85,7 @@ static char *plan_keeping_old_nvram(DefineContext *defining, const KvmXml *now)
                     *new = kvm_xml_nvram_path(defining->xml, restore->name);
     if (!old || g_strcmp0(old, new) == 0 || access(old, F_OK) != 0)
         return NULL;
+
     g_autoptr(KvmConnection) connection = kvm_connect(restore->settings->libvirt_uri, NULL);
     g_autofree char *user = connection ? kvm_firmware_find_nvram_user(connection, now) : NULL;
     char *kept = connection && !user
@@ -122,6 +125,7 @@ static gboolean install_nvram_and_tpm_files(const json_t *files, GError **error)
             return wire_fail_errno(error, WIRE_ERROR_STORAGE,
                                    "the old TPM state file %s can't be kept as %s", file.to,
                                    file.kept);
+
         if (renameat2(AT_FDCWD, file.from, AT_FDCWD, file.to,
                       file.kept ? 0 : RENAME_NOREPLACE) != 0 &&
             errno != ENOENT)
@@ -139,6 +143,7 @@ static gboolean check_restore_can_replace_vm(const GuestRestore *restore, KvmDom
     const char *name = virDomainGetName(domain);
     if (virDomainIsActive(domain) == 1 || virDomainHasManagedSaveImage(domain, 0) == 1)
         return wire_fail(error, WIRE_ERROR_STATE, "vm %s is not off: shut it down first", name);
+
     if (restore->drop_snapshots)
         return TRUE;
     if (virDomainSnapshotNum(domain, 0) > 0 ||
@@ -156,18 +161,30 @@ static gboolean check_restore_target(const GuestRestore *restore, GuestSpec **pr
     g_autoptr(KvmConnection) connection = kvm_connect(restore->settings->libvirt_uri, error);
     if (!connection)
         return FALSE;
+
     if (!restore->over) {
         g_autoptr(KvmDomain) other = virDomainLookupByName(connection, restore->name);
-        return !other || wire_fail_field(error, WIRE_ERROR_CONFLICT, "name",
-                                         "there is a VM %s on this node: choose another name",
-                                         restore->name);
+        if (other)
+            return wire_fail_field(error, WIRE_ERROR_CONFLICT, "name",
+                                   "there is a VM %s on this node: choose another name",
+                                   restore->name);
+        return TRUE;
     }
+
     g_autoptr(KvmDomain) old = kvm_domain_find(connection, restore->native, error);
-    g_autoptr(KvmXml) xml = old ? kvm_domain_xml(old, KVM_XML_EDITABLE, error) : NULL;
-    g_autofree char *text = xml && check_restore_can_replace_vm(restore, old, xml, error)
-                                ? kvm_edit_serialize_xml(xml)
-                                : NULL;
-    return text && (*present = kvm_spec_parse(text, error));
+    if (!old)
+        return FALSE;
+    g_autoptr(KvmXml) xml = kvm_domain_xml(old, KVM_XML_EDITABLE, error);
+    if (!xml)
+        return FALSE;
+    if (!check_restore_can_replace_vm(restore, old, xml, error))
+        return FALSE;
+
+    g_autofree char *text = kvm_edit_serialize_xml(xml);
+    if (!text)
+        return FALSE;
+    *present = kvm_spec_parse(text, error);
+    return *present != NULL;
 }
 
 /* Returns the location in `spec` of the first restored disk, i.e. the first whose source is ""
@@ -196,6 +213,7 @@ static gboolean define_domain(const GuestRestore *restore, const GuestSpec *save
     DefineContext defining = {restore, xml, .files = files};
     if (!xml)
         return FALSE;
+
     g_strlcpy(defining.id, random, sizeof defining.id);
     spec->name = restore->name;
     spec->uuid = restore->native;
@@ -204,6 +222,7 @@ static gboolean define_domain(const GuestRestore *restore, const GuestSpec *save
     /* Drop the SMBIOS UUID, which must be unique. */
     kvm_edit_remove_children(kvm_edit_find_element(kvm_xml_root(xml), "sysinfo/system"),
                              "entry", "name", "uuid");
+
     g_autoptr(KvmXml) now = present ? kvm_xml_parse_with_any_root(present->definition) : NULL;
     kvm_definition_keep_protected_xml(xml, now);
     if (!present)
@@ -217,11 +236,16 @@ static gboolean define_domain(const GuestRestore *restore, const GuestSpec *save
     const Journal journal = {
         .uuid = restore->native, .mark = find_new_disk_source(saved, spec), .files = files};
     (void)json_object_update_new(restore->journal, journal_of_json(&journal));
-    if (!job_save_journal(restore->job, restore->journal, error) ||
-        !write_nvram_and_tpm_files(&defining, error) ||
-        !define_xml(restore->settings, xml, error) ||
-        !install_nvram_and_tpm_files(files, error))
+    if (!job_save_journal(restore->job, restore->journal, error))
         return FALSE;
+
+    if (!write_nvram_and_tpm_files(&defining, error))
+        return FALSE;
+    if (!define_xml(restore->settings, xml, error))
+        return FALSE;
+    if (!install_nvram_and_tpm_files(files, error))
+        return FALSE;
+
     if (old_variables)
         job_log(restore->job, "the VM's old UEFI variables stay in %s", old_variables);
     return TRUE;
@@ -260,12 +284,15 @@ static char *find_privileged_setting(const char *definition)
         {"a writable loader",
          "/*/os/loader[text() and @type='pflash' and not(@readonly='yes')]"},
     };
+
     g_autoptr(KvmXml) xml = kvm_xml_parse(definition, strlen(definition), NULL);
     if (!xml)
         return g_strdup("a definition that is not XML");
+
     const char *found = kvm_xml_text_at(kvm_xml_root(xml), "devices/emulator");
     if (found && g_regex_match_simple(qemu, found, 0, 0))
         found = NULL;
+
     xmlXPathContext *context = xmlXPathNewContext(xml);
     for (size_t i = 0; !found && i < G_N_ELEMENTS(ways); i++) {
         xmlXPathObject *answer = xmlXPathEval((const xmlChar *)ways[i].path, context);
@@ -274,6 +301,7 @@ static char *find_privileged_setting(const char *definition)
         xmlXPathFreeObject(answer);
     }
     xmlXPathFreeContext(context);
+
     g_autoptr(GuestSpec) spec = kvm_spec_read(xml);
     /* <qemu:commandline> is harmless if it holds only the two arguments for smbios_uuid. */
     if (!found && (spec->args || (!spec->smbios_uuid &&
@@ -289,15 +317,18 @@ static gboolean recover_interrupted_restore(const GuestSettings *settings, const
     const Journal journal = journal_of(note);
     if (!json_array_size(journal.files))
         return TRUE;
+
     g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
     g_autoptr(KvmDomain) domain = NULL;
     if (!connection ||
         !kvm_domain_find_optional(connection, WIRE_OR(journal, uuid, ""), &domain, error))
         return FALSE;
+
     g_autofree char *text =
         domain ? virDomainGetXMLDesc(domain, VIR_DOMAIN_XML_INACTIVE) : NULL;
     if (text && strstr(text, WIRE_OR(journal, mark, "")))
         return install_nvram_and_tpm_files(journal.files, error);
+
     WIRE_EACH (state_file, file, journal.files)
         if (file.from && strstr(file.from, "/.gantry-restore-") && g_unlink(file.from) == 0)
             job_log(job, "removed %s", file.from);

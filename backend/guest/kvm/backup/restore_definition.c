@@ -32,6 +32,7 @@ static void adapt_cpu_type_to_host(KvmConnection *connection, RestoreSource *sou
             source, "the node has no KVM: the VM's processor is emulated, which is slow");
         GUEST_SET(spec, emulated, true);
     }
+
     if (kvm_cpu_normalize_type(connection, spec, NULL) &&
         !(spec->emulated && g_strcmp0(spec->cpu, "host") == 0))
         return;
@@ -51,6 +52,7 @@ static void adapt_machine_to_host(KvmConnection *connection, RestoreSource *sour
             spec->machine_type);
         GUEST_UNSET(spec, machine_type);
     }
+
     if (spec->secureboot && g_strcmp0(spec->machine, "q35") != 0) {
         restore_source_add_warning(
             source, "Secure Boot is left out, since it needs the machine q35 here");
@@ -107,10 +109,12 @@ static int add_proxmox_pci_bridges(xmlNode *devices)
     int ports = 0;
     XML_EACH (one, devices, "controller")
         ports += kvm_xml_has_attribute(one, "model", "pcie-root-port");
+
     kvm_edit_remove_children(devices, "controller", "type", "pci");
     (void)add_pci_controller(devices, 0, "pcie-root");
     for (int port = 0; port < PROXMOX_PORTS; port++)
         add_root_port(devices, port + 1, PORTS_SLOT, port);
+
     (void)add_pci_address(add_pci_controller(devices, bus - 1, "dmi-to-pci-bridge"), 0,
                           BRIDGE_SLOT, 0);
     (void)add_pci_address(add_pci_controller(devices, bus, "pci-bridge"), bus - 1, 1, 0);
@@ -124,6 +128,7 @@ static void assign_nic_pci_slots(KvmXml *xml, RestoreSource *source)
     const GuestSpec *spec = source->spec;
     xmlNode *devices = kvm_edit_ensure_element(kvm_xml_root(xml), "devices");
     const int bus = g_strcmp0(spec->machine, "q35") == 0 ? add_proxmox_pci_bridges(devices) : 0;
+
     for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next) {
         xmlNode *element =
             kvm_edit_find_element_by_attr(devices, "interface", "mac", "address", nic->mac);
@@ -163,18 +168,23 @@ char *kvm_restore_build_definition(const GuestRestore *restore, GError **error)
     g_autoptr(KvmConnection) connection = kvm_connect(restore->settings->libvirt_uri, error);
     if (!connection)
         return NULL;
+
     adapt_cpu_type_to_host(connection, source);
     adapt_machine_to_host(connection, source);
     g_autofree char *plain =
         kvm_definition_from_spec(restore->settings, source->spec, NULL, error);
-    g_autoptr(KvmXml) xml = plain ? kvm_xml_parse(plain, strlen(plain), error) : NULL;
+    if (!plain)
+        return NULL;
+    g_autoptr(KvmXml) xml = kvm_xml_parse(plain, strlen(plain), error);
     if (!xml)
         return NULL;
+
     adapt_iothread_to_host(connection, xml, source);
     if (source->proxmox_slots && source->spec->nics)
         assign_nic_pci_slots(xml, source);
+
     g_autofree char *text = kvm_edit_serialize_xml(xml);
-    return !restore->imported || validate_definition(connection, source, text, error)
-               ? g_steal_pointer(&text)
-               : NULL;
+    if (restore->imported && !validate_definition(connection, source, text, error))
+        return NULL;
+    return g_steal_pointer(&text);
 }

@@ -20,11 +20,13 @@ FOREIGN_STRUCT(GraphEdge, graph_edge, GRAPH_EDGE)
 /* Whether a device may write to the block node of that name. */
 static gboolean has_write_permission(const json_t *graph, const char *name)
 {
+    const BlockGraph parts = block_graph(graph);
     const json_t *id = NULL;
-    WIRE_EACH (graph_node, node, block_graph(graph).nodes)
+    WIRE_EACH (graph_node, node, parts.nodes)
         if (g_str_equal(node.name, name))
             id = node.id;
-    WIRE_EACH (graph_edge, edge, block_graph(graph).edges)
+
+    WIRE_EACH (graph_edge, edge, parts.edges)
         if (json_equal(edge.child, id) && wire_strings_contain(edge.perm, "write"))
             return TRUE;
     return FALSE;
@@ -36,17 +38,20 @@ static gboolean activate_qemu_block_node(KvmDomain *domain, QemuNode medium, GEr
     const char *node = medium.name;
     if (!node)
         return TRUE;
+
     g_autofree char *id = g_strconcat(KVM_NODE_PREFIX, node, NULL);
     if (!kvm_monitor_run(domain, "block-export-add",
                          json_pack("{s:s,s:s,s:s}", "type", "nbd", "id", id, "node-name", node),
                          error))
         return FALSE;
+
     /* Verify the activation: before QEMU 10.0 the export succeeds even if that has failed. */
     g_autoptr(json_t) graph =
         kvm_monitor_call(domain, "x-debug-query-block-graph", NULL, -1, NULL);
-    return !graph || medium.ro || has_write_permission(graph, node) ||
-           wire_fail(error, WIRE_ERROR_STORAGE, "QEMU can't open or lock %s for writing",
-                     WIRE_OR(medium, file, node));
+    if (graph && !medium.ro && !has_write_permission(graph, node))
+        return wire_fail(error, WIRE_ERROR_STORAGE, "QEMU can't open or lock %s for writing",
+                         WIRE_OR(medium, file, node));
+    return TRUE;
 }
 
 /* Activates all drives, including CDs and the firmware's flash: a migration aborts at any
@@ -69,11 +74,14 @@ static gboolean activate_domain_disks(const GuestSettings *settings, const char 
     g_autoptr(KvmDomain) domain = kvm_domain_open(settings, native, error);
     if (!domain)
         return FALSE;
+
     if (!g_mkdtemp(place))
         return wire_fail_errno(error, WIRE_ERROR_FAILED, "cannot create %s", place);
     g_autofree char *socket = g_build_filename(place, "nbd", NULL);
+
     kvm_migration_chown_disks(domain);
     gboolean ok = activate_all_block_nodes(domain, socket, error);
+
     (void)unlink(socket);
     (void)rmdir(place);
     return ok;

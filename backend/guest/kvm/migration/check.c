@@ -95,6 +95,7 @@ static void check_vm_firmware_present(const KvmMoveCheck *check, const xmlNode *
     const char *template = kvm_xml_attribute_at(os, "nvram", "template");
     gboolean has_variables = migration_verdict_find_disk(check->verdict, "nvram") != NULL;
     const char *tpm = kvm_xml_attribute(kvm_firmware_find_tpm_state_source(check->xml), "path");
+
     check_file_readable(check, os, "loader", "its firmware");
     if (tpm && check->offer->mode != MIGRATION_LIVE && access(tpm, F_OK) != 0)
         migration_add_obstacle(check->verdict, "copy the TPM state to the target node",
@@ -119,6 +120,7 @@ static void check_machine_type_support(const KvmMoveCheck *check)
     const char *machine = kvm_xml_attribute(type, "machine");
     const char *arch = kvm_xml_attribute(type, "arch");
     const char *virtual = kvm_xml_attribute(root, "type");
+
     g_autofree char *known =
         virConnectGetDomainCapabilities(check->connection, emulator, arch, machine, virtual, 0);
     if (!known)
@@ -127,6 +129,7 @@ static void check_machine_type_support(const KvmMoveCheck *check)
             "update QEMU on the target node, or give the VM an older machine type",
             "QEMU on the target node cannot run it (machine %s, type %s): %s",
             machine ? machine : "?", virtual ? virtual : "?", virGetLastErrorMessage());
+
     check_file_readable(check, os, "kernel", "its kernel");
     check_file_readable(check, os, "initrd", "its initial RAM disk");
     check_vm_firmware_present(check, os, known);
@@ -136,12 +139,14 @@ char *kvm_migration_get_host_cpu_xml(KvmConnection *connection, const xmlNode *d
 {
     if (g_strcmp0(kvm_cpu_get_type(domain), "host") != 0)
         return NULL;
+
     g_autofree char *text = virConnectGetDomainCapabilities(
         connection, NULL, NULL, NULL, kvm_xml_attribute(domain, "type"), 0);
     g_autoptr(KvmXml) xml = kvm_xml_parse_with_any_root(text);
     xmlNode *cpu = kvm_edit_find_element(kvm_xml_root(xml), "cpu/mode[@name=host-model]");
     if (!kvm_xml_child(cpu, "model"))
         return NULL;
+
     xmlNodeSetName(cpu, BAD_CAST "cpu");
     kvm_edit_remove_children(cpu, "feature", "name",
                              "invtsc"); /* a migratable VM does not get invtsc */
@@ -166,11 +171,13 @@ static char *check_and_strip_phys_bits(const KvmMoveCheck *check, const char *so
     const guint64 needed = cpu_phys_bits(theirs), offered = cpu_phys_bits(ours);
     if (!theirs)
         return NULL;
+
     if (offered && offered < needed && check->offer->mode == MIGRATION_LIVE)
         migration_add_obstacle(
             check->verdict, "migrate with a restart",
             "the target node's CPU has physical addresses of %d bits, and the VM uses %d",
             (int)offered, (int)needed);
+
     kvm_edit_remove_children(kvm_xml_root(theirs), "maxphysaddr", NULL, NULL);
     return kvm_edit_print_element(kvm_xml_root(theirs));
 }
@@ -185,6 +192,7 @@ static void check_cpu_compatible(const KvmMoveCheck *check)
         source ? kvm_migration_get_host_cpu_xml(check->connection, root) : NULL;
     if (!cpu || check->offer->mode == MIGRATION_OFFLINE || (own && g_str_equal(own, source)))
         return;
+
     g_autofree char *host = source ? check_and_strip_phys_bits(check, source, own) : NULL;
     g_autofree char *wanted = kvm_edit_print_element(cpu);
     int result = virConnectCompareHypervisorCPU(
@@ -211,6 +219,7 @@ static void check_ceph_secrets(const KvmMoveCheck *check)
         const char *storage = wire_get_string(disk->address.network, "credential", NULL);
         if (!storage || migration_verdict_find_disk_to_copy(check->verdict, disk->name))
             continue;
+
         g_autofree char *usage = g_strconcat(STORAGE_CREDENTIAL_USAGE, storage, NULL);
         virSecretPtr secret =
             virSecretLookupByUsage(check->connection, VIR_SECRET_USAGE_TYPE_CEPH, usage);
@@ -233,6 +242,7 @@ static void check_free_memory(const KvmMoveCheck *check)
              : proc_memory_available();
     if ((!free_bytes && !page) || free_bytes >= check->offer->memory)
         return;
+
     g_autofree char *need = g_format_size_full(check->offer->memory, G_FORMAT_SIZE_IEC_UNITS);
     g_autofree char *have = g_format_size_full(free_bytes, G_FORMAT_SIZE_IEC_UNITS);
     migration_add_obstacle(check->verdict,
@@ -253,6 +263,7 @@ static void check_domain_conflicts(const KvmMoveCheck *check)
     g_autofree char *user = check->offer->mode == MIGRATION_LIVE
                                 ? kvm_firmware_find_nvram_user(check->connection, check->xml)
                                 : NULL;
+
     if (user)
         migration_add_obstacle(
             check->verdict, "migrate that VM to another node first",
@@ -273,9 +284,12 @@ gboolean kvm_migration_check(const GuestSettings *settings, const MigrationOffer
 {
     const char *text = offer->live ? offer->live : offer->definition;
     g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
-    g_autoptr(KvmXml) xml = connection ? kvm_xml_parse(text, strlen(text), error) : NULL;
+    if (!connection)
+        return FALSE;
+    g_autoptr(KvmXml) xml = kvm_xml_parse(text, strlen(text), error);
     if (!xml)
         return FALSE;
+
     g_autoptr(GuestSpec) spec = kvm_spec_read(xml);
     const KvmMoveCheck check = {connection, offer, verdict, xml, spec};
     check_ceph_secrets(&check);

@@ -39,6 +39,7 @@ static gpointer migrate_thread(gpointer data)
                                                    (unsigned)work->count, work->flags);
     if (!moved)
         kvm_error_set(&error, "libvirt could not migrate the VM");
+
     /* A target with Gantry 0.1.0 does not restore QEMU's ownership of the disk files. In this
      * case all disks are on shared storage, so do it from this node. */
     if (moved && !(work->flags & VIR_MIGRATE_NON_SHARED_DISK))
@@ -65,6 +66,7 @@ static void strip_scsi_iothreads_for_old_qemu(const MigrationThread *work, char 
     gboolean changed = FALSE;
     if (virConnectGetVersion(work->target, &version) == 0 && version >= QEMU_FIXED)
         return;
+
     g_autoptr(KvmXml) xml = kvm_xml_parse_with_any_root(*live);
     xmlNode *one = kvm_edit_find_element(kvm_xml_root(xml), "devices/controller");
     for (; one; one = xmlNextElementSibling(one)) {
@@ -72,6 +74,7 @@ static void strip_scsi_iothreads_for_old_qemu(const MigrationThread *work, char 
         if (!kvm_xml_attribute(driver, "iothread") ||
             !kvm_xml_has_attribute(one, "model", "virtio-scsi"))
             continue;
+
         kvm_edit_set_attr(driver, "iothread", NULL);
         /* Set a default to keep <driver> non-empty: libvirt sees an empty one as a different
          * device. */
@@ -80,23 +83,70 @@ static void strip_scsi_iothreads_for_old_qemu(const MigrationThread *work, char 
     }
     if (!changed)
         return;
+
     text_replace_owned(live, kvm_edit_serialize_xml(xml));
     job_warn(work->move->job,
              "the VM's SCSI disks run without their I/O thread until its next "
              "start: QEMU before 9.0 may crash when it receives them with one");
 }
 
-static gboolean build_migration_params(MigrationThread *work, GError **error)
+/* Adds the disks to mirror, and sets *copies if there is one. */
+static gboolean add_mirrored_disk_params(MigrationThread *work, gboolean *copies)
+{
+    const GuestLiveMigration *move = work->move;
+    PTR_EACH (const MigrationDisk, disk, move->offer->disks) {
+        if (!migration_disk_is_live_mirrored(move->offer, move->verdict, disk))
+            continue;
+
+        *copies = TRUE;
+        if (!add_string_param(work, VIR_MIGRATE_PARAM_MIGRATE_DISKS, disk->target))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+static gboolean add_migration_params(MigrationThread *work, char **live, const char *saved,
+                                     gboolean *copies)
 {
     const GuestLiveMigration *move = work->move;
     g_autofree char *memory = g_strconcat("unix://", move->memory_socket, NULL);
     g_autofree char *disks = g_strconcat("unix://", move->disk_socket, NULL);
+
+    if (!add_string_param(work, VIR_MIGRATE_PARAM_URI, memory))
+        return FALSE;
+    if (!add_string_param(work, VIR_MIGRATE_PARAM_PERSIST_XML,
+                          move->offer->persistent ? saved : NULL))
+        return FALSE;
+    if (move->bandwidth &&
+        virTypedParamsAddULLong(&work->params, &work->count, &work->capacity,
+                                VIR_MIGRATE_PARAM_BANDWIDTH, move->bandwidth) != 0)
+        return FALSE;
+
+    if (!add_mirrored_disk_params(work, copies))
+        return FALSE;
+    if (*copies)
+        strip_scsi_iothreads_for_old_qemu(work, live);
+    if (!add_string_param(work, VIR_MIGRATE_PARAM_DEST_XML, *live))
+        return FALSE;
+    if (!add_string_param(work, VIR_MIGRATE_PARAM_DISKS_URI, *copies ? disks : NULL))
+        return FALSE;
+
+    if (move->streams <= 1)
+        return TRUE;
+    return virTypedParamsAddInt(&work->params, &work->count, &work->capacity,
+                                VIR_MIGRATE_PARAM_PARALLEL_CONNECTIONS,
+                                (int)move->streams) == 0;
+}
+
+static gboolean build_migration_params(MigrationThread *work, GError **error)
+{
+    const GuestLiveMigration *move = work->move;
     g_autofree char *live =
         kvm_migration_target_xml(move->offer->live, move->offer, move->verdict, error);
-    g_autofree char *saved = live ? kvm_migration_target_xml(move->offer->definition,
-                                                             move->offer, move->verdict, error)
-                                  : NULL;
-    gboolean copies = FALSE;
+    if (!live)
+        return FALSE;
+    g_autofree char *saved =
+        kvm_migration_target_xml(move->offer->definition, move->offer, move->verdict, error);
     if (!saved)
         return FALSE;
 
@@ -106,29 +156,11 @@ static gboolean build_migration_params(MigrationThread *work, GError **error)
     kvm_host_io_fit_text(&live, kvm_host_io_fit_modes, host);
     kvm_host_io_fit_text(&saved, kvm_host_io_fit_definition, host);
 
-    gboolean ok = add_string_param(work, VIR_MIGRATE_PARAM_URI, memory) &&
-                  add_string_param(work, VIR_MIGRATE_PARAM_PERSIST_XML,
-                                   move->offer->persistent ? saved : NULL) &&
-                  (!move->bandwidth ||
-                   virTypedParamsAddULLong(&work->params, &work->count, &work->capacity,
-                                           VIR_MIGRATE_PARAM_BANDWIDTH, move->bandwidth) == 0);
-    PTR_EACH (const MigrationDisk, disk, move->offer->disks) {
-        if (!ok || !migration_disk_is_live_mirrored(move->offer, move->verdict, disk))
-            continue;
-        copies = TRUE;
-        ok = add_string_param(work, VIR_MIGRATE_PARAM_MIGRATE_DISKS, disk->target);
-    }
-    if (copies)
-        strip_scsi_iothreads_for_old_qemu(work, &live);
-    ok = ok && add_string_param(work, VIR_MIGRATE_PARAM_DEST_XML, live) &&
-         add_string_param(work, VIR_MIGRATE_PARAM_DISKS_URI, copies ? disks : NULL);
-    const int streams = (int)MAX(move->streams, 1);
-    ok = ok && (streams == 1 ||
-                virTypedParamsAddInt(&work->params, &work->count, &work->capacity,
-                                     VIR_MIGRATE_PARAM_PARALLEL_CONNECTIONS, streams) == 0);
-    if (!ok)
-        wire_error_set(error, WIRE_ERROR_INTERNAL,
-                       "cannot build libvirt's migration parameters");
+    gboolean copies = FALSE;
+    if (!add_migration_params(work, &live, saved, &copies))
+        return wire_fail(error, WIRE_ERROR_INTERNAL,
+                         "cannot build libvirt's migration parameters");
+
     /* PAUSED: the VM resumes on the target only when both sides agree, see migration.h. UNSAFE:
      * libvirt does not recognize every kind of shared directory, and Gantry has verified the
      * sharing. */
@@ -136,12 +168,12 @@ static gboolean build_migration_params(MigrationThread *work, GError **error)
                   VIR_MIGRATE_ABORT_ON_ERROR | VIR_MIGRATE_UNSAFE;
     if (move->offer->persistent)
         work->flags |= VIR_MIGRATE_PERSIST_DEST | VIR_MIGRATE_UNDEFINE_SOURCE;
-    if (streams > 1)
+    if (move->streams > 1)
         work->flags |= VIR_MIGRATE_PARALLEL;
     /* Synchronous writes slow down a guest that would otherwise outrun the mirror. */
     if (copies)
         work->flags |= VIR_MIGRATE_NON_SHARED_DISK | VIR_MIGRATE_NON_SHARED_SYNCHRONOUS_WRITES;
-    return ok;
+    return TRUE;
 }
 
 /* ---- progress ---- */
@@ -161,6 +193,7 @@ static void set_migration_max_downtime(MigrationThread *work, guint64 wanted)
     if (downtime == work->downtime ||
         virDomainMigrateSetMaxDowntime(work->domain, downtime, 0) != 0)
         return;
+
     if (work->downtime)
         job_log(move->job, "the VM changes its memory quickly: allowing a pause of %u ms",
                 downtime);
@@ -179,11 +212,13 @@ static void raise_max_downtime_if_not_converging(MigrationThread *work,
     if (!work->first_pass &&
         get_ullong_param(params, count, VIR_DOMAIN_JOB_MEMORY_ITERATION) > 1)
         work->first_pass = sent;
+
     const guint64 copies = work->first_pass ? MIN(sent / work->first_pass, COPIES_MAX) : 0;
     const int doublings = MAX((int)copies - 2, (throttle + 1) / 20 - 1);
     if (doublings > 0)
         set_migration_max_downtime(work,
                                    MAX((guint64)DOWNTIME_FIRST << doublings, work->downtime));
+
     if (throttle < THROTTLE_MAX)
         work->unthrottled = copies;
     work->is_hopeless = copies >= MIN(work->unthrottled + COPIES_THROTTLED, COPIES_MAX);
@@ -196,6 +231,7 @@ static void poll_progress(MigrationThread *work)
     int type = VIR_DOMAIN_JOB_NONE, count = 0;
     if (virDomainGetJobStats(work->domain, &type, &params, &count, 0) < 0)
         return;
+
     guint64 total = get_ullong_param(params, count, VIR_DOMAIN_JOB_DATA_TOTAL);
     guint64 done = get_ullong_param(params, count, VIR_DOMAIN_JOB_DATA_PROCESSED);
     guint64 left = get_ullong_param(params, count, VIR_DOMAIN_JOB_DATA_REMAINING);
@@ -205,6 +241,7 @@ static void poll_progress(MigrationThread *work)
     virTypedParamsFree(params, count);
     if (!running || total == 0)
         return;
+
     g_autofree char *sent = g_format_size_full(done, G_FORMAT_SIZE_IEC_UNITS);
     g_autofree char *rest = g_format_size_full(left, G_FORMAT_SIZE_IEC_UNITS);
     g_autoptr(GString) text = g_string_new(NULL);
@@ -226,6 +263,7 @@ static void read_migration_statistics(const MigrationThread *work,
     if (!there ||
         virDomainGetJobStats(there, &type, &params, &count, VIR_DOMAIN_JOB_STATS_COMPLETED) < 0)
         return;
+
     statistics->ms = (gint64)get_ullong_param(params, count, VIR_DOMAIN_JOB_TIME_ELAPSED);
     statistics->downtime_ms = (gint64)get_ullong_param(params, count, VIR_DOMAIN_JOB_DOWNTIME);
     statistics->bytes += (gint64)get_ullong_param(params, count, VIR_DOMAIN_JOB_DATA_PROCESSED);
@@ -242,6 +280,7 @@ static gboolean grow_source_disks_to_match_copies(const MigrationThread *work, G
             migration_verdict_find_disk_to_copy(move->verdict, disk->target);
         if (!to || to->size <= disk->size)
             continue;
+
         g_autofree char *text = g_format_size_full(to->size, G_FORMAT_SIZE_IEC_UNITS);
         if (virDomainBlockResize(work->domain, disk->target, to->size,
                                  VIR_DOMAIN_BLOCK_RESIZE_BYTES) != 0)
@@ -272,6 +311,7 @@ static gboolean run_migration(MigrationThread *work, GError **error)
             poll_progress(work);
         }
     }
+
     g_autoptr(GError) failure = g_thread_join(thread);
     if (!failure)
         return TRUE;
@@ -290,22 +330,30 @@ gboolean kvm_migration_run_live(const GuestSettings *settings, const GuestLiveMi
 {
     if (!kvm_events_start())
         return wire_fail(error, WIRE_ERROR_LIMIT, "libvirt's event loop can't be started");
+
     g_autofree char *uri = g_strconcat("qemu+unix:///system?socket=", move->target, NULL);
     g_autoptr(KvmConnection) source = kvm_connect(settings->libvirt_uri, error);
-    g_autoptr(KvmConnection) target = source ? kvm_connect(uri, error) : NULL;
-    g_autoptr(KvmDomain) domain =
-        target ? kvm_domain_find(source, move->offer->native, error) : NULL;
+    if (!source)
+        return FALSE;
+    g_autoptr(KvmConnection) target = kvm_connect(uri, error);
+    if (!target)
+        return FALSE;
+    g_autoptr(KvmDomain) domain = kvm_domain_find(source, move->offer->native, error);
     if (!domain)
         return FALSE;
+
     (void)virConnectSetKeepAlive(source, KEEPALIVE_INTERVAL, KEEPALIVE_COUNT);
     (void)virConnectSetKeepAlive(target, KEEPALIVE_INTERVAL, KEEPALIVE_COUNT);
     g_autoptr(GAsyncQueue) ended = g_async_queue_new();
     MigrationThread work = {move, domain, target, .ended = ended};
-    gboolean ok = grow_source_disks_to_match_copies(&work, error) &&
-                  build_migration_params(&work, error) && run_migration(&work, error);
+    if (!grow_source_disks_to_match_copies(&work, error))
+        return FALSE;
+
+    gboolean ok = build_migration_params(&work, error) && run_migration(&work, error);
     virTypedParamsFree(work.params, work.count);
     if (!ok)
         return FALSE;
+
     read_migration_statistics(&work, statistics);
     kvm_fsync_definition_dir(settings->libvirt_uri);
     return TRUE;

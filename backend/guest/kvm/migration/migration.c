@@ -26,6 +26,7 @@ static void repoint_disk(xmlNode *disk, const MigrationDestination *to)
         kvm_edit_remove_xml_node(source);
         source = kvm_edit_add_element(disk, "source", NULL);
     }
+
     kvm_edit_set_attr(disk, "type", "file");
     kvm_edit_set_attr(source, "file", migration_destination_path(to));
     if (to->format)
@@ -61,6 +62,7 @@ static void rewrite_snapshot_disk_paths(xmlNode *snapshot, const MigrationDisk *
     for (size_t i = 0; disk->of_snapshot && i < G_N_ELEMENTS(files); i++)
         if (kvm_xml_has_attribute(snapshot, files[i], disk->path))
             kvm_edit_set_attr(snapshot, files[i], to->path);
+
     XML_EACH (then, snapshot, "domain/devices/disk")
         if (element ? disks_have_same_source(then, element) : disk_has_path(then, disk))
             repoint_disk(then, to);
@@ -102,6 +104,7 @@ static gboolean get_qemu_user(const GuestSettings *settings, uid_t *uid, gid_t *
     guint64 user = 0, group = 0;
     if (!text)
         return kvm_fail(error, "cannot get QEMU's user from libvirt");
+
     const char *model = strstr(text, "<model>dac</model>");
     const char *label = model ? strstr(model, "<baselabel") : NULL;
     label = label ? strstr(label, ">+") : NULL;
@@ -110,6 +113,7 @@ static gboolean get_qemu_user(const GuestSettings *settings, uid_t *uid, gid_t *
         user = g_ascii_strtoull(label + 2, &rest, 10);
         group = g_str_has_prefix(rest, ":+") ? g_ascii_strtoull(rest + 2, NULL, 10) : user;
     }
+
     *uid = (uid_t)user;
     *gid = (gid_t)group;
     return TRUE;
@@ -126,11 +130,13 @@ gboolean kvm_migration_query_domain_state(KvmConnection *connection, const char 
         return FALSE;
     if (!domain)
         return TRUE;
+
     int now = VIR_DOMAIN_NOSTATE;
     virDomainJobInfo job;
     if (virDomainGetState(domain, &now, NULL, 0) < 0)
         return virGetLastErrorCode() == VIR_ERR_NO_DOMAIN ||
                kvm_fail(error, "the state of the domain %s can't be read", native);
+
     state->defined = TRUE;
     state->active = now != VIR_DOMAIN_SHUTOFF && now != VIR_DOMAIN_CRASHED;
     state->paused = now == VIR_DOMAIN_PAUSED;
@@ -172,6 +178,7 @@ void kvm_migration_chown_disks(KvmDomain *domain)
     if (!kvm_xml_has_attribute(label, "relabel", "yes") || g_strv_length(ids) != 4 ||
         !kvm_xml_parse_number(ids[1], &uid) || !kvm_xml_parse_number(ids[3], &gid))
         return;
+
     XML_EACH (disk, root, "devices/disk") {
         const char *file = kvm_xml_attribute_at(disk, "source", "file");
         struct stat status;
@@ -186,9 +193,11 @@ static gboolean resume_domain(const GuestSettings *settings, const char *native,
     g_autoptr(KvmDomain) domain = kvm_domain_open(settings, native, error);
     if (!domain)
         return FALSE;
+
     kvm_migration_chown_disks(domain);
     if (virDomainResume(domain) == 0)
         return TRUE;
+
     /* Take libvirt's error first, since reading the state resets it. */
     g_autoptr(GError) failure = NULL;
     kvm_domain_error_set(&failure, domain, "", "cannot be resumed");
@@ -206,18 +215,21 @@ static gboolean destroy_and_undefine(KvmConnection *connection, const char *nati
         return FALSE;
     if (!state.defined)
         return TRUE;
+
     g_autoptr(KvmDomain) domain = kvm_domain_find(connection, native, error);
     if (!domain)
         return FALSE;
     if (state.active && virDomainDestroy(domain) < 0 &&
         virGetLastErrorCode() != VIR_ERR_NO_DOMAIN)
         return kvm_fail_cannot_destroy(error, domain, "cannot be stopped");
+
     if (virDomainUndefineFlags(domain, VIR_DOMAIN_UNDEFINE_KEEP_NVRAM |
                                            VIR_DOMAIN_UNDEFINE_KEEP_TPM |
                                            VIR_DOMAIN_UNDEFINE_CHECKPOINTS_METADATA |
                                            VIR_DOMAIN_UNDEFINE_SNAPSHOTS_METADATA) >= 0 ||
         virGetLastErrorCode() == VIR_ERR_NO_DOMAIN)
         return TRUE;
+
     g_autoptr(GError) failure = NULL;
     kvm_domain_error_set(&failure, domain, "the definition of ", "can't be removed");
     /* Not an error if the domain was transient: destroying it has already removed it. */
@@ -252,6 +264,7 @@ static gboolean define_domain(const GuestSettings *settings, const char *native,
     g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
     if (!connection || !kvm_migration_query_domain_state(connection, native, &presence, error))
         return FALSE;
+
     if (!presence.defined) {
         g_autoptr(KvmDomain) domain = kvm_define(connection, definition, 0);
         if (!domain)
@@ -259,6 +272,7 @@ static gboolean define_domain(const GuestSettings *settings, const char *native,
         if (autostart)
             (void)virDomainSetAutostart(domain, 1);
     }
+
     guest_passthrough_apply_mappings(&guest_driver_kvm, settings, native);
     kvm_fsync_definition_dir(settings->libvirt_uri);
     return TRUE;
@@ -270,6 +284,7 @@ static void list_nvram_and_tpm_files(const char *definition, GPtrArray *paths)
     const char *name = kvm_xml_text_at(kvm_xml_root(xml), "name");
     char *variables = name ? kvm_xml_nvram_path(xml, name) : NULL;
     char *tpm = name ? kvm_xml_tpm_path(xml) : NULL;
+
     if (variables)
         g_ptr_array_add(paths, variables);
     if (tpm)
@@ -282,6 +297,7 @@ static gboolean is_nvram_or_tpm_file(const char *definition, const char *path)
     const char *name = kvm_xml_text_at(kvm_xml_root(xml), "name");
     if (!name)
         return FALSE;
+
     g_auto(GStrv) variables = kvm_xml_possible_nvram_paths(xml, name);
     g_autofree char *tpm = kvm_xml_tpm_path(xml);
     return g_strv_contains((const char *const *)variables, path) || g_strcmp0(tpm, path) == 0;

@@ -32,6 +32,7 @@ static void read_disk_sizes(const OfferBuilder *work, MigrationDisk *disk)
         disk->size = info.capacity;
         disk->allocation = MIN(info.allocation, info.physical);
     }
+
     if (stat(disk->path, &status) == 0 && S_ISREG(status.st_mode)) {
         disk->allocation = (guint64)status.st_blocks * 512;
         if (!disk->size)
@@ -77,19 +78,24 @@ static void add_migration_disk_or_obstacle(const OfferBuilder *work, const Guest
         return;
     if (medium && !address.path)
         return; /* an empty drive */
-    if (!disk->name || (!address.network && (!address.path || *address.path != '/')) ||
-        g_strcmp0(disk->type, "dir") == 0 || g_str_equal(disk->device, "lun") ||
-        (medium && address.kind == STORAGE_AT_BLOCK)) {
+
+    const gboolean is_located = address.network || (address.path && *address.path == '/');
+    const gboolean is_of_node = g_strcmp0(disk->type, "dir") == 0 ||
+                                g_str_equal(disk->device, "lun") ||
+                                (medium && address.kind == STORAGE_AT_BLOCK);
+    if (!disk->name || !is_located || is_of_node) {
         migration_add_obstacle(work->verdict, "detach the disk, or use a volume of a storage",
                                "disk %s is a device or directory of this node (type %s)",
                                disk->name ? disk->name : "?", disk->type ? disk->type : "?");
         return;
     }
+
     MigrationDisk *offered = add_disk_to_migration_offer(
         work, disk->name, volume_locator_copy(&address), disk->format);
     offered->readonly = medium;
     offered->seed = disk->seed;
     read_disk_sizes(work, offered);
+
     g_autofree char *below = NULL;
     g_autofree char *backing = address.path && !medium
                                    ? kvm_image_backing_file(address.path, disk->format, &below)
@@ -104,6 +110,7 @@ static void add_hostdev_migration_obstacles(const OfferBuilder *work)
     if (kvm_xml_child(devices, "shmem") && work->offer->mode == MIGRATION_LIVE)
         migration_add_obstacle(work->verdict, "remove the VM's shmem device",
                                "it shares memory with programs of this node");
+
     guest_passthrough_check_migration(work->spec, work->offer->mode == MIGRATION_LIVE,
                                       work->verdict);
     XML_EACH (interface, devices, "interface")
@@ -121,6 +128,7 @@ static void add_nvram_and_tpm_to_migration(const OfferBuilder *work)
     if (kvm_edit_find_element(kvm_xml_root(work->xml), "devices/tpm") && !tpm)
         migration_add_obstacle(work->verdict, "give the VM an emulated TPM",
                                "its TPM is a device or a program of this node");
+
     if (work->offer->mode == MIGRATION_LIVE)
         return;
     add_vm_state_to_migration_offer(work, "nvram", variables, FALSE);
@@ -153,6 +161,7 @@ static void add_snapshot_only_disk_to_offer(const OfferBuilder *work, const Gues
         if (g_strcmp0(volume_locator_path_or_rbd_image(&offered->address),
                       volume_locator_path_or_rbd_image(&address)) == 0)
             return;
+
     g_autofree char *target = g_strdup_printf(MIGRATION_HELD "%u", work->offer->disks->len);
     GuestDiskSpec held = *disk;
     held.name = target;
@@ -171,6 +180,7 @@ static void add_snapshot_to_migration_offer(const OfferBuilder *work, xmlNode *s
     wire_array_add(work->offer->snapshots, name);
     if (!kvm_xml_child(snapshot, "domain") || !work->offer->with_disks)
         return;
+
     g_autoptr(KvmXml) xml = kvm_snapshot_dup_domain_xml(snapshot);
     g_autoptr(GuestSpec) then = kvm_spec_read(xml);
     for (const GuestDiskSpec *disk = then->disks; disk; disk = disk->next)
@@ -197,14 +207,17 @@ static void add_libvirt_state_obstacles(const OfferBuilder *work)
         migration_add_obstacle(work->verdict, "delete the snapshots first",
                                "it has %d snapshot%s, which libvirt does not migrate",
                                snapshots, snapshots == 1 ? "" : "s");
+
     if (virDomainHasManagedSaveImage(work->domain, 0) == 1)
         migration_add_obstacle(work->verdict, "start it, or discard its saved memory",
                                "its memory is saved on this node");
+
     g_autofree char *rollback = kvm_find_pending_rollback(work->domain);
     if (rollback)
         migration_add_obstacle(work->verdict,
                                "repeat the rollback, or delete the rollback's snapshot",
                                "its rollback to '%s' is not finished", rollback);
+
     int checkpoints = virDomainListAllCheckpoints(work->domain, NULL, 0);
     if (checkpoints > 0)
         migration_add_obstacle(
@@ -221,6 +234,7 @@ static void choose_migration_mode(const OfferBuilder *work, const GuestPresence 
     else
         offer->mode = state->active ? MIGRATION_LIVE : MIGRATION_OFFLINE;
     offer->paused = state->active && state->paused;
+
     if (state->active != (offer->mode != MIGRATION_OFFLINE))
         migration_add_obstacle(work->verdict,
                                state->active
@@ -240,6 +254,7 @@ static void read_host_facts(const OfferBuilder *work)
         work->offer->libvirt = libvirt;
     if (virConnectGetVersion(work->connection, &qemu) == 0)
         work->offer->qemu = qemu;
+
     work->offer->host = kvm_host_uuid(work->connection);
     if (work->offer->mode == MIGRATION_LIVE)
         work->offer->cpu =
@@ -286,6 +301,7 @@ MigrationOffer *kvm_migration_build_offer(const GuestSettings *settings, const c
     g_autoptr(KvmDomain) domain = kvm_domain_open(settings, native, error);
     if (!domain)
         return NULL;
+
     g_autoptr(MigrationOffer) offer = migration_offer_new();
     OfferBuilder work = {virDomainGetConnect(domain), domain, options, offer, verdict, NULL};
     offer->kind = GUEST_KIND_VM;
@@ -296,14 +312,17 @@ MigrationOffer *kvm_migration_build_offer(const GuestSettings *settings, const c
     offer->storage = g_strdup(options->storage);
     if (!describe_domain_for_target_node(&work, error))
         return NULL;
+
     guint64 memory;
     g_autoptr(KvmXml) xml = work.xml;
     if (offer->mode != MIGRATION_OFFLINE &&
         kvm_xml_get_size_in_bytes(kvm_xml_child(kvm_xml_root(xml), "memory"), &memory))
         offer->memory = memory;
+
     g_autoptr(GuestSpec) spec = work.spec = kvm_spec_read(xml);
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         add_migration_disk_or_obstacle(&work, disk);
+
     /* A live migration copies only the disks that QEMU has open, so disks added for the next
      * start are an obstacle. */
     g_autoptr(GuestSpec) next = offer->mode == MIGRATION_LIVE && offer->persistent
@@ -315,6 +334,7 @@ MigrationOffer *kvm_migration_build_offer(const GuestSettings *settings, const c
             migration_add_obstacle(verdict, "migrate it with --restart",
                                    "its disk %s is pending until its next start", disk->name);
     }
+
     read_host_facts(&work);
     add_nvram_and_tpm_to_migration(&work);
     add_hostdev_migration_obstacles(&work);

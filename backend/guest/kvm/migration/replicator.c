@@ -33,15 +33,19 @@ static gboolean describe_domain(const GuestSettings *settings, const char *nativ
                                 GError **error)
 {
     g_autoptr(KvmDomain) domain = kvm_domain_open(settings, native, error);
-    int autostart = 0;
-    g_autoptr(KvmXml) xml = domain && kvm_check_no_pending_rollback(domain, "replicate", error)
-                                ? kvm_domain_xml(domain, KVM_XML_EDITABLE, error)
-                                : NULL;
+    if (!domain)
+        return FALSE;
+    if (!kvm_check_no_pending_rollback(domain, "replicate", error))
+        return FALSE;
+    g_autoptr(KvmXml) xml = kvm_domain_xml(domain, KVM_XML_EDITABLE, error);
     if (!xml)
         return FALSE;
+
     if (!with_snapshots)
         kvm_snapshots_strip_metadata(kvm_xml_root(xml));
+    int autostart = 0;
     (void)virDomainGetAutostart(domain, &autostart);
+
     *description = (GuestDescription){.definition = kvm_edit_serialize_xml(xml),
                                       .autostart = autostart != 0,
                                       .snapshots = json_object(),
@@ -59,6 +63,7 @@ static char *rename_definition(const char *definition, const char *native, const
     g_autoptr(KvmXml) xml = kvm_xml_parse(definition, strlen(definition), error);
     if (!xml)
         return NULL;
+
     g_autofree char *variables =
         kvm_xml_nvram_path(xml, kvm_xml_text_at(kvm_xml_root(xml), "name"));
     if (variables)
@@ -79,10 +84,12 @@ static gboolean run_with_vm_paused(const GuestSettings *settings, const char *na
         return FALSE;
     if (virDomainGetState(domain, &state, NULL, 0) == 0 && state != VIR_DOMAIN_RUNNING)
         return still(user, error);
+
     if (!job_save_journal(job, note, error))
         return FALSE;
     if (virDomainSuspend(domain) != 0)
         return kvm_fail(error, "cannot pause the VM to capture its disks");
+
     gboolean ok = still(user, error);
     if (virDomainResume(domain) == 0)
         return job_save_journal(job, NULL, ok ? error : NULL) && ok;
@@ -125,6 +132,7 @@ static gboolean recreate_dirty_bitmaps(const GuestSettings *settings, const char
         return FALSE;
     if (virDomainIsActive(domain) == 0)
         return TRUE;
+
     g_autoptr(json_t) drives = kvm_monitor_call(domain, "query-block", NULL, -1, error);
     WIRE_EACH (qemu_drive, drive, drives) {
         const QemuNode inserted = qemu_node(drive.inserted);
@@ -165,10 +173,12 @@ static gboolean select_disks_for_dirty_tracking(KvmFleecing *frozen,
                                                 GError **error)
 {
     g_autoptr(KvmXml) xml = kvm_domain_xml(frozen->domain, 0, error);
-    g_autoptr(json_t) drives =
-        xml ? kvm_monitor_call(frozen->domain, "query-block", NULL, -1, error) : NULL;
+    if (!xml)
+        return FALSE;
+    g_autoptr(json_t) drives = kvm_monitor_call(frozen->domain, "query-block", NULL, -1, error);
     if (!drives)
         return FALSE;
+
     g_autoptr(GuestSpec) live = kvm_spec_read(xml);
     *clean = TRUE;
     for (guint i = frozen->disks->len; i-- > 0;) {
@@ -178,12 +188,14 @@ static gboolean select_disks_for_dirty_tracking(KvmFleecing *frozen,
             g_ptr_array_remove_index(frozen->disks, i);
             continue;
         }
+
         const QemuDrive drive =
             kvm_monitor_find_drive(drives, kvm_disk_alias(xml, disk->target));
         disk->changes =
             disk->changes && tracked->known && (!tracked->size || tracked->size == disk->size);
         const QemuBitmap before = prune_bitmaps(frozen->domain, drive, tracking->family,
                                                 disk->changes ? frozen->before : NULL);
+
         tracked->open = TRUE;
         tracked->size = disk->size;
         tracked->tracked = disk->changes;
@@ -191,6 +203,7 @@ static gboolean select_disks_for_dirty_tracking(KvmFleecing *frozen,
         *clean = *clean && tracked->clean;
         text_replace_with_copy(&disk->target, tracked->name);
     }
+
     /* If any disk is dirty, treat all as dirty: the snapshot is taken later, and the VM may
      * write to any disk until then. */
     for (guint i = 0; !*clean && tracking->bitmap && i < tracking->count; i++)
@@ -229,8 +242,35 @@ static gboolean read_disks_at_point_in_time(KvmFleecing *frozen, const GuestTrac
     if (!ok)
         g_propagate_error(error, g_error_copy(watch.failure ? watch.failure : failure));
     g_clear_error(&watch.failure);
-    return kvm_fleecing_tear_down(frozen, ok, ok ? error : NULL) && !frozen->held &&
-           job_save_journal(tracking->job, NULL, ok ? error : NULL) && ok;
+
+    GError **cleanup_error = ok ? error : NULL;
+    if (!kvm_fleecing_tear_down(frozen, ok, cleanup_error) || frozen->held)
+        return FALSE;
+    if (!job_save_journal(tracking->job, NULL, cleanup_error))
+        return FALSE;
+    return ok;
+}
+
+static gboolean export_and_read_disks(KvmFleecing *frozen, const GuestTracking *tracking,
+                                      const char *socket, GError **error)
+{
+    if (!kvm_nbd_start(frozen->domain, socket, error))
+        return FALSE;
+
+    PTR_EACH (const KvmFleecingDisk, disk, frozen->disks) {
+        if (tracking->bitmap &&
+            !add_dirty_bitmap(frozen->domain, disk->node, tracking->bitmap, error))
+            return FALSE;
+        if (disk->changes &&
+            !kvm_monitor_run(frozen->domain, "block-dirty-bitmap-disable",
+                             json_pack("{s:s,s:s}", "node", disk->node, "name", frozen->before),
+                             error))
+            return FALSE;
+        if (!kvm_fleecing_export_disk_over_nbd(frozen, disk, disk->node, error))
+            return FALSE;
+    }
+
+    return tracking->read(tracking, socket, tracking->job, error);
 }
 
 /* Reads the disks of a migrating VM, which need no copy-before-write filter. The
@@ -243,18 +283,10 @@ static gboolean read_disks_of_migrating_vm(KvmFleecing *frozen, const GuestTrack
         return wire_fail_errno(error, WIRE_ERROR_FAILED, "cannot create %s", place);
     g_autofree char *socket = g_build_filename(place, "nbd", NULL);
     g_autoptr(json_t) note = json_pack("{s:{s:s}}", "frozen", "place", place);
+
     gboolean ok = job_save_journal(tracking->job, note, error) &&
-                  kvm_nbd_start(frozen->domain, socket, error);
-    PTR_EACH (const KvmFleecingDisk, disk, frozen->disks)
-        ok = ok &&
-             (!tracking->bitmap ||
-              add_dirty_bitmap(frozen->domain, disk->node, tracking->bitmap, error)) &&
-             (!disk->changes ||
-              kvm_monitor_run(
-                  frozen->domain, "block-dirty-bitmap-disable",
-                  json_pack("{s:s,s:s}", "node", disk->node, "name", frozen->before), error)) &&
-             kvm_fleecing_export_disk_over_nbd(frozen, disk, disk->node, error);
-    ok = ok && tracking->read(tracking, socket, tracking->job, error);
+                  export_and_read_disks(frozen, tracking, socket, error);
+
     kvm_nbd_stop(frozen->domain);
     (void)g_unlink(socket);
     (void)g_rmdir(place);

@@ -21,6 +21,7 @@ static void add_domain_interface_ips(json_t *all, virDomainPtr domain, unsigned 
                 known = json_pack("{s:[], s:s}", "addresses", "from", name);
                 json_object_set_new(all, mac, known);
             }
+
             json_t *list = json_object_get(known, "addresses");
             if (g_strcmp0(wire_get_string(known, "from", NULL), name) == 0)
                 for (unsigned n = 0; n < interface->naddrs; n++)
@@ -46,6 +47,7 @@ static gpointer query_guest_agent_ips(gpointer pointer)
                              "agent");
     (void)virDomainAgentSetResponseTimeout(query->domain,
                                            VIR_DOMAIN_AGENT_RESPONSE_TIMEOUT_BLOCK, 0);
+
     (void)virDomainFree(query->domain);
     g_async_queue_push(query->answers, answer);
     g_async_queue_unref(query->answers);
@@ -63,8 +65,10 @@ json_t *kvm_read_guest_ip_addresses(virDomainPtr domain, gboolean agent, gint64 
         g_thread_unref(
             g_thread_new("kvm-agent", query_guest_agent_ips, g_memdup2(&query, sizeof query)));
     }
+
     add_domain_interface_ips(all, domain, VIR_DOMAIN_INTERFACE_ADDRESSES_SRC_LEASE, "lease");
     add_domain_interface_ips(all, domain, VIR_DOMAIN_INTERFACE_ADDRESSES_SRC_ARP, "arp");
+
     gint64 left = until - g_get_monotonic_time();
     json_t *answer = answers ? g_async_queue_timeout_pop(answers, (guint64)MAX(left, 0)) : NULL;
     if (answer)

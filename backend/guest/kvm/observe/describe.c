@@ -16,8 +16,9 @@ char *kvm_get_definition(const GuestSettings *settings, const char *native, gboo
                          GError **error)
 {
     g_autoptr(KvmDomain) domain = kvm_domain_open(settings, native, error);
-    return domain ? kvm_domain_xml_text(domain, saved ? VIR_DOMAIN_XML_INACTIVE : 0, error)
-                  : NULL;
+    if (!domain)
+        return NULL;
+    return kvm_domain_xml_text(domain, saved ? VIR_DOMAIN_XML_INACTIVE : 0, error);
 }
 
 /* Adds the sizes from virDomainGetBlockInfo; an empty drive has none. */
@@ -30,6 +31,7 @@ static void add_disk_sizes(virDomainPtr domain, json_t *disk)
     if (!target || !source || guest_refs_path_is_unresponsive(source) ||
         virDomainGetBlockInfo(domain, target, &info, 0) < 0)
         return;
+
     wire_set_integer(disk, "capacity", info.capacity);
     wire_set_integer(disk, "allocation", info.allocation);
     wire_set_integer(disk, "physical", info.physical);
@@ -52,6 +54,7 @@ static void add_balloon_stats(virDomainPtr domain, json_t *balloon)
         {VIR_DOMAIN_MEMORY_STAT_DISK_CACHES, "disk_caches", 1024},
         {VIR_DOMAIN_MEMORY_STAT_LAST_UPDATE, "updated", 1},
     };
+
     virDomainMemoryStatStruct stats[VIR_DOMAIN_MEMORY_STAT_NR];
     int count = virDomainMemoryStats(domain, stats, VIR_DOMAIN_MEMORY_STAT_NR, 0);
     for (int i = 0; i < count; i++)
@@ -59,6 +62,7 @@ static void add_balloon_stats(virDomainPtr domain, json_t *balloon)
             if (stats[i].tag == tags[t].tag && stats[i].val <= G_MAXINT64 / 1024)
                 wire_set_integer(balloon, tags[t].key,
                                  (json_int_t)(stats[i].val * tags[t].factor));
+
     unsigned long maximum = virDomainGetMaxMemory(domain);
     if (maximum)
         wire_set_integer(balloon, "maximum", (json_int_t)maximum * 1024);
@@ -101,6 +105,7 @@ static json_t *list_snapshots(virDomainPtr domain)
             json_array_append_new(list, snapshot_to_json(snapshots[i]));
         (void)virDomainSnapshotFree(snapshots[i]);
     }
+
     kvm_snapshots_describe(domain, list);
     return list;
 }
@@ -134,14 +139,20 @@ static void add_summary_to_json(json_t *object, const GuestSummary *summary)
 json_t *kvm_describe(const GuestSettings *settings, const char *native, GError **error)
 {
     g_autoptr(KvmDomain) domain = kvm_domain_open(settings, native, error);
-    g_autoptr(GuestSummary) summary = domain ? kvm_summary_read(domain, error) : NULL;
-    g_autoptr(KvmXml) xml = summary ? kvm_domain_xml(domain, 0, error) : NULL;
+    if (!domain)
+        return NULL;
+    g_autoptr(GuestSummary) summary = kvm_summary_read(domain, error);
+    if (!summary)
+        return NULL;
+    g_autoptr(KvmXml) xml = kvm_domain_xml(domain, 0, error);
     if (!xml)
         return NULL;
+
     gboolean active = virDomainIsActive(domain) == 1;
     json_t *object = kvm_xml_describe_hardware(xml);
     add_summary_to_json(object, summary);
     wire_set_boolean(object, "managed_save", virDomainHasManagedSaveImage(domain, 0) == 1);
+
     JSON_EACH (disk, json_object_get(object, "disks")) {
         add_disk_sizes(domain, disk);
         /* libvirt's XML has the backing files only while the domain runs. */
@@ -150,6 +161,7 @@ json_t *kvm_describe(const GuestSettings *settings, const char *native, GError *
                                 kvm_image_backing_chain(wire_get_string(disk, "source", NULL),
                                                         wire_get_string(disk, "format", NULL)));
     }
+
     gint64 pid = active ? kvm_pid_read(summary->name) : 0;
     if (pid)
         wire_set_integer(object, "pid", pid);
@@ -157,6 +169,7 @@ json_t *kvm_describe(const GuestSettings *settings, const char *native, GError *
         add_balloon_stats(domain, json_object_get(object, "balloon"));
         add_addresses(domain, summary->agent, json_object_get(object, "nics"));
     }
+
     json_object_set_new(object, "snapshots", list_snapshots(domain));
     return object;
 }

@@ -76,6 +76,7 @@ static void arm_timerfd(gboolean again)
             next = MIN(next, MAX(entry->due, 1));
     if (!again && loop.alarm && loop.alarm <= next)
         return;
+
     loop.alarm = next == G_MAXINT64 ? 0 : next;
     const struct itimerspec when = {
         .it_value = {loop.alarm / G_USEC_PER_SEC, loop.alarm % G_USEC_PER_SEC * 1000}};
@@ -107,6 +108,7 @@ static int add_event_handle(int descriptor, int events, virEventHandleCallback c
     entry->handle = callback;
     if (update_epoll(entry, events) == 0)
         return entry->key;
+
     g_hash_table_remove(loop.handles, GINT_TO_POINTER(entry->key));
     g_free(entry); /* the caller still owns opaque */
     return -1;
@@ -126,6 +128,7 @@ static int remove_callback_entry(GHashTable *table, int key)
     Entry *entry = find_fd_watch_or_timer(table, key);
     if (!entry)
         return -1;
+
     if (entry->handle)
         (void)update_epoll(entry, 0);
     g_hash_table_remove(table, GINT_TO_POINTER(key));
@@ -193,6 +196,7 @@ static void run_timers(void)
 {
     gint64 now = g_get_monotonic_time();
     g_autoptr(GArray) due = g_array_new(FALSE, FALSE, sizeof(Entry));
+
     g_mutex_lock(&loop.lock);
     HASH_EACH (Entry, entry, loop.timers) {
         if (entry->interval >= 0 && entry->due <= now) {
@@ -201,6 +205,7 @@ static void run_timers(void)
         }
     }
     g_mutex_unlock(&loop.lock);
+
     ARRAY_EACH (const Entry, copy, due)
         if (copy_fd_watch_or_timer(loop.timers, copy->key).timer)
             copy->timer(copy->key, copy->opaque);
@@ -211,6 +216,7 @@ static void free_removed_watches_and_timers(void)
     g_mutex_lock(&loop.lock);
     GSList *removed = g_steal_pointer(&loop.removed);
     g_mutex_unlock(&loop.lock);
+
     for (GSList *item = removed; item; item = item->next) {
         Entry *entry = item->data;
         if (entry->release)
@@ -234,6 +240,7 @@ static gpointer event_thread(gpointer unused)
         }
         if (!clock)
             continue;
+
         run_timers();
         free_removed_watches_and_timers();
         g_mutex_lock(&loop.lock);
@@ -251,6 +258,7 @@ static gboolean start_thread(void)
     if (loop.poll < 0 || loop.clock < 0 ||
         epoll_ctl(loop.poll, EPOLL_CTL_ADD, loop.clock, &event) < 0)
         return FALSE;
+
     loop.handles = g_hash_table_new(NULL, NULL);
     loop.timers = g_hash_table_new(NULL, NULL);
     virEventRegisterImpl(add_event_handle, update_libvirt_fd_watch, remove_event_handle,

@@ -85,6 +85,7 @@ GStrv kvm_find_directories(const char *text)
         (g_uri_get_host(uri) && *g_uri_get_host(uri)) ||
         !text_is_any(g_uri_get_path(uri), "/system", "/session"))
         return NULL;
+
     const char *config =
         g_str_equal(g_uri_get_path(uri), "/session") ? g_get_user_config_dir() : NULL;
     GStrv paths = g_new0(char *, KVM_DIRS + 1);
@@ -107,6 +108,7 @@ KvmFiles *kvm_watch_definition_files(const char *uri, KvmFileChanged changed, gp
     KvmFiles *files = g_new0(KvmFiles, 1);
     *files = (KvmFiles){
         .descriptor = -1, .handle = -1, .changed = changed, .user = user, .release = release};
+
     if (directories && (files->descriptor = inotify_init1(IN_CLOEXEC | IN_NONBLOCK)) >= 0) {
         files->autostart =
             g_build_filename(directories[KVM_DIR_DEFINITIONS], "autostart", NULL);
@@ -118,6 +120,7 @@ KvmFiles *kvm_watch_definition_files(const char *uri, KvmFileChanged changed, gp
             files->handle = virEventAddHandle(files->descriptor, VIR_EVENT_HANDLE_READABLE,
                                               on_readable, files, definition_watch_free);
     }
+
     if (files->handle < 0) {
         definition_watch_free(files);
         return NULL;

@@ -52,6 +52,7 @@ static json_t *spec_to_json(const GuestSpec *spec)
             json_array_append_new(hostdevs,
                                   json_pack("{s:s*,s:s*,s:b}", "type", device->kind, "source",
                                             device->source, "managed", device->managed));
+
     return json_pack("{s:o*,s:o*,s:s*,s:s*,s:s,s:s*,s:o*,s:o,s:o,s:o}", "memory_max",
                      integer_or_null(spec->memory), "memory",
                      integer_or_null(spec->balloon ? spec->balloon : spec->memory), "arch",
@@ -125,6 +126,7 @@ json_t *kvm_xml_describe_hardware(const KvmXml *xml)
     xmlNode *domain = xmlDocGetRootElement(xml);
     json_t *object = copy_xml_fields_to_json(spec_to_json(spec), domain, of_domain),
            *boot = json_array();
+
     for (size_t i = 0; i < G_N_ELEMENTS(groups); i++) {
         xmlNode *node = kvm_edit_find_element(domain, groups[i].path);
         json_t *list = groups[i].form == LIST ? json_array() : NULL;
@@ -136,6 +138,7 @@ json_t *kvm_xml_describe_hardware(const KvmXml *xml)
                 object, groups[i].key,
                 list ? list : copy_xml_fields_to_json(json_object(), node, groups[i].facts));
     }
+
     XML_EACH (kind, domain, "os/boot")
         (void)json_array_append_new(boot, string_or_null(kvm_xml_attribute(kind, "dev")));
     json_object_set_new(object, "boot", boot);

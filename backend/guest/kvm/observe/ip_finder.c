@@ -59,6 +59,7 @@ static GStrv reportable_addresses(const json_t *all)
                 g_ptr_array_add(list, g_strdup(parts[0]));
         }
     }
+
     g_ptr_array_sort(list, wire_compare_strings);
     return text_array_to_strv(list);
 }
@@ -83,11 +84,13 @@ static void query_vm_ip_addresses(KvmIpFinder *finder, Entry *entry, const char 
         entry->due = g_get_monotonic_time() + PAUSE_FIRST;
         return;
     }
+
     g_autofree char *native = g_strdup(key);
     const Entry copy = *entry;
     (void)virConnectRef(copy.connection);
     entry->due = entry->running ? g_get_monotonic_time() + entry->pause : G_MAXINT64;
     entry->pause = MIN(entry->pause * 2, PAUSE_MAX);
+
     g_mutex_unlock(&finder->lock);
     virDomainPtr domain = virDomainLookupByUUIDString(copy.connection, native);
     g_autoptr(json_t) all =
@@ -95,10 +98,12 @@ static void query_vm_ip_addresses(KvmIpFinder *finder, Entry *entry, const char 
     kvm_domain_free(domain);
     (void)virConnectClose(copy.connection);
     g_mutex_lock(&finder->lock);
+
     /* Discard the addresses if the domain's entry was removed or replaced during the query. */
     entry = g_hash_table_lookup(finder->entries, native);
     if (!entry || entry->serial != copy.serial || finder->stop)
         return;
+
     const KvmObserverMessage found = {KVM_MESSAGE_ADDRESSES,
                                       .addresses = reportable_addresses(all)};
     if (found.addresses[0] && entry->running)
@@ -121,6 +126,7 @@ static gpointer ip_finder_thread(gpointer pointer)
             (void)g_cond_wait_until(&finder->wake, &finder->lock, entry->due);
     }
     g_mutex_unlock(&finder->lock);
+
     g_hash_table_unref(finder->entries);
     g_mutex_clear(&finder->lock);
     g_cond_clear(&finder->wake);
@@ -137,6 +143,7 @@ KvmIpFinder *kvm_ip_finder_new(GuestObserver *observer)
         g_hash_table_new_full(g_str_hash, g_str_equal, g_free, polled_domain_free);
     g_mutex_init(&finder->lock);
     g_cond_init(&finder->wake);
+
     g_thread_unref(g_thread_new("kvm-addresses", ip_finder_thread, finder));
     return finder;
 }

@@ -103,6 +103,7 @@ static DomainCounters *get_or_add_domain_stats_history(KvmMetrics *metrics,
     DomainCounters *history = g_hash_table_lookup(metrics->histories, uuid);
     if (history)
         return history;
+
     history = g_new0(DomainCounters, 1);
     history->vcpu = g_array_new(FALSE, TRUE, sizeof(Vcpu));
     memcpy(history->uuid, uuid, sizeof history->uuid);
@@ -155,6 +156,7 @@ static gboolean parse_number_before_dot(const char *text, guint *number, const c
         value = value * 10 + (guint)(*c - '0');
     if (c == text || *c != '.')
         return FALSE;
+
     *number = value;
     *rest = c + 1;
     return TRUE;
@@ -207,10 +209,12 @@ static void add_vcpu_time(const KvmMetrics *metrics, DomainCounters *history, gu
 {
     if (number >= VCPU_MAX)
         return;
+
     if (number >= history->vcpu->len)
         g_array_set_size(history->vcpu, number + 1);
     for (; history->vcpu_count <= number; history->vcpu_count++)
         g_array_index(history->vcpu, Vcpu, history->vcpu_count).rate = NAN;
+
     Vcpu *vcpu = &g_array_index(history->vcpu, Vcpu, number);
     vcpu->rate = kvm_counter_rate(&vcpu->time, nanoseconds, metrics->now) / 1e7;
 }
@@ -311,6 +315,7 @@ KvmMetricsBatch *kvm_metrics_finish_batch(KvmMetrics *metrics)
     batch->count = count;
     metrics->count = (guint)count;
     batch->vcpu = (double *)(gpointer)g_array_free(g_steal_pointer(&metrics->vcpu), FALSE);
+
     char *text = (char *)(batch->figures + count);
     const double *next = batch->vcpu;
     for (size_t i = 0; i < count; i++, text += VIR_UUID_STRING_BUFLEN) {
@@ -322,6 +327,7 @@ KvmMetricsBatch *kvm_metrics_finish_batch(KvmMetrics *metrics)
             next += figure->vcpu_count;
         }
     }
+
     g_array_unref(g_steal_pointer(&metrics->figures));
     HASH_EACH (const DomainCounters, history, metrics->histories)
         if (history->turn != metrics->turn)

@@ -68,6 +68,7 @@ void kvm_observer_note_libvirt_reply(GuestObserver *observer, gboolean statistic
     observer->answered_real = g_get_real_time() / SECOND;
     observer->pong = observer->pinged && !statistics;
     observer->pinged = FALSE;
+
     if (observer->connection && observer->versions)
         kvm_observer_set_health(observer, GUEST_DRIVER_OK, NULL);
     if (was_silent && !observer->stop)
@@ -105,6 +106,7 @@ static gpointer ping_libvirt(gpointer pointer)
     KvmConnection *connection = kvm_connect(observer->uri, NULL);
     if (connection && virConnectGetLibVersion(connection, &version) == 0)
         kvm_observer_note_libvirt_reply(observer, FALSE);
+
     kvm_disconnect(connection);
     kvm_observer_unref(observer);
     return NULL;
@@ -119,6 +121,7 @@ static gboolean on_libvirt_keepalive_timer(GSource *source, GSourceFunc callback
     gint64 limit = observer->answered_real ? STALE_AFTER : ABSENT_AFTER;
     if (observer->stop)
         return G_SOURCE_CONTINUE;
+
     if (observer->pong) {
         observer->pong = FALSE;
         if (observer->connection && observer->samplers < SAMPLERS_MAX)
@@ -163,8 +166,10 @@ GuestObserver *kvm_observer_start(const GuestSettings *settings, GMainContext *c
     observer->edited = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     g_mutex_init(&observer->lock);
     g_cond_init(&observer->wake);
+
     observer->watchdog = gsource_attach_with_callback(
         g_source_new(&watchdog_functions, sizeof(GSource)), context, NULL, observer);
+
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&observer->lock);
     kvm_observer_start_metrics(observer);
     observer->threads++;
@@ -177,9 +182,11 @@ void kvm_observer_stop(GuestObserver *observer)
 {
     if (!observer)
         return;
+
     gint64 until = g_get_monotonic_time() + STOP_TIMEOUT;
     guest_event_queue_stop_delivery(observer->report);
     kvm_observer_post_to_inbox(observer, NULL, (KvmObserverMessage){KVM_MESSAGE_STOP});
+
     g_mutex_lock(&observer->lock);
     observer->stop = TRUE;
     g_cond_broadcast(&observer->wake);
@@ -187,6 +194,7 @@ void kvm_observer_stop(GuestObserver *observer)
     while (observer->threads > 0 && g_cond_wait_until(&observer->wake, &observer->lock, until))
         ;
     g_mutex_unlock(&observer->lock);
+
     gsource_destroy_and_clear(&observer->watchdog);
     kvm_observer_unref(observer);
 }

@@ -71,8 +71,10 @@ static void read_vm_summary(KvmQuery *query, virConnectPtr connection)
         g_atomic_int_set(&query->probing, FALSE);
     }
     kvm_domain_set_busy_marker(query->native, FALSE);
+
     g_autoptr(KvmDomain) domain = kvm_domain_find(connection, query->native, &error);
-    query->summary = domain ? kvm_summary_read(domain, &error) : NULL;
+    if (domain)
+        query->summary = kvm_summary_read(domain, &error);
     query->gone = g_error_matches(error, WIRE_ERROR, WIRE_ERROR_NOT_FOUND);
     if (!query->handle && connection == query->connection)
         query->handle = g_steal_pointer(&domain);
@@ -84,10 +86,12 @@ static gpointer run_libvirt_query_thread(gpointer pointer)
     GuestObserver *observer = query->observer;
     KvmConnection *own = query->exclusive ? kvm_connect(observer->uri, NULL) : NULL;
     virConnectPtr connection = own ? own : query->connection;
+
     if (*query->native)
         read_vm_summary(query, connection);
     else
         query->natives = list_domain_uuids(connection);
+
     kvm_disconnect(own);
     kvm_disconnect(query->connection);
     kvm_observer_post_to_inbox(observer, NULL,
@@ -120,11 +124,13 @@ static void update_cached_summary(GuestObserver *observer, virConnectPtr connect
     g_autoptr(GuestSummary) summary = g_steal_pointer(&query->summary);
     if (!summary->persistent && g_str_has_prefix(summary->name, BOOT_TEST_PREFIX))
         return;
+
     const GuestSummary *old = g_hash_table_lookup(observer->known, summary->native);
     /* The start time is computed from two clocks, so ignore a difference of one second. */
     gboolean same_run = old && ABS(old->started - summary->started) <= 1;
     if (same_run)
         summary->started = old->started;
+
     if (!can_have_addresses(summary)) {
         kvm_ip_finder_forget(observer->finder, summary->native);
     } else {
@@ -134,6 +140,7 @@ static void update_cached_summary(GuestObserver *observer, virConnectPtr connect
             query->initial)
             schedule_address_lookup(observer, connection, summary);
     }
+
     if (old && guest_summary_equal(old, summary))
         return;
     guest_event_emit_changed(observer->report, summary);
@@ -181,6 +188,7 @@ void kvm_queue_domain_query(GuestObserver *observer, const char *native,
     query->look |= report_refresh;
     if (queued)
         return;
+
     g_strlcpy(query->native, native ? native : "", sizeof query->native);
     query->initial = observer->connecting;
     g_queue_push_tail(&observer->queued, query);
@@ -205,9 +213,11 @@ static void start_domain_query_thread(GuestObserver *observer, virConnectPtr con
     query->observer = kvm_observer_ref(observer);
     query->connection = connection;
     (void)virConnectRef(connection);
+
     KvmDomain *handle = g_hash_table_lookup(observer->handles, query->native);
     if (handle && observer->running->len < PROBES_MAX && virDomainRef(handle) == 0)
         query->handle = handle;
+
     g_ptr_array_add(observer->running, query);
     g_thread_unref(g_thread_new("kvm-query", run_libvirt_query_thread, query));
 }
@@ -226,6 +236,7 @@ static void report_busy_domains(GuestObserver *observer, gint64 now)
     g_mutex_lock(&observer->lock);
     gint64 answered = observer->answered;
     g_mutex_unlock(&observer->lock);
+
     PTR_EACH (KvmQuery, query, observer->running) {
         set_domain_busy_marker(query, g_atomic_int_get(&query->probing) &&
                                           now - query->started >= OVERDUE_AFTER / 2);
@@ -242,6 +253,7 @@ gint64 kvm_queries_start_due(GuestObserver *observer, virConnectPtr connection)
 {
     gint64 now = g_get_monotonic_time();
     report_busy_domains(observer, now);
+
     for (GList *link = observer->queued.head; link; link = link->next)
         if (may_start_query(observer, link->data, now)) {
             start_domain_query_thread(observer, connection, link->data);
@@ -271,12 +283,14 @@ gboolean kvm_queries_update_domain_cache(GuestObserver *observer, virConnectPtr 
             query_all_domains(observer, query->natives);
         return query->natives != NULL;
     }
+
     set_domain_busy_marker(query, FALSE);
     if (query->gone)
         g_hash_table_remove(observer->handles, query->native);
     else if (query->handle)
         g_hash_table_insert(observer->handles, g_strdup(query->native),
                             g_steal_pointer(&query->handle));
+
     /* If the query failed although the domain exists, keep its cached state. If the libvirt
      * connection broke, the domain is read again after reconnecting. */
     if (query->summary) {
@@ -287,6 +301,7 @@ gboolean kvm_queries_update_domain_cache(GuestObserver *observer, virConnectPtr 
         guest_event_emit_removed(observer->report, query->native);
         kvm_ip_finder_forget(observer->finder, query->native);
     }
+
     if (query->look && virConnectIsAlive(connection) == 1)
         guest_event_emit_refresh_done(observer->report, query->native);
     return TRUE;
@@ -297,6 +312,7 @@ gboolean kvm_are_all_domains_reported(const GuestObserver *observer)
     PTR_EACH (const KvmQuery, query, observer->running)
         if (!query->busy || !g_hash_table_contains(observer->known, query->native))
             return FALSE;
+
     for (const GList *link = observer->queued.head; link; link = link->next) {
         const GuestSummary *known =
             g_hash_table_lookup(observer->known, ((const KvmQuery *)link->data)->native);

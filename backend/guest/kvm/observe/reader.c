@@ -82,6 +82,7 @@ static void subscribe_to_libvirt_events(GuestObserver *observer, virConnectPtr c
     if (virConnectRegisterCloseCallback(connection, on_close, kvm_observer_ref(observer),
                                         kvm_observer_unref) < 0)
         kvm_observer_unref(observer);
+
     for (size_t i = 0; i < G_N_ELEMENTS(subscriptions); i++) {
         observer->callbacks[i] = virConnectDomainEventRegisterAny(
             connection, NULL, subscriptions[i].event, subscriptions[i].callback,
@@ -89,6 +90,7 @@ static void subscribe_to_libvirt_events(GuestObserver *observer, virConnectPtr c
         if (observer->callbacks[i] < 0)
             kvm_observer_unref(observer);
     }
+
     g_autofree char *uri = virConnectGetURI(connection);
     if (uri)
         observer->files = kvm_watch_definition_files(
@@ -111,6 +113,7 @@ static json_t *read_hypervisor_versions(virConnectPtr connection)
         set_dotted_version_string(versions, "libvirt", version);
     if (virConnectGetVersion(connection, &version) == 0 && version)
         set_dotted_version_string(versions, "qemu", version);
+
     g_autofree char *host = kvm_host_uuid(connection);
     wire_set_nonempty_string(versions, "host_uuid", host);
     return versions;
@@ -127,6 +130,7 @@ static virConnectPtr connect_to_libvirt_and_subscribe(GuestObserver *observer)
         kvm_observer_arm_keepalive_timer(observer, KVM_PING_AFTER);
     }
     g_mutex_unlock(&observer->lock);
+
     virConnectPtr connection = kvm_connect(observer->uri, &error);
     if (!connection) {
         g_mutex_lock(&observer->lock);
@@ -136,13 +140,16 @@ static virConnectPtr connect_to_libvirt_and_subscribe(GuestObserver *observer)
         g_mutex_unlock(&observer->lock);
         return NULL;
     }
+
     (void)virConnectSetKeepAlive(connection, KEEPALIVE_INTERVAL, KEEPALIVE_COUNT);
     subscribe_to_libvirt_events(observer, connection);
     g_atomic_int_inc(&observer->happened); /* events may have been missed while disconnected */
+
     json_t *versions = read_hypervisor_versions(connection);
     g_mutex_lock(&observer->lock);
     wire_json_unref_and_set(&observer->versions, versions);
     g_mutex_unlock(&observer->lock);
+
     observer->connecting = TRUE;
     kvm_queue_domain_query(observer, NULL, FALSE);
     return connection;
@@ -169,9 +176,11 @@ static void disconnect_from_libvirt(GuestObserver *observer, virConnectPtr conne
                                 "libvirt's daemon has disconnected; reconnecting. If this "
                                 "persists, start it with systemctl start libvirtd");
     g_mutex_unlock(&observer->lock);
+
     kvm_queries_cancel_domain_reads(observer);
     kvm_ip_finder_forget(observer->finder, NULL);
     kvm_unwatch_definition_files(g_steal_pointer(&observer->files));
+
     for (size_t i = 0; i < G_N_ELEMENTS(subscriptions); i++)
         if (observer->callbacks[i] >= 0)
             (void)virConnectDomainEventDeregisterAny(connection, observer->callbacks[i]);
@@ -255,6 +264,7 @@ static gboolean wait_and_handle_inbox_messages(GuestObserver *observer,
     gint64 due = kvm_queries_start_due(observer, connection);
     if (observer->connecting && kvm_are_all_domains_reported(observer))
         finish_connecting(observer, connection);
+
     if (observer->edited_due)
         due = observer->edited_due;
     if (due)
@@ -271,6 +281,7 @@ gpointer kvm_observer_libvirt_thread(gpointer pointer)
     GuestObserver *observer = pointer;
     gint64 pause = PAUSE_FIRST;
     observer->finder = kvm_ip_finder_new(observer);
+
     while (!kvm_observer_should_exit(observer)) {
         virConnectPtr connection = connect_to_libvirt_and_subscribe(observer);
         if (connection) {
@@ -284,6 +295,7 @@ gpointer kvm_observer_libvirt_thread(gpointer pointer)
         wait_before_reconnect(observer, pause);
         pause = MIN(pause * 2, PAUSE_MAX);
     }
+
     kvm_ip_finder_stop(observer->finder);
     g_mutex_lock(&observer->lock);
     observer->threads--;

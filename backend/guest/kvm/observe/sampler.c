@@ -31,6 +31,7 @@ static gboolean get_domain_uuid_cached(const Sampler *sampler, virDomainPtr doma
         memcpy(uuid, known, VIR_UUID_BUFLEN);
         return TRUE;
     }
+
     if (!name || virDomainGetUUID(domain, uuid) < 0)
         return FALSE;
     g_hash_table_insert(sampler->uuids, g_strdup(name), g_memdup2(uuid, VIR_UUID_BUFLEN));
@@ -44,6 +45,7 @@ static void add_stats_records(GuestObserver *observer, Sampler *sampler,
     if (sampler->happened != happened)
         g_hash_table_remove_all(sampler->uuids);
     sampler->happened = happened;
+
     for (int i = 0; i < count; i++) {
         unsigned char uuid[VIR_UUID_BUFLEN];
         char native[VIR_UUID_STRING_BUFLEN];
@@ -70,6 +72,7 @@ static void collect_stats(GuestObserver *observer, Sampler *sampler, guint stati
         kvm_disconnect(g_steal_pointer(&sampler->connection));
     if (!sampler->connection && !(sampler->connection = kvm_connect(observer->uri, NULL)))
         return;
+
     virDomainStatsRecordPtr *records = NULL;
     gint64 before = g_get_monotonic_time();
     int count = virConnectGetAllDomainStats(sampler->connection, statistics, &records,
@@ -77,6 +80,7 @@ static void collect_stats(GuestObserver *observer, Sampler *sampler, guint stati
                                                 VIR_CONNECT_GET_ALL_DOMAINS_STATS_NOWAIT);
     if (count < 0)
         return; /* the connection's close callback or the watchdog timer handles the failure */
+
     g_mutex_lock(&observer->lock);
     gboolean current = observer->generation == sampler->generation && !observer->stop;
     g_mutex_unlock(&observer->lock);
@@ -100,6 +104,7 @@ static gpointer sample_vm_stats_thread(gpointer pointer)
         .figures = kvm_metrics_new(),
         .uuids = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free),
     };
+
     g_mutex_lock(&observer->lock);
     sampler.generation = observer->generation;
     gint64 next = g_get_monotonic_time();
@@ -113,6 +118,7 @@ static gpointer sample_vm_stats_thread(gpointer pointer)
             (void)g_cond_wait_until(&observer->wake, &observer->lock, next);
             continue;
         }
+
         guint statistics = choose_stats_flags(observer, &sampler);
         g_mutex_unlock(&observer->lock);
         collect_stats(observer, &sampler, statistics);
@@ -121,12 +127,14 @@ static gpointer sample_vm_stats_thread(gpointer pointer)
         next = MAX(next + SECOND, g_get_monotonic_time() + SECOND / 2);
     }
     g_mutex_unlock(&observer->lock);
+
     kvm_disconnect(sampler.connection);
     g_mutex_lock(&observer->lock);
     observer->samplers--;
     observer->threads--;
     g_cond_broadcast(&observer->wake);
     g_mutex_unlock(&observer->lock);
+
     kvm_metrics_free(sampler.figures);
     g_hash_table_unref(sampler.uuids);
     kvm_observer_unref(observer);

@@ -137,10 +137,12 @@ static gint64 process_start_time(gint64 pid)
     const char *rest = text ? strrchr(text, ')') : NULL;
     if (!rest)
         return 0;
+
     g_auto(GStrv) fields = g_strsplit(rest, " ", 32);
     if (g_strv_length(fields) < 21 ||
         !g_ascii_string_to_unsigned(fields[20], 10, 0, G_MAXINT64, &ticks, NULL))
         return 0;
+
     struct timespec up;
     clock_gettime(CLOCK_BOOTTIME, &up);
     double age = (double)up.tv_sec + (double)up.tv_nsec / 1e9 -
@@ -174,6 +176,7 @@ static gboolean has_pending_changes(KvmDomain *domain, const KvmXml *live)
         return FALSE;
     if (kvm_xml_differ(live, saved))
         return TRUE;
+
     if (!kvm_xml_has_exact_cpu_model(saved))
         return FALSE;
     g_autoptr(KvmXml) migratable = kvm_domain_xml(domain, VIR_DOMAIN_XML_MIGRATABLE, NULL);

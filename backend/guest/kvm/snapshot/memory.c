@@ -59,6 +59,7 @@ static gpointer copy_pipe_thread(gpointer data)
     do
         got = io_read_up_to(copy->from, buffer, PIECE);
     while (got > 0 && io_write_all(copy->to, buffer, (size_t)got));
+
     if (got != 0)
         copy->failure = errno ? errno : EIO;
     (void)close(copy->from);
@@ -71,6 +72,7 @@ static gboolean write_save_image_header(KvmDomain *domain, int file, GError **er
         kvm_domain_xml_text(domain, VIR_DOMAIN_XML_SECURE | VIR_DOMAIN_XML_MIGRATABLE, error);
     if (!xml)
         return FALSE;
+
     SaveHeader header = {
         .version = 2, .xml_length = (guint32)strlen(xml) + 1, .was_running = 1};
     memcpy(header.magic, "LibvirtQemudSave", sizeof header.magic);
@@ -118,20 +120,24 @@ static gboolean wait_for_migration_status(const KvmAction *action, const char *w
     for (gint64 round = 0;;) {
         g_autoptr(json_t) state =
             kvm_monitor_call(action->domain, "query-migrate", NULL, -1, error);
-        const char *status = WIRE_OR(migration_state(state), status, "none");
         if (!state)
             return FALSE;
+
+        const MigrationState migration = migration_state(state);
+        const char *status = WIRE_OR(migration, status, "none");
         if (strcmp(status, wanted) == 0)
             return TRUE;
         if (text_is_any(status, "failed", "cancelled"))
             return wire_fail(error, WIRE_ERROR_FAILED,
                              "QEMU failed to write the VM's memory: %s",
-                             WIRE_OR(migration_state(state), error, "it gives no reason"));
-        const MigrationRam ram = migration_ram(migration_state(state).ram);
+                             WIRE_OR(migration, error, "it gives no reason"));
+
+        const MigrationRam ram = migration_ram(migration.ram);
         if (ram.total > 0)
             job_report_progress(action->job,
                                 100.0 * (double)(ram.total - ram.remaining) / (double)ram.total,
                                 "writing the VM's memory");
+
         raise_downtime_limit(action, ram.rounds, &round);
         if (!wait_sleep_cancellable(may_stop ? action->job : NULL, POLL_US, error))
             return FALSE;
@@ -144,12 +150,14 @@ static void cancel_migration_and_resume(KvmDomain *domain)
     Waiter waiter = waiter_with_max_attempts(NULL, 500, POLL_US);
     do {
         g_autoptr(json_t) state = kvm_monitor_call(domain, "query-migrate", NULL, -1, NULL);
-        const char *status = WIRE_OR(migration_state(state), status, "none");
+        const MigrationState migration = migration_state(state);
+        const char *status = WIRE_OR(migration, status, "none");
         if (!state || text_is_any(status, "none", "completed", "failed", "cancelled"))
             break;
         if (strcmp(status, "cancelling") != 0)
             (void)kvm_monitor_run(domain, "migrate_cancel", NULL, NULL);
     } while (wait_before_retry(&waiter));
+
     /* QEMU reports completion before it leaves finish-migrate, and refuses "cont" until
      * then. */
     waiter = waiter_with_max_attempts(NULL, 500, POLL_US);
@@ -175,10 +183,29 @@ static gboolean start_migration_to_pipe(const KvmAction *action, int into, GErro
 {
     g_autoptr(json_t) given = kvm_monitor_call(
         action->domain, "getfd", json_pack("{s:s}", "fdname", "gantry"), into, error);
-    return given && set_pause_before_switchover(action->domain, TRUE, error) &&
-           set_downtime_limit(action->domain, DOWNTIME, error) &&
-           kvm_monitor_run(action->domain, "migrate", json_pack("{s:s}", "uri", "fd:gantry"),
+    if (!given)
+        return FALSE;
+    if (!set_pause_before_switchover(action->domain, TRUE, error))
+        return FALSE;
+    if (!set_downtime_limit(action->domain, DOWNTIME, error))
+        return FALSE;
+
+    return kvm_monitor_run(action->domain, "migrate", json_pack("{s:s}", "uri", "fd:gantry"),
                            error);
+}
+
+static gboolean complete_migration_to_pipe(const KvmAction *action, KvmPausedCallback on_paused,
+                                           gpointer user, GError **error)
+{
+    if (!wait_for_migration_status(action, "pre-switchover", TRUE, error))
+        return FALSE;
+    if (!on_paused(user, error))
+        return FALSE;
+
+    if (!kvm_monitor_run(action->domain, "migrate-continue",
+                         json_pack("{s:s}", "state", "pre-switchover"), error))
+        return FALSE;
+    return wait_for_migration_status(action, "completed", FALSE, error);
 }
 
 /* The memory file must not fill the file system: a guest pauses when its disks lack space. */
@@ -189,6 +216,7 @@ static gboolean check_free_space(const KvmAction *action, const char *path, GErr
     guint64 memory = (guint64)virDomainGetMaxMemory(action->domain) * 1024;
     if (statvfs(directory, &status) < 0 || (guint64)status.f_bavail * status.f_frsize > memory)
         return TRUE;
+
     g_autofree char *need = size_format(memory);
     return wire_fail(error, WIRE_ERROR_STORAGE,
                      "the memory of vm %s may need %s in %s, which has less free: free some "
@@ -201,32 +229,33 @@ gboolean kvm_memory_save_to_file(const KvmAction *action, const char *path,
 {
     if (!check_free_space(action, path, error))
         return FALSE;
+
     g_auto(Descriptor) file =
         open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (file < 0)
         return wire_fail_errno(error, WIRE_ERROR_STORAGE,
                                "the VM's memory file %s can't be written", path);
-    int ends[2];
     if (!write_save_image_header(action->domain, file, error))
         return FALSE;
+
+    int ends[2];
     if (pipe2(ends, O_CLOEXEC) < 0)
         return wire_fail_errno(error, WIRE_ERROR_LIMIT,
                                "cannot create a pipe to save the VM's memory");
     (void)fcntl(ends[0], F_SETPIPE_SZ, PIECE);
     Copy copy = {ends[0], file, 0};
+
     gboolean begun = start_migration_to_pipe(action, ends[1], error);
     (void)close(ends[1]);
     GThread *thread = g_thread_new("kvm-memory", copy_pipe_thread, &copy);
-    gboolean ok = begun && wait_for_migration_status(action, "pre-switchover", TRUE, error) &&
-                  on_paused(user, error) &&
-                  kvm_monitor_run(action->domain, "migrate-continue",
-                                  json_pack("{s:s}", "state", "pre-switchover"), error) &&
-                  wait_for_migration_status(action, "completed", FALSE, error);
+    gboolean ok = begun && complete_migration_to_pipe(action, on_paused, user, error);
+
     cancel_migration_and_resume(action->domain);
     (void)kvm_monitor_run(action->domain, "closefd", json_pack("{s:s}", "fdname", "gantry"),
                           NULL);
     g_thread_join(thread);
     (void)set_pause_before_switchover(action->domain, FALSE, NULL);
+
     if (copy.failure)
         g_clear_error(error); /* report the write error; QEMU only saw the pipe close */
     if (copy.failure || (ok && fsync(file) < 0))

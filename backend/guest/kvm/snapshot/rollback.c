@@ -41,6 +41,7 @@ static gboolean check_snapshot_entry(const SnapshotOp *work, GError **error)
     if (!text_is_any(kvm_xml_attribute(work->entry, "state"), "made", "rolling-back"))
         return wire_fail_field(error, WIRE_ERROR_STATE, "snapshot",
                                "the snapshot is incomplete; delete it");
+
     for (size_t i = 0; i < G_N_ELEMENTS(state_files); i++) {
         const char *path = snapshot_file_path(work, state_files[i]);
         if (path && access(path, R_OK) != 0)
@@ -48,11 +49,13 @@ static gboolean check_snapshot_entry(const SnapshotOp *work, GError **error)
                                    "the snapshot's %s file, %s, is gone, or on another node",
                                    state_files[i], path);
     }
-    return !snapshot_file_path(work, "memory") || g_strcmp0(name, work->act->name) == 0 ||
-           wire_fail_field(
-               error, WIRE_ERROR_STATE, "snapshot",
-               "the snapshot's memory was saved when the VM was named %s: rename it back first",
-               name);
+
+    if (snapshot_file_path(work, "memory") && g_strcmp0(name, work->act->name) != 0)
+        return wire_fail_field(
+            error, WIRE_ERROR_STATE, "snapshot",
+            "the snapshot's memory was saved when the VM was named %s: rename it back first",
+            name);
+    return TRUE;
 }
 
 /* Returns the VM's snapshot name for a volume snapshot `tag`, or NULL if it is foreign. */
@@ -77,6 +80,7 @@ static gboolean check_volumes_have_snapshot(const SnapshotOp *work, GPtrArray *n
                                                                      : wire_error_code(failure),
                                "snapshot", "its disk %s: %s", disk->target, failure->message);
     }
+
     PTR_EACH (char, tag, newer) {
         const char *own = snapshot_name_from_tag(work, tag);
         g_ptr_array_add(names, own ? (gpointer)(gintptr)own : tag);
@@ -84,26 +88,47 @@ static gboolean check_volumes_have_snapshot(const SnapshotOp *work, GPtrArray *n
     return TRUE;
 }
 
+static gboolean delete_volume_snapshots(const SnapshotOp *work, const char *tag, GError **error)
+{
+    PTR_EACH (const KvmSnapshotDisk, disk, work->disks) {
+        const VolumeHandle *volume = &disk->volume;
+        g_autoptr(GPtrArray) newer = g_ptr_array_new_with_free_func(g_free);
+        if (!storage_list_newer_snapshots(volume, work->tag, newer, error))
+            return FALSE;
+        if (!g_ptr_array_find_with_equal_func(newer, tag, g_str_equal, NULL))
+            continue;
+
+        if (!volume->driver->snapshot_delete(volume, tag, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+static gboolean delete_listed_snapshot(SnapshotOp *work, GError **error)
+{
+    if (!snapshot_op_open_disks(work, error))
+        return FALSE;
+    if (!snapshot_op_set_state(work, "deleting", error))
+        return FALSE;
+    return snapshot_op_delete(work, error);
+}
+
 /* Deletes a snapshot that is newer than the rollback target. If it is in the VM's snapshot
  * list, it is deleted entirely, from the VM's other disks too. */
 static gboolean discard_snapshot(const SnapshotOp *work, const char *tag, GError **error)
 {
     const char *name = snapshot_name_from_tag(work, tag);
-    PTR_EACH (const KvmSnapshotDisk, disk, name ? NULL : work->disks) {
-        const VolumeHandle *volume = &disk->volume;
-        g_autoptr(GPtrArray) newer = g_ptr_array_new_with_free_func(g_free);
-        if (!storage_list_newer_snapshots(volume, work->tag, newer, error) ||
-            (g_ptr_array_find_with_equal_func(newer, tag, g_str_equal, NULL) &&
-             !volume->driver->snapshot_delete(volume, tag, error)))
-            return FALSE;
+    gboolean gone;
+    if (name) {
+        g_auto(SnapshotOp) other = {.act = work->act, .name = name, .tag = g_strdup(tag)};
+        other.record = work->record;
+        other.entry = kvm_snapshot_find(work->record, name);
+        gone = delete_listed_snapshot(&other, error);
+        other.record = NULL;
+    } else {
+        gone = delete_volume_snapshots(work, tag, error);
     }
-    g_auto(SnapshotOp) other = {.act = work->act, .name = name, .tag = g_strdup(tag)};
-    other.record = work->record;
-    other.entry = name ? kvm_snapshot_find(work->record, name) : NULL;
-    gboolean gone = !name || (snapshot_op_open_disks(&other, error) &&
-                              snapshot_op_set_state(&other, "deleting", error) &&
-                              snapshot_op_delete(&other, error));
-    other.record = NULL;
+
     if (gone && !g_str_has_prefix(tag, STORAGE_REPLICA_SNAPSHOT))
         job_warn(work->act->job, "the newer snapshot '%s' is deleted by the rollback",
                  name ? name : tag);
@@ -115,6 +140,7 @@ static gboolean roll_back_disks(const SnapshotOp *work, const GPtrArray *newer, 
     PTR_EACH (const char, tag, newer)
         if (!discard_snapshot(work, tag, error))
             return FALSE;
+
     PTR_EACH (const KvmSnapshotDisk, disk, work->disks) {
         job_report_progress(work->act->job, 100.0 * EACH_INDEX(disk) / work->disks->len,
                             disk->target);
@@ -140,6 +166,7 @@ static gboolean restore_domain_definition(const SnapshotOp *work, const Plan *pl
     g_autoptr(KvmXml) now = kvm_domain_xml(action->domain, KVM_XML_EDITABLE, error);
     if (!now)
         return FALSE;
+
     g_autoptr(KvmXml) then = build_rollback_definition(work, plan);
     kvm_definition_keep_protected_xml(then, now);
     return kvm_define_xml(action->connection, then, 0) ||
@@ -166,6 +193,7 @@ static char *build_save_image_xml(const SnapshotOp *work, const Plan *plan, cons
     g_autoptr(KvmXml) xml = text ? kvm_xml_parse(text, strlen(text), NULL) : NULL;
     if (!xml)
         return NULL;
+
     g_autofree char *before = kvm_edit_serialize_xml(xml);
     g_autoptr(GuestSpec) saved = kvm_spec_read(xml), spec = guest_spec_copy(saved);
     for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
@@ -174,15 +202,18 @@ static char *build_save_image_xml(const SnapshotOp *work, const Plan *plan, cons
             g_strcmp0(planned->source, disk->source) != 0)
             guest_spec_set_disk_source(spec, disk, planned->source ? &planned->address : NULL);
     }
+
     for (GuestNicSpec *nic = spec->nics; nic; nic = nic->next) {
         const GuestNicSpec *then = guest_spec_find_old_nic(plan->then, spec, nic);
         if (then)
             guest_nic_copy_network(spec, nic, guest_spec_nic(plan->parts.spec, then->index));
     }
+
     kvm_spec_write(xml, saved, spec);
     if (!kvm_libvirt_supports_vlans(work->act->connection))
         (void)kvm_vlans_move_to_metadata(kvm_xml_root(xml));
     (void)kvm_host_io_fit_modes(kvm_xml_root(xml), kvm_host_io_probe(work->act->connection));
+
     g_autofree char *after = kvm_edit_serialize_xml(xml);
     return g_str_equal(before, after) ? NULL : g_steal_pointer(&after);
 }
@@ -194,6 +225,7 @@ static gboolean start_after_rollback(const SnapshotOp *work, const Plan *plan, g
     const char *memory = snapshot_file_path(work, "memory");
     if (!memory)
         return !runs || kvm_start(action, FALSE, error);
+
     g_autofree char *xml = build_save_image_xml(work, plan, memory);
     (void)storage_sync_libvirt_secrets(action->connection, NULL);
     if (virDomainRestoreFlags(action->connection, memory, xml, VIR_DOMAIN_SAVE_RUNNING) != 0)
@@ -209,20 +241,31 @@ static gboolean apply_rollback(const SnapshotOp *work, const Plan *plan, gboolea
     if (virDomainIsActive(action->domain) == 1 && virDomainDestroy(action->domain) < 0)
         return kvm_fail_cannot_destroy(error, action->domain, "can't be stopped");
     (void)virDomainManagedSaveRemove(action->domain, 0);
-    if (!roll_back_disks(work, plan->newer, error) ||
-        !restore_domain_definition(work, plan, error) ||
-        !snapshot_op_copy_nvram_and_tpm(work, TRUE, error))
+
+    if (!roll_back_disks(work, plan->newer, error))
+        return FALSE;
+    if (!restore_domain_definition(work, plan, error))
+        return FALSE;
+    if (!snapshot_op_copy_nvram_and_tpm(work, TRUE, error))
         return FALSE;
     kvm_checkpoints_delete(action->domain);
-    gboolean started = start_after_rollback(work, plan, runs, error) ||
-                       wire_fail_prefix(error, "the rollback is complete, but ");
+
+    const gboolean started = start_after_rollback(work, plan, runs, error);
+    if (!started)
+        g_prefix_error(error, "the rollback is complete, but ");
+
     /* This rollback supersedes an earlier one that was abandoned. */
     XML_EACH (one, kvm_xml_root(work->record), "snapshot")
         if (kvm_xml_has_attribute(one, "state", "rolling-back"))
             kvm_edit_set_attr(one, "state", "made");
     kvm_edit_set_attr(kvm_xml_root(work->record), "current", work->name);
-    return snapshot_op_set_state(work, "made", started ? error : NULL) &&
-           job_save_journal(action->job, NULL, started ? error : NULL) && started;
+
+    GError **record_error = started ? error : NULL;
+    if (!snapshot_op_set_state(work, "made", record_error))
+        return FALSE;
+    if (!job_save_journal(action->job, NULL, record_error))
+        return FALSE;
+    return started;
 }
 
 /* Checks that nothing else uses the disks: a rollback would change that user's backing
@@ -241,11 +284,19 @@ static gboolean make_rollback_plan(SnapshotOp *work, gboolean old_settings, Plan
                                    GError **error)
 {
     *plan = (Plan){g_ptr_array_new_with_free_func(g_free), g_ptr_array_new()};
-    if (!check_snapshot_entry(work, error) || !snapshot_op_open_disks(work, error) ||
-        !check_volumes_have_snapshot(work, plan->newer, plan->names, error) ||
-        !check_disks_unshared(work, error) ||
-        !(plan->present = kvm_domain_spec(work->act->domain, TRUE, error)))
+    if (!check_snapshot_entry(work, error))
         return FALSE;
+    if (!snapshot_op_open_disks(work, error))
+        return FALSE;
+    if (!check_volumes_have_snapshot(work, plan->newer, plan->names, error))
+        return FALSE;
+    if (!check_disks_unshared(work, error))
+        return FALSE;
+
+    plan->present = kvm_domain_spec(work->act->domain, TRUE, error);
+    if (!plan->present)
+        return FALSE;
+
     g_autoptr(KvmXml) then = kvm_snapshot_dup_domain_xml(work->entry);
     g_autofree char *tpm = kvm_xml_tpm_path(then),
                     *nvram = kvm_xml_nvram_path(then, work->act->name);
@@ -254,6 +305,7 @@ static gboolean make_rollback_plan(SnapshotOp *work, gboolean old_settings, Plan
                                     plan->present, .storages = work->act->settings->storages,
                                     .old_settings = old_settings};
     guest_carry_over_or_drop_settings(&plan->parts);
+
     if (path_exists(nvram) && !snapshot_file_path(work, "nvram"))
         wire_array_add_printf(
             plan->parts.warnings,
@@ -315,14 +367,18 @@ gboolean kvm_roll_back(const KvmAction *action, const GuestRollbackParams *param
     gboolean runs = virDomainIsActive(action->domain) == 1 || params->start;
     if (!snapshot_op_init(&work, action, params->snapshot ? params->snapshot : "", error))
         return FALSE;
+
     if (!make_rollback_plan(&work, params->old_settings, &plan, error) ||
         !storage_check_may_drop_snapshots(plan.names, params->discard_newer, error))
         return wire_fail_prefix(error, "cannot roll back vm %s to '%s': ", action->name,
                                 work.name);
+
     const Journal journal = {.runs = runs, .old_settings = params->old_settings};
-    return snapshot_op_write_journal(&work, journal, error) &&
-           snapshot_op_set_state(&work, "rolling-back", error) &&
-           apply_rollback(&work, &plan, runs, error);
+    if (!snapshot_op_write_journal(&work, journal, error))
+        return FALSE;
+    if (!snapshot_op_set_state(&work, "rolling-back", error))
+        return FALSE;
+    return apply_rollback(&work, &plan, runs, error);
 }
 
 gboolean kvm_action_rollback(const KvmAction *action, GError **error)

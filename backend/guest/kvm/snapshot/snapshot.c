@@ -58,6 +58,7 @@ static gboolean copy_state_file(const char *own, const char *saved, gboolean bac
 {
     if (!own || !saved)
         return TRUE;
+
     const char *from = back ? saved : own, *to = back ? own : saved;
     g_autofree char *content = NULL;
     gsize length = 0;
@@ -65,6 +66,7 @@ static gboolean copy_state_file(const char *own, const char *saved, gboolean bac
     g_autofree char *directory = g_path_get_dirname(to);
     if (!guest_directories_make(directory))
         return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot create %s", directory);
+
     if (g_file_get_contents(from, &content, &length, &failure) &&
         io_replace_path(to, content, (gssize)length, 0600, &failure))
         return TRUE;
@@ -134,12 +136,15 @@ static gpointer snapshot_via_storage(gpointer user)
     const VolumeHandle *volume = &disk->volume;
     const StorageDriver *driver = volume->driver;
     GError *error = NULL;
-    if (disk->alias && driver->snapshot_prepare)
-        (void)(request->in_use
-                   ? driver->snapshot_finish(volume, tag, disk->prepared, &error)
-                   : driver->snapshot_prepare(volume, tag, &disk->prepared, &error));
-    else if ((disk->alias != NULL) == request->in_use)
+
+    if (disk->alias && driver->snapshot_prepare) {
+        if (request->in_use)
+            (void)driver->snapshot_finish(volume, tag, disk->prepared, &error);
+        else
+            (void)driver->snapshot_prepare(volume, tag, &disk->prepared, &error);
+    } else if ((disk->alias != NULL) == request->in_use) {
         (void)driver->snapshot(volume, tag, request->work->act->job, &error);
+    }
     return error;
 }
 
@@ -156,6 +161,7 @@ static gboolean snapshot_via_qemu(const SnapshotOp *work, GError **error)
             actions,
             json_pack("{s:s,s:o}", "type", "blockdev-snapshot-internal-sync", "data", data));
     }
+
     return !json_array_size(actions) ||
            kvm_monitor_run(work->act->domain, "transaction",
                            json_pack("{s:O}", "actions", actions), error);
@@ -173,6 +179,7 @@ static gboolean snapshot_disks(const SnapshotOp *work, gboolean in_use, GError *
             g_ptr_array_add(threads, g_thread_new("snapshot", snapshot_via_storage,
                                                   g_memdup2(&request, sizeof request)));
     }
+
     gboolean ok = !in_use || snapshot_via_qemu(work, error);
     PTR_EACH (GThread, thread, threads) {
         GError *failure = g_thread_join(thread);
@@ -189,9 +196,11 @@ static gboolean delete_disk_snapshot(const SnapshotOp *work, const KvmSnapshotDi
     const VolumeHandle *volume = &disk->volume;
     if (!needs_qemu(disk))
         return volume->driver->snapshot_delete(volume, work->tag, error);
+
     g_autoptr(GPtrArray) names = volume->driver->snapshots(volume, error);
     if (!names || !g_ptr_array_find_with_equal_func(names, work->tag, g_str_equal, NULL))
         return names != NULL;
+
     json_t *arguments = qemu_snapshot_arguments(work, disk, error);
     return arguments &&
            kvm_monitor_run(work->act->domain, "blockdev-snapshot-delete-internal-sync",
@@ -213,6 +222,7 @@ static char *choose_state_file_prefix(const SnapshotOp *work, GError **error)
                                  : volume->driver->volume_path(&volume->storage, volume->volume,
                                                                volume->address.format);
     }
+
     gboolean shared = volume && volume->driver->shared;
     const StorageDriver *driver =
         storage_files_pick_image_storage(action->settings->storages, shared, &storage);
@@ -226,12 +236,13 @@ static char *choose_state_file_prefix(const SnapshotOp *work, GError **error)
                  "the snapshot's memory and UEFI variables are in storage %s, which only this "
                  "node has: no shared storage holds files",
                  storage.name);
+
     g_autofree char *name =
         g_strdup_printf("images/%s.%s", volume->volume, volume->storage.name);
     g_autofree char *path = storage_files_volume_path(&storage, name, STORAGE_RAW);
-    return storage_files_make_parent(path, &(VolumeSpec){.format = STORAGE_RAW}, error)
-               ? g_steal_pointer(&path)
-               : NULL;
+    if (!storage_files_make_parent(path, &(VolumeSpec){.format = STORAGE_RAW}, error))
+        return NULL;
+    return g_steal_pointer(&path);
 }
 
 /* ---- taking a snapshot ---- */
@@ -250,9 +261,12 @@ static gboolean check_new_snapshot_name(const SnapshotOp *work, GError **error)
         reason = "a snapshot of that name already exists";
     else if (xmlChildElementCount(kvm_xml_root(work->record)) >= GUEST_SNAPSHOTS_MAX)
         reason = "it has too many snapshots; delete some first";
-    return !reason ||
-           wire_fail_field(error, WIRE_ERROR_PARAMS, "name",
-                           "cannot snapshot vm %s as '%s': %s", work->act->name, name, reason);
+
+    if (reason)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "name",
+                               "cannot snapshot vm %s as '%s': %s", work->act->name, name,
+                               reason);
+    return TRUE;
 }
 
 static gboolean check_disks_can_snapshot(const SnapshotOp *work, GError **error)
@@ -283,6 +297,7 @@ static gboolean check_no_live_only_disks(const SnapshotOp *work, const KvmXml *l
         g_auto(VolumeLocator) address = kvm_resolve_disk_source(action->connection, disk);
         if (!disk->own || disk->seed || find_disk(work->disks, &address))
             continue;
+
         if (memory)
             return wire_fail(
                 error, WIRE_ERROR_STATE,
@@ -308,6 +323,7 @@ static gboolean add_snapshot_entry(SnapshotOp *work, KvmXml *saved, const char *
     kvm_firmware_warn_tpm_omitted(saved, "snapshot", work->act->job);
     if ((has[0] || has[1] || has[2]) && !(prefix = choose_state_file_prefix(work, error)))
         return FALSE;
+
     work->entry = kvm_edit_add_element(root, "snapshot", "name", work->name, "created",
                                        KVM_DECIMAL(wire_now_unix_seconds()), "parent",
                                        kvm_xml_attribute(root, "current"), NULL);
@@ -318,6 +334,7 @@ static gboolean add_snapshot_entry(SnapshotOp *work, KvmXml *saved, const char *
     }
     if (description && *description)
         kvm_edit_set_text(work->entry, "description", "%s", description);
+
     xmlNode *domain = xmlDocCopyNode(kvm_xml_root(saved), work->record, 1);
     kvm_snapshots_strip_metadata(domain);
     (void)xmlAddChild(work->entry, domain);
@@ -363,18 +380,27 @@ static gboolean snapshot_while_paused(SnapshotOp *work, GError **error)
     PTR_EACH (const KvmSnapshotDisk, disk, work->disks)
         open_disks += disk->alias != NULL;
     gboolean waits = open_disks > 1;
+
     gint64 began = g_get_monotonic_time();
     if (virDomainSuspend(action->domain) < 0)
         return kvm_fail(error, "vm %s can't be paused for its snapshot", action->name);
-    gboolean taken = waits ? snapshot_open_disks_and_firmware(work, error)
-                           : snapshot_op_copy_nvram_and_tpm(work, FALSE, error);
+
+    gboolean taken;
+    if (waits)
+        taken = snapshot_open_disks_and_firmware(work, error);
+    else
+        taken = snapshot_op_copy_nvram_and_tpm(work, FALSE, error);
+
     if (virDomainResume(action->domain) < 0)
         job_warn(action->job, "vm %s is still paused: run 'gantry guest resume %s'",
                  action->name, action->name);
     else
         job_log(action->job, "it was paused for %" G_GINT64_FORMAT " ms",
                 (g_get_monotonic_time() - began) / 1000);
-    return taken && (waits || snapshot_disks(work, TRUE, error));
+
+    if (!taken || waits)
+        return taken;
+    return snapshot_disks(work, TRUE, error);
 }
 
 static gboolean take_quiesced_snapshot(SnapshotOp *work, gboolean pauses, GError **error)
@@ -382,8 +408,13 @@ static gboolean take_quiesced_snapshot(SnapshotOp *work, gboolean pauses, GError
     KvmDomain *domain = work->act->domain;
     KvmFreeze answer = kvm_agent_freeze(domain, KVM_FREEZE_SECONDS, work->act->job);
     gboolean quiesced = answer == KVM_FREEZE_DONE;
-    gboolean taken = pauses ? snapshot_while_paused(work, error)
-                            : snapshot_open_disks_and_firmware(work, error);
+
+    gboolean taken;
+    if (pauses)
+        taken = snapshot_while_paused(work, error);
+    else
+        taken = snapshot_open_disks_and_firmware(work, error);
+
     if (answer != KVM_FREEZE_NONE && !kvm_agent_thaw(domain, work->act->job))
         job_warn(work->act->job, "the guest may be frozen: run 'gantry backup thaw %s'",
                  virDomainGetName(domain));
@@ -407,6 +438,7 @@ static void remove_snapshot_xml_element(SnapshotOp *work)
             kvm_edit_set_attr(other, "parent", parent);
     if (kvm_xml_has_attribute(root, "current", work->name))
         kvm_edit_set_attr(root, "current", parent);
+
     g_clear_pointer(&work->entry, kvm_edit_remove_xml_node);
 }
 
@@ -419,60 +451,89 @@ gboolean snapshot_op_delete(SnapshotOp *work, GError **error)
         if (!delete_disk_snapshot(work, disk, error))
             return FALSE;
     }
+
     for (size_t i = 0; i < G_N_ELEMENTS(state_files); i++)
         if (snapshot_file_path(work, state_files[i]))
             (void)unlink(snapshot_file_path(work, state_files[i]));
+
     remove_snapshot_xml_element(work);
     return kvm_snapshots_write_metadata(action->domain, work->record, error);
+}
+
+static gboolean take_snapshot(SnapshotOp *work, const Journal *journal, gboolean memory,
+                              GError **error)
+{
+    if (!snapshot_disks(work, FALSE, error))
+        return FALSE;
+
+    if (memory)
+        return kvm_memory_save_to_file(work->act, snapshot_file_path(work, "memory"),
+                                       snapshot_open_disks_and_firmware, work, error);
+    if (journal->runs)
+        return take_quiesced_snapshot(work, journal->pauses, error);
+    return snapshot_open_disks_and_firmware(work, error);
 }
 
 gboolean kvm_action_snapshot(const KvmAction *action, GError **error)
 {
     const GuestSnapshotParams params = guest_snapshot_params(action->params);
     g_auto(SnapshotOp) work = {0};
-    g_autoptr(KvmXml) saved = NULL, live = NULL;
-    GuestState state;
-    if (!kvm_check_no_pending_rollback(action->domain, "snapshot", error) ||
-        !snapshot_op_init(&work, action, WIRE_OR(params, name, ""), error) ||
-        !check_new_snapshot_name(&work, error) || !read_live_xml(action, &live, error) ||
-        !kvm_state_read(action->domain, &state, error))
+    if (!kvm_check_no_pending_rollback(action->domain, "snapshot", error))
         return FALSE;
+    if (!snapshot_op_init(&work, action, WIRE_OR(params, name, ""), error))
+        return FALSE;
+    if (!check_new_snapshot_name(&work, error))
+        return FALSE;
+
+    g_autoptr(KvmXml) live = NULL;
+    GuestState state;
+    if (!read_live_xml(action, &live, error))
+        return FALSE;
+    if (!kvm_state_read(action->domain, &state, error))
+        return FALSE;
+
     gboolean memory = live && params.memory;
     if (memory && state != GUEST_STATE_RUNNING)
         return wire_fail(error, WIRE_ERROR_STATE,
                          "cannot snapshot the memory of vm %s while it is paused: resume it, "
                          "or take the snapshot without memory",
                          action->name);
-    if (!(saved = kvm_domain_xml(action->domain, VIR_DOMAIN_XML_INACTIVE, error)) ||
-        !(work.disks = kvm_snapshot_list_disks(action, saved, live, error)) ||
-        !check_disks_can_snapshot(&work, error) ||
-        !check_no_live_only_disks(&work, live, memory, error))
+
+    g_autoptr(KvmXml) saved = kvm_domain_xml(action->domain, VIR_DOMAIN_XML_INACTIVE, error);
+    if (!saved)
         return FALSE;
+    work.disks = kvm_snapshot_list_disks(action, saved, live, error);
+    if (!work.disks)
+        return FALSE;
+    if (!check_disks_can_snapshot(&work, error))
+        return FALSE;
+    if (!check_no_live_only_disks(&work, live, memory, error))
+        return FALSE;
+
     g_autoptr(GuestSpec) spec = kvm_spec_read(live ? live : saved);
     if (memory && !guest_passthrough_check_ram_save(spec, error))
         return FALSE;
     guest_passthrough_warn_per_device(spec, TRUE, "a rollback does not restore its contents",
                                       action->job);
+
     const Journal journal = {.runs = live != NULL,
                              .pauses = !memory && state != GUEST_STATE_PAUSED &&
                                        needs_guest_pause(&work)};
-    if (!snapshot_op_write_journal(&work, journal, error) ||
-        !add_snapshot_entry(&work, saved, params.description, memory, error))
+    if (!snapshot_op_write_journal(&work, journal, error))
         return FALSE;
-    gboolean taken =
-        snapshot_disks(&work, FALSE, error) &&
-        (memory ? kvm_memory_save_to_file(action, snapshot_file_path(&work, "memory"),
-                                          snapshot_open_disks_and_firmware, &work, error)
-         : live ? take_quiesced_snapshot(&work, journal.pauses, error)
-                : snapshot_open_disks_and_firmware(&work, error));
-    if (!taken) {
+    if (!add_snapshot_entry(&work, saved, params.description, memory, error))
+        return FALSE;
+
+    if (!take_snapshot(&work, &journal, memory, error)) {
         if (snapshot_op_delete(&work, NULL))
             (void)job_save_journal(action->job, NULL, NULL);
         return FALSE;
     }
+
     kvm_edit_set_attr(kvm_xml_root(work.record), "current", work.name);
-    return snapshot_op_set_state(&work, "made", error) &&
-           job_save_journal(action->job, NULL, error);
+    if (!snapshot_op_set_state(&work, "made", error))
+        return FALSE;
+    return job_save_journal(action->job, NULL, error);
 }
 
 static gboolean snapshot_op_open_existing(SnapshotOp *work, const KvmAction *action,
@@ -498,11 +559,19 @@ gboolean kvm_action_snapshot_edit(const KvmAction *action, GError **error)
 static gboolean delete_snapshot(const KvmAction *action, const char *name, GError **error)
 {
     g_auto(SnapshotOp) work = {0};
-    return snapshot_op_open_existing(&work, action, name, error) &&
-           snapshot_op_open_disks(&work, error) &&
-           snapshot_op_write_journal(&work, (Journal){0}, error) &&
-           snapshot_op_set_state(&work, "deleting", error) &&
-           snapshot_op_delete(&work, error) && job_save_journal(action->job, NULL, error);
+    if (!snapshot_op_open_existing(&work, action, name, error))
+        return FALSE;
+    if (!snapshot_op_open_disks(&work, error))
+        return FALSE;
+
+    if (!snapshot_op_write_journal(&work, (Journal){0}, error))
+        return FALSE;
+    if (!snapshot_op_set_state(&work, "deleting", error))
+        return FALSE;
+
+    if (!snapshot_op_delete(&work, error))
+        return FALSE;
+    return job_save_journal(action->job, NULL, error);
 }
 
 gboolean kvm_action_snapshot_delete(const KvmAction *action, GError **error)
@@ -536,15 +605,23 @@ static gboolean clean_up_partial_snapshot(const KvmAction *action, const Journal
         *outcome = g_strdup_printf("vm %s has the snapshot '%s'", action->name, work.name);
         return TRUE;
     }
+
     kvm_memory_save_recover(action->domain, action->job);
     if (journal->pauses)
         (void)virDomainResume(action->domain); /* fails harmlessly if the VM is running */
     if (!kvm_agent_ensure_thawed(action->domain))
         job_warn(action->job, "the guest may be frozen: run 'gantry backup thaw %s'",
                  action->name);
-    if (work.entry && (!snapshot_op_open_disks(&work, error) ||
-                       !repair_qcow2_images(&work, error) || !snapshot_op_delete(&work, error)))
-        return FALSE;
+
+    if (work.entry) {
+        if (!snapshot_op_open_disks(&work, error))
+            return FALSE;
+        if (!repair_qcow2_images(&work, error))
+            return FALSE;
+        if (!snapshot_op_delete(&work, error))
+            return FALSE;
+    }
+
     *outcome = g_strdup_printf(
         "vm %s: the snapshot '%s' was not created, and its remains were removed", action->name,
         work.name);
@@ -586,10 +663,11 @@ gboolean kvm_snapshot_recover(const KvmAction *action, char **outcome, GError **
         *outcome = g_strdup_printf("vm %s was rolled back to '%s'", action->name, name);
     } else {
         g_autoptr(GError) failure = NULL;
-        ok = delete_snapshot(action, name, &failure) ||
-             g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND) ||
-             wire_pass(error, &failure);
+        if (!delete_snapshot(action, name, &failure) &&
+            !g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND))
+            ok = wire_pass(error, &failure);
         *outcome = g_strdup_printf("the snapshot '%s' of vm %s is deleted", name, action->name);
     }
+
     return ok && job_save_journal(action->job, NULL, error);
 }

@@ -18,6 +18,7 @@ KvmXml *kvm_snapshots_load(KvmDomain *domain, GError **error)
         return kvm_xml_parse_with_any_root("<snapshots/>");
     if (!text)
         return kvm_domain_fail_null(error, domain, "the snapshots of ", "can't be read");
+
     KvmXml *record = kvm_xml_parse_with_any_root(text);
     if (!record)
         wire_error_set(error, WIRE_ERROR_PARSE,
@@ -54,6 +55,7 @@ void kvm_snapshots_describe(KvmDomain *domain, json_t *list)
         const char *state = kvm_xml_attribute(one, "state");
         json_t *object = json_object();
         guint64 created;
+
         wire_set_nonempty_string(object, "name", name);
         wire_set_nonempty_string(object, "parent", kvm_xml_attribute(one, "parent"));
         wire_set_nonempty_string(object, "description", kvm_xml_text_at(one, "description"));
@@ -65,6 +67,7 @@ void kvm_snapshots_describe(KvmDomain *domain, json_t *list)
             created <= G_MAXINT64)
             wire_set_integer(object, "created", created);
         wire_set_boolean(object, "current", g_strcmp0(name, current) == 0);
+
         guest_snapshot_decode_marks(object);
         json_array_append_new(list, object);
     }
@@ -146,6 +149,7 @@ void kvm_definition_keep_protected_xml(KvmXml *xml, const KvmXml *now)
     copy_graphics_passwords(domain, now);
     kvm_edit_remove_xml_node(kvm_edit_find_element(domain, "metadata/unused"));
     kvm_snapshots_strip_metadata(domain);
+
     for (size_t i = 0; i < G_N_ELEMENTS(records); i++) {
         xmlNode *record = kvm_edit_find_element(kvm_xml_root(now), records[i]);
         if (!record)
@@ -176,6 +180,7 @@ gboolean kvm_snapshots_replace_volume(KvmConnection *connection, KvmXml *xml, co
         found |= disk && disk->own && !disk->seed;
         if (!disk || !to)
             continue;
+
         kvm_disk_replace_source(kvm_disk_find(then, disk->name), to);
         xmlNode *old = kvm_edit_find_element(entry, "domain");
         (void)xmlReplaceNode(old, xmlDocCopyNode(kvm_xml_root(then), xml, 1));
@@ -213,12 +218,14 @@ GPtrArray *kvm_snapshot_list_disks(const KvmAction *action, const KvmXml *xml, K
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
         if (!disk->own || disk->seed)
             continue;
+
         g_auto(VolumeLocator) address = kvm_resolve_disk_source(action->connection, disk);
         if (!volume_locator_path_or_rbd_image(&address))
             return wire_fail_null(
                 error, WIRE_ERROR_STATE,
                 "the disk %s of vm %s was not found on this node: is its pool active?",
                 disk->name, action->name);
+
         KvmSnapshotDisk *one = g_new0(KvmSnapshotDisk, 1);
         *one = (KvmSnapshotDisk){.target = g_strdup(disk->name),
                                  .alias = find_disk_alias_in_running_vm(live, disk)};

@@ -75,6 +75,7 @@ static ExtraArgs parse_extra_args(const char *args)
         if (word[1] && g_str_equal(*word, "-device"))
             g_ptr_array_add(plan.words, adapt_qemu_device_arg_for_libvirt(&plan, *++word));
     }
+
     g_ptr_array_add(plan.words, NULL);
     return plan;
 }
@@ -98,6 +99,7 @@ void kvm_read_extra_qemu_args(xmlNode *domain, GuestSpec *spec)
         if (kvm_xml_attribute(one, "value"))
             g_strv_builder_add(builder, kvm_xml_attribute(one, "value"));
     g_auto(GStrv) all = g_strv_builder_end(builder);
+
     char **words = all;
     const char *given =
         kvm_xml_get_element_text(kvm_edit_find_in_namespace(domain, "metadata/args", ARGS_URI));
@@ -106,6 +108,7 @@ void kvm_read_extra_qemu_args(xmlNode *domain, GuestSpec *spec)
         spec->smbios_uuid = guest_spec_strdup(spec, words[1] + strlen(UUID_OPTION));
         words += 2;
     }
+
     if (extra_args_match_argv(&plan, words))
         spec->args = guest_spec_strdup(spec, given);
     else if (*words)
@@ -146,6 +149,7 @@ static void write_qemu_commandline_xml(xmlNode *domain, const char *uuid, const 
     g_autofree char *option = g_strconcat(UUID_OPTION, uuid, NULL);
     if (!line)
         line = kvm_add_qemu_ns_element(domain, "commandline");
+
     kvm_edit_remove_children(line, "arg", NULL, NULL);
     if (uuid) {
         (void)kvm_edit_add_element(line, "arg", "value", "-smbios", NULL);
@@ -153,6 +157,7 @@ static void write_qemu_commandline_xml(xmlNode *domain, const char *uuid, const 
     }
     for (char **word = (char **)plan->words->pdata; *word; word++)
         (void)kvm_edit_add_element(line, "arg", "value", *word, NULL);
+
     /* The schema requires <env> elements after the <arg> elements. */
     xmlNode *variable = xmlFirstElementChild(line);
     for (; kvm_edit_find_element(line, "arg") && xmlStrEqual(variable->name, BAD_CAST "env");
@@ -160,6 +165,7 @@ static void write_qemu_commandline_xml(xmlNode *domain, const char *uuid, const 
         xmlUnlinkNode(variable);
         (void)xmlAddChild(line, variable);
     }
+
     kvm_edit_remove_element_if_empty(line);
 }
 
@@ -171,11 +177,13 @@ void kvm_args_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec
     const char *uuid = is_copy ? NULL : spec->smbios_uuid;
     if (g_strcmp0(old->args, spec->args) == 0 && g_strcmp0(old->smbios_uuid, uuid) == 0)
         return;
+
     xmlNode *given = kvm_edit_find_in_namespace(domain, "metadata/args", ARGS_URI);
     g_auto(ExtraArgs) before = parse_extra_args(kvm_xml_get_element_text(given));
     g_auto(ExtraArgs) plan = parse_extra_args(spec->args);
     write_fw_cfg_entries(domain, &before, &plan);
     write_qemu_commandline_xml(domain, uuid, &plan);
+
     kvm_edit_remove_xml_node(given);
     if (spec->args)
         xmlNodeAddContent(add_namespaced_element(kvm_edit_ensure_element(domain, "metadata"),

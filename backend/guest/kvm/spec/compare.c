@@ -27,6 +27,7 @@ static gboolean is_ignored_element(const xmlNode *node, const char *parent, cons
     if ((strcmp(parent, "hostdev") == 0 && strcmp(name, "driver") == 0) ||
         (strcmp(parent, "iotune") == 0 && strcmp(name, "group_name") == 0))
         return TRUE;
+
     /* Hotplug changes <vcpus> and the DIMMs, so compare only the totals in <vcpu>, <memory>. */
     if (strcmp(name, "vcpus") == 0 ||
         (strcmp(name, "memory") == 0 && kvm_xml_has_attribute(node, "model", "dimm")))
@@ -34,6 +35,7 @@ static gboolean is_ignored_element(const xmlNode *node, const char *parent, cons
     if (text_is_any(name, "alias", "seclabel", "backingStore", "mirror", "resource",
                     "currentMemory", "metadata", "privateData", "address", "actual"))
         return TRUE;
+
     /* libvirt expands the CPU's elements at start; kvm_xml_cpu_differs() compares those.
      * <listen> in <graphics> only repeats the attribute of the same name. */
     return (strcmp(parent, "cpu") == 0 &&
@@ -71,6 +73,7 @@ static gboolean is_ignored_attribute(const char *parent, const char *element, co
         {"video", "model", "vram64"},
         {"video", "model", "vgamem"},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(live); i++)
         if ((!live[i].parent || strcmp(live[i].parent, parent) == 0) &&
             strcmp(live[i].element, element) == 0 &&
@@ -100,6 +103,7 @@ static gboolean is_generated_attribute(const xmlNode *node, const char *attribut
     if (strcmp(name, "graphics") == 0)
         return text_is_any(attribute, "port", "tlsPort", "websocket") &&
                kvm_xml_has_attribute(node, "autoport", "yes");
+
     if (strcmp(name, "driver") == 0 && strcmp(attribute, "io") == 0)
         return kvm_tuning_chose_io_mode(node->parent);
     if (strcmp(name, "driver") == 0 && text_is_any(attribute, "error_policy", "rerror_policy"))
@@ -142,6 +146,7 @@ static char *xml_element_identity_key(const xmlNode *node)
                                text_or_empty(kvm_xml_attribute(node, "index")));
     if (key)
         return g_strdup(key);
+
     int place = 0;
     for (const xmlNode *before = node->prev; before; before = before->prev)
         place += before->type == XML_ELEMENT_NODE && xmlStrEqual(before->name, node->name);
@@ -157,6 +162,7 @@ static void flatten_xml(const xmlNode *node, const char *parent_path, int depth,
                              : "";
     if (depth > DEPTH_MAX || is_ignored_element(node, parent, name))
         return;
+
     g_autofree char *which = xml_element_identity_key(node);
     g_autofree char *path = g_strdup_printf("%s/%s[%s]", parent_path, name, which);
     guint before = lines->len;
@@ -167,12 +173,14 @@ static void flatten_xml(const xmlNode *node, const char *parent_path, int depth,
             (!is_ignored_attribute(parent, name, key) && !is_generated_attribute(node, key)))
             text_array_add_printf(lines, "%s@%s=%s", path, key, text_or_empty(value));
     }
+
     const char *text = kvm_xml_get_element_text(node);
     if (text && strcmp(name, "maxMemory") != 0)
         text_array_add_printf(lines, "%s=%s", path, text);
     for (const xmlNode *child = node->children; child; child = child->next)
         if (child->type == XML_ELEMENT_NODE)
             flatten_xml(child, path, depth + 1, lines);
+
     /* An empty element like <readonly/> is significant; one with only skipped attributes is
      * not. */
     if (lines->len == before && !node->properties && !node->children)
@@ -208,6 +216,7 @@ gboolean kvm_xml_has_exact_cpu_model(const KvmXml *saved)
     if (!kvm_xml_has_attribute(cpu, "mode", "custom") || !kvm_xml_text_at(cpu, "model") ||
         (match && strcmp(match, "exact") != 0))
         return FALSE;
+
     XML_EACH (feature, cpu, "feature")
         if (strcmp(cpu_feature_policy(feature), "optional") == 0)
             return FALSE;
@@ -221,6 +230,7 @@ gboolean kvm_xml_cpu_differs(const KvmXml *migratable, const KvmXml *saved)
     if (!kvm_xml_has_attribute(then, "mode", "custom") ||
         g_strcmp0(kvm_xml_text_at(then, "model"), kvm_xml_text_at(now, "model")) != 0)
         return TRUE;
+
     XML_EACH (feature, now, "feature") {
         const xmlNode *old = kvm_edit_find_element_by_attr(then, "feature", "", "name",
                                                            kvm_xml_attribute(feature, "name"));

@@ -12,7 +12,9 @@ GuestSpec *kvm_domain_spec(KvmDomain *domain, gboolean saved, GError **error)
 {
     g_autofree char *text =
         kvm_domain_xml_text(domain, saved ? VIR_DOMAIN_XML_INACTIVE : 0, error);
-    return text ? kvm_spec_parse(text, error) : NULL;
+    if (!text)
+        return NULL;
+    return kvm_spec_parse(text, error);
 }
 
 /* Reads the CPU type that the VM started with. libvirt expands the CPU in the live XML. The
@@ -40,6 +42,7 @@ static void normalize_live_spec(GuestSpec *spec, const GuestSpec *next)
         spec->balloon = next->balloon;
         spec->given.balloon = next->given.balloon;
     }
+
     for (GuestNicSpec *nic = spec->nics; nic; nic = nic->next) {
         const GuestNicSpec *same = guest_spec_nic_by_mac(next, nic->mac);
         if (same)
@@ -49,6 +52,7 @@ static void normalize_live_spec(GuestSpec *spec, const GuestSpec *next)
         nic->connection = guest_spec_strdup(spec, same->connection);
         GUEST_UNSET(nic, bridge);
     }
+
     for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
         const GuestDiskSpec *same = guest_spec_disk(next, disk->name);
         disk->given.no_backup = disk->no_backup = same && same->no_backup;
@@ -56,6 +60,7 @@ static void normalize_live_spec(GuestSpec *spec, const GuestSpec *next)
         if (same && g_strcmp0(same->source, disk->source) == 0)
             disk->mapping = guest_spec_strdup(spec, same->mapping);
     }
+
     for (GuestDeviceSpec *device = spec->devices; device; device = device->next) {
         const GuestDeviceSpec *same = guest_spec_find_device(next, device->name);
         if (!same || g_strcmp0(same->source, device->source) != 0)
@@ -69,22 +74,31 @@ GuestSpec *kvm_get_spec(const GuestSettings *settings, const char *native, gbool
                         GError **error)
 {
     g_autoptr(KvmDomain) domain = kvm_domain_open(settings, native, error);
-    GuestSpec *spec = domain ? kvm_domain_spec(domain, saved, error) : NULL;
+    if (!domain)
+        return NULL;
+    GuestSpec *spec = kvm_domain_spec(domain, saved, error);
+    if (!spec)
+        return NULL;
+
     int autostart = 0;
-    if (spec && virDomainGetAutostart(domain, &autostart) == 0)
+    if (virDomainGetAutostart(domain, &autostart) == 0)
         GUEST_SET(spec, onboot, autostart != 0);
+    if (saved)
+        return spec;
+
     /* The aliases that preserve gaps in the NIC numbering are only in the saved definition. */
-    g_autoptr(GuestSpec) next = spec && !saved ? kvm_domain_spec(domain, TRUE, NULL) : NULL;
-    for (int index = GUEST_NICS_MAX - 1; next && index >= 0; index--) {
+    g_autoptr(GuestSpec) next = kvm_domain_spec(domain, TRUE, NULL);
+    if (!next)
+        return spec;
+    for (int index = GUEST_NICS_MAX - 1; index >= 0; index--) {
         const GuestNicSpec *nic = guest_spec_nic(next, index);
         GuestNicSpec *same = nic ? guest_spec_nic_by_mac(spec, nic->mac) : NULL;
         if (same && !guest_spec_nic(spec, index))
             same->index = index;
     }
-    if (next) {
-        read_running_cpu_type(domain, spec, next);
-        normalize_live_spec(spec, next);
-    }
+
+    read_running_cpu_type(domain, spec, next);
+    normalize_live_spec(spec, next);
     return spec;
 }
 
@@ -93,14 +107,23 @@ gboolean kvm_change_definition(const GuestSettings *settings, const char *native
                                GError **error)
 {
     g_autoptr(KvmDomain) domain = kvm_domain_open(settings, native, error);
-    g_autoptr(GuestSpec) now = domain ? kvm_domain_spec(domain, TRUE, error) : NULL;
-    g_autoptr(KvmXml) xml = now ? kvm_domain_xml(domain, KVM_XML_EDITABLE, error) : NULL;
-    if (!xml || (g_strcmp0(spec->cpu, old->cpu) != 0 &&
-                 !kvm_cpu_normalize_type(virDomainGetConnect(domain), spec, error)))
+    if (!domain)
         return FALSE;
+    g_autoptr(GuestSpec) now = kvm_domain_spec(domain, TRUE, error);
+    if (!now)
+        return FALSE;
+    g_autoptr(KvmXml) xml = kvm_domain_xml(domain, KVM_XML_EDITABLE, error);
+    if (!xml)
+        return FALSE;
+
+    if (g_strcmp0(spec->cpu, old->cpu) != 0 &&
+        !kvm_cpu_normalize_type(virDomainGetConnect(domain), spec, error))
+        return FALSE;
+
     g_autoptr(GuestSpec) running =
         virDomainIsActive(domain) == 1 ? kvm_domain_spec(domain, FALSE, NULL) : NULL;
     kvm_spec_assign_disk_names(spec, old, running);
+
     if (virDomainIsPersistent(domain) != 1)
         return TRUE;
     if (!g_str_equal(now->definition, old->definition))
@@ -108,6 +131,7 @@ gboolean kvm_change_definition(const GuestSettings *settings, const char *native
             error, WIRE_ERROR_CONFLICT,
             "vm %s was changed concurrently, so your change was not applied; try again",
             old->name);
+
     g_autofree char *before = kvm_edit_serialize_xml(xml);
     g_autoptr(KvmXml) unchanged = xmlCopyDoc(xml, 1);
     kvm_spec_write(xml, old, spec);
@@ -115,10 +139,12 @@ gboolean kvm_change_definition(const GuestSettings *settings, const char *native
     g_autofree char *text = kvm_edit_serialize_xml(xml);
     if (g_str_equal(text, before))
         return TRUE;
+
     g_autoptr(KvmDomain) defined =
         kvm_define(virDomainGetConnect(domain), text, VIR_DOMAIN_DEFINE_VALIDATE);
-    return defined ||
-           kvm_fail(error, "vm %s was not changed, libvirt rejects the change", old->name);
+    if (!defined)
+        return kvm_fail(error, "vm %s was not changed, libvirt rejects the change", old->name);
+    return TRUE;
 }
 
 /* ---- the XML without secrets, for users who may only view the guest ---- */
@@ -150,6 +176,7 @@ char *kvm_redact_definition(const char *definition)
     int size = 0;
     if (!xml)
         return g_strdup("");
+
     strip_secrets(kvm_xml_root(xml));
     xmlDocDumpMemory(xml, &dumped, &size);
     char *text = g_strndup((const char *)dumped, (gsize)MAX(size, 0));

@@ -33,6 +33,7 @@ gboolean kvm_cpu_normalize_type(KvmConnection *connection, GuestSpec *spec, GErr
     g_autofree char **models = NULL;
     if (!spec->cpu || x86_64_level_number(spec->cpu) || uname(&node) < 0)
         return TRUE;
+
     int count = virConnectGetCPUModelNames(connection, node.machine, &models, 0);
     g_autoptr(GPtrArray) types = g_ptr_array_new_with_free_func(free);
     for (int i = 0; i < count; i++)
@@ -41,11 +42,13 @@ gboolean kvm_cpu_normalize_type(KvmConnection *connection, GuestSpec *spec, GErr
     g_ptr_array_add(types, strdup("host-model"));
     for (size_t i = 0; i < G_N_ELEMENTS(levels); i++)
         g_ptr_array_add(types, strdup(levels[i].name));
+
     PTR_EACH (const char, type, types)
         if (g_ascii_strcasecmp(type, spec->cpu) == 0) {
             spec->cpu = guest_spec_strdup(spec, type);
             return TRUE;
         }
+
     /* For some architectures libvirt has no list of models, and accepts any name. */
     return count <= 0 ||
            wire_fail_field(error, WIRE_ERROR_PARAMS, "cpu",
@@ -81,10 +84,12 @@ gboolean kvm_cpu_set_phys_bits(xmlNode *domain)
     const char *now = width ? kvm_xml_attribute(width, "bits") : "40";
     guint64 memory = 0;
     (void)kvm_xml_get_size_in_bytes(most ? most : kvm_xml_child(domain, "memory"), &memory);
+
     const guint bits = g_bit_storage(memory + devices + tebibyte);
     if (memory + devices < tebibyte || g_strcmp0(kvm_cpu_get_type(domain), "host") == 0 ||
         !now || g_ascii_strtoull(now, NULL, 10) >= bits)
         return FALSE;
+
     kvm_edit_set_attr(kvm_edit_ensure_element(domain, "cpu/maxphysaddr[@mode=emulate]"), "bits",
                       KVM_DECIMAL(bits));
     return TRUE;
@@ -105,6 +110,7 @@ void kvm_cpu_set_type(xmlNode *domain, const char *type)
     static const char *const parts[] = {"model", "vendor", "feature", "maxphysaddr", "cache"};
     for (size_t i = 0; i < G_N_ELEMENTS(parts); i++)
         kvm_edit_remove_children(cpu, parts[i], NULL, NULL);
+
     kvm_edit_set_attr(cpu, "mode",
                       host         ? "host-passthrough"
                       : host_model ? "host-model"
@@ -115,6 +121,7 @@ void kvm_cpu_set_type(xmlNode *domain, const char *type)
     kvm_cpu_adapt_to_domain_type(domain);
     if (host || host_model)
         return;
+
     size_t level = x86_64_level_number(type);
     kvm_edit_set_text(cpu, "model", "%s", level ? BASE_MODEL : type);
     kvm_edit_set_attr(kvm_edit_ensure_element(cpu, "model"), "fallback", "forbid");
@@ -144,6 +151,7 @@ const char *kvm_cpu_get_type(const xmlNode *domain)
         return "host";
     if (g_strcmp0(mode, "host-model") == 0)
         return "host-model";
+
     for (size_t i = 0; i < G_N_ELEMENTS(levels) && has_qemu64_model(cpu) &&
                        cpu_requires_all_features(cpu, levels[i].features);
          i++)

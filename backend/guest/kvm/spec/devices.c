@@ -77,6 +77,7 @@ static void find_nics(xmlNode *domain, xmlNode *nics[GUEST_NICS_MAX])
         if (index >= 0 && !nics[index])
             nics[index] = nic;
     }
+
     int place = 0;
     for (xmlNode *nic = first; nic; nic = kvm_xml_next_same_name_sibling(nic), place++) {
         int index = guest_nic_index(read_user_alias(nic));
@@ -138,10 +139,12 @@ static void read_disk_source_element(xmlNode *element, const char *format, Guest
     } else if (g_strcmp0(disk->type, "block") == 0) {
         address.kind = STORAGE_AT_BLOCK;
     }
+
     guest_spec_set_disk_source(spec, disk, &address);
     if (!disk->source)
         disk->volume = disk->source =
             guest_spec_strdup(spec, kvm_xml_attribute_at(element, "source", "volume"));
+
     /* An empty <backingStore> ends the backing chain. */
     xmlNode *below = kvm_edit_find_element(element, "backingStore");
     if (!kvm_xml_child(below, "source"))
@@ -179,6 +182,7 @@ static void parse_disk_element(xmlNode *element, GuestSpec *spec)
         GUEST_UNSET(disk, aio);
     read_disk_source_element(element, kvm_xml_attribute_at(element, "driver", "type"), spec,
                              disk);
+
     disk->device = guest_spec_strdup(spec, device ? device : "disk");
     disk->seed = g_strcmp0(kvm_xml_attribute_at(element, "alias", "name"), KVM_SEED_ALIAS) == 0;
     disk->cdrom = !disk->seed && text_is_any(disk->device, "cdrom", "floppy");
@@ -208,6 +212,7 @@ void kvm_devices_read(xmlNode *domain, GuestSpec *spec)
     XML_EACH (one, domain, "devices/disk")
         parse_disk_element(one, spec);
     kvm_hostdevs_read(domain, spec, NULL);
+
     find_nics(domain, nics);
     for (int index = 0; index < GUEST_NICS_MAX; index++)
         if (nics[index])
@@ -243,6 +248,7 @@ void kvm_spec_assign_disk_names(GuestSpec *spec, const GuestSpec *old, const Gue
     for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
         if (!disk->bus && !guest_spec_disk(old, disk->name))
             disk->bus = default_bus(spec, disk, running != NULL);
+
         for (int place = 0; !disk->name; place++) {
             const char *prefix = g_strcmp0(disk->bus, "virtio") == 0 ? "vd"
                                  : g_strcmp0(disk->bus, "ide") == 0  ? "hd"
@@ -265,6 +271,7 @@ static void add_scsi_controllers(xmlNode *devices, const GuestSpec *spec, const 
     int count = 0;
     XML_EACH (one, devices, "controller")
         count += kvm_xml_has_attribute(one, "type", "scsi");
+
     const char *model = spec->scsi_controller ? spec->scsi_controller : "virtio-scsi";
     for (; count <= disk_index_from_name(name) / DISKS_PER_CONTROLLER; count++) {
         xmlNode *added =
@@ -298,6 +305,7 @@ static xmlNode *add_disk(xmlNode *devices, const GuestSpec *spec, const GuestDis
     if (disk->boot_order)
         (void)kvm_edit_add_element(element, "boot", "order", KVM_DECIMAL(disk->boot_order),
                                    NULL);
+
     if (g_str_equal(disk->bus, "scsi")) {
         add_scsi_controllers(devices, spec, disk->name);
         add_scsi_address(element, spec, disk->name);
@@ -313,11 +321,13 @@ static void write_disk_elements(xmlNode *domain, const GuestSpec *old, const Gue
         if (disk->name && (!after || !g_str_equal(after->name, disk->name)))
             kvm_edit_remove_xml_node(kvm_disk_find(domain->doc, disk->name));
     }
+
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
         xmlNode *element = kvm_disk_find(domain->doc, disk->name);
         const GuestDiskSpec *before = element ? guest_spec_disk(old, disk->name) : &none;
         if (!element)
             element = add_disk(kvm_edit_ensure_element(domain, "devices"), spec, disk);
+
         if (before == &none || g_strcmp0(before->source, disk->source) != 0)
             kvm_disk_replace_source(element, disk->source ? &disk->address : NULL);
         if (g_strcmp0(before->label, disk->label) != 0)
@@ -336,9 +346,11 @@ void kvm_move_cloudinit_off_ide(xmlNode *domain, const GuestSpec *spec)
         kvm_edit_find_element_by_attr(domain, "devices/disk", "alias", "name", KVM_SEED_ALIAS);
     if (!seed || g_strcmp0(kvm_xml_attribute_at(seed, "target", "bus"), "ide") != 0)
         return;
+
     char name[] = "sda";
     while (name[2] < 'z' && kvm_disk_find(domain->doc, name))
         name[2]++;
+
     gboolean scsi = g_strcmp0(spec->scsi_controller, "virtio-scsi") == 0;
     kvm_edit_set_attr(kvm_edit_find_element(seed, "target"), "dev", name);
     kvm_edit_set_attr(kvm_edit_find_element(seed, "target"), "bus", scsi ? "scsi" : "sata");
@@ -376,8 +388,10 @@ static void write_nics(xmlNode *domain, const GuestSpec *old, const GuestSpec *s
             kvm_spec_write_nic(nics[index], &(const GuestNicSpec){0}, nic);
         }
     }
+
     for (int index = 0; index < GUEST_NICS_MAX; index++)
         kvm_edit_remove_xml_node(left[index]);
+
     for (int index = 0; index < GUEST_NICS_MAX; index++) {
         int place = 0, named = guest_nic_index(read_user_alias(nics[index]));
         for (xmlNode *one = kvm_edit_find_element(domain, "devices/interface");
@@ -412,6 +426,7 @@ static gint64 append_next_in_boot_order(const GuestSpec *spec, gint64 after_orde
     for (const GuestNicSpec *one = spec->nics; one; one = one->next)
         if (one->boot_order > after_order && (!nic || one->boot_order < nic->boot_order))
             nic = one;
+
     if (nic && (!first || nic->boot_order < first->boot_order)) {
         wire_array_add_printf(names, "net%d", (int)nic->index);
         return nic->boot_order;
@@ -428,6 +443,7 @@ static void append_boot_device_of_kind(const GuestSpec *spec, const char *kind, 
     const char *device = g_strcmp0(kind, "hd") == 0 ? "disk" : kind;
     while (disk && (!disk->name || g_strcmp0(disk->device, device) != 0))
         disk = disk->next;
+
     if (disk)
         wire_array_add(names, disk->name);
     else if (spec->nics && g_strcmp0(kind, "network") == 0)
@@ -452,6 +468,7 @@ void kvm_boot_order_write(xmlNode *domain, const GuestSpec *spec)
     for (; device; device = xmlNextElementSibling(device))
         kvm_edit_remove_children(device, "boot", NULL, NULL);
     kvm_edit_remove_children(kvm_edit_find_element(domain, "os"), "boot", NULL, NULL);
+
     find_nics(domain, nics);
     STRINGS_EACH (name, spec->boot) {
         const GuestDiskSpec *disk = guest_spec_disk(spec, name);

@@ -13,6 +13,7 @@ static xmlNode *resolve_path_step(xmlNode *node, const char *text, gboolean make
         child = kvm_xml_next_same_name_sibling(child);
     if (child || !make)
         return child;
+
     child = xmlNewChild(node, NULL, BAD_CAST part[0], NULL);
     if (part[1])
         kvm_edit_set_attr(kvm_edit_ensure_element(child, part[1]), part[2], part[3]);

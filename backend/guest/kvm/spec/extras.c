@@ -31,6 +31,7 @@ void kvm_vga_memory_write(xmlNode *domain, const GuestSpec *spec)
     xmlNode *model = kvm_edit_find_element(domain, "devices/video/model");
     if (!model || g_strcmp0(spec->vga, "none") == 0)
         return;
+
     set_size_attribute(model, vga_memory_attribute(spec), spec->vga_memory);
     if (g_strcmp0(spec->vga, "qxl") != 0)
         return;
@@ -65,10 +66,12 @@ static void write_hyperv_flags(xmlNode *domain, const GuestSpec *old, const Gues
         gboolean of_windows;
     } flags[] = {{"tlbflush", "vpindex", TRUE}, {"evmcs", "vapic", FALSE}};
     gboolean windows = spec->ostype && g_str_has_prefix(spec->ostype, "win") && !spec->emulated;
+
     for (size_t i = 0; i < G_N_ELEMENTS(flags); i++) {
         char sign = hyperv_flag_plus_or_minus(spec, flags[i].name);
         if (!sign && !hyperv_flag_plus_or_minus(old, flags[i].name))
             continue;
+
         gboolean on = sign ? sign == '+' : windows && flags[i].of_windows;
         xmlNode *hyperv = kvm_edit_ensure_element(domain, "features/hyperv");
         kvm_edit_set_attr(kvm_edit_ensure_element(hyperv, flags[i].name), "state",
@@ -86,6 +89,7 @@ void kvm_iommu_write(xmlNode *domain, const GuestSpec *spec)
     xmlNode *devices = kvm_edit_ensure_element(domain, "devices");
     kvm_edit_remove_children(devices, "iommu", NULL, NULL);
     kvm_edit_remove_xml_node(kvm_edit_find_element(domain, "features/ioapic[@driver=qemu]"));
+
     xmlNode *iommu =
         spec->iommu ? kvm_edit_add_element(devices, "iommu", "model", spec->iommu, NULL) : NULL;
     if (g_strcmp0(spec->iommu, "intel") != 0)
@@ -115,6 +119,7 @@ static void write_x_vga(xmlNode *domain, const char *name, gboolean wanted)
                                    "name", "x-vga", "type", "bool", "value", "true", NULL);
         return;
     }
+
     kvm_edit_remove_children(kvm_edit_find_element(device, "frontend"), "property", "name",
                              "x-vga");
     if (!kvm_edit_find_element(device, "frontend/property"))
@@ -125,6 +130,7 @@ static void write_x_vga(xmlNode *domain, const char *name, gboolean wanted)
 void kvm_hv_flags_and_x_vga_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec)
 {
     write_hyperv_flags(domain, old, spec);
+
     for (const GuestDeviceSpec *one = old->devices; one; one = one->next)
         if (needs_x_vga(old, one) &&
             !needs_x_vga(spec, guest_spec_find_device(spec, one->name)))

@@ -14,6 +14,7 @@ static json_t *read_field_value_from_xml(const KvmField *row, const xmlNode *ele
         return text ? wire_json_string_new(text) : NULL;
     if (row->field.type == WIRE_MEMBER_BOOLEAN)
         return json_boolean(g_str_equal(text, row->yes));
+
     if (!kvm_xml_parse_number(text, &number) || number > G_MAXINT64 / 2048)
         return NULL;
     return json_integer(
@@ -56,6 +57,7 @@ static void write_field_to_xml(const KvmField *row, xmlNode *top, const json_t *
         kvm_edit_set_attr(element, row->attribute, text);
     else if (text)
         kvm_edit_set_text(element, "", "%s", text);
+
     /* Remove the elements that have become empty, since libvirt rejects those. */
     for (gboolean goes = !row->attribute; element && element != top && !is_set; goes = FALSE) {
         xmlNode *above = element->parent;
@@ -73,6 +75,7 @@ void kvm_fields_write_to_xml(const KvmField *rows, const GuestSpecPart *part, xm
         if (!guest_field_differs(&row->field, old, object) ||
             g_strv_contains(part->fixed, row->field.name))
             continue;
+
         g_autoptr(json_t) value = guest_field_get(&row->field, object);
         if (row->write)
             row->write(element, object);

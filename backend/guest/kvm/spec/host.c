@@ -34,6 +34,7 @@ static char *read_host_device_source(xmlNode *element)
     for (size_t i = 0; is_filesystem_element(element) && i < G_N_ELEMENTS(places); i++)
         if (kvm_xml_attribute_at(element, "source", places[i]))
             return g_strdup(kvm_xml_attribute_at(element, "source", places[i]));
+
     if (kvm_xml_attribute(address, "slot"))
         return g_strdup_printf("%04x:%02x:%02x.%x",
                                parse_number(kvm_xml_attribute(address, "domain")),
@@ -70,6 +71,7 @@ static GuestDeviceSpec *parse_host_device_element(xmlNode *element, GuestSpec *s
             guest_spec_own_pointer(spec, g_strconcat(device->source, ";", source, NULL));
         return device;
     }
+
     name = device ? NULL : name;
     device = guest_spec_add_device(spec);
     *device = (GuestDeviceSpec){
@@ -124,6 +126,7 @@ static void write_hostdev_source(xmlNode *element, const GuestDeviceSpec *device
 {
     static const char *const parts[] = {"domain", "bus", "slot", "function"};
     g_auto(GStrv) numbers = g_strsplit_set(source, ":.", G_N_ELEMENTS(parts));
+
     kvm_edit_remove_children(element, "source", NULL, NULL);
     xmlNode *from = kvm_edit_add_element(
         element, "source", "dir", is_filesystem_element(element) ? source : NULL,
@@ -148,6 +151,7 @@ static xmlNode *add_hostdev_element(xmlNode *devices, const GuestDeviceSpec *dev
                                                   "accessmode", "passthrough", NULL)
                            : kvm_edit_add_element(devices, "hostdev", "mode", "subsystem",
                                                   "type", device->kind, "managed", "yes", NULL);
+
     if (directory)
         (void)kvm_edit_add_element(element, "driver", "type", "virtiofs", NULL);
     (void)kvm_edit_add_element(element, "alias", "name", alias, NULL);
@@ -184,6 +188,7 @@ static void write_hostdev_xml(xmlNode *devices, GPtrArray *elements,
             (void)kvm_edit_add_element(element, "readonly", NULL);
         write_pci_rom_xml(element, device, count == 0);
     }
+
     for (; count < elements->len; count++)
         kvm_edit_remove_xml_node(elements->pdata[count]);
 }
@@ -211,6 +216,7 @@ void kvm_hostdevs_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *
     g_autoptr(GuestSpec) there = guest_spec_new(GUEST_KIND_VM);
     g_autoptr(GHashTable) owners = g_hash_table_new(NULL, NULL);
     kvm_hostdevs_read(domain, there, owners);
+
     /* Each host device is visited once, before any of its XML elements is freed. */
     for (const GuestDeviceSpec *before = there->devices; before; before = before->next) {
         const GuestDeviceSpec *device = guest_spec_find_device(spec, before->name);
@@ -222,6 +228,7 @@ void kvm_hostdevs_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *
         for (guint i = 0; !device && i < elements->len; i++)
             kvm_edit_remove_xml_node(elements->pdata[i]);
     }
+
     for (const GuestDeviceSpec *device = spec->devices; device; device = device->next) {
         g_autoptr(GPtrArray) none = g_ptr_array_new();
         if (!guest_spec_find_device(there, device->name))

@@ -63,9 +63,11 @@ static gboolean move_to_iothread_controller(const Hotplug *work, xmlNode *live, 
         }
     if (index == 0)
         return TRUE;
+
     XML_EACH (one, live, "devices/disk")
         if (kvm_xml_parse_number(kvm_xml_attribute_at(one, "address", "unit"), &number))
             unit = MAX(unit, number + 1);
+
     g_autofree char *text = g_strdup_printf("<controller type='scsi' model='virtio-scsi' "
                                             "index='%d'><driver iothread='1'/></controller>",
                                             (int)index);
@@ -94,6 +96,7 @@ static gboolean plug_device(const Hotplug *work, DeviceRef part, GError **error)
     static const char scsi[] = "devices/controller[@type=scsi]";
     if (!live || !element || find_device(live, part))
         return live != NULL;
+
     if (kvm_edit_find_element(element, "target[@bus=sata]") ||
         kvm_edit_find_element(element, "target[@bus=ide]"))
         return wire_fail(error, WIRE_ERROR_STATE,
@@ -104,6 +107,7 @@ static gboolean plug_device(const Hotplug *work, DeviceRef part, GError **error)
             error, WIRE_ERROR_STATE,
             "the VM was started without the shared memory that the virtiofs share %s needs",
             part.name);
+
     if (!ensure_iothread(work, kvm_xml_root(live), element))
         return wire_fail_field(error, WIRE_ERROR_STATE, "hotplug",
                                "cannot give the disk %s an I/O thread: %s", part.name,
@@ -115,6 +119,7 @@ static gboolean plug_device(const Hotplug *work, DeviceRef part, GError **error)
     if (part.kind == DISK &&
         !kvm_host_io_record_hotplug(work->domain, kvm_xml_root(live), element, error))
         return FALSE;
+
     /* Drop the boot order and, on the retry, the PCI address: until the next start, another
      * device may be using them. */
     kvm_edit_remove_children(element, "boot", NULL, NULL);
@@ -139,9 +144,11 @@ static gboolean unplug_device(const Hotplug *work, DeviceRef part, GError **erro
         xmlNode *element = find_device(live, part);
         if (!element || virDomainIsActive(work->domain) == 0)
             return live != NULL;
+
         if (!asked && !apply_device_live(work, element, virDomainDetachDeviceFlags))
             return kvm_fail(error, "vm %s: cannot unplug the %s %s", work->old->name,
                             nouns[part.kind], part.name);
+
         job_report_progress(work->job, -1, "waiting for the guest to release a device");
         if (asked && !wait_before_retry(&waiter))
             return wait_fail(&waiter, error,
@@ -174,10 +181,12 @@ static gboolean change_medium(const Hotplug *work, const GuestDiskSpec *drive, G
                            : find_device(live, (DeviceRef){DISK, drive->name});
     if (!element)
         return live != NULL;
+
     const char *alias = kvm_xml_attribute_at(element, "alias", "name");
     kvm_disk_replace_source(element, drive->source ? &drive->address : NULL);
     if (apply_device_live(work, element, virDomainUpdateDeviceFlags))
         return TRUE;
+
     g_autofree char *text = kvm_edit_print_element(element);
     set_tray_open(work, alias ? alias : "", TRUE);
     gboolean done =
@@ -244,6 +253,7 @@ static void update_nic(const Hotplug *work, const GuestNicSpec *old, const Guest
         GuestNicSpec step = *old;
         if (!element)
             continue;
+
         (void)guest_field_set(values, &fields[i], &step, guest_field_get(&fields[i], nic));
         kvm_spec_write_nic(element, old, &step);
         (void)apply_device_live(work, element, virDomainUpdateDeviceFlags);
@@ -269,9 +279,11 @@ static gboolean plug_nic(const Hotplug *work, const GuestNicSpec *nic, GError **
     xmlNode *element = find_device(work->saved, part);
     if (!guest_vlan_check_bridge(nic, error))
         return FALSE;
+
     store_nic_index_in_alias(work, nic, element);
     if (!element || !kvm_vlans_find_tag(kvm_xml_root(work->saved), nic->mac))
         return plug_device(work, part, error);
+
     GuestNicSpec unplugged = *nic;
     GUEST_SET(&unplugged, disconnect, true);
     kvm_spec_write_nic(element, nic, &unplugged);
@@ -290,6 +302,7 @@ static gboolean change_nic(const Hotplug *work, const GuestNicSpec *old,
     gboolean moves = old->vlan != nic->vlan || g_strcmp0(old->bridge, nic->bridge) != 0;
     if (moves && !guest_vlan_check_bridge(nic, error))
         return FALSE;
+
     update_nic(work, old, nic);
     g_autoptr(KvmXml) live = moves ? kvm_domain_xml(work->domain, 0, NULL) : NULL;
     if (!live || kvm_xml_child(find_device(live, (DeviceRef){NIC, old->mac}), "vlan") ||
@@ -318,6 +331,7 @@ static void update_disk_limits(const Hotplug *work, const GuestDiskSpec *old,
          disk->read_iops_burst},
         {VIR_DOMAIN_BLOCK_IOTUNE_WRITE_IOPS_SEC_MAX, old->write_iops_burst,
          disk->write_iops_burst}};
+
     virTypedParameterPtr parameters = NULL;
     int count = 0, capacity = 0;
     gboolean differs = FALSE;
@@ -327,6 +341,7 @@ static void update_disk_limits(const Hotplug *work, const GuestDiskSpec *old,
         (void)virTypedParamsAddULLong(&parameters, &count, &capacity, limits[i].name,
                                       (guint64)limits[i].after);
     }
+
     if (differs)
         (void)virDomainSetBlockIoTune(work->domain, disk->name, parameters, count,
                                       VIR_DOMAIN_AFFECT_LIVE);
@@ -349,6 +364,7 @@ static void update_cpu_limits(const Hotplug *work)
             &parameters, &count, &capacity, VIR_DOMAIN_SCHEDULER_GLOBAL_QUOTA,
             spec->millicpus ? spec->millicpus * KVM_CPU_PERIOD / 1000 : -1);
     }
+
     if (count > 0)
         (void)virDomainSetSchedulerParametersFlags(work->domain, parameters, count,
                                                    VIR_DOMAIN_AFFECT_LIVE);
@@ -394,6 +410,7 @@ static void keep_most_severe_error(const Hotplug *work, const char *field, GErro
         wire_error_set_field(&next, wire_error_code(given), field, "%s", given->message);
     else
         next = g_steal_pointer(&given);
+
     gboolean replaces = !*first || error_severity(next) > error_severity(*first);
     if (*first)
         job_warn(work->job, "%s", replaces ? (*first)->message : next->message);
@@ -432,6 +449,7 @@ static void plug_or_unplug_hostdevs(const Hotplug *work, const GuestSpec *spec,
         while (same && (g_strcmp0(same->source, device->source) != 0 ||
                         g_strcmp0(same->target, device->target) != 0))
             same = same->next;
+
         g_auto(GStrv) sources = same ? NULL : kvm_split_hostdev_source(device);
         GError *failure = NULL;
         for (char **source = sources; source && *source && !failure; source++)
@@ -446,6 +464,7 @@ static GError *apply_hotplug_changes(const Hotplug *work)
     if (kvm_resize_cpu_and_memory(work->domain, work->old, work->spec, work->job, &first))
         update_balloon(work);
     update_cpu_limits(work);
+
     for (const GuestDiskSpec *disk = work->old->disks; disk; disk = disk->next)
         if (disk->name && !guest_spec_disk(work->spec, disk->name) &&
             !is_disk_renamed(work->old, work->spec, disk) &&
@@ -456,6 +475,7 @@ static GError *apply_hotplug_changes(const Hotplug *work)
             !unplug_device(work, (DeviceRef){NIC, nic->mac}, &failure))
             keep_most_severe_error(work, "network", &failure, &first);
     plug_or_unplug_hostdevs(work, work->old, work->spec, unplug_device, &first);
+
     plug_or_unplug_hostdevs(work, work->spec, work->old, plug_device, &first);
     for (const GuestDiskSpec *disk = work->spec->disks; disk; disk = disk->next) {
         const GuestDiskSpec *before = guest_spec_disk(work->old, disk->name);
@@ -468,9 +488,15 @@ static GError *apply_hotplug_changes(const Hotplug *work)
             update_disk_limits(work, before, disk);
         keep_most_severe_error(work, hotplug_error_field_for_disk(disk), &failure, &first);
     }
+
     for (const GuestNicSpec *nic = work->spec->nics; nic; nic = nic->next) {
         const GuestNicSpec *before = guest_spec_find_old_nic(work->old, work->spec, nic);
-        if (before ? !change_nic(work, before, nic, &failure) : !plug_nic(work, nic, &failure))
+        gboolean applied;
+        if (before)
+            applied = change_nic(work, before, nic, &failure);
+        else
+            applied = plug_nic(work, nic, &failure);
+        if (!applied)
             keep_most_severe_error(work, "network", &failure, &first);
         if (before && !update_nic_rate(work, before, nic, &failure))
             keep_most_severe_error(work, "network", &failure, &first);

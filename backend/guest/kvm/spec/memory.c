@@ -24,6 +24,7 @@ static void split_memory_over_cells(xmlNode *domain, const GuestSpec *spec)
     gint64 unit = MAX(guest_spec_hugepage_size(spec), MIB), left = spec->memory, count = 0;
     XML_EACH (cell, domain, "cpu/numa/cell")
         count++;
+
     XML_EACH (cell, domain, "cpu/numa/cell") {
         gint64 share = count > 1 ? left / count / unit * unit : left;
         kvm_edit_set_attr(cell, "memory", KVM_DECIMAL(share / 1024));
@@ -42,6 +43,7 @@ void kvm_numa_cells_write(xmlNode *domain, const GuestSpec *old, const GuestSpec
         create_numa_cells(domain, spec);
     if (!anew && spec->memory == old->memory)
         return;
+
     /* Drop DIMMs, which a snapshot or backup of the running VM may have put into the
      * definition. */
     if (old->hotplug)
@@ -93,6 +95,7 @@ void kvm_memory_backing_write(xmlNode *domain, const GuestSpec *old, const Guest
     if (has_shared_directory(old) == has_shared_directory(spec) &&
         !old->hugepages == !spec->hugepages)
         return;
+
     xmlNode *backing = kvm_edit_ensure_element(domain, "memoryBacking");
     if (kvm_edit_find_element(domain, "devices/filesystem/driver[@type=virtiofs]") ||
         (has_shared_directory(spec) && !has_shared_directory(old)))
@@ -100,6 +103,7 @@ void kvm_memory_backing_write(xmlNode *domain, const GuestSpec *old, const Guest
     else if (has_shared_directory(old) && !has_shared_directory(spec) &&
              !kvm_edit_find_element(domain, "devices/interface[@type=vhostuser]"))
         kvm_edit_remove_children(backing, "access", NULL, NULL);
+
     if (spec->hugepages || !kvm_edit_find_element(backing, "access[@mode=shared]"))
         kvm_edit_remove_children(backing, "source", "type", "memfd");
     else if (!kvm_xml_child(backing, "source"))

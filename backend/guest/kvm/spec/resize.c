@@ -23,6 +23,7 @@ static void write_dimm_slots(xmlNode *domain, const GuestSpec *old, const GuestS
     if (has_dimm_slots(old) == has_dimm_slots(spec) &&
         (!has_dimm_slots(spec) || old->memory == spec->memory))
         return;
+
     kvm_edit_remove_xml_node(kvm_edit_find_element(domain, "maxMemory"));
     if (!has_dimm_slots(spec) && !kvm_edit_find_element(domain, "devices/memory"))
         return;
@@ -42,6 +43,7 @@ static void write_hotpluggable_vcpus(xmlNode *domain, const GuestSpec *old,
         all == guest_spec_count_vcpus(old, TRUE) &&
         plugged == guest_spec_count_vcpus(old, FALSE))
         return;
+
     kvm_edit_remove_xml_node(kvm_edit_find_element(domain, "vcpus"));
     for (int i = 0; wanted && i < MIN(all, VCPUS_MAX); i++)
         (void)kvm_edit_add_element(kvm_edit_ensure_element(domain, "vcpus"), "vcpu", "id",
@@ -93,6 +95,7 @@ static gboolean add_dimm(KvmDomain *domain, xmlNode *live, gint64 bytes, GError 
         cells++;
     XML_EACH (dimm, live, "devices/memory")
         dimms++;
+
     g_autofree char *text =
         g_strdup_printf("<memory model='dimm'><target><size unit='KiB'>%" G_GINT64_FORMAT
                         "</size><node>%d</node></target></memory>",
@@ -108,6 +111,7 @@ static gboolean remove_dimm(KvmDomain *domain, xmlNode *dimm, const Job *job, GE
     Waiter waiter = waiter_with_retry_timeout(job, UNPLUG_SECONDS, POLL_US);
     if (virDomainDetachDeviceFlags(domain, text, VIR_DOMAIN_AFFECT_LIVE) != 0)
         return kvm_fail(error, "libvirt cannot remove a DIMM");
+
     while (get_memory_bytes(domain) == before)
         if (!wait_before_retry(&waiter))
             return wait_fail(&waiter, error, "the guest OS did not release a DIMM");
@@ -168,6 +172,7 @@ static gboolean resize_vcpus(KvmDomain *domain, int wanted, gboolean emulated, c
      * counting it. */
     if (emulated && wanted < get_live_vcpus(domain))
         return wire_fail(error, WIRE_ERROR_STATE, "a vCPU cannot be unplugged without KVM");
+
     for (int now; (now = get_live_vcpus(domain)) != wanted;) {
         Waiter waiter = waiter_with_retry_timeout(job, UNPLUG_SECONDS, POLL_US);
         if (now < 0 || (virDomainSetVcpusFlags(domain, (unsigned)MAX(wanted, now - 1),
@@ -193,10 +198,14 @@ gboolean kvm_resize_cpu_and_memory(KvmDomain *domain, const GuestSpec *old,
         vcpus != guest_spec_count_vcpus(old, FALSE) &&
         most == guest_spec_count_vcpus(spec, TRUE))
         (void)resize_vcpus(domain, (int)vcpus, old->emulated, job, &failure);
+
     if (guest_spec_can_hotplug(old, "memory") && guest_spec_can_hotplug(spec, "memory") &&
         spec->memory != old->memory)
         (void)resize_memory(domain, spec->memory, job, failure ? NULL : &failure);
-    return !failure ||
-           wire_fail_field(error, WIRE_ERROR_STATE, "hotplug",
-                           "cannot resize the running vm %s: %s", old->name, failure->message);
+
+    if (failure)
+        return wire_fail_field(error, WIRE_ERROR_STATE, "hotplug",
+                               "cannot resize the running vm %s: %s", old->name,
+                               failure->message);
+    return TRUE;
 }

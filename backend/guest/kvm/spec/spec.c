@@ -62,6 +62,7 @@ static void write_cpu_topology(xmlNode *domain, const GuestSpec *spec)
 {
     gint64 sockets = CLAMP(spec->sockets, 1, 4096), cores = CLAMP(spec->cores, 1, 4096);
     gint64 threads = CLAMP(spec->threads, 1, 4096);
+
     xmlNode *topology = kvm_edit_ensure_element(domain, "cpu/topology");
     kvm_edit_set_attr(topology, "sockets", KVM_DECIMAL(sockets));
     kvm_edit_set_attr(topology, "cores", KVM_DECIMAL(cores));
@@ -87,6 +88,7 @@ static void write_cpu_model_and_flags(xmlNode *domain, const GuestSpec *spec)
 {
     g_auto(GStrv) flags = g_strsplit(spec->cpu_flags ? spec->cpu_flags : "", " ", -1);
     kvm_cpu_set_type(domain, spec->cpu ? spec->cpu : "qemu64");
+
     xmlNode *cpu = kvm_edit_find_element(domain, "cpu");
     for (char **flag = flags; *flag && **flag; flag++) {
         if (g_str_has_prefix(*flag + 1, "hv-")) /* handled by kvm_hv_flags_and_x_vga_write() */
@@ -151,6 +153,7 @@ static void write_windows_features(xmlNode *domain, const GuestSpec *spec)
                                         "synic",   "stimer", "tlbflush",  "ipi"};
     if (!spec->ostype || !g_str_has_prefix(spec->ostype, "win") || spec->emulated)
         return;
+
     xmlNode *hyperv = kvm_edit_ensure_element(domain, "features/hyperv");
     for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
         kvm_edit_set_attr(kvm_edit_ensure_element(hyperv, names[i]), "state", "on");
@@ -200,6 +203,7 @@ static void write_machine_type_and_buses(xmlNode *domain, const GuestSpec *spec)
 {
     xmlNode *devices = kvm_edit_ensure_element(domain, "devices");
     write_machine_type(domain, spec);
+
     kvm_edit_remove_children(devices, "controller", "type", "pci");
     kvm_edit_remove_children(devices, "controller", "type", "ide");
     if (g_strcmp0(spec->machine, "q35") == 0)
@@ -207,6 +211,7 @@ static void write_machine_type_and_buses(xmlNode *domain, const GuestSpec *spec)
     kvm_edit_remove_children(devices, "watchdog", "model", "itco");
     for (xmlNode *one = xmlFirstElementChild(devices); one; one = xmlNextElementSibling(one))
         kvm_edit_remove_children(one, "address", "type", "pci");
+
     for (int port = 0; g_strcmp0(spec->machine, "q35") == 0 && port <= ROOT_PORTS; port++)
         (void)kvm_edit_add_element(devices, "controller", "type", "pci", "model",
                                    port ? "pcie-root-port" : "pcie-root", NULL);
@@ -233,6 +238,7 @@ static void write_secureboot(xmlNode *domain, const GuestSpec *spec)
     const char *enabled = spec->secureboot ? "yes" : "no";
     if (g_strcmp0(spec->bios, "ovmf") != 0)
         return;
+
     kvm_edit_set_attr(os, "firmware", "efi");
     g_autofree char *old = kvm_xml_nvram_path(domain->doc, spec->name);
     g_autofree char *directory = old ? g_path_get_dirname(old) : NULL;
@@ -241,6 +247,7 @@ static void write_secureboot(xmlNode *domain, const GuestSpec *spec)
     if (old)
         kvm_edit_set_text(os, "nvram", "%s/%s_VARS-%08x.fd", directory, spec->name,
                           g_random_int());
+
     xmlNode *firmware = kvm_edit_ensure_element(os, "firmware");
     kvm_edit_remove_children(firmware, "feature", NULL, NULL);
     (void)kvm_edit_add_element(firmware, "feature", "enabled", enabled, "name", "secure-boot",
@@ -296,6 +303,7 @@ static void write_scsi_controller(xmlNode *domain, const GuestSpec *spec)
         kvm_edit_set_attr(one, "model", spec->scsi_controller);
         kvm_edit_remove_children(one, "driver", NULL, NULL);
     }
+
     write_iothread(domain, spec);
 }
 
@@ -364,16 +372,19 @@ static void write_serial_ports(xmlNode *domain, const GuestSpec *spec)
         xmlNode *first = kvm_edit_find_element(domain, "devices/serial");
         if (wanted[port] == (one != NULL))
             continue;
+
         first_changed |= (one ? one : next) == first;
         kvm_edit_remove_xml_node(one);
         if (!wanted[port])
             continue;
+
         one = kvm_edit_add_element(kvm_edit_ensure_element(domain, "devices"), "serial", "type",
                                    "pty", NULL);
         (void)kvm_edit_add_element(one, "target", "port", KVM_DECIMAL(port), NULL);
         if (next)
             (void)xmlAddPrevSibling(next, one);
     }
+
     if (first_changed)
         (void)replace_device_in_domain_xml(domain, "console", FALSE);
     if (first_changed && spec->serial)
@@ -473,12 +484,15 @@ static void write_smbios(xmlNode *domain, const GuestSpec *old, const GuestSpec 
 
 static gboolean field_is_stored_in_metadata(const char *name)
 {
-    return guest_field_is_os_setting(name) ||
-           text_is_any(name, "ostype", "remembered", "identity", "cpu_flags", "hotplug",
-                       "hookscript", "config_drive") ||
-           (g_str_has_prefix(name, "smbios_") && !g_str_equal(name, "smbios_uuid")) ||
-           g_str_has_prefix(name, "snippet_") ||
-           text_is_any(strrchr(name, '.'), ".primary", ".mapping", ".id", ".no_backup",
+    if (guest_field_is_os_setting(name) || g_str_has_prefix(name, "snippet_"))
+        return TRUE;
+    if (text_is_any(name, "ostype", "remembered", "identity", "cpu_flags", "hotplug",
+                    "hookscript", "config_drive"))
+        return TRUE;
+    if (g_str_has_prefix(name, "smbios_") && !g_str_equal(name, "smbios_uuid"))
+        return TRUE;
+
+    return text_is_any(strrchr(name, '.'), ".primary", ".mapping", ".id", ".no_backup",
                        ".no_replicate") ||
            text_is_any(guest_field_base_name(name), "trunks", "no_firewall");
 }
@@ -494,9 +508,11 @@ static void write_spec_metadata_xml(xmlNode *domain, const GuestSpec *spec)
     g_autofree char *text = guest_fields_serialize(spec, before, field_is_stored_in_metadata);
     if (g_strcmp0(text, before) == 0)
         return;
+
     kvm_edit_remove_xml_node(find_spec_metadata_element(domain));
     if (!text)
         return;
+
     xmlNode *element =
         kvm_edit_add_element(kvm_edit_ensure_element(domain, "metadata"), "system", NULL);
     xmlSetNs(element, xmlNewNs(element, BAD_CAST SYSTEM_URI, BAD_CAST "inside"));
@@ -577,6 +593,7 @@ GuestSpec *kvm_spec_read(const KvmXml *xml)
     kvm_read_extra_qemu_args(domain, spec);
     guest_fields_deserialize(spec, kvm_xml_get_element_text(find_spec_metadata_element(domain)),
                              field_is_stored_in_metadata);
+
     /* Drop a passthrough mapping recorded under a name that now belongs to an ordinary disk. */
     for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         if (!disk->passthrough)

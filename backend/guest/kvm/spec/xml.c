@@ -12,6 +12,7 @@ KvmXml *kvm_xml_parse(const char *text, size_t length, GError **error)
     if (length > KVM_XML_MAX)
         return wire_fail_null(error, WIRE_ERROR_LIMIT, "the domain's XML is over %u MiB",
                               KVM_XML_MAX >> 20);
+
     xmlDoc *xml = xmlReadMemory(text, (int)length, NULL, NULL,
                                 XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING |
                                     XML_PARSE_NOBLANKS | XML_PARSE_NOCDATA | XML_PARSE_COMPACT);
@@ -107,6 +108,7 @@ KvmXmlSummary kvm_xml_summary(const KvmXml *xml)
          kvm_xml_parse_number(kvm_xml_get_element_text(vcpu), &count)) &&
         count <= G_MAXUINT16)
         brief.vcpus = (int)count;
+
     (void)kvm_xml_get_size_in_bytes(kvm_xml_child(root, "memory"), &brief.memory_max);
     brief.agent = kvm_xml_has_attribute(
         kvm_edit_find_element(root, KVM_AGENT_CHANNEL "/target"), "state", "connected");
@@ -118,6 +120,7 @@ GStrv kvm_xml_possible_nvram_paths(const KvmXml *xml, const char *name)
     static const char *const endings[] = {"_VARS.fd", "_VARS.qcow2"};
     const xmlNode *os = kvm_xml_child(kvm_xml_root(xml), "os");
     const char *path = kvm_xml_text_at(os, "nvram");
+
     GStrv paths = g_new0(char *, G_N_ELEMENTS(endings) + 1);
     if (path)
         paths[0] = g_strdup(path);
