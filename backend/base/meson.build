@@ -1,3 +1,7 @@
+# Only the agent's programs read mounts. The linker drops libmount from those that do not.
+mounts_sources = build_agent ? ['mounts.c'] : []
+libmount = build_agent ? [dependency('mount', version: '>=2.38')] : []
+
 # What every program uses: errors, I/O, text, progress, and running other programs.
 base_lib = static_library('base',
   'bytes.c',
@@ -6,7 +10,6 @@ base_lib = static_library('base',
   'io.c',
   'job.c',
   'lock.c',
-  'mounts.c',
   'parallel.c',
   'proc.c',
   'program.c',
@@ -18,4 +21,5 @@ base_lib = static_library('base',
   'text.c',
   'text_file.c',
   'wait.c',
-  include_directories: root_inc, dependencies: [glib, jansson], pic: true)
+  mounts_sources,
+  include_directories: root_inc, dependencies: [glib, jansson, libmount], pic: true)

@@ -1,6 +1,6 @@
-/* base/mounts - the mount table, from proc_pid_mountinfo(5).
+/* base/mounts - the mount table, from proc_pid_mountinfo(5), and fstab(5). Uses libmount.
  *
- * Reading it touches no file system, so it cannot hang.
+ * Reading them touches no file system, so it cannot hang. Paths and tags are not resolved.
  */
 #pragma once
 
@@ -26,6 +26,18 @@ typedef struct {
 GPtrArray *mounts_read(GError **error);
 /* Like mounts_read(), from the file's text. Malformed lines are skipped. */
 GPtrArray *mounts_parse(const char *text);
+
+/* Escapes are resolved as in Mount; quotes stay. No member is NULL. */
+typedef struct {
+    char *source;  /* a device, UUID=..., server:/export, ... */
+    char *path;    /* the mount point; "none" or "swap" for swap */
+    char *type;    /* "auto" if the line has none */
+    char *options; /* separated by commas; may be empty */
+} FstabEntry;
+
+/* Returns the entries in the text of an fstab as a new array of FstabEntry, in their order.
+ * Lines without a mount point are skipped. NULL is an empty text. */
+GPtrArray *mounts_parse_fstab(const char *text);
 
 /* Whether something is mounted on path. Follows no link, and can hang on a dead server. */
 gboolean mounts_is_mount_point(const char *path);

@@ -25,20 +25,18 @@ char *disk_fstab_read(const char *path, GError **error)
     return wire_fail_null(error, WIRE_ERROR_STORAGE, "%s", failure->message);
 }
 
-/* Returns the field at index, without quotes and escapes, or "" for a comment line. */
-static char *get_fstab_field(const char *line, int index)
+/* Like mounts_parse_fstab(), without the quotes of tags such as UUID="...". */
+static GPtrArray *parse_unquoted(const char *text)
 {
-    const char *at = line + strspn(line, " \t");
-    if (*at == '#')
-        return g_strdup("");
-    for (; index > 0; index--) {
-        at += strcspn(at, " \t");
-        at += strspn(at, " \t");
-    }
-    GString *field = g_string_new_len(at, (gssize)strcspn(at, " \t"));
-    (void)g_string_replace(field, "\\040", " ", 0);
-    (void)g_string_replace(field, "\"", "", 0);
-    return g_string_free(field, FALSE);
+    g_autoptr(GString) plain = g_string_new(text);
+    (void)g_string_replace(plain, "\"", "", 0);
+    return mounts_parse_fstab(plain->str);
+}
+
+/* Returns the UUID by which the entry names its device, or NULL. */
+static const char *get_source_uuid(const FstabEntry *entry)
+{
+    return g_str_has_prefix(entry->source, "UUID=") ? entry->source + strlen("UUID=") : NULL;
 }
 
 static gboolean fstab_source_matches_device(const char *source, const json_t *device)
@@ -56,11 +54,10 @@ static gboolean fstab_source_matches_device(const char *source, const json_t *de
 
 char *disk_fstab_find_mount_point(const char *text, const json_t *device)
 {
-    SPLIT_EACH (line, text, "\n") {
-        g_autofree char *source = get_fstab_field(line, 0);
-        if (fstab_source_matches_device(source, device))
-            return get_fstab_field(line, 1);
-    }
+    g_autoptr(GPtrArray) entries = parse_unquoted(text);
+    PTR_EACH (const FstabEntry, entry, entries)
+        if (fstab_source_matches_device(entry->source, device))
+            return g_strdup(entry->path);
     return NULL;
 }
 
@@ -79,16 +76,18 @@ static gboolean crypttab_path_refers_to_device(const char *place, const json_t *
 
 char *disk_crypttab_find_volume(const char *text, const json_t *device)
 {
-    SPLIT_EACH (line, text, "\n") {
-        g_autofree char *source = get_fstab_field(line, 1), *key = get_fstab_field(line, 2),
-                        *options = get_fstab_field(line, 3);
+    g_autoptr(GPtrArray) entries = parse_unquoted(text);
+    PTR_EACH (const FstabEntry, entry, entries) {
+        /* crypttab has the syntax of fstab, with other meanings for the first three fields. */
+        const char *volume = entry->source, *source = entry->path, *key = entry->type;
+
         gboolean needed = fstab_source_matches_device(source, device) ||
                           crypttab_path_refers_to_device(key, device);
-        SPLIT_EACH (option, options, ",")
+        SPLIT_EACH (option, entry->options, ",")
             needed |= g_str_has_prefix(option, "header=") &&
                       crypttab_path_refers_to_device(option + strlen("header="), device);
         if (needed)
-            return get_fstab_field(line, 0);
+            return g_strdup(volume);
     }
     return NULL;
 }
@@ -96,21 +95,20 @@ char *disk_crypttab_find_volume(const char *text, const json_t *device)
 json_t *disk_fstab_list_managed(const char *text)
 {
     json_t *own = json_object();
-    SPLIT_EACH (line, text, "\n") {
-        g_autofree char *source = get_fstab_field(line, 0), *place = get_fstab_field(line, 1),
-                        *options = get_fstab_field(line, 3);
-        if (g_str_has_prefix(source, "UUID=") &&
-            g_uuid_string_is_valid(source + strlen("UUID=")) && g_str_equal(options, OPTIONS))
-            json_object_set_new(own, place, json_string(source + strlen("UUID=")));
+    g_autoptr(GPtrArray) entries = parse_unquoted(text);
+    PTR_EACH (const FstabEntry, entry, entries) {
+        const char *uuid = get_source_uuid(entry);
+        if (uuid && g_uuid_string_is_valid(uuid) && g_str_equal(entry->options, OPTIONS))
+            json_object_set_new(own, entry->path, json_string(uuid));
     }
     return own;
 }
 
 gboolean disk_fstab_has_mount_point(const char *text, const char *place)
 {
-    SPLIT_EACH (line, text, "\n") {
-        g_autofree char *field = get_fstab_field(line, 1);
-        g_autofree char *clean = g_canonicalize_filename(field, "/");
+    g_autoptr(GPtrArray) entries = parse_unquoted(text);
+    PTR_EACH (const FstabEntry, entry, entries) {
+        g_autofree char *clean = g_canonicalize_filename(entry->path, "/");
         if (g_str_equal(clean, place))
             return TRUE;
     }
@@ -122,23 +120,30 @@ gboolean disk_path_is_at_or_below(const char *path, const char *top)
     return g_str_has_prefix(path, top) && strchr("/", path[strlen(top)]);
 }
 
+static gboolean is_entry_of_mount(const FstabEntry *entry, const char *uuid, const char *place)
+{
+    return uuid && g_strcmp0(get_source_uuid(entry), uuid) == 0 &&
+           g_str_equal(entry->path, place);
+}
+
 static gboolean is_line_of_mount(const char *line, const char *uuid, const char *place)
 {
-    g_autofree char *source = get_fstab_field(line, 0), *target = get_fstab_field(line, 1);
-    return g_str_has_prefix(source, "UUID=") &&
-           g_strcmp0(source + strlen("UUID="), uuid) == 0 && g_str_equal(target, place);
+    g_autoptr(GPtrArray) entries = parse_unquoted(line);
+    return entries->len > 0 && is_entry_of_mount(entries->pdata[0], uuid, place);
 }
 
 char *disk_fstab_find_dependent_mount(const char *text, const char *uuid, const char *place)
 {
-    SPLIT_EACH (line, text, "\n") {
-        g_autofree char *source = get_fstab_field(line, 0), *field = get_fstab_field(line, 1);
-        g_autofree char *target = g_canonicalize_filename(field, "/");
-        if (!is_line_of_mount(line, uuid, place) &&
-            (disk_path_is_at_or_below(source, place) ||
-             disk_path_is_at_or_below(target, place) ||
-             (uuid && *uuid && g_str_has_suffix(source, uuid))))
-            return g_steal_pointer(&field);
+    g_autoptr(GPtrArray) entries = parse_unquoted(text);
+    PTR_EACH (const FstabEntry, entry, entries) {
+        if (is_entry_of_mount(entry, uuid, place))
+            continue;
+
+        g_autofree char *target = g_canonicalize_filename(entry->path, "/");
+        const gboolean same_device = uuid && *uuid && g_str_has_suffix(entry->source, uuid);
+        if (same_device || disk_path_is_at_or_below(entry->source, place) ||
+            disk_path_is_at_or_below(target, place))
+            return g_strdup(entry->path);
     }
     return NULL;
 }

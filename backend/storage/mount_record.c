@@ -2,12 +2,11 @@
 
 #include "backend/base/error.h"
 #include "backend/base/io.h"
+#include "backend/base/mounts.h"
 #include "backend/base/text.h"
 #include "backend/wire/message.h"
 
 #include <fcntl.h>
-#include <mntent.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -53,17 +52,15 @@ static char *find_fstab_mount_point(const char *path)
 {
     g_autofree char *real = realpath(path, NULL),
                     *directory = g_strconcat(real ? real : path, "/", NULL);
-    FILE *table = setmntent("/etc/fstab", "re");
-    char line[4096], *found = NULL;
-    struct mntent entry;
-    if (!table)
-        return NULL;
-    while (getmntent_r(table, &entry, line, sizeof line)) {
-        g_autofree char *point = g_build_filename(entry.mnt_dir, "/", NULL);
+    g_autofree char *fstab = io_read_text("/etc/fstab");
+    g_autoptr(GPtrArray) entries = mounts_parse_fstab(fstab);
+
+    char *found = NULL;
+    PTR_EACH (const FstabEntry, entry, entries) {
+        g_autofree char *point = g_build_filename(entry->path, "/", NULL);
         if (g_str_has_prefix(directory, point) && (!found || strlen(point) > strlen(found)))
             text_replace_owned(&found, g_steal_pointer(&point));
     }
-    (void)endmntent(table);
     return found;
 }
 

@@ -18,6 +18,7 @@ if build_agent
     ['backup/backup_key', [backup]],
     ['backup/sha256', [backup]],
     ['backup/backup_kills', [backup]],
+    ['base/mounts', [wire]],
     ['node/outbox', [agent]],
     ['cluster/cluster', [agent]],
     ['cluster/cluster_reconcile', [agent]],

@@ -1,21 +1,20 @@
 #include "backend/import/browse/fstab.h"
 
+#include "backend/base/mounts.h"
+
 #include <string.h>
 
 char *fstab_device_for_mount_point(const char *text, const char *path)
 {
-    g_autoptr(GRegex) regex = g_regex_new("^[ \\t]*(" FSTAB_DEVICE "\\d*)[ \\t]+(/\\S*)",
-                                          G_REGEX_MULTILINE | G_REGEX_RAW, 0, NULL);
-    g_autoptr(GMatchInfo) match = NULL;
+    g_autoptr(GPtrArray) entries = mounts_parse_fstab(text);
     g_autofree char *wanted = g_canonicalize_filename(path, "/");
-    for (g_regex_match(regex, text, 0, &match); g_match_info_matches(match);
-         g_match_info_next(match, NULL)) {
-        g_autofree char *written = g_match_info_fetch(match, 4);
-        g_autoptr(GString) plain = g_string_new(written);
-        (void)g_string_replace(plain, "\\040", " ", 0);
-        g_autofree char *point = g_canonicalize_filename(plain->str, "/");
-        if (g_str_equal(point, wanted))
-            return g_match_info_fetch(match, 1);
+
+    PTR_EACH (const FstabEntry, entry, entries) {
+        g_autofree char *point = g_canonicalize_filename(entry->path, "/");
+        if (*entry->path != '/' || !g_str_equal(point, wanted))
+            continue;
+        if (g_regex_match_simple("^" FSTAB_DEVICE "\\d*\\z", entry->source, G_REGEX_RAW, 0))
+            return g_strdup(entry->source);
     }
     return NULL;
 }
