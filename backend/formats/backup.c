@@ -54,14 +54,17 @@ static gboolean read_efi_or_tpm_drive(RestoreSource *source, const char *drive, 
     g_autofree char *file = g_strconcat(drive, GUEST_BACKUP_IMAGE, NULL);
     if (!backup_reader_has_file(reader, file))
         return TRUE;
+
     g_autoptr(BackupIndex) index = backup_reader_read_index(reader, file, error);
     if (!index)
         return FALSE;
+
     const size_t length = MIN(index->size, PROXMOX_STATE_MAX);
     g_autofree guint8 *data = g_malloc(length);
     g_autoptr(ChunkReader) chunks = chunk_reader_new(reader->session, index);
     if (!chunk_reader_read(chunks, 0, data, length, error))
         return FALSE;
+
     proxmox_load_efi_or_tpm_drive(source, drive, data, length);
     return TRUE;
 }
@@ -88,6 +91,7 @@ static gboolean restore_disk_images(RestoreSource *source, const RestoreSourceRe
 {
     if (!backup_source_read_nvram_tpm(source, error))
         return FALSE;
+
     for (const RestoreSourceTarget *target = read->targets;
          target < read->targets + read->count; target++) {
         g_autoptr(BackupIndex) index =
@@ -116,8 +120,9 @@ void backup_source_set_tar_uid_range(const RestoreSource *source, TarWriter *wri
     const ArchiveIdmap ids = backup_source_is_single_archive(source)
                                  ? (ArchiveIdmap){0}
                                  : container_id_map(source->spec);
-    writer->first_id = archive_idmap_find_root_uid_range(&ids).first;
-    writer->id_count = archive_idmap_find_root_uid_range(&ids).count;
+    const ArchiveIdRange range = archive_idmap_find_root_uid_range(&ids);
+    writer->first_id = range.first;
+    writer->id_count = range.count;
 }
 
 /* Proxmox writes a single stream unless configured to split it in two. */
@@ -131,14 +136,19 @@ gboolean backup_source_open_pxar_readers(const RestoreSource *source, const Gues
     g_autofree char *single = g_strconcat(content, SINGLE_STREAM, NULL);
     Archive *archive = &tree->archive;
     const gboolean split = !backup_reader_has_file(reader, single);
+
     archive->session = reader->session;
     archive->metadata = read_backup_chunk_index(
         source, content, split ? GUEST_BACKUP_METADATA : SINGLE_STREAM, error);
-    if (archive->metadata && split)
+    if (!archive->metadata)
+        return FALSE;
+    if (split) {
         archive->payload =
             read_backup_chunk_index(source, content, GUEST_BACKUP_PAYLOAD, error);
-    if (!archive->metadata || (split && !archive->payload))
-        return FALSE;
+        if (!archive->payload)
+            return FALSE;
+    }
+
     tree->metadata = chunk_reader_new(reader->session, archive->metadata);
     tree->payload = split ? chunk_reader_new(reader->session, archive->payload) : NULL;
     tree->reader = archive_reader_new(tree->metadata, tree->payload);
@@ -165,6 +175,7 @@ static gboolean read_container_volumes(const Source *source, const RestoreSource
     g_autoptr(GPtrArray) paths = g_ptr_array_new_with_free_func(g_free);
     const ArchiveIdmap ids = container_id_map(source->base.spec);
     g_array_set_clear_func(mounts, mount_clear);
+
     for (guint i = 0; i < read->count; i++) {
         const char *path = read->targets[i].directory;
         g_ptr_array_add(paths, g_canonicalize_filename(read->targets[i].disk->path, "/"));
@@ -173,6 +184,7 @@ static gboolean read_container_volumes(const Source *source, const RestoreSource
             return wire_fail_errno(error, WIRE_ERROR_STORAGE, "%s can't be opened", path);
         g_array_append_val(mounts, mount);
     }
+
     for (guint i = 0; i < (source->separate ? read->count : MIN(read->count, 1)); i++) {
         const ArchiveMount *mount = &g_array_index(mounts, ArchiveMount, i);
         ArchiveTarget target = {mount->directory, .foreign = source->foreign,
@@ -182,6 +194,7 @@ static gboolean read_container_volumes(const Source *source, const RestoreSource
             target.mount_count = read->count - 1;
             target.ids = &ids;
         }
+
         g_auto(BackupPxarReaders) tree = {0};
         if (!backup_source_open_pxar_readers(&source->base, read->targets[i].disk, &tree,
                                              error) ||
@@ -224,6 +237,7 @@ static char *find_archive_name_of_volume(const char *definition, const GuestDisk
     proxmox_regex_replace(&text, "^[ \t]*lxc\\.mount\\.entry[ \t]*=[ \t]*[\"'].*", "");
     /* Make bind-mounted devices parse as disks. Only mount options change, never a path. */
     proxmox_regex_replace(&text, "(=[ \t]*/dev/\\S*[ \t]+\\S+[ \t].*create=)file", "\\1dir");
+
     g_autoptr(GuestSpec) saved = guest_driver_of(GUEST_KIND_CT)->read_spec(text, NULL);
     guint index = 0;
     for (const GuestDiskSpec *mount = saved->disks; mount; mount = mount->next, index++)
@@ -243,6 +257,7 @@ static gboolean init_restore_source_from_backup(RestoreSource *source, GuestKind
         json_decref(document);
         return FALSE;
     }
+
     const Document saved = document_of(guest_spec_own_json_ref(spec, document));
     spec->name = guest_spec_strdup(spec, info->name ? info->name : "guest");
     spec->tags = saved.tags;
@@ -252,6 +267,7 @@ static gboolean init_restore_source_from_backup(RestoreSource *source, GuestKind
     spec->is_template = saved.template;
     if (saved.onboot) /* libvirt keeps autostart outside the definition */
         GUEST_SET(spec, onboot, true);
+
     source->facts = document;
     source->firewall = g_strdup(saved.firewall);
     source->native = g_strdup(info->native);
@@ -259,6 +275,7 @@ static gboolean init_restore_source_from_backup(RestoreSource *source, GuestKind
     STRINGS_EACH (pattern, info->excluded_paths)
         restore_source_add_warning(source, "paths that match %s were left out of the backup",
                                    pattern);
+
     for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
         const char *file = disk->name ? wire_get_string(info->disks, disk->name, "") : "";
         if (disk->name && wire_strings_contain(info->excluded_disks, disk->name)) {
@@ -290,17 +307,20 @@ static gboolean open_gantry_backup(Source *source, GuestKind kind, GError **erro
 {
     const BackupReader *reader = source->reader;
     const BackupInfo info = backup_info_from_manifest(reader->manifest);
-    g_autofree char *definition = read_backup_text_blob(
-        reader,
-        source->separate ? GUEST_BACKUP_LXC_SEPARATE : guest_driver_of(kind)->saver->definition,
-        error);
-    g_autofree char *document = read_backup_text_blob(reader, GUEST_BACKUP_DOCUMENT, NULL);
-    if (definition && !document && backup_reader_has_file(reader, GUEST_BACKUP_DOCUMENT))
+    const char *file =
+        source->separate ? GUEST_BACKUP_LXC_SEPARATE : guest_driver_of(kind)->saver->definition;
+    g_autofree char *definition = read_backup_text_blob(reader, file, error);
+    g_autofree char *text = read_backup_text_blob(reader, GUEST_BACKUP_DOCUMENT, NULL);
+    if (!definition)
+        return FALSE;
+
+    if (!text && backup_reader_has_file(reader, GUEST_BACKUP_DOCUMENT))
         restore_source_add_warning(
             &source->base, "the guest's tags, notes and pool are damaged, and left out");
-    return definition && init_restore_source_from_backup(
-                             &source->base, kind, definition, reader->manifest, &info,
-                             document ? json_loads(document, 0, NULL) : NULL, error);
+
+    json_t *document = text ? json_loads(text, 0, NULL) : NULL;
+    return init_restore_source_from_backup(&source->base, kind, definition, reader->manifest,
+                                           &info, document, error);
 }
 
 static gboolean open_proxmox_backup(Source *source, GuestKind kind, const char *group,
@@ -314,6 +334,7 @@ static gboolean open_proxmox_backup(Source *source, GuestKind kind, const char *
     g_autofree ProxmoxDrive *drives = g_new(ProxmoxDrive, json_array_size(files) + 1);
     if (!config)
         return FALSE;
+
     JSON_EACH (entry, files) {
         const char *name = wire_get_string(entry, "filename", "");
         if (!g_str_has_suffix(name, GUEST_BACKUP_IMAGE))
@@ -322,13 +343,16 @@ static gboolean open_proxmox_backup(Source *source, GuestKind kind, const char *
         drives[names->len] = (ProxmoxDrive){drive, (guint64)wire_get_integer(entry, "size", 0)};
         g_ptr_array_add(names, drive);
     }
+
     if (backup_reader_has_file(reader, FIREWALL_BLOB) &&
         !(source->base.firewall = read_backup_text_blob(reader, FIREWALL_BLOB, NULL)))
         restore_source_add_warning(&source->base,
                                    "the guest's firewall rules are damaged, and left out");
-    return proxmox_source_load_config(&source->base, kind, group, config, drives, names->len,
-                                      error) ||
-           wire_fail_prefix(error, "backup %s: ", source->base.name);
+
+    if (!proxmox_source_load_config(&source->base, kind, group, config, drives, names->len,
+                                    error))
+        return wire_fail_prefix(error, "backup %s: ", source->base.name);
+    return TRUE;
 }
 
 /* ---- the RestoreSource interface ---- */
@@ -336,9 +360,9 @@ static gboolean open_proxmox_backup(Source *source, GuestKind kind, const char *
 static gboolean copy_disks_from_backup(RestoreSource *source, const RestoreSourceRead *read,
                                        GError **error)
 {
-    return source->spec->kind == GUEST_KIND_VM
-               ? restore_disk_images(source, read, error)
-               : read_container_volumes((Source *)source, read, error);
+    if (source->spec->kind == GUEST_KIND_VM)
+        return restore_disk_images(source, read, error);
+    return read_container_volumes((Source *)source, read, error);
 }
 
 static void backup_source_clear(RestoreSource *source)
@@ -356,18 +380,26 @@ RestoreSource *backup_open_as_guest_source(BackupStore *store, const char *name,
     Source *source = restore_source_new(sizeof *source, &operations, name);
     g_autoptr(RestoreSource) base = &source->base;
     g_autofree char *group = g_path_get_dirname(name);
-    if (!(source->reader = backup_reader_open(store, name, job, error)) ||
-        !guest_backup_parse_kind(group, &kind, error))
+
+    source->reader = backup_reader_open(store, name, job, error);
+    if (!source->reader)
         return NULL;
+    if (!guest_backup_parse_kind(group, &kind, error))
+        return NULL;
+
     source->separate = kind == GUEST_KIND_CT &&
                        backup_reader_has_file(source->reader, GUEST_BACKUP_LXC_SEPARATE);
     source->foreign =
         !source->separate &&
         !backup_reader_has_file(source->reader, guest_driver_of(kind)->saver->definition);
-    return (source->foreign ? open_proxmox_backup(source, kind, group, error)
-                            : open_gantry_backup(source, kind, error))
-               ? g_steal_pointer(&base)
-               : NULL;
+
+    if (source->foreign) {
+        if (!open_proxmox_backup(source, kind, group, error))
+            return NULL;
+    } else if (!open_gantry_backup(source, kind, error)) {
+        return NULL;
+    }
+    return g_steal_pointer(&base);
 }
 
 /* content may be NULL. */
@@ -376,10 +408,12 @@ static gboolean add_drive(const GuestBackup *backup, const char *drive, GBytes *
 {
     if (!content)
         return TRUE;
+
     const guint8 *data = g_bytes_get_data(content, NULL);
     g_autofree char *file = g_strconcat(drive, GUEST_BACKUP_IMAGE, NULL);
     g_autoptr(BackupIndex) index =
         backup_index_new_fixed(g_bytes_get_size(content), CHUNK_SIZE);
+
     backup_writer_begin_index(backup->writer, file);
     for (guint i = 0; i < index->count; i++) {
         const size_t length = backup_index_chunk_length(index, i);
@@ -389,6 +423,7 @@ static gboolean add_drive(const GuestBackup *backup, const char *drive, GBytes *
         memcpy(buffer, data + backup_index_chunk_offset(index, i), length);
         chunk_writer_put_chunk(backup->packer, index, i, buffer, length, NULL);
     }
+
     return chunk_writer_flush(backup->packer, error) &&
            backup_writer_add_index(backup->writer, file, index, error);
 }
@@ -401,9 +436,11 @@ gboolean backup_add_proxmox_config(const GuestBackup *backup, GuestKind kind,
     if (!init_restore_source_from_backup(source, kind, backup->definition, manifest,
                                          &backup->info, json_deep_copy(document), error))
         return FALSE;
+
     g_autofree char *group = g_path_get_dirname(backup_writer_get_backup_name(backup->writer));
     g_autofree char *file = g_strconcat(proxmox_config_file_name(kind), ".blob", NULL);
     g_auto(ProxmoxState) state = proxmox_efi_tpm_drives_new(backup->nvram, backup->tpm);
+
     if (backup->nvram && !state.efi)
         job_log(backup->job, "Proxmox VE would restore the VM without its UEFI variables: they "
                              "are not those of OVMF with 4 MiB");
@@ -414,12 +451,19 @@ gboolean backup_add_proxmox_config(const GuestBackup *backup, GuestKind kind,
                      "that it does not have: restore this backup with Gantry, or move the disk "
                      "to SCSI, SATA or VirtIO",
                      disk->name);
+
     proxmox_add_missing_efi_tpm_drives(&state, source->spec);
     g_autofree char *config = proxmox_format_config_for_backup(source, group, &state);
-    return add_drive(backup, PROXMOX_EFI_DRIVE, state.efi, error) &&
-           add_drive(backup, PROXMOX_TPM_DRIVE, state.tpm, error) &&
-           (!source->firewall || !*source->firewall ||
-            backup_writer_add_blob(backup->writer, FIREWALL_BLOB, source->firewall,
-                                   strlen(source->firewall), error)) &&
-           backup_writer_add_blob(backup->writer, file, config, strlen(config), error);
+
+    if (!add_drive(backup, PROXMOX_EFI_DRIVE, state.efi, error))
+        return FALSE;
+    if (!add_drive(backup, PROXMOX_TPM_DRIVE, state.tpm, error))
+        return FALSE;
+
+    const char *firewall = source->firewall;
+    if (firewall && *firewall &&
+        !backup_writer_add_blob(backup->writer, FIREWALL_BLOB, firewall, strlen(firewall),
+                                error))
+        return FALSE;
+    return backup_writer_add_blob(backup->writer, file, config, strlen(config), error);
 }

@@ -34,6 +34,7 @@ BootLayout boot_probe_parse_partitions(const guint8 *head)
     const gboolean gpt = HAS(head + SECTOR, GPT_MAGIC), mbr = HAS(head + MBR_END, "\x55\xaa");
     const guint8 *start = NULL;
     gboolean bios = !gpt && head[0] != 0; /* MBR boot code; cloud images also support UEFI */
+
     for (size_t at = GPT_ENTRIES; gpt && at < BOOT_PROBE_HEAD; at += GPT_ENTRY) {
         bios |= HAS(head + at, BIOS_BOOT_PARTITION) || head[at + GPT_FLAGS] & GPT_BIOS_BOOTABLE;
         if (!start && HAS(head + at, EFI_SYSTEM_PARTITION))
@@ -42,12 +43,17 @@ BootLayout boot_probe_parse_partitions(const guint8 *head)
     for (size_t at = MBR_ENTRIES; mbr && !gpt && !start && at < MBR_END; at += MBR_ENTRY)
         if (head[at + MBR_TYPE] == MBR_EFI)
             start = head + at + MBR_START;
-    return (BootLayout){.efi_offset = start ? SECTOR * bytes_get_le(start, gpt ? 5 : 4) : 0,
-                        .uefi_only = start && !bios,
-                        .large_sectors = !gpt && HAS(head + LARGE_SECTOR, GPT_MAGIC),
-                        .recognized = gpt || mbr || HAS(head, "XFSB") || HAS(head, "LUKS") ||
-                                      HAS(head + SECTOR, "LABELONE") ||
-                                      HAS(head + 1080, "\x53\xef") /* ext4 */};
+
+    const gboolean unpartitioned_volume = HAS(head, "XFSB") || HAS(head, "LUKS") ||
+                                          HAS(head + SECTOR, "LABELONE") ||
+                                          HAS(head + 1080, "\x53\xef") /* ext4 */;
+    BootLayout layout = {.large_sectors = !gpt && HAS(head + LARGE_SECTOR, GPT_MAGIC),
+                         .recognized = gpt || mbr || unpartitioned_volume};
+    if (start) {
+        layout.efi_offset = SECTOR * bytes_get_le(start, gpt ? 5 : 4);
+        layout.uefi_only = !bios;
+    }
+    return layout;
 }
 
 typedef struct {
@@ -82,12 +88,14 @@ static void scan_fat_entry(Fat *fat, const guint8 *entry, const char *parent, gu
 {
     if (!g_ascii_isalnum(entry[0]) || entry[FAT_ATTRIBUTES] & FAT_LABEL) /* or long-name part */
         return;
+
     g_autofree char *stem = g_strchomp(g_strndup((const char *)entry, 8)),
                     *extension = g_strchomp(g_strndup((const char *)entry + 8, 3));
     g_autofree char *path =
         g_strconcat(parent, "\\", stem, *extension ? "." : "", extension, NULL);
     const guint64 high = fat->bits == 32 ? bytes_get_le(entry + 20, 2) : 0,
                   cluster = high << 16 | bytes_get_le(entry + 26, 2);
+
     if (!(entry[FAT_ATTRIBUTES] & FAT_DIRECTORY))
         g_ptr_array_add(fat->files, g_steal_pointer(&path));
     else if (cluster >= 2 && depth < DEPTH_MAX && g_str_has_prefix(path, "\\EFI"))
@@ -116,11 +124,13 @@ static void list_fat_files(Fat *fat, guint64 offset)
     guint8 boot[SECTOR];
     if (!read_fat_volume_bytes(fat, offset, boot, sizeof boot))
         return;
+
     const guint64 sector = bytes_get_le(boot + 11, 2), short_table = bytes_get_le(boot + 22, 2),
                   sectors = MAX(bytes_get_le(boot + 19, 2), bytes_get_le(boot + 32, 4));
     fat->cluster_size = sector * boot[13];
     if (!fat->cluster_size)
         return;
+
     fat->table = offset + sector * bytes_get_le(boot + 14, 2);
     fat->root = fat->table +
                 sector * boot[16] * (short_table ? short_table : bytes_get_le(boot + 36, 4));
@@ -129,6 +139,7 @@ static void list_fat_files(Fat *fat, guint64 offset)
     fat->bits = 32;
     if (short_table)
         fat->bits = fat->clusters < FAT12_CLUSTERS ? 12 : 16;
+
     list_directory(fat, short_table ? 0 : bytes_get_le(boot + 44, 4), "", 0);
 }
 
@@ -137,10 +148,12 @@ char *boot_probe_find_efi_loader(BootProbeRead read, gpointer user, guint64 efi_
     /* In order of preference: with Secure Boot, GRUB starts only through shim. */
     static const char *const loaders[] = {"SHIM(X64)?", "BOOTMGFW", "GRUB(X64)?", "SYSTEM~1",
                                           "LOADER"};
+
     g_autoptr(GPtrArray) files = g_ptr_array_new_with_free_func(g_free);
     list_fat_files(&(Fat){read, user, .files = files}, efi_offset);
     if (g_ptr_array_find_with_equal_func(files, "\\EFI\\BOOT\\BOOTX64.EFI", g_str_equal, NULL))
         return NULL;
+
     for (size_t i = 0; i < G_N_ELEMENTS(loaders); i++) {
         g_autofree char *pattern = g_strdup_printf("^\\\\EFI[ -~]*\\\\%s\\.EFI\\z", loaders[i]);
         PTR_EACH (const char, file, files)

@@ -48,6 +48,7 @@ static gboolean name_matches(const Variable *variable, const char *guid, const c
     if (variable->name_length != 2 * (strlen(form) + 1) ||
         memcmp(variable->guid, guid, GUID_SIZE) != 0)
         return FALSE;
+
     for (size_t i = 0; i <= strlen(form); i++) {
         const char letter = (char)variable->name[2 * i];
         if (variable->name[2 * i + 1] ||
@@ -65,6 +66,7 @@ static void collect_boot_variable(GArray *variables, Variable variable)
         !name_matches(&variable, SHIM_GUID, "MokList") &&
         !name_matches(&variable, SHIM_GUID, "MokListX"))
         return;
+
     for (guint i = variables->len; i-- > 0;)
         if (is_same_efi_variable(&g_array_index(variables, Variable, i), &variable))
             g_array_remove_index(variables, i);
@@ -81,6 +83,7 @@ static void read_vmware_efi_variables(const guint8 *at, size_t left, GArray *var
                      name = bytes_get_le(at + RECORD_NAME_LENGTH, 4);
         if (length > left - RECORD_NAME || name > length)
             return;
+
         collect_boot_variable(
             variables, (Variable){at, at + RECORD_NAME, at + RECORD_NAME + name, name,
                                   length - name, bytes_get_le(at + RECORD_ATTRIBUTES, 4)});
@@ -96,10 +99,12 @@ static void append_uefi_variable_record(GByteArray *records, const Variable *var
     if (!data->len ||
         records->len + RECORD_NAME + variable->name_length + data->len > EFI_BOOT_MAX)
         return;
+
     memcpy(head, variable->guid, GUID_SIZE);
     bytes_put_le(head + RECORD_ATTRIBUTES, 4, variable->attributes);
     bytes_put_le(head + RECORD_LENGTH, 4, variable->name_length + data->len);
     bytes_put_le(head + RECORD_NAME_LENGTH, 4, variable->name_length);
+
     g_byte_array_append(records, head, sizeof head);
     g_byte_array_append(records, variable->name, (guint)variable->name_length);
     g_byte_array_append(records, data->data, data->len);
@@ -130,10 +135,12 @@ static size_t read_efi_variable(const guint8 *store, size_t at, size_t end, Vari
     const guint8 *slot = store + at;
     if (at + SLOT_NAME > end || bytes_get_le(slot, 2) != SLOT_START)
         return 0;
+
     const size_t name = bytes_get_le(slot + SLOT_NAME_LENGTH, 4),
                  length = bytes_get_le(slot + SLOT_DATA_LENGTH, 4);
     if (efi_variable_record_size(name, length) > end - at)
         return 0;
+
     *variable = (Variable){slot + SLOT_GUID,
                            slot + SLOT_NAME,
                            slot + SLOT_NAME + name,
@@ -150,8 +157,10 @@ static gboolean write_efi_variable(guint8 *store, size_t at, size_t end,
     for (size_t size; (size = read_efi_variable(store, at, end, &old)); at += size)
         if (is_same_efi_variable(&old, variable))
             store[at + SLOT_STATE] &= SLOT_DELETED;
+
     if (at + efi_variable_record_size(variable->name_length, variable->length) > end)
         return FALSE;
+
     guint8 *slot = memset(store + at, 0, SLOT_NAME);
     bytes_put_le(slot, 2, SLOT_START);
     slot[SLOT_STATE] = SLOT_ADDED;
@@ -177,12 +186,14 @@ static void shorten_device_path(const Variable *entry, GByteArray *shorter)
         path += 2;
     if ((path += 2) > entry->length)
         return;
+
     const size_t end = path + bytes_get_le(data + ENTRY_PATH_LENGTH, 2);
     for (size_t node = path; end <= entry->length && node + NODE_HEAD <= end;
          node += MAX(bytes_get_le(data + node + 2, 2), NODE_HEAD)) {
         const gboolean is_bare_file = node == path && data[node + 1] == MEDIA_FILE;
         if (data[node] != NODE_MEDIA || (data[node + 1] != MEDIA_PARTITION && !is_bare_file))
             continue;
+
         g_byte_array_append(shorter, data, (guint)path);
         g_byte_array_append(shorter, data + node, (guint)(entry->length - node));
         bytes_put_le(shorter->data + ENTRY_PATH_LENGTH, 2, end - node);
@@ -203,6 +214,7 @@ static GBytes *serialize_uefi_boot_variables(const GArray *variables)
     GByteArray *records = g_byte_array_new();
     g_autofree guint8 *taken = g_malloc0(G_MAXUINT16 + 1);
     const Variable *order = NULL;
+
     ARRAY_EACH (const Variable, variable, variables) {
         g_autoptr(GByteArray) data = g_byte_array_new();
         if (name_matches(variable, GLOBAL_GUID, "BootOrder")) {
@@ -215,6 +227,7 @@ static GBytes *serialize_uefi_boot_variables(const GArray *variables)
         }
         append_uefi_variable_record(records, variable, data);
     }
+
     g_autoptr(GByteArray) numbers = g_byte_array_new();
     for (size_t at = 0; order && at + 2 <= order->length; at += 2)
         if (taken[bytes_get_le(order->data + at, 2)])
@@ -230,6 +243,7 @@ GBytes *efi_boot_read_variables(GBytes *store)
     const guint8 *bytes = g_bytes_get_data(store, &size);
     g_autoptr(GArray) variables = g_array_new(FALSE, FALSE, sizeof(Variable));
     size_t at, end;
+
     if (find_uefi_variable_area(bytes, size, &at, &end)) {
         Variable variable;
         for (size_t length; (length = read_efi_variable(bytes, at, end, &variable));
@@ -238,10 +252,12 @@ GBytes *efi_boot_read_variables(GBytes *store)
                 collect_boot_variable(variables, variable);
         return serialize_uefi_boot_variables(variables);
     }
+
     const guint8 *head = size ? memmem(bytes, size, "VMWNVRAM", strlen("VMWNVRAM")) : NULL;
     const size_t left = head ? size - (size_t)(head - bytes) : 0;
     if (left < VMWARE_FIRST)
         return NULL;
+
     end = CLAMP(bytes_get_le(head + VMWARE_LENGTH, 4), VMWARE_FIRST, left);
     read_vmware_efi_variables(head + VMWARE_FIRST, end - VMWARE_FIRST, variables);
     return serialize_uefi_boot_variables(variables);
@@ -284,10 +300,12 @@ GBytes *efi_boot_entry_new(const char *loader)
     const size_t length = NODE_HEAD + 2 * (strlen(loader) + 1);
     g_autoptr(GByteArray) entry = g_byte_array_new(), order = g_byte_array_new();
     GByteArray *records = g_byte_array_new();
+
     bytes_put_le(head + ENTRY_PATH_LENGTH, 2, length + sizeof end_node);
     bytes_put_le(node + 2, 2, length);
     append_utf16(g_byte_array_append(entry, head, sizeof head), "Imported system");
     append_utf16(g_byte_array_append(entry, node, sizeof node), loader);
+
     add_efi_global_variable(records, "Boot0080",
                             g_byte_array_append(entry, end_node, sizeof end_node));
     add_efi_global_variable(records, "BootOrder",
@@ -303,6 +321,7 @@ GBytes *efi_boot_write_variables(GBytes *store, GBytes *records)
     size_t first, end;
     if (!find_uefi_variable_area(bytes, size, &first, &end))
         return NULL;
+
     read_vmware_efi_variables(g_bytes_get_data(records, NULL), g_bytes_get_size(records),
                               variables);
     ARRAY_EACH (const Variable, variable, variables)

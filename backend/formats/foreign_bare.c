@@ -40,6 +40,7 @@ static void refuse_image_with_newer_snapshots(RestoreSource *source, const Impor
     g_autofree char *shown = wire_text_sanitize(name, -1, FALSE);
     const char *stem = parts && parts[0] ? parts[0] : name, *remedy = NULL;
     const guint deltas = count_matching_names(names, stem, "-\\d{6}\\.vmdk");
+
     if (disk->layers > 1 && deltas >= disk->layers)
         restore_source_add_warning(
             source,
@@ -54,6 +55,7 @@ static void refuse_image_with_newer_snapshots(RestoreSource *source, const Impor
         remedy = "merge them with 'qemu-img convert'";
     else if (!g_str_equal(disk->format, "raw") && has_virtualbox_snapshots(file))
         remedy = "export the VM as an OVA in VirtualBox";
+
     if (remedy)
         text_array_add_printf(source->refusals,
                               "%s has snapshots beside it, and lacks what was written "
@@ -67,6 +69,7 @@ static void check_files_next_to_image(RestoreSource *source, const ImportFile *f
 {
     g_auto(GStrv) names = import_file_list_siblings(file);
     g_autofree char *shown = wire_text_sanitize(file->name, -1, FALSE);
+
     refuse_image_with_newer_snapshots(source, file, disk, names);
     if (g_str_equal(disk->format, "raw") && regex_search_nocase("-f\\d{3}\\.vmdk$", file->name))
         text_array_add_printf(source->refusals,
@@ -102,6 +105,7 @@ static gboolean check_not_metadata_file(const char *name, GError **error)
         {"\\.(vmxf|vmsd|vmsn|vmss|vmem|nvram)$", "a VMware VM's metadata or state",
          "import the .vmx file"},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(known); i++)
         if (regex_search_nocase(known[i].pattern, name))
             return wire_fail(error, WIRE_ERROR_PARSE, "%s holds %s, not a disk: %s", name,
@@ -114,10 +118,12 @@ static RestoreSource *open_disk(const ImportSourceRef *from, const char *id, con
 {
     if (!check_not_metadata_file(from->file->name, error))
         return NULL;
+
     ForeignVm *vm = foreign_vm_new(from->file->name);
     g_autoptr(RestoreSource) source = &vm->base;
     GuestSpec *spec = source->spec;
     g_autofree char *name = g_path_get_basename(from->file->name);
+
     /* KVM's image formats imply virtio drivers. Others get SATA, which every OS supports. */
     const gboolean foreign = regex_search_nocase("\\.(vmdk|a?vhdx?|vpc|vdi)(\\.\\w+)?$", name);
     const GuestDiskSpec *disk =
@@ -125,13 +131,16 @@ static RestoreSource *open_disk(const ImportSourceRef *from, const char *id, con
                             from->file, 0, job, error);
     if (!disk)
         return NULL;
+
     check_files_next_to_image(source, from->file, foreign_vm_find_disk(source, disk));
     guest_spec_add_nic(spec, 0)->model = foreign ? "e1000e" : "virtio";
+
     g_auto(GStrv) stem = g_regex_split_simple("(?<=.)(?:-flat)?(?:\\.[a-z][a-z0-9]{1,4}){1,2}$",
                                               name, G_REGEX_CASELESS | G_REGEX_RAW, 0);
     spec->name = guest_spec_strdup(spec, stem && stem[0] ? stem[0] : name);
     spec->ostype = foreign ? "other" : "l26";
     foreign_vm_guess_firmware(vm);
+
     restore_source_log_config_change(
         source, "a disk image does not describe its VM, so the hardware is a guess: "
                 "change it with --set, as in --set bios=ovmf,bus=sata,memory=4G");

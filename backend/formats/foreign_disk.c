@@ -59,11 +59,17 @@ static gssize byte_reader_read(gpointer user, void *data, size_t length, GError 
 {
     ByteReader *bytes = user;
     gssize got = (gssize)MIN(length, bytes->file->size - bytes->at);
-    if (bytes->input && (got = import_input_read(bytes->input, data, length, error)) < 0)
-        g_prefix_error(error, "%s: ", bytes->file->name);
-    if (got < 0 ||
-        (!bytes->input && !import_file_read(bytes->file, bytes->at, data, (size_t)got, error)))
+
+    if (bytes->input) {
+        got = import_input_read(bytes->input, data, length, error);
+        if (got < 0) {
+            g_prefix_error(error, "%s: ", bytes->file->name);
+            return -1;
+        }
+    } else if (!import_file_read(bytes->file, bytes->at, data, (size_t)got, error)) {
         return -1;
+    }
+
     bytes->at += (guint64)got;
     return got;
 }
@@ -79,10 +85,14 @@ static gboolean byte_reader_drain(ByteReader *bytes, int to, const Job *job, GEr
 {
     g_autofree guint8 *piece = g_malloc(VMDK_BATCH);
     g_autofree char *activity = g_strconcat("unpacking ", bytes->file->name, NULL);
+
     for (gssize got = VMDK_BATCH; got == VMDK_BATCH;) {
         job_report_progress(job, -1, activity);
-        if (!job_may_continue(job, error) ||
-            (got = byte_reader_read(bytes, piece, VMDK_BATCH, error)) < 0)
+        if (!job_may_continue(job, error))
+            return FALSE;
+
+        got = byte_reader_read(bytes, piece, VMDK_BATCH, error);
+        if (got < 0)
             return FALSE;
         if (to >= 0 && !io_write_all(to, piece, (size_t)got))
             return wire_fail(error, WIRE_ERROR_STORAGE,
@@ -98,11 +108,15 @@ static gboolean byte_reader_drain(ByteReader *bytes, int to, const Job *job, GEr
 static gboolean read_disk_header(Disk *disk, GError **error)
 {
     g_auto(ByteReader) bytes = {0};
-    const gssize got = bytes_open(&bytes, disk, FALSE, NULL, error)
-                           ? byte_reader_read(&bytes, disk->head, sizeof disk->head, error)
-                           : -1;
-    disk->head_length = (size_t)MAX(got, 0);
-    return got >= 0;
+    disk->head_length = 0;
+    if (!bytes_open(&bytes, disk, FALSE, NULL, error))
+        return FALSE;
+
+    const gssize got = byte_reader_read(&bytes, disk->head, sizeof disk->head, error);
+    if (got < 0)
+        return FALSE;
+    disk->head_length = (size_t)got;
+    return TRUE;
 }
 
 static ImportFile *open_with_qemu(const Disk *disk, GError **error)
@@ -119,15 +133,18 @@ static gboolean validate_image(Disk *disk, StorageImage *image, GError **error)
     const guint64 size = !disk->packed                           ? file->size
                          : disk->head_length < sizeof disk->head ? disk->head_length
                                                                  : FOREIGN_DISK_MAX;
+
     if (disk->packed)
         memcpy(tail, disk->head, sizeof tail);
     else if (size >= sizeof tail &&
              !import_file_read(disk->file, size - sizeof tail, tail, sizeof tail, error))
         return FALSE;
+
     const char *reason = storage_image_validate(
         &(StorageImageFile){disk->head, disk->head_length, tail, size}, image);
-    return !reason ||
-           wire_fail(error, WIRE_ERROR_PARSE, "%s can't be used: %s", file->name, reason);
+    if (reason)
+        return wire_fail(error, WIRE_ERROR_PARSE, "%s can't be used: %s", file->name, reason);
+    return TRUE;
 }
 
 static gboolean measure_compressed_disk(Disk *disk, const Job *job, GError **error)
@@ -136,6 +153,7 @@ static gboolean measure_compressed_disk(Disk *disk, const Job *job, GError **err
     if (disk->kind != RAW)
         return wire_fail(error, WIRE_ERROR_PARSE, "%s is compressed: unpack it first",
                          disk->file->name);
+
     if (!bytes_open(&bytes, disk, disk->file->trusted, NULL, error) ||
         !byte_reader_drain(&bytes, -1, job, error))
         return FALSE;
@@ -149,6 +167,7 @@ static gboolean detect_image_format_and_size(Disk *disk, guint64 capacity, const
     StorageImage image;
     if (!validate_image(disk, &image, error))
         return FALSE;
+
     const gboolean raw = g_str_equal(image.format, "raw"),
                    fixed = g_str_equal(image.format, "vpc") &&
                            memcmp(disk->head, "conectix", strlen("conectix")) != 0;
@@ -156,15 +175,25 @@ static gboolean detect_image_format_and_size(Disk *disk, guint64 capacity, const
     disk->base.has_snapshots = g_str_equal(image.format, "qcow2") &&
                                bytes_get_le(disk->head + QCOW2_SNAPSHOTS, 4) != 0;
     disk->kind = raw || fixed ? RAW : DECODED;
+
     if (disk->packed) {
         disk->base.size = image.size ? image.size : capacity;
-        return disk->base.size || measure_compressed_disk(disk, job, error);
+        if (disk->base.size)
+            return TRUE;
+        return measure_compressed_disk(disk, job, error);
     }
+
     if (fixed && image.size > disk->file->size - STORAGE_IMAGE_TAIL)
         return import_fail_truncated(disk->file->name, error);
-    g_autoptr(ImportFile) decoded = disk->kind == DECODED ? open_with_qemu(disk, error) : NULL;
-    disk->base.size = decoded ? decoded->size : fixed ? image.size : disk->file->size;
-    return disk->kind == RAW || decoded;
+    disk->base.size = fixed ? image.size : disk->file->size;
+    if (disk->kind == RAW)
+        return TRUE;
+
+    g_autoptr(ImportFile) decoded = open_with_qemu(disk, error);
+    if (!decoded)
+        return FALSE;
+    disk->base.size = decoded->size;
+    return TRUE;
 }
 
 static gboolean detect_disk_format(Disk *disk, guint64 capacity, const Job *job, GError **error)
@@ -174,11 +203,13 @@ static gboolean detect_disk_format(Disk *disk, guint64 capacity, const Job *job,
     disk->packed = import_input_is_compressed(disk->head, disk->head_length);
     if (disk->packed && !read_disk_header(disk, error))
         return FALSE;
+
     if (vmdk_is_stream(disk->head, disk->head_length)) {
         disk->kind = STREAM;
         return vmdk_stream_check_header(disk->file->name, disk->head, disk->head_length,
                                         &disk->base.size, error);
     }
+
     if (disk->packed && ova_is_tar(disk->head, disk->head_length))
         return wire_fail(error, WIRE_ERROR_PARSE,
                          "%s is a compressed archive: unpack it with 'tar xf', and import the "
@@ -186,9 +217,11 @@ static gboolean detect_disk_format(Disk *disk, guint64 capacity, const Job *job,
                          disk->file->name);
     if (disk->packed || !vmdk_has_header(disk->head, disk->head_length))
         return detect_image_format_and_size(disk, capacity, job, error);
+
     disk->kind = LAYERS;
     if (!(disk->vmdk = vmdk_open(disk->file, error)))
         return FALSE;
+
     disk->base.size = disk->vmdk->size;
     disk->base.stored = disk->vmdk->stored;
     disk->base.layers = disk->vmdk->layers->len;
@@ -205,9 +238,11 @@ ForeignDisk *foreign_disk_open(ImportFile *file, guint64 capacity, const Job *jo
     g_autoptr(ForeignDisk) opened = &disk->base;
     disk->base = (ForeignDisk){.format = "vmdk", .stored = file->size, .layers = 1};
     disk->file = import_file_ref(file);
+
     if (!import_file_check_no_vmware_lock(file, error) ||
         !detect_disk_format(disk, capacity, job, error))
         return NULL;
+
     if (!opened->size || opened->size > FOREIGN_DISK_MAX)
         return wire_fail_null(error, WIRE_ERROR_LIMIT, "%s is %s", file->name,
                               opened->size ? "a disk of more than 64 TiB" : "an empty disk");
@@ -251,6 +286,19 @@ static void disk_copy_clear(Copy *copy)
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Copy, disk_copy_clear)
 
+static gboolean copy_open_sequential(Copy *copy, gboolean trusted, GError **error)
+{
+    const Disk *disk = copy->disk;
+    const Job *job = copy->sink ? copy->sink->job : NULL;
+    if (!bytes_open(&copy->bytes, disk, trusted, job, error))
+        return FALSE;
+    if (disk->kind == RAW)
+        return TRUE;
+
+    copy->stream = vmdk_stream_new(disk->file->name, byte_reader_read, &copy->bytes, error);
+    return copy->stream != NULL;
+}
+
 static gboolean copy_open(Copy *copy, ForeignLayers part, gboolean trusted, GError **error)
 {
     const Disk *disk = copy->disk;
@@ -262,11 +310,7 @@ static gboolean copy_open(Copy *copy, ForeignLayers part, gboolean trusted, GErr
     else if (disk->kind == RAW && !disk->packed)
         copy->view = import_file_ref(disk->file);
     else
-        return bytes_open(&copy->bytes, disk, trusted, copy->sink ? copy->sink->job : NULL,
-                          error) &&
-               (disk->kind == RAW ||
-                (copy->stream =
-                     vmdk_stream_new(disk->file->name, byte_reader_read, &copy->bytes, error)));
+        return copy_open_sequential(copy, trusted, error);
     return copy->view != NULL;
 }
 
@@ -276,6 +320,7 @@ static gboolean read_next_batch_of_seekable_image(Copy *copy, CopyBatch *piece, 
     if (copy->at == copy->end &&
         !import_file_find_data_extent(copy->view, copy->at, &copy->at, &copy->end, error))
         return FALSE;
+
     piece->batch.offset = copy->at;
     piece->batch.length = MIN(MIN(copy->end, size) - MIN(copy->at, size), VMDK_BATCH);
     copy->at += piece->batch.length;
@@ -290,26 +335,37 @@ static gboolean read_next_batch_of_raw_image(Copy *copy, CopyBatch *piece, GErro
     const gssize got = byte_reader_read(&copy->bytes, piece->data, VMDK_BATCH, error);
     if (got < 0)
         return FALSE;
+
     const size_t length = piece->batch.length = MIN((size_t)got, size - MIN(at, size));
     piece->batch.offset = at;
-    return (size_t)got == length ||
-           ((size_t)got == length + STORAGE_IMAGE_TAIL &&
-            memcmp(piece->data + length, "conectix", strlen("conectix")) == 0) ||
-           wire_fail(error, WIRE_ERROR_PARSE, "%s unpacks to more than the size of its disk",
-                     copy->disk->file->name);
+    if ((size_t)got == length)
+        return TRUE;
+
+    const gboolean rest_is_vhd_footer =
+        (size_t)got == length + STORAGE_IMAGE_TAIL &&
+        memcmp(piece->data + length, "conectix", strlen("conectix")) == 0;
+    if (!rest_is_vhd_footer)
+        return wire_fail(error, WIRE_ERROR_PARSE,
+                         "%s unpacks to more than the size of its disk",
+                         copy->disk->file->name);
+    return TRUE;
 }
 
 /* Reads the next piece, whose length is 0 at the end of the disk. */
 static gboolean read_next_batch_of_disk_data(Copy *copy, CopyBatch *piece, GError **error)
 {
     const VmdkBatch *batch = &piece->batch;
+    if (copy->view)
+        return read_next_batch_of_seekable_image(copy, piece, error);
     if (!copy->stream)
-        return copy->view ? read_next_batch_of_seekable_image(copy, piece, error)
-                          : read_next_batch_of_raw_image(copy, piece, error);
-    return vmdk_stream_next(copy->stream, &piece->batch, error) &&
-           (!batch->length || batch->offset + batch->length <= copy->disk->base.size ||
-            wire_fail(error, WIRE_ERROR_CONFLICT, "%s has changed while it was read",
-                      copy->disk->file->name));
+        return read_next_batch_of_raw_image(copy, piece, error);
+
+    if (!vmdk_stream_next(copy->stream, &piece->batch, error))
+        return FALSE;
+    if (batch->length && batch->offset + batch->length > copy->disk->base.size)
+        return wire_fail(error, WIRE_ERROR_CONFLICT, "%s has changed while it was read",
+                         copy->disk->file->name);
+    return TRUE;
 }
 
 gboolean foreign_disk_write_callback(gpointer writer, guint64 offset, const void *data,
@@ -325,6 +381,7 @@ static gboolean write_data_and_zero_runs(gpointer user, gpointer item, GError **
     CopyBatch *piece = item;
     if (copy->stream && !vmdk_stream_inflate(copy->stream, &piece->batch, piece->data, error))
         return FALSE;
+
     const guint64 offset = piece->batch.offset;
     const size_t length = piece->batch.length;
     for (size_t begin = 0, end = 0; begin < length; begin = end) {
@@ -359,16 +416,23 @@ static gboolean decompress_and_copy(const Disk *disk, const ForeignSink *sink, G
     if (scratch < 0)
         return wire_fail_errno(error, WIRE_ERROR_STORAGE,
                                "%s can't be unpacked in " FOREIGN_SCRATCH, name);
-    if (!bytes_open(&bytes, disk, sink->trusted, sink->job, error) ||
-        !byte_reader_drain(&bytes, scratch, sink->job, error))
+
+    if (!bytes_open(&bytes, disk, sink->trusted, sink->job, error))
         return FALSE;
+    if (!byte_reader_drain(&bytes, scratch, sink->job, error))
+        return FALSE;
+
     g_autoptr(ImportFile) file = import_file_from_fd(g_steal_fd(&scratch), name, error);
-    g_autoptr(ForeignDisk) unpacked =
-        file ? foreign_disk_open(file, 0, sink->job, error) : NULL;
-    if (unpacked && (unpacked->size > disk->base.size || ((Disk *)unpacked)->packed))
+    if (!file)
+        return FALSE;
+    g_autoptr(ForeignDisk) unpacked = foreign_disk_open(file, 0, sink->job, error);
+    if (!unpacked)
+        return FALSE;
+    if (unpacked->size > disk->base.size || ((Disk *)unpacked)->packed)
         return wire_fail(error, WIRE_ERROR_PARSE,
                          "%s unpacks to more than the size of its disk", name);
-    return unpacked && foreign_disk_copy_data_to_sink(unpacked, FOREIGN_WHOLE, sink, error);
+
+    return foreign_disk_copy_data_to_sink(unpacked, FOREIGN_WHOLE, sink, error);
 }
 
 gboolean foreign_disk_copy_data_to_sink(ForeignDisk *base, ForeignLayers part,
@@ -378,10 +442,12 @@ gboolean foreign_disk_copy_data_to_sink(ForeignDisk *base, ForeignLayers part,
     g_auto(Copy) copy = {disk, sink};
     static const Parallel work = {THREADS, sizeof(CopyBatch), read_batch_and_report_progress,
                                   write_data_and_zero_runs};
+
     if (part == FOREIGN_BELOW && base->layers == 1)
         return TRUE;
     if (disk->packed && disk->kind == DECODED)
         return decompress_and_copy(disk, sink, error);
+
     if (!copy_open(&copy, part, sink->trusted, error) || !parallel_run(&work, &copy, error))
         return FALSE;
     return !copy.bytes.input || byte_reader_drain(&copy.bytes, -1, sink->job, error);
@@ -396,6 +462,7 @@ gboolean foreign_disk_read_first_bytes(ForeignDisk *base, guint8 *data, size_t l
     if ((disk->packed && disk->kind == DECODED) ||
         !copy_open(&copy, FOREIGN_WHOLE, FALSE, NULL))
         return FALSE;
+
     memset(data, 0, length);
     do {
         if (!read_next_batch_of_disk_data(&copy, piece, NULL) ||

@@ -33,10 +33,12 @@ static gboolean read_image_for_nbd(gpointer user, guint64 offset, guint8 *data, 
     const guint64 size = decoded->image->size;
     gsize head_size;
     const guint8 *head = g_bytes_get_data(decoded->head, &head_size);
+
     if (offset < size && offset + length > size && offset + length < size + SECTOR) {
         memset(data, 0, length);
         length = size - offset;
     }
+
     if (!import_file_read(decoded->image, offset, data, length, error))
         return FALSE;
     if (offset < head_size)
@@ -48,9 +50,9 @@ static gboolean fail_image_damaged(const DecodedImage *decoded, const char *reas
                                    GError **error)
 {
     g_autoptr(GError) failure = disk_export_steal_read_error(decoded->export);
-    return failure ? wire_pass(error, &failure)
-                   : wire_fail(error, WIRE_ERROR_PARSE, "%s is damaged: %s", decoded->base.name,
-                               reason);
+    if (failure)
+        return wire_pass(error, &failure);
+    return wire_fail(error, WIRE_ERROR_PARSE, "%s is damaged: %s", decoded->base.name, reason);
 }
 
 static gboolean read_image_through_qemu(ImportFile *file, guint64 offset, void *data,
@@ -68,6 +70,7 @@ static gboolean decoded_image_find_data(ImportFile *file, guint64 offset, guint6
     StorageExtent found;
     if (!disk_reader_next_extent(&decoded->disk, offset, &found, NULL))
         return fail_image_damaged(decoded, "QEMU can't read its tables", error);
+
     *begin = MIN(found.offset, file->size);
     *end = *begin + found.length;
     return TRUE;
@@ -96,6 +99,7 @@ static gboolean start_qemu_nbd(DecodedImage *decoded, const char *format, const 
                           "--image-opts", options,       NULL};
     if (!subprocess_start(&decoded->server, argv, SUBPROCESS_NULL, SUBPROCESS_NULL, error))
         return FALSE;
+
     while (wait_sleep_cancellable(NULL, POLL_US, NULL) &&
            !subprocess_has_ended(&decoded->server))
         if (disk_reader_open(&decoded->disk, &(DiskServer){to, "", decoded->base.name}, NULL,
@@ -103,6 +107,7 @@ static gboolean start_qemu_nbd(DecodedImage *decoded, const char *format, const 
             decoded->base.size = decoded->disk.size;
             return TRUE;
         }
+
     g_autofree char *messages = NULL;
     (void)subprocess_finish(&decoded->server, &messages);
     if (storage_foreign_image_has_dirty_log(messages))
@@ -126,15 +131,18 @@ ImportFile *foreign_image_open_via_qemu_nbd(ImportFile *image, const char *forma
     g_autofree char *directory = g_dir_make_tmp("gantry-import-XXXXXX", &failure);
     if (!directory)
         return wire_fail_null(error, WIRE_ERROR_STORAGE, "%s", failure->message);
+
     g_autofree char *from = g_build_filename(directory, "image", NULL),
                     *to = g_build_filename(directory, "disk", NULL);
     g_autoptr(ImportFile) file = import_file_new(sizeof(DecodedImage), &ops, image->name, 0);
     DecodedImage *decoded = (DecodedImage *)file;
     decoded->image = import_file_ref(image);
     decoded->head = g_bytes_new(head, length);
+
     decoded->export =
         disk_export_start_with_callback(SHOWN_SIZE, read_image_for_nbd, decoded, from, error);
     const gboolean ok = decoded->export && start_qemu_nbd(decoded, format, from, to, error);
+
     /* Both sockets are connected. Remove them now, so that a kill leaves no files behind. */
     (void)g_unlink(from);
     (void)g_unlink(to);

@@ -125,6 +125,7 @@ gboolean foreign_vm_set_uefi_variables(RestoreSource *source, GBytes *variables)
         source->nvram = store;
         return TRUE;
     }
+
     if (source->nvram)
         restore_source_add_warning(
             source, "its UEFI variables have no space for a boot entry. If it "
@@ -139,11 +140,13 @@ void foreign_vm_read_nvram(RestoreSource *source, const Job *job)
     ForeignVm *vm = (ForeignVm *)source;
     if (!source->has_nvram || g_strcmp0(source->spec->bios, "ovmf") != 0)
         return;
+
     g_autoptr(GBytes) store =
         vm->nvram ? import_file_load(vm->nvram, EFI_STORE_MAX, NULL) : NULL;
     g_autoptr(GBytes) variables = vm->efi_boot ? g_bytes_ref(vm->efi_boot)
                                   : store      ? efi_boot_read_variables(store)
                                                : NULL;
+
     if (!variables)
         warn_uefi_vars_dropped(source, "their file can't be read");
     else if (foreign_vm_set_uefi_variables(source, variables))
@@ -156,11 +159,13 @@ static gboolean copy_disks_from_foreign_vm(RestoreSource *source, const RestoreS
     ImportOrigin *package = ((ForeignVm *)source)->package;
     ForeignSink sink = {
         .write = foreign_disk_write_callback, .job = read->job, .trusted = read->trusted};
+
     for (guint i = 0; i < read->count; i++) {
         const RestoreSourceTarget *target = &read->targets[i];
         ForeignDisk *content = foreign_vm_find_disk(source, target->disk);
         if (!content)
             continue;
+
         g_autofree char *activity = g_strconcat(
             "copying ", restore_source_get_disk_file_name(source, target->disk), NULL);
         sink.user = target->image;
@@ -170,6 +175,7 @@ static gboolean copy_disks_from_foreign_vm(RestoreSource *source, const RestoreS
         if (!foreign_disk_copy_data_to_sink(content, FOREIGN_WHOLE, &sink, error))
             return FALSE;
     }
+
     foreign_vm_read_nvram(source, read->job);
     return !package || ovf_package_verify(package, read->job, error);
 }
@@ -188,6 +194,7 @@ static gboolean source_data_size(RestoreSource *source, const GuestDiskSpec *dis
     gsize sum = 0;
     const ForeignSink sink = {count_bytes_callback, &sum, read->job,
                               "measuring a disk's allocated data", .trusted = read->trusted};
+
     if (content && !foreign_disk_copy_data_to_sink(content, FOREIGN_WHOLE, &sink, error))
         return FALSE;
     *bytes = sum;
@@ -221,6 +228,7 @@ ForeignVm *foreign_vm_new(const char *name)
     vm->boot = g_ptr_array_new();
     vm->devices = g_ptr_array_new_with_free_func(g_free);
     vm->settings = g_ptr_array_new_with_free_func(g_free);
+
     spec->bios = "seabios";
     spec->ostype = "other";
     /* Add a serial port for the console, and a channel for any guest agent installed later. */
@@ -244,17 +252,20 @@ gboolean foreign_vm_set_os(ForeignVm *vm, const char *system, GError **error)
          "|coreos|flatcar|rocky|alma|gentoo|mandr|asianux|kylin",
          "l26"},
     };
+
     GuestSpec *spec = vm->base.spec;
     if (regex_search_nocase("^arm-|arm64|aarch64", system))
         return wire_fail(error, WIRE_ERROR_PARAMS,
                          "%s is a VM for ARM processors (%s), and Gantry runs only x86",
                          vm->base.name, system);
+
     for (size_t i = 0; i < G_N_ELEMENTS(systems); i++)
         if (regex_search_nocase(systems[i].pattern, system)) {
             spec->ostype = systems[i].ostype;
             vm->old_system = systems[i].old;
             break;
         }
+
     if (vm->old_system)
         GUEST_SET(spec, localtime, true);
     else if (regex_search_nocase("vista|longhorn|windows ?(server )?([78]|2008|2012)", system))
@@ -271,6 +282,7 @@ void foreign_vm_set_cpus(ForeignVm *vm, guint64 count, guint64 cores_per_socket)
             ? cpus / (gint64)cores_per_socket
             : 1;
     const gint64 sockets = wanted <= SOCKETS_MAX ? wanted : 1;
+
     GUEST_SET(vm->base.spec, sockets, sockets);
     GUEST_SET(vm->base.spec, cores, cpus / sockets);
     if (sockets != wanted)
@@ -317,9 +329,11 @@ void foreign_vm_set_uuid(ForeignVm *vm, const char *text, guint64 version)
                                    "the VM gets a new UUID, since its own is malformed");
     if (!uuid)
         return;
+
     vm->base.spec->uuid = guest_spec_own_pointer(vm->base.spec, uuid);
     if (version < FOREIGN_UUID_VERSION)
         return;
+
     g_autofree char *shown = g_strdup(uuid);
     foreign_uuid_swap_byte_order(uuid);
     restore_source_log_config_change(
@@ -380,9 +394,14 @@ GuestDiskSpec *foreign_vm_add_disk(ForeignVm *vm, const char *address,
         return wire_fail_null(error, WIRE_ERROR_LIMIT,
                               "%s has more than %d disks, or one of more than 64 TiB",
                               vm->base.name, FOREIGN_DISKS_MAX);
-    ForeignDisk *content = file ? foreign_disk_open(file, capacity, job, error) : NULL;
-    if (file && !content)
-        return NULL;
+
+    ForeignDisk *content = NULL;
+    if (file) {
+        content = foreign_disk_open(file, capacity, job, error);
+        if (!content)
+            return NULL;
+    }
+
     Drive *drive = add_drive(vm, address, controller);
     const guint64 size = MAX(MAX(capacity, content ? content->size : 0), DISK_MIN);
     char *name = file ? wire_text_sanitize(file->name, -1, FALSE) : g_strdup("an empty disk");
@@ -392,6 +411,7 @@ GuestDiskSpec *foreign_vm_add_disk(ForeignVm *vm, const char *address,
     GUEST_SET(drive->disk, discard, true);
     if (!content)
         return drive->disk;
+
     vm->base.stored += content->stored;
     refuse_disks_sharing_data_file(vm, drive);
     if (content->misnamed_extent)
@@ -441,9 +461,11 @@ GuestNicSpec *foreign_vm_add_nic(ForeignVm *vm, const char *slot, const char *mo
         {"vmxnet3", "vmxnet3"}, {"e1000e", "e1000e"},   {"e1000|8254\\d", "e1000"},
         {"virtio", "virtio"},   {"rtl8139", "rtl8139"}, {"pcnet|vlance|am79|flexible", "pcnet"},
     };
+
     GuestSpec *spec = vm->base.spec;
     g_autofree char *name = sanitize_and_truncate_text(slot),
                     *other = model ? sanitize_and_truncate_text(model) : NULL;
+
     int index = 0;
     while (guest_spec_nic(spec, index))
         index++;
@@ -451,6 +473,7 @@ GuestNicSpec *foreign_vm_add_nic(ForeignVm *vm, const char *slot, const char *mo
         foreign_vm_report_skipped_device(vm, slot);
         return NULL;
     }
+
     GuestNicSpec *nic = guest_spec_add_nic(spec, index);
     for (size_t i = 0; i < G_N_ELEMENTS(models) && !nic->model; i++)
         nic->model = regex_search_nocase(models[i][0], model) ? models[i][1] : NULL;
@@ -461,8 +484,10 @@ GuestNicSpec *foreign_vm_add_nic(ForeignVm *vm, const char *slot, const char *mo
             other ? "there is no model here like " : "its model is not given",
             other ? other : "");
     }
+
     nic->bridge =
         network ? guest_spec_own_pointer(spec, sanitize_and_truncate_text(network)) : NULL;
+
     g_autofree char *address = mac ? reformat_hex_digits("xx:xx:xx:xx:xx:xx", mac) : NULL;
     if (address && !(g_ascii_xdigit_value(address[1]) & 1) &&
         !g_str_equal(address, "00:00:00:00:00:00"))
@@ -508,9 +533,11 @@ void foreign_vm_guess_firmware(ForeignVm *vm)
     g_autofree guint8 *head = g_malloc0(BOOT_PROBE_HEAD);
     if (!first || !first->content)
         return;
+
     vm->firmware_undecided =
         !foreign_disk_read_first_bytes(first->content, head, BOOT_PROBE_HEAD);
     const BootLayout layout = boot_probe_parse_partitions(head);
+
     if (vm->firmware_undecided)
         restore_source_log_config_change(
             source, "its disk cannot be inspected before the copy: it gets "
@@ -539,9 +566,11 @@ void foreign_vm_record_skipped_setting(ForeignVm *vm, const char *key, const cha
     if (g_once_init_enter(&harmless))
         g_once_init_leave(&harmless,
                           g_regex_new(bookkeeping, G_REGEX_CASELESS | G_REGEX_RAW, 0, NULL));
+
     if (!key || !value || g_regex_match(harmless, key, 0, NULL) ||
         regex_search_nocase("^(false|no|off|0|-1|all|normal|none|)$", value))
         return;
+
     g_autofree char *name = sanitize_and_truncate_text(key);
     if (vm->settings->len > NAMES_MAX ||
         !g_ptr_array_find_with_equal_func(vm->settings, name, g_str_equal, NULL))
@@ -574,6 +603,7 @@ static const char *explain_unusable_disk_controller(const ForeignVm *vm,
     const GuestSpec *spec = vm->base.spec;
     const Drive *first = vm->drives->pdata[0];
     const char *model = controllers[controller].model;
+
     if (!controllers[controller].bus)
         return "there is no such controller here";
     if (controller == FOREIGN_IDE && spec->secureboot)
@@ -608,11 +638,13 @@ static void assign_disk_buses(ForeignVm *vm)
     GuestSpec *spec = vm->base.spec;
     gboolean reported[G_N_ELEMENTS(controllers)] = {0};
     guint on_ide = 0;
+
     for (guint i = 0; i < count_disks(vm); i++) {
         const Drive *drive = vm->drives->pdata[i];
         on_ide += g_strcmp0(drive->disk->bus, "ide") == 0;
         if (drive->disk->bus)
             continue;
+
         const char *reason = explain_unusable_disk_controller(vm, drive->controller);
         ForeignController now =
             reason ? choose_substitute_disk_controller(vm) : drive->controller;
@@ -620,6 +652,7 @@ static void assign_disk_buses(ForeignVm *vm)
             reason = "IDE takes only four";
             now = FOREIGN_SATA;
         }
+
         drive->disk->bus = controllers[now].bus;
         if (controllers[now].model)
             spec->scsi_controller = controllers[now].model;
@@ -629,6 +662,7 @@ static void assign_disk_buses(ForeignVm *vm)
                                              controllers[drive->controller].name, reason);
         reported[drive->controller] |= reason != NULL;
     }
+
     if (on_ide || (vm->old_system && !spec->secureboot))
         spec->machine = "pc";
     for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
@@ -657,6 +691,7 @@ static void warn_if_boot_uncertain(ForeignVm *vm)
     gboolean mixed = FALSE;
     for (guint i = 1; i < count; i++)
         mixed |= ((const Drive *)vm->drives->pdata[i])->controller != first->controller;
+
     if (mixed && !vm->boot_known && g_str_equal(vm->base.spec->bios, "seabios"))
         restore_source_log_config_change(
             &vm->base,
@@ -674,6 +709,7 @@ static void set_boot_order(ForeignVm *vm)
         foreign_vm_append_boot_drives(vm, FALSE);
         foreign_vm_append_boot_drives(vm, TRUE);
     }
+
     for (guint i = 0; i < MIN(vm->boot->len, BOOT_MAX); i++) {
         for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
             if (disk == vm->boot->pdata[i])
@@ -691,6 +727,7 @@ void foreign_vm_complete_spec(ForeignVm *vm)
     GuestSpec *spec = source->spec;
     const gboolean uefi = g_str_equal(spec->bios, "ovmf");
     g_autofree char *devices = join_names(vm->devices), *settings = join_names(vm->settings);
+
     if (!uefi || !spec->secureboot)
         GUEST_UNSET(spec, secureboot);
     spec->name = guest_spec_own_pointer(
@@ -701,10 +738,12 @@ void foreign_vm_complete_spec(ForeignVm *vm)
         spec->notes = guest_spec_own_pointer(
             spec,
             wire_text_sanitize(spec->notes, (gssize)strnlen(spec->notes, NOTES_MAX), TRUE));
+
     assign_disk_buses(vm);
     assign_disk_labels(spec);
     set_boot_order(vm);
     warn_if_boot_uncertain(vm);
+
     source->has_nvram = uefi && (vm->nvram || vm->efi_boot);
     if (source->has_nvram)
         restore_source_log_config_change(
@@ -712,6 +751,7 @@ void foreign_vm_complete_spec(ForeignVm *vm)
                     "Secure Boot keys are replaced by OVMF's");
     else if (uefi)
         warn_uefi_vars_dropped(source, "they are not among its files");
+
     if (*devices)
         restore_source_add_warning(source, "these devices are left out: %s", devices);
     if (*settings)

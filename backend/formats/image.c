@@ -70,6 +70,7 @@ static gboolean decompress_to_file(const ImagePreparation *work, ImportInput *in
     g_autofree guint8 *piece = g_malloc(PIECE);
     g_autoptr(GError) failure = NULL;
     off_t size = 0;
+
     for (gssize got = PIECE; got == PIECE; size += got) {
         got = import_input_read(input, piece, PIECE, &failure);
         if (got < 0 && wire_error_code(failure) == WIRE_ERROR_LIMIT)
@@ -79,9 +80,11 @@ static gboolean decompress_to_file(const ImagePreparation *work, ImportInput *in
                              IMPORT_RATIO_MAX);
         if (got < 0)
             return wire_fail(error, wire_error_code(failure), "%s", failure->message);
+
         if (!write_sparse(file, piece, (size_t)got, size) || ftruncate(file, size + got) < 0)
             return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot unpack the image in %s",
                                    work->directory);
+
         job_report_progress(work->job, import_input_percent_read(input), "unpacking the image");
         if (!job_may_continue(work->job, error))
             return FALSE;
@@ -100,10 +103,16 @@ static int open_image(const ImagePreparation *work, GError **error)
 static gboolean unpack_image(ImagePreparation *work, GError **error)
 {
     int packed = open_image(work, error);
-    g_autoptr(ImportInput) input = packed < 0 ? NULL : import_input_open(packed, FALSE, error);
-    int file = input ? create_scratch_file(work, error) : -1;
+    if (packed < 0)
+        return FALSE;
+    g_autoptr(ImportInput) input = import_input_open(packed, FALSE, error);
+    if (!input)
+        return FALSE;
+
+    int file = create_scratch_file(work, error);
     if (file < 0)
         return FALSE;
+
     point_image_at_scratch_file(work->image, file);
     import_input_allow_trailing_bytes(input, work->job);
     return decompress_to_file(work, input, file, error);
@@ -119,12 +128,14 @@ static gboolean inspect_image(ImagePreparation *work, const char **reason, GErro
     g_auto(Descriptor) file = open_image(work, error);
     if (file < 0)
         return FALSE;
+
     ssize_t length = fstat(file, &status) < 0 ? -1 : io_pread_up_to(file, head, sizeof head, 0);
     if (status.st_size >= STORAGE_IMAGE_TAIL &&
         io_pread_up_to(file, tail, sizeof tail, status.st_size - STORAGE_IMAGE_TAIL) < 0)
         length = -1;
     if (length < 0)
         return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot read the file");
+
     *reason = storage_image_validate(
         &(StorageImageFile){head, (size_t)length, tail, (guint64)status.st_size},
         &work->header);
@@ -136,6 +147,7 @@ static gboolean convert_image(ImagePreparation *work, GError **error)
     int file = create_scratch_file(work, error);
     if (file < 0)
         return FALSE;
+
     g_autofree char *to = scratch_path(file);
     job_log(work->job, "the image is converted from %s", work->header.format);
     gboolean ok = storage_foreign_image_convert(work->image->address.path, work->header.format,
@@ -148,25 +160,33 @@ static gboolean validate_and_convert_disk_image(ImagePreparation *work, GError *
 {
     ImportImage *image = work->image;
     const char *reason = NULL;
-    if (!inspect_image(work, &reason, error) ||
-        (work->header.packed &&
-         (!unpack_image(work, error) || !inspect_image(work, &reason, error))))
+    if (!inspect_image(work, &reason, error))
         return FALSE;
+    if (work->header.packed) {
+        if (!unpack_image(work, error))
+            return FALSE;
+        if (!inspect_image(work, &reason, error))
+            return FALSE;
+    }
+
     if (work->takes_cd && g_str_equal(work->header.format, "iso")) {
         job_warn(work->job, "the image is a CD: it is copied to the VM's disk unchanged");
         work->header.format = "raw";
     } else if (reason) {
         return wire_fail(error, WIRE_ERROR_PARAMS, "%s", reason);
     }
+
     if (!storage_foreign_image_check(image->address.path, work->header.format, &image->size,
                                      error))
         return FALSE;
     if (image->size == 0 || image->size > DISK_MAX)
         return wire_fail(error, WIRE_ERROR_LIMIT, "its disk is %s",
                          image->size ? "larger than 64 TiB" : "empty");
+
     image->address.format = STORAGE_QCOW2;
-    return storage_format_from_name(work->header.format, &image->address.format) ||
-           convert_image(work, error);
+    if (storage_format_from_name(work->header.format, &image->address.format))
+        return TRUE;
+    return convert_image(work, error);
 }
 
 ImportImage *import_image_open(const char *path, const char *directory, gboolean takes_cd,

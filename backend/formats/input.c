@@ -96,6 +96,7 @@ static gpointer feed_decompressor(gpointer data)
     while ((got = read_from_source_file(input, piece, PIPE_SIZE, &input->failure)) > 0 &&
            send_bytes_to_decompressor(input, piece, (size_t)got))
         ;
+
     (void)shutdown(input->file, SHUT_WR);
     return NULL;
 }
@@ -109,13 +110,16 @@ static gboolean set_up_decompression(ImportInput *input, const char head[MAGIC_M
     input->limit = trusted ? G_MAXUINT64 : ALWAYS_ALLOWED + input->size * IMPORT_RATIO_MAX;
     if (!argv)
         return TRUE;
+
     if (pipe2(ends, O_CLOEXEC) != 0)
         return wire_fail_errno(error, WIRE_ERROR_FAILED, "cannot create a pipe");
     g_auto(Descriptor) output = ends[1];
     input->pipe = ends[0];
     (void)fcntl(input->pipe, F_SETPIPE_SZ, PIPE_SIZE);
+
     if (!input->source)
         return subprocess_start(&input->child, argv, input->file, output, error);
+
     input->file = import_spawn_with_stdin_socket(&input->child, argv, output, error);
     if (input->file < 0)
         return FALSE;
@@ -129,6 +133,7 @@ ImportInput *import_input_open(int file, gboolean trusted, GError **error)
     struct stat status;
     g_autoptr(ImportInput) input = g_new(ImportInput, 1);
     *input = (ImportInput){.file = file, .pipe = -1};
+
     if (fstat(file, &status) != 0 || io_pread_up_to(file, head, sizeof head, 0) < 0)
         return wire_fail_errno_null(error, WIRE_ERROR_STORAGE,
                                     "cannot read the source image or archive");
@@ -141,6 +146,7 @@ ImportInput *import_input_open_file(ImportFile *file, gboolean trusted, GError *
     char head[MAGIC_MAX] = "";
     if (!import_file_read(file, 0, head, (size_t)MIN(sizeof head, file->size), error))
         return NULL;
+
     g_autoptr(ImportInput) input = g_new(ImportInput, 1);
     *input = (ImportInput){
         .file = -1, .pipe = -1, .size = file->size, .source = import_file_ref(file)};
@@ -151,6 +157,7 @@ void import_input_close(ImportInput *input)
 {
     if (!input)
         return;
+
     subprocess_clear(&input->child);
     g_clear_pointer(&input->feeder, g_thread_join);
     g_clear_error(&input->failure);
@@ -189,10 +196,13 @@ static gboolean finish_decompressor(ImportInput *input, GError **error)
     g_clear_pointer(&input->feeder, g_thread_join);
     if (input->failure)
         return wire_pass(error, &input->failure);
-    const char *name = ok ? NULL : strstr(messages, "stdin"); /* drop the "stdin: " prefix */
+
+    if (ok || tolerate_gzip_trailing_garbage(input, messages))
+        return TRUE;
+
+    const char *name = strstr(messages, "stdin"); /* drop the "stdin: " prefix */
     const char *reason = name ? strstr(name, ": ") : NULL;
-    return ok || tolerate_gzip_trailing_garbage(input, messages) ||
-           wire_fail(error, WIRE_ERROR_PARSE, "the data is damaged or cut short: %s",
+    return wire_fail(error, WIRE_ERROR_PARSE, "the data is damaged or cut short: %s",
                      reason ? reason + 2 : messages);
 }
 
@@ -200,18 +210,24 @@ gssize import_input_read(ImportInput *input, void *data, size_t length, GError *
 {
     if (input->source && input->pipe < 0)
         return read_from_source_file(input, data, length, error);
+
     gssize got = io_read_up_to(input->pipe >= 0 ? input->pipe : input->file, data, length);
     if (got < 0)
-        wire_error_set_errno(error, WIRE_ERROR_STORAGE,
-                             "cannot read the source image or archive");
-    else if ((input->given += (guint64)got) > input->limit)
+        return wire_fail_errno_negative(error, WIRE_ERROR_STORAGE,
+                                        "cannot read the source image or archive");
+
+    input->given += (guint64)got;
+    if (input->given > input->limit) {
         wire_error_set_field(error, WIRE_ERROR_LIMIT, "trust",
                              "the file unpacks to more than %d times its size. If that is "
                              "expected, use --trust",
                              IMPORT_RATIO_MAX);
-    else if ((size_t)got == length || !input->child.pid || finish_decompressor(input, error))
-        return got;
-    return -1;
+        return -1;
+    }
+
+    if ((size_t)got != length && input->child.pid && !finish_decompressor(input, error))
+        return -1;
+    return got;
 }
 
 /* The child shares the open file description, and thus the offset. */

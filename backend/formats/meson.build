@@ -3,6 +3,7 @@ proxmox_config_lib = static_library('proxmox-config',
   'pveconf/config.c',
   'pveconf/config_file.c',
   'pveconf/config_lxc.c',
+  'pveconf/keys.c',
   'pveconf/property.c',
   'pveconf/schema.c',
   include_directories: root_inc, dependencies: spec)

@@ -48,8 +48,11 @@ void import_origin_unref(ImportOrigin *origin)
 
 static gboolean is_absolute(const char *name)
 {
-    return *name == '/' || *name == '\\' || strstr(name, "://") ||
-           (g_ascii_isalpha(*name) && name[1] == ':' && (name[2] == '\\' || name[2] == '/'));
+    if (*name == '/' || *name == '\\' || strstr(name, "://"))
+        return TRUE;
+
+    const gboolean has_drive_letter = g_ascii_isalpha(*name) && name[1] == ':';
+    return has_drive_letter && (name[2] == '\\' || name[2] == '/');
 }
 
 char *import_normalize_relative_path(const char *name)
@@ -57,6 +60,7 @@ char *import_normalize_relative_path(const char *name)
     g_auto(GStrv) parts = g_strsplit_set(name, "/\\", -1);
     if (is_absolute(name) || g_strv_contains((const char *const *)parts, ".."))
         return NULL;
+
     GString *clean = g_string_new(NULL);
     for (char **part = parts; *part; part++)
         if (**part && !g_str_equal(*part, "."))
@@ -93,15 +97,17 @@ static ImportFile *open_file_in_import_origin(ImportOrigin *origin, const char *
     if (!*clean)
         return wire_fail_null(error, WIRE_ERROR_PARAMS, "a file reference in %s is empty",
                               origin->name);
+
     ImportFile *file = origin->ops->open(origin, clean, &failure);
     if (file)
         return file;
-    g_autofree char *spelling =
-        wire_error_code(failure) == WIRE_ERROR_NOT_FOUND && origin->ops->list
-            ? find_name_nocase(origin, clean)
-            : NULL;
-    return spelling ? origin->ops->open(origin, spelling, error)
-                    : wire_pass_null(error, &failure);
+
+    if (wire_error_code(failure) != WIRE_ERROR_NOT_FOUND || !origin->ops->list)
+        return wire_pass_null(error, &failure);
+    g_autofree char *spelling = find_name_nocase(origin, clean);
+    if (!spelling)
+        return wire_pass_null(error, &failure);
+    return origin->ops->open(origin, spelling, error);
 }
 
 static gboolean remember_initial_file_version(ImportOrigin *origin, const char *name,
@@ -119,15 +125,22 @@ ImportFile *import_origin_open_file(ImportOrigin *origin, const char *name, GErr
         return wire_fail_null(error, WIRE_ERROR_LIMIT,
                               "the name %.40s... is longer than %d bytes", name,
                               IMPORT_NAME_MAX);
-    g_autofree char *path =
-        *name == '/' && origin->ops->open_absolute ? g_canonicalize_filename(name, "/") : NULL;
-    g_autoptr(ImportFile) file = path ? origin->ops->open_absolute(origin, path, error)
-                                      : open_file_in_import_origin(origin, name, error);
-    if (file && !file->origin)
+
+    g_autoptr(ImportFile) file = NULL;
+    if (*name == '/' && origin->ops->open_absolute) {
+        g_autofree char *path = g_canonicalize_filename(name, "/");
+        file = origin->ops->open_absolute(origin, path, error);
+    } else {
+        file = open_file_in_import_origin(origin, name, error);
+    }
+    if (!file)
+        return NULL;
+
+    if (!file->origin)
         file->origin = import_origin_ref(origin);
-    return file && remember_initial_file_version(origin, file->name, error)
-               ? g_steal_pointer(&file)
-               : NULL;
+    if (!remember_initial_file_version(origin, file->name, error))
+        return NULL;
+    return g_steal_pointer(&file);
 }
 
 gboolean import_origin_check_unchanged(ImportOrigin *origin, GError **error)
@@ -311,6 +324,7 @@ ImportFile *import_file_from_fd(int descriptor, const char *name, GError **error
         (void)close(descriptor);
         return wire_fail_null(error, WIRE_ERROR_PARAMS, "%s is not a regular file", name);
     }
+
     LocalFile *file = import_file_new(sizeof *file, &ops, name, (guint64)status.st_size);
     file->descriptor = descriptor;
     return &file->base;
@@ -331,11 +345,13 @@ static int open_beneath(ImportOrigin *origin, const char *name, int flags, GErro
                                  .resolve = RESOLVE_BENEATH | RESOLVE_NO_MAGICLINKS};
     const int directory = ((Directory *)origin)->descriptor;
     int file;
+
     do
         file = (int)syscall(SYS_openat2, directory, name, &how, sizeof how);
     while (file < 0 && errno == EINTR);
     if (file >= 0)
         return file;
+
     if (errno == ENOENT || errno == ENOTDIR)
         return wire_fail_negative(error, WIRE_ERROR_NOT_FOUND, "there is no file %s in %s",
                                   name, origin->name);
@@ -361,14 +377,18 @@ static ImportFile *open_file_in_import_dir(ImportOrigin *origin, const char *nam
                                            GError **error)
 {
     const int descriptor = open_beneath(origin, name, 0, error);
-    g_autoptr(ImportFile) file =
-        descriptor < 0 ? NULL : import_file_from_fd(descriptor, name, error);
-    return file &&
-                   (g_str_equal(name, ((Directory *)origin)->named) ||
-                    check_file_importable(origin, descriptor, name, error)) &&
-                   vm_files_check_not_in_use(descriptor, name, error)
-               ? g_steal_pointer(&file)
-               : NULL;
+    if (descriptor < 0)
+        return NULL;
+    g_autoptr(ImportFile) file = import_file_from_fd(descriptor, name, error);
+    if (!file)
+        return NULL;
+
+    const gboolean named_by_user = g_str_equal(name, ((Directory *)origin)->named);
+    if (!named_by_user && !check_file_importable(origin, descriptor, name, error))
+        return NULL;
+    if (!vm_files_check_not_in_use(descriptor, name, error))
+        return NULL;
+    return g_steal_pointer(&file);
 }
 
 static char *directory_get_change_stamp(ImportOrigin *origin, const char *name, GError **error)
@@ -383,12 +403,16 @@ static GStrv directory_list(ImportOrigin *origin, const char *folder, GError **e
         open_beneath(origin, *folder ? folder : ".", O_DIRECTORY, error);
     if (descriptor < 0)
         return NULL;
+
     g_autofree char *path = g_strdup_printf("/proc/self/fd/%d", descriptor);
     g_autoptr(GDir) directory = g_dir_open(path, 0, error);
+    if (!directory)
+        return NULL;
+
     g_autoptr(GStrvBuilder) names = g_strv_builder_new();
-    for (const char *name; directory && (name = g_dir_read_name(directory));)
+    for (const char *name; (name = g_dir_read_name(directory));)
         g_strv_builder_add(names, name);
-    return directory ? g_strv_builder_end(names) : NULL;
+    return g_strv_builder_end(names);
 }
 
 static void import_directory_close(ImportOrigin *origin)
@@ -410,6 +434,7 @@ ImportFile *import_file_new_for_path(const char *path, GError **error)
         return wire_fail_field_null(
             error, errno == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_STORAGE, "source",
             "%s can't be read on the node: %s", path, g_strerror(errno));
+
     Directory *directory = import_origin_new(sizeof *directory, &ops, folder);
     g_autoptr(ImportOrigin) origin = &directory->base;
     directory->descriptor = descriptor;

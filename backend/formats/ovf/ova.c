@@ -68,16 +68,19 @@ void ova_write_tar_header(guint8 head[OVA_BLOCK], const char *name, guint64 size
     (void)g_strlcpy(text + MODE_AT, "0000644", SHORT_NUMBER);
     (void)g_strlcpy(text + OWNER_AT, "0000000", SHORT_NUMBER);
     (void)g_strlcpy(text + GROUP_AT, "0000000", SHORT_NUMBER);
+
     if (size >> 33) {
         head[SIZE_AT] = BINARY_NUMBER;
         bytes_put_be(head + TIME_AT - 8, 8, size);
     } else {
         (void)g_snprintf(text + SIZE_AT, LONG_NUMBER, "%011" G_GINT64_MODIFIER "o", size);
     }
+
     (void)g_snprintf(text + TIME_AT, LONG_NUMBER, "%011" G_GINT64_MODIFIER "o", (guint64)time);
     head[TYPE_AT] = '0';
     (void)g_strlcpy(text + MAGIC_AT, "ustar", SHORT_NUMBER);
     head[MAGIC_AT + 6] = head[MAGIC_AT + 7] = '0';
+
     (void)g_snprintf(text + SUM_AT, SHORT_NUMBER, "%06o", tar_header_checksum(head));
     head[TYPE_AT - 1] = ' ';
 }
@@ -110,6 +113,7 @@ static la_ssize_t read_header_block(TarReader *tar, void *user, const void **blo
     *block = source->block;
     if (source->offset >= source->file->size)
         return 0;
+
     if (!source->error && source->header_bytes > HEADERS_MAX)
         wire_error_set(&source->error, WIRE_ERROR_LIMIT,
                        "%s has a tar header of more than %d KiB", source->file->name,
@@ -117,6 +121,7 @@ static la_ssize_t read_header_block(TarReader *tar, void *user, const void **blo
     if (source->error || !import_file_read(source->file, source->offset, source->block,
                                            OVA_BLOCK, &source->error))
         return ARCHIVE_FATAL;
+
     source->offset += OVA_BLOCK;
     source->header_bytes += OVA_BLOCK;
     return OVA_BLOCK;
@@ -140,6 +145,7 @@ static gboolean add_tar_member(Ova *ova, struct archive_entry *entry, guint64 be
         return wire_fail(error, WIRE_ERROR_PARSE,
                          "%s is refused: the path of its member %.200s leads out of it",
                          archive, name ? name : "");
+
     if (archive_entry_filetype(entry) == AE_IFDIR)
         return TRUE;
     if (archive_entry_sparse_count(entry))
@@ -155,6 +161,7 @@ static gboolean add_tar_member(Ova *ova, struct archive_entry *entry, guint64 be
     if (find_tar_member(ova, clean))
         return wire_fail(error, WIRE_ERROR_PARSE, "%s is refused: it has %s twice", archive,
                          name);
+
     const Member member = {g_steal_pointer(&clean), begin, size};
     g_array_append_val(ova->members, member);
     return TRUE;
@@ -170,6 +177,7 @@ static gboolean read_tar_member_headers(Ova *ova, GError **error)
     if (status == ARCHIVE_OK)
         status =
             archive_read_open2(tar, &source, NULL, read_header_block, skip_member_data, NULL);
+
     for (guint count = 0; status == ARCHIVE_OK; count++) {
         struct archive_entry *entry;
         status = archive_read_next_header(tar, &entry);
@@ -178,6 +186,7 @@ static gboolean read_tar_member_headers(Ova *ova, GError **error)
             status = ARCHIVE_OK;
         if (status != ARCHIVE_OK)
             break;
+
         if (count == ENTRIES_MAX || ova->members->len == OVA_MEMBERS_MAX)
             return wire_fail(error, WIRE_ERROR_LIMIT, "the archive %s has more than %d entries",
                              ova->base.name, OVA_MEMBERS_MAX);
@@ -185,12 +194,14 @@ static gboolean read_tar_member_headers(Ova *ova, GError **error)
             return FALSE;
         source.header_bytes = 0;
     }
+
     if (source.error)
         return wire_pass(error, &source.error);
-    return status == ARCHIVE_EOF ||
-           wire_fail(error, WIRE_ERROR_PARSE,
-                     "%s is damaged at byte %" G_GUINT64_FORMAT ": copy it again",
-                     ova->base.name, source.offset - source.header_bytes);
+    if (status != ARCHIVE_EOF)
+        return wire_fail(error, WIRE_ERROR_PARSE,
+                         "%s is damaged at byte %" G_GUINT64_FORMAT ": copy it again",
+                         ova->base.name, source.offset - source.header_bytes);
+    return TRUE;
 }
 
 /* ---- the ImportOrigin interface: opening the archive's members ---- */
@@ -214,6 +225,7 @@ static ImportFile *open_ova_member(ImportOrigin *origin, const char *name, GErro
     if (!member)
         return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "there is no file %s in %s", name,
                               origin->name);
+
     MemberFile *file = import_file_new(sizeof *file, &ops, name, member->size);
     file->begin = member->begin;
     file->base.origin = import_origin_ref(origin);
@@ -249,6 +261,7 @@ ImportOrigin *ova_open(ImportFile *archive, GError **error)
     Ova *ova = (Ova *)origin;
     ova->archive = import_file_ref(archive);
     ova->members = g_array_new(FALSE, FALSE, sizeof(Member));
+
     /* In other locales libarchive recodes or normalizes names, which the OVF file refers to. */
     locale_t plain = newlocale(LC_ALL_MASK, "C", NULL), previous = uselocale(plain);
     const gboolean ok = read_tar_member_headers(ova, error);

@@ -66,9 +66,11 @@ static gboolean write_text_file_to_tar(Writer *writer, const char *name, const G
                                        GError **error)
 {
     static const guint8 zeros[OVA_BLOCK];
-    return put_tar_header(writer, name, text->len, error) &&
-           put_bytes(writer, (const guint8 *)text->str, text->len, error) &&
-           put_bytes(writer, zeros, round_to_block(text->len) - text->len, error);
+    if (!put_tar_header(writer, name, text->len, error))
+        return FALSE;
+    if (!put_bytes(writer, (const guint8 *)text->str, text->len, error))
+        return FALSE;
+    return put_bytes(writer, zeros, round_to_block(text->len) - text->len, error);
 }
 
 static void append_manifest_digest(GString *manifest, const char *name, const guint8 *digest)
@@ -92,16 +94,23 @@ static gboolean write_disk_as_vmdk_to_ova(Writer *writer, OvfDisk *disk, ImportF
 {
     const guint64 head = writer->at;
     guint8 digest[DIGEST];
+
     (void)EVP_DigestInit_ex(writer->sum, EVP_sha256(), NULL);
-    if (!seek_to(writer, head + OVA_BLOCK, error) || !vmdk_write(content, &output, error))
+    if (!seek_to(writer, head + OVA_BLOCK, error))
         return FALSE;
+    if (!vmdk_write(content, &output, error))
+        return FALSE;
+
     const guint64 end = writer->at;
     disk->file_size = end - head - OVA_BLOCK;
     (void)EVP_DigestFinal_ex(writer->sum, digest, NULL);
     append_manifest_digest(manifest, disk->file, digest);
-    return seek_to(writer, head, error) &&
-           put_tar_header(writer, disk->file, disk->file_size, error) &&
-           seek_to(writer, end, error);
+
+    if (!seek_to(writer, head, error))
+        return FALSE;
+    if (!put_tar_header(writer, disk->file, disk->file_size, error))
+        return FALSE;
+    return seek_to(writer, end, error);
 }
 
 static gboolean write_disks_to_ova(Writer *writer, GArray *disks, GHashTable *contents,
@@ -112,6 +121,7 @@ static gboolean write_disks_to_ova(Writer *writer, GArray *disks, GHashTable *co
     double all = 0;
     ARRAY_EACH (const OvfDisk, disk, disks)
         all += (double)disk->capacity;
+
     ARRAY_EACH (OvfDisk, disk, disks) {
         output.name = disk->file;
         output.from = output.to;
@@ -154,12 +164,14 @@ gboolean ova_write(const GuestSpec *spec, GHashTable *contents, GBytes *nvram,
     Writer writer = {output, g_get_real_time() / G_USEC_PER_SEC, 0, pending, sum};
     g_autoptr(GBytes) efi_boot = nvram ? efi_boot_read_variables(nvram) : NULL;
     const OvfExtras extras = {efi_boot, firewall && *firewall ? firewall : NULL};
+
     g_autofree char *stem = g_strcanon(g_strndup(spec->name, STEM_MAX),
                                        G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "._-", '_');
     g_autofree char *ovf_name = g_strconcat(stem, ".ovf", NULL),
                     *manifest_name = g_strconcat(stem, ".mf", NULL);
     g_autoptr(GArray) disks = list_disks(spec, contents, stem);
     const OvfDisk *all = (OvfDisk *)(void *)disks->data;
+
     g_autofree char *longest = ovf_write(spec, all, disks->len, extras);
     g_autoptr(GString) manifest = g_string_new(NULL), sums = g_string_new(NULL);
     append_manifest_digest(manifest, ovf_name, digest);
@@ -167,10 +179,13 @@ gboolean ova_write(const GuestSpec *spec, GHashTable *contents, GBytes *nvram,
         append_manifest_digest(manifest, all[i].file, digest);
     writer.at =
         OVA_BLOCK + round_to_block(strlen(longest)) + OVA_BLOCK + round_to_block(manifest->len);
-    if (!write_disks_to_ova(&writer, disks, contents, sums, error) ||
-        !put_bytes(&writer, end, sizeof end, error))
+
+    if (!write_disks_to_ova(&writer, disks, contents, sums, error))
+        return FALSE;
+    if (!put_bytes(&writer, end, sizeof end, error))
         return FALSE;
     *size = writer.at;
+
     g_autofree char *text = ovf_write(spec, all, disks->len, extras);
     g_autoptr(GString) descriptor = g_string_new(text);
     while (descriptor->len < strlen(longest))
@@ -178,11 +193,16 @@ gboolean ova_write(const GuestSpec *spec, GHashTable *contents, GBytes *nvram,
     (void)EVP_Digest(descriptor->str, descriptor->len, digest, NULL, EVP_sha256(), NULL);
     append_manifest_digest(g_string_truncate(manifest, 0), ovf_name, digest);
     g_string_append(manifest, sums->str);
-    if (!seek_to(&writer, 0, error) ||
-        !write_text_file_to_tar(&writer, ovf_name, descriptor, error) ||
-        !write_text_file_to_tar(&writer, manifest_name, manifest, error) ||
-        !flush_output(&writer, error))
+
+    if (!seek_to(&writer, 0, error))
         return FALSE;
+    if (!write_text_file_to_tar(&writer, ovf_name, descriptor, error))
+        return FALSE;
+    if (!write_text_file_to_tar(&writer, manifest_name, manifest, error))
+        return FALSE;
+    if (!flush_output(&writer, error))
+        return FALSE;
+
     ovf_warn_of_export_losses(spec, extras, output->job);
     return TRUE;
 }

@@ -57,26 +57,44 @@ static gboolean open_ovf_envelope(Envelope *envelope, ImportOrigin *files, const
                                   const char *manifest, GError **error)
 {
     g_autoptr(ImportFile) sums = NULL, certificate = NULL;
-    if (!open_sibling_with_extension(files, name, ".cert", &certificate, error) ||
-        !open_sibling_with_extension(files, name, ".mf", &sums, error) ||
-        (!sums && manifest && !(sums = import_origin_open_file(files, manifest, error))) ||
-        !(envelope->package = ovf_package_open(files, sums, error)) ||
-        !(envelope->descriptor = import_origin_open_file(envelope->package, name, error)))
+    if (!open_sibling_with_extension(files, name, ".cert", &certificate, error))
         return FALSE;
+    if (!open_sibling_with_extension(files, name, ".mf", &sums, error))
+        return FALSE;
+    if (!sums && manifest) {
+        sums = import_origin_open_file(files, manifest, error);
+        if (!sums)
+            return FALSE;
+    }
+
+    envelope->package = ovf_package_open(files, sums, error);
+    if (!envelope->package)
+        return FALSE;
+    envelope->descriptor = import_origin_open_file(envelope->package, name, error);
+    if (!envelope->descriptor)
+        return FALSE;
+
     g_autoptr(GBytes) bytes = import_file_load(envelope->descriptor, OVF_XML_MAX, error);
-    if (!bytes || !ovf_package_verify(envelope->package, NULL, error) ||
-        !(envelope->xml = ovf_xml_parse(name, g_bytes_get_data(bytes, NULL),
-                                        g_bytes_get_size(bytes), error)))
+    if (!bytes)
         return FALSE;
+    if (!ovf_package_verify(envelope->package, NULL, error))
+        return FALSE;
+    envelope->xml =
+        ovf_xml_parse(name, g_bytes_get_data(bytes, NULL), g_bytes_get_size(bytes), error);
+    if (!envelope->xml)
+        return FALSE;
+
     const xmlNode *root = xmlDocGetRootElement(envelope->xml);
     envelope->is_signed = certificate != NULL;
     envelope->systems = g_ptr_array_new();
     if (ovf_xml_has_name(root, "Envelope"))
         find_systems(root, envelope->systems);
+
     if (envelope->systems->len > SYSTEMS_MAX)
         return wire_fail(error, WIRE_ERROR_LIMIT, "%s has more than %d VMs", name, SYSTEMS_MAX);
-    return envelope->systems->len ||
-           wire_fail(error, WIRE_ERROR_PARSE, "%s describes no VM", name);
+    if (!envelope->systems->len)
+        return wire_fail(error, WIRE_ERROR_PARSE, "%s describes no VM", name);
+    return TRUE;
 }
 
 static gboolean open_envelope_from_ovf_or_ova(Envelope *envelope, ImportFile *file,
@@ -85,19 +103,26 @@ static gboolean open_envelope_from_ovf_or_ova(Envelope *envelope, ImportFile *fi
     guint8 head[OVA_BLOCK] = {0};
     if (!import_file_read(file, 0, head, MIN(file->size, sizeof head), error))
         return FALSE;
-    if (!ova_is_tar(head, sizeof head))
-        return file->origin ? open_ovf_envelope(envelope, file->origin, file->name, NULL, error)
-                            : wire_fail(error, WIRE_ERROR_PARAMS,
-                                        "the OVF file %s was not opened from a directory, so "
-                                        "its disk files can't be found",
-                                        file->name);
+
+    if (!ova_is_tar(head, sizeof head)) {
+        if (!file->origin)
+            return wire_fail(error, WIRE_ERROR_PARAMS,
+                             "the OVF file %s was not opened from a directory, so "
+                             "its disk files can't be found",
+                             file->name);
+        return open_ovf_envelope(envelope, file->origin, file->name, NULL, error);
+    }
+
     g_autoptr(ImportOrigin) ova = ova_open(file, error);
-    if (ova && !ova_find_by_suffix(ova, ".ovf"))
+    if (!ova)
+        return FALSE;
+
+    const char *descriptor = ova_find_by_suffix(ova, ".ovf");
+    if (!descriptor)
         return wire_fail(error, WIRE_ERROR_PARSE,
                          "%s is not an OVA: it is a tar archive without an .ovf file",
                          file->name);
-    return ova && open_ovf_envelope(envelope, ova, ova_find_by_suffix(ova, ".ovf"),
-                                    ova_find_by_suffix(ova, ".mf"), error);
+    return open_ovf_envelope(envelope, ova, descriptor, ova_find_by_suffix(ova, ".mf"), error);
 }
 
 /* Prefers the name to the id, since ovftool gives every VM the id "vm". */
@@ -120,10 +145,11 @@ static RestoreSource *read_ovf_virtual_system(const Envelope *envelope, guint po
     if (envelope->is_signed)
         restore_source_add_warning(
             source, "the publisher's signature is not checked, only the checksums");
-    return ovf_system_read(vm, envelope->systems->pdata[position], envelope->descriptor, job,
-                           error)
-               ? g_steal_pointer(&source)
-               : NULL;
+
+    if (!ovf_system_read(vm, envelope->systems->pdata[position], envelope->descriptor, job,
+                         error))
+        return NULL;
+    return g_steal_pointer(&source);
 }
 
 /* An entry's id is the VM's position in the file, from 1: names and OVF ids may repeat. */
@@ -133,6 +159,7 @@ static gboolean list_virtual_systems(const ImportSourceRef *from, GPtrArray *ent
     g_auto(Envelope) envelope = {0};
     if (!open_envelope_from_ovf_or_ova(&envelope, from->file, error))
         return FALSE;
+
     for (guint i = 0; i < envelope.systems->len; i++) {
         g_autoptr(GError) failure = NULL;
         g_autofree char *id = g_strdup_printf("%u", i + 1),
@@ -141,6 +168,7 @@ static gboolean list_virtual_systems(const ImportSourceRef *from, GPtrArray *ent
             read_ovf_virtual_system(&envelope, i, from->file->name, job, &failure);
         if (!source && envelope.systems->len == 1)
             return wire_pass(error, &failure);
+
         ImportEntry *entry = import_guest_list_append(entries, id, name, GUEST_KIND_VM);
         entry->problem = source ? NULL : g_strdup(failure->message);
         for (const GuestDiskSpec *disk = source ? source->spec->disks : NULL; disk;
@@ -157,6 +185,7 @@ static RestoreSource *open_vm_by_id(const ImportSourceRef *from, const char *id,
     const guint64 position = id ? ovf_parse_number(id) : 1;
     if (!open_envelope_from_ovf_or_ova(&envelope, from->file, error))
         return NULL;
+
     if (!position || position > envelope.systems->len)
         return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "%s has no VM %s", from->file->name,
                               id);

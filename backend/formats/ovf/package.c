@@ -55,6 +55,7 @@ static gboolean hash_file_up_to(ManifestChecksum *sum, ImportFile *file, guint64
 {
     g_autofree guint8 *piece = end > sum->hashed ? g_malloc(PIECE) : NULL;
     g_autofree char *activity = job ? g_strconcat("checking ", file->name, NULL) : NULL;
+
     while (sum->hashed < end) {
         const size_t length = MIN(end - sum->hashed, PIECE);
         job_report_progress(job, -1, activity);
@@ -74,9 +75,11 @@ static gboolean hashed_file_read(ImportFile *file, guint64 offset, void *data, s
     ManifestChecksum *sum = wrapper->sum;
     const gboolean follows =
         sum && sum->context && offset + length > sum->hashed && offset <= sum->hashed + GAP_MAX;
+
     if ((follows && !hash_file_up_to(sum, wrapper->file, offset, NULL, error)) ||
         !import_file_read(wrapper->file, offset, data, length, error))
         return FALSE;
+
     if (follows) {
         const size_t known = sum->hashed - offset;
         (void)EVP_DigestUpdate(sum->context, (char *)data + known, length - known);
@@ -105,6 +108,7 @@ static ImportFile *wrap_in_checksumming_file(Package *package, ImportFile *file)
     ManifestChecksum *sum = wrapper->sum = find_checksum(package, file->name);
     wrapper->file = file;
     wrapper->base.origin = import_origin_ref(&package->base);
+
     if (sum && !sum->opened) {
         sum->opened = g_strdup(file->name);
         sum->context = EVP_MD_CTX_new();
@@ -140,16 +144,19 @@ static gboolean chunked_file_read(ImportFile *file, guint64 offset, void *data, 
     for (guint position = 0; length > 0; position++) {
         if (offset >= ends[position])
             continue;
+
         if (!joined->chunk || joined->position != position) {
             import_file_unref(joined->chunk);
             joined->chunk = open_chunk((Package *)file->origin, file->name, position, error);
             joined->position = position;
         }
+
         const size_t piece = MIN(length, ends[position] - offset);
         if (!joined->chunk ||
             !import_file_read(joined->chunk, offset - (position ? ends[position - 1] : 0), data,
                               piece, error))
             return FALSE;
+
         data = (char *)data + piece;
         offset += piece;
         length -= piece;
@@ -171,6 +178,7 @@ static ImportFile *open_chunks_as_one_file(Package *package, const char *name, G
     g_autoptr(ImportFile) file = import_file_new(sizeof(JoinedFile), &ops, name, 0);
     GArray *ends = ((JoinedFile *)file)->ends = g_array_new(FALSE, FALSE, sizeof(guint64));
     file->origin = import_origin_ref(&package->base);
+
     while (ends->len <= OVF_CHUNKS_MAX) {
         g_autoptr(GError) failure = NULL;
         g_autoptr(ImportFile) chunk = open_chunk(package, name, ends->len, &failure);
@@ -182,6 +190,7 @@ static ImportFile *open_chunks_as_one_file(Package *package, const char *name, G
         }
         if (!chunk)
             return wire_pass_null(error, &failure);
+
         file->size += MIN(chunk->size, G_MAXUINT64 / (OVF_CHUNKS_MAX + 1));
         g_array_append_val(ends, file->size);
     }
@@ -199,9 +208,10 @@ static ImportFile *open_file_or_chunks(Package *package, const char *name, GErro
         file = open_chunks_as_one_file(package, name, &failure);
     if (file)
         return file;
-    return failure && wire_error_code(failure) != WIRE_ERROR_NOT_FOUND
-               ? wire_pass_null(error, &failure)
-               : wire_pass_null(error, &not_found);
+
+    if (failure && wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
+        return wire_pass_null(error, &failure);
+    return wire_pass_null(error, &not_found);
 }
 
 static ImportFile *ovf_package_open_file(ImportOrigin *origin, const char *name, GError **error)
@@ -230,6 +240,7 @@ static gboolean parse_manifest_line(Package *package, const GRegex *form, const 
     g_autoptr(GMatchInfo) match = NULL;
     if (!g_regex_match(form, line, 0, &match))
         return !*line;
+
     g_auto(GStrv) parts = g_match_info_fetch_all(match);
     g_autofree char *kind = g_strconcat("SHA", parts[1], NULL);
     g_autofree char *folder = g_path_get_dirname(package->manifest);
@@ -237,6 +248,7 @@ static gboolean parse_manifest_line(Package *package, const GRegex *form, const 
     g_autofree char *name = import_normalize_relative_path(path);
     if (!name)
         return TRUE; /* a file with an invalid name is never opened */
+
     ManifestChecksum *sum = g_new(ManifestChecksum, 1);
     *sum = (ManifestChecksum){EVP_get_digestbyname(kind), g_ascii_strdown(parts[3], -1)};
     (void)g_hash_table_insert(package->sums, g_ascii_strdown(name, -1), sum);
@@ -251,11 +263,13 @@ static gboolean read_manifest(Package *package, ImportFile *file, GError **error
     g_autoptr(GBytes) bytes = import_file_load(file, OVF_MANIFEST_MAX, error);
     if (!bytes)
         return FALSE;
+
     g_autofree char *text = file->size
                                 ? wire_text_to_utf8(g_bytes_get_data(bytes, NULL), file->size)
                                 : g_strdup("");
     g_auto(GStrv) lines = g_strsplit_set(text ? text : "?", "\r\n", -1);
     package->manifest = g_strdup(file->name);
+
     for (char **line = lines; *line; line++)
         if (!parse_manifest_line(package, form, g_strstrip(*line)))
             return wire_fail(error, WIRE_ERROR_PARSE,
@@ -273,8 +287,10 @@ ImportOrigin *ovf_package_open(ImportOrigin *files, ImportFile *manifest, GError
     package->files = import_origin_ref(files);
     package->sums = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, checksum_free);
     package->unlisted = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
-    return !manifest || read_manifest(package, manifest, error) ? g_steal_pointer(&origin)
-                                                                : NULL;
+
+    if (manifest && !read_manifest(package, manifest, error))
+        return NULL;
+    return g_steal_pointer(&origin);
 }
 
 static gboolean verify_checksum(Package *package, ManifestChecksum *sum, const Job *job,
@@ -285,16 +301,20 @@ static gboolean verify_checksum(Package *package, ManifestChecksum *sum, const J
     g_autoptr(ImportFile) file = open_file_or_chunks(package, sum->opened, error);
     if (!file || !hash_file_up_to(sum, file, file->size, job, error))
         return FALSE;
+
     (void)EVP_DigestFinal_ex(sum->context, digest, &length);
     g_clear_pointer(&sum->context, EVP_MD_CTX_free);
     g_autoptr(GString) found = g_string_new(NULL);
     for (unsigned i = 0; i < length; i++)
         g_string_append_printf(found, "%02x", digest[i]);
-    return g_str_equal(found->str, sum->expected) ||
-           wire_fail(error, WIRE_ERROR_PARSE,
-                     "%s does not have the checksum that %s lists: copy it again. If it was "
-                     "changed on purpose, import it without the manifest",
-                     sum->opened, package->manifest);
+
+    if (!g_str_equal(found->str, sum->expected))
+        return wire_fail(
+            error, WIRE_ERROR_PARSE,
+            "%s does not have the checksum that %s lists: copy it again. If it was "
+            "changed on purpose, import it without the manifest",
+            sum->opened, package->manifest);
+    return TRUE;
 }
 
 gboolean ovf_package_verify(ImportOrigin *origin, const Job *job, GError **error)
@@ -303,6 +323,7 @@ gboolean ovf_package_verify(ImportOrigin *origin, const Job *job, GError **error
     HASH_EACH (ManifestChecksum, sum, package->sums)
         if (sum->context && !verify_checksum(package, sum, job, error))
             return FALSE;
+
     HASH_EACH (const char, name, package->unlisted)
         job_warn(job, "%s was not checked: the manifest does not list it", name);
     return TRUE;

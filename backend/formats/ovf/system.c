@@ -83,6 +83,7 @@ static const char *default_ovf_deployment_option(const Reader *reader)
     const xmlNode *chosen = ovf_xml_find(section, "Configuration", "default", "true");
     const char *id =
         ovf_xml_attribute(chosen ? chosen : ovf_xml_child(section, "Configuration"), "id");
+
     g_autofree char *name = id ? wire_text_sanitize(id, -1, FALSE) : NULL;
     if (id && ovf_xml_next_sibling(ovf_xml_child(section, "Configuration"), "Configuration"))
         restore_source_log_config_change(
@@ -108,6 +109,7 @@ static gboolean collect_hardware_items(const Reader *reader, GError **error)
               ovf_xml_has_name(node, "EthernetPortItem")) ||
             !applies_to_ovf_deployment_option(node, configuration))
             continue;
+
         Item item = {node, .type = ovf_parse_number(ovf_xml_text(node, "ResourceType"))};
         Item *same = find_hardware_by_instance_id(reader, ovf_xml_text(node, "InstanceID"));
         if (same && same->type == item.type && ovf_xml_attribute(node, "configuration"))
@@ -164,6 +166,7 @@ static ImportFile *open_file(const Reader *reader, const xmlNode *entry, GError 
     if (!href)
         return wire_fail_null(error, WIRE_ERROR_PARSE,
                               "the disk's file is not listed in the References section");
+
     g_autoptr(GError) failure = NULL;
     g_autofree char *unescaped = g_uri_unescape_string(href, NULL);
     g_autoptr(ImportFile) file = import_file_open_sibling(reader->descriptor, href, &failure);
@@ -171,6 +174,7 @@ static ImportFile *open_file(const Reader *reader, const xmlNode *entry, GError 
         file = import_file_open_sibling(reader->descriptor, unescaped, NULL);
     if (!file)
         return wire_pass_null(error, &failure);
+
     const guint64 size = ovf_parse_number(ovf_xml_attribute(entry, "size"));
     if (file->size < size && ovf_xml_attribute(entry, "chunkSize"))
         return wire_fail_null(error, WIRE_ERROR_PARSE, "a chunk of %s is missing or cut short",
@@ -198,6 +202,7 @@ static ForeignController parse_disk_controller(const Item *controller)
         {"sas", FOREIGN_LSI_SAS},        {"lsi", FOREIGN_LSI},
         {"buslogic", FOREIGN_BUSLOGIC},
     };
+
     const char *model = get_hardware_item_field(controller, "ResourceSubType");
     if (controller->type == OVF_IDE && regex_search_nocase("virtio", model))
         return FOREIGN_VIRTIO;
@@ -214,6 +219,7 @@ static const char *resolve_ovf_property_reference(const Reader *reader, const ch
 {
     if (!text || !g_str_has_prefix(text, "${") || !g_str_has_suffix(text, "}"))
         return text;
+
     g_autofree char *key = g_strndup(text + 2, strlen(text) - 3);
     for (const xmlNode *node = reader->system; node != reader->envelope; node = node->parent)
         OVF_EACH (section, node, "ProductSection")
@@ -249,6 +255,7 @@ static gboolean parse_ovf_disk_item(const Reader *reader, Item *item, GError **e
         find_hardware_by_instance_id(reader, get_hardware_item_field(item, "Parent"));
     const char *interface = ovf_xml_attribute(disk, "disk-interface"); /* an oVirt attribute */
     guint64 capacity;
+
     if (ovf_xml_attribute(disk, "parentRef"))
         return wire_fail(error, WIRE_ERROR_PARSE,
                          "the disk has only the changes to another disk: export the VM again "
@@ -257,15 +264,20 @@ static gboolean parse_ovf_disk_item(const Reader *reader, Item *item, GError **e
         return FALSE;
     if (!file_id && !capacity)
         return wire_fail(error, WIRE_ERROR_PARSE, "the disk has neither a file nor a size");
-    g_autoptr(ImportFile) file =
-        file_id ? open_file(reader, find_file(reader, file_id), error) : NULL;
-    if (file_id && !file)
-        return FALSE;
+
+    g_autoptr(ImportFile) file = NULL;
+    if (file_id) {
+        file = open_file(reader, find_file(reader, file_id), error);
+        if (!file)
+            return FALSE;
+    }
+
     ForeignController bus = controller ? parse_disk_controller(controller) : FOREIGN_SATA;
     if (ovf_equal_nocase(interface, "VirtIO"))
         bus = FOREIGN_VIRTIO;
     else if (ovf_equal_nocase(interface, "VirtIO_SCSI"))
         bus = FOREIGN_VIRTIO_SCSI;
+
     item->made = foreign_vm_add_disk(reader->vm, hardware_item_name(item), bus, file, capacity,
                                      reader->job, error);
     return item->made != NULL;
@@ -288,6 +300,7 @@ static gboolean read_ovf_disk_items(const Reader *reader, GError **error)
     ARRAY_EACH (Item, item, reader->items) {
         if (item->type != OVF_DISK && item->type != OVF_LOGICAL_DISK)
             continue;
+
         const Item *controller =
             find_hardware_by_instance_id(reader, get_hardware_item_field(item, "Parent"));
         const guint64 kind = controller ? MIN(controller->type, OVF_OTHER_STORAGE) : 0;
@@ -298,8 +311,10 @@ static gboolean read_ovf_disk_items(const Reader *reader, GError **error)
             ovf_parse_number(get_hardware_field_or_alias(controller, "Address", "BusNumber"));
         item->order[2] = ovf_parse_number(get_hardware_item_field(item, "AddressOnParent"));
     }
+
     if (!reader->gantry)
         g_ptr_array_sort(disks, compare_ovf_hardware_items);
+
     PTR_EACH (Item, item, disks)
         if (!parse_ovf_disk_item(reader, item, error))
             return wire_fail_prefix(error, "%s, in %s: ", hardware_item_name(item),
@@ -322,6 +337,7 @@ static void warn_of_unused_disks(const Reader *reader)
     g_autoptr(GHashTable) used = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     guint count = 0;
     collect_host_resource_references(reader->envelope, used);
+
     OVF_EACH (disk, ovf_xml_child(reader->envelope, "DiskSection"), "Disk") {
         const char *id = text_or_default(ovf_xml_attribute(disk, "diskId"), "without a name"),
                    *file_id = ovf_xml_attribute(disk, "fileRef");
@@ -331,6 +347,7 @@ static void warn_of_unused_disks(const Reader *reader)
         if (g_hash_table_contains(used, key) || g_hash_table_contains(used, file_key) ||
             count++ >= FOREIGN_DISKS_MAX)
             continue;
+
         const char *name =
             text_or_default(ovf_xml_attribute(find_file(reader, file_id), "href"), id);
         g_autofree char *clean =
@@ -355,12 +372,14 @@ static void read_nic(const Reader *reader, Item *item, guint position)
 {
     static const char *const vlans[] = {"DefaultPortVID", "PortVID", "VLANID"};
     static const char *const ovirt_models[] = {NULL, "rtl8139", "e1000", "virtio"};
+
     const xmlNode *adapter = find_vbox_adapter(reader, position);
     const char *model = adapter
                             ? text_or_default(ovf_xml_attribute(adapter, "type"), "Am79C973")
                             : get_hardware_item_field(item, "ResourceSubType");
     if (ovf_parse_number(model) && ovf_parse_number(model) < G_N_ELEMENTS(ovirt_models))
         model = ovirt_models[ovf_parse_number(model)];
+
     GuestNicSpec *nic = foreign_vm_add_nic(
         reader->vm, hardware_item_name(item), model,
         text_or_default(ovf_xml_attribute(adapter, "MACAddress"),
@@ -368,6 +387,7 @@ static void read_nic(const Reader *reader, Item *item, guint position)
         get_hardware_item_field(item, "Connection"));
     if (!(item->made = nic))
         return;
+
     for (size_t i = 0; i < G_N_ELEMENTS(vlans) && !nic->vlan; i++)
         if (ovf_parse_number(get_hardware_item_field(item, vlans[i])))
             GUEST_SET(nic, vlan,
@@ -400,11 +420,13 @@ static void read_nics(const Reader *reader)
             addressed &= get_hardware_item_field(item, "AddressOnParent") != NULL;
             numbered &= nic_position_from_name(item) != 0;
         }
+
     PTR_EACH (Item, item, nics) {
         item->order[1] =
             addressed ? ovf_parse_number(get_hardware_item_field(item, "AddressOnParent")) : 0;
         item->order[2] = numbered ? nic_position_from_name(item) : 0;
     }
+
     if (!reader->gantry && !reader->vbox)
         g_ptr_array_sort(nics, compare_ovf_hardware_items);
     for (guint i = 0; i < nics->len; i++)
@@ -454,6 +476,7 @@ static void read_misc_ovf_hardware_item(const Reader *reader, const Item *item,
     ForeignVm *vm = reader->vm;
     const char *model = get_hardware_item_field(item, "ResourceSubType");
     const char *resource = get_hardware_item_field(item, "HostResource");
+
     if (item->type == OVF_OTHER_STORAGE && !resource) {
         vm->has_sata |= parse_disk_controller(item) == FOREIGN_SATA;
     } else if (item->type == OVF_SERIAL && (*serial_ports)++ == 0) {
@@ -487,6 +510,7 @@ static gboolean read_hardware_items(const Reader *reader, GError **error)
     if (!read_ovf_disk_items(reader, error))
         return FALSE;
     read_nics(reader);
+
     ARRAY_EACH (Item, item, reader->items) {
         report_skipped_settings(reader, item->node);
         if (item->type == OVF_CPU || item->type == OVF_MEMORY) {
@@ -514,15 +538,21 @@ static gboolean read_hardware_items(const Reader *reader, GError **error)
 /* Maps a CIM_OperatingSystem number to an OS name, for files that give no name. */
 static const char *os_name_from_cim_id(guint64 id)
 {
-    enum { SOLARIS_64 = 81 };
-    if (id == 36 || (id >= 79 && id <= 101 && id != SOLARIS_64) || (id >= 106 && id <= 109))
-        return "linux";
-    if ((id >= 14 && id <= 18) || id == 58 || id == 67 || (id >= 69 && id <= 72))
-        return "winxp";
-    return id == 73 || id == 74 || id == 76 || id == 77 || id == 103 || id == 105 ||
-                   (id >= 111 && id <= 117) || (id >= 120 && id <= 123)
-               ? "windows"
-               : NULL;
+    static const struct {
+        guint64 first, last;
+        const char *name;
+    } ranges[] = {
+        {14, 18, "winxp"},     {36, 36, "linux"},     {58, 58, "winxp"},
+        {67, 67, "winxp"},     {69, 72, "winxp"},     {73, 74, "windows"},
+        {76, 77, "windows"},   {79, 80, "linux"},     {82, 101, "linux"},
+        {103, 103, "windows"}, {105, 105, "windows"}, {106, 109, "linux"},
+        {111, 117, "windows"}, {120, 123, "windows"},
+    }; /* 81 is 64-bit Solaris */
+
+    for (size_t i = 0; i < G_N_ELEMENTS(ranges); i++)
+        if (id >= ranges[i].first && id <= ranges[i].last)
+            return ranges[i].name;
+    return NULL;
 }
 
 static gboolean read_os_type(const Reader *reader, GError **error)
@@ -532,6 +562,7 @@ static gboolean read_os_type(const Reader *reader, GError **error)
         ovf_xml_attribute(section, "osType"), ovf_xml_text(section, "OSType"),
         ovf_xml_text(section, "Description"),
         os_name_from_cim_id(ovf_parse_number(ovf_xml_attribute(section, "id")))};
+
     ForeignVm *vm = reader->vm;
     for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
         if (g_str_equal(vm->base.spec->ostype, "other") && !vm->old_system &&
@@ -546,6 +577,7 @@ static void read_virtualbox_settings(const Reader *reader)
     GuestSpec *spec = vm->base.spec;
     const xmlNode *vbox = reader->vbox;
     const char *tpm = ovf_xml_attribute(ovf_xml_child(vbox, "TrustedPlatformModule"), "type");
+
     if (regex_search_nocase("^efi", ovf_xml_attribute(ovf_xml_child(vbox, "Firmware"), "type")))
         spec->bios = "ovmf";
     if (tpm && !ovf_equal_nocase(tpm, "None"))
@@ -553,8 +585,10 @@ static void read_virtualbox_settings(const Reader *reader)
     GUEST_SET(
         spec, localtime,
         !ovf_equal_nocase(ovf_xml_attribute(ovf_xml_child(vbox, "RTC"), "localOrUTC"), "UTC"));
+
     const char *uuid = ovf_xml_attribute(vbox, "uuid");
     foreign_vm_set_uuid(vm, uuid ? uuid : ovf_xml_attribute(vbox->parent, "uuid"), 0);
+
     OVF_EACH (order, ovf_xml_child(vbox, "Boot"), "Order") {
         const char *device = ovf_xml_attribute(order, "device");
         if (ovf_equal_nocase(device, "Network"))
@@ -562,6 +596,7 @@ static void read_virtualbox_settings(const Reader *reader)
         else if (regex_search_nocase("^(HardDisk|DVD)$", device))
             foreign_vm_append_boot_drives(vm, ovf_equal_nocase(device, "DVD"));
     }
+
     if (ovf_xml_child(ovf_xml_child(vbox, "SharedFolders"), NULL))
         foreign_vm_record_skipped_setting(vm, "shared folders", "true");
     foreign_vm_record_skipped_setting(
@@ -579,16 +614,19 @@ static void read_vm_firmware_settings(const Reader *reader)
     const char *version = type ? strstr(type, "vmx-") : NULL;
     const char *nvram = get_vmware_setting(reader, "nvram"),
                *firmware = get_vmware_setting(reader, "firmware");
+
     if (regex_search_nocase("^efi", firmware))
         spec->bios = "ovmf";
     else if (!firmware && !reader->vbox)
         foreign_vm_guess_firmware(vm);
+
     const char *secure =
         text_or_default(get_vmware_setting(reader, "bootOptions.efiSecureBootEnabled"),
                         get_vmware_setting(reader, "uefi.secureBoot.enabled"));
     GUEST_SET(spec, secureboot, ovf_equal_nocase(secure, "true"));
     if (nvram && !vm->nvram && g_str_equal(spec->bios, "ovmf"))
         vm->nvram = open_file(reader, find_file(reader, last_component(nvram)), NULL);
+
     if (ovf_equal_nocase(get_vmware_setting(reader, "acpi.smbiosVersion2.7"), "false"))
         version = NULL;
     foreign_vm_set_uuid(vm, get_vmware_setting(reader, "uuid"),
@@ -630,6 +668,7 @@ static void report_skipped_sections(const Reader *reader)
                     name))
                 foreign_vm_record_skipped_setting(vm, name, "true");
         }
+
     if (ovf_xml_next_sibling(reader->hardware, "VirtualHardwareSection"))
         restore_source_add_warning(&vm->base,
                                    "the OVF describes hardware for several hypervisors: the "
@@ -652,6 +691,7 @@ static void read_gantry_ovf_section(const Reader *reader)
     const json_t *disks = json_object_get(reader->gantry, "disks"),
                  *nics = json_object_get(reader->gantry, "nics");
     size_t position = 0;
+
     set_guest_fields_from_json(spec, &guest_spec_part_guest, ovf_gantry_guest, spec,
                                reader->gantry);
     reader->vm->exact_boot = TRUE;
@@ -660,6 +700,7 @@ static void read_gantry_ovf_section(const Reader *reader)
         foreign_vm_add_tpm(reader->vm);
     if (spec->threads > 1 && spec->cores % spec->threads == 0)
         spec->cores /= spec->threads;
+
     for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         set_guest_fields_from_json(spec, &guest_spec_part_disk, ovf_gantry_disk, disk,
                                    json_array_get(disks, position++));
@@ -694,12 +735,18 @@ gboolean ovf_system_read(ForeignVm *vm, const xmlNode *system, const ImportFile 
                            gantry,
                            items,
                            job};
+
     if (!reader.hardware)
         return wire_fail(error, WIRE_ERROR_PARSE, "%s does not say what hardware its VM has",
                          descriptor->name);
-    if (!read_os_type(&reader, error) || !collect_hardware_items(&reader, error) ||
-        !read_hardware_items(&reader, error))
+
+    if (!read_os_type(&reader, error))
         return FALSE;
+    if (!collect_hardware_items(&reader, error))
+        return FALSE;
+    if (!read_hardware_items(&reader, error))
+        return FALSE;
+
     spec->notes = guest_spec_strdup(
         spec,
         text_or_default(ovf_xml_text(ovf_xml_child(system, "AnnotationSection"), "Annotation"),
@@ -708,13 +755,16 @@ gboolean ovf_system_read(ForeignVm *vm, const xmlNode *system, const ImportFile 
         restore_source_log_config_change(
             &vm->base, "defaults are used for the CPU and memory settings that "
                        "the OVF omits: change them with --set");
+
     if (reader.vbox)
         read_virtualbox_settings(&reader);
     read_vm_firmware_settings(&reader);
     read_boot_order(&reader);
+
     report_skipped_settings(&reader, reader.hardware);
     report_skipped_sections(&reader);
     warn_of_unused_disks(&reader);
+
     if (gantry)
         read_gantry_ovf_section(&reader);
     read_boot_variables(vm, ovf_xml_text(own, "BootVariables"));

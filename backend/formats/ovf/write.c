@@ -150,6 +150,7 @@ static void write_ovf_drive_item(Writer *writer, const GuestDiskSpec *disk,
                                                     : buses[bus].model,
                             .type = buses[bus].type});
     }
+
     g_autofree char *position =
         g_strdup_printf("%u", index + (bus == ON_SCSI && index >= SCSI_OWN_ADDRESS));
     const guint id = put_hardware_item(writer, &(Item){.position = position,
@@ -179,6 +180,7 @@ static void write_hardware_section(Writer *writer, const char *name, const OvfDi
 {
     const GuestSpec *spec = writer->spec;
     const gint64 cores = MAX(spec->cores, 1) * MAX(spec->threads, 1);
+
     put_line(writer,
              "    <VirtualHardwareSection>\n"
              "      <Info>Virtual hardware requirements</Info>\n"
@@ -189,6 +191,7 @@ static void write_hardware_section(Writer *writer, const char *name, const OvfDi
              "        <vssd:VirtualSystemType>vmx-%d</vssd:VirtualSystemType>\n"
              "      </System>",
              name, FOREIGN_UUID_VERSION);
+
     (void)put_hardware_item(writer, &(Item){.units = "hertz * 10^6",
                                             .name = "CPUs",
                                             .type = OVF_CPU,
@@ -200,6 +203,7 @@ static void write_hardware_section(Writer *writer, const char *name, const OvfDi
                         .name = "Memory",
                         .type = OVF_MEMORY,
                         .quantity = (spec->memory + (4 << 20) - 1) / (4 << 20) * 4});
+
     for (guint i = 0; i < count; i++) {
         g_autofree char *resource = g_strdup_printf("ovf:/disk/vmdisk%u", i + 1);
         write_ovf_drive_item(writer, disks[i].disk, resource);
@@ -209,6 +213,7 @@ static void write_hardware_section(Writer *writer, const char *name, const OvfDi
             write_ovf_drive_item(writer, disk, NULL);
     for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
         put_nic_hardware_item(writer, nic);
+
     put_vmware_setting(writer, "firmware", text_is_any(spec->bios, "ovmf") ? "efi" : "bios");
     if (spec->secureboot)
         put_vmware_setting(writer, "bootOptions.efiSecureBootEnabled", "true");
@@ -276,6 +281,7 @@ static void write_gantry_ovf_section(const Writer *writer, const OvfDisk *disks,
     const GuestSpec *spec = writer->spec;
     GBytes *efi_boot = extras.efi_boot;
     g_autoptr(json_t) all = spec_fields_to_json(&guest_spec_part_guest, ovf_gantry_guest, spec);
+
     json_t *drives = json_array(), *nics = json_array();
     for (guint i = 0; i < count; i++) {
         GuestDiskSpec disk = *disks[i].disk;
@@ -291,10 +297,12 @@ static void write_gantry_ovf_section(const Writer *writer, const OvfDisk *disks,
                               spec_fields_to_json(&guest_spec_part_nic, ovf_gantry_nic, nic));
     (void)json_object_update_new(all, json_pack("{s:o,s:o}", "disks", drives, "nics", nics));
     wire_set_nonempty_string(all, "firewall", extras.firewall);
+
     g_autofree char *text = json_dumps(all, JSON_COMPACT | JSON_ENSURE_ASCII);
     g_autofree char *variables =
         efi_boot ? g_base64_encode(g_bytes_get_data(efi_boot, NULL), g_bytes_get_size(efi_boot))
                  : NULL;
+
     put_line(writer,
              "    <gantry:" OVF_GANTRY_SECTION " ovf:required=\"false\">\n"
              "      <Info>The hardware that this machine has on Gantry</Info>\n"
@@ -346,6 +354,7 @@ char *ovf_write(const GuestSpec *spec, const OvfDisk *disks, guint count, OvfExt
     g_autofree char *name = wire_text_sanitize(spec->name, -1, FALSE);
     g_autofree char *notes =
         spec->notes && *spec->notes ? wire_text_sanitize(spec->notes, -1, TRUE) : NULL;
+
     put_line(&writer, "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
                       "<Envelope xmlns=\"" SCHEMA "\" xmlns:ovf=\"" SCHEMA "\"\n"
                       "    xmlns:rasd=\"" CIM "CIM_ResourceAllocationSettingData\"\n"
@@ -355,6 +364,7 @@ char *ovf_write(const GuestSpec *spec, const OvfDisk *disks, guint count, OvfExt
                       "    xmlns:gantry=\"urn:gantry:ovf:1\">");
     write_ovf_file_and_disk_sections(&writer, disks, count);
     write_ovf_network_section(&writer);
+
     put_line(&writer,
              "  <VirtualSystem ovf:id=\"%s\">\n"
              "    <Info>A virtual machine</Info>\n"
@@ -383,6 +393,7 @@ static void warn_of_omitted_settings(const GuestSpec *spec, const Job *job)
     JSON_MEMBERS (name, value, fields)
         job_warn(job, "the OVA omits the setting %s=%s, which is specific to this node", name,
                  json_string_value(value));
+
     if (spec->args)
         job_warn(job,
                  "the OVA omits the setting args, because args can give access to the host");
@@ -403,23 +414,28 @@ void ovf_warn_of_export_losses(const GuestSpec *spec, OvfExtras extras, const Jo
         if (disk->cdrom && disk->source)
             job_warn(job, "the OVA does not have the CD in %s: %s", disk->name, disk->source);
     }
+
     g_autoptr(json_t) fields = guest_fields_from_spec(spec, FALSE),
                       snippets = cloud_init_snippet_names(spec);
     if (guest_spec_find_cloud_init_disk(spec) || guest_fields_have_os_setting(fields) ||
         spec->config_drive || json_object_size(snippets))
         job_warn(job, "the OVA omits cloud-init's drive and settings");
+
     for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next) {
         to_e1000 |= !nic_model(nic);
         if (nic->vlan)
             job_warn(job, "on another hypervisor, put net%d into VLAN %d yourself",
                      (int)nic->index, (int)nic->vlan);
     }
+
     for (const GuestDeviceSpec *device = spec->devices; device; device = device->next)
         job_warn(job, "the OVA omits %s, which is a device of the node", device->name);
+
     const char *hardware = to_sata ? "SATA disks" : "Intel E1000 cards";
     if (to_sata || to_e1000)
         job_warn(job, "on another hypervisor the VM gets %s%s, and its OS needs the drivers",
                  hardware, to_sata && to_e1000 ? " and Intel E1000 cards" : "");
+
     warn_of_omitted_settings(spec, job);
     if (extras.firewall)
         job_warn(job, "another hypervisor does not get the VM's firewall rules from the OVA");

@@ -27,6 +27,7 @@ static OvfXml *parse_document(const char *name, const char *bytes, size_t length
         parser, bytes, (int)length, NULL, encoding,
         XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING | XML_PARSE_NOCDATA |
             XML_PARSE_NODICT | (encoding ? XML_PARSE_IGNORE_ENC : 0));
+
     const xmlError *last = xmlCtxtGetLastError(parser);
     g_autofree char *reason = g_strdup(last && last->message ? last->message : "it is empty");
     char *advice = strstr(reason, "use XML_PARSE_HUGE"); /* not meant for users */
@@ -34,6 +35,7 @@ static OvfXml *parse_document(const char *name, const char *bytes, size_t length
         *advice = '\0';
     const int line = last ? last->line : 1;
     xmlFreeParserCtxt(parser);
+
     if (has_type)
         return wire_fail_null(
             error, WIRE_ERROR_PARSE,
@@ -70,6 +72,7 @@ OvfXml *ovf_xml_parse(const char *name, const char *bytes, size_t length, GError
         const char *begin = text ? g_strchug(text) : "";
         xml = parse_document(name, begin, strlen(begin), "UTF-8", error);
     }
+
     if (xml)
         strip_text_nodes(xml->children);
     return xml;
@@ -172,12 +175,14 @@ static gboolean multiply_by_unit(guint64 *bytes, char *factor)
     g_auto(GStrv) power = g_strsplit(g_strstrip(factor), "^", 2);
     guint64 base = 1024, exponent = 0;
     gboolean known = g_regex_match_simple("^(b|bytes?)$", factor, G_REGEX_CASELESS, 0);
+
     for (size_t i = 0; i < G_N_ELEMENTS(prefixes) && !known; i++) {
         g_autofree char *form =
             g_strdup_printf("^(%s ?bytes?|%ci?b)$", prefixes[i], *prefixes[i]);
         known = g_regex_match_simple(form, factor, G_REGEX_CASELESS, 0);
         exponent = i + 1;
     }
+
     if (!known) {
         exponent = 1;
         if (!power[0] || !(base = ovf_parse_number(g_strstrip(power[0]))) ||
@@ -185,6 +190,7 @@ static gboolean multiply_by_unit(guint64 *bytes, char *factor)
              !g_ascii_string_to_unsigned(g_strstrip(power[1]), 10, 0, 63, &exponent, NULL)))
             return FALSE;
     }
+
     while (exponent-- > 0)
         if (!g_uint64_checked_mul(bytes, *bytes, base))
             return FALSE;
@@ -197,6 +203,7 @@ gboolean ovf_convert_quantity_to_bytes(const char *quantity, const char *units, 
     g_auto(GStrv) factors = g_strsplit(units, "*", 8);
     if (!quantity || !g_ascii_string_to_unsigned(quantity, 10, 0, G_MAXINT64, &product, NULL))
         return FALSE;
+
     for (char **factor = factors; *factor; factor++)
         if (!multiply_by_unit(&product, *factor))
             return FALSE;

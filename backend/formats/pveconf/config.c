@@ -1,140 +1,13 @@
 #include "backend/formats/pveconf/config.h"
 
 #include "backend/base/error.h"
+#include "backend/formats/pveconf/keys.h"
 #include "backend/formats/pveconf/schema.h"
 #include "backend/guest/spec/fields.h"
 #include "backend/wire/message.h"
 #include "backend/wire/values/volume_name.h"
 
 #include <string.h>
-
-/* ---- rows ---- */
-
-static gboolean is_option(const ProxmoxKey *row)
-{
-    return row->role & PROXMOX_KEY_OPTION;
-}
-
-static const ProxmoxKey *find_config_key_in_schema(GuestKind kind, const char *name)
-{
-    for (const ProxmoxKey *key = proxmox_guest_config_schema(kind); key->name; key++)
-        if (!is_option(key) && proxmox_key_matches_pattern(key->name, name))
-            return key;
-    return NULL;
-}
-
-/* Returns the first schema row with a value for the Proxmox key: the key's own row or, if the
- * key has options, the row of its first option. */
-static const ProxmoxKey *first_schema_row_for_key(const ProxmoxKey *key)
-{
-    while (key->role & PROXMOX_KEY_GROUP)
-        key++;
-    return key;
-}
-
-static const ProxmoxKey *next_option_row(const ProxmoxKey *row)
-{
-    return is_option(row) && is_option(row + 1) ? row + 1 : NULL;
-}
-
-static const ProxmoxKey *find_option_row(const ProxmoxKey *key, const char *option)
-{
-    const ProxmoxKey *row = first_schema_row_for_key(key);
-    while (row && !proxmox_word_is_one_of(option, row->name))
-        row = next_option_row(row);
-    return row;
-}
-
-static gint compare_by_row(gconstpointer a, gconstpointer b, gpointer kind)
-{
-    const char *one = *(char *const *)a, *other = *(char *const *)b;
-    ptrdiff_t distance = find_config_key_in_schema(*(GuestKind *)kind, one) -
-                         find_config_key_in_schema(*(GuestKind *)kind, other);
-    return distance ? (gint)distance : strverscmp(one, other);
-}
-
-/* Lists the Proxmox keys that the guest may have, plus those in `more`, in schema order. */
-static GPtrArray *list_config_keys(const ProxmoxKeyContext *guest, const json_t *more)
-{
-    GuestKind kind = guest->spec->kind;
-    g_autoptr(json_t) all = json_copy((json_t *)(gintptr)more);
-    GPtrArray *names = g_ptr_array_new_with_free_func(g_free);
-    (void)json_object_update(all, guest->config);
-    HASH_EACH (void, disk, guest->disks)
-        json_object_set_new(all, HASH_KEY(disk), json_null());
-    for (const GuestDeviceSpec *device = guest->spec->devices; device; device = device->next)
-        (void)json_object_set_new(all, device->name, json_null());
-    for (const ProxmoxKey *key = proxmox_guest_config_schema(kind); key->name; key++) {
-        g_autofree char *stem = g_strndup(key->name, strcspn(key->name, "["));
-        if (!is_option(key) && !strchr(key->name, '['))
-            json_object_set_new(all, key->name, json_null());
-        for (const GuestNicSpec *nic = guest->spec->nics; nic && key->role & PROXMOX_KEY_NIC;
-             nic = nic->next) {
-            g_autofree char *numbered = g_strdup_printf("%s%d", stem, (int)nic->index);
-            json_object_set_new(all, numbered, json_null());
-        }
-    }
-    JSON_MEMBERS (name, unused, all)
-        if (find_config_key_in_schema(kind, name))
-            g_ptr_array_add(names, g_strdup(name));
-    g_ptr_array_sort_with_data(names, compare_by_row, &kind);
-    return names;
-}
-
-/* ---- the options of a key ---- */
-
-static const char *name_of_positional_option(const ProxmoxKey *key)
-{
-    const ProxmoxKey *row = first_schema_row_for_key(key);
-    return row->flags & PROXMOX_KEY_FIRST ? row->name : NULL;
-}
-
-/* Splits the value of a Proxmox configuration key into a JSON object of option strings. For a
- * key without options, the whole value is stored under key->name. text may be NULL. */
-static json_t *split_options(const ProxmoxKey *key, const char *text, GError **error)
-{
-    static const char *const models[] = {
-        "virtio",   "e1000",         "e1000e",        "rtl8139",      "vmxnet3",
-        "pcnet",    "ne2k_pci",      "ne2k_isa",      "i82551",       "i82557b",
-        "i82559er", "e1000-82540em", "e1000-82544gc", "e1000-82545em"};
-    if (!(key->role & PROXMOX_KEY_GROUP))
-        return json_pack("{s:s*}", key->name, text);
-    const char *first = name_of_positional_option(key);
-    json_t *options = proxmox_property_parse(text ? text : "", first, error);
-    if (g_strcmp0(first, "file") == 0 &&
-        json_object_set(options, "file", json_object_get(options, "volume")) == 0)
-        (void)json_object_del(options, "volume");
-    /* A NIC's model may be the key of its MAC address: virtio=02:00:00:00:00:01. */
-    for (size_t i = 0; g_strcmp0(first, "model") == 0 && i < G_N_ELEMENTS(models); i++)
-        if (json_object_set(options, "macaddr", json_object_get(options, models[i])) == 0) {
-            json_object_set_new(options, "model", json_string(models[i]));
-            (void)json_object_del(options, models[i]);
-        }
-    return options;
-}
-
-/* Joins options into a new JSON string. Returns NULL if there are none. */
-static json_t *join_options_to_property_string(const ProxmoxKey *key, json_t *options)
-{
-    if (!(key->role & PROXMOX_KEY_GROUP))
-        return json_incref(json_object_get(options, key->name));
-    g_autoptr(json_t) parts = json_copy(options);
-    const char *model = wire_get_string(options, "model", NULL),
-               *mac = wire_get_string(options, "macaddr", NULL);
-    if (model && mac) {
-        wire_set_string_printf(parts, "model", "%s=%s", model, mac);
-        (void)json_object_del(parts, "macaddr");
-    }
-    /* A container's NIC begins with name=, and scripts rely on that. */
-    const char *ifname = wire_get_string(options, "name", NULL);
-    if (ifname)
-        wire_set_string_printf(parts, "name", "name=%s", ifname);
-    const char *first = first_schema_row_for_key(key)->syntax == PROXMOX_SYNTAX_NUMBER
-                            ? NULL
-                            : name_of_positional_option(key);
-    g_autofree char *text = proxmox_property_print(parts, ifname ? "name" : first);
-    return *text ? wire_json_string_new(text) : NULL;
-}
 
 /* ---- the keys of disks ---- */
 
@@ -167,7 +40,7 @@ static const char *find_stored_config_key_for_disk(const GuestSpec *spec, const 
                                                    const GuestDiskSpec *disk)
 {
     JSON_MEMBERS (name, text, config) {
-        const ProxmoxKey *key = disk->seed ? find_config_key_in_schema(spec->kind, name) : NULL;
+        const ProxmoxKey *key = disk->seed ? proxmox_key_find(spec->kind, name) : NULL;
         if (key && key->role & PROXMOX_KEY_DISK && is_cloudinit_volume(json_string_value(text)))
             return name;
     }
@@ -177,7 +50,7 @@ static const char *find_stored_config_key_for_disk(const GuestSpec *spec, const 
 static gboolean try_assign_disk_key(GHashTable *disks, GuestKind kind, const char *name,
                                     GuestDiskSpec *disk)
 {
-    const ProxmoxKey *key = name ? find_config_key_in_schema(kind, name) : NULL;
+    const ProxmoxKey *key = name ? proxmox_key_find(kind, name) : NULL;
     return key && key->role & PROXMOX_KEY_DISK && !g_hash_table_contains(disks, name) &&
            g_hash_table_insert(disks, g_strdup(name), disk);
 }
@@ -188,6 +61,7 @@ static GHashTable *index_disks_by_config_key(const GuestSpec *spec, const json_t
     for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         (void)try_assign_disk_key(disks, spec->kind,
                                   find_stored_config_key_for_disk(spec, config, disk), disk);
+
     for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
         const char *prefix = "mp";
         int first = 0;
@@ -196,6 +70,7 @@ static GHashTable *index_disks_by_config_key(const GuestSpec *spec, const json_t
             prefix = disk->seed ? "ide" : bus;
             first = disk->seed ? 2 : disk_index_from_name(disk->name);
         }
+
         for (int index = first;
              index < first + GUEST_DISKS_MAX && !proxmox_find_key_for_disk(disks, disk);
              index++) {
@@ -264,6 +139,7 @@ static char *format_option(const ProxmoxKeyContext *subject, const ProxmoxKey *r
         return NULL;
     if (row->write || !row->field.name)
         return row->write ? row->write(subject) : NULL;
+
     g_autoptr(json_t) value =
         guest_field_get(&row->field, current_device_or_guest_spec(subject));
     g_autofree char *text = proxmox_key_format_value(row, value);
@@ -280,6 +156,7 @@ static gboolean apply_option_to_spec(const ProxmoxKeyContext *subject, const Pro
     g_autoptr(json_t) value = text ? proxmox_key_parse_value(row, text) : json_null();
     if (!value || (subject->disk && !applies) || (!text && row->flags & PROXMOX_KEY_KEEPS))
         return value != NULL;
+
     json_t *off = row->field.type == WIRE_MEMBER_BOOLEAN ? json_false() : NULL;
     if (row->field.name)
         (void)guest_field_set(subject->spec, &row->field, current_device_or_guest_spec(subject),
@@ -304,6 +181,7 @@ static gboolean option_equals_current_value(const ProxmoxKeyContext *subject,
                                      subject->disks,
                                      TRUE,
                                      subject->device ? &device : NULL};
+
     if (!apply_option_to_spec(&trial, row, text))
         return FALSE;
     g_autofree char *before = format_option(subject, row), *after = format_option(&trial, row);
@@ -319,6 +197,7 @@ static char *format_option_for_display(const ProxmoxKeyContext *subject, const P
     g_autofree char *now = format_option(subject, row);
     gboolean always = row->flags & PROXMOX_KEY_ALWAYS ||
                       (row->flags & PROXMOX_KEY_NATIVE && !subject->spec->remembered);
+
     if (given && row->flags & PROXMOX_KEY_FACT) {
         g_autofree char *ours = proxmox_volume_translate_id(
             proxmox_word_is_one_of(given, PROXMOX_NO_MEDIUM) ? "none" : given, TRUE);
@@ -329,44 +208,47 @@ static char *format_option_for_display(const ProxmoxKeyContext *subject, const P
                                                                 : g_steal_pointer(&now);
     if (always)
         return g_strdup(now || row->field.name || row->read ? now : row->fallback);
-    return !now || row->flags & PROXMOX_KEY_QUIET ||
-                   option_equals_current_value(subject, row, NULL)
-               ? NULL
-               : g_steal_pointer(&now);
+
+    if (!now || row->flags & PROXMOX_KEY_QUIET ||
+        option_equals_current_value(subject, row, NULL))
+        return NULL;
+    return g_steal_pointer(&now);
 }
 
 static json_t *format_config_key_value(ProxmoxKeyContext subject, const char *name)
 {
-    const ProxmoxKey *key = find_config_key_in_schema(subject.spec->kind, name);
+    const ProxmoxKey *key = proxmox_key_find(subject.spec->kind, name);
     json_t *text = json_object_get(subject.config, name);
     if (!select_device_for_config_key(&subject, key, name))
         return key->role & PROXMOX_KEY_DEVICE && !is_spice_port(name, json_string_value(text))
                    ? NULL
                    : json_incref(text);
-    g_autoptr(json_t) given = split_options(key, json_string_value(text), NULL),
+
+    g_autoptr(json_t) given = proxmox_key_split_options(key, json_string_value(text), NULL),
                       options = json_object();
-    for (const ProxmoxKey *row = first_schema_row_for_key(key); row;
-         row = next_option_row(row)) {
+    for (const ProxmoxKey *row = proxmox_key_first_row(key); row;
+         row = proxmox_key_next_option(row)) {
         SPLIT_EACH (option, row->name, "|") {
             g_autofree char *shown =
                 format_option_for_display(&subject, row, wire_get_string(given, option, NULL));
-            if (shown && !(is_option(row) && strchr(shown, ',')))
+            if (shown && !(proxmox_key_is_option(row) && strchr(shown, ',')))
                 wire_set_string(options, option, shown);
             else if (row->flags & PROXMOX_KEY_FIRST && json_object_get(given, option) &&
                      !subject.disk && !subject.device)
                 return NULL; /* the disk or device that this config key describes is gone */
         }
     }
+
     /* Like Proxmox, normalize disks and NICs, and leave other keys as they were given. */
     if (text && json_equal(given, options) && !(key->role & PROXMOX_KEY_DEVICE))
         return json_incref(text);
-    return join_options_to_property_string(key, options);
+    return proxmox_key_join_options(key, options);
 }
 
 static json_t *format_all_config_keys(const GuestSpec *spec)
 {
     g_auto(ProxmoxKeyContext) guest = proxmox_config_context_from_spec(spec);
-    g_autoptr(GPtrArray) names = list_config_keys(&guest, guest.config);
+    g_autoptr(GPtrArray) names = proxmox_key_list_for_guest(&guest, guest.config);
     json_t *texts = json_object();
     PTR_EACH (const char, name, names)
         (void)json_object_set_new(texts, name, format_config_key_value(guest, name));
@@ -379,8 +261,9 @@ json_t *proxmox_config_from_spec(const GuestSpec *spec)
     json_t *config = format_all_config_keys(spec);
     if (next && spec->kind == GUEST_KIND_VM) /* a container's new name shows in `hostname` */
         json_object_set_new(config, "name", json_string(next));
+
     JSON_MEMBERS (name, text, config) {
-        ProxmoxSyntax syntax = find_config_key_in_schema(spec->kind, name)->syntax;
+        ProxmoxSyntax syntax = proxmox_key_find(spec->kind, name)->syntax;
         if (syntax == PROXMOX_SYNTAX_SWITCH || syntax == PROXMOX_SYNTAX_NUMBER ||
             syntax == PROXMOX_SYNTAX_MIB)
             wire_set_integer(config, name, g_ascii_strtoll(json_string_value(text), NULL, 10));
@@ -388,6 +271,7 @@ json_t *proxmox_config_from_spec(const GuestSpec *spec)
             json_object_set_new(config, name,
                                 json_real(g_ascii_strtod(json_string_value(text), NULL)));
     }
+
     proxmox_lxc_keys_from_spec(spec, config);
     return config;
 }
@@ -421,7 +305,7 @@ static const GuestSpecPart *spec_part_for_proxmox_key(const ProxmoxKey *key)
 /* Validates a key's option. Returns an error text, which the caller frees, or NULL if valid. */
 static char *check_option(const ProxmoxKey *key, const char *option, const char *text)
 {
-    const ProxmoxKey *row = find_option_row(key, option);
+    const ProxmoxKey *row = proxmox_key_find_option(key, option);
     g_autoptr(json_t) value = row ? proxmox_key_parse_value(row, text) : NULL;
     if (!row)
         return g_strdup_printf("%s has no option %s", key->name, option);
@@ -432,6 +316,7 @@ static char *check_option(const ProxmoxKey *key, const char *option, const char 
                                text);
     if (!value)
         return g_strdup_printf("Gantry does not support %s=%s; see pvesh(1)", option, text);
+
     if (!row->field.name || json_is_null(value))
         return NULL;
     const GuestSpecPart *part = spec_part_for_proxmox_key(key);
@@ -443,6 +328,7 @@ static char *check_option(const ProxmoxKey *key, const char *option, const char 
     if (!wire_method_check_params(&(WireMethod){.name = option, .parameters = limits}, one,
                                   NULL))
         return g_strdup_printf("%s must be %s", option, expected);
+
     g_autoptr(GError) failure = NULL;
     if (!(row->flags & PROXMOX_KEY_LOCAL || row->read) || guest_fields_check(one, &failure))
         return NULL;
@@ -487,6 +373,7 @@ static gboolean normalize_size(json_t *options, const json_t *old)
     gint64 bytes;
     if (!text || !proxmox_size_parse(text, &bytes))
         return !text;
+
     g_autofree char *size = proxmox_size_print(bytes);
     json_object_set_new(options, "size", json_string(size));
     return TRUE;
@@ -508,10 +395,13 @@ static char *assign_disk_to_config_key(const Reader *reader, const ProxmoxKey *k
         (spec->kind == GUEST_KIND_VM && proxmox_word_is_one_of(file, PROXMOX_NO_MEDIUM));
     gboolean empty = drive && proxmox_word_is_one_of(file, PROXMOX_NO_MEDIUM),
              is_seed = is_cloudinit_volume(file);
-    double gib = 0;
-    gboolean stays =
-        disk && ((disk->volume && volume_name_matches(volume, disk->volume)) ||
-                 (is_seed && disk == seed && is_disk_on_storage_of_volume(seed, file)));
+
+    const gboolean same_volume =
+        disk && disk->volume && volume_name_matches(volume, disk->volume);
+    const gboolean same_seed =
+        disk && is_seed && disk == seed && is_disk_on_storage_of_volume(seed, file);
+    const gboolean stays = same_volume || same_seed;
+
     const char *before = stays ? wire_get_string(reader->old.config, name, "") : "";
     g_autoptr(json_t) old = proxmox_property_parse(before, "file", NULL);
     if (!normalize_size(options, old))
@@ -521,18 +411,22 @@ static char *assign_disk_to_config_key(const Reader *reader, const ProxmoxKey *k
         (void)json_object_set(options, "format", json_object_get(old, "format"));
     if (stays)
         return NULL;
+
+    double gib = 0;
     if (!empty && !proxmox_parse_new_volume_size(file, &gib) &&
         (*file == '/' ? reader->skipped != NULL : !strchr(file, ':')))
         return g_strdup_printf("'%s' is not a volume such as local:32", file);
     if (is_seed && seed && seed != disk)
         return g_strdup_printf("cloud-init drive is already attached at '%s'",
                                proxmox_find_key_for_disk(reader->guest.disks, seed));
+
     if (drive && !is_seed && disk && disk->cdrom) {
         GUEST_UNSET(disk, volume);
         GUEST_UNSET(disk, size);
         disk->volume = empty ? NULL : guest_spec_strdup(spec, volume);
         return NULL;
     }
+
     remove_device(reader, key, name);
     disk = guest_spec_add_disk(spec);
     g_hash_table_insert(reader->guest.disks, g_strdup(name), disk);
@@ -549,6 +443,7 @@ static char *assign_disk_to_config_key(const Reader *reader, const ProxmoxKey *k
     }
     if (spec->kind == GUEST_KIND_VM && !disk->bus)
         disk->bus = choose_disk_bus(reader, name, is_seed);
+
     g_autofree char *size = gib > 0 ? proxmox_size_print((gint64)(gib * (1 << 30))) : NULL;
     if (size)
         json_object_set_new(options, "size", json_string(size));
@@ -563,6 +458,7 @@ static char *add_host_device(const Reader *reader, const char *name)
     GuestSpec *spec = reader->guest.spec;
     if (reader->skipped)
         return g_strdup("host devices are not imported");
+
     for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++)
         if (g_str_has_prefix(name, guest_device_name_prefix(kinds[i])) &&
             !guest_spec_find_device(spec, name))
@@ -576,21 +472,23 @@ static char *add_host_device(const Reader *reader, const char *name)
 static gboolean validate_and_store_config_key(const Reader *reader, const char *name,
                                               const char *text, GError **error)
 {
-    const ProxmoxKey *key = find_config_key_in_schema(reader->guest.spec->kind, name);
-    if (reader->skipped && first_schema_row_for_key(key)->flags & PROXMOX_KEY_LOCAL)
+    const ProxmoxKey *key = proxmox_key_find(reader->guest.spec->kind, name);
+    if (reader->skipped && proxmox_key_first_row(key)->flags & PROXMOX_KEY_LOCAL)
         return skip_or_reject_config_key(
             reader, name, "settings that give access to the node are not imported", error);
+
     if (strcmp(name, "memory") == 0 && g_str_has_prefix(text, "current="))
         text += strlen("current=");
     g_autoptr(GError) failure = NULL;
-    g_autoptr(json_t) options = split_options(key, text, &failure);
+    g_autoptr(json_t) options = proxmox_key_split_options(key, text, &failure);
     g_autoptr(json_t) old =
-        split_options(key, wire_get_string(reader->old.config, name, NULL), NULL);
+        proxmox_key_split_options(key, wire_get_string(reader->old.config, name, NULL), NULL);
     g_autoptr(json_t) given = json_copy(options);
     gboolean on;
     if (!options || (key->role & PROXMOX_KEY_NIC && number_of(name) >= GUEST_NICS_MAX))
         return skip_or_reject_config_key(
             reader, name, failure ? failure->message : "NICs are numbered up to net31", error);
+
     JSON_MEMBERS (option, value, given) {
         g_autofree char *reason = json_equal(value, json_object_get(old, option))
                                       ? NULL
@@ -599,10 +497,11 @@ static gboolean validate_and_store_config_key(const Reader *reader, const char *
             return FALSE;
         if (reason)
             (void)json_object_del(options, option);
-        else if (find_option_row(key, option)->syntax == PROXMOX_SYNTAX_SWITCH &&
+        else if (proxmox_key_find_option(key, option)->syntax == PROXMOX_SYNTAX_SWITCH &&
                  proxmox_boolean_parse(json_string_value(value), &on))
             json_object_set_new(options, option, json_string(on ? "1" : "0"));
     }
+
     g_autofree char *reason = NULL;
     if (is_spice_port(name, text))
         remove_device(reader, key, name);
@@ -612,13 +511,14 @@ static gboolean validate_and_store_config_key(const Reader *reader, const char *
         reason = add_host_device(reader, name);
     if (reason)
         return skip_or_reject_config_key(reader, name, reason, error);
+
     if (key->role & PROXMOX_KEY_NIC && key->role & PROXMOX_KEY_DEVICE &&
         !guest_spec_nic(reader->guest.spec, number_of(name)))
         (void)guest_spec_add_nic(reader->guest.spec, number_of(name));
     (void)json_object_set_new(reader->guest.config, name,
                               json_equal(given, options) && !(key->role & PROXMOX_KEY_DEVICE)
                                   ? json_string(text)
-                                  : join_options_to_property_string(key, options));
+                                  : proxmox_key_join_options(key, options));
     return TRUE;
 }
 
@@ -627,19 +527,21 @@ static gboolean validate_and_store_config_key(const Reader *reader, const char *
  * values that no key can express. */
 static void apply_config_key(const Reader *reader, const char *name, gboolean deleted)
 {
-    const ProxmoxKey *key = find_config_key_in_schema(reader->guest.spec->kind, name);
+    const ProxmoxKey *key = proxmox_key_find(reader->guest.spec->kind, name);
     ProxmoxKeyContext old = reader->old, subject = reader->guest;
     if (!select_device_for_config_key(&subject, key, name))
         return;
+
     gboolean made = subject.disk && !subject.disk->name;
     gboolean all =
         made || deleted || !old.spec->name || !select_device_for_config_key(&old, key, name);
     g_autoptr(json_t) before =
-        split_options(key, wire_get_string(old.config, name, NULL), NULL);
+        proxmox_key_split_options(key, wire_get_string(old.config, name, NULL), NULL);
     g_autoptr(json_t) options =
-        split_options(key, wire_get_string(subject.config, name, NULL), NULL);
-    for (const ProxmoxKey *row = first_schema_row_for_key(key); row;
-         row = next_option_row(row)) {
+        proxmox_key_split_options(key, wire_get_string(subject.config, name, NULL), NULL);
+
+    for (const ProxmoxKey *row = proxmox_key_first_row(key); row;
+         row = proxmox_key_next_option(row)) {
         const char *text = wire_get_string(options, row->name, NULL);
         if (row->flags & PROXMOX_KEY_FACT
                 ? made
@@ -648,9 +550,10 @@ static void apply_config_key(const Reader *reader, const char *name, gboolean de
                        option_equals_current_value(&old, row, text)))
             (void)apply_option_to_spec(&subject, row, text);
     }
+
     if (json_object_del(options, "import-from") == 0)
         (void)json_object_set_new(reader->guest.config, name,
-                                  join_options_to_property_string(key, options));
+                                  proxmox_key_join_options(key, options));
     if (key->flags & PROXMOX_KEY_SECRET)
         (void)json_object_del(reader->guest.config, name);
 }
@@ -659,11 +562,12 @@ static gboolean apply_config_keys(const Reader *reader, const json_t *keys, GErr
 {
     /* Handle deletions first, to free their slots. */
     JSON_MEMBERS (name, value, keys) {
-        const ProxmoxKey *key = find_config_key_in_schema(reader->guest.spec->kind, name);
+        const ProxmoxKey *key = proxmox_key_find(reader->guest.spec->kind, name);
         if (!key && !skip_or_reject_config_key(reader, name, "Gantry has no such key", error))
             return FALSE;
         if (!key || json_string_length(value) > 0)
             continue;
+
         if (key->values && !*key->values && json_object_get(reader->guest.config, name)) {
             g_autofree char *reason = check_option(key, key->name, "");
             return skip_or_reject_config_key(reader, name, reason, error);
@@ -671,7 +575,8 @@ static gboolean apply_config_keys(const Reader *reader, const json_t *keys, GErr
         remove_device(reader, key, name);
         (void)json_object_del(reader->guest.config, name);
     }
-    g_autoptr(GPtrArray) names = list_config_keys(&reader->guest, keys);
+
+    g_autoptr(GPtrArray) names = proxmox_key_list_for_guest(&reader->guest, keys);
     PTR_EACH (const char, name, names) {
         const json_t *value = json_object_get(keys, name);
         if (json_string_length(value) > 0 &&
@@ -679,10 +584,12 @@ static gboolean apply_config_keys(const Reader *reader, const json_t *keys, GErr
             !validate_and_store_config_key(reader, name, json_string_value(value), error))
             return FALSE;
     }
+
     PTR_EACH (const char, name, names) {
         const json_t *value = json_object_get(keys, name);
         apply_config_key(reader, name, value && json_string_length(value) == 0);
     }
+
     /* Earlier releases stored the key `hotplug` without applying it. Apply that key the first
      * time that `memory` or `vcpus` is changed. */
     if (reader->guest.spec->kind == GUEST_KIND_VM && !reader->guest.spec->hotplug &&
@@ -697,6 +604,7 @@ gboolean proxmox_config_apply_to_spec(GuestSpec *spec, const json_t *given, GPtr
     g_autoptr(json_t) keys = json_copy((json_t *)(gintptr)given);
     if (!skipped && !proxmox_lxc_keys_to_spec(spec, keys, error))
         return FALSE;
+
     g_autoptr(json_t) before = spec->name ? format_all_config_keys(spec) : json_object();
     g_autoptr(json_t) config = json_copy(before);
     g_autoptr(GuestSpec) old = guest_spec_copy(spec);
@@ -705,14 +613,17 @@ gboolean proxmox_config_apply_to_spec(GuestSpec *spec, const json_t *given, GPtr
     const Reader reader = {.old = {.spec = old, .config = before, .disks = old_disks},
                            .guest = {.spec = spec, .config = config, .disks = disks},
                            .skipped = skipped};
+
     if (!apply_config_keys(&reader, keys, error))
         return FALSE;
+
     g_autofree char *text = json_dumps(config, JSON_COMPACT | JSON_SORT_KEYS);
     guest_spec_set_proxmox_keys(spec, text);
     /* If no key has changed, keep the old stored text, so that the definition is unchanged. */
     g_autoptr(json_t) after = format_all_config_keys(spec);
     if (old->name && json_equal(before, after))
         guest_spec_set_proxmox_keys(spec, old->remembered);
+
     gboolean named = json_object_get(keys, "name") || json_object_get(keys, "hostname");
     guest_spec_set_pending_name(spec, named ? NULL : guest_spec_pending_new_name(old));
     return TRUE;
@@ -725,29 +636,33 @@ static gboolean is_ignored_option(const ProxmoxKey *row, const char *option, con
     /* Never report these options as ignored: they only describe a volume or another option, or
      * state something that is already true. */
     static const char facts[] = "file|efitype|format|ms-cert|size|ostype";
-    return row && !row->field.name && !row->read &&
-           (!row->values || row->syntax == PROXMOX_SYNTAX_WORDS) &&
-           !proxmox_word_is_one_of(option, facts) && strcmp(text, "0") != 0;
+
+    if (!row || row->field.name || row->read)
+        return FALSE;
+    if (row->values && row->syntax != PROXMOX_SYNTAX_WORDS)
+        return FALSE;
+    return !proxmox_word_is_one_of(option, facts) && strcmp(text, "0") != 0;
 }
 
 GStrv proxmox_config_list_ignored_settings(const GuestSpec *spec)
 {
     g_auto(ProxmoxKeyContext) guest = proxmox_config_context_from_spec(spec);
-    g_autoptr(GStrvBuilder) idle = g_strv_builder_new();
+    g_autoptr(GStrvBuilder) ignored = g_strv_builder_new();
+
     JSON_MEMBERS (name, text, guest.config) {
-        const ProxmoxKey *key = find_config_key_in_schema(spec->kind, name);
+        const ProxmoxKey *key = proxmox_key_find(spec->kind, name);
         g_autoptr(json_t) options =
-            key ? split_options(key, json_string_value(text), NULL) : NULL;
+            key ? proxmox_key_split_options(key, json_string_value(text), NULL) : NULL;
         JSON_MEMBERS (option, value, options) {
             const gboolean group = key->role & PROXMOX_KEY_GROUP;
             g_autofree char *line = g_strdup_printf("%s: %s%s%s", name, group ? option : "",
                                                     group ? "=" : "", json_string_value(value));
-            if (is_ignored_option(find_option_row(key, option), option,
+            if (is_ignored_option(proxmox_key_find_option(key, option), option,
                                   json_string_value(value)))
-                g_strv_builder_add(idle, line);
+                g_strv_builder_add(ignored, line);
         }
     }
-    return g_strv_builder_end(idle);
+    return g_strv_builder_end(ignored);
 }
 
 char *proxmox_disk_key(const GuestSpec *spec, const GuestDiskSpec *disk)
@@ -766,7 +681,7 @@ char *proxmox_key_for_error_field(GuestKind kind, const char *field)
 {
     const ProxmoxKey *key = NULL;
     for (const ProxmoxKey *row = proxmox_guest_config_schema(kind); row->name; row++) {
-        key = is_option(row) ? key : row;
+        key = proxmox_key_is_option(row) ? key : row;
         if (key && !strchr(key->name, '[') && g_strcmp0(row->field.name, field) == 0)
             return g_strdup(key->name);
     }

@@ -23,12 +23,14 @@ GuestSpec *proxmox_config_parse(GuestKind kind, const char *text, GPtrArray *ski
     g_auto(GStrv) lines = g_strsplit(valid, "\n", -1);
     g_autoptr(GString) description = g_string_new(NULL);
     g_autoptr(json_t) keys = json_object();
+
     for (char **line = lines; *line && **line != '['; line++) {
         g_auto(GStrv) halves = g_strsplit_set(*line, ":=", 2);
         if (line - lines == LINES_MAX) {
             text_array_add_printf(skipped, "line %d: the text is too long", LINES_MAX);
             break;
         }
+
         if (**line == '#' && !g_regex_match_simple("^#(qmdump|vzdump)#", *line, 0, 0)) {
             g_autofree char *plain = g_uri_unescape_string(*line + 1, NULL);
             text_append_item(description, "\n", "%s", plain ? plain : *line + 1);
@@ -36,6 +38,7 @@ GuestSpec *proxmox_config_parse(GuestKind kind, const char *text, GPtrArray *ski
         if (**line == '#' || !*g_strstrip(*line) ||
             g_regex_match_simple(BOOKKEEPING, g_strstrip(halves[0]), 0, 0))
             continue;
+
         if (halves[1])
             json_object_set_new(keys, halves[0], json_string(g_strstrip(halves[1])));
         else
@@ -43,6 +46,7 @@ GuestSpec *proxmox_config_parse(GuestKind kind, const char *text, GPtrArray *ski
     }
     if (description->len > 0)
         wire_set_string(keys, "description", description->str);
+
     GuestSpec *spec = guest_spec_new(kind);
     guest_fields_deserialize(spec, wire_get_string(keys, APPLICATION, NULL),
                              guest_application_has_field);
@@ -72,6 +76,7 @@ char *proxmox_config_keys_to_text(const json_t *keys)
             append_env_variables(text, value);
         else if (plain && strcmp(name, "digest") != 0)
             g_string_append_printf(text, "%s: %s\n", name, escaped ? escaped : plain);
+
         for (size_t i = 0;
              json_unpack(json_array_get(value, i), "[ss]", &setting, &its_value) == 0; i++)
             g_string_append_printf(text, "%s: %s\n", setting, its_value);
@@ -106,12 +111,14 @@ char *proxmox_config_print(const GuestSpec *spec)
     g_autoptr(json_t) keys = proxmox_config_from_spec(spec);
     add_firewall_option_to_nics(spec, keys);
     replace_application_keys(spec, keys);
+
     g_autofree char *description =
         g_uri_escape_string(wire_get_string(keys, "description", ""), PLAIN "\n", TRUE);
     GString *text = g_string_new(description);
     (void)g_string_replace(text, "\n", "\n#", 0);
     if (text->len > 0)
         g_string_append_c(g_string_prepend_c(text, '#'), '\n');
+
     (void)json_object_del(keys, "description");
     g_autofree char *lines = proxmox_config_keys_to_text(keys);
     return g_string_free(g_string_append(text, lines), FALSE);

@@ -139,9 +139,11 @@ static char *extract_added_lxc_config_lines(const GuestSpec *spec, const char *t
                          lines = g_ptr_array_new_with_free_func(g_free);
     gboolean whole = TRUE; /* `text` includes every line of `native` */
     guint position;
+
     add_normalized_lines(lines, text);
     PTR_EACH (const char, line, native)
         whole &= g_ptr_array_find_with_equal_func(lines, line, g_str_equal, NULL);
+
     PTR_EACH (const char, line, native) {
         if ((!whole && is_generated_lxc_config_line(line)) || is_env_line(line))
             continue;
@@ -153,6 +155,7 @@ static char *extract_added_lxc_config_lines(const GuestSpec *spec, const char *t
                 line);
         g_ptr_array_remove_index(lines, position);
     }
+
     g_ptr_array_add(lines, NULL);
     return g_strjoinv("\n", (char **)lines->pdata);
 }
@@ -173,6 +176,7 @@ static gboolean append_env_variables(GString *field, const char *text, GError **
         if (g_ascii_isspace(all[i][strlen(all[i]) - 1]))
             return wire_fail_field(error, WIRE_ERROR_PARAMS, "env",
                                    "variable %d ends in a blank, which LXC would drop", i + 1);
+
         text_append_item(field, "\n", GUEST_ENV_KEY " = %s", all[i]);
     }
     return TRUE;
@@ -229,21 +233,27 @@ gboolean proxmox_lxc_keys_to_spec(GuestSpec *spec, json_t *keys, GError **error)
         return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, list ? "lxc" : "env",
                                "changing %s needs the role admin",
                                list ? "lxc.* lines" : "env");
-    g_autofree char *text =
-        list ? extract_added_lxc_config_lines(spec, wire_get_string(keys, "lxc", ""), error)
-             : g_strdup(spec->lxc ? spec->lxc : "");
+
+    g_autofree char *text = NULL;
+    if (list)
+        text = extract_added_lxc_config_lines(spec, wire_get_string(keys, "lxc", ""), error);
+    else
+        text = g_strdup(spec->lxc ? spec->lxc : "");
     if (!text)
         return FALSE;
+
     g_autofree char *listed = extract_env_variables(text);
     g_autofree char *variables = env       ? proxmox_env_to_lines(env)
                                  : *listed ? g_strdup(listed)
                                            : extract_env_variables(spec->lxc);
+
     g_autoptr(GString) field = g_string_new(NULL);
     SPLIT_EACH (line, text, "\n")
         if (!is_env_line(line))
             text_append_item(field, "\n", "%s", line);
     if (!append_env_variables(field, variables, error))
         return FALSE;
+
     (void)json_object_del(keys, "env");
     wire_set_string(keys, "lxc", field->str);
     return TRUE;

@@ -64,6 +64,7 @@ json_t *proxmox_property_parse(const char *text, const char *first, GError **err
         const char *value = equals ? equals + 1 : *word;
         if (!**word)
             continue;
+
         if (equals)
             *equals = '\0';
         if (!name || !*name || !*value || json_object_get(parts, name) ||
@@ -115,12 +116,14 @@ char *proxmox_volume_translate_name(const char *name, gboolean to_proxmox, const
         *content = folders[i].content;
         return g_strconcat(to, name + strlen(from), NULL);
     }
+
     /* In Proxmox every disk of a VM is in that VM's folder. */
     int folder = to_proxmox ? volume_name_get_vmid_from_dir(name) : 0;
     if (folder)
         return g_strdup_printf("%d%s", folder, strrchr(name, '/'));
     if (to_proxmox && compat_emulates_gantry_0_1(COMPAT_VOLUME_IDS))
         return g_strdup(name);
+
     g_auto(GStrv) parts = g_regex_split_simple(
         to_proxmox ? "^images/((?:vm|base)-([0-9]+)-[^/]+)$" : "^([0-9]+/[^/]+)$", name, 0, 0);
     if (g_strv_length(parts) < 3)

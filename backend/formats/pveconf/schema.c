@@ -57,6 +57,7 @@ static json_t *parse_config_value_list(const ProxmoxKey *row, const char *text,
             wire_array_add(list, *item);
             text_append_item(joined, " ", "%s", *item);
         }
+
     if (joined->len == 0)
         return json_null();
     return row->field.type == WIRE_MEMBER_STRINGS ? json_incref(list)
@@ -110,6 +111,7 @@ static char *print_list(const ProxmoxKey *row, const json_t *list)
     for (char **item = items; *item; item++)
         json_object_set_new(set, *item, json_null());
     g_auto(GStrv) sorted = proxmox_sorted_keys(set);
+
     if (row->syntax == PROXMOX_SYNTAX_WORDS)
         return g_strjoinv(";", sorted);
     g_autofree char *lines = g_strjoinv("\n", items),
@@ -134,10 +136,12 @@ char *proxmox_key_format_value(const ProxmoxKey *row, const json_t *value)
                                                  : g_strdup(json_string_value(value));
     if (!ours || !*ours)
         return NULL;
+
     g_autofree char *theirs = map_value_to_or_from_proxmox(row, ours, FALSE),
                     *again = theirs ? map_value_to_or_from_proxmox(row, theirs, TRUE) : NULL;
     if (theirs)
         return again && !*again ? NULL : g_steal_pointer(&theirs);
+
     /* A value without a Proxmox equivalent is shown unchanged; a disabled device is omitted. */
     return row->syntax == PROXMOX_SYNTAX_TEXT && row->field.type == WIRE_MEMBER_BOOLEAN
                ? NULL
@@ -153,6 +157,7 @@ char *proxmox_key_convert_base64_value(const ProxmoxKey *row, const ProxmoxKeyCo
         return g_strdup(text);
     if (!decode)
         return g_base64_encode((const guchar *)text, strlen(text));
+
     gsize length;
     g_autofree guchar *bytes = g_base64_decode(text, &length);
     return length ? g_utf8_make_valid((const char *)bytes, (gssize)length) : g_strdup("");
@@ -263,6 +268,7 @@ static char *format_distribution_as_ostype(const ProxmoxKeyContext *subject)
         {"arch", "archlinux"},
         {"almalinux|rhel|rocky", "centos"},
         {"sles|suse", "opensuse"}};
+
     SPLIT_EACH (id, subject->spec->distribution, " ")
         for (size_t i = 0; i < G_N_ELEMENTS(systems); i++)
             if (proxmox_word_is_one_of(id, systems[i][0]))
@@ -466,6 +472,7 @@ static void read_volume_option(const ProxmoxKeyContext *subject, const char *tex
     const char *colon = strchr(text, ':');
     double gib;
     gboolean empty = proxmox_parse_new_volume_size(text, &gib);
+
     if (colon && (empty || disk->seed))
         disk->storage = guest_spec_own_pointer(spec, g_strndup(text, (gsize)(colon - text)));
     if (empty && gib > 0)
@@ -483,6 +490,7 @@ static void read_mount_path(const ProxmoxKeyContext *subject, const char *text)
 {
     if (!text || !is_mount_point(subject))
         return;
+
     g_autoptr(GString) path = g_string_new(NULL);
     SPLIT_EACH (part, text, "/")
         if (*part)
@@ -625,18 +633,21 @@ static void read_boot_order(const ProxmoxKeyContext *subject, const char *text)
     const char *value = strchr(text, '=') ? strchr(text, '=') + 1 : text;
     gboolean listed = g_str_has_prefix(text, "order=");
     json_t *order = guest_spec_own_json_ref(subject->spec, json_array());
+
     SPLIT_EACH (key, listed ? value : NULL, ";")
         add_boot_device(subject, key, order);
     for (; !listed && *value; value++) {
         for (const GuestDiskSpec *disk = subject->spec->disks; disk; disk = disk->next) {
             const char *key = proxmox_find_key_for_disk(subject->disks, disk);
-            if (key && *value == (disk->cdrom ? 'd' : 'c') &&
-                (disk->cdrom || !only || strcmp(only, key) == 0))
+            if (!key || *value != (disk->cdrom ? 'd' : 'c'))
+                continue;
+            if (disk->cdrom || !only || strcmp(only, key) == 0)
                 add_boot_device(subject, key, order);
         }
         if (*value == 'n')
             add_boot_device(subject, "net0", order);
     }
+
     /* In a dry run, a boot order that names only absent devices counts as unchanged. It takes
      * effect when one of those devices is added. */
     if (subject->trial && json_array_size(order) == 0 &&

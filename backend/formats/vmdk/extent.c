@@ -57,14 +57,17 @@ static gboolean read_hosted_sparse_header(VmdkExtent *extent, const guint8 *head
                          "%s is compressed and holds only part of its disk: merge the parts "
                          "with 'qemu-img convert'",
                          extent->file->name);
+
     extent->zero_grains = (flags & VMDK_FLAG_ZERO_GRAINS) != 0;
     extent->capacity = bytes_get_le(head + VMDK_CAPACITY, 8);
     extent->grain = bytes_get_le(head + VMDK_GRAIN, 8);
     extent->entries = bytes_get_le(head + VMDK_TABLE_ENTRIES, 4);
     extent->directory_at = bytes_get_le(head + VMDK_DIRECTORY, 8);
+
     /* A text-mode transfer corrupts these line endings. */
-    return !(flags & VMDK_FLAG_LINE_ENDS) || memcmp(head + VMDK_LINE_ENDS, "\n \r\n", 4) == 0 ||
-           import_fail_damaged(extent->file->name, error);
+    if (flags & VMDK_FLAG_LINE_ENDS && memcmp(head + VMDK_LINE_ENDS, "\n \r\n", 4) != 0)
+        return import_fail_damaged(extent->file->name, error);
+    return TRUE;
 }
 
 static gboolean read_cowd_header(VmdkExtent *extent, const guint8 *head, GError **error)
@@ -82,6 +85,7 @@ static gboolean read_sesparse_header(VmdkExtent *extent, const guint8 *head, GEr
     guint64 field[SE_GRAINS + 1];
     for (size_t i = 0; i < G_N_ELEMENTS(field); i++)
         field[i] = bytes_get_le(head + i * 8, 8);
+
     extent->entry_size = 8;
     extent->capacity = field[SE_CAPACITY];
     extent->grain = field[SE_GRAIN];
@@ -89,6 +93,7 @@ static gboolean read_sesparse_header(VmdkExtent *extent, const guint8 *head, GEr
     extent->directory_at = field[SE_DIRECTORY];
     extent->tables = field[SE_TABLES];
     extent->grains = field[SE_GRAINS];
+
     if (field[SE_VERSION] != G_GUINT64_CONSTANT(0x200000001) || extent->grain != 8 ||
         field[SE_TABLE_SECTORS] != 64 || field[SE_FLAGS])
         return wire_fail(error, WIRE_ERROR_PARSE,
@@ -97,17 +102,19 @@ static gboolean read_sesparse_header(VmdkExtent *extent, const guint8 *head, GEr
                          extent->file->name);
     if ((field[SE_STATE] | extent->tables | extent->grains) >= 2 * VMDK_SECTORS_MAX)
         return import_fail_damaged(extent->file->name, error);
+
     if (!import_file_read(extent->file, field[SE_STATE] * VMDK_SECTOR, state, sizeof state,
                           error))
         return FALSE;
     if (bytes_get_le(state, 8) != 0xcafecafe)
         return import_fail_damaged(extent->file->name, error);
-    return !bytes_get_le(state + SE_STATE_REPLAY, 8) ||
-           wire_fail(
-               error, WIRE_ERROR_STATE,
-               "%s has a journal that VMware has not replayed: shut the VM down properly, or "
-               "delete the VM's snapshots in VMware (the VM keeps its present state)",
-               extent->file->name);
+    if (bytes_get_le(state + SE_STATE_REPLAY, 8))
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "%s has a journal that VMware has not replayed: shut the VM down properly, or "
+            "delete the VM's snapshots in VMware (the VM keeps its present state)",
+            extent->file->name);
+    return TRUE;
 }
 
 typedef gboolean (*ReadHead)(VmdkExtent *extent, const guint8 *head, GError **error);
@@ -131,13 +138,21 @@ static gboolean read_sparse_header(VmdkExtent *extent, guint64 size, GError **er
     guint8 head[VMDK_SECTOR];
     if (!import_file_read(extent->file, 0, head, sizeof head, error))
         return FALSE;
+
     const ReadHead read = choose_header_parser_by_magic(head, sizeof head);
-    if (read && !read(extent, head, error))
+    if (!read)
+        return import_fail_damaged(extent->file->name, error);
+    if (!read(extent, head, error))
         return FALSE;
-    return (read && extent->grain && extent->grain <= GRAIN_SECTORS_MAX && extent->entries &&
-            extent->entries <= TABLE_ENTRIES_MAX && extent->capacity >= size / VMDK_SECTOR &&
-            extent->directory_at && extent->directory_at <= VMDK_SECTORS_MAX) ||
-           import_fail_damaged(extent->file->name, error);
+
+    const gboolean grain_valid = extent->grain && extent->grain <= GRAIN_SECTORS_MAX;
+    const gboolean table_valid = extent->entries && extent->entries <= TABLE_ENTRIES_MAX;
+    const gboolean directory_valid =
+        extent->directory_at && extent->directory_at <= VMDK_SECTORS_MAX;
+    if (!grain_valid || !table_valid || !directory_valid ||
+        extent->capacity < size / VMDK_SECTOR)
+        return import_fail_damaged(extent->file->name, error);
+    return TRUE;
 }
 
 VmdkExtent *vmdk_extent_open(ImportFile *file, gboolean flat, guint64 start, guint64 size,
@@ -148,10 +163,13 @@ VmdkExtent *vmdk_extent_open(ImportFile *file, gboolean flat, guint64 start, gui
     extent->flat = flat;
     extent->start = start;
     extent->entry_size = 4;
+
     if (flat && file->size < start + size)
         return wire_fail_null(error, WIRE_ERROR_PARSE, "%s is cut short: copy it again",
                               file->name);
-    return flat || read_sparse_header(extent, size, error) ? g_steal_pointer(&extent) : NULL;
+    if (!flat && !read_sparse_header(extent, size, error))
+        return NULL;
+    return g_steal_pointer(&extent);
 }
 
 void vmdk_extent_free(VmdkExtent *extent)
@@ -178,6 +196,7 @@ static gboolean read_vmdk_table_entry(const VmdkExtent *extent, Window *window, 
             return FALSE;
         window->length = length;
     }
+
     *entry = bytes_get_le(window->bytes + (at - window->at), extent->entry_size);
     return TRUE;
 }
@@ -191,12 +210,15 @@ static gboolean find_grain_table(VmdkExtent *extent, guint64 position, guint64 *
     if (!read_vmdk_table_entry(extent, &extent->directory, extent->directory_at, position,
                                MIN(count, VMDK_SECTORS_MAX), &entry, error))
         return FALSE;
+
     *sector = extent->zero_grains && entry == 1 ? 0 : entry;
     if (extent->entry_size == 4 || !entry)
         return TRUE;
+
     *sector = extent->tables + (entry & G_MAXUINT32) * (extent->entries * 8 / VMDK_SECTOR);
-    return entry >> 32 == (guint64)SE_HAS_TABLE << 28 ||
-           import_fail_damaged(extent->file->name, error);
+    if (entry >> 32 != (guint64)SE_HAS_TABLE << 28)
+        return import_fail_damaged(extent->file->name, error);
+    return TRUE;
 }
 
 /* Looks up one grain in its grain table, and describes it in *run. */
@@ -207,21 +229,25 @@ static gboolean find_grain(VmdkExtent *extent, guint64 table, guint64 position, 
     if (!read_vmdk_table_entry(extent, &extent->table, table, position, extent->entries, &entry,
                                error))
         return FALSE;
+
     *run = (VmdkRun){entry ? VMDK_DATA : VMDK_ABSENT, extent->grain * VMDK_SECTOR};
     if (extent->entry_size == 4 || !entry) {
         run->kind = extent->zero_grains && entry == 1 ? VMDK_ZEROS : run->kind;
         run->at = entry * VMDK_SECTOR;
         return TRUE;
     }
+
     /* The low 12 bits of the grain number are stored above its other bits. */
     const guint64 kind = entry >> 60, number = (entry >> 48 & 0xfff) | (entry << 16 >> 4);
     if (kind == SE_UNMAPPED || kind == SE_ZEROS) {
         run->kind = VMDK_ZEROS;
         return TRUE;
     }
+
     run->at = (extent->grains + number * extent->grain) * VMDK_SECTOR;
-    return (kind == SE_DATA && number <= VMDK_SECTORS_MAX) ||
-           import_fail_damaged(extent->file->name, error);
+    if (kind != SE_DATA || number > VMDK_SECTORS_MAX)
+        return import_fail_damaged(extent->file->name, error);
+    return TRUE;
 }
 
 static gboolean map_sparse_extent(VmdkExtent *extent, guint64 offset, guint64 wanted,
@@ -235,10 +261,12 @@ static gboolean map_sparse_extent(VmdkExtent *extent, guint64 offset, guint64 wa
         *run = (VmdkRun){VMDK_ABSENT, covered - offset % covered};
         return TRUE;
     }
+
     if (!find_grain(extent, table, position, run, error))
         return FALSE;
     run->at += offset % grain;
     run->length -= offset % grain;
+
     for (VmdkRun next; ++position < extent->entries && run->length < wanted;
          run->length += grain) {
         if (!find_grain(extent, table, position, &next, error))
@@ -260,6 +288,7 @@ static gboolean map_flat_extent(VmdkExtent *extent, guint64 offset, VmdkRun *run
             return FALSE;
         extent->cached_offset = at;
     }
+
     *run = at < extent->data ? (VmdkRun){VMDK_ZEROS, extent->data - at}
                              : (VmdkRun){VMDK_DATA, extent->data_end - at, at};
     return TRUE;
@@ -268,8 +297,12 @@ static gboolean map_flat_extent(VmdkExtent *extent, guint64 offset, VmdkRun *run
 gboolean vmdk_extent_map_offset(VmdkExtent *extent, guint64 offset, guint64 wanted,
                                 VmdkRun *run, GError **error)
 {
-    const gboolean ok = extent->flat ? map_flat_extent(extent, offset, run, error)
-                                     : map_sparse_extent(extent, offset, wanted, run, error);
+    gboolean ok;
+    if (extent->flat)
+        ok = map_flat_extent(extent, offset, run, error);
+    else
+        ok = map_sparse_extent(extent, offset, wanted, run, error);
+
     run->file = extent->file;
     return ok;
 }

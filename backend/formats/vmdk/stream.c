@@ -36,6 +36,7 @@ gboolean vmdk_stream_check_header(const char *name, const guint8 *head, size_t l
 {
     if (!vmdk_is_stream(head, length))
         return import_fail_damaged(name, error);
+
     const guint64 sectors = bytes_get_le(head + VMDK_CAPACITY, 8),
                   grain = bytes_get_le(head + VMDK_GRAIN, 8),
                   overhead = bytes_get_le(head + VMDK_OVERHEAD, 8);
@@ -50,16 +51,23 @@ gboolean vmdk_stream_check_header(const char *name, const guint8 *head, size_t l
                          "%s has only the changes to another disk: export the VM again "
                          "without delta disks",
                          name);
+
     *size = sectors * VMDK_SECTOR;
     return TRUE;
 }
 
 static gboolean read_sectors(VmdkStream *stream, guint8 *data, size_t count, GError **error)
 {
-    const gssize got = count ? stream->read(stream->user, data, count * VMDK_SECTOR, error) : 0;
+    if (!count)
+        return TRUE;
+
+    const gssize got = stream->read(stream->user, data, count * VMDK_SECTOR, error);
     stream->sector += count;
-    return got >= 0 &&
-           ((size_t)got == count * VMDK_SECTOR || import_fail_truncated(stream->name, error));
+    if (got < 0)
+        return FALSE;
+    if ((size_t)got != count * VMDK_SECTOR)
+        return import_fail_truncated(stream->name, error);
+    return TRUE;
 }
 
 /* Skips count sectors. If `tables`, they hold grain offsets, and the highest is recorded. */
@@ -85,11 +93,13 @@ VmdkStream *vmdk_stream_new(const char *name, VmdkStreamRead read, gpointer user
     if (!read_sectors(stream, head, 1, error) ||
         !vmdk_stream_check_header(name, head, sizeof head, &stream->size, error))
         return NULL;
+
     const guint64 overhead = bytes_get_le(head + VMDK_OVERHEAD, 8),
                   directory = bytes_get_le(head + VMDK_DIRECTORY, 8),
                   tables = CLAMP(directory, 1, overhead);
     stream->grain = bytes_get_le(head + VMDK_GRAIN, 8) * VMDK_SECTOR;
     stream->lacks_footer = directory == VMDK_DIRECTORY_AT_END;
+
     if (!skip_sectors(stream, tables - 1, FALSE, error) ||
         !skip_sectors(stream, overhead - tables, directory != 0, error))
         return NULL;
@@ -108,12 +118,16 @@ static gboolean find_grain(VmdkStream *stream, GError **error)
             return FALSE;
         if (got > 0 && got < (gssize)VMDK_SECTOR)
             return import_fail_truncated(stream->name, error);
+
         const guint64 type = bytes_get_le(marker + VMDK_MARKER_TYPE, 4);
         stream->held = got && bytes_get_le(marker + VMDK_MARKER_SIZE, 4);
         stream->ended = !got || (!stream->held && type == VMDK_TYPE_END);
-        if (stream->ended && (stream->lacks_footer || stream->sector <= stream->last_grain))
-            return got ? import_fail_damaged(stream->name, error)
-                       : import_fail_truncated(stream->name, error);
+        if (stream->ended && (stream->lacks_footer || stream->sector <= stream->last_grain)) {
+            if (!got)
+                return import_fail_truncated(stream->name, error);
+            return import_fail_damaged(stream->name, error);
+        }
+
         stream->sector++;
         if (stream->held || stream->ended)
             break;
@@ -130,11 +144,13 @@ gboolean vmdk_stream_next(VmdkStream *stream, VmdkBatch *batch, GError **error)
     guint8 *end = batch->deflated;
     batch->length = 0;
     batch->grain = stream->grain;
+
     for (guint count = 0; batch->length < VMDK_BATCH; count++) {
         if (!find_grain(stream, error))
             return FALSE;
         if (stream->ended)
             break;
+
         const guint64 sector = bytes_get_le(stream->marker, 8),
                       size = bytes_get_le(stream->marker + VMDK_MARKER_SIZE, 4),
                       offset = sector * VMDK_SECTOR;
@@ -143,10 +159,12 @@ gboolean vmdk_stream_next(VmdkStream *stream, VmdkBatch *batch, GError **error)
             return import_fail_damaged(stream->name, error);
         if (count && offset != batch->offset + batch->length)
             break;
+
         memcpy(end, stream->marker + VMDK_MARKER_DATA, INSIDE);
         if (!read_sectors(stream, end + INSIDE, (size + VMDK_MARKER_DATA - 1) / VMDK_SECTOR,
                           error))
             return FALSE;
+
         stream->held = FALSE;
         batch->offset = offset - batch->length;
         batch->length += MIN(stream->grain, stream->size - offset);
@@ -163,11 +181,15 @@ gboolean vmdk_stream_inflate(const VmdkStream *stream, const VmdkBatch *batch, g
     struct libdeflate_decompressor *inflater = libdeflate_alloc_decompressor();
     const guint8 *from = batch->deflated;
     const guint32 *size = batch->sizes;
+
     gboolean ok = inflater != NULL;
     for (size_t at = 0, got; ok && at < batch->length; at += batch->grain, from += *size++)
         ok = libdeflate_zlib_decompress(inflater, from, *size, data + at, batch->grain, &got) ==
                  LIBDEFLATE_SUCCESS &&
              got >= MIN(batch->grain, batch->length - at);
     libdeflate_free_decompressor(inflater);
-    return ok || import_fail_damaged(stream->name, error);
+
+    if (!ok)
+        return import_fail_damaged(stream->name, error);
+    return TRUE;
 }

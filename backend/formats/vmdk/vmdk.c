@@ -63,6 +63,7 @@ static gboolean add_extent(Layer *layer, Extent extent, guint64 sectors, GError 
         return wire_fail(error, WIRE_ERROR_LIMIT,
                          "%s is larger than 64 TiB, or has more than %d extents",
                          layer->file->name, VMDK_EXTENTS_MAX);
+
     extent.name = g_strdup(extent.name);
     extent.begin = layer->size;
     extent.size = sectors * VMDK_SECTOR;
@@ -79,6 +80,7 @@ static gboolean parse_extent_line(Layer *layer, const GRegex *form, const char *
     if (!g_regex_match(form, line, 0, &match))
         return wire_fail(error, WIRE_ERROR_PARSE, "%s is damaged, in the line: %.100s",
                          layer->file->name, line);
+
     g_autofree char *sectors = g_match_info_fetch(match, 1),
                     *type = g_match_info_fetch(match, 2), *name = g_match_info_fetch(match, 3),
                     *start = g_match_info_fetch(match, 4);
@@ -94,6 +96,7 @@ static gboolean parse_extent_line(Layer *layer, const GRegex *form, const char *
                          "'vmkfstools -i', or remove it from the VM",
                          layer->file->name, type);
     }
+
     return add_extent(layer, extent, g_ascii_strtoull(sectors, NULL, 10), error);
 }
 
@@ -123,10 +126,12 @@ static gboolean read_monolithic_sparse(Layer *layer, const guint8 *head, GError 
                   sectors = bytes_get_le(head + VMDK_DESCRIPTOR_SIZE, 8);
     if (memcmp(head, VMDK_MAGIC, strlen(VMDK_MAGIC)) != 0 || at > VMDK_SECTORS_MAX)
         return fail_not_vmdk_descriptor(layer, error);
+
     const size_t length = MIN(sectors, VMX_TEXT_MAX / VMDK_SECTOR) * VMDK_SECTOR;
     g_autofree char *text = g_malloc(length + 1);
     if (!import_file_read(layer->file, at * VMDK_SECTOR, text, length, error))
         return FALSE;
+
     layer->descriptor = vmx_text_parse(text, length);
     if (!layer->descriptor || !layer->descriptor->lines->len)
         return fail_not_vmdk_descriptor(layer, error);
@@ -136,6 +141,7 @@ static gboolean read_monolithic_sparse(Layer *layer, const guint8 *head, GError 
                          "%s is refused: it is a monolithic sparse VMDK whose descriptor lists "
                          "other extents",
                          layer->file->name);
+
     return add_extent(layer, (Extent){.type = SPARSE}, bytes_get_le(head + VMDK_CAPACITY, 8),
                       error);
 }
@@ -147,12 +153,15 @@ static gboolean read_vmdk_descriptor(Layer *layer, GError **error)
         return FALSE;
     if (vmdk_extent_is_sparse(head, sizeof head))
         return read_monolithic_sparse(layer, head, error);
+
     g_autoptr(GBytes) bytes = import_file_load(layer->file, VMX_TEXT_MAX, error);
     if (!bytes)
         return FALSE;
+
     layer->descriptor = vmx_text_parse(g_bytes_get_data(bytes, NULL), g_bytes_get_size(bytes));
-    return layer->descriptor ? read_extents(layer, error)
-                             : fail_not_vmdk_descriptor(layer, error);
+    if (!layer->descriptor)
+        return fail_not_vmdk_descriptor(layer, error);
+    return read_extents(layer, error);
 }
 
 /* A flat extent may have any content, so only its .vmdk name distinguishes it from unrelated
@@ -163,6 +172,7 @@ static ImportFile *open_referenced_vmdk(const ImportFile *descriptor, const char
     g_autoptr(ImportFile) file = import_file_open_sibling(descriptor, name, error);
     if (!file || file->origin->ops->open_absolute)
         return g_steal_pointer(&file);
+
     g_autofree char *clean = import_normalize_relative_path(name);
     if (!clean || (beside && strchr(clean, '/')) ||
         !g_regex_match_simple("\\.vmdk\\z", clean, G_REGEX_CASELESS | G_REGEX_RAW, 0))
@@ -177,10 +187,11 @@ static ImportFile *open_extent(const Layer *layer, const Extent *extent, GError 
 {
     if (!extent->name)
         return import_file_ref(layer->file);
+
     ImportFile *file = open_referenced_vmdk(layer->file, extent->name, TRUE, error);
-    return file ? file
-                : wire_fail_prefix_null(error,
-                                        "cannot open an extent of %s: ", layer->file->name);
+    if (!file)
+        return wire_fail_prefix_null(error, "cannot open an extent of %s: ", layer->file->name);
+    return file;
 }
 
 /* Returns whether the extent is named after the descriptor, as web-flat.vmdk and web-s001.vmdk
@@ -200,14 +211,17 @@ static gboolean check_and_measure_extents(Vmdk *vmdk, const Layer *layer, GError
     if (vmx_text_get(layer->descriptor, "encryption", "keySafe"))
         return wire_fail(error, WIRE_ERROR_PARSE, "%s is encrypted: decrypt the VM in VMware",
                          layer->file->name);
+
     ARRAY_EACH (const Extent, extent, layer->extents) {
         if (extent->type == ZERO)
             continue;
+
         g_autoptr(ImportFile) file = open_extent(layer, extent, error);
         if (!file)
             return FALSE;
         if (extent->type == FLAT && file->size < extent->start + extent->size)
             return import_fail_truncated(file->name, error);
+
         if (!vmdk->extent)
             vmdk->extent = wire_text_sanitize(file->name, -1, FALSE);
         if (!vmdk->misnamed_extent && !extent_name_matches_descriptor(file, layer->file))
@@ -255,19 +269,27 @@ static gboolean load_vmdk_layer_chain(Vmdk *vmdk, ImportFile *file, const Layer 
                          "%s has more than %d snapshots: delete them in VMware, which keeps "
                          "the VM's present state",
                          file->name, VMDK_LAYERS_MAX - 1);
+
     Layer *layer = g_new(Layer, 1);
     *layer =
         (Layer){import_file_ref(file), .extents = g_array_new(FALSE, FALSE, sizeof(Extent))};
     g_ptr_array_add(vmdk->layers, layer);
-    if (!read_vmdk_descriptor(layer, error) || !check_and_measure_extents(vmdk, layer, error) ||
-        (child && !check_parent_cid(child, layer, error)))
+
+    if (!read_vmdk_descriptor(layer, error))
         return FALSE;
+    if (!check_and_measure_extents(vmdk, layer, error))
+        return FALSE;
+    if (child && !check_parent_cid(child, layer, error))
+        return FALSE;
+
     const char *name = vmx_text_get(layer->descriptor, NULL, "parentFileNameHint");
     if (!name)
         return check_base_vmdk_is_not_snapshot(layer, error);
+
     g_autoptr(ImportFile) parent = open_referenced_vmdk(file, name, FALSE, error);
-    return parent ? load_vmdk_layer_chain(vmdk, parent, layer, error)
-                  : wire_fail_prefix(error, "%s depends on a parent disk: ", file->name);
+    if (!parent)
+        return wire_fail_prefix(error, "%s depends on a parent disk: ", file->name);
+    return load_vmdk_layer_chain(vmdk, parent, layer, error);
 }
 
 Vmdk *vmdk_open(ImportFile *file, GError **error)
@@ -278,6 +300,7 @@ Vmdk *vmdk_open(ImportFile *file, GError **error)
         vmdk_free(vmdk);
         return NULL;
     }
+
     vmdk->size = ((Layer *)vmdk->layers->pdata[0])->size;
     return vmdk;
 }
@@ -301,6 +324,24 @@ typedef struct {
     gboolean alone;
 } View;
 
+static gboolean switch_to_extent(Layer *layer, const Extent *extent, GError **error)
+{
+    close_current_extent(layer);
+
+    if (extent->type != ZERO) {
+        g_autoptr(ImportFile) file = open_extent(layer, extent, error);
+        if (!file)
+            return FALSE;
+        layer->open =
+            vmdk_extent_open(file, extent->type == FLAT, extent->start, extent->size, error);
+        if (!layer->open)
+            return FALSE;
+    }
+
+    layer->current = extent;
+    return TRUE;
+}
+
 static gboolean map_offset_in_vmdk_layer(Layer *layer, guint64 offset, guint64 wanted,
                                          VmdkRun *run, GError **error)
 {
@@ -308,21 +349,16 @@ static gboolean map_offset_in_vmdk_layer(Layer *layer, guint64 offset, guint64 w
         *run = (VmdkRun){VMDK_ZEROS, wanted};
         return TRUE;
     }
+
     const Extent *extent = layer->current;
     if (!extent || offset < extent->begin)
         extent = &g_array_index(layer->extents, Extent, 0);
     while (offset >= extent->begin + extent->size)
         extent++;
-    if (extent != layer->current) {
-        close_current_extent(layer);
-        g_autoptr(ImportFile) file = extent->type ? open_extent(layer, extent, error) : NULL;
-        if (file)
-            layer->open = vmdk_extent_open(file, extent->type == FLAT, extent->start,
-                                           extent->size, error);
-        if (extent->type != ZERO && !layer->open)
-            return FALSE;
-        layer->current = extent;
-    }
+
+    if (extent != layer->current && !switch_to_extent(layer, extent, error))
+        return FALSE;
+
     wanted = MIN(wanted, extent->begin + extent->size - offset);
     *run = (VmdkRun){VMDK_ZEROS, wanted};
     if (layer->open &&
@@ -377,6 +413,7 @@ static gboolean vmdk_chain_find_next_data_range(ImportFile *file, guint64 offset
             break;
         first = offset + run.length;
     }
+
     *begin = first;
     *end = offset;
     return TRUE;
@@ -392,6 +429,7 @@ ImportFile *vmdk_open_layer(Vmdk *vmdk, guint layer, gboolean alone)
 {
     static const ImportFileOps ops = {vmdk_chain_read_data, vmdk_chain_find_next_data_range,
                                       close_extents_of_vmdk_chain};
+
     const Layer *top = vmdk->layers->pdata[0];
     View *view = import_file_new(sizeof *view, &ops, top->file->name, vmdk->size);
     view->vmdk = vmdk;

@@ -71,6 +71,7 @@ static void fill_vmdk_header(const Writer *writer, guint64 directory, guint8 *he
         {VMDK_OVERHEAD, 8, GRAIN_SECTORS},
         {VMDK_COMPRESSION, 2, 1},
     };
+
     memset(head, 0, VMDK_SECTOR);
     memcpy(head, VMDK_MAGIC, sizeof VMDK_MAGIC);
     memcpy(head + VMDK_LINE_ENDS, "\n \r\n", sizeof "\n \r\n");
@@ -109,6 +110,7 @@ static gpointer deflate_grains_thread(gpointer data)
     struct libdeflate_compressor *deflater = libdeflate_alloc_compressor(LEVEL);
     if (!deflater)
         g_error("out of memory for zlib");
+
     part->length = 0;
     for (size_t i = 0; i < PART_GRAINS; i++) {
         const guint8 *grain = part->data + i * GRAIN;
@@ -116,6 +118,7 @@ static gpointer deflate_grains_thread(gpointer data)
         part->sizes[i] = 0;
         if (bytes_are_zero(grain, GRAIN))
             continue;
+
         const size_t size = libdeflate_zlib_compress(
             deflater, grain, GRAIN, marker + VMDK_MARKER_DATA, MARKED_MAX - VMDK_MARKER_DATA);
         const size_t used = VMDK_MARKER_DATA + size;
@@ -125,6 +128,7 @@ static gpointer deflate_grains_thread(gpointer data)
         memset(marker + used, 0, part->sizes[i] - used);
         part->length += part->sizes[i];
     }
+
     libdeflate_free_compressor(deflater);
     return NULL;
 }
@@ -138,10 +142,12 @@ static gboolean start_deflating_disk_range(const Writer *writer, Part *part, gui
         return FALSE;
     if (begin >= MIN(offset + PART, disk->size))
         return TRUE;
+
     const size_t length = MIN(disk->size - offset, PART);
     if (!import_file_read(disk, offset, part->data, length, error))
         return FALSE;
     memset(part->data + length, 0, PART - length);
+
     part->offset = offset;
     part->thread = g_thread_new("deflate", deflate_grains_thread, part);
     return TRUE;
@@ -156,11 +162,13 @@ static gboolean put_grains_and_table(Writer *writer, guint64 offset, guint8 *ent
     gboolean ok = TRUE;
     for (size_t i = 0; i < PARTS && ok; i++)
         ok = start_deflating_disk_range(writer, &writer->parts[i], offset + i * PART, error);
+
     for (size_t i = 0; i < PARTS; i++) {
         Part *part = &writer->parts[i];
         if (!part->thread)
             continue;
         (void)g_thread_join(g_steal_pointer(&part->thread));
+
         guint64 sector = writer->sector;
         for (size_t grain = 0; grain < PART_GRAINS;
              sector += part->sizes[grain++] / VMDK_SECTOR)
@@ -170,6 +178,7 @@ static gboolean put_grains_and_table(Writer *writer, guint64 offset, guint8 *ent
     }
     if (!ok || writer->sector == first)
         return ok;
+
     bytes_put_le(entry, ENTRY, writer->sector + 1);
     return write_vmdk_marker_and_data(writer, VMDK_TYPE_TABLE, table, sizeof table, error);
 }
@@ -183,19 +192,24 @@ gboolean vmdk_write(ImportFile *disk, const VmdkOutput *output, GError **error)
     g_autofree guint8 *directory = g_malloc0(length);
     g_autofree char *activity = g_strconcat("writing ", output->name, NULL);
     guint8 footer[VMDK_SECTOR];
+
     if (!put_vmdk_header(&writer, error))
         return FALSE;
+
     for (guint64 i = 0; i < tables; i++) {
         job_report_progress(
             output->job,
             output->from + (output->to - output->from) * (double)i / (double)tables, activity);
-        if (!job_may_continue(output->job, error) ||
-            !put_grains_and_table(&writer, i * COVERED, directory + i * ENTRY, error))
+        if (!job_may_continue(output->job, error))
+            return FALSE;
+        if (!put_grains_and_table(&writer, i * COVERED, directory + i * ENTRY, error))
             return FALSE;
     }
+
     fill_vmdk_header(&writer, writer.sector + 1, footer);
-    return write_vmdk_marker_and_data(&writer, VMDK_TYPE_DIRECTORY, directory, length, error) &&
-           write_vmdk_marker_and_data(&writer, VMDK_TYPE_FOOTER, footer, sizeof footer,
-                                      error) &&
-           write_vmdk_marker_and_data(&writer, VMDK_TYPE_END, NULL, 0, error);
+    if (!write_vmdk_marker_and_data(&writer, VMDK_TYPE_DIRECTORY, directory, length, error))
+        return FALSE;
+    if (!write_vmdk_marker_and_data(&writer, VMDK_TYPE_FOOTER, footer, sizeof footer, error))
+        return FALSE;
+    return write_vmdk_marker_and_data(&writer, VMDK_TYPE_END, NULL, 0, error);
 }

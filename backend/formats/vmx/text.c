@@ -9,6 +9,7 @@ static char *vmx_bytes_to_utf8(const char *bytes, size_t length)
 {
     if (length >= 2 && (memcmp(bytes, "\xff\xfe", 2) == 0 || memcmp(bytes, "\xfe\xff", 2) == 0))
         return wire_text_to_utf8(bytes, length & ~(size_t)1);
+
     g_autofree char *raw = g_strndup(bytes, length);
     g_autoptr(GRegex) declaration =
         g_regex_new("^\\.?encoding *= *\"?([\\w-]{1,32})",
@@ -18,6 +19,7 @@ static char *vmx_bytes_to_utf8(const char *bytes, size_t length)
         !g_utf8_validate(raw, -1, NULL) && g_regex_match(declaration, raw, 0, &match)
             ? g_match_info_fetch(match, 1)
             : NULL;
+
     char *text = encoding ? g_convert(raw, -1, "UTF-8", encoding, NULL, NULL, NULL) : NULL;
     return text ? text : wire_text_to_utf8(raw, strlen(raw));
 }
@@ -27,6 +29,7 @@ static char *parse_vmx_setting_value(const char *at)
     g_autoptr(GString) value = g_string_new(NULL);
     at += strspn(at, " \t");
     const gboolean quoted = *at == '"';
+
     for (at += quoted; *at && *at != (quoted ? '"' : '#'); at++) {
         char byte = *at;
         if (byte == '|' && g_ascii_isxdigit(at[1]) && g_ascii_isxdigit(at[2])) {
@@ -48,6 +51,7 @@ static void read_line(VmxText *text, const char *line)
         g_ptr_array_add(text->lines, g_strdup(line));
         return;
     }
+
     g_autofree char *key = g_ascii_strdown(line, (gssize)length);
     VmxSetting *setting = g_hash_table_lookup(text->by_key, key);
     if (!setting) {
@@ -72,10 +76,12 @@ VmxText *vmx_text_parse(const char *bytes, size_t length)
     g_autofree char *decoded = length ? vmx_bytes_to_utf8(bytes, length) : NULL;
     if (!decoded)
         return NULL;
+
     VmxText *text = g_new(VmxText, 1);
     *text = (VmxText){g_ptr_array_new_with_free_func(setting_free),
                       g_ptr_array_new_with_free_func(g_free),
                       g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL)};
+
     g_auto(GStrv) lines = g_strsplit_set(decoded, "\r\n", -1);
     for (char **line = lines; *line; line++)
         read_line(text, g_strstrip(*line));
@@ -99,6 +105,7 @@ const char *vmx_text_get(VmxText *text, const char *device, const char *key)
     VmxSetting *setting = g_hash_table_lookup(text->by_key, lower);
     if (!setting)
         return NULL;
+
     setting->was_read = TRUE;
     return *setting->value ? setting->value : NULL;
 }

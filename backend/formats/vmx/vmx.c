@@ -63,15 +63,18 @@ static GArray *list_present_vmx_devices(VmxText *text)
     const gboolean bios = !regex_search_nocase("^efi", vmx_text_get(text, NULL, "firmware"));
     GArray *devices = g_array_new(FALSE, FALSE, sizeof(Device));
     g_array_set_clear_func(devices, vmx_device_free_fields);
+
     PTR_EACH (const VmxSetting, setting, text->settings) {
         g_autofree char *key = g_ascii_strdown(setting->key, -1);
         if (!g_str_has_suffix(key, ".present") || !vmx_text_is_true(text, NULL, key))
             continue;
+
         Device device = {g_strndup(key, strlen(key) - strlen(".present")), -1};
         const size_t stem = strcspn(device.name, G_CSET_DIGITS);
         char *rest = NULL;
         device.number = g_ascii_strtoull(device.name + stem, &rest, 10);
         device.unit = *rest == ':' ? g_ascii_strtoull(rest + 1, NULL, 10) : 0;
+
         for (size_t bus = 0; *rest == ':' && bus < G_N_ELEMENTS(buses); bus++)
             if (stem == strlen(buses[bus]) && g_str_has_prefix(device.name, buses[bus]))
                 device.bus = (int)bus;
@@ -80,6 +83,7 @@ static GArray *list_present_vmx_devices(VmxText *text)
                                                                       : (guint)device.bus + 1;
         g_array_append_val(devices, device);
     }
+
     g_array_sort(devices, compare_devices);
     return devices;
 }
@@ -88,6 +92,7 @@ static ForeignController parse_disk_controller(const Reader *reader, const Devic
 {
     static const ForeignController plain[] = {FOREIGN_LSI, FOREIGN_NVME, FOREIGN_SATA,
                                               FOREIGN_IDE};
+
     g_autofree char *name = g_strndup(drive->name, strcspn(drive->name, ":"));
     const char *model = vmx_text_get(reader->text, name, "virtualDev");
     if (regex_search_nocase("pvscsi", model))
@@ -113,11 +118,13 @@ static gboolean parse_vmx_disk(const Reader *reader, Device *drive, GError **err
     if (!name)
         return wire_fail(error, WIRE_ERROR_PARSE, "%s is damaged: its disk %s has no file",
                          source->name, drive->name);
+
     g_autoptr(ImportFile) file = import_file_open_sibling(reader->file, name, error);
-    GuestDiskSpec *disk = file ? foreign_vm_add_disk(reader->vm, drive->name,
-                                                     parse_disk_controller(reader, drive), file,
-                                                     0, reader->job, error)
-                               : NULL;
+    GuestDiskSpec *disk = NULL;
+    if (file)
+        disk =
+            foreign_vm_add_disk(reader->vm, drive->name, parse_disk_controller(reader, drive),
+                                file, 0, reader->job, error);
     if (!disk && error && wire_error_code(*error) == WIRE_ERROR_NOT_FOUND)
         return wire_fail_prefix(error,
                                 "a file of the disk %s is missing: copy all .vmdk files of "
@@ -125,6 +132,7 @@ static gboolean parse_vmx_disk(const Reader *reader, Device *drive, GError **err
                                 drive->name, source->name);
     if (!disk)
         return wire_fail_prefix(error, "the disk %s of %s: ", drive->name, source->name);
+
     drive->item = disk;
     if (regex_search_nocase("nonpersistent", vmx_text_get(reader->text, drive->name, "mode")))
         restore_source_add_warning(
@@ -141,6 +149,7 @@ static void read_nic(const Reader *reader, Device *device)
 {
     static const char *const networks[] = {"networkName", "dvs.portgroupId", "opaqueNetwork.id",
                                            "vnet", "connectionType"};
+
     VmxText *text = reader->text;
     const char *name = device->name, *model = vmx_text_get(text, name, "virtualDev"),
                *fixed = vmx_text_get(text, name, "address"),
@@ -151,6 +160,7 @@ static void read_nic(const Reader *reader, Device *device)
         fixed && (vmx_text_equals(text, name, "addressType", "static") || !generated)
             ? fixed
             : generated;
+
     GuestNicSpec *nic = foreign_vm_add_nic(reader->vm, name, model ? model : "vlance", mac,
                                            network ? network : "bridged");
     device->item = nic;
@@ -206,6 +216,7 @@ static gboolean read_devices(const Reader *reader, GError **error)
         if (device->bus >= 0 && !is_cd(reader, device) &&
             !parse_vmx_disk(reader, device, error))
             return FALSE;
+
     ARRAY_EACH (Device, device, reader->devices) {
         const char *name = device->name;
         if (device->bus < 0)
@@ -237,6 +248,7 @@ static void read_boot_order(const Reader *reader)
 {
     g_auto(GStrv) kinds = get_vmx_bios_setting_as_list(reader, "bootOrder", "hdd");
     g_auto(GStrv) disks = get_vmx_bios_setting_as_list(reader, "hddOrder", "");
+
     for (char **kind = kinds; *kind; kind++) {
         const gboolean hdd = g_ascii_strcasecmp(*kind, "hdd") == 0;
         for (char **disk = disks; hdd && *disk; disk++)
@@ -256,12 +268,18 @@ static gboolean read_general_vm_settings(const Reader *reader, GError **error)
     GuestSpec *spec = vm->base.spec;
     VmxText *text = reader->text;
     guint64 memory, cpus, cores, version;
-    if (!get_number(reader, "memSize", &memory, error) ||
-        !get_number(reader, "numvcpus", &cpus, error) ||
-        !get_number(reader, "cpuid.coresPerSocket", &cores, error) ||
-        !get_number(reader, "virtualHW.version", &version, error) ||
-        !foreign_vm_set_os(vm, vmx_text_get(text, NULL, "guestOS"), error))
+
+    if (!get_number(reader, "memSize", &memory, error))
         return FALSE;
+    if (!get_number(reader, "numvcpus", &cpus, error))
+        return FALSE;
+    if (!get_number(reader, "cpuid.coresPerSocket", &cores, error))
+        return FALSE;
+    if (!get_number(reader, "virtualHW.version", &version, error))
+        return FALSE;
+    if (!foreign_vm_set_os(vm, vmx_text_get(text, NULL, "guestOS"), error))
+        return FALSE;
+
     spec->name = guest_spec_strdup(spec, vmx_text_get(text, NULL, "displayName"));
     spec->notes = guest_spec_strdup(spec, vmx_text_get(text, NULL, "annotation"));
     GUEST_SET(spec, memory, (gint64)(memory ? memory : DEFAULT_MEMORY) << 20);
@@ -269,6 +287,7 @@ static gboolean read_general_vm_settings(const Reader *reader, GError **error)
     foreign_vm_set_uuid(vm, vmx_text_get(text, "uuid", "bios"),
                         vmx_text_equals(text, "acpi", "smbiosVersion2.7", "false") ? 0
                                                                                    : version);
+
     const gboolean has_low = vmx_text_get(text, "vm", "genid") != NULL;
     if (vmx_text_get(text, "vm", "genidX") && has_low)
         spec->genid = guest_spec_own_pointer(spec, g_uuid_string_random());
@@ -276,9 +295,11 @@ static gboolean read_general_vm_settings(const Reader *reader, GError **error)
         restore_source_add_warning(
             &vm->base, "the VM is suspended, and its memory is left out: it starts as after "
                        "a power cut, unless you shut it down in VMware first");
+
     GUEST_SET(spec, secureboot, vmx_text_is_true(text, "uefi", "secureBoot.enabled"));
     if (!regex_search_nocase("^efi", vmx_text_get(text, NULL, "firmware")))
         return TRUE;
+
     const char *nvram = vmx_text_get(text, NULL, "nvram");
     spec->bios = "ovmf";
     vm->nvram = import_file_open_sibling(reader->file, nvram ? nvram : "nvram", NULL);
@@ -313,6 +334,7 @@ static RestoreSource *open_vmx(const ImportSourceRef *from, const char *id, cons
     g_autoptr(GBytes) bytes = import_file_load(file, VMX_TEXT_MAX, error);
     if (!bytes || !import_file_check_no_vmware_lock(file, error))
         return NULL;
+
     g_autoptr(VmxText) text = vmx_text_parse(g_bytes_get_data(bytes, NULL), file->size);
     if (!text)
         return wire_fail_null(error, WIRE_ERROR_PARSE, "%s is not a .vmx file: it is not text",
@@ -320,6 +342,7 @@ static RestoreSource *open_vmx(const ImportSourceRef *from, const char *id, cons
     if (vmx_text_get(text, "encryption", "data") && !vmx_text_get(text, NULL, "memSize"))
         return wire_fail_null(error, WIRE_ERROR_PARSE,
                               "%s is encrypted: decrypt the VM in VMware", file->name);
+
     g_autoptr(GArray) devices = list_present_vmx_devices(text);
     const Reader reader = {foreign_vm_new(file->name), file, text, devices, job};
     g_autoptr(RestoreSource) source = &reader.vm->base;
@@ -327,10 +350,12 @@ static RestoreSource *open_vmx(const ImportSourceRef *from, const char *id, cons
         restore_source_add_warning(
             source, "%u lines of the .vmx file are not settings, and are ignored",
             text->lines->len);
+
     if (!read_general_vm_settings(&reader, error) || !read_devices(&reader, error))
         return NULL;
     read_boot_order(&reader);
     report_skipped_settings(&reader);
+
     if (!source->spec->name) {
         g_autofree char *name = g_path_get_basename(file->name);
         const char *dot = strrchr(name, '.');
@@ -344,11 +369,13 @@ static RestoreSource *open_vmx(const ImportSourceRef *from, const char *id, cons
 static gboolean looks_like_vmx_file(const guint8 *head, size_t length)
 {
     g_autoptr(VmxText) text = vmx_text_parse((const char *)head, length);
-    return text &&
-           (vmx_text_get(text, "config", "version") ||
-            vmx_text_get(text, "virtualHW", "version") || vmx_text_get(text, NULL, "memSize") ||
-            (vmx_text_get(text, "encryption", "data") &&
-             !vmx_text_get(text, NULL, "createType")));
+    if (!text)
+        return FALSE;
+
+    if (vmx_text_get(text, "config", "version") || vmx_text_get(text, "virtualHW", "version") ||
+        vmx_text_get(text, NULL, "memSize"))
+        return TRUE;
+    return vmx_text_get(text, "encryption", "data") && !vmx_text_get(text, NULL, "createType");
 }
 
 const ImportFormat import_format_vmx = {"vmx", "a VMware VM", looks_like_vmx_file, NULL,

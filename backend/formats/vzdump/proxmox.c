@@ -49,6 +49,7 @@ static gboolean match_archived_drives_to_disks(RestoreSource *source, const char
         g_autofree char *key = proxmox_disk_key(source->spec, disk);
         g_autofree char *name =
             key && !disk->cdrom && !disk->seed ? find_drive_in_qmdump_map(config, key) : NULL;
+
         guint i = 0;
         while (i < count && g_strcmp0(drives[i].name, name) != 0)
             i++;
@@ -69,11 +70,13 @@ static gboolean add_archived_drive_to_spec(RestoreSource *source, const ProxmoxD
     if (!g_regex_match_simple("^drive-(scsi|virtio|sata|ide)\\d{1,2}$", drive->name, 0, 0))
         return wire_fail(error, WIRE_ERROR_PARSE,
                          "the archive contains %s, which is not a VM disk", drive->name);
+
     const char *key = drive->name + strlen("drive-");
     GuestDiskSpec *disk = proxmox_disk_find(source->spec, key);
     if (disk && (disk->cdrom || disk->seed || restore_source_get_disk_file_name(source, disk)))
         return wire_fail(error, WIRE_ERROR_PARSE,
                          "the archive is damaged: %s does not match its configuration", key);
+
     if (!disk) {
         disk = guest_spec_add_disk(source->spec);
         disk->label = guest_spec_strdup(source->spec, key);
@@ -82,6 +85,7 @@ static gboolean add_archived_drive_to_spec(RestoreSource *source, const ProxmoxD
         restore_source_add_warning(
             source, "the disk %s is restored as a volume with default settings", key);
     }
+
     restore_source_set_disk_file(source, disk, g_strdup(drive->name), drive->size);
     return TRUE;
 }
@@ -95,6 +99,7 @@ static gboolean find_container_volumes(RestoreSource *source, const char *config
         if (disk->path)
             disk->path =
                 guest_spec_own_pointer(source->spec, g_canonicalize_filename(disk->path, "/"));
+
         g_autofree char *saved =
             g_strdup_printf("^[ \t]*%s[ \t]*[:=](.*,)?\\s*backup=(?i:1|true|on|yes)\\b", key);
         if (g_strcmp0(disk->path, "/") == 0 ||
@@ -102,11 +107,14 @@ static gboolean find_container_volumes(RestoreSource *source, const char *config
             restore_source_set_disk_file(source, disk, g_strdup(PROXMOX_TREE),
                                          (guint64)disk->size);
     }
+
     /* A configuration without the key `unprivileged` is privileged, unlike a new container. */
     GUEST_SET(source->spec, unprivileged, source->spec->unprivileged);
-    return g_hash_table_size(source->contents) > 0 ||
-           wire_fail(error, WIRE_ERROR_PARSE,
-                     "the archive is damaged: its configuration has no root file system");
+
+    if (g_hash_table_size(source->contents) == 0)
+        return wire_fail(error, WIRE_ERROR_PARSE,
+                         "the archive is damaged: its configuration has no root file system");
+    return TRUE;
 }
 
 /* Returns the guest's VMID, or 0 if it is unknown. */
@@ -134,15 +142,20 @@ gboolean proxmox_source_load_config(RestoreSource *source, GuestKind kind, const
     source->proxmox_config = g_strdup(config);
     source->disk_label = proxmox_disk_key;
     source->number = find_vmid(group, keys);
+
     PTR_EACH (const char, setting, skipped)
         restore_source_add_warning(source, "this setting is left out: %s", setting);
     if (!spec->name)
         spec->name = guest_spec_own_pointer(
             spec, g_strdup_printf("%s%d", guest_kind_name(kind), (int)source->number));
-    if (!(kind == GUEST_KIND_VM
-              ? match_archived_drives_to_disks(source, config, drives, count, error)
-              : find_container_volumes(source, keys, error)))
+
+    if (kind == GUEST_KIND_VM) {
+        if (!match_archived_drives_to_disks(source, config, drives, count, error))
+            return FALSE;
+    } else if (!find_container_volumes(source, keys, error)) {
         return FALSE;
+    }
+
     for (guint i = 0; kind == GUEST_KIND_VM && i < count; i++) {
         const gboolean efi = g_str_equal(drives[i].name, PROXMOX_EFI_DRIVE),
                        tpm = g_str_equal(drives[i].name, PROXMOX_TPM_DRIVE);
@@ -152,6 +165,7 @@ gboolean proxmox_source_load_config(RestoreSource *source, GuestKind kind, const
             !add_archived_drive_to_spec(source, &drives[i], error))
             return FALSE;
     }
+
     proxmox_import_finish_spec(source, keys);
     return TRUE;
 }
@@ -172,6 +186,7 @@ static GBytes *enlarge_efi_variables(const guint8 *small)
     bytes_put_le(data + EFI_LENGTH_AT, 4, EFI_LENGTH);
     bytes_put_le(data + EFI_BLOCKS_AT, 4, EFI_LENGTH / EFI_BLOCK);
     bytes_put_le(data + EFI_STORE_SIZE_AT, 4, EFI_STORE_END - EFI_HEAD);
+
     bytes_put_le(data + EFI_SUM_AT, 2, 0);
     for (size_t at = 0; at < EFI_HEAD; at += 2)
         sum += (guint32)bytes_get_le(data + at, 2);
@@ -214,6 +229,7 @@ static GBytes *build_tpm_drive_image(GBytes *state)
     const gsize length = g_bytes_get_size(state),
                 size = ((TPM_HEAD + length) / TPM_DRIVE + 1) * TPM_DRIVE;
     guint8 *drive = g_malloc0(size);
+
     memcpy(drive, TPM_MAGIC, sizeof TPM_MAGIC);
     drive[TPM_HEAD_SIZE_AT] = TPM_HEAD;
     bytes_put_le(drive + TPM_FILE_AT, 4, TPM_HEAD);
@@ -267,6 +283,7 @@ static void assign_volume_names(const RestoreSource *source, GuestSpec *spec,
     for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next, saved = saved->next) {
         g_autofree char *key = proxmox_disk_key(source->spec, saved);
         const char *drive = restore_source_get_disk_file_name(source, saved);
+
         if (!disk->cache && !disk->path) /* writeback is QEMU's default, but not Proxmox's */
             disk->cache = "writeback";
         if (disk->cdrom)
@@ -279,6 +296,7 @@ static void assign_volume_names(const RestoreSource *source, GuestSpec *spec,
                 spec, g_strdup_printf("local:vm-%s-disk-%u", number, count++));
         else if (!disk->path || disk->own)
             guest_spec_remove_device(spec, disk);
+
         if (drive && key && !disk->seed && !disk->path)
             g_string_append_printf(map, "#qmdump#map:%s:%s:local:raw:\n", key, drive);
     }
@@ -300,6 +318,7 @@ char *proxmox_format_config_for_backup(const RestoreSource *source, const char *
     g_autoptr(GuestSpec) spec = guest_spec_copy(source->spec);
     g_autoptr(GString) end = g_string_new(NULL), map = g_string_new(NULL);
     assign_volume_names(source, spec, number, map);
+
     if (efi) {
         g_string_append_printf(
             end, "efidisk0: local:vm-%s-disk-efi,efitype=4m,%ssize=%" G_GUINT64_FORMAT "\n",
@@ -312,6 +331,7 @@ char *proxmox_format_config_for_backup(const RestoreSource *source, const char *
             number, tpm);
         g_string_append(map, "#qmdump#map:tpmstate0:" PROXMOX_TPM_DRIVE ":local:raw:\n");
     }
+
     g_autofree char *text = proxmox_config_print(spec);
     proxmox_regex_replace(&text, "^(efidisk0|tpmstate0|digest|cipassword):.*\n", "");
     proxmox_drop_generated_lxc_lines(&text);
@@ -323,6 +343,7 @@ char *proxmox_format_config_for_backup(const RestoreSource *source, const char *
         proxmox_regex_replace(&text, "^lxc\\.idmap: .*\n", "");
     proxmox_regex_replace(&text, "^(mp\\d+: local:.*),backup=\\w+", "\\1");
     proxmox_regex_replace(&text, "^mp\\d+: local:.*", "\\0,backup=1");
+
     return g_strconcat(text, end->str, map->str, NULL);
 }
 
@@ -347,12 +368,14 @@ void proxmox_config_warn_of_lost_settings(const GuestSpec *spec, const char *con
     g_autoptr(GPtrArray) skipped = g_ptr_array_new_with_free_func(g_free);
     g_autoptr(GuestSpec) back = proxmox_config_parse(spec->kind, config, skipped);
     g_autoptr(GString) lost = g_string_new(NULL);
+
     /* Normalize values that mean "unset", so that they are not reported as lost in export. */
     back->threads = 1;
     if (spec->node_nameserver && !back->nameserver)
         back->nameserver = spec->nameserver;
     if (!back->hotplug)
         back->hotplug = "none";
+
     append_fields_lost_in_export(
         lost, "", &guest_spec_part_guest, spec, back,
         "name|uuid|smbios_uuid|identity|remembered|boot|tags|pool|machine_type|args|lxc|"
@@ -370,6 +393,7 @@ void proxmox_config_warn_of_lost_settings(const GuestSpec *spec, const char *con
         append_fields_lost_in_export(lost, name, &guest_spec_part_nic, nic,
                                      guest_spec_nic(back, nic->index), "mac");
     }
+
     if (spec->kind == GUEST_KIND_CT && (!spec->memory || !spec->given.swap))
         job_log(
             job,

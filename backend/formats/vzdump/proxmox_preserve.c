@@ -20,6 +20,7 @@ static GPtrArray *find_regex_matches(const char *config, const char *pattern, gu
     g_autoptr(GRegex) regex = g_regex_new(pattern, LINES, 0, NULL);
     g_autoptr(GMatchInfo) match = NULL;
     GPtrArray *matches = g_ptr_array_new_with_free_func((GDestroyNotify)g_strfreev);
+
     for ((void)g_regex_match(regex, config, 0, &match);
          g_match_info_matches(match) && matches->len < max;
          (void)g_match_info_next(match, NULL)) {
@@ -111,12 +112,14 @@ static void replace_device_paths(RestoreSource *source, char **keys, const char 
     g_autoptr(GPtrArray) lines =
         find_regex_matches(*keys, "^((?:scsi|virtio|sata|ide)\\d\\d?): *(/[^,\n]*)", G_MAXUINT);
     g_autoptr(GHashTable) seen = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+
     PTR_EACH (char *, groups, lines) {
         const char *key = groups[1], *path = groups[2];
         g_autofree char *map = g_strdup_printf("\n#qmdump#map:%s:", key),
                         *pattern = g_strdup_printf("^(%s): */[^,\n]*", key);
         if (!g_hash_table_add(seen, g_strdup(key)) || !strstr(config, map))
             continue;
+
         proxmox_regex_replace(keys, pattern, "\\1: device:\\1");
         restore_source_log_config_change(
             source, "the VM's disk %s was the host's %s, and becomes a volume", key, path);
@@ -132,6 +135,7 @@ void proxmox_drop_generated_lxc_lines(char **config)
         "");
     if (!strstr(*config, "lxc.net."))
         return;
+
     for (int i = 0; i < GUEST_NICS_MAX * 2; i++) {
         g_autofree char *key = g_strdup_printf("net%d:.*,ip%s=[^,]*/", i / 2, i % 2 ? "6" : ""),
                         *lines = g_strdup_printf("^lxc\\.net\\.%d\\.ipv%d\\..*\n", i / 2,
@@ -145,15 +149,18 @@ char *proxmox_import_filter_config(RestoreSource *source, const char *config)
 {
     const char *section = strstr(config, "\n[");
     char *keys = g_strndup(config, section ? (gsize)(section + 1 - config) : strlen(config));
+
     source->id_map = read_id_map(keys);
     proxmox_drop_generated_lxc_lines(&keys);
     warn_of_raw_lxc_lines(source, keys);
     warn_of_detached_volumes(source, keys);
     proxmox_regex_replace(&keys, "^lxc\\..*", "");
+
     replace_device_paths(source, &keys, config);
     remove_bind_mounts_from_config(source, &keys);
     proxmox_regex_replace(&keys, "^memory:[ \t]*current=", "memory: ");
     proxmox_regex_replace(&keys, "^(machine:.*)\\.pxe\\b", "\\1");
+
     if (has_line(keys, "tpmstate0:(?!.*version=v2)")) {
         restore_source_add_warning(source,
                                    "the VM's TPM is left out, since it is of version 1.2: an "
@@ -228,9 +235,10 @@ static void drop_empty_macs(RestoreSource *source)
 void proxmox_import_finish_spec(RestoreSource *source, const char *config)
 {
     GuestSpec *spec = source->spec;
-    g_auto(GStrv) idle = proxmox_config_list_ignored_settings(spec);
-    for (char **line = idle; *line; line++)
+    g_auto(GStrv) ignored = proxmox_config_list_ignored_settings(spec);
+    for (char **line = ignored; *line; line++)
         restore_source_log_config_change(source, "'%s' has no effect here", *line);
+
     warn_if_config_line_matches(source->refusals, config,
                                 "arch: *(?!(x86_64|amd64|i386)\\b)\\w",
                                 "Gantry imports only guests for x86");
@@ -238,6 +246,7 @@ void proxmox_import_finish_spec(RestoreSource *source, const char *config)
         source->refusals, config, "(amd-sev|intel-tdx):",
         "its memory would not be encrypted here. If it runs without that, remove the "
         "setting on Proxmox VE first");
+
     drop_empty_macs(source);
     /* Releases up to 0.2.0 left firewall=1 out of their archives. */
     for (const GuestNicSpec *nic = spec->nics; nic && source->firewall; nic = nic->next)
@@ -248,10 +257,12 @@ void proxmox_import_finish_spec(RestoreSource *source, const char *config)
                 "the guest's firewall does not filter net%d, which lacks firewall=1: change "
                 "that with 'gantry guest nic-set GUEST net%d --unset no_firewall'",
                 (int)nic->index, (int)nic->index);
+
     for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         if (disk->volume) /* in Proxmox's notation */
             disk->volume =
                 guest_spec_own_pointer(spec, proxmox_volume_translate_id(disk->volume, TRUE));
+
     if (spec->kind != GUEST_KIND_VM) {
         if (source->id_map)
             GUEST_SET(spec, unprivileged, true);
@@ -261,6 +272,7 @@ void proxmox_import_finish_spec(RestoreSource *source, const char *config)
                         "VE: the setting keyctl=no forbids that");
         return;
     }
+
     /* A VM that Gantry exported had libvirt's PCI addresses, not those of Proxmox VE. */
     source->proxmox_slots = !has_line(config, OWN_VOLUME);
     preserve_disk_bus_and_serial(spec, source->proxmox_slots);

@@ -24,8 +24,11 @@ static ImportInput *open_input(const RestoreSource *source, gboolean trusted, GE
     const Source *self = (const Source *)source;
     if (self->file)
         return import_input_open_file(self->file, trusted, error);
+
     int file = vzdump_store_open_archive(self->store, source->name, error);
-    return file < 0 ? NULL : import_input_open(file, trusted, error);
+    if (file < 0)
+        return NULL;
+    return import_input_open(file, trusted, error);
 }
 
 /* Prefixes the error with the archive's name, since the readers' messages only say "it". */
@@ -89,11 +92,13 @@ static gboolean open_vm_archive(RestoreSource *source, const char *group, GError
     guint count = 0;
     if (!vma_open(&vma, source, FALSE, error))
         return FALSE;
+
     g_autofree char *config =
         vma_reader_config(vma.reader, proxmox_config_file_name(GUEST_KIND_VM));
     source->firewall = vma_reader_config(vma.reader, PROXMOX_FIREWALL);
     if (!config)
         return wire_fail(error, WIRE_ERROR_PARSE, "the archive has no qemu-server.conf");
+
     for (const VmaDevice *all = vma_reader_devices(vma.reader), *device = all;
          device < all + VMA_DEVICES; device++)
         if (device->name)
@@ -138,6 +143,7 @@ static gboolean restore_vm_disks(RestoreSource *source, const RestoreSourceRead 
                                   write_vma_extent_to_disks};
     if (!vma_open(&vma, source, read->trusted, error))
         return FALSE;
+
     const VmaDevice *devices = vma_reader_devices(vma.reader);
     for (const RestoreSourceTarget *target = read->targets;
          target < read->targets + read->count; target++) {
@@ -148,11 +154,13 @@ static gboolean restore_vm_disks(RestoreSource *source, const RestoreSourceRead 
                              "the archive has changed during the restore");
         vma.sinks[device].image = target->image;
     }
+
     for (size_t i = 0; i < G_N_ELEMENTS(states); i++) {
         guint device = find_device(&vma, states[i]);
         vma.sinks[device].state_size = MIN(devices[device].size, PROXMOX_STATE_MAX);
         vma.sinks[device].state = g_malloc0(vma.sinks[device].state_size);
     }
+
     const gboolean ok = parallel_run(&work, &vma, error);
     for (guint i = 1; i < VMA_DEVICES; i++) {
         if (vma.sinks[i].state)
@@ -172,6 +180,7 @@ static gboolean sum_device_extents(RestoreSource *source, const GuestDiskSpec *d
     guint64 sum = 0;
     if (!vma_open(&vma, source, read->trusted, error))
         return FALSE;
+
     const guint device = find_device(&vma, restore_source_get_disk_file_name(source, disk));
     while (!extent->end) {
         if (!next_extent(&vma, extent, error))
@@ -179,6 +188,7 @@ static gboolean sum_device_extents(RestoreSource *source, const GuestDiskSpec *d
         for (guint i = 0; i < extent->count; i++)
             sum += extent->runs[i].device == device ? extent->runs[i].length : 0;
     }
+
     *bytes = sum;
     return TRUE;
 }
@@ -188,10 +198,14 @@ static gboolean sum_device_extents(RestoreSource *source, const GuestDiskSpec *d
 static gboolean open_container_archive(RestoreSource *source, const char *group, GError **error)
 {
     g_autoptr(ImportInput) input = open_input(source, FALSE, error);
+    if (!input)
+        return FALSE;
+
     g_autofree guint8 *head = g_malloc(TAR_HEAD);
-    gssize length = input ? import_input_read(input, head, TAR_HEAD, error) : -1;
+    gssize length = import_input_read(input, head, TAR_HEAD, error);
     if (length < 0)
         return FALSE;
+
     g_autofree char *config = tar_find_file(head, (size_t)length, TAR_CONFIG);
     source->firewall = tar_find_file(head, (size_t)length, TAR_FIREWALL);
     if (!config)
@@ -199,6 +213,7 @@ static gboolean open_container_archive(RestoreSource *source, const char *group,
             error, WIRE_ERROR_PARSE,
             "it does not begin with " TAR_CONFIG
             ". To use a plain root file system, run 'gantry guest create ct --template'");
+
     return proxmox_source_load_config(source, GUEST_KIND_CT, group, config, NULL, 0, error);
 }
 
@@ -310,9 +325,11 @@ static gboolean copy_disks_from_vzdump(RestoreSource *source, const RestoreSourc
             "a vzdump archive cannot be salvaged: nothing after the damage can be read");
 
     g_autoptr(GError) failure = NULL;
-    const gboolean ok = ((Source *)source)->is_vm
-                            ? restore_vm_disks(source, read, &failure)
-                            : unpack_container_archive(source, read, &failure);
+    gboolean ok;
+    if (((Source *)source)->is_vm)
+        ok = restore_vm_disks(source, read, &failure);
+    else
+        ok = unpack_container_archive(source, read, &failure);
     if (!ok)
         return fail_and_record_damage(source, read, read_whole_archive, &failure, error);
 
@@ -341,8 +358,11 @@ static RestoreSource *open_vzdump_as_guest_source(BackupStore *store, ImportFile
     ((Source *)source)->is_vm = vm;
 
     g_autoptr(GError) failure = NULL;
-    const gboolean ok = vm ? open_vm_archive(source, group, &failure)
-                           : open_container_archive(source, group, &failure);
+    gboolean ok;
+    if (vm)
+        ok = open_vm_archive(source, group, &failure);
+    else
+        ok = open_container_archive(source, group, &failure);
     if (ok)
         return g_steal_pointer(&source);
 
@@ -382,11 +402,15 @@ static RestoreSource *open_file(const ImportSourceRef *from, const char *id, con
     guint8 head[sizeof VMA_MAGIC];
     g_autofree char *name = g_path_get_basename(from->file->name), *group = NULL;
     g_autoptr(ImportInput) input = import_input_open_file(from->file, FALSE, error);
-    const gssize length = input ? import_input_read(input, head, sizeof head, error) : -1;
-    gint64 time;
+    if (!input)
+        return wire_fail_prefix_null(error, "%s: ", name);
+
+    const gssize length = import_input_read(input, head, sizeof head, error);
     g_clear_pointer(&input, import_input_close);
     if (length < 0)
         return wire_fail_prefix_null(error, "%s: ", name);
+
+    gint64 time;
     (void)vzdump_name_split(name, &group, &time, NULL);
     return open_vzdump_as_guest_source(NULL, from->file, name, is_vma(head, (size_t)length),
                                        group, job, error);

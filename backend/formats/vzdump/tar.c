@@ -22,6 +22,7 @@ char *tar_find_file(const guint8 *head, size_t length, const char *name)
         at += BLOCK;
         if (!g_ascii_string_to_unsigned(g_strstrip(digits), 8, 0, length - at, &size, NULL))
             return NULL;
+
         if (strncmp(member, name, NAME_SIZE) == 0 &&
             (member[TYPE_AT] == '0' || !member[TYPE_AT]))
             return g_strndup(member + BLOCK, size);
@@ -47,6 +48,7 @@ void tar_add_sandbox_argv(GStrvBuilder *argv, const TarVolume *volumes, guint co
     if (ids->count)
         g_strv_builder_add_many(argv, "--", "/usr/bin/env",
                                 "PATH=/usr/sbin:/usr/bin:/sbin:/bin", NULL);
+
     g_strv_builder_add_many(argv, "bwrap", "--die-with-parent", "--unshare-ipc",
                             "--unshare-net", "--unshare-pid", "--ro-bind", "/usr", "/usr",
                             "--symlink", "usr/lib", "/lib", "--symlink", "usr/lib64", "/lib64",
@@ -84,25 +86,31 @@ static gboolean pipe_archive_to_tar(ImportInput *input, int tar, const Job *job,
     g_autofree guint8 *piece = g_malloc(PIECE);
     g_autoptr(TarAcls) acls = tar_acls_new(job);
     size_t zeros = 0, kept = 0;
+
     for (gboolean more = TRUE; more;) {
-        gssize got;
         job_report_progress(job, 0.98 * import_input_percent_read(input),
                             tar >= 0 ? "restoring files" : "checking the archive");
-        if (!job_may_continue(job, error) ||
-            (got = import_input_read(input, piece + kept, PIECE - kept, error)) < 0)
+        if (!job_may_continue(job, error))
             return FALSE;
+
+        const gssize got = import_input_read(input, piece + kept, PIECE - kept, error);
+        if (got < 0)
+            return FALSE;
+
         const size_t filled = kept + (size_t)got, done = tar_acls_rewrite(acls, piece, filled);
         more = filled == PIECE;
         size_t length = more ? done : filled, last = length;
         while (last > 0 && length - last < END_MARK && piece[last - 1] == 0)
             last--;
         zeros = length - last + (last ? 0 : zeros);
+
         job_throttle(job, length);
         if (tar >= 0 && !io_send_all(tar, piece, length))
             return TRUE;
         kept = filled - length;
         memmove(piece, piece + length, kept);
     }
+
     *whole = zeros >= END_MARK;
     return TRUE;
 }
@@ -118,7 +126,9 @@ gboolean tar_read_to_end(ImportInput *input, const Job *job, GError **error)
     if (!pipe_archive_to_tar(input, -1, job, &whole, error))
         return FALSE;
 
-    return whole ? TRUE : fail_cut_short(error);
+    if (!whole)
+        return fail_cut_short(error);
+    return TRUE;
 }
 
 gboolean tar_unpack(ImportInput *input, const TarVolume *volumes, guint count,
@@ -128,19 +138,26 @@ gboolean tar_unpack(ImportInput *input, const TarVolume *volumes, guint count,
     g_auto(Subprocess) tar = {0};
     g_autofree char *messages = NULL;
     gboolean whole = FALSE;
+
     const int socket =
         import_spawn_with_stdin_socket(&tar, (const char *const *)argv, SUBPROCESS_NULL, error);
     if (socket < 0)
         return FALSE;
+
     const gboolean ok = pipe_archive_to_tar(input, socket, job, &whole, error);
     (void)close(socket);
+
     /* Wait for tar even on failure: it must not be writing to the volumes when they are
      * removed. */
-    if (!subprocess_finish(&tar, &messages) && ok)
+    const gboolean unpacked = subprocess_finish(&tar, &messages);
+    if (!ok)
+        return FALSE;
+    if (!unpacked)
         return wire_fail(error, WIRE_ERROR_PARSE, "it can't be unpacked: %s", messages);
-    if (ok && messages && *messages)
+
+    if (messages && *messages)
         job_warn(job, "some files were not restored exactly: %s", messages);
-    if (ok && !whole)
+    if (!whole)
         return fail_cut_short(error);
-    return ok;
+    return TRUE;
 }

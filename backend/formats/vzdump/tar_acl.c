@@ -52,6 +52,7 @@ static void rewrite_acl_entry(TarAcls *acls, char *entry, size_t length)
     g_auto(GStrv) fields = g_strsplit(text, ":", 4);
     if (g_strv_length(fields) < 3 || is_number(fields[1]))
         return;
+
     g_autofree char *key = g_strconcat(fields[0], ":", fields[1], NULL);
     const char *number = fields[3] && *fields[3] && is_number(fields[3])
                              ? fields[3]
@@ -59,6 +60,7 @@ static void rewrite_acl_entry(TarAcls *acls, char *entry, size_t length)
     g_autofree char *now =
         number ? g_strconcat(fields[0], ":", number, ":", fields[2], NULL) : NULL;
     const size_t kept = now ? strlen(now) : 0;
+
     memset(entry, '\n', length);
     if (now && kept <= length)
         memcpy(entry, now, kept); /* NOLINT: a substring, so no NUL is copied */
@@ -92,10 +94,12 @@ static void rewrite_pax_records(TarAcls *acls, char *record, size_t left)
                                         &length, NULL) ||
             length > left)
             return;
+
         const char *end = record + length - 1;
         char *equals = memchr(key, '=', (size_t)(end - key));
         if (!equals)
             return;
+
         g_autofree char *name = g_strndup(key + 1, (size_t)(equals - key - 1));
         const size_t size = (size_t)(end - equals - 1);
         if (g_str_has_prefix(name, "SCHILY.acl."))
@@ -122,6 +126,7 @@ static void warn_of_dropped_acl_entries(TarAcls *acls, const char *head)
                  path, entries,
                  acls->files == WARNINGS_MAX ? ". Further files are not listed" : "");
     }
+
     g_string_truncate(acls->dropped, 0);
     g_clear_pointer(&acls->path, g_free);
     g_clear_pointer(&acls->size, g_free);
@@ -132,13 +137,17 @@ static void warn_of_dropped_acl_entries(TarAcls *acls, const char *head)
 static gboolean read_tar_member_size(const TarAcls *acls, const char *head, guint64 *size)
 {
     const char type = head[TYPE_AT];
-    g_autofree char *digits = g_strndup(head + SIZE_AT, SIZE_SIZE);
-    const gboolean extended = acls->size && type != 'x';
     *size = 0;
-    return ova_is_tar((const guint8 *)head, BLOCK) && type != 'S' &&
-           (type == '1' || type == '5' ||
-            g_ascii_string_to_unsigned(extended ? acls->size : g_strstrip(digits),
-                                       extended ? 10 : 8, 0, G_MAXINT64, size, NULL));
+    if (!ova_is_tar((const guint8 *)head, BLOCK) || type == 'S')
+        return FALSE;
+    if (type == '1' || type == '5')
+        return TRUE;
+
+    if (acls->size && type != 'x')
+        return g_ascii_string_to_unsigned(acls->size, 10, 0, G_MAXINT64, size, NULL);
+
+    g_autofree char *digits = g_strndup(head + SIZE_AT, SIZE_SIZE);
+    return g_ascii_string_to_unsigned(g_strstrip(digits), 8, 0, G_MAXINT64, size, NULL);
 }
 
 size_t tar_acls_rewrite(TarAcls *acls, guint8 *data, size_t length)
@@ -150,10 +159,12 @@ size_t tar_acls_rewrite(TarAcls *acls, guint8 *data, size_t length)
         at += passed;
         if (length - at < BLOCK)
             return at;
+
         char *head = (char *)data + at;
         if (bytes_are_zero(data + at, BLOCK) ||
             (acls->lost = !read_tar_member_size(acls, head, &size)))
             continue;
+
         if (head[TYPE_AT] != 'x')
             warn_of_dropped_acl_entries(acls, head);
         else if (size <= length - at - BLOCK)
@@ -181,6 +192,7 @@ void tar_acls_free(TarAcls *acls)
 {
     if (!acls)
         return;
+
     g_hash_table_unref(acls->numbers);
     g_string_free(acls->dropped, TRUE);
     g_free(acls->path);

@@ -51,10 +51,12 @@ static gboolean write_ustar_header(const TarWriter *writer, const char *name, ch
     PUT_NUMBER(head.major, major(entry->device));
     PUT_NUMBER(head.minor, minor(entry->device));
     memcpy(head.magic, "ustar\00000", sizeof head.magic);
+
     memset(head.sum, ' ', sizeof head.sum);
     for (size_t i = 0; i < sizeof head; i++)
         sum += ((const guint8 *)&head)[i];
     write_octal_header_field(head.sum, sizeof head.sum - 1, sum);
+
     return writer->write(writer->user, &head, sizeof head, error);
 }
 
@@ -63,9 +65,11 @@ static gboolean write_tar_member_from_memory(const TarWriter *writer, const char
                                              GError **error)
 {
     const ArchiveEntry entry = {.mode = 0644, .size = length};
-    return write_ustar_header(writer, name, type, &entry, error) &&
-           writer->write(writer->user, data, length, error) &&
-           pad_to_block(writer, length, error);
+    if (!write_ustar_header(writer, name, type, &entry, error))
+        return FALSE;
+    if (!writer->write(writer->user, data, length, error))
+        return FALSE;
+    return pad_to_block(writer, length, error);
 }
 
 gboolean tar_write_text(const TarWriter *writer, const char *name, const char *text,
@@ -113,10 +117,12 @@ static void add_acl(GString *records, const char *key, const guint8 *value, size
             g_string_append(text, *row == MASK ? "mask:" : "other:");
         if (*row == USER || *row == GROUP)
             g_string_append_printf(text, "%u", (guint)bytes_get_le(row + 4, 4));
+
         static const char *const permissions[] = {"---", "--x", "-w-", "-wx",
                                                   "r--", "r-x", "rw-", "rwx"};
         g_string_append_printf(text, ":%s\n", permissions[row[2] & 7]);
     }
+
     add_pax_record(records, key, text->str, text->len);
 }
 
@@ -137,11 +143,13 @@ static void add_xattr(Tree *tree, GString *records, GBytes *saved)
     tree->unmapped_ids += !whole && !g_str_has_prefix(given, ARCHIVE_NODE "security.");
     if (!attribute)
         return;
+
     const char *name = g_bytes_get_data(attribute, NULL), *value = name + strlen(name) + 1;
     const size_t length = g_bytes_get_size(attribute) - strlen(name) - 1;
     g_autoptr(GString) key = g_string_new(name);
     (void)g_string_replace(key, "%", "%25", 0);
     (void)g_string_replace(key, "=", "%3D", 0);
+
     if (text_is_any(name, ACL_ACCESS, ACL_DEFAULT))
         add_acl(records,
                 g_str_equal(name, ACL_ACCESS) ? "SCHILY.acl.access" : "SCHILY.acl.default",
@@ -191,6 +199,7 @@ static GArray *find_data_ranges(const Tree *tree, guint64 size)
         guint64 hole =
             archive_reader_extent_length(tree->reader, part.offset, size - part.offset, TRUE);
         part.offset += part.offset + hole < size ? hole - hole % BLOCK : hole;
+
         /* Count this block as data, even if the preceding hole extends into it. */
         const guint64 data = MIN(part.offset + BLOCK, size);
         part.length = data - part.offset +
@@ -209,10 +218,12 @@ static GString *build_sparse_map(const GArray *parts, const char *path, GString 
     GString *map = g_string_new(NULL);
     if (parts->len == 0 || g_array_index(parts, DataRange, 0).length == *size)
         return map;
+
     add_pax_printf(records, "GNU.sparse.major", "1");
     add_pax_printf(records, "GNU.sparse.minor", "0");
     add_pax_printf(records, "GNU.sparse.name", "%s", path);
     add_pax_printf(records, "GNU.sparse.realsize", "%" G_GUINT64_FORMAT, *size);
+
     g_string_printf(map, "%u\n", parts->len);
     *size = 0;
     ARRAY_EACH (const DataRange, part, parts) {
@@ -252,9 +263,11 @@ static gboolean write_archive_entry_to_tar(Tree *tree, const char *top, const ch
         tree->sockets++;
         return TRUE;
     }
+
     entry.target = first ? first : entry.target;
     entry.uid = first ? 0 : map_uid_gid_to_container(tree, entry.uid);
     entry.gid = first ? 0 : map_uid_gid_to_container(tree, entry.gid);
+
     add_pax_printf(records, "path", "%s", path);
     if (entry.target)
         add_pax_printf(records, "linkpath", "%s", entry.target);
@@ -269,12 +282,18 @@ static gboolean write_archive_entry_to_tar(Tree *tree, const char *top, const ch
                    entry.modified.tv_sec < 0 ? 0 : entry.modified.tv_nsec);
     PTR_EACH (GBytes, attribute, entry.attributes)
         add_xattr(tree, records, attribute);
-    return write_tar_member_from_memory(tree->writer, "./PaxHeader", 'x', records->str,
-                                        records->len, error) &&
-           write_ustar_header(tree->writer, path, tar_type_flag(entry.mode), &entry, error) &&
-           tree->writer->write(tree->writer->user, map->str, map->len, error) &&
-           write_file_data_ranges(tree, parts, error) &&
-           pad_to_block(tree->writer, entry.size, error);
+
+    const TarWriter *writer = tree->writer;
+    if (!write_tar_member_from_memory(writer, "./PaxHeader", 'x', records->str, records->len,
+                                      error))
+        return FALSE;
+    if (!write_ustar_header(writer, path, tar_type_flag(entry.mode), &entry, error))
+        return FALSE;
+    if (!writer->write(writer->user, map->str, map->len, error))
+        return FALSE;
+    if (!write_file_data_ranges(tree, parts, error))
+        return FALSE;
+    return pad_to_block(writer, entry.size, error);
 }
 
 gboolean tar_write_tree(const TarWriter *writer, ArchiveReader *reader, const char *path,
@@ -287,6 +306,7 @@ gboolean tar_write_tree(const TarWriter *writer, ArchiveReader *reader, const ch
                  archive_idmap_from_single_range(writer->first_id, writer->id_count)};
     ArchiveEvent event;
     const ArchiveEntry *entry;
+
     for (;;) {
         if (!archive_reader_next(reader, &event, &entry, error))
             return FALSE;
@@ -297,6 +317,7 @@ gboolean tar_write_tree(const TarWriter *writer, ArchiveReader *reader, const ch
             g_string_truncate(directory, slash ? (gsize)(slash + 1 - directory->str) : 0);
             continue;
         }
+
         g_autofree char *name = g_strconcat(
             directory->str, entry->name, S_ISDIR(entry->mode) && entry->depth ? "/" : "", NULL);
         if (!write_archive_entry_to_tar(&tree, top, name, entry, error))
@@ -304,6 +325,7 @@ gboolean tar_write_tree(const TarWriter *writer, ArchiveReader *reader, const ch
         if (S_ISDIR(entry->mode))
             g_string_assign(directory, name);
     }
+
     if (tree.unmapped_ids)
         job_warn(
             writer->job,

@@ -58,6 +58,7 @@ static gboolean locate_blobs_in_vma_header(VmaReader *reader, size_t header_size
     guint64 size = bytes_get_be(reader->header + HEADER_BLOBS_SIZE, 4);
     if (start < HEADER_FIXED || start + size > header_size)
         return fail_archive_damaged("its blob table lies outside its header", error);
+
     reader->blobs = reader->header + start;
     reader->blobs_size = size;
     reader->is_blob = g_malloc0(size + 1);
@@ -76,6 +77,7 @@ static gboolean parse_vma_device_table(VmaReader *reader, GError **error)
                                   bytes_get_be(reader->header + row + DEVICE_SIZE, 8)};
         if (bytes_get_be(reader->header + row, 4) == 0)
             continue;
+
         if (!device.name || !backup_name_part_is_valid(device.name, strlen(device.name)) ||
             !device.size)
             return fail_archive_damaged("a disk has no proper name or size", error);
@@ -85,6 +87,7 @@ static gboolean parse_vma_device_table(VmaReader *reader, GError **error)
         if (device.size > VMA_SIZE_MAX - all)
             return wire_fail(error, WIRE_ERROR_PARSE, "the archive's disks exceed %d TiB",
                              (int)(VMA_SIZE_MAX >> 40));
+
         all += device.size;
         reader->devices[i] = device;
         reader->missing += (device.size - 1) / VMA_CLUSTER + 1;
@@ -100,18 +103,22 @@ static gboolean read_vma_header(VmaReader *reader, GError **error)
         return FALSE;
     if (memcmp(reader->header, VMA_MAGIC, magic) != 0)
         return wire_fail(error, WIRE_ERROR_PARSE, "the file is not a VMA archive of version 1");
+
     if (!read_exact(reader, reader->header + magic, HEADER_FIXED - magic, error))
         return FALSE;
     guint64 size = bytes_get_be(reader->header + HEADER_SIZE, 4);
     if (size <= HEADER_FIXED || size > HEADER_MAX)
         return fail_archive_damaged("its header has an impossible size", error);
+
     reader->header = g_realloc(reader->header, size);
     if (!read_exact(reader, reader->header + HEADER_FIXED, size - HEADER_FIXED, error))
         return FALSE;
     if (!vma_update_checksum(reader->header, size, HEADER_MD5))
         return fail_archive_damaged("its header has a wrong checksum", error);
-    return locate_blobs_in_vma_header(reader, size, error) &&
-           parse_vma_device_table(reader, error);
+
+    if (!locate_blobs_in_vma_header(reader, size, error))
+        return FALSE;
+    return parse_vma_device_table(reader, error);
 }
 
 VmaReader *vma_reader_new(VmaRead read, gpointer user, GError **error)
@@ -125,6 +132,7 @@ void vma_reader_free(VmaReader *reader)
 {
     if (!reader)
         return;
+
     for (guint i = 0; i < VMA_DEVICES; i++)
         g_free(reader->seen[i]);
     g_free(reader->is_blob);
@@ -174,11 +182,13 @@ static gboolean mark_vma_cluster_seen(VmaReader *reader, guint device, guint64 c
     const guint64 size = reader->devices[device].size;
     if (cluster * VMA_CLUSTER >= size)
         return fail_archive_damaged("it has data outside of its disks", error);
+
     if (!reader->seen[device])
         reader->seen[device] = g_malloc0(size / VMA_CLUSTER / 8 + 1);
     guint8 *byte = &reader->seen[device][cluster / 8], bit = (guint8)(1u << cluster % 8);
     if (*byte & bit)
         return fail_archive_damaged("it has a part of a disk twice", error);
+
     *byte |= bit;
     reader->missing--;
     return TRUE;
@@ -217,14 +227,16 @@ static gboolean check_extent_header(VmaReader *reader, guint8 *head, GError **er
         return fail_archive_damaged("an extent has a wrong checksum", error);
     if (memcmp(head + EXTENT_UUID, reader->header + HEADER_UUID, VMA_UUID) != 0)
         return fail_archive_damaged("it has an extent of another archive", error);
+
     for (const guint8 *row = head + EXTENT_ROWS; row < head + EXTENT_HEAD; row += ROW) {
         clusters += row[ROW_DEVICE] != 0;
         blocks += row[ROW_DEVICE] ? (guint)__builtin_popcount((guint)bytes_get_be(row, 2)) : 0;
     }
     if (blocks != bytes_get_be(head + EXTENT_BLOCKS, 2))
         return fail_archive_damaged("an extent's size does not match its header", error);
-    return clusters > 0 || ++reader->empty <= EMPTY_EXTENTS_MAX ||
-           fail_archive_damaged("its extents are empty", error);
+    if (clusters == 0 && ++reader->empty > EMPTY_EXTENTS_MAX)
+        return fail_archive_damaged("its extents are empty", error);
+    return TRUE;
 }
 
 gboolean vma_reader_next(VmaReader *reader, VmaExtent *extent, GError **error)
@@ -239,6 +251,7 @@ gboolean vma_reader_next(VmaReader *reader, VmaExtent *extent, GError **error)
         return wire_fail(error, WIRE_ERROR_PARSE, "the archive is cut short: copy it again");
     if (!check_extent_header(reader, head, error))
         return FALSE;
+
     for (const guint8 *row = head + EXTENT_ROWS; row < head + EXTENT_HEAD; row += ROW) {
         const guint device = row[ROW_DEVICE], mask = (guint)bytes_get_be(row, 2);
         const guint64 cluster = bytes_get_be(row + ROW_CLUSTER, 4),
@@ -247,6 +260,7 @@ gboolean vma_reader_next(VmaReader *reader, VmaExtent *extent, GError **error)
             return FALSE;
         if (!device || !mask)
             continue;
+
         if (!read_vma_cluster(reader, mask, data, error))
             return FALSE;
         add_or_merge_block_run(

@@ -33,6 +33,7 @@ VmaWriter *vma_writer_new(VmaWrite write, gpointer user, const VmaConfig *config
         return wire_fail_null(
             error, WIRE_ERROR_LIMIT,
             "a VMA archive holds at most 64 KiB of configuration and 254 disks");
+
     g_autoptr(VmaWriter) writer = g_new0(VmaWriter, 1);
     g_autoptr(GByteArray) header =
         g_byte_array_new_take(g_malloc0(HEADER_FIXED + 1), HEADER_FIXED + 1);
@@ -40,6 +41,7 @@ VmaWriter *vma_writer_new(VmaWrite write, gpointer user, const VmaConfig *config
     writer->user = user;
     for (size_t i = 0; i < VMA_UUID; i++)
         writer->uuid[i] = (guint8)g_random_int();
+
     for (size_t i = 0; configs[i].text; i++) {
         add_vma_header_blob(header, HEADER_CONFIG_NAMES + 4 * i, configs[i].name,
                             strlen(configs[i].name) + 1);
@@ -51,6 +53,7 @@ VmaWriter *vma_writer_new(VmaWrite write, gpointer user, const VmaConfig *config
         add_vma_header_blob(header, row, devices[i].name, strlen(devices[i].name) + 1);
         bytes_put_be(header->data + row + DEVICE_SIZE, 8, devices[i].size);
     }
+
     bytes_put_be(header->data + HEADER_BLOBS_AT, 4, HEADER_FIXED);
     bytes_put_be(header->data + HEADER_BLOBS_SIZE, 4, header->len - HEADER_FIXED);
     g_byte_array_append(header, padding, HEADER_UNIT - header->len % HEADER_UNIT);
@@ -59,17 +62,22 @@ VmaWriter *vma_writer_new(VmaWrite write, gpointer user, const VmaConfig *config
     memcpy(header->data, VMA_MAGIC, sizeof VMA_MAGIC - 1);
     memcpy(header->data + HEADER_UUID, writer->uuid, VMA_UUID);
     (void)vma_update_checksum(header->data, header->len, HEADER_MD5);
-    return write(user, header->data, header->len, error) ? g_steal_pointer(&writer) : NULL;
+
+    if (!write(user, header->data, header->len, error))
+        return NULL;
+    return g_steal_pointer(&writer);
 }
 
 gboolean vma_writer_flush(VmaWriter *writer, GError **error)
 {
     if (writer->rows == 0)
         return TRUE;
+
     memcpy(writer->extent, VMA_EXTENT_MAGIC, sizeof VMA_EXTENT_MAGIC - 1);
     bytes_put_be(writer->extent + EXTENT_BLOCKS, 2, writer->blocks);
     memcpy(writer->extent + EXTENT_UUID, writer->uuid, VMA_UUID);
     (void)vma_update_checksum(writer->extent, EXTENT_HEAD, EXTENT_MD5);
+
     gboolean ok = writer->write(writer->user, writer->extent,
                                 EXTENT_HEAD + (size_t)writer->blocks * VMA_BLOCK, error);
     memset(writer->extent, 0, EXTENT_HEAD);
@@ -90,8 +98,12 @@ gboolean vma_writer_add_cluster(VmaWriter *writer, guint device, guint64 offset,
         memcpy(writer->extent + EXTENT_HEAD + (size_t)writer->blocks++ * VMA_BLOCK, block,
                VMA_BLOCK);
     }
+
     bytes_put_be(row, 2, mask);
     row[ROW_DEVICE] = (guint8)device;
     bytes_put_be(row + ROW_CLUSTER, 4, offset / VMA_CLUSTER);
-    return writer->rows < ROWS_USED || vma_writer_flush(writer, error);
+
+    if (writer->rows < ROWS_USED)
+        return TRUE;
+    return vma_writer_flush(writer, error);
 }

@@ -1,6 +1,7 @@
 #include "backend/formats/vzdump/vzdump.h"
 
 #include "backend/backup/name.h"
+#include "backend/base/directory.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/formats/backup.h"
@@ -34,6 +35,7 @@ gboolean vzdump_name_split(const char *name, char **group, gint64 *time, GError 
     static GRegex *regex;
     if (g_once_init_enter(&regex))
         g_once_init_leave(&regex, g_regex_new(pattern, G_REGEX_RAW, 0, NULL));
+
     g_autoptr(GMatchInfo) match = NULL;
     int numbers[7];
     g_autoptr(GDateTime) moment = NULL;
@@ -50,6 +52,7 @@ gboolean vzdump_name_split(const char *name, char **group, gint64 *time, GError 
                                "an archive of vzdump is named like "
                                "vzdump-qemu-100-2026_12_17-20_00_00.vma.zst, not %s",
                                name);
+
     *group = g_strdup_printf("%s/%d", g_str_has_prefix(name, "vzdump-qemu") ? "vm" : "ct",
                              numbers[0]);
     *time = g_date_time_to_unix(moment);
@@ -258,10 +261,17 @@ gboolean vzdump_store_set_damaged(BackupStore *store, const char *name, gboolean
 static gboolean vzdump_store_set_protected(BackupStore *store, const char *name, gboolean on,
                                            GError **error)
 {
-    return check_archive_exists(store, name, error) &&
-           ((on ? write_vzdump_sidecar_file(store, name, ".protected", "")
-                : remove_vzdump_file(store, name, ".protected")) ||
-            fail_with_errno(error, "change", name));
+    if (!check_archive_exists(store, name, error))
+        return FALSE;
+
+    gboolean changed;
+    if (on)
+        changed = write_vzdump_sidecar_file(store, name, ".protected", "");
+    else
+        changed = remove_vzdump_file(store, name, ".protected");
+    if (!changed)
+        return fail_with_errno(error, "change", name);
+    return TRUE;
 }
 
 static gboolean vzdump_store_set_notes(BackupStore *store, const char *name, const char *notes,
@@ -277,6 +287,7 @@ int vzdump_store_open_archive(BackupStore *store, const char *name, GError **err
     struct stat status;
     if (!check_archive_exists(store, name, error))
         return -1;
+
     int file = -1;
     errno = EINVAL;
     if (fstatat(get_dump_directory_fd(store), name, &status, 0) == 0 && S_ISREG(status.st_mode))
@@ -352,16 +363,23 @@ BackupStore *vzdump_store_open(const char *directory, GError **error)
                                               .remove = vzdump_store_remove_backup,
                                               .protect = vzdump_store_set_protected,
                                               .set_notes = vzdump_store_set_notes};
-    int opened = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    g_auto(Descriptor) opened = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (opened < 0)
         return wire_fail_errno_null(
             error,
             errno == ENOENT || errno == ENOTDIR ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_UNAVAILABLE,
             "cannot open the archive directory %s", directory);
+
+    g_autoptr(GPtrArray) names = directory_list(directory, error);
+    if (!names)
+        return NULL;
+
     DumpStore *dumps = g_new(DumpStore, 1);
-    *dumps = (DumpStore){
-        {&operations, g_strdup(directory)}, opened, g_array_new(FALSE, FALSE, sizeof(Entry))};
-    DIR_EACH (name, directory) {
+    *dumps = (DumpStore){{&operations, g_strdup(directory)},
+                         g_steal_fd(&opened),
+                         g_array_new(FALSE, FALSE, sizeof(Entry))};
+    PTR_EACH (const char, name, names) {
         Entry entry;
         if (!vzdump_name_split(name, &entry.group, &entry.time, NULL))
             continue;
