@@ -61,6 +61,7 @@ static char *format_domain_xml(const GuestSpec *spec)
         const gboolean block = disk->address.kind == STORAGE_AT_BLOCK;
         if (!is_hard_disk(disk))
             continue;
+
         const char name[] = {(char)(position < 26 ? 'a' + position : 'a' + position / 26 - 1),
                              (char)(position < 26 ? 0 : 'a' + position % 26), 0};
         g_autofree char *element = g_markup_printf_escaped(
@@ -87,12 +88,14 @@ static void consume_v2v_line(Output *output, GString *line, const Job *job)
     g_string_truncate(line, 0);
     output->lacks_drivers |= g_regex_match_simple("not have virtio drivers|no virtio .*driver",
                                                   clean, G_REGEX_RAW, 0);
+
     if (output->logged >= OUTPUT_MAX)
         return;
     if (g_str_has_prefix(clean, warning))
         job_warn(job, "virt-v2v: %s", clean + strlen(warning));
     else if (*clean)
         job_log(job, "%s", clean);
+
     output->logged += strlen(clean);
     if (output->logged >= OUTPUT_MAX)
         job_warn(job,
@@ -106,6 +109,7 @@ static gboolean read_v2v_output(int from, Output *output, const Job *job, GError
 {
     char piece[4096];
     g_autoptr(GString) line = g_string_new(NULL);
+
     job_report_progress(job, -1, "converting with virt-v2v");
     while (job_may_continue(job, error)) {
         if (poll(&(struct pollfd){from, POLLIN}, 1, POLL_MS) <= 0)
@@ -115,6 +119,7 @@ static gboolean read_v2v_output(int from, Output *output, const Job *job, GError
             consume_v2v_line(output, line, job);
             return TRUE;
         }
+
         for (ssize_t i = 0; i < got; i++)
             if (piece[i] == '\n')
                 consume_v2v_line(output, line, job);
@@ -150,12 +155,15 @@ gboolean import_convert_run(const GuestSpec *spec, const Job *job, GError **erro
     int ends[2];
     if (pipe2(ends, O_CLOEXEC) != 0)
         return wire_fail_errno(error, WIRE_ERROR_FAILED, "cannot create a pipe");
+
     gboolean ok = start_v2v(&child, spec, ends[1], error);
     (void)close(ends[1]);
-    ok = ok && read_v2v_output(ends[0], &output, job, error);
+    if (ok)
+        ok = read_v2v_output(ends[0], &output, job, error);
     (void)close(ends[0]);
     if (!ok)
         return FALSE;
+
     if (!subprocess_finish(&child, &messages)) {
         char *advice = strstr(messages, "If reporting bugs");
         if (advice)
@@ -164,10 +172,12 @@ gboolean import_convert_run(const GuestSpec *spec, const Job *job, GError **erro
                          "virt-v2v can't convert it, so import it without --convert: %s",
                          g_strchomp(messages));
     }
+
     /* Fail if it found no VirtIO drivers: virt-v2v still reports success, and would give the VM
      * emulated devices. */
-    return !output.lacks_drivers ||
-           wire_fail(error, WIRE_ERROR_FAILED,
-                     "virt-v2v has no VirtIO drivers for its system: import it without "
-                     "--convert, or put those for Windows into /usr/share/virtio-win");
+    if (output.lacks_drivers)
+        return wire_fail(error, WIRE_ERROR_FAILED,
+                         "virt-v2v has no VirtIO drivers for its system: import it without "
+                         "--convert, or put those for Windows into /usr/share/virtio-win");
+    return TRUE;
 }

@@ -26,24 +26,29 @@ const ImportFormat *import_format_detect(ImportFile *file, GError **error)
 {
     static const ImportFormat *const formats[] = {&import_format_vzdump, &import_format_ova,
                                                   &import_format_ovf, &import_format_vmx};
+
     const size_t length = (size_t)MIN(file->size, IMPORT_HEAD);
     g_autofree guint8 *head = g_malloc0(IMPORT_HEAD);
     if (!length)
         return wire_fail_null(error, WIRE_ERROR_PARSE, "%s is empty", file->name);
     if (!import_file_read(file, 0, head, length, error))
         return NULL;
+
     /* A compressed file that is not a vzdump archive is treated as a disk. */
     if (import_input_is_compressed(head, length)) {
         g_autoptr(ImportInput) input = import_input_open_file(file, FALSE, error);
-        if (input)
-            import_input_allow_trailing_bytes(input, NULL);
+        if (!input)
+            return wire_fail_prefix_null(error, "%s: ", file->name);
+        import_input_allow_trailing_bytes(input, NULL);
+
         g_autofree guint8 *plain = g_malloc(IMPORT_HEAD);
-        const gssize got = input ? import_input_read(input, plain, IMPORT_HEAD, error) : -1;
+        const gssize got = import_input_read(input, plain, IMPORT_HEAD, error);
         if (got < 0)
             return wire_fail_prefix_null(error, "%s: ", file->name);
         if (import_format_vzdump.recognise(plain, (size_t)got))
             return &import_format_vzdump;
     }
+
     for (size_t i = 0; i < G_N_ELEMENTS(formats); i++)
         if (formats[i]->recognise(head, length))
             return formats[i];
@@ -56,9 +61,11 @@ GPtrArray *import_list_source_guests(const ImportFormat *format, const ImportSou
     g_autoptr(GPtrArray) entries = g_ptr_array_new_with_free_func(import_entry_free);
     if (format->list)
         return format->list(from, entries, job, error) ? g_steal_pointer(&entries) : NULL;
+
     g_autoptr(RestoreSource) source = format->open(from, NULL, job, error);
     if (!source)
         return NULL;
+
     const GuestSpec *spec = source->spec;
     const char *name = spec->name ? spec->name : source->name;
     ImportEntry *entry = import_guest_list_append(entries, name, name, spec->kind);

@@ -52,12 +52,14 @@ static gboolean request_shutdown(const ImportRemoteGuest *guest, const Job *job,
     *requested = output || wire_error_code(*failure) == WIRE_ERROR_FAILED;
     if (output)
         return TRUE;
+
     if (*requested) {
         job_log(job, "the shutdown request failed (%s): shut the source guest down yourself",
                 (*failure)->message);
         job_report_progress(job, LIVE_PART, "waiting for you to shut the source guest down");
         return TRUE;
     }
+
     job_report_progress(
         job, LIVE_PART,
         "waiting for you to shut the source guest down, or for the same command with "
@@ -75,13 +77,16 @@ static gboolean shut_down_source_guest(const ImportRemoteGuest *guest, RestoreSo
     g_autoptr(GError) failure = NULL;
     job_log(job, "shutting down %s; '%s' on the source host starts it again", source->name,
             guest->start);
+
     for (gboolean requested = FALSE, running;;) {
         if (!requested && !request_shutdown(guest, job, &requested, &failure))
             return wire_pass(error, &failure);
+
         if (!guest->ops->is_running(source, &running, error))
             return FALSE;
         if (!running)
             return TRUE;
+
         if (g_get_monotonic_time() > end)
             return wire_fail(error, WIRE_ERROR_TIMEOUT,
                              "the source guest has not shut down within %d minutes%s%s",
@@ -105,12 +110,18 @@ static gboolean check_source_unchanged(const ImportRemoteGuest *guest, RestoreSo
                          "the guest was started on the source host during the copy, so the "
                          "copy is unusable");
     }
-    g_autoptr(GString) after =
-        guest->ops->check(source, error) ? guest->ops->change_token(source, error) : NULL;
-    return after && (!after->len || g_string_equal(before, after) ||
-                     wire_fail(error, WIRE_ERROR_CONFLICT,
-                               "it ran or was rolled back on the source host during the copy, "
-                               "so the copy is unusable: import it again"));
+
+    if (!guest->ops->check(source, error))
+        return FALSE;
+
+    g_autoptr(GString) after = guest->ops->change_token(source, error);
+    if (!after)
+        return FALSE;
+    if (after->len && !g_string_equal(before, after))
+        return wire_fail(error, WIRE_ERROR_CONFLICT,
+                         "it ran or was rolled back on the source host during the copy, "
+                         "so the copy is unusable: import it again");
+    return TRUE;
 }
 
 /* Runs the final copy pass, with retries. First stores the disks' change token in *token. */
@@ -125,6 +136,7 @@ static gboolean copy_final_pass(const ImportRemoteGuest *guest, RestoreSource *s
             return TRUE;
         if (--tries == 0 || wire_error_code(failure) != WIRE_ERROR_FAILED)
             return wire_pass(error, &failure);
+
         job_log(read->job, "%s; trying again", failure->message);
         if (!wait_sleep_cancellable(read->job, LAST_PAUSE * G_TIME_SPAN_SECOND, error))
             return FALSE;
@@ -140,17 +152,27 @@ static gboolean copy_running_guest(const ImportRemoteGuest *guest, RestoreSource
         return wire_fail_field(
             error, WIRE_ERROR_STATE, "shutdown",
             "it is running: shut it down on the source host first, or add --shutdown");
-    if (!ops->copy(source, read, HOST_LIVE, 0, LIVE_PART, error) ||
-        !ops->check(source, error) || !job_may_continue(read->job, error))
+
+    if (!ops->copy(source, read, HOST_LIVE, 0, LIVE_PART, error))
         return FALSE;
+    if (!ops->check(source, error))
+        return FALSE;
+    if (!job_may_continue(read->job, error))
+        return FALSE;
+
     *stage = STAGE_SHUTDOWN_REQUESTED;
     if (!shut_down_source_guest(guest, source, read->job, error))
         return FALSE;
+
     *stage = STAGE_SHUT_DOWN;
     const gint64 off = g_get_monotonic_time();
-    if (!ops->check(source, error) || !copy_final_pass(guest, source, read, &token, error) ||
-        !check_source_unchanged(guest, source, token, stage, error))
+    if (!ops->check(source, error))
         return FALSE;
+    if (!copy_final_pass(guest, source, read, &token, error))
+        return FALSE;
+    if (!check_source_unchanged(guest, source, token, stage, error))
+        return FALSE;
+
     job_log(read->job, "the remaining changes were copied within %.0f s of the shutdown",
             (double)(g_get_monotonic_time() - off) / G_USEC_PER_SEC);
     return TRUE;
@@ -165,9 +187,13 @@ static gboolean copy_guest(const ImportRemoteGuest *guest, RestoreSource *source
     *stage = running ? STAGE_RUNS : STAGE_WAS_OFF;
     if (running)
         return copy_running_guest(guest, source, read, stage, error);
+
     g_autoptr(GString) token = guest->ops->change_token(source, error);
-    return token && guest->ops->copy(source, read, HOST_ONLY, 0, END, error) &&
-           check_source_unchanged(guest, source, token, stage, error);
+    if (!token)
+        return FALSE;
+    if (!guest->ops->copy(source, read, HOST_ONLY, 0, END, error))
+        return FALSE;
+    return check_source_unchanged(guest, source, token, stage, error);
 }
 
 gboolean import_remote_guest_copy_disks(const ImportRemoteGuest *guest, RestoreSource *source,
@@ -179,10 +205,12 @@ gboolean import_remote_guest_copy_disks(const ImportRemoteGuest *guest, RestoreS
                                          [STAGE_SHUTDOWN_REQUESTED] =
                                              "has been told to shut down",
                                          [STAGE_SHUT_DOWN] = "is shut down"};
+
     g_autoptr(GError) failure = NULL;
     Stage stage = STAGE_UNKNOWN;
     if (copy_guest(guest, source, read, &stage, &failure))
         return TRUE;
+
     g_autofree char *start_hint =
         stage >= STAGE_SHUTDOWN_REQUESTED
             ? g_strdup_printf(": '%s' on the source host starts it again", guest->start)

@@ -71,14 +71,19 @@ static gboolean begin_copy_pass(const Pass *pass, HostPass which, GError **error
     const char *const *argv =
         RELAY_ARGV(guest->ops->system, "disk", guest->id, blocks->key, block, first, known,
                    blocks->salt, import_disk_copy_pass_name(which));
-    guint64 size;
-    if (!import_relay_start_remote_command(guest->relay, argv, error) ||
-        !import_relay_send_input(guest->relay, blocks->sums->data, blocks->sums->len, error) ||
-        !read_exact(pass, &size, sizeof size, error))
+
+    if (!import_relay_start_remote_command(guest->relay, argv, error))
         return FALSE;
-    return GUINT64_FROM_BE(size) == blocks->size ||
-           wire_fail(error, WIRE_ERROR_CONFLICT, "the disk %s was resized during the import",
-                     blocks->key);
+    if (!import_relay_send_input(guest->relay, blocks->sums->data, blocks->sums->len, error))
+        return FALSE;
+
+    guint64 size;
+    if (!read_exact(pass, &size, sizeof size, error))
+        return FALSE;
+    if (GUINT64_FROM_BE(size) != blocks->size)
+        return wire_fail(error, WIRE_ERROR_CONFLICT,
+                         "the disk %s was resized during the import", blocks->key);
+    return TRUE;
 }
 
 static gboolean receive_block(Pass *pass, guint32 index, gboolean has_data, GError **error)
@@ -87,16 +92,19 @@ static gboolean receive_block(Pass *pass, guint32 index, gboolean has_data, GErr
     const ImportBlockTarget *target = pass->target;
     const guint64 offset = index * blocks->block;
     const size_t length = MIN(blocks->block, blocks->size - offset);
+
     if (!has_data)
         memset(pass->data, 0, SUM + length);
     else if (!read_exact(pass, pass->data, SUM + length, error))
         return FALSE;
+
     if (target->image &&
         !disk_writer_write(target->image, offset, pass->data + SUM, length, error))
         return FALSE;
     if (offset < target->capacity)
         memcpy(target->memory + offset, pass->data + SUM,
                MIN(length, target->capacity - offset));
+
     const guint before = blocks->sums->len, needed = (index + 1) * SUM;
     if (needed > before)
         memset(g_byte_array_set_size(blocks->sums, needed)->data + before, 0, needed - before);
@@ -111,6 +119,7 @@ static gboolean receive_disk_blocks(Pass *pass, HostPass which, GError **error)
     const ImportBlockTarget *target = pass->target;
     g_autofree char *activity = g_strdup_printf(
         which == HOST_LAST ? "copying the changes to %s" : "copying %s", blocks->key);
+
     for (guint8 record[5]; read_exact(pass, record, sizeof record, error);) {
         const guint32 index = (guint32)bytes_get_be(record + 1, 4);
         /* Wait for the operation to end, so that the host has released the volume. */
@@ -120,6 +129,7 @@ static gboolean receive_disk_blocks(Pass *pass, HostPass which, GError **error)
             return fail_invalid_data(pass, error);
         if (*record != 'S' && !receive_block(pass, index, *record == 'D', error))
             return FALSE;
+
         pass->next = index + 1;
         job_report_progress(target->job,
                             target->from + (target->to - target->from) * index / blocks->count,
@@ -135,10 +145,12 @@ gboolean import_run_disk_block_copy_pass(ImportBlockChecksums *blocks,
     g_autofree guint8 *data = g_malloc(SUM + blocks->block);
     g_autoptr(GError) failure = NULL;
     Pass pass = {blocks, guest, target, .data = data};
+
     while (!begin_copy_pass(&pass, which, &failure) ||
            !receive_disk_blocks(&pass, which, &failure))
         if (!import_relay_should_retry(guest->relay, &failure))
             return wire_pass(error, &failure);
+
     job_log(target->job, "%s: %" G_GUINT64_FORMAT " KiB %s", blocks->key, pass.sent >> 10,
             which == HOST_LAST ? "have changed" : "are copied");
     return TRUE;

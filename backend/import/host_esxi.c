@@ -71,12 +71,14 @@ static json_t *query_vm_list(ImportRelay *relay, GError **error)
         import_relay_run_remote_command(relay, RELAY_ARGV("esxi", "guests"), error);
     if (!answer)
         return NULL;
+
     g_autofree char *text = g_utf8_make_valid(answer->str, -1);
     g_autoptr(GRegex) pattern = g_regex_new("^(?|Skipping invalid VM '(\\d{1,9})'|"
                                             "(\\d{1,9}) ++(.{1,400}?)  ++\\[([^]\n]{0,200})\\] "
                                             "(.{1,800}?\\.vmt?x) ++\\S* *+vmx-\\d)",
                                             G_REGEX_MULTILINE, 0, NULL);
     g_autoptr(GMatchInfo) match = NULL;
+
     json_t *rows = json_array();
     for (g_regex_match(pattern, text, 0, &match);
          g_match_info_matches(match) && json_array_size(rows) < GUESTS_MAX;
@@ -99,6 +101,7 @@ static gboolean query_power_state(ImportRelay *relay, const char *id, gboolean *
         import_relay_run_remote_command(relay, RELAY_ARGV("esxi", "state", id), error);
     if (!state)
         return FALSE;
+
     g_strchomp(state->str);
     *running = !g_str_has_suffix(state->str, "Powered off");
     if (g_str_has_suffix(state->str, "Suspended"))
@@ -112,7 +115,9 @@ static RestoreSource *open_vmx(ImportOrigin *origin, const char *name, const Job
                                GError **error)
 {
     g_autoptr(ImportFile) file = import_origin_open_file(origin, name, error);
-    return file ? import_format_vmx.open(&(ImportSourceRef){file}, NULL, job, error) : NULL;
+    if (!file)
+        return NULL;
+    return import_format_vmx.open(&(ImportSourceRef){file}, NULL, job, error);
 }
 
 /* Ignores errors: the import plan reports why the VM's files cannot be read. */
@@ -123,6 +128,7 @@ static void read_vm_spec_and_size_from_vmx(ImportEntry *entry, ImportRelay *rela
     g_autoptr(RestoreSource) source = open_vmx(origin, vmx, job, NULL);
     if (!source)
         return;
+
     for (const GuestDiskSpec *disk = source->spec->disks; disk; disk = disk->next)
         entry->size +=
             restore_source_get_disk_file_name(source, disk) ? (guint64)disk->size : 0;
@@ -141,6 +147,7 @@ static gboolean list_guests(const ImportSourceRef *from, GPtrArray *entries, con
             !query_power_state(from->relay, row.id, &entry->running, &problem, &failure) &&
             wire_error_code(failure) != WIRE_ERROR_FAILED)
             return wire_pass(error, &failure);
+
         entry->problem = g_strdup(failure ? failure->message : problem);
         if (row.vmx && from->detailed)
             read_vm_spec_and_size_from_vmx(entry, from->relay, row.vmx, job);
@@ -192,6 +199,7 @@ static gboolean assign_nic_vlans(RestoreSource *source, GError **error)
         &downcast_to_esxi_source(source)->guest, "networks", &failure);
     if (!table && wire_error_code(failure) != WIRE_ERROR_FAILED)
         return wire_pass(error, &failure);
+
     g_auto(GStrv) lines = g_strsplit(table ? table->str : "", "\n", GUESTS_MAX);
     for (GuestNicSpec *nic = source->spec->nics; nic; nic = nic->next) {
         const gint64 vlan = nic->bridge ? find_vlan(lines, nic->bridge) : -1;
@@ -233,12 +241,14 @@ static gboolean append_vmdk_chain_sizes_and_mtimes(const Esxi *esxi, ImportFile 
 {
     if (file->size > DESCRIPTOR_MAX) /* a monolithic VMDK is its own extent */
         return first > 0 || append_size_and_mtime(esxi, file, text, error);
+
     g_autoptr(GBytes) bytes = import_file_load(file, DESCRIPTOR_MAX, error);
     if (!bytes)
         return FALSE;
     g_autoptr(VmxText) descriptor = vmx_text_parse(g_bytes_get_data(bytes, NULL), file->size);
     if (!descriptor)
         return first > 0 || append_size_and_mtime(esxi, file, text, error);
+
     for (guint i = 0; first <= 0 && i < descriptor->lines->len; i++) {
         g_auto(GStrv) parts = g_strsplit(descriptor->lines->pdata[i], "\"", 3);
         if (g_strv_length(parts) < 3)
@@ -247,14 +257,17 @@ static gboolean append_vmdk_chain_sizes_and_mtimes(const Esxi *esxi, ImportFile 
         if (!extent || !append_size_and_mtime(esxi, extent, text, error))
             return FALSE;
     }
+
     const char *name = vmx_text_get(descriptor, NULL, "parentFileNameHint"),
                *id = vmx_text_get(descriptor, NULL, "parentCID");
     if (!name || last <= 0)
         return TRUE;
+
     g_string_append_printf(text, "on %s\n", id ? id : "");
     g_autoptr(ImportFile) parent = import_file_open_sibling(file, name, error);
-    return parent &&
-           append_vmdk_chain_sizes_and_mtimes(esxi, parent, first - 1, last - 1, text, error);
+    if (!parent)
+        return FALSE;
+    return append_vmdk_chain_sizes_and_mtimes(esxi, parent, first - 1, last - 1, text, error);
 }
 
 /* Appends the UID of the VM's newest snapshot, which is never reused. */
@@ -263,10 +276,16 @@ static gboolean append_snapshot_uid(const Esxi *esxi, GString *text, GError **er
     g_autoptr(GError) failure = NULL;
     g_autofree char *name =
         g_strdup_printf("%.*s.vmsd", (int)(strrchr(esxi->vmx, '.') - esxi->vmx), esxi->vmx);
+
     g_autoptr(ImportFile) file = import_origin_open_file(esxi->origin, name, &failure);
-    g_autoptr(GBytes) bytes = file ? import_file_load(file, DESCRIPTOR_MAX, &failure) : NULL;
+    g_autoptr(GBytes) bytes = NULL;
+    if (file)
+        bytes = import_file_load(file, DESCRIPTOR_MAX, &failure);
+    if (!bytes && wire_error_code(failure) == WIRE_ERROR_NOT_FOUND)
+        return TRUE;
     if (!bytes)
-        return wire_error_code(failure) == WIRE_ERROR_NOT_FOUND || wire_pass(error, &failure);
+        return wire_pass(error, &failure);
+
     g_autoptr(VmxText) list = vmx_text_parse(g_bytes_get_data(bytes, NULL), file->size);
     const char *number = list ? vmx_text_get(list, "snapshot", "lastUID") : NULL;
     g_string_append_printf(text, "snapshot %s\n", number ? number : "");
@@ -286,38 +305,51 @@ static GString *compute_disk_layers_fingerprint(const Esxi *esxi, const RestoreS
         const char *name = restore_source_get_disk_file_name(source, disk);
         if (!name)
             continue;
+
         const ForeignDisk *foreign = foreign_vm_find_disk(source, disk);
         g_string_append_printf(text, "%s %" G_GUINT64_FORMAT " %u\n", name, foreign->size,
                                foreign->layers);
         if (!top && (foreign->layers == 1 || esxi->is_locked))
             continue;
+
         layered = !top;
         g_autoptr(ImportFile) file = import_origin_open_file(esxi->origin, name, error);
         if (!file || !append_vmdk_chain_sizes_and_mtimes(
                          esxi, file, !top, top ? 0 : (int)foreign->layers - 1, text, error))
             return NULL;
     }
-    return !layered || append_snapshot_uid(esxi, text, error) ? g_steal_pointer(&text) : NULL;
+
+    if (layered && !append_snapshot_uid(esxi, text, error))
+        return NULL;
+    return g_steal_pointer(&text);
 }
 
 static gboolean is_running(RestoreSource *source, gboolean *running, GError **error)
 {
     const ImportRemoteGuest *guest = &downcast_to_esxi_source(source)->guest;
     const char *problem = NULL;
-    return query_power_state(guest->relay, guest->id, running, &problem, error) &&
-           (!problem || wire_fail(error, WIRE_ERROR_STATE, "%s", problem));
+    if (!query_power_state(guest->relay, guest->id, running, &problem, error))
+        return FALSE;
+    if (problem)
+        return wire_fail(error, WIRE_ERROR_STATE, "%s", problem);
+    return TRUE;
 }
 
 static gboolean check_guest_unchanged(RestoreSource *source, GError **error)
 {
     const Esxi *esxi = downcast_to_esxi_source(source);
     g_autoptr(RestoreSource) now = open_vmx(esxi->origin, esxi->vmx, esxi->job, error);
-    g_autoptr(GString) layers =
-        now ? compute_disk_layers_fingerprint(esxi, now, FALSE, error) : NULL;
-    return layers && (g_string_equal(layers, esxi->layers) ||
-                      wire_fail(error, WIRE_ERROR_CONFLICT,
-                                "the VM's disks or snapshots have changed on the source host: "
-                                "import it again, while no backup of it runs"));
+    if (!now)
+        return FALSE;
+
+    g_autoptr(GString) layers = compute_disk_layers_fingerprint(esxi, now, FALSE, error);
+    if (!layers)
+        return FALSE;
+    if (!g_string_equal(layers, esxi->layers))
+        return wire_fail(error, WIRE_ERROR_CONFLICT,
+                         "the VM's disks or snapshots have changed on the source host: "
+                         "import it again, while no backup of it runs");
+    return TRUE;
 }
 
 static GString *fingerprint_source_guest(RestoreSource *source, GError **error)
@@ -331,16 +363,17 @@ static gboolean copy_disks(RestoreSource *source, const RestoreSourceRead *read,
 {
     ForeignSink sink = {foreign_disk_write_callback, .job = read->job,
                         .trusted = read->trusted};
+
     for (guint i = 0; i < read->count; i++) {
         const RestoreSourceTarget *target = &read->targets[i];
         ForeignDisk *disk = foreign_vm_find_disk(source, target->disk);
-        const ForeignLayers part =
-            pass == HOST_ONLY || disk->layers == 1 || downcast_to_esxi_source(source)->is_locked
-                ? FOREIGN_WHOLE
-            : pass == HOST_LIVE ? FOREIGN_BELOW
-                                : FOREIGN_TOP;
+        ForeignLayers part = pass == HOST_LIVE ? FOREIGN_BELOW : FOREIGN_TOP;
+        if (pass == HOST_ONLY || disk->layers == 1 ||
+            downcast_to_esxi_source(source)->is_locked)
+            part = FOREIGN_WHOLE;
         if (pass == HOST_LIVE && part == FOREIGN_WHOLE)
             continue;
+
         g_autofree char *activity =
             g_strdup_printf("copying %s%s", part == FOREIGN_TOP ? "the changes to " : "",
                             target->disk->label ? target->disk->label : target->disk->name);
@@ -348,10 +381,12 @@ static gboolean copy_disks(RestoreSource *source, const RestoreSourceRead *read,
         sink.activity = activity;
         sink.from = from + (to - from) * i / read->count;
         sink.to = from + (to - from) * (i + 1) / read->count;
+
         job_log(read->job, "%s", activity);
         if (!foreign_disk_copy_data_to_sink(disk, part, &sink, error))
             return FALSE;
     }
+
     if (pass != HOST_LIVE)
         foreign_vm_read_nvram(source, read->job);
     return TRUE;
@@ -382,6 +417,7 @@ static void esxi_source_clear(RestoreSource *source)
     g_autofree Esxi *esxi = downcast_to_esxi_source(source);
     source->ops = esxi->inner;
     esxi->inner->clear(source);
+
     import_remote_guest_clear(&esxi->guest);
     import_origin_unref(esxi->origin);
     g_free(esxi->vmx);
@@ -395,10 +431,12 @@ static void set_disk_datastores_and_warn_of_locks(RestoreSource *source)
         const char *file = restore_source_get_disk_file_name(source, disk);
         if (!file)
             continue;
+
         if (g_str_has_prefix(file, RELAY_DATASTORES))
             file += strlen(RELAY_DATASTORES);
         disk->storage =
             guest_spec_own_pointer(source->spec, g_strndup(file, strcspn(file, "/")));
+
         if (downcast_to_esxi_source(source)->is_locked)
             restore_source_log_config_change(
                 source,
@@ -419,11 +457,13 @@ static RestoreSource *open_esxi_vm_as_import_source(ImportRelay *relay, const Es
 {
     static const HostOps host_ops = {"esxi", is_running, check_guest_unchanged,
                                      fingerprint_source_guest, copy_disks};
+
     g_autoptr(ImportOrigin) origin = import_esxi_file_source_new(relay);
     g_autoptr(RestoreSource) source = open_vmx(origin, row->vmx, job, error);
     const char *problem = row->problem;
     if (!source)
         return NULL;
+
     Esxi *esxi = g_new(Esxi, 1);
     *esxi = (Esxi){{copy_disks_from_esxi, source_data_size, esxi_source_clear},
                    source->ops,
@@ -432,13 +472,17 @@ static RestoreSource *open_esxi_vm_as_import_source(ImportRelay *relay, const Es
                    import_origin_ref(origin),
                    g_strdup(row->vmx),
                    .job = job};
+
     g_autoptr(GError) failure = NULL;
     esxi->layers = compute_disk_layers_fingerprint(esxi, source, FALSE, &failure);
     source->ops = &esxi->ops;
     text_set_printf(&source->name, "VM %s on %s", row->id, import_relay_get_remote_name(relay));
-    if (!query_power_state(relay, row->id, &source->running, &problem, error) ||
-        !assign_nic_vlans(source, error))
+
+    if (!query_power_state(relay, row->id, &source->running, &problem, error))
         return NULL;
+    if (!assign_nic_vlans(source, error))
+        return NULL;
+
     esxi->is_locked =
         failure && source->running && wire_error_code(failure) == WIRE_ERROR_FAILED;
     if (esxi->is_locked) {
@@ -447,6 +491,7 @@ static RestoreSource *open_esxi_vm_as_import_source(ImportRelay *relay, const Es
     }
     if (!esxi->layers)
         return wire_pass_null(error, &failure);
+
     if (problem)
         g_ptr_array_add(source->refusals, g_strdup(problem));
     set_disk_datastores_and_warn_of_locks(source);
@@ -459,12 +504,14 @@ static RestoreSource *open_esxi_vm_for_import(const ImportSourceRef *from, const
     g_autoptr(json_t) rows = query_vm_list(from->relay, error);
     if (!rows)
         return NULL;
+
     const EsxiVm row = esxi_vm(wire_array_find(rows, "id", id));
     if (!row.json)
         return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "%s has no VM %s",
                               import_relay_get_remote_name(from->relay), id ? id : "");
     if (!row.vmx)
         return wire_fail_null(error, WIRE_ERROR_STATE, "%s", row.problem);
+
     return open_esxi_vm_as_import_source(from->relay, &row, job, error);
 }
 

@@ -32,6 +32,7 @@ static GHashTable *query_host_facts(ImportRelay *relay, const char *operation, c
         import_relay_run_remote_command(relay, RELAY_ARGV("proxmox", operation, id), error);
     if (!answer)
         return NULL;
+
     GHashTable *pairs = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
     const char *end = answer->str + answer->len;
     for (const char *key = answer->str, *value;
@@ -106,6 +107,7 @@ static void add_importable_guest(GPtrArray *entries, GHashTable *facts, GuestKin
     g_autoptr(GuestSpec) spec = proxmox_config_parse(kind, config, skipped);
     g_autofree char *name = config_value(config, kind == GUEST_KIND_VM ? "name" : "hostname");
     g_autofree char *unnamed = g_strconcat(guest_kind_name(kind), id, NULL);
+
     ImportEntry *entry = import_guest_list_append(entries, id, name ? name : unnamed, kind);
     entry->running = get_host_fact(facts, "running", id) != NULL;
     entry->problem = find_import_obstacle(kind, id, config,
@@ -122,6 +124,7 @@ static gboolean list_guests(const ImportSourceRef *from, GPtrArray *entries, con
     g_autoptr(GHashTable) facts = query_host_facts(from->relay, "guests", NULL, error);
     if (!facts)
         return FALSE;
+
     for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++) {
         g_autofree char *start = g_strconcat(guest_kind_name(kinds[i]), "/", NULL);
         HASH_EACH (const char, value, facts) {
@@ -130,6 +133,7 @@ static gboolean list_guests(const ImportSourceRef *from, GPtrArray *entries, con
                 add_importable_guest(entries, facts, kinds[i], key + strlen(start));
         }
     }
+
     g_ptr_array_sort(entries, compare_ids);
     return TRUE;
 }
@@ -174,6 +178,7 @@ static gboolean check_guest_unchanged(RestoreSource *base, GError **error)
         return wire_fail(
             error, WIRE_ERROR_CONFLICT,
             "a disk has been added, moved or removed on the source host: import it again");
+
     g_autofree char *before =
                         config_without_lock_and_snapshots(source->facts, base->spec->kind),
                     *after = config_without_lock_and_snapshots(now, base->spec->kind);
@@ -197,10 +202,12 @@ static gboolean copy_efi_or_tpm_state(Source *source, const char *key, const cha
     const size_t capacity = MIN(size, PROXMOX_STATE_MAX);
     g_autoptr(ImportBlockChecksums) blocks = import_block_checksums_new(key, size);
     g_autofree guint8 *data = g_malloc0(capacity);
+
     if (!import_run_disk_block_copy_pass(
             blocks, &source->guest, HOST_ONLY,
             &(ImportBlockTarget){NULL, data, capacity, job, percent, percent}, error))
         return FALSE;
+
     proxmox_load_efi_or_tpm_drive(&source->base, drive, data, capacity);
     return TRUE;
 }
@@ -236,17 +243,22 @@ static gboolean copy_all_volumes(RestoreSource *base, const RestoreSourceRead *r
     double all = 1, at = from;
     for (const RestoreSourceTarget *target = read->targets; target < end; target++)
         all += (double)target->disk->size;
+
     for (const RestoreSourceTarget *target = read->targets; target < end; target++) {
         const ImportBlockTarget image = {
             target->image, NULL, 0,
             read->job,     at,   at + (to - from) * (double)target->disk->size / all};
-        if (target->image ? !copy_disk(source, target, pass, &image, error)
-                          : !import_rsync_container_volume(
-                                &source->guest, find_disk_config_key(source, target->disk),
-                                pass, target->directory, read, at, error))
+        if (target->image) {
+            if (!copy_disk(source, target, pass, &image, error))
+                return FALSE;
+        } else if (!import_rsync_container_volume(&source->guest,
+                                                  find_disk_config_key(source, target->disk),
+                                                  pass, target->directory, read, at, error)) {
             return FALSE;
+        }
         at = image.to;
     }
+
     for (size_t i = 0; pass != HOST_LIVE && i < G_N_ELEMENTS(states); i++)
         if (wanted[i] && !copy_efi_or_tpm_state(source, states[i].key, states[i].drive,
                                                 read->job, to, error))
@@ -300,18 +312,21 @@ static gboolean load_imported_guest_config(Source *source, GuestKind kind, const
     ProxmoxDrive drives[G_N_ELEMENTS(states)];
     guint count = 0;
     gboolean measured = TRUE; /* FALSE if the size of a directory volume is unknown */
+
     for (size_t i = 0; kind == GUEST_KIND_VM && i < G_N_ELEMENTS(states); i++)
         if (has_volume(source, states[i].key))
             drives[count++] = (ProxmoxDrive){
                 states[i].drive, get_host_fact_as_size(source, "size", states[i].key)};
     if (!proxmox_source_load_config(base, kind, group, config, drives, count, error))
         return FALSE;
+
     /* Rebuild the volume list: built as for a backup, it may omit volumes that the host has. */
     g_hash_table_remove_all(base->contents);
     for (GuestDiskSpec *disk = base->spec->disks; disk; disk = disk->next) {
         g_autofree char *key = proxmox_disk_key(base->spec, disk);
         if (disk->cdrom || disk->seed || !has_volume(source, key))
             continue;
+
         const guint64 size =
             kind == GUEST_KIND_VM ? get_host_fact_as_size(source, "size", key) : 0;
         restore_source_set_disk_file(base, disk,
@@ -319,6 +334,7 @@ static gboolean load_imported_guest_config(Source *source, GuestKind kind, const
                                      size ? size : (guint64)disk->size);
         disk->volume =
             guest_spec_strdup(base->spec, restore_source_get_disk_file_name(base, disk));
+
         const guint64 data = get_host_fact_as_size(source, "data", key);
         base->stored += data;
         measured = measured && (kind == GUEST_KIND_VM || data);
@@ -357,11 +373,13 @@ static void warn_of_unimported_settings(Source *source)
     const char *host = import_relay_get_remote_name(source->guest.relay),
                *pending = g_hash_table_lookup(source->facts, "pending"),
                *snapshots = g_hash_table_lookup(source->facts, "snapshots");
+
     if (snapshots)
         restore_source_add_warning(base, "the guest's snapshots are left out: %s", snapshots);
     if (pending)
         restore_source_add_warning(base, "the guest's pending changes are left out: %s",
                                    pending);
+
     if (base->spec->onboot)
         restore_source_log_config_change(
             base, "the original still starts with %s: switch that off there", host);
@@ -380,10 +398,12 @@ static void import_firewall(Source *source)
                *shared = g_hash_table_lookup(source->facts, "cluster-firewall");
     if (!rules)
         return;
+
     g_autoptr(FirewallFile) own = firewall_file_parse(rules, FIREWALL_GUEST, NULL),
                             cluster = firewall_file_parse(shared, FIREWALL_CLUSTER, NULL);
     const gboolean dormant = firewall_option_is_on(own, FIREWALL_GUEST, "enable") &&
                              !firewall_option_is_on(cluster, FIREWALL_CLUSTER, "enable");
+
     /* Append "enable: 0" to override the guest's own setting: the later of two options wins. */
     base->firewall = g_strconcat(rules, dormant ? "\n[OPTIONS]\nenable: 0\n" : "", NULL);
     base->cluster_firewall = g_strdup(shared ? shared : "");
@@ -400,17 +420,20 @@ static RestoreSource *open_proxmox_guest_for_import(const ImportSourceRef *from,
                                                 proxmox_import_source_clear};
     static const HostOps host_ops = {"proxmox", is_running, check_guest_unchanged,
                                      fingerprint_source_guest, copy_all_volumes};
+
     if (!is_number(id))
         return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "%s has no guest %s",
                               import_relay_get_remote_name(from->relay), id ? id : "");
     GHashTable *facts = query_host_facts(from->relay, "guest", id, error);
     if (!facts)
         return NULL;
+
     const GuestKind kind = g_hash_table_contains(facts, "ct") ? GUEST_KIND_CT : GUEST_KIND_VM;
     const char *config = g_hash_table_lookup(facts, guest_kind_name(kind));
     g_autofree char *name =
         g_strdup_printf("%s %s on %s", kind == GUEST_KIND_VM ? "VM" : "container", id,
                         import_relay_get_remote_name(from->relay));
+
     g_autoptr(RestoreSource) base = restore_source_new(sizeof(Source), &source_ops, name);
     Source *source = (Source *)base;
     source->guest = (ImportRemoteGuest){
@@ -419,15 +442,18 @@ static RestoreSource *open_proxmox_guest_for_import(const ImportSourceRef *from,
     source->facts = facts;
     source->blocks =
         g_hash_table_new_full(NULL, NULL, NULL, (GDestroyNotify)import_block_checksums_free);
+
     if (!config)
         return wire_fail_null(error, WIRE_ERROR_PARSE, "%s has no configuration", name);
     if (!load_imported_guest_config(source, kind, config, error))
         return NULL;
+
     base->running = g_hash_table_contains(facts, "running");
     char *problem =
         find_import_obstacle(kind, id, config, base->running && get_host_fact(facts, "ha", id));
     if (problem)
         g_ptr_array_add(base->refusals, problem);
+
     report_volume_problems(source);
     warn_of_unimported_settings(source);
     import_firewall(source);

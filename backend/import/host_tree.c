@@ -37,6 +37,7 @@ static GStrv build_rsync_argv(const char *key, HostPass pass, const char *direct
                                          "/dev/null", "/dev/null", NULL};
     g_autoptr(GStrvBuilder) argv = g_strv_builder_new();
     tar_add_sandbox_argv(argv, &(TarVolume){"/", directory}, 1, ids, mounts);
+
     g_strv_builder_add_many(argv, "/usr/bin/sh", "-c", START, "sh", SHELL, "-aHAXS",
                             "--numeric-ids", "--delete", "--partial", "--blocking-io",
                             "--modify-window=-1", "--filter=-x security.selinux",
@@ -71,14 +72,17 @@ static gboolean run_rsync(const ImportRemoteGuest *guest, const char *const *arg
     g_auto(Subprocess) rsync = {0};
     g_autoptr(GError) failure = NULL;
     g_autofree char *messages = NULL;
+
     if (!import_relay_start_remote_command(guest->relay, arguments, error))
         return FALSE;
     const int socket = import_spawn_with_stdin_socket(&rsync, argv, SUBPROCESS_NULL, error);
     if (socket < 0)
         return FALSE;
+
     const gboolean sent =
         import_relay_pump(guest->relay, socket, on_bytes_transferred, progress, &failure);
     (void)close(socket);
+
     /* Wait for rsync after a failure too: it must not write to the volume during its
      * removal. */
     const gboolean received = subprocess_finish(&rsync, &messages);
@@ -88,6 +92,7 @@ static gboolean run_rsync(const ImportRemoteGuest *guest, const char *const *arg
         return wire_fail(error, WIRE_ERROR_FAILED, "the files of %s can't be copied: %s%s%s",
                          progress->key, sent ? "" : failure->message,
                          sent ? "" : "; here: ", messages);
+
     if (*messages)
         job_log(progress->job, "%s: %s", progress->key, messages);
     return TRUE;
@@ -103,6 +108,7 @@ gboolean import_rsync_container_volume(const ImportRemoteGuest *guest, const cha
     Progress progress = {key, pass, read->job, percent, 1};
     if (!storage_check_rsync_version(error))
         return FALSE;
+
     while (!run_rsync(guest, (const char *const *)argv, &progress, &failure)) {
         if (pass == HOST_LIVE && wire_error_code(failure) == WIRE_ERROR_FAILED &&
             progress.try++ < LIVE_TRIES) {
@@ -112,6 +118,7 @@ gboolean import_rsync_container_volume(const ImportRemoteGuest *guest, const cha
             return wire_pass(error, &failure);
         }
     }
+
     job_log(read->job, "%s: %" G_GUINT64_FORMAT " KiB %s", key, progress.sent >> 10,
             pass == HOST_LAST ? "have changed" : "are copied");
     return TRUE;

@@ -63,6 +63,7 @@ static gboolean send_or_receive_fd(int socket, int *descriptor)
                              .msg_iovlen = 1,
                              .msg_control = &control,
                              .msg_controllen = sizeof control};
+
     if (*descriptor >= 0) {
         control.head.cmsg_len = CMSG_LEN(sizeof(int));
         control.head.cmsg_level = SOL_SOCKET;
@@ -70,6 +71,7 @@ static gboolean send_or_receive_fd(int socket, int *descriptor)
         memcpy(CMSG_DATA(&control.head), descriptor, sizeof(int));
         return sendmsg(socket, &message, MSG_NOSIGNAL) == 1;
     }
+
     if (recvmsg(socket, &message, MSG_CMSG_CLOEXEC) != 1 ||
         control.head.cmsg_type != SCM_RIGHTS)
         return FALSE;
@@ -86,6 +88,7 @@ static int pass_stream_fd_to_task(int listener, int stream)
         int ready = poll(set, G_N_ELEMENTS(set), RELAY_SILENCE * 1000);
         if (ready == 0 || (set[0].revents && !io_read_all(stream, pulse, sizeof pulse)))
             return -1;
+
         int task = set[1].revents ? accept4(listener, NULL, NULL, SOCK_CLOEXEC) : -1;
         if (task >= 0 && peer_has_our_uid(task) && send_or_receive_fd(task, &stream))
             return task;
@@ -106,6 +109,7 @@ gboolean import_relay_hand_stream_to_task(const char *id, int stream, GError **e
             error, WIRE_ERROR_LIMIT,
             "the limit of %d client connections that send data to this import is reached",
             OFFERS_MAX);
+
     g_auto(Descriptor) task = pass_stream_fd_to_task(listener, stream);
     (void)close(listener);
     if (task >= 0)
@@ -118,6 +122,7 @@ static gboolean receive_relay_stream_fd(ImportRelay *relay)
     for (guint tried = 0; tried < OFFERS_MAX; tried++) {
         g_autofree char *address = format_relay_socket_address(relay->id, relay->slot);
         relay->slot = (relay->slot + 1) % OFFERS_MAX;
+
         g_auto(Descriptor) offer = socket_connect(address, SOCK_STREAM | SOCK_NONBLOCK, 0);
         if (offer >= 0 && peer_has_our_uid(offer) &&
             poll(&(struct pollfd){offer, POLLIN, 0}, 1, RELAY_SILENCE * 1000) == 1 &&
@@ -195,12 +200,14 @@ static gboolean parse_end_frame(char *text, GError **error)
     char *space = strchr(text, ' ');
     if (!space)
         return TRUE;
+
     *space = '\0';
     g_autofree char *message =
         g_utf8_make_valid(space + 1, (gssize)strnlen(space + 1, MESSAGE_MAX));
     for (char *letter = message; *letter; letter++)
         if (g_ascii_iscntrl(*letter))
             *letter = ' ';
+
     /* Only cancelling the task itself counts as WIRE_ERROR_CANCELLED. */
     WireErrorCode code = wire_error_from_name(text);
     return wire_fail(error, code == WIRE_ERROR_CANCELLED ? WIRE_ERROR_FAILED : code, "%s",
@@ -214,21 +221,25 @@ static gboolean read_next_relay_frame(ImportRelay *relay, gboolean *broken, GErr
     guint8 head[RELAY_HEAD];
     RelayType type;
     size_t length;
+
     *broken = TRUE;
     if (!job_may_continue(relay->job, error) ||
         !transfer_bytes(relay, POLLIN, head, sizeof head, error))
         return FALSE;
     if (!relay_parse_frame_header(head, &type, &length) || type == RELAY_ASK)
         return wire_fail(error, WIRE_ERROR_PARSE, "the client sent an invalid reply");
+
     const gboolean current = relay->unended == 1;
     if (type == RELAY_DATA && current) {
         relay->left = length;
         relay->broken_since = 0;
         return TRUE;
     }
+
     g_autofree char *text = g_malloc0(length + 1);
     if (!transfer_bytes(relay, POLLIN, (guint8 *)text, length, error))
         return FALSE;
+
     *broken = FALSE;
     relay->unended -= type == RELAY_END;
     if (type != RELAY_END || !current)
@@ -246,6 +257,7 @@ static gssize read_relay_frame_payload(ImportRelay *relay, guint8 *data, size_t 
     while (!relay->left && relay->unended)
         if (!read_next_relay_frame(relay, broken, error))
             return -1;
+
     length = MIN(length, relay->left);
     *broken = !transfer_bytes(relay, POLLIN, data, length, error);
     relay->left -= length;
@@ -267,13 +279,16 @@ guint import_relay_start_remote_command(ImportRelay *relay, const char *const *a
         wire_error_set(error, WIRE_ERROR_PARAMS, "a name is too long or has a line break");
         return 0;
     }
+
     g_autofree guint8 *unwanted = g_malloc(relay->left);
     if (!transfer_bytes(relay, POLLIN, unwanted, relay->left, NULL))
         import_relay_close_stream(relay);
     relay->left = 0;
+
     if (!connect_stream(relay, error) ||
         !send_frame(relay, RELAY_ASK, lines->str, lines->len, error))
         return 0;
+
     relay->unended++;
     return ++relay->operation;
 }
@@ -325,6 +340,7 @@ static gpointer forward_socket_to_relay(gpointer data)
         if (got < 0 || !io_send_all(input->stream, frame, RELAY_HEAD + (size_t)got))
             break;
     }
+
     /* The local program has exited; signal EOF, or the remote one would wait forever. */
     (void)shutdown(input->socket, SHUT_RDWR);
     relay_encode_frame_header(frame, RELAY_DATA, 0);
@@ -339,6 +355,7 @@ gboolean import_relay_pump(ImportRelay *relay, int socket,
     g_autofree guint8 *piece = g_malloc(RELAY_FRAME_MAX);
     Input input = {socket, relay->stream};
     GThread *sender = g_thread_new("relay", forward_socket_to_relay, &input);
+
     gboolean broken = FALSE;
     gssize got;
     while ((got = read_relay_frame_payload(relay, piece, RELAY_FRAME_MAX, &broken, error)) >
@@ -346,6 +363,7 @@ gboolean import_relay_pump(ImportRelay *relay, int socket,
         (void)io_send_all(socket, piece, (size_t)got);
         moved((size_t)got, user);
     }
+
     (void)shutdown(socket, SHUT_RDWR);
     if (broken)
         (void)shutdown(relay->stream, SHUT_RDWR);
@@ -361,6 +379,7 @@ gboolean import_relay_should_retry(ImportRelay *relay, GError **failure)
     const int timeout = relay->name ? IMPORT_RELAY_RECONNECT_TIMEOUT : FIRST_CONTACT_TIMEOUT;
     if (wire_error_code(*failure) != WIRE_ERROR_UNREACHABLE || !relay->id)
         return FALSE;
+
     if (!relay->broken_since) {
         relay->broken_since = now;
         relay->interruptions++;
@@ -368,11 +387,13 @@ gboolean import_relay_should_retry(ImportRelay *relay, GError **failure)
             job_log(relay->job, "%s; waiting up to %d minutes to resume", (*failure)->message,
                     timeout / 60);
     }
+
     if (relay->interruptions > INTERRUPTIONS_MAX)
         return wire_fail_prefix(failure,
                                 "given up after %d interruptions: ", INTERRUPTIONS_MAX);
     if (now - relay->broken_since > (gint64)timeout * G_USEC_PER_SEC)
         return wire_fail_prefix(failure, "given up after waiting for %d s: ", timeout);
+
     g_clear_error(failure);
     job_report_progress(relay->job, -1,
                         relay->stream < 0 ? "waiting for the client: run the same command again"
@@ -388,6 +409,7 @@ static gboolean run_remote_command_once(ImportRelay *relay, const char *const *a
     g_string_truncate(answer, 0);
     if (!import_relay_start_remote_command(relay, argv, error))
         return FALSE;
+
     for (gssize got;
          (got = import_relay_read_command_output(relay, piece, sizeof piece, error)) != 0;) {
         if (got < 0)
@@ -449,6 +471,7 @@ static const ImportFormat *detect_proxmox_or_esxi(ImportRelay *relay, GError **e
         import_relay_run_remote_command(relay, RELAY_ARGV("system", "name"), error);
     if (!system)
         return NULL;
+
     if (g_str_equal(system->str, "proxmox\n"))
         return &import_format_proxmox_host;
     if (g_str_equal(system->str, "esxi\n"))
@@ -466,15 +489,18 @@ gboolean import_relay_open(const char *id, const Job *job, ImportSourceRef *from
     g_autoptr(ImportRelay) relay = import_relay_new(-1, NULL);
     relay->id = g_strndup(id, RELAY_ID_LENGTH);
     relay->job = job;
+
     g_autoptr(GString) about =
         import_relay_run_remote_command(relay, RELAY_ARGV("about"), error);
     if (!about)
         return FALSE;
+
     g_auto(GStrv) lines = g_strsplit(about->str, "\n", 3);
     if (g_strv_length(lines) != 3)
         return wire_fail(error, WIRE_ERROR_PARSE,
                          "the client sent an invalid description of the import source");
     relay->name = g_utf8_make_valid(lines[1], -1);
+
     *host_format = NULL;
     if (g_str_equal(lines[0], "file")) {
         g_autoptr(ImportOrigin) origin = import_client_file_source_new(relay);
@@ -483,6 +509,7 @@ gboolean import_relay_open(const char *id, const Job *job, ImportSourceRef *from
     } else if (!(*host_format = detect_proxmox_or_esxi(relay, error))) {
         return FALSE;
     }
+
     from->relay = g_steal_pointer(&relay);
     return TRUE;
 }

@@ -68,6 +68,7 @@ static gboolean request_readahead(Origin *origin, const File *file, guint64 inde
     if (same && index < MIN(origin->ahead.end, origin->ahead.next + SKIP_MAX) &&
         import_relay_has_unfinished_output(origin->relay, origin->ahead.operation))
         return TRUE;
+
     const guint64 count = same && index < origin->ahead.next + SKIP_MAX
                               ? MIN(4 * origin->ahead.count, AHEAD_MAX)
                               : 1;
@@ -75,6 +76,7 @@ static gboolean request_readahead(Origin *origin, const File *file, guint64 inde
                     *many = g_strdup_printf("%" G_GUINT64_FORMAT, count);
     const char *const *argv = RELAY_ARGV(origin->system, "read", file->base.name, from, many);
     origin->ahead.operation = import_relay_start_remote_command(origin->relay, argv, error);
+
     origin->ahead.file = file->number;
     origin->ahead.next = index;
     origin->ahead.end = index + count;
@@ -87,6 +89,7 @@ static gboolean fetch_block_of_remote_file(Origin *origin, File *file, guint64 i
 {
     if (!request_readahead(origin, file, index, error))
         return FALSE;
+
     for (; origin->ahead.next <= index; origin->ahead.next++) {
         const size_t length =
             MIN(file->base.size - origin->ahead.next * RELAY_BLOCK, RELAY_BLOCK);
@@ -114,12 +117,14 @@ static const guint8 *get_cached_or_fetch_block(Origin *origin, File *file, guint
         if (block->used < oldest->used)
             oldest = block;
     }
+
     oldest->file = 0;
     if (!oldest->data)
         oldest->data = g_malloc(RELAY_BLOCK);
     while (!fetch_block_of_remote_file(origin, file, index, oldest->data, &failure))
         if (!import_relay_should_retry(origin->relay, &failure))
             return wire_pass_null(error, &failure);
+
     *oldest = (Block){file->number, index, ++origin->clock, oldest->data};
     return oldest->data;
 }
@@ -149,6 +154,7 @@ static gboolean load_extent_map(File *file, GError **error)
         run_file_operation_via_relay(origin, "map", file->base.name, NULL, error);
     if (!answer)
         return FALSE;
+
     g_autoptr(GArray) map = g_array_new(FALSE, FALSE, sizeof(guint64));
     SPLIT_EACH (line, g_strchomp(answer->str), "\n") {
         guint64 edge;
@@ -167,12 +173,14 @@ static gboolean find_data_in_extent_map(ImportFile *base, guint64 offset, guint6
     File *file = (File *)base;
     if (!file->map && !load_extent_map(file, error))
         return FALSE;
+
     for (guint i = 0; i + 1 < file->map->len; i += 2) {
         *begin = MAX(offset, g_array_index(file->map, guint64, i));
         *end = g_array_index(file->map, guint64, i + 1);
         if (*begin < *end)
             return TRUE;
     }
+
     *begin = *end = base->size;
     return TRUE;
 }
@@ -184,6 +192,7 @@ static gboolean find_data_by_scanning(ImportFile *base, guint64 offset, guint64 
 {
     File *file = (File *)base;
     guint64 index = 0;
+
     if (file->zero_run >= ZERO_RUN) {
         g_autofree char *from = g_strdup_printf("%" G_GUINT64_FORMAT, offset / RELAY_BLOCK);
         g_autoptr(GString) answer =
@@ -192,6 +201,7 @@ static gboolean find_data_by_scanning(ImportFile *base, guint64 offset, guint64 
             return FALSE;
         file->zero_run = 0;
     }
+
     *begin = MIN(MAX(offset, MIN(index, base->size / RELAY_BLOCK) * RELAY_BLOCK), base->size);
     *end = MIN(*begin + (guint64)ZERO_RUN * RELAY_BLOCK, base->size);
     return TRUE;
@@ -211,6 +221,7 @@ static ImportFile *open_remote_file(ImportOrigin *base, const char *name, GError
     g_autoptr(GString) answer = run_file_operation_via_relay(base, "size", name, NULL, error);
     if (!answer || !read_number(base, answer->str, &size, error))
         return NULL;
+
     File *file = import_file_new(sizeof *file, origin->file_ops, name, size);
     file->number = ++origin->files;
     return &file->base;

@@ -98,6 +98,7 @@ void backup_browser_listing_add(BackupBrowserListing *listing, const BackupFile 
                                                     (json_int_t)file->modified));
     if (S_ISREG(file->mode))
         wire_set_integer(row, "size", file->size);
+
     json_array_append_new(listing->rows, row);
     listing->bytes += ROW_BYTES + 2 * (strlen(name) + (target ? strlen(target) : 0));
 }

@@ -45,16 +45,16 @@ static void volume_free(gpointer data)
 static const ArchiveEntry *read_archive_entry_of_tree_node(const Node *node, GError **error)
 {
     static const ArchiveEntry synthetic = {.mode = S_IFDIR | 0755};
-    return node->volume
-               ? archive_reader_entry_at(node->volume->tree.reader, node->span.start, error)
-               : &synthetic;
+    if (!node->volume)
+        return &synthetic;
+    return archive_reader_entry_at(node->volume->tree.reader, node->span.start, error);
 }
 
 static GArray *find_archived_entries_in_dir(const Node *node, const char *name, GError **error)
 {
-    return node->volume
-               ? archive_find_entries(node->volume->tree.metadata, node->span, name, error)
-               : g_array_new(FALSE, FALSE, sizeof(ArchiveSpan));
+    if (!node->volume)
+        return g_array_new(FALSE, FALSE, sizeof(ArchiveSpan));
+    return archive_find_entries(node->volume->tree.metadata, node->span, name, error);
 }
 
 static Node volume_root_directory(Volume *volume, gsize length)
@@ -77,6 +77,7 @@ static gboolean look_up_directory_entry(const Files *files, const Node *parent,
             return TRUE;
         }
     }
+
     g_autoptr(GArray) spans = find_archived_entries_in_dir(parent, name, error);
     ARRAY_EACH (const ArchiveSpan, span, spans) {
         *child = (Node){parent->volume, *span, path->len};
@@ -84,10 +85,14 @@ static gboolean look_up_directory_entry(const Files *files, const Node *parent,
         if (!entry || g_strcmp0(entry->name, name) == 0)
             return entry != NULL;
     }
+
     *child = (Node){.length = path->len};
-    return spans &&
-           (leads_to_mount || backup_browser_fail_at_path(error, WIRE_ERROR_NOT_FOUND,
-                                                          path->str, "is not in the backup"));
+    if (!spans)
+        return FALSE;
+    if (!leads_to_mount)
+        return backup_browser_fail_at_path(error, WIRE_ERROR_NOT_FOUND, path->str,
+                                           "is not in the backup");
+    return TRUE;
 }
 
 /* Resolves a path as the kernel does. real gets the path without symlinks; the root is "". */
@@ -98,17 +103,20 @@ static const ArchiveEntry *resolve_path(const Files *files, const char *path, No
     g_autoptr(GString) rest = g_string_new(path);
     *node = volume_root_directory(files->volumes->pdata[0], 0);
     g_array_append_val(stack, *node);
+
     for (int links = 0;;) {
         *node = g_array_index(stack, Node, stack->len - 1);
         g_string_truncate(real, node->length);
         const ArchiveEntry *entry = read_archive_entry_of_tree_node(node, error);
         if (!entry)
             return NULL;
+
         if (S_ISLNK(entry->mode) && stack->len > 1 && ++links <= LINKS_MAX) {
             g_string_prepend(g_string_prepend_c(rest, '/'), entry->target);
             g_array_set_size(stack, *entry->target == '/' ? 1 : stack->len - 1);
             continue;
         }
+
         g_string_erase(rest, 0, (gssize)strspn(rest->str, "/"));
         if (S_ISLNK(entry->mode) || (rest->len && !S_ISDIR(entry->mode))) {
             (void)backup_browser_fail_at_path(error, WIRE_ERROR_NOT_FOUND, real->str,
@@ -118,6 +126,7 @@ static const ArchiveEntry *resolve_path(const Files *files, const char *path, No
         }
         if (!rest->len)
             return entry;
+
         g_autofree char *name = g_strndup(rest->str, strcspn(rest->str, "/"));
         g_string_erase(rest, 0, (gssize)strlen(name));
         if (g_str_equal(name, "..")) {
@@ -140,11 +149,13 @@ static void warn_of_omitted_paths(const Files *files, const char *real, gboolean
     const BackupInfo info =
         backup_info_from_manifest(backup_source_get_reader(files->source)->manifest);
     const char *path = *real ? real : "/";
+
     for (const GuestDiskSpec *disk = files->source->spec->disks; disk; disk = disk->next)
         if (disk->path && !restore_source_get_disk_file_name(files->source, disk) &&
             (backup_browser_path_is_within_dir(path, disk->path) ||
              (deep && backup_browser_path_is_within_dir(disk->path, path))))
             job_warn(job, "what is mounted at %s is not in the backup", disk->path);
+
     STRINGS_EACH (pattern, info.excluded_paths)
         if (found ? exclude_may_match_below(pattern, path, deep)
                   : exclude_pattern_matches(pattern, path))
@@ -176,6 +187,7 @@ static GPtrArray *find_missing_mount_dirs(const Files *files, const Node *node,
         const char *path = ((const Volume *)files->volumes->pdata[i])->path;
         if (!g_str_has_prefix(path, real->str) || path[real->len] != '/')
             continue;
+
         path += real->len + 1;
         g_autofree char *name = g_strndup(path, strcspn(path, "/"));
         g_autoptr(GArray) spans = find_archived_entries_in_dir(node, name, NULL);
@@ -192,6 +204,7 @@ static gboolean list_directory(const Files *files, const Node *node, const GStri
     g_autoptr(GArray) spans = find_archived_entries_in_dir(node, NULL, error);
     if (!spans)
         return FALSE;
+
     g_autoptr(GPtrArray) missing = find_missing_mount_dirs(files, node, real);
     listing->total = spans->len + missing->len;
     for (guint64 i = listing->from;
@@ -215,14 +228,17 @@ static gboolean list_path_in_backup(BackupBrowser *base, const char *path,
     const Files *files = (Files *)base;
     g_autoptr(GString) real = g_string_new(NULL);
     Node node;
+
     const ArchiveEntry *entry = resolve_path(files, path, &node, real, error);
     if (!entry || S_ISDIR(entry->mode))
         warn_of_omitted_paths(files, real->str, entry != NULL, FALSE, job);
     if (!entry)
         return FALSE;
+
     listing->directory = S_ISDIR(entry->mode);
     if (listing->directory)
         return list_directory(files, &node, real, listing, error);
+
     listing->total = 1;
     add_archive_entry(files, listing, entry->name, entry);
     return TRUE;
@@ -254,6 +270,7 @@ static gboolean extract_directory(const Files *files, const Node *node, const GS
         if (!tar_write_tree(tar, node->volume->tree.reader, "/", error))
             return FALSE;
     }
+
     for (guint i = 1; i < files->volumes->len; i++) {
         const Volume *volume = files->volumes->pdata[i];
         if (!g_str_has_prefix(volume->path, real->str) || volume->path[real->len] != '/')
@@ -262,6 +279,7 @@ static gboolean extract_directory(const Files *files, const Node *node, const GS
         if (!tar_write_tree(tar, volume->tree.reader, volume->path + real->len, error))
             return FALSE;
     }
+
     return tar_write_end(tar, error);
 }
 
@@ -274,13 +292,16 @@ static gboolean extract_from_backup(BackupBrowser *base, const char *path,
     const TarWriter tar = {output->write, output->user, files->tar.first_id,
                            files->tar.id_count, job};
     Node node;
+
     const ArchiveEntry *entry = resolve_path(files, path, &node, real, error);
     if (!entry || S_ISDIR(entry->mode))
         warn_of_omitted_paths(files, real->str, entry != NULL, entry != NULL, job);
     if (!entry || !backup_browser_check_extractable(path, entry->mode, output, error))
         return FALSE;
-    return S_ISDIR(entry->mode) ? extract_directory(files, &node, real, &tar, error)
-                                : extract_file(&node, entry->size, output, error);
+
+    if (S_ISDIR(entry->mode))
+        return extract_directory(files, &node, real, &tar, error);
+    return extract_file(&node, entry->size, output, error);
 }
 
 /* ---- opening and closing ---- */
@@ -296,6 +317,7 @@ static gboolean add_volume(Files *files, const GuestDiskSpec *disk, GError **err
     Volume *volume = g_new0(Volume, 1);
     g_ptr_array_add(files->volumes, volume);
     volume->path = g_canonicalize_filename(disk->path, "/");
+
     if (!backup_source_open_pxar_readers(files->source, disk, &volume->tree, error))
         return FALSE;
     archive_reader_defer_payload_checks(volume->tree.reader);
@@ -306,6 +328,7 @@ BackupBrowser *backup_browser_open_container(const RestoreSource *source, GError
 {
     static const BackupBrowserOps operations = {list_path_in_backup, extract_from_backup,
                                                 close_files};
+
     const GuestSpec *spec = source->spec;
     const GuestDiskSpec *root = spec->disks;
     while (root && g_strcmp0(root->path, "/") != 0)
@@ -313,6 +336,7 @@ BackupBrowser *backup_browser_open_container(const RestoreSource *source, GError
     if (!root || !restore_source_get_disk_file_name(source, root))
         return wire_fail_null(error, WIRE_ERROR_PARSE, "backup %s has no root file system",
                               source->name);
+
     Files *files = g_new(Files, 1);
     *files = (Files){{&operations}, source, g_ptr_array_new_with_free_func(volume_free)};
     g_autoptr(BackupBrowser) base = &files->base;
@@ -321,6 +345,7 @@ BackupBrowser *backup_browser_open_container(const RestoreSource *source, GError
     backup_source_set_tar_uid_range(source, &files->tar);
     if (backup_source_is_single_archive(source))
         return g_steal_pointer(&base);
+
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         if (disk != root && disk->path && restore_source_get_disk_file_name(source, disk) &&
             !add_volume(files, disk, error))

@@ -100,6 +100,7 @@ static gboolean fail_with_guestfs_error(const Files *files, const char *path, GE
     const int problem = files->lib.last_errno(files->handle);
     g_autofree char *what =
         g_strconcat("can't be read: ", files->lib.last_error(files->handle), NULL);
+
     if (!check_no_backup_read_errors(files, error))
         return FALSE;
     if (problem == ENOENT || problem == ENOTDIR)
@@ -125,6 +126,7 @@ static char *directory_name_for_guest_device(const Files *files, const char *dev
     if (g_regex_match_simple("^sd[a-z]{1,2}(\\d|/|$)", rest, G_REGEX_RAW, 0))
         for (end += strlen("sd"); g_ascii_islower(*end); end++)
             number = number * LETTERS + (guint)(*end - 'a' + 1);
+
     if (number > 0 && number <= files->disks->len) {
         const GuestDiskSpec *disk = files->disks->pdata[number - 1];
         name = disk->name ? disk->name : restore_source_get_disk_file_name(files->source, disk);
@@ -148,6 +150,7 @@ static char *map_fstab_device_to_libguestfs(const Files *files, const char *devi
     const GuestDiskSpec *disk = fstab_find_disk(files->source->spec, device);
     if (!disk || !g_ptr_array_find(files->disks, disk, &position))
         return g_strconcat("the VM's ", device, NULL);
+
     g_autofree char *ours = position < LETTERS
                                 ? g_strdup_printf("/dev/sd%c", 'a' + position)
                                 : g_strdup_printf("/dev/sd%c%c", 'a' + position / LETTERS - 1,
@@ -166,6 +169,7 @@ static void remap_fstab_devices(const Files *files, const char *root)
             ? files->lib.pread(files->handle, "/etc/fstab", FSTAB_MAX, 0, &size)
             : NULL;
     g_autofree char *text = g_strndup(bytes, size);
+
     for (char **pair = files->system; text && pair && pair[0] && pair[1]; pair += 2) {
         g_autofree char *device = fstab_device_for_mount_point(text, pair[0]);
         if (!device)
@@ -185,6 +189,7 @@ static void inspect_guest_os(Files *files)
     for (char **pair = files->filesystems; pair[0] && pair[1]; pair += 2)
         if (is_mountable_type(pair[1]) && count++ == 0)
             only = pair[0];
+
     if (roots && g_strv_length(roots) == 1) {
         files->system = files->lib.inspect_get_mountpoints(files->handle, roots[0]);
         remap_fstab_devices(files, roots[0]);
@@ -226,8 +231,10 @@ static const char *mount_filesystem_containing_path(Files *files, const char *pa
             "is not on a known file system: the path @ lists them");
         return NULL;
     }
+
     if (g_strcmp0(files->mounted, wanted) == 0)
         return path + length;
+
     g_clear_pointer(&files->mounted, g_free);
     if (files->lib.umount_all(files->handle) != 0 ||
         !(length ? files->lib.mount_ro(files->handle, wanted, "/") == 0
@@ -235,6 +242,7 @@ static const char *mount_filesystem_containing_path(Files *files, const char *pa
         (void)fail_with_guestfs_error(files, path, error);
         return NULL;
     }
+
     files->mounted = g_strdup(wanted);
     return path + length;
 }
@@ -260,6 +268,7 @@ static char *resolve_path(Files *files, const char *path, gboolean deep, Guestfs
     const char *rest = mount_filesystem_containing_path(files, path, error);
     if (!rest)
         return NULL;
+
     g_autofree char *absolute = g_build_filename("/", rest, NULL);
     g_autofree char *real = files->lib.realpath(files->handle, absolute);
     GuestfsStat *found = real ? files->lib.statns(files->handle, real) : NULL;
@@ -268,6 +277,7 @@ static char *resolve_path(Files *files, const char *path, gboolean deep, Guestfs
         (void)fail_with_guestfs_error(files, path, error);
         return NULL;
     }
+
     *status = *found;
     files->lib.free_statns(found);
     return g_steal_pointer(&real);
@@ -292,11 +302,13 @@ static gboolean stat_and_add_directory_entries(const Files *files, const char *d
     g_auto(GStrv) targets = files->lib.readlinklist(files->handle, directory, names);
     GuestfsStats *stats =
         targets ? files->lib.lstatnslist(files->handle, directory, names) : NULL;
+
     gboolean ok = stats && stats->count == count && g_strv_length(targets) == count;
     for (guint i = 0; ok && i < count && !backup_browser_listing_is_full(listing); i++)
         add_file_to_listing(listing, names[i], targets[i],
                             stats->items[i].mode > 0 ? &stats->items[i]
                                                      : &(GuestfsStat){.mode = S_IFREG});
+
     if (stats)
         files->lib.free_statns_list(stats);
     return ok;
@@ -307,6 +319,7 @@ static gboolean list_directory(const Files *files, const char *real,
 {
     g_auto(GStrv) names = files->lib.ls(files->handle, real);
     listing->total = names ? g_strv_length(names) : 0;
+
     for (guint64 at = listing->from;
          at < listing->total && !backup_browser_listing_is_full(listing); at += NAMES_AT_ONCE) {
         char *some[NAMES_AT_ONCE + 1] = {0};
@@ -340,13 +353,17 @@ static gboolean list_path_in_backup(BackupBrowser *base, const char *path,
             job_warn(job, "no file system was found on its disks");
         return TRUE;
     }
+
     g_autofree char *real = resolve_path(files, path, FALSE, &status, job, error);
     if (!real)
         return FALSE;
-    if (S_ISDIR(status.mode))
-        return list_directory(files, real, listing)
-                   ? check_no_backup_read_errors(files, error)
-                   : fail_with_guestfs_error(files, path, error);
+
+    if (S_ISDIR(status.mode)) {
+        if (!list_directory(files, real, listing))
+            return fail_with_guestfs_error(files, path, error);
+        return check_no_backup_read_errors(files, error);
+    }
+
     g_autofree char *name = g_path_get_basename(real);
     listing->directory = FALSE;
     listing->total = 1;
@@ -370,6 +387,7 @@ static gpointer copy_pipe_to_output(gpointer data)
     for (ssize_t got; (got = io_read_up_to(copy->pipe, piece, PIECE)) > 0;)
         if (!copy->output->write(copy->output->user, piece, (size_t)got, &copy->failure))
             break;
+
     (void)close(copy->pipe);
     return NULL;
 }
@@ -384,21 +402,27 @@ static gboolean extract_from_backup(BackupBrowser *base, const char *path,
     g_autofree char *real = resolve_path(files, path, TRUE, &status, job, error);
     if (!real || !backup_browser_check_extractable(path, (mode_t)status.mode, output, error))
         return FALSE;
+
     if (pipe2(ends, O_CLOEXEC) != 0)
         return wire_fail_errno(error, WIRE_ERROR_FAILED, "cannot create a pipe");
     Copy copy = {ends[0], output};
     GThread *thread = g_thread_new("files-out", copy_pipe_to_output, &copy);
+
     g_autofree char *to = g_strdup_printf("/dev/fd/%d", ends[1]);
-    const int result = S_ISDIR(status.mode)
-                           ? files->lib.tar_out_opts(files->handle, real, to, TAR_NUMERIC_OWNER,
-                                                     1, TAR_XATTRS, 1, TAR_ACLS, 1, GUESTFS_END)
-                           : files->lib.download(files->handle, real, to);
+    int result;
+    if (S_ISDIR(status.mode))
+        result = files->lib.tar_out_opts(files->handle, real, to, TAR_NUMERIC_OWNER, 1,
+                                         TAR_XATTRS, 1, TAR_ACLS, 1, GUESTFS_END);
+    else
+        result = files->lib.download(files->handle, real, to);
     (void)close(ends[1]);
     (void)g_thread_join(thread);
+
     if (copy.failure)
         return wire_pass(error, &copy.failure);
-    return result == 0 ? check_no_backup_read_errors(files, error)
-                       : fail_with_guestfs_error(files, path, error);
+    if (result != 0)
+        return fail_with_guestfs_error(files, path, error);
+    return check_no_backup_read_errors(files, error);
 }
 
 /* ---- the appliance ---- */
@@ -412,6 +436,7 @@ static gboolean load_libguestfs(GuestfsLibrary *library, GError **error)
         const char *name;
         size_t offset;
     } symbols[] = {GUESTFS_FUNCTIONS(GUESTFS_SYMBOL)};
+
     void *handle = dlopen("libguestfs.so.0", RTLD_NOW | RTLD_LOCAL);
     for (size_t i = 0; i < G_N_ELEMENTS(symbols); i++) {
         void *function = handle ? dlsym(handle, symbols[i].name) : NULL;
@@ -430,6 +455,7 @@ static void close_files(BackupBrowser *base)
     Files *files = (Files *)base;
     if (files->handle)
         files->lib.close(files->handle);
+
     g_ptr_array_unref(files->exports);
     g_ptr_array_unref(files->disks);
     g_hash_table_unref(files->missing);
@@ -455,16 +481,36 @@ static gboolean add_disk(Files *files, const GuestDiskSpec *disk, const char *so
     g_autofree char *path = g_strdup_printf("%s%u", sockets, files->exports->len);
     g_autofree char *server = g_strconcat("unix:", path, NULL);
     const BackupReader *reader = backup_source_get_reader(files->source);
+
     BackupIndex *index = backup_source_read_image_index(files->source, disk, error);
-    DiskExport *export = index ? disk_export_start(reader->session, index, path, error) : NULL;
+    if (!index)
+        return FALSE;
+    DiskExport *export = disk_export_start(reader->session, index, path, error);
     if (!export)
         return FALSE;
+
     g_ptr_array_add(files->exports, export);
     g_ptr_array_add(files->disks, (gpointer)(gintptr)disk);
-    return files->lib.add_drive_opts(files->handle, "", DRIVE_READONLY, 1, DRIVE_FORMAT, "raw",
-                                     DRIVE_PROTOCOL, "nbd", DRIVE_SERVER,
-                                     (char *[]){server, NULL}, GUESTFS_END) == 0 ||
-           fail_guestfs_launch(files, error);
+    if (files->lib.add_drive_opts(files->handle, "", DRIVE_READONLY, 1, DRIVE_FORMAT, "raw",
+                                  DRIVE_PROTOCOL, "nbd", DRIVE_SERVER, (char *[]){server, NULL},
+                                  GUESTFS_END) != 0)
+        return fail_guestfs_launch(files, error);
+    return TRUE;
+}
+
+static gboolean launch_and_list_filesystems(Files *files)
+{
+    const GuestfsLibrary *lib = &files->lib;
+    if (lib->set_backend(files->handle, "direct") != 0)
+        return FALSE;
+    if (lib->config(files->handle, "-sandbox",
+                    "on,obsolete=deny,elevateprivileges=deny,spawn=deny") != 0)
+        return FALSE;
+    if (lib->launch(files->handle) != 0)
+        return FALSE;
+
+    files->filesystems = lib->list_filesystems(files->handle);
+    return files->filesystems != NULL;
 }
 
 /* Uses the "direct" backend, since libvirt would list the appliance as a guest. */
@@ -474,21 +520,24 @@ static gboolean start_guestfs_appliance(Files *files, const char *sockets, GErro
     const GuestfsLibrary *lib = &files->lib;
     if (!load_libguestfs(&files->lib, error))
         return FALSE;
+
     if (!(files->handle = lib->create()))
         return fail_guestfs_launch(files, error);
     lib->set_error_handler(files->handle, NULL, NULL);
+
     for (const GuestDiskSpec *disk = source->spec->disks; disk; disk = disk->next)
         if (!disk->seed && restore_source_get_disk_file_name(source, disk) &&
             !add_disk(files, disk, sockets, error))
             return FALSE;
     if (!files->exports->len)
         return wire_fail(error, WIRE_ERROR_STATE, "backup %s has no disk", source->name);
-    if (lib->set_backend(files->handle, "direct") != 0 ||
-        lib->config(files->handle, "-sandbox",
-                    "on,obsolete=deny,elevateprivileges=deny,spawn=deny") != 0 ||
-        lib->launch(files->handle) != 0 ||
-        !(files->filesystems = lib->list_filesystems(files->handle)))
-        return check_no_backup_read_errors(files, error) && fail_guestfs_launch(files, error);
+
+    if (!launch_and_list_filesystems(files)) {
+        if (!check_no_backup_read_errors(files, error))
+            return FALSE;
+        return fail_guestfs_launch(files, error);
+    }
+
     inspect_guest_os(files);
     /* Discard read errors from probing, so that they do not fail the first request. */
     (void)check_no_backup_read_errors(files, NULL);
