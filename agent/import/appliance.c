@@ -23,30 +23,39 @@ static gboolean write_iso(ImportFile *iso, int file, const Job *job, GError **er
     gboolean written = ftruncate(file, 0) == 0;
     if (!input)
         return FALSE;
+
     for (gssize got = PIECE; written && got == PIECE;) {
-        if (!job_may_continue(job, error) ||
-            (got = import_input_read(input, piece, PIECE, error)) < 0)
+        if (!job_may_continue(job, error))
+            return FALSE;
+        got = import_input_read(input, piece, PIECE, error);
+        if (got < 0)
             return FALSE;
         written = io_write_all(file, piece, (size_t)got);
     }
-    return (written && fchmod(file, 0644) == 0 && fsync(file) == 0) ||
-           wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot copy %s to the storage for ISOs",
-                           iso->name);
+
+    if (!written || fchmod(file, 0644) != 0 || fsync(file) != 0)
+        return wire_fail_errno(error, WIRE_ERROR_STORAGE,
+                               "cannot copy %s to the storage for ISOs", iso->name);
+    return TRUE;
 }
 
 static char *move_iso_into_storage(const json_t *catalog, const char *part, const char *stem,
                                    const Job *job, GError **error)
 {
-    StorageConfig storage;
-    g_autofree char *sum = storage_file_checksum(part, "", job, error), *volume = NULL,
-                    *path = NULL;
-    g_autofree char *name = sum ? g_strdup_printf("%.64s-%.16s.iso", stem, sum) : NULL;
-    if (!name ||
-        !images_resolve_destination(catalog, NULL, name, FALSE, &storage, &volume, &path,
-                                    error) ||
-        !(g_file_test(path, G_FILE_TEST_EXISTS) ||
-          storage_files_rename_durably(part, path, error)))
+    g_autofree char *sum = storage_file_checksum(part, "", job, error);
+    if (!sum)
         return NULL;
+
+    StorageConfig storage;
+    g_autofree char *name = g_strdup_printf("%.64s-%.16s.iso", stem, sum);
+    g_autofree char *volume = NULL, *path = NULL;
+    if (!images_resolve_destination(catalog, NULL, name, FALSE, &storage, &volume, &path,
+                                    error))
+        return NULL;
+    if (!g_file_test(path, G_FILE_TEST_EXISTS) &&
+        !storage_files_rename_durably(part, path, error))
+        return NULL;
+
     job_log(job, "the VM's ISO is stored as %s:%s", storage.name, volume);
     return g_strconcat(storage.name, ":", volume, NULL);
 }
@@ -57,17 +66,21 @@ char *import_appliance_copy_iso(const json_t *catalog, ImportFile *iso, const Jo
     StorageConfig storage;
     g_autofree char *stem = g_path_get_basename(iso->name), *volume = NULL, *path = NULL;
     stem[strcspn(stem, ".")] = '\0';
+
     if (!images_resolve_destination(catalog, NULL, "appliance.iso", FALSE, &storage, &volume,
                                     &path, error))
         return NULL;
+
     g_autofree char *part = storage_files_temporary_path(path);
     g_auto(Descriptor) file = storage_lock_partial_file(part, job, error);
     if (file < 0)
         return NULL;
+
     job_report_progress(job, -1, "copying the ISO");
-    char *stored = write_iso(iso, file, job, error)
-                       ? move_iso_into_storage(catalog, part, stem, job, error)
-                       : NULL;
+    char *stored = NULL;
+    if (write_iso(iso, file, job, error))
+        stored = move_iso_into_storage(catalog, part, stem, job, error);
+
     if (storage_fd_matches_path(file, part))
         (void)unlink(part);
     return stored;
@@ -89,6 +102,7 @@ static gboolean add_uefi_entry_for_disk(RestoreSource *source, GuestSpec *spec,
         !disk_reader_read(&reader, 0, head, BOOT_PROBE_HEAD, &failure))
         restore_source_add_warning(source, "cannot check how disk %s boots: %s", disk->name,
                                    failure->message);
+
     const BootLayout layout = boot_probe_parse_partitions(head);
     if (g_strcmp0(spec->bios, "ovmf") != 0) {
         if (!layout.uefi_only)
@@ -103,6 +117,7 @@ static gboolean add_uefi_entry_for_disk(RestoreSource *source, GuestSpec *spec,
         }
         foreign_vm_switch_to_uefi(source, spec);
     }
+
     g_autofree char *loader =
         layout.efi_offset
             ? boot_probe_find_efi_loader(read_disk_bytes, &reader, layout.efi_offset)

@@ -63,27 +63,32 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Export, ova_export_clear)
 /* Returns the OVA's path. In a storage, that is the folder where imports look for it. */
 static char *find_path(const TaskRequest *request, const char *file, GError **error)
 {
-    if (*file == '/')
-        return caller_is_root(request->caller)
-                   ? g_canonicalize_filename(file, NULL)
-                   : wire_fail_field_null(error, WIRE_ERROR_NOT_ALLOWED, "file",
-                                          "only root may export to a path of the node: give "
-                                          "STORAGE:NAME.ova");
+    if (*file == '/') {
+        if (!caller_is_root(request->caller))
+            return wire_fail_field_null(error, WIRE_ERROR_NOT_ALLOWED, "file",
+                                        "only root may export to a path of the node: give "
+                                        "STORAGE:NAME.ova");
+        return g_canonicalize_filename(file, NULL);
+    }
     if (!g_regex_match_simple("^[^:]+:\\w[\\w.+-]{0,100}\\.ova\\z", file, G_REGEX_RAW, 0))
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "file",
                                     "%s is neither an absolute path nor STORAGE:NAME.ova with "
                                     "a name of letters, digits and . _ + -",
                                     file);
+
     g_autofree char *storage = g_strndup(file, strcspn(file, ":"));
     StorageConfig config;
     const StorageDriver *driver =
         storage_config_find(backup_task_storages(request), storage, &config, error);
-    if (driver && !(driver->contents & STORAGE_ISO))
+    if (!driver)
+        return NULL;
+    if (!(driver->contents & STORAGE_ISO))
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "file",
                                     "storage %s cannot hold an OVA: it is not a directory",
                                     storage);
-    if (!driver || !driver->activate(&config, error))
+    if (!driver->activate(&config, error))
         return NULL;
+
     g_autofree char *top = storage_files_root_path(&config);
     g_autofree char *folder = g_build_filename(top, "import", NULL);
     (void)mkdir(folder, 0755); /* the write reports errors */
@@ -107,20 +112,30 @@ static gboolean prepare_export_destination(Export *export, GError **error)
 {
     const TaskRequest *request = export->request;
     const ExportGuestParams params = export_guest_params(request->params);
-    const ImportFormat *host = NULL;
-    if (params.relay
-            ? !import_relay_open(params.relay, export->job, &export->client, &host, error)
-            : !(export->path = find_path(request, params.file, error)) ||
-                  !check_path_unused(export->path, error))
-        return FALSE;
+
+    if (params.relay) {
+        const ImportFormat *host = NULL;
+        if (!import_relay_open(params.relay, export->job, &export->client, &host, error))
+            return FALSE;
+    } else {
+        export->path = find_path(request, params.file, error);
+        if (!export->path)
+            return FALSE;
+        if (!check_path_unused(export->path, error))
+            return FALSE;
+    }
+
     g_autofree char *folder = export->path ? g_path_get_dirname(export->path) : NULL;
-    g_autofree char *scratch =
-        params.scratch
-            ? backup_task_scratch_directory(request, params.scratch, error)
-            : g_strdup(folder ? folder
-                              : wire_get_string(request->settings, "state", "/var/tmp"));
+    g_autofree char *scratch = NULL;
+    if (params.scratch)
+        scratch = backup_task_scratch_directory(request, params.scratch, error);
+    else if (folder)
+        scratch = g_strdup(folder);
+    else
+        scratch = g_strdup(wire_get_string(request->settings, "state", "/var/tmp"));
     if (!scratch)
         return FALSE;
+
     export->stage = g_strdup_printf("%s/.gantry-%s.tmp", scratch, request->id);
     export->part = folder ? g_strdup_printf("%s/.gantry-%s.part", folder, request->id) : NULL;
     return TRUE;
@@ -131,11 +146,14 @@ static gboolean send_chunk(ImportRelay *relay, guint64 offset, const void *data,
 {
     g_autofree char *at = g_strdup_printf("%" G_GUINT64_FORMAT, offset),
                     *bytes = g_strdup_printf("%zu", length);
+    const char *const argv[] = {"file", "write", at, bytes, NULL};
+    if (!import_relay_start_remote_command(relay, argv, error))
+        return FALSE;
+    if (!import_relay_send_input(relay, data, length, error))
+        return FALSE;
+
     char nothing;
-    return import_relay_start_remote_command(
-               relay, (const char *const[]){"file", "write", at, bytes, NULL}, error) &&
-           import_relay_send_input(relay, data, length, error) &&
-           import_relay_read_command_output(relay, &nothing, 1, error) >= 0;
+    return import_relay_read_command_output(relay, &nothing, 1, error) >= 0;
 }
 
 static gboolean write_chunk(gpointer user, guint64 offset, const void *data, size_t length,
@@ -191,9 +209,11 @@ static char *back_up_vm_to_staging(const Export *export, BackupStore *stage,
     const Job job = {&events, (gpointer)(gintptr) export->job, .parent = export->job};
     const TaskRequest *request = export->request;
     const GuestSettings settings = guest_task_settings_read(request->settings);
+
     g_autoptr(BackupWriter) writer = backup_writer_new(stage, request->object, &job, error);
     if (!writer)
         return NULL;
+
     g_autoptr(ChunkWriter) packer = chunk_writer_new(writer->session, 0);
     g_autoptr(json_t) excluded = json_array();
     GuestBackup backup = {
@@ -215,9 +235,9 @@ static char *back_up_vm_to_staging(const Export *export, BackupStore *stage,
         .job = &job,
         .note = journal,
         .info = {.name = request->name, .native = request->native, .chunk_size = CHUNK_SIZE}};
-    return guest_saver_kvm.save(&settings, request->native, &backup, error)
-               ? g_strdup(backup_writer_get_backup_name(writer))
-               : NULL;
+    if (!guest_saver_kvm.save(&settings, request->native, &backup, error))
+        return NULL;
+    return g_strdup(backup_writer_get_backup_name(writer));
 }
 
 /* ---- a disk in the staging store ---- */
@@ -261,9 +281,11 @@ static gboolean add_staged_disk(GHashTable *contents, const RestoreSource *sourc
 {
     static const ImportFileOps ops = {read_disk_from_backup_chunks,
                                       staged_disk_find_data_extent, staged_disk_clear};
+
     BackupIndex *index = backup_source_read_image_index(source, disk, error);
     if (!index)
         return FALSE;
+
     StagedDisk *staged = import_file_new(sizeof *staged, &ops, disk->name, index->size);
     staged->index = index;
     staged->chunks = chunk_reader_new(backup_source_get_reader(source)->session, index);
@@ -276,24 +298,35 @@ static gboolean add_staged_disk(GHashTable *contents, const RestoreSource *sourc
 static gboolean write_ova(Export *export, const json_t *journal, guint64 *size, GError **error)
 {
     g_autoptr(BackupStore) stage = datastore_open(export->stage, TRUE, error);
-    g_autofree char *backup =
-        stage ? back_up_vm_to_staging(export, stage, journal, error) : NULL;
+    if (!stage)
+        return FALSE;
+    g_autofree char *backup = back_up_vm_to_staging(export, stage, journal, error);
+    if (!backup)
+        return FALSE;
     g_autoptr(RestoreSource) source =
-        backup ? backup_open_as_guest_source(stage, backup, export->job, error) : NULL;
-    g_autoptr(GHashTable) contents =
-        g_hash_table_new_full(NULL, NULL, NULL, (GDestroyNotify)import_file_unref);
+        backup_open_as_guest_source(stage, backup, export->job, error);
+    if (!source)
+        return FALSE;
+
     /* The backup no longer holds the VM. Reset the journal, so that recovery does not end a
      * later backup of that VM. */
-    if (!source || !job_save_journal(export->job, journal, error) ||
-        !backup_source_read_nvram_tpm(source, error))
+    if (!job_save_journal(export->job, journal, error))
         return FALSE;
+
+    if (!backup_source_read_nvram_tpm(source, error))
+        return FALSE;
+
     GuestSpec *spec = source->spec;
     const ExportExtras extras = export_extras(export->request->params);
     guest_fields_set_values(spec, extras.marks);
+
+    g_autoptr(GHashTable) contents =
+        g_hash_table_new_full(NULL, NULL, NULL, (GDestroyNotify)import_file_unref);
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         if (restore_source_get_disk_file_name(source, disk) && !disk->seed &&
             !add_staged_disk(contents, source, disk, error))
             return FALSE;
+
     return ova_write(spec, contents, source->nvram, extras.firewall,
                      &(OvaOutput){write_chunk, export, export->job, READ_PERCENT, 99}, size,
                      error);
@@ -308,19 +341,27 @@ static gboolean export_guest_as_ova(const TaskRequest *request, const Job *job, 
     guint64 size = 0;
     if (!prepare_export_destination(&export, error))
         return FALSE;
+
     g_autoptr(json_t) journal =
         export_journal_json(&(ExportJournal){.stage = export.stage, .part = export.part});
     if (!job_save_journal(job, journal, error))
         return FALSE;
+
     if (export.part &&
         (export.file = open(export.part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600)) < 0)
         return fail_write(&export, error);
     if (mkdir(export.stage, 0700) != 0)
         return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot create %s", export.stage);
-    if (!write_ova(&export, journal, &size, error) || !dir_tree_remove(export.stage, error) ||
-        (export.part && !sync_and_rename_exported_file(&export, error)) ||
-        !job_save_journal(job, NULL, error))
+
+    if (!write_ova(&export, journal, &size, error))
         return FALSE;
+    if (!dir_tree_remove(export.stage, error))
+        return FALSE;
+    if (export.part && !sync_and_rename_exported_file(&export, error))
+        return FALSE;
+    if (!job_save_journal(job, NULL, error))
+        return FALSE;
+
     g_autofree char *amount = size_format(size);
     *result = json_pack("{s:o,s:o*,s:I,s:[o]}", "file", wire_json_string_new(file), "path",
                         export.path ? wire_json_string_new(export.path) : NULL, "size",
@@ -334,10 +375,14 @@ static gboolean recover_interrupted_ova_export(const TaskRequest *request, const
 {
     const GuestSettings settings = guest_task_settings_read(request->settings);
     const ExportJournal journal = export_journal(note);
-    if (!guest_saver_kvm.save_recover(&settings, request->native, note, job, error) ||
-        (journal.stage && !dir_tree_remove(journal.stage, error)) ||
-        (journal.part && !dir_tree_remove(journal.part, error)))
+
+    if (!guest_saver_kvm.save_recover(&settings, request->native, note, job, error))
         return FALSE;
+    if (journal.stage && !dir_tree_remove(journal.stage, error))
+        return FALSE;
+    if (journal.part && !dir_tree_remove(journal.part, error))
+        return FALSE;
+
     *outcome = g_strdup("the VM is unaffected, and no unfinished OVA is left on the node");
     return TRUE;
 }
@@ -355,6 +400,7 @@ static gboolean check_ova_export_allowed(TaskStart *start, GError **error)
             guest->id, guest->summary->name);
     if (!guest_check_driver_responds(guest, error))
         return FALSE;
+
     g_autoptr(json_t) document = guest_table_get_metadata(start->agent->guests, guest);
     g_autoptr(json_t) marks = guest_metadata_json(start->agent, guest);
     if (guest->summary->autostart)

@@ -71,6 +71,7 @@ static void mark_guest_macs_taken(const StoreDocument *document, GRegex *mac_pat
     if (!number || !g_str_equal(rest, "/definition") ||
         !(id = import_find_guest_with_number(taken, number)))
         return;
+
     g_autofree char *text = document_dup_content_string(document);
     g_autoptr(GMatchInfo) match = NULL;
     for ((void)g_regex_match(mac_pattern, text ? text : "", 0, &match);
@@ -85,6 +86,7 @@ static void mark_running_import_ids_in_use(const Agent *agent, json_t *taken)
     const WireMethod *method = wire_method_find("import.guest");
     g_autoptr(GPtrArray) tasks =
         task_engine_list(task_manager_get_engine(agent->tasks), TASK_KEPT_IN_MEMORY);
+
     PTR_EACH (const TaskInfo, task, tasks) {
         if (task_info_has_ended(task) || wire_method_find(task->method) != method)
             continue;
@@ -101,22 +103,26 @@ json_t *import_list_used_guest_ids(const Agent *agent)
         g_regex_new("(?:<mac address=.|hwaddr\\s*=\\s*)((?:[0-9a-f]{2}:){5}[0-9a-f]{2})",
                     G_REGEX_CASELESS | G_REGEX_RAW, 0, NULL);
     json_t *taken = json_object();
+
     WIRE_EACH (cluster_guest_item, guest, guests) {
         const char *id = WIRE_OR(guest, id, "/");
         mark_identifier_taken(taken, "number", strchr(id, '/') + 1, id);
         mark_identifier_taken(taken, "name", guest.name, id);
         mark_identifier_taken(taken, "uuid", WIRE_OR(guest, native, ""), id);
+
         g_autofree char *path =
             g_strconcat(GUEST_DOCUMENTS_FOLDER, strchr(id, '/'), "/gantry", NULL);
         g_autoptr(json_t) metadata = document_read(agent->store, path, NULL);
         if (wire_get_string(metadata, "origin", NULL))
             mark_identifier_taken(taken, "origin", id, wire_get_string(metadata, "origin", ""));
     }
+
     g_autoptr(GHashTable) reserved = guest_table_reserved_numbers(agent->guests);
     HASH_EACH (void, item, reserved) {
         g_autofree char *number = g_strdup_printf("%d", GPOINTER_TO_INT(HASH_KEY(item)));
         import_reserve_guest_number(taken, number);
     }
+
     DOCUMENT_EACH (document, agent->store, GUEST_DOCUMENTS_FOLDER)
         mark_guest_macs_taken(document, mac, taken);
     mark_running_import_ids_in_use(agent, taken);
@@ -140,6 +146,7 @@ static char *sanitize_host_name(const char *text, GuestKind kind)
             g_string_append_c(name, *letter);
         else if (name->len && g_ascii_isalnum(name->str[name->len - 1]))
             g_string_append_c(name, *letter == '.' ? '.' : '-');
+
     if (name->len && !g_ascii_isalnum(name->str[name->len - 1]))
         g_string_truncate(name, name->len - 1);
     if (!guest_check_name(name->str, NULL))
@@ -172,19 +179,24 @@ const char *import_find_existing_guest(const json_t *taken, const GuestSpec *spe
     const GuestNicSpec *nic = spec->nics;
     while (nic && !nic->mac)
         nic = nic->next;
+
     const char *by_uuid = import_find_id_owner(taken, "uuid", spec->uuid);
     const char *candidates[] = {by_uuid,
                                 nic ? import_find_id_owner(taken, "mac", nic->mac) : NULL};
+
     /* An import keeps the UUID, so if no guest has the source VM's valid UUID, that VM has not
      * been imported before. */
     if (guest_driver_of(spec->kind)->native_is_unique && spec->uuid &&
         g_uuid_string_is_valid(spec->uuid) && !by_uuid)
         return NULL;
+
     for (size_t i = 0; i < G_N_ELEMENTS(candidates); i++) {
         const char *id = candidates[i], *origin = import_find_id_owner(taken, "origin", id);
-        if (id && *id &&
-            (!spec->name || guest_has_default_import_name(taken, id, spec) ||
-             (origin && g_strcmp0(origin, fingerprint) == 0)))
+        if (!id || !*id)
+            continue;
+
+        const gboolean same_origin = origin && g_strcmp0(origin, fingerprint) == 0;
+        if (!spec->name || guest_has_default_import_name(taken, id, spec) || same_origin)
             return id;
     }
     return NULL;
@@ -200,6 +212,7 @@ static const char *choose_unused_guest_name(const json_t *taken, RestoreSource *
     for (int count = 2; import_find_id_owner(taken, "name", name); count++)
         name = guest_spec_own_pointer(spec,
                                       g_strdup_printf("%.*s-%d", NAME_MAX_LENGTH, stem, count));
+
     if (holder)
         restore_source_log_config_change(source, "the guest is named %s, since %s is named %s",
                                          name, describe_owning_guest(holder), stem);
@@ -216,9 +229,11 @@ static gint64 choose_guest_number(const json_t *taken, RestoreSource *source)
     gint64 number = GUEST_NUMBER_MIN;
     if (has_own && !holder)
         return source->number;
+
     while (import_find_guest_with_number(taken, number) ||
            find_guest_using_id_number(taken, "reserved", number))
         number++;
+
     if (holder)
         restore_source_log_config_change(
             source, "the guest gets the number %d, since its original number is used by %s",
@@ -236,6 +251,7 @@ static void choose_uuid(json_t *taken, RestoreSource *source, ImportGuestParams 
             describe_owning_guest(holder));
     if (holder || !spec->uuid || !g_uuid_string_is_valid(spec->uuid))
         return;
+
     params->uuid = guest_spec_own_pointer(spec, g_ascii_strdown(spec->uuid, -1));
     mark_identifier_taken(taken, "uuid", spec->uuid, "");
 }
@@ -252,6 +268,7 @@ static void choose_macs(json_t *taken, RestoreSource *source, ImportGuestParams 
         params->new_macs = true;
         return;
     }
+
     for (const GuestNicSpec *nic = source->spec->nics; nic; nic = nic->next)
         if (nic->mac)
             mark_identifier_taken(taken, "mac", nic->mac, "");
@@ -270,13 +287,16 @@ void import_choose_guest_identity(json_t *taken, RestoreSource *source,
     if (params->number && (holder = import_find_guest_with_number(taken, params->number)))
         text_array_add_printf(source->refusals, "the number %d is used by %s: choose another",
                               (int)params->number, describe_owning_guest(holder));
+
     if (!params->name)
         params->name = choose_unused_guest_name(taken, source);
     params->preferred_number =
         params->number ? params->number : choose_guest_number(taken, source);
+
     g_autofree char *number = g_strdup_printf("%d", (int)params->preferred_number);
     mark_identifier_taken(taken, "name", params->name, "");
     mark_identifier_taken(taken, "number", number, "");
+
     choose_uuid(taken, source, params);
     choose_macs(taken, source, params);
 }

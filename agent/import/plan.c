@@ -116,21 +116,25 @@ static void choose_storage(const ImportPlanner *plan, const GuestDiskSpec *disk,
                *name = find_mapped_storage_or_bridge(plan->params->storages, row);
     g_autoptr(GError) failure = NULL;
     StorageConfig storage;
+
     name = name ? name : plan->params->storage;
     if (!name && was && guest_volumes_find_storage(plan->catalog, was, content, &storage, NULL))
         name = was;
+
     const StorageDriver *driver =
         guest_volumes_find_storage(plan->catalog, name, content, &storage, &failure);
     if (!driver || !driver->activate(&storage, &failure)) {
         add_storage_obstacle(plan, name, failure->message);
         return;
     }
+
     wire_set_nonempty_string(row, "storage", storage.name);
     if (disk->path && disk->size &&
         !storage_driver_check_support(driver, STORAGE_TREE, STORAGE_CAN_RESIZE, FALSE, NULL))
         restore_source_log_config_change(
             plan->source, "the guest's volume %s has no size limit on storage %s", disk->path,
             storage.name);
+
     g_autofree char *where = driver->volume_path(&storage, "disk", STORAGE_RAW);
     if (plan->params->convert && !disk->seed && !disk->path && !(where && *where == '/'))
         add_obstacle(
@@ -148,6 +152,7 @@ static void choose_cdrom_image(const ImportPlanner *plan, GuestDiskSpec *disk, j
     const char *name = disk->volume + strlen(disk->volume);
     while (name > disk->volume && !strchr("/\\:", name[-1]))
         name--;
+
     StorageConfig storage;
     if (foreign_vm_find_iso(plan->source, disk) &&
         guest_volumes_find_storage(plan->catalog, NULL, STORAGE_ISO, &storage, NULL)) {
@@ -157,6 +162,7 @@ static void choose_cdrom_image(const ImportPlanner *plan, GuestDiskSpec *disk, j
     } else if (!*name || !guest_volumes_find_medium(plan->catalog, name, STORAGE_ISO, FALSE,
                                                     &address, NULL))
         return;
+
     wire_set_nonempty_string(row, "medium", name);
     GUEST_UNSET(disk, volume);
 }
@@ -179,10 +185,12 @@ static void plan_disk_import(const ImportPlanner *plan, GuestDiskSpec *disk)
                             : disk->seed ? "cloud-init"
                                          : "disk");
     g_hash_table_insert(plan->rows, disk, row);
+
     wire_set_nonempty_string(row, "device", device_name(disk));
     wire_set_nonempty_string(row, "from", disk->volume ? disk->volume : content);
     wire_set_nonempty_string(row, "was", was);
     wire_set_nonempty_string(row, "was_bus", disk->bus);
+
     if (disk->cdrom && disk->volume)
         choose_cdrom_image(plan, disk, row);
     else if (content || disk->seed)
@@ -199,12 +207,15 @@ static gboolean relabel_disk_if_bus_changed(const ImportPlanner *plan, GuestDisk
         g_str_equal(disk->bus,
                     wire_get_string(g_hash_table_lookup(plan->rows, disk), "was_bus", "")))
         return FALSE;
+
     for (int slot = 0; !label || guest_spec_disk(spec, label); slot++)
         label = guest_spec_own_pointer(spec, g_strdup_printf("%s%d", disk->bus, slot));
+
     json_t *boot = guest_spec_own_json_ref(spec, json_array());
     STRINGS_EACH (name, spec->boot)
         json_array_append_new(boot, json_string(g_str_equal(name, old) ? label : name));
     spec->boot = wire_strings_from_json(boot);
+
     disk->label = label;
     if (g_str_equal(disk->bus, "virtio"))
         GUEST_UNSET(disk, ssd);
@@ -243,6 +254,7 @@ static void set_nic_bridge_and_vlan(const ImportPlanner *plan, GuestNicSpec *nic
     const char *colon = strchr(target, ':');
     guint64 vlan = (guint64)nic->vlan;
     nic->bridge = guest_spec_own_pointer(plan->spec, g_strndup(target, strcspn(target, ":")));
+
     if (colon && !g_ascii_string_to_unsigned(colon + 1, 10, 0, 4094, &vlan, NULL))
         add_obstacle(plan, "'%s' is not a bridge with a VLAN from 0 to 4094, such as vmbr0:20",
                      target);
@@ -258,6 +270,7 @@ static void plan_imported_nic_bridge(const ImportPlanner *plan, GuestNicSpec *ni
     wire_set_nonempty_string(row, "was", was);
     if (nic->vlan)
         wire_set_integer(row, "was_vlan", nic->vlan);
+
     const char *target = find_mapped_storage_or_bridge(plan->params->bridges, row);
     target = target ? target : plan->params->bridge;
     if (!target &&
@@ -266,6 +279,7 @@ static void plan_imported_nic_bridge(const ImportPlanner *plan, GuestNicSpec *ni
         wire_set_boolean(row, "guessed", TRUE);
     } else if (target)
         set_nic_bridge_and_vlan(plan, nic, target);
+
     if (plan->params->new_macs)
         GUEST_UNSET(nic, mac);
     if (g_strcmp0(nic->bridge, "none") != 0)
@@ -281,6 +295,7 @@ static void warn_of_guessed_bridge(const ImportPlanner *plan, const GuestNicSpec
     const char *was = wire_get_string(row, "was", NULL);
     if (json_object_del(row, "guessed") != 0 || !was || !nic->bridge)
         return;
+
     for (const GuestNicSpec *other = plan->spec->nics; other; other = other->next) {
         const char *its = wire_get_string(g_hash_table_lookup(plan->rows, other), "was", was);
         if (g_str_equal(its, was) || g_strcmp0(other->bridge, nic->bridge) != 0 ||
@@ -293,6 +308,7 @@ static void warn_of_guessed_bridge(const ImportPlanner *plan, const GuestNicSpec
             (int)nic->index, (int)other->index, was, (int)nic->index);
         return;
     }
+
     restore_source_log_config_change(
         plan->source, "net%d is connected to %s, since this node has no bridge %s",
         (int)nic->index, nic->bridge, was);
@@ -305,6 +321,7 @@ static void check_vnet_address(const ImportPlanner *plan, const GuestNicSpec *ni
     const char *subnet = vnet_subnet(&vnet, family);
     g_autofree char *own =
         subnet_strip_prefix(family == VNET_IPV4 ? nic->address : nic->address6);
+
     if (subnet && own && !subnet_contains_host_address(subnet, own))
         add_obstacle(
             plan,
@@ -335,6 +352,7 @@ static void check_planned_nic(const ImportPlanner *plan, const GuestNicSpec *nic
         row = json_pack("{s:o}", "device", json_sprintf("net%d", (int)nic->index));
         g_hash_table_insert(plan->rows, (gpointer)(gintptr)nic, row);
     }
+
     wire_set_nonempty_string(row, "mac", nic->mac);
     warn_of_guessed_bridge(plan, nic, row);
     for (VnetFamily family = 0; family < VNET_FAMILIES; family++)
@@ -344,7 +362,7 @@ static void check_planned_nic(const ImportPlanner *plan, const GuestNicSpec *nic
 /* ---- settings ---- */
 
 typedef enum {
-    IMPORT_MARKS,    /* guest metadata: tags, onboot, ... */
+    IMPORT_METADATA, /* guest metadata: tags, onboot, ... */
     IMPORT_HARDWARE, /* all other settings; this pass also refuses unknown ones */
 } ImportSettings;
 
@@ -377,7 +395,8 @@ static gboolean parse_setting_change(json_t *changes, const char *word, ImportSe
     g_autofree char *name = g_strndup(word, strcspn(word, "=")),
                     *value = g_strdup(equals ? equals + 1 : "yes");
     const WireParameter *row = find_setting(g_strdelimit(g_strstrip(name), "-", '_'));
-    if (g_strv_contains(metadata_settings, name) != (which == IMPORT_MARKS))
+
+    if (g_strv_contains(metadata_settings, name) != (which == IMPORT_METADATA))
         return TRUE;
     if (!row || (!equals && row->type != WIRE_TYPE_BOOLEAN))
         return wire_fail(
@@ -385,6 +404,7 @@ static gboolean parse_setting_change(json_t *changes, const char *word, ImportSe
             "'%s' is not a valid SETTING=VALUE for an import: use the settings that a plan "
             "shows, such as memory=4G, bios=ovmf, bus=sata or net0.model=e1000e",
             word);
+
     if (row->type == WIRE_TYPE_STRINGS)
         (void)g_strdelimit(value, ";", ',');
     return json_object_set_new(changes, name, wire_parameter_from_text(row, value, error)) == 0;
@@ -402,6 +422,7 @@ static void apply_setting_list(RestoreSource *source, WireStrings settings,
             g_ptr_array_add(source->refusals, g_strdup(failure->message));
             return;
         }
+
     if (json_object_size(changes) && !guest_fields_apply(source->spec, changes, &failure))
         text_array_add_printf(
             source->refusals,
@@ -416,10 +437,12 @@ static void apply_hardware_overrides(const ImportPlanner *plan)
     GuestSpec *spec = plan->spec;
     const gboolean had_uefi = g_strcmp0(spec->bios, "ovmf") == 0;
     ForeignVm *vm = foreign_vm_from_source_or_null(plan->source);
+
     apply_setting_list(plan->source, plan->params->set, IMPORT_HARDWARE);
     STRINGS_EACH (setting, plan->params->set)
         if (vm && g_regex_match_simple("^ *bios *=", setting, 0, 0))
             vm->firmware_undecided = FALSE;
+
     if (had_uefi == (g_strcmp0(spec->bios, "ovmf") == 0))
         return;
     if (had_uefi)
@@ -436,8 +459,10 @@ static void plan_virt_v2v_conversion(const ImportPlanner *plan)
                                          "--convert does nothing for a container");
         return;
     }
+
     if (!import_convert_is_v2v_installed())
         add_obstacle(plan, "--convert needs the packages virt-v2v and nbdkit on the node");
+
     import_convert_spec_to_virtio(plan->spec);
     restore_source_log_config_change(plan->source,
                                      "virt-v2v installs VirtIO drivers in the copy, and "
@@ -449,6 +474,7 @@ static void add_boot_warnings(const ImportPlanner *plan)
 {
     RestoreSource *source = plan->source;
     const GuestSpec *spec = plan->spec;
+
     if (source->running && !plan->params->shutdown)
         add_obstacle(plan,
                      "it is running: shut it down on the source host, or give --shutdown");
@@ -458,6 +484,7 @@ static void add_boot_warnings(const ImportPlanner *plan)
                     "host, and the remaining changes are copied");
     if (spec->is_template && plan->params->start)
         add_obstacle(plan, "it is a template, which can't be started: leave out --start");
+
     if (source->has_tpm)
         restore_source_log_config_change(
             source, "the VM's TPM keeps its state, but measures different firmware: "
@@ -503,6 +530,7 @@ static json_t *list_disks(const ImportPlanner *plan, guint64 *size)
             wire_set_integer(row, "size", disk->size);
             *size += (guint64)disk->size;
         }
+
         static const char *const shown[] = {"name", "label",  "cdrom", "seed", "volume",
                                             "size", "format", "path",  "bus",  NULL};
         json_t *settings = fields_to_json_except(guest_spec_part_disk.fields, disk, shown);
@@ -521,12 +549,14 @@ static json_t *list_nics(const ImportPlanner *plan)
         static const char *const shown[] = {"index", "bridge", "mac", NULL};
         json_t *row = g_hash_table_lookup(plan->rows, nic),
                *settings = fields_to_json_except(guest_spec_part_nic.fields, nic, shown);
+
         wire_set_nonempty_string(row, "bridge", nic->bridge);
         (void)json_object_set(row, "vlan", json_object_get(settings, "vlan"));
         (void)json_object_del(settings, "vlan");
         json_object_set_new(row, "settings", settings);
         json_array_append(nics, row);
     }
+
     (void)json_array_extend(nics, plan->omitted);
     return nics;
 }
@@ -547,10 +577,12 @@ static void plan_imported_guest_hardware(const ImportPlanner *plan)
     gboolean moved = FALSE;
     GuestSpec *spec = plan->spec;
     spec->uuid = guest_spec_strdup(spec, plan->params->uuid);
+
     for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         plan_disk_import(plan, disk);
     for (GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
         plan_imported_nic_bridge(plan, nic);
+
     if (plan->params->convert)
         plan_virt_v2v_conversion(plan);
     apply_hardware_overrides(plan);
@@ -560,6 +592,7 @@ static void plan_imported_guest_hardware(const ImportPlanner *plan)
         restore_source_log_config_change(plan->source,
                                          "--set moves the VM's disks to another bus: the "
                                          "guest does not boot without a driver for that bus");
+
     check_admission(plan);
     for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
         check_planned_nic(plan, nic);
@@ -583,15 +616,19 @@ json_t *import_plan_build(const GuestRestore *restore, const TaskRequest *reques
                                 omitted,
                                 json_object_get(request->settings, "vnets")};
     guint64 size = 0;
+
     plan_imported_guest_hardware(&plan);
     import_rules_plan_firewall_merge(request, source);
+
     /* Do not report a NIC without a bridge again: the plan already has that obstacle. */
     if (!guest_restore_build_definition(restore, &failure) &&
         !(source->refusals->len && wire_error_get_field_name(failure) &&
           g_str_has_suffix(wire_error_get_field_name(failure), ".bridge")))
         add_obstacle(&plan, "%s", failure->message);
+
     json_t *disks = list_disks(&plan, &size);
     check_free_space(&plan, disks);
+
     return json_pack(
         "{s:I,s:o*,s:b,s:b,s:b,s:b,s:b,s:o,s:o,s:o,s:o,s:o,s:o}", "size", (json_int_t)size,
         "copy", source->stored ? json_integer((json_int_t)source->stored) : NULL, "running",
@@ -615,6 +652,7 @@ char *import_compute_guest_fingerprint(const RestoreSource *source)
                                    restore_source_get_disk_file_name(source, disk), disk->size);
     for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
         g_string_append_printf(text, "\n%s %d", nic->bridge ? nic->bridge : "", (int)nic->vlan);
+
     return g_compute_checksum_for_string(G_CHECKSUM_SHA256, text->str, -1);
 }
 
@@ -628,27 +666,30 @@ static void sanitize_tags(RestoreSource *source)
             restore_source_log_config_change(source, "the tag %s becomes %s", tag, clean);
         json_array_append_new(tags, json_string(clean));
     }
+
     source->spec->tags = wire_strings_from_json(json_array_size(tags) ? tags : NULL);
 }
 
 json_t *import_build_metadata(RestoreSource *source, const ImportGuestParams *params)
 {
     GuestSpec *spec = source->spec;
-    apply_setting_list(source, params->set, IMPORT_MARKS);
+    apply_setting_list(source, params->set, IMPORT_METADATA);
     sanitize_tags(source);
+
     if (spec->pool)
         restore_source_add_warning(source,
                                    "it is left out of its pool: 'gantry guest set --pool %s' "
                                    "puts it there",
                                    spec->pool);
     GUEST_UNSET(spec, pool);
-    const GuestSpec marks = {.tags = spec->tags,
-                             .notes = spec->notes,
-                             .description = spec->description,
-                             .is_template = spec->is_template,
-                             .protection = spec->protection,
-                             .onboot = spec->onboot,
-                             .start_order = spec->start_order,
-                             .start_delay = spec->start_delay};
-    return wire_struct_write(guest_spec_part_guest.fields, &marks);
+
+    const GuestSpec metadata = {.tags = spec->tags,
+                                .notes = spec->notes,
+                                .description = spec->description,
+                                .is_template = spec->is_template,
+                                .protection = spec->protection,
+                                .onboot = spec->onboot,
+                                .start_order = spec->start_order,
+                                .start_delay = spec->start_delay};
+    return wire_struct_write(guest_spec_part_guest.fields, &metadata);
 }

@@ -61,6 +61,7 @@ static void merge_firewall_alias(RuleMerge *merge, const char *name)
     if (!theirs || !g_hash_table_add(merge->seen, theirs) ||
         (ours && g_str_equal(ours->value, theirs->value)))
         return;
+
     FirewallSection *aliases =
         ours || is_special(FIREWALL_ALIASES, name)
             ? NULL
@@ -81,6 +82,7 @@ static void merge_ipset_or_security_group(RuleMerge *merge, FirewallSectionKind 
     const FirewallSection *ours = firewall_section_find(merge->cluster_rules, kind, name);
     if (!theirs || !g_hash_table_add(merge->seen, theirs))
         return;
+
     g_autofree char *before = format_section_without_comments(theirs),
                     *now = format_section_without_comments(ours);
     const char *noun = kind == FIREWALL_GROUP ? "security group " : "IP set ";
@@ -92,11 +94,13 @@ static void merge_ipset_or_security_group(RuleMerge *merge, FirewallSectionKind 
         g_ptr_array_add(merge->other, g_strconcat(noun, theirs->name, NULL));
         return;
     }
+
     if (copy) {
         copy->comment = theirs->comment;
         g_array_append_vals(copy->lines, theirs->lines->data, theirs->lines->len);
         g_ptr_array_add(merge->added, g_strconcat(noun, theirs->name, NULL));
     }
+
     merge_referenced_firewall_objects(merge, NULL, theirs);
 }
 
@@ -105,6 +109,7 @@ static void merge_alias_or_ipset(RuleMerge *merge, const FirewallFile *own, cons
 {
     if (!word)
         return;
+
     const gboolean is_set = *word == '+';
     const char *name = word + is_set;
     if (g_str_has_prefix(name, "dc/"))
@@ -113,6 +118,7 @@ static void merge_alias_or_ipset(RuleMerge *merge, const FirewallFile *own, cons
                     : firewall_line_find_by_name(
                           firewall_section_find(own, FIREWALL_ALIASES, NULL), name) != NULL)
         return;
+
     if (is_set)
         merge_ipset_or_security_group(merge, FIREWALL_IPSET, name);
     else
@@ -142,6 +148,7 @@ static gboolean plan_firewall_rule_merge(RuleMerge *merge, const TaskRequest *re
         task_call_agent(request, "firewall.list", firewall_list_params_json(&params), error);
     if (!listed)
         return wire_fail_prefix(error, "the cluster's firewall can't be read: ");
+
     *merge = (RuleMerge){
         listed,
         firewall_file_parse(source->firewall, FIREWALL_GUEST, NULL),
@@ -150,6 +157,7 @@ static gboolean plan_firewall_rule_merge(RuleMerge *merge, const TaskRequest *re
         g_hash_table_new(NULL, NULL),
         g_ptr_array_new_null_terminated(0, g_free, TRUE),
         g_ptr_array_new_null_terminated(0, g_free, TRUE)};
+
     PTR_EACH (const FirewallSection, section, merge->guest_rules->sections)
         merge_referenced_firewall_objects(merge, merge->guest_rules, section);
     if (firewall_option_is_on(merge->guest_rules, FIREWALL_GUEST, "enable"))
@@ -163,12 +171,14 @@ void import_rules_plan_firewall_merge(const TaskRequest *request, RestoreSource 
     g_autoptr(GError) failure = NULL;
     g_autoptr(GPtrArray) unread = g_ptr_array_new_with_free_func(g_free),
                          missing = g_ptr_array_new_with_free_func(g_free);
+
     if (!source->cluster_firewall)
         return;
     if (!plan_firewall_rule_merge(&merge, request, source, unread, &failure)) {
         g_ptr_array_add(source->refusals, g_strdup(failure->message));
         return;
     }
+
     g_autofree char *own = firewall_file_print(merge.guest_rules),
                     *all = firewall_file_print(merge.cluster_rules);
     if (MAX(strlen(own), strlen(all)) > FIREWALL_FILE_MAX)
@@ -177,6 +187,7 @@ void import_rules_plan_firewall_merge(const TaskRequest *request, RestoreSource 
             "its firewall rules, or the cluster's rules with the definitions that they "
             "use, would take more than %u KiB: shorten their IP sets there",
             FIREWALL_FILE_MAX >> 10);
+
     if (merge.added->len) {
         g_autofree char *names = g_strjoinv(", ", (char **)merge.added->pdata);
         restore_source_log_config_change(
@@ -190,6 +201,7 @@ void import_rules_plan_firewall_merge(const TaskRequest *request, RestoreSource 
             "the %s of cluster.fw is left out, and is not the same in this "
             "cluster: see 'gantry firewall list'",
             name);
+
     firewall_find_undefined_names(merge.cluster_rules, merge.guest_rules, missing);
     PTR_EACH (const char, problem, missing)
         restore_source_add_warning(source, "not in force: the guest's %s", problem);
@@ -204,6 +216,7 @@ static gboolean import_referenced_firewall_objects(const TaskRequest *request,
         return FALSE;
     if (!merge.added->len)
         return TRUE;
+
     g_autofree char *text = firewall_file_print(merge.cluster_rules);
     const FirewallImportParams params = {.target = FIREWALL_CLUSTER_TARGET,
                                          .text = text,
@@ -216,6 +229,7 @@ static gboolean import_referenced_firewall_objects(const TaskRequest *request,
         return wire_fail_prefix(
             error,
             "cannot store the aliases, IP sets and groups of the guest's firewall rules: ");
+
     if (json_object_get(answer, "trial"))
         job_warn(job, "the guest's aliases, IP sets and security groups were added to the "
                       "cluster's firewall in a change that also affects nodes: the change is "
@@ -229,9 +243,11 @@ gboolean import_apply_firewall_rules(const TaskRequest *request, const RestoreSo
     g_autoptr(GError) failure = NULL;
     if (!source->cluster_firewall)
         return TRUE;
+
     for (int tries = TRIES; !import_referenced_firewall_objects(request, source, job, &failure);
          g_clear_error(&failure))
         if (--tries == 0 || wire_error_code(failure) != WIRE_ERROR_CONFLICT)
             return wire_pass(error, &failure);
+
     return backup_restore_firewall_rules(request, source, job, error);
 }

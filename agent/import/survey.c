@@ -23,15 +23,16 @@ static ImportFile *open_file(const TaskRequest *request, const char *source, GEr
     g_auto(VolumeLocator) address = {0};
     if (*source == '/' && caller_is_root(request->caller))
         return import_file_new_for_path(source, error);
+
     if (!guest_volumes_find_medium(json_object_get(request->settings, "storages"), source,
                                    STORAGE_IMPORT, FALSE, &address, error))
         return NULL;
-    return address.kind == STORAGE_AT_FILE
-               ? import_file_new_for_path(address.path, error)
-               : wire_fail_field_null(error, WIRE_ERROR_PARAMS, "source",
-                                      "%s is not a file: attach such a volume to a guest with "
-                                      "'gantry guest disk-attach'",
-                                      source);
+    if (address.kind != STORAGE_AT_FILE)
+        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "source",
+                                    "%s is not a file: attach such a volume to a guest with "
+                                    "'gantry guest disk-attach'",
+                                    source);
+    return import_file_new_for_path(address.path, error);
 }
 
 gboolean import_location_open(ImportLocation *location, const TaskRequest *request,
@@ -39,14 +40,21 @@ gboolean import_location_open(ImportLocation *location, const TaskRequest *reque
 {
     const ImportListParams params = import_list_params(request->params);
     job_report_progress(job, -1, "reading the source");
-    if (params.relay
-            ? !import_relay_open(params.relay, job, &location->from, &location->format, error)
-            : !(location->from.file = open_file(request, params.source, error)))
-        return FALSE;
+
+    if (params.relay) {
+        if (!import_relay_open(params.relay, job, &location->from, &location->format, error))
+            return FALSE;
+    } else {
+        location->from.file = open_file(request, params.source, error);
+        if (!location->from.file)
+            return FALSE;
+    }
+
     if (location->from.file)
         location->from.file->trusted = import_plan_params(request->params).trust;
-    return location->format ||
-           (location->format = import_format_detect(location->from.file, error));
+    if (!location->format)
+        location->format = import_format_detect(location->from.file, error);
+    return location->format != NULL;
 }
 
 void import_location_clear(ImportLocation *location)
@@ -75,11 +83,13 @@ static gboolean run_list_importable_guests(const TaskRequest *request, const Job
     g_autoptr(json_t) known = task_call_agent(request, "import.taken", json_object(), error);
     if (!known || !import_location_open(&location, request, job, error))
         return FALSE;
+
     location.from.detailed = TRUE;
     g_autoptr(GPtrArray) entries =
         import_list_source_guests(location.format, &location.from, job, error);
     if (!entries)
         return FALSE;
+
     PTR_EACH (const ImportEntry, entry, entries) {
         json_t *row = json_pack("{s:o,s:s,s:s,s:o*}", "id", wire_json_string_new(entry->id),
                                 "type", guest_kind_name(entry->kind), "state",
@@ -93,6 +103,7 @@ static gboolean run_list_importable_guests(const TaskRequest *request, const Job
                 import_find_existing_guest(json_object_get(known, "taken"), entry->spec, NULL));
         json_array_append_new(guests, row);
     }
+
     *result = import_location_to_json(&location, guests);
     return TRUE;
 }
@@ -110,6 +121,7 @@ static const ImportEntry *find_guest_by_id_or_name(const GPtrArray *entries, con
         if (g_strcmp0(entry->name, word) == 0 && ++count)
             found = entry;
     }
+
     if (count == 1)
         return found;
     return wire_fail_field_null(
@@ -133,6 +145,7 @@ static GPtrArray *select_guests_to_import(GPtrArray *entries, const ImportPlanPa
     }
     if (!params->guests.count)
         g_ptr_array_extend(chosen, entries, NULL, NULL);
+
     if (chosen->len == 0)
         return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "%s has no guests", params->source);
     if (chosen->len > 1 && !params->all && !params->guests.count)
@@ -165,13 +178,16 @@ static json_t *plan_guest_import(const Survey *survey, RestoreSource *source,
 {
     g_autoptr(json_t) document = import_build_metadata(source, &params);
     g_autofree char *fingerprint = import_compute_guest_fingerprint(source);
+
     import_choose_guest_identity(survey->taken, source, &params);
     params.type = guest_kind_name(source->spec->kind);
     params.document = document;
     params.fingerprint = fingerprint;
+
     const GuestRestore restore =
         import_build_restore_options(&survey->settings, source, &params, NULL);
     json_t *plan = import_plan_build(&restore, survey->request, &params);
+
     (void)json_object_update_new(
         plan, json_pack("{s:o,s:s,s:o}", "id",
                         json_sprintf("%s/%d", params.type, (int)params.preferred_number),
@@ -189,12 +205,13 @@ static json_t *plan_import_of_listed_guest(const Survey *survey, const ImportEnt
     g_autoptr(GError) failure = NULL;
     params.entry = entry ? entry->id : NULL;
     const char *task = import_find_running_task(survey->taken, &params);
-    g_autoptr(RestoreSource) source =
-        task && entry
-            ? NULL
-            : location->format->open(&location->from, params.entry, survey->job, &failure);
+
+    g_autoptr(RestoreSource) source = NULL;
+    if (!task || !entry)
+        source = location->format->open(&location->from, params.entry, survey->job, &failure);
     if (failure && (!entry || wire_error_code(failure) == WIRE_ERROR_CANCELLED))
         return wire_pass_null(error, &failure);
+
     g_autofree char *fingerprint = source ? import_compute_guest_fingerprint(source) : NULL;
     const char *holder =
         source && !params.name
@@ -203,6 +220,7 @@ static json_t *plan_import_of_listed_guest(const Survey *survey, const ImportEnt
     g_autofree char *was = g_strdup(source && source->spec->name ? source->spec->name
                                     : entry                      ? entry->name
                                                                  : params.source);
+
     json_t *plan;
     if (task)
         plan = json_pack("{s:s}", "task", task);
@@ -213,6 +231,7 @@ static json_t *plan_import_of_listed_guest(const Survey *survey, const ImportEnt
     else
         plan = json_pack("{s:[o]}", "obstacles",
                          wire_json_string_new(failure ? failure->message : ""));
+
     wire_set_nonempty_string(plan, "entry", params.entry);
     wire_set_nonempty_string(plan, "was", was ? was : params.entry);
     return plan;
@@ -230,6 +249,7 @@ static gboolean check_all_import_mappings_match(const json_t *plans, const char 
         JSON_EACH (plan, plans)
             used |= !json_object_get(plan, list) ||
                     import_plan_uses_mapping(plan, list, mapping, names);
+
         g_ptr_array_add(names, NULL);
         g_autofree char *all = g_strjoinv(", ", (char **)names->pdata);
         if (!used || !strchr(mapping, '='))
@@ -252,13 +272,16 @@ static GPtrArray *list_selected_entries(const Survey *survey, GPtrArray **all, G
         g_ptr_array_add(only, NULL);
         return only;
     }
+
     if (!(*all =
               import_list_source_guests(location->format, &location->from, survey->job, error)))
         return NULL;
     PTR_EACH (const ImportEntry, entry, *all)
         import_reserve_guest_number(survey->taken, entry->id);
+
     if (location->format->list)
         return select_guests_to_import(*all, &params, error);
+
     GPtrArray *chosen = select_guests_to_import(*all, &params, NULL);
     if (!chosen)
         return wire_fail_field_null(
@@ -277,24 +300,35 @@ static gboolean run_import_planning_task(const TaskRequest *request, const Job *
     g_auto(ImportLocation) location = {0};
     g_autoptr(json_t) plans = json_array();
     g_autoptr(json_t) known = task_call_agent(request, "import.taken", json_object(), error);
+    if (!known)
+        return FALSE;
+
     Survey survey = {request, job, &location, .taken = json_object_get(known, "taken"),
                      .settings = guest_task_settings_read(request->settings)};
+    if (!import_location_open(&location, request, job, error))
+        return FALSE;
+
     g_autoptr(GPtrArray) entries = NULL;
-    g_autoptr(GPtrArray) chosen = known && import_location_open(&location, request, job, error)
-                                      ? list_selected_entries(&survey, &entries, error)
-                                      : NULL;
+    g_autoptr(GPtrArray) chosen = list_selected_entries(&survey, &entries, error);
     if (!chosen)
         return FALSE;
+
     for (guint i = 0; i < chosen->len; i++) {
         job_report_progress(job, 100.0 * i / chosen->len, "planning the import");
-        if (!job_may_continue(job, error) ||
-            json_array_append_new(
-                plans, plan_import_of_listed_guest(&survey, chosen->pdata[i], error)) != 0)
+        if (!job_may_continue(job, error))
             return FALSE;
+
+        json_t *plan = plan_import_of_listed_guest(&survey, chosen->pdata[i], error);
+        if (!plan)
+            return FALSE;
+        json_array_append_new(plans, plan);
     }
-    if (!check_all_import_mappings_match(plans, "storages", params.storages, "disks", error) ||
-        !check_all_import_mappings_match(plans, "bridges", params.bridges, "nics", error))
+
+    if (!check_all_import_mappings_match(plans, "storages", params.storages, "disks", error))
         return FALSE;
+    if (!check_all_import_mappings_match(plans, "bridges", params.bridges, "nics", error))
+        return FALSE;
+
     *result = import_location_to_json(&location, plans);
     return TRUE;
 }

@@ -56,14 +56,19 @@ static void serve_import_guest(Request *request)
     (void)guest_kind_from_name(options.type, &kind);
     g_autoptr(json_t) taken = import_list_used_guest_ids(request->agent), none = json_object(),
                       params = json_copy(request->params);
-    g_autoptr(GuestSpec) marks =
-        check_import_conflicts(taken, &options, &error)
-            ? guest_spec_from_json(kind, options.document ? options.document : none, &error)
-            : NULL;
-    if (!marks || !guest_metadata_extract(request->agent, NULL, marks, params, &error)) {
+
+    if (!check_import_conflicts(taken, &options, &error)) {
         request_fail(request, error);
         return;
     }
+
+    g_autoptr(GuestSpec) metadata =
+        guest_spec_from_json(kind, options.document ? options.document : none, &error);
+    if (!metadata || !guest_metadata_extract(request->agent, NULL, metadata, params, &error)) {
+        request_fail(request, error);
+        return;
+    }
+
     guest_metadata_set_import_origin(params, options.fingerprint);
     g_autofree char *native = options.uuid && guest_driver_of(kind)->native_is_unique
                                   ? g_ascii_strdown(options.uuid, -1)
@@ -71,8 +76,9 @@ static void serve_import_guest(Request *request)
     const gboolean is_free = !import_find_guest_with_number(taken, options.preferred_number);
     (void)json_object_update_new(
         params,
-        added_json(&(Added){native, marks->onboot, is_free ? options.preferred_number : 0,
+        added_json(&(Added){native, metadata->onboot, is_free ? options.preferred_number : 0,
                             .given.preferred_number = true}));
+
     guest_create_serve_with_spec(request, g_steal_pointer(&params));
 }
 
@@ -117,19 +123,24 @@ static gboolean finalize_imported_spec(const GuestRestore *restore, GuestSpec *s
                                        GError **error)
 {
     ImportState *state = restore->user;
-    if ((state->files && !import_origin_check_unchanged(state->files, error)) ||
-        !guest_vnets_assign_ips(&state->creation, spec, NULL, error))
+    if (state->files && !import_origin_check_unchanged(state->files, error))
         return FALSE;
+    if (!guest_vnets_assign_ips(&state->creation, spec, NULL, error))
+        return FALSE;
+
     /* Keep the machine ID and host keys, except in a second copy of a guest, which is a clone
      * and gets its own. */
     if (guest_spec_find_cloud_init_disk(spec) && !state->params.new_macs)
         spec->identity = restore->native;
+
     for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
         if (!disk->seed && !disk->cdrom)
             continue;
+
         guest_spec_set_disk_source(spec, disk, NULL);
         disk->volume = plan_disk_value(restore, disk, "medium");
         disk->storage = plan_disk_value(restore, disk, "storage");
+
         ImportFile *iso = foreign_vm_find_iso(
             restore->source, guest_spec_disk(restore->source->spec, disk->name));
         if (iso && g_steal_pointer(&disk->storage)) {
@@ -139,13 +150,16 @@ static gboolean finalize_imported_spec(const GuestRestore *restore, GuestSpec *s
                 return FALSE;
             disk->volume = guest_spec_own_pointer(spec, volume);
         }
+
         if (!guest_provision_volume(&state->creation, spec, disk, NULL, error))
             return FALSE;
     }
+
     import_appliance_ensure_uefi_entry(restore->source, spec, restore->job);
     if (state->params.convert && state->creation.driver->seeded &&
         !import_convert_run(spec, restore->job, error))
         return FALSE;
+
     /* Import the firewall rules last: additions to the cluster's firewall are not undone. */
     return import_apply_firewall_rules(state->creation.request, restore->source, restore->job,
                                        error);
@@ -189,14 +203,20 @@ static gboolean apply_plan(ImportState *state, const GuestRestore *restore, GErr
         return wire_fail(error, WIRE_ERROR_CONFLICT,
                          "%s has changed since the plan was made: make a new import plan",
                          source->name);
+
     json_decref(import_build_metadata(source, &state->params));
     state->plan = import_plan_build(restore, state->creation.request, &state->params);
     if (source->refusals->len)
         return wire_fail(error, WIRE_ERROR_STATE, "%s", (char *)source->refusals->pdata[0]);
+
     PTR_EACH (const char, change, source->changes)
         job_log(restore->job, "%s", change);
-    PTR_EACH (const char, warning, source->warnings)
-        (state->params.fingerprint ? job_log : job_warn)(restore->job, "%s", warning);
+    PTR_EACH (const char, warning, source->warnings) {
+        if (state->params.fingerprint)
+            job_log(restore->job, "%s", warning);
+        else
+            job_warn(restore->job, "%s", warning);
+    }
     g_ptr_array_set_size(source->changes, 0);
     g_ptr_array_set_size(source->warnings, 0);
     return TRUE;
@@ -222,16 +242,20 @@ static gboolean run_import(const TaskRequest *request, const Job *job, json_t **
     g_auto(ImportState) state = {.params = import_guest_params(request->params)};
     GuestCreation *creation = &state.creation;
     g_autoptr(json_t) remarks = json_array();
-    if (!guest_creation_begin(creation, request, job, error) ||
-        !import_location_open(&location, request, job, error))
+
+    if (!guest_creation_begin(creation, request, job, error))
+        return FALSE;
+    if (!import_location_open(&location, request, job, error))
         return FALSE;
     if (location.format->list && !state.params.entry)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "entry",
                                "specify which guest of %s to import", state.params.source);
+
     g_autoptr(RestoreSource) source = location.format->open(
         &location.from, location.format->list ? state.params.entry : NULL, job, error);
     if (!source)
         return FALSE;
+
     GuestRestore restore =
         import_build_restore_options(&creation->settings, source, &state.params, job);
     restore.native = request->native;
@@ -239,14 +263,19 @@ static gboolean run_import(const TaskRequest *request, const Job *job, json_t **
     state.files = location.from.file ? location.from.file->origin : NULL;
     restore.journal = creation->volumes.note;
     restore.remarks = remarks;
+
+    if (!apply_plan(&state, &restore, error))
+        return FALSE;
+    if (!reserve_addresses(&state, source->spec, error))
+        return FALSE;
     /* Firewall rules that refer to aliases or groups of the source cluster are restored later:
      * they would raise an alarm until finalize_imported_spec() adds those names. */
-    if (!apply_plan(&state, &restore, error) ||
-        !reserve_addresses(&state, source->spec, error) ||
-        (!source->cluster_firewall &&
-         !backup_restore_firewall_rules(request, source, job, error)) ||
-        !guest_restore(&restore, error))
+    if (!source->cluster_firewall &&
+        !backup_restore_firewall_rules(request, source, job, error))
         return FALSE;
+    if (!guest_restore(&restore, error))
+        return FALSE;
+
     JSON_EACH (remark, remarks)
         job_log(job, "%s", json_string_value(remark));
     if (!guest_creation_end(creation, result, error))
