@@ -83,6 +83,7 @@ static gboolean dispatch_received_lines(WireChannel *channel)
     gboolean freed = FALSE;
     size_t start = 0;
     channel->freed = &freed;
+
     while (!channel->dead) {
         char *text = channel->input->str;
         size_t from = MAX(start, channel->scanned);
@@ -97,6 +98,7 @@ static gboolean dispatch_received_lines(WireChannel *channel)
         }
         if (!newline)
             break;
+
         *newline = '\0';
         size_t begin = start;
         start = (size_t)(newline - text) + 1;
@@ -104,6 +106,7 @@ static gboolean dispatch_received_lines(WireChannel *channel)
         if (freed)
             return FALSE;
     }
+
     channel->freed = NULL;
     g_string_erase(channel->input, 0, (gssize)start);
     channel->scanned = channel->input->len;
@@ -118,6 +121,7 @@ static void update_partial_line_timeout(WireChannel *channel, gboolean progresse
         channel->deadline =
             attach_gsource_to_channel(channel, g_timeout_source_new_seconds(WIRE_LINE_DEADLINE),
                                       on_partial_message_timeout);
+
     /* A burst leaves a large buffer behind; shrink it when idle. */
     if (channel->input->len == 0 && channel->input->allocated_len > (gsize)4 * READ_SIZE) {
         g_string_free(channel->input, TRUE);
@@ -149,11 +153,13 @@ static gboolean read_and_dispatch_lines(int descriptor, WireChannel *channel)
         schedule_channel_close(channel);
         return G_SOURCE_REMOVE;
     }
+
     size_t before = channel->input->len;
     g_string_append_len(channel->input, buffer, got);
     if (!dispatch_received_lines(channel) || channel->dead)
         return G_SOURCE_REMOVE;
     update_partial_line_timeout(channel, channel->input->len < before + (size_t)got);
+
     /* Move to the end of the dispatch queue, so another channel starts the next iteration. */
     g_source_set_priority(channel->reader, G_PRIORITY_DEFAULT);
     return G_SOURCE_CONTINUE;
@@ -164,6 +170,7 @@ static gboolean on_readable(int descriptor, GIOCondition condition, gpointer use
     WireChannel *channel = user;
     if (is_read_budget_spent(channel))
         return G_SOURCE_CONTINUE;
+
     gint64 begun = g_get_monotonic_time();
     gboolean more = read_and_dispatch_lines(descriptor, channel);
     reading.taken += g_get_monotonic_time() - begun;
@@ -189,6 +196,7 @@ static gboolean write_pending_output(WireChannel *channel)
         }
         channel->sent += (size_t)put;
     }
+
     if (channel->sent == channel->output->len) {
         if (channel->output->allocated_len > (gsize)4 * READ_SIZE) {
             g_string_free(channel->output, TRUE);
@@ -207,6 +215,7 @@ static gboolean on_writable(int descriptor, GIOCondition condition, gpointer use
         return G_SOURCE_REMOVE;
     if (channel->output->len > 0)
         return G_SOURCE_CONTINUE;
+
     gsource_destroy_and_clear(&channel->writer);
     return G_SOURCE_REMOVE;
 }
@@ -221,6 +230,7 @@ WireChannel *wire_channel_new(int descriptor, const WireChannelEvents *events, g
     channel->longest = WIRE_MESSAGE_MAX;
     channel->input = g_string_new(NULL);
     channel->output = g_string_new(NULL);
+
     g_unix_set_fd_nonblocking(descriptor, TRUE, NULL);
     GSource *source = g_unix_fd_source_new(descriptor, G_IO_IN | G_IO_HUP | G_IO_ERR);
     channel->reader = attach_gsource_to_channel(channel, source, G_SOURCE_FUNC(on_readable));
@@ -243,12 +253,14 @@ void wire_channel_free(WireChannel *channel)
 {
     if (!channel)
         return;
+
     if (channel->freed)
         *channel->freed = TRUE;
     gsource_destroy_and_clear(&channel->reader);
     gsource_destroy_and_clear(&channel->writer);
     gsource_destroy_and_clear(&channel->deadline);
     gsource_destroy_and_clear(&channel->closing);
+
     io_close(&channel->descriptor);
     g_string_free(channel->input, TRUE);
     g_string_free(channel->output, TRUE);
@@ -261,12 +273,14 @@ void wire_channel_send(WireChannel *channel, const char *line, size_t length)
 {
     if (channel->dead)
         return;
+
     if (channel->sent > 0) {
         g_string_erase(channel->output, 0, (gssize)channel->sent);
         channel->sent = 0;
     }
     g_string_append_len(channel->output, line, (gssize)length);
     g_string_append_c(channel->output, '\n');
+
     if (!channel->writer) {
         if (!write_pending_output(channel))
             return;
@@ -276,6 +290,7 @@ void wire_channel_send(WireChannel *channel, const char *line, size_t length)
                 attach_gsource_to_channel(channel, source, G_SOURCE_FUNC(on_writable));
         }
     }
+
     if (wire_channel_backlog(channel) > WIRE_BACKLOG_MAX) {
         wire_error_set(&channel->error, WIRE_ERROR_LIMIT,
                        "the peer is not reading: %u MiB are queued", WIRE_BACKLOG_MAX >> 20);

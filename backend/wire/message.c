@@ -87,6 +87,7 @@ WireMessage *wire_message_parse(const char *line, size_t length, GError **error)
     if (!json_depth_is_within_limit(line, length))
         return wire_fail_null(error, WIRE_ERROR_PARSE, "a message is nested deeper than %d",
                               WIRE_DEPTH_MAX);
+
     json_error_t where;
     g_autoptr(WireMessage) message = g_new0(WireMessage, 1);
     message->root = json_loadb(line, length, JSON_REJECT_DUPLICATES, &where);
@@ -215,6 +216,7 @@ json_t *wire_json_string_new(const char *text)
     json_t *value = json_string(text);
     if (value)
         return value;
+
     g_autofree char *valid = g_utf8_make_valid(text, -1);
     return json_string(valid);
 }

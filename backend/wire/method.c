@@ -95,6 +95,7 @@ json_t *wire_method_redact_params(const char *method, const json_t *params)
 {
     const WireMethod *row = wire_method_find(method);
     json_t *redacted = json_object();
+
     JSON_MEMBERS (name, value, params) {
         const WireParameter *parameter = row ? wire_parameter_find(row, name) : NULL;
         if (!row || (parameter && is_never_recorded(parameter)))

@@ -23,6 +23,7 @@ static void get_parameter_min_max(const WireParameter *parameter, gint64 *min, g
     *max = parameter->max;
     if (*min || *max)
         return;
+
     switch (parameter->type) {
     case WIRE_TYPE_INTEGER:
         *min = G_MININT64;
@@ -93,6 +94,7 @@ char *wire_parameter_describe_valid_values(const WireParameter *parameter)
         return g_strdup_printf(
             "%s of %s", parameter->type == WIRE_TYPE_STRINGS ? "one or more" : "one", joined);
     }
+
     get_parameter_min_max(parameter, &min, &max);
     switch (parameter->type) {
     case WIRE_TYPE_INTEGER:
@@ -132,6 +134,7 @@ static gboolean is_valid_parameter_value(const WireParameter *parameter, const j
     if (accepts_decimals(parameter) && json_is_real(value))
         return json_real_value(value) == 0 || (json_real_value(value) >= FRACTION_MIN &&
                                                json_real_value(value) <= (double)max);
+
     switch (parameter->type) {
     case WIRE_TYPE_INTEGER:
     case WIRE_TYPE_BYTES:
@@ -266,6 +269,7 @@ gboolean wire_parameters_validate_values(const char *subject, const WireParamete
                                    "%s: parameter '%s' is only for %s", subject, key,
                                    parameter->when);
     }
+
     for (const WireParameter *p = parameters; p && p->name; p++) {
         if (p->required && !json_object_get(params, p->name) &&
             wire_parameter_condition_holds(p, params)) {
@@ -316,6 +320,7 @@ static char *normalize_address(const char *text)
     struct in_addr bits;
     if (!mask || inet_pton(AF_INET, mask + strspn(mask, "/ "), &bits) != 1)
         return g_ascii_strdown(text, -1);
+
     guint32 hosts = ~ntohl(bits.s_addr);
     if (hosts & (hosts + 1))
         return g_strdup(text);
@@ -329,6 +334,7 @@ static json_t *normalize_string_parameter(const WireParameter *parameter, const 
     SPLIT_EACH (choice, parameter->choices, "|")
         if (g_ascii_strcasecmp(choice, bare) == 0)
             return json_string(choice);
+
     g_autofree char *spelled = NULL;
     if (parameter->names == WIRE_NAMES_MAC)
         spelled = normalize_mac(bare);
@@ -379,12 +385,12 @@ static json_t *value_from_text(const WireParameter *parameter, const char *text,
     gint64 number;
     if (accepts_decimals(parameter) && g_regex_match_simple("^\\d*\\.\\d+$", bare, 0, 0))
         return json_real(g_ascii_strtod(bare, NULL));
+
     switch (parameter->type) {
     case WIRE_TYPE_INTEGER:
-        return g_ascii_string_to_signed(bare, 10, G_MININT64, G_MAXINT64, &number, NULL)
-                   ? json_integer(number)
-               : g_strcmp0(parameter->unit, "s") == 0 ? seconds_from_text(bare)
-                                                      : NULL;
+        if (g_ascii_string_to_signed(bare, 10, G_MININT64, G_MAXINT64, &number, NULL))
+            return json_integer(number);
+        return g_strcmp0(parameter->unit, "s") == 0 ? seconds_from_text(bare) : NULL;
     case WIRE_TYPE_BYTES:
         return size_from_text(parameter, bare);
     case WIRE_TYPE_BOOLEAN:
@@ -431,12 +437,14 @@ char *wire_parameter_to_text(const WireParameter *row, const json_t *value)
         number /= 1024;
         unit++;
     }
+
     if (unit)
         return g_strdup_printf("%" JSON_INTEGER_FORMAT "%c", number, units[unit]);
     if (json_is_integer(value))
         return g_strdup_printf("%" JSON_INTEGER_FORMAT "%s", number,
                                row->type == WIRE_TYPE_BYTES && number > 0 && number < MIB ? "B"
                                                                                           : "");
+
     char decimal[G_ASCII_DTOSTR_BUF_SIZE];
     if (json_is_real(value))
         return g_strdup(g_ascii_formatd(decimal, sizeof decimal, "%g", json_real_value(value)));
@@ -446,6 +454,7 @@ char *wire_parameter_to_text(const WireParameter *row, const json_t *value)
         return json_dumps(value, JSON_COMPACT); /* g_free() works: g_malloc() is malloc() */
     if (!json_is_array(value))
         return g_strdup(json_string_value(value));
+
     GString *text = g_string_new(NULL);
     JSON_EACH (word, value)
         g_string_append_printf(text, "%s%s", EACH_INDEX(word) ? "," : "",

@@ -23,6 +23,7 @@ char *recovery_describe_strategy(const RecoveryRow *row)
 {
     const char *verb = row->running ? "start on" : "move to",
                *node = row->node ? row->node : "?";
+
     if (recovery_guest_strategy_equals(row, "shared"))
         return g_strdup_printf("%s %s from shared storage", verb, node);
     if (recovery_guest_strategy_equals(row, "replica"))
@@ -43,6 +44,7 @@ char *recovery_describe_data_loss(const RecoveryRow *row)
         return g_strdup("loses nothing");
     if (!row->given.loss)
         return g_strdup("loss unknown");
+
     if (loss < 2 * MINUTE)
         return g_strdup_printf("loses %d s", MAX(loss, 1));
     if (loss < HOUR)

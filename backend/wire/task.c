@@ -67,9 +67,11 @@ gboolean task_id_is_valid(const char *id)
 {
     if (!id || strlen(id) > ID_MAX)
         return FALSE;
+
     g_autoptr(GDateTime) time = parse_timestamp(id);
     if (!time)
         return FALSE;
+
     const char *node = id + STAMP_LENGTH + 1;
     return *node && !node[strspn(node, NODE_CHARS)];
 }

@@ -76,6 +76,7 @@ static char *format_setting(const TaskTextFacts *facts, const WireParameter *row
     g_autofree char *value = format_param_or_result_value(facts, row->name);
     g_autofree char *label = task_text_lowercase_first(row->label ? row->label : row->name);
     g_strdelimit(label, "_", ' ');
+
     if (!value || row->names == WIRE_NAMES_FILE)
         return g_strdup_printf("%snew %s", g_str_has_suffix(label, "s") ? "" : "a ", label);
     if (g_str_equal(row->name, "unset"))
@@ -103,11 +104,13 @@ static void append_settings(GString *text, const TaskTextFacts *facts)
         if (row->required || row->names == WIRE_NAMES_DIGEST ||
             !json_object_get(facts->params, row->name))
             continue;
+
         g_autofree char *setting = format_setting(facts, row);
         GString *list =
             wire_strings_contain(get_result_pending_changes(facts), row->name) ? later : now;
         text_append_item(list, ", ", "%s", setting);
     }
+
     g_string_append(text, now->len || later->len ? now->str : "new settings");
     if (later->len)
         g_string_append_printf(text, "%s%s", now->len ? " now, and " : "", later->str);
@@ -121,6 +124,7 @@ static gboolean condition_holds(const char *condition, const TaskTextFacts *fact
 {
     if (!condition)
         return TRUE;
+
     g_auto(GStrv) halves = g_strsplit(condition, "=", 2);
     g_autofree char *value = format_param_or_result_value(facts, halves[0]);
     if (halves[1])
@@ -146,11 +150,13 @@ static gboolean append_placeholder_value(GString *text, const char *field,
         append_settings(text, facts);
         return TRUE;
     }
+
     g_auto(GStrv) halves = g_strsplit(field, "|", 2);
     g_autofree char *value = *field == '@' ? format_object_name(facts)
                                            : format_param_or_result_value(facts, halves[0]);
     const char *fallback = halves[1] ? halves[1] : *field == '@' ? "a guest" : "";
     const char *shown = value && *value ? value : fallback;
+
     g_string_append(text, shown);
     return *shown != '\0';
 }
@@ -160,6 +166,7 @@ static GString *expand_template(const char *pattern, const TaskTextFacts *facts)
     GString *text = g_string_new(NULL);
     gsize optional = 0; /* offset in `text` where the optional [...] part begins */
     gboolean known = TRUE;
+
     for (const char *at = pattern; *at; at++) {
         if (*at == '[') {
             optional = text->len;
@@ -195,6 +202,7 @@ char *task_text_format_outcome(const TaskTextFacts *facts)
         g_autofree char *title = task_text_format_title(facts);
         return g_strconcat(title, ": succeeded", NULL);
     }
+
     GString *text = expand_template(phrase->outcome, facts);
     if (get_result_pending_changes(facts).count && !strstr(phrase->outcome, "{*}"))
         g_string_append(text, "; in effect from its next start");
@@ -226,6 +234,7 @@ char *task_text_to_gerund(const char *title)
 {
     static const char *const doubling[] = {"Cancel", "Log", "Plan", "Put",  "Reset",
                                            "Run",    "Set", "Shut", "Stop", NULL};
+
     size_t length = strcspn(title, " ");
     g_autofree char *verb = g_strndup(title, length);
     if (g_strv_contains(doubling, verb))
@@ -262,6 +271,7 @@ char *task_text_find_template_error(const char *method)
     for (const TaskTextTemplate *phrase = phrases; phrase->method; phrase++) {
         if (!g_str_equal(phrase->method, method))
             continue;
+
         g_autofree char *key = find_unknown_key(phrase);
         if (key)
             return g_strdup_printf("the title of %s names %s, which is not a parameter", method,

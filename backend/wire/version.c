@@ -12,10 +12,14 @@ gboolean wire_version_is_older(const char *version)
 
 void wire_version_add_upgrade_hint(GError *error, const char *node, const char *version)
 {
-    WireErrorCode code = error ? wire_error_code(error) : WIRE_ERROR_FAILED;
+    if (!error)
+        return;
+
+    const WireErrorCode code = wire_error_code(error);
     if ((code != WIRE_ERROR_METHOD && code != WIRE_ERROR_PARAMS) ||
         !wire_version_is_older(version))
         return;
+
     g_autofree char *message = error->message;
     error->message =
         g_strdup_printf("%s (%s runs Gantry %s; upgrade it to use the features of %s)", message,

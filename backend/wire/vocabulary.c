@@ -160,12 +160,14 @@ const char *guest_action_refusal(GuestKind kind, GuestState state, GuestAction a
         [GUEST_STATE_CRASHED] = "has crashed",
         [GUEST_STATE_TEMPLATE] = "is a template: clone it, or see guest template --off",
     };
+
     if ((unsigned)action >= GUEST_ACTION_COUNT || (unsigned)state >= GUEST_STATE_COUNT)
         return "is not known here";
     if (kind == GUEST_KIND_CT && !actions[action].containers)
         return "is a container, only VMs can do that";
     if (actions[action].states & (1u << state))
         return NULL;
+
     if (action == GUEST_ACTION_RESUME)
         return "is not paused";
     if (action == GUEST_ACTION_DISCARD)
@@ -177,10 +179,12 @@ bool guest_id_parse(const char *text, GuestKind *kind, int *number)
 {
     if (!text || !(g_str_has_prefix(text, "vm/") || g_str_has_prefix(text, "ct/")))
         return false;
+
     guint64 value;
     if (!g_ascii_string_to_unsigned(text + 3, 10, GUEST_NUMBER_MIN, GUEST_NUMBER_MAX, &value,
                                     NULL))
         return false;
+
     *kind = g_str_has_prefix(text, "vm/") ? GUEST_KIND_VM : GUEST_KIND_CT;
     *number = (int)value;
     return true;

@@ -15,7 +15,7 @@
         .label = "OS type", .when = "type=vm", .initial = "l26",                               \
         .help = "the guest's OS, l26 for Linux; a new VM gets hardware to suit it")
 #define NIC                                                                                    \
-    ROW("nic", WIRE_TYPE_STRING, true, 4, 5, .page = "Network", .label = "Card",               \
+    ROW("nic", WIRE_TYPE_STRING, true, 4, 5, .page = "Network", .label = "NIC",                \
         .names = WIRE_NAMES_NIC, .help = "the NIC: net0, net1")
 #define NO_FIREWALL                                                                            \
     ROW("no_firewall", WIRE_TYPE_BOOLEAN, false, .label = "No firewall", .since = "0.2.0",     \

@@ -81,6 +81,7 @@ static void generate_result_struct(GString *header, const char *noun, const char
 {
     g_autofree char *name = g_strdelimit(g_strconcat(noun, suffix, NULL), ".", '_');
     g_autofree char *macro = g_ascii_strup(name, -1);
+
     g_string_append_printf(header, "\n#define %s(X)", macro);
     for (const WireField *field = fields; field && field->name; field++)
         generate_c_struct_field(header, field->name,
@@ -92,6 +93,7 @@ static void generate_result_struct(GString *header, const char *noun, const char
             generate_c_struct_field(header, list->key, "json");
     for (; member && member->name; member++)
         generate_c_struct_field(header, member->name, member->type);
+
     generate_c_struct_declaration(g_string_append_c(header, '\n'), name, macro);
 }
 
@@ -100,6 +102,7 @@ static void generate_rpc_result_structs(GString *header)
     for (ObjectKind kind = 0; kind < OBJECT_LOST_GUEST; kind++)
         generate_result_struct(header, object_kind_name(kind), "_item", NULL, NULL,
                                object_kind_fields(kind));
+
     for (const WireMethod *method = wire_method_get_all(); method->name; method++) {
         if (method->fields || method->lists)
             generate_result_struct(header, method->name, "_result", method->fields,
@@ -118,6 +121,7 @@ static gboolean write_header(const char *path, GError **error)
     g_autoptr(GString) header = g_string_new("/* Made from backend/wire/methods/. */\n"
                                              "#pragma once\n\n"
                                              "#include \"backend/wire/struct.h\"\n");
+
     for (const WireMethod *method = wire_method_get_all(); method->name; method++)
         if (strcspn(method->name, ".") == length && strncmp(method->name, file, length) == 0 &&
             method->parameters && method->parameters->name)
@@ -130,6 +134,7 @@ static gboolean write_header(const char *path, GError **error)
         generate_params_x_macro(header, "SPEC_NIC_FIELDS", wire_spec_nic);
         generate_params_x_macro(header, "SPEC_DEVICE_FIELDS", wire_spec_device);
     }
+
     if (g_file_get_contents(path, &before, NULL, NULL) && g_str_equal(before, header->str))
         return TRUE;
     return g_file_set_contents(path, header->str, -1, error);

@@ -30,11 +30,13 @@ ImageKind image_name_kind(const char *name, size_t *stem)
     stem = stem ? stem : &unused;
     for (size_t i = 0; i < G_N_ELEMENTS(compressors) && inner == whole; i++)
         inner = length_without_suffix(name, whole, compressors[i]);
+
     for (size_t i = 0; i < G_N_ELEMENTS(endings); i++) {
         *stem = length_without_suffix(name, inner, endings[i].ending);
         if (*stem < inner && (endings[i].packs || inner == whole))
             return endings[i].kind;
     }
+
     *stem = whole;
     return IMAGE_UNKNOWN;
 }
@@ -47,6 +49,7 @@ char *image_name_sanitize(const char *name, const char *file)
                                                                  : "";
     g_autofree char *valid = g_utf8_make_valid(name, (gssize)stem);
     g_autofree char *ascii = g_str_to_ascii(valid, "C"), *lower = g_ascii_strdown(ending, -1);
+
     GString *clean = g_string_new(NULL);
     gboolean gap = FALSE;
     for (const char *at = ascii; *at; at++) {

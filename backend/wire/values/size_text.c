@@ -25,6 +25,7 @@ static const Scale *find_scale(const WireParameter *row)
         {.syntax = WIRE_SYNTAX_DISK_GIB, .unit = "GiB", .from = 16 * MIB, .below = 4 * TIB},
         {.syntax = WIRE_SYNTAX_RATE_BYTES, .from = MIB / 2, .below = G_MAXUINT64},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(scales); i++)
         if (scales[i].syntax == row->syntax)
             return &scales[i];

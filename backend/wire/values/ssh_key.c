@@ -116,8 +116,11 @@ static gboolean key_line_parse(const char *line, KeyLine *out)
 static gboolean key_blob_has_type(const guchar *key, gsize length, const char *type)
 {
     gsize size = strlen(type);
-    return length > 4 + size && key[0] == 0 && key[1] == 0 && key[2] == 0 && key[3] == size &&
-           memcmp(key + 4, type, size) == 0;
+    if (length <= 4 + size)
+        return FALSE;
+
+    const gboolean size_matches = key[0] == 0 && key[1] == 0 && key[2] == 0 && key[3] == size;
+    return size_matches && memcmp(key + 4, type, size) == 0;
 }
 
 /* Returns the SHA-256 fingerprint in base64, without padding. */
@@ -128,6 +131,7 @@ static char *key_fingerprint(const guchar *key, gsize length)
     g_autoptr(GChecksum) sum = g_checksum_new(G_CHECKSUM_SHA256);
     g_checksum_update(sum, key, (gssize)length);
     g_checksum_get_digest(sum, digest, &size);
+
     g_autofree char *text = g_base64_encode(digest, size);
     text[strcspn(text, "=")] = '\0';
     return g_strconcat("SHA256:", text, NULL);
@@ -238,6 +242,7 @@ static gboolean convert_rfc4716_key(const GMatchInfo *match, GString *text, gpoi
     gsize size = 0;
     g_autofree guchar *key = g_base64_decode(body, &size);
     g_autofree char *line = g_base64_encode(key, size);
+
     if (size > 4 && size > 4u + key[3])
         g_string_append_printf(text, "%.*s %s", key[3], (const char *)key + 4, line);
     return FALSE;

@@ -54,6 +54,7 @@ int volume_name_owner_vmid(const char *volume, GuestKind *kind)
     int number = volume_name_get_vmid_from_dir(volume);
     if (number && g_regex_match(compile_once(&no_disk, "(?i)" NO_DISK), name, 0, NULL))
         number = 0;
+
     if (kind)
         *kind = !number && g_str_has_prefix(name, "ct-") ? GUEST_KIND_CT : GUEST_KIND_VM;
     return number ? number : regex_capture_number(&numbered, "^(?:vm|ct)-" NUMBER "-", name);
@@ -67,6 +68,7 @@ static char *normalize_volume_basename(const char *volume)
     static const struct {
         const char *theirs, *ours;
     } stems[] = {{"base-", "vm-"}, {"subvol-", "ct-"}, {"basevol-", "ct-"}};
+
     const char *name = volume_basename(volume);
     size_t end = strlen(name) - (g_str_has_suffix(name, ".subvol") ? strlen(".subvol") : 0);
     for (size_t i = 0; i < G_N_ELEMENTS(stems); i++) {
@@ -92,6 +94,7 @@ static gboolean name_matches_volume(const char *given, const char *volume)
 {
     if (g_str_equal(given, volume))
         return TRUE;
+
     int wanted = volume_name_get_vmid_from_dir(given),
         folder = volume_name_get_vmid_from_dir(volume);
     /* The given name images/101/a.qcow2 also refers to the volume 101/a.qcow2, whose directory
@@ -99,6 +102,7 @@ static gboolean name_matches_volume(const char *given, const char *volume)
     if (wanted && g_str_has_prefix(given, "images/") &&
         g_str_equal(given + strlen("images/"), volume))
         return TRUE;
+
     /* Proxmox's base-101-disk-0 matches the volume vm-101-disk-0, but not the other way
      * round. */
     g_autofree char *native = normalize_volume_basename(given);
@@ -107,10 +111,14 @@ static gboolean name_matches_volume(const char *given, const char *volume)
                                 : normalize_volume_basename(volume);
     /* Ignore the extension .raw: on btrfs a volume is a directory without one, where Proxmox VE
      * has a file. */
-    if ((!g_str_equal(native, real) && !is_image_name_with_stem(real, native) &&
-         !(is_image_name_with_stem(native, real) && g_str_has_suffix(native, ".raw"))) ||
-        !is_in_guest_disk_directory(given) || !is_in_guest_disk_directory(volume))
+    const gboolean same_name =
+        g_str_equal(native, real) || is_image_name_with_stem(real, native) ||
+        (is_image_name_with_stem(native, real) && g_str_has_suffix(native, ".raw"));
+    if (!same_name)
         return FALSE;
+    if (!is_in_guest_disk_directory(given) || !is_in_guest_disk_directory(volume))
+        return FALSE;
+
     int owner = volume_name_owner_vmid(native, NULL);
     if (folder)
         return folder == (wanted ? wanted : owner);
@@ -138,6 +146,7 @@ const char *volume_name_find_unique_match(const char *given, const GPtrArray *na
         if (name_matches_volume(given, name))
             *(found ? &other : &found) = name;
     }
+
     if (other)
         return wire_fail_field_null(error, WIRE_ERROR_AMBIGUOUS, "volume",
                                     "the name fits both %s and %s: give one of these", found,
@@ -154,6 +163,7 @@ char *volume_name_suggest_storages(const char *storage, const GPtrArray *existin
         g_string_append_printf(text, "%s%s", i ? ", " : "", (const char *)existing->pdata[i]);
     if (existing->len > STORAGES_NAMED)
         g_string_append_printf(text, " and %u more", existing->len - STORAGES_NAMED);
+
     if (text_is_any(storage, "local-lvm", "local-zfs", "local-btrfs"))
         g_string_append_printf(text,
                                "; 'pvesm add dir %s --path /srv/%s --content images,rootdir' "
