@@ -34,6 +34,7 @@ static TaskState update_task_watch_from_reply(TaskWatch *watch, json_t *task, GE
         g_error_free(failure);
         return watch->state;
     }
+
     task_watch_clear(watch);
     watch->task = task;
     watch->state = task_state_of(task);
@@ -41,10 +42,12 @@ static TaskState update_task_watch_from_reply(TaskWatch *watch, json_t *task, GE
         g_propagate_error(error, failure);
         return watch->state;
     }
+
     const json_t *result = json_object_get(task, "result");
     watch->result = json_is_object(result) ? result : NULL;
     watch->percent = wire_get_number(task, "progress", 0);
     watch->silent_since = 0;
+
     /* Pass on the task's WIRE_ERROR_NOT_ALLOWED, so that a safety check inside a task fails
      * with the same error code as one in the agent. */
     gboolean refused =
@@ -69,6 +72,7 @@ gboolean task_await(TaskWatch *watch, guint seconds, const Job *job, GError **er
 {
     const TaskWaitParams params = {.task = watch->id, .timeout = WAIT_SECONDS};
     gint64 deadline = g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC;
+
     for (gint64 pause = 0; wait_sleep_cancellable(job, pause, error);) {
         GError *failure = NULL;
         json_t *task =
@@ -80,6 +84,7 @@ gboolean task_await(TaskWatch *watch, guint seconds, const Job *job, GError **er
                        update_task_watch_from_reply(watch, task, failure, error))) {
             return watch->state == TASK_DONE;
         }
+
         if (seconds && g_get_monotonic_time() >= deadline)
             return wire_fail(error, WIRE_ERROR_TIMEOUT,
                              "task %s did not end within %u seconds: %s", watch->id, seconds,
@@ -87,6 +92,7 @@ gboolean task_await(TaskWatch *watch, guint seconds, const Job *job, GError **er
                                                  : "it still runs");
         pause = watch->silent_since ? WAIT_SECONDS * G_TIME_SPAN_SECOND : 0;
     }
+
     if (watch->owned)
         task_cancel(watch);
     return FALSE;

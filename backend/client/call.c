@@ -23,12 +23,14 @@ json_t *agent_call(int socket, gint64 id, const char *method, json_t *params, GE
 {
     /* An agent that disconnects at once has sent the reason, so read even if sending fails. */
     (void)io_send_line(socket, wire_message_format_request(id, method, params));
+
     for (;;) {
         g_autofree char *line = io_read_line(socket, WIRE_MESSAGE_MAX);
         if (!line)
             return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE, "gantryd %s",
                                   errno == EAGAIN ? "did not answer in time"
                                                   : "hung up without an answer");
+
         g_autoptr(WireMessage) message = wire_message_parse(line, strlen(line), error);
         if (!message)
             return NULL;
