@@ -15,6 +15,7 @@ static void append_kind(GString *text, const ConfEntry *entry)
         g_string_append_printf(text, ", at most %" G_GINT64_FORMAT " bytes", entry->max);
     if (entry->type == CONF_LIST && entry->max)
         g_string_append_printf(text, " of at most %" G_GINT64_FORMAT, entry->max);
+
     if (entry->item && !entry->item->members) {
         g_string_append_printf(text, "; each: %s, ", entry->item->help);
         append_kind(text, entry->item);

@@ -34,15 +34,18 @@ static void print_parameters(const Command *command)
     const WireParameter *parameters = command->parameters;
     if (!parameters->name || (command->at_node && !parameters[1].name))
         return;
+
     puts(".Bl -tag -width Ds -compact");
     for (const WireParameter *p = parameters; p->name; p++) {
         gboolean positional = arguments_is_positional(p);
         if (!positional && command->at_node && g_str_equal(p->name, "node"))
             continue; /* said once, above the commands */
+
         g_autofree char *name = positional ? g_ascii_strup(p->name, -1) : dashed(p->name);
         g_autofree char *value = help_format_value_placeholder(p),
                         *explanation = help_for_parameter(command, p);
         g_autofree char *text = g_strconcat(explanation, ".", NULL);
+
         if (positional)
             printf(".It Ar %s\n", name);
         else if (arguments_get_short_option(p))
@@ -64,6 +67,7 @@ static void print_commands(void)
             printf("%s.Ss %s\n.Bl -tag -width Ds\n", *noun ? ".El\n" : "", command->noun);
             noun = command->noun;
         }
+
         const WireMethod *method = command_find_rpc_method(command);
         const char *role = method ? wire_role_name(method->role) : NULL;
         g_autofree char *text = g_strconcat(command->help, role ? " (" : "", role ? role : "",
@@ -71,6 +75,7 @@ static void print_commands(void)
         print_synopsis(command);
         page_print_text(text);
         print_parameters(command);
+
         g_auto(GStrv) examples = help_examples(command);
         for (char **example = examples; *example; example++) {
             g_autofree char *line = g_strconcat("gantry ", *example, NULL);
@@ -135,6 +140,7 @@ static void print_menu(void)
                  {"storages", ON_STORAGE},
                  {"networks", ON_LINK},
                  {"tasks", ON_TASK}};
+
     for (size_t i = 0; i < G_N_ELEMENTS(menus); i++) {
         printf("%sFor %s:\n", i ? ".Pp\n" : "", menus[i].title);
         print_menu_of(menus[i].where);

@@ -58,6 +58,7 @@ int page_main(int argc, char **argv, const PageTable *tables)
         fprintf(stderr, "usage: %s TEMPLATE\n", argv[0]);
         return 2;
     }
+
     while (fgets(line, sizeof line, template))
         print_line(line, tables);
     (void)fclose(template);

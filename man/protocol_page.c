@@ -11,6 +11,7 @@ static void print_parameters(const WireParameter *parameters)
 {
     if (!parameters || !parameters->name)
         return;
+
     puts(".Bl -tag -width timeout -compact");
     for (const WireParameter *p = parameters; p->name; p++) {
         g_autofree char *type = wire_parameter_describe_valid_values(p);
@@ -25,6 +26,7 @@ static void print_fields(const WireField *fields)
 {
     static const char *const units[AS_USE + 1] = {
         [AS_BYTES] = ", bytes", [AS_WHEN] = ", s since 1970", [AS_SECONDS] = ", s"};
+
     puts("includes:\n.Bl -tag -width description -compact");
     for (const WireField *field = fields; field->name; field++) {
         printf(".It Va %s No (%s%s)\n", field->name, wire_struct_member_type_name(field->type),
@@ -70,6 +72,7 @@ static void print_specs(void)
                  {"Each of disks", wire_spec_disk},
                  {"Each of nics", wire_spec_nic},
                  {"Each of devices", wire_spec_device}};
+
     for (size_t i = 0; i < G_N_ELEMENTS(parts); i++) {
         printf(".Ss %s\n", parts[i].title);
         print_parameters(parts[i].rows);

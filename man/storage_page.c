@@ -33,6 +33,7 @@ static void print_matrix(void)
     g_autoptr(json_t) table = storage_drivers_list_capabilities();
     size_t index;
     const json_t *row;
+
     puts(".Bl -tag -width Ds");
     json_array_foreach(table, index, row)
     {
