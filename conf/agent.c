@@ -175,6 +175,7 @@ static gboolean read_storages(AgentConfig *config, const ConfNode *list, GError 
                                 i, name, j);
                 return FALSE;
             }
+
         config->storages[i].name = g_strdup(name);
         config->storages[i].path = g_strdup(conf_string(node, "path"));
         config->storage_count = i + 1;
@@ -189,6 +190,7 @@ static gboolean read_sessions(AgentConfig *config, const ConfNode *node, GError 
     config->session_changes = (guint)conf_integer(node, "changes");
     config->session_changes_at_once = (guint)conf_integer(node, "changes_at_once");
     config->session_max_per_user = (guint)per_user->number;
+
     if (config->session_max_per_user <= config->session_max)
         return TRUE;
     if (per_user->given) {
@@ -214,6 +216,7 @@ static AgentConfig *build(ConfNode *root, GError **error)
 {
     if (!conf_schema_apply(root, entries, error))
         return NULL;
+
     AgentConfig *config = g_new0(AgentConfig, 1);
     config->warnings = g_ptr_array_new_with_free_func(g_free);
     const char *node = conf_string(root, "node");
@@ -222,6 +225,7 @@ static AgentConfig *build(ConfNode *root, GError **error)
     config->state = g_strdup(conf_string(root, "state"));
     config->group = g_strdup(conf_string(root, "group"));
     read_roles(config, conf_member(root, "roles"));
+
     config->libvirt_uri = g_strdup(conf_string(conf_member(root, "libvirt"), "uri"));
     config->lxc_paths = conf_strings(conf_member(root, "lxc"), "paths");
     config->ha_lease = (guint)conf_integer(conf_member(root, "ha"), "lease");
@@ -233,6 +237,7 @@ static AgentConfig *build(ConfNode *root, GError **error)
     config->api_start = conf_strings(conf_member(root, "api"), "start");
     config->api_stop = conf_strings(conf_member(root, "api"), "stop");
     config->cluster_port = (guint)conf_integer(conf_member(root, "cluster"), "port");
+
     const ConfNode *tasks = conf_member(root, "tasks");
     config->task_parallel = (guint)conf_integer(tasks, "parallel");
     config->task_bulk = (guint)conf_integer(tasks, "bulk");
@@ -242,6 +247,7 @@ static AgentConfig *build(ConfNode *root, GError **error)
     config->task_patient = (guint)conf_integer(tasks, "patient");
     config->task_keep_days = (guint)conf_integer(tasks, "keep_days");
     config->log_level = (ConfLogLevel)conf_choice(conf_member(root, "log"), "level");
+
     if (read_storages(config, conf_member(root, "storages"), error) &&
         read_sessions(config, conf_member(root, "sessions"), error))
         return config;
@@ -252,7 +258,9 @@ static AgentConfig *build(ConfNode *root, GError **error)
 AgentConfig *conf_agent_parse(const char *name, const char *text, size_t length, GError **error)
 {
     g_autoptr(ConfNode) root = conf_yaml_parse(name, text, length, error);
-    return root ? build(root, error) : NULL;
+    if (!root)
+        return NULL;
+    return build(root, error);
 }
 
 AgentConfig *conf_agent_load(const char *path, GError **error)
@@ -267,6 +275,7 @@ AgentConfig *conf_agent_load(const char *path, GError **error)
             g_ptr_array_extend_and_steal(config->warnings, g_steal_pointer(&warnings));
         return config;
     }
+
     if (!path && wire_error_code(problem) == WIRE_ERROR_NOT_FOUND)
         return conf_agent_parse(CONF_AGENT_PATH, "", 0, error);
     return wire_pass_null(error, &problem);
@@ -276,6 +285,7 @@ void conf_agent_free(AgentConfig *config)
 {
     if (!config)
         return;
+
     g_free(config->node);
     g_free(config->socket);
     g_free(config->state);

@@ -124,6 +124,7 @@ char **conf_command_expand(const ConsoleCommand *command, const char *id, const 
     const char *const values[] = {id, name, node};
     guint count = g_strv_length(command->command);
     g_auto(GStrv) words = g_new0(char *, count + 1);
+
     for (guint i = 0; i < count; i++) {
         g_autoptr(GString) word = g_string_new(NULL);
         for (const char *at = command->command[i]; *at;) {
@@ -135,6 +136,7 @@ char **conf_command_expand(const ConsoleCommand *command, const char *id, const 
             g_string_append(word, values[which]);
             at += strlen(placeholders[which]);
         }
+
         words[i] = g_string_free(g_steal_pointer(&word), FALSE);
         if (*command->command[i] != '-' && !wire_text_check_not_option(words[i], error))
             return NULL;
@@ -178,10 +180,16 @@ static gboolean handle_unknown_name(const ConfNode *parent, guint *index, const 
 {
     const ConfNode *node = conf_item(parent, *index);
     GError *why = NULL;
-    (void)(node->key ? refuse_key : refuse)(node, path, what, warnings ? &why : error);
-    if (warnings)
-        conf_drop_with_warning((ConfNode *)(gintptr)parent, (*index)--, why, warnings);
-    return warnings != NULL;
+    GError **reason = warnings ? &why : error;
+    if (node->key)
+        (void)refuse_key(node, path, what, reason);
+    else
+        (void)refuse(node, path, what, reason);
+    if (!warnings)
+        return FALSE;
+
+    conf_drop_with_warning((ConfNode *)(gintptr)parent, (*index)--, why, warnings);
+    return TRUE;
 }
 
 static gboolean check_styles(const ConfNode *table, const ConsoleNames *names,
@@ -209,6 +217,7 @@ static gboolean check_keys(const ConfNode *table, const ConsoleNames *names,
                 return FALSE;
             continue;
         }
+
         for (guint j = 0; names->key && j < conf_length(node); j++)
             if (!names->key(conf_item(node, j)->text))
                 return refuse(conf_item(node, j), "keys", "a key, such as Ctrl-P, F5 or g",
@@ -228,6 +237,7 @@ static gboolean check_columns(const ConfNode *table, const ConsoleNames *names,
                 return FALSE;
             continue;
         }
+
         for (guint j = 0; names->column && j < conf_length(node); j++)
             if (!names->column(node->key, conf_item(node, j)->text) &&
                 !handle_unknown_name(node, &j, "columns", "a column of this view", warnings,
@@ -245,9 +255,12 @@ static gboolean check_appearance(const ConfNode *root, const ConsoleNames *names
     const ConfNode *skin = conf_member(root, "skin");
     if (names->skin && !names->skin(skin->text))
         return refuse(skin, "skin", "a built-in skin", error);
-    return check_styles(conf_member(root, "styles"), names, warnings, error) &&
-           check_keys(conf_member(root, "keys"), names, warnings, error) &&
-           check_columns(conf_member(root, "columns"), names, warnings, error);
+
+    if (!check_styles(conf_member(root, "styles"), names, warnings, error))
+        return FALSE;
+    if (!check_keys(conf_member(root, "keys"), names, warnings, error))
+        return FALSE;
+    return check_columns(conf_member(root, "columns"), names, warnings, error);
 }
 
 static gboolean check_command_keys(const ConfNode *root, const ConsoleNames *names,
@@ -294,9 +307,11 @@ static ConsoleConfig *build(ConfNode *root, const ConsoleNames *names, GPtrArray
         conf_schema_prune(root, entries, warnings);
     if (!conf_schema_apply(root, entries, error))
         return NULL;
-    if (names && (!check_appearance(root, names, warnings, error) ||
-                  !check_command_keys(root, names, error)))
+    if (names && !check_appearance(root, names, warnings, error))
         return NULL;
+    if (names && !check_command_keys(root, names, error))
+        return NULL;
+
     ConsoleConfig *config = g_new0(ConsoleConfig, 1);
     config->colours = (ConsoleColours)conf_choice(root, "colours");
     config->ascii = conf_boolean(root, "ascii");
@@ -329,11 +344,14 @@ ConsoleConfig *conf_shared_parse(const char *name, const char *text, size_t leng
     g_autoptr(ConfNode) root = conf_yaml_parse(name, text, length, error);
     if (!root || !check_is_shared(root, error))
         return NULL;
+
     if (warnings)
         conf_schema_prune(root, shared_entries, warnings);
-    if (!conf_schema_apply(root, shared_entries, error) ||
-        (names && !check_appearance(root, names, warnings, error)))
+    if (!conf_schema_apply(root, shared_entries, error))
         return NULL;
+    if (names && !check_appearance(root, names, warnings, error))
+        return NULL;
+
     ConsoleConfig *config = g_new0(ConsoleConfig, 1);
     config->commands = g_new0(ConsoleCommand, 1);
     read_appearance(config, root);
@@ -344,7 +362,9 @@ ConsoleConfig *conf_console_parse(const char *name, const char *text, size_t len
                                   const ConsoleNames *names, GError **error)
 {
     g_autoptr(ConfNode) root = conf_yaml_parse(name, text, length, error);
-    return root ? build(root, names, NULL, error) : NULL;
+    if (!root)
+        return NULL;
+    return build(root, names, NULL, error);
 }
 
 /* Loads the file. Returns an empty mapping if the user's default file does not exist. */
@@ -364,7 +384,9 @@ ConsoleConfig *conf_console_load(const char *path, const ConsoleNames *names,
                                  GPtrArray *warnings, GError **error)
 {
     g_autoptr(ConfNode) root = load(path, "config.yaml", error);
-    return root ? build(root, names, warnings, error) : NULL;
+    if (!root)
+        return NULL;
+    return build(root, names, warnings, error);
 }
 
 static void free_words(ConsoleWords *all)
@@ -380,6 +402,7 @@ void conf_console_free(ConsoleConfig *config)
 {
     if (!config)
         return;
+
     g_free(config->skin);
     free_words(config->styles);
     free_words(config->keys);
@@ -408,6 +431,7 @@ static gboolean check_via(const ConfNode *cluster, guint index, GError **error)
     for (guint i = 0; i < conf_length(via); i++) {
         const ConfNode *one = conf_item(via, i);
         int node = find_node(nodes, one->key), through = find_node(nodes, one->text);
+
         if (node < 0) {
             conf_node_key_error(one, error, "clusters[%u].via: \"%s\" is not one of its nodes",
                                 index, one->key);
@@ -445,9 +469,11 @@ static ConsoleCluster *build_clusters(ConfNode *root, GError **error)
 {
     if (!conf_schema_apply(root, clusters_entries, error))
         return NULL;
+
     const ConfNode *list = conf_member(root, "clusters");
     if (!check_clusters(list, error))
         return NULL;
+
     ConsoleCluster *clusters = g_new0(ConsoleCluster, conf_length(list) + 1);
     for (guint i = 0; i < conf_length(list); i++) {
         clusters[i].name = g_strdup(conf_string(conf_item(list, i), "name"));
@@ -461,15 +487,20 @@ ConsoleCluster *conf_clusters_parse(const char *name, const char *text, size_t l
                                     GError **error)
 {
     g_autoptr(ConfNode) root = conf_yaml_parse(name, text, length, error);
-    return root ? build_clusters(root, error) : NULL;
+    if (!root)
+        return NULL;
+    return build_clusters(root, error);
 }
 
 ConsoleCluster *conf_clusters_load(const char *path, GPtrArray *warnings, GError **error)
 {
     g_autoptr(ConfNode) root = load(path, "clusters.yaml", error);
-    if (root && warnings)
+    if (!root)
+        return NULL;
+
+    if (warnings)
         conf_schema_prune(root, clusters_entries, warnings);
-    return root ? build_clusters(root, error) : NULL;
+    return build_clusters(root, error);
 }
 
 void conf_clusters_free(ConsoleCluster *clusters)

@@ -120,6 +120,7 @@ static void fail_parser(Reader *reader)
         fail_at(reader, &mark, "expected text in UTF-8 without control characters");
         return;
     }
+
     const char *problem = parser->problem ? parser->problem : "not YAML";
     const char *advice = explain_invisible_character(reader);
     if (parser->context)
@@ -161,6 +162,7 @@ static gboolean check_plain_yaml(Reader *reader, const yaml_event_t *event)
     default:
         break;
     }
+
     if (anchor)
         fail_at(reader, &event->start_mark, "anchors (&%s) are not supported", anchor);
     else if (tag)
@@ -192,6 +194,7 @@ static gboolean read_sequence(Reader *reader, ConfNode *node, guint depth)
             return FALSE;
         if (event.type == YAML_SEQUENCE_END_EVENT)
             return TRUE;
+
         ConfNode *child = read_node(reader, &event, node->file, depth + 1);
         if (!child)
             return FALSE;
@@ -209,6 +212,7 @@ static gboolean read_member(Reader *reader, ConfNode *node, const yaml_event_t *
         fail_at(reader, &key_event->start_mark, "expected a key that is a word");
         return FALSE;
     }
+
     g_autofree char *key = scalar_text(reader, key_event);
     if (!key)
         return FALSE;
@@ -218,12 +222,14 @@ static gboolean read_member(Reader *reader, ConfNode *node, const yaml_event_t *
                 key, before->key_line);
         return FALSE;
     }
+
     g_auto(yaml_event_t) event = {0};
     if (!next_event(reader, &event))
         return FALSE;
     ConfNode *child = read_node(reader, &event, node->file, depth + 1);
     if (!child)
         return FALSE;
+
     child->key = g_steal_pointer(&key);
     child->key_line = (guint)key_event->start_mark.line + 1;
     child->key_column = (guint)key_event->start_mark.column + 1;
@@ -260,12 +266,14 @@ static ConfNode *read_node(Reader *reader, const yaml_event_t *event, const char
         fail_at(reader, &event->start_mark, "more than %u values", CONF_NODES_MAX);
         return NULL;
     }
+
     ConfNodeKind kind = event->type == YAML_SCALAR_EVENT           ? CONF_NODE_SCALAR
                         : event->type == YAML_SEQUENCE_START_EVENT ? CONF_NODE_SEQUENCE
                                                                    : CONF_NODE_MAPPING;
     ConfNode *node = node_at(kind, file, (guint)event->start_mark.line + 1,
                              (guint)event->start_mark.column + 1);
     node->given = TRUE;
+
     gboolean read = FALSE;
     switch (kind) {
     case CONF_NODE_SCALAR:
@@ -280,6 +288,7 @@ static ConfNode *read_node(Reader *reader, const yaml_event_t *event, const char
         read = read_mapping(reader, node, depth);
         break;
     }
+
     if (read)
         return node;
     conf_node_free(node);
@@ -294,6 +303,7 @@ static ConfNode *read_stream(Reader *reader)
         g_auto(yaml_event_t) event = {0};
         if (!next_event(reader, &event))
             return NULL;
+
         switch (event.type) {
         case YAML_STREAM_END_EVENT:
             return root ? g_steal_pointer(&root)
@@ -327,6 +337,7 @@ ConfNode *conf_yaml_parse(const char *name, const char *text, size_t length, GEr
     if (length > CONF_SIZE_MAX)
         return wire_fail_null(error, WIRE_ERROR_CONFIG, "%s: larger than %u bytes", name,
                               CONF_SIZE_MAX);
+
     /* Interned, because every node of the tree points to it, and a program reads only a handful
      * of files. */
     Reader reader = {
@@ -335,6 +346,7 @@ ConfNode *conf_yaml_parse(const char *name, const char *text, size_t length, GEr
         g_error("out of memory");
     yaml_parser_set_encoding(&reader.parser, YAML_UTF8_ENCODING);
     yaml_parser_set_input_string(&reader.parser, (const unsigned char *)text, length);
+
     ConfNode *root = read_stream(&reader);
     yaml_parser_delete(&reader.parser);
     return root;
@@ -348,6 +360,7 @@ static GString *read_file(const char *path, GError **error)
         return wire_fail_errno_null(error,
                                     errno == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_CONFIG,
                                     "%s: can't be opened", path);
+
     struct stat status;
     GString *text = NULL;
     if (fstat(descriptor, &status) == 0 && !S_ISREG(status.st_mode))
@@ -363,5 +376,7 @@ static GString *read_file(const char *path, GError **error)
 ConfNode *conf_yaml_load(const char *path, GError **error)
 {
     g_autoptr(GString) text = read_file(path, error);
-    return text ? conf_yaml_parse(path, text->str, text->len, error) : NULL;
+    if (!text)
+        return NULL;
+    return conf_yaml_parse(path, text->str, text->len, error);
 }
