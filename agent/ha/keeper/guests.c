@@ -11,6 +11,7 @@
 #include "backend/base/io.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
@@ -58,10 +59,25 @@ static gboolean should_kill_guest(const ProcessSearch *search, const KeeperGuest
     return search->kills_all || guest->is_stray;
 }
 
+/* Whether this errno leaves open what a file or directory holds. One that has vanished holds
+ * nothing; the files of a cgroup fail with ENODEV while it is removed. */
+static gboolean is_unreadable(int problem)
+{
+    return problem != 0 && problem != ENOENT && problem != ENOTDIR && problem != ENODEV;
+}
+
+/* Returns NULL at the end, with errno 0, or on failure. */
+static const struct dirent *read_entry(DIR *directory)
+{
+    errno = 0;
+    return readdir(directory);
+}
+
 static gsize read_proc_file(pid_t pid, const char *name, char *text, gsize size)
 {
     char path[96];
     (void)g_snprintf(path, sizeof path, "/proc/%d/%s", pid, name);
+
     g_auto(Descriptor) file = open(path, O_RDONLY | O_CLOEXEC);
     ssize_t length = file < 0 ? 0 : read(file, text, size - 1);
     length = MAX(length, 0);
@@ -78,6 +94,7 @@ static void record_guest_cgroup(const ProcessSearch *search, KeeperGuest *guest,
     static const char *const names[] = {"/lxc.payload.", "/machine-qemu", "/qemu-"};
     char text[8192] = "\n";
     struct stat status;
+
     const char *key = search->is_v2 ? "\n0::" : ":freezer:";
     (void)read_proc_file(pid, "cgroup", text + 1, sizeof text - 1);
     char *group = strstr(text, key), *name = NULL;
@@ -85,70 +102,111 @@ static void record_guest_cgroup(const ProcessSearch *search, KeeperGuest *guest,
         return;
     group += strlen(key);
     group[strcspn(group, "\n")] = 0;
-    for (guint i = guest->is_container ? 0 : 1; i < (guest->is_container ? 1 : 3) && !name; i++)
+
+    const guint first = guest->is_container ? 0 : 1, end = guest->is_container ? 1 : 3;
+    for (guint i = first; i < end && !name; i++)
         name = strstr(group, names[i]);
     if (!name)
         return;
     name[1 + strcspn(name + 1, "/")] = 0;
+
     g_autofree char *path = g_strconcat(CGROUPS, search->is_v2 ? "" : "/freezer", group, NULL);
     if (stat(path, &status) < 0)
         return;
+
     g_free(guest->cgroup);
     guest->cgroup = g_steal_pointer(&path);
     guest->inode = status.st_ino;
 }
 
-/* Returns TRUE if the cgroup or a descendant has a thread. When killing on v1 it also thaws
- * them, because frozen tasks do not die. */
-static gboolean scan_or_kill_cgroup(const ProcessSearch *search, const char *path,
-                                    gboolean kill_them, guint depth)
+/* Returns TRUE if the cgroup itself has a thread, or cannot be read. */
+static gboolean scan_or_kill_threads(const ProcessSearch *search, const char *path,
+                                     gboolean kill_them)
 {
-    char line[32];
-    gboolean found = FALSE;
     g_autofree char *list =
         g_build_filename(path, search->is_v2 ? "cgroup.threads" : "tasks", NULL);
     FILE *threads = fopen(list, "re");
-    while (threads && (kill_them || !found) && fgets(line, sizeof line, threads)) {
+    if (!threads)
+        return is_unreadable(errno);
+
+    char line[32];
+    gboolean found = FALSE;
+    while ((kill_them || !found) && fgets(line, sizeof line, threads)) {
         pid_t thread = (pid_t)strtol(line, NULL, 10);
         found = TRUE;
         if (kill_them && thread > 1)
             (void)kill(thread, SIGKILL);
     }
-    if (threads)
-        (void)fclose(threads);
-    DIR *below = depth < DEPTH_MAX ? opendir(path) : NULL;
-    const struct dirent *entry;
-    while (below && (kill_them || !found) && (entry = readdir(below))) {
+    if (ferror(threads) && is_unreadable(errno))
+        found = TRUE;
+
+    (void)fclose(threads);
+    return found;
+}
+
+static void thaw_cgroup(int directory)
+{
+    g_auto(Descriptor) freezer = openat(directory, "freezer.state", O_WRONLY | O_CLOEXEC);
+    if (freezer >= 0)
+        (void)!write(freezer, "THAWED", strlen("THAWED"));
+}
+
+/* Returns TRUE if the cgroup or a descendant has a thread, or cannot be read. When killing on
+ * v1 it also thaws them, because frozen tasks do not die. */
+static gboolean scan_or_kill_cgroup(const ProcessSearch *search, const char *path,
+                                    gboolean kill_them, guint depth)
+{
+    gboolean found = scan_or_kill_threads(search, path, kill_them);
+    if (depth >= DEPTH_MAX)
+        return found;
+
+    DIR *below = opendir(path);
+    if (!below)
+        return found || is_unreadable(errno);
+
+    while (kill_them || !found) {
+        const struct dirent *entry = read_entry(below);
+        if (!entry) {
+            found |= is_unreadable(errno);
+            break;
+        }
         if (entry->d_type != DT_DIR || text_is_any(entry->d_name, ".", ".."))
             continue;
+
         g_autofree char *inner = g_build_filename(path, entry->d_name, NULL);
         found |= scan_or_kill_cgroup(search, inner, kill_them, depth + 1);
     }
-    int freezer = below && kill_them && !search->is_v2
-                      ? openat(dirfd(below), "freezer.state", O_WRONLY | O_CLOEXEC)
-                      : -1;
-    if (freezer >= 0) {
-        (void)!write(freezer, "THAWED", strlen("THAWED"));
-        (void)close(freezer);
-    }
-    if (below)
-        (void)closedir(below);
+
+    if (kill_them && !search->is_v2)
+        thaw_cgroup(dirfd(below));
+    (void)closedir(below);
     return found;
+}
+
+/* Returns FALSE only if the guest's cgroup is known to be gone, replaced or empty. */
+static gboolean scan_or_kill_guest_cgroup(const ProcessSearch *search, const KeeperGuest *guest)
+{
+    struct stat status;
+    if (stat(guest->cgroup, &status) < 0)
+        return is_unreadable(errno);
+    if (status.st_ino != guest->inode)
+        return FALSE;
+
+    return scan_or_kill_cgroup(search, guest->cgroup, should_kill_guest(search, guest), 0);
 }
 
 /* Checks the guest's known cgroup and process, and forgets those that have ended. */
 static void check_or_kill_guest_processes(const ProcessSearch *search, KeeperGuest *guest)
 {
-    struct stat status;
-    struct pollfd ended = {guest->process, POLLIN, 0};
-    if (guest->cgroup &&
-        (stat(guest->cgroup, &status) < 0 || status.st_ino != guest->inode ||
-         !scan_or_kill_cgroup(search, guest->cgroup, should_kill_guest(search, guest), 0)))
+    if (guest->cgroup && !scan_or_kill_guest_cgroup(search, guest))
         g_clear_pointer(&guest->cgroup, g_free);
+
+    struct pollfd ended = {guest->process, POLLIN, 0};
     if (guest->process >= 0 && should_kill_guest(search, guest))
         (void)pidfd_send_signal(guest->process, SIGKILL, NULL, 0);
     if (guest->process >= 0 && poll(&ended, 1, 0) > 0)
         io_close(&guest->process);
+
     guest->is_alive |= guest->cgroup || guest->process >= 0;
 }
 
@@ -163,6 +221,7 @@ static KeeperGuest *find_vm_by_pid(const ProcessSearch *search, pid_t pid)
                *end = at + read_proc_file(pid, "cmdline", arguments, ARGUMENTS_MAX);
     while (at < end && strcmp(at, option) != 0)
         at += strlen(at) + 1;
+
     for (guint i = 0; at + sizeof option < end && i < search->guests->len; i++) {
         KeeperGuest *guest = search->guests->pdata[i];
         if (!guest->is_container && strcmp(at + sizeof option, guest->native) == 0)
@@ -176,10 +235,12 @@ static void record_qemu_and_kill_if_fencing(const ProcessSearch *search, pid_t p
     KeeperGuest *guest = find_vm_by_pid(search, pid);
     if (!guest)
         return;
+
     guest->is_alive = TRUE;
     record_guest_cgroup(search, guest, pid);
     if (!guest->cgroup && guest->process < 0)
         guest->process = pidfd_open(pid, 0);
+
     if (should_kill_guest(search, guest))
         (void)kill(pid, SIGKILL);
 }
@@ -200,15 +261,20 @@ static gboolean is_liblxc_command_socket(const char *name, const char *native)
     return strcmp(name, own) == 0;
 }
 
-/* A line ends with "INODE @NAME"; the flags of a socket that listens are 00010000. */
-static void find_lxc_command_sockets(ProcessSearch *search)
+/* A line ends with "INODE @NAME"; the flags of a socket that listens are 00010000. Returns
+ * FALSE if the table cannot be read. */
+static gboolean find_lxc_command_sockets(ProcessSearch *search)
 {
     char line[256];
     FILE *table = fopen("/proc/net/unix", "re");
-    while (table && fgets(line, sizeof line, table)) {
+    if (!table)
+        return !is_unreadable(errno);
+
+    while (fgets(line, sizeof line, table)) {
         char *name = strstr(line, " @");
         if (!name || !g_str_has_suffix(name, "/command\n"))
             continue;
+
         name[0] = name[1 + strcspn(name + 1, "\n")] = 0;
         for (guint i = 0; strstr(line, " 00010000 ") && i < search->guests->len; i++) {
             KeeperGuest *guest = search->guests->pdata[i];
@@ -221,8 +287,10 @@ static void find_lxc_command_sockets(ProcessSearch *search)
                                     guest);
         }
     }
-    if (table)
-        (void)fclose(table);
+
+    const gboolean is_complete = !ferror(table);
+    (void)fclose(table);
+    return is_complete;
 }
 
 static gboolean is_process_in_container(pid_t pid)
@@ -242,6 +310,7 @@ static void record_container_and_kill_if_fencing(const ProcessSearch *search,
     char name[48], children[512];
     (void)g_snprintf(name, sizeof name, "task/%d/children", monitor);
     (void)read_proc_file(monitor, name, children, sizeof children);
+
     char *at = children;
     for (pid_t child; (child = (pid_t)strtol(at, &at, 10)) > 0;) {
         record_guest_cgroup(search, guest, child);
@@ -252,11 +321,17 @@ static void record_container_and_kill_if_fencing(const ProcessSearch *search,
 
 static void detect_lxc_monitor_by_open_sockets(const ProcessSearch *search, pid_t pid)
 {
+    if (is_process_in_container(pid))
+        return;
+
     char path[32], target[48];
     (void)g_snprintf(path, sizeof path, "/proc/%d/fd", pid);
-    DIR *descriptors = is_process_in_container(pid) ? NULL : opendir(path);
+    DIR *descriptors = opendir(path);
+    if (!descriptors)
+        return; /* a container counts as alive by its socket, even if its monitor is missed */
+
     const struct dirent *entry;
-    while (descriptors && (entry = readdir(descriptors))) {
+    while ((entry = readdir(descriptors))) {
         ssize_t length =
             readlinkat(dirfd(descriptors), entry->d_name, target, sizeof target - 1);
         target[MAX(length, 0)] = 0;
@@ -264,26 +339,34 @@ static void detect_lxc_monitor_by_open_sockets(const ProcessSearch *search, pid_
         if (guest)
             record_container_and_kill_if_fencing(search, guest, pid);
     }
-    if (descriptors)
-        (void)closedir(descriptors);
+    (void)closedir(descriptors);
 }
 
 /* ---- scanning all guests ---- */
 
-static void scan_all_processes(const ProcessSearch *search, gboolean has_machines)
+/* Returns FALSE if the processes cannot be listed. */
+static gboolean scan_all_processes(const ProcessSearch *search, gboolean has_machines)
 {
     gboolean has_monitors = g_hash_table_size(search->sockets) > 0;
-    DIR *processes = has_machines || has_monitors ? opendir("/proc") : NULL;
+    if (!has_machines && !has_monitors)
+        return TRUE;
+
+    DIR *processes = opendir("/proc");
+    if (!processes)
+        return !is_unreadable(errno);
+
     const struct dirent *entry;
-    while (processes && (entry = readdir(processes))) {
+    while ((entry = read_entry(processes))) {
         pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
         if (pid > 0 && has_machines)
             record_qemu_and_kill_if_fencing(search, pid);
         if (pid > 0 && has_monitors)
             detect_lxc_monitor_by_open_sockets(search, pid);
     }
-    if (processes)
-        (void)closedir(processes);
+
+    const gboolean is_complete = !is_unreadable(errno);
+    (void)closedir(processes);
+    return is_complete;
 }
 
 guint keeper_find_or_kill_guest_procs(GPtrArray *guests, gboolean kills_all, gint64 now)
@@ -292,20 +375,32 @@ guint keeper_find_or_kill_guest_procs(GPtrArray *guests, gboolean kills_all, gin
         g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     ProcessSearch search = {guests, kills_all, access(CGROUPS "/cgroup.controllers", F_OK) == 0,
                             sockets};
+
     gboolean has_machines = FALSE, has_containers = FALSE;
-    guint count = 0;
     PTR_EACH (KeeperGuest, guest, guests) {
         guest->is_alive = FALSE;
         check_or_kill_guest_processes(&search, guest);
-        *(guest->is_container ? &has_containers : &has_machines) = TRUE;
+        if (guest->is_container)
+            has_containers = TRUE;
+        else
+            has_machines = TRUE;
     }
+
+    gboolean found_all_containers = TRUE;
     if (has_containers)
-        find_lxc_command_sockets(&search);
-    scan_all_processes(&search, has_machines);
+        found_all_containers = find_lxc_command_sockets(&search);
+    const gboolean found_all_machines = scan_all_processes(&search, has_machines);
+
+    guint count = 0;
     PTR_EACH (KeeperGuest, guest, guests) {
         if (guest->is_alive || now > guest->begins + LEASE_S(PATIENCE))
             guest->begins = 0;
-        count += guest->is_alive || guest->begins ? 1 : 0;
+
+        /* A search that failed does not show that the guest has ended. */
+        if (guest->is_container ? !found_all_containers : !found_all_machines)
+            guest->is_alive = TRUE;
+        if (guest->is_alive || guest->begins)
+            count++;
     }
     return count;
 }

@@ -52,7 +52,8 @@ KeeperGuest *keeper_guest_new(const char *native);
 void keeper_guest_free(gpointer guest);
 /* Scans for these guests' processes, however they were started, and sets is_alive. Kills guests
  * that belong to another node, or all guests with kills_all. Returns how many guests have
- * processes, or were permitted to start and may have some shortly. */
+ * processes, or were permitted to start and may have some shortly. A guest whose processes
+ * cannot be listed counts as alive. */
 guint keeper_find_or_kill_guest_procs(GPtrArray *guests, gboolean kills_all, gint64 now);
 
 /* ---- net.c ---- */
