@@ -51,6 +51,7 @@ static const CachedHold *lookup_ha_lease_extension(const HaManager *manager, con
     CachedHold *seen = g_hash_table_lookup(manager->alone.holds, node);
     if (!revision || (seen && seen->revision == revision))
         return seen;
+
     g_autoptr(json_t) object = document_read(store, path, NULL);
     gint64 span = LEASE_S(CLAMP(hold(object).seconds, 0, G_MAXINT32));
     seen = g_new(CachedHold, 1);
@@ -150,6 +151,7 @@ static void on_lease_grant_stored(guint64 revision, const GError *error, gpointe
     HaManager *manager = user;
     if (error && wire_error_code(error) == WIRE_ERROR_CANCELLED)
         return;
+
     manager->alone.is_writing = FALSE;
     if (error)
         g_clear_pointer(&manager->alone.grant, json_decref);
@@ -194,7 +196,9 @@ void ha_update_sole_voter_and_lease(HaManager *manager)
     if (!reported.version || manager->alone.is_writing || manager->alone.grant ||
         !ha_manager_store_is_current(manager))
         return;
+
     log_sole_voter_change(manager, reported.sole);
+
     g_autofree char *path = ha_lease_extension_document_path(agent->node);
     g_autoptr(json_t) own = document_read(agent->store, path, NULL);
     g_autoptr(json_t) object = document_read(agent->store, PAIR_PATH, NULL);
@@ -213,6 +217,7 @@ void ha_update_sole_voter_and_lease(HaManager *manager)
                               .is_confirmed =
                                   ha_node_has_confirmed_freeze(agent->store, agent->node),
                               .frozen = LEASE_S(ha_freeze_seconds_left(agent->store))};
+
     gint64 span = 0;
     switch (ha_next_lease_action_for_lone_node(&view, &span)) {
     case HA_ALONE_NOTHING:

@@ -63,6 +63,7 @@ HaShutdownState ha_node_shutdown_state(const Store *store, const char *node)
     g_autofree char *path = planned_shutdown_document_path(node);
     g_autoptr(json_t) object = document_read(store, path, NULL);
     gint64 since = wire_get_integer(object, "since", 0);
+
     if (!since)
         return HA_STAYS;
     if (!wire_get_boolean(object, "returns", FALSE))
@@ -95,6 +96,7 @@ static StoreTransaction *build_txn_announcing_node_shutdown(const Store *store, 
     g_autofree char *path = planned_shutdown_document_path(agent->node);
     if (g_str_equal(how, "stay"))
         return document_replace(store, path, NULL);
+
     g_autoptr(json_t) object =
         json_pack("{s:I,s:b,s:s}", "since", (json_int_t)wire_now_unix_seconds(), "returns",
                   should_guests_wait_for_node(agent, how), "how", how);
@@ -106,6 +108,7 @@ static void on_node_shutdown_state_stored(guint64 revision, const GError *error,
     Request *request = user;
     const Agent *agent = request->agent;
     HaShutdownState away = error ? HA_STAYS : ha_node_shutdown_state(agent->store, agent->node);
+
     /* Replication tasks learn from their settings that a run is the final one. */
     if (!error)
         task_manager_reload_settings(agent->tasks);
@@ -114,6 +117,7 @@ static void on_node_shutdown_state_stored(guint64 revision, const GError *error,
         ha_log_unmigrated_guests_at_shutdown(agent, away);
     if (away == HA_LEAVES)
         ha_manager_shut_down_guests(agent->ha);
+
     request_answer_on_store_commit(revision, error, request);
 }
 
@@ -130,6 +134,7 @@ void ha_serve_node_leave(Request *request)
     const char *how = ha_leave_params(request->params).how;
     create_or_remove_marker_file(HA_AWAY_MARK, !g_str_equal(how, "stay"));
     create_or_remove_marker_file(GUEST_CLUSTER_SHUTDOWN_MARK, g_str_equal(how, "cluster"));
+
     if (!g_str_equal(how, "prepare"))
         document_commit_change(request->agent->store, NULL, build_txn_announcing_node_shutdown,
                                on_node_shutdown_state_stored, request);
@@ -165,14 +170,17 @@ gboolean ha_poll_replication_before_shutdown(HaEntry *entry)
         entry->last_run.until = entry->last_run.has_begun = 0;
         return FALSE;
     }
+
     if (!entry->last_run.until)
         entry->last_run.until = ha_clock_now() + GUEST_LAST_RUNS_SECONDS * G_TIME_SPAN_SECOND;
     if (ha_clock_now() > entry->last_run.until)
         return FALSE;
+
     if (entry->last_run.is_asked || guest_table_guest_has_task(agent->guests, document->id))
         return TRUE;
     if (entry->last_run.has_begun)
         return FALSE;
+
     entry->last_run.is_asked = TRUE;
     request_dispatch_as_agent(
         agent, "ha", "replica.run",
@@ -208,6 +216,7 @@ void ha_withdraw_node_shutdown_notice(Agent *agent)
     expire_cluster_shutdown_marker(agent);
     if (ha_node_is_shutting_down())
         return;
+
     if (store_get(agent->store, path))
         request_dispatch_as_agent(agent, "ha", "ha.leave", json_pack("{s:s}", "how", "stay"),
                                   on_node_returned, agent);

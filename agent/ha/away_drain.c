@@ -42,8 +42,10 @@ static json_t *list_running_ha_guests(const Agent *agent)
 
 static void on_drain_begun(const json_t *result, const GError *error, gpointer user)
 {
-    request_finish(user, error ? NULL : json_deep_copy(result),
-                   error ? g_error_copy(error) : NULL);
+    if (error)
+        request_fail(user, g_error_copy(error));
+    else
+        request_reply_with_result(user, json_deep_copy(result));
 }
 
 static void on_undrain_record_stored(guint64 revision, const GError *error, gpointer user)
@@ -53,6 +55,7 @@ static void on_undrain_record_stored(guint64 revision, const GError *error, gpoi
         request_fail(request, g_error_copy(error));
         return;
     }
+
     g_autoptr(json_t) ids = list_running_ha_guests(request->agent);
     const NodeDrainParams params = {
         .guests = wire_strings_from_json(ids), .order = "small-first", .skip = true};
@@ -71,6 +74,7 @@ void ha_drain_for_shutdown(Request *request)
 {
     Agent *agent = request->agent;
     g_autoptr(json_t) ids = list_running_ha_guests(agent);
+
     if (json_array_size(ids) == 0 || ha_freeze_seconds_left(agent->store) > 0)
         request_reply_with_result(request, json_object());
     else if (ha_maintenance_since(agent->store, agent->node))
@@ -121,6 +125,7 @@ static void retry_undrain(Agent *agent)
     if (wire_now_unix_seconds() < last.began + PAUSE ||
         ha_freeze_seconds_left(agent->store) > 0)
         return;
+
     /* Each undrain attempt ends maintenance mode. So if the node entered maintenance after the
      * last attempt, a user requested it. */
     gboolean is_overruled =
@@ -130,6 +135,7 @@ static void retry_undrain(Agent *agent)
                       "not all guests have come back to %s after its shutdown: 'gantry node "
                       "undrain %s' says why",
                       agent->node, agent->node);
+
     if (is_overruled || last.tries >= TRIES)
         delete_undrain_record(agent);
     else
@@ -140,10 +146,12 @@ static void retry_undrain(Agent *agent)
 
 static void on_undrain_task_state(const json_t *task, const GError *error, gpointer user)
 {
-    const json_t *result = json_object_get(task, "result");
-    if (error ? wire_error_code(error) == WIRE_ERROR_CANCELLED
-              : !task_state_has_ended(task_state_of(task)))
+    if (error && wire_error_code(error) == WIRE_ERROR_CANCELLED)
         return;
+    if (!error && !task_state_has_ended(task_state_of(task)))
+        return;
+
+    const json_t *result = json_object_get(task, "result");
     if (wire_get_integer(result, "moved", -1) ==
         (gint64)json_array_size(json_object_get(result, "guests")))
         delete_undrain_record(user);
@@ -157,6 +165,7 @@ void ha_undrain_after_boot(Agent *agent)
     guint64 revision;
     g_autoptr(json_t) stored = document_read(agent->store, path, &revision);
     const char *task = undrain_record(stored).task;
+
     if (task && *task)
         request_dispatch_as_agent(agent, "ha", "task.show",
                                   task_show_params_json(&(TaskShowParams){.task = task}),

@@ -1,6 +1,7 @@
 #include "agent/ha/disk_check.h"
 
 #include "agent/core/helper.h"
+#include "backend/base/directory.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/base/subprocess.h"
@@ -45,9 +46,11 @@ static int test_read_first_data_block(const char *path, int flags)
     g_auto(Descriptor) file = open(path, O_RDONLY | O_DIRECT | O_NONBLOCK | O_CLOEXEC | flags);
     if (file < 0)
         return errno_if_storage_lost();
+
     const off_t data = lseek(file, 0, SEEK_DATA), offset = MAX(data, 0) / BLOCK * BLOCK;
     if (data < 0 && errno == EIO) /* ENXIO only means that the file has no data */
         return errno;
+
     (void)posix_fadvise(file, offset / FOLIO_MAX * FOLIO_MAX, FOLIO_MAX, POSIX_FADV_DONTNEED);
     return pread(file, block, sizeof block, offset) < 0 ? errno_if_storage_lost() : 0;
 }
@@ -59,6 +62,7 @@ static int test_read_directory(const char *path)
     DIR *directory = opendir(path);
     if (!directory)
         return errno_if_storage_lost();
+
     errno = 0;
     for (int i = 0; i < ENTRIES_MAX && readdir(directory); i++)
         continue;
@@ -68,24 +72,36 @@ static int test_read_directory(const char *path)
 }
 
 /* QEMU has its disks open for reading and writing, unlike its CD images and logs. */
+static int probe_open_file(const char *path)
+{
+    struct stat status;
+    if (lstat(path, &status) < 0 || (~status.st_mode & (S_IRUSR | S_IWUSR)))
+        return 0;
+
+    int loss = 0;
+    if (stat(path, &status) < 0)
+        loss = errno_if_storage_lost();
+    else if ((S_ISREG(status.st_mode) && status.st_size > 0) || S_ISBLK(status.st_mode))
+        loss = test_read_first_data_block(path, 0);
+    if (loss)
+        return loss;
+
+    return probe_writable(path);
+}
+
 static int probe_open_disks_of_process(int pid)
 {
     g_autofree char *folder = g_strdup_printf("/proc/%d/fd", pid);
-    g_autoptr(GDir) files = g_dir_open(folder, 0, NULL);
-    int loss = 0;
-    for (const char *name; files && !loss && (name = g_dir_read_name(files));) {
+    /* An unreadable list is no evidence of a loss, so the guest keeps running. */
+    g_autoptr(GPtrArray) names = directory_list(folder, NULL);
+
+    PTR_EACH (const char, name, names) {
         g_autofree char *path = g_build_filename(folder, name, NULL);
-        struct stat status;
-        if (lstat(path, &status) < 0 || (~status.st_mode & (S_IRUSR | S_IWUSR)))
-            continue;
-        if (stat(path, &status) < 0)
-            loss = errno_if_storage_lost();
-        else if ((S_ISREG(status.st_mode) && status.st_size > 0) || S_ISBLK(status.st_mode))
-            loss = test_read_first_data_block(path, 0);
-        if (!loss)
-            loss = probe_writable(path);
+        const int loss = probe_open_file(path);
+        if (loss)
+            return loss;
     }
-    return loss;
+    return 0;
 }
 
 enum { WALK_ON = 0, WALK_DONE = -2 };
@@ -96,11 +112,15 @@ static guint entries_left;
 static int probe_directory_entry(const char *path, const struct stat *status, int type,
                                  struct FTW *position)
 {
-    const gboolean is_file = type == FTW_F && S_ISREG(status->st_mode);
-    const int loss = is_file ? test_read_first_data_block(path, O_NOFOLLOW)
-                     : type == FTW_D || type == FTW_DNR ? test_read_directory(path)
-                                                        : 0;
-    return loss ? loss : --entries_left > 0 ? WALK_ON : WALK_DONE;
+    int loss = 0;
+    if (type == FTW_F && S_ISREG(status->st_mode))
+        loss = test_read_first_data_block(path, O_NOFOLLOW);
+    else if (type == FTW_D || type == FTW_DNR)
+        loss = test_read_directory(path);
+    if (loss)
+        return loss;
+
+    return --entries_left > 0 ? WALK_ON : WALK_DONE;
 }
 
 /* chroot() keeps the container's symbolic links from leading to the node's files. */
@@ -109,6 +129,7 @@ static int probe_container_mounts(int pid, WireStrings paths, WireStrings writab
     g_autofree char *root = g_strdup_printf("/proc/%d/root", pid);
     if (chroot(root) < 0 || chdir("/") < 0)
         return errno_if_storage_lost();
+
     int loss = 0;
     for (gsize i = 0; !loss && i < paths.count; i++) {
         entries_left = ENTRIES_MAX;
@@ -132,12 +153,15 @@ static json_t *check_disks(const json_t *request, GError **error)
     reads_begun = mmap(NULL, sizeof *reads_begun, PROT_READ | PROT_WRITE,
                        MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     const GPid reader = reads_begun == MAP_FAILED ? -1 : subprocess_fork(SUBPROCESS_NULL);
-    if (reader == 0)
-        _exit(LOSS_BASE + (order.paths.count ? probe_container_mounts(
-                                                   (int)order.pid, order.paths, order.writable)
-                                             : probe_open_disks_of_process((int)order.pid)));
+    if (reader == 0) {
+        const int pid = (int)order.pid;
+        if (order.paths.count)
+            _exit(LOSS_BASE + probe_container_mounts(pid, order.paths, order.writable));
+        _exit(LOSS_BASE + probe_open_disks_of_process(pid));
+    }
     if (reader < 0)
         return wire_fail_errno_null(error, WIRE_ERROR_FAILED, "cannot start a process");
+
     int status = 0;
     for (guint seen = 0, polls = 0; waitpid(reader, &status, WNOHANG) == 0;) {
         (void)wait_sleep_cancellable(NULL, G_USEC_PER_SEC / POLLS_PER_SECOND, NULL);
@@ -146,10 +170,12 @@ static json_t *check_disks(const json_t *request, GError **error)
         seen = begun;
         if (polls < order.seconds * POLLS_PER_SECOND)
             continue;
+
         (void)kill(reader, SIGKILL);
         return json_pack("{s:o}", "lost",
                          json_sprintf("no answer for %d s", (int)order.seconds));
     }
+
     const int loss = WIFEXITED(status) ? WEXITSTATUS(status) - LOSS_BASE : 0;
     return json_pack("{s:s*}", "lost", loss > 0 ? g_strerror(loss) : NULL);
 }

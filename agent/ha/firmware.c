@@ -142,12 +142,14 @@ static gboolean add_compressed_file_to_json(SavedFile file, GError **error)
     gsize size = 0;
     uLongf packed_size = STORE_DOCUMENT_MAX / 4;
     g_autofree guchar *packed = g_malloc(packed_size);
+
     gboolean fits = file.size <= FILE_MAX;
     if (fits && !g_file_get_contents(file.path, &content, &size, error))
         return FALSE;
     if (!fits || compress(packed, &packed_size, (const guchar *)content, size) != Z_OK)
         return wire_fail(error, WIRE_ERROR_LIMIT, "%s is too large for the cluster's store",
                          file.path);
+
     g_autofree char *text = g_base64_encode(packed, packed_size);
     json_object_set_new(file.json, "data", json_string(text));
     return TRUE;
@@ -161,16 +163,20 @@ static void read_changed_state_files(StateFiles *guest)
     g_autoptr(GError) error = NULL;
     if (!guest->paths)
         guest->paths = list_nvram_and_tpm_paths(guest);
+
     g_autoptr(json_t) before = stat_files(guest->paths), files = json_deep_copy(before);
     g_autofree char *stamp = json_dumps(before, JSON_COMPACT);
     if (json_array_size(files) == 0 || g_str_equal(stamp, guest->stamp))
         return;
+
     WIRE_EACH (saved_file, file, files)
         if (!add_compressed_file_to_json(file, &error))
             break;
+
     g_autoptr(json_t) after = stat_files(guest->paths);
     if (!json_equal(before, after))
         return;
+
     text_replace_with_copy(&guest->stamp, stamp);
     g_prefix_error(&error, "cannot save the guest's UEFI variables or TPM state: ");
     if (error)
@@ -205,15 +211,18 @@ static void save_nvram_and_tpm_to_cluster(HaEntry *entry, StateFiles *guest)
     entry->firmware.paths = g_steal_pointer(&guest->paths);
     if (!guest->files && !guest->error)
         return;
+
     text_replace_with_copy(&entry->firmware.error, guest->error);
     text_replace_with_copy(&entry->firmware.stamp, guest->stamp);
     if (!guest->files)
         return;
+
     g_autofree char *path = nvram_and_tpm_document_path(entry->document->number);
     g_autofree char *owner = ha_guest_store_path(entry->document->number);
     g_autoptr(json_t) saved = saved_state_json(
         &(SavedState){entry->document->native, agent->node, guest->stamp, guest->files});
     document_preserve_unknown_keys(agent->store, path, saved, "");
+
     StoreTransaction *transaction = document_replace(agent->store, path, saved);
     store_transaction_require_revision(transaction, owner, entry->document->revision);
     store_commit(agent->store, transaction, on_nvram_and_tpm_saved, ha_entry_key_new(entry));
@@ -226,6 +235,7 @@ static void on_nvram_and_tpm_files_read(gpointer result, const GError *error, gp
     manager->is_saving = FALSE;
     if (error)
         g_warning("UEFI variables and TPM state can't be saved: %s", error->message);
+
     PTR_EACH (StateFiles, guest, guests) {
         HaEntry *entry = ha_manager_find_guest_entry(manager, guest->number);
         if (entry && ha_entry_is_local(entry) && entry->firmware.revision)
@@ -242,6 +252,7 @@ static StateFiles *prepare_nvram_and_tpm_read(HaEntry *entry)
     const StoreDocument *definition = here ? find_guest_definition_in_store(entry) : NULL;
     if (!definition)
         return NULL;
+
     /* libvirt assigns the NVRAM file's path at the first start. */
     gboolean runs = here->summary->state == GUEST_STATE_RUNNING;
     if (definition->revision != entry->firmware.revision || runs != entry->firmware.ran)
@@ -250,13 +261,17 @@ static StateFiles *prepare_nvram_and_tpm_read(HaEntry *entry)
     entry->firmware.ran = runs;
     if (entry->firmware.paths && !entry->firmware.paths[0])
         return NULL;
+
     if (!entry->firmware.stamp) {
         g_autoptr(json_t) saved = read_saved_nvram_and_tpm(entry);
-        gboolean is_own = g_str_equal(saved_state(saved).node, entry->document->node);
         if (!runs && !local_nvram_and_tpm_are_current(entry, saved))
             return NULL;
-        entry->firmware.stamp = g_strdup(is_own ? saved_state(saved).stamp : "");
+
+        const SavedState state = saved_state(saved);
+        const gboolean is_own = g_str_equal(state.node, entry->document->node);
+        entry->firmware.stamp = g_strdup(is_own ? state.stamp : "");
     }
+
     StateFiles *guest =
         nvram_and_tpm_files_new(entry, entry->firmware.paths ? NULL : definition);
     guest->paths = g_strdupv(entry->firmware.paths);
@@ -274,6 +289,7 @@ void ha_save_changed_nvram_and_tpm(HaManager *manager)
     }
     if (guests->len == 0)
         return;
+
     manager->is_saving = TRUE;
     worker_submit(manager->agent->workers,
                   &(WorkerJob){.key = "ha: state files",
@@ -294,17 +310,21 @@ static gboolean restore_nvram_or_tpm_file(SavedFile file, GError **error)
     const char *path = file.path;
     g_autofree char *directory = g_path_get_dirname(path);
     g_autofree char *aside = g_strconcat(path, ".before-failover", NULL);
+
     gsize packed_size;
     g_autofree guchar *packed = g_base64_decode(file.data, &packed_size);
     uLongf size = (uLongf)CLAMP(file.size, 0, FILE_MAX);
     g_autofree guchar *content = g_malloc(size + 1);
     if (*path != '/' || uncompress(content, &size, packed, packed_size) != Z_OK)
         return wire_fail(error, WIRE_ERROR_PARSE, "the cluster's copy of %s is damaged", path);
+
     if (!guest_directories_make(directory) || (rename(path, aside) < 0 && errno != ENOENT))
         return wire_fail_errno(error, WIRE_ERROR_STORAGE, "%s can't be written", path);
+
     g_autoptr(GError) failure = NULL;
-    return io_replace_path(path, (const char *)content, (gssize)size, 0600, &failure) ||
-           wire_fail(error, WIRE_ERROR_STORAGE, "%s", failure->message);
+    if (!io_replace_path(path, (const char *)content, (gssize)size, 0600, &failure))
+        return wire_fail(error, WIRE_ERROR_STORAGE, "%s", failure->message);
+    return TRUE;
 }
 
 /* Returns TRUE if the file is the original of the saved firmware file, as on shared storage. */
@@ -325,6 +345,7 @@ static gpointer run_restore(gpointer data, GError **error)
         if (!stays && !restore_nvram_or_tpm_file(file, error))
             return NULL;
     }
+
     g_auto(GStrv) paths = list_nvram_and_tpm_paths(guest);
     return GINT_TO_POINTER(g_strv_length(paths) > json_array_size(guest->files));
 }
@@ -341,10 +362,12 @@ void ha_restore_nvram_and_tpm(const HaEntry *entry, WorkerDone done, gpointer us
         done(NULL, NULL, user);
         return;
     }
+
     g_autoptr(json_t) saved = read_saved_nvram_and_tpm(entry);
     StateFiles *guest = nvram_and_tpm_files_new(entry, definition);
     guest->files = json_deep_copy(saved_state(saved).files);
     guest->is_newest = local_nvram_and_tpm_are_current(entry, saved);
+
     worker_submit(entry->manager->agent->workers, &(WorkerJob){.key = "ha: state files",
                                                                .deadline = DEADLINE,
                                                                .run = run_restore,

@@ -37,6 +37,7 @@ json_t *ha_freeze_status_json(const Store *store)
 {
     if (!ha_freeze_end_time(store))
         return NULL;
+
     json_t *document = document_read(store, HA_FREEZE_PATH, NULL);
     const HaFreeze freeze = ha_freeze(document);
     g_autofree char *end = time_text(freeze.until);
@@ -52,6 +53,7 @@ static gboolean check_can_freeze_ha(const Agent *agent, GError **error)
 {
     g_autofree char *older = cluster_nodes_find_older_than_release(agent->store, "0.2.0", NULL);
     const char *node;
+
     if (!cluster_manager_corosync_conf(agent->cluster))
         return wire_fail(error, WIRE_ERROR_STATE,
                          "%s is not in a cluster, so it has no high availability to freeze",
@@ -63,6 +65,7 @@ static gboolean check_can_freeze_ha(const Agent *agent, GError **error)
                          "%s runs version 0.1.0, which does not support an HA freeze: upgrade "
                          "that node first",
                          older);
+
     for (guint i = 0; *(node = ha_manager_node_name_at(agent->ha, i)); i++)
         if (ha_node_is_lost(agent->ha, node) && ha_manager_node_has_guests(agent->ha, node))
             return wire_fail(error, WIRE_ERROR_STATE,
@@ -70,9 +73,11 @@ static gboolean check_can_freeze_ha(const Agent *agent, GError **error)
                              "guests from failing over: wait for the failover, or run 'gantry "
                              "ha remove' for those guests",
                              node);
-    return !agent->ha->freezing.request ||
-           wire_fail_remedy(error, REMEDY("ha.list"), WIRE_ERROR_BUSY, NULL,
-                            "another HA freeze is starting: see 'gantry ha ls'");
+
+    if (agent->ha->freezing.request)
+        return wire_fail_remedy(error, REMEDY("ha.list"), WIRE_ERROR_BUSY, NULL,
+                                "another HA freeze is starting: see 'gantry ha ls'");
+    return TRUE;
 }
 
 static StoreTransaction *build_ha_freeze_transaction(const Store *store, gpointer user,
@@ -112,6 +117,7 @@ void ha_freeze_serve(Request *request)
         request_fail(request, error);
         return;
     }
+
     agent->ha->freezing.request = request;
     agent->ha->freezing.before = document_read(agent->store, HA_FREEZE_PATH, NULL);
     document_commit_change(agent->store, NULL, build_ha_freeze_transaction,
@@ -136,6 +142,7 @@ static void answer_ha_freeze_request_if_ready(HaManager *manager)
     Store *store = manager->agent->store;
     g_autoptr(json_t) freeze = ha_freeze_status_json(store);
     const char *laggard = find_node_yet_to_confirm_freeze(manager);
+
     if (!freeze) {
         request_refuse(steal_pending_ha_freeze_request(manager), WIRE_ERROR_STATE, NULL,
                        "another request ended the HA freeze while it was starting");
@@ -158,6 +165,7 @@ void ha_poll_freeze_request_and_alarm(HaManager *manager)
     const Agent *agent = manager->agent;
     if (manager->freezing.deadline)
         answer_ha_freeze_request_if_ready(manager);
+
     g_autoptr(json_t) freeze = ha_freeze_status_json(agent->store);
     /* Without a majority there is no leader, so each node raises the alarm itself. */
     if (freeze && (cluster_store_is_leader(cluster_manager_get_store(agent->cluster)) ||
@@ -174,9 +182,9 @@ void ha_poll_freeze_request_and_alarm(HaManager *manager)
 static StoreTransaction *build_ha_thaw_transaction(const Store *store, gpointer user,
                                                    GError **error)
 {
-    return ha_freeze_end_time(store)
-               ? document_replace(store, HA_FREEZE_PATH, NULL)
-               : wire_fail_null(error, WIRE_ERROR_STATE, "high availability is not frozen");
+    if (!ha_freeze_end_time(store))
+        return wire_fail_null(error, WIRE_ERROR_STATE, "high availability is not frozen");
+    return document_replace(store, HA_FREEZE_PATH, NULL);
 }
 
 void ha_serve_failover_resume(Request *request)

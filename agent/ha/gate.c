@@ -76,10 +76,9 @@ int ha_start_hook_main(int argc, char **argv)
 /* Finds a guest by id or name. Returns its libvirt UUID or LXC path (borrowed), or NULL. */
 static const char *find_uuid_or_path_of_listed_guest(const json_t *list, const char *text)
 {
-    JSON_EACH (guest, json_object_get(list, "guests"))
-        if (strcmp(cluster_guest_item(guest).id, text) == 0 ||
-            strcmp(cluster_guest_item(guest).name, text) == 0)
-            return WIRE_OR(cluster_guest_item(guest), native, "");
+    WIRE_EACH (cluster_guest_item, guest, json_object_get(list, "guests"))
+        if (strcmp(guest.id, text) == 0 || strcmp(guest.name, text) == 0)
+            return WIRE_OR(guest, native, "");
     return NULL;
 }
 
@@ -98,16 +97,19 @@ static char *resolve_guest_to_uuid_or_path(const char *text, GError **error)
     const gboolean is_native = *text == '/' || g_uuid_string_is_valid(text);
     if (ha_guest_list_has(text) || (is_native && is_blocked(text)))
         return g_strdup(text);
+
     g_autoptr(AgentConfig) config = conf_agent_load(NULL, NULL);
     const char *socket = config ? config->socket : "/run/gantry.sock";
     g_autoptr(json_t) managed = agent_call_local(socket, "ha.list", json_object(), error);
     const char *native = find_uuid_or_path_of_listed_guest(managed, text);
     if (!managed || native)
         return g_strdup(native);
+
     g_autoptr(json_t) here = agent_call_local(socket, "guest.list", json_object(), error);
     native = find_uuid_or_path_of_listed_guest(here, text);
     if (is_blocked(native))
         return g_strdup(native);
+
     if (here)
         wire_error_set(error, WIRE_ERROR_NOT_FOUND,
                        "%s needs no permission to start: it is not under high availability, "
@@ -123,6 +125,7 @@ int ha_override_guest_start_block_main(int argc, char **argv)
         (void)fprintf(stderr, "usage: gantryd let-start GUEST\n");
         return 2;
     }
+
     g_autofree char *native = resolve_guest_to_uuid_or_path(argv[1], &error);
     g_autofree char *mark = native ? ha_force_start_marker_path(native) : NULL;
     if (mark) {
@@ -133,6 +136,7 @@ int ha_override_guest_start_block_main(int argc, char **argv)
         (void)fprintf(stderr, "gantryd let-start: %s\n", error->message);
         return 1;
     }
+
     (void)printf(
         "%s may start here for %d minutes. If it runs elsewhere, both destroy its disks.\n",
         argv[1], HA_GATE_OPEN / 60);

@@ -89,6 +89,7 @@ HaGuestDocument *ha_guest_read(const StoreDocument *document)
     GuestKind kind;
     if (!object || !guest_kind_from_name(stored_guest(object).kind, &kind))
         return NULL;
+
     HaGuestDocument *guest = ha_guest_from_json(kind, number, object);
     guest->revision = document->revision;
     return guest;
@@ -108,6 +109,7 @@ void ha_guest_free(gpointer data)
     HaGuestDocument *guest = data;
     if (!guest)
         return;
+
     g_free(guest->id);
     g_free(guest->native);
     g_free(guest->name);
@@ -145,6 +147,7 @@ StoreTransaction *ha_guest_build_write_transaction(const HaGuestDocument *guest)
     g_autoptr(json_t) object = ha_guest_json(guest);
     json_object_update_missing(object, guest->stored);
     g_autofree char *text = json_dumps(object, JSON_COMPACT);
+
     StoreTransaction *transaction = store_transaction_new();
     if (guest->revision)
         store_transaction_require_revision(transaction, path, guest->revision);

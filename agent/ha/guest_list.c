@@ -28,6 +28,7 @@ static void on_guest_list_written(gpointer result, const GError *error, gpointer
                   error->message);
         return;
     }
+
     text_replace_with_copy(&list->written, text);
     write_if_changed(list);
 }

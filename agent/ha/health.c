@@ -35,6 +35,7 @@ static HaHealth assess_guest_on_failed_node(const HaEntry *entry, const HaView *
         return format_health(state, TRUE,
                              "%s %s, and two nodes need a quorum device for a failover", node,
                              what);
+
     gint64 waits = ha_node_seconds_left_without_quorum(entry->manager, node);
     if (waits > 0 && !ha_freeze_seconds_left(entry->manager->agent->store))
         return format_health(
@@ -42,6 +43,7 @@ static HaHealth assess_guest_on_failed_node(const HaEntry *entry, const HaView *
             "%s %s, and may run it for up to %d min, as it missed the end of the freeze. If it "
             "is off, run 'gantry ha remove %s' and 'gantry guest recover %s'",
             node, what, (int)(waits / 60 + 1), entry->document->id, node);
+
     const Placement placement = placement_choose_node(&view->cluster, &guest->needs);
     if (guest->to < LEASE_NODES_MAX || placement.suitable)
         return format_health(RECOVERING, FALSE, "%s %s", node, what);
@@ -57,6 +59,7 @@ static HaHealth assess_guest_ha_protection(const HaEntry *entry, const HaView *v
     guint present = 0;
     for (guint place = 0; place < view->cluster.count; place++)
         present += view->cluster.nodes[place].lost ? 0 : 1;
+
     guest.needs.here = 1U << guest.node;
     guest.needs.runs = TRUE;
     const Placement placement = placement_choose_node(&view->cluster, &guest.needs);
@@ -65,10 +68,12 @@ static HaHealth assess_guest_ha_protection(const HaEntry *entry, const HaView *v
             placement_explain_choice(&view->cluster, &guest.needs, &placement);
         return format_health(UNPROTECTED, TRUE, "%s", reason);
     }
+
     if (*entry->document->risk)
         return format_health(UNPROTECTED, TRUE, "%s", entry->document->risk);
     if (view->frozen) /* no alarm here: an HA freeze raises its own */
         return format_health(UNPROTECTED, FALSE, "high availability is frozen");
+
     /* The cases below raise no alarm for the guest: the offline nodes have alarms. */
     gboolean is_pair = present == 2 && ha_is_two_node_with_qdevice(entry->manager);
     const char *obstacle = is_pair ? ha_two_node_failover_obstacle(entry->manager) : NULL;
@@ -87,6 +92,7 @@ HaHealth ha_health_assess(const HaEntry *entry, const HaView *view)
     const HaOwner *owner = ha_entry_find_owning_node(entry);
     const HaGuest guest = ha_view_build_guest_state(entry);
     const char *node = document->node;
+
     if (!ha_manager_store_is_current(manager) ||
         (!manager->members && !store_is_standalone(manager->agent->store)))
         return format_health(UNKNOWN, FALSE, "%s cannot reach a majority of the nodes",
@@ -97,11 +103,13 @@ HaHealth ha_health_assess(const HaEntry *entry, const HaView *view)
             "%s has left the cluster. Run 'gantry ha remove %s', then start it there, "
             "or elsewhere after 'gantry guest take'",
             node, document->id);
+
     if (view->frozen && ha_node_is_lost(manager, node))
         return format_health(UNKNOWN, FALSE,
                              "%s is not seen, and keeps the guest until the freeze ends", node);
     if (ha_node_is_lost(manager, node) || (guest.awaits_boot && view->nodes[guest.node].out_at))
         return assess_guest_on_failed_node(entry, view, &guest, "is not seen");
+
     if (document->failed)
         return format_health(FAILED, TRUE, "%s. Fix that, then retry with 'gantry ha set %s'",
                              document->failure, document->id);
@@ -113,6 +121,7 @@ HaHealth ha_health_assess(const HaEntry *entry, const HaView *view)
             "with two nodes and no quorum device it is stopped when either fails. Add a node "
             "or a device ('gantry cluster device add'), or run 'gantry ha remove %s'",
             document->id);
+
     gboolean runs =
         ha_entry_is_local(entry) ? guest.runs : owner && guest_state_is_active(owner->state);
     if (!document->wanted || runs || *document->to)
@@ -154,6 +163,7 @@ void ha_health_update(HaManager *manager, const HaView *view)
             alarms_clear_by_key(manager->agent->alarms, key);
             continue;
         }
+
         HaHealth health = ha_health_assess(entry, view);
         /* Clear the alarm when the HA state changes, so that raising it again logs an event and
          * sends a notification. */
@@ -165,6 +175,7 @@ void ha_health_update(HaManager *manager, const HaView *view)
                          document->id, "high availability: %s %s %s %s: %s", document->id,
                          document->name, health.state == FAILED ? "has" : "is", health.state,
                          health.reason);
+
         if (health.state != RECOVERING)
             entry->down = 0;
         else if (!entry->down)
@@ -173,6 +184,7 @@ void ha_health_update(HaManager *manager, const HaView *view)
         entry->state = health.state;
         g_free(health.reason);
     }
+
     if (changed)
         guest_table_publish_all(manager->agent->guests);
 }
@@ -193,6 +205,7 @@ void ha_health_update_node_alarms(const Agent *agent, const char *problem, gbool
                      problem);
     else
         alarms_clear_by_key(agent->alarms, "ha");
+
     const gboolean drained = ha_maintenance_since(agent->store, agent->node) > 0;
     inventory_update(agent->inventory, OBJECT_NODE, agent->node,
                      json_pack("{s:b}", "maintenance", drained));

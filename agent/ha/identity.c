@@ -37,12 +37,14 @@ void ha_owners_reload(HaManager *manager, int number)
     if (same && g_ptr_array_remove(same, owner) && same->len == 0)
         g_hash_table_remove(manager->natives, owner->native);
     g_hash_table_remove(manager->owners, GINT_TO_POINTER(number));
+
     g_autofree char *path = g_strdup_printf(GUEST_DOCUMENTS_FOLDER "/%d", number);
     g_autoptr(json_t) object = document_read(manager->agent->store, path, NULL);
     const GuestRecord record = guest_record(object);
     const char *native = record.native;
     if (!native)
         return;
+
     owner = g_new(HaOwner, 1);
     *owner = (HaOwner){.number = number,
                        .name = g_strdup(WIRE_OR(record, name, "")),
@@ -52,6 +54,7 @@ void ha_owners_reload(HaManager *manager, int number)
     (void)guest_kind_from_name(record.kind, &owner->kind);
     owner->id = g_strdup_printf("%s/%d", guest_kind_name(owner->kind), number);
     (void)guest_state_from_name(record.state, &owner->state);
+
     g_hash_table_insert(manager->owners, GINT_TO_POINTER(number), owner);
     same = g_hash_table_lookup(manager->natives, native);
     if (!same)
@@ -181,6 +184,7 @@ gboolean ha_detect_stale_guest_definition(Agent *agent, const GuestSummary *summ
         if (!guest_uuid_or_path_is_cluster_unique(entry) && !entry->copy.is_held &&
             !is_leftover_from_failover(entry, summary))
             continue;
+
         set_has_local_definition(entry, TRUE);
         entry->copy.is_leftover = !guest_state_is_active(summary->state);
         return entry->copy.is_leftover;
@@ -224,15 +228,18 @@ static void stop_guest_on_wrong_node(HaEntry *entry, const Guest *guest)
         entry->copy.stopped = 0;
         alarms_clear_by_key(agent->alarms, key);
     }
+
     if (!ha_entry_runs_on_wrong_node(entry) ||
         (entry->copy.stopped && now < entry->copy.stopped + AGAIN * G_TIME_SPAN_SECOND))
         return;
+
     entry->copy.stopped = now;
     alarms_raise(
         agent->alarms, EVENT_ERROR, key, document->id,
         "%s %s ran on %s although it belongs to %s, and is stopped on %s. If it ran on "
         "both, its disks may be damaged: check its file systems",
         document->id, document->name, agent->node, document->node, agent->node);
+
     ha_manager_update_watchdog_soon(entry->manager);
     if (guest)
         request_dispatch_as_agent(agent, "ha", "guest.stop",
@@ -247,10 +254,12 @@ static void reconcile_remote_guest(HaEntry *entry, gboolean current)
         set_has_local_definition(entry, TRUE);
     else if (!entry->copy.is_leftover && guest_table_is_complete(manager->agent->guests))
         set_has_local_definition(entry, FALSE);
+
     if (!current || !runs_on_wrong_node(entry, guest))
         entry->copy.astray = 0;
     else if (!entry->copy.astray)
         entry->copy.astray = ha_clock_now();
+
     /* Delay removing the local copy until the guest has been stopped for a while: its number
      * cannot be freed while its last state is being written. */
     if (ha_guest_is_active(guest) && entry->copy.removal != G_MAXINT64)
@@ -270,6 +279,7 @@ static void reconcile_local_guest(HaEntry *entry, gboolean current)
     entry->copy.is_leftover = FALSE;
     if (ha_entry_has_local_name_conflict(entry))
         return;
+
     set_has_local_definition(entry, TRUE);
     if (current && ha_entry_is_local(entry) && !*document->to &&
         ha_entry_find_owning_node(entry) && !guest_table_guest_has_task(guests, document->id)) {
@@ -296,6 +306,7 @@ static void write_guest_list(HaManager *manager)
         if (entry->copy.is_held && !guest_uuid_or_path_is_cluster_unique(entry))
             g_ptr_array_add(lines, format_guest_list_line(entry));
     }
+
     /* Keep listing a guest that may still have a local copy. It may have failed over and been
      * removed from HA while this node was down, and its old definition must not start. */
     g_auto(GStrv) before = ha_guest_list_get_saved_entries(manager->roll);
@@ -303,6 +314,7 @@ static void write_guest_list(HaManager *manager)
         if (guest_table_may_have_duplicate(manager->agent->guests, *native) &&
             !is_managed_by_ha(manager, *native))
             g_ptr_array_add(lines, g_strdup(*native));
+
     ha_guest_list_replace(manager->roll, lines);
     manager->is_other = FALSE;
 }
@@ -320,6 +332,7 @@ void ha_reconcile_guests_on_this_node(HaManager *manager)
         if (entry->copy.astray || entry->copy.stopped)
             stop_guest_on_wrong_node(entry, ha_entry_find_local_guest(entry));
     }
+
     if (current && manager->is_other)
         write_guest_list(manager);
 }

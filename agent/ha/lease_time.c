@@ -71,6 +71,7 @@ static void on_ha_lease_duration_written(gpointer result, const GError *error, g
     } else {
         time->stored = time->writing;
     }
+
     time->has_file = !error;
     time->writing = 0;
 }
@@ -98,14 +99,17 @@ static void update_lease_alarm(HaLeaseDurationTracker *time, const json_t *answe
     const Agent *agent = time->agent;
     gint64 now = g_get_monotonic_time(), seconds = wanted_lease_seconds(time);
     gint64 held = WIRE_OR(reply, lease, agent->config->ha_lease);
+
     if (!reply.held || held == seconds) {
         time->differs = 0;
         alarms_clear_by_key(agent->alarms, "ha/lease");
         return;
     }
+
     time->differs = time->differs ? time->differs : now;
     if (now < time->differs + PATIENCE * G_TIME_SPAN_SECOND)
         return;
+
     const char *reason =
         "another node does not allow a longer lease. Upgrade all nodes, and set "
         "the lease with 'gantry cluster settings ha_lease=SECONDS'";
@@ -121,8 +125,10 @@ static void update_lease_alarm(HaLeaseDurationTracker *time, const json_t *answe
 void ha_lease_duration_tracker_update(HaLeaseDurationTracker *time, const json_t *answer,
                                       gboolean has_guests)
 {
-    gint64 seconds = max_lease_seconds(time),
-           longest = WIRE_OR(keeper_reply(answer), longest, time->stored);
+    const KeeperReply reply = keeper_reply(answer);
+    const gint64 seconds = max_lease_seconds(time);
+    const gint64 longest = WIRE_OR(reply, longest, time->stored);
+
     if (answer && (has_guests || seconds > time->stored))
         save_ha_lease_duration(time, MAX(seconds, longest));
     update_lease_alarm(time, answer);
@@ -133,6 +139,7 @@ HaLeaseDurationTracker *ha_lease_duration_tracker_new(Agent *agent)
     g_autofree char *text = NULL;
     HaLeaseDurationTracker *time = g_new0(HaLeaseDurationTracker, 1);
     time->agent = agent;
+
     time->has_file =
         g_file_get_contents(HA_LEASE_FILE, &text, NULL, NULL) &&
         g_ascii_string_to_signed(g_strchomp(text), 10, 5, LONGEST, &time->stored, NULL);

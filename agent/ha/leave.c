@@ -51,10 +51,12 @@ static gboolean await_guests_gone(const char *socket, GError **error)
         g_autoptr(json_t) list = agent_call_local(socket, "ha.list", json_object(), error);
         if (!list)
             return FALSE;
+
         const char *node = wire_get_string(list, "leaves", "");
         guint remaining = 0; /* guests that should run and are not yet assigned elsewhere */
         WIRE_EACH (ha_item, guest, ha_list_result(list).guests)
             remaining += guest.wanted && strcmp(WIRE_OR(guest, node, ""), node) == 0;
+
         /* Stop waiting if no node can take the guests, as when a rule forbids it, or a UPS
          * shuts down the whole cluster. */
         if (remaining == 0 || wire_get_boolean(list, "stranded", FALSE))
@@ -80,6 +82,7 @@ static void migrate_guests(const char *socket)
         task_cancel(&watch);
         (void)task_await(&watch, CANCELLING, NULL, NULL);
     }
+
     if (error)
         (void)fprintf(stderr, "gantryd leave: migrating the guests: %s\n", error->message);
     WIRE_EACH (drained_guest_item, guest, node_drain_result(watch.result).guests) {
@@ -99,14 +102,17 @@ int ha_leave_command_main(int argc, char **argv)
     if (!how || (!g_str_equal(how, "stay") &&
                  g_file_test(GUEST_CLUSTER_SHUTDOWN_MARK, G_FILE_TEST_EXISTS)))
         return 0;
+
     if (text_is_any(how, "reboot", "shutdown")) {
         migrate_guests(socket);
         (void)guest_run_final_replication(socket, "gantryd leave");
     }
+
     g_autoptr(json_t) reply = agent_call_local(
         socket, "ha.leave", json_pack("{s:o}", "how", wire_json_string_new(how)), &error);
     if (reply && await_guests_gone(socket, &error))
         return 0;
+
     (void)fprintf(stderr, "gantryd leave: %s\n", error->message);
     return 1;
 }

@@ -17,6 +17,7 @@ static void on_removal_done(gpointer result, const GError *error, gpointer user)
 {
     g_autofree Removal *removal = user;
     g_autofree char *native = removal->native;
+
     if (error)
         g_message("cannot remove the stale definition of %s, a guest that now belongs to "
                   "another node: %s",
@@ -24,6 +25,7 @@ static void on_removal_done(gpointer result, const GError *error, gpointer user)
     else if (result)
         guest_table_forget_departed_guest(removal->manager->agent->guests, native,
                                           removal->number);
+
     HaEntry *entry = ha_manager_find_guest_entry(removal->manager, removal->number);
     if (!entry)
         return;

@@ -61,17 +61,23 @@ static gpointer build_member_list_with_authkey(gpointer data, GError **error)
 {
     const MembersQuery *query = data;
     int directory = corosync_directory_open(COROSYNC_DIRECTORY, error);
-    g_autoptr(GBytes) key = directory < 0 ? NULL : corosync_key_load(directory, error);
+    if (directory < 0)
+        return NULL;
+
+    g_autoptr(GBytes) key = corosync_key_load(directory, error);
     io_close(&directory);
     if (!key)
         return NULL;
+
     gsize size;
     const guchar *bytes = g_bytes_get_data(key, &size);
     g_autofree char *text = g_base64_encode(bytes, size);
+
     g_autoptr(GPtrArray) ring = peer_members_resolve_addresses(query->nodes, 0);
     json_t *nodes = json_array();
     for (guint i = 0; i < ring->len; i++)
         json_array_append_new(nodes, cluster_member_to_json(ring->pdata[i]));
+
     json_t *members = json_copy(query->members);
     json_object_set_new(members, "authkey", json_string(text));
     json_object_set_new(members, "nodes", nodes);
@@ -90,16 +96,19 @@ static void on_members_read(gpointer result, const GError *error, gpointer user)
             manager->version = 0;
         return;
     }
+
     /* Drop the member list if a newer corosync.conf version has been requested since. */
     if ((guint64)keeper_members(result).version != manager->version) {
         json_decref(result);
         return;
     }
+
     const char *failure = wire_get_string(result, UNRESOLVED, NULL);
     if (failure && g_strcmp0(failure, wire_get_string(manager->members, UNRESOLVED, NULL)) != 0)
         g_warning("high availability cannot use a node's address in corosync.conf, retrying; "
                   "check DNS and /etc/hosts: %s",
                   failure);
+
     wire_json_unref_and_set(&manager->members, result);
     manager->reached = 0;
 }
@@ -129,9 +138,11 @@ void ha_members_reload_if_changed(HaManager *manager)
         (void)json_object_del(manager->members, UNRESOLVED);
     else if (manager->ticks % RETRY != 0 || !json_object_get(manager->members, UNRESOLVED))
         return;
+
     manager->version = version;
     if (!conf)
         return;
+
     MembersQuery *query = g_new(MembersQuery, 1);
     query->nodes = corosync_conf_nodes(conf);
     if (is_retry)
@@ -141,6 +152,7 @@ void ha_members_reload_if_changed(HaManager *manager)
                   agent->node, "port", (int)config->cluster_port + 1, "lease",
                   (int)config->ha_lease, "longest", (int)config->ha_lease, "watchdog",
                   config->ha_watchdog, "pair", corosync_conf_is_pair_with_qdevice(conf));
+
     worker_submit(agent->workers, &(WorkerJob){.key = is_retry ? "unresolved addresses"
                                                                : "addresses of the cluster",
                                                .deadline = DEADLINE,

@@ -95,20 +95,27 @@ static void serve_ha_move(Request *request)
     GError *error = NULL;
     const HaMoveParams params = ha_move_params(request->params);
     const Guest *guest = find_guest(request, params.guest, &error);
-    HaEntry *entry =
-        guest ? ha_manager_find_guest_entry(request->agent->ha, guest->number) : NULL;
-    if (entry && !entry->adding && !entry->leaving && ha_entry_is_local(entry)) {
-        text_replace_with_copy(&entry->target, params.node);
-        entry->leaving = request;
-        entry->deadline = ha_clock_now() + HA_LEASE_WAIT * G_TIME_SPAN_SECOND;
-        ha_manager_update_watchdog_soon(entry->manager);
+    if (!guest) {
+        request_fail(request, error);
         return;
     }
-    if (entry)
-        wire_error_set(&error, WIRE_ERROR_BUSY,
+
+    HaEntry *entry = ha_manager_find_guest_entry(request->agent->ha, guest->number);
+    if (!entry) {
+        request_reply_with_result(request, json_object());
+        return;
+    }
+    if (entry->adding || entry->leaving || !ha_entry_is_local(entry)) {
+        request_refuse(request, WIRE_ERROR_BUSY, NULL,
                        "%s %s is still changing state under high availability: try again",
                        guest->id, guest->summary->name);
-    request_finish(request, error ? NULL : json_object(), error);
+        return;
+    }
+
+    text_replace_with_copy(&entry->target, params.node);
+    entry->leaving = request;
+    entry->deadline = ha_clock_now() + HA_LEASE_WAIT * G_TIME_SPAN_SECOND;
+    ha_manager_update_watchdog_soon(entry->manager);
 }
 
 typedef struct {
@@ -122,6 +129,7 @@ static void apply_options(HaGuestDocument *document, HaSetParams params)
     document->priority = (int)WIRE_OR(params, priority, document->priority);
     document->restarts = (guint)WIRE_OR(params, restarts, document->restarts);
     document->moves = (guint)WIRE_OR(params, moves, document->moves);
+
     if (params.comment)
         wire_set_string(document->stored, "comment", params.comment);
     if (params.given.stated)
@@ -140,9 +148,11 @@ static char *describe_unsuitable_nodes(const HaEntry *entry)
     guest.runs = TRUE;
     const Placement placement = placement_choose_node(&cluster, &guest);
     g_autofree char *refusals = placement_describe_rejections(&cluster, &guest, &placement);
+
     gboolean is_local = FALSE;
     for (guint i = 0; i < cluster.count; i++)
         is_local |= guest.gaps[i].disks && *guest.gaps[i].disks == '/';
+
     if (!placement.suitable)
         return g_strdup_printf(
             "%s could start on no other node: %s. If %s fails, the guest waits for that node%s",
@@ -189,6 +199,7 @@ static void on_nodes_probed(const json_t *answers, gpointer user)
                        guest ? "was put under high availability" : "was removed");
         return;
     }
+
     HaGuestDocument *document =
         ha_guest_new(guest->summary->kind, guest->number, guest->summary->native,
                      guest->summary->name, manager->agent->node);
@@ -199,6 +210,7 @@ static void on_nodes_probed(const json_t *answers, gpointer user)
     document->autostart = guest->summary->autostart;
     if (lacks)
         json_object_update(document->lacks, lacks);
+
     ha_manager_apply_guest_document(manager, guest->number, document);
     HaEntry *entry = ha_manager_find_guest_entry(manager, guest->number);
     entry->adding = adding->request;
@@ -246,6 +258,7 @@ static void serve_ha_add(Request *request)
         request_fail(request, error);
         return;
     }
+
     AddRequest *adding = g_new(AddRequest, 1);
     *adding = (AddRequest){request, g_strdup(guest->id)};
     ha_send_query_to_all_nodes(manager, &(HaQuery){.calls = ha_build_guest_prereq_check_rpcs(
@@ -273,6 +286,7 @@ static gboolean resolve_guest(const HaManager *manager, Request *request, GError
     const char *text = ha_remove_params(request->params).guest, *id = NULL;
     g_autoptr(GError) failure = NULL;
     const Guest *guest = guest_table_resolve(manager->agent->guests, text, &failure);
+
     gboolean searches = !guest && wire_error_code(failure) != WIRE_ERROR_AMBIGUOUS;
     g_autoptr(GList) entries = searches ? g_hash_table_get_values(manager->entries) : NULL;
     for (const GList *item = entries; item; item = item->next) {
@@ -285,6 +299,7 @@ static gboolean resolve_guest(const HaManager *manager, Request *request, GError
                              document->id);
         id = document->id;
     }
+
     if (guest || id) {
         request->object = g_strdup(guest ? guest->id : id);
         return TRUE;
@@ -297,9 +312,10 @@ static HaGuestDocument *read_requested_ha_document(const Store *store, const Req
 {
     g_autofree char *path = ha_guest_store_path(guest_number_in_id(request->object));
     HaGuestDocument *document = ha_guest_read(store_get(store, path));
-    return document ? document
-                    : wire_fail_null(error, WIRE_ERROR_STATE,
-                                     "%s is not under high availability", request->object);
+    if (!document)
+        return wire_fail_null(error, WIRE_ERROR_STATE, "%s is not under high availability",
+                              request->object);
+    return document;
 }
 
 /* Changing the settings of a failed guest also retries it. */
@@ -310,6 +326,7 @@ static StoreTransaction *build_ha_settings_transaction(const Store *store, gpoin
     g_autoptr(HaGuestDocument) document = read_requested_ha_document(store, request, error);
     if (!document)
         return NULL;
+
     apply_options(document, ha_set_params(request->params));
     document->failed = FALSE;
     document->relocations = 0;
@@ -323,6 +340,7 @@ static StoreTransaction *build_ha_guest_removal(const Store *store, gpointer use
     g_autoptr(HaGuestDocument) document = read_requested_ha_document(store, user, error);
     if (!document)
         return NULL;
+
     g_autofree char *path = ha_guest_store_path(document->number);
     g_autofree char *firmware = g_strdup_printf(HA_FIRMWARE_FOLDER "/%d", document->number);
     StoreTransaction *transaction = document_replace(store, path, NULL);

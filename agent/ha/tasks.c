@@ -24,13 +24,16 @@ static gboolean check_start(TaskStart *start, GError **error)
     g_autofree char *definition = g_strdup_printf("guest/%d/definition", number);
     g_autoptr(HaGuestDocument) guest = ha_guest_read(store_get(store, path));
     const StoreDocument *copy = store_get(store, definition);
-    if (!guest || !copy)
-        return wire_fail(error, WIRE_ERROR_NOT_FOUND,
-                         guest ? "the cluster store has no definition of guest %d"
-                               : "guest %d is not under high availability",
+
+    if (!guest)
+        return wire_fail(error, WIRE_ERROR_NOT_FOUND, "guest %d is not under high availability",
                          number);
+    if (!copy)
+        return wire_fail(error, WIRE_ERROR_NOT_FOUND,
+                         "the cluster store has no definition of guest %d", number);
     if (!ha_manager_check_no_name_conflict(start->agent->ha, number, error))
         return FALSE;
+
     g_autofree char *text = document_dup_content_string(copy);
     const StartOrder order = {text ? text : "", !guest->wanted, guest->autostart};
     json_object_update_new(start->params, start_order_json(&order));
@@ -46,10 +49,15 @@ static gboolean run_ha_start_task(const TaskRequest *request, const Job *job, js
     const StartOrder order = start_order(request->params);
     const GuestSettings settings = guest_task_settings_read(request->settings);
     const GuestDriver *driver = guest_driver_for_guest_id(request->object);
-    if (!guest_define_from_task_params(request, &settings, order.autostart, error) ||
-        !driver->mover->probe_presence(&settings, request->native, &here, error))
+
+    if (!guest_define_from_task_params(request, &settings, order.autostart, error))
         return FALSE;
-    return here.active || order.stopped || guest_start(request, &settings, job, error);
+    if (!driver->mover->probe_presence(&settings, request->native, &here, error))
+        return FALSE;
+
+    if (here.active || order.stopped)
+        return TRUE;
+    return guest_start(request, &settings, job, error);
 }
 
 const TaskKind ha_task_kinds[] = {

@@ -2,6 +2,7 @@
 
 #include "agent/ha/keeper/watchdog.h"
 #include "agent/ha/keeper_protocol.h"
+#include "backend/base/directory.h"
 #include "backend/base/each.h"
 #include "backend/base/io.h"
 #include "backend/base/text.h"
@@ -223,7 +224,9 @@ void fence_choose_devices(Fence *fence, const char *named)
 
     if (!is_delegated) {
         g_autofree char *directory = g_strconcat(fence->root, SYSFS, NULL);
-        DIR_EACH (name, directory)
+        /* A device that is not listed guards no new lease, and the primary is still fed. */
+        g_autoptr(GPtrArray) names = directory_list(directory, NULL);
+        PTR_EACH (const char, name, names)
             examine_device(fence, name);
     }
 

@@ -22,9 +22,11 @@ static gboolean is_shared_filesystem(int directory)
     static const guint32 kinds[] = {NFS_SUPER_MAGIC,  CIFS_SUPER_MAGIC, SMB2_SUPER_MAGIC,
                                     CEPH_SUPER_MAGIC, FUSE_SUPER_MAGIC, OCFS2_SUPER_MAGIC,
                                     GFS2_SUPER_MAGIC};
+
     struct statfs system;
     if (fstatfs(directory, &system) < 0)
         return TRUE;
+
     for (guint i = 0; i < G_N_ELEMENTS(kinds); i++)
         if ((guint32)system.f_type == kinds[i])
             return TRUE;
@@ -42,6 +44,7 @@ static guint open_shared_filesystems(const json_t *paths, int *directories)
         int directory = path ? open(path, O_RDONLY | O_DIRECTORY) : -1;
         if (directory < 0)
             continue;
+
         gboolean is_new = fstat(directory, &status) == 0;
         for (guint j = 0; is_new && j < count; j++)
             is_new = devices[j] != status.st_dev;
@@ -63,6 +66,7 @@ G_GNUC_NORETURN static void run_syncfs_loop(const json_t *paths, int socket)
     char byte;
     (void)prctl(PR_SET_NAME, "gantry-flush");
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+
     guint count = open_shared_filesystems(paths, directories);
     while (read(socket, &byte, 1) == 1) {
         for (guint i = 0; i < count; i++)
@@ -88,12 +92,15 @@ static void spawn_child(HaSyncfsProcess *flush)
     int pair[2];
     while (waitpid(-1, NULL, WNOHANG) > 0)
         continue;
+
     if (json_array_size(flush->paths) == 0 ||
         socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
         return;
+
     pid_t child = subprocess_fork(pair[1]);
     if (child == 0)
         run_syncfs_loop(flush->paths, pair[1]);
+
     (void)close(pair[1]);
     if (child < 0)
         (void)close(pair[0]);
@@ -115,10 +122,12 @@ gboolean ha_syncfs_start_or_poll(HaSyncfsProcess *flush)
     char byte = 0;
     if (json_array_size(flush->paths) == 0)
         return TRUE;
+
     if (!flush->child)
         spawn_child(flush);
     if (!flush->child)
         return FALSE;
+
     if (!flush->is_asked)
         (void)send(flush->socket, &byte, 1, MSG_DONTWAIT | MSG_NOSIGNAL);
     ssize_t size = recv(flush->socket, &byte, 1, MSG_DONTWAIT);

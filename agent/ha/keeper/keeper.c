@@ -71,6 +71,7 @@ static void save_last_gantryd_request(const Keeper *keeper)
     g_autofree char *text = json_dumps(keeper->told, JSON_COMPACT);
     int file =
         open(KEEPER_DIRECTORY "/told.new", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+
     size_t length = text ? strlen(text) : 0;
     gboolean ok = file >= 0 && write(file, text, length) == (ssize_t)length;
     io_close(&file);
@@ -87,6 +88,7 @@ static guint scan_guests(Keeper *keeper, gboolean kills_all)
     keeper->scanned = clock_now();
     guint count = keeper_find_or_kill_guest_procs(keeper->guests, kills_all, keeper->scanned);
     g_autoptr(json_t) cgroups = json_object();
+
     keeper->has_processes = count > 0;
     keeper->is_awaiting = count > 0 && !keeper->needed && keeper->lease.phase == LEASE_HELD;
     PTR_EACH (const KeeperGuest, guest, keeper->guests) {
@@ -97,6 +99,7 @@ static guint scan_guests(Keeper *keeper, gboolean kills_all)
                                 json_pack("{s:s,s:I}", "path", guest->cgroup, "inode",
                                           (json_int_t)guest->inode));
     }
+
     if (!json_equal(cgroups, keeper_request(keeper->told).cgroups)) {
         json_object_set(keeper->told, "cgroups", cgroups);
         save_last_gantryd_request(keeper);
@@ -149,18 +152,22 @@ static void run_ha_lease_state_machine(Keeper *keeper, LeaseEvent event)
     Lease *lease = &keeper->lease;
     LeasePhase before = lease->phase;
     gint64 time = lease->time, begin = lease->begin;
+
     event.now = clock_now();
     lease_handle_event(lease, &event, &actions);
     if (actions.feed && !fence_feed(keeper->fence, actions.feed))
         reject_unenforceable_ha_lease(lease, before, time, begin);
+
     for (guint node = 0; actions.ask && node < keeper->net.count; node++)
         if (node != keeper->net.own)
             ha_lease_transport_send(&keeper->net, node, &actions.question);
     if (actions.reply)
         ha_lease_transport_send(&keeper->net, actions.to, &actions.answer);
+
     fence_disarm_unneeded(keeper->fence, !holds_no_lease(keeper));
     if (actions.feed)
         save_watchdog_paths(keeper);
+
     *keeper->record = (LeaseRecord){lease->session,
                                     !holds_no_lease(keeper),
                                     lease->begin,
@@ -168,6 +175,7 @@ static void run_ha_lease_state_machine(Keeper *keeper, LeaseEvent event)
                                     fence_is_armed(keeper->fence),
                                     lease->is_sole ? lease->voters.version : 0,
                                     lease->hold};
+
     if (before != keeper->lease.phase && keeper->lease.phase == LEASE_ENDING)
         (void)fprintf(stderr,
                       "the lease expired: stopping the guests under high availability\n");
@@ -178,14 +186,15 @@ static void run_ha_lease_state_machine(Keeper *keeper, LeaseEvent event)
 static void inherit_watchdogs(Keeper *keeper)
 {
     const KeeperRequest told = keeper_request(keeper->told);
+    const KeeperMembers members = keeper_members(told.members);
+
     STRINGS_EACH (path, told.devices)
         fence_inherit(keeper->fence, path, FALSE);
 
     if (told.device)
         fence_inherit(keeper->fence, told.device, TRUE);
     else if (!told.given.devices) /* version 0.1.0 */
-        fence_inherit(keeper->fence,
-                      WIRE_OR(keeper_members(told.members), watchdog, "/dev/watchdog"), TRUE);
+        fence_inherit(keeper->fence, WIRE_OR(members, watchdog, "/dev/watchdog"), TRUE);
 }
 
 /* A node without a working watchdog requests no lease, so that the others take over its guests.
@@ -248,8 +257,10 @@ static int peer_index(const HaLeaseTransport *net, const char *name)
  * *before, see lease_init(). */
 static LeaseTimes configured_ha_lease_durations(const Keeper *keeper, gint64 *before)
 {
-    const KeeperMembers members = keeper_members(keeper_request(keeper->told).members);
-    const KeeperTimes times = keeper_times(keeper_request(keeper->told).lease);
+    const KeeperRequest told = keeper_request(keeper->told);
+    const KeeperMembers members = keeper_members(told.members);
+    const KeeperTimes times = keeper_times(told.lease);
+
     gint64 time = WIRE_OR(members, lease, 10);
     gint64 longest = WIRE_OR(members, longest, 10);
     *before = LEASE_S(WIRE_OR(times, before, longest));
@@ -276,6 +287,7 @@ static void apply_cluster_member_list(Keeper *keeper, KeeperMembers members)
     guint64 run;
     for (guint i = 0; i < count; i++)
         names[i] = g_strdup(keeper->net.peers[i].name);
+
     gint64 now = clock_now();
     if (!ha_lease_transport_set_peers(&keeper->net, members.json))
         (void)fprintf(stderr, "cannot use the list of the cluster's nodes: %s\n",
@@ -283,6 +295,7 @@ static void apply_cluster_member_list(Keeper *keeper, KeeperMembers members)
     if (!ha_lease_transport_open_sockets(&keeper->net))
         (void)fprintf(stderr, "cannot listen on UDP port %d, and keeps trying: %s\n",
                       (int)members.port, g_strerror(errno));
+
     const LeaseVoters voters = {(guint64)members.version, keeper->net.count, keeper->net.own,
                                 keeper->net.count == 2 && members.pair};
     for (guint i = 0; i < keeper->net.count; i++) {
@@ -293,18 +306,21 @@ static void apply_cluster_member_list(Keeper *keeper, KeeperMembers members)
     }
     for (guint i = 0; i < count; i++)
         g_free(names[i]);
+
     keeper->listed = now;
     keeper->is_settled = FALSE;
     if (keeper->lease.run) {
         lease_set_voters(&keeper->lease, &voters, indexes, now);
         return;
     }
+
     if (getrandom(&run, sizeof run, 0) != sizeof run)
         run = (guint64)now;
     gint64 before;
     const LeaseTimes times = configured_ha_lease_durations(keeper, &before);
     const LeaseRecord *record = keeper->record;
     lease_init(&keeper->lease, &voters, run | 1, &times, before, now);
+
     if (record->is_armed || record->is_held)
         inherit_watchdogs(keeper);
     keeper->lease.is_sole = voters.is_pair && record->sole && record->sole == voters.version;
@@ -332,12 +348,14 @@ static void replace_guest_list(Keeper *keeper, const json_t *list)
         KeeperGuest *guest = keeper_guest_new(item.native);
         const KeeperCgroup cgroup =
             keeper_cgroup(json_object_get(keeper_request(keeper->told).cgroups, guest->native));
+
         guest->is_container = g_str_equal(item.kind, "ct");
         guest->session = (guint)item.session;
         guest->runs = WIRE_OR(item, runs, TRUE);
         guest->is_stray = item.stray;
         guest->cgroup = g_strdup(cgroup.path);
         guest->inode = (guint64)cgroup.inode;
+
         KeeperGuest *known = find_guest(keeper, guest->native);
         if (known) {
             guest->begins = known->begins;
@@ -346,6 +364,7 @@ static void replace_guest_list(Keeper *keeper, const json_t *list)
         }
         g_ptr_array_add(guests, guest);
     }
+
     g_ptr_array_unref(keeper->guests);
     keeper->guests = guests;
 }
@@ -383,19 +402,23 @@ static void apply_ha_settings_from_agent(Keeper *keeper, const json_t *request)
     (void)store_value_if_changed(keeper, request, "cgroups");
     (void)store_value_if_changed(keeper, request, "device");
     (void)store_value_if_changed(keeper, request, "devices");
+
     const KeeperRequest update = keeper_request(request);
     if (update.members && !update.lease)
         times |= json_object_del(keeper->told, "lease") == 0;
+
     if (members)
         apply_cluster_member_list(keeper, keeper_members(update.members));
     if (guests)
         replace_guest_list(keeper, update.guests);
     if (need)
         keeper->needed = update.need;
+
     if (members || guests || need || watch || times || paths)
         save_last_gantryd_request(keeper);
     if (guests || need)
         (void)scan_guests(keeper, FALSE);
+
     if (!keeper->lease.run)
         return;
     apply_ha_lease_durations(keeper);
@@ -430,6 +453,7 @@ static gboolean may_start_guest(Keeper *keeper, const char *native)
         return TRUE;
     if (!lease_is_held(&keeper->lease, now) || guest->session != keeper->lease.session)
         return FALSE;
+
     guest->begins = now;
     keeper->is_awaiting = TRUE;
     ha_syncfs_process_restart(&keeper->flush); /* the guest's storage may be newly mounted */
@@ -504,13 +528,16 @@ static void serve_client(Keeper *keeper, int *client)
         size = recv(*client, packet, (gsize)MIN(size, KEEPER_PACKET_MAX), MSG_DONTWAIT);
     if (size < 0 && (errno == EAGAIN || errno == EINTR))
         return;
+
     g_autoptr(json_t) request = size > 0 ? json_loadb(packet, (size_t)size, 0, NULL) : NULL;
     if (!json_is_object(request)) {
         io_close(client);
         return;
     }
+
     apply_ha_settings_from_agent(keeper, request);
     apply_quorum_overrides_to_lease(keeper, keeper_request(request));
+
     g_autoptr(json_t) reply = build_reply(keeper, request);
     g_autofree char *text = json_dumps(reply, JSON_COMPACT);
     (void)send(*client, text, strlen(text), MSG_DONTWAIT | MSG_NOSIGNAL);
@@ -549,6 +576,7 @@ static int poll_timeout(const Keeper *keeper)
         next = MIN(next, keeper->listed + LEASE_S(SETTLING));
     if (fence_is_armed(keeper->fence))
         next = MIN(next, clock_now() + LEASE_S(FEEDING));
+
     if (next == G_MAXINT64)
         return -1;
     return (int)CLAMP((next - clock_now()) / 1000 + 1, 1, 60000);
@@ -562,10 +590,12 @@ static void run_loop_once(Keeper *keeper)
         waits[1 + i] = (struct pollfd){keeper->clients[i], POLLIN, 0};
     for (guint i = 0; i < COROSYNC_LINKS_MAX; i++)
         waits[1 + CLIENTS + i] = (struct pollfd){keeper->net.sockets[i], POLLIN, 0};
+
     int wait = poll_timeout(keeper);
     const struct timespec span = {wait / 1000, wait % 1000 * 1000000L};
     /* SIGTERM is unblocked only here, so that it cannot be missed. */
     int ready = ppoll(waits, G_N_ELEMENTS(waits), wait < 0 ? NULL : &span, &keeper->signals);
+
     if (keeper->lease.run)
         run_ha_lease_state_machine(keeper, (LeaseEvent){.kind = LEASE_TICK});
     for (guint i = 0; ready > 0 && i < COROSYNC_LINKS_MAX; i++)
@@ -576,6 +606,7 @@ static void run_loop_once(Keeper *keeper)
             serve_client(keeper, &keeper->clients[i]);
     if (ready > 0 && waits[0].revents)
         accept_client(keeper);
+
     if (keeper->lease.phase == LEASE_ENDING)
         kill_guests(keeper);
     trim_memory_after_member_change(keeper);
@@ -630,11 +661,13 @@ int main(void)
                      .told = json_object(),
                      .fence = fence_new(""),
                      .listed = clock_now()};
+
     (void)signal(SIGPIPE, SIG_IGN); /* raised when journald restarts */
     umask(0077);
     ha_lease_transport_init(&keeper.net);
     for (guint i = 0; i < CLIENTS; i++)
         keeper.clients[i] = -1;
+
     if (mkdir(KEEPER_DIRECTORY, 0700) < 0 && errno != EEXIST) {
         (void)fprintf(stderr, "cannot create %s: %s\n", KEEPER_DIRECTORY, g_strerror(errno));
         return 1;
@@ -646,17 +679,21 @@ int main(void)
                       g_strerror(errno));
         return 1;
     }
+
     set_realtime_priority();
     g_autoptr(json_t) told = json_load_file(KEEPER_TOLD, 0, NULL);
     if (json_is_object(told))
         apply_ha_settings_from_agent(&keeper, told);
+
     install_sigterm_handler(&keeper);
     while (!is_ended)
         run_loop_once(&keeper);
+
     /* At machine shutdown the guests have already stopped, so disarm the watchdog. Otherwise it
      * stays armed until this daemon is restarted. */
     if (scan_guests(&keeper, FALSE) == 0 && keeper.lease.phase != LEASE_ENDING)
         fence_disarm_unneeded(keeper.fence, FALSE);
+
     ha_syncfs_process_set_directories(&keeper.flush, NULL);
     ha_lease_transport_clear(&keeper.net);
     g_ptr_array_unref(keeper.guests);

@@ -22,6 +22,7 @@ void ha_lease_transport_clear(HaLeaseTransport *net)
         peer_decryptor_free(net->peers[i].opener);
         g_free(net->peers[i].name);
     }
+
     for (guint link = 0; link < COROSYNC_LINKS_MAX; link++)
         io_close(&net->sockets[link]);
     ha_lease_transport_init(net);
@@ -84,6 +85,7 @@ gboolean ha_lease_transport_set_peers(HaLeaseTransport *net, const json_t *membe
     gsize key_size;
     g_autofree guchar *key = g_base64_decode(list.authkey, &key_size);
     g_autoptr(GBytes) authkey = g_bytes_new(key, key_size);
+
     ha_lease_transport_clear(net);
     net->own = LEASE_NODES_MAX;
     WIRE_EACH (keeper_node, node, list.nodes) {
@@ -94,6 +96,7 @@ gboolean ha_lease_transport_set_peers(HaLeaseTransport *net, const json_t *membe
             net->own = net->count;
         net->count++;
     }
+
     if (net->own < net->count)
         return key_size > 0 && derive_peer_keys(net, authkey);
     ha_lease_transport_clear(net);
@@ -108,6 +111,7 @@ void ha_lease_transport_send(HaLeaseTransport *net, guint to, const LeaseMessage
     /* Send the same datagram on all links, so that the receiver drops the duplicates. */
     gsize size =
         peer->sealer ? peer_encrypt_datagram(peer->sealer, bytes, sizeof bytes, datagram) : 0;
+
     for (guint link = 0; size > 0 && link < COROSYNC_LINKS_MAX; link++) {
         const PeerAddress *address = &peer->addresses[link];
         if (net->sockets[link] < 0 || address->size == 0)
@@ -126,6 +130,7 @@ gboolean ha_lease_transport_receive(HaLeaseTransport *net, guint link, guint *fr
     *from = LEASE_NODES_MAX;
     if (size < 0)
         return FALSE;
+
     guint32 sender = peer_datagram_sender_id(datagram, (gsize)size);
     for (guint i = 0; sender > 0 && i < net->count; i++)
         if (net->peers[i].id == sender && net->peers[i].opener &&

@@ -39,9 +39,11 @@ static gboolean open_device(Watchdog *watchdog)
     struct stat status;
     if (watchdog->device >= 0)
         return TRUE;
+
     watchdog->device = open(watchdog->path, O_RDWR | O_APPEND | O_CLOEXEC | O_NONBLOCK);
     if (watchdog->device < 0)
         return record_watchdog_error(watchdog, "can't be opened");
+
     watchdog->is_plain = fstat(watchdog->device, &status) == 0 && !S_ISCHR(status.st_mode);
     watchdog->is_armed |= !watchdog->is_plain;
     watchdog->seconds = 0;

@@ -45,15 +45,18 @@ void ha_cold_start_mark_waiting_guests(HaManager *manager)
 {
     if (g_file_test(BOOTED_MARK, G_FILE_TEST_EXISTS))
         return;
+
     const gboolean begins = !manager->cold_start;
     gboolean waits = FALSE;
     if (begins)
         manager->cold_start = ha_clock_now();
+
     HASH_EACH (HaEntry, entry, manager->entries) {
         entry->awaits_boot =
             begins ? should_await_node_boot(entry) : ha_cold_start_seconds_left(entry) > 0;
         waits |= entry->awaits_boot;
     }
+
     if (!waits)
         (void)io_write_path(BOOTED_MARK, "", 0, 0600, NULL);
 }

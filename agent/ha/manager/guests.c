@@ -12,6 +12,7 @@ gboolean ha_manager_may_leave_cluster(const HaManager *manager, GError **error)
 {
     if (!manager || g_hash_table_size(manager->entries) == 0)
         return TRUE;
+
     const char *own = manager->agent->node;
     g_autoptr(GList) entries = g_hash_table_get_values(manager->entries);
     for (const GList *item = entries; item; item = item->next) {
@@ -23,6 +24,7 @@ gboolean ha_manager_may_leave_cluster(const HaManager *manager, GError **error)
                 "be stopped. Run 'gantry node drain %s' or 'gantry ha remove %s' first",
                 own, document->id, document->name, own, document->id);
     }
+
     if (json_array_size(keeper_members(manager->members).nodes) != HA_NODES_LEAST)
         return TRUE;
     return wire_fail(
@@ -72,6 +74,7 @@ static json_t *describe_ha_guest(const HaEntry *entry)
          i < PLACEMENT_NODES_MAX && *(node = ha_manager_node_name_at(entry->manager, i)); i++)
         if (!guest.gaps[i].disks && !guest.gaps[i].others)
             (void)json_object_del(lacks, node);
+
     json_t *object = ha_guest_json(&shown);
     if (*wire_get_string(shown.stored, "comment", ""))
         json_object_set(object, "comment", json_object_get(shown.stored, "comment"));
@@ -86,11 +89,13 @@ json_t *ha_manager_list_guests(const HaManager *manager)
     g_autoptr(GList) numbers = g_hash_table_get_keys(manager->entries);
     HaView view;
     ha_view_fill(manager, &view);
+
     numbers = g_list_sort(numbers, compare_numbers);
     for (GList *node = numbers; node; node = node->next) {
         const HaEntry *entry = g_hash_table_lookup(manager->entries, node->data);
         if (entry->adding)
             continue;
+
         json_t *object = describe_ha_guest(entry);
         json_object_set_new(object, "id", json_string(entry->document->id));
         HaHealth health = ha_health_assess(entry, &view);

@@ -32,6 +32,7 @@ static json_t *list_guest_paths_to_hold_open(const HaManager *manager)
     gboolean stays =
         ha_node_shutdown_state(manager->agent->store, manager->agent->node) == HA_STAYS;
     json_t *list = json_array();
+
     HASH_EACH (const HaEntry, entry, manager->entries) {
         gboolean writes = (stays && entry->document->wanted) ||
                           ha_guest_is_active(ha_entry_find_local_guest(entry));
@@ -39,6 +40,7 @@ static json_t *list_guest_paths_to_hold_open(const HaManager *manager)
                                     ? guest_table_get_guest_file_paths(manager->agent->guests,
                                                                        entry->document->number)
                                     : NULL;
+
         SPLIT_EACH (path, text, "\n") {
             g_autofree char *parent = g_path_get_dirname(path);
             const char *const both[] = {parent, path};

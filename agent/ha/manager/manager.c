@@ -39,6 +39,7 @@ static void ha_entry_free(gpointer data)
         request_free(entry->adding);
     if (entry->leaving)
         request_free(entry->leaving);
+
     g_free(entry->target);
     g_free(entry->warning);
     g_free(entry->storage.name);
@@ -122,6 +123,7 @@ static void remove_guest_from_ha_manager(HaManager *manager, int number)
     const HaEntry *entry = ha_manager_find_guest_entry(manager, number);
     if (!entry)
         return;
+
     ha_health_clear_alarms(entry);
     g_hash_table_remove(manager->entries, GINT_TO_POINTER(number));
     manager->is_other = TRUE;
@@ -138,11 +140,13 @@ static void on_document_written(guint64 revision, const GError *error, gpointer 
     HaEntry *entry = ha_manager_find_guest_entry(key->manager, key->number);
     if (!entry)
         return;
+
     entry->busy = entry->says_wanted = FALSE;
     /* The store write may or may not have succeeded, so assume that this node has no HA claim
      * on the guest until its document is read again. */
     if (error && wire_error_code(error) != WIRE_ERROR_CONFLICT)
         entry->document->session = 0;
+
     Request *adding = g_steal_pointer(&entry->adding);
     if (adding && error) {
         request_fail(adding, g_error_copy(error));
@@ -182,9 +186,11 @@ static void write_guest_owner_in_transaction(const HaEntry *entry, const char *n
     g_autofree char *path =
         g_strdup_printf(GUEST_DOCUMENTS_FOLDER "/%d", entry->document->number);
     g_autoptr(json_t) owner = document_read(agent->store, path, NULL);
+
     json_object_set_new(owner, "from", json_string(entry->document->node));
     json_object_set_new(owner, "node", json_string(node));
     wire_set_string(owner, "state", "stopped");
+
     g_autofree char *text = json_dumps(owner, JSON_COMPACT);
     document_require_unchanged(agent->store, transaction, path);
     store_transaction_put(transaction, path, text, strlen(text));
@@ -209,12 +215,14 @@ static void reassign_guest_to_node(HaEntry *entry, const HaView *view, const HaA
     const char *node = view->cluster.nodes[action->node].name;
     g_autofree char *reason = placement_explain_choice(
         &view->cluster, &view->guests[action->guest].needs, &action->placement);
+
     HaGuestDocument wish = *entry->document;
     wish.node = (char *)(gintptr)node;
     wish.to = (char *)(gintptr) "";
     wish.session = wish.arrival = 0;
     wish.moved++;
     wish.failed = FALSE;
+
     g_autoptr(json_t) tried = json_copy(wish.tried);
     if (ha_entry_is_local(entry) &&
         (entry->starts.failures > wish.restarts || entry->storage.is_evicted)) {
@@ -222,6 +230,7 @@ static void reassign_guest_to_node(HaEntry *entry, const HaView *view, const HaA
         wish.tried = tried;
         wish.relocations++;
     }
+
     StoreTransaction *transaction = ha_guest_build_write_transaction(&wish);
     write_guest_owner_in_transaction(entry, node, transaction);
     event_log_add(entry->manager->agent->events, EVENT_WARNING, entry->document->id, "ha",
@@ -240,13 +249,16 @@ static void finish_migration(HaEntry *entry, const char *node)
     gint64 out_at = ha_node_fenced_at(manager, document->node);
     gboolean is_lost =
         !stays && (out_at > entry->known || ha_node_is_lost(manager, document->node));
+
     HaGuestDocument wish = *document;
     wish.node = (char *)(gintptr)node;
     wish.session = stays ? document->session : document->arrival;
     wish.to = (char *)(gintptr) "";
     wish.arrival = 0;
     /* An interrupted migration may not have copied the guest's state files. */
-    wish.moved = stays ? wish.moved : is_lost ? 1 : 0;
+    if (!stays)
+        wish.moved = is_lost ? 1 : 0;
+
     StoreTransaction *transaction = ha_guest_build_write_transaction(&wish);
     if (is_lost)
         write_guest_owner_in_transaction(entry, node, transaction);
@@ -260,9 +272,11 @@ static void finish_migration(HaEntry *entry, const char *node)
 static gboolean update_wanted_state(HaEntry *entry)
 {
     const Guest *guest = ha_entry_find_local_guest(entry);
-    if (entry->busy || entry->adding || !ha_entry_is_local(entry) || *entry->document->to ||
-        !guest || !entry->manager->is_held)
+    if (entry->busy || entry->adding || !entry->manager->is_held)
         return FALSE;
+    if (!guest || !ha_entry_is_local(entry) || *entry->document->to)
+        return FALSE;
+
     gboolean runs = ha_guest_is_active(guest), wanted = entry->document->wanted;
     gboolean wish = entry->wish == WISH_NONE ? wanted || runs : entry->wish == WISH_RUN;
     if (wish == wanted) {
@@ -270,6 +284,7 @@ static gboolean update_wanted_state(HaEntry *entry)
             entry->wish = WISH_NONE;
         return entry->wish == WISH_STOP;
     }
+
     HaGuestDocument next = *entry->document;
     next.wanted = wish;
     entry->says_wanted = TRUE;
@@ -313,9 +328,11 @@ static void try_finish_adding_ha_guest(HaEntry *entry)
         claim_guest_under_current_lease(entry);
         return;
     }
+
     const char *problem = ha_manager_get_watchdog_error(manager);
     if (entry->busy || (!problem && ha_clock_now() < entry->deadline))
         return;
+
     GError *error = NULL;
     if (problem)
         wire_error_set(&error, WIRE_ERROR_UNAVAILABLE,
@@ -331,6 +348,7 @@ static void try_finish_adding_ha_guest(HaEntry *entry)
             "%s got no HA lease within %d s: 'gantry-keeper' must run on a majority of the "
             "nodes, and reach the others on port %u (UDP); see the alarms of this node",
             manager->agent->node, HA_LEASE_WAIT, manager->agent->config->cluster_port + 1);
+
     request_fail(g_steal_pointer(&entry->adding), error);
     remove_guest_from_ha_manager(manager, entry->document->number);
 }
@@ -341,22 +359,23 @@ static void try_pending_migration(HaEntry *entry)
 {
     HaGuestDocument *document = entry->document;
     gboolean told = g_str_equal(document->to, entry->target);
-    GError *error = NULL;
     if (!told && !entry->busy) {
         HaGuestDocument wish = *document;
         wish.to = entry->target;
         wish.arrival = 0;
         ha_entry_write_guest_document(entry, &wish);
     }
-    if (!told || !document->arrival) {
-        if (ha_clock_now() < entry->deadline)
-            return;
-        wire_error_set(&error, WIRE_ERROR_UNAVAILABLE,
+
+    if (told && document->arrival) {
+        request_reply_with_result(g_steal_pointer(&entry->leaving), json_object());
+        return;
+    }
+
+    if (ha_clock_now() >= entry->deadline)
+        request_refuse(g_steal_pointer(&entry->leaving), WIRE_ERROR_UNAVAILABLE, NULL,
                        "%s got no HA lease within %d s, and needs one to run a guest under "
                        "high availability: see the alarms of that node",
                        entry->target, HA_LEASE_WAIT);
-    }
-    request_finish(g_steal_pointer(&entry->leaving), error ? NULL : json_object(), error);
 }
 
 /* ---- periodic work ---- */
@@ -369,11 +388,13 @@ static void plan_and_execute_ha_actions(HaManager *manager, GPtrArray *entries)
     ha_cold_start_mark_waiting_guests(manager);
     if (entries->len == 0)
         return;
+
     ha_view_fill(manager, &view);
     view.guest_count = entries->len;
     view.guests = guests;
     for (guint i = 0; i < entries->len; i++)
         guests[i] = ha_view_build_guest_state(entries->pdata[i]);
+
     guint count = ha_plan_actions(&view, acts);
     for (guint i = 0; i < count; i++) {
         HaEntry *entry = entries->pdata[acts[i].guest];
@@ -395,6 +416,7 @@ static void log_lease_loss(const HaManager *manager, const json_t *answer)
     gboolean need = FALSE;
     if (!answer || !manager->is_held || (reply.held && reply.session == manager->session))
         return;
+
     json_decref(ha_nodes_to_watch(manager, &need));
     if (need && !manager->is_stale)
         event_log_add(manager->agent->events, EVENT_ERROR, manager->agent->node, "ha",
@@ -409,19 +431,23 @@ static void on_watchdog_keeper_reply(const json_t *answer, gpointer user)
     HaManager *manager = user;
     gboolean has_guests = g_hash_table_size(manager->entries) > 0;
     log_lease_loss(manager, answer);
+
     manager->is_held = reply.held;
     manager->session = (guint)reply.session;
     wire_json_unref_and_set(&manager->answer, json_incref((json_t *)(gintptr)answer));
     manager->has_answered = TRUE;
+
     ha_health_update_node_alarms(manager->agent, ha_manager_get_watchdog_error(manager),
                                  has_guests);
     ha_lease_duration_tracker_update(manager->lease, answer, has_guests);
+
     /* Do not act until the keeper (the HA watchdog process) has been told of the latest
      * changes. */
     if (answer && manager->is_stale)
         ha_manager_update_watchdog_soon(manager);
     if (!answer || manager->is_stale || !manager->members)
         return;
+
     ha_update_sole_voter_and_lease(manager);
     g_autoptr(GList) values = g_hash_table_get_values(manager->entries);
     g_autoptr(GPtrArray) entries = g_ptr_array_new();
@@ -437,6 +463,7 @@ static void on_watchdog_keeper_reply(const json_t *answer, gpointer user)
         else if (!update_wanted_state(entry) && !ha_poll_replication_before_shutdown(entry))
             g_ptr_array_add(entries, entry);
     }
+
     if (ha_manager_store_is_current(manager))
         plan_and_execute_ha_actions(manager, entries);
 }
@@ -468,6 +495,7 @@ static void on_nodes_probed(const json_t *answers, gpointer user)
             ha_merge_unmet_guest_prereqs(answers, entry->document);
         if (!lacks || entry->adding || !ha_entry_is_local(entry) || *wish.to)
             continue;
+
         /* A node that has just come back may still be mounting its storages. */
         if (json_object_size(lacks) > 0)
             manager->reached = MIN(manager->reached, ha_clock_now() + manager->reach_pause);
@@ -492,10 +520,12 @@ static void probe_nodes_if_due(HaManager *manager, const HaView *view)
     manager->present = present;
     if (!manager->is_held || manager->is_reaching || ha_clock_now() < manager->reached)
         return;
+
     manager->reached = ha_clock_now() + REACH * G_TIME_SPAN_SECOND;
     manager->reach_pause =
         CLAMP(2 * manager->reach_pause, G_TIME_SPAN_SECOND, REACH * G_TIME_SPAN_SECOND);
     manager->is_reaching = TRUE;
+
     ha_send_query_to_all_nodes(manager, &(HaQuery){.calls = ha_build_guest_prereq_check_rpcs(
                                                        manager->agent->node, NULL, TRUE),
                                                    .except = manager->agent->node,
@@ -515,6 +545,7 @@ static void delete_orphaned_ha_documents(Store *store, const char *folder)
         const char *reason = g_str_equal(document->path, guest) ? owner : guest;
         if (!ha_guest_number_from_path(guest) || store_get(store, reason))
             continue;
+
         StoreTransaction *transaction = document_replace(store, document->path, NULL);
         store_transaction_require_absent(transaction, reason);
         store_commit(store, transaction, NULL, NULL);
@@ -529,10 +560,12 @@ static void run_periodic_checks(HaManager *manager, gboolean current)
     ha_health_update(manager, &view);
     if (!current || !manager->members)
         return;
+
     HASH_EACH (void, entry, manager->entries) {
         ha_storage_check_guest_for_disk_loss(entry, &view);
         ha_publish_guest_status(entry, &view);
     }
+
     ha_save_changed_nvram_and_tpm(manager);
     probe_nodes_if_due(manager, &view);
 }
@@ -542,21 +575,25 @@ static gboolean on_timer(gpointer user)
     HaManager *manager = user;
     Agent *agent = manager->agent;
     gboolean current = ha_manager_store_is_current(manager);
+
     ha_members_reload_if_changed(manager);
     ha_reconcile_guests_on_this_node(manager);
     ha_poll_freeze_request_and_alarm(manager);
+
     if (manager->ticks % SECOND == 0)
         ha_rules_check_and_repair(manager);
     if (manager->ticks % SECOND == 0 && current && manager->members)
         ha_status_publish(manager);
     if (manager->ticks++ % SECOND == 0 && g_hash_table_size(manager->entries) > 0)
         run_periodic_checks(manager, current);
+
     if (current && manager->ticks % (2 * SECOND) == 0 &&
         (cluster_store_is_leader(cluster_manager_get_store(agent->cluster)) ||
          store_is_standalone(agent->store))) {
         delete_orphaned_ha_documents(agent->store, HA_GUEST_FOLDER);
         delete_orphaned_ha_documents(agent->store, HA_FIRMWARE_FOLDER);
     }
+
     /* A rebooted node announces its return only once its guests are under its new lease;
      * otherwise the other nodes would fail them over. */
     if (current && !any_local_guest_awaits_ha_lease(manager) &&
@@ -564,10 +601,12 @@ static gboolean on_timer(gpointer user)
         ha_withdraw_node_shutdown_notice(agent);
         manager->is_other = TRUE; /* retry a failed write of the HA guest list */
     }
+
     if (current && !manager->was_current) {
         manager->was_current = TRUE;
         guest_table_publish_all(manager->agent->guests);
     }
+
     gint64 patience = keeper_reply(manager->answer).calm && !manager->is_stale
                           ? CALM * G_TIME_SPAN_MILLISECOND
                           : 0;
@@ -599,6 +638,7 @@ void ha_manager_apply_guest_document(HaManager *manager, int number, HaGuestDocu
         g_hash_table_insert(manager->entries, GINT_TO_POINTER(number), entry);
         manager->is_other = TRUE;
     }
+
     entry->known = ha_clock_now();
 }
 
@@ -608,6 +648,7 @@ static void on_ha_document_changed(const char *path, const StoreDocument *docume
     HaManager *manager = user;
     int number = ha_guest_number_from_path(path);
     HaGuestDocument *guest = ha_guest_read(document);
+
     if (guest)
         ha_manager_apply_guest_document(manager, number, guest);
     else
@@ -625,6 +666,7 @@ static void on_guest_changed(const char *path, const StoreDocument *document, gu
     const HaEntry *entry = ha_manager_find_guest_entry(manager, number);
     if (number)
         ha_owners_reload(manager, number); /* the guest's memory size may have changed too */
+
     /* Every node drops a deleted guest from the rules at once: a new guest may reuse its
      * number. */
     if (!document && strchr(path, '/') == strrchr(path, '/') &&
@@ -632,6 +674,7 @@ static void on_guest_changed(const char *path, const StoreDocument *document, gu
         ha_rules_prune(manager);
     if (strchr(path, '/') != strrchr(path, '/') && entry && ha_entry_is_local(entry))
         probe_nodes_soon(manager);
+
     if (g_hash_table_size(manager->entries) == 0)
         return;
     manager->is_other = TRUE;
@@ -663,12 +706,14 @@ HaManager *ha_manager_new(Agent *agent)
     manager->lease = ha_lease_duration_tracker_new(agent);
     manager->alone.holds = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
     manager->rules = ha_rules_new();
+
     ha_owners_load_for_all_guests(manager);
     DOCUMENT_EACH (document, agent->store, HA_GUEST_FOLDER) {
         HaGuestDocument *guest = ha_guest_read(document);
         if (guest)
             ha_manager_apply_guest_document(manager, guest->number, guest);
     }
+
     manager->watches[0] =
         store_watch(agent->store, HA_GUEST_FOLDER, on_ha_document_changed, manager, NULL);
     manager->watches[1] =
@@ -679,6 +724,7 @@ HaManager *ha_manager_new(Agent *agent)
         store_watch(agent->store, REPLICA_FOLDER, on_disks_changed, manager, NULL);
     manager->watches[4] =
         store_watch(agent->store, HA_MAINTENANCE_FOLDER, on_maintenance_changed, agent, NULL);
+
     manager->timer = g_timeout_add(EVERY, on_timer, manager);
     return manager;
 }
@@ -687,11 +733,13 @@ void ha_manager_free(HaManager *manager)
 {
     if (!manager)
         return;
+
     g_source_remove(manager->timer);
     g_clear_handle_id(&manager->soon, g_source_remove);
     for (guint i = 0; i < G_N_ELEMENTS(manager->watches); i++)
         store_unwatch(manager->agent->store, manager->watches[i]);
     ha_cancel_all_node_queries(manager);
+
     keeper_client_free(manager->link);
     ha_guest_list_free(manager->roll);
     g_hash_table_unref(manager->entries);

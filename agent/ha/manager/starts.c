@@ -44,6 +44,7 @@ static void on_start_requested(const json_t *result, const GError *error, gpoint
     HaEntry *entry = ha_manager_find_guest_entry(key->manager, key->number);
     if (!entry || !error)
         return;
+
     entry->busy = FALSE;
     if (wire_error_code(error) == WIRE_ERROR_BUSY)
         set_start_backoff(entry, 1);
@@ -61,6 +62,7 @@ static void on_nvram_and_tpm_restored(gpointer lacks_copy, const GError *error, 
                       "%s moves to %s without its UEFI variables or TPM state: the cluster has "
                       "no copy, as the guest never ran or its node had an older version",
                       entry->document->name, agent->node);
+
     if (error)
         on_start_requested(NULL, error, user);
     else
@@ -80,6 +82,7 @@ void ha_on_start_ended(Agent *agent, const TaskInfo *info)
     HaEntry *entry = ha_manager_find_guest_entry(agent->ha, guest_number_in_id(info->object));
     if (!entry)
         return;
+
     entry->busy = FALSE;
     if (info->state == TASK_DONE) {
         reset_start_failures(entry);
@@ -89,6 +92,7 @@ void ha_on_start_ended(Agent *agent, const TaskInfo *info)
     } else if (info->state != TASK_CANCELLED) {
         record_failure(entry, info->error ? info->error : "its task was interrupted");
     }
+
     ha_manager_update_watchdog_soon(agent->ha);
 }
 
@@ -98,10 +102,11 @@ void ha_on_start_ended(Agent *agent, const TaskInfo *info)
 static gboolean stopped_unexpectedly(const HaEntry *entry)
 {
     const HaManager *manager = entry->manager;
-    return entry->document->wanted && entry->wish != WISH_STOP && !*entry->document->to &&
-           manager->is_held &&
-           manager->session == ha_entry_get_owning_lease_session_id(entry) &&
-           ha_node_shutdown_state(manager->agent->store, manager->agent->node) == HA_STAYS;
+    if (!entry->document->wanted || entry->wish == WISH_STOP || *entry->document->to)
+        return FALSE;
+    if (!manager->is_held || manager->session != ha_entry_get_owning_lease_session_id(entry))
+        return FALSE;
+    return ha_node_shutdown_state(manager->agent->store, manager->agent->node) == HA_STAYS;
 }
 
 static gboolean is_guest_stable_since_start(const HaEntry *entry)
@@ -114,6 +119,7 @@ void ha_update_guest_crash_backoff(HaEntry *entry)
 {
     if (!ha_entry_is_local(entry) || entry->busy)
         return;
+
     if (is_guest_stable_since_start(entry) || !entry->document->wanted)
         entry->starts.crashes = 0;
     if (ha_guest_is_active(ha_entry_find_local_guest(entry))) {
@@ -121,6 +127,7 @@ void ha_update_guest_crash_backoff(HaEntry *entry)
         reset_start_failures(entry);
         return;
     }
+
     if (entry->starts.since && stopped_unexpectedly(entry) && ++entry->starts.crashes > 1)
         set_start_backoff(entry, entry->starts.crashes);
     entry->starts.since = 0;
@@ -135,6 +142,7 @@ void ha_reset_start_retries_on_new_config(HaEntry *entry, const HaGuestDocument 
         entry->starts.retry = 0;
         entry->starts.crashes = 0;
     }
+
     if (moves) {
         entry->starts.since = 0;
         entry->starts.is_defined = FALSE;
@@ -154,11 +162,13 @@ static void retry_failed_guest_if_due(HaEntry *entry, const HaView *view, const 
     entry->starts.options = options;
     if (is_new)
         entry->starts.failed = ha_clock_now();
+
     next->failed =
         is_new || !entry->document->failed ||
         (!gained && ha_clock_now() < entry->starts.failed + RETRY * G_TIME_SPAN_SECOND);
     if (next->failed)
         return;
+
     guint32 tried = guest->needs.tried & ~gained;
     next->relocations = 0;
     json_array_clear(next->tried);
@@ -174,11 +184,13 @@ char *ha_entry_describe_risk(const HaEntry *entry)
         return g_strdup("lxc-start could start it while it runs on another node, as it lacks "
                         "Gantry's start hook: add 'lxc.include = "
                         "/usr/share/lxc/config/common.conf' to its configuration");
+
     const char *hook = guest_driver_of(entry->document->kind)->start_hook;
     if (hook && access(hook, X_OK) != 0)
         return g_strdup_printf("virsh could start it while it runs on another node, as %s is "
                                "missing: restore that file, and restart libvirtd",
                                hook);
+
     if (entry->storage.name)
         return g_strdup_printf("storage %s has failed on %s", entry->storage.name,
                                entry->document->node);
@@ -193,6 +205,7 @@ void ha_publish_guest_status(HaEntry *entry, const HaView *view)
     const Guest *here = ha_entry_find_local_guest(entry);
     if (guest.busy || !guest.claimed || !view->leased)
         return;
+
     HaGuestDocument next = *entry->document;
     g_autoptr(json_t) tried = next.tried = json_copy(next.tried);
     if (here) {
@@ -201,6 +214,7 @@ void ha_publish_guest_status(HaEntry *entry, const HaView *view)
     }
     g_autofree char *risk = next.risk = ha_entry_describe_risk(entry);
     next.moved = is_guest_stable_since_start(entry) ? 0 : next.moved;
+
     next.failed = FALSE;
     if (guest.runs || !(guest.needs.runs || guest.undefined)) {
         next.failure = (char *)(gintptr) "";
@@ -214,8 +228,10 @@ void ha_publish_guest_status(HaEntry *entry, const HaView *view)
         next.failure = risk;
     if (entry->starts.error)
         next.failure = entry->starts.error;
+
     if (ha_guest_has_failed(view, &guest))
         retry_failed_guest_if_due(entry, view, &guest, &next);
+
     g_autoptr(json_t) before = ha_guest_json(entry->document), after = ha_guest_json(&next);
     if (!json_equal(before, after))
         ha_entry_write_guest_document(entry, &next);

@@ -51,6 +51,7 @@ static char *find_failed_storage_of_guest(const HaEntry *entry, json_t *paths, j
     const char *lost = NULL;
     if (!json_object_size(faults) || !ha_entry_is_local(entry))
         return NULL;
+
     g_autoptr(json_t) catalog = storage_catalog_read_for_this_node(agent);
     g_autoptr(GuestSpec) spec =
         ha_read_guest_spec(entry->manager, entry->document->kind, entry->document->number);
@@ -61,6 +62,7 @@ static char *find_failed_storage_of_guest(const HaEntry *entry, json_t *paths, j
                                   : NULL;
         if (!storage || !json_object_get(faults, storage))
             continue;
+
         lost = storage;
         if (paths && disk->path)
             wire_array_add(paths, disk->path);
@@ -108,6 +110,7 @@ static void on_disks_checked(gpointer result, const GError *error, gpointer user
     HaEntry *entry = ha_manager_find_guest_entry(check->manager, check->number);
     if (!entry)
         return;
+
     const HaGuestDocument *document = entry->document;
     const Guest *guest = ha_entry_find_local_guest(entry);
     const char *lost = wire_get_string(answer, "lost", NULL);
@@ -115,11 +118,13 @@ static void on_disks_checked(gpointer result, const GError *error, gpointer user
     if (error)
         g_warning("cannot check whether %s can still access its disks: %s", document->id,
                   error->message);
+
     if (entry->storage.deadline != check->deadline)
         return; /* the storage has recovered meanwhile */
     entry->storage.deadline = 0;
     if (!lost || !guest || guest->summary->pid != check->pid)
         return;
+
     if (!entry->storage.is_evicted)
         event_log_add(agent->events, EVENT_ERROR, document->id, "ha",
                       "%s is stopped to restart on another node: storage %s has failed on %s, "
@@ -137,6 +142,7 @@ static void check_disks(HaEntry *entry, int pid)
     g_free(find_failed_storage_of_guest(entry, paths, writable));
     const HaDiskCheck order = {pid, wire_strings_from_json(paths), HUNG_SECONDS,
                                wire_strings_from_json(writable)};
+
     DiskCheck *check = g_new(DiskCheck, 1);
     *check = (DiskCheck){entry->manager, entry->document->number, pid, entry->storage.deadline};
     entry->storage.is_checking = TRUE;
@@ -151,10 +157,12 @@ void ha_storage_check_guest_for_disk_loss(HaEntry *entry, const HaView *view)
     text_replace_owned(&entry->storage.name, find_failed_storage_of_guest(entry, NULL, NULL));
     if (!entry->storage.name)
         entry->storage.is_evicted = FALSE;
+
     /* Run the timer for the disk read test only while the guest could be relocated: a failed
      * storage does not recover on all nodes at the same time. */
-    if (!entry->storage.name || !entry->document->wanted || *entry->document->to || !guest ||
-        !ha_guest_is_active(guest) || !can_run_elsewhere(entry, view))
+    const gboolean runs = guest && ha_guest_is_active(guest);
+    const gboolean should_run_here = entry->document->wanted && !*entry->document->to;
+    if (!entry->storage.name || !should_run_here || !runs || !can_run_elsewhere(entry, view))
         entry->storage.deadline = 0;
     else if (!entry->storage.deadline)
         entry->storage.deadline = ha_clock_now() + SUSPECT_SECONDS * G_TIME_SPAN_SECOND;

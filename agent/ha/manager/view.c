@@ -45,12 +45,14 @@ void ha_view_fill(const HaManager *manager, HaView *view)
         .leased = manager->is_held,
         .frozen = ha_freeze_end_time(agent->store) > 0,
         .unable = ha_manager_get_watchdog_error(manager) && keeper_reply(manager->answer).idle};
+
     ha_placement_build_cluster_input(manager, &view->cluster);
     for (guint index = 0; index < view->cluster.count; index++) {
         const char *name = view->cluster.nodes[index].name;
         view->nodes[index] = (HaNode){ha_node_shutdown_state(agent->store, name),
                                       ha_node_fenced_at(manager, name)};
     }
+
     /* After a boot, the store still marks this node as leaving until
      * ha_withdraw_node_shutdown_notice() corrects that. Treat it as returning, so that its
      * guests stay here. */
@@ -66,6 +68,7 @@ HaGuest ha_view_build_guest_state(const HaEntry *entry)
     const GuestTable *guests = manager->agent->guests;
     gboolean is_ours = ha_entry_is_local_or_incoming(entry);
     const Guest *guest = is_ours ? ha_entry_find_local_guest(entry) : NULL;
+
     return (HaGuest){
         .node = ha_manager_node_index(manager, document->node),
         .to = *document->to ? ha_manager_node_index(manager, document->to) : LEASE_NODES_MAX,

@@ -44,6 +44,7 @@ static json_t *place_guest(PlacementCluster *cluster, const PlacementGuest *gues
 {
     const Placement placement = placement_choose_node(cluster, guest);
     g_autofree char *reason = placement_explain_choice(cluster, guest, &placement);
+
     g_autoptr(json_t) nodes = json_array();
     for (guint i = 0; i < cluster->count; i++) {
         const PlacementRank *rank = &placement.ranks[i];
@@ -58,6 +59,7 @@ static json_t *place_guest(PlacementCluster *cluster, const PlacementGuest *gues
                                         .given = {.suitable = true, .free = true}};
         json_array_append_new(nodes, placement_option_json(&option));
     }
+
     PlacementAnswer answer = {.guest = id, .reason = reason, .nodes = nodes};
     const PlacementMember *first =
         placement_rules_find_affinity_group(cluster->rules, guest->number);
@@ -90,6 +92,7 @@ static gboolean read_allowed_nodes(const HaManager *manager, const GuestPlacePar
     STRINGS_EACH (text, params->places)
         if (g_str_has_prefix(text, id) && text[strlen(id)] == '=')
             return add_allowed_node(manager, text + strlen(id) + 1, "places", nodes, error);
+
     STRINGS_EACH (text, params->targets)
         if (!add_allowed_node(manager, text, "targets", nodes, error))
             return FALSE;
@@ -102,6 +105,7 @@ void ha_placement_set_unmet_guest_needs(const HaManager *manager, const json_t *
     const char *node;
     g_autoptr(json_t) replica =
         replica_document_read(manager->agent->store, guest_number_in_id(id));
+
     for (guint i = 0;
          !guest->ha && i < PLACEMENT_NODES_MAX && *(node = ha_manager_node_name_at(manager, i));
          i++) {
@@ -109,6 +113,7 @@ void ha_placement_set_unmet_guest_needs(const HaManager *manager, const json_t *
         HaGuestProbe look = ha_guest_probe(ha_get_guest_prereq_check_result(answer, id));
         const char *disks = replica_describe_disks_node_lacks(manager->agent, replica, node,
                                                               look.unreached, look.shared);
+
         guest->gaps[i].disks = disks;
         guest->gaps[i].disks_absent = disks != look.unreached && disks != look.shared;
         if (look.lacks) /* an older node does not know all that it lacks */
@@ -131,14 +136,17 @@ static gboolean gather_guest_placement_input(const Agent *agent, const GuestPlac
     if (!number)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "guests",
                                "%s is not a guest ID such as vm/100", id);
+
     gboolean is_up = !ha_node_is_lost(agent->ha, params->from) &&
                      !cluster_manager_node_has_left(agent->cluster, params->from);
+    PlacementPurpose purpose = PLACEMENT_RECOVERY;
+    if (is_up)
+        purpose = PLACEMENT_MIGRATION;
+    else if (ha_manager_find_guest_entry(agent->ha, number))
+        purpose = PLACEMENT_FAILOVER;
+
     PlacementGuest *guest = &item->guest;
-    *guest = ha_placement_build_guest_input(agent->ha, number,
-                                            is_up ? PLACEMENT_MIGRATION
-                                            : ha_manager_find_guest_entry(agent->ha, number)
-                                                ? PLACEMENT_FAILOVER
-                                                : PLACEMENT_RECOVERY);
+    *guest = ha_placement_build_guest_input(agent->ha, number, purpose);
     (void)add_allowed_node(agent->ha, params->from, "from", &guest->here, NULL);
     ha_placement_set_unmet_guest_needs(agent->ha, answers, id, guest);
     return read_allowed_nodes(agent->ha, params, id, &guest->named, error);
@@ -158,18 +166,24 @@ static void reply_with_nodes_chosen_for_guests(const json_t *answers, gpointer u
     g_autoptr(json_t) rows = json_array();
     PlacementCluster cluster;
     GError *error = NULL;
+
     for (gsize i = 0; i < params.guests.count && !error; i++) {
         items[i].index = i;
         (void)gather_guest_placement_input(request->agent, &params, answers, &items[i], &error);
         json_array_append_new(rows, json_null());
     }
+
     ha_placement_input_from_replies(request->agent->ha, answers, &cluster);
     qsort(items, params.guests.count, sizeof *items, compare_requested_guests);
     for (gsize i = 0; i < params.guests.count && !error; i++)
         json_array_set_new(rows, items[i].index,
                            place_guest(&cluster, &items[i].guest,
                                        wire_strings_get_nth(params.guests, items[i].index)));
-    request_finish(request, error ? NULL : json_pack("{s:O}", "guests", rows), error);
+
+    if (error)
+        request_fail(request, error);
+    else
+        request_reply_with_result(request, json_pack("{s:O}", "guests", rows));
 }
 
 void ha_placement_serve_place_guests(Request *request)
@@ -181,6 +195,7 @@ void ha_placement_serve_place_guests(Request *request)
         request_fail(request, error);
         return;
     }
+
     ha_send_query_to_all_nodes(
         request->agent->ha,
         &(HaQuery){.calls = ha_build_guest_prereq_check_rpcs(params.from, only, FALSE),
@@ -309,6 +324,7 @@ static void find_missing_resources(const Agent *agent, const GuestPlaceNewParams
 {
     RequiredResource needs[NEEDS];
     guint32 with_kvm = 0, without_kvm = 0;
+
     read_required_resources(params, needs);
     for (const RequiredResource *need = needs; need < needs + NEEDS; need++) {
         guint32 with = 0, without = 0;
@@ -321,7 +337,9 @@ static void find_missing_resources(const Agent *agent, const GuestPlaceNewParams
         }
         record_resource_missing_on_nodes(lacks, with, without, need->what, need->name);
     }
+
     record_obstacles_of_nodes(params, answers, cluster, lacks);
+
     for (guint i = 0; g_strcmp0(params->type, "ct") != 0 && i < cluster->count; i++) {
         g_autoptr(json_t) node =
             cluster_nodes_read_document(agent->store, cluster->nodes[i].name);
@@ -338,10 +356,12 @@ static void reply_with_node_for_new_guest(const json_t *answers, gpointer user)
     PlacementGuest guest = {.purpose = PLACEMENT_CREATION, .memory = params.memory};
     PlacementCluster cluster;
     char *lacks[PLACEMENT_NODES_MAX] = {0};
+
     ha_placement_input_from_replies(request->agent->ha, answers, &cluster);
     find_missing_resources(request->agent, &params, answers, &cluster, lacks);
     for (guint i = 0; i < cluster.count; i++)
         guest.gaps[i].others = lacks[i];
+
     json_t *answer = place_guest(&cluster, &guest, NULL);
     for (guint i = 0; i < cluster.count; i++)
         g_free(lacks[i]);

@@ -65,6 +65,7 @@ static void build_cluster_model_for_placement(PlanJob *job, const HaManager *man
         job->rules = ha_rules_build(manager, rules);
         ha_rules_add_to_placement_input(manager, job->rules, &job->cluster);
     }
+
     for (guint i = 0; i < job->cluster.count; i++) {
         intern_string(job, &job->cluster.nodes[i].name);
         intern_string(job, &job->cluster.nodes[i].unresponsive_reason);
@@ -85,12 +86,14 @@ static void collect_movable_guests(PlanJob *job, const HaManager *manager,
         PlacementMovable guest = {
             ha_placement_build_guest_input(manager, owner->number, PLACEMENT_MIGRATION)};
         ha_placement_set_unmet_guest_needs(manager, answers, owner->id, &guest.guest);
+
         intern_string(job, &guest.guest.name);
         for (guint i = 0; i < job->cluster.count; i++) {
             intern_string(job, &guest.guest.gaps[i].disks);
             intern_string(job, &guest.guest.gaps[i].others);
             intern_string(job, &guest.guest.gaps[i].namesake);
         }
+
         guest.restarts = !guest_driver_of(owner->kind)->mover->migrate_live && guest.guest.runs;
         if (guest.guest.here & (guest.guest.here - 1))
             guest.pinned = "it is migrating";
@@ -101,6 +104,7 @@ static void collect_movable_guests(PlanJob *job, const HaManager *manager,
             guest.pinned = "a migration would restart it";
         g_array_append_val(job->guests, guest);
     }
+
     g_array_sort(job->guests, compare_numbers);
     for (guint i = 0; i < job->guests->len; i++) {
         int number = g_array_index(job->guests, PlacementMovable, i).guest.number;
@@ -119,6 +123,7 @@ static void gather_cpu_load(PlanJob *job, const Store *store, const json_t *answ
     const json_t *list = json_object_get(json_object_get(answers, name), "guest.list");
     g_autoptr(json_t) known = cluster_nodes_read_document(store, name);
     balance->capacity[node] = list ? wire_get_number(known, "cpus", 0) : 0;
+
     WIRE_EACH (guest_item, row, json_object_get(list, "guests")) {
         PlacementMovable key = {.guest.number = guest_number_in_id(row.id)};
         guint index;
@@ -136,6 +141,7 @@ static void gather_loads_for_balancing(PlanJob *job, const Store *store, const j
     gboolean by_cpu = g_strcmp0(job->params.by, "cpu") == 0;
     ARRAY_EACH (PlacementMovable, guest, by_cpu ? NULL : job->guests)
         guest->load = guest->guest.runs ? (double)guest->guest.memory : 0;
+
     for (guint i = 0; i < job->cluster.count; i++) {
         if (by_cpu) {
             gather_cpu_load(job, store, answers, i);
@@ -187,6 +193,7 @@ static GArray *plan_affinity_group_migration(PlanJob *job, GError **error)
     const PlacementRules *rules = job->cluster.rules;
     const PlacementRule *rule = placement_rules_find_by_name(rules, WIRE_OR(*params, name, ""));
     guint node = job->node;
+
     if (!rule || rule->kind != PLACEMENT_TOGETHER || rule->members->len == 0)
         return wire_fail_remedy_null(
             error, REMEDY("rule.list"), WIRE_ERROR_NOT_FOUND, NULL,
@@ -196,6 +203,7 @@ static GArray *plan_affinity_group_migration(PlanJob *job, GError **error)
     if (node == PLACEMENT_NONE)
         return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "%s is not a member of the cluster",
                               WIRE_OR(*params, node, "the node"));
+
     const PlacementMember *first =
         rules->members->pdata[g_array_index(rule->members, guint, 0)];
     return placement_plan_group_move(&job->cluster, (gpointer)job->guests->data,
@@ -222,16 +230,22 @@ static gpointer plan_migrations(gpointer data, GError **error)
     PlanJob *job = data;
     g_autoptr(json_t) answer = json_pack("{s:[]}", "moves");
     const char *aim = WIRE_OR(job->params, aim, "balance");
-    g_autoptr(GArray) moves =
-        g_str_equal(aim, "balance") ? plan_balance(job, answer)
-        : g_str_equal(aim, "group")
-            ? plan_affinity_group_migration(job, error)
-            : placement_plan_rule_repair(&job->cluster, (gpointer)job->guests->data,
-                                         job->guests->len, job->params.with_disks);
+
+    g_autoptr(GArray) moves = NULL;
+    if (g_str_equal(aim, "balance"))
+        moves = plan_balance(job, answer);
+    else if (g_str_equal(aim, "group"))
+        moves = plan_affinity_group_migration(job, error);
+    else
+        moves = placement_plan_rule_repair(&job->cluster, (gpointer)job->guests->data,
+                                           job->guests->len, job->params.with_disks);
+    if (!moves)
+        return NULL;
+
     ARRAY_EACH (const PlacementMove, move, moves)
         json_array_append_new(json_object_get(answer, "moves"),
                               placement_move_to_json(job, move));
-    return moves ? g_steal_pointer(&answer) : NULL;
+    return g_steal_pointer(&answer);
 }
 
 /* ---- the method ---- */
@@ -253,9 +267,11 @@ static void on_node_replies(const json_t *answers, gpointer user)
                               .limit = (guint)WIRE_OR(params, limit, LIMIT),
                               .copies = params.with_disks},
                   .node = ha_manager_node_index(agent->ha, params.node)};
+
     build_cluster_model_for_placement(job, agent->ha, answers);
     collect_movable_guests(job, agent->ha, answers);
     gather_loads_for_balancing(job, agent->store, answers);
+
     request_serve_in_worker(request, "the search for a plan", PLAN_MS, plan_migrations, job,
                             migration_planning_job_free);
 }
@@ -272,15 +288,19 @@ static gboolean may_plan_moves(const Agent *agent, const ClusterMovesParams *par
                          "%s runs version 0.1.0, which can't take part in planned migrations: "
                          "upgrade it first",
                          older);
+
     if (!params->to_run)
         return TRUE;
     if (ha_freeze_end_time(agent->store))
         return wire_fail(error, WIRE_ERROR_STATE,
                          "no guest is moved while high availability is frozen: wait for the "
                          "end, or run 'gantry ha thaw'");
+
     const char *mover = ha_find_node_with_running_migration(agent->ha, FALSE);
-    return !mover || wire_fail(error, WIRE_ERROR_BUSY,
-                               "%s is migrating guests: try again when it is done", mover);
+    if (mover)
+        return wire_fail(error, WIRE_ERROR_BUSY,
+                         "%s is migrating guests: try again when it is done", mover);
+    return TRUE;
 }
 
 void ha_placement_serve_migrations_plan(Request *request)
@@ -291,6 +311,7 @@ void ha_placement_serve_migrations_plan(Request *request)
         request_fail(request, error);
         return;
     }
+
     json_t *calls = ha_build_guest_prereq_check_rpcs("*", NULL, FALSE);
     if (g_strcmp0(params.by, "cpu") == 0)
         json_object_set_new(calls, "guest.list", json_object());

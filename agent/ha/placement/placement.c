@@ -84,6 +84,7 @@ void ha_status_publish(HaManager *manager)
     if (manager->is_publishing || !manager->has_answered ||
         !guest_table_is_complete(manager->agent->guests))
         return;
+
     g_autofree char *path = g_strconcat(HA_STATUS_FOLDER "/", manager->agent->node, NULL);
     g_autoptr(json_t) before = document_read(store, path, NULL);
     g_autoptr(json_t) faults = ha_storage_list_faults(manager->agent);
@@ -92,10 +93,14 @@ void ha_status_publish(HaManager *manager)
         has_migrating_task(manager->agent, TRUE), faults, .given.memory = true};
     g_autoptr(json_t) status = ha_status_json(&now);
     document_preserve_unknown_keys(store, path, status, "trouble memory migrating");
-    if (json_equal(status, before) ||
-        (g_hash_table_size(manager->entries) == 0 && now.memory == ha_status(before).memory &&
-         now.migrating == ha_status(before).migrating))
+    if (json_equal(status, before))
         return;
+
+    const HaStatus last = ha_status(before);
+    if (g_hash_table_size(manager->entries) == 0 && now.memory == last.memory &&
+        now.migrating == last.migrating)
+        return;
+
     manager->is_publishing = TRUE;
     store_commit(store, document_replace(store, path, status), on_node_ha_status_written,
                  manager);
@@ -145,6 +150,7 @@ PlacementGuest ha_placement_build_guest_input(const HaManager *manager, int numb
     HaOwner *owner = g_hash_table_lookup(manager->owners, GINT_TO_POINTER(number));
     const HaEntry *entry = ha_manager_find_guest_entry(manager, number);
     const HaGuestDocument *document = entry ? entry->document : NULL;
+
     PlacementGuest guest = {
         .name = "", .number = number, .purpose = purpose, .memory = HA_MEMORY_STEP};
     if (owner) {
@@ -162,6 +168,7 @@ PlacementGuest ha_placement_build_guest_input(const HaManager *manager, int numb
         STRINGS_EACH (name, wire_strings_from_json(document->tried))
             guest.tried |= node_bitmask(manager, name);
     }
+
     gboolean is_saved = purpose == PLACEMENT_FAILOVER && owner &&
                         owner->state == GUEST_STATE_SAVED && !guest.runs;
     g_autoptr(json_t) replica = replica_document_read(manager->agent->store, number);
@@ -170,21 +177,24 @@ PlacementGuest ha_placement_build_guest_input(const HaManager *manager, int numb
          i++) {
         HaGuestProbe look =
             ha_guest_probe(document ? json_object_get(document->lacks, node) : NULL);
-        const HaOwner *namesake = entry ? ha_entry_find_same_named_guest(entry, node)
-                                  : owner
-                                      ? ha_find_guest_with_same_lxc_path(manager, owner, node)
-                                      : NULL;
+        const HaOwner *namesake = NULL;
+        if (entry)
+            namesake = ha_entry_find_same_named_guest(entry, node);
+        else if (owner)
+            namesake = ha_find_guest_with_same_lxc_path(manager, owner, node);
         const char *disks = replica_describe_disks_node_lacks(manager->agent, replica, node,
                                                               look.unreached, look.shared);
-        guest.gaps[i] = (PlacementMissing){
-            .disks = is_saved ? "its saved memory" : disks,
-            .disks_absent = !is_saved && disks != look.unreached && disks != look.shared,
-            .others = look.lacks ? look.lacks : find_missing_release(manager, owner, node),
-            .loss = purpose == PLACEMENT_MIGRATION
-                        ? 0
-                        : replica_expected_age_at_next_run(replica, node),
-            .namesake = namesake ? namesake->id : NULL};
+
+        PlacementMissing *gap = &guest.gaps[i];
+        gap->disks = is_saved ? "its saved memory" : disks;
+        gap->disks_absent = !is_saved && disks != look.unreached && disks != look.shared;
+        gap->others = look.lacks ? look.lacks : find_missing_release(manager, owner, node);
+        if (purpose != PLACEMENT_MIGRATION)
+            gap->loss = replica_expected_age_at_next_run(replica, node);
+        if (namesake)
+            gap->namesake = namesake->id;
     }
+
     if (entry)
         ha_storage_exclude_faulty_nodes(entry, &guest);
     return guest;
@@ -200,6 +210,7 @@ static PlacementNode build_placement_node(const HaManager *manager, const char *
     g_autoptr(json_t) stored = document_read(agent->store, path, NULL);
     if (!json_equal(stored, json_object_get(manager->statuses, name)))
         json_object_set(manager->statuses, name, stored);
+
     HaStatus status = ha_status(json_object_get(manager->statuses, name));
     return (PlacementNode){.name = name,
                            .lost = ha_node_is_lost(manager, name),
@@ -219,6 +230,7 @@ void ha_placement_build_cluster_input(const HaManager *manager, PlacementCluster
          cluster->count++)
         cluster->nodes[cluster->count] = build_placement_node(manager, name);
     ha_rules_add_to_placement_input(manager, NULL, cluster);
+
     HASH_EACH (HaOwner, owner, manager->owners) {
         const HaEntry *entry = ha_manager_find_guest_entry(manager, owner->number);
         gboolean runs = entry ? entry->document->wanted : guest_state_is_active(owner->state);

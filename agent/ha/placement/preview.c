@@ -23,6 +23,7 @@ static const char *find_failover_obstacle(const HaManager *manager,
     guint left = 0;
     for (guint i = 0; i < cluster->count; i++)
         left += cluster->nodes[i].lost ? 0 : 1;
+
     if (ha_freeze_end_time(manager->agent->store))
         return "high availability is frozen";
     if (left == 1 && ha_is_two_node_with_qdevice(manager))
@@ -54,12 +55,14 @@ static void simulate_failover(NodeFailure *failure, const PlacementGuest *guest)
         failure->obstacle ? g_strdup(failure->obstacle)
                           : placement_explain_choice(&failure->cluster, guest, &placement);
     const PlacementNode *target = node == PLACEMENT_NONE ? NULL : &failure->cluster.nodes[node];
+
     if (guest->runs && !failure->trouble && !target)
         failure->trouble = g_strdup_printf("%s would stay down: %s", guest->name, reason);
     else if (guest->runs && !failure->trouble && target->memory &&
              placement.ranks[0].free < guest->memory)
         failure->trouble = g_strdup_printf("%s would have too little memory for %s",
                                            target->name, guest->name);
+
     failure->restarted += guest->runs && target;
     add_row(failure, guest, node,
             !target       ? "stays down"
@@ -88,6 +91,7 @@ static GArray *list_guests_on_node(const HaManager *manager, const char *node)
             ha_placement_build_guest_input(manager, owner->number, PLACEMENT_FAILOVER);
         g_array_append_val(guests, guest);
     }
+
     g_array_sort(guests, compare_guests);
     return guests;
 }
@@ -112,6 +116,7 @@ static json_t *preview_node_failure(const HaManager *manager, const PlacementClu
     NodeFailure failure = {manager, *cluster, node, .rows = rows};
     failure.cluster.nodes[node].lost = TRUE;
     failure.obstacle = find_failover_obstacle(manager, &failure.cluster);
+
     g_autoptr(GArray) guests = list_guests_on_node(manager, cluster->nodes[node].name);
     ARRAY_EACH (const PlacementGuest, guest, guests) {
         failure.unprotected += !guest->ha;
@@ -121,6 +126,7 @@ static json_t *preview_node_failure(const HaManager *manager, const PlacementClu
             add_row(&failure, guest, PLACEMENT_NONE, "stays down",
                     "it is not under high availability: see 'gantry guest recover'");
     }
+
     g_autofree char *reason = summarize_failure(&failure);
     g_autofree char *problem = failure.trouble;
     return json_pack("{s:s,s:s,s:o}", "node", cluster->nodes[node].name, "borne",
@@ -136,6 +142,7 @@ void ha_serve_failover_preview(Request *request)
     const char *only = ha_preview_params(request->params).node;
     PlacementCluster cluster;
     GError *error = NULL;
+
     if (ha_placement_is_ready(request->agent, &error) && only &&
         ha_manager_node_index(manager, only) == PLACEMENT_NONE)
         wire_error_set_field(&error, WIRE_ERROR_NOT_FOUND, "node",
@@ -144,11 +151,13 @@ void ha_serve_failover_preview(Request *request)
         request_fail(request, error);
         return;
     }
+
     json_t *nodes = json_array(), *guests = only ? json_array() : NULL;
     ha_placement_build_cluster_input(manager, &cluster);
     for (guint i = 0; i < cluster.count; i++)
         if (only ? g_str_equal(only, cluster.nodes[i].name) : !cluster.nodes[i].lost)
             json_array_append_new(nodes, preview_node_failure(manager, &cluster, i, guests));
+
     request_reply_with_result(
         request, json_pack("{s:o,s:o*,s:I}", "nodes", nodes, "guests", guests, "protected",
                            (json_int_t)g_hash_table_size(manager->entries)));

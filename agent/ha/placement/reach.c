@@ -45,11 +45,14 @@ static gpointer run_node_query(gpointer data, GError **error)
 {
     const NodeQuery visit = node_query(data);
     g_autoptr(PeerDirectory) peers = peer_directory_from_corosync(error);
+    if (!peers)
+        return NULL;
+
     g_auto(PeerSession)
         session = {.to = {peers, visit.own, visit.node, (guint)visit.port, "ha"}};
     Waiter waiter = waiter_with_retry_timeout(NULL, DEFINITION_SECONDS, POLL_US);
     for (;;) {
-        json_t *answer = peers ? call_peer_methods(&session, visit.calls, error) : NULL;
+        json_t *answer = call_peer_methods(&session, visit.calls, error);
         if (json_object_size(answer) == 0 || !visit.awaited ||
             ha_get_guest_prereq_check_result(answer, visit.awaited) ||
             !wait_before_retry(&waiter))
@@ -90,11 +93,13 @@ void ha_send_query_to_all_nodes(HaManager *manager, const HaQuery *query)
     *round = (AllNodesQuery){manager, *query, json_object(),
                              g_ptr_array_new_with_free_func(g_free), 1};
     manager->rounds = g_slist_prepend(manager->rounds, round);
+
     const char *node;
     for (guint i = 0; *(node = ha_manager_node_name_at(manager, i)); i++) {
         if (json_object_size(query->calls) == 0 || g_strcmp0(node, query->except) == 0 ||
             ha_node_is_lost(manager, node))
             continue;
+
         g_autofree char *key = g_strconcat("the agent of ", node, NULL);
         Reply *reply = g_malloc(sizeof *reply + strlen(node) + 1);
         const NodeQuery visit = {agent->node, node, query->awaited, agent->config->cluster_port,
@@ -106,6 +111,7 @@ void ha_send_query_to_all_nodes(HaManager *manager, const HaQuery *query)
         worker_submit_json_in_out(agent->workers, key, query->seconds * 1000, run_node_query,
                                   node_query_json(&visit), on_node_reply, reply);
     }
+
     finish_node_queries_if_done(round);
 }
 
@@ -137,6 +143,7 @@ json_t *ha_merge_unmet_guest_prereqs(const json_t *answers, const HaGuestDocumen
     g_autoptr(json_t) lacks = json_copy(before->lacks);
     gboolean is_told = FALSE;
     json_object_del(lacks, before->node);
+
     JSON_MEMBERS (node, answer, answers) {
         const json_t *found = ha_get_guest_prereq_check_result(answer, before->id);
         HaGuestProbe look = ha_guest_probe(found);

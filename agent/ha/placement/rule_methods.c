@@ -20,6 +20,7 @@ static json_t *placement_rule_status_to_json(const PlacementCluster *cluster,
         const PlacementMember *member = cluster->rules->members->pdata[*index];
         wire_array_add(names, member->name);
     }
+
     json_t *row = json_pack("{s:s,s:o,s:s,s:o}", "name", rule->name, "names", names, "state",
                             is_hard  ? "broken"
                             : breach ? "elsewhere"
@@ -35,11 +36,13 @@ void ha_rules_serve_list(Request *request)
     json_t *rows = json_array();
     PlacementCluster cluster;
     ha_placement_build_cluster_input(request->agent->ha, &cluster);
+
     JSON_MEMBERS (name, stored, json_object_get(document, "rules")) {
         const PlacementRule *rule = placement_rules_find_by_name(cluster.rules, name);
         if (rule)
             json_array_append_new(rows, placement_rule_status_to_json(&cluster, rule, stored));
     }
+
     request_reply_with_result(request, json_pack("{s:o}", "rules", rows));
 }
 
@@ -58,6 +61,7 @@ static const char *resolve_guest(const HaManager *manager, const char *text, GEr
                                   found->id, owner->id);
         found = owner;
     }
+
     if (!found)
         wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "guests",
                              "the cluster has no guest %s: see 'gantry cluster guests'", text);
@@ -72,6 +76,7 @@ static gboolean add_or_remove_guests_in_ha_rule(const HaManager *manager, WireSt
         const char *id = resolve_guest(manager, text, error);
         if (!id)
             return FALSE;
+
         if (member && !wire_array_has(ids, id))
             wire_array_add(ids, id);
         for (size_t k = json_array_size(ids); !member && k-- > 0;)
@@ -102,6 +107,7 @@ static gboolean validate_and_set_rule_nodes(const HaManager *manager, WireString
                                    name);
         seen |= 1U << node;
     }
+
     json_object_set_new(rule, "nodes", json_deep_copy(nodes.items));
     return TRUE;
 }
@@ -110,18 +116,21 @@ static gboolean validate_and_set_rule_nodes(const HaManager *manager, WireString
 static gboolean apply_rule_params(const HaManager *manager, const RuleSetParams *params,
                                   json_t *rule, GError **error)
 {
+    const char *stored_kind = ha_rule(rule).kind;
     PlacementRuleKind kind;
-    if (!placement_rule_kind_from_name(ha_rule(rule).kind, &kind))
+    if (!placement_rule_kind_from_name(stored_kind, &kind))
         return wire_fail(
             error, WIRE_ERROR_STATE,
             "the rule %s was written by a newer Gantry: change it on a node with that version",
             params->name);
+
     gboolean has_nodes = placement_rule_kind_has_nodes(kind);
     if (params->kind && placement_rule_kind_from_name(params->kind, &kind) &&
         placement_rule_kind_has_nodes(kind) != has_nodes)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "kind",
                                "a rule's kind cannot change from %s to %s: add another rule",
-                               ha_rule(rule).kind, params->kind);
+                               stored_kind, params->kind);
+
     (void)json_object_update_new(
         rule, ha_rule_json(&(HaRule){.kind = params->kind, .comment = params->comment}));
     if (!has_nodes && (params->given.nodes || params->given.failback))
@@ -129,21 +138,28 @@ static gboolean apply_rule_params(const HaManager *manager, const RuleSetParams 
                                params->given.nodes ? "nodes" : "failback",
                                "nodes and failback apply only to the rule kinds prefer and "
                                "require: add a second rule");
+
     if (params->given.guests)
         json_object_set_new(rule, "guests", json_array());
-    if (!add_or_remove_guests_in_ha_rule(manager, params->guests, TRUE, rule, error) ||
-        !add_or_remove_guests_in_ha_rule(manager, params->join, TRUE, rule, error) ||
-        !add_or_remove_guests_in_ha_rule(manager, params->leave, FALSE, rule, error) ||
-        (params->given.nodes &&
-         !validate_and_set_rule_nodes(manager, params->nodes, rule, error)))
+    if (!add_or_remove_guests_in_ha_rule(manager, params->guests, TRUE, rule, error))
         return FALSE;
-    if (has_nodes && (params->given.failback || !ha_rule(rule).given.failback))
+    if (!add_or_remove_guests_in_ha_rule(manager, params->join, TRUE, rule, error))
+        return FALSE;
+    if (!add_or_remove_guests_in_ha_rule(manager, params->leave, FALSE, rule, error))
+        return FALSE;
+    if (params->given.nodes &&
+        !validate_and_set_rule_nodes(manager, params->nodes, rule, error))
+        return FALSE;
+
+    const HaRule changed = ha_rule(rule);
+    if (has_nodes && (params->given.failback || !changed.given.failback))
         wire_set_boolean(rule, "failback", WIRE_OR(*params, failback, true));
-    if (has_nodes && ha_rule(rule).nodes.count == 0)
+
+    if (has_nodes && changed.nodes.count == 0)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "nodes",
                                "specify the nodes to %s, as in --nodes node1:2,node2",
                                placement_rule_kind_name(kind));
-    if (!has_nodes && ha_rule(rule).guests.count < 2)
+    if (!has_nodes && changed.guests.count < 2)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "guests",
                                "a rule needs at least two guests to keep them %s",
                                placement_rule_kind_name(kind));
@@ -158,11 +174,14 @@ static gboolean check_rule_satisfiable(const HaManager *manager, const json_t *d
     if (!rules)
         return wire_fail(error, WIRE_ERROR_LIMIT, "at most %d guests can have placement rules",
                          PLACEMENT_RULED_MAX);
+
     ha_placement_build_cluster_input(manager, &cluster);
     ha_rules_add_to_placement_input(manager, rules, &cluster);
     g_autofree char *reason =
         placement_rule_find_contradiction(&cluster, placement_rules_find_by_name(rules, name));
-    return !reason || wire_fail(error, WIRE_ERROR_STATE, "%s. Nothing was changed", reason);
+    if (reason)
+        return wire_fail(error, WIRE_ERROR_STATE, "%s. Nothing was changed", reason);
+    return TRUE;
 }
 
 static StoreTransaction *build_placement_rule_transaction(const Request *request,
@@ -185,12 +204,14 @@ static StoreTransaction *build_txn_adding_ha_rule(const Store *store, gpointer u
     g_autoptr(json_t) document = document_read(store, HA_RULES_PATH, NULL);
     if (!json_is_object(json_object_get(document, "rules")))
         json_object_set_new(document, "rules", json_object());
+
     json_t *rules = json_object_get(document, "rules");
     if (json_object_get(rules, params.name))
         return wire_fail_remedy_null(
             error, REMEDY("rule.list"), WIRE_ERROR_STATE, NULL,
             "there is a rule %s already: change it with 'gantry rule set %s'", params.name,
             params.name);
+
     json_object_set_new(
         rules, params.name,
         ha_rule_json(&(HaRule){.kind = params.kind, .standing = params.guests.count == 0}));
@@ -203,17 +224,19 @@ static json_t *find_requested_rule(const json_t *document, const Request *reques
 {
     const char *name = rule_remove_params(request->params).name;
     json_t *rule = json_object_get(json_object_get(document, "rules"), name);
-    return rule
-               ? rule
-               : wire_fail_remedy_null(error, REMEDY("rule.list"), WIRE_ERROR_NOT_FOUND, "name",
-                                       "there is no rule %s: see 'gantry rule ls'", name);
+    if (!rule)
+        return wire_fail_remedy_null(error, REMEDY("rule.list"), WIRE_ERROR_NOT_FOUND, "name",
+                                     "there is no rule %s: see 'gantry rule ls'", name);
+    return rule;
 }
 
 static StoreTransaction *build_rule_update(const Store *store, gpointer user, GError **error)
 {
     g_autoptr(json_t) document = document_read(store, HA_RULES_PATH, NULL);
     json_t *rule = find_requested_rule(document, user, error);
-    return rule ? build_placement_rule_transaction(user, document, rule, error) : NULL;
+    if (!rule)
+        return NULL;
+    return build_placement_rule_transaction(user, document, rule, error);
 }
 
 static StoreTransaction *build_rule_removal(const Store *store, gpointer user, GError **error)
@@ -223,6 +246,7 @@ static StoreTransaction *build_rule_removal(const Store *store, gpointer user, G
     json_t *rules = json_object_get(document, "rules");
     if (!find_requested_rule(document, request, error))
         return NULL;
+
     json_object_del(rules, rule_remove_params(request->params).name);
     if (json_object_size(rules) == 0)
         json_object_del(document, "rules");
@@ -234,6 +258,7 @@ static gboolean check_rule_change(const Request *request, GError **error)
     const char *name = rule_set_params(request->params).name;
     g_autofree char *older =
         cluster_nodes_find_older_than_release(request->agent->store, "0.2.0", NULL);
+
     if (!g_regex_match_simple("\\A[A-Za-z0-9][A-Za-z0-9_.-]*\\z", name, 0, 0))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "name",
                                "a rule name must begin with a letter or digit, and contain "

@@ -50,6 +50,7 @@ static void on_repair_planned(const json_t *result, const GError *error, gpointe
         }
         text_append_item(why, ". ", "%s can't move: %s", move.name, move.reason);
     }
+
     if (why->len)
         text_replace_with_copy(&manager->repair.why, why->str);
     on_placement_rule_repair_begun(NULL, error, manager);
@@ -61,12 +62,14 @@ static void update_ha_rule_violation_alarms(HaManager *manager, const PlacementC
     HaRuleRepair *repair = &manager->repair;
     g_autoptr(json_t) before = repair->alarms;
     repair->alarms = json_array();
+
     PTR_EACH (const PlacementRule, rule, cluster->rules ? cluster->rules->rules : NULL) {
         gboolean is_hard;
         g_autofree char *breach = placement_rule_describe_violation(cluster, rule, &is_hard);
         g_autofree char *key = g_strconcat("ha/rule/", rule->name, NULL);
         if (!is_hard || !(reason || wire_array_has(before, key)))
             continue;
+
         if (reason)
             alarms_raise(manager->agent->alarms, EVENT_WARNING, key, manager->agent->node,
                          "the placement rule %s is violated: %s. Not all violations could be "
@@ -74,6 +77,7 @@ static void update_ha_rule_violation_alarms(HaManager *manager, const PlacementC
                          rule->name, breach, reason);
         json_array_append_new(repair->alarms, json_string(key));
     }
+
     JSON_EACH (key, before)
         if (!wire_array_has(repair->alarms, json_string_value(key)))
             alarms_clear_by_key(manager->agent->alarms, json_string_value(key));
@@ -92,6 +96,7 @@ static char *rule_violations_fingerprint(const HaManager *manager,
     }
     if (!cluster->rules || !text->len)
         return NULL;
+
     for (guint i = 0; i < cluster->count; i++) {
         const PlacementNode *node = &cluster->nodes[i];
         g_string_append_printf(text, " %d%d%d%d", node->lost, node->leaving, node->maintenance,
@@ -109,12 +114,14 @@ void ha_rules_check_and_repair(HaManager *manager)
     HaRuleRepair *repair = &manager->repair;
     PlacementCluster cluster = {0};
     gint64 now = ha_clock_now();
+
     if (manager->members && store_get(agent->store, HA_RULES_PATH) &&
         ha_manager_store_is_current(manager) &&
         cluster_store_is_leader(cluster_manager_get_store(agent->cluster))) {
         ha_rules_prune(manager);
         ha_placement_build_cluster_input(manager, &cluster);
     }
+
     g_autofree char *situation = rule_violations_fingerprint(manager, &cluster);
     /* Ignore changes during a migration: a failing one briefly shows its guest on the target.
      * That must not reset the backoff, as each attempt restarts a container. */
@@ -126,15 +133,18 @@ void ha_rules_check_and_repair(HaManager *manager)
         repair->pause = PAUSE_MIN * G_TIME_SPAN_SECOND;
         text_replace_with_copy(&repair->why, NULL);
     }
+
     gboolean is_frozen = situation && ha_freeze_end_time(agent->store);
     update_ha_rule_violation_alarms(manager, &cluster,
                                     is_frozen ? "high availability is frozen" : repair->why);
+
     if (!situation || repair->is_asking)
         return;
     if (is_frozen || is_migrating)
         repair->due = MAX(repair->due, now + QUIET * G_TIME_SPAN_SECOND);
     if (now < repair->due)
         return;
+
     repair->due = now + repair->pause;
     repair->pause = MIN(2 * repair->pause, PAUSE_MAX * G_TIME_SPAN_SECOND);
     repair->is_asking = TRUE;

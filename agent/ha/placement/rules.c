@@ -57,6 +57,7 @@ static void parse_rule_nodes(const HaManager *manager, WireStrings nodes, Placem
         guint node = ha_manager_node_index(manager, name);
         if (node == PLACEMENT_NONE)
             continue;
+
         rule->nodes |= 1U << node;
         rule->priorities[node] = priority;
     }
@@ -70,10 +71,12 @@ PlacementRules *ha_rules_build(const HaManager *manager, const json_t *document)
         PlacementRuleKind kind;
         if (!placement_rule_kind_from_name(stored.kind, &kind))
             continue;
+
         PlacementRule *rule = placement_rules_add(rules, name, kind);
         rule->failback = stored.failback;
         if (placement_rule_kind_has_nodes(kind))
             parse_rule_nodes(manager, stored.nodes, rule);
+
         STRINGS_EACH (id, stored.guests) {
             const HaOwner *owner = find_guest_owner_by_id(manager, id);
             if (!owner)
@@ -86,6 +89,7 @@ PlacementRules *ha_rules_build(const HaManager *manager, const json_t *document)
                 member->unfit = unsuitable_node_mask_for_guest(manager, owner->number);
         }
     }
+
     placement_rules_build_groups(rules);
     return g_steal_pointer(&rules);
 }
@@ -99,6 +103,7 @@ static const PlacementRules *get_cached_placement_rules(const HaManager *manager
     if (cache->revision == store_get_current_revision(store) &&
         cache->members == manager->members)
         return cache->built;
+
     g_autoptr(json_t) document = document_read(store, HA_RULES_PATH, NULL);
     placement_rules_free(cache->built);
     json_decref(cache->members);
@@ -137,13 +142,17 @@ gboolean ha_manager_check_placement_rules(const HaManager *manager, const char *
     PlacementCluster cluster;
     if (place == PLACEMENT_NONE || !store_get(manager->agent->store, HA_RULES_PATH))
         return TRUE;
+
     ha_placement_build_cluster_input(manager, &cluster);
     PlacementGuest guest =
         ha_placement_build_guest_input(manager, owner->number, PLACEMENT_MIGRATION);
     guest.group_policy = group_policy;
+
     g_autofree char *reason = placement_explain_forbidden_move(&cluster, &guest, place);
-    return !reason || wire_fail(error, WIRE_ERROR_STATE, "%s %s can't be placed on %s: %s", id,
-                                owner->name, node, reason);
+    if (reason)
+        return wire_fail(error, WIRE_ERROR_STATE, "%s %s can't be placed on %s: %s", id,
+                         owner->name, node, reason);
+    return TRUE;
 }
 
 /* ---- removing deleted guests and nodes ---- */
@@ -167,10 +176,30 @@ static size_t remove_deleted_guests_or_nodes(const HaManager *manager, json_t *r
         const char *item = json_string_value(json_array_get(items, i));
         if (!item || !is_guest_or_node_deleted(manager, list, item))
             continue;
+
         text_append_item(gone, ", ", "%.*s", (int)strcspn(item, ":"), item);
         json_array_remove(items, i);
     }
     return json_array_size(items);
+}
+
+/* Removes deleted guests and nodes from a rule, and names them in gone. Returns FALSE if too
+ * little is left of the rule to keep it. */
+static gboolean prune_rule(const HaManager *manager, json_t *rule, GString *gone)
+{
+    const HaRule stored = ha_rule(rule);
+    PlacementRuleKind kind;
+    if (!placement_rule_kind_from_name(stored.kind, &kind))
+        return TRUE;
+
+    const size_t guests = remove_deleted_guests_or_nodes(manager, rule, "guests", gone);
+    const size_t nodes = remove_deleted_guests_or_nodes(manager, rule, "nodes", gone);
+    if (!gone->len)
+        return TRUE;
+
+    if (!placement_rule_kind_has_nodes(kind))
+        return guests > 1;
+    return (guests > 0 || stored.standing) && nodes > 0;
 }
 
 typedef struct {
@@ -194,15 +223,7 @@ void ha_rules_prune(const HaManager *manager)
     g_autoptr(json_t) texts = json_array(), kept = json_object();
     JSON_MEMBERS (name, rule, json_object_get(document, "rules")) {
         g_autoptr(GString) gone = g_string_new(NULL);
-        PlacementRuleKind kind;
-        gboolean stays = TRUE;
-        if (placement_rule_kind_from_name(ha_rule(rule).kind, &kind)) {
-            size_t guests = remove_deleted_guests_or_nodes(manager, rule, "guests", gone);
-            size_t nodes = remove_deleted_guests_or_nodes(manager, rule, "nodes", gone);
-            stays = !gone->len || (placement_rule_kind_has_nodes(kind)
-                                       ? (guests > 0 || ha_rule(rule).standing) && nodes > 0
-                                       : guests > 1);
-        }
+        const gboolean stays = prune_rule(manager, rule, gone);
         if (stays)
             json_object_set(kept, name, rule);
         if (gone->len)
@@ -211,6 +232,7 @@ void ha_rules_prune(const HaManager *manager)
     }
     if (json_array_size(texts) == 0)
         return;
+
     RulePrune *sweep = g_new(RulePrune, 1);
     *sweep = (RulePrune){manager->agent, g_steal_pointer(&texts)};
     json_object_set(document, "rules", kept);
