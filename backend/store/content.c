@@ -84,11 +84,13 @@ static guint8 *inflate_all(const StoreContent *content)
                        .avail_in = content->held,
                        .next_out = data,
                        .avail_out = content->size};
+
     int result = inflateInit2(&stream, WINDOW);
     if (result == Z_OK)
         result = inflate(&stream, Z_FINISH);
     if (result != Z_STREAM_END || stream.avail_out > 0)
         g_error("a document in memory cannot be inflated: %s", zError(result));
+
     (void)inflateEnd(&stream);
     return data;
 }

@@ -47,6 +47,7 @@ static void database_unref(Database *database)
 {
     if (!g_atomic_ref_count_dec(&database->references))
         return;
+
     g_clear_error(&database->reason);
     g_main_context_unref(database->context);
     g_mutex_clear(&database->lock);
@@ -71,6 +72,7 @@ static gboolean dispatch_finished_jobs(gpointer data)
     Database *database = data;
     g_mutex_lock(&database->lock);
     database->source_pending = FALSE;
+
     Job *job;
     while ((job = g_queue_pop_head(&database->finished))) {
         g_mutex_unlock(&database->lock);
@@ -81,6 +83,7 @@ static gboolean dispatch_finished_jobs(gpointer data)
         job_free(job);
         g_mutex_lock(&database->lock);
     }
+
     g_mutex_unlock(&database->lock);
     return G_SOURCE_REMOVE;
 }
@@ -115,6 +118,7 @@ static void set_database_health(Database *database, DatabaseHealth health, const
     if (file->health == health &&
         (!reason || (file->reason && g_str_equal(reason->message, file->reason->message))))
         return;
+
     GError *copy = reason ? g_error_copy(reason) : NULL;
     g_clear_error(&file->reason);
     file->health = health;
@@ -131,8 +135,10 @@ static void reopen_database(Database *database)
 {
     g_autoptr(GError) old = g_steal_pointer(&database->file.reason);
     DatabaseHealth health = database->file.health;
+
     database_file_close(&database->file);
     database_file_open(&database->file, &database->settings);
+
     const GError *reason = database->file.reason;
     if (database->file.health != health || !reason || !old ||
         !g_str_equal(old->message, reason->message))
@@ -163,11 +169,14 @@ static gboolean run_write_in_savepoint(sqlite3 *handle, Job *job, GError **error
     g_autoptr(GError) failure = NULL;
     if (!exec_cached_statement(handle, "SAVEPOINT job", error))
         return FALSE;
+
     if (job->work(handle, job->data, &failure))
         return exec_cached_statement(handle, "RELEASE job", error);
+
     if (g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_STORAGE) ||
         sqlite3_get_autocommit(handle))
         return wire_pass(error, &failure);
+
     job->error = g_steal_pointer(&failure);
     return database_exec_sql(handle, "ROLLBACK TO job; RELEASE job", error);
 }
@@ -180,6 +189,7 @@ static gboolean commit_write_batch(sqlite3 *handle, GQueue *batch, gboolean *dam
         done = run_write_in_savepoint(handle, node->data, error);
     if (done && exec_cached_statement(handle, "COMMIT", error))
         return TRUE;
+
     *damaged = database_is_damaged(handle);
     if (!sqlite3_get_autocommit(handle))
         (void)sqlite3_exec(handle, "ROLLBACK", NULL, NULL, NULL);
@@ -191,6 +201,7 @@ static void run_write_batch(Database *database, GQueue *batch)
     DatabaseFile *file = &database->file;
     g_autoptr(GError) error = NULL;
     gboolean damaged = FALSE;
+
     if (file->permanent || !is_open_for_writing(file)) {
         error = g_error_copy(file->reason);
     } else if (commit_write_batch(file->handle, batch, &damaged, &error)) {
@@ -199,6 +210,7 @@ static void run_write_batch(Database *database, GQueue *batch)
         file->permanent = damaged;
         set_database_health(database, DATABASE_READABLE, error);
     }
+
     for (GList *node = batch->head; error && node; node = node->next) {
         Job *job = node->data;
         g_clear_error(&job->error);
@@ -282,9 +294,11 @@ Database *database_open(const DatabaseSettings *settings, DatabaseHealthChanged 
     database->context = g_main_context_ref_thread_default();
     database->changed = changed;
     database->user = user;
+
     g_mutex_init(&database->lock);
     g_cond_init(&database->wake);
     g_cond_init(&database->ended);
+
     g_thread_unref(g_thread_new("database", thread_main, database));
     return database;
 }
@@ -323,17 +337,21 @@ gboolean database_close(Database *database)
 {
     if (!database)
         return TRUE;
+
     gint64 deadline = g_get_monotonic_time() + DATABASE_CLOSE_S * G_TIME_SPAN_SECOND;
     database->changed = NULL;
+
     g_mutex_lock(&database->lock);
     database->closing = TRUE;
     g_cond_signal(&database->wake);
+
     while (!database->has_ended)
         if (!g_cond_wait_until(&database->ended, &database->lock, deadline))
             break;
     gboolean ended = database->has_ended;
     database->is_abandoned = !ended;
     g_mutex_unlock(&database->lock);
+
     (void)dispatch_finished_jobs(database);
     database_unref(database);
     return ended;

@@ -21,12 +21,14 @@ sqlite3_stmt *database_prepare_cached(sqlite3 *handle, const char *sql, GError *
             g_hash_table_new_full(NULL, NULL, NULL, (GDestroyNotify)database_statement_free);
         g_private_set(&statement_cache, statements);
     }
+
     sqlite3_stmt *statement = g_hash_table_lookup(statements, sql);
     if (statement && sqlite3_db_handle(statement) == handle) {
         (void)sqlite3_reset(statement);
         (void)sqlite3_clear_bindings(statement);
         return statement;
     }
+
     statement = database_prepare(handle, sql, error);
     if (statement)
         g_hash_table_replace(statements, (gpointer)(gintptr)sql, statement);
@@ -116,9 +118,11 @@ static gboolean check_database_integrity(DatabaseFile *file, const char *path, G
         file->permanent = database_is_damaged(file->handle);
         return FALSE;
     }
+
     const char *text = row ? database_column_text(statement, 0) : "no answer";
     if (g_strcmp0(text, "ok") == 0)
         return TRUE;
+
     file->permanent = TRUE;
     return fail_sqlite(error, path, SQLITE_CORRUPT, 0, text ? text : "no answer");
 }
@@ -142,14 +146,15 @@ static gboolean back_up_before_upgrade(sqlite3 *handle, const char *path, gint64
     g_autoptr(sqlite3_stmt) statement = database_prepare(handle, "VACUUM INTO ?", error);
     if (!statement)
         return FALSE;
+
     (void)unlink(partial);
     database_bind_text(statement, 1, partial);
-    gboolean written = create_file(partial, error) && database_step_and_reset(statement, error);
-    if (written && io_sync_path(partial) && rename(partial, copy) == 0 &&
-        io_sync_path(directory))
-        return TRUE;
-    if (written)
+    if (create_file(partial, error) && database_step_and_reset(statement, error)) {
+        if (io_sync_path(partial) && rename(partial, copy) == 0 && io_sync_path(directory))
+            return TRUE;
         fail_sqlite(error, copy, SQLITE_IOERR, errno, "can't be written");
+    }
+
     g_prefix_error(
         error, "the database was not upgraded, because it could not be copied to %s: ", copy);
     (void)unlink(partial);
@@ -177,16 +182,21 @@ static gboolean migrate_schema(sqlite3 *handle, const DatabaseSettings *settings
     gint64 repairs = 0;
     if (repair && !sql_select_integer(handle, repair->needed, &repairs, error))
         return FALSE;
+
     if (version > 0 && (repairs || migrations[version]) &&
         !back_up_before_upgrade(handle, settings->path, version, error))
         return FALSE;
     if (repair && repairs &&
         !run_sql_and_set_schema_version(handle, repair->script, version, error))
         return FALSE;
+
     for (; migrations[version]; version++)
         if (!run_sql_and_set_schema_version(handle, migrations[version], version + 1, error))
             return FALSE;
-    return !settings->additions || database_exec_sql(handle, settings->additions, error);
+
+    if (!settings->additions)
+        return TRUE;
+    return database_exec_sql(handle, settings->additions, error);
 }
 
 static gboolean check_schema(DatabaseFile *file, const DatabaseSettings *settings,
@@ -195,12 +205,14 @@ static gboolean check_schema(DatabaseFile *file, const DatabaseSettings *setting
     gint64 known = 0, tables;
     while (settings->migrations[known])
         known++;
+
     if (!sql_select_integer(file->handle, "PRAGMA user_version", version, error) ||
         !sql_select_integer(file->handle, "SELECT count(*) FROM sqlite_schema", &tables,
                             error)) {
         file->permanent = database_is_damaged(file->handle);
         return FALSE;
     }
+
     if (*version > known || *version < 0) {
         file->permanent = TRUE;
         return wire_fail(error, WIRE_ERROR_STORAGE,
@@ -225,13 +237,17 @@ static gboolean check_and_migrate_database(DatabaseFile *file, const DatabaseSet
                                            GError **error)
 {
     gint64 version;
-    if (!check_schema(file, settings, &version, error) ||
-        !check_database_integrity(file, settings->path, error) ||
-        !database_exec_sql(file->handle,
+    if (!check_schema(file, settings, &version, error))
+        return FALSE;
+    if (!check_database_integrity(file, settings->path, error))
+        return FALSE;
+
+    if (!database_exec_sql(file->handle,
                            "PRAGMA journal_mode=WAL; PRAGMA synchronous=FULL; "
                            "PRAGMA foreign_keys=ON; PRAGMA wal_autocheckpoint=1000",
                            error))
         return FALSE;
+
     if (settings->size_max) {
         gint64 page;
         if (!sql_select_integer(file->handle, "PRAGMA page_size", &page, error))
@@ -241,6 +257,7 @@ static gboolean check_and_migrate_database(DatabaseFile *file, const DatabaseSet
         if (!database_exec_sql(file->handle, limit, error))
             return FALSE;
     }
+
     if (!migrate_schema(file->handle, settings, version, error))
         return FALSE;
     if (sqlite3_db_readonly(file->handle, "main"))
@@ -265,6 +282,7 @@ static gboolean open_for_reading(DatabaseFile *file, const char *path)
 {
     static const char *const options[] = {"mode=ro", "immutable=1"};
     g_autofree char *escaped = g_uri_escape_string(path, "/", FALSE);
+
     for (size_t i = 0; i < G_N_ELEMENTS(options); i++) {
         g_autofree char *name = g_strdup_printf("file:%s?%s", escaped, options[i]);
         gint64 tables;
@@ -289,6 +307,7 @@ void database_file_open(DatabaseFile *file, const DatabaseSettings *settings)
     }
     if (file->health == DATABASE_WRITABLE)
         return;
+
     (void)sqlite3_close(g_steal_pointer(&file->handle));
     file->health =
         open_for_reading(file, settings->path) ? DATABASE_READABLE : DATABASE_UNUSABLE;

@@ -61,11 +61,13 @@ static gboolean write_documents_to_sqlite(sqlite3 *handle, const char *insert,
                                           const GArray *writes, GError **error)
 {
     sqlite3_stmt *put = database_prepare_cached(handle, insert, error);
+    if (!put)
+        return FALSE;
     sqlite3_stmt *delete =
-        put ? database_prepare_cached(handle, "DELETE FROM document WHERE path = ?", error)
-            : NULL;
+        database_prepare_cached(handle, "DELETE FROM document WHERE path = ?", error);
     if (!delete)
         return FALSE;
+
     ARRAY_EACH (const StoreWrite, write, writes) {
         sqlite3_stmt *statement = write->content ? put : delete;
         g_autoptr(GBytes) bytes =
@@ -115,6 +117,7 @@ static gboolean write_consensus_log_entries(sqlite3 *handle, const GPtrArray *en
         error);
     if (!statement)
         return FALSE;
+
     PTR_EACH (const ConsensusEntry, entry, entries) {
         bind_uint64(statement, 1, entry->index);
         bind_uint64(statement, 2, entry->epoch);
@@ -141,10 +144,12 @@ static gboolean write_replica_state(sqlite3 *handle, const ConsensusBatch *batch
         error);
     if (!statement)
         return FALSE;
+
     ConsensusBase base = batch->base;
     ConsensusCodec codec = consensus_codec_for_writing();
     consensus_encode_or_decode_log_start(&codec, &base);
     g_autoptr(GBytes) bytes = consensus_codec_steal_bytes(&codec);
+
     bind_uint64(statement, 1, batch->incarnation);
     bind_uint64(statement, 2, batch->promised);
     bind_uint64(statement, 3, batch->adopted);
@@ -158,23 +163,32 @@ gboolean store_disk_write_batch(sqlite3 *handle, gpointer data, GError **error)
 {
     const StoreBatch *batch = data;
     const ConsensusBatch *replica = batch->replica;
-    if (batch->install &&
-        (!database_exec_sql(handle, "DELETE FROM document; DELETE FROM log", error) ||
-         !write_documents_to_sqlite(handle, insert_document, batch->install, error)))
-        return FALSE;
+
+    if (batch->install) {
+        if (!database_exec_sql(handle, "DELETE FROM document; DELETE FROM log", error))
+            return FALSE;
+        if (!write_documents_to_sqlite(handle, insert_document, batch->install, error))
+            return FALSE;
+    }
+
     if (!exec_sql_with_number(handle, "DELETE FROM log WHERE position >= ?", replica->first,
-                              error) ||
-        !write_consensus_log_entries(handle, replica->entries, error))
+                              error))
         return FALSE;
+    if (!write_consensus_log_entries(handle, replica->entries, error))
+        return FALSE;
+
     PTR_EACH (const GArray, writes, batch->changes)
         if (!write_documents_to_sqlite(handle, insert_document, writes, error))
             return FALSE;
     if (batch->has_revision && !save_store_revision(handle, batch->revision, error))
         return FALSE;
-    return replica->same_state ||
-           (exec_sql_with_number(handle, "DELETE FROM log WHERE position <= ?",
-                                 replica->base.index, error) &&
-            write_replica_state(handle, replica, error));
+
+    if (replica->same_state)
+        return TRUE;
+    if (!exec_sql_with_number(handle, "DELETE FROM log WHERE position <= ?",
+                              replica->base.index, error))
+        return FALSE;
+    return write_replica_state(handle, replica, error);
 }
 
 void store_initial_state_free(gpointer data)
@@ -195,26 +209,33 @@ static gboolean insert_replica_state(sqlite3 *handle, const StoreInitialState *i
         error);
     if (!statement)
         return FALSE;
+
     bind_uint64(statement, 1, initial->node);
     bind_uint64(statement, 2, initial->cluster);
     bind_uint64(statement, 3, initial->birth);
+    if (!database_step_and_reset(statement, error))
+        return FALSE;
+
     const ConsensusBatch empty = {.base = initial->base, .applied = initial->base.index};
-    return database_step_and_reset(statement, error) &&
-           write_replica_state(handle, &empty, error);
+    return write_replica_state(handle, &empty, error);
 }
 
 gboolean store_disk_reset_database(sqlite3 *handle, gpointer data, GError **error)
 {
     const StoreInitialState *initial = data;
-    if (!database_exec_sql(handle, "DELETE FROM document; DELETE FROM log", error) ||
-        !save_store_revision(handle, initial->revision, error) ||
-        !insert_replica_state(handle, initial, error))
+    if (!database_exec_sql(handle, "DELETE FROM document; DELETE FROM log", error))
         return FALSE;
+    if (!save_store_revision(handle, initial->revision, error))
+        return FALSE;
+    if (!insert_replica_state(handle, initial, error))
+        return FALSE;
+
     if (initial->documents &&
         !write_documents_to_sqlite(handle, insert_document, initial->documents, error))
         return FALSE;
-    return !initial->alone ||
-           write_documents_to_sqlite(handle, insert_alone, initial->alone, error);
+    if (!initial->alone)
+        return TRUE;
+    return write_documents_to_sqlite(handle, insert_alone, initial->alone, error);
 }
 
 gboolean store_disk_init_if_empty(sqlite3 *handle, gpointer initial, GError **error)
@@ -258,6 +279,7 @@ static gboolean read_document(sqlite3_stmt *row, gpointer documents, GError **er
     const char *path = database_column_text(row, 0);
     if (!store_path_check(path, NULL))
         return TRUE;
+
     const void *blob = sqlite3_column_blob(row, 2); /* must precede sqlite3_column_bytes() */
     g_autoptr(StoreContent) content =
         store_content_new(blob, (gsize)sqlite3_column_bytes(row, 2));
@@ -276,6 +298,7 @@ static gboolean read_store_revision(sqlite3 *handle, StoreSnapshot *snapshot, GE
 {
     ARRAY_EACH (const StoreWrite, document, snapshot->documents)
         snapshot->revision = MAX(snapshot->revision, document->revision);
+
     g_autoptr(sqlite3_stmt) statement =
         database_prepare(handle, "SELECT revision FROM state", error);
     gboolean row = FALSE;
@@ -297,6 +320,7 @@ static gboolean read_consensus_log_entry(sqlite3_stmt *statement, gpointer data,
         return wire_fail(error, WIRE_ERROR_STORAGE,
                          "the configuration store's log is corrupt at entry %" G_GUINT64_FORMAT,
                          position);
+
     g_autoptr(GBytes) content = read_blob_column(statement, 7);
     ConsensusEntry *entry = consensus_entry_new(
         (ConsensusEntryKind)kind, (guint32)read_column_as_uint64(statement, 2),
@@ -332,6 +356,7 @@ static gboolean read_consensus_state_and_log(sqlite3 *handle, StoreSnapshot *sna
     if (!row)
         return wire_fail(error, WIRE_ERROR_STORAGE,
                          "the configuration store's file lacks this node's replication state");
+
     ConsensusDiskState *durable = &snapshot->durable;
     durable->cluster = read_column_as_uint64(statement, 1);
     durable->birth = read_column_as_uint64(statement, 2);
@@ -340,12 +365,14 @@ static gboolean read_consensus_state_and_log(sqlite3 *handle, StoreSnapshot *sna
     durable->adopted = read_column_as_uint64(statement, 5);
     durable->diverged = read_column_as_uint64(statement, 6) != 0;
     durable->applied = read_column_as_uint64(statement, 7);
+
     g_autoptr(GBytes) bytes = read_blob_column(statement, 8);
     ConsensusCodec codec = consensus_codec_for_reading(bytes);
     consensus_encode_or_decode_log_start(&codec, &durable->base);
     if (!consensus_codec_is_fully_read(&codec))
         return wire_fail(error, WIRE_ERROR_STORAGE,
                          "the configuration store's replication state is corrupt");
+
     snapshot->node = (guint32)read_column_as_uint64(statement, 0);
     return read_consensus_log(handle, durable, error);
 }
@@ -357,14 +384,20 @@ gboolean store_disk_read_database(sqlite3 *handle, gpointer data, GError **error
      * not rename the table, e.g. on a full disk. */
     gboolean former = sqlite3_table_column_metadata(handle, NULL, "former", NULL, NULL, NULL,
                                                     NULL, NULL, NULL) == SQLITE_OK;
+
     /* Read by rowid, so that a damaged index does no harm. */
-    snapshot->whole =
-        read_store_documents(handle, "SELECT path, revision, content FROM document NOT INDEXED",
-                             snapshot->documents, error) &&
-        read_store_revision(handle, snapshot, error) &&
-        read_store_documents(handle,
-                             former ? "SELECT path, revision, content FROM former NOT INDEXED"
-                                    : "SELECT path, revision, content FROM alone NOT INDEXED",
-                             snapshot->alone, error);
-    return snapshot->whole && read_consensus_state_and_log(handle, snapshot, error);
+    const char *select_documents = "SELECT path, revision, content FROM document NOT INDEXED";
+    const char *select_alone = former ? "SELECT path, revision, content FROM former NOT INDEXED"
+                                      : "SELECT path, revision, content FROM alone NOT INDEXED";
+
+    snapshot->whole = FALSE;
+    if (!read_store_documents(handle, select_documents, snapshot->documents, error))
+        return FALSE;
+    if (!read_store_revision(handle, snapshot, error))
+        return FALSE;
+    if (!read_store_documents(handle, select_alone, snapshot->alone, error))
+        return FALSE;
+    snapshot->whole = TRUE;
+
+    return read_consensus_state_and_log(handle, snapshot, error);
 }

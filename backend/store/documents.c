@@ -96,9 +96,11 @@ static void hash_document(const StoreDocument *document, guint64 lanes[4])
     gconstpointer data = g_bytes_get_data(bytes, &size);
     guint64 head[2] = {GUINT64_TO_LE(document->revision),
                        GUINT64_TO_LE((guint64)strlen(document->path))};
+
     g_checksum_update(checksum, (const guchar *)head, sizeof head);
     g_checksum_update(checksum, (const guchar *)document->path, -1);
     g_checksum_update(checksum, data, (gssize)size);
+
     gsize length = 4 * sizeof *lanes;
     g_checksum_get_digest(checksum, (guint8 *)lanes, &length);
 }
@@ -175,6 +177,7 @@ static gboolean check_store_size_limit(const StoreDocuments *documents, GHashTab
         after -= document_size(store_documents_get(documents, HASH_KEY(operation)));
         after += content ? strlen(HASH_KEY(operation)) + g_bytes_get_size(content) : 0;
     }
+
     if (after <= STORE_TOTAL_MAX || after <= documents->size)
         return TRUE;
     return wire_fail(error, WIRE_ERROR_LIMIT,
@@ -197,9 +200,11 @@ gboolean store_documents_apply_transaction(StoreDocuments *documents,
     ARRAY_EACH (const StoreOperation, operation, operations)
         if (!check_precondition(documents, operation, error))
             return FALSE;
+
     g_autoptr(GHashTable) changes = last_changes_by_path(operations);
     if (!check_store_size_limit(documents, changes, error))
         return FALSE;
+
     documents->revision++;
     ARRAY_EACH (const StoreOperation, operation, operations) {
         if (!is_write_operation(operation))
@@ -208,6 +213,7 @@ gboolean store_documents_apply_transaction(StoreDocuments *documents,
         if (!last)
             continue;
         g_hash_table_remove(changes, operation->path);
+
         g_autoptr(StoreContent) content =
             last->content ? document_content_from_bytes(last->content) : NULL;
         if (content)
@@ -226,6 +232,7 @@ ConsensusHash store_documents_digest(const StoreDocuments *documents)
     gsize length = sizeof digest.bytes;
     for (guint i = 0; i < G_N_ELEMENTS(documents->sum); i++)
         all[1 + i] = GUINT64_TO_LE(documents->sum[i]);
+
     g_autoptr(GChecksum) checksum = g_checksum_new(G_CHECKSUM_SHA256);
     g_checksum_update(checksum, (const guchar *)all, sizeof all);
     g_checksum_get_digest(checksum, digest.bytes, &length);

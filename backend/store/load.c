@@ -55,6 +55,7 @@ static void on_database_reset(const GError *error, gpointer data)
         start_loading_store_from_database(store);
         return;
     }
+
     store->partial = TRUE;
     store->whole = FALSE;
     g_clear_error(&store->unreadable);
@@ -142,6 +143,7 @@ void store_join_consensus_group(Store *store, const StoreGroup *group)
     store->view = (ConsensusEvent){.kind = CONSENSUS_VIEW_CHANGED};
     if (store->reading || !store->replica)
         return;
+
     /* Set an empty membership, so that the founding node's requests wait until the cluster's
      * first membership is reported. */
     if (!alone)
@@ -157,6 +159,7 @@ void store_make_standalone(Store *store)
     g_clear_error(&store->foreign);
     if (store->reading || (!store->replica && !was_foreign))
         return;
+
     if (store->replica && never_had_other_members(store) && !has_no_members(store)) {
         guint64 view = random_number();
         store_handle_event(store, &(ConsensusEvent){.kind = CONSENSUS_VIEW_CHANGED,
@@ -165,6 +168,7 @@ void store_make_standalone(Store *store)
                                                     .node_count = 1});
         return;
     }
+
     begin_store_reset(store, standalone_store_state_new(store_documents_list(&store->documents),
                                                         store->documents.revision));
 }
@@ -174,6 +178,7 @@ gboolean store_resync(Store *store, GError **error)
     if (!store->grouped || store->reading)
         return wire_fail(error, WIRE_ERROR_STATE,
                          "this node is not in a cluster that it could resync from");
+
     if (store->replica && store->health == CONSENSUS_DIVERGED) {
         store_handle_event(store, &(ConsensusEvent){.kind = CONSENSUS_RESYNC_ASKED});
         return TRUE;
@@ -182,6 +187,7 @@ gboolean store_resync(Store *store, GError **error)
         return wire_fail(error, WIRE_ERROR_STATE,
                          "the configuration store of this node already matches the cluster's: "
                          "nothing to resync");
+
     /* If the store belonged to another cluster, keep a copy of its documents. A damaged store
      * needs no copy, since the other members have its documents. */
     GArray *alone = store->foreign ? store_documents_list(&store->documents) : NULL;
@@ -199,10 +205,12 @@ static void load_documents(Store *store, const StoreSnapshot *snapshot, gboolean
     gboolean joining = snapshot->node != 0 && snapshot->durable.base.members.count == 0;
     const GArray *documents =
         joining && snapshot->alone->len > 0 ? snapshot->alone : snapshot->documents;
+
     store->feeding = TRUE;
     if (!joining || snapshot->documents->len > 0 || snapshot->alone->len > 0)
         store_replace_documents(store, documents, snapshot->revision, !complete);
     store->feeding = FALSE;
+
     g_clear_pointer(&store->alone, g_array_unref);
     if (snapshot->alone->len > 0)
         store->alone = g_array_ref(snapshot->alone);
@@ -215,20 +223,25 @@ static void on_store_database_read(const GError *error, gpointer data)
     store->reading = FALSE;
     if (store->closing)
         return;
+
     g_clear_error(&store->unreadable);
-    store->unreadable = error ? g_error_copy(error) : NULL;
+    if (error)
+        store->unreadable = g_error_copy(error);
     store->whole = snapshot->whole;
     store->partial = error || database_get_health(store->database) != DATABASE_WRITABLE;
+
     load_documents(store, snapshot, error == NULL);
     store->node = snapshot->node;
     store->cluster = snapshot->durable.cluster;
     store->birth = snapshot->durable.birth;
     store->read = TRUE;
+
     if (store->partial) {
         store_fail_all_requests(store, store_unwritable_reason(store));
         store_notify_loaded(store);
         return;
     }
+
     store_consensus_start(store, &snapshot->durable);
     reconcile_cluster_identity(store);
     if (!store_is_standalone(store))

@@ -41,11 +41,13 @@ static gboolean serialize_store_document(gpointer path, gpointer value, gpointer
     g_autoptr(GBytes) name = g_bytes_new_static(path, strlen(path));
     guint64 revision = document->revision;
     guint32 size = (guint32)store_content_uncompressed_size(document->content);
+
     ConsensusCodec codec = consensus_codec_for_writing();
     consensus_encode_or_decode_bytes(&codec, &name, STORE_PATH_MAX);
     consensus_encode_or_decode_u64(&codec, &revision);
     consensus_encode_or_decode_u32(&codec, &size);
     append_store_snapshot_header(serializer, consensus_codec_steal_bytes(&codec));
+
     Part part = {.offset = serializer->size, .content = store_content_ref(document->content)};
     serializer->size += size;
     g_array_append_val(serializer->parts, part);
@@ -57,6 +59,7 @@ StoreSerializer *store_serializer_new(const StoreDocuments *documents)
     StoreSerializer *serializer = g_new0(StoreSerializer, 1);
     serializer->parts = g_array_new(FALSE, FALSE, sizeof(Part));
     g_array_set_clear_func(serializer->parts, store_snapshot_part_clear);
+
     guint64 revision = documents->revision;
     guint count = (guint)g_tree_nnodes(documents->tree);
     ConsensusCodec codec = consensus_codec_for_writing();
@@ -64,6 +67,7 @@ StoreSerializer *store_serializer_new(const StoreDocuments *documents)
     consensus_encode_or_decode_u64(&codec, &revision);
     consensus_encode_or_decode_u32(&codec, &count);
     append_store_snapshot_header(serializer, consensus_codec_steal_bytes(&codec));
+
     g_tree_foreach(documents->tree, serialize_store_document, serializer);
     return serializer;
 }
@@ -95,6 +99,7 @@ GBytes *store_serializer_read_range(const StoreSerializer *serializer, guint64 o
     guint64 start = MIN(offset, serializer->size);
     gsize count = (gsize)MIN(serializer->size - start, size);
     g_autoptr(GByteArray) out = g_byte_array_sized_new((guint)count);
+
     for (guint i = find_store_snapshot_part_at(serializer->parts, start); out->len < count;
          i++) {
         const Part *part = &g_array_index(serializer->parts, Part, i);
@@ -107,6 +112,7 @@ GBytes *store_serializer_read_range(const StoreSerializer *serializer, guint64 o
         if (take > 0)
             g_byte_array_append(out, data + skip, (guint)take);
     }
+
     *last = start + count == serializer->size;
     return g_byte_array_free_to_bytes(g_steal_pointer(&out));
 }
@@ -119,12 +125,14 @@ static gboolean read_document(ConsensusCodec *codec, GArray *documents)
     consensus_encode_or_decode_bytes(codec, &path, STORE_PATH_MAX);
     consensus_encode_or_decode_u64(codec, &document.revision);
     consensus_encode_or_decode_bytes(codec, &content, STORE_DOCUMENT_MAX);
+
     gsize size;
     const char *data = g_bytes_get_data(path, &size);
     document.path = g_strndup(data ? data : "", size);
     data = g_bytes_get_data(content, &size);
     document.content = store_content_new(data, size);
     g_array_append_val(documents, document);
+
     return !codec->bad && store_path_check(document.path, NULL);
 }
 
@@ -138,9 +146,11 @@ GArray *store_deserialize_documents(GBytes *whole, guint64 *revision, GError **e
     consensus_encode_or_decode_buffer(&codec, magic, sizeof magic);
     consensus_encode_or_decode_u64(&codec, &found);
     consensus_encode_or_decode_count(&codec, &count, G_MAXUINT32, 16);
+
     gboolean ok = !codec.bad && memcmp(magic, MAGIC, sizeof magic) == 0;
     for (guint i = 0; i < count && ok; i++)
         ok = read_document(&codec, documents);
+
     if (ok && consensus_codec_is_fully_read(&codec)) {
         *revision = found;
         return g_steal_pointer(&documents);

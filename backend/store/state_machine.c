@@ -26,6 +26,7 @@ gboolean store_is_standalone(const Store *store)
     const ConsensusMembers *members = store_get_consensus_members(store);
     if (store->grouped || !members || members->count == 0)
         return FALSE;
+
     for (guint i = 0; i < members->count; i++)
         if (members->list[i].node != store->node && !members->list[i].removed)
             return FALSE;
@@ -55,6 +56,7 @@ static void queue_event(Store *store, const ConsensusEvent *event)
             g_memdup2(event->nodes, event->node_count * sizeof *event->nodes);
     if (event->base)
         input->event.base = input->base = g_memdup2(event->base, sizeof *event->base);
+
     g_queue_push_tail(&store->inbox, input);
 }
 
@@ -85,6 +87,7 @@ static void update_tick_timer(Store *store)
         gsource_destroy_and_clear(&store->ticker);
         return;
     }
+
     g_autoptr(GMainContext) context = g_main_context_ref_thread_default();
     store->ticker =
         gsource_attach_with_callback(g_timeout_source_new(TICK), context, on_tick, store);
@@ -124,6 +127,7 @@ static void on_batch_written(const GError *error, gpointer data)
     Store *store = batch->store;
     if (!store->replica)
         return;
+
     if (!error)
         free_persisted_changes(store, batch);
     ConsensusEvent event = {.kind = error ? CONSENSUS_WRITE_FAILED : CONSENSUS_WRITTEN,
@@ -139,11 +143,13 @@ static void write_consensus_batch_to_database(Store *store, ConsensusBatch *repl
     batch->store = store;
     batch->replica = replica;
     batch->changes = g_ptr_array_new_with_free_func((GDestroyNotify)g_array_unref);
+
     if (store->install) {
         batch->install = g_array_ref(store->install);
         batch->has_revision = TRUE;
         batch->revision = store->install_revision;
     }
+
     for (GList *node = store->changes.head; node; node = node->next) {
         const StoreChange *change = node->data;
         if (change->index > replica->applied)
@@ -152,6 +158,7 @@ static void write_consensus_batch_to_database(Store *store, ConsensusBatch *repl
         batch->has_revision = TRUE;
         batch->revision = change->revision;
     }
+
     database_write(store->database, store_disk_write_batch, on_batch_written, batch,
                    store_write_batch_free);
 }
@@ -176,10 +183,12 @@ static void apply_transaction(Store *store, const ConsensusEntry *entry)
         record_apply_result(store, entry->index, 0, error);
         return;
     }
+
     guint64 revision = store->documents.revision;
     StoreChange *change = g_new0(StoreChange, 1);
     *change = (StoreChange){entry->index, revision, g_array_ref(writes)};
     g_queue_push_tail(&store->changes, change);
+
     record_apply_result(store, entry->index, revision, NULL);
     ARRAY_EACH (const StoreWrite, write, writes)
         store_notify_watches(store, write->path, revision);
@@ -190,6 +199,7 @@ static void apply_log_entry_to_store(Store *store, const ConsensusEntry *entry)
     record_apply_result(store, entry->index, store->documents.revision, NULL);
     if (entry->kind == CONSENSUS_TRANSACTION)
         apply_transaction(store, entry);
+
     if (entry->index % CONSENSUS_CHECK_INTERVAL != 0)
         return;
     ConsensusEvent event = {.kind = CONSENSUS_APPLIED,
@@ -245,6 +255,7 @@ static void answer_request(Store *store, const ConsensusAction *action)
 {
     GError *error = NULL;
     guint64 revision = 0;
+
     switch (action->outcome) {
     case CONSENSUS_APPLIED_AT:
         if (action->index != store->verdict_index)
@@ -263,6 +274,7 @@ static void answer_request(Store *store, const ConsensusAction *action)
                     : outcome_unknown_error();
         break;
     }
+
     store_complete_request(store, action->ticket, revision, error);
 }
 
@@ -279,6 +291,7 @@ static void read_snapshot_chunk(Store *store, const ConsensusAction *action)
                                     .digest = store_documents_digest(&store->documents)};
         offset = 0;
     }
+
     gboolean last;
     g_autoptr(GBytes) bytes =
         store_serializer_read_range(held->pieces, offset, settings.piece_size, &last);
@@ -289,6 +302,7 @@ static void read_snapshot_chunk(Store *store, const ConsensusAction *action)
                                          .offset = offset,
                                          .last = last,
                                          .bytes = bytes});
+
     if (last)
         g_clear_pointer(&held->pieces, store_serializer_free);
 }
@@ -299,11 +313,13 @@ static void buffer_snapshot_chunk(Store *store, const ConsensusAction *action)
     const guint8 *data = g_bytes_get_data(action->bytes, &size);
     if (!store->received_pieces)
         store->received_pieces = g_byte_array_new();
+
     /* Drop a snapshot piece that would leave a gap or exceed the size limit. The snapshot is
      * then incomplete and is not loaded. */
     if (action->offset > store->received_pieces->len ||
         action->offset + size > STORE_PIECES_MAX)
         return;
+
     g_byte_array_set_size(store->received_pieces, (guint)action->offset);
     if (size > 0)
         g_byte_array_append(store->received_pieces, data, (guint)size);
@@ -314,6 +330,7 @@ void store_replace_documents(Store *store, const GArray *documents, guint64 revi
 {
     g_autoptr(GHashTable) found = g_hash_table_new(g_str_hash, g_str_equal);
     g_autoptr(GPtrArray) gone = g_ptr_array_new_with_free_func(g_free);
+
     store->documents.revision = keep ? MAX(store->documents.revision, revision) : revision;
     ARRAY_EACH (const StoreWrite, read, documents) {
         const StoreDocument *have = store_documents_get(&store->documents, read->path);
@@ -326,6 +343,7 @@ void store_replace_documents(Store *store, const GArray *documents, guint64 revi
     }
     if (keep)
         return;
+
     for (GTreeNode *node = g_tree_node_first(store->documents.tree); node;
          node = g_tree_node_next(node))
         if (!g_hash_table_contains(found, g_tree_node_key(node)))
@@ -346,6 +364,7 @@ static void load_received_store_snapshot(Store *store)
     g_autoptr(GArray) documents = store_deserialize_documents(whole, &revision, NULL);
     if (documents)
         store_replace_documents(store, documents, revision, FALSE);
+
     g_queue_clear_full(&store->changes, store_change_free);
     g_clear_pointer(&store->install, g_array_unref);
     store->install = store_documents_list(&store->documents);
@@ -408,6 +427,7 @@ void store_process_events(Store *store)
 {
     if (store->feeding || !store->replica || store->reading)
         return;
+
     store->feeding = TRUE;
     StoreInput *input;
     while (store->replica && (input = g_queue_pop_head(&store->inbox))) {
@@ -428,6 +448,7 @@ void store_consensus_start(Store *store, const ConsensusDiskState *durable)
     store->health = CONSENSUS_ELECTING;
     store->ticks = 0;
     update_tick_timer(store);
+
     if (!store->grouped)
         store->view = (ConsensusEvent){.view = (guint64)g_random_int() << 32 | g_random_int(),
                                        .nodes = &store->node,

@@ -72,6 +72,7 @@ void store_flush(Store *store, guint seconds, void (*flushed)(gpointer user), gp
         flushed(user);
         return;
     }
+
     Flush *flush = g_new(Flush, 1);
     *flush = (Flush){store, store->last_ticket, g_timeout_source_new_seconds(seconds), flushed,
                      user};
@@ -95,12 +96,15 @@ void store_complete_request(Store *store, guint64 ticket, guint64 revision, GErr
     StorePending *pending = g_hash_table_lookup(store->pending, &ticket);
     if (!pending)
         return;
+
     g_hash_table_remove(store->pending, &ticket);
     store->pending_size -= pending->size;
+
     guint64 last_before = store->last_ticket;
     if (pending->done)
         pending->done(owned ? 0 : revision, owned, pending->user);
     pending_request_free(pending);
+
     if (store->last_ticket != last_before)
         make_flushes_await_new_transactions(store, ticket);
     complete_due_store_flushes(store);
@@ -126,12 +130,14 @@ static gboolean complete_rejected_requests(gpointer data)
 {
     Store *store = data;
     g_clear_pointer(&store->rejected_source, g_source_unref);
+
     StorePending *pending;
     while ((pending = g_queue_pop_head(&store->rejected))) {
         if (pending->done)
             pending->done(0, pending->error, pending->user);
         pending_request_free(pending);
     }
+
     complete_due_store_flushes(store);
     return G_SOURCE_REMOVE;
 }
@@ -144,6 +150,7 @@ static void reject_request(Store *store, StorePending *pending, GError *error)
     g_queue_push_tail(&store->rejected, pending);
     if (store->rejected_source)
         return;
+
     g_autoptr(GMainContext) context = g_main_context_ref_thread_default();
     store->rejected_source = g_idle_source_new();
     g_source_set_priority(store->rejected_source, G_PRIORITY_DEFAULT);
@@ -164,6 +171,7 @@ void store_fail_accepted_requests(Store *store)
         if (g_queue_find_custom(&store->inbox, HASH_KEY(pending),
                                 compare_submission_to_request_id))
             continue;
+
         HASH_REMOVE(pending);
         store->pending_size -= pending->size;
         wire_error_set(&error, WIRE_ERROR_UNAVAILABLE,
@@ -186,6 +194,7 @@ static gboolean can_accept_request(const Store *store, gsize size, GError **erro
         g_propagate_error(error, g_error_copy(reason));
         return FALSE;
     }
+
     guint count = g_hash_table_size(store->pending);
     if (count < STORE_PENDING_MAX && store->pending_size + size <= STORE_PENDING_SIZE_MAX)
         return TRUE;
@@ -202,6 +211,7 @@ static void submit_request(Store *store, ConsensusEvent *event, gsize size, Stor
     StorePending *pending = g_new0(StorePending, 1);
     *pending = (StorePending){
         .ticket = ++store->last_ticket, .size = size, .done = done, .user = user};
+
     if (!error && store->closing)
         wire_error_set(&error, WIRE_ERROR_CANCELLED, "the configuration store is being closed");
     if (!error)
@@ -210,6 +220,7 @@ static void submit_request(Store *store, ConsensusEvent *event, gsize size, Stor
         reject_request(store, pending, error);
         return;
     }
+
     event->ticket = pending->ticket;
     store->pending_size += size;
     g_hash_table_insert(store->pending, &pending->ticket, pending);
@@ -245,6 +256,7 @@ void store_set_membership_view(Store *store, guint64 view, const guint32 *nodes,
 {
     if (!store->grouped)
         return;
+
     count = MIN(count, CONSENSUS_MEMBERS_MAX);
     if (count > 0)
         memcpy(store->view_nodes, nodes, count * sizeof *nodes);
@@ -305,6 +317,7 @@ StoreState store_state(const Store *store)
         [CONSENSUS_STRANGER] = STORE_JOINING,        [CONSENSUS_DISK] = STORE_FAILING,
         [CONSENSUS_DIVERGED] = STORE_DIVERGED,
     };
+
     if (store->foreign)
         return STORE_FOREIGN;
     if (!store->read || store->reading)
@@ -362,6 +375,7 @@ Store *store_open(const StoreSettings *settings, const StoreEvents *events, gpoi
     store->pending = g_hash_table_new(g_int64_hash, g_int64_equal);
     store->watches = g_ptr_array_new_with_free_func(store_path_watch_free);
     store_documents_init(&store->documents);
+
     store->database = database_open(&(DatabaseSettings){.path = settings->path,
                                                         .migrations = store_migrations,
                                                         .repair = &store_repair,
@@ -374,6 +388,7 @@ void store_shut_down(Store *store)
 {
     if (store->closing)
         return;
+
     /* Bring the documents on disk up to date for other readers of the file. */
     store_handle_event(store, &(ConsensusEvent){.kind = CONSENSUS_SETTLE_ASKED});
     store->closing = TRUE;
@@ -381,6 +396,7 @@ void store_shut_down(Store *store)
     store->database = NULL; /* cleared last: database_close()'s callbacks still use it */
     wire_error_set(&store->closed, WIRE_ERROR_CANCELLED,
                    "the configuration store is being closed");
+
     store->feeding = TRUE;
     if (ended)
         store_fail_all_requests(store, store->closed);
@@ -389,6 +405,7 @@ void store_shut_down(Store *store)
     (void)complete_rejected_requests(store);
     while (!g_queue_is_empty(&store->flushes))
         (void)run_flush_callback(g_queue_peek_head(&store->flushes));
+
     store_consensus_close(store);
 }
 
@@ -396,8 +413,10 @@ void store_close(Store *store)
 {
     if (!store)
         return;
+
     store_shut_down(store);
     (void)complete_rejected_requests(store);
+
     HASH_EACH (void, pending, store->pending)
         pending_request_free(pending);
     g_hash_table_unref(store->pending);
@@ -466,6 +485,7 @@ void store_notify_watches(Store *store, const char *path, guint64 revision)
         if (watch && store_path_is_prefix_of(watch->path, path))
             watch->changed(path, document, revision, watch->user);
     }
+
     if (--store->notify_depth == 0)
         while (g_ptr_array_remove(store->watches, NULL))
             continue;
@@ -483,6 +503,7 @@ guint store_watch(Store *store, const char *path, StoreChanged changed, gpointer
             STORE_WATCHES_MAX);
         return 0;
     }
+
     Watch *watch = g_new0(Watch, 1);
     *watch = (Watch){++store->last_watch, g_strdup(path), changed, user};
     g_ptr_array_add(store->watches, watch);
@@ -495,6 +516,7 @@ void store_unwatch(Store *store, guint id)
         Watch *watch = g_ptr_array_index(store->watches, i);
         if (!watch || watch->id != id)
             continue;
+
         if (store->notify_depth) {
             store_path_watch_free(watch);
             g_ptr_array_index(store->watches, i) = NULL;

@@ -32,6 +32,7 @@ static void encode_or_decode_hello(ConsensusCodec *codec, StoreHello *hello)
     StoreStreamKind kind = STORE_HELLO;
     encode_or_decode_header(codec, &kind);
     codec->bad |= kind != STORE_HELLO;
+
     consensus_encode_or_decode_u64(codec, &hello->nonce);
     consensus_encode_or_decode_u64(codec, &hello->view);
     consensus_encode_or_decode_u8(codec, &hello->flags);
@@ -58,6 +59,7 @@ gboolean store_hello_decode(const void *data, gsize size, StoreHello *hello)
     encode_or_decode_hello(&codec, &found);
     if (!consensus_codec_is_fully_read(&codec))
         return FALSE;
+
     *hello = found;
     return TRUE;
 }
@@ -114,12 +116,14 @@ static void append_message_part(StoreMessagePacker *packer, GByteArray *chunk)
         g_byte_array_append(chunk, (const guint8 *)&length, LENGTH);
         packer->sent = LENGTH;
     }
+
     gsize done = packer->sent - LENGTH;
     gsize capacity = chunk->len < STORE_CHUNK_MAX ? STORE_CHUNK_MAX - chunk->len : 0;
     gsize take = MIN(size - done, capacity);
     if (take > 0)
         g_byte_array_append(chunk, data + done, (guint)take);
     packer->sent += take;
+
     if (packer->sent < LENGTH + size)
         return;
     packer->sent = 0;
@@ -130,18 +134,21 @@ GBytes *store_message_packer_next_chunk(StoreMessagePacker *packer)
 {
     if (packer->messages.length == 0)
         return NULL;
+
     StoreStreamKind kind = STORE_CHUNK;
     guint32 begins = NO_BEGIN;
     ConsensusCodec codec = consensus_codec_for_writing();
     encode_or_decode_header(&codec, &kind);
     consensus_encode_or_decode_u64(&codec, &packer->offset);
     consensus_encode_or_decode_u32(&codec, &begins);
+
     GByteArray *chunk = codec.output;
     while (packer->messages.length > 0 && chunk->len < STORE_CHUNK_MAX) {
         if (begins == NO_BEGIN && packer->sent == 0)
             begins = chunk->len - CHUNK_HEAD;
         append_message_part(packer, chunk);
     }
+
     bytes_put_le(chunk->data + CHUNK_HEAD - sizeof begins, sizeof begins, begins);
     packer->offset += chunk->len - CHUNK_HEAD;
     packer->waiting -= chunk->len - CHUNK_HEAD;
@@ -183,10 +190,12 @@ static gboolean deliver_messages(StoreMessageUnpacker *unpacker,
             return FALSE;
         if (part->len - at - LENGTH < length)
             break;
+
         g_autoptr(GBytes) message = g_bytes_new(part->data + at + LENGTH, length);
         at += LENGTH + length;
         take(message, user);
     }
+
     if (at > 0)
         g_byte_array_remove_range(unpacker->part, 0, at);
     return TRUE;
@@ -207,6 +216,7 @@ gboolean store_message_unpacker_feed_chunk(StoreMessageUnpacker *unpacker, const
     consensus_encode_or_decode_u32(&codec, &begins);
     if (codec.bad || kind != STORE_CHUNK)
         return FALSE;
+
     gsize skip = CHUNK_HEAD;
     if (!unpacker->in_step || unpacker->next != offset) {
         g_byte_array_set_size(unpacker->part, 0);
@@ -216,6 +226,7 @@ gboolean store_message_unpacker_feed_chunk(StoreMessageUnpacker *unpacker, const
     unpacker->next = offset + size - CHUNK_HEAD;
     if (!unpacker->in_step)
         return TRUE;
+
     g_byte_array_append(unpacker->part, (const guint8 *)data + skip, (guint)(size - skip));
     unpacker->in_step = deliver_messages(unpacker, take, user);
     return TRUE;

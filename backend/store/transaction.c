@@ -19,12 +19,14 @@ gboolean store_path_check(const char *path, GError **error)
     for (const char *p = path; !wrong && *p; p++)
         if (g_ascii_iscntrl(*p))
             wrong = "has a control character";
+
     if (!wrong) {
         g_auto(GStrv) segments = g_strsplit(path, "/", -1);
         for (char **segment = segments; *segment && !wrong; segment++)
             if (!**segment || text_is_any(*segment, ".", ".."))
                 wrong = "has an empty, '.' or '..' segment";
     }
+
     if (!wrong)
         return TRUE;
     g_autofree char *shown = g_utf8_make_valid(path ? path : "", (gssize)MIN(length, 300));
@@ -67,6 +69,7 @@ static StoreOperation *add_transaction_operation(StoreTransaction *transaction,
         return wire_fail_null(&transaction->error, WIRE_ERROR_LIMIT,
                               "the configuration entry %s has %zu bytes, but the limit is %u",
                               path, size, STORE_DOCUMENT_MAX);
+
     transaction->size += strlen(path) + size;
     if (transaction->size > STORE_TRANSACTION_MAX ||
         transaction->operations->len >= STORE_OPERATIONS_MAX)
@@ -74,6 +77,7 @@ static StoreOperation *add_transaction_operation(StoreTransaction *transaction,
             &transaction->error, WIRE_ERROR_LIMIT,
             "a store transaction is limited to %u bytes and %d operations; split the change",
             STORE_TRANSACTION_MAX, STORE_OPERATIONS_MAX);
+
     StoreOperation operation = {.kind = kind, .path = g_strdup(path)};
     g_array_append_val(transaction->operations, operation);
     return &g_array_index(transaction->operations, StoreOperation,
@@ -112,6 +116,7 @@ static void encode_or_decode_operation(ConsensusCodec *codec, StoreOperation *op
     guint8 kind = (guint8)operation->kind;
     g_autoptr(GBytes) path =
         operation->path ? g_bytes_new_static(operation->path, strlen(operation->path)) : NULL;
+
     consensus_encode_or_decode_u8(codec, &kind);
     consensus_encode_or_decode_bytes(codec, &path, STORE_PATH_MAX);
     consensus_encode_or_decode_u64(codec, &operation->revision);
@@ -120,6 +125,7 @@ static void encode_or_decode_operation(ConsensusCodec *codec, StoreOperation *op
         consensus_encode_or_decode_zero_copy(codec, &operation->content, STORE_DOCUMENT_MAX);
     if (codec->output || !path)
         return;
+
     gsize size;
     const char *data = g_bytes_get_data(path, &size);
     operation->path = g_strndup(data ? data : "", size);
@@ -142,6 +148,7 @@ StoreTransaction *store_transaction_decode(GBytes *bytes, GError **error)
     ConsensusCodec codec = consensus_codec_for_reading(bytes);
     guint count = 0;
     consensus_encode_or_decode_count(&codec, &count, STORE_OPERATIONS_MAX, 1);
+
     gboolean ok = TRUE;
     for (guint i = 0; i < count && ok; i++) {
         StoreOperation operation = {0};
@@ -153,6 +160,7 @@ StoreTransaction *store_transaction_decode(GBytes *bytes, GError **error)
              store_path_check(operation.path, NULL) &&
              (operation.kind != STORE_PUT || operation.content);
     }
+
     if (ok && consensus_codec_is_fully_read(&codec) &&
         transaction->size <= STORE_TRANSACTION_MAX)
         return g_steal_pointer(&transaction);

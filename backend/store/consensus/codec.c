@@ -35,6 +35,7 @@ static const guint8 *consume_bytes(ConsensusCodec *codec, gsize size)
         codec->bad = TRUE;
         return NULL;
     }
+
     codec->offset += size;
     return data ? data + codec->offset - size : NULL;
 }
@@ -46,6 +47,7 @@ static void encode_or_decode_number(ConsensusCodec *codec, guint64 *value, guint
         g_byte_array_append(codec->output, (const guint8 *)&little, size);
         return;
     }
+
     guint64 little = 0;
     const guint8 *data = consume_bytes(codec, size);
     if (data)
@@ -89,6 +91,7 @@ void consensus_encode_or_decode_count(ConsensusCodec *codec, guint *count, guint
     *count = value;
     if (codec->output)
         return;
+
     if (value > max || value > (g_bytes_get_size(codec->input) - codec->offset) / size) {
         codec->bad = TRUE;
         *count = 0;
@@ -101,6 +104,7 @@ void consensus_encode_or_decode_buffer(ConsensusCodec *codec, guint8 *data, gsiz
         g_byte_array_append(codec->output, data, (guint)size);
         return;
     }
+
     const guint8 *from = consume_bytes(codec, size);
     if (from)
         memcpy(data, from, size);
@@ -119,10 +123,12 @@ static void encode_or_decode_bytes(ConsensusCodec *codec, GBytes **bytes, gsize 
         g_byte_array_append(codec->output, data, count);
         return;
     }
+
     gsize offset = codec->offset;
     const guint8 *from = count <= max ? consume_bytes(codec, count) : NULL;
     if (!from && count > 0)
         codec->bad = TRUE;
+
     if (from && is_part)
         *bytes = g_bytes_new_from_bytes(codec->input, offset, count);
     else

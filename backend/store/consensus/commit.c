@@ -15,6 +15,7 @@ static void check_digest_against_peers(ConsensusReplica *replica, guint64 index)
     const ConsensusCheck *own = find_digest_at_log_index(replica, index);
     if (!own)
         return;
+
     guint against = 0;
     for (guint i = 0; i < replica->peer_count; i++) {
         ConsensusPeer *peer = &replica->peers[i];
@@ -25,6 +26,7 @@ static void check_digest_against_peers(ConsensusReplica *replica, guint64 index)
             against +=
                 consensus_members_vote_weight(&replica->log.members, peer->node, peer->birth);
     }
+
     if (against > 0 && 2 * against >= consensus_members_total_votes(&replica->log.members))
         consensus_mark_diverged(replica);
 }
@@ -58,6 +60,7 @@ void consensus_compact_log_if_due(ConsensusReplica *replica)
     gboolean many = replica->applied > base + 2 * keep;
     if (!many && size <= size_kept)
         return;
+
     guint64 last = last_discardable_log_index(replica), index = base;
     while (index < last && (size > size_kept || (many && index + keep < replica->applied)))
         size -= g_bytes_get_size(consensus_log_at(log, ++index)->bytes);
@@ -78,6 +81,7 @@ void consensus_commit(ConsensusReplica *replica, guint64 index)
 {
     if (replica->diverged || index <= replica->committed)
         return;
+
     replica->committed = index;
     replica->again_ticks = 0;
     while (replica->applied < index) {
@@ -87,6 +91,7 @@ void consensus_commit(ConsensusReplica *replica, guint64 index)
             origin->owed = TRUE;
         apply_log_entry_to_replica(replica, entry);
     }
+
     if (replica->phase != CONSENSUS_LEADING)
         return;
     replica->owes_notice = TRUE;
@@ -122,6 +127,7 @@ static gboolean find_majority_acked_index(const ConsensusReplica *replica, guint
         if (!consensus_is_majority(replica, count_acked_votes(replica, peer->acked)) &&
             !consensus_has_fault(replica, CONSENSUS_FAULT_COMMIT_ALONE))
             continue;
+
         *index = peer->acked;
         found = TRUE;
     }
@@ -145,6 +151,7 @@ void consensus_advance_commit(ConsensusReplica *replica)
     if (replica->phase != CONSENSUS_LEADING || replica->diverged ||
         !find_majority_acked_index(replica, &index))
         return;
+
     if (!replica->in_force)
         mark_epoch_established(replica);
     consensus_commit(replica, MIN(index, consensus_log_last_index(&replica->log)));
@@ -157,16 +164,19 @@ void consensus_on_ack(ConsensusReplica *replica, ConsensusPeer *peer,
     if (message->epoch != replica->epoch &&
         !consensus_has_fault(replica, CONSENSUS_FAULT_ANY_EPOCH))
         return;
+
     peer->acked = MAX(peer->acked, message->index);
     peer->has_acked = TRUE;
     peer->checked = message->checked;
     peer->digest = message->digest;
+
     ConsensusHash own;
     if (consensus_is_in_sync(replica) && peer->node == replica->leader &&
         consensus_log_hash(&replica->log, message->index, &own) &&
         !consensus_hash_equal(&own, &message->hash))
         consensus_mark_diverged(replica);
     check_digest_against_peers(replica, message->checked);
+
     consensus_advance_commit(replica);
 }
 
@@ -189,6 +199,7 @@ static ConsensusMessage *build_ack(ConsensusReplica *replica)
     message->epoch = replica->epoch;
     message->index = replica->acked;
     (void)consensus_log_hash(&replica->log, replica->acked, &message->hash);
+
     const ConsensusCheck *check = find_digest_at_log_index(replica, replica->checked);
     if (check) {
         message->checked = check->index;
@@ -204,6 +215,7 @@ void consensus_send_ack(ConsensusReplica *replica)
     if (!get_ackable_log_index(replica, &index) ||
         (replica->has_acked && index <= replica->acked))
         return;
+
     replica->has_acked = TRUE;
     replica->acked = index;
     replica->again_ticks = 0;
@@ -212,6 +224,7 @@ void consensus_send_ack(ConsensusReplica *replica)
         self->has_acked = TRUE;
         self->acked = index;
     }
+
     if (replica->leader != replica->settings.node)
         consensus_send(replica, build_ack(replica));
     consensus_advance_commit(replica);
@@ -225,11 +238,13 @@ void consensus_resend_ack_if_due(ConsensusReplica *replica)
     guint64 index;
     if (!replica->has_acked || !get_ackable_log_index(replica, &index))
         return;
+
     gboolean again = replica->leader != replica->settings.node &&
                      (replica->acked > replica->committed || !replica->in_force) &&
                      ++replica->again_ticks >= CONSENSUS_AGAIN_TICKS;
     if (!again && replica->told == replica->checked)
         return;
+
     replica->again_ticks = 0;
     replica->told = replica->checked;
     consensus_send(replica, build_ack(replica));

@@ -41,15 +41,19 @@ static gboolean has_state_to_persist(const ConsensusReplica *replica)
     /* A node whose write failed cannot lead, so it must retry to detect recovery. */
     if (disk->failed)
         return TRUE;
-    return disk->reset || disk->synced < end || disk->end > end ||
-           disk->promised != replica->promised || disk->adopted != replica->adopted ||
-           disk->incarnation != replica->incarnation || disk->diverged != replica->diverged;
+
+    const gboolean log_differs = disk->reset || disk->synced < end || disk->end > end;
+    const gboolean state_differs =
+        disk->promised != replica->promised || disk->adopted != replica->adopted ||
+        disk->incarnation != replica->incarnation || disk->diverged != replica->diverged;
+    return log_differs || state_differs;
 }
 
 static void fill_batch_with_unwritten_entries(const ConsensusReplica *replica,
                                               ConsensusBatch *batch)
 {
     batch->entries = g_ptr_array_new_with_free_func(consensus_entry_unref);
+
     gsize size = 0;
     guint64 end = consensus_log_last_index(&replica->log);
     for (guint64 i = batch->first; i <= end && size < replica->settings.batch_size; i++) {
@@ -73,10 +77,12 @@ static gboolean disk_write_covers_leader_log(const ConsensusReplica *replica, gu
 static gboolean should_write_documents_to_disk(const ConsensusReplica *replica, guint64 last)
 {
     const ConsensusDisk *disk = &replica->disk;
-    if (disk->settle || disk->failed || disk->reset || replica->peer_count <= 1 ||
-        replica->log.base.index > disk->applied ||
+    if (disk->settle || disk->failed || disk->reset || replica->peer_count <= 1)
+        return TRUE;
+    if (replica->log.base.index > disk->applied ||
         last >= disk->applied + CONSENSUS_SHOW_ENTRIES)
         return TRUE;
+
     gsize size = 0;
     for (guint64 i = disk->applied + 1; i <= last; i++)
         size += g_bytes_get_size(consensus_log_at(&replica->log, i)->bytes);
@@ -104,6 +110,7 @@ void consensus_disk_start_write(ConsensusReplica *replica)
     ConsensusDisk *disk = &replica->disk;
     if (disk->writing || !has_state_to_persist(replica) || (disk->failed && !disk->retry))
         return;
+
     ConsensusBatch *batch = g_new0(ConsensusBatch, 1);
     *batch = (ConsensusBatch){.token = ++disk->token,
                               .incarnation = replica->incarnation,
@@ -114,12 +121,14 @@ void consensus_disk_start_write(ConsensusReplica *replica)
                               .first = MAX(disk->synced, replica->log.base.index) + 1,
                               .base = replica->log.base};
     fill_batch_with_unwritten_entries(replica, batch);
+
     disk->batch_end = batch->first - 1 + batch->entries->len;
     guint64 shown = MIN(replica->applied, disk->batch_end);
     batch->applied = should_write_documents_to_disk(replica, shown) ? shown : disk->applied;
     if (disk_write_covers_leader_log(replica, disk->batch_end))
         batch->adopted = replica->adopted;
     batch->same_state = batch_leaves_state_unchanged(disk, batch);
+
     disk->reset = FALSE;
     disk->batch = g_memdup2(batch, sizeof *batch);
     disk->batch->entries = NULL;
@@ -134,6 +143,7 @@ void consensus_on_write_done(ConsensusReplica *replica, guint64 token, gboolean 
     ConsensusDisk *disk = &replica->disk;
     if (!disk->writing || token != disk->token)
         return;
+
     g_autoptr(ConsensusBatch) batch = g_steal_pointer(&disk->batch);
     disk->writing = FALSE;
     disk->failed = !written;
@@ -142,6 +152,7 @@ void consensus_on_write_done(ConsensusReplica *replica, guint64 token, gboolean 
         consensus_drop_unwritten_requests(replica);
         return;
     }
+
     disk->incarnation = batch->incarnation;
     disk->promised = batch->promised;
     disk->adopted = batch->adopted;
@@ -151,6 +162,7 @@ void consensus_on_write_done(ConsensusReplica *replica, guint64 token, gboolean 
     disk->settle &= disk->applied < MIN(replica->applied, disk->synced);
     disk->end = disk->batch_end;
     disk->synced = MIN(disk->batch_end, disk->cut);
+
     consensus_on_epoch_written(replica);
     consensus_send_ack(replica);
     consensus_send_pending_requests(replica);

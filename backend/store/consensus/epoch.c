@@ -42,6 +42,7 @@ void consensus_leave_current_epoch(ConsensusReplica *replica)
     replica->sending = FALSE;
     replica->matched = 0;
     replica->owes_propose = replica->owes_promise = FALSE;
+
     consensus_clear_waiting_requests(replica);
     for (guint i = 0; i < replica->peer_count; i++) {
         ConsensusPeer *peer = &replica->peers[i];
@@ -64,6 +65,7 @@ void consensus_begin_election(ConsensusReplica *replica, guint32 round)
     replica->phase = CONSENSUS_GATHERING;
     replica->round = round;
     replica->ticks = 0;
+
     ConsensusMessage *message = consensus_message_new(CONSENSUS_STATE);
     message->round = round;
     message->epoch = replica->promised;
@@ -79,12 +81,14 @@ void consensus_on_membership_view(ConsensusReplica *replica, const ConsensusEven
     replica->view = event->view;
     replica->electorate = event->electorate;
     replica->claims = event->claim;
+
     replica->peer_count = MIN(event->node_count, CONSENSUS_MEMBERS_MAX);
     for (guint i = 0; i < replica->peer_count; i++)
         replica->peers[i] = (ConsensusPeer){.node = event->nodes[i]};
     ConsensusPeer *self = consensus_find_peer(replica, replica->settings.node);
     if (self)
         self->birth = replica->birth;
+
     consensus_begin_election(replica, 0);
 }
 
@@ -107,6 +111,7 @@ static gboolean is_round_proposer(const ConsensusReplica *replica)
     const ConsensusPeer *self = consensus_find_peer((ConsensusReplica *)replica, node);
     if (!self || !self->has_state || !self->electable)
         return FALSE;
+
     for (guint i = 0; i < replica->peer_count; i++) {
         const ConsensusPeer *peer = &replica->peers[i];
         if (!peer->has_state || !peer->electable)
@@ -128,12 +133,14 @@ static void propose_new_leader_epoch(ConsensusReplica *replica)
                                              replica->settings.node);
     if (!epoch)
         return;
+
     for (guint i = 0; i < replica->peer_count; i++)
         replica->peers[i].has_promised = FALSE;
     replica->promised = epoch;
     replica->phase = CONSENSUS_PROPOSING;
     replica->ticks = 0;
     replica->owes_propose = TRUE;
+
     if (consensus_has_fault(replica, CONSENSUS_FAULT_PROMISE_UNSYNCED))
         consensus_on_epoch_written(replica);
 }
@@ -143,11 +150,13 @@ static void propose_epoch_if_ready(ConsensusReplica *replica)
     gboolean everybody = TRUE;
     for (guint i = 0; i < replica->peer_count; i++)
         everybody &= replica->peers[i].has_state;
+
     if (replica->phase != CONSENSUS_GATHERING || !can_become_leader(replica) ||
         !is_round_proposer(replica))
         return;
     if (!everybody && replica->ticks < CONSENSUS_GATHER_TICKS)
         return;
+
     if (consensus_is_majority(replica,
                               consensus_count_votes(replica, peer_has_sent_election_state)))
         propose_new_leader_epoch(replica);
@@ -160,6 +169,7 @@ void consensus_on_state_message(ConsensusReplica *replica, ConsensusPeer *peer,
         consensus_begin_election(replica, message->round);
     if (message->round < replica->round)
         return;
+
     peer->has_state = TRUE;
     peer->promised = message->epoch;
     peer->adopted = message->adopted;
@@ -178,11 +188,13 @@ void consensus_on_propose(ConsensusReplica *replica, ConsensusPeer *peer,
     if (compare_log_recency(replica, message->adopted, message->end, replica->adopted,
                             consensus_log_last_index(&replica->log)) < 0)
         return;
+
     consensus_leave_current_epoch(replica);
     replica->promised = message->epoch;
     replica->phase = CONSENSUS_PROMISED;
     replica->ticks = 0;
     replica->owes_promise = TRUE;
+
     if (consensus_has_fault(replica, CONSENSUS_FAULT_PROMISE_UNSYNCED))
         consensus_on_epoch_written(replica);
 }
@@ -209,6 +221,7 @@ static void begin_leading(ConsensusReplica *replica)
     for (guint i = 0; i < CONSENSUS_LEADS; i++)
         replica->leads[i] = 0;
     (void)consensus_log_hash(&replica->log, replica->start, &replica->start_hash);
+
     consensus_send_heartbeat(replica);
     consensus_mark_in_sync(replica);
 }
@@ -239,12 +252,14 @@ void consensus_on_epoch_written(ConsensusReplica *replica)
     if (replica->disk.promised < replica->promised &&
         !consensus_has_fault(replica, CONSENSUS_FAULT_PROMISE_UNSYNCED))
         return;
+
     if (replica->owes_promise) {
         replica->owes_promise = FALSE;
         ConsensusMessage *message = consensus_message_new(CONSENSUS_PROMISE);
         message->epoch = replica->promised;
         consensus_send(replica, message);
     }
+
     if (replica->owes_propose) {
         replica->owes_propose = FALSE;
         send_propose(replica);
@@ -258,6 +273,7 @@ void consensus_on_epoch_written(ConsensusReplica *replica)
 void consensus_on_election_tick(ConsensusReplica *replica)
 {
     replica->ticks++;
+
     guint limit = CONSENSUS_LEADER_TICKS;
     switch (replica->phase) {
     case CONSENSUS_GATHERING:
@@ -276,6 +292,7 @@ void consensus_on_election_tick(ConsensusReplica *replica)
     case CONSENSUS_FOLLOWING:
         break;
     }
+
     if (replica->ticks > limit)
         consensus_begin_election(replica, replica->round + 1);
 }

@@ -42,6 +42,7 @@ static void compute_hash(ConsensusEntry *entry, const ConsensusHash *before)
                         GUINT64_TO_LE(entry->origin),      GUINT64_TO_LE(entry->kind)};
     gsize size;
     const guint8 *data = g_bytes_get_data(entry->bytes, &size);
+
     GChecksum *checksum = g_checksum_new(G_CHECKSUM_SHA256);
     g_checksum_update(checksum, before->bytes, sizeof before->bytes);
     g_checksum_update(checksum, (const guchar *)fields, sizeof fields);
@@ -57,6 +58,7 @@ ConsensusBase consensus_initial_log_base(guint64 cluster, const ConsensusMembers
     consensus_encode_or_decode_u64(&codec, &cluster);
     consensus_encode_or_decode_members(&codec, &base.members);
     g_autoptr(GBytes) bytes = consensus_codec_steal_bytes(&codec);
+
     gsize size;
     const guint8 *data = g_bytes_get_data(bytes, &size);
     GChecksum *checksum = g_checksum_new(G_CHECKSUM_SHA256);
@@ -118,6 +120,7 @@ gboolean consensus_members_apply_entry(ConsensusMembers *members, const Consensu
         member->incarnation = entry->incarnation;
         member->sequence = entry->sequence;
     }
+
     ConsensusChange change;
     if (entry->kind != CONSENSUS_CHANGE)
         return TRUE;
@@ -138,6 +141,7 @@ void consensus_log_append(ConsensusLog *log, ConsensusEntry *entry)
     (void)consensus_log_hash(log, consensus_log_last_index(log), &before);
     entry->index = consensus_log_last_index(log) + 1;
     compute_hash(entry, &before);
+
     g_ptr_array_add(log->entries, entry);
     log->size += g_bytes_get_size(entry->bytes);
     update_members_from_log_entry(log, entry);
@@ -158,6 +162,7 @@ void consensus_log_truncate(ConsensusLog *log, guint64 last)
     guint keep = (guint)(last - log->base.index);
     if (keep >= log->entries->len)
         return;
+
     remove_log_entries(log, keep, log->entries->len - keep);
     log->members = log->base.members;
     log->changed = log->base.index;
@@ -170,9 +175,11 @@ void consensus_log_compact(ConsensusLog *log, guint64 index)
     const ConsensusEntry *entry = consensus_log_at(log, index);
     if (!entry)
         return;
+
     for (guint64 i = log->base.index + 1; i <= index; i++)
         (void)consensus_members_apply_entry(&log->base.members, consensus_log_at(log, i));
     log->base.hash = entry->hash;
+
     guint count = (guint)(index - log->base.index);
     log->base.index = index;
     log->changed = MAX(log->changed, index);

@@ -45,6 +45,7 @@ static gboolean is_membership_change_allowed(ConsensusMembers *members,
 {
     const ConsensusMember *old = consensus_members_find(members, change->node);
     guint before = old ? old->votes : 0, after = change->remove ? 0 : change->votes;
+
     if (change->node == 0 || (change->remove && !old) || (old && old->birth != change->birth))
         return FALSE;
     if (after > CONSENSUS_VOTES_MAX || after > before + 1 || before > after + 1)
@@ -60,6 +61,7 @@ static ConsensusMember *insert_node_into_member_list(ConsensusMembers *members, 
     guint position = 0;
     while (position < members->count && members->list[position].node < node)
         position++;
+
     ConsensusMember *at = &members->list[position];
     memmove(at + 1, at, (members->count - position) * sizeof *at);
     members->count++;
@@ -72,9 +74,11 @@ gboolean consensus_members_apply_change(ConsensusMembers *members,
 {
     if (!is_membership_change_allowed(members, change))
         return FALSE;
+
     ConsensusMember *member = find_member_including_removed(members, change->node);
     if (!member)
         member = insert_node_into_member_list(members, change->node);
+
     if (member->birth != change->birth)
         member->incarnation = member->sequence = 0;
     member->birth = change->birth;
@@ -106,6 +110,7 @@ gboolean consensus_change_decode(GBytes *bytes, ConsensusChange *change)
     encode_or_decode_member_change(&codec, &read);
     if (!consensus_codec_is_fully_read(&codec))
         return FALSE;
+
     *change = read;
     return TRUE;
 }
@@ -114,6 +119,7 @@ void consensus_encode_or_decode_members(ConsensusCodec *codec, ConsensusMembers 
 {
     consensus_encode_or_decode_count(codec, &members->count, CONSENSUS_MEMBERS_MAX,
                                      MEMBER_SIZE);
+
     guint32 last = 0;
     for (guint i = 0; i < members->count; i++) {
         ConsensusMember *member = &members->list[i];
@@ -123,6 +129,7 @@ void consensus_encode_or_decode_members(ConsensusCodec *codec, ConsensusMembers 
         consensus_encode_or_decode_u64(codec, &member->incarnation);
         consensus_encode_or_decode_u64(codec, &member->sequence);
         consensus_encode_or_decode_flag(codec, &member->removed);
+
         if (member->node <= last || member->votes > CONSENSUS_VOTES_MAX)
             codec->bad = TRUE;
         last = member->node;

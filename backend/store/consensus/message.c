@@ -37,6 +37,7 @@ static void encode_or_decode_log_entry(ConsensusCodec *codec, ConsensusEntry *en
     consensus_encode_or_decode_u64(codec, &entry->incarnation);
     consensus_encode_or_decode_u64(codec, &entry->sequence);
     consensus_encode_or_decode_bytes(codec, &entry->bytes, CONSENSUS_TRANSACTION_SIZE);
+
     if (!codec->output)
         entry->kind = kind;
     if (kind != CONSENSUS_TRANSACTION && kind != CONSENSUS_CHANGE)
@@ -51,6 +52,7 @@ static void encode_or_decode_log_entries(ConsensusCodec *codec, ConsensusMessage
     consensus_encode_or_decode_count(codec, &count, max, ENTRY_SIZE);
     if (count < min)
         codec->bad = TRUE;
+
     if (!codec->output)
         entries = message->entries = g_ptr_array_new_with_free_func(consensus_entry_unref);
     for (guint i = 0; entries && i < count && !codec->bad; i++) {
@@ -69,6 +71,7 @@ static void encode_or_decode_request_id_list(ConsensusCodec *codec, ConsensusMes
                                      MARK_SIZE);
     if (!codec->output)
         message->marks = g_new0(ConsensusRequestId, message->mark_count);
+
     for (guint i = 0; i < message->mark_count; i++) {
         consensus_encode_or_decode_u32(codec, &message->marks[i].origin);
         consensus_encode_or_decode_u64(codec, &message->marks[i].incarnation);
@@ -110,6 +113,7 @@ static void encode_or_decode_ack_message(ConsensusCodec *codec, ConsensusMessage
 static void encode_or_decode_sync_message(ConsensusCodec *codec, ConsensusMessage *message)
 {
     consensus_encode_or_decode_u64(codec, &message->epoch);
+
     switch (message->kind) {
     case CONSENSUS_FETCH:
         encode_or_decode_log_hashes(codec, message);
@@ -181,6 +185,7 @@ static void encode_or_decode_message(ConsensusCodec *codec, ConsensusMessage *me
     consensus_encode_or_decode_u8(codec, &kind);
     if (!codec->output)
         message->kind = kind;
+
     consensus_encode_or_decode_u64(codec, &message->cluster);
     consensus_encode_or_decode_u64(codec, &message->birth);
     consensus_encode_or_decode_u64(codec, &message->view);
@@ -209,6 +214,7 @@ ConsensusMessage *consensus_message_decode(GBytes *bytes, GError **error)
             "a node of the cluster speaks version %u of the store's protocol, this "
             "one version %d: update the older of the two",
             version, CONSENSUS_VERSION);
+
     g_autoptr(ConsensusMessage) message = consensus_message_new(0);
     encode_or_decode_message(&codec, message);
     if (size <= CONSENSUS_MESSAGE_MAX && consensus_codec_is_fully_read(&codec))

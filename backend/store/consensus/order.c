@@ -20,6 +20,7 @@ static ConsensusMessage *build_leader_announcement(ConsensusReplica *replica, gu
     message->hash = replica->start_hash;
     message->committed = replica->committed;
     message->index = replica->announced + 1;
+
     message->mark_count = marks;
     message->marks = g_new0(ConsensusRequestId, marks);
     for (guint i = 0; i < marks; i++) {
@@ -27,6 +28,7 @@ static ConsensusMessage *build_leader_announcement(ConsensusReplica *replica, gu
         message->marks[i] =
             (ConsensusRequestId){entry->origin, entry->incarnation, entry->sequence};
     }
+
     replica->announced += marks;
     (void)consensus_log_hash(&replica->log, replica->announced, &message->digest);
     return message;
@@ -56,6 +58,7 @@ static void announce_new_log_entries(ConsensusReplica *replica)
         guint count = (guint)MIN(end - replica->announced, MARKS_AT_ONCE);
         if (count < MARKS_AT_ONCE && leads[CONSENSUS_LEADS - 1] > replica->committed)
             return;
+
         for (guint i = CONSENSUS_LEADS - 1; i > 0; i--)
             leads[i] = leads[i - 1];
         ConsensusMessage *message = build_leader_announcement(replica, count);
@@ -80,6 +83,7 @@ void consensus_heartbeat_tick(ConsensusReplica *replica)
 {
     if (replica->phase != CONSENSUS_LEADING)
         return;
+
     gboolean lagging = replica->announced > replica->committed;
     guint every = lagging ? CONSENSUS_AGAIN_TICKS : CONSENSUS_HEARTBEAT_TICKS;
     if (replica->ticks % every == 0 || replica->owes_notice)
@@ -126,12 +130,14 @@ void consensus_append_waiting_requests(ConsensusReplica *replica)
 {
     if (replica->phase != CONSENSUS_LEADING)
         return;
+
     ConsensusEntry *entry;
     while ((entry = g_queue_peek_head(&replica->waiting))) {
         gboolean next = is_request_next_in_sequence(replica, entry);
         if (next && ((entry->kind == CONSENSUS_CHANGE && !can_change_members(replica)) ||
                      replica->log.size > replica->settings.size_max))
             break;
+
         (void)g_queue_pop_head(&replica->waiting);
         if (!next) {
             consensus_entry_unref(entry);
@@ -140,6 +146,7 @@ void consensus_append_waiting_requests(ConsensusReplica *replica)
         entry->epoch = replica->epoch;
         consensus_log_append(&replica->log, entry);
     }
+
     announce_new_log_entries(replica);
 }
 
@@ -164,6 +171,7 @@ void consensus_on_request(ConsensusReplica *replica, ConsensusPeer *peer,
     /* Only the leader checks that the request's sender is a member. */
     if (replica->phase == CONSENSUS_LEADING && (!member || member->birth != peer->birth))
         return;
+
     ConsensusEntry *entry = consensus_entry_new(request->kind, peer->node, request->incarnation,
                                                 request->sequence, request->bytes);
     g_queue_push_tail(&replica->waiting, entry);
@@ -209,6 +217,7 @@ static void append_entries_in_leader_order(ConsensusReplica *replica,
     guint64 last = message->index + message->mark_count - 1;
     if (replica->log.size > replica->settings.size_max)
         return;
+
     for (guint i = 0; i < message->mark_count; i++) {
         guint64 index = message->index + i, end = consensus_log_last_index(&replica->log);
         if (index <= end)
@@ -221,6 +230,7 @@ static void append_entries_in_leader_order(ConsensusReplica *replica,
         consensus_log_append(&replica->log, entry);
     }
     drop_obsolete_requests(replica);
+
     ConsensusHash own;
     if (consensus_log_last_index(&replica->log) < last)
         consensus_fetch_entries(replica);
@@ -238,6 +248,7 @@ static void follow_new_leader(ConsensusReplica *replica, const ConsensusMessage 
     replica->leader = consensus_epoch_leader(message->epoch);
     replica->start = message->start;
     replica->start_hash = message->hash;
+
     consensus_resend_requests(replica);
     consensus_catch_up(replica);
 }
@@ -251,10 +262,12 @@ void consensus_on_leader_announcement(ConsensusReplica *replica, ConsensusPeer *
         return;
     if (peer->node == replica->settings.node)
         return;
+
     if (message->epoch != replica->epoch)
         follow_new_leader(replica, message);
     replica->ticks = 0;
     replica->leaderless_ticks = 0;
+
     if (replica->phase == CONSENSUS_FOLLOWING && !replica->diverged) {
         append_entries_in_leader_order(replica, message);
         if (message->committed >= replica->start)
@@ -262,5 +275,6 @@ void consensus_on_leader_announcement(ConsensusReplica *replica, ConsensusPeer *
         consensus_commit(replica,
                          MIN(message->committed, consensus_log_last_index(&replica->log)));
     }
+
     consensus_send_pending_requests(replica);
 }

@@ -110,6 +110,7 @@ static gboolean load_consensus_log(ConsensusReplica *replica, const ConsensusDis
         consensus_log_append(&replica->log, copy);
         sound &= consensus_hash_equal(&copy->hash, &entry->hash);
     }
+
     return sound && durable->applied >= durable->base.index &&
            durable->applied <= consensus_log_last_index(&replica->log);
 }
@@ -124,15 +125,18 @@ ConsensusReplica *consensus_replica_new(const ConsensusSettings *settings,
     replica->incarnation = durable->incarnation + 1;
     replica->promised = durable->promised;
     replica->adopted = durable->adopted;
+
     replica->diverged = !load_consensus_log(replica, durable) || durable->diverged;
     guint64 end = consensus_log_last_index(&replica->log);
     replica->verified = end;
     replica->applied = CLAMP(durable->applied, durable->base.index, end);
     replica->committed = replica->applied;
+
     replica->members = durable->base.members;
     for (guint64 i = durable->base.index + 1; i <= replica->applied; i++)
         (void)consensus_members_apply_entry(&replica->members,
                                             consensus_log_at(&replica->log, i));
+
     replica->next_sequence = 1;
     replica->health = CONSENSUS_WORKING;
     consensus_disk_init(replica);
@@ -145,6 +149,7 @@ void consensus_replica_free(ConsensusReplica *replica)
 {
     if (!replica)
         return;
+
     consensus_requests_clear(replica);
     consensus_clear_waiting_requests(replica);
     consensus_log_clear(&replica->log);
@@ -173,6 +178,7 @@ static void on_message(ConsensusReplica *replica, const ConsensusEvent *event)
         [CONSENSUS_ENTRIES] = consensus_on_entries,
         [CONSENSUS_SNAPSHOT] = consensus_on_snapshot,
     };
+
     g_autoptr(ConsensusMessage) message = consensus_message_decode(event->bytes, NULL);
     if (!message) {
         replica->undecodable++;
@@ -182,10 +188,12 @@ static void on_message(ConsensusReplica *replica, const ConsensusEvent *event)
         replica->foreign++;
         return;
     }
+
     ConsensusPeer *peer = consensus_find_peer(replica, event->node);
     gboolean any = consensus_has_fault(replica, CONSENSUS_FAULT_ANY_EPOCH);
     if (!peer || (message->view != replica->view && !any))
         return;
+
     peer->birth = message->birth;
     handlers[message->kind](replica, peer, message);
 }
@@ -211,6 +219,7 @@ static ConsensusHealth compute_health(const ConsensusReplica *replica)
         return CONSENSUS_DIVERGED;
     if (replica->disk.failed)
         return CONSENSUS_DISK;
+
     if (consensus_is_in_sync(replica)) {
         const ConsensusMember *self = consensus_members_find(
             (ConsensusMembers *)&replica->log.members, replica->settings.node);
@@ -218,6 +227,7 @@ static ConsensusHealth compute_health(const ConsensusReplica *replica)
             return replica->in_force ? CONSENSUS_WORKING : CONSENSUS_ELECTING;
         return CONSENSUS_STRANGER;
     }
+
     if (replica->phase == CONSENSUS_CATCHING)
         return CONSENSUS_SYNCING;
     return consensus_sees_majority(replica) ? CONSENSUS_ELECTING : CONSENSUS_NO_MAJORITY;
@@ -281,6 +291,7 @@ void consensus_process_event(ConsensusReplica *replica, const ConsensusEvent *ev
         on_tick(replica);
         break;
     }
+
     consensus_compact_log_if_due(replica);
     consensus_append_waiting_requests(replica);
     if (consensus_has_fault(replica, CONSENSUS_FAULT_APPLY_EARLY) &&
@@ -288,6 +299,7 @@ void consensus_process_event(ConsensusReplica *replica, const ConsensusEvent *ev
         consensus_commit(replica, consensus_log_last_index(&replica->log));
     if (consensus_has_fault(replica, CONSENSUS_FAULT_ACK_UNSYNCED))
         consensus_send_ack(replica);
+
     consensus_send_commit_notice(replica);
     consensus_disk_start_write(replica);
     report_health(replica);

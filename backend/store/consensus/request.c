@@ -75,6 +75,7 @@ void consensus_submit(ConsensusReplica *replica, guint64 ticket, ConsensusEntryK
         answer_request(replica, ticket, CONSENSUS_REFUSED, 0, code);
         return;
     }
+
     ConsensusRequest *request = g_new0(ConsensusRequest, 1);
     *request = (ConsensusRequest){.ticket = ticket,
                                   .sequence = replica->next_sequence++,
@@ -82,6 +83,7 @@ void consensus_submit(ConsensusReplica *replica, guint64 ticket, ConsensusEntryK
                                   .bytes = g_bytes_ref(bytes)};
     replica->request_size += g_bytes_get_size(bytes);
     g_queue_push_tail(&replica->requests, request);
+
     consensus_send_pending_requests(replica);
 }
 
@@ -95,6 +97,7 @@ static void send_request(ConsensusReplica *replica, ConsensusRequest *request)
     message->epoch = replica->epoch;
     message->entries = g_ptr_array_new_with_free_func(consensus_entry_unref);
     g_ptr_array_add(message->entries, consensus_entry_ref(entry));
+
     consensus_send(replica, message);
     consensus_queue_own_request(replica, entry);
 }
@@ -105,9 +108,11 @@ void consensus_send_pending_requests(ConsensusReplica *replica)
 {
     if (!replica->epoch || replica->disk.incarnation != replica->incarnation)
         return;
+
     guint64 placed = last_logged_sequence(replica);
     if (consensus_has_fault(replica, CONSENSUS_FAULT_NO_DEDUPE))
         placed = 0;
+
     guint outstanding = 0;
     for (GList *node = replica->requests.head; node && outstanding < CONSENSUS_WINDOW;
          node = node->next) {
@@ -135,6 +140,7 @@ void consensus_on_request_applied(ConsensusReplica *replica, const ConsensusEntr
     if (entry->origin != replica->settings.node || entry->incarnation != replica->incarnation ||
         !head || head->sequence != entry->sequence)
         return;
+
     replica->request_ticks = 0;
     if (accepted)
         complete_oldest_request(replica, CONSENSUS_APPLIED_AT, entry->index, 0);
@@ -164,6 +170,7 @@ void consensus_recheck_pending_requests(ConsensusReplica *replica)
     while (known && (head = g_queue_peek_head(&replica->requests)) &&
            head->sequence <= self->sequence)
         complete_oldest_request(replica, CONSENSUS_IN_DOUBT, 0, 0);
+
     head = g_queue_peek_head(&replica->requests);
     guint64 next = head ? head->sequence : replica->next_sequence;
     if (next != (known ? self->sequence + 1 : 1))
@@ -181,6 +188,7 @@ static void answer_leaderless_requests(ConsensusReplica *replica)
         replica->next_sequence--;
         request_free(request);
     }
+
     for (GList *node = replica->requests.head; node; node = node->next) {
         ConsensusRequest *request = node->data;
         if (!request->answered)
@@ -203,6 +211,7 @@ void consensus_drop_unwritten_requests(ConsensusReplica *replica)
     guint64 synced = replica->disk.synced, placed = last_logged_sequence(replica);
     if (!is_sole_voter(replica) || replica->start > synced || replica->committed > synced)
         return;
+
     /* Do not truncate while a request from this node is in transit: it would be appended
      * later. */
     for (GList *node = replica->requests.head; node; node = node->next) {
@@ -210,11 +219,13 @@ void consensus_drop_unwritten_requests(ConsensusReplica *replica)
         if (request->sent && request->sequence > placed)
             return;
     }
+
     consensus_log_truncate(&replica->log, synced);
     consensus_disk_note_truncation(replica, synced);
     replica->announced = MIN(replica->announced, synced);
     for (guint i = 0; i < CONSENSUS_LEADS; i++)
         replica->leads[i] = MIN(replica->leads[i], synced);
+
     while (replica->requests.length > 0) {
         const ConsensusRequest *head = g_queue_peek_head(&replica->requests);
         complete_oldest_request(replica,

@@ -50,8 +50,10 @@ void consensus_fetch_entries(ConsensusReplica *replica)
 {
     if (replica->fetching || !replica->epoch || replica->leader == replica->settings.node)
         return;
+
     replica->fetching = TRUE;
     replica->fetch_ticks = 0;
+
     ConsensusMessage *message = consensus_message_new(CONSENSUS_FETCH);
     message->epoch = replica->epoch;
     if (replica->installing) {
@@ -68,6 +70,7 @@ void consensus_fetch_entries(ConsensusReplica *replica)
         /* Also send the hash at the log's base, to detect diverging committed entries. */
         add_log_hash_to_fetch_request(replica, message, replica->log.base.index);
     }
+
     consensus_send(replica, message);
 }
 
@@ -82,6 +85,7 @@ static void send_log_entries(ConsensusReplica *replica, guint32 to, const Consen
     message->committed = replica->committed;
     message->index = after->index;
     message->hash = after->hash;
+
     message->entries = g_ptr_array_new_with_free_func(consensus_entry_unref);
     gsize size = 0;
     for (guint64 i = after->index + 1; i <= message->end; i++) {
@@ -92,6 +96,7 @@ static void send_log_entries(ConsensusReplica *replica, guint32 to, const Consen
             break;
         g_ptr_array_add(message->entries, consensus_entry_ref(entry));
     }
+
     consensus_send(replica, message);
 }
 
@@ -104,9 +109,11 @@ static void request_snapshot_chunk(ConsensusReplica *replica, const ConsensusPee
         offset > 0 && index == replica->sent_index && offset == replica->sent_offset;
     if (replica->sending && !is_next)
         return;
+
     replica->sending = TRUE;
     replica->sending_ticks = 0;
     replica->sent_offset = 0;
+
     ConsensusAction *action = consensus_queue_action(replica, CONSENSUS_READ_PIECE);
     action->node = peer->node;
     action->index = index;
@@ -123,10 +130,12 @@ void consensus_on_log_fetch_request(ConsensusReplica *replica, ConsensusPeer *pe
     if (replica->phase != CONSENSUS_LEADING || message->epoch != replica->epoch ||
         peer->node == replica->settings.node)
         return;
+
     if (message->offset > 0) {
         request_snapshot_chunk(replica, peer, message->index, message->offset);
         return;
     }
+
     const ConsensusProbe *best = NULL;
     for (guint i = 0; i < message->probe_count; i++) {
         const ConsensusProbe *probe = &message->probes[i];
@@ -134,6 +143,7 @@ void consensus_on_log_fetch_request(ConsensusReplica *replica, ConsensusPeer *pe
             consensus_log_hash_matches(&replica->log, probe->index, &probe->hash))
             best = probe;
     }
+
     if (best)
         send_log_entries(replica, peer->node, best);
     else
@@ -144,6 +154,7 @@ void consensus_send_snapshot_chunk(ConsensusReplica *replica, const ConsensusEve
 {
     if (replica->phase != CONSENSUS_LEADING)
         return;
+
     ConsensusMessage *message = consensus_message_new(CONSENSUS_SNAPSHOT);
     message->epoch = replica->epoch;
     message->to = event->node;
@@ -152,6 +163,7 @@ void consensus_send_snapshot_chunk(ConsensusReplica *replica, const ConsensusEve
     message->offset = event->offset;
     message->last = event->last;
     message->bytes = g_bytes_ref(event->bytes);
+
     replica->sending = !event->last;
     replica->sending_ticks = 0;
     replica->sent_index = event->base->index;
@@ -201,6 +213,7 @@ static gboolean merge_fetched_log_entries(ConsensusReplica *replica,
             continue;
         if (index <= replica->committed)
             return FALSE;
+
         truncate_log(replica, index - 1);
         consensus_log_append(&replica->log, consensus_entry_ref(entry));
     }
@@ -213,6 +226,7 @@ void consensus_on_entries(ConsensusReplica *replica, ConsensusPeer *peer,
     if (!is_log_fetch_reply(replica, peer, message) || message->to != replica->settings.node ||
         replica->diverged)
         return;
+
     replica->fetching = FALSE;
     if (!consensus_log_hash_matches(&replica->log, message->index, &message->hash)) {
         consensus_fetch_entries(replica);
@@ -222,12 +236,14 @@ void consensus_on_entries(ConsensusReplica *replica, ConsensusPeer *peer,
         consensus_mark_diverged(replica);
         return;
     }
+
     replica->matched = message->index + message->entries->len;
     if (replica->phase == CONSENSUS_CATCHING && replica->matched >= replica->start)
         adopt_leader_log(replica, replica->matched);
     if (replica->phase == CONSENSUS_FOLLOWING)
         consensus_commit(replica,
                          MIN(message->committed, consensus_log_last_index(&replica->log)));
+
     if (replica->matched < message->end)
         consensus_fetch_entries(replica);
 }
@@ -243,12 +259,14 @@ static void install_snapshot(ConsensusReplica *replica, const ConsensusMessage *
         consensus_log_clear(&replica->log);
         consensus_log_init(&replica->log, base);
     }
+
     replica->verified = consensus_log_last_index(&replica->log);
     replica->committed = replica->applied = base->index;
     replica->members = base->members;
     replica->diverged = replica->resync = replica->installing = FALSE;
     memset(replica->checks, 0, sizeof replica->checks);
     consensus_disk_mark_for_reset(replica);
+
     ConsensusAction *action = consensus_queue_action(replica, CONSENSUS_LOAD);
     action->index = base->index;
     action->digest = message->digest;
@@ -266,10 +284,12 @@ static gboolean should_install_snapshot(ConsensusReplica *replica,
     gboolean fresh = replica->log.members.count == 0;
     if (index > replica->committed || fresh || (replica->resync && index == replica->committed))
         return TRUE;
+
     ConsensusHash own;
     if (!consensus_log_hash(&replica->log, index, &own) ||
         consensus_hash_equal(&own, &message->base.hash))
         return FALSE;
+
     if (!replica->resync)
         consensus_mark_diverged(replica);
     return replica->resync;
@@ -282,6 +302,7 @@ void consensus_on_snapshot(ConsensusReplica *replica, ConsensusPeer *peer,
         !can_use_snapshot_chunk(replica, message) || (replica->diverged && !replica->resync) ||
         !should_install_snapshot(replica, message))
         return;
+
     if (message->offset == 0) {
         replica->installing = TRUE;
         replica->install_index = message->base.index;
@@ -290,15 +311,18 @@ void consensus_on_snapshot(ConsensusReplica *replica, ConsensusPeer *peer,
                message->offset != replica->install_offset) {
         return;
     }
+
     replica->fetching = FALSE;
     ConsensusAction *action = consensus_queue_action(replica, CONSENSUS_KEEP_PIECE);
     action->offset = message->offset;
     action->bytes = g_bytes_ref(message->bytes);
     replica->install_offset += g_bytes_get_size(message->bytes);
+
     if (!message->last) {
         consensus_fetch_entries(replica);
         return;
     }
+
     install_snapshot(replica, message);
     consensus_catch_up(replica);
 }
@@ -308,10 +332,12 @@ void consensus_on_catch_up_tick(ConsensusReplica *replica)
     /* After a timeout, assume that the node that requested the snapshot is gone. */
     if (replica->sending && ++replica->sending_ticks >= CONSENSUS_SENDING_TICKS)
         replica->sending = FALSE;
+
     if (replica->fetching && ++replica->fetch_ticks >= CONSENSUS_RETRY_TICKS) {
         replica->fetching = FALSE;
         consensus_fetch_entries(replica);
     }
+
     if (replica->resync && !replica->fetching)
         consensus_fetch_entries(replica);
     consensus_catch_up(replica);
