@@ -7,6 +7,7 @@ static HaAloneAction choose_sole_voter_action(const HaAloneView *view)
     const LeaseStatus *keeper = &view->keeper;
     gboolean is_free = view->sole != HA_SOLE_OTHER || ha_has_fault(HA_FAULT_TWO_SOLE);
     gboolean is_listed = view->is_listed || ha_has_fault(HA_FAULT_UNLISTED);
+
     if (!view->is_listed && (keeper->is_paired || keeper->is_sole))
         return HA_ALONE_LIST;
     if (keeper->is_sole)
@@ -22,12 +23,14 @@ static HaAloneAction choose_lease_self_renewal_action(const HaAloneView *view, g
     gint64 needed = view->frozen ? view->frozen + keeper->time : 0;
     gint64 left = keeper->hold - view->now;
     *span = needed ? needed + HA_HOLD_SLACK : 0;
+
     if (keeper->hold && (!needed || left > *span + 2 * HA_HOLD_SLACK))
         return HA_ALONE_SHORTEN;
     if (needed && (left < needed || !view->is_confirmed)) {
         *span = (MAX(*span, left) / LEASE_S(1) + 1) * LEASE_S(1);
         return HA_ALONE_HOLD;
     }
+
     gboolean is_over = !needed && (keeper->is_settled || ha_has_fault(HA_FAULT_EARLY_THAW));
     return view->has_hold && is_over ? HA_ALONE_RELEASE : HA_ALONE_NOTHING;
 }

@@ -37,12 +37,14 @@ static gboolean on_ha_keeper_socket_readable(int socket, GIOCondition condition,
     ssize_t size = recv(socket, packet, ANSWER_MAX, MSG_DONTWAIT);
     if (size < 0 && errno == EAGAIN)
         return G_SOURCE_CONTINUE;
+
     g_autoptr(json_t) answer = size > 0 ? json_loadb(packet, (size_t)size, 0, NULL) : NULL;
     client->is_waiting = FALSE;
     if (!answer) {
         client->source = 0;
         disconnect_from_ha_lease_keeper(client);
     }
+
     client->answered(answer, client->user);
     return answer ? G_SOURCE_CONTINUE : G_SOURCE_REMOVE;
 }
@@ -52,17 +54,20 @@ gboolean keeper_client_send(KeeperClient *client, json_t *request)
     g_autoptr(json_t) owned = request;
     if (client->is_waiting)
         return FALSE;
+
     if (client->socket < 0) {
         client->socket = socket_connect(KEEPER_SOCKET, SOCK_SEQPACKET | SOCK_NONBLOCK, 0);
         if (client->socket >= 0)
             client->source = g_unix_fd_add(client->socket, G_IO_IN | G_IO_HUP,
                                            on_ha_keeper_socket_readable, client);
     }
+
     char *text = json_dumps(owned, JSON_COMPACT);
     client->is_waiting = client->socket >= 0 && send(client->socket, text, strlen(text),
                                                      MSG_DONTWAIT | MSG_NOSIGNAL) > 0;
     free(text);
     client->sent = g_get_monotonic_time();
+
     if (!client->is_waiting) {
         disconnect_from_ha_lease_keeper(client);
         client->answered(NULL, client->user);
@@ -101,9 +106,11 @@ static json_t *query_start_permission(const char *native, gboolean *runs)
     *runs = keeper >= 0;
     if (keeper < 0)
         return NULL;
+
     g_autoptr(json_t) request = json_pack("{s:s}", "may", native);
     g_autofree char *text = json_dumps(request, JSON_COMPACT);
     (void)setsockopt(keeper, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+
     ssize_t size = -1;
     if (send(keeper, text, strlen(text), MSG_NOSIGNAL) > 0)
         size = recv(keeper, packet, sizeof packet, 0);
@@ -115,23 +122,27 @@ gboolean keeper_check_guest_may_start(const char *native, GError **error)
     gboolean runs;
     g_autoptr(json_t) answer = query_start_permission(native, &runs);
     gboolean known = wire_get_boolean(answer, "known", FALSE);
+
     /* The keeper (the HA watchdog process) knows only HA guests, and none at all until the
      * agent has told it, so check the list on disk too. */
     if ((answer || !runs) && !known && !ha_guest_list_has(native))
         return TRUE;
     if ((known && wire_get_boolean(answer, "may", FALSE)) || ha_has_force_start_marker(native))
         return TRUE;
+
     if (known)
-        wire_error_set_with_remedy(
+        return wire_fail_remedy(
             error, REMEDY("ha.list"), WIRE_ERROR_STATE, NULL,
             "it is under high availability, and this node may not run it now: it runs "
             "elsewhere, or this node is cut off from the majority; see 'gantry ha ls'");
-    else
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
-                       "it is under high availability, and %s, so it may be running elsewhere: "
-                       "it starts here automatically if it should run here",
-                       !runs    ? "the HA keeper of this node does not run"
-                       : answer ? "this node does not know the guest's HA state yet"
-                                : "the HA keeper of this node does not answer");
-    return FALSE;
+
+    const char *reason = "the HA keeper of this node does not answer";
+    if (!runs)
+        reason = "the HA keeper of this node does not run";
+    else if (answer)
+        reason = "this node does not know the guest's HA state yet";
+    return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                     "it is under high availability, and %s, so it may be running elsewhere. "
+                     "If it is due to run here, it will start automatically",
+                     reason);
 }

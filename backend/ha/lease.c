@@ -58,6 +58,7 @@ static gboolean extend_lease(Lease *lease, gint64 begin, gint64 now, LeaseAction
     if ((lease->phase == LEASE_SEEK || lease->asking != lease->time) &&
         now - begin > LEASE_FRESH)
         return FALSE;
+
     if (lease->phase == LEASE_SEEK)
         lease->session++;
     lease->phase = LEASE_HELD;
@@ -75,6 +76,7 @@ static void renew_lease(Lease *lease, gint64 now, LeaseActions *actions)
     gint64 renewed[LEASE_NODES_MAX];
     for (guint node = 0; node < lease->voters.count; node++)
         renewed[node] = node == lease->voters.own ? now : lease->nodes[node].renewed;
+
     gint64 begin = nth_largest(renewed, lease->voters.count, majority_size(lease));
     if (extend_lease(lease, begin, now, actions) ||
         (lease->phase == LEASE_HELD && begin == lease->begin && lease->asking == lease->time)) {
@@ -129,6 +131,7 @@ static gint64 choose_lease_duration(const Lease *lease, gint64 now)
     gint64 time = lease->times.wanted;
     if (lease->is_pinned)
         return lease->time;
+
     for (guint node = 0; node < lease->voters.count; node++)
         if (lease->nodes[node].limit && now < lease->nodes[node].answered + LEASE_LONGEST)
             time = MIN(time, lease->nodes[node].limit);
@@ -142,6 +145,7 @@ static void update_requested_lease_duration(Lease *lease, gint64 now)
     gint64 time = should_request_ha_lease(lease) ? choose_lease_duration(lease, now) : 0;
     if (time == lease->asking)
         return;
+
     lease->asking = time;
     lease->changed = lease->asked;
     for (guint node = 0; node < lease->voters.count; node++)
@@ -166,6 +170,7 @@ static guint32 nodes_with_expired_lease(const Lease *lease, gint64 now)
     guint32 out = 0;
     if (now < lease->quiet && !ha_has_fault(HA_FAULT_NOT_QUIET))
         return 0;
+
     for (guint node = 0; node < lease->voters.count; node++)
         if (node != lease->voters.own && now >= lease->nodes[node].until)
             out |= 1U << node;
@@ -179,11 +184,13 @@ static void answer_ha_lease_renewal(Lease *lease, const LeaseEvent *event,
     gint64 margin = ha_has_fault(HA_FAULT_IMPATIENT) ? -LEASE_KILLING : LEASE_AFTER;
     gboolean renews =
         request->time > 0 && request->time <= lease_max_duration(lease, event->now);
+
     if (renews && request->time > lease->times.allowed)
         extend_max_lease_duration(lease, event->now);
     if (renews)
         lease->nodes[event->from].until =
             MAX(lease->nodes[event->from].until, event->now + request->time + margin);
+
     actions->reply = TRUE;
     actions->to = event->from;
     actions->answer = (LeaseMessage){.version = lease->voters.version,
@@ -215,11 +222,13 @@ static void update_fenced_time(Lease *lease, guint node, gint64 now)
         if (voter != node && out & 1U << node)
             asked[voter] = own ? now : lease->nodes[voter].asked;
     }
+
     gint64 oldest =
         nth_largest(asked, lease->voters.count, lease->is_sole ? 1 : majority_size(lease));
     for (guint voter = 0; voter < lease->voters.count; voter++)
         if (asked[voter] >= oldest)
             last = MAX(last, voter == lease->voters.own ? now : lease->nodes[voter].answered);
+
     if (oldest > lease->nodes[node].out_at && last - oldest <= LEASE_SPREAD)
         lease->nodes[node].out_at = oldest;
 }
@@ -227,7 +236,7 @@ static void update_fenced_time(Lease *lease, guint node, gint64 now)
 static void update_fenced_times(Lease *lease, gint64 now)
 {
     for (guint node = 0; node < lease->voters.count; node++)
-        if (lease->sought & 1U << node)
+        if (lease->watched & 1U << node)
             update_fenced_time(lease, node, now);
 }
 
@@ -237,6 +246,7 @@ static void handle_reply(Lease *lease, const LeaseEvent *event, LeaseActions *ac
     if (message->run != lease->run || message->at > event->now ||
         message->at <= lease->nodes[event->from].asked)
         return;
+
     lease->nodes[event->from].asked = message->at;
     lease->nodes[event->from].answered = event->now;
     lease->nodes[event->from].out = message->out;
@@ -244,17 +254,20 @@ static void handle_reply(Lease *lease, const LeaseEvent *event, LeaseActions *ac
     lease->unanswered = 0;
     if (lease->phase == LEASE_REST)
         lease->is_sole = FALSE;
+
     gboolean is_current = lease->asking && message->at > lease->changed;
     if (message->time)
         lease->nodes[event->from].limit = MAX(message->time, LEASE_SHORTEST);
     else if (is_current && !message->renewed)
         lease->nodes[event->from].limit =
             lease->asking > lease->times.usual ? lease->times.usual : LEASE_SHORTEST;
+
     if (is_current && message->renewed) {
         lease->nodes[event->from].renewed = message->at;
         if (should_request_ha_lease(lease))
             renew_lease(lease, event->now, actions);
     }
+
     update_fenced_times(lease, event->now);
 }
 
@@ -285,7 +298,7 @@ static gboolean is_waiting_for_majority_reply(const Lease *lease)
 static gboolean is_peer_lease_about_to_expire(const Lease *lease)
 {
     for (guint node = 0; node < lease->voters.count; node++)
-        if (lease->sought & 1U << node &&
+        if (lease->watched & 1U << node &&
             lease->nodes[node].until <= lease->asked + LEASE_EVERY &&
             lease->nodes[node].out_at <= lease->nodes[node].until)
             return TRUE;
@@ -298,7 +311,7 @@ static gint64 earliest_fenced_time(const Lease *lease)
 {
     gint64 first = G_MAXINT64;
     for (guint node = 0; node < lease->voters.count; node++)
-        if (lease->sought & 1U << node)
+        if (lease->watched & 1U << node)
             first = MIN(first, lease->nodes[node].until);
     return first;
 }
@@ -312,7 +325,7 @@ static gint64 next_lease_request_time(const Lease *lease)
                        is_peer_lease_about_to_expire(lease) ||
                        (lease->asking && lease->asked <= lease->changed);
     gint64 next = lease->asked + (hurries ? LEASE_HURRY : LEASE_EVERY);
-    gboolean watches = lease->voters.is_pair && (lease->sought || lease->is_sole);
+    gboolean watches = lease->voters.is_pair && (lease->watched || lease->is_sole);
     gint64 out = should_request_ha_lease(lease) || watches ? 0 : earliest_fenced_time(lease);
     return out == G_MAXINT64 ? out : MAX(next, out - LEASE_EVERY);
 }
@@ -330,6 +343,7 @@ static void send_request(Lease *lease, gint64 now, LeaseActions *actions)
     actions->ask = TRUE;
     actions->question = (LeaseMessage){
         .version = lease->voters.version, .run = lease->run, .at = now, .time = lease->asking};
+
     if (!lease->unanswered)
         lease->unanswered = now;
     if (should_request_ha_lease(lease) && is_lease_held_without_majority(lease, now) &&
@@ -355,6 +369,7 @@ void lease_handle_event(Lease *lease, const LeaseEvent *event, LeaseActions *act
 {
     memset(actions, 0, sizeof *actions);
     end_lease_if_expired(lease, event->now);
+
     switch (event->kind) {
     case LEASE_TICK:
         break;
@@ -369,7 +384,7 @@ void lease_handle_event(Lease *lease, const LeaseEvent *event, LeaseActions *act
             lease->phase = LEASE_REST;
         break;
     case LEASE_WATCH:
-        lease->sought = event->nodes;
+        lease->watched = event->nodes;
         break;
     case LEASE_SOLE:
         lease->is_sole = lease->voters.is_pair;
@@ -378,11 +393,13 @@ void lease_handle_event(Lease *lease, const LeaseEvent *event, LeaseActions *act
         lease->hold = event->until;
         break;
     }
+
     update_requested_lease_duration(lease, event->now);
     if (lease->voters.count == 1 && should_request_ha_lease(lease))
         renew_lease(lease, event->now, actions);
     if (event->now >= next_lease_request_time(lease))
         send_request(lease, event->now, actions);
+
     if (lease->phase == LEASE_ENDING && event->now >= lease->ending + LEASE_HURRY) {
         lease->ending = event->now;
         actions->end = TRUE;
@@ -414,6 +431,7 @@ void lease_init(Lease *lease, const LeaseVoters *voters, guint64 run, const Leas
     /* Start from a session number that differs between runs, so that claims made before this
      * host booted do not count as made under a new lease. */
     lease->session = ha_has_fault(HA_FAULT_SAME_SESSIONS) ? 0 : (guint)(run >> 34);
+
     lease_set_durations(lease, times, now);
     lease->time = lease->times.wanted;
     lease->longer = ha_has_fault(HA_FAULT_SHORT_MEMORY) ? 0 : MIN(before, LEASE_LONGEST);
@@ -437,14 +455,16 @@ void lease_set_voters(Lease *lease, const LeaseVoters *voters, const int *previo
     Lease before = *lease;
     if (voters->version == before.voters.version && voters->count == before.voters.count)
         return;
+
     lease->voters = *voters;
-    lease->sought = 0;
+    lease->watched = 0;
     lease->unanswered = 0;
     lease->is_backed = FALSE;
     /* Stay the sole voter only if this is the very next version of the voter list, so that no
      * list with other nodes came in between. */
     lease->is_sole = before.is_sole && voters->is_pair && previous_indexes[0] >= 0 &&
                      previous_indexes[1] >= 0 && voters->version == before.voters.version + 1;
+
     memset(lease->nodes, 0, sizeof lease->nodes);
     for (guint node = 0; node < voters->count; node++) {
         /* Keep only each node's lease expiry from the old voter list: renewals and replies are
@@ -452,5 +472,6 @@ void lease_set_voters(Lease *lease, const LeaseVoters *voters, const int *previo
         if (previous_indexes[node] >= 0)
             lease->nodes[node].until = before.nodes[previous_indexes[node]].until;
     }
+
     lease->quiet = MAX(before.quiet, now + lease_max_duration(lease, now) + LEASE_AFTER);
 }

@@ -85,7 +85,7 @@ typedef struct {
     gint64 begin;       /* start of the lease: send time of the request a majority granted */
     gint64 asked;       /* time at which this node last sent a lease request */
     gint64 ending;      /* time of the last request to kill the guests (LeaseActions.end) */
-    guint32 sought;     /* bitmask of the nodes that the agent watches */
+    guint32 watched;    /* bitmask of the nodes that the agent watches */
     gboolean is_sole;   /* two-node cluster: self-renewing the lease until the peer renews it */
     gint64 hold;        /* latest end of a self-renewed lease; 0: no self-renewal */
     gboolean is_backed; /* a majority of the current voters has renewed the current lease */

@@ -20,6 +20,7 @@ gboolean ha_message_read(const guint8 *bytes, gsize size, LeaseMessage *message)
 {
     if (size < MESSAGE_SIZE_MIN || (bytes[0] != TYPE_REQUEST && bytes[0] != TYPE_REPLY))
         return FALSE;
+
     message->version = bytes_get_be(bytes + 2, 8);
     message->run = bytes_get_be(bytes + 10, 8);
     message->at = (gint64)bytes_get_be(bytes + 18, 8);
@@ -28,6 +29,7 @@ gboolean ha_message_read(const guint8 *bytes, gsize size, LeaseMessage *message)
     message->is_answer = bytes[0] == TYPE_REPLY;
     message->renewed = bytes[1] == 1;
     message->is_settled = size > MESSAGE_SIZE_MIN && bytes[MESSAGE_SIZE_MIN] == 1;
+
     /* Bound the times, so that a value from the network cannot create an endless lease. */
     return message->time >= 0 && message->time <= LEASE_LONGEST && message->at >= 0;
 }

@@ -60,10 +60,12 @@ static gboolean plan_action_for_migrating_guest(const HaView *view, const HaGues
     guint own = view->own, other = own == guest->to ? guest->node : guest->to;
     if (!view->leased)
         return FALSE;
+
     action->kind = HA_CLAIM;
     action->node = own;
     if (!guest->claimed)
         return TRUE;
+
     action->kind = HA_ARRIVE;
     if (is_node_fenced(view, guest, other))
         return TRUE;
@@ -83,10 +85,12 @@ static gboolean plan_action_for_local_guest(Plan *plan, const HaGuest *guest, Ha
     if (!view->leased)
         return view->unable && !view->frozen && !guest->runs && !guest->lingers &&
                place_guest(plan, guest, action);
+
     action->kind = guest->claimed || ha_has_fault(HA_FAULT_NO_CLAIM) ? HA_START : HA_CLAIM;
     action->node = view->own;
     if (action->kind == HA_CLAIM)
         return TRUE;
+
     if (away == HA_LEAVES && guest->needs.runs && ha_has_fault(HA_FAULT_EARLY_GIFT))
         return place_guest(plan, guest, action);
     if (guest->runs || guest->lingers || !(guest->needs.runs || guest->undefined) ||
@@ -105,6 +109,7 @@ static gboolean plan_ha_action_for_guest(Plan *plan, const HaGuest *guest, HaAct
     const HaView *view = plan->view;
     if (guest->busy)
         return FALSE;
+
     if (guest->to != LEASE_NODES_MAX && (guest->node == view->own || guest->to == view->own))
         return plan_action_for_migrating_guest(view, guest, action);
     if (guest->node == view->own)
@@ -126,11 +131,13 @@ guint ha_plan_actions(const HaView *view, HaAction *actions)
     guint count = 0;
     if (view->guest_count == 0)
         return 0;
+
     g_autofree guint *order = g_new(guint, view->guest_count);
     for (guint i = 0; i < view->guest_count; i++)
         order[i] = i;
     qsort_r(order, view->guest_count, sizeof *order, compare_placement_priority,
             (void *)view->guests);
+
     for (guint i = 0; i < view->guest_count; i++) {
         actions[count].guest = order[i];
         if (plan_ha_action_for_guest(&plan, &view->guests[order[i]], &actions[count]))
