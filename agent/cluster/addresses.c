@@ -27,6 +27,7 @@ static const NetLink *find_link_by_address(const GPtrArray *links, const char *a
     struct in6_addr wanted, bytes;
     if (!links || !parse_address(address, &wanted))
         return NULL;
+
     PTR_EACH (const NetLink, link, links) {
         for (char **cidr = link->addresses; *cidr; cidr++) {
             g_autofree char *plain = strip_prefix_length(*cidr);
@@ -50,6 +51,7 @@ static const char *find_address_scope_problem(const char *address)
     static const char loopback[] = "is a loopback address",
                       link_local[] = "is a link-local address",
                       special[] = "is not a unicast address";
+
     struct in6_addr bytes;
     if (!parse_address(address, &bytes)) {
         g_autofree char *name = g_ascii_strdown(address, -1);
@@ -58,6 +60,7 @@ static const char *find_address_scope_problem(const char *address)
                    ? loopback
                    : NULL;
     }
+
     const guint8 *v4 = IN6_IS_ADDR_V4MAPPED(&bytes) ? &bytes.s6_addr[12] : NULL;
     if (v4 ? v4[0] == 127 : IN6_IS_ADDR_LOOPBACK(&bytes))
         return loopback;
@@ -73,16 +76,19 @@ static const char *find_address_scope_problem(const char *address)
  * well-known bridges, only names assigned by libvirt and LXC identify a guest's port. */
 static gboolean is_guest_port(const NetLink *port, const NetLink *bridge)
 {
-    return (port->type == NET_LINK_TAP || port->type == NET_LINK_VETH) &&
-           (net_is_third_party_nat_bridge(bridge->name) ||
-            g_str_has_prefix(port->name, "vnet") || g_str_has_prefix(port->name, "veth") ||
-            g_str_has_suffix(port->name, "-nic"));
+    if (port->type != NET_LINK_TAP && port->type != NET_LINK_VETH)
+        return FALSE;
+    if (net_is_third_party_nat_bridge(bridge->name))
+        return TRUE;
+    return g_str_has_prefix(port->name, "vnet") || g_str_has_prefix(port->name, "veth") ||
+           g_str_has_suffix(port->name, "-nic");
 }
 
 static gboolean is_host_only_bridge(const GPtrArray *links, const NetLink *bridge)
 {
     if (bridge->vnet || bridge->type != NET_LINK_BRIDGE)
         return bridge->vnet;
+
     PTR_EACH (const NetLink, port, links) {
         /* The kernel does not say to which of Open vSwitch's bridges a port belongs. */
         gboolean is_port = g_strcmp0(port->master, bridge->name) == 0 ||
@@ -104,8 +110,10 @@ gboolean cluster_address_check_reachable(const GPtrArray *links, const char *nod
             "is on the bridge %s, which connects only the node's own guests", link->name);
     if (!reason && link && link->state == NET_LINK_DOWN)
         reason = g_strdup_printf("is on %s, which is down", link->name);
-    return !reason ||
-           wire_fail_field(error, WIRE_ERROR_PARAMS, field,
+
+    if (!reason)
+        return TRUE;
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, field,
                            "no other machine can reach %s at %s: it %s. Use an address "
                            "on a network that all nodes share",
                            node, address, reason);
@@ -153,6 +161,7 @@ static void add_link_addresses(GPtrArray *chosen, const GPtrArray *links, int fa
         if ((link->type == NET_LINK_BRIDGE) != bridges ||
             !is_interface_usable_for_cluster(links, link))
             continue;
+
         char *address = first_usable_address(link, family);
         if (address)
             g_ptr_array_add(chosen, address);
@@ -164,6 +173,7 @@ GStrv cluster_addresses_choose(const GPtrArray *links, guint most)
     GPtrArray *chosen = g_ptr_array_new();
     add_link_addresses(chosen, links, AF_INET, TRUE, most);
     add_link_addresses(chosen, links, AF_INET, FALSE, most);
+
     if (chosen->len == 0) {
         add_link_addresses(chosen, links, AF_INET6, TRUE, most);
         add_link_addresses(chosen, links, AF_INET6, FALSE, most);

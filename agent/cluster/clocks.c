@@ -124,12 +124,14 @@ static void handle_clock_reply(ClusterClocks *self, const MembershipPeer *from,
     if (message->to != own_node_id(self) || (guint64)message->number != self->number ||
         time <= 0)
         return;
+
     ClusterClockSample *sample = g_hash_table_lookup(self->table, GUINT_TO_POINTER(from->node));
     if (!sample) {
         sample = g_new0(ClusterClockSample, 1);
         g_hash_table_insert(self->table, GUINT_TO_POINTER(from->node), sample);
     }
     text_replace_with_copy(&sample->agent, message->agent);
+
     gboolean stale =
         !sample->sampled_at || now - sample->sampled_at > (gint64)STALE * G_USEC_PER_SEC;
     gint64 offset = time - (g_get_real_time() - half);
@@ -140,6 +142,7 @@ static void handle_clock_reply(ClusterClocks *self, const MembershipPeer *from,
         sample->uncertainty = half;
         sample->sampled_at = now;
     }
+
     self->changed(self->user);
 }
 

@@ -69,16 +69,19 @@ static ClusterFacts gather_cluster_facts(const ClusterManager *manager)
                           .lost = manager->lost,
                           .agents = manager->clocks,
                           .peer_verdict = cluster_peer_poll_get_last_reply(manager->peer_poll)};
+
     /* Ignore the single-node corosync that Debian starts with the packaged default file; that
      * is not a cluster. */
     if (!facts.conf && !facts.conf_error && facts.view && facts.view->nodes->len < 2)
         facts.view = NULL;
+
     if (manager->agent->store) {
         const GError *reason = store_unwritable_reason(manager->agent->store);
         store_get_status(manager->agent->store, &facts.store);
         facts.store_error = reason ? reason->message : NULL;
         facts.documents = store_is_loaded(manager->agent->store) ? manager->agent->store : NULL;
     }
+
     facts.store_stable =
         manager->store_state == facts.store.state &&
         g_get_monotonic_time() - manager->store_since > (gint64)GRACE_SECONDS * G_USEC_PER_SEC;
@@ -176,6 +179,7 @@ static void publish_node_fields(const ClusterManager *manager, const ClusterFact
         wire_set_boolean(fields, "quorate",
                          view && view->quorate && facts->state == MEMBERSHIP_UP);
     }
+
     inventory_update(manager->agent->inventory, OBJECT_NODE, manager->agent->node, fields);
 }
 
@@ -248,7 +252,7 @@ static void poll_qdevice_then_answer_status(ClusterManager *manager)
 /* The contents of corosync.conf, and of the COROSYNC_CONF_LEFT file of a former cluster. */
 typedef struct {
     CorosyncText *conf;
-    guint64 left; /* store id of the cluster that this node has left; 0: none */
+    guint64 former_store_id; /* store id of the cluster that this node has left; 0: none */
     GError *error;
 } ConfReadResult;
 
@@ -274,10 +278,11 @@ static gpointer read_conf_files(gpointer data, GError **error)
     g_auto(Descriptor) directory = corosync_directory_open(COROSYNC_DIRECTORY, error);
     if (directory < 0)
         return NULL;
+
     ConfReadResult *files = g_new0(ConfReadResult, 1);
     files->conf = read_corosync_conf(directory, &files->error);
     g_autoptr(CorosyncText) left = corosync_file_load(directory, COROSYNC_CONF_LEFT, NULL);
-    files->left = left ? corosync_conf_get_store_id(left) : 0;
+    files->former_store_id = left ? corosync_conf_get_store_id(left) : 0;
     return files;
 }
 
@@ -297,6 +302,7 @@ static void adopt_loaded_corosync_conf(ClusterManager *manager, ConfReadResult *
     const GError *cause = error ? error : files->error;
     WireErrorCode code = cause ? wire_error_code(cause) : WIRE_ERROR_FAILED;
     gboolean none = code == WIRE_ERROR_NOT_FOUND || code == WIRE_ERROR_UNAVAILABLE;
+
     if (code != WIRE_ERROR_TIMEOUT) {
         if (!manager->conf)
             manager->stable_since = g_get_monotonic_time();
@@ -306,10 +312,12 @@ static void adopt_loaded_corosync_conf(ClusterManager *manager, ConfReadResult *
     }
     if (cause && !none)
         text_replace_with_copy(&manager->conf_error, cause->message);
+
     manager->conf_known = manager->conf || none;
     /* Do not reconfigure the cluster store from an unreadable or invalid corosync.conf. */
     if (manager->conf_known)
-        cluster_store_set_corosync_conf(manager->store, manager->conf, files ? files->left : 0);
+        cluster_store_set_corosync_conf(manager->store, manager->conf,
+                                        files ? files->former_store_id : 0);
 }
 
 static void on_corosync_conf_read(gpointer result, const GError *error, gpointer user)
@@ -320,14 +328,17 @@ static void on_corosync_conf_read(gpointer result, const GError *error, gpointer
     adopt_loaded_corosync_conf(manager, files, error);
     if (files)
         conf_read_result_free(files);
+
     g_autofree char *text = manager->conf ? corosync_text_serialize(manager->conf) : NULL;
     corosync_conf_sync_set_local_text(manager->follower, text,
                                       manager->conf ? corosync_conf_version(manager->conf) : 0);
+
     const Agent *agent = manager->agent;
     const Store *store = agent->store && store_is_loaded(agent->store) ? agent->store : NULL;
     g_autoptr(json_t) extra = cluster_nodes_migration_addresses(store);
     peers_apply_corosync_conf(agent->peers, manager->conf, extra,
                               cluster_nodes_list_removed(store));
+
     publish_cluster_status(manager);
     update_quorum_device(manager);
     poll_qdevice_then_answer_status(manager);
@@ -362,6 +373,7 @@ static void log_membership_events(ClusterManager *manager)
     const ClusterEventContext change = {is_change_in_progress(manager),
                                         task ? task->owner : NULL, manager->conf};
     cluster_events_log_changes(manager->agent->events, manager->reported_view, view, &change);
+
     g_clear_pointer(&manager->reported_view, membership_view_unref);
     manager->reported_view = view ? membership_view_ref(view) : NULL;
 }
@@ -370,12 +382,14 @@ static void on_membership_changed(gpointer user)
 {
     ClusterManager *manager = user;
     log_membership_events(manager);
+
     const MembershipView *view = membership_get_view(manager->membership);
     MembershipState state = membership_state(manager->membership, NULL);
     guint64 version = view ? view->config_version : 0;
     gboolean needs_reread = version != manager->loaded_version || state != manager->last_state;
     manager->loaded_version = version;
     manager->last_state = state;
+
     publish_cluster_status(manager);
     corosync_conf_sync_on_view_changed(manager->follower);
     cluster_store_on_membership_view(manager->store);
@@ -419,6 +433,7 @@ static void on_store_changed(gpointer user)
         manager->store_since = g_get_monotonic_time();
         reread_corosync_conf(manager);
     }
+
     publish_cluster_status(manager);
 }
 
@@ -435,6 +450,7 @@ ClusterManager *cluster_manager_new(Agent *agent, const ClusterHooks *hooks)
     static const MembershipEvents events = {.changed = on_membership_changed,
                                             .members = on_group_members_changed,
                                             .message = on_message};
+
     ClusterManager *manager = g_new(ClusterManager, 1);
     *manager = (ClusterManager){.agent = agent, .hooks = hooks, .waiting = g_ptr_array_new()};
     manager->alarms = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
@@ -449,6 +465,7 @@ ClusterManager *cluster_manager_new(Agent *agent, const ClusterHooks *hooks)
     manager->store = cluster_store_new(agent, manager->membership, CLUSTER_GROUP_AGENTS,
                                        on_store_changed, manager);
     cluster_store_set_leave_callback(manager->store, hooks->left);
+
     reread_corosync_conf(manager);
     return manager;
 }
@@ -462,6 +479,7 @@ void cluster_manager_free(ClusterManager *manager)
 {
     if (!manager)
         return;
+
     g_clear_handle_id(&manager->grace_timer, g_source_remove);
     corosync_conf_sync_free(manager->follower);
     cluster_store_free(manager->store);
@@ -470,8 +488,10 @@ void cluster_manager_free(ClusterManager *manager)
     cluster_peer_poll_free(manager->peer_poll);
     membership_free(manager->membership);
     quorum_device_free(manager->device);
+
     PTR_EACH (Request, request, manager->waiting)
         request_refuse(request, WIRE_ERROR_CANCELLED, NULL, "the agent is stopping");
+
     g_ptr_array_unref(manager->waiting);
     g_hash_table_unref(manager->alarms);
     cluster_lost_nodes_free(manager->lost);

@@ -48,6 +48,7 @@ static void log_node_changes(EventLog *log, const MembershipView *before,
     /* A node that joins or rejoins sees all the other nodes appear at once. */
     gboolean has_just_joined =
         membership_view_count_members(before) <= 1 && membership_view_count_members(now) > 1;
+
     PTR_EACH (const MembershipNode, node, now->nodes) {
         const char *name = node->name;
         const MembershipNode *old = membership_view_find_by_name(before, name);
@@ -61,6 +62,7 @@ static void log_node_changes(EventLog *log, const MembershipView *before,
         else if (!old->member && node->member && !has_just_joined)
             event_log_add(log, EVENT_INFO, name, NULL, "%s is back in the cluster", name);
     }
+
     PTR_EACH (const MembershipNode, node, before->nodes)
         if (*node->name && !membership_view_find_by_name(now, node->name))
             event_log_add(log, EVENT_INFO, node->name, change->who, "%s left the cluster",

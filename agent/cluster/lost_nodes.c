@@ -55,12 +55,14 @@ static void on_loaded(json_t *rows, const GError *error, gpointer user)
         lost_node_tracker_free(lost);
         return;
     }
+
     JSON_EACH (row, rows)
         if (restore_node_lost_since(lost, wire_get_string(row, "node", ""),
                                     wire_get_integer(row, "since", 0)))
             changed = TRUE;
     if (!changed)
         return;
+
     save_lost_nodes(lost);
     lost->on_loaded(lost->user);
 }
@@ -71,6 +73,7 @@ ClusterLostNodes *cluster_lost_nodes_new(Local *local, void (*loaded)(gpointer u
     ClusterLostNodes *lost = g_new(ClusterLostNodes, 1);
     *lost = (ClusterLostNodes){.local = local, .on_loaded = loaded, .user = user};
     lost->nodes = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
+
     if (local) {
         lost->loading = TRUE;
         local_db_list_lost_nodes(local, on_loaded, lost);
@@ -91,6 +94,7 @@ gboolean cluster_lost_nodes_update(ClusterLostNodes *lost, const ClusterFacts *f
 {
     if (facts->conf && (!facts->view || facts->state != MEMBERSHIP_UP))
         return FALSE;
+
     gboolean changed = FALSE;
     g_autoptr(GHashTable) unseen = g_hash_table_new(g_str_hash, g_str_equal);
     g_autoptr(GPtrArray) nodes = facts->conf ? corosync_conf_nodes(facts->conf) : NULL;
@@ -100,18 +104,21 @@ gboolean cluster_lost_nodes_update(ClusterLostNodes *lost, const ClusterFacts *f
             name ? membership_view_find_by_name(facts->view, name) : NULL;
         if (!name || !*name || (seen && seen->member))
             continue;
+
         g_hash_table_add(unseen, (gpointer)name);
         if (!g_hash_table_contains(lost->nodes, name)) {
             set_node_lost_time(lost, name, wire_now_unix_seconds());
             changed = TRUE;
         }
     }
+
     HASH_EACH (void, since, lost->nodes) {
         if (!g_hash_table_contains(unseen, HASH_KEY(since))) { /* back, or removed */
             HASH_REMOVE(since);
             changed = TRUE;
         }
     }
+
     lost->has_view = TRUE;
     if (changed)
         save_lost_nodes(lost);

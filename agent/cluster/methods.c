@@ -28,6 +28,7 @@ gboolean cluster_require_standalone(const Request *request, GError **error)
 {
     const char *problem = cluster_manager_conf_error(request->agent->cluster);
     const MembershipView *view = cluster_membership_view_for_request(request);
+
     if (cluster_get_corosync_conf(request))
         return wire_fail(error, WIRE_ERROR_STATE, "%s is in the cluster %s already",
                          request->agent->node,
@@ -145,11 +146,13 @@ static gboolean choose_link_addresses(const Request *request, json_t *params, GE
         return FALSE;
     if (options.link0)
         return TRUE;
+
     g_auto(GStrv) own = cluster_addresses_choose(links, 2);
     if (options.link1 || !own[0])
         return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "link0", "%s: give the address with --link0",
             own[0] ? "link1 requires link0" : "this node has no address on a network");
+
     json_object_update_new(params, cluster_create_params_json(&(ClusterCreateParams){
                                        .link0 = own[0], .link1 = own[1]}));
     return TRUE;
@@ -161,6 +164,7 @@ static void serve_cluster_create(Request *request)
     g_autoptr(json_t) params = json_copy(request->params);
     const char *name = cluster_create_params(request->params).name;
     const GError *fault = store_unwritable_reason(request->agent->store);
+
     if (!corosync_cluster_name_is_valid(name))
         wire_error_set_field(&error, WIRE_ERROR_PARAMS, "name",
                              "a cluster's name is 1 to 32 letters, digits, dots, dashes and "
@@ -171,6 +175,7 @@ static void serve_cluster_create(Request *request)
                        request->agent->node, fault ? fault->message : "it is still loading");
     else if (cluster_require_standalone(request, &error))
         (void)choose_link_addresses(request, params, &error);
+
     g_autofree char *store =
         g_strdup_printf("%" G_GUINT64_FORMAT, store_get_cluster_id(request->agent->store));
     json_object_update_new(params, cluster_founding_json(&(ClusterFounding){.store = store}));
@@ -197,6 +202,7 @@ static void serve_cluster_node_remove(Request *request)
                                  "-H %s cluster leave",
                                  name, name);
     }
+
     cluster_submit_task(request, request->params, name, error);
 }
 
@@ -212,12 +218,30 @@ static gboolean check_quorum_without_self(const Request *request, GError **error
         all += node->votes;
         alive += node->member ? node->votes : 0;
     }
+
     if (all == 0 || alive >= all / 2 + 1)
         return TRUE;
     return wire_fail(error, WIRE_ERROR_STATE,
                      "without %s the cluster would have %u of %u votes and not be quorate: "
                      "start the offline nodes, or remove them first",
                      request->agent->node, alive, all);
+}
+
+static gboolean check_can_leave(const Request *request, const ClusterLeaveParams *params,
+                                GError **error)
+{
+    if (!cluster_require_conf(request, error))
+        return FALSE;
+    if (!require_confirmation(params->confirm, request->agent->node, error))
+        return FALSE;
+    if (params->alone)
+        return TRUE;
+
+    if (!cluster_require_quorum(request, error))
+        return FALSE;
+    if (!cluster_manager_check_node_can_leave(request->agent->cluster, error))
+        return FALSE;
+    return check_quorum_without_self(request, error);
 }
 
 static void on_removed_from_store_members(guint64 revision, const GError *error, gpointer user)
@@ -233,11 +257,8 @@ static void serve_leave(Request *request)
 {
     GError *error = NULL;
     const ClusterLeaveParams params = cluster_leave_params(request->params);
-    if (cluster_require_conf(request, &error) &&
-        require_confirmation(params.confirm, request->agent->node, &error) && !params.alone &&
-        cluster_require_quorum(request, &error) &&
-        cluster_manager_check_node_can_leave(request->agent->cluster, &error))
-        (void)check_quorum_without_self(request, &error);
+    (void)check_can_leave(request, &params, &error);
+
     if (error || params.alone)
         cluster_submit_task(request, request->params, request->agent->node, error);
     else
@@ -253,7 +274,11 @@ static void serve_cluster_store_resync(Request *request)
     if (require_confirmation(cluster_resync_params(request->params).confirm,
                              request->agent->node, &error))
         (void)store_resync(request->agent->store, &error);
-    request_finish(request, error ? NULL : json_object(), error);
+
+    if (error)
+        request_fail(request, error);
+    else
+        request_reply_with_result(request, json_object());
 }
 
 /* Checks that confirm names exactly the unreachable nodes. */
@@ -270,6 +295,7 @@ static gboolean check_offline_nodes_confirmed(const Request *request, WireString
         text_append_item(lost, ",", "%s", node->name);
         named += wire_strings_contain(confirm, node->name) ? 1 : 0;
     }
+
     if (count == 0)
         return wire_fail(error, WIRE_ERROR_STATE,
                          "all nodes are online: there is no need to lower the expected votes");
@@ -297,21 +323,30 @@ static gboolean require_valid_membership(const Request *request, GError **error)
                      request->agent->node, verdict->peer, request->agent->node);
 }
 
+static gboolean check_expected_votes(const Request *request, GError **error)
+{
+    const ClusterExpectedParams params = cluster_expected_params(request->params);
+    if (!cluster_require_corosync_up(request, error))
+        return FALSE;
+    if (!require_valid_membership(request, error))
+        return FALSE;
+    if (!check_offline_nodes_confirmed(request, params.confirm, error))
+        return FALSE;
+
+    const MembershipView *view = cluster_membership_view_for_request(request);
+    guint votes = (guint)params.votes;
+    if (votes / 2 + 1 > view->total || votes < view->total)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "votes",
+                               "%u votes are present: the expected votes must be at least %u "
+                               "and fewer than %u",
+                               view->total, view->total, view->total * 2);
+    return TRUE;
+}
+
 static void serve_expected_votes_set(Request *request)
 {
     GError *error = NULL;
-    const ClusterExpectedParams params = cluster_expected_params(request->params);
-    guint votes = (guint)params.votes;
-    if (cluster_require_corosync_up(request, &error) &&
-        require_valid_membership(request, &error) &&
-        check_offline_nodes_confirmed(request, params.confirm, &error)) {
-        const MembershipView *view = cluster_membership_view_for_request(request);
-        if (votes / 2 + 1 > view->total || votes < view->total)
-            wire_error_set_field(&error, WIRE_ERROR_PARAMS, "votes",
-                                 "%u votes are present: the expected votes must be at least %u "
-                                 "and fewer than %u",
-                                 view->total, view->total, view->total * 2);
-    }
+    (void)check_expected_votes(request, &error);
     cluster_submit_task(request, request->params, "votes", error);
 }
 

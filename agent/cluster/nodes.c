@@ -59,6 +59,7 @@ static GArray *read_stored_nodes(const Store *store)
 {
     GArray *nodes = g_array_new(FALSE, FALSE, sizeof(StoredNode));
     g_array_set_clear_func(nodes, stored_node_clear);
+
     DOCUMENT_EACH (document, store, FOLDER) {
         const char *path = document->path;
         const StoredNode node = {
@@ -99,16 +100,19 @@ static void add_migration_address(ClusterNodes *nodes, json_t *object)
     const Agent *agent = nodes->agent;
     g_autoptr(json_t) settings = cluster_settings_get_all(agent->store);
     const char *network = wire_get_string(settings, "move_network", "");
+
     g_autoptr(GPtrArray) links = *network ? net_links_read(NULL) : NULL;
     PTR_EACH (const NetLink, link, links)
         for (char **address = link->addresses; *address; address++)
             if (net_address_in_subnet(*address, network) && !node_record(object).move_address)
                 json_object_set_new(object, "move_address",
                                     json_stringn(*address, strcspn(*address, "/")));
+
     if (!*network || node_record(object).move_address) {
         alarms_clear_by_key(agent->alarms, "move-network");
         return;
     }
+
     alarms_raise(
         agent->alarms, EVENT_WARNING, "move-network", agent->node,
         "%s has no address in the migration network %s, and uses a cluster link instead",
@@ -126,9 +130,11 @@ static json_t *build_document_for_local_node(const ClusterNodes *nodes,
         const char *field, *name; /* key in the inventory, and key in the node's document */
     } copied[] = {
         {"cpus", "cpus"}, {"mem_total", "memory"}, {"kvm", "kvm"}, {"host_uuid", "host"}};
+
     const Agent *agent = nodes->agent;
     inventory_refresh(agent->inventory, OBJECT_NODE);
     const json_t *own = inventory_find(agent->inventory, OBJECT_NODE, agent->node);
+
     json_t *object = json_pack("{s:s}", "agent", GANTRY_VERSION);
     g_autoptr(CorosyncNode) node =
         facts->conf ? corosync_conf_find_node(facts->conf, agent->node) : NULL;
@@ -136,6 +142,7 @@ static json_t *build_document_for_local_node(const ClusterNodes *nodes,
         wire_set_integer(object, "number", node->id);
         json_object_set_new(object, "addresses", cluster_node_addresses_json(node));
     }
+
     for (guint i = 0; i < G_N_ELEMENTS(copied); i++) {
         json_t *value = json_object_get(own, copied[i].field);
         if (!value || json_is_null(value))
@@ -211,6 +218,7 @@ static gboolean write_own_node_record(ClusterNodes *nodes, const ClusterFacts *f
     add_migration_address(nodes, wanted);
     if (json_equal(present, wanted))
         return FALSE;
+
     write_or_delete_node_document(nodes, path, wanted);
     return TRUE;
 }
@@ -227,6 +235,7 @@ static void update_removed_node_record(ClusterNodes *nodes, const ClusterFacts *
         if (configured || g_str_equal(node->name, nodes->agent->node) ||
             (facts->conf && removed && now - removed < CLUSTER_NODES_RETENTION))
             continue;
+
         json_t *marked = facts->conf && !removed ? node->record.json : NULL;
         if (marked) {
             /* Mark the node as dead only if it is offline. One that leaves voluntarily is still
@@ -250,6 +259,7 @@ void cluster_nodes_sync_records(ClusterNodes *nodes, const ClusterFacts *facts, 
     /* A missing corosync.conf does not mean that the other nodes were removed. */
     if (!facts->conf && !store_is_standalone(store))
         return;
+
     if (!nodes->watch) {
         nodes->watch = store_watch(store, FOLDER, on_document_changed, nodes, NULL);
         nodes->settings_watch =
@@ -257,6 +267,7 @@ void cluster_nodes_sync_records(ClusterNodes *nodes, const ClusterFacts *facts, 
         /* Process the node documents that the store has already loaded. */
         on_document_changed(NULL, NULL, 0, nodes);
     }
+
     if (!write_own_node_record(nodes, facts) && leads)
         update_removed_node_record(nodes, facts);
 }
@@ -276,6 +287,7 @@ void cluster_nodes_free(ClusterNodes *nodes)
         store_unwatch(nodes->agent->store, nodes->watch);
         store_unwatch(nodes->agent->store, nodes->settings_watch);
     }
+
     if (nodes->writing)
         nodes->writing->nodes = NULL;
     g_free(nodes);
@@ -338,6 +350,7 @@ GPtrArray *cluster_nodes_list_removed(const Store *store)
         const json_t *addresses = stored->record.addresses;
         if (!is_node_removed(stored))
             continue;
+
         CorosyncNode *node = g_new0(CorosyncNode, 1);
         node->name = g_strdup(stored->name);
         for (guint i = 0; i < MIN(json_array_size(addresses), COROSYNC_LINKS_MAX); i++)
@@ -356,6 +369,7 @@ json_t *cluster_nodes_list(const ClusterFacts *facts)
         json_t *object = node->record.json;
         if (!object || is_node_removed(node))
             continue;
+
         wire_set_string(object, "name", node->name);
         json_object_set_new(object, "member", seen ? json_boolean(seen->member) : json_null());
         json_array_append(list, object);
@@ -366,7 +380,8 @@ json_t *cluster_nodes_list(const ClusterFacts *facts)
 gboolean cluster_nodes_runs_prerelease(const Store *store, const char *name)
 {
     g_autoptr(json_t) node = cluster_nodes_read_document(store, name);
-    return g_str_equal(node_record(node).agent, "0.1.0") && !node_record(node).host;
+    const NodeRecord record = node_record(node);
+    return g_str_equal(record.agent, "0.1.0") && !record.host;
 }
 
 const char *cluster_nodes_default_compat_mode(const Store *store)

@@ -47,6 +47,7 @@ static gpointer query_peers(gpointer data, GError **error)
         g_autoptr(GError) failure = NULL;
         if (!node->name || g_str_equal(node->name, query.local_node))
             continue;
+
         g_autoptr(json_t) answer = peer_directory_send_query_to_node(
             peers, query.local_node, node->name, (guint)query.port,
             json_pack("{s:s}", "want", "standing"), &failure);
@@ -60,6 +61,7 @@ static gpointer query_peers(gpointer data, GError **error)
         if (!verdict.peer && wire_error_code(failure) == WIRE_ERROR_AUTH)
             verdict = (ClusterPeerVerdict){.peer = node->name, .key_rejected = TRUE};
     }
+
     verdict.peer = g_strdup(verdict.peer);
     return verdict.peer ? g_memdup2(&verdict, sizeof verdict) : NULL;
 }
@@ -73,12 +75,14 @@ static void on_peer_poll_result(gpointer result, const GError *error, gpointer u
         peer_membership_report_free(verdict);
         return;
     }
+
     ClusterPeerVerdict *last = peer_poll->verdict;
     gboolean same =
         last && g_str_equal(last->peer, verdict->peer) && last->removed == verdict->removed &&
         last->key_rejected == verdict->key_rejected && last->version == verdict->version;
     peer_membership_report_free(last);
     peer_poll->verdict = verdict;
+
     if (!same)
         peer_poll->changed(peer_poll->user);
 }
@@ -89,6 +93,7 @@ static gboolean on_timer(gpointer user)
     peer_poll->timer = g_timeout_add_seconds(POLL_INTERVAL, on_timer, peer_poll);
     if (peer_poll->querying)
         return G_SOURCE_REMOVE;
+
     peer_poll->querying = TRUE;
     const PeerQuery query = {peer_poll->agent->node, peer_poll->agent->config->cluster_port};
     worker_submit(peer_poll->agent->workers,
@@ -119,10 +124,12 @@ void cluster_peer_poll_start_or_stop(ClusterPeerPoll *peer_poll, ClusterFacts *f
     gboolean isolated = is_local_node_isolated(facts);
     if (isolated == peer_poll->isolated)
         return;
+
     peer_poll->isolated = isolated;
     g_clear_handle_id(&peer_poll->timer, g_source_remove);
     g_clear_pointer(&peer_poll->verdict, peer_membership_report_free);
     facts->peer_verdict = NULL;
+
     if (isolated)
         peer_poll->timer = g_timeout_add_seconds(FIRST_DELAY, on_timer, peer_poll);
 }

@@ -41,6 +41,7 @@ static void check_corosync(const ClusterFacts *facts, GPtrArray *list)
                     "%s's corosync.conf can't be used: %s", facts->node, facts->conf_error);
     if (!facts->conf)
         return;
+
     if (facts->state == MEMBERSHIP_ABSENT)
         add_problem(
             list, EVENT_ERROR, g_strdup("cluster/corosync"), facts->node,
@@ -72,6 +73,7 @@ static void check_quorum(const ClusterFacts *facts, GPtrArray *list)
     const MembershipView *view = facts->view;
     if (view->quorate)
         return;
+
     g_autofree char *lost = format_lost_node_names(view, ", ");
     g_autofree char *confirm = format_lost_node_names(view, ",");
     g_autofree char *instead =
@@ -81,6 +83,7 @@ static void check_quorum(const ClusterFacts *facts, GPtrArray *list)
                   "will stay off: gantry cluster expected %u --confirm %s",
                   lost, view->total, confirm)
             : g_strdup("; wait until the other nodes have started corosync");
+
     add_problem(
         list, EVENT_ERROR, g_strdup("cluster/quorum"), facts->node,
         "cluster %s is not quorate on %s: %u of %u votes, %u are needed. Guests keep running, "
@@ -106,6 +109,7 @@ static void add_link_down_problems(const MembershipNode *node, GPtrArray *list)
     guint up = 0;
     ARRAY_EACH (const MembershipLink, link, node->links)
         up += link->connected ? 1 : 0;
+
     ARRAY_EACH (const MembershipLink, link, node->member && up ? node->links : NULL) {
         if (link->connected)
             continue;
@@ -199,6 +203,7 @@ static void add_node_problems(const ClusterFacts *facts, GPtrArray *list)
         check_clock(facts, node, list);
         warn_if_corosync_conf_differs(facts, node, list);
         check_duplicate_host_uuid(facts, node, list);
+
         /* guest.recover is refused without quorum, so the advice depends on quorum. */
         if (!node->member)
             add_problem(list, EVENT_ERROR, g_strdup_printf("cluster/node/%s", node->name),
@@ -236,14 +241,19 @@ static void check_orphaned_guests(const ClusterFacts *facts, GPtrArray *list)
             g_autoptr(json_t) guest = number && end && g_ascii_isdigit(end[1])
                                           ? document_parse(document->content)
                                           : NULL;
-            if (!guest || strcmp(cluster_guest_item(guest).node, node) != 0)
+            if (!guest)
+                continue;
+
+            const ClusterGuestItem item = cluster_guest_item(guest);
+            if (strcmp(item.node, node) != 0)
                 continue;
             if (count++ < ORPHANS_NAMED)
                 text_append_item(names, ", ", "%s/%d %s", wire_get_string(guest, "kind", "?"),
-                                 number, cluster_guest_item(guest).name);
+                                 number, item.name);
         }
         if (count == 0)
             continue;
+
         add_problem(
             list, EVENT_WARNING, g_strdup_printf("cluster/guests/%s", node), node,
             "%s was removed, and its guests are orphaned (%s%s). Take over each on a node that "
@@ -259,6 +269,7 @@ static void report_corosync_conf_problems(const ClusterFacts *facts, GPtrArray *
 {
     if (!facts->conf)
         return;
+
     guint64 version = corosync_conf_version(facts->conf);
     if (!corosync_conf_is_encrypted(facts->conf))
         add_problem(list, EVENT_WARNING, g_strdup("cluster/encryption"), facts->node,
@@ -293,6 +304,7 @@ static void check_quorum_device(const ClusterFacts *facts, GPtrArray *list)
     const char *state = wire_get_string(facts->qdevice_report, "state", NULL);
     if (!device || !own || facts->state != MEMBERSHIP_UP || own->qdevice_votes)
         return;
+
     if (!own->qdevice_alive)
         add_problem(
             list, EVENT_WARNING, g_strdup("cluster/device"), facts->node,
@@ -360,6 +372,7 @@ static void add_replicated_store_problems(const ClusterFacts *facts, GPtrArray *
     gboolean quorate = facts->view && facts->view->quorate;
     if (!facts->conf)
         return;
+
     if (corosync_conf_get_store_id(facts->conf) == 0) {
         add_problem(
             list, EVENT_WARNING, g_strdup("cluster/store"), facts->node,
@@ -368,9 +381,11 @@ static void add_replicated_store_problems(const ClusterFacts *facts, GPtrArray *
             "(any number, the same on all nodes)");
         return;
     }
+
     check_peer_store_protocol_versions(facts, list);
     if (!facts->store_stable)
         return;
+
     if (store->state == STORE_DIVERGED)
         add_problem(
             list, EVENT_ERROR, g_strdup("cluster/store"), facts->node,
@@ -455,6 +470,7 @@ static gboolean check_own_membership(const ClusterFacts *facts, GPtrArray *list)
     const ClusterPeerVerdict *verdict = facts->peer_verdict;
     if (!verdict || !facts->conf)
         return FALSE;
+
     const char *cluster = corosync_conf_cluster_name(facts->conf), *node = facts->node;
     if (verdict->removed || verdict->key_rejected) {
         g_autofree char *what =
@@ -472,6 +488,7 @@ static gboolean check_own_membership(const ClusterFacts *facts, GPtrArray *list)
             what, verdict->peer, node, node, node);
         return TRUE;
     }
+
     if (verdict->version <= corosync_conf_version(facts->conf))
         return FALSE;
     add_problem(
@@ -489,6 +506,7 @@ GPtrArray *cluster_find_problems(const ClusterFacts *facts)
     GPtrArray *list = g_ptr_array_new_with_free_func(problem_free);
     if (check_own_membership(facts, list))
         return list;
+
     check_corosync(facts, list);
     if (facts->view) {
         check_quorum(facts, list);
@@ -499,6 +517,7 @@ GPtrArray *cluster_find_problems(const ClusterFacts *facts)
     add_replicated_store_problems(facts, list);
     check_orphaned_guests(facts, list);
     check_peer_stores(facts, list);
+
     g_ptr_array_sort(list, compare_by_severity);
     return list;
 }

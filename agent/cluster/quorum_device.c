@@ -55,9 +55,11 @@ static void set_service_running(QuorumDevice *self, gboolean start)
     const AgentConfig *config = self->agent->config;
     g_autoptr(json_t) argv =
         wire_array_from_strv(start ? config->device_start : config->device_stop);
+
     self->busy = TRUE;
     self->started = start;
     self->last_attempt = g_get_monotonic_time();
+
     g_message("quorum device: %s corosync-qdevice", start ? "starting" : "ending");
     worker_submit_json_in_out(
         self->agent->workers, "qdevice", SERVICE_DEADLINE, start_or_stop_service,
@@ -75,6 +77,7 @@ void quorum_device_sync_service(QuorumDevice *self, const CorosyncText *conf,
                                                 (gint64)RESTART_INTERVAL * G_USEC_PER_SEC;
     if (self->busy)
         return;
+
     if (!device) {
         g_clear_pointer(&self->last_error, g_free);
         g_clear_pointer(&self->report, json_decref);
@@ -82,6 +85,7 @@ void quorum_device_sync_service(QuorumDevice *self, const CorosyncText *conf,
             set_service_running(self, FALSE);
         return;
     }
+
     /* corosync must have loaded the device's configuration first, or the daemon exits. */
     gboolean loaded = view && view->config_version == corosync_conf_version(conf);
     if (strcmp(device->model, "net") == 0 && loaded && !alive && (!self->started || !recent))
@@ -105,11 +109,13 @@ static gpointer run_status_query(gpointer data, GError **error)
     g_autofree char *output = NULL;
     if (!program_run(argv, QUERY_SECONDS, &output, error))
         return NULL;
+
     json_t *report = json_object();
     SPLIT_EACH (line, output, "\n") {
         char *colon = strchr(line, ':');
         if (!colon)
             continue;
+
         *colon = '\0';
         for (size_t i = 0; i < G_N_ELEMENTS(facts); i++)
             if (strcmp(facts[i].line, line) == 0)

@@ -42,10 +42,12 @@ static void serve_quorum_device_add(Request *request)
     ClusterDeviceAddParams params = cluster_device_add_params(request->params);
     params.algorithm = WIRE_OR(params, algorithm, "ffsplit");
     g_autoptr(json_t) complete = cluster_device_add_params_json(&params);
+
     if (cluster_require_quorum(request, &error)) {
         g_autoptr(CorosyncText) trial = corosync_text_copy(cluster_get_corosync_conf(request));
         (void)corosync_quorum_device_add(trial, params.host, params.algorithm, &error);
     }
+
     cluster_submit_task(request, complete, params.host, error);
 }
 
@@ -57,6 +59,7 @@ static gboolean check_quorate_without_qdevice(const Request *request, GError **e
         all += node->votes;
         alive += node->member ? node->votes : 0;
     }
+
     if (alive >= all / 2 + 1)
         return TRUE;
     return wire_fail(error, WIRE_ERROR_STATE,
@@ -81,6 +84,7 @@ static void serve_quorum_device_remove(Request *request)
         else
             (void)check_quorate_without_qdevice(request, &error);
     }
+
     cluster_submit_task(request, request->params, confirm, error);
 }
 

@@ -70,6 +70,7 @@ static gboolean plan_absent_member_vote_removal(const ConsensusMembers *members,
     }
     if (!absent || consensus_members_is_majority(members, here))
         return FALSE;
+
     *change = (ConsensusChange){
         .node = absent->node, .birth = absent->birth, .votes = absent->votes - 1};
     return TRUE;
@@ -82,6 +83,7 @@ gboolean cluster_reconcile_plan_member_change(const ConsensusMembers *members,
 {
     if (outlive && plan_absent_member_vote_removal(members, candidates, count, change))
         return TRUE;
+
     for (guint i = 0; i < members->count; i++) {
         const ConsensusMember *member = &members->list[i];
         if (!member_is_gone_or_replaced(
@@ -91,6 +93,7 @@ gboolean cluster_reconcile_plan_member_change(const ConsensusMembers *members,
             (ConsensusChange){.node = member->node, .birth = member->birth, .remove = TRUE};
         return TRUE;
     }
+
     PTR_EACH (const CorosyncNode, node, nodes) {
         const ClusterCandidate *candidate =
             find_member_candidate_by_node(candidates, count, node->id);

@@ -30,6 +30,7 @@ GStrv cluster_recover_list_missing_nodes(const ClusterStore *self)
         const ConsensusMember *member = &members->list[i];
         if (member->votes == 0 || cluster_store_is_member_present(self, member))
             continue;
+
         g_autofree char *name = node_name_by_id(self, member->node);
         g_strv_builder_add(names, name);
     }
@@ -47,6 +48,7 @@ static gboolean check_missing_nodes_confirmed(const Request *request, GStrv miss
         named += wire_strings_contain(confirm, *name) ? 1 : 0;
     if (named == g_strv_length(missing) && confirm.count == named)
         return TRUE;
+
     g_autofree char *list = g_strjoinv(",", missing);
     return wire_fail_field(error, WIRE_ERROR_PARAMS, "confirm",
                            "name all missing members of the cluster store, to confirm that "
@@ -59,6 +61,7 @@ static gboolean check_can_recover(const Request *request, GError **error)
     const ClusterStore *self = cluster_manager_get_store(request->agent->cluster);
     guint total, here = cluster_store_count_online_votes(self, &total);
     const StoreState state = store_state(request->agent->store);
+
     if (!cluster_require_quorum(request, error))
         return FALSE;
     if (state == STORE_DIVERGED || state == STORE_FOREIGN || state == STORE_FAILING)
@@ -108,6 +111,7 @@ void cluster_serve_recover(Request *request)
         request_fail(request, error);
         return;
     }
+
     self->recovering = request;
     self->recover_timer = g_timeout_add_seconds(RECOVERY_TIMEOUT, on_timeout, self);
     cluster_store_send_hello(self, STORE_HELLO_RENEW | STORE_HELLO_RECOVER);

@@ -15,6 +15,7 @@ static gboolean run_program(const char *const *argv, const Job *job, GError **er
     job_log(job, "%s", line);
     if (!program_run(argv, SYSTEMCTL_TIMEOUT, &output, error))
         return FALSE;
+
     g_auto(GStrv) lines = g_strsplit(output, "\n", OUTPUT_LINES + 1);
     for (guint i = 0; lines[i] && i < OUTPUT_LINES; i++)
         if (*lines[i])
@@ -36,12 +37,17 @@ gboolean cluster_service_start(const json_t *settings, const Job *job, GError **
 {
     static const char *const enable[] = {"systemctl", "enable", "corosync.service", NULL};
     static const char *const restart[] = {"systemctl", "restart", "corosync.service", NULL};
+
     g_auto(GStrv) argv =
         wire_strings_dup(wire_strings_from_json(json_object_get(settings, "cluster_start")));
     if (*argv)
         return run_program((const char *const *)argv, job, error);
-    return require_systemd("start", error) && run_program(enable, job, error) &&
-           run_program(restart, job, error);
+
+    if (!require_systemd("start", error))
+        return FALSE;
+    if (!run_program(enable, job, error))
+        return FALSE;
+    return run_program(restart, job, error);
 }
 
 gboolean cluster_service_stop(const json_t *settings, const Job *job, GError **error)

@@ -43,6 +43,7 @@ static void add_clock_offset_and_agent_version(json_t *object, const ClusterFact
                         clock ? json_real((double)sample->offset / 1000) : json_null());
     json_object_set_new(object, "clock_uncertainty_ms",
                         clock ? json_real((double)sample->uncertainty / 1000) : json_null());
+
     /* For a node that is down, use the version that it last wrote to the store. */
     g_autoptr(json_t) known = cluster_nodes_read_document(facts->documents, node->name);
     const char *agent = wire_get_string(known, "agent", NULL);
@@ -58,11 +59,13 @@ static json_t *node_json(const ClusterFacts *facts, const MembershipNode *node)
     json_t *addresses = json_array();
     for (guint i = 0; known && i < corosync_node_link_count(known); i++)
         wire_array_add(addresses, known->addresses[i]);
+
     json_t *version = metric_nonzero_or_null((json_int_t)node->config_version);
     json_t *object = json_pack("{s:i,s:o,s:b,s:b,s:i,s:o,s:o}", "id", (int)node->id, "name",
                                wire_json_string_new(node->name), "member", node->member,
                                "local", node->id == facts->view->own, "votes", (int)node->votes,
                                "config_version", version, "addresses", addresses);
+
     gint64 since = cluster_lost_node_since(facts->lost, node->name);
     json_object_set_new(object, "lost_since", metric_nonzero_or_null(since));
     add_clock_offset_and_agent_version(object, facts, node);
@@ -117,6 +120,7 @@ static json_t *quorum_device_json(const ClusterFacts *facts)
     const MembershipNode *own = view ? membership_view_find_by_id(view, view->own) : NULL;
     if (!device)
         return json_null();
+
     json_t *object =
         json_pack("{s:o,s:o,s:o,s:i,s:b,s:b}", "host", wire_json_string_new(device->host),
                   "algorithm", wire_json_string_new(device->algorithm), "model",
@@ -145,6 +149,7 @@ static void add_membership_fields(json_t *answer, const ClusterFacts *facts)
     json_t *nodes = json_array();
     PTR_EACH (const MembershipNode, node, view->nodes)
         json_array_append_new(nodes, node_json(facts, node));
+
     g_autofree char *ring =
         g_strdup_printf("%u.%" G_GINT64_MODIFIER "x", view->ring_node, view->ring_sequence);
     json_t *more = json_pack(
@@ -168,6 +173,7 @@ json_t *cluster_status_json(const ClusterFacts *facts, const GPtrArray *problems
                         json_pack("{s:s,s:I}", "state",
                                   store_state_to_string(facts->store.state), "revision",
                                   (json_int_t)facts->store.revision));
+
     if (facts->documents)
         json_object_set_new(answer, "settings", cluster_settings_get_all(facts->documents));
     if (facts->view) {
@@ -182,12 +188,14 @@ json_t *cluster_status_peers_json(const ClusterFacts *facts)
 {
     if (!facts->conf)
         return json_null();
+
     json_t *list = json_array();
     gboolean view_is_current = facts->view && facts->state == MEMBERSHIP_UP;
     g_autoptr(GPtrArray) nodes = corosync_conf_nodes(facts->conf);
     PTR_EACH (const CorosyncNode, node, nodes) {
         if (!node->name || !*node->name)
             continue;
+
         const MembershipNode *seen = membership_view_find_by_name(facts->view, node->name);
         json_t *member = view_is_current ? json_boolean(seen && seen->member) : json_null();
         gint64 since = cluster_lost_node_since(facts->lost, node->name);

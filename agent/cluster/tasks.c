@@ -64,18 +64,22 @@ static void restore_previous_config(const ClusterTask *work, SetupJournal journa
         (void)corosync_file_remove(work->directory, COROSYNC_CONF_OLD, NULL);
         return;
     }
+
     job_log(work->job, "restoring the previous configuration");
     if (!cluster_service_stop(work->request->settings, work->job, &error))
         job_log(work->job, "%s", error->message);
+
     if (corosync_file_exists(work->directory, COROSYNC_KEY_OLD))
         (void)corosync_file_rename(work->directory, COROSYNC_KEY_OLD, COROSYNC_KEY, NULL);
     else if (!journal.member)
         (void)corosync_file_remove(work->directory, COROSYNC_KEY, NULL);
+
     /* The renamed file tells the agent that this node has left the cluster's store. */
     if (!journal.member || corosync_file_exists(work->directory, COROSYNC_CONF_OLD))
         (void)corosync_file_rename(work->directory, COROSYNC_CONF, COROSYNC_CONF_LEFT, NULL);
     if (corosync_file_exists(work->directory, COROSYNC_CONF_OLD))
         (void)corosync_file_rename(work->directory, COROSYNC_CONF_OLD, COROSYNC_CONF, NULL);
+
     /* A member whose rejoin failed is still a member, so restart corosync. */
     g_clear_error(&error);
     if (has_cluster_conf(work) &&
@@ -108,12 +112,18 @@ static gboolean back_up_corosync_key(const ClusterTask *work, GError **error)
  * complete. */
 static gboolean back_up_corosync_conf_and_key(const ClusterTask *work, GError **error)
 {
-    if (!save_recovery_journal(work, TRUE, error) || !back_up_corosync_key(work, error))
+    if (!save_recovery_journal(work, TRUE, error))
         return FALSE;
+    if (!back_up_corosync_key(work, error))
+        return FALSE;
+
     g_autoptr(CorosyncText) present = corosync_file_load(work->directory, COROSYNC_CONF, NULL);
-    return (present ? corosync_file_save(work->directory, COROSYNC_CONF_OLD, present, error)
-                    : corosync_file_remove(work->directory, COROSYNC_CONF_OLD, error)) &&
-           save_recovery_journal(work, FALSE, error);
+    if (present && !corosync_file_save(work->directory, COROSYNC_CONF_OLD, present, error))
+        return FALSE;
+    if (!present && !corosync_file_remove(work->directory, COROSYNC_CONF_OLD, error))
+        return FALSE;
+
+    return save_recovery_journal(work, FALSE, error);
 }
 
 /* Once quorate with `least` members or more, removes the saved old corosync.conf and key. */
@@ -123,10 +133,14 @@ static gboolean start_corosync_and_wait(ClusterTask *work, guint least, guint se
     job_report_progress(work->job, 40, "starting corosync");
     if (!cluster_service_start(work->request->settings, work->job, error))
         return FALSE;
+
     job_report_progress(work->job, 60, "waiting for quorum");
-    return wait_quorate(work, least, seconds, error) &&
-           corosync_file_remove(work->directory, COROSYNC_KEY_OLD, error) &&
-           corosync_file_remove(work->directory, COROSYNC_CONF_OLD, error);
+    if (!wait_quorate(work, least, seconds, error))
+        return FALSE;
+
+    if (!corosync_file_remove(work->directory, COROSYNC_KEY_OLD, error))
+        return FALSE;
+    return corosync_file_remove(work->directory, COROSYNC_CONF_OLD, error);
 }
 
 static gboolean run_cluster_create(ClusterTask *work, GError **error)
@@ -140,21 +154,31 @@ static gboolean run_cluster_create(ClusterTask *work, GError **error)
     g_autoptr(CorosyncText) conf = corosync_conf_new(params.name);
     corosync_conf_set_store_id(
         conf, g_ascii_strtoull(cluster_founding(work->request->params).store, NULL, 10));
+
     job_report_progress(work->job, 10, "writing a key and corosync.conf");
-    return corosync_conf_add_node(conf, &node, error) &&
-           back_up_corosync_conf_and_key(work, error) &&
-           corosync_key_generate(work->directory, error) &&
-           corosync_file_save(work->directory, COROSYNC_CONF, conf, error) &&
-           start_corosync_and_wait(work, 1, QUORUM_TIMEOUT, error);
+    if (!corosync_conf_add_node(conf, &node, error))
+        return FALSE;
+    if (!back_up_corosync_conf_and_key(work, error))
+        return FALSE;
+    if (!corosync_key_generate(work->directory, error))
+        return FALSE;
+    if (!corosync_file_save(work->directory, COROSYNC_CONF, conf, error))
+        return FALSE;
+
+    return start_corosync_and_wait(work, 1, QUORUM_TIMEOUT, error);
 }
 
 static gboolean run_accept_join(ClusterTask *work, GError **error)
 {
     job_report_progress(work->job, 10, "writing the key and corosync.conf");
-    return back_up_corosync_conf_and_key(work, error) &&
-           corosync_file_rename(work->directory, CLUSTER_KEY_ACCEPTED, COROSYNC_KEY, error) &&
-           corosync_file_rename(work->directory, CLUSTER_CONF_ACCEPTED, COROSYNC_CONF, error) &&
-           start_corosync_and_wait(work, 2, JOIN_TIMEOUT, error);
+    if (!back_up_corosync_conf_and_key(work, error))
+        return FALSE;
+    if (!corosync_file_rename(work->directory, CLUSTER_KEY_ACCEPTED, COROSYNC_KEY, error))
+        return FALSE;
+    if (!corosync_file_rename(work->directory, CLUSTER_CONF_ACCEPTED, COROSYNC_CONF, error))
+        return FALSE;
+
+    return start_corosync_and_wait(work, 2, JOIN_TIMEOUT, error);
 }
 
 /* ---- leave ---- */
@@ -164,26 +188,34 @@ static gboolean remove_self_from_cluster(ClusterTask *work, GError **error)
 {
     if (cluster_leave_params(work->request->params).alone)
         return TRUE;
+
     if (!cluster_task_load_corosync_conf(work, error))
         return FALSE;
     if (corosync_text_count_sections(work->base, "nodelist.node") == 1)
         return TRUE;
+
     g_autoptr(CorosyncNode) own = corosync_conf_find_node(work->base, work->node);
-    return corosync_conf_remove_node(work->target, work->node, error) &&
-           cluster_task_apply_corosync_conf(work, (ClusterChange){.without = own ? own->id : 0},
+    if (!corosync_conf_remove_node(work->target, work->node, error))
+        return FALSE;
+    return cluster_task_apply_corosync_conf(work, (ClusterChange){.without = own ? own->id : 0},
                                             error);
 }
 
 static gboolean run_leave_cluster(ClusterTask *work, GError **error)
 {
-    if (!remove_self_from_cluster(work, error) || !save_recovery_journal(work, FALSE, error))
+    if (!remove_self_from_cluster(work, error))
         return FALSE;
+    if (!save_recovery_journal(work, FALSE, error))
+        return FALSE;
+
     job_report_progress(work->job, 70, "stopping corosync");
     if (!cluster_service_stop(work->request->settings, work->job, error))
         return FALSE;
+
     job_log(work->job, "corosync.conf is kept as /etc/corosync/" COROSYNC_CONF_LEFT);
-    return corosync_file_rename(work->directory, COROSYNC_CONF, COROSYNC_CONF_LEFT, error) &&
-           corosync_file_remove(work->directory, COROSYNC_KEY, error);
+    if (!corosync_file_rename(work->directory, COROSYNC_CONF, COROSYNC_CONF_LEFT, error))
+        return FALSE;
+    return corosync_file_remove(work->directory, COROSYNC_KEY, error);
 }
 
 /* ---- restart ---- */
@@ -194,6 +226,7 @@ static gboolean record_ring_id_if_corosync_up(gpointer user)
     const MembershipView *view = membership_get_view(work->wait.membership);
     if (!is_corosync_up(user) || !view)
         return FALSE;
+
     work->min_members = membership_view_count_members(view);
     work->ring = view->ring_sequence;
     return TRUE;
@@ -234,6 +267,7 @@ static gboolean is_command_done(gpointer user)
 static gboolean run_set_expected_votes(ClusterTask *work, GError **error)
 {
     guint votes = (guint)cluster_expected_params(work->request->params).votes;
+
     cluster_wait_context_init(&work->wait, NULL, NULL, work, work->job);
     gboolean ok = cluster_wait_until(&work->wait, is_corosync_up, LEAVE_TIMEOUT,
                                      "corosync does not answer on this node", error);
@@ -243,7 +277,10 @@ static gboolean run_set_expected_votes(ClusterTask *work, GError **error)
                                 "corosync does not answer", error);
     }
     cluster_wait_context_clear(&work->wait);
-    return work->failure ? wire_pass(error, &work->failure) : ok;
+
+    if (work->failure)
+        return wire_pass(error, &work->failure);
+    return ok;
 }
 
 /* ---- task kinds ---- */
@@ -276,17 +313,23 @@ static gboolean run_cluster_task(const TaskRequest *request, const Job *job, jso
 {
     const TaskVariant *variant = request->variant;
     g_auto(ClusterTask) work = {.directory = -1};
-    return cluster_task_init(&work, request, job, error) &&
-           (!variant->preload_conf || cluster_task_load_corosync_conf(&work, error)) &&
-           variant->run(&work, error);
+    if (!cluster_task_init(&work, request, job, error))
+        return FALSE;
+    if (variant->preload_conf && !cluster_task_load_corosync_conf(&work, error))
+        return FALSE;
+
+    return variant->run(&work, error);
 }
 
 static gboolean finish_leaving_cluster(const ClusterTask *work, GError **error)
 {
-    return cluster_service_stop(work->request->settings, work->job, error) &&
-           (!corosync_file_exists(work->directory, COROSYNC_CONF) ||
-            corosync_file_rename(work->directory, COROSYNC_CONF, COROSYNC_CONF_LEFT, error)) &&
-           corosync_file_remove(work->directory, COROSYNC_KEY, error);
+    if (!cluster_service_stop(work->request->settings, work->job, error))
+        return FALSE;
+
+    if (corosync_file_exists(work->directory, COROSYNC_CONF) &&
+        !corosync_file_rename(work->directory, COROSYNC_CONF, COROSYNC_CONF_LEFT, error))
+        return FALSE;
+    return corosync_file_remove(work->directory, COROSYNC_KEY, error);
 }
 
 /* Rolls back an interrupted cluster.create, .accept or .address; completes cluster.leave. */
@@ -297,13 +340,16 @@ static gboolean recover_interrupted_cluster_task(const TaskRequest *request,
     const TaskVariant *variant = request->variant;
     const gboolean leaving = variant->run == run_leave_cluster;
     g_auto(ClusterTask) work = {.directory = -1};
-    if (!cluster_task_init(&work, request, job, error) ||
-        (leaving && !finish_leaving_cluster(&work, error)))
+    if (!cluster_task_init(&work, request, job, error))
         return FALSE;
+    if (leaving && !finish_leaving_cluster(&work, error))
+        return FALSE;
+
     if (variant->run == cluster_task_readdress_knet_link)
         *outcome = cluster_task_recover_address_change(&work, journal);
     else if (!leaving)
         restore_previous_config(&work, setup_journal(journal));
+
     if (!*outcome)
         *outcome =
             g_strdup(leaving ? "this node has left the cluster" : "this node is unchanged");

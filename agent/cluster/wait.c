@@ -15,6 +15,7 @@ void cluster_wait_context_init(ClusterWait *wait, const char *const *groups,
 {
     MembershipEvents all = events ? *events : (MembershipEvents){0};
     all.changed = on_membership_changed;
+
     wait->context = g_main_context_new();
     g_main_context_push_thread_default(wait->context);
     wait->membership = membership_new(groups, &all, user);
@@ -40,6 +41,7 @@ gboolean cluster_wait_until(ClusterWait *wait, gboolean (*done)(gpointer user), 
     gint64 end = g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC;
     GSource *tick = gsource_attach_with_callback(g_timeout_source_new(POLL_MS), wait->context,
                                                  on_tick, NULL);
+
     gboolean ok = TRUE;
     while (ok && !done(wait->user)) {
         (void)g_main_context_iteration(wait->context, TRUE);
@@ -47,6 +49,7 @@ gboolean cluster_wait_until(ClusterWait *wait, gboolean (*done)(gpointer user), 
         if (ok && g_get_monotonic_time() > end && !done(wait->user))
             ok = wire_fail(error, WIRE_ERROR_TIMEOUT, "%s (waited %u s)", what, seconds);
     }
+
     gsource_destroy_and_clear(&tick);
     return ok;
 }

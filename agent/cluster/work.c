@@ -13,9 +13,11 @@ gboolean cluster_task_load_corosync_conf(ClusterTask *work, GError **error)
 {
     g_clear_pointer(&work->base, corosync_text_free);
     g_clear_pointer(&work->target, corosync_text_free);
+
     work->base = corosync_file_load(work->directory, COROSYNC_CONF, error);
     if (!work->base || !corosync_conf_check(work->base, error))
         return FALSE;
+
     work->target = corosync_text_copy(work->base);
     corosync_conf_set_version(work->target, corosync_conf_version(work->base) + 1);
     return TRUE;
@@ -49,6 +51,7 @@ gboolean cluster_task_add_node_to_conf(CorosyncText *conf, const char *name,
                                    "the cluster has one link only: give one address");
         node.addresses[link] = (char *)(gintptr)addresses[i];
     }
+
     return corosync_conf_add_node(conf, &node, error);
 }
 
@@ -76,9 +79,12 @@ gboolean cluster_task_remove_node(ClusterTask *work, GError **error)
         job_warn(work->job, "Ceph may still need the disks of %s, so do not wipe them: %s",
                  node, failure->message);
     }
-    return cluster_task_load_corosync_conf(work, error) &&
-           corosync_conf_remove_node(work->target, node, error) &&
-           cluster_task_apply_corosync_conf(work, (ClusterChange){0}, error);
+
+    if (!cluster_task_load_corosync_conf(work, error))
+        return FALSE;
+    if (!corosync_conf_remove_node(work->target, node, error))
+        return FALSE;
+    return cluster_task_apply_corosync_conf(work, (ClusterChange){0}, error);
 }
 
 /* ---- the quorum device ---- */
@@ -157,6 +163,7 @@ static gboolean set_link_addresses(const ClusterTask *work, guint link, WireStri
             if (strncmp(word, node->name, length) == 0 && word[length] == '=')
                 addresses[EACH_INDEX(node)] = word + length + 1;
     }
+
     return corosync_conf_set_link(work->target, link, addresses, error);
 }
 
@@ -169,10 +176,12 @@ static gboolean restore_corosync_link(ClusterTask *work, const json_t *journal, 
         return FALSE;
     if (corosync_conf_has_link(work->base, link))
         return TRUE;
+
     job_log(work->job, "restoring link %u with its previous addresses", link);
     if (set_link_addresses(work, link, given, error) &&
         cluster_task_apply_corosync_conf(work, (ClusterChange){.restores = TRUE}, error))
         return TRUE;
+
     g_auto(GStrv) words = wire_strings_dup(given);
     g_autofree char *all = g_strjoinv(" ", words);
     return wire_fail_prefix(error,
@@ -198,12 +207,15 @@ static gboolean replace_corosync_link(const ClusterTask *work, guint link, GErro
     g_autoptr(CorosyncText) without = corosync_text_copy(work->target);
     corosync_conf_remove_link(without, link);
     corosync_conf_set_version(work->target, corosync_conf_version(without) + 1);
+
     job_log(work->job,
             "removing link %u on all nodes; the cluster uses the other links meanwhile", link);
     ClusterChange removal = {.base = work->base, .target = without};
-    if (!corosync_conf_check(without, error) ||
-        !cluster_change_run_as_coordinator(&removal, work->job, error))
+    if (!corosync_conf_check(without, error))
         return FALSE;
+    if (!cluster_change_run_as_coordinator(&removal, work->job, error))
+        return FALSE;
+
     job_log(work->job, "adding the link again with the new addresses");
     return apply_corosync_link_change(work, without, link, error);
 }
@@ -216,13 +228,18 @@ gboolean cluster_task_readdress_knet_link(ClusterTask *work, GError **error)
     g_autoptr(json_t) all = json_pack("[s++]", params.node, "=", params.address);
     STRINGS_EACH (word, params.also)
         wire_array_add(all, word);
+
     g_autoptr(json_t) journal = corosync_link_addresses_to_json(work->base, link);
-    if (!set_link_addresses(work, link, wire_strings_from_json(all), error) ||
-        !cluster_task_apply_corosync_conf(work, (ClusterChange){.dry_run = TRUE}, error) ||
-        !job_save_journal(work->job, journal, error))
+    if (!set_link_addresses(work, link, wire_strings_from_json(all), error))
         return FALSE;
+    if (!cluster_task_apply_corosync_conf(work, (ClusterChange){.dry_run = TRUE}, error))
+        return FALSE;
+    if (!job_save_journal(work->job, journal, error))
+        return FALSE;
+
     if (replace_corosync_link(work, link, error))
         return TRUE;
+
     if (restore_corosync_link(work, journal, &failure))
         (void)job_save_journal(work->job, NULL, NULL);
     else
@@ -243,6 +260,7 @@ char *cluster_task_recover_address_change(ClusterTask *work, const json_t *journ
 {
     enum { ATTEMPTS = 3, UNDONE_WITHIN = 40 /* seconds */ };
     g_autoptr(GError) error = NULL;
+
     /* Retry: other nodes may take longer to roll back, and refuse changes meanwhile. */
     Waiter waiter = waiter_with_max_attempts(NULL, ATTEMPTS, 1500 * G_TIME_SPAN_MILLISECOND);
     do {
@@ -250,6 +268,7 @@ char *cluster_task_recover_address_change(ClusterTask *work, const json_t *journ
         cluster_wait_context_init(&work->wait, NULL, NULL, work, NULL);
         (void)cluster_wait_until(&work->wait, has_no_pending_change, UNDONE_WITHIN, "", NULL);
         cluster_wait_context_clear(&work->wait);
+
         if (restore_corosync_link(work, journal, &error))
             return g_strdup(
                 "the link is configured: gantry cluster status shows its addresses");

@@ -80,10 +80,12 @@ static void handle_peer_announcement(const Coordinator *coordinator, const Membe
     Voter *voter = find_voter(coordinator, from->node);
     if (coordinator->gathered)
         return;
+
     if (!voter) {
         voter = g_new0(Voter, 1);
         g_ptr_array_add(coordinator->voters, voter);
     }
+
     voter->peer = *from;
     (void)voter_name(coordinator, voter);
     text_replace_with_copy(&voter->hash, message->hash);
@@ -97,9 +99,11 @@ static void on_message(guint group, const MembershipPeer *from, const void *data
     g_autoptr(ConfMessage) message = corosync_conf_message_parse(data, size, NULL);
     if (message && message->kind == CHANGE_HERE)
         handle_peer_announcement(coordinator, from, message);
+
     Voter *voter = message ? find_voter(coordinator, from->node) : NULL;
     if (!voter || strcmp(message->change, coordinator->id) != 0)
         return;
+
     voter->received |= 1U << message->kind;
     if (message->kind == CHANGE_REFUSED)
         record_failure(coordinator, "%s: %s", voter_name(coordinator, voter), message->reason);
@@ -111,6 +115,7 @@ static void on_group_members_changed(guint group, const MembershipPeer *peers, g
     Coordinator *coordinator = user;
     if (!coordinator->gathered)
         return;
+
     PTR_EACH (Voter, voter, coordinator->voters) {
         gboolean there = FALSE;
         for (guint p = 0; p < count && !there; p++)
@@ -172,6 +177,7 @@ static gboolean all_members_loaded_conf_version(gpointer user)
     const MembershipView *view = membership_get_view(coordinator->wait.membership);
     if (!view || view->config_version != coordinator->version)
         return FALSE;
+
     PTR_EACH (const Voter, voter, coordinator->voters) {
         const MembershipNode *node = membership_view_find_by_id(view, voter->peer.node);
         if (!node || !node->member || node->config_version != coordinator->version)
@@ -258,6 +264,7 @@ static gboolean await_quorum_and_member_agents(Coordinator *coordinator, GError 
                             "the cluster is not quorate here: see gantry cluster status",
                             error))
         return FALSE;
+
     if (!cluster_wait_until(&coordinator->wait, all_members_have_running_agent, AGENTS_TIMEOUT,
                             "", &late)) {
         const MembershipNode *node = find_member_without_agent(coordinator);
@@ -268,6 +275,7 @@ static gboolean await_quorum_and_member_agents(Coordinator *coordinator, GError 
                 node->name);
         return wire_pass(error, &late);
     }
+
     const MembershipView *view = membership_get_view(coordinator->wait.membership);
     coordinator->lowered = view && view->expected < configured_votes(view) ? view->expected : 0;
     coordinator->gathered = TRUE;
@@ -289,12 +297,14 @@ static gboolean reapply_expected_votes(Coordinator *coordinator, GError **error)
 {
     if (!coordinator->lowered)
         return TRUE;
+
     if (!cluster_wait_until(&coordinator->wait, all_members_loaded_conf_version, STEP_TIMEOUT,
                             "not all members loaded corosync.conf", error))
         return FALSE;
     const MembershipView *view = membership_get_view(coordinator->wait.membership);
     if (!view || coordinator->lowered >= configured_votes(view))
         return TRUE;
+
     job_log(coordinator->wait.job, "lowering the expected votes to %u again",
             coordinator->lowered);
     coordinator->answered = FALSE;
@@ -312,13 +322,16 @@ static gboolean reload_corosync_and_wait(Coordinator *coordinator, GError **erro
     const char *missing = change->holds
                               ? change->missing
                               : "the cluster did not become quorate with the new corosync.conf";
+
     job_log(job, "reloading corosync with version %" G_GUINT64_FORMAT " on all members",
             coordinator->version);
     membership_reload_conf(coordinator->wait.membership, on_corosync_answer, coordinator);
     if (!wait_for_condition(coordinator, is_reload_finished, STEP_TIMEOUT,
-                            "corosync did not reload corosync.conf", error) ||
-        !reapply_expected_votes(coordinator, error))
+                            "corosync did not reload corosync.conf", error))
         return FALSE;
+    if (!reapply_expected_votes(coordinator, error))
+        return FALSE;
+
     job_report_progress(job, 60, change->holds ? change->waiting : "waiting for quorum");
     return wait_for_condition(coordinator, is_change_in_effect_or_failed,
                               change->holds ? CLUSTER_CHANGE_GOAL_TIMEOUT
@@ -332,24 +345,30 @@ static gboolean propose_and_commit_corosync_conf(Coordinator *coordinator, GErro
     g_autofree char *text = corosync_text_serialize(coordinator->change->target);
     g_autofree char *base = corosync_text_serialize(coordinator->change->base);
     g_autofree char *hash = corosync_conf_text_hash(base);
+
     job_report_progress(job, 20, "validating the new corosync.conf on all members");
-    if (!broadcast_config_change_message(
-            coordinator, (ConfMessage){.kind = CHANGE_PROPOSE, .text = text, .hash = hash},
-            CHANGE_PREPARED, error) ||
-        !wait_for_condition(coordinator, all_replied_or_failed, STEP_TIMEOUT,
+    const ConfMessage proposal = {.kind = CHANGE_PROPOSE, .text = text, .hash = hash};
+    if (!broadcast_config_change_message(coordinator, proposal, CHANGE_PREPARED, error))
+        return FALSE;
+    if (!wait_for_condition(coordinator, all_replied_or_failed, STEP_TIMEOUT,
                             "not all members answered", error))
         return FALSE;
     if (coordinator->change->dry_run)
         return TRUE;
+
     job_log(job, "all %u members have validated and written the new corosync.conf",
             coordinator->voters->len);
     job_report_progress(job, 40, "applying the change on all members");
-    if (!broadcast_config_change_message(coordinator, (ConfMessage){.kind = CHANGE_COMMIT},
-                                         CHANGE_COMMITTED, error) ||
-        !wait_for_condition(coordinator, all_replied_or_failed, STEP_TIMEOUT,
+    const ConfMessage commit = {.kind = CHANGE_COMMIT};
+    if (!broadcast_config_change_message(coordinator, commit, CHANGE_COMMITTED, error))
+        return FALSE;
+    if (!wait_for_condition(coordinator, all_replied_or_failed, STEP_TIMEOUT,
                             "not all members answered", error))
         return FALSE;
-    return coordinator->change->without ? TRUE : reload_corosync_and_wait(coordinator, error);
+
+    if (coordinator->change->without)
+        return TRUE;
+    return reload_corosync_and_wait(coordinator, error);
 }
 
 static void roll_back_conf_change(Coordinator *coordinator, const char *reason)
@@ -358,10 +377,12 @@ static void roll_back_conf_change(Coordinator *coordinator, const char *reason)
     gboolean committed = FALSE;
     PTR_EACH (const Voter, voter, coordinator->voters)
         committed |= (voter->received & 1U << CHANGE_COMMITTED) != 0;
+
     job_log(job, "rolling back the change: %s", reason);
     job_report_progress(job, 80, "rolling back on all members");
     coordinator->version = corosync_conf_version(coordinator->change->target) + 1;
     coordinator->wait.ignore_cancel = TRUE; /* a cancellation must not interrupt the rollback */
+
     if (!broadcast_config_change_message(
             coordinator, (ConfMessage){.kind = CHANGE_UNDO, .reason = (char *)(gintptr)reason},
             CHANGE_UNDONE, NULL) ||
@@ -375,28 +396,35 @@ static void roll_back_conf_change(Coordinator *coordinator, const char *reason)
         job_log(job, "all members have the previous corosync.conf again");
 }
 
+static gboolean finalize_conf_change(Coordinator *coordinator, GError **error)
+{
+    const ConfMessage keep = {.kind = CHANGE_KEEP};
+    if (!broadcast_config_change_message(coordinator, keep, CHANGE_KEPT, error))
+        return FALSE;
+    return cluster_wait_until(&coordinator->wait, all_replied, STEP_TIMEOUT,
+                              "not all members confirmed that the change is final", error);
+}
+
 static gboolean coordinate_corosync_conf_change(Coordinator *coordinator, GError **error)
 {
     g_autoptr(GError) failure = NULL;
     if (!await_quorum_and_member_agents(coordinator, error))
         return FALSE;
+
     gboolean dry_run = coordinator->change->dry_run;
     if (!propose_and_commit_corosync_conf(coordinator, &failure) && !dry_run) {
         roll_back_conf_change(coordinator, failure->message);
         return wire_pass_prefix(error, &failure, "rolled back: ");
     }
+
     /* Point of no return: later failures do not roll the change back. */
     coordinator->wait.ignore_cancel = TRUE;
     if (!dry_run)
         job_report_progress(coordinator->wait.job, 90, "finalizing the change");
-    gboolean kept =
-        broadcast_config_change_message(coordinator, (ConfMessage){.kind = CHANGE_KEEP},
-                                        CHANGE_KEPT, failure ? NULL : error) &&
-        cluster_wait_until(&coordinator->wait, all_replied, STEP_TIMEOUT,
-                           "not all members confirmed that the change is final",
-                           failure ? NULL : error);
     if (!failure)
-        return kept;
+        return finalize_conf_change(coordinator, error);
+
+    (void)finalize_conf_change(coordinator, NULL);
     return wire_pass_prefix(error, &failure, "nothing was changed: ");
 }
 
@@ -412,7 +440,9 @@ gboolean cluster_change_run_as_coordinator(const ClusterChange *change, const Jo
                                      (int)getpid(), g_get_real_time());
     cluster_wait_context_init(&coordinator.wait, groups, &events, &coordinator, job);
     coordinator.wait.ignore_cancel = change->restores;
+
     gboolean ok = coordinate_corosync_conf_change(&coordinator, error);
+
     cluster_wait_context_clear(&coordinator.wait);
     g_ptr_array_unref(coordinator.voters);
     g_free(coordinator.failure);

@@ -50,6 +50,7 @@ static void send_message(const CorosyncConfSync *self, ConfMessage message)
         message.hash = hash;
         message.version = self->version;
     }
+
     g_autofree char *line = corosync_conf_message_serialize(&message);
     if (!membership_send_cpg_message(self->membership, CLUSTER_GROUP_CONFIG, line, strlen(line),
                                      &error) &&
@@ -78,6 +79,7 @@ static void reload_corosync_if_lowest_node_id(const CorosyncConfSync *self)
     PTR_EACH (const PeerAgent, agent, self->agents)
         if (agent->peer.node < view->own)
             return;
+
     membership_reload_conf(self->membership, on_corosync_reloaded, NULL);
 }
 
@@ -97,6 +99,7 @@ static void on_corosync_conf_step_done(gpointer result, const GError *error, gpo
     self->step_running = FALSE;
     if (error)
         g_warning("corosync.conf: %s", error->message);
+
     if (step->kind == STEP_ADOPT) {
         if (!error)
             membership_reload_conf(self->membership, on_corosync_reloaded, NULL);
@@ -106,6 +109,7 @@ static void on_corosync_conf_step_done(gpointer result, const GError *error, gpo
                                    .change = step->change,
                                    .reason = error ? error->message : NULL});
     }
+
     self->changed(self->user);
     cluster_step_unref(step);
     start_next_step(self);
@@ -176,6 +180,7 @@ static void handle_propose(CorosyncConfSync *self, const MembershipPeer *from,
     const MembershipView *view = membership_get_view(self->membership);
     g_autoptr(CorosyncText) fresh =
         corosync_conf_parse(message->text, strlen(message->text), NULL);
+
     if (self->change) {
         send_refusal(
             self, message,
@@ -187,6 +192,7 @@ static void handle_propose(CorosyncConfSync *self, const MembershipPeer *from,
         send_refusal(self, message, "the cluster is not quorate on %s", self->agent->node);
         return;
     }
+
     self->change = g_strdup(message->change);
     self->leader = *from;
     self->without = message->without;
@@ -267,6 +273,7 @@ static void handle_peer_announcement(CorosyncConfSync *self, const MembershipPee
     }
     agent->version = message->version;
     text_replace_with_copy(&agent->hash, message->hash);
+
     if (self->change || self->reload_after_leave)
         return;
     if (message->version && message->version < self->version && should_send_corosync_conf(self))
@@ -297,6 +304,7 @@ void corosync_conf_sync_on_message(CorosyncConfSync *self, const MembershipPeer 
         g_warning("invalid corosync.conf message from node %u: %s", from->node, error->message);
         return;
     }
+
     gboolean from_leader = self->change && same_peer(from, &self->leader) &&
                            strcmp(self->change, message->change) == 0;
     switch (message->kind) {
@@ -348,9 +356,11 @@ void corosync_conf_sync_on_peers_changed(CorosyncConfSync *self, const Membershi
     for (guint i = self->agents->len; i > 0; i--)
         if (!is_group_member(self, &((const PeerAgent *)self->agents->pdata[i - 1])->peer))
             g_ptr_array_remove_index(self->agents, i - 1);
+
     if (self->change && !is_group_member(self, &self->leader))
         handle_conf_change_undo(
             self, "the agent that led the change disconnected before it finished");
+
     reload_corosync_if_all_reverted(self);
     announce_conf_version_to_peers(self);
 }
@@ -402,6 +412,7 @@ CorosyncConfSync *corosync_conf_sync_new(Agent *agent, Membership *membership,
         .agent = agent, .membership = membership, .changed = changed, .user = user};
     self->peers = g_array_new(FALSE, FALSE, sizeof(MembershipPeer));
     self->agents = g_ptr_array_new_with_free_func(peer_agent_free);
+
     /* Clean up after the previous agent process. If its unfinished change was rolled back, the
      * other nodes have the newer corosync.conf. */
     queue_corosync_conf_step(self, STEP_RESUME, NULL, NULL);

@@ -77,12 +77,14 @@ static gboolean check_link_reaches_other_members(const Request *request,
     g_autoptr(GString) missing = g_string_new(NULL);
     if (g_str_equal(name, request->agent->node) || list_has_node(also, request->agent->node))
         return TRUE;
+
     PTR_EACH (const MembershipNode, node, view->nodes)
         if (node->member && node->id != view->own && !g_str_equal(node->name, name) &&
             !list_has_node(also, node->name) && !is_link_connected(node, link))
             text_append_item(missing, ", ", "%s", node->name);
     if (missing->len == 0)
         return TRUE;
+
     return wire_fail_field(
         error, WIRE_ERROR_STATE, "also",
         "link %u is already down between %s and %s, so nothing was changed: repair that link, "
@@ -132,33 +134,48 @@ static gboolean check_agents_can_revert_knet_link(const Request *request, GError
                      old);
 }
 
+static gboolean check_address_change(const Request *request, const ClusterAddressParams *params,
+                                     GError **error)
+{
+    const char *name = params->node, *address = params->address;
+    guint link = (guint)params->link;
+
+    if (!cluster_require_quorum(request, error))
+        return FALSE;
+    if (!check_agents_can_revert_knet_link(request, error))
+        return FALSE;
+    if (!require_redundant_link(request, link, error))
+        return FALSE;
+    if (!check_other_links_up(request, link, error))
+        return FALSE;
+
+    g_autoptr(CorosyncNode) node =
+        corosync_conf_find_node(cluster_get_corosync_conf(request), name);
+    if (!node)
+        return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "node",
+                               "the cluster has no node %s", name);
+    if (!corosync_address_is_valid(address))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "address",
+                               "\"%s\" is not a valid address", address);
+    if (g_strcmp0(node->addresses[link], address) == 0)
+        return wire_fail_field(error, WIRE_ERROR_STATE, "address",
+                               "node %s has the address %s already", name, address);
+    if (!cluster_address_check_reachable(NULL, name, address, "address", error))
+        return FALSE;
+
+    if (!check_node_address_pairs(request, params->also, error))
+        return FALSE;
+    if (!check_addresses_reachable(params->also, "also", error))
+        return FALSE;
+    return check_link_reaches_other_members(request, params, error);
+}
+
 static void serve_change_node_address(Request *request)
 {
     GError *error = NULL;
     const ClusterAddressParams params = cluster_address_params(request->params);
-    const char *name = params.node, *address = params.address;
-    guint link = (guint)params.link;
-    if (cluster_require_quorum(request, &error) &&
-        check_agents_can_revert_knet_link(request, &error) &&
-        require_redundant_link(request, link, &error) &&
-        check_other_links_up(request, link, &error)) {
-        g_autoptr(CorosyncNode) node =
-            corosync_conf_find_node(cluster_get_corosync_conf(request), name);
-        if (!node)
-            wire_error_set_field(&error, WIRE_ERROR_NOT_FOUND, "node",
-                                 "the cluster has no node %s", name);
-        else if (!corosync_address_is_valid(address))
-            wire_error_set_field(&error, WIRE_ERROR_PARAMS, "address",
-                                 "\"%s\" is not a valid address", address);
-        else if (g_strcmp0(node->addresses[link], address) == 0)
-            wire_error_set_field(&error, WIRE_ERROR_STATE, "address",
-                                 "node %s has the address %s already", name, address);
-        else if (cluster_address_check_reachable(NULL, name, address, "address", &error) &&
-                 check_node_address_pairs(request, params.also, &error) &&
-                 check_addresses_reachable(params.also, "also", &error))
-            (void)check_link_reaches_other_members(request, &params, &error);
-    }
-    cluster_submit_task(request, request->params, name, error);
+    (void)check_address_change(request, &params, &error);
+    cluster_submit_task(request, request->params, params.node, error);
 }
 
 static gboolean check_one_address_per_node(const Request *request, WireStrings list,
@@ -178,6 +195,7 @@ static gboolean check_one_address_per_node(const Request *request, WireStrings l
                 "every node needs one address on the new link, %s too: %s=ADDRESS", node->name,
                 node->name);
     }
+
     if (list.count == nodes->len)
         return TRUE;
     return wire_fail_field(error, WIRE_ERROR_PARAMS, "addresses",
@@ -228,6 +246,7 @@ static void serve_cluster_rename(Request *request)
                 "the device, rename the cluster, and add the device again",
                 device->host);
     }
+
     cluster_submit_task(request, request->params, name, error);
 }
 
@@ -257,6 +276,7 @@ static gpointer write_inactive_corosync_key(gpointer data, GError **error)
     if (directory < 0 ||
         !corosync_file_write(directory, COROSYNC_KEY_INACTIVE, bytes, size, 0400, error))
         return NULL;
+
     g_autofree char *name = corosync_key_digest(data);
     return json_pack("{s:s}", "key", name);
 }
@@ -273,6 +293,7 @@ static void serve_cluster_key_accept(Request *request)
         request_fail(request, error);
         return;
     }
+
     request_serve_in_worker(request, "corosync.conf", FILES_DEADLINE,
                             write_inactive_corosync_key, g_steal_pointer(&key),
                             (GDestroyNotify)g_bytes_unref);

@@ -50,10 +50,12 @@ static gboolean check_hostname_address_reachable(const GPtrArray *links, const c
     char address[INET6_ADDRSTRLEN];
     if (getaddrinfo(name, NULL, &(struct addrinfo){.ai_socktype = SOCK_DGRAM}, &found) != 0)
         return TRUE;
+
     gboolean ok = getnameinfo(found->ai_addr, found->ai_addrlen, address, sizeof address, NULL,
                               0, NI_NUMERICHOST) != 0 ||
                   cluster_address_check_reachable(links, node, address, NULL, error);
     freeaddrinfo(found);
+
     if (!ok)
         g_prefix_error(error, "the name %s resolves to %s: ", name, address);
     return ok;
@@ -64,24 +66,33 @@ static gboolean check_hostname_address_reachable(const GPtrArray *links, const c
 static gboolean check_own_link_addresses(const ClusterStep *step, int directory, GError **error)
 {
     g_autoptr(CorosyncText) present = corosync_file_load(directory, COROSYNC_CONF, error);
-    g_autoptr(CorosyncText) fresh =
-        present ? corosync_conf_parse(step->text, strlen(step->text), error) : NULL;
-    g_autoptr(GPtrArray) links = fresh ? net_links_read(error) : NULL;
+    if (!present)
+        return FALSE;
+    g_autoptr(CorosyncText) fresh = corosync_conf_parse(step->text, strlen(step->text), error);
+    if (!fresh)
+        return FALSE;
+    g_autoptr(GPtrArray) links = net_links_read(error);
     if (!links)
         return FALSE;
+
     g_autoptr(CorosyncNode) own = corosync_conf_find_node(fresh, step->node);
     for (guint i = 0; own && i < corosync_node_link_count(own); i++) {
         const char *address = own->addresses[i];
         if (!address || !link_addresses_differ(present, fresh, i))
             continue;
-        gboolean is_name = !g_hostname_is_ip_address(address);
-        if (!is_name && !cluster_addresses_contain(links, address))
+
+        if (!g_hostname_is_ip_address(address)) {
+            if (!check_hostname_address_reachable(links, step->node, address, error))
+                return FALSE;
+            continue;
+        }
+
+        if (!cluster_addresses_contain(links, address))
             return wire_fail(error, WIRE_ERROR_STATE,
                              "%s is not an address of %s: configure it on that node first, or "
                              "give the node's address on link %u as %s=ADDRESS",
                              address, step->node, i, step->node);
-        if (is_name ? !check_hostname_address_reachable(links, step->node, address, error)
-                    : !cluster_address_check_reachable(links, step->node, address, NULL, error))
+        if (!cluster_address_check_reachable(links, step->node, address, NULL, error))
             return FALSE;
     }
     return TRUE;
@@ -91,8 +102,9 @@ static gboolean execute_step(const ClusterStep *step, int directory, GError **er
 {
     switch (step->kind) {
     case STEP_PREPARE:
-        return (step->restores || check_own_link_addresses(step, directory, error)) &&
-               corosync_conf_stage_change(directory, step->node, step->text, step->base, error);
+        if (!step->restores && !check_own_link_addresses(step, directory, error))
+            return FALSE;
+        return corosync_conf_stage_change(directory, step->node, step->text, step->base, error);
     case STEP_COMMIT:
         return corosync_conf_activate_staged_file(directory, error);
     case STEP_KEEP:
@@ -120,11 +132,17 @@ gpointer cluster_step_edit_corosync_files(gpointer data, GError **error)
     g_auto(Descriptor) directory = corosync_directory_open(COROSYNC_DIRECTORY, error);
     if (directory < 0)
         return NULL;
+
     gboolean had = has_quorum_device(directory);
-    gboolean ok = execute_step(step, directory, error);
-    if (ok && had && !has_quorum_device(directory))
-        ok = cluster_service_set_qdevice_running((const char *const *)step->device_stop, FALSE,
-                                                 error) &&
-             membership_unregister_qdevice(error);
-    return ok ? GINT_TO_POINTER(1) : NULL;
+    if (!execute_step(step, directory, error))
+        return NULL;
+
+    if (had && !has_quorum_device(directory)) {
+        if (!cluster_service_set_qdevice_running((const char *const *)step->device_stop, FALSE,
+                                                 error))
+            return NULL;
+        if (!membership_unregister_qdevice(error))
+            return NULL;
+    }
+    return GINT_TO_POINTER(1);
 }

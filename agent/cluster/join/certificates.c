@@ -1,5 +1,6 @@
 #include "agent/cluster/join/certificates.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
@@ -30,7 +31,11 @@ static gboolean run_certutil(const char *option, const char *name, const char *v
 /* corosync-qdevice-net-certutil refuses to overwrite an earlier device's certificates. */
 static gboolean remove_old_certificates(GError **error)
 {
-    DIR_EACH (name, DATABASE) {
+    g_autoptr(GPtrArray) names = directory_list(DATABASE, error);
+    if (!names)
+        return FALSE;
+
+    PTR_EACH (const char, name, names) {
         g_autofree char *path = g_build_filename(DATABASE, name, NULL);
         if (unlink(path) != 0 && errno != ENOENT)
             return wire_fail_errno(error, WIRE_ERROR_STORAGE, "can't remove %s", path);
@@ -46,8 +51,10 @@ static gboolean import_with_certutil(const char *option, const char *base64, GEr
     g_auto(Descriptor) directory = corosync_directory_open(COROSYNC_DIRECTORY, error);
     if (directory < 0)
         return FALSE;
+
     gboolean ok = corosync_file_write(directory, INPUT_FILE, data, size, 0400, error) &&
                   run_certutil(option, "-c", COROSYNC_DIRECTORY "/" INPUT_FILE, error);
+
     (void)corosync_file_remove(directory, INPUT_FILE, NULL);
     explicit_bzero(data, size);
     return ok;
@@ -60,22 +67,28 @@ static json_t *consume_certutil_output(const char *name, const char *member, GEr
     g_autofree char *path = g_build_filename(DATABASE, name, NULL);
     g_autofree char *data = NULL;
     gsize size = 0;
+
     gboolean ok = g_file_get_contents(path, &data, &size, &failure);
     (void)unlink(path);
     if (!ok || size > CERTIFICATE_MAX / 2)
         return wire_fail_null(error, WIRE_ERROR_STORAGE, "cannot read %s from " TOOL ": %s",
                               path,
                               ok ? "the certificate file is too large" : failure->message);
+
     g_autofree char *base64 = g_base64_encode((const guchar *)data, size);
     return json_pack("{s:s}", member, base64);
 }
 
 gpointer cluster_certificates_create_request(gpointer job, GError **error)
 {
-    const char *authority =
-        cluster_device_prepare_params(certificate_job(job).params).authority;
-    if (!remove_old_certificates(error) || !import_with_certutil("-i", authority, error) ||
-        !run_certutil("-r", "-n", certificate_job(job).cluster, error))
+    const CertificateJob order = certificate_job(job);
+    const char *authority = cluster_device_prepare_params(order.params).authority;
+
+    if (!remove_old_certificates(error))
+        return NULL;
+    if (!import_with_certutil("-i", authority, error))
+        return NULL;
+    if (!run_certutil("-r", "-n", order.cluster, error))
         return NULL;
     return consume_certutil_output(REQUEST, "request", error);
 }
@@ -93,9 +106,12 @@ gpointer cluster_certificates_install_bundle(gpointer job, GError **error)
 {
     const ClusterDeviceAcceptParams params =
         cluster_device_accept_params(certificate_job(job).params);
-    if (!remove_old_certificates(error) ||
-        !import_with_certutil("-i", params.authority, error) ||
-        !import_with_certutil("-m", params.bundle, error))
+
+    if (!remove_old_certificates(error))
+        return NULL;
+    if (!import_with_certutil("-i", params.authority, error))
+        return NULL;
+    if (!import_with_certutil("-m", params.bundle, error))
         return NULL;
     return json_object();
 }

@@ -43,6 +43,7 @@ static int connect_to_inviting_node(const Member *member, GError **error)
         g_network_address_new(member->host, (guint16)member->port);
     g_socket_client_set_enable_proxy(client, FALSE);
     g_socket_client_set_timeout(client, CONNECT_SECONDS);
+
     g_autoptr(GSocketConnection) connection =
         g_socket_client_connect(client, address, NULL, &failure);
     if (g_error_matches(failure, G_IO_ERROR, G_IO_ERROR_CONNECTION_REFUSED))
@@ -56,11 +57,13 @@ static int connect_to_inviting_node(const Member *member, GError **error)
                                   "cannot reach %s on TCP port %u (%s): check the address, and "
                                   "that this machine is on one of the cluster's networks",
                                   member->host, member->port, failure->message);
+
     GSocket *socket = g_socket_connection_get_socket(connection);
     enable_keepalive(socket);
     int copy = fcntl(g_socket_get_fd(socket), F_DUPFD_CLOEXEC, 0);
-    return copy >= 0 ? copy
-                     : wire_fail_negative(error, WIRE_ERROR_LIMIT, "too many open files");
+    if (copy < 0)
+        return wire_fail_negative(error, WIRE_ERROR_LIMIT, "too many open files");
+    return copy;
 }
 
 /* Sends the request and returns the member's answer. Sets *channel to the open connection. */
@@ -70,20 +73,22 @@ static json_t *send_join_request_to_member(const Member *member, InvitationReque
     g_autoptr(GError) failure = NULL;
     InvitationCode code;
     gboolean told = FALSE;
-    int socket = invitation_code_parse(member->code, &code, error)
-                     ? connect_to_inviting_node(member, error)
-                     : -1;
+
+    if (!invitation_code_parse(member->code, &code, error))
+        return NULL;
+    int socket = connect_to_inviting_node(member, error);
     if (socket < 0)
         return NULL;
+
     *channel =
         invitation_channel_new(socket, INVITATION_JOINER, &code, ANSWER_SECONDS, &failure);
     request.time = wire_now_unix_seconds();
-    json_t *answer =
-        *channel && invitation_send(*channel, invitation_request_json(&request), &failure)
-            ? invitation_receive(*channel, ANSWER_SECONDS, &told, &failure)
-            : NULL;
-    if (answer)
-        return answer;
+    if (*channel && invitation_send(*channel, invitation_request_json(&request), &failure)) {
+        json_t *answer = invitation_receive(*channel, ANSWER_SECONDS, &told, &failure);
+        if (answer)
+            return answer;
+    }
+
     if (told)
         return wire_pass_null(error, &failure);
     if (wire_error_code(failure) != WIRE_ERROR_AUTH)
@@ -133,6 +138,7 @@ static gboolean join_with_conf_and_key(const TaskRequest *request, const json_t 
         task_call_agent(request, "cluster.accept", cluster_accept_params_json(&params), error);
     if (!begun)
         return FALSE;
+
     g_auto(TaskWatch) watch = task_watch_new(request, wire_get_string(begun, "task", ""));
     watch.owned = TRUE;
     return task_await(&watch, 0, job, error);
@@ -162,6 +168,7 @@ static gboolean run_join_by_invitation(const TaskRequest *request, const Job *jo
         INVITATION_PORT((guint)wire_get_integer(request->settings, "cluster_port", PEER_PORT))};
     g_autoptr(GError) failure = NULL;
     g_autoptr(InvitationChannel) channel = NULL;
+
     job_report_progress(job, -1, "contacting the inviting member");
     g_autoptr(json_t) files = send_join_request_to_member(
         &member,
@@ -169,9 +176,11 @@ static gboolean run_join_by_invitation(const TaskRequest *request, const Job *jo
         &channel, error);
     if (!files)
         return FALSE;
+
     job_report_progress(job, -1, "starting corosync and waiting for quorum");
     if (join_with_conf_and_key(request, files, job, &failure))
         return await_join_result(channel, node, error);
+
     invitation_send_failure(channel, failure);
     return wire_fail(error, wire_error_code(failure), "%s. The invitation code is used up",
                      failure->message);

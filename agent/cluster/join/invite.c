@@ -45,6 +45,7 @@ static gboolean listen_on(Invitation *self, const PeerAddress *address, GError *
         bind(listener, (const struct sockaddr *)&address->bytes, address->size) < 0 ||
         listen(listener, BACKLOG) < 0)
         return wire_fail_errno(error, WIRE_ERROR_UNAVAILABLE, "%s", text);
+
     const struct pollfd entry = {.fd = g_steal_fd(&listener), .events = POLLIN};
     g_array_append_val(self->listeners, entry);
     return TRUE;
@@ -59,6 +60,7 @@ static gboolean start_listening(Invitation *self, GError **error)
     g_autoptr(PeerDirectory) peers = peer_directory_from_corosync(error);
     if (!peers)
         return FALSE;
+
     g_autoptr(GPtrArray) ring = peer_members_resolve_addresses(peers->nodes, port);
     const PeerMember *own = peer_members_find(ring, self->node);
     for (guint link = 0; own && link < COROSYNC_LINKS_MAX; link++) {
@@ -67,8 +69,11 @@ static gboolean start_listening(Invitation *self, GError **error)
             !self->listeners->len)
             return wire_fail_prefix(error, "cannot listen on TCP port %u of ", port);
     }
-    return self->listeners->len ||
-           wire_fail(error, WIRE_ERROR_STATE, "corosync.conf has no address of %s", self->node);
+
+    if (!self->listeners->len)
+        return wire_fail(error, WIRE_ERROR_STATE, "corosync.conf has no address of %s",
+                         self->node);
+    return TRUE;
 }
 
 /* Returns a connected socket, or -1 if no connection arrives within POLL_MS. */
@@ -77,6 +82,7 @@ static int accept_connection(const Invitation *self, PeerAddress *from)
     struct pollfd *listeners = (gpointer)self->listeners->data;
     if (poll(listeners, self->listeners->len, POLL_MS) <= 0)
         return -1;
+
     for (guint i = 0; i < self->listeners->len; i++) {
         *from = (PeerAddress){.size = sizeof from->bytes};
         int caller = accept4(listeners[i].fd, (struct sockaddr *)&from->bytes, &from->size,
@@ -101,12 +107,14 @@ static gboolean call_agent_and_collect_result(const Invitation *self, json_t *an
  * plan. */
 static json_t *describe_cluster(const Invitation *self, GError **error)
 {
+    static const char *const methods[] = {"cluster.status", "link.list", "cluster.guests",
+                                          "firewall.list"};
+
     g_autoptr(json_t) answers = json_pack("{s:s}", "node", self->node);
-    gboolean ok = call_agent_and_collect_result(self, answers, "cluster.status", error) &&
-                  call_agent_and_collect_result(self, answers, "link.list", error) &&
-                  call_agent_and_collect_result(self, answers, "cluster.guests", error) &&
-                  call_agent_and_collect_result(self, answers, "firewall.list", error);
-    return ok ? g_steal_pointer(&answers) : NULL;
+    for (size_t i = 0; i < G_N_ELEMENTS(methods); i++)
+        if (!call_agent_and_collect_result(self, answers, methods[i], error))
+            return NULL;
+    return g_steal_pointer(&answers);
 }
 
 /* Waits until cluster.add has seen the joiner or has removed it again. A joiner that merely
@@ -120,6 +128,7 @@ static gboolean await_joiner_added(const Invitation *self, InvitationChannel *ch
         TaskState state = task_poll(&watch, error);
         if (state != TASK_QUEUED && state != TASK_RUNNING)
             return state == TASK_DONE;
+
         if (listening && invitation_socket_is_readable(channel)) {
             json_decref(invitation_receive(channel, CALLER_SECONDS, &stopped, &failure));
             listening = FALSE;
@@ -130,8 +139,11 @@ static gboolean await_joiner_added(const Invitation *self, InvitationChannel *ch
                 !wait_sleep_cancellable(self->job, POLL_MS * G_TIME_SPAN_MILLISECOND, &failure);
         }
     }
+
     task_cancel(&watch);
-    return task_await(&watch, 0, NULL, NULL) || wire_pass(error, &failure);
+    if (!task_await(&watch, 0, NULL, NULL))
+        return wire_pass(error, &failure);
+    return TRUE;
 }
 
 /* The invitation code becomes invalid as soon as the cluster's key may have been sent. */
@@ -144,23 +156,27 @@ static gboolean admit_joining_node(Invitation *self, InvitationChannel *channel,
         task_call_agent(self->request, "cluster.add", cluster_add_params_json(&params), error);
     if (!added)
         return FALSE;
+
     g_array_set_size(self->listeners, 0);
     g_autofree char *activity = g_strconcat(joiner->node, " is joining", NULL);
     job_report_progress(self->job, -1, activity);
+
     const char *task = wire_get_string(added, "task", NULL);
     const ClusterAcceptParams files = cluster_accept_params(added);
-    gboolean sent = invitation_send(channel, cluster_accept_params_json(&files), error);
-    if (task && sent)
-        return await_joiner_added(self, channel, task, error);
-    if (task) {
-        g_auto(TaskWatch) watch = task_watch_new(self->request, task);
-        task_cancel(&watch);
+    if (!invitation_send(channel, cluster_accept_params_json(&files), error)) {
+        if (task) {
+            g_auto(TaskWatch) watch = task_watch_new(self->request, task);
+            task_cancel(&watch);
+        }
         return FALSE;
     }
+
+    if (task)
+        return await_joiner_added(self, channel, task, error);
+
     /* A returning member is already in corosync.conf, so only its own reply confirms the
      * join. */
-    g_autoptr(json_t) accepted =
-        sent ? invitation_receive(channel, INVITATION_SECONDS, NULL, error) : NULL;
+    g_autoptr(json_t) accepted = invitation_receive(channel, INVITATION_SECONDS, NULL, error);
     return accepted != NULL;
 }
 
@@ -187,6 +203,7 @@ static gboolean serve_join_request(Invitation *self, InvitationChannel *channel,
     }
     if (!failure)
         return TRUE;
+
     invitation_send_failure(channel, failure);
     if (!self->listeners->len)
         return wire_pass_prefix(error, &failure,
@@ -206,18 +223,22 @@ static gboolean serve_connection(Invitation *self, int socket, const char *addre
     g_autoptr(GError) failure = NULL;
     g_autoptr(InvitationChannel) channel = invitation_channel_new(
         socket, INVITATION_MEMBER, &self->code, CALLER_SECONDS, &failure);
-    g_autoptr(json_t) message =
-        channel ? invitation_receive(channel, CALLER_SECONDS, NULL, &failure) : NULL;
-    if (message)
-        return serve_join_request(self, channel, message, address, result, error);
+    if (channel) {
+        g_autoptr(json_t) message = invitation_receive(channel, CALLER_SECONDS, NULL, &failure);
+        if (message)
+            return serve_join_request(self, channel, message, address, result, error);
+    }
+
     if (wire_error_code(failure) != WIRE_ERROR_AUTH) {
         if (self->stray_connections++ < STRAY_CONNECTIONS_MAX)
             job_log(self->job, "dropped a connection from %s: %s", address, failure->message);
         return TRUE;
     }
+
     job_warn(self->job, "the machine at %s has tried a wrong code for the invitation", address);
-    return ++self->wrong_codes < INVITATION_TRIES ||
-           wire_fail(error, WIRE_ERROR_AUTH,
+    if (++self->wrong_codes < INVITATION_TRIES)
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_AUTH,
                      "the invitation is closed after %d wrong codes, the last from %s: make a "
                      "new one with gantry cluster invite",
                      INVITATION_TRIES, address);
@@ -236,12 +257,14 @@ static gboolean serve_invitation_until_joined(Invitation *self, gint64 seconds, 
             return wire_fail(error, WIRE_ERROR_TIMEOUT,
                              "the code has expired, and nobody has joined: make a new one with "
                              "gantry cluster invite");
+
         /* Clients treat any progress percentage as the signal that this task is listening. */
         g_autofree char *activity =
             g_strdup_printf("waiting for a machine; the code expires in %d min", (int)minutes);
         if (minutes != shown)
             job_report_progress(self->job, 0, activity);
         shown = minutes;
+
         PeerAddress from;
         int caller = accept_connection(self, &from);
         g_autofree char *address = caller < 0 ? NULL : peer_address_text(&from);
@@ -262,9 +285,12 @@ static gboolean run_invite(const TaskRequest *request, const Job *job, json_t **
                        .node = wire_get_string(request->settings, "node", ""),
                        .listeners = listeners};
     *result = NULL;
-    return invitation_code_parse(WIRE_OR(params, code, ""), &self.code, error) &&
-           start_listening(&self, error) &&
-           serve_invitation_until_joined(&self, params.seconds, result, error);
+
+    if (!invitation_code_parse(WIRE_OR(params, code, ""), &self.code, error))
+        return FALSE;
+    if (!start_listening(&self, error))
+        return FALSE;
+    return serve_invitation_until_joined(&self, params.seconds, result, error);
 }
 
 const TaskKind invite_task_kinds[] = {
@@ -282,6 +308,7 @@ static void on_invite_submitted(const char *task, const GError *error, gpointer 
     g_autofree InviteRequest *inviting = user;
     g_autoptr(json_t) answer = inviting->answer;
     Request *request = inviting->request;
+
     if (error && wire_error_code(error) == WIRE_ERROR_BUSY) {
         request_refuse(request, WIRE_ERROR_BUSY, NULL,
                        "%s has an open invitation already: use its code, or end it with gantry "
@@ -293,6 +320,18 @@ static void on_invite_submitted(const char *task, const GError *error, gpointer 
         wire_set_string(answer, "task", task);
         request_reply_with_result(request, g_steal_pointer(&answer));
     }
+}
+
+static gboolean check_can_invite(const Request *request, const ClusterInviteParams *options,
+                                 GError **error)
+{
+    if (options->code)
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, "code",
+            "an invitation code cannot be chosen: the agent generates a random one");
+    if (!cluster_require_quorum(request, error))
+        return FALSE;
+    return cluster_require_no_quorum_device(request, error);
 }
 
 static const char *first_corosync_link_address(const CorosyncNode *node)
@@ -308,22 +347,22 @@ static void serve_invite(Request *request)
     GError *error = NULL;
     InvitationCode code;
     const ClusterInviteParams options = cluster_invite_params(request->params);
-    if (options.code)
-        wire_error_set_field(
-            &error, WIRE_ERROR_PARAMS, "code",
-            "an invitation code cannot be chosen: the agent generates a random one");
-    if (error || !cluster_require_quorum(request, &error) ||
-        !cluster_require_no_quorum_device(request, &error) ||
-        !invitation_code_new(&code, &error)) {
+    if (!check_can_invite(request, &options, &error)) {
         request_fail(request, error);
         return;
     }
+    if (!invitation_code_new(&code, &error)) {
+        request_fail(request, error);
+        return;
+    }
+
     const CorosyncText *conf = cluster_get_corosync_conf(request);
     g_autoptr(CorosyncNode) own = corosync_conf_find_node(conf, request->agent->node);
     g_autofree char *text = invitation_code_text(&code);
     const ClusterInviteParams drawn = {.seconds = WIRE_OR(options, seconds, INVITATION_SECONDS),
                                        .code = text};
     g_autoptr(json_t) params = cluster_invite_params_json(&drawn);
+
     InviteRequest *inviting = g_new(InviteRequest, 1);
     *inviting = (InviteRequest){request, json_pack("{s:s,s:s?,s:s?,s:I}", "code", text,
                                                    "cluster", corosync_conf_cluster_name(conf),

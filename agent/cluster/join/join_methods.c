@@ -39,6 +39,7 @@ static gpointer run_prepare_joining_node_config(gpointer data, GError **error)
     g_auto(Descriptor) directory = corosync_directory_open(COROSYNC_DIRECTORY, error);
     if (directory < 0)
         return NULL;
+
     g_autoptr(AddNodeContext) work = g_new0(AddNodeContext, 1);
     work->conf = corosync_file_load(directory, COROSYNC_CONF, error);
     if (!work->conf || !corosync_conf_check(work->conf, error))
@@ -46,10 +47,12 @@ static gpointer run_prepare_joining_node_config(gpointer data, GError **error)
     work->key = corosync_key_load(directory, error);
     if (!work->key)
         return NULL;
+
     g_autoptr(CorosyncNode) known = corosync_conf_find_node(work->conf, params.node);
     work->known = known != NULL;
     if (work->known)
         return g_steal_pointer(&work);
+
     corosync_conf_set_version(work->conf, corosync_conf_version(work->conf) + 1);
     if (!cluster_task_add_node_to_conf(work->conf, params.node, addresses, error))
         return NULL;
@@ -69,8 +72,10 @@ static json_t *build_add_node_reply(const AddNodeContext *work, const char *task
 static void on_add_node_task_submitted(const char *task, const GError *error, gpointer user)
 {
     g_autoptr(AddNodeContext) work = user;
-    request_finish_with_worker_result(error ? NULL : build_add_node_reply(work, task), error,
-                                      work->request);
+    if (error)
+        request_fail(work->request, g_error_copy(error));
+    else
+        request_reply_with_result(work->request, build_add_node_reply(work, task));
 }
 
 static void on_joiner_prepared(gpointer result, const GError *error, gpointer user)
@@ -81,6 +86,7 @@ static void on_joiner_prepared(gpointer result, const GError *error, gpointer us
         request_fail(request, g_error_copy(error));
         return;
     }
+
     work->request = request;
     if (work->known)
         on_add_node_task_submitted(NULL, NULL, work);
@@ -121,6 +127,7 @@ static gboolean require_unique_name(const Request *request, const ClusterAddPara
         corosync_conf_find_node(cluster_get_corosync_conf(request), name);
     const MembershipNode *seen =
         membership_view_find_by_name(cluster_membership_view_for_request(request), name);
+
     if (g_str_equal(name, "localhost"))
         return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "node",
@@ -129,6 +136,7 @@ static gboolean require_unique_name(const Request *request, const ClusterAddPara
             "dashes), and restart gantryd there");
     if (!known || !address || node_has_address(known, address))
         return TRUE;
+
     if (seen && seen->member)
         return wire_fail_field(
             error, WIRE_ERROR_STATE, "node",
@@ -149,11 +157,13 @@ static gboolean require_reachable_addresses(const Request *request,
                                             const ClusterAddParams *params, GError **error)
 {
     const CorosyncText *conf = cluster_get_corosync_conf(request);
-    if ((params->link0 &&
-         !cluster_address_check_reachable(NULL, params->node, params->link0, "link0", error)) ||
-        (params->link1 &&
-         !cluster_address_check_reachable(NULL, params->node, params->link1, "link1", error)))
+    if (params->link0 &&
+        !cluster_address_check_reachable(NULL, params->node, params->link0, "link0", error))
         return FALSE;
+    if (params->link1 &&
+        !cluster_address_check_reachable(NULL, params->node, params->link1, "link1", error))
+        return FALSE;
+
     if (corosync_text_count_sections(conf, "nodelist.node") > 1)
         return TRUE;
     g_autoptr(GPtrArray) links = net_links_read(NULL);
@@ -167,18 +177,29 @@ static gboolean require_reachable_addresses(const Request *request,
     return TRUE;
 }
 
+static gboolean check_can_add_node(const Request *request, GError **error)
+{
+    if (!cluster_require_quorum(request, error))
+        return FALSE;
+    if (!cluster_require_no_quorum_device(request, error))
+        return FALSE;
+    if (!require_same_corosync_conf(request, error))
+        return FALSE;
+
+    const ClusterAddParams params = cluster_add_params(request->params);
+    if (!require_reachable_addresses(request, &params, error))
+        return FALSE;
+    return require_unique_name(request, &params, error);
+}
+
 void cluster_serve_add_node(Request *request)
 {
     GError *error = NULL;
-    const ClusterAddParams params = cluster_add_params(request->params);
-    if (!cluster_require_quorum(request, &error) ||
-        !cluster_require_no_quorum_device(request, &error) ||
-        !require_same_corosync_conf(request, &error) ||
-        !require_reachable_addresses(request, &params, &error) ||
-        !require_unique_name(request, &params, &error)) {
+    if (!check_can_add_node(request, &error)) {
         request_fail(request, error);
         return;
     }
+
     worker_submit(request->agent->workers, &(WorkerJob){.key = "corosync.conf",
                                                         .deadline = FILES_DEADLINE,
                                                         .run = run_prepare_joining_node_config,
@@ -245,11 +266,13 @@ static gboolean check_conf_has_this_node(const Request *request, const CorosyncT
     g_autoptr(GPtrArray) links = net_links_read(error);
     if (!links)
         return FALSE;
+
     g_autoptr(CorosyncNode) own = corosync_conf_find_node(conf, request->agent->node);
     if (!own)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "config",
                                "the received corosync.conf has no node %s",
                                request->agent->node);
+
     for (guint i = 0; i < corosync_node_link_count(own); i++) {
         const char *address = own->addresses[i];
         if (address && !cluster_addresses_contain(links, address))
@@ -273,6 +296,7 @@ void cluster_serve_accept_join(Request *request)
     g_autoptr(CorosyncText) conf = corosync_conf_parse(text, strlen(text), &error);
     work->text = g_strdup(text);
     work->key = g_base64_decode(params.key, &work->size);
+
     if (!error && (work->size < COROSYNC_KEY_MIN || work->size > COROSYNC_KEY_MAX))
         wire_error_set_field(&error, WIRE_ERROR_PARAMS, "key", "not a valid corosync key");
     if (!error && check_standalone_or_rejoining(request, conf, &error))
@@ -282,6 +306,7 @@ void cluster_serve_accept_join(Request *request)
         request_fail(request, error);
         return;
     }
+
     worker_submit(request->agent->workers, &(WorkerJob){.key = "corosync.conf",
                                                         .deadline = FILES_DEADLINE,
                                                         .run = write_received_files,

@@ -65,11 +65,13 @@ static StoreTransaction *build_console_settings_transaction(const Store *store, 
                                                             GError **error)
 {
     const Request *request = user;
-    const char *text = WIRE_OR(cluster_console_set_params(request->params), text, "");
+    const ClusterConsoleSetParams params = cluster_console_set_params(request->params);
+    const char *text = WIRE_OR(params, text, "");
     size_t length = strlen(text);
     if (!document_check_revision(store, CONSOLE_SETTINGS_PATH, request->params,
                                  "the shared console configuration", error))
         return NULL;
+
     StoreTransaction *transaction = store_transaction_new();
     document_require_unchanged(store, transaction, CONSOLE_SETTINGS_PATH);
     if (length > 0)
@@ -82,7 +84,9 @@ static StoreTransaction *build_console_settings_transaction(const Store *store, 
 static void serve_set_shared_console_config(Request *request)
 {
     GError *error = NULL;
-    const char *text = WIRE_OR(cluster_console_set_params(request->params), text, "");
+    const ClusterConsoleSetParams params = cluster_console_set_params(request->params);
+    const char *text = WIRE_OR(params, text, "");
+
     g_autoptr(ConsoleConfig) parsed =
         conf_shared_parse("text", text, strlen(text), NULL, NULL, &error);
     if (!parsed)

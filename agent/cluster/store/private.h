@@ -32,7 +32,7 @@ struct ClusterStore {
     gpointer user;
 
     CorosyncText *conf; /* corosync.conf from cluster_store_set_corosync_conf(), or NULL */
-    guint64 left;
+    guint64 former_store_id;
     gboolean has_conf, grouped;
     guint32 node_id; /* this node's ID in corosync's process group */
 

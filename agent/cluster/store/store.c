@@ -14,6 +14,7 @@ static void on_member_changed(guint64 revision, const GError *error, gpointer us
         g_free(self);
         return;
     }
+
     self->changing = FALSE;
     if (error)
         g_info("the store's members were not changed: %s", error->message);
@@ -61,15 +62,18 @@ void cluster_store_reconcile_members(ClusterStore *self)
     ConsensusChange change;
     if (self->changing || !self->conf || !members || !is_leader(self))
         return;
+
     /* If the store runs with a reduced number of voters that is now out of date, request a new
      * membership view instead of granting votes. */
     if (self->electorate > 0 && cluster_store_renew_epoch_if_stale(self))
         return;
+
     g_autoptr(GPtrArray) nodes = corosync_conf_nodes(self->conf);
     if (!cluster_reconcile_plan_member_change(members, nodes, candidates,
                                               list_store_member_candidates(self, candidates),
                                               self->outlives, &change))
         return;
+
     self->changing = TRUE;
     g_message("store: node %u %s", change.node, describe_change(self, &change));
     store_change_members(self->agent->store, &change, on_member_changed, self);
@@ -95,8 +99,10 @@ static void join_store_consensus_group(ClusterStore *self, const CorosyncNode *n
 static gboolean can_become_standalone(const ClusterStore *self)
 {
     const ConsensusMembers *members = store_get_consensus_members(self->agent->store);
-    if (self->left != 0 && self->left == store_get_cluster_id(self->agent->store))
+    if (self->former_store_id != 0 &&
+        self->former_store_id == store_get_cluster_id(self->agent->store))
         return TRUE;
+
     for (guint i = 0; members && i < members->count; i++)
         if (members->list[i].birth != store_get_instance_id(self->agent->store))
             return FALSE;
@@ -107,6 +113,7 @@ static void switch_to_standalone(ClusterStore *self)
 {
     if (store_is_standalone(self->agent->store) || !can_become_standalone(self))
         return;
+
     self->grouped = self->leaving = FALSE;
     g_clear_handle_id(&self->hello_timer, g_source_remove);
     store_message_packer_discard_all(self->packer);
@@ -123,6 +130,7 @@ void cluster_store_apply_corosync_conf(ClusterStore *self)
         switch_to_standalone(self);
         return;
     }
+
     guint64 number = corosync_conf_get_store_id(self->conf);
     g_autoptr(CorosyncNode) node = corosync_conf_find_node(self->conf, self->agent->node);
     /* The founding node stays standalone until corosync is up. */
@@ -130,6 +138,7 @@ void cluster_store_apply_corosync_conf(ClusterStore *self)
                      self->peers->len == 0 && store_is_standalone(self->agent->store);
     if (number && node && !early && (!self->grouped || self->node_id != node->id))
         join_store_consensus_group(self, node, number);
+
     cluster_store_reconcile_members(self);
 }
 
@@ -137,7 +146,7 @@ void cluster_store_set_corosync_conf(ClusterStore *self, const CorosyncText *con
 {
     g_clear_pointer(&self->conf, corosync_text_free);
     self->conf = conf ? corosync_text_copy(conf) : NULL;
-    self->left = left;
+    self->former_store_id = left;
     self->has_conf = TRUE;
     cluster_store_apply_corosync_conf(self);
 }
@@ -169,15 +178,18 @@ void cluster_store_remove_local_member(ClusterStore *self, StoreDone done, gpoin
     const ConsensusMembers *members = store_get_consensus_members(self->agent->store);
     const ConsensusMember *own =
         members ? consensus_members_find((ConsensusMembers *)members, self->node_id) : NULL;
+
     self->leaving = TRUE;
     self->leaving_since = g_get_monotonic_time();
     cluster_store_send_hello(self, 0);
+
     if (!self->grouped || !own || own->removed ||
         own->votes == consensus_members_total_votes(members) ||
         own->birth != store_get_instance_id(self->agent->store)) {
         done(0, NULL, user);
         return;
     }
+
     ConsensusChange change = {.node = self->node_id, .birth = own->birth, .remove = TRUE};
     store_change_members(self->agent->store, &change, done, user);
 }
@@ -219,14 +231,17 @@ void cluster_store_free(ClusterStore *self)
 {
     if (!self)
         return;
+
     if (self->agent->store)
         store_detach_transport(self->agent->store);
     cluster_recover_cancel_request(self);
+
     g_clear_handle_id(&self->flush_source, g_source_remove);
     g_clear_handle_id(&self->hello_timer, g_source_remove);
     store_message_packer_free(self->packer);
     g_ptr_array_unref(self->peers);
     corosync_text_free(self->conf);
+
     self->agent = NULL;
     if (!self->changing) /* otherwise the pending store callback frees self */
         g_free(self);

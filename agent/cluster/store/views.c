@@ -37,6 +37,7 @@ void cluster_store_send_hello(ClusterStore *self, guint8 flags)
     StoreStatus status;
     if (!self->grouped || self->peers->len == 0)
         return;
+
     store_get_status(self->agent->store, &status);
     self->hello_revision = status.revision;
     self->quiet = 0;
@@ -48,6 +49,7 @@ void cluster_store_send_hello(ClusterStore *self, guint8 flags)
                         .state = (guint8)status.state,
                         .revision = status.revision,
                         .applied = status.log.applied};
+
     g_autoptr(GBytes) bytes = store_hello_encode(&hello);
     gsize size;
     const void *data = g_bytes_get_data(bytes, &size);
@@ -63,6 +65,7 @@ static gboolean any_peer_in_other_membership(const ClusterStore *self)
     if (!self->has_view_number ||
         g_get_monotonic_time() - self->since < seconds * G_USEC_PER_SEC)
         return FALSE;
+
     PTR_EACH (const ClusterStoreProcess, peer, self->peers)
         if (peer->stray_hellos >= STRAY_HELLOS_MAX)
             return TRUE;
@@ -94,6 +97,7 @@ static gboolean on_hello_timer(gpointer user)
     ClusterStore *self = user;
     if (self->adopt_documents)
         resync_store_if_from_other_cluster(self);
+
     if (has_lowest_node_id_among_peers(self) && any_peer_in_other_membership(self)) {
         g_message(
             "store: a node has a different membership view: starting a new view on all nodes");
@@ -133,10 +137,12 @@ static gboolean is_sole_surviving_partition(const ClusterStore *self,
 void cluster_store_mark_had_majority(ClusterStore *self)
 {
     const MembershipView *view = membership_get_view(self->membership);
-    if (!view || !view->quorate || !self->has_view_number || self->electorate > 0 ||
-        store_state(self->agent->store) != STORE_WORKING ||
+    if (!view || !view->quorate || !self->has_view_number || self->electorate > 0)
+        return;
+    if (store_state(self->agent->store) != STORE_WORKING ||
         self->peers->len > membership_view_count_members(view))
         return;
+
     self->had_majority = TRUE;
     self->forced_recovery = FALSE;
     cluster_recover_reply_with_success(self);
@@ -172,11 +178,17 @@ static guint reduced_expected_votes(const ClusterStore *self, gboolean *outlives
 {
     const MembershipView *view = membership_get_view(self->membership);
     guint all = 0, total, here = cluster_store_count_online_votes(self, &total);
-    *outlives = view && here > 0 && 2 * here <= total &&
-                (self->forced_recovery ||
-                 (2 * here == total && is_sole_surviving_partition(self, view)));
+
+    const gboolean lacks_majority = view && here > 0 && 2 * here <= total;
+    if (!lacks_majority)
+        *outlives = FALSE;
+    else if (self->forced_recovery)
+        *outlives = TRUE;
+    else
+        *outlives = 2 * here == total && is_sole_surviving_partition(self, view);
     if (*outlives)
         return 2 * here - 1;
+
     PTR_EACH (const MembershipNode, node, view ? view->nodes : NULL)
         all += node->votes;
     return view && view->expected < all ? view->expected : 0;
@@ -188,12 +200,14 @@ static void begin_membership_epoch(ClusterStore *self, guint64 number)
     guint count = MIN(self->peers->len, G_N_ELEMENTS(nodes));
     for (guint i = 0; i < count; i++)
         nodes[i] = ((const ClusterStoreProcess *)self->peers->pdata[i])->peer.node;
+
     self->has_view_number = TRUE;
     self->view = number;
     self->since = g_get_monotonic_time();
     PTR_EACH (ClusterStoreProcess, peer, self->peers)
         peer->stray_hellos = 0;
     self->renewing = FALSE;
+
     self->electorate = reduced_expected_votes(self, &self->outlives);
     store_set_membership_view(self->agent->store, number, nodes, count, self->electorate,
                               self->forced_recovery);
@@ -218,6 +232,7 @@ static void handle_hello(ClusterStore *self, ClusterStoreProcess *peer, const St
         self->has_view_number && hello->view != self->view ? peer->stray_hellos + 1 : 0;
     peer->status =
         (ClusterStorePeer){MIN(hello->state, STORE_FOREIGN), hello->revision, hello->applied};
+
     if (hello->flags & STORE_HELLO_RECOVER)
         self->forced_recovery = TRUE;
     if (self->grouped && (!self->has_view_number || hello->flags & STORE_HELLO_RENEW))
@@ -225,6 +240,7 @@ static void handle_hello(ClusterStore *self, ClusterStoreProcess *peer, const St
     else
         (void)cluster_store_renew_epoch_if_stale(
             self); /* the peer's identity may have changed */
+
     cluster_store_reconcile_members(self);
 }
 
@@ -233,6 +249,7 @@ gboolean cluster_store_renew_epoch_if_stale(ClusterStore *self)
     gboolean outlives;
     if (!self->has_view_number || reduced_expected_votes(self, &outlives) == self->electorate)
         return FALSE;
+
     if (!self->renewing)
         cluster_store_send_hello(self, STORE_HELLO_RENEW);
     self->renewing = TRUE;
@@ -257,6 +274,7 @@ void cluster_store_on_membership_change(ClusterStore *self, const MembershipPeer
             if (memcmp(&candidate->peer, &peers[i], sizeof peers[i]) == 0)
                 peer = g_ptr_array_steal_index_fast(before, old);
         }
+
         if (!peer) {
             peer = g_new0(ClusterStoreProcess, 1);
             peer->peer = peers[i];
@@ -264,6 +282,7 @@ void cluster_store_on_membership_change(ClusterStore *self, const MembershipPeer
         }
         g_ptr_array_add(self->peers, peer);
     }
+
     end_membership_epoch(self);
     cluster_store_apply_corosync_conf(self);
     cluster_store_send_hello(self, 0);
@@ -284,6 +303,7 @@ static gboolean on_flush_send_queue(gpointer user)
         (void)membership_send_cpg_message(self->membership, self->group, data, size, NULL);
         g_clear_pointer(&chunk, g_bytes_unref);
     }
+
     if (store_message_packer_queued_bytes(self->packer) > 0)
         return G_SOURCE_CONTINUE;
     self->flush_source = 0;
@@ -317,6 +337,7 @@ void cluster_store_on_message(ClusterStore *self, const MembershipPeer *from, co
     StoreHello hello;
     if (!peer || peer->peer.process != from->process)
         return;
+
     switch (store_stream_parse_packet_kind(data, size)) {
     case STORE_HELLO:
         if (store_hello_decode(data, size, &hello))
