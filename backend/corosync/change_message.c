@@ -14,6 +14,7 @@ void corosync_conf_message_free(ConfMessage *message)
 {
     if (!message)
         return;
+
     g_free(message->change);
     g_free(message->hash);
     g_free(message->text);
@@ -58,23 +59,37 @@ static gboolean read_string_member(const json_t *object, const char *key, size_t
     return TRUE;
 }
 
+static gboolean read_message(const json_t *object, ConfMessage *message)
+{
+    if (!parse_change_kind(wire_get_string(object, "kind", ""), &message->kind))
+        return FALSE;
+    if (!read_string_member(object, "change", CHANGE_ID_MAX, &message->change))
+        return FALSE;
+    if (!read_string_member(object, "hash", CHANGE_ID_MAX, &message->hash))
+        return FALSE;
+    if (!read_string_member(object, "text", COROSYNC_TEXT_MAX, &message->text))
+        return FALSE;
+    if (!read_string_member(object, "reason", CHANGE_REASON_MAX, &message->reason))
+        return FALSE;
+
+    gint64 version = wire_get_integer(object, "version", -1);
+    gint64 without = wire_get_integer(object, "without", -1);
+    if (version < 0 || without < 0 || without > G_MAXINT32)
+        return FALSE;
+
+    message->version = (guint64)version;
+    message->without = (guint)without;
+    message->restores = wire_get_boolean(object, "restores", FALSE);
+    return TRUE;
+}
+
 ConfMessage *corosync_conf_message_parse(const void *data, size_t size, GError **error)
 {
     g_autoptr(ConfMessage) message = g_new0(ConfMessage, 1);
     g_autoptr(json_t) object = json_loadb(data, size, JSON_REJECT_DUPLICATES, NULL);
-    gint64 version = wire_get_integer(object, "version", -1);
-    gint64 without = wire_get_integer(object, "without", -1);
-    if (parse_change_kind(wire_get_string(object, "kind", ""), &message->kind) &&
-        read_string_member(object, "change", CHANGE_ID_MAX, &message->change) &&
-        read_string_member(object, "hash", CHANGE_ID_MAX, &message->hash) &&
-        read_string_member(object, "text", COROSYNC_TEXT_MAX, &message->text) &&
-        read_string_member(object, "reason", CHANGE_REASON_MAX, &message->reason) &&
-        version >= 0 && without >= 0 && without <= G_MAXINT32) {
-        message->version = (guint64)version;
-        message->without = (guint)without;
-        message->restores = wire_get_boolean(object, "restores", FALSE);
+    if (read_message(object, message))
         return g_steal_pointer(&message);
-    }
+
     return wire_fail_null(error, WIRE_ERROR_PARSE,
                           "cannot parse a message about corosync.conf: do all nodes have the "
                           "same version of Gantry?");

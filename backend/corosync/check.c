@@ -22,6 +22,7 @@ static gboolean is_valid_name(const char *text, size_t max, const char *extra)
     size_t length = text ? strlen(text) : 0;
     if (length == 0 || length > max || !g_ascii_isalnum(*text))
         return FALSE;
+
     for (; *text; text++)
         if (!g_ascii_isalnum(*text) && !strchr(extra, *text))
             return FALSE;
@@ -66,6 +67,7 @@ static gboolean check_number_key_in_range(const Check *check, const char *sectio
     const char *text = corosync_text_get_value(check->conf, section, index, key, &line);
     if (!text)
         return !required || fail_at_line(check, 0, "%s.%s is missing", section, key);
+
     if (g_ascii_string_to_unsigned(text, 10, min, max, NULL, NULL))
         return TRUE;
     return fail_at_line(check, line,
@@ -84,6 +86,7 @@ static gboolean check_enum_option(const Check *check, const char *section, const
         return !required || fail_at_line(check, 0, "%s.%s is missing", section, key);
     if (g_strv_contains((const char *const *)words, text))
         return TRUE;
+
     g_autofree char *all = g_strjoinv(" or ", words);
     return fail_at_line(check, line, "%s.%s: expected %s, found \"%s\"", section, key, all,
                         text);
@@ -103,15 +106,20 @@ static gboolean check_totem(const Check *check)
             "totem.cluster_name: expected 1 to 32 letters, digits, dots, dashes and "
             "underscores, found \"%s\"",
             name);
-    return check_enum_option(check, "totem", "version", "2", TRUE) &&
-           check_enum_option(check, "totem", "transport", "knet", FALSE) &&
-           check_enum_option(check, "totem", "crypto_cipher", "none|aes256|aes192|aes128",
-                             FALSE) &&
-           check_enum_option(check, "totem", "crypto_hash",
-                             "none|md5|sha1|sha256|sha384|sha512", FALSE) &&
-           check_number_key_in_range(check, "totem", 0, "config_version", 1, G_MAXINT64,
-                                     FALSE) &&
-           check_number_key_in_range(check, "totem", 0, "token", TOKEN_MIN, TOKEN_MAX, FALSE);
+
+    if (!check_enum_option(check, "totem", "version", "2", TRUE))
+        return FALSE;
+    if (!check_enum_option(check, "totem", "transport", "knet", FALSE))
+        return FALSE;
+    if (!check_enum_option(check, "totem", "crypto_cipher", "none|aes256|aes192|aes128", FALSE))
+        return FALSE;
+    if (!check_enum_option(check, "totem", "crypto_hash", "none|md5|sha1|sha256|sha384|sha512",
+                           FALSE))
+        return FALSE;
+
+    if (!check_number_key_in_range(check, "totem", 0, "config_version", 1, G_MAXINT64, FALSE))
+        return FALSE;
+    return check_number_key_in_range(check, "totem", 0, "token", TOKEN_MIN, TOKEN_MAX, FALSE);
 }
 
 static gboolean check_quorum(const Check *check)
@@ -129,6 +137,7 @@ static gboolean check_addresses(const Check *check, const CorosyncNode *node,
     if (corosync_node_link_count(node) == 0)
         return fail_at_line(check, 0, "node %s has no address: ring0_addr is missing",
                             node->name);
+
     for (guint i = 0; i < COROSYNC_LINKS_MAX; i++) {
         if ((node->addresses[i] != NULL) != (first->addresses[i] != NULL))
             return fail_at_line(
@@ -136,6 +145,7 @@ static gboolean check_addresses(const Check *check, const CorosyncNode *node,
                 node->name, i);
         if (!node->addresses[i])
             continue;
+
         if (!corosync_address_is_valid(node->addresses[i]))
             return fail_at_line(check, 0, "node %s: ring%u_addr: \"%s\" is not a valid address",
                                 node->name, i, node->addresses[i]);
@@ -151,10 +161,12 @@ static gboolean check_nodelist(const Check *check)
     g_autoptr(GHashTable) names = g_hash_table_new(g_str_hash, g_str_equal);
     g_autoptr(GHashTable) ids = g_hash_table_new(NULL, NULL);
     g_autoptr(GHashTable) addresses = g_hash_table_new(g_str_hash, g_str_equal);
+
     guint count = corosync_text_count_sections(check->conf, "nodelist.node");
     if (count == 0 || count > COROSYNC_NODES_MAX)
         return fail_at_line(check, 0, "a cluster must have 1 to %d nodes, not %u",
                             COROSYNC_NODES_MAX, count);
+
     g_autoptr(GPtrArray) nodes = corosync_conf_nodes(check->conf);
     for (guint i = 0; i < count; i++) {
         const CorosyncNode *node = nodes->pdata[i];
@@ -166,6 +178,7 @@ static gboolean check_nodelist(const Check *check)
         if (!is_valid_name(node->name, LABEL_MAX, ".-_"))
             return fail_at_line(check, 0, "node %u has no name, or an invalid host name",
                                 node->id);
+
         if (!g_hash_table_add(names, node->name))
             return fail_at_line(check, 0, "two nodes have the name %s", node->name);
         if (!g_hash_table_add(ids, GUINT_TO_POINTER(node->id)))

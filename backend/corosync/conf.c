@@ -200,6 +200,7 @@ static gboolean check_node_is_not_duplicate(const GPtrArray *nodes, const Corosy
             return wire_fail(error, WIRE_ERROR_BUSY,
                              "the cluster has a node %s with number %u already", other->name,
                              other->id);
+
         for (guint l = 0; l < corosync_node_link_count(node); l++)
             for (guint m = 0; m < corosync_node_link_count(other); m++)
                 if (node->addresses[l] &&
@@ -227,6 +228,7 @@ static void add_nodelist_entry(CorosyncText *conf, const CorosyncNode *node)
         set_node_ring_address(conf, index, i, node->addresses[i]);
     if (node->votes != 1)
         set_corosync_conf_number(conf, "nodelist.node", index, "quorum_votes", node->votes);
+
     corosync_conf_adjust_expected_votes(conf, node->votes, 0);
     corosync_text_set_key(conf, "quorum", 0, "two_node", NULL);
 }
@@ -239,10 +241,12 @@ gboolean corosync_conf_add_node(CorosyncText *conf, const CorosyncNode *node, GE
                          COROSYNC_NODES_MAX);
     if (!check_node_is_not_duplicate(nodes, node, error))
         return FALSE;
+
     g_autoptr(CorosyncText) changed = corosync_text_copy(conf);
     add_nodelist_entry(changed, node);
     if (!corosync_conf_check(changed, error))
         return FALSE;
+
     add_nodelist_entry(conf, node);
     return TRUE;
 }
@@ -258,12 +262,14 @@ gboolean corosync_conf_remove_node(CorosyncText *conf, const char *name, GError 
             return wire_fail(
                 error, WIRE_ERROR_STATE,
                 "%s is the last node of the cluster: it can leave, but not be removed", name);
+
         corosync_conf_adjust_expected_votes(
             conf, 0, (guint)get_number(conf, "nodelist.node", i, "quorum_votes", 1));
         corosync_text_remove_section(conf, "nodelist.node", i);
         corosync_text_set_key(conf, "quorum", 0, "two_node", NULL);
         return TRUE;
     }
+
     return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "node", "the cluster has no node %s",
                            name);
 }
@@ -313,6 +319,7 @@ gboolean corosync_conf_set_link(CorosyncText *conf, guint link, const char *cons
         set_node_ring_address(changed, i, link, addresses[i]);
     if (!corosync_conf_check(changed, error))
         return FALSE;
+
     for (guint i = 0; i < corosync_text_count_sections(conf, "nodelist.node"); i++)
         set_node_ring_address(conf, i, link, addresses[i]);
     return TRUE;

@@ -34,6 +34,7 @@ static GBytes *load_file(int directory, const char *name, size_t max, GError **e
     GString *data = io_read_file(directory, name, max);
     if (data)
         return g_string_free_to_bytes(data);
+
     if (errno == EFBIG)
         return wire_fail_null(error, WIRE_ERROR_LIMIT, "%s is larger than %zu bytes", name,
                               max);
@@ -43,10 +44,13 @@ static GBytes *load_file(int directory, const char *name, size_t max, GError **e
 
 CorosyncText *corosync_file_load(int directory, const char *name, GError **error)
 {
-    gsize size;
     g_autoptr(GBytes) bytes = load_file(directory, name, COROSYNC_TEXT_MAX, error);
-    const char *text = bytes ? g_bytes_get_data(bytes, &size) : NULL;
-    return bytes ? corosync_text_parse(text, size, error) : NULL;
+    if (!bytes)
+        return NULL;
+
+    gsize size;
+    const char *text = g_bytes_get_data(bytes, &size);
+    return corosync_text_parse(text, size, error);
 }
 
 gboolean corosync_file_exists(int directory, const char *name)
@@ -71,9 +75,11 @@ gboolean corosync_file_write(int directory, const char *name, const void *data, 
         directory, temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (file < 0)
         return fail_with_errno(error, "cannot write", name);
+
     if (fchmod(file, mode) == 0 && io_write_all(file, data, size) && fsync(file) == 0 &&
         close(g_steal_fd(&file)) == 0 && renameat(directory, temporary, directory, name) == 0)
         return sync_directory(directory, name, error);
+
     (void)fail_with_errno(error, "cannot write", name);
     (void)unlinkat(directory, temporary, 0);
     return FALSE;

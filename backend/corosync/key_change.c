@@ -45,6 +45,7 @@ gboolean corosync_key_activate(int directory, const CorosyncText *conf, GError *
         return TRUE;
     if (!corosync_key_check_node_has_it(directory, conf, error))
         return FALSE;
+
     if (renameat2(directory, COROSYNC_KEY_INACTIVE, directory, COROSYNC_KEY, RENAME_EXCHANGE) ==
             0 &&
         fsync(directory) == 0)
@@ -57,6 +58,7 @@ gboolean corosync_conf_ensure_authkey_digest(int directory, CorosyncText *conf, 
 {
     if (corosync_conf_get_authkey_digest(conf))
         return TRUE;
+
     g_autoptr(GBytes) key = corosync_key_load(directory, error);
     g_autofree char *digest = key ? corosync_key_digest(key) : NULL;
     if (digest)

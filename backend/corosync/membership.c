@@ -30,6 +30,7 @@ void membership_shared_state_unref(MembershipShared *shared)
 {
     if (!g_atomic_int_dec_and_test(&shared->references))
         return;
+
     for (guint i = 0; shared->groups[i]; i++)
         g_free(shared->groups[i]);
     g_async_queue_unref(shared->commands);
@@ -56,6 +57,7 @@ static void handle_corosync_gone(Membership *self)
     set_membership_state(self, MEMBERSHIP_ABSENT);
     if (!was_up)
         return;
+
     for (guint i = 0; shared->groups[i]; i++)
         if (self->events.members)
             self->events.members(i, NULL, 0, self->user);
@@ -129,6 +131,7 @@ static gboolean on_corosync_stall_timer(gpointer user)
     Membership *self = user;
     gint64 busy = self->shared->busy;
     gint64 limit = (gint64)MEMBERSHIP_SILENCE * G_USEC_PER_SEC;
+
     if (self->state != MEMBERSHIP_SILENT && busy && g_get_monotonic_time() - busy > limit) {
         self->state = MEMBERSHIP_SILENT;
         self->since = busy;
@@ -151,12 +154,14 @@ Membership *membership_new(const char *const *groups, const MembershipEvents *ev
     shared->owner = self;
     for (guint i = 0; groups && groups[i] && i < MEMBERSHIP_GROUPS_MAX; i++)
         shared->groups[i] = g_strdup(groups[i]);
+
     self->shared = shared;
     self->events = *events;
     self->user = user;
     self->since = g_get_monotonic_time();
     self->watch = gsource_attach_with_callback(g_timeout_source_new(SILENCE_CHECK_MS),
                                                shared->context, on_corosync_stall_timer, self);
+
     g_thread_unref(g_thread_new("corosync", membership_thread, shared));
     return self;
 }
@@ -170,11 +175,13 @@ void membership_free(Membership *self)
 {
     if (!self)
         return;
+
     MembershipShared *shared = self->shared;
     gsource_destroy_and_clear(&self->watch);
     shared->owner = NULL;
     shared->ended = TRUE;
     wake_thread(shared);
+
     membership_shared_state_unref(shared);
     membership_view_unref(self->view);
     g_free(self);
@@ -221,11 +228,13 @@ gboolean membership_send_cpg_message(Membership *self, guint group, const void *
                          "corosync does not answer on this node");
     if (size > MEMBERSHIP_MESSAGE_MAX - 1024)
         return wire_fail(error, WIRE_ERROR_LIMIT, "a message of %zu bytes is too large", size);
+
     MembershipCommand *command = g_new0(MembershipCommand, 1);
     *command = (MembershipCommand){
         .kind = MEMBERSHIP_COMMAND_SEND, .group = group, .data = g_bytes_new(data, size)};
     if (queue_command(self, command))
         return TRUE;
+
     membership_command_free(command);
     return wire_fail(error, WIRE_ERROR_LIMIT, "%d messages are already queued for corosync",
                      MEMBERSHIP_QUEUE_MAX);

@@ -69,6 +69,7 @@ static void on_quorum(quorum_handle_t handle, uint32_t quorate, struct quorum_ri
     const void *context = NULL;
     (void)quorum_context_get(handle, &context);
     Thread *self = (Thread *)(gintptr)context;
+
     self->quorum_state.quorate = quorate != 0;
     self->quorum_state.losses += quorate ? 0 : 1;
     self->quorum_state.ring = ring;
@@ -124,9 +125,11 @@ static void on_cpg_members_changed(cpg_handle_t handle, const struct cpg_name *g
         MembershipPeer peer = {members[i].nodeid, members[i].pid};
         g_array_append_val(notice.peers, peer);
     }
+
     for (size_t i = 0; i < left_count; i++)
         notice.lost +=
             left[i].reason == CPG_REASON_LEAVE || left[i].reason == CPG_REASON_PROCDOWN ? 0 : 1;
+
     membership_post_event(self->shared, notice);
 }
 
@@ -138,6 +141,7 @@ static void disconnect_all(Thread *self)
     for (guint i = 0; i < self->group_count; i++)
         (void)cpg_finalize(self->groups[i]);
     self->group_count = 0;
+
     if (h->quorum)
         (void)quorum_finalize(h->quorum);
     if (h->votequorum)
@@ -149,6 +153,7 @@ static void disconnect_all(Thread *self)
     if (h->cfg)
         (void)corosync_cfg_finalize(h->cfg);
     *h = (MembershipHandles){0};
+
     g_array_set_size(self->quorum_state.members, 0);
     self->quorum_state.losses++; /* quorum is unknown while disconnected */
     self->full = FALSE;
@@ -162,10 +167,12 @@ static cs_error_t join_cpg_group(Thread *self, const char *name)
     struct cpg_name group = {.length = (uint32_t)strlen(name)};
     cpg_handle_t handle;
     memcpy(group.value, name, MIN(strlen(name), sizeof group.value - 1));
+
     cs_error_t code =
         cpg_model_initialize(&handle, CPG_MODEL_V1, (cpg_model_data_t *)&model, self);
     if (code != CS_OK)
         return code;
+
     self->groups[self->group_count++] = handle;
     for (int i = 0; i < JOIN_TRIES && !self->shared->ended; i++) {
         code = cpg_join(handle, &group);
@@ -185,6 +192,7 @@ static cs_error_t connect_corosync_services(Thread *self)
                                     .nodelist_notify_fn = on_quorum_nodelist};
     MembershipHandles *h = &self->handles;
     uint32_t type = 0;
+
     cs_error_t code = cmap_initialize(&h->cmap);
     if (code == CS_OK)
         code = cmap_initialize_map(&h->stats, CMAP_MAP_STATS);
@@ -197,6 +205,7 @@ static cs_error_t connect_corosync_services(Thread *self)
                                        (quorum_model_data_t *)&model, &type, self);
     if (code == CS_OK)
         code = quorum_trackstart(h->quorum, CS_TRACK_CURRENT | CS_TRACK_CHANGES);
+
     for (guint i = 0; code == CS_OK && self->shared->groups[i]; i++)
         code = join_cpg_group(self, self->shared->groups[i]);
     self->changed = FALSE;
@@ -245,6 +254,7 @@ static cs_error_t run_queued_corosync_commands(Thread *self)
             self->changed = TRUE;
             continue;
         }
+
         cs_error_t code = send_message(self, command);
         if (code == CS_ERR_TRY_AGAIN) {
             g_async_queue_push_front(self->shared->commands, command);
@@ -279,6 +289,7 @@ static cs_error_t refresh_membership_view(Thread *self)
     self->polled_at = g_get_monotonic_time();
     if (!view)
         return code == CS_ERR_TRY_AGAIN ? CS_OK : code;
+
     membership_post_event(self->shared, (MembershipNotice){.kind = NOTICE_VIEW, .view = view});
     return CS_OK;
 }
@@ -316,16 +327,19 @@ static void run_event_loop(Thread *self)
             fds[2 + i] = (struct pollfd){.events = POLLIN};
             (void)cpg_fd_get(self->groups[i], &fds[2 + i].fd);
         }
+
         gint64 age = (g_get_monotonic_time() - self->polled_at) / 1000;
         int timeout = self->full ? SEND_RETRY_MS : (int)CLAMP(POLL_MS - age, 20, POLL_MS);
         set_corosync_call_pending(self, FALSE);
         (void)poll(fds, 2 + self->group_count, timeout);
         set_corosync_call_pending(self, TRUE);
+
         if (fds[0].revents && consume_wakeup(self))
             self->changed |= self->quorum_state.members->len > 0;
         code = dispatch_events(self, fds);
         if (code == CS_OK)
             code = run_queued_corosync_commands(self);
+
         age = (g_get_monotonic_time() - self->polled_at) / 1000;
         gboolean due = self->quorum_state.members->len > 0 && age >= POLL_MS;
         if (code == CS_OK && (self->changed || due))
@@ -349,18 +363,21 @@ gpointer membership_thread(gpointer data)
     Thread self = {.shared = data};
     int pause = PAUSE_FIRST;
     self.quorum_state.members = g_array_new(FALSE, FALSE, sizeof(guint));
+
     while (!self.shared->ended) {
         set_corosync_call_pending(&self, TRUE);
         if (connect_corosync_services(&self) == CS_OK) {
             pause = PAUSE_FIRST;
             run_event_loop(&self);
         }
+
         disconnect_all(&self);
         membership_post_event(self.shared, (MembershipNotice){.kind = NOTICE_ABSENT});
         fail_queued_commands(&self);
         if (!self.shared->ended)
             wait_before_reconnect(&self, &pause);
     }
+
     g_array_unref(self.quorum_state.members);
     membership_shared_state_unref(self.shared);
     return NULL;
@@ -374,11 +391,13 @@ gboolean membership_unregister_qdevice(GError **error)
     cs_error_t code = votequorum_initialize(&handle, NULL);
     if (code != CS_OK)
         return TRUE;
+
     Waiter waiter = waiter_with_max_attempts(NULL, UNREGISTER_TRIES, UNREGISTER_RETRY_US);
     do
         code = votequorum_qdevice_unregister(handle, "Qdevice"); /* corosync-qdevice's name */
     while (code == CS_ERR_TRY_AGAIN && wait_before_retry(&waiter));
     (void)votequorum_finalize(handle);
+
     if (code == CS_OK || code == CS_ERR_NOT_EXIST || code == CS_ERR_LIBRARY)
         return TRUE;
     return wire_fail(error, WIRE_ERROR_FAILED, "cannot unregister the quorum device: %s",

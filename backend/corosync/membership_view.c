@@ -76,6 +76,7 @@ static guint64 get_number(cmap_handle_t cmap, const char *key)
     cmap_value_types_t type;
     if (cmap_get(cmap, key, &value, &size, &type) != CS_OK)
         return 0;
+
     if (type == CMAP_VALUETYPE_UINT64)
         return value.wide;
     if (type == CMAP_VALUETYPE_UINT32)
@@ -90,6 +91,7 @@ static MembershipNode *find_or_add_node(MembershipView *view, guint id)
     MembershipNode *node = (MembershipNode *)(gintptr)membership_view_find_by_id(view, id);
     if (node)
         return node;
+
     node = g_new0(MembershipNode, 1);
     node->id = id;
     node->name = g_strdup("");
@@ -108,11 +110,13 @@ static void read_node_list(MembershipView *view, cmap_handle_t cmap)
         guint id = (guint)get_number(cmap, key);
         if (!id)
             break;
+
         MembershipNode *node = find_or_add_node(view, id);
         g_snprintf(key, sizeof key, "nodelist.node.%u.name", i);
         char *name = get_string(cmap, key);
         if (name)
             text_replace_owned(&node->name, name);
+
         guint32 votes;
         g_snprintf(key, sizeof key, "nodelist.node.%u.quorum_votes", i);
         if (cmap_get_uint32(cmap, key, &votes) == CS_OK)
@@ -150,10 +154,12 @@ static void read_knet_link_status(MembershipNode *node, const MembershipHandles 
     if (corosync_cfg_node_status_get(handles->cfg, node->id, CFG_NODE_STATUS_V1, &status) !=
         CS_OK)
         return;
+
     for (guint i = 0; i < CFG_MAX_LINKS; i++) {
         const struct corosync_knet_link_status_v1 *from = &status.link_status[i];
         if (!from->enabled)
             continue;
+
         MembershipLink link = {.link = i, .enabled = TRUE, .connected = from->connected};
         g_strlcpy(link.address, from->dst_ipaddr, sizeof link.address);
         read_link_stats(&link, node->id, handles);
@@ -171,6 +177,7 @@ static void read_node_status(MembershipView *view, MembershipNode *node,
         node->qdevice_alive = (info.flags & VOTEQUORUM_INFO_QDEVICE_ALIVE) != 0;
         node->qdevice_votes = (info.flags & VOTEQUORUM_INFO_QDEVICE_CAST_VOTE) != 0;
     }
+
     g_snprintf(key, sizeof key, "runtime.members.%u.config_version", node->id);
     node->config_version = node->member ? get_number(handles->cmap, key) : 0;
     if (node->id != view->own)
@@ -194,6 +201,7 @@ static cs_error_t read_votes(MembershipView *view, const MembershipHandles *hand
         code = votequorum_getinfo(handles->votequorum, own, &info);
     if (code != CS_OK)
         return code;
+
     view->own = own;
     view->expected = info.highest_expected;
     view->total = info.total_votes;
@@ -221,9 +229,11 @@ MembershipView *membership_read_view(const MembershipHandles *handles,
     view->references = 1;
     view->taken = g_get_monotonic_time();
     view->nodes = g_ptr_array_new_with_free_func(node_free);
+
     *code = read_votes(view, handles);
     if (*code != CS_OK)
         return NULL;
+
     view->quorate = view->quorate && quorum_state->quorate;
     view->losses = quorum_state->losses;
     view->ring_node = quorum_state->ring.nodeid;
@@ -231,6 +241,7 @@ MembershipView *membership_read_view(const MembershipHandles *handles,
     view->cluster = get_string(handles->cmap, "totem.cluster_name");
     view->config_version = get_number(handles->cmap, "totem.config_version");
     read_totem_ring_stats(&view->statistics, handles);
+
     read_node_list(view, handles->cmap);
     ARRAY_EACH (const guint, id, quorum_state->members)
         find_or_add_node(view, *id)->member = TRUE;

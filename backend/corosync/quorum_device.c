@@ -53,6 +53,7 @@ CorosyncQuorumDevice *corosync_quorum_device_read(const CorosyncText *conf)
         conf ? corosync_text_get_value(conf, "quorum.device", 0, "model", NULL) : NULL;
     if (!model)
         return NULL;
+
     CorosyncQuorumDevice *device = g_new0(CorosyncQuorumDevice, 1);
     device->model = g_strdup(model);
     device->votes = get_number(conf, "quorum.device", "votes", 1);
@@ -95,16 +96,19 @@ gboolean corosync_quorum_device_add(CorosyncText *conf, const char *host, const 
     if (!corosync_address_is_valid(host))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "host", "\"%s\" is not a valid host",
                                host);
+
     guint votes = compute_quorum_device_votes(
         algorithm, corosync_text_count_sections(conf, "nodelist.node"), error);
     if (!votes)
         return FALSE;
+
     g_snprintf(text, sizeof text, "%u", votes);
     corosync_text_set_key(conf, "quorum.device", 0, "model", "net");
     corosync_text_set_key(conf, "quorum.device", 0, "votes", text);
     corosync_text_set_key(conf, "quorum.device.net", 0, "host", host);
     corosync_text_set_key(conf, "quorum.device.net", 0, "algorithm", algorithm);
     corosync_text_set_key(conf, "quorum.device.net", 0, "tls", "required");
+
     corosync_conf_adjust_expected_votes(conf, votes, 0);
     corosync_text_set_key(conf, "quorum", 0, "two_node", NULL);
     return TRUE;

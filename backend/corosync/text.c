@@ -68,6 +68,7 @@ static gboolean parse_corosync_conf_line(Line *line, guint number, GError **erro
     size_t length = strlen(bare);
     if (!*bare || *bare == '#')
         return TRUE;
+
     if (strcmp(bare, "}") == 0) {
         line->kind = LINE_CLOSE;
         return TRUE;
@@ -79,10 +80,12 @@ static gboolean parse_corosync_conf_line(Line *line, guint number, GError **erro
         return is_bare_word(line->key) ||
                fail_at_line(error, number, "a section needs a name before its {");
     }
+
     if (strpbrk(bare, "{}"))
         return fail_at_line(error, number, "a brace must be at the end of its line");
     if (!colon)
         return fail_at_line(error, number, "expected \"key: value\", \"name {\" or \"}\"");
+
     *colon = '\0';
     line->kind = LINE_PAIR;
     line->key = g_strdup(g_strchomp(bare));
@@ -110,11 +113,13 @@ static gboolean add_line(CorosyncText *self, const char *begin, size_t length, g
                             "the line is longer than the 511 bytes corosync reads");
     if (!is_printable(begin, length))
         return fail_at_line(error, number, "the line is not UTF-8 text");
+
     Line *line = g_new0(Line, 1);
     line->raw = g_strndup(begin, length);
     g_ptr_array_add(self->lines, line);
     if (!parse_corosync_conf_line(line, number, error))
         return FALSE;
+
     if (line->kind == LINE_OPEN && ++*depth > COROSYNC_DEPTH_MAX)
         return fail_at_line(error, number, "sections are nested too deeply");
     if (line->kind == LINE_CLOSE && (*depth)-- == 0)
@@ -132,15 +137,18 @@ CorosyncText *corosync_text_parse(const char *text, size_t length, GError **erro
         return wire_fail_null(error, WIRE_ERROR_LIMIT,
                               "corosync.conf: %zu bytes exceed the limit of %u", length,
                               COROSYNC_TEXT_MAX);
+
     while (length > 0) {
         const char *end = memchr(text, '\n', length);
         size_t size = end ? (size_t)(end - text) : length;
         if (!add_line(self, text, size, &depth, error))
             return NULL;
+
         size += end ? 1 : 0;
         text += size;
         length -= size;
     }
+
     if (depth) {
         fail_at_line(error, self->lines->len, "a section is not closed");
         return NULL;
@@ -201,6 +209,7 @@ static guint find_section(const CorosyncText *self, const char *section, guint i
                 *open = i;
             i = find_section_end(self, i) - 1;
         }
+
         if (count <= wanted)
             break;
         from = *open + 1;
@@ -256,6 +265,7 @@ static void insert_line(CorosyncText *self, guint at, LineKind kind, const char 
     Line *line = g_new0(Line, 1);
     g_autofree char *deeper = g_strnfill((gsize)depth * 4, ' ');
     const char *tail = kind == LINE_OPEN ? " {" : kind == LINE_CLOSE ? "}" : ": ";
+
     line->kind = kind;
     line->raw = g_strconcat(indent, deeper, key ? key : "", tail, value ? value : "", NULL);
     line->key = g_strdup(key);
@@ -273,6 +283,7 @@ static void insert_key_value(CorosyncText *self, guint open, const char *key, co
         else if (line_at(self, i)->kind == LINE_PAIR)
             last = i;
     }
+
     g_autofree char *indent = dup_line_indentation(line_at(self, last));
     insert_line(self, last + 1, LINE_PAIR, indent, last == open ? 1 : 0, key, value);
 }
@@ -287,15 +298,18 @@ void corosync_text_set_key(CorosyncText *self, const char *section, guint index,
         index = corosync_text_add_section(self, section);
         (void)find_section(self, section, index, &open);
     }
+
     if (!find_config_key_line(self, open, key, &at)) {
         if (value)
             insert_key_value(self, open, key, value);
         return;
     }
+
     if (!value) {
         g_ptr_array_remove_index(self->lines, at);
         return;
     }
+
     Line *line = self->lines->pdata[at];
     g_autofree char *indent = dup_line_indentation(line);
     text_replace_owned(&line->raw, g_strconcat(indent, key, ": ", value, NULL));
@@ -308,6 +322,7 @@ guint corosync_text_add_section(CorosyncText *self, const char *section)
     const guint count = corosync_text_count_sections(self, section);
     const char *dot = strrchr(section, '.');
     int depth = 0;
+
     if (count > 0) {
         (void)find_section(self, section, count - 1, &open);
         at = find_section_end(self, open);
@@ -319,6 +334,7 @@ guint corosync_text_add_section(CorosyncText *self, const char *section)
         at = find_section_end(self, open) - 1;
         depth = 1;
     }
+
     g_autofree char *indent =
         count > 0 || dot ? dup_line_indentation(line_at(self, open)) : g_strdup("");
     insert_line(self, at, LINE_OPEN, indent, depth, dot ? dot + 1 : section, NULL);
