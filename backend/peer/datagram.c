@@ -60,12 +60,14 @@ PeerEncryptor *peer_encryptor_new(GBytes *authkey, guint32 number, const char *f
     PeerKey key;
     encryptor->head[0] = VERSION;
     bytes_put_be(encryptor->head + NUMBER_AT, sizeof number, number);
+
     if (RAND_bytes(encryptor->head + SALT_AT, SALT) != 1)
         return wire_fail_null(error, WIRE_ERROR_INTERNAL,
                               "OpenSSL cannot generate random numbers");
     if (!peer_key_derive_salted(authkey, encryptor->head + SALT_AT, SALT, from, to, &key,
                                 error))
         return NULL;
+
     encryptor->cipher = cipher_new(&key, TRUE);
     if (encryptor->cipher)
         return g_steal_pointer(&encryptor);
@@ -87,10 +89,12 @@ gsize peer_encrypt_datagram(PeerEncryptor *encryptor, const void *data, gsize si
     int done = 0, rest = 0;
     if (size > PEER_DATAGRAM_PAYLOAD || encryptor->counter == G_MAXUINT64)
         return 0;
+
     bytes_put_be(encryptor->head + COUNTER_AT, sizeof(guint64), encryptor->counter);
     encryptor->counter++;
     memcpy(datagram, encryptor->head, HEAD);
     fill_nonce(nonce, datagram);
+
     if (EVP_EncryptInit_ex(encryptor->cipher, NULL, NULL, NULL, nonce) != 1 ||
         EVP_EncryptUpdate(encryptor->cipher, NULL, &done, datagram, HEAD) != 1 ||
         EVP_EncryptUpdate(encryptor->cipher, datagram + HEAD, &done, data, (int)size) != 1 ||
@@ -116,6 +120,7 @@ void peer_decryptor_free(PeerDecryptor *decryptor)
 {
     if (!decryptor)
         return;
+
     EVP_CIPHER_CTX_free(decryptor->cipher);
     g_bytes_unref(decryptor->authkey);
     g_free(decryptor->from);
@@ -146,11 +151,13 @@ static gboolean decrypt_and_adopt_sender_salt(PeerDecryptor *decryptor, const gu
     if (!peer_key_derive_salted(decryptor->authkey, datagram + SALT_AT, SALT, decryptor->from,
                                 decryptor->to, &key, NULL))
         return FALSE;
+
     EVP_CIPHER_CTX *cipher = cipher_new(&key, FALSE);
     if (!cipher || !decrypt_datagram(cipher, datagram, size, data)) {
         EVP_CIPHER_CTX_free(cipher);
         return FALSE;
     }
+
     EVP_CIPHER_CTX_free(decryptor->cipher);
     decryptor->cipher = cipher;
     memcpy(decryptor->salt, datagram + SALT_AT, SALT);
@@ -163,6 +170,7 @@ gboolean peer_decrypt(PeerDecryptor *decryptor, const void *datagram, gsize size
     const guint8 *bytes = datagram;
     if (peer_datagram_sender_id(datagram, size) != decryptor->number)
         return FALSE;
+
     *data_size = size - HEAD - TAG;
     if (decryptor->cipher && memcmp(decryptor->salt, bytes + SALT_AT, SALT) == 0)
         return decrypt_datagram(decryptor->cipher, bytes, *data_size, data);
@@ -185,16 +193,19 @@ gboolean peer_decrypt_rejecting_replays(PeerDecryptor *decryptor, const void *da
     guint8 before[SALT];
     if (peer_datagram_sender_id(datagram, size) != decryptor->number)
         return FALSE;
+
     gboolean is_new_salt =
         !decryptor->cipher || memcmp(decryptor->salt, bytes + SALT_AT, SALT) != 0;
     guint64 counter = bytes_get_be(bytes + COUNTER_AT, sizeof(guint64));
     if (is_new_salt ? is_retired_datagram_salt(decryptor, bytes + SALT_AT)
                     : counter < decryptor->next)
         return FALSE;
+
     memcpy(before, decryptor->salt, SALT);
     gboolean had_salt = decryptor->cipher != NULL;
     if (!peer_decrypt(decryptor, datagram, size, data, data_size))
         return FALSE;
+
     if (is_new_salt && had_salt)
         memcpy(decryptor->retired[decryptor->retirements++ % RETIRED], before, SALT);
     decryptor->next = counter + 1;

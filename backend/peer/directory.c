@@ -24,13 +24,18 @@ PeerDirectory *peer_directory_from_corosync(GError **error)
     g_auto(Descriptor) directory = corosync_directory_open(COROSYNC_DIRECTORY, error);
     if (directory < 0)
         return NULL;
+
     g_autoptr(CorosyncText) conf = corosync_file_load(directory, COROSYNC_CONF, NULL);
     if (!conf || corosync_conf_is_package_default(conf))
         return wire_fail_null(error, WIRE_ERROR_STATE,
                               "this node is in no cluster: see gantry cluster create and join");
-    GBytes *key = corosync_conf_check(conf, error) ? corosync_key_load(directory, error) : NULL;
+
+    if (!corosync_conf_check(conf, error))
+        return NULL;
+    GBytes *key = corosync_key_load(directory, error);
     if (!key)
         return NULL;
+
     PeerDirectory *peers = g_new0(PeerDirectory, 1);
     peers->authkey = key;
     peers->nodes = corosync_conf_nodes(conf);
@@ -82,6 +87,7 @@ static int connect_with_timeout(const PeerAddress *to, gboolean as_root, int *re
     *reason = errno;
     if (made < 0)
         return -1;
+
     if (as_root)
         bind_privileged_port(made, to->bytes.ss_family);
     *reason = connect(made, (const struct sockaddr *)&to->bytes, to->size) == 0 ? 0 : errno;
@@ -100,6 +106,7 @@ static int connect_to_link_address(const char *text, guint port, int *reason)
     g_autoptr(GArray) addresses = peer_address_resolve(text, port);
     int made = -1;
     *reason = EHOSTUNREACH;
+
     for (guint i = 0; i < addresses->len && made < 0; i++) {
         const PeerAddress *to = &g_array_index(addresses, PeerAddress, i);
         /* Retry with another source port: the chosen one may still be in use between these
@@ -148,6 +155,7 @@ gboolean peer_directory_host_is_up(const PeerDirectory *peers, const char *name,
     struct pollfd waits[4 * COROSYNC_LINKS_MAX];
     const CorosyncNode *node = find_node(peers, name);
     guint count = node ? start_connecting_to_node(node, port, waits, G_N_ELEMENTS(waits)) : 0;
+
     gint64 end = g_get_monotonic_time() + CONNECT_MS * G_GINT64_CONSTANT(1000), left;
     gboolean seen = FALSE;
     for (guint open = count;
@@ -161,6 +169,7 @@ gboolean peer_directory_host_is_up(const PeerDirectory *peers, const char *name,
             open--;
         }
     }
+
     for (guint i = 0; i < count; i++)
         io_close(&waits[i].fd);
     return seen;
@@ -178,9 +187,11 @@ PeerStream *peer_directory_connect_to_node(const PeerDirectory *peers, const cha
             "%s is not a node of this cluster: see gantry cluster status", name);
     if (!peer_key_derive(peers->authkey, local_node, name, &key, error))
         return NULL;
+
     const char *preferred = wire_get_string(peers->network, name, NULL);
     if (preferred && json_object_get(peers->network, local_node))
         made = connect_to_link_address(preferred, port, &reason);
+
     /* Try the preferred link, then all others. Any of them may not exist, even link 0. */
     const char *tried = "no address";
     for (guint i = 0; i <= COROSYNC_LINKS_MAX && made < 0; i++) {
@@ -197,6 +208,7 @@ PeerStream *peer_directory_connect_to_node(const PeerDirectory *peers, const cha
             "the agent of %s can't be reached on TCP port %u of %s: %s; does gantryd "
             "run there, and is the port open between the nodes?",
             name, port, tried, g_strerror(reason));
+
     PeerStream *stream = peer_stream_new_client(made, local_node, name, &key, error);
     if (!stream)
         g_prefix_error(error, "%s: ", name);
@@ -224,11 +236,15 @@ static PeerStream *connect_to_peer_and_send_purpose(const PeerDirectory *peers,
         peer_directory_connect_to_node(peers, local_node, node, port, error);
     if (!stream)
         return NULL;
-    g_autoptr(json_t) reply = peer_stream_send(stream, line, PEER_HANDSHAKE, error)
-                                  ? peer_stream_receive(stream, ANSWER_SECONDS, NULL, error)
-                                  : NULL;
-    if (!reply || !peer_reply_check_not_refused(reply, node, error))
+
+    if (!peer_stream_send(stream, line, PEER_HANDSHAKE, error))
         return NULL;
+    g_autoptr(json_t) reply = peer_stream_receive(stream, ANSWER_SECONDS, NULL, error);
+    if (!reply)
+        return NULL;
+    if (!peer_reply_check_not_refused(reply, node, error))
+        return NULL;
+
     *answer = g_steal_pointer(&reply);
     return g_steal_pointer(&stream);
 }

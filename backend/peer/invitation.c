@@ -52,6 +52,7 @@ gboolean invitation_code_parse(const char *text, InvitationCode *code, GError **
     g_autofree char *valid = g_utf8_make_valid(text, -1);
     InvitationCode read = {{0}};
     gsize count = 0;
+
     for (const char *at = valid; *at; at = g_utf8_next_char(at)) {
         gunichar letter = g_utf8_get_char(at);
         if (g_unichar_isspace(letter) || g_unichar_type(letter) == G_UNICODE_DASH_PUNCTUATION)
@@ -66,6 +67,7 @@ gboolean invitation_code_parse(const char *text, InvitationCode *code, GError **
             read.symbols[count] = normalize_invitation_code_char(letter);
         count++;
     }
+
     if (count != INVITATION_SYMBOLS)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "code",
                                "an invitation code has %d letters and digits, and this has "
@@ -115,6 +117,7 @@ static gboolean transfer_bytes(const InvitationChannel *channel, short direction
         gint64 left = deadline - g_get_monotonic_time();
         if (left <= 0 || poll(&ready, 1, (int)(left / 1000) + 1) == 0)
             return wire_fail(error, WIRE_ERROR_TIMEOUT, "the other machine does not answer");
+
         char *at = (char *)data + done;
         ssize_t moved =
             direction == POLLIN
@@ -146,15 +149,23 @@ static gboolean exchange_keys(InvitationChannel *channel, const InvitationCode *
     guint8 in[crypto_kx_SESSIONKEYBYTES], out[crypto_kx_SESSIONKEYBYTES];
     memcpy(own.magic, INVITATION_MAGIC, sizeof own.magic);
     (void)crypto_kx_keypair(own.key, secret);
-    if (!transfer_bytes(channel, POLLOUT, &own, sizeof own, deadline, error) ||
-        !transfer_bytes(channel, POLLIN, &other, sizeof other, deadline, error))
+
+    if (!transfer_bytes(channel, POLLOUT, &own, sizeof own, deadline, error))
         return FALSE;
-    if (memcmp(own.magic, other.magic, sizeof own.magic) != 0 ||
-        (channel->side == INVITATION_JOINER
-             ? crypto_kx_client_session_keys(in, out, own.key, secret, other.key)
-             : crypto_kx_server_session_keys(in, out, own.key, secret, other.key)) != 0)
+    if (!transfer_bytes(channel, POLLIN, &other, sizeof other, deadline, error))
+        return FALSE;
+
+    gboolean agreed;
+    if (memcmp(own.magic, other.magic, sizeof own.magic) != 0)
+        agreed = FALSE;
+    else if (channel->side == INVITATION_JOINER)
+        agreed = crypto_kx_client_session_keys(in, out, own.key, secret, other.key) == 0;
+    else
+        agreed = crypto_kx_server_session_keys(in, out, own.key, secret, other.key) == 0;
+    if (!agreed)
         return wire_fail(error, WIRE_ERROR_PARSE,
                          "the peer is not a Gantry agent, or runs another version");
+
     derive_key_with_invitation_code(&channel->in, in, code);
     derive_key_with_invitation_code(&channel->out, out, code);
     return TRUE;
@@ -199,12 +210,14 @@ gboolean invitation_send(InvitationChannel *channel, json_t *object, GError **er
     const guint32 head = GUINT32_TO_BE((guint32)size);
     if (!check_message_size(size, channel->side, error))
         return FALSE;
+
     g_autofree guint8 *frame = g_malloc(sizeof head + size);
     guint8 *box = frame + sizeof head;
     memcpy(frame, &head, sizeof head);
     (void)json_dumpb(stolen, (char *)box, length, WIRE_DUMP);
     (void)crypto_secretbox_easy(box, box, length, channel->out.nonce, channel->out.key);
     sodium_increment(channel->out.nonce, sizeof channel->out.nonce);
+
     return transfer_bytes(channel, POLLOUT, frame, sizeof head + size,
                           deadline_after_seconds(SEND_SECONDS), error);
 }
@@ -228,11 +241,13 @@ static json_t *receive_and_decrypt(InvitationChannel *channel, gint64 deadline, 
     guint32 head = 0;
     if (!transfer_bytes(channel, POLLIN, &head, sizeof head, deadline, error))
         return NULL;
+
     const gsize size = GUINT32_FROM_BE(head);
     if (size == 0 && !is_member)
         return wire_fail_null(error, WIRE_ERROR_AUTH, "the invitation code is wrong");
     if (!check_message_size(size, is_member ? INVITATION_JOINER : INVITATION_MEMBER, error))
         return NULL;
+
     g_autofree guint8 *box = g_malloc(size);
     if (!transfer_bytes(channel, POLLIN, box, size, deadline, error))
         return NULL;
@@ -242,6 +257,7 @@ static json_t *receive_and_decrypt(InvitationChannel *channel, gint64 deadline, 
             (void)transfer_bytes(channel, POLLOUT, &head, sizeof head, deadline, NULL);
         return wire_fail_null(error, WIRE_ERROR_AUTH, "the invitation code is wrong");
     }
+
     sodium_increment(channel->in.nonce, sizeof channel->in.nonce);
     json_t *object =
         peer_parse_json_line((const char *)box, size - crypto_secretbox_MACBYTES, error);
@@ -254,6 +270,7 @@ json_t *invitation_receive(InvitationChannel *channel, guint seconds, gboolean *
 {
     g_autoptr(json_t) object =
         receive_and_decrypt(channel, deadline_after_seconds(seconds), error);
+
     const Failure failure = failure_of(object);
     if (failed_remotely)
         *failed_remotely = failure.failure != NULL;
@@ -285,9 +302,11 @@ gboolean invitation_check_request(const InvitationRequest *request, const char *
     if (!is_printable_name(request->node) || !request->given.time || request->time < 0)
         return wire_fail(error, WIRE_ERROR_PARAMS,
                          "the joining machine did not send its name and its time");
+
     const gint64 apart = ABS(request->time - now);
     if (apart <= INVITATION_CLOCK_SKEW_MAX)
         return TRUE;
+
     const gint64 unit = apart >= (gint64)2 * DAY    ? DAY
                         : apart >= (gint64)2 * HOUR ? HOUR
                                                     : MINUTE;

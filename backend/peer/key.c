@@ -20,6 +20,7 @@ char *peer_identity_extract_client_name(const char *text, size_t length, const c
     const char *mark = length <= PEER_IDENTITY_MAX ? memchr(text, '>', length) : NULL;
     if (!mark || mark == text)
         return NULL;
+
     size_t rest = length - (size_t)(mark - text) - 1;
     if (rest != strlen(server) || memcmp(mark + 1, server, rest) != 0 ||
         memchr(text, '\0', length))
@@ -44,6 +45,7 @@ static gboolean derive_key(GBytes *authkey, const guint8 *salt, gsize salt_size,
         OSSL_PARAM_construct_octet_string(OSSL_KDF_PARAM_SALT, (void *)(gintptr)salt,
                                           salt_size),
         OSSL_PARAM_construct_end()};
+
     EVP_KDF *kdf = EVP_KDF_fetch(NULL, "HKDF", NULL);
     EVP_KDF_CTX *context = kdf ? EVP_KDF_CTX_new(kdf) : NULL;
     gboolean ok =
@@ -52,6 +54,7 @@ static gboolean derive_key(GBytes *authkey, const guint8 *salt, gsize salt_size,
     EVP_KDF_free(kdf);
     if (!ok)
         return wire_fail(error, WIRE_ERROR_INTERNAL, "OpenSSL can't derive a key by HKDF");
+
     *key = made;
     return TRUE;
 }

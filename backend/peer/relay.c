@@ -35,9 +35,10 @@ int peer_socket_listen(const char *path, uid_t uid, gid_t gid, GError **error)
 int peer_socket_connect(const char *path, GError **error)
 {
     int made = socket_connect(path, SOCK_STREAM, 0);
-    return made >= 0 ? made
-                     : wire_fail_errno_negative(error, WIRE_ERROR_UNAVAILABLE,
-                                                "the socket %s can't be reached", path);
+    if (made < 0)
+        return wire_fail_errno_negative(error, WIRE_ERROR_UNAVAILABLE,
+                                        "the socket %s can't be reached", path);
+    return made;
 }
 
 typedef struct {
@@ -53,6 +54,7 @@ static gpointer relay_connection(gpointer data)
     if (connection->stream)
         (void)peer_stream_pump(connection->stream, connection->local, NULL, NULL);
     peer_stream_free(connection->stream);
+
     g_mutex_lock(&relay->lock);
     g_hash_table_remove(relay->open, GINT_TO_POINTER(connection->local));
     (void)close(connection->local);
@@ -73,6 +75,7 @@ static void start_relay_thread(PeerRelay *relay, int local)
         (void)close(local);
         return;
     }
+
     RelayedConnection *connection = g_new(RelayedConnection, 1);
     /* Connect here, not in the thread, so that connections arrive in order: QEMU takes the
      * first for its main migration channel. */
@@ -90,6 +93,7 @@ static gpointer accept_loop(gpointer data)
         struct pollfd polls[] = {{relay->listening, POLLIN, 0}, {relay->wake[0], POLLIN, 0}};
         if ((poll(polls, 2, -1) < 0 && errno != EINTR) || polls[1].revents)
             return NULL;
+
         int local = polls[0].revents ? accept4(relay->listening, NULL, NULL, SOCK_CLOEXEC) : -1;
         if (local >= 0)
             start_relay_thread(relay, local);
@@ -102,12 +106,14 @@ PeerRelay *peer_relay_new(const PeerDirectory *peers, const PeerRelayOptions *op
     int wake[2];
     if (pipe2(wake, O_CLOEXEC) < 0)
         return wire_fail_errno_null(error, WIRE_ERROR_FAILED, "cannot create a pipe");
+
     int listening = peer_socket_listen(path, uid, gid, error);
     if (listening < 0) {
         (void)close(wake[0]);
         (void)close(wake[1]);
         return NULL;
     }
+
     PeerRelay *relay = g_new0(PeerRelay, 1);
     *relay = (PeerRelay){.peers = peers,
                          .local_node = g_strdup(options->local_node),
@@ -120,6 +126,7 @@ PeerRelay *peer_relay_new(const PeerDirectory *peers, const PeerRelayOptions *op
                          .open = g_hash_table_new(NULL, NULL)};
     g_mutex_init(&relay->lock);
     g_cond_init(&relay->ended);
+
     relay->thread = g_thread_new("peer-listen", accept_loop, relay);
     return relay;
 }
@@ -128,18 +135,22 @@ void peer_relay_free(PeerRelay *relay)
 {
     if (!relay)
         return;
+
     (void)!write(relay->wake[1], "", 1);
     g_thread_join(relay->thread);
+
     g_mutex_lock(&relay->lock);
     HASH_EACH (void, local, relay->open)
         (void)shutdown(GPOINTER_TO_INT(local), SHUT_RDWR);
     while (g_hash_table_size(relay->open) > 0)
         g_cond_wait(&relay->ended, &relay->lock);
     g_mutex_unlock(&relay->lock);
+
     (void)unlink(relay->path);
     (void)close(relay->listening);
     (void)close(relay->wake[0]);
     (void)close(relay->wake[1]);
+
     g_hash_table_unref(relay->open);
     g_mutex_clear(&relay->lock);
     g_cond_clear(&relay->ended);

@@ -17,12 +17,14 @@ static GArray *resolve_host_addresses(const char *text, guint port, char **failu
     struct addrinfo *list = NULL;
     char service[16];
     (void)snprintf(service, sizeof service, "%u", port);
+
     const int code = text ? getaddrinfo(text, service, &hints, &list) : 0;
     if (code != 0 && !*failure)
         *failure = g_strdup_printf("cannot resolve '%s': %s", text,
                                    code == EAI_SYSTEM ? g_strerror(errno) : gai_strerror(code));
     if (!text || code != 0)
         return addresses;
+
     for (const struct addrinfo *one = list; one; one = one->ai_next) {
         PeerAddress address = {.size = one->ai_addrlen};
         if (one->ai_addrlen > sizeof address.bytes)

@@ -42,6 +42,7 @@ static SSL_SESSION *psk_session_new(SSL *ssl, const PeerKey *key)
         SSL_SESSION_set_cipher(session, cipher) &&
         SSL_SESSION_set_protocol_version(session, TLS1_3_VERSION))
         return session;
+
     SSL_SESSION_free(session);
     return NULL;
 }
@@ -62,6 +63,7 @@ static int on_psk_find_session(SSL *ssl, const unsigned char *identity, size_t l
     PeerStream *stream = SSL_get_app_data(ssl);
     g_autofree char *client =
         peer_identity_extract_client_name((const char *)identity, length, stream->local_node);
+
     *session = NULL;
     if (client && stream->find(client, &stream->key, stream->user)) {
         *session = psk_session_new(ssl, &stream->key);
@@ -75,6 +77,7 @@ static SSL_CTX *create_tls_context(gboolean server)
     SSL_CTX *context = SSL_CTX_new(server ? TLS_server_method() : TLS_client_method());
     if (!context)
         return NULL;
+
     (void)SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION);
     (void)SSL_CTX_set_ciphersuites(context, "TLS_AES_128_GCM_SHA256");
     (void)SSL_CTX_set_num_tickets(context, 0);
@@ -83,6 +86,7 @@ static SSL_CTX *create_tls_context(gboolean server)
                                         SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
                                         SSL_MODE_RELEASE_BUFFERS);
     (void)SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION);
+
     if (server) {
         SSL_CTX_set_psk_find_session_callback(context, on_psk_find_session);
     } else {
@@ -118,6 +122,7 @@ static gboolean wait_for_tls(const PeerStream *stream, int result, gint64 deadli
 {
     if (!tls_would_block(stream, result))
         return fail_connection(error);
+
     int want = SSL_get_error(stream->ssl, result);
     short events = want == SSL_ERROR_WANT_READ ? POLLIN : POLLOUT;
     for (;;) {
@@ -132,6 +137,7 @@ static gboolean wait_for_tls(const PeerStream *stream, int result, gint64 deadli
         if (cancellation && cancellation->cancelled &&
             cancellation->cancelled(cancellation->user))
             return wire_fail(error, WIRE_ERROR_CANCELLED, "it was cancelled");
+
         int ready = poll(&poll_one, 1, slice);
         if (ready > 0)
             return TRUE;
@@ -151,6 +157,7 @@ static void set_socket_options(int socket)
 {
     int on = 1, idle = PEER_SILENCE / 4, count = 3;
     unsigned silence = PEER_SILENCE * 1000;
+
     g_unix_set_fd_nonblocking(socket, TRUE, NULL);
     (void)setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
     (void)setsockopt(socket, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
@@ -165,6 +172,7 @@ static PeerStream *stream_new(int socket, gboolean server, GError **error)
     g_autoptr(PeerStream) stream = g_new0(PeerStream, 1);
     stream->socket = socket;
     stream->input = g_string_new(NULL);
+
     SSL_CTX *context = create_tls_context(server);
     stream->ssl = context ? SSL_new(context) : NULL;
     SSL_CTX_free(context);
@@ -172,6 +180,7 @@ static PeerStream *stream_new(int socket, gboolean server, GError **error)
     if (!stream->ssl || SSL_set_fd(stream->ssl, socket) != 1)
         return wire_fail_null(error, WIRE_ERROR_INTERNAL,
                               "OpenSSL cannot create a TLS 1.3 connection");
+
     SSL_set_app_data(stream->ssl, stream);
     return g_steal_pointer(&stream);
 }
@@ -201,6 +210,7 @@ static gboolean tls_handshake(PeerStream *stream, int (*step)(SSL *), GError **e
         if (!wait_for_tls(stream, result, deadline, NULL, error))
             return FALSE;
     }
+
     if (SSL_session_reused(stream->ssl)) /* TRUE only if the pre-shared key was used */
         return TRUE;
     return wire_fail(error, WIRE_ERROR_AUTH,
@@ -214,6 +224,7 @@ PeerStream *peer_stream_new_client(int socket, const char *local_node, const cha
     g_autofree char *identity = peer_identity_format(local_node, server);
     if (!stream)
         return NULL;
+
     stream->identity = identity;
     stream->key = *key;
     gboolean ok = tls_handshake(stream, SSL_connect, error);
@@ -228,6 +239,7 @@ PeerStream *peer_stream_new_server(int socket, const char *local_node, PeerKeyFi
     g_autoptr(PeerStream) stream = stream_new(socket, TRUE, error);
     if (!stream)
         return NULL;
+
     stream->local_node = local_node;
     stream->find = find;
     stream->user = user;
@@ -236,6 +248,7 @@ PeerStream *peer_stream_new_server(int socket, const char *local_node, PeerKeyFi
     OPENSSL_cleanse(&stream->key, sizeof stream->key);
     if (!ok)
         return NULL;
+
     *client = g_steal_pointer(&stream->client);
     return g_steal_pointer(&stream);
 }
@@ -244,10 +257,12 @@ void peer_stream_free(PeerStream *stream)
 {
     if (!stream)
         return;
+
     if (stream->ssl && SSL_is_init_finished(stream->ssl))
         (void)SSL_shutdown(stream->ssl);
     SSL_free(stream->ssl);
     ERR_clear_error();
+
     (void)close(stream->socket);
     g_string_free(stream->input, TRUE);
     g_free(stream->client);
@@ -263,6 +278,7 @@ gboolean peer_stream_send(PeerStream *stream, const json_t *object, guint second
     g_autofree char *dumped = json_dumps(object, WIRE_DUMP);
     g_autofree char *text = g_strconcat(dumped ? dumped : "{}", "\n", NULL);
     size_t length = strlen(text);
+
     for (size_t done = 0; done < length;) {
         size_t put = 0;
         errno = 0;
@@ -294,6 +310,7 @@ json_t *peer_stream_receive(PeerStream *stream, guint seconds,
         if (stream->input->len > PEER_LINE_MAX)
             return wire_fail_null(error, WIRE_ERROR_LIMIT,
                                   "the other node sent a line of over %u bytes", PEER_LINE_MAX);
+
         errno = 0;
         int result = SSL_read_ex(stream->ssl, piece, sizeof piece, &got);
         if (result == 1)
@@ -301,6 +318,7 @@ json_t *peer_stream_receive(PeerStream *stream, guint seconds,
         else if (!wait_for_tls(stream, result, deadline, cancellation, error))
             return NULL;
     }
+
     const char *end = memchr(stream->input->str, '\n', stream->input->len);
     size_t length = (size_t)(end - stream->input->str);
     json_t *object = peer_parse_json_line(stream->input->str, length, error);
@@ -370,6 +388,7 @@ static gboolean flush_output_to_tls(Pump *pump, GError **error)
     int result = 1;
     if (several)
         set_cork(pump, 1);
+
     while (result == 1 && pump->out_begin < pump->out_end) {
         size_t put = 0;
         errno = 0;
@@ -377,6 +396,7 @@ static gboolean flush_output_to_tls(Pump *pump, GError **error)
                               pump->out_end - pump->out_begin, &put);
         pump->out_begin += put;
     }
+
     pump->tls_wants_out = SSL_get_error(pump->stream->ssl, result) == SSL_ERROR_WANT_WRITE;
     if (result != 1 && !tls_would_block(pump->stream, result))
         return fail_connection(error);
@@ -396,6 +416,7 @@ static void fill_input_from_tls(Pump *pump)
                              sizeof pump->in - pump->in_end, &got);
         pump->in_end += got;
     }
+
     if (SSL_get_error(pump->stream->ssl, result) == SSL_ERROR_ZERO_RETURN)
         pump->in_ended = TRUE;
     else if (result != 1 && !tls_would_block(pump->stream, result))
@@ -440,11 +461,13 @@ static gboolean poll_and_relay_once(Pump *pump, GError **error)
     struct pollfd polls[] = {{tls ? pump->stream->socket : -1, tls, 0},
                              {local ? pump->descriptor : -1, local, 0}};
     gboolean ready = buffered || (out_full && !pump->tls_wants_out);
+
     if (is_peer_silent(pump))
         return wire_fail(error, WIRE_ERROR_UNREACHABLE, "the connection broke: %s",
                          g_strerror(ETIMEDOUT));
     if (poll(polls, 2, ready ? 0 : CHECK_MS) < 0 && errno != EINTR)
         return wire_fail_errno(error, WIRE_ERROR_FAILED, "cannot poll the connection");
+
     short seen = polls[1].revents;
     if (!out_full && !pump->out_ended && seen & (POLLIN | POLLHUP | POLLERR) &&
         !read_fd_into_send_buffer(pump, error))
@@ -453,11 +476,13 @@ static gboolean poll_and_relay_once(Pump *pump, GError **error)
         pump->out_ended = pump->in_ended = TRUE; /* the local reader has closed its end */
         pump->in_begin = pump->in_end = pump->out_begin = pump->out_end = 0;
     }
+
     if (pump->out_begin < pump->out_end && !flush_output_to_tls(pump, error))
         return FALSE;
     if (pump->in_begin == pump->in_end && !pump->in_ended && !pump->broken &&
         (buffered || polls[0].revents & (POLLIN | POLLHUP | POLLERR)))
         fill_input_from_tls(pump);
+
     if (!pump->broken || pump->in_begin < pump->in_end)
         return TRUE;
     return wire_pass(error, &pump->broken);
@@ -470,18 +495,22 @@ gboolean peer_stream_pump(PeerStream *stream, int descriptor, const PeerPumpWatc
     pump->stream = stream;
     pump->descriptor = descriptor;
     pump->watch = watch;
+
     g_unix_set_fd_nonblocking(descriptor, TRUE, NULL);
     (void)setsockopt(stream->socket, IPPROTO_TCP, TCP_USER_TIMEOUT, &(unsigned){0},
                      sizeof(unsigned));
+
     /* Data that was read beyond the last line begins the byte stream. */
     pump->in_end = MIN(stream->input->len, sizeof pump->in);
     memcpy(pump->in, stream->input->str, pump->in_end);
     g_string_truncate(stream->input, 0);
+
     do {
         forward_half_close(pump);
         if (pump->out_closed && pump->in_closed)
             return TRUE;
     } while (poll_and_relay_once(pump, error));
+
     g_clear_error(&pump->broken);
     return FALSE;
 }
