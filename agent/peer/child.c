@@ -44,6 +44,7 @@ static int open_rpc(Connection *caller, GError **error)
     g_auto(Descriptor) agent = peer_socket_connect(caller->socket, error);
     if (agent < 0)
         return -1;
+
     const PeerPurpose *purpose = &caller->purpose;
     /* Pack all parameters at once: if the identity cannot be encoded, hello must be refused
      * rather than accepted without it. */
@@ -54,6 +55,7 @@ static int open_rpc(Connection *caller, GError **error)
                   caller->client, "person", purpose->user, "role", purpose->role, "stream",
                   purpose->stream, "pool_role", purpose->pool_role, "token_mark",
                   purpose->token));
+
     if (io_send_line(agent, hello))
         return g_steal_fd(&agent); /* the peer gets the reply to hello as its first line */
     return wire_fail_errno_negative(error, WIRE_ERROR_UNAVAILABLE,
@@ -65,15 +67,17 @@ static int open_rpc(Connection *caller, GError **error)
 static int open_service_requested_by_peer(Connection *caller, const json_t *line,
                                           GError **error)
 {
-    if (!peer_purpose_parse(line, &caller->purpose, error) ||
-        caller->purpose.kind == PEER_PURPOSE_MEMBERSHIP)
+    if (!peer_purpose_parse(line, &caller->purpose, error))
         return -1;
-    if (peer_directory_has_node(caller->peers, caller->client))
-        return caller->purpose.kind == PEER_PURPOSE_RPC
-                   ? open_rpc(caller, error)
-                   : caller->service->open(&caller->purpose, error);
-    return wire_fail_negative(error, WIRE_ERROR_AUTH, "%s is no longer a member of the cluster",
-                              caller->client);
+    if (caller->purpose.kind == PEER_PURPOSE_MEMBERSHIP)
+        return -1;
+    if (!peer_directory_has_node(caller->peers, caller->client))
+        return wire_fail_negative(error, WIRE_ERROR_AUTH,
+                                  "%s is no longer a member of the cluster", caller->client);
+
+    if (caller->purpose.kind == PEER_PURPOSE_RPC)
+        return open_rpc(caller, error);
+    return caller->service->open(&caller->purpose, error);
 }
 
 static json_t *build_handshake_reply(const Connection *caller, const GError *refusal)
@@ -95,15 +99,18 @@ static gboolean serve_incoming_peer_connection(Connection *caller, GError **erro
                                             caller, &caller->client, error);
     if (!caller->stream)
         return FALSE;
+
     (void)!write(STDOUT_FILENO, "", 1); /* tells the agent: authenticated */
     g_autoptr(json_t) line = peer_stream_receive(caller->stream, PEER_HANDSHAKE, NULL, error);
     if (!line)
         return FALSE;
+
     g_autoptr(GError) refusal = NULL;
     g_auto(Descriptor) descriptor = open_service_requested_by_peer(caller, line, &refusal);
     g_autoptr(json_t) answer = build_handshake_reply(caller, refusal);
     if (!peer_stream_send(caller->stream, answer, PEER_HANDSHAKE, error))
         return FALSE;
+
     if (descriptor < 0)
         return TRUE;
     if (caller->purpose.kind == PEER_PURPOSE_RPC)
@@ -126,16 +133,19 @@ static int forward_rpc_session_to_peer(const PeerDirectory *peers, const char *l
                                  .role =
                                      WIRE_OR(fields, role, wire_role_name(WIRE_ROLE_VIEWER))};
     gint64 hello = wire_get_integer(settings, "hello", 0);
+
     g_autoptr(PeerStream) stream = peer_directory_open_service_stream(
         peers, local_node, wire_get_string(settings, "node", ""),
         (guint)wire_get_integer(settings, "port", PEER_PORT), peer_purpose_to_json(&purpose),
         &error);
-    g_autoptr(json_t) greeting =
-        stream ? peer_stream_receive(stream, PEER_HANDSHAKE, NULL, &error) : NULL;
+    g_autoptr(json_t) greeting = NULL;
+    if (stream)
+        greeting = peer_stream_receive(stream, PEER_HANDSHAKE, NULL, &error);
     if (!greeting) {
         (void)io_send_line(CHILD_SOCKET, wire_message_serialize_error(hello, error));
         return 1;
     }
+
     /* The peer's listener sent hello with its own request id; use the client's. */
     wire_set_integer(greeting, "id", hello);
     if (io_send_line(CHILD_SOCKET, json_dumps(greeting, WIRE_DUMP)))
@@ -154,15 +164,18 @@ int peer_main(const PeerService *service)
                          .peers = peers,
                          .service = service};
     (void)signal(SIGPIPE, SIG_IGN);
+
     const json_t *forward = json_object_get(settings, "forward");
     if (peers && forward)
         return forward_rpc_session_to_peer(peers, caller.node, forward);
+
     gboolean ok = peers && serve_incoming_peer_connection(&caller, &error);
     const char *reason = error ? error->message : "failed";
     if (!ok && caller.client)
         (void)fprintf(stderr, "gantryd peer: %s: %s\n", caller.client, reason);
     else if (!ok)
         (void)fprintf(stderr, "gantryd peer: %s\n", reason);
+
     peer_stream_free(caller.stream);
     g_free(caller.client);
     return ok ? 0 : 1;

@@ -132,6 +132,7 @@ static void spawn_child(Peers *peers, int connection, const char *origin,
                           .extra = connection,
                           .extra_as = CHILD_SOCKET,
                           .environment = (const char *const *)environment};
+
     g_auto(Descriptor) settings = create_settings_memfd(peers, forward);
     if (settings < 0 ||
         !subprocess_start(&process, arguments, settings, SUBPROCESS_PIPE, &error)) {
@@ -139,6 +140,7 @@ static void spawn_child(Peers *peers, int connection, const char *origin,
                   error ? error->message : g_strerror(errno));
         return;
     }
+
     Child *child = g_new(Child, 1);
     *child = (Child){peers, forward != NULL, g_strdup(origin), process.pipes[STDOUT_FILENO]};
     child->process = g_child_watch_add(process.pid, on_peer_process_exited, child);
@@ -172,6 +174,7 @@ static char *connection_origin(const Peers *peers, int connection)
     PeerAddress from = {.size = sizeof from.bytes};
     if (getpeername(connection, (struct sockaddr *)&from.bytes, &from.size) < 0)
         return NULL;
+
     g_autofree char *text = peer_address_text(&from);
     guint port = from.bytes.ss_family == AF_INET6
                      ? ntohs(((const struct sockaddr_in6 *)&from.bytes)->sin6_port)
@@ -188,6 +191,7 @@ static void on_peer_connection_accepted(int connection, gpointer user)
     g_autofree char *origin = connection_origin(peers, connection);
     guint limit = origin && g_str_has_suffix(origin, ANY_USER) ? PEERS_UNAUTHENTICATED_MAX
                                                                : PEERS_AGENTS_MAX;
+
     if (origin && count_peer_connections_by_address(peers, FALSE, NULL) >= PEERS_MAX)
         g_warning("%d connections of other nodes are open, which is the limit: one from %s "
                   "was closed",
@@ -228,6 +232,7 @@ static void open_listeners(Peers *peers)
                 peers->retry = g_timeout_add_seconds(RETRY, on_retry, peers);
             continue;
         }
+
         g_ptr_array_add(
             peers->acceptors,
             socket_acceptor_new(made, "the cluster port", on_peer_connection_accepted, peers));
@@ -238,6 +243,7 @@ static gboolean on_retry(gpointer user)
 {
     Peers *peers = user;
     peers->retry = 0;
+
     if (peers->unresolved)
         start_address_lookup(peers, g_steal_pointer(&peers->unresolved));
     if (peers->acceptors->len < peers->listen_addresses->len)
@@ -286,6 +292,7 @@ static void apply_member_addresses(Peers *peers, const GPtrArray *ring)
         g_hash_table_remove_all(peers->member_addresses);
     }
     peers->resolved_serial = peers->serial;
+
     PTR_EACH (const PeerMember, member, ring) {
         gboolean own = g_str_equal(member->name, peers->agent->node);
         for (guint link = 0; link < COROSYNC_LINKS_MAX; link++)
@@ -294,6 +301,7 @@ static void apply_member_addresses(Peers *peers, const GPtrArray *ring)
                     own)
                     g_array_append_vals(wanted, address, 1);
     }
+
     gboolean same = same_addresses(wanted, peers->listen_addresses);
     g_array_unref(peers->listen_addresses);
     peers->listen_addresses = wanted;
@@ -308,6 +316,7 @@ static void on_addresses_resolved(gpointer result, const GError *error, gpointer
     Peers *peers = query->peers;
     if (query->serial != peers->serial)
         return;
+
     const WireStrings removed = wire_strings_from_json(peers->removed);
     const char *failure = ring ? NULL : error->message;
     PTR_EACH (const PeerMember, member, ring)
@@ -316,6 +325,7 @@ static void on_addresses_resolved(gpointer result, const GError *error, gpointer
     if (failure && peers->resolved_serial != peers->serial)
         g_warning("cannot resolve the nodes' addresses, retrying; check DNS and /etc/hosts: %s",
                   failure);
+
     if (ring)
         apply_member_addresses(peers, ring);
     if (failure)
@@ -346,6 +356,7 @@ void peers_apply_corosync_conf(Peers *peers, const CorosyncText *conf, const jso
     peers->serial++;
     g_clear_pointer(&peers->unresolved, g_ptr_array_unref);
     (void)json_array_clear(peers->removed);
+
     if (conf) {
         GPtrArray *nodes = corosync_conf_nodes(conf);
         PTR_EACH (const CorosyncNode, node, removed)
@@ -357,9 +368,11 @@ void peers_apply_corosync_conf(Peers *peers, const CorosyncText *conf, const jso
             node->addresses[0] = g_strdup(json_string_value(address));
             g_ptr_array_add(nodes, node);
         }
+
         start_address_lookup(peers, nodes);
         return;
     }
+
     g_ptr_array_unref(removed);
     g_ptr_array_set_size(peers->acceptors, 0);
     g_array_set_size(peers->listen_addresses, 0);
@@ -382,6 +395,7 @@ void peers_free(Peers *peers)
 {
     if (!peers)
         return;
+
     g_hash_table_unref(peers->children);
     g_clear_handle_id(&peers->retry, g_source_remove);
     g_clear_pointer(&peers->unresolved, g_ptr_array_unref);

@@ -48,6 +48,7 @@ gboolean peer_purpose_parse(const json_t *line, PeerPurpose *purpose, GError **e
         return wire_fail(error, WIRE_ERROR_METHOD,
                          "this version of gantryd does not support the connection type '%s'",
                          fields.want);
+
     const gboolean has_user = kind == PEER_PURPOSE_RPC, has_name = kind == PEER_PURPOSE_SOCKET;
     const gboolean has_id = !has_user && kind != PEER_PURPOSE_MEMBERSHIP;
     if (has_user &&
@@ -58,15 +59,18 @@ gboolean peer_purpose_parse(const json_t *line, PeerPurpose *purpose, GError **e
     if (has_name && !peer_socket_name_is_valid(fields.name))
         return wire_fail(error, WIRE_ERROR_PARAMS,
                          "the peer's request names no valid migration or replication socket");
+
     *purpose = (PeerPurpose){.kind = kind,
-                             .user = has_user ? fields.person : NULL,
-                             .stream = has_user ? fields.stream : NULL,
-                             .role = has_user ? fields.role : NULL,
-                             .pool_role = has_user ? fields.pool_role : NULL,
-                             .token = has_user ? fields.token : NULL,
                              .id = has_id ? fields.id : NULL,
                              .name = has_name ? fields.name : NULL,
                              .fresh = kind == PEER_PURPOSE_INCOMING && fields.fresh};
+    if (has_user) {
+        purpose->user = fields.person;
+        purpose->stream = fields.stream;
+        purpose->role = fields.role;
+        purpose->pool_role = fields.pool_role;
+        purpose->token = fields.token;
+    }
     return TRUE;
 }
 

@@ -22,6 +22,7 @@ static json_t *await_response(const PeerSession *session, gint64 id, gboolean *r
             continue;
         if (!failure)
             return json_incref(json_object_get(line, "result"));
+
         const json_t *data = json_object_get(failure, "data");
         if (refused)
             *refused = TRUE;
@@ -43,10 +44,14 @@ static gboolean open_rpc_session_to_peer(PeerSession *session, gboolean *refused
     const PeerTarget *to = &session->to;
     json_t *purpose =
         peer_purpose_to_json(&(PeerPurpose){.kind = PEER_PURPOSE_RPC, .user = to->user});
+
     session->calls = HELLO;
     session->stream = peer_directory_open_service_stream(to->peers, to->local_node, to->node,
                                                          to->port, purpose, error);
-    session->greeting = session->stream ? await_response(session, HELLO, refused, error) : NULL;
+    session->greeting = NULL;
+    if (session->stream)
+        session->greeting = await_response(session, HELLO, refused, error);
+
     if (!session->greeting)
         peer_session_clear(session);
     return session->stream != NULL;
@@ -73,13 +78,15 @@ json_t *peer_session_call(PeerSession *session, const char *method, json_t *para
     g_autoptr(json_t) given = params;
     if (!session->stream && !open_rpc_session_to_peer(session, refused, error))
         return NULL;
+
     gint64 id = ++session->calls;
     gboolean answered = FALSE;
     g_autoptr(json_t) message = json_pack("{s:s,s:I,s:s,s:O}", "jsonrpc", "2.0", "id",
                                           (json_int_t)id, "method", method, "params", given);
-    json_t *result = peer_stream_send(session->stream, message, CALL_SECONDS, error)
-                         ? await_response(session, id, &answered, error)
-                         : NULL;
+    json_t *result = NULL;
+    if (peer_stream_send(session->stream, message, CALL_SECONDS, error))
+        result = await_response(session, id, &answered, error);
+
     if (!result && !answered)
         peer_session_clear(session);
     if (refused && answered)
