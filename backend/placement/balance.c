@@ -64,6 +64,7 @@ static double find_most_and_least_loaded(const PlacementCluster *cluster,
             node_utilization(balance, node) < node_utilization(balance, *emptiest))
             *emptiest = node;
     }
+
     return *fullest == PLACEMENT_NONE
                ? 0
                : node_utilization(balance, *fullest) - node_utilization(balance, *emptiest);
@@ -89,6 +90,7 @@ static guint32 compute_migration_targets(const Search *search, const Candidate *
     const PlacementGuest *guest = &candidate->unit->whole;
     const Placement placement = placement_choose_node(cluster, guest);
     int least = placement_rules_evaluate(cluster, guest, candidate->home).preference;
+
     guint32 targets = 0;
     for (const PlacementRank *rank = placement.ranks; rank < placement.ranks + cluster->count;
          rank++)
@@ -191,10 +193,12 @@ static guint build_greedy_balance_plan(Search *search)
     const PlacementBalance *balance = search->balance;
     double reached = placement_get_load_imbalance(search->cluster, balance);
     guint cost = 0, kept = 0, kept_cost = 0;
+
     while (!is_imbalance_within_goal(search, balance->tolerance)) {
         const Step step = find_best_balancing_move(search, balance->limit - cost);
         if (!step.candidate)
             break;
+
         apply_balancing_move(search, step);
         cost += count_migrations(step.candidate);
         if (is_imbalance_within_goal(search, MAX(reached - WORTHWHILE, balance->tolerance))) {
@@ -203,6 +207,7 @@ static guint build_greedy_balance_plan(Search *search)
             kept_cost = cost;
         }
     }
+
     undo_simulated_moves(search, kept);
     return kept_cost;
 }
@@ -218,6 +223,7 @@ static gboolean search_balance_plan(Search *search, double goal, guint left)
             goal + ROUNDING ||
         emptiest == PLACEMENT_NONE)
         return TRUE;
+
     const Candidate *tried[PLACEMENT_NODES_MAX] = {0};
     for (guint i = 0; left && i < search->candidates->len && ++search->evaluated < BUDGET;
          i++) {
@@ -225,9 +231,14 @@ static gboolean search_balance_plan(Search *search, double goal, guint left)
         const Candidate *twin = tried[candidate->node];
         guint32 targets = remaining_migration_targets(search, candidate, left);
         search->evaluated += candidate->has_rules ? search->cluster->count : 0;
-        if (!targets || (twin && !twin->has_rules && !candidate->has_rules &&
-                         twin->targets == targets && twin->unit->load == candidate->unit->load))
+        if (!targets)
             continue;
+
+        const gboolean is_comparable = twin && !twin->has_rules && !candidate->has_rules;
+        if (is_comparable && twin->targets == targets &&
+            twin->unit->load == candidate->unit->load)
+            continue;
+
         tried[candidate->node] = candidate;
         for (targets &= candidate->node == fullest ? G_MAXUINT32 : 1U << emptiest; targets;
              targets &= targets - 1) {
@@ -235,6 +246,7 @@ static gboolean search_balance_plan(Search *search, double goal, guint left)
             search->evaluated++;
             if (!target_node_has_enough_memory(search, candidate, step.to))
                 continue;
+
             apply_balancing_move(search, step);
             if (search_balance_plan(search, goal, left - count_migrations(candidate)))
                 return TRUE;
@@ -261,6 +273,7 @@ static GArray *find_best_balance_plan(Search *search)
     double reached = placement_get_load_imbalance(search->cluster, balance);
     GArray *plan = g_array_copy(search->steps);
     undo_simulated_moves(search, 0);
+
     /* Swapping guests may achieve what no single move can. */
     if ((reached > balance->tolerance + ROUNDING &&
          search_shortest_balance_plan(search, balance->tolerance, balance->limit)) ||
@@ -295,6 +308,7 @@ static void collect_move_candidates(Search *search, GPtrArray *units)
         if (unit->pinned || unit->load <= 0 || nodes != 1U << home ||
             !takes_part_in_balancing(search->cluster, search->balance, home))
             continue;
+
         Candidate candidate = {
             unit, home, home,
             placement_rules_index_of_guest(search->cluster->rules, unit->whole.number) >= 0};
@@ -311,8 +325,10 @@ GArray *placement_plan_balancing(PlacementCluster *cluster, const PlacementMovab
     g_autoptr(GArray) steps = g_array_new(FALSE, FALSE, sizeof(Step));
     Search search = {cluster, balance, candidates, steps, 0};
     GArray *moves = placement_moves_new();
+
     collect_move_candidates(&search, units);
     g_autoptr(GArray) plan = find_best_balance_plan(&search);
+
     ARRAY_EACH (const Step, step, plan) {
         guint from = step->candidate->node;
         double load = step->candidate->unit->load;

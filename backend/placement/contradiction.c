@@ -54,6 +54,7 @@ static char *find_node_rule_conflict(const PlacementCluster *cluster,
             best &= placement_rule_best_nodes(rule, allowed);
     if (best)
         return NULL;
+
     g_autoptr(GPtrArray) blamed = g_ptr_array_new();
     add_conflicting_rules(blamed, group, PLACEMENT_REQUIRE);
     if (allowed)
@@ -78,6 +79,7 @@ static char *find_apart_rule_conflict(const PlacementRules *rules, const Placeme
             first = guest->name;
             continue;
         }
+
         g_autoptr(GPtrArray) blamed = g_ptr_array_new();
         add_conflicting_rules(blamed, group, PLACEMENT_TOGETHER);
         g_ptr_array_add(blamed, rule);
@@ -120,6 +122,7 @@ static gboolean try_place_affinity_groups(Colouring *colouring, guint next)
 {
     if (next == colouring->groups->len || ++colouring->steps > STEPS_MAX)
         return TRUE;
+
     const PlacementMember *group = colouring->groups->pdata[next];
     const PlacementRules *rules = colouring->cluster->rules;
     guint32 nodes = nodes_allowed_for_group(colouring->cluster, group);
@@ -127,11 +130,13 @@ static gboolean try_place_affinity_groups(Colouring *colouring, guint next)
         ARRAY_EACH (const guint, guest, rule->kind == PLACEMENT_APART ? rule->members : NULL)
             nodes &=
                 ~colouring->taken[placement_rules_affinity_group_head(rules, *guest)->group];
+
     for (; nodes; nodes &= nodes - 1) {
         colouring->taken[group->group] = nodes & -nodes;
         if (try_place_affinity_groups(colouring, next + 1))
             return TRUE;
     }
+
     colouring->taken[group->group] = 0;
     return FALSE;
 }
@@ -150,12 +155,14 @@ static char *explain_too_few_nodes_for_rule(const PlacementCluster *cluster,
     guint32 nodes = 0;
     if (rule->kind != PLACEMENT_APART)
         return NULL;
+
     ARRAY_EACH (const guint, guest, rule->members)
         nodes |= nodes_allowed_for_group(
             cluster, placement_rules_affinity_group_head(cluster->rules, *guest));
     guint count = (guint)__builtin_popcount(nodes);
     if (rule->members->len <= count)
         return NULL;
+
     g_autoptr(GPtrArray) blamed = g_ptr_array_new();
     g_ptr_array_add(blamed, rule);
     ARRAY_EACH (const guint, guest, count < cluster->count ? rule->members : NULL)
@@ -185,14 +192,17 @@ char *placement_rule_find_contradiction(const PlacementCluster *cluster,
     g_autoptr(GPtrArray) groups = g_ptr_array_new(), blamed = g_ptr_array_new();
     Colouring colouring = {.cluster = cluster, .groups = groups};
     char *reason = NULL;
+
     add_affinity_groups_of_rule(&colouring, rule);
     for (guint i = 0; !reason && i < groups->len; i++)
         reason = explain_affinity_group_conflict(cluster, groups->pdata[i]);
     if (reason || rule->kind == PLACEMENT_PREFER)
         return reason;
+
     add_anti_affinity_groups(&colouring);
     if (try_place_affinity_groups(&colouring, 0))
         return NULL;
+
     PTR_EACH (const PlacementMember, group, groups) {
         add_conflicting_rules(blamed, group, PLACEMENT_APART);
         collect_node_and_affinity_rules(blamed, group);

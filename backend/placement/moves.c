@@ -23,6 +23,7 @@ static void guest_group_add_guest(PlacementGuestGroup *unit, guint index)
     unit->pinned = unit->pinned ? unit->pinned : guest->pinned;
     unit->restarts |= guest->restarts;
     unit->load += guest->load;
+
     for (guint node = 0; node < PLACEMENT_NODES_MAX; node++) {
         PlacementMissing *all = &unit->whole.gaps[node];
         const PlacementMissing *own = &guest->guest.gaps[node];
@@ -50,6 +51,7 @@ GPtrArray *placement_bundle_guests_by_group(const PlacementCluster *cluster,
         PlacementGuestGroup *unit = group ? g_hash_table_lookup(of_group, group) : NULL;
         if (!needs->here)
             continue;
+
         if (!unit) {
             unit = g_new(PlacementGuestGroup, 1);
             *unit = (PlacementGuestGroup){.all = guests,
@@ -126,6 +128,7 @@ void placement_simulate_guest_group_move(PlacementGuestGroup *unit, PlacementClu
         PlacementNode *from = &cluster->nodes[move.from];
         if (move.from == node)
             continue;
+
         *(guest->runs ? &from->running : &from->stopped) -= guest->memory;
         placement_add_guest_to_node(cluster, guest, node);
         if (moves) {
@@ -133,6 +136,7 @@ void placement_simulate_guest_group_move(PlacementGuestGroup *unit, PlacementClu
             g_array_append_val(moves, move);
         }
     }
+
     unit->moved = node;
 }
 
@@ -192,12 +196,14 @@ static MoveNeed find_reason_to_move(const PlacementCluster *cluster,
     guint32 nodes = placement_get_nodes_of_guest_group(unit);
     if (nodes & (nodes - 1))
         return (MoveNeed){describe_affinity_violation(cluster, unit), REPAIR_OWN, TRUE, 0};
+
     const PlacementRuleResult now =
         placement_rules_evaluate(cluster, &unit->whole, planned_node_of_guest(unit, 0));
     if (now.violated_rule)
         return (MoveNeed){placement_rule_result_text(cluster, &now),
                           now.other ? REPAIR_APART : REPAIR_OWN, TRUE,
                           now.other ? now.preference : 0};
+
     const PlacementRule *rule =
         placement_find_failback_rule(cluster->rules, unit->whole.number);
     for (guint node = 0; rule && node < cluster->count; node++) {
@@ -224,6 +230,7 @@ static guint choose_target_node(const PlacementCluster *cluster,
 {
     const Placement placement = placement_choose_node(cluster, &unit->whole);
     gboolean returns = placement_find_failback_rule(cluster->rules, unit->whole.number) != NULL;
+
     const PlacementRank *best = NULL;
     for (const PlacementRank *rank = placement.ranks; rank < placement.ranks + cluster->count;
          rank++) {
@@ -247,6 +254,7 @@ static gboolean try_move_to_satisfy_rules(PlacementCluster *cluster, PlacementGu
     g_autofree char *obstacle = reason ? find_move_obstacle(cluster, unit, FALSE) : NULL;
     if (!reason || obstacle || need.round > round)
         return FALSE;
+
     int least = !need.mandatory                  ? need.preference + 1
                 : round < REPAIR_APART_AT_A_COST ? need.preference
                                                  : 0;
@@ -263,6 +271,7 @@ static char *describe_move_obstacles(const PlacementCluster *cluster,
     char *obstacle = find_move_obstacle(cluster, unit, FALSE);
     if (obstacle)
         return obstacle;
+
     const Placement placement = placement_choose_node(cluster, &unit->whole);
     GString *text = g_string_new(NULL);
     for (const PlacementRank *rank = placement.ranks; rank < placement.ranks + cluster->count;
@@ -272,6 +281,7 @@ static char *describe_move_obstacles(const PlacementCluster *cluster,
             (need->mandatory || rank->preference > need->preference))
             text_append_item(text, "; ", "%s %s", cluster->nodes[rank->node].name, objection);
     }
+
     if (!text->len)
         g_string_append(text, "it has been moved once already");
     return g_string_free(text, FALSE);
@@ -306,6 +316,7 @@ static GArray *plan_moves_to_fix_rule_violations(PlacementCluster *cluster,
     g_autoptr(GPtrArray) units = placement_bundle_guests_by_group(cluster, guests, count);
     GArray *moves = placement_moves_new();
     g_ptr_array_sort(units, order);
+
     /* A move may free a node, so restart at the most urgent RepairRound. No guest moves
      * twice. */
     for (guint round = REPAIR_OWN; round < REPAIR_ROUNDS;) {
@@ -314,6 +325,7 @@ static GArray *plan_moves_to_fix_rule_violations(PlacementCluster *cluster,
             moved |= try_move_to_satisfy_rules(cluster, unit, round, copies, moves);
         round = moved ? REPAIR_OWN : round + 1;
     }
+
     PTR_EACH (const PlacementGuestGroup, unit, units) {
         const MoveNeed need = find_reason_to_move(cluster, unit);
         if (need.reason)
@@ -340,6 +352,7 @@ GArray *placement_plan_rule_repair(PlacementCluster *cluster, const PlacementMov
               : NULL;
     if (other_stays >= stays)
         return g_steal_pointer(&moves);
+
     *cluster = other;
     return g_steal_pointer(&other_moves);
 }
@@ -360,9 +373,11 @@ static char *explain_migration_refusal(const PlacementCluster *cluster,
         return g_strdup_printf("%s. Choose another node, or see 'gantry rule show %s'", text,
                                name);
     }
+
     const PlacementRule *rule = placement_find_failback_rule(cluster->rules, guest->number);
     if (!rule || !heeds_failback)
         return NULL;
+
     PlacementGuest after = *guest;
     after.here = after.named = after.tried = 0;
     after.group_policy = PLACEMENT_WITH_GROUP;
@@ -388,6 +403,7 @@ static void plan_move_of_affinity_group(PlacementCluster *cluster, PlacementGues
 {
     char *reason = find_move_obstacle(cluster, unit, TRUE);
     reason = reason ? reason : explain_migration_refusal(cluster, &unit->whole, node, TRUE);
+
     unit->whole.named = 1U << node;
     const PlacementRank rank = placement_choose_node(cluster, &unit->whole).ranks[0];
     if (!reason && !placement_rank_allows_auto_move(&rank, copies)) {
@@ -395,6 +411,7 @@ static void plan_move_of_affinity_group(PlacementCluster *cluster, PlacementGues
             placement_why_node_unsuitable(cluster, &unit->whole, &rank);
         reason = g_strdup_printf("%s %s", cluster->nodes[node].name, objection);
     }
+
     if (reason)
         record_blocked_migration(moves, unit, reason);
     else

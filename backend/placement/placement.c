@@ -15,6 +15,7 @@ static PlacementVerdict rate_node_by_missing_resources(const PlacementGuest *gue
     const PlacementMissing *gaps = &guest->gaps[index];
     gboolean copies = guest->purpose == PLACEMENT_MIGRATION;
     gboolean attended = copies || guest->purpose == PLACEMENT_RECOVERY;
+
     if ((gaps->disks && !copies) || (gaps->others && !attended))
         return PLACEMENT_LACKS;
     if (gaps->others)
@@ -73,12 +74,14 @@ Placement placement_choose_node(const PlacementCluster *cluster, const Placement
         PlacementRank rank = {index, evaluate_node_for_guest(node, guest, &result, index),
                               node->memory - node->running - (guest->runs ? 0 : node->stopped),
                               result.preference};
+
         guint at = index;
         for (; at > 0 && is_better_ranked_node(guest, &rank, &placement.ranks[at - 1]); at--)
             placement.ranks[at] = placement.ranks[at - 1];
         placement.ranks[at] = rank;
         placement.suitable |= rank.verdict < PLACEMENT_LACKS ? 1U << index : 0;
     }
+
     placement.node = placement.suitable ? placement.ranks[0].node : PLACEMENT_NONE;
     return placement;
 }
@@ -122,11 +125,13 @@ char *placement_why_node_unsuitable(const PlacementCluster *cluster,
         [PLACEMENT_MAINTENANCE] = "is in maintenance",
         [PLACEMENT_LEAVING] = "is going down",
         [PLACEMENT_LOST] = "is not seen"};
+
     const PlacementNode *node = &cluster->nodes[rank->node];
     const PlacementMissing *gaps = &guest->gaps[rank->node];
     const PlacementRuleResult result = placement_rules_evaluate(cluster, guest, rank->node);
     g_autofree char *rule =
         result.violated_rule ? placement_rule_result_text(cluster, &result) : NULL;
+
     switch (rank->verdict) {
     case PLACEMENT_RULED_OUT:
         return g_strdup_printf("is ruled out, as %s", rule);
@@ -170,6 +175,7 @@ static char *finish_text_with_unsuitable_nodes(GString *text, const PlacementClu
         g_autofree char *objection = placement_why_node_unsuitable(cluster, guest, rank);
         text_append_item(text, "; ", "%s %s", cluster->nodes[rank->node].name, objection);
     }
+
     if (count > NAMED_MAX)
         g_string_append_printf(text, "; and %u more", count - NAMED_MAX);
     return g_string_free(text, FALSE);
@@ -190,12 +196,14 @@ static void explain_placement_by_free_memory(GString *text, const PlacementClust
                         best[1].preference == best->preference;
     g_autofree char *size = size_format((guint64)ABS(best->free));
     g_autofree char *needed = size_format((guint64)guest->memory);
+
     if (best->free < 0)
         g_string_append_printf(text, " is %sovercommitted (%s", competes ? "the least " : "",
                                size);
     else
         g_string_append_printf(text, " has %sfree memory (%s", competes ? "the most " : "",
                                size);
+
     if (!guest->runs && cluster->nodes[best->node].stopped)
         g_string_append(text, " if all its guests run");
     if (best->free >= 0 && best->free < guest->memory)
@@ -223,9 +231,11 @@ char *placement_explain_choice(const PlacementCluster *cluster, const PlacementG
         return g_strdup_printf("no %snode can take it%s%s", guest->here ? "other " : "",
                                *refusals ? ": " : "", refusals);
     }
+
     GString *text = g_string_new(cluster->nodes[best->node].name);
     g_autofree char *objection = placement_why_node_unsuitable(cluster, guest, best);
     const PlacementRule *rule = find_deciding_rule(cluster, guest, best);
+
     if (guest->named == 1U << best->node)
         g_string_append(text, " was named");
     else if (cluster->count > 1 && best[1].verdict == best->verdict &&
@@ -237,6 +247,7 @@ char *placement_explain_choice(const PlacementCluster *cluster, const PlacementG
         explain_placement_by_free_memory(text, cluster, guest, best);
     else
         g_string_append(text, " can take it");
+
     if (*objection)
         g_string_append_printf(text, ", but %s", objection);
     return finish_text_with_unsuitable_nodes(text, cluster, guest, placement,

@@ -112,6 +112,7 @@ PlacementMember *placement_rules_add_guest(PlacementRules *rules, PlacementRule 
     guint index = found < 0 ? rules->members->len : (guint)found;
     if (index == PLACEMENT_RULED_MAX)
         return NULL;
+
     if (found < 0) {
         PlacementMember *fresh = g_new(PlacementMember, 1);
         *fresh = (PlacementMember){.number = number,
@@ -123,6 +124,7 @@ PlacementMember *placement_rules_add_guest(PlacementRules *rules, PlacementRule 
         g_hash_table_insert(rules->indexes, GINT_TO_POINTER(number),
                             GUINT_TO_POINTER(index + 1));
     }
+
     PlacementMember *member = rules->members->pdata[index];
     if (!g_ptr_array_find(member->rules, rule, NULL)) {
         g_ptr_array_add(member->rules, rule);
@@ -152,6 +154,7 @@ void placement_rules_build_groups(PlacementRules *rules)
             rule_guest_at_index(rules, MAX(one, other))->group = MIN(one, other);
         }
     }
+
     for (guint index = 0; index < rules->members->len; index++) {
         PlacementMember *member = rule_guest_at_index(rules, index);
         member->group = find_union_find_root(rules, index);
@@ -235,6 +238,7 @@ static void evaluate_together_rule(const PlacementCluster *cluster, const Placem
             away = member;
         }
     }
+
     if (away && !result->violated_rule) {
         result->violated_rule = find_rule_by_kind(
             rule_guest_at_index(cluster->rules, index)->rules, PLACEMENT_TOGETHER);
@@ -249,6 +253,7 @@ PlacementRuleResult placement_rules_evaluate(const PlacementCluster *cluster,
     int index = placement_rules_index_of_guest(cluster->rules, guest->number);
     if (index < 0)
         return result;
+
     const PlacementMember *first =
         placement_rules_affinity_group_head(cluster->rules, (guint)index);
     PTR_EACH (const PlacementRule, rule, first->rules) {
@@ -266,6 +271,7 @@ PlacementRuleResult placement_rules_evaluate(const PlacementCluster *cluster,
             result.other = rival;
         }
     }
+
     evaluate_together_rule(cluster, guest, (guint)index, node, &result);
     return result;
 }
@@ -302,6 +308,7 @@ static char *format_node_names(const PlacementCluster *cluster, guint32 nodes)
     for (guint node = 0; node < cluster->count; node++)
         if (nodes & 1U << node)
             text_append_item(text, " or ", "%s", cluster->nodes[node].name);
+
     if (!text->len)
         g_string_append(text, "a node that has left");
     return g_string_free(text, FALSE);
@@ -334,6 +341,7 @@ static char *describe_node_affinity_violation(const PlacementCluster *cluster,
         *is_hard = rule->kind == PLACEMENT_REQUIRE && !(rule->nodes & 1U << at);
         if (text && !*is_hard)
             continue;
+
         g_autofree char *nodes = format_node_names(cluster, *is_hard ? rule->nodes : best);
         text_set_printf(&text, "%s is on %s, not on %s",
                         rule_guest_at_index(cluster->rules, member)->name,
@@ -363,11 +371,13 @@ char *placement_rule_describe_violation(const PlacementCluster *cluster,
     *is_hard = FALSE;
     if (placement_rule_kind_has_nodes(rule->kind))
         return describe_node_affinity_violation(cluster, rule, is_hard);
+
     for (guint i = 0; i < rule->members->len; i++) {
         guint index = g_array_index(rule->members, guint, i), at = cluster->at[index];
         const PlacementMember *member = rule_guest_at_index(cluster->rules, index);
         if (at >= cluster->count)
             continue;
+
         *is_hard = TRUE;
         if (rule->kind == PLACEMENT_APART && on[at])
             return g_strdup_printf("%s and %s are both on %s", on[at]->name, member->name,
@@ -379,6 +389,7 @@ char *placement_rule_describe_violation(const PlacementCluster *cluster,
         on[at] = member;
         last = at;
     }
+
     *is_hard = FALSE;
     return NULL;
 }
