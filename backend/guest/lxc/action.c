@@ -47,9 +47,11 @@ static void capture_lxc_log(LxcHandle *handle)
     struct stat status;
     g_autofree char *file = lxc_get_config_item(handle, "lxc.log.file");
     log_begin = file && stat(file, &status) == 0 ? status.st_size : 0;
+
     int log = file ? -1 : memfd_create("lxc-log", MFD_CLOEXEC);
     if (log < 0)
         return;
+
     g_autofree char *path = g_strdup_printf("/proc/self/fd/%d", log);
     (void)handle->set_config_item(handle, "lxc.log.level", "ERROR");
     (void)handle->set_config_item(handle, "lxc.log.file", path);
@@ -60,6 +62,7 @@ static char *extract_log_errors(const char *log)
 {
     GString *reasons = g_string_new(NULL);
     int count = 0;
+
     SPLIT_EACH (line, log, "\n") {
         const char *place = strstr(line, " ERROR ");
         place = place ? strstr(place, " - ") : NULL;
@@ -82,6 +85,7 @@ void lxc_action_error_set(LxcHandle *handle, const char *what, GError **error)
         ssize_t length = pread(log, text, sizeof text - 1, MAX(size - LOG_MAX + 1, begin));
         text[MAX(length, 0)] = '\0';
     }
+
     g_autofree char *reasons = extract_log_errors(text);
     wire_error_set(error, WIRE_ERROR_FAILED, "container '%s' could not be %s: %s", handle->name,
                    what, reasons ? reasons : "liblxc does not say why");
@@ -100,6 +104,7 @@ static gpointer query_container_state_in_thread(gpointer data)
     g_autoptr(LxcInspection) found = lxc_inspect(query->native, NULL);
     GuestState state = found ? found->summary->state : GUEST_STATE_UNKNOWN;
     g_async_queue_push(query->answer, GINT_TO_POINTER((int)state + 1));
+
     g_async_queue_unref(query->answer);
     g_free(query->native);
     g_free(query);
@@ -114,12 +119,14 @@ static gboolean query_container_state(const char *native, GuestState *state)
     StateQuery *query = g_new(StateQuery, 1);
     *query = (StateQuery){g_strdup(native), g_async_queue_ref(answer)};
     GThread *thread = g_thread_new("lxc-state", query_container_state_in_thread, query);
+
     gpointer found =
         g_async_queue_timeout_pop(answer, (guint64)ANSWER_SECONDS * G_USEC_PER_SEC);
     if (!found) {
         g_thread_unref(thread);
         return FALSE;
     }
+
     g_thread_join(thread); /* liblxc forks, which is unsafe with other threads running */
     *state = (GuestState)(GPOINTER_TO_INT(found) - 1);
     return TRUE;
@@ -148,9 +155,11 @@ LxcHandle *lxc_open_for_action(const char *native, GuestAction action, GError **
             "in memory, so the container could overwrite gantryd on this node; "
             "install the liblxc of Debian 12 or later",
             name, guest_action_participle(action));
+
     g_autoptr(LxcHandle) handle = lxc_open_container_handle(native, error);
     if (!handle)
         return NULL;
+
     if (!query_container_state(native, &state))
         return wire_fail_null(
             error, WIRE_ERROR_UNAVAILABLE,
@@ -161,6 +170,7 @@ LxcHandle *lxc_open_for_action(const char *native, GuestAction action, GError **
     if (refusal)
         return wire_fail_null(error, WIRE_ERROR_STATE, "container '%s' can't be %s: it %s",
                               name, guest_action_participle(action), refusal);
+
     capture_lxc_log(handle);
     return g_steal_pointer(&handle);
 }
@@ -223,16 +233,24 @@ static gboolean activate_volumes(const GuestSettings *settings, const GuestSpec 
     return TRUE;
 }
 
+static gboolean prepare_resources_of_spec(const LxcAction *action, GuestSpec *spec,
+                                          GError **error)
+{
+    if (!activate_volumes(action->settings, spec, action->job, error))
+        return FALSE;
+    if (!guest_vlans_check(spec, error))
+        return FALSE;
+    return guest_passthrough_update_addresses(action->settings, action->native, spec, TRUE,
+                                              action->job, error);
+}
+
 /* An unreadable configuration is ignored here; the start reports it. */
 static gboolean prepare_host_resources(const LxcAction *action, GError **error)
 {
     g_autoptr(GuestSpec) spec = lxc_get_spec(action->settings, action->native, TRUE, NULL);
-    if (!spec || (activate_volumes(action->settings, spec, action->job, error) &&
-                  guest_vlans_check(spec, error) &&
-                  guest_passthrough_update_addresses(action->settings, action->native, spec,
-                                                     TRUE, action->job, error)))
-        return TRUE;
-    return wire_fail_prefix(error, "container '%s' can't be started: ", spec->name);
+    if (spec && !prepare_resources_of_spec(action, spec, error))
+        return wire_fail_prefix(error, "container '%s' can't be started: ", spec->name);
+    return TRUE;
 }
 
 /* Activates the volumes before a reboot. A running container keeps its own mounts of volumes
@@ -260,14 +278,17 @@ static gboolean start_container(const LxcAction *action, GError **error)
     if (guest_start_params(action->params).paused)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "paused",
                                "container '%s' can't be started paused; only VMs can", name);
+
     if (!lxc_monitor_is_listening(native))
         lxc_cpuset_prepare_start(native, job);
     g_autoptr(LxcHandle) handle = lxc_open_for_action(native, GUEST_ACTION_START, error);
     if (!handle)
         return FALSE;
+
     (void)umask(022);
     (void)handle->want_daemonize(handle, true);
     (void)handle->want_close_all_fds(handle, true);
+
     job_report_progress(job, -1, "starting");
     /* Restore the default signal handling: every process in the container would inherit signals
      * that are ignored here. */
@@ -278,6 +299,7 @@ static gboolean start_container(const LxcAction *action, GError **error)
     if (!started)
         return diagnose_failed_start(native, error) &&
                lxc_action_fail(handle, "started", error);
+
     job_log(job, "container '%s' runs, init is process %d", name,
             (int)handle->init_pid(handle));
     return TRUE;
@@ -295,12 +317,15 @@ static gboolean shut_down_container(const LxcAction *action, LxcHandle *handle, 
     const GuestShutdownParams params = guest_shutdown_params(action->params);
     const Job *job = action->job;
     gint64 seconds = WIRE_OR(params, timeout, SHUTDOWN_SECONDS);
+
     g_auto(Descriptor) init = handle->init_pidfd(handle);
     if (init < 0 || !handle->shutdown(handle, 0))
         return lxc_action_fail(handle, "asked to shut down", error);
+
     job_report_progress(job, -1, "waiting for it to shut down");
     if (wait_process_exit(init, deadline_after(seconds), job))
         return wait_for_lxc_monitor_exit(action->native, error);
+
     if (!job_may_continue(job, error))
         return FALSE;
     if (g_strcmp0(params.then, "stop") != 0)
@@ -308,6 +333,7 @@ static gboolean shut_down_container(const LxcAction *action, LxcHandle *handle, 
                          "container '%s' did not shut down within %" G_GINT64_FORMAT
                          " s; it still runs, and can be stopped",
                          handle->name, seconds);
+
     job_log(job, "the container did not shut down within %" G_GINT64_FORMAT " s and is stopped",
             seconds);
     return kill_container(action, handle, error);
@@ -324,6 +350,7 @@ static gboolean wait_for_new_init(const LxcAction *action, LxcHandle *handle, pi
             return wire_fail(error, WIRE_ERROR_STATE,
                              "container '%s' stopped instead of rebooting; start it",
                              handle->name);
+
         pid_t now = handle->init_pid(handle);
         if (now > 0 && now != before &&
             lxc_state_parse(handle->state(handle)) == GUEST_STATE_RUNNING) {
@@ -331,6 +358,7 @@ static gboolean wait_for_new_init(const LxcAction *action, LxcHandle *handle, pi
                     (int)now);
             return TRUE;
         }
+
         if (g_get_monotonic_time() > deadline)
             return wire_fail(
                 error, WIRE_ERROR_TIMEOUT,
@@ -343,19 +371,25 @@ static gboolean wait_for_new_init(const LxcAction *action, LxcHandle *handle, pi
 static gboolean reboot_container(const LxcAction *action, LxcHandle *handle, GError **error)
 {
     const Job *job = action->job;
-    gint64 seconds = WIRE_OR(guest_reboot_params(action->params), timeout, SHUTDOWN_SECONDS);
+    const GuestRebootParams params = guest_reboot_params(action->params);
+    gint64 seconds = WIRE_OR(params, timeout, SHUTDOWN_SECONDS);
     gint64 deadline = deadline_after(seconds);
+
     pid_t before = handle->init_pid(handle);
     g_auto(Descriptor) init = handle->init_pidfd(handle);
     if (init < 0 || !handle->reboot(handle))
         return lxc_action_fail(handle, "asked to reboot", error);
+
     job_report_progress(job, -1, "waiting for it to go down");
-    if (!wait_process_exit(init, deadline, job))
-        return job_may_continue(job, error) &&
-               wire_fail(error, WIRE_ERROR_TIMEOUT,
+    if (!wait_process_exit(init, deadline, job)) {
+        if (!job_may_continue(job, error))
+            return FALSE;
+        return wire_fail(error, WIRE_ERROR_TIMEOUT,
                          "container '%s' did not stop for its reboot within %" G_GINT64_FORMAT
                          " s",
                          handle->name, seconds);
+    }
+
     job_report_progress(job, -1, "waiting for it to come up");
     return wait_for_new_init(action, handle, before, deadline, error);
 }
@@ -374,6 +408,7 @@ static gboolean apply_action_to_running_container(const LxcAction *action, GErro
     g_autoptr(LxcHandle) handle = lxc_open_for_action(action->native, action->which, error);
     if (!handle)
         return FALSE;
+
     switch (action->which) {
     case GUEST_ACTION_SHUTDOWN:
         return shut_down_container(action, handle, error);
@@ -395,11 +430,15 @@ static gboolean set_autostart(const LxcAction *action, GError **error)
     g_auto(Descriptor) directory = lxc_open_container_dir(action->native, error);
     if (directory < 0)
         return FALSE;
+
     g_autofree char *before = lxc_config_read(directory, error);
-    g_autofree char *after = before ? lxc_config_set(before, "lxc.start.auto", value) : NULL;
-    gboolean done = after && (g_str_equal(before, after) ||
-                              lxc_config_write(directory, before, after, error));
-    return done || wire_fail_prefix(error, "container '%s': ", action->name);
+    if (!before)
+        return wire_fail_prefix(error, "container '%s': ", action->name);
+
+    g_autofree char *after = lxc_config_set(before, "lxc.start.auto", value);
+    if (!g_str_equal(before, after) && !lxc_config_write(directory, before, after, error))
+        return wire_fail_prefix(error, "container '%s': ", action->name);
+    return TRUE;
 }
 
 gboolean lxc_run_action(const GuestSettings *settings, const char *native, GuestAction which,
@@ -407,11 +446,13 @@ gboolean lxc_run_action(const GuestSettings *settings, const char *native, Guest
 {
     if (!lxc_check_container_path(settings, native, error))
         return FALSE;
+
     const LxcAction action = {settings, native, which, params, job, lxc_native_name(native)};
     switch (which) {
     case GUEST_ACTION_START:
-        return (lxc_monitor_is_listening(native) || prepare_host_resources(&action, error)) &&
-               start_container(&action, error);
+        if (!lxc_monitor_is_listening(native) && !prepare_host_resources(&action, error))
+            return FALSE;
+        return start_container(&action, error);
     case GUEST_ACTION_REBOOT:
         return activate_volumes_for_reboot(&action, error) &&
                apply_action_to_running_container(&action, error);
@@ -446,6 +487,7 @@ gboolean lxc_recover_interrupted_action(const GuestSettings *settings, const cha
 {
     if (!lxc_check_container_path(settings, native, error))
         return FALSE;
+
     const LxcAction action = {settings, native, which, NULL, job, lxc_native_name(native),
                               note};
     if (which == GUEST_ACTION_DELETE)
@@ -455,6 +497,7 @@ gboolean lxc_recover_interrupted_action(const GuestSettings *settings, const cha
     if (which == GUEST_ACTION_SNAPSHOT || which == GUEST_ACTION_ROLLBACK ||
         which == GUEST_ACTION_SNAPSHOT_DELETE)
         return lxc_snapshot_recover_interrupted(&action, outcome, error);
+
     *outcome = g_strdup("nothing needed recovery");
     return TRUE;
 }

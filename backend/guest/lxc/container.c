@@ -60,6 +60,7 @@ int lxc_open_container_dir(const char *native, GError **error)
     g_auto(Descriptor) directory = open(native, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (directory >= 0 && faccessat(directory, "config", F_OK, AT_SYMLINK_NOFOLLOW) == 0)
         return g_steal_fd(&directory);
+
     if (errno == ENOENT || errno == ENOTDIR)
         return wire_fail_negative(error, WIRE_ERROR_NOT_FOUND,
                                   "container '%s' no longer exists in %s", name, path);
@@ -72,6 +73,7 @@ static LxcHandle *load_config_text(const char *config, size_t length, gboolean *
 {
     g_auto(Descriptor) file = memfd_create("config", MFD_CLOEXEC);
     g_autofree char *path = g_strdup_printf("/proc/self/fd/%d", file);
+
     lxc_disable_logging();
     g_autoptr(LxcHandle) handle = lxc_container_new("config", NO_SUCH_PATH);
     gboolean ready = file >= 0 && handle && write(file, config, length) == (ssize_t)length;
@@ -92,12 +94,15 @@ static char *find_rejected_line(const char *config)
         gboolean refused = FALSE;
         for (guint i = 0; i < count; i++)
             length += strlen(lines[i]) + 1;
+
         g_autoptr(LxcHandle) handle = load_config_text(config, length, &refused);
         *(refused ? &bad : &good) = count;
     }
+
     char *equals = bad ? strchr(lines[bad - 1], '=') : NULL;
     if (!equals)
         return g_strdup_printf("line %u is not KEY = VALUE", bad);
+
     *equals = '\0';
     const char *key = g_strstrip(lines[bad - 1]);
     return g_strdup_printf(lxc_config_item_is_supported(key)
@@ -121,6 +126,7 @@ LxcHandle *lxc_handle_new_from_config_text(const char *config, GError **error)
     gboolean refused = FALSE;
     LxcHandle *handle = load_config_text(config, strlen(config), &refused);
     g_autofree char *reason = refused && error ? find_rejected_line(config) : NULL;
+
     if (refused)
         wire_error_set(error, WIRE_ERROR_CONFIG, "liblxc does not accept the configuration: %s",
                        reason);
@@ -134,6 +140,7 @@ LxcHandle *lxc_open_container_handle(const char *native, GError **error)
     g_auto(Descriptor) directory = lxc_open_container_dir(native, error);
     if (directory < 0)
         return NULL;
+
     const char *name = lxc_native_name(native);
     g_autofree char *path = g_strndup(native, (gsize)MAX(name - native - 1, 0));
     if (faccessat(directory, "partial", F_OK, AT_SYMLINK_NOFOLLOW) == 0)
@@ -141,6 +148,7 @@ LxcHandle *lxc_open_container_handle(const char *native, GError **error)
                               "container '%s' is still being created; if its creation was "
                               "interrupted, 'lxc-destroy -n %s -P %s' removes the remains",
                               name, name, path);
+
     lxc_disable_logging();
     g_autoptr(LxcHandle) handle = lxc_container_new(name, NO_SUCH_PATH);
     if (!handle || !handle->set_config_path(handle, path))
@@ -149,6 +157,7 @@ LxcHandle *lxc_open_container_handle(const char *native, GError **error)
             "liblxc could not open the container '%s' in %s; it needs /run/lxc to be "
             "writable",
             name, path);
+
     if (!handle->load_config(handle, NULL)) {
         g_autofree char *reason = explain_config_load_failure(native, path, name);
         return wire_fail_null(error, WIRE_ERROR_CONFIG,
@@ -162,9 +171,11 @@ char *lxc_get_config_item(LxcHandle *handle, const char *key)
     int length = handle->get_config_item(handle, key, NULL, 0);
     if (length <= 0 || length > (int)LXC_CONFIG_LIMIT)
         return NULL;
+
     g_autofree char *value = g_malloc0((gsize)length + 1);
     if (handle->get_config_item(handle, key, value, length + 1) <= 0)
         return NULL;
+
     g_strstrip(value);
     return *value ? g_steal_pointer(&value) : NULL;
 }
@@ -180,6 +191,7 @@ GuestState lxc_state_parse(const char *word)
         {"ABORTING", GUEST_STATE_STOPPING}, {"FREEZING", GUEST_STATE_RUNNING},
         {"FROZEN", GUEST_STATE_PAUSED},     {"THAWED", GUEST_STATE_RUNNING},
     };
+
     for (gsize i = 0; word && i < G_N_ELEMENTS(states); i++)
         if (strcmp(states[i].word, word) == 0)
             return states[i].state;

@@ -1,5 +1,6 @@
 #include "backend/guest/lxc/cpuset.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/io.h"
 #include "backend/base/mounts.h"
 #include "backend/base/text.h"
@@ -45,11 +46,14 @@ void lxc_cpu_usage_read(LxcCpus *cpus, const char *except)
     *cpus = (LxcCpus){0};
     if (sched_getaffinity(0, sizeof cpus->available, &cpus->available) < 0)
         return;
+
     g_autofree char *mount =
         lxc_cgroup_find_mount(mounts, lxc_cgroup_is_v1("cpuset") ? "cpuset" : NULL);
     if (!mount)
         return;
-    DIR_EACH (group, mount) {
+
+    g_autoptr(GPtrArray) groups = directory_list(mount, NULL);
+    PTR_EACH (const char, group, groups) {
         if (!g_str_has_prefix(group, PAYLOAD) || g_str_equal(group + strlen(PAYLOAD), except))
             continue;
         g_autofree char *list = io_read_text("%s/%s/cpuset.cpus", mount, group);
@@ -81,6 +85,7 @@ static void choose_least_used_cpus(int cores, const LxcCpus *cpus, cpu_set_t *ch
     for (int cpu = 0; cpu < CPU_SETSIZE; cpu++)
         if (CPU_ISSET(cpu, &cpus->available))
             numbers[count++] = cpu;
+
     int start = g_random_int_range(0, MAX(count, 1));
     CPU_ZERO(chosen);
     for (int left = MIN(cores, count); left > 0; left--) {
@@ -117,6 +122,7 @@ static gboolean is_legacy_generated_cpuset(const char *config, const char *list,
     g_autofree char *comment = lxc_get_setting_from_comment(config, LXC_CORES_COMMENT);
     if (!list || !uuid || comment || list[strspn(list, "0123456789,")])
         return FALSE;
+
     parse_cpu_list(list, &set);
     int leading = 0;
     while (leading < CPU_SETSIZE && CPU_ISSET(leading, &set))
@@ -147,12 +153,14 @@ void lxc_cpuset_assign(GString *config, int cores, const LxcCpus *cpus)
     cpu_set_t chosen;
     g_autoptr(GString) list = g_string_new(NULL);
     choose_least_used_cpus(cores, cpus, &chosen);
+
     if (lxc_config_has(config->str, cpuset_config_key()) || cores < CPU_COUNT(&cpus->available))
         for (int cpu = 0; cpu < CPU_SETSIZE; cpu++)
             if (CPU_ISSET(cpu, &chosen))
                 text_append_item(list, ",", "%d", cpu);
     if (list->len > 0)
         lxc_config_update(config, cpuset_config_key(), list->str);
+
     g_autofree char *comment = g_strdup_printf("%d on %s", cores, list->len ? list->str : ALL);
     lxc_store_setting_in_comment(config, LXC_CORES_COMMENT, comment);
 }
@@ -166,6 +174,7 @@ gboolean lxc_cpuset_rebalance(GString *config, const LxcCpus *cpus)
                        : core_count_from_config_comment(config->str, list);
     if (!cores || !CPU_COUNT(&cpus->available))
         return FALSE;
+
     if (list)
         parse_cpu_list(list, &now);
     choose_least_used_cpus(cores, cpus, &best);
@@ -173,6 +182,7 @@ gboolean lxc_cpuset_rebalance(GString *config, const LxcCpus *cpus)
         find_unavailable_cpu(&now, cpus) < 0 &&
         count_containers_using_cpus(&now, cpus) <= count_containers_using_cpus(&best, cpus))
         return FALSE;
+
     lxc_cpuset_assign(config, cores, cpus);
     return TRUE;
 }
@@ -183,6 +193,7 @@ void lxc_cpuset_prepare_start(const char *native, const Job *job)
     g_autofree char *before = lxc_config_load(native, NULL);
     if (!before)
         return; /* starting the container will report the unreadable configuration */
+
     LxcCpus cpus;
     g_autoptr(GError) error = NULL;
     g_autoptr(GString) config = g_string_new(before);
@@ -193,6 +204,7 @@ void lxc_cpuset_prepare_start(const char *native, const Job *job)
                  "container '%s' keeps its CPUs, because their new assignment could not be "
                  "saved: %s",
                  name, error->message);
+
     int cores = lxc_cpuset_count_cores(config->str);
     if (cores > CPU_COUNT(&cpus.available))
         job_log(job, "the container may use %d cores, and this node has %d", cores,

@@ -42,6 +42,7 @@ gboolean lxc_set_aside_stale_snapshot_records(const char *native, GError **error
     static const char *const names[] = {"snaps",  "snaps.moving",      "parent",
                                         "unused", LXC_APPLICATION_LOG, LXC_APPLICATION_OLD_LOG};
     const gint64 now = g_get_real_time();
+
     for (size_t i = 0; i < G_N_ELEMENTS(names); i++) {
         g_autofree char *path = g_build_filename(native, names[i], NULL);
         g_autofree char *aside = g_strdup_printf("%s.deleted-%" G_GINT64_FORMAT, path, now);
@@ -108,6 +109,18 @@ static gboolean fill_root(const GuestDiskSpec *root, const LxcSubidRange *mappin
     return lxc_unpack_template(root->source, root->archive, mapping, job, error);
 }
 
+static gboolean personalize_system(const LxcRootfs *root, const GuestSpec *spec,
+                                   GString *config, const Job *job, GError **error)
+{
+    if (!lxc_identity_renew(root, spec->hostname ? spec->hostname : spec->name, job, error))
+        return FALSE;
+    if (!lxc_identity_set_root_credentials(root, spec, job, error))
+        return FALSE;
+    if (!lxc_identity_set_timezone(root, spec->timezone, job, error))
+        return FALSE;
+    return lxc_network_write(root, NULL, spec, config, job, error);
+}
+
 gboolean lxc_create(const GuestSettings *settings, const char *native, GuestSpec *spec,
                     const Job *job, GError **error)
 {
@@ -117,8 +130,10 @@ gboolean lxc_create(const GuestSettings *settings, const char *native, GuestSpec
         return wire_fail(
             error, WIRE_ERROR_PARAMS,
             "a container needs a template and a root file system directory on this node");
-    if (!lxc_ports_check_rate_support(NULL, spec, error) ||
-        (spec->unprivileged && !lxc_subid_range_ensure(&mapping, job, error)))
+    if (!lxc_ports_check_rate_support(NULL, spec, error))
+        return FALSE;
+
+    if (spec->unprivileged && !lxc_subid_range_ensure(&mapping, job, error))
         return FALSE;
     if (chown(root->source, mapping.first, mapping.first) < 0)
         return fail_cannot_create_path(root->source, error);
@@ -142,11 +157,10 @@ gboolean lxc_create(const GuestSettings *settings, const char *native, GuestSpec
     g_autoptr(GString) config = lxc_spec_to_new_config(spec, mapping.first, mapping.count);
     if (!guest_is_application(spec))
         g_string_append(config, lxc_config_lines_for_init_system(rootfs));
-    if (!lxc_raw_validate_config_lines(config->str, NULL, spec, job, error) ||
-        !lxc_identity_renew(rootfs, spec->hostname ? spec->hostname : spec->name, job, error) ||
-        !lxc_identity_set_root_credentials(rootfs, spec, job, error) ||
-        !lxc_identity_set_timezone(rootfs, spec->timezone, job, error) ||
-        !lxc_network_write(rootfs, NULL, spec, config, job, error))
+    if (!lxc_raw_validate_config_lines(config->str, NULL, spec, job, error))
+        return FALSE;
+
+    if (!personalize_system(rootfs, spec, config, job, error))
         return FALSE;
     if (!lxc_volumes_prepare_first(spec, job, error))
         return FALSE;
@@ -173,15 +187,18 @@ gboolean lxc_list_volumes(const GuestSettings *settings, const char *native,
     g_autofree char *text = lxc_get_definition(settings, native, TRUE, error);
     if (!text)
         return FALSE;
+
     const char *name = lxc_native_name(native);
     if (lxc_monitor_is_listening(native))
         return wire_fail(error, WIRE_ERROR_STATE,
                          "container '%s' can't be copied while it runs: shut it down", name);
+
     g_autoptr(GPtrArray) mounts = lxc_mounts_read(text);
     if (!lxc_mounts_find(mounts, "/"))
         return wire_fail(error, WIRE_ERROR_STATE,
                          "cannot copy container '%s': its root file system is not a directory",
                          name);
+
     PTR_EACH (const LxcMount, mount, mounts) {
         const VolumeLocator address = {STORAGE_AT_FILE, mount->source, NULL, STORAGE_TREE};
         if (mount->own)
@@ -199,8 +216,14 @@ gboolean lxc_clone(const GuestSettings *settings, const char *source, const char
         if (!disk->own)
             job_log(job, "%s is the node's directory %s: both containers use it", disk->path,
                     disk->source);
+
     g_autoptr(LxcRootfs) root = lxc_rootfs_open(guest_spec_disk(spec, "/")->source, error);
-    return root && lxc_identity_renew(root, spec->hostname, job, error) &&
-           lxc_write_config_and_rootfs(config, old, spec, job, error) &&
-           lxc_config_create(native, config->str, error);
+    if (!root)
+        return FALSE;
+    if (!lxc_identity_renew(root, spec->hostname, job, error))
+        return FALSE;
+
+    if (!lxc_write_config_and_rootfs(config, old, spec, job, error))
+        return FALSE;
+    return lxc_config_create(native, config->str, error);
 }

@@ -7,6 +7,7 @@
  * named explicitly; one that is a volume of the guest is released by its storage afterwards. */
 #include "backend/guest/lxc/action.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/guest/lxc/refs.h"
@@ -41,6 +42,7 @@ static GPtrArray *list_owned_paths(LxcHandle *handle, const char *native)
     g_autofree char *value = lxc_get_config_item(handle, "lxc.rootfs.path");
     g_auto(GStrv) directories = lxc_rootfs_parse_directories(value);
     guint count = g_strv_length(directories);
+
     g_ptr_array_add(paths, g_strdup(native));
     if (value)
         g_ptr_array_add(paths, g_strdup(count ? directories[count - 1] : value));
@@ -57,6 +59,7 @@ static gboolean check_paths_unused(const LxcAction *action, GPtrArray *paths, GE
     PTR_EACH (const char, name, snapshots)
         g_ptr_array_extend_and_steal(paths,
                                      lxc_snapshot_list_volume_paths(action->native, name));
+
     const GuestRefsQuery query = {paths, GUEST_KIND_CT, action->native};
     return guest_refs_check_paths_unused(action->settings, &query, error) ||
            wire_fail_prefix(error,
@@ -105,6 +108,7 @@ static gboolean decide_which_files_to_delete(const LxcAction *action, const GPtr
     const DeleteParams params = delete_params(action->params);
     gboolean named = wire_strings_contain(params.disks, "/");
     gboolean left = wire_strings_contain(params.leave, "/");
+
     g_autofree char *config = lxc_config_load(action->native, NULL);
     g_autoptr(GPtrArray) mounts = lxc_mounts_read(config ? config : "");
     STRINGS_EACH (name, params.disks)
@@ -113,6 +117,7 @@ static gboolean decide_which_files_to_delete(const LxcAction *action, const GPtr
                 error, WIRE_ERROR_PARAMS, "disks",
                 "container '%s' has no disks named '%s'; 'gantry guest disks' lists them",
                 action->name, name);
+
     scope->files = named || params.all_disks;
     scope->root =
         (named && !left) || (scope->files && paths->len > 1 &&
@@ -125,11 +130,13 @@ static char *describe_directory_contents(const char *path)
 {
     if (guest_refs_path_is_unresponsive(path))
         return g_strdup("");
-    g_autoptr(GPtrArray) names = g_ptr_array_new_with_free_func(g_free);
-    GString *text = g_string_new(NULL);
-    DIR_EACH (name, path)
-        g_ptr_array_add(names, g_strdup(name));
+
+    g_autoptr(GPtrArray) names = directory_list(path, NULL);
+    if (!names)
+        return g_strdup("");
     g_ptr_array_sort(names, wire_compare_strings);
+
+    GString *text = g_string_new(NULL);
     for (guint i = 0; i < MIN(names->len, NAMES_SHOWN); i++)
         g_string_append_printf(text, "%s%s", i ? ", " : "; it holds ", (char *)names->pdata[i]);
     if (names->len > NAMES_SHOWN)
@@ -142,6 +149,7 @@ static json_t *build_delete_preview(const GPtrArray *paths, DeleteScope scope)
     json_t *files = json_array(), *kept = json_array();
     const char *native = paths->pdata[0], *root = paths->len > 1 ? paths->pdata[1] : NULL;
     const char *stays = scope.files ? NULL : "only its definition is deleted";
+
     append_path_and_reason(scope.files ? files : kept, native, stays);
     if (root && !is_path_in_container_dir(native, root)) {
         g_autofree char *content = describe_directory_contents(root);
@@ -152,6 +160,7 @@ static json_t *build_delete_preview(const GPtrArray *paths, DeleteScope scope)
                         content, NULL);
         append_path_and_reason(scope.root ? files : kept, root, stays ? stays : reason);
     }
+
     list_snapshot_files(native, scope.files ? files : kept);
     return json_pack("{s:o,s:o}", "files", files, "kept", kept);
 }
@@ -162,14 +171,21 @@ json_t *lxc_preview_delete(const GuestSettings *settings, const char *native,
     DeleteScope scope = {0};
     if (!lxc_check_container_path(settings, native, error))
         return NULL;
+
     const LxcAction action = {settings, native, .params = params,
                               .name = lxc_native_name(native)};
     g_autoptr(LxcHandle) handle = lxc_open_container_handle(native, error);
-    g_autoptr(GPtrArray) paths = handle ? list_owned_paths(handle, native) : NULL;
-    if (!paths || !decide_which_files_to_delete(&action, paths, &scope, error))
+    if (!handle)
         return NULL;
+
+    g_autoptr(GPtrArray) paths = list_owned_paths(handle, native);
+    if (!decide_which_files_to_delete(&action, paths, &scope, error))
+        return NULL;
+
     g_autoptr(json_t) plan = build_delete_preview(paths, scope);
-    return !scope.files || check_paths_unused(&action, paths, error) ? json_incref(plan) : NULL;
+    if (scope.files && !check_paths_unused(&action, paths, error))
+        return NULL;
+    return g_steal_pointer(&plan);
 }
 
 /* ---- deleting ---- */
@@ -187,6 +203,7 @@ static gboolean rename_config_aside(const LxcAction *action, int directory, json
             "aside: %s; nothing was changed",
             action->name, g_strerror(errno));
     (void)fsync(directory);
+
     *result = json_pack("{s:o, s:o}", "kept", wire_json_string_new(action->native), "config",
                         wire_json_string_new(aside));
     return TRUE;
@@ -202,15 +219,20 @@ static gboolean remove_container_files(const LxcAction *action, LxcHandle *handl
     g_autofree char *line = g_strconcat("lxc.rootfs.path = ", value, NULL);
     g_autofree char *root = with_root && !hook ? lxc_mounts_rootfs_path(line) : NULL;
     gboolean plain = root && !g_file_test(root, G_FILE_TEST_IS_SYMLINK);
+
     if (!lxc_snapshots_remove(action->settings, action->native, action->job, error))
         return FALSE;
+
     job_report_progress(action->job, -1, "deleting the container's files");
     if (plain && !dir_tree_remove(root, error))
         return FALSE;
-    if (((with_root && !plain) || handle->set_config_item(handle, "lxc.rootfs.path", "")) &&
-        handle->destroy(handle))
-        return TRUE;
-    return lxc_action_fail(handle, "deleted", error);
+
+    const gboolean lxc_removes_root = with_root && !plain;
+    if (!lxc_removes_root && !handle->set_config_item(handle, "lxc.rootfs.path", ""))
+        return lxc_action_fail(handle, "deleted", error);
+    if (!handle->destroy(handle))
+        return lxc_action_fail(handle, "deleted", error);
+    return TRUE;
 }
 
 /* Journals the directory's device and inode: after a crash, another container of the same name
@@ -223,9 +245,12 @@ static gboolean destroy_container(const LxcAction *action, LxcHandle *handle, in
     g_autoptr(json_t) note =
         json_pack("{s:s, s:I, s:I, s:b}", "act", "delete", "device", (json_int_t)status.st_dev,
                   "inode", (json_int_t)status.st_ino, "root", with_root);
-    return job_save_journal(action->job, note, error) &&
-           remove_container_files(action, handle, with_root, error) &&
-           job_save_journal(action->job, NULL, error);
+    if (!job_save_journal(action->job, note, error))
+        return FALSE;
+
+    if (!remove_container_files(action, handle, with_root, error))
+        return FALSE;
+    return job_save_journal(action->job, NULL, error);
 }
 
 gboolean lxc_delete(const LxcAction *action, json_t **result, GError **error)
@@ -237,22 +262,28 @@ gboolean lxc_delete(const LxcAction *action, json_t **result, GError **error)
             error, WIRE_ERROR_PARAMS, "confirm",
             "container '%s' was not deleted: the confirmation '%s' does not match its name",
             name, WIRE_OR(params, confirm, ""));
+
     g_autoptr(LxcHandle) handle = lxc_open_for_action(native, GUEST_ACTION_DELETE, error);
-    g_auto(Descriptor) directory = handle ? lxc_open_container_dir(native, error) : -1;
+    if (!handle)
+        return FALSE;
+    g_auto(Descriptor) directory = lxc_open_container_dir(native, error);
     if (directory < 0)
         return FALSE;
     if (faccessat(directory, "lxc_snapshots", F_OK, AT_SYMLINK_NOFOLLOW) == 0)
         return wire_fail(
             error, WIRE_ERROR_STATE,
             "container '%s' can't be deleted: clones of it share its root file system", name);
+
     DeleteScope scope = {0};
     g_autoptr(GPtrArray) paths = list_owned_paths(handle, native);
     if (!decide_which_files_to_delete(action, paths, &scope, error))
         return FALSE;
+
     if (!scope.files)
         return rename_config_aside(action, directory, result, error);
-    return check_paths_unused(action, paths, error) &&
-           destroy_container(action, handle, directory, scope.root, error);
+    if (!check_paths_unused(action, paths, error))
+        return FALSE;
+    return destroy_container(action, handle, directory, scope.root, error);
 }
 
 static gboolean finish_container_deletion(const LxcAction *action, int directory,
@@ -261,14 +292,20 @@ static gboolean finish_container_deletion(const LxcAction *action, int directory
     if (faccessat(directory, "config", F_OK, AT_SYMLINK_NOFOLLOW) < 0) {
         g_autoptr(GPtrArray) rest = g_ptr_array_new_with_free_func(g_free);
         g_ptr_array_add(rest, g_strdup(action->native));
-        return check_paths_unused(action, rest, error) &&
-               dir_tree_remove(action->native, error);
+        if (!check_paths_unused(action, rest, error))
+            return FALSE;
+        return dir_tree_remove(action->native, error);
     }
+
     g_autoptr(LxcHandle) handle =
         lxc_open_for_action(action->native, GUEST_ACTION_DELETE, error);
-    g_autoptr(GPtrArray) paths = handle ? list_owned_paths(handle, action->native) : NULL;
-    return handle && check_paths_unused(action, paths, error) &&
-           remove_container_files(action, handle,
+    if (!handle)
+        return FALSE;
+
+    g_autoptr(GPtrArray) paths = list_owned_paths(handle, action->native);
+    if (!check_paths_unused(action, paths, error))
+        return FALSE;
+    return remove_container_files(action, handle,
                                   wire_get_boolean(action->journal, "root", TRUE), error);
 }
 
@@ -281,11 +318,13 @@ gboolean lxc_delete_finish_interrupted(const LxcAction *action, char **outcome, 
         return wire_fail_errno(error, WIRE_ERROR_FAILED,
                                "the container's directory %s could not be opened",
                                action->native);
+
     gboolean same = directory >= 0 &&
                     (gint64)status.st_dev == wire_get_integer(action->journal, "device", -1) &&
                     (gint64)status.st_ino == wire_get_integer(action->journal, "inode", -1);
     if (same && !finish_container_deletion(action, directory, error))
         return FALSE;
+
     *outcome = g_strdup_printf("container '%s' was deleted", action->name);
     return TRUE;
 }

@@ -12,8 +12,9 @@
 
 static char *load_config(const GuestSettings *settings, const char *native, GError **error)
 {
-    return lxc_check_container_path(settings, native, error) ? lxc_config_load(native, error)
-                                                             : NULL;
+    if (!lxc_check_container_path(settings, native, error))
+        return NULL;
+    return lxc_config_load(native, error);
 }
 
 /* ---- listing ---- */
@@ -43,6 +44,7 @@ static gboolean disks_find(const GuestSettings *settings, const char *native, co
     g_autofree char *text = load_config(settings, native, error);
     if (!text)
         return FALSE;
+
     g_autoptr(json_t) list = list_disks(text);
     const json_t *disk = wire_array_find(list, "disk", name);
     if (!disk)
@@ -50,6 +52,7 @@ static gboolean disks_find(const GuestSettings *settings, const char *native, co
             error, WIRE_ERROR_NOT_FOUND, "disk",
             "container '%s' has no disk '%s'; 'gantry guest disks' lists them",
             lxc_native_name(native), name);
+
     *found =
         (GuestDisk){.name = g_strdup(name),
                     .unenforced_size = lxc_mounts_get_unenforced_size(text, name),
@@ -82,6 +85,7 @@ static gboolean disks_move(const GuestSettings *settings, const char *native,
         return wire_fail(error, WIRE_ERROR_STATE,
                          "container '%s' was started in the meantime: its files were not moved",
                          lxc_native_name(native));
+
     g_autoptr(GPtrArray) mounts = lxc_mounts_read(text);
     g_autoptr(GString) config = g_string_new(text);
     const LxcMount *mount = lxc_mounts_find(mounts, disk->name);
@@ -89,11 +93,15 @@ static gboolean disks_move(const GuestSettings *settings, const char *native,
         return wire_fail(error, WIRE_ERROR_CONFLICT,
                          "%s was detached from container '%s' in the meantime", disk->name,
                          lxc_native_name(native));
+
     lxc_mounts_set_source(config, mount, to->path);
     lxc_mounts_set_unenforced_size(config, disk->name, disk->unenforced_size);
-    return lxc_snapshots_write_move_journal(native, disk->address.path, to->path, error) &&
-           lxc_config_replace_file(native, text, config->str, error) &&
-           lxc_snapshots_finish_volume_move(settings, native, job, error);
+
+    if (!lxc_snapshots_write_move_journal(native, disk->address.path, to->path, error))
+        return FALSE;
+    if (!lxc_config_replace_file(native, text, config->str, error))
+        return FALSE;
+    return lxc_snapshots_finish_volume_move(settings, native, job, error);
 }
 
 static gboolean disks_recover_move(const GuestSettings *settings, const char *native,

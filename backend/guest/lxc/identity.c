@@ -65,6 +65,7 @@ static gboolean parse_loopback_hosts_line(const char *line, const char *old, con
 {
     if (!g_str_has_prefix(line, OWN_ADDRESS) || !g_ascii_isspace(line[strlen(OWN_ADDRESS)]))
         return FALSE;
+
     gboolean comment = FALSE;
     g_auto(GStrv) names = g_strsplit_set(line + strlen(OWN_ADDRESS), " \t", -1);
     for (char **name = names; *name; name++) {
@@ -83,10 +84,12 @@ static gboolean write_hosts(const LxcRootfs *root, const char *old, const char *
     g_autofree char *before = lxc_rootfs_read_file(root, "etc/hosts", error);
     if (!before)
         return FALSE;
+
     g_autoptr(GString) text = g_string_new(before), aliases = g_string_new(NULL);
     (void)g_string_replace(text, PLACEHOLDER, new, 0);
     ensure_trailing_newline(text);
     g_auto(GStrv) lines = g_strsplit(text->str, "\n", -1);
+
     g_string_truncate(text, 0);
     if (!regex_matches("^127\\.0\\.0\\.1\\s", before))
         g_string_append(text, "127.0.0.1\tlocalhost\n");
@@ -95,12 +98,14 @@ static gboolean write_hosts(const LxcRootfs *root, const char *old, const char *
     for (char **line = lines; *line && line[1]; line++)
         if (aliases->len > 0 || !parse_loopback_hosts_line(*line, old, new, aliases))
             g_string_append_printf(text, "%s\n", *line);
+
     g_string_append_printf(text, OWN_ADDRESS "\t%s", new);
     if (strchr(new, '.'))
         g_string_append_printf(text, " %.*s", (int)strcspn(new, "."), new);
     else if (domain)
         g_string_append_printf(text, ".%s %s", domain, new);
     g_string_append_printf(text, "%s\n", aliases->str);
+
     return lxc_rootfs_write_file(root, "etc/hosts", 0644, text->str, error);
 }
 
@@ -196,12 +201,42 @@ gboolean lxc_identity_update_hostname(const LxcRootfs *root, const char *old, co
     g_autofree char *now = lxc_identity_read_hostname(root, error);
     if (!now)
         return FALSE;
+
     if (strcmp(now, old) == 0)
         return write_hostname(root, old, new, job, error);
     if (*now && strcmp(now, new) != 0)
         job_warn(job, "the container keeps its host name, which was set inside it: see its "
                       "/etc/hostname");
     return TRUE;
+}
+
+/* Returns the name in /etc/hostname, and the opened root, or NULL. */
+static char *read_hostname_in_root(const GuestSpec *spec, LxcRootfs **root)
+{
+    const GuestDiskSpec *disk = guest_spec_disk(spec, "/");
+    *root = disk && spec->hostname ? lxc_rootfs_open(disk->source, NULL) : NULL;
+    return *root ? lxc_identity_read_hostname(*root, NULL) : NULL;
+}
+
+gboolean lxc_identity_has_configured_hostname(const GuestSpec *spec)
+{
+    g_autoptr(LxcRootfs) root = NULL;
+    g_autofree char *name = read_hostname_in_root(spec, &root);
+    return name && g_str_equal(name, spec->hostname);
+}
+
+void lxc_identity_restore_hostname(const GuestSpec *spec, const Job *job)
+{
+    g_autoptr(LxcRootfs) root = NULL;
+    g_autoptr(GError) failure = NULL;
+    g_autofree char *name = read_hostname_in_root(spec, &root);
+    if (!name || !*name || g_str_equal(name, spec->hostname))
+        return;
+
+    job_log(job, "it keeps the host name %s; the snapshot has %s", spec->hostname, name);
+    if (!lxc_identity_update_hostname(root, name, spec->hostname, job, &failure))
+        job_warn(job, "change the host name in the container's /etc/hostname yourself: %s",
+                 failure->message);
 }
 
 /* ---- machine ID and host keys ---- */
@@ -214,12 +249,16 @@ static gboolean renew_machine_id(const LxcRootfs *root, GError **error)
     g_autoptr(GString) id = g_string_new(uuid);
     (void)g_string_replace(id, "-", "", 0);
     g_string_append_c(id, '\n');
+
     gboolean used = lxc_rootfs_exists(root, "etc/machine-id") ||
                     lxc_rootfs_exists(root, "lib/systemd/systemd");
-    return (!used || lxc_rootfs_write_file(root, "etc/machine-id", 0444, id->str, error)) &&
-           (!lxc_rootfs_exists(root, "var/lib/dbus/machine-id") ||
-            lxc_rootfs_write_file(root, "var/lib/dbus/machine-id", 0444, id->str, error)) &&
-           lxc_rootfs_remove(root, "var/lib/systemd/random-seed", error);
+    if (used && !lxc_rootfs_write_file(root, "etc/machine-id", 0444, id->str, error))
+        return FALSE;
+    if (lxc_rootfs_exists(root, "var/lib/dbus/machine-id") &&
+        !lxc_rootfs_write_file(root, "var/lib/dbus/machine-id", 0444, id->str, error))
+        return FALSE;
+
+    return lxc_rootfs_remove(root, "var/lib/systemd/random-seed", error);
 }
 
 /* Root in a user namespace has the capabilities that these units require, but the kernel
@@ -243,6 +282,7 @@ static gboolean remove_dhcp_leases(const LxcRootfs *root, GError **error)
                                                 {"var/lib/dhclient/dhclient-", ".leases"},
                                                 {"var/lib/dhcpcd/", ".lease"},
                                                 {"var/lib/dhcpcd/", ".lease6"}};
+
     for (size_t i = 0; i < G_N_ELEMENTS(around_nic); i++)
         for (int nic = 0; nic < GUEST_NICS_MAX; nic++) {
             g_autofree char *path =
@@ -258,26 +298,42 @@ static gboolean has_sshd(const LxcRootfs *root)
     return lxc_rootfs_exists(root, "usr/sbin/sshd");
 }
 
+/* Copies two files of the node to `path` and `path`.pub in the container. */
+static gboolean install_key_pair(const LxcRootfs *root, const char *path, const char *file,
+                                 const char *public_file, GError **error)
+{
+    g_autofree char *key = NULL, *public = NULL;
+    if (!g_file_get_contents(file, &key, NULL, error))
+        return FALSE;
+    if (!g_file_get_contents(public_file, &public, NULL, error))
+        return FALSE;
+
+    g_autofree char *public_path = g_strconcat(path, ".pub", NULL);
+    if (!lxc_rootfs_write_file(root, path, 0600, key, error))
+        return FALSE;
+    return lxc_rootfs_write_file(root, public_path, 0644, public, error);
+}
+
 static gboolean renew_host_key(const LxcRootfs *root, const char *type, const char *name,
                                GError **error)
 {
     g_autofree char *path = g_strdup_printf("etc/ssh/ssh_host_%s_key", type);
     if (!lxc_rootfs_exists(root, path) && !has_sshd(root))
         return TRUE;
+
     g_autofree char *directory = g_dir_make_tmp("gantry-keys-XXXXXX", error);
     if (!directory)
         return FALSE;
-    g_autofree char *public_path = g_strconcat(path, ".pub", NULL);
+
     g_autofree char *file = g_build_filename(directory, type, NULL);
     g_autofree char *public_file = g_strconcat(file, ".pub", NULL);
-    g_autofree char *comment = g_strconcat("root@", name, NULL), *key = NULL, *public = NULL;
+    g_autofree char *comment = g_strconcat("root@", name, NULL);
     const char *argv[] = {"ssh-keygen", "-q",    "-N", "",   "-t", type,
                           "-C",         comment, "-f", file, NULL};
-    gboolean done = program_run(argv, KEYGEN_SECONDS, NULL, error) &&
-                    g_file_get_contents(file, &key, NULL, error) &&
-                    g_file_get_contents(public_file, &public, NULL, error) &&
-                    lxc_rootfs_write_file(root, path, 0600, key, error) &&
-                    lxc_rootfs_write_file(root, public_path, 0644, public, error);
+    gboolean done = program_run(argv, KEYGEN_SECONDS, NULL, error);
+    if (done)
+        done = install_key_pair(root, path, file, public_file, error);
+
     (void)unlink(file);
     (void)unlink(public_file);
     (void)rmdir(directory);
@@ -327,6 +383,7 @@ static gboolean set_root_password(const LxcRootfs *root, const char *hash, GErro
     g_autofree char *before = lxc_rootfs_read_file(root, "etc/shadow", error);
     if (!before)
         return FALSE;
+
     g_autofree char *whole = g_strconcat(
         regex_matches("^root:", before) ? "" : "root:*:19000:0:99999:7:::\n", before, NULL);
     g_autoptr(GRegex) field =
@@ -437,10 +494,12 @@ gboolean lxc_identity_set_timezone(const LxcRootfs *root, const char *zone, cons
 {
     if (!zone)
         return TRUE;
+
     g_autoptr(GTimeZone) local = g_time_zone_new_local();
     const char *name = g_str_equal(zone, "host") ? g_time_zone_get_identifier(local) : zone;
     g_autofree char *path = g_strconcat("/usr/share/zoneinfo/", name, NULL);
     g_autofree char *line = g_strconcat(name, "\n", NULL);
+
     gboolean inside = lxc_rootfs_exists(root, path + 1);
     if (!inside && name == zone && !g_file_test(path, G_FILE_TEST_IS_REGULAR))
         return wire_fail_field(
@@ -449,10 +508,15 @@ gboolean lxc_identity_set_timezone(const LxcRootfs *root, const char *zone, cons
     if (!inside)
         job_warn(job, "the container has no %s, and keeps UTC until tzdata is installed in it",
                  path);
-    return lxc_rootfs_remove(root, "etc/localtime", error) &&
-           lxc_rootfs_create_symlink(root, "etc/localtime", path, error) &&
-           (!lxc_rootfs_exists(root, "etc/timezone") ||
-            lxc_rootfs_write_file(root, "etc/timezone", 0644, line, error));
+
+    if (!lxc_rootfs_remove(root, "etc/localtime", error))
+        return FALSE;
+    if (!lxc_rootfs_create_symlink(root, "etc/localtime", path, error))
+        return FALSE;
+
+    if (!lxc_rootfs_exists(root, "etc/timezone"))
+        return TRUE;
+    return lxc_rootfs_write_file(root, "etc/timezone", 0644, line, error);
 }
 
 /* ---- the distribution ---- */

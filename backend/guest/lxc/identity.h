@@ -17,6 +17,11 @@ char *lxc_identity_read_hostname(const LxcRootfs *root, GError **error);
  * is kept. Idempotent. */
 gboolean lxc_identity_update_hostname(const LxcRootfs *root, const char *old, const char *new,
                                       const Job *job, GError **error);
+/* Whether /etc/hostname in the spec's root has the spec's host name. */
+gboolean lxc_identity_has_configured_hostname(const GuestSpec *spec);
+/* Restores the current host name after a rollback: a snapshot from before a rename has the old
+ * one in its files. */
+void lxc_identity_restore_hostname(const GuestSpec *spec, const Job *job);
 /* Completes the host name in /etc/hosts with the first search domain, unless another domain was
  * set inside the container. old is NULL for a new root. A failure is a warning. */
 void lxc_identity_update_domain(const LxcRootfs *root, const GuestSpec *old,

@@ -1,5 +1,6 @@
 #include "backend/guest/lxc/live_mounts.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/io.h"
 #include "backend/base/mounts.h"
 #include "backend/base/text.h"
@@ -61,7 +62,9 @@ static GHashTable *read_command_sockets(void)
 static void add_by_sockets_of_parent(GHashTable *found, const LxcProcess *init)
 {
     g_autofree char *directory = g_strdup_printf("/proc/%d/fd", (int)init->parent);
-    DIR_EACH (name, directory) {
+    g_autoptr(GPtrArray) names =
+        directory_list(directory, NULL); /* the process may have ended */
+    PTR_EACH (const char, name, names) {
         g_autofree char *link = g_build_filename(directory, name, NULL);
         g_autofree char *target = g_file_read_link(link, NULL);
         if (target && g_str_has_prefix(target, "socket:"))
@@ -69,10 +72,14 @@ static void add_by_sockets_of_parent(GHashTable *found, const LxcProcess *init)
     }
 }
 
-static void search_inits(void)
+static gboolean search_inits(GError **error)
 {
+    g_autoptr(GPtrArray) names = directory_list("/proc", error);
+    if (!names)
+        return FALSE;
+
     GHashTable *found = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
-    DIR_EACH (name, "/proc") {
+    PTR_EACH (const char, name, names) {
         const pid_t pid = (pid_t)strtol(name, NULL, 10);
         if (pid <= 1 || lxc_process_nspid(pid) != 1)
             continue;
@@ -85,6 +92,7 @@ static void search_inits(void)
     g_autoptr(GMutexLocker) held = g_mutex_locker_new(&inits_lock);
     g_clear_pointer(&inits, g_hash_table_unref);
     inits = found;
+    return TRUE;
 }
 
 /* Returns 0 unless the last search found an init that still runs. */
@@ -101,7 +109,8 @@ static pid_t recall_init(const char *socket)
     return now.start_ticks == known.start_ticks ? known.pid : 0;
 }
 
-static pid_t find_init(LxcLiveMounts *live, const char *native)
+/* Returns 0 if the container has no init, and -1 on error. */
+static pid_t find_init(LxcLiveMounts *live, const char *native, GError **error)
 {
     if (!live->sockets)
         live->sockets = read_command_sockets();
@@ -115,7 +124,8 @@ static pid_t find_init(LxcLiveMounts *live, const char *native)
     if (init || live->has_searched)
         return init;
 
-    search_inits();
+    if (!search_inits(error))
+        return -1;
     live->has_searched = TRUE;
     return recall_init(socket);
 }
@@ -177,10 +187,13 @@ static gboolean has_root_of_node(const LxcLiveMounts *live, const GPtrArray *mou
     return FALSE;
 }
 
-GStrv lxc_live_mounts_list(LxcLiveMounts *live, const char *native)
+GStrv lxc_live_mounts_list(LxcLiveMounts *live, const char *native, GError **error)
 {
+    const pid_t init = find_init(live, native, error);
+    if (init < 0)
+        return NULL;
+
     GPtrArray *paths = g_ptr_array_new();
-    const pid_t init = find_init(live, native);
     if (!init)
         return text_array_to_strv(paths);
 

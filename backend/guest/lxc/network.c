@@ -87,6 +87,7 @@ static char *address_with_broadcast(const char *address)
     char text[INET_ADDRSTRLEN];
     if (g_strv_length(halves) != 2 || inet_pton(AF_INET, halves[0], &host) != 1)
         return g_strdup(address);
+
     guint64 prefix = g_ascii_strtoull(halves[1], NULL, 10);
     host.s_addr = prefix < 31 ? host.s_addr | htonl(G_MAXUINT32 >> prefix) : 0;
     return g_strconcat(address, " ", inet_ntop(AF_INET, &host, text, sizeof text), NULL);
@@ -104,12 +105,14 @@ static void write_lxc_addresses(const GuestSpec *before, const GuestSpec *after,
             gboolean moved = old.mode != new.mode || g_strcmp0(old.address, new.address) != 0;
             gboolean unaddressed = moved ? !new.address : new.mode == GUEST_IP_DHCP;
             g_autofree char *address = address_with_broadcast(new.address);
+
             if (moved)
                 lxc_spec_write_nic_key(config, index, address_keys[family], address);
             if (g_strcmp0(old.gateway, new.gateway) != 0 ||
                 (moved && (unaddressed || new.gateway)))
                 lxc_spec_write_nic_key(config, index, gateway_keys[family],
                                        unaddressed ? NULL : new.gateway);
+
             if (moved && new.mode == GUEST_IP_DHCP)
                 job_warn(job,
                          "the container has no network manager that Gantry knows: run a DHCP "
@@ -134,6 +137,7 @@ static gboolean remove_lxc_addresses(const GuestSpec *before, GString *config)
                 g_strcmp0(address,
                           guest_nic_ip(guest_spec_nic(before, index), family).address) != 0)
                 continue;
+
             lxc_spec_write_nic_key(config, index, address_keys[family], NULL);
             lxc_spec_write_nic_key(config, index, gateway_keys[family], NULL);
             dropped = TRUE;
@@ -166,6 +170,7 @@ static GPtrArray *find_changed_files(GHashTable *old, GHashTable *new, gboolean 
     HASH_EACH (const GString, text, new)
         if (all || strcmp(lookup_text_by_path(old, HASH_KEY(text)), text->str) != 0)
             g_ptr_array_add(paths, HASH_KEY(text));
+
     HASH_EACH (const GString, text, old)
         if (!g_hash_table_contains(new, HASH_KEY(text)))
             g_ptr_array_add(paths, HASH_KEY(text));
@@ -292,6 +297,7 @@ void lxc_network_write_after_restore(const GuestSpec *before, const GuestSpec *a
     g_autoptr(GError) failure = NULL;
     if (!disk || !guest_fields_have_os_setting(changed))
         return;
+
     g_autoptr(LxcRootfs) root = lxc_rootfs_open(disk->source, &failure);
     if (!root || !lxc_network_write(root, before, after, config, job, &failure))
         job_warn(job, "the system in the container has its old addresses: %s",
@@ -367,6 +373,7 @@ static void run_network_manager_command(LxcHandle *handle, const ManagerCommands
     const char *name = lxc_ports_guest_ifname(nic);
     g_autofree char *script = g_strconcat("exec </dev/null >/dev/null 2>&1; ", command, NULL);
     g_autofree char *mtu = g_strdup_printf("%d", (int)nic->mtu);
+
     g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
     g_strv_builder_add_many(builder, "lxc-attach", "-P", handle->config_path, "-n",
                             handle->name, "--clear-env", "-v",
@@ -376,6 +383,7 @@ static void run_network_manager_command(LxcHandle *handle, const ManagerCommands
                             guest_nic_ip(nic, GUEST_IPV4).mode == GUEST_IP_DHCP ? "dhcp" : "",
                             mtu, NULL);
     g_auto(GStrv) argv = g_strv_builder_end(builder);
+
     const gboolean paused = lxc_state_parse(handle->state(handle)) != GUEST_STATE_RUNNING;
     if (paused || !program_run((const char *const *)argv, MANAGER_SECONDS, NULL, NULL))
         job_warn(job,

@@ -44,6 +44,7 @@ static void add_interfaces_stanzas(const LxcNic *nic, const char *slaac, GHashTa
         [GUEST_IP_STATIC] = "static", [GUEST_IP_DHCP] = "dhcp", [GUEST_IP_AUTO] = slaac};
     GString *text = ensure_file_buffer(files, LXC_INTERFACES);
     add_line(text, "\nauto ", nic->name);
+
     for (GuestIpFamily family = 0; family < GUEST_IP_FAMILIES; family++) {
         const GuestIp *ip = &nic->ip[family];
         const char *command = family == GUEST_IPV6 ? "ip -6" : "ip";
@@ -82,6 +83,7 @@ static void render_networkd(const LxcNic *nic, GHashTable *files)
     const GuestIp *v6 = &nic->ip[GUEST_IPV6];
     GString *text = ensure_file_buffer(files, "etc/systemd/network/10-%s.network", nic->name);
     g_string_printf(text, "[Match]\nName=%s\n\n[Network]\n", nic->name);
+
     add_line(text, "DHCP=", dhcp_ip_versions_to_keyword(nic, NULL, "ipv4", "ipv6", "yes"));
     for (const GuestIp *ip = nic->ip; ip < nic->ip + GUEST_IP_FAMILIES; ip++) {
         add_line(text, "Address=", ip->address);
@@ -89,8 +91,10 @@ static void render_networkd(const LxcNic *nic, GHashTable *files)
     }
     if (v6->mode != GUEST_IP_NONE)
         add_line(text, "IPv6AcceptRA=", v6->address && v6->gateway ? "no" : "yes");
+
     add_line(text, "DNS=", nic->nameservers);
     add_line(text, "Domains=", nic->domains);
+
     for (const GuestIp *ip = nic->ip; ip < nic->ip + GUEST_IP_FAMILIES; ip++)
         if (ip->on_link)
             g_string_append_printf(text, "\n[Route]\nGateway=%s\nGatewayOnLink=yes\n",
@@ -106,6 +110,7 @@ static void add_keyfile_dns(GString *text, const LxcNic *nic, GuestIpFamily fami
         if ((strchr(server, ':') != NULL) == (family == GUEST_IPV6))
             g_string_append_printf(own, "%s;", server);
     (void)g_string_replace(domains, " ", ";", 0);
+
     add_line(text, "dns=", own->len ? own->str : NULL);
     add_line(text, "dns-search=", domains->len ? domains->str : NULL);
 }
@@ -119,11 +124,13 @@ static void render_networkmanager_keyfile(const LxcNic *nic, GHashTable *files)
                     "[connection]\nid=%s\ntype=ethernet\ninterface-name=%s\n"
                     "autoconnect-priority=100\n",
                     nic->name, nic->name);
+
     for (GuestIpFamily family = 0; family < GUEST_IP_FAMILIES; family++) {
         const GuestIp *ip = &nic->ip[family];
         gboolean v6 = family == GUEST_IPV6;
         const char *off = v6 ? "ignore" : "disabled";
         const char *method = ip->address ? "manual" : ip->mode ? "auto" : off;
+
         add_line(text, v6 ? "\n[ipv6]\nmethod=" : "\n[ipv4]\nmethod=", method);
         add_line(text, "address1=", ip->address);
         add_line(text, "gateway=", ip->address ? ip->gateway : NULL);
@@ -151,23 +158,27 @@ static void render_network_scripts(const LxcNic *nic, GHashTable *files)
         ensure_file_buffer(files, "etc/sysconfig/network-scripts/ifcfg-%s", nic->name);
     g_string_printf(text, "DEVICE=%s\nONBOOT=yes\nBOOTPROTO=%s\n", nic->name,
                     v4->mode == GUEST_IP_DHCP ? "dhcp" : "none");
+
     if (v4->address) {
         g_auto(GStrv) halves = g_strsplit(v4->address, "/", 2);
         g_string_append_printf(text, "IPADDR=%s\nPREFIX=%s\n", halves[0], halves[1]);
         add_line(text, "GATEWAY=", v4->on_link ? NULL : v4->gateway);
     }
+
     if (v6->mode != GUEST_IP_NONE)
         add_line(text,
                  "IPV6INIT=yes\nIPV6_AUTOCONF=", v6->address && v6->gateway ? "no" : "yes");
     add_line(text, "DHCPV6C=", v6->mode == GUEST_IP_DHCP ? "yes" : NULL);
     add_line(text, "IPV6ADDR=", v6->address);
     add_line(text, "IPV6_DEFAULTGW=", v6->address && !v6->on_link ? v6->gateway : NULL);
+
     g_auto(GStrv) servers = g_strsplit(nic->nameservers ? nic->nameservers : "", " ", -1);
     for (int i = 0; servers[i]; i++) {
         g_string_append_printf(text, "DNS%d", i + 1);
         add_quoted_line(text, "=", servers[i]);
     }
     add_quoted_line(text, "DOMAIN=", nic->domains);
+
     for (const GuestIp *ip = v4; ip <= v6; ip++)
         if (ip->on_link)
             g_string_printf(ensure_file_buffer(files,
@@ -184,11 +195,13 @@ static void render_wicked(const LxcNic *nic, GHashTable *files)
     GString *text = ensure_file_buffer(files, "etc/sysconfig/network/ifcfg-%s", nic->name);
     add_line(text, "STARTMODE=auto\nBOOTPROTO=",
              dhcp_ip_versions_to_keyword(nic, "static", "dhcp4", "dhcp6", "dhcp"));
+
     for (GuestIpFamily family = 0; family < GUEST_IP_FAMILIES; family++) {
         const GuestIp *ip = &nic->ip[family];
         add_line(text, family == GUEST_IPV6 ? "IPADDR_6=" : "IPADDR=", ip->address);
         if (!ip->address || !ip->gateway)
             continue;
+
         GString *routes =
             ensure_file_buffer(files, "etc/sysconfig/network/ifroute-%s", nic->name);
         if (ip->on_link)
@@ -222,10 +235,12 @@ GHashTable *lxc_network_render(const LxcNetworkFormat *format, const GuestSpec *
     GHashTable *files = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, free_gstring);
     if (format->path)
         g_string_assign(ensure_file_buffer(files, "%s", format->path), format->preamble);
+
     for (int index = 0; index < GUEST_NICS_MAX; index++) {
         const GuestNicSpec *given = guest_spec_nic(spec, index);
         if (!given)
             continue;
+
         LxcNic nic = {.nameservers = spec->nameserver, .domains = spec->searchdomain};
         (void)g_snprintf(nic.name, sizeof nic.name, "eth%d", index);
         if (!legacy && given->ifname &&
@@ -235,6 +250,7 @@ GHashTable *lxc_network_render(const LxcNetworkFormat *format, const GuestSpec *
             nic.ip[family] = guest_nic_ip(given, family);
             nic.ip[family].on_link &= !legacy;
         }
+
         if (nic.ip[GUEST_IPV4].mode || nic.ip[GUEST_IPV6].mode)
             format->add_nic(&nic, files);
     }

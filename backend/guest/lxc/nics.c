@@ -71,6 +71,7 @@ static HotplugRecord hotplug_record_load(const char *native, pid_t init, Process
     RecordFile file = record_file(record.json);
     if (owner != OF_ANY && g_strcmp0(key, owner == OF_INIT ? file.init : file.monitor) != 0)
         file = (RecordFile){0};
+
     record.changed = (guint64)file.changed;
     record.boot = read_nics(file.boot);
     record.live = read_nics(file.live);
@@ -98,6 +99,7 @@ static gboolean save_hotplugged_nics(const HotplugRecord *record, pid_t init, GE
         const GuestNicSpec *nic = guest_spec_nic(record->live, index);
         wire_array_add(ports, nic ? nic->tap : NULL);
     }
+
     g_autoptr(json_t) json = record_file_json(
         &(RecordFile){monitor, own, (gint64)record->changed, boot, live, ports});
     return write_file(record->path, json, error);
@@ -110,11 +112,13 @@ static void replace_nic(GuestSpec *spec, int index, const GuestNicSpec *nic)
     guest_spec_remove_device(spec, guest_spec_nic(spec, index));
     if (!nic)
         return;
+
     GuestNicSpec *copy = guest_spec_own_pointer(spec, g_new0(GuestNicSpec, 1));
     for (const WireMember *field = guest_spec_part_nic.fields; field->name; field++)
         (void)guest_field_set(spec, field, copy, guest_field_get(field, nic));
     copy->source = copy->bridge;
     copy->tap = guest_spec_strdup(spec, nic->tap);
+
     while (*link && (*link)->index < index)
         link = &(*link)->next;
     copy->next = *link;
@@ -153,7 +157,9 @@ static gboolean needs_address_change(const GuestNicSpec *now, const GuestNicSpec
     for (GuestIpFamily family = 0; family < GUEST_IP_FAMILIES; family++) {
         const GuestIp old = guest_nic_ip(now, family), new = guest_nic_ip(next, family);
         if (old.mode != new.mode || g_strcmp0(old.address, new.address) != 0 ||
-            g_strcmp0(old.gateway, new.gateway) != 0 || (moves && new.mode && !new.address))
+            g_strcmp0(old.gateway, new.gateway) != 0)
+            return TRUE;
+        if (moves && new.mode && !new.address)
             return TRUE;
     }
     return FALSE;
@@ -178,15 +184,24 @@ static gboolean change_nic_ip_addresses(const Transition *change, const GuestNic
         lxc_network_stop_nic(change->handle, change->live, now, change->job);
     for (GuestIpFamily family = 0; now && family < GUEST_IP_FAMILIES; family++)
         lxc_ports_remove_ip_in_container(change->init, now, family);
+
     if (change->handle)
         lxc_network_start_nic(change->handle, next, change->job);
     if (!lxc_ports_set_guest_link_up(change->init, next, error))
         return FALSE;
+
     for (GuestIpFamily family = 0; family < GUEST_IP_FAMILIES; family++)
         if (must_assign_address(change, next->index, family) &&
             !lxc_ports_add_ip_in_container(change->init, next, family, error))
             return FALSE;
     return TRUE;
+}
+
+static gboolean can_keep_veth(const GuestNicSpec *now, const GuestNicSpec *next)
+{
+    if (!next || !now->tap || !if_nametoindex(now->tap))
+        return FALSE;
+    return !next->ifname || g_str_equal(lxc_ports_guest_ifname(now), next->ifname);
 }
 
 /* Removes the NIC if it is not wanted, gets another name, or was deleted in the container. */
@@ -196,9 +211,9 @@ static gboolean unplug_obsolete_nic(const Transition *change, int index, GError 
                        *next = guest_spec_nic(change->to, index);
     if (next && !lxc_ports_check_bridge(now, next, error))
         return FALSE;
-    if (!now || (next && now->tap && if_nametoindex(now->tap) &&
-                 (!next->ifname || g_str_equal(lxc_ports_guest_ifname(now), next->ifname))))
+    if (!now || can_keep_veth(now, next))
         return TRUE;
+
     if (change->handle)
         lxc_network_stop_nic(change->handle, change->live, now, change->job);
     if (!lxc_ports_unplug_veth(now, error))
@@ -213,14 +228,18 @@ static gboolean plug_or_change_nic(const Transition *change, int index, GError *
                        *wanted = guest_spec_nic(change->to, index);
     if (!wanted)
         return TRUE;
+
     g_autofree char *port =
         now ? g_strdup(now->tap) : g_strdup_printf("veth%dn%d", (int)change->init, index);
     GuestNicSpec next = *wanted;
     next.tap = port;
     next.ifname = next.ifname || !now ? next.ifname : now->ifname;
-    if (!(now ? lxc_ports_reconfigure_veth(change->init, now, &next, error)
-              : lxc_ports_plug(change->init, &next, error)))
+
+    if (now && !lxc_ports_reconfigure_veth(change->init, now, &next, error))
         return FALSE;
+    if (!now && !lxc_ports_plug(change->init, &next, error))
+        return FALSE;
+
     const gboolean done =
         !needs_address_change(now, &next) || change_nic_ip_addresses(change, now, &next, error);
     if (!done) /* the IP addresses are unknown: record none, so the change stays pending */
@@ -229,19 +248,30 @@ static gboolean plug_or_change_nic(const Transition *change, int index, GError *
     return done;
 }
 
+typedef gboolean (*NicStep)(const Transition *change, int index, GError **error);
+
+/* Returns a bitmask of the NICs for which the step failed, and sets the error of the first. */
+static guint64 run_step_for_nics(const Transition *change, NicStep step, guint64 indexes,
+                                 GError **error)
+{
+    guint64 failed = 0;
+    for (int index = 0; index < GUEST_NICS_MAX; index++) {
+        GError **first = failed ? NULL : error;
+        if (!has_bit(indexes, index) || step(change, index, first))
+            continue;
+
+        g_prefix_error(first, "cannot change net%d of the running container: ", index);
+        failed |= (guint64)1 << index;
+    }
+    return failed;
+}
+
 /* Unplugs first, since another NIC may reuse the name. Returns a bitmask of failed NICs. */
 static guint64 apply_nic_changes(const Transition *change, guint64 indexes, GError **error)
 {
-    guint64 failed = 0;
-    for (int pass = 0; pass < 2; pass++)
-        for (int index = 0; index < GUEST_NICS_MAX; index++) {
-            GError **first = failed ? NULL : error;
-            if (!has_bit(indexes & ~failed, index) ||
-                (pass ? plug_or_change_nic : unplug_obsolete_nic)(change, index, first))
-                continue;
-            g_prefix_error(first, "cannot change net%d of the running container: ", index);
-            failed |= (guint64)1 << index;
-        }
+    guint64 failed = run_step_for_nics(change, unplug_obsolete_nic, indexes, error);
+    failed |=
+        run_step_for_nics(change, plug_or_change_nic, indexes & ~failed, failed ? NULL : error);
     return failed;
 }
 
@@ -268,10 +298,12 @@ static void add_nic_to_hotplug_record(HotplugRecord *record, int index,
     record->changed |= (guint64)1 << index;
     replace_nic(record->boot, index, running);
     replace_nic(record->live, index, running);
+
     GuestNicSpec *boot = guest_spec_nic(record->boot, index),
                  *live = guest_spec_nic(record->live, index);
     if (!boot || !live)
         return;
+
     GUEST_UNSET(boot, rate);
     GUEST_UNSET(boot, disconnect);
     live->rate = old ? old->rate : 0;
@@ -350,9 +382,11 @@ static gboolean reapply_nic_changes(HotplugRecord *record, const GuestSpec *spec
     record->live = guest_spec_copy(record->boot);
     for (GuestNicSpec *nic = record->live->nics; nic; nic = nic->next)
         nic->tap = guest_spec_own_pointer(record->live, lxc_ports_find_host_veth(init, nic));
+
     const guint64 failed =
         apply_nic_changes(&(Transition){init, record->live, wanted, .config = spec->definition},
                           record->changed, NULL);
+
     for (const GuestNicSpec *nic = record->live->nics; nic; nic = nic->next)
         if (has_bit(failed, (int)nic->index) && lxc_ports_unplug_veth(nic, NULL))
             guest_spec_remove_device(record->live, nic);
@@ -375,15 +409,18 @@ void lxc_nics_handle_stop(const char *native, gboolean reboots)
     g_auto(HotplugRecord) record = hotplug_record_load(native, 0, OF_ANY);
     g_autoptr(json_t) placeholders = json_array();
     remove_placeholder_bridges(&record);
+
     /* Delete the hotplugged ports too; LXC deletes only its own. They would last as long as the
      * network namespace, which any process can keep alive, and still answer for their
      * addresses. */
     for (const GuestNicSpec *nic = record.live->nics; nic; nic = nic->next)
         (void)lxc_ports_unplug_veth(nic, NULL);
+
     if (!reboots || !record.json) {
         (void)unlink(record.path);
         return;
     }
+
     /* Create placeholders for deleted bridges: LXC's monitor still uses the old NICs, and would
      * fail to boot the container. */
     for (const GuestNicSpec *nic = record.boot->nics; nic; nic = nic->next)

@@ -38,11 +38,13 @@ static gboolean install_busybox(const char *root, const char *busybox,
     static const char *const directories[] = {".gantry", "dev", "proc", "sys"};
     g_autofree char *owner = g_strdup_printf("%u", mapping->first),
                     *copy = g_strconcat(root, BUSYBOX, NULL);
+
     for (size_t i = 0; i < G_N_ELEMENTS(directories); i++) {
         g_autofree char *path = g_build_filename(root, directories[i], NULL);
         if (mkdir(path, 0755) == 0 && chmod(path, 0755) == 0)
             (void)!chown(path, mapping->first, mapping->first);
     }
+
     return RUN(error, "install", "-o", owner, "-g", owner, busybox, copy);
 }
 

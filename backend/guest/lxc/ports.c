@@ -62,15 +62,21 @@ static gboolean set_rate_limit(const char *port, gint64 megabytes, GError **erro
     g_autofree char *rate = g_strdup_printf("%" G_GINT64_FORMAT "bps", megabytes << 20);
     g_autofree char *burst =
         g_strdup_printf("%" G_GINT64_FORMAT "kb", MIN(megabytes * 100, 1 << 18));
+
     /* These fail harmlessly if no limit was set. */
     (void)RUN(NULL, "tc", "qdisc", "del", "dev", port, "root");
     (void)RUN(NULL, "tc", "qdisc", "del", "dev", port, "ingress");
-    return !megabytes || (RUN(error, "tc", "qdisc", "add", "dev", port, "root", "tbf", "rate",
-                              rate, "burst", burst, "latency", "50ms") &&
-                          RUN(error, "tc", "qdisc", "add", "dev", port, "ingress") &&
-                          RUN(error, "tc", "filter", "add", "dev", port, "ingress", "protocol",
-                              "all", "u32", "match", "u32", "0", "0", "police", "rate", rate,
-                              "burst", burst, "mtu", "64kb", "drop"));
+    if (!megabytes)
+        return TRUE;
+
+    if (!RUN(error, "tc", "qdisc", "add", "dev", port, "root", "tbf", "rate", rate, "burst",
+             burst, "latency", "50ms"))
+        return FALSE;
+    if (!RUN(error, "tc", "qdisc", "add", "dev", port, "ingress"))
+        return FALSE;
+    return RUN(error, "tc", "filter", "add", "dev", port, "ingress", "protocol", "all", "u32",
+               "match", "u32", "0", "0", "police", "rate", rate, "burst", burst, "mtu", "64kb",
+               "drop");
 }
 
 /* Tests rate limiting in a thread with a temporary network namespace. Returns a GError or
@@ -90,6 +96,7 @@ gboolean lxc_ports_check_rate_support(const GuestSpec *old, const GuestSpec *spe
         const GuestNicSpec *before = guest_spec_nic(old, nic->index);
         if (!nic->rate || (before && before->rate))
             continue;
+
         g_autoptr(GError) failure =
             g_thread_join(g_thread_new("lxc-rate", probe_rate_limit_support_in_thread, NULL));
         return !failure ||
@@ -121,8 +128,9 @@ gboolean lxc_ports_apply_rate_and_link(const GuestSpec *spec, pid_t init, GError
         /* After a reboot the host-side veth may be missing, if the NIC was added but takes
          * effect only at the next start. */
         g_autofree char *port = lxc_ports_find_host_veth(init, nic);
-        if (port ? !lxc_ports_change_rate_and_link(port, &(GuestNicSpec){0}, nic, error)
-                 : !lxc_ports_require_private_netns(init, error))
+        if (!port && !lxc_ports_require_private_netns(init, error))
+            return FALSE;
+        if (port && !lxc_ports_change_rate_and_link(port, &(GuestNicSpec){0}, nic, error))
             return FALSE;
     }
     return TRUE;
@@ -154,6 +162,7 @@ gboolean lxc_ports_check_bridge(const GuestNicSpec *old, const GuestNicSpec *nic
 {
     if (!needs_reconnect(old, nic))
         return TRUE;
+
     if (old && old->tap && link_has_sysfs_entry(old->tap, "master") &&
         !link_has_sysfs_entry(old->tap, "brport"))
         return wire_fail(error, WIRE_ERROR_STATE, "the NIC's port %s is not on a Linux bridge",
@@ -161,6 +170,7 @@ gboolean lxc_ports_check_bridge(const GuestNicSpec *old, const GuestNicSpec *nic
     if (nic->bridge && !link_has_sysfs_entry(nic->bridge, "bridge"))
         return wire_fail(error, WIRE_ERROR_STATE, "this node has no Linux bridge %s",
                          nic->bridge);
+
     return guest_vlan_check_bridge(nic, error);
 }
 
@@ -180,13 +190,18 @@ static gboolean attach_to_bridge(pid_t init, const GuestNicSpec *nic, GError **e
 {
     if (!RUN(error, "ip", "link", "set", "dev", nic->tap, "down", "nomaster"))
         return FALSE;
+
     g_autofree char *mtu = choose_mtu(nic);
-    return RUN_INSIDE(init, NULL, error, "link", "set", "dev", lxc_ports_guest_ifname(nic),
-                      "mtu", mtu) &&
-           RUN(error, "ip", "link", "set", "dev", nic->tap, "mtu", mtu,
-               nic->bridge ? "master" : NULL, nic->bridge) &&
-           ((!nic->vlan && !nic->trunks) ||
-            guest_vlan_apply_to_port(nic->tap, nic->vlan, nic->trunks, error));
+    if (!RUN_INSIDE(init, NULL, error, "link", "set", "dev", lxc_ports_guest_ifname(nic), "mtu",
+                    mtu))
+        return FALSE;
+    if (!RUN(error, "ip", "link", "set", "dev", nic->tap, "mtu", mtu,
+             nic->bridge ? "master" : NULL, nic->bridge))
+        return FALSE;
+
+    if (!nic->vlan && !nic->trunks)
+        return TRUE;
+    return guest_vlan_apply_to_port(nic->tap, nic->vlan, nic->trunks, error);
 }
 
 static gboolean change_veth_pair(pid_t init, const GuestNicSpec *old, const GuestNicSpec *nic,
@@ -194,11 +209,14 @@ static gboolean change_veth_pair(pid_t init, const GuestNicSpec *old, const Gues
 {
     GuestNicSpec port = *old;
     port.disconnect |= reconnects;
-    return (!reconnects || attach_to_bridge(init, nic, error)) &&
-           (!lxc_ports_has_new_static_mac(old, nic) ||
-            RUN_INSIDE(init, NULL, error, "link", "set", "dev", lxc_ports_guest_ifname(nic),
-                       "address", nic->mac)) &&
-           lxc_ports_change_rate_and_link(nic->tap, &port, nic, error);
+
+    if (reconnects && !attach_to_bridge(init, nic, error))
+        return FALSE;
+    if (lxc_ports_has_new_static_mac(old, nic) &&
+        !RUN_INSIDE(init, NULL, error, "link", "set", "dev", lxc_ports_guest_ifname(nic),
+                    "address", nic->mac))
+        return FALSE;
+    return lxc_ports_change_rate_and_link(nic->tap, &port, nic, error);
 }
 
 gboolean lxc_ports_reconfigure_veth(pid_t init, const GuestNicSpec *old,
@@ -228,10 +246,12 @@ gboolean lxc_ports_plug(pid_t init, const GuestNicSpec *nic, GError **error)
      * fe. */
     g_autofree char *random = guest_mac_new(), *mac = g_strconcat("fe", random + 2, NULL);
     g_autofree char *namespace = g_strdup_printf("%d", (int)init);
+
     if (!lxc_ports_unplug_veth(nic, error) ||
         !RUN(error, "ip", "link", "add", "name", nic->tap, "address", mac, "type", "veth",
              "peer", "name", lxc_ports_guest_ifname(nic), "netns", namespace))
         return FALSE;
+
     if (change_veth_pair(init, &(GuestNicSpec){0}, nic, TRUE, error) &&
         lxc_ports_set_guest_link_up(init, nic, error))
         return TRUE;
@@ -265,16 +285,23 @@ gboolean lxc_ports_add_ip_in_container(pid_t init, const GuestNicSpec *nic,
 {
     const GuestIp ip = guest_nic_ip(nic, family);
     const char *option = family_options[family], *name = lxc_ports_guest_ifname(nic);
-    g_autofree char *route = NULL;
     if (!ip.address)
         return TRUE;
-    return RUN_INSIDE(init, NULL, error, option, "address", "replace", ip.address, "dev", name,
-                      family == GUEST_IPV4 ? "broadcast" : NULL, "+") &&
-           (!ip.gateway || (RUN_INSIDE(init, &route, error, option, "route", "show", "default",
-                                       "via", ip.gateway, "dev", name) &&
-                            (*route || RUN_INSIDE(init, NULL, error, option, "route", "append",
-                                                  "default", "via", ip.gateway, "dev", name,
-                                                  ip.on_link ? "onlink" : NULL))));
+
+    if (!RUN_INSIDE(init, NULL, error, option, "address", "replace", ip.address, "dev", name,
+                    family == GUEST_IPV4 ? "broadcast" : NULL, "+"))
+        return FALSE;
+    if (!ip.gateway)
+        return TRUE;
+
+    g_autofree char *route = NULL;
+    if (!RUN_INSIDE(init, &route, error, option, "route", "show", "default", "via", ip.gateway,
+                    "dev", name))
+        return FALSE;
+    if (*route)
+        return TRUE;
+    return RUN_INSIDE(init, NULL, error, option, "route", "append", "default", "via",
+                      ip.gateway, "dev", name, ip.on_link ? "onlink" : NULL);
 }
 
 /* Ignores errors: the network manager may have removed the address and route already. */
@@ -284,9 +311,11 @@ void lxc_ports_remove_ip_in_container(pid_t init, const GuestNicSpec *nic, Guest
     const char *option = family_options[family], *name = lxc_ports_guest_ifname(nic);
     if (ip.mode == GUEST_IP_NONE)
         return;
+
     if (ip.gateway || !ip.address)
         (void)RUN_INSIDE(init, NULL, NULL, option, "route", "delete", "default", "dev", name,
                          ip.address ? "via" : NULL, ip.gateway);
+
     if (ip.address)
         (void)RUN_INSIDE(init, NULL, NULL, option, "address", "delete", ip.address, "dev",
                          name);

@@ -16,10 +16,12 @@ gboolean lxc_process_parse_proc_stat(const char *text, LxcProcess *process)
     const char *open = strchr(text, '('), *close = strrchr(text, ')');
     if (!open || !close || close < open)
         return FALSE;
+
     /* fields[0] is field 3 in proc(5). */
     g_auto(GStrv) fields = g_strsplit(close + 1 + (close[1] == ' '), " ", FIELDS_MAX);
     if (g_strv_length(fields) < 22 || !*fields[0])
         return FALSE;
+
     *process = (LxcProcess){
         .pid = (pid_t)g_ascii_strtoll(text, NULL, 10),
         .parent = (pid_t)g_ascii_strtoll(fields[1], NULL, 10),
@@ -132,6 +134,7 @@ char *lxc_process_read_cmdline(const LxcProcess *process)
         length--;
     if (length <= 0)
         return g_strdup_printf("[%s]", process->name);
+
     for (ssize_t i = 0; i < length; i++)
         if (line[i] == '\0')
             line[i] = ' ';
@@ -146,6 +149,7 @@ static void append_pids_in_cgroup(int directory, GArray *pids, guint limit)
         io_close(&file);
         return;
     }
+
     char line[32];
     while (pids->len < limit && fgets(line, sizeof line, procs)) {
         pid_t pid = (pid_t)g_ascii_strtoll(line, NULL, 10);
@@ -163,7 +167,9 @@ static void collect_cgroup_tree_pids(int directory, GArray *pids, guint limit, i
         io_close(&directory);
         return;
     }
+
     append_pids_in_cgroup(dirfd(listing), pids, limit);
+
     const struct dirent *entry;
     while (depth < DEPTH_MAX && pids->len < limit && (entry = readdir(listing))) {
         if (entry->d_type != DT_DIR || entry->d_name[0] == '.')

@@ -93,6 +93,7 @@ static void add_paths_from_mount_entry(GuestRefs *refs, const char *entry)
 {
     g_auto(GStrv) words = g_strsplit_set(entry, " \t", -1);
     gboolean reads = g_regex_match_simple("[ \t,]ro(,|[ \t]|$)", entry, 0, 0);
+
     for (char **word = words; *word && **word != '#'; word++) {
         g_autofree char *plain = g_strcompress(*word);
         if (word == words && !reads && *plain == '/' && plain[strspn(plain, "/")])
@@ -124,6 +125,7 @@ static void collect_paths_from_setting(ConfigScan *scan, const char *key, const 
     } else {
         guest_refs_add_paths_from_text(scan->refs, value);
     }
+
     if (strcmp(key, "lxc.include") == 0)
         collect_paths_from_lxc_include(scan, value);
     if (text_is_any(key, "lxc.mount.fstab", "lxc.mount"))
@@ -137,6 +139,7 @@ static void collect_paths_from_config_text(ConfigScan *scan, const char *text)
         char *equals = strchr(key, '=');
         if (!equals || *key == '#')
             continue;
+
         *equals = '\0';
         g_strchomp(key);
         collect_paths_from_setting(scan, key, lxc_config_unquote(equals + 1));
@@ -157,6 +160,7 @@ gboolean lxc_find_unreachable_disks(const GuestSettings *settings, const GuestRe
 {
     g_autofree char *value = lxc_config_find(definition, "lxc.rootfs.path");
     g_auto(GStrv) directories = lxc_rootfs_parse_directories(value);
+
     if (!directories[0])
         g_ptr_array_add(disks, g_strdup(value ? value : "a root file system"));
     for (char **directory = directories; *directory; directory++)
@@ -255,7 +259,9 @@ static gboolean collect_container_paths(GuestRefs *refs, LxcLiveMounts *live, co
         return TRUE;
 
     /* No file's stamp shows a change of mounts, so they are part of the key. */
-    g_auto(GStrv) mounted = lxc_live_mounts_list(live, native);
+    g_auto(GStrv) mounted = lxc_live_mounts_list(live, native, error);
+    if (!mounted)
+        return FALSE;
     g_autofree char *lines = g_strjoinv("\n", mounted);
     g_autofree char *key = g_strconcat(native, "\n", lines, NULL);
 
@@ -271,6 +277,7 @@ gboolean lxc_collect_paths_in_use(const GuestSettings *settings, GuestRefs *refs
         g_autoptr(GPtrArray) names = directory_list(*path, error);
         if (!names)
             return FALSE;
+
         PTR_EACH (const char, name, names)
             if (*name != '.' && !collect_container_paths(refs, live, *path, name, error))
                 return FALSE;

@@ -55,6 +55,7 @@ static void commit_or_discard_files(int directory, const json_t *files, gboolean
         g_autofree char *renamed = g_strconcat(name ? name : "", ".renamed", NULL);
         if (!name || *name == '/' || g_str_has_prefix(name, "../") || strstr(name, "/../"))
             continue;
+
         if (keep)
             (void)renameat(directory, renamed, directory, name);
         else
@@ -71,11 +72,13 @@ static gboolean stage_file_with_new_paths(const Rename *op, const char *name,
     if (!g_file_test(path, G_FILE_TEST_IS_REGULAR) ||
         !g_file_get_contents(path, &text, NULL, NULL))
         return TRUE;
+
     g_autofree char *moved = is_config
                                  ? lxc_config_rewrite_container_dir(text, op->old, op->new)
                                  : lxc_replace_path_in_text(text, op->old, op->new);
     if (strcmp(text, moved) == 0)
         return TRUE;
+
     wire_array_add(op->files, name);
     return lxc_config_write_to_file(op->directory, renamed, moved, error);
 }
@@ -117,7 +120,10 @@ static void update_hostname(int directory, const char *old, const char *new, con
     g_autoptr(GError) error = NULL;
     g_autofree char *config = lxc_config_read(directory, &error);
     g_autofree char *path = config ? lxc_mounts_rootfs_path(config) : NULL;
-    g_autoptr(LxcRootfs) root = path ? lxc_rootfs_open(path, &error) : NULL;
+    g_autoptr(LxcRootfs) root = NULL;
+    if (path)
+        root = lxc_rootfs_open(path, &error);
+
     if (!root || !lxc_identity_update_hostname(root, old, new, job, &error))
         job_warn(job, "change the host name in the container's /etc/hostname yourself: %s",
                  error ? error->message : "its root file system is not a directory");
@@ -131,6 +137,7 @@ static gboolean finish_rename(const LxcAction *action, const char *native, const
     g_auto(Descriptor) directory = lxc_open_container_dir(native, error);
     if (directory < 0)
         return FALSE;
+
     commit_or_discard_files(directory, files, TRUE);
     gboolean done = renameat(directory, RENAMED, directory, "config") == 0 || errno == ENOENT;
     if (!done)
@@ -139,6 +146,7 @@ static gboolean finish_rename(const LxcAction *action, const char *native, const
                        "paths: rename %s/" RENAMED " to config: %s",
                        name, native, g_strerror(errno));
     (void)fsync(directory);
+
     if (done)
         update_hostname(directory, action->name, name, action->job);
     return done;
@@ -152,6 +160,7 @@ static gboolean move_directory(const char *path, const char *old, const char *ne
         (void)fsync(base);
         return TRUE;
     }
+
     int code = errno;
     if (code == EEXIST)
         return wire_fail_field(
@@ -163,6 +172,24 @@ static gboolean move_directory(const char *path, const char *old, const char *ne
                      g_strerror(code), code == EBUSY ? " (something is mounted there)" : "");
 }
 
+/* Writes the journal, and each file that names the old directory under a temporary name. */
+static gboolean stage_rename(const Rename *op, const char *config, const Job *job,
+                             GError **error)
+{
+    if (!stage_new_paths_in_included_files(op, config, error))
+        return FALSE;
+    if (!stage_snapshot_configs(op, error))
+        return FALSE;
+
+    g_autoptr(json_t) note = json_pack("{s:s, s:s, s:O}", "act", "rename", "name",
+                                       lxc_native_name(op->new), "files", op->files);
+    if (!job_save_journal(job, note, error))
+        return FALSE;
+
+    g_autofree char *moved = lxc_config_rewrite_container_dir(config, op->old, op->new);
+    return lxc_config_write_to_file(op->directory, RENAMED, moved, error);
+}
+
 static gboolean rename_container(const LxcAction *action, const Rename *op, const char *path,
                                  GError **error)
 {
@@ -172,12 +199,8 @@ static gboolean rename_container(const LxcAction *action, const Rename *op, cons
     g_autofree char *text = lxc_config_read(op->directory, error);
     if (!text)
         return FALSE;
-    g_autofree char *moved = lxc_config_rewrite_container_dir(text, op->old, op->new);
-    g_autoptr(json_t) note =
-        json_pack("{s:s, s:s, s:O}", "act", "rename", "name", new, "files", op->files);
-    if (!stage_new_paths_in_included_files(op, text, error) ||
-        !stage_snapshot_configs(op, error) || !job_save_journal(action->job, note, error) ||
-        !lxc_config_write_to_file(op->directory, RENAMED, moved, error) ||
+
+    if (!stage_rename(op, text, action->job, error) ||
         !move_directory(path, action->name, new, error)) {
         (void)unlinkat(op->directory, RENAMED, 0);
         commit_or_discard_files(op->directory, op->files, FALSE);
@@ -188,22 +211,28 @@ static gboolean rename_container(const LxcAction *action, const Rename *op, cons
 
 gboolean lxc_rename(const LxcAction *action, json_t **result, GError **error)
 {
-    const char *new = WIRE_OR(guest_rename_params(action->params), name, "");
+    const GuestRenameParams params = guest_rename_params(action->params);
+    const char *new = WIRE_OR(params, name, "");
     if (!lxc_name_valid(new))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "name",
                                "invalid container name '%s': use at most %d letters, digits, "
                                "'.', '_' and '-', and do not begin with '.'",
                                new, LXC_NAME_LIMIT);
+
     g_autoptr(LxcHandle) handle =
         lxc_open_for_action(action->native, GUEST_ACTION_RENAME, error);
-    g_auto(Descriptor) directory = handle ? lxc_open_container_dir(action->native, error) : -1;
+    if (!handle)
+        return FALSE;
+    g_auto(Descriptor) directory = lxc_open_container_dir(action->native, error);
     if (directory < 0)
         return FALSE;
+
     g_autofree char *native = g_strdup_printf("%s/%s", handle->config_path, new);
     g_autoptr(json_t) files = json_array();
     const Rename op = {directory, action->native, native, files};
     if (!rename_container(action, &op, handle->config_path, error))
         return FALSE;
+
     *result = json_pack("{s:o}", "native", wire_json_string_new(native));
     return job_save_journal(action->job, NULL, error);
 }
@@ -215,6 +244,7 @@ gboolean lxc_rename_recover(const LxcAction *action, char **outcome, GError **er
     if (!lxc_name_valid(new))
         return wire_fail(error, WIRE_ERROR_INTERNAL,
                          "the rename task's recovery record has no valid new name");
+
     g_auto(Descriptor) directory = lxc_open_container_dir(action->native, NULL);
     if (directory >= 0) {
         (void)unlinkat(directory, RENAMED, 0);
@@ -222,6 +252,7 @@ gboolean lxc_rename_recover(const LxcAction *action, char **outcome, GError **er
         *outcome = g_strdup_printf("container '%s' keeps its name", name);
         return TRUE;
     }
+
     g_autofree char *native = guest_driver_lxc.renamed_native_id(action->native, new);
     if (!finish_rename(action, native, files, error))
         return FALSE;

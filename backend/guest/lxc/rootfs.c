@@ -25,6 +25,7 @@ LxcRootfs *lxc_rootfs_open(const char *path, GError **error)
 {
     if (!ext4_layer_acquire_volume_mount(path, error))
         return NULL;
+
     struct stat status;
     g_auto(Descriptor) directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (directory < 0 || fstat(directory, &status) < 0)
@@ -71,6 +72,7 @@ static int open_file_in_root(const LxcRootfs *root, const char *path, int flags,
         (void)close(file);
         return -1;
     }
+
     g_autofree char *same = g_strdup_printf("/proc/self/fd/%d", place);
     errno = EINVAL;
     if (fstat(place, &status) == 0 && S_ISREG(status.st_mode))
@@ -159,14 +161,15 @@ char *lxc_rootfs_read_file(const LxcRootfs *root, const char *path, GError **err
 {
     if (!lxc_rootfs_exists(root, path))
         return g_strdup("");
+
     g_auto(Descriptor) file = open_file_in_root(root, path, O_RDONLY, 0);
     g_autoptr(GString) text = file >= 0 ? io_read_to_end(file, FILE_MAX) : NULL;
     if (text)
         errno = EILSEQ;
-    return check_file_operation_result(text && strlen(text->str) == text->len, path, "read",
-                                       error)
-               ? g_strdup(text->str)
-               : NULL;
+    if (!check_file_operation_result(text && strlen(text->str) == text->len, path, "read",
+                                     error))
+        return NULL;
+    return g_strdup(text->str);
 }
 
 gboolean lxc_rootfs_read_head(const LxcRootfs *root, const char *path, void *head,
@@ -225,6 +228,7 @@ gboolean lxc_rootfs_create_symlink(const LxcRootfs *root, const char *path, cons
 {
     if (can_open_path_in_rootfs(root, path, O_NOFOLLOW))
         return TRUE;
+
     make_parents(root, path);
     g_autofree char *name = g_path_get_basename(path);
     g_auto(Descriptor) parent = open_parent_directory(root, path);

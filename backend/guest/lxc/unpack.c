@@ -34,6 +34,7 @@ static guint64 find_root_subid_range(const char *path, guint64 *free)
             !g_ascii_string_to_unsigned(parts[1], 10, 0, G_MAXUINT32, &first, NULL) ||
             !g_ascii_string_to_unsigned(parts[2], 10, 0, G_MAXUINT32, &count, NULL))
             continue;
+
         *free = MAX(*free, first + count);
         if (!own && count >= MAPPED && text_is_any(parts[0], "root", "0"))
             own = first;
@@ -55,6 +56,7 @@ gboolean lxc_subid_range_ensure(LxcSubidRange *mapping, const Job *job, GError *
     guint64 free = FIRST_MIN;
     guint64 users = find_root_subid_range("/etc/subuid", &free),
             groups = find_root_subid_range("/etc/subgid", &free);
+
     if (!users && !groups) {
         g_autofree char *range = g_strdup_printf("%" G_GUINT64_FORMAT "-%" G_GUINT64_FORMAT,
                                                  free, free + MAPPED - 1);
@@ -66,6 +68,7 @@ gboolean lxc_subid_range_ensure(LxcSubidRange *mapping, const Job *job, GError *
                 range);
         users = groups = free;
     }
+
     if (users != groups)
         return wire_fail(error, WIRE_ERROR_CONFIG,
                          "/etc/subuid and /etc/subgid give root different ID ranges: use the "
@@ -136,6 +139,7 @@ static gboolean tar_track_progress(Tar *tar, const Job *job, GError **error)
 {
     struct stat whole;
     double size = fstat(tar->archive, &whole) == 0 && whole.st_size ? (double)whole.st_size : 1;
+
     while (!subprocess_has_ended(&tar->child)) {
         job_report_progress(job, 100.0 * (double)lseek(tar->archive, 0, SEEK_CUR) / size,
                             "unpacking the template");
@@ -162,6 +166,7 @@ static gboolean tar_wait_and_check(Tar *tar, const Job *job, GError **error)
                              ? "it is cut short; get it again: "
                              : "",
                          messages);
+
     if (*messages)
         job_warn(job, "unpacking the template: %.*s%s", (int)strcspn(messages, "\n"), messages,
                  strchr(messages, '\n') ? " (and more)" : "");
@@ -187,6 +192,7 @@ static char *detect_rootfs_dir_in_archive(FILE *members, const Job *job)
         "^(?:\\./|/)?(?:[^/]+/){0,2}?(?=(?:bin|etc|sbin|usr)(?:/|$))", G_REGEX_RAW, 0, NULL);
     char *best = NULL, *member = NULL;
     size_t size = 0;
+
     while ((!best || count_path_components(best, FALSE) > 0) && job_may_continue(job, NULL) &&
            getline(&member, &size, members) > 0) {
         g_autoptr(GMatchInfo) match = NULL;
@@ -196,6 +202,7 @@ static char *detect_rootfs_dir_in_archive(FILE *members, const Job *job)
                                     count_path_components(best, FALSE)))
             text_replace_with_copy(&best, prefix);
     }
+
     free(member);
     return best;
 }
@@ -240,10 +247,12 @@ gboolean lxc_unpack_template(const char *root, const char *archive,
     g_autofree char *prefix = find_rootfs_prefix(archive, mapping, job, error);
     if (!prefix)
         return FALSE;
+
     gboolean nested = count_path_components(prefix, FALSE) > 0;
     g_autofree char *devices = format_tar_exclude_dev_option(prefix);
     g_autofree char *strip = g_strdup_printf("--strip-components=%d",
                                              nested ? count_path_components(prefix, TRUE) : 0);
+
     /* Only some xattrs: trusted.* and SELinux labels are for the node to set. */
     const char *const options[] = {"--extract",
                                    "--numeric-owner",
@@ -267,9 +276,13 @@ gboolean lxc_unpack_template(const char *root, const char *archive,
                                    "--",
                                    nested ? prefix : NULL,
                                    NULL};
+
     g_auto(Tar) tar = {archive, mapping, .archive = -1};
     if (nested)
         job_log(job, "the root file system is the template's directory %s", prefix);
-    return tar_start(&tar, options, SUBPROCESS_NULL, error) &&
-           tar_track_progress(&tar, job, error) && tar_wait_and_check(&tar, job, error);
+    if (!tar_start(&tar, options, SUBPROCESS_NULL, error))
+        return FALSE;
+    if (!tar_track_progress(&tar, job, error))
+        return FALSE;
+    return tar_wait_and_check(&tar, job, error);
 }

@@ -91,12 +91,14 @@ static gboolean add_volume(BackupRun *run, LxcMount *mount, guint index, GError 
     g_autofree char *inside = g_canonicalize_filename(mount->inside, "/");
     g_autofree char *name = guest_backup_archive_name(index, "");
     g_auto(VolumeHandle) handle = {0};
+
     ARRAY_EACH (const ArchiveVolume, other, run->volumes)
         if (g_str_equal(other->path, inside + 1))
             return wire_fail(error, WIRE_ERROR_STATE,
                              "cannot back up the container: its configuration mounts more than "
                              "one volume at %s",
                              inside);
+
     g_array_append_val(run->volumes, ((ArchiveVolume){g_strdup(inside + 1), -1}));
     g_ptr_array_add(run->mounts, mount);
     ArchiveVolume *volume = nth_volume(run, run->volumes->len - 1);
@@ -104,6 +106,7 @@ static gboolean add_volume(BackupRun *run, LxcMount *mount, guint index, GError 
     if (!volume_handle_find_and_mount_dir(run->storages, mount->source, &handle, error) ||
         !open_volume_directory(volume, mount->source, error))
         return FALSE;
+
     guint64 limit = handle.size ? handle.size : storage_subvolume_size_limit(mount->source);
     wire_set_integer(run->limits, name, limit);
     volume->volume = archive_get_fsid_of_directory(volume->directory);
@@ -116,6 +119,7 @@ static gboolean open_volumes(BackupRun *run, const GPtrArray *mounts, GError **e
 {
     GuestBackup *backup = run->backup;
     Archive *old = &run->archive;
+
     PTR_EACH (LxcMount, mount, mounts) {
         if (!mount->own)
             job_log(backup->job, "%s is not backed up: it is the node's directory %s",
@@ -124,6 +128,7 @@ static gboolean open_volumes(BackupRun *run, const GPtrArray *mounts, GError **e
                  !add_volume(run, mount, EACH_INDEX(mount), error))
             return FALSE;
     }
+
     old->session = backup->before ? backup->before->session : NULL;
     old->stamps = guest_backup_read_previous_index(backup, STAMPS);
     old->metadata = old->stamps ? guest_backup_read_previous_index(backup, METADATA) : NULL;
@@ -156,10 +161,12 @@ static gboolean write_volumes_to_archive(BackupRun *run, double from, double to,
                                   .expected = previous.payload ? previous.payload->size : 0,
                                   .omitted = run->omitted,
                                   .exclude = backup->exclude_paths};
+
     g_ptr_array_set_size(run->omitted, 0);
     gboolean ok = archive_write(&source, &run->archive, &run->stats, error);
     if (!chunk_writer_flush(backup->packer, ok ? error : NULL) || !ok)
         return FALSE;
+
     backup->info.read += (gint64)run->stats.read;
     return TRUE;
 }
@@ -193,25 +200,31 @@ static gboolean run_while_frozen(BackupRun *run,
     LxcHandle *handle = run->handle;
     GuestBackup *backup = run->backup;
     const Job *job = backup->job;
+
     if (!backup->on_pause(backup, TRUE, error) ||
         !guest_backup_write_journal(backup, json_pack("{s:b}", "frozen", 1), error))
         return FALSE;
     if (!handle->freeze(handle))
         return lxc_action_fail(handle, "frozen", error);
+
     Pause pause = {handle, job, g_get_monotonic_time()};
     GuestGuard *guard = guest_freeze_watchdog_start(is_cancelled_or_paused_too_long,
                                                     thaw_container_early_and_warn, &pause);
+
     /* Lift the bandwidth limit, which would keep the container frozen for longer. */
     const Job unlimited = job_copy_with_rate_limit(job, 0, &(JobLimit){0});
     backup->job = &unlimited;
     gboolean ok = work(run, error);
     backup->job = job;
+
     gboolean thawed = guest_freeze_watchdog_stop(guard) || lxc_action_thaw(handle);
     job_log(job, "the container was frozen for %.1f s",
             (double)(g_get_monotonic_time() - pause.start) / G_USEC_PER_SEC);
-    if (!thawed && ok)
-        lxc_action_error_set(handle, "resumed", error);
-    return ok && thawed && backup->on_pause(backup, FALSE, error);
+    if (!ok)
+        return FALSE;
+    if (!thawed)
+        return lxc_action_fail(handle, "resumed", error);
+    return backup->on_pause(backup, FALSE, error);
 }
 
 static gboolean archive_volumes_second_pass(BackupRun *run, GError **error)
@@ -225,6 +238,7 @@ static gboolean has_mounts_below(const char *source)
 {
     g_autofree char *real = realpath(source, NULL);
     g_autofree char *prefix = g_strconcat(real ? real : source, "/", NULL);
+
     g_autoptr(GPtrArray) mounts = mounts_read(NULL);
     PTR_EACH (const Mount, mount, mounts)
         if (g_str_has_prefix(mount->path, prefix))
@@ -258,8 +272,10 @@ static char *replace_btrfs_snapshot(const LxcMount *mount, int from)
     g_auto(Descriptor) folder = open(above, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (folder < 0)
         return NULL;
+
     if (subvolume_fd_is_btrfs(folder))
         (void)subvolume_destroy(folder, name);
+
     int problem = from < 0 ? ENOENT : subvolume_snapshot(folder, name, from, TRUE);
     errno = problem;
     return problem ? NULL : g_build_filename(above, name, NULL);
@@ -285,6 +301,7 @@ static gboolean take_btrfs_snapshots(BackupRun *run, GError **error)
         if (!open_volume_directory(volume, path, error))
             return FALSE;
     }
+
     job_log(run->backup->job, "the container's files are read from a snapshot");
     return TRUE;
 }
@@ -341,12 +358,20 @@ static gboolean open_volumes_from_block_snapshots(BackupRun *run, GError **error
     return TRUE;
 }
 
+static gboolean archive_block_snapshots(BackupRun *run, GError **error)
+{
+    if (!run_while_frozen(run, take_block_snapshots, error))
+        return FALSE;
+    if (!open_volumes_from_block_snapshots(run, error))
+        return FALSE;
+    return write_volumes_to_archive(run, 0, 97, error);
+}
+
 static gboolean back_up_via_block_snapshots(BackupRun *run, GError **error)
 {
     flush_volumes(run);
-    gboolean ok = run_while_frozen(run, take_block_snapshots, error) &&
-                  open_volumes_from_block_snapshots(run, error) &&
-                  write_volumes_to_archive(run, 0, 97, error);
+    gboolean ok = archive_block_snapshots(run, error);
+
     g_array_set_size(run->volumes, 0); /* closes the snapshots */
     ARRAY_EACH (const VolumeHandle, volume, run->handles)
         ok = remove_block_snapshot(volume, ok ? error : NULL) && ok;
@@ -366,6 +391,7 @@ static gboolean archive_volumes_consistently(BackupRun *run, GError **error)
     double done = 0;
     if (is_running(run) && can_take_block_snapshots(run))
         return back_up_via_block_snapshots(run, error);
+
     if (is_running(run) && all_are_subvolumes(run)) {
         flush_volumes(run);
         if (!run_while_frozen(run, take_btrfs_snapshots, error) ||
@@ -377,6 +403,7 @@ static gboolean archive_volumes_consistently(BackupRun *run, GError **error)
             return FALSE;
         done = 90;
     }
+
     for (int pass = 0; pass < PASSES_MAX; pass++) {
         gint64 now = g_get_real_time();
         flush_volumes(run);
@@ -388,6 +415,7 @@ static gboolean archive_volumes_consistently(BackupRun *run, GError **error)
         if (run->stats.newest <= now && run->stats.torn == 0)
             return TRUE;
     }
+
     job_warn(run->backup->job, "the container is stopped, but its files keep changing or "
                                "have times in the future: the backup may be inconsistent");
     return TRUE;
@@ -397,22 +425,31 @@ static gboolean finish_backup(const BackupRun *run, GError **error)
 {
     GuestBackup *backup = run->backup;
     backup->info.size = (gint64)run->stats.bytes;
+
     if (run->stats.torn > 0)
         job_warn(backup->job, "%u files changed while they were read", run->stats.torn);
     PTR_EACH (const char, path, run->omitted)
         job_warn(backup->job, "the backup omits the contents of /%s", path);
-    return backup_writer_add_index(backup->writer, METADATA, run->archive.metadata, error) &&
-           backup_writer_add_index(backup->writer, PAYLOAD, run->archive.payload, error) &&
-           backup_writer_add_index(backup->writer, STAMPS, run->archive.stamps, error) &&
-           guest_backup_finish(backup, error);
+
+    if (!backup_writer_add_index(backup->writer, METADATA, run->archive.metadata, error))
+        return FALSE;
+    if (!backup_writer_add_index(backup->writer, PAYLOAD, run->archive.payload, error))
+        return FALSE;
+    if (!backup_writer_add_index(backup->writer, STAMPS, run->archive.stamps, error))
+        return FALSE;
+    return guest_backup_finish(backup, error);
 }
 
 static LxcHandle *open_container(const GuestSettings *settings, const char *native,
                                  char **config, GError **error)
 {
-    *config = lxc_check_container_path(settings, native, error) ? lxc_config_load(native, error)
-                                                                : NULL;
-    return *config ? lxc_open_container_handle(native, error) : NULL;
+    if (!lxc_check_container_path(settings, native, error))
+        return NULL;
+
+    *config = lxc_config_load(native, error);
+    if (!*config)
+        return NULL;
+    return lxc_open_container_handle(native, error);
 }
 
 /* Unquotes mount entries: in a backup, quotes mark a mount that an older Gantry skipped. */
@@ -434,6 +471,21 @@ static char *config_with_explicit_rootfs(LxcHandle *handle, const char *config)
     return root ? lxc_config_set(config, "lxc.rootfs.path", root) : g_strdup(config);
 }
 
+static gboolean write_backup(BackupRun *run, const char *config, const GPtrArray *mounts,
+                             GError **error)
+{
+    backup_writer_begin_index(run->backup->writer, PAYLOAD);
+    if (!backup_writer_add_blob(run->backup->writer, guest_saver_lxc.definition, config,
+                                strlen(config), error))
+        return FALSE;
+
+    if (!open_volumes(run, mounts, error))
+        return FALSE;
+    if (!archive_volumes_consistently(run, error))
+        return FALSE;
+    return finish_backup(run, error);
+}
+
 static gboolean lxc_backup(const GuestSettings *settings, const char *native,
                            GuestBackup *backup, GError **error)
 {
@@ -441,6 +493,7 @@ static gboolean lxc_backup(const GuestSettings *settings, const char *native,
     g_autoptr(LxcHandle) handle = open_container(settings, native, &written, error);
     if (!handle)
         return FALSE;
+
     g_autofree char *unquoted = unquote_mount_entries(written);
     g_autofree char *config = config_with_explicit_rootfs(handle, unquoted);
     g_autoptr(GPtrArray) mounts = lxc_mounts_read(config);
@@ -455,21 +508,20 @@ static gboolean lxc_backup(const GuestSettings *settings, const char *native,
                              .omitted = g_ptr_array_new_with_free_func(g_free)};
     g_array_set_clear_func(run.volumes, volume_free_members);
     g_array_set_clear_func(run.handles, (GDestroyNotify)volume_handle_clear);
+
     if (!lxc_mounts_find(mounts, "/"))
         return wire_fail(
             error, WIRE_ERROR_UNAVAILABLE,
             "only containers whose root file system is a directory can be backed up so far");
+
     g_autofree char *uuid = lxc_config_uuid(config);
     g_autoptr(GuestSpec) spec = lxc_spec_read(config);
     guest_backup_decide_exclusions(backup, spec);
     backup->info.uuid = uuid;
     backup->info.limits = run.limits;
     backup->definition = config;
-    backup_writer_begin_index(backup->writer, PAYLOAD);
-    gboolean ok = backup_writer_add_blob(backup->writer, guest_saver_lxc.definition, config,
-                                         strlen(config), error) &&
-                  open_volumes(&run, mounts, error) &&
-                  archive_volumes_consistently(&run, error) && finish_backup(&run, error);
+
+    gboolean ok = write_backup(&run, config, mounts, error);
     remove_btrfs_snapshots(mounts);
     return ok;
 }
@@ -477,22 +529,27 @@ static gboolean lxc_backup(const GuestSettings *settings, const char *native,
 static gboolean clean_up_interrupted_backup(const GuestSettings *settings, const char *native,
                                             const json_t *note, const Job *job, GError **error)
 {
+    if (!wire_get_boolean(note, "frozen", FALSE))
+        return TRUE;
+
     g_autofree char *config = NULL;
-    g_autoptr(LxcHandle) handle = wire_get_boolean(note, "frozen", FALSE)
-                                      ? open_container(settings, native, &config, NULL)
-                                      : NULL;
+    g_autoptr(LxcHandle) handle = open_container(settings, native, &config, NULL);
     if (!handle)
         return TRUE;
+
     if (handle->is_running(handle) && !lxc_action_thaw(handle))
         return lxc_action_fail(handle, "resumed", error);
+
     g_autoptr(GPtrArray) mounts = lxc_mounts_read(config);
     remove_btrfs_snapshots(mounts);
     PTR_EACH (const LxcMount, mount, mounts) {
         g_auto(VolumeHandle) volume = {0};
-        if (ext4_layer_is_container_mount(mount->source) &&
-            (!volume_handle_find_and_mount_dir(settings->storages, mount->source, &volume,
-                                               error) ||
-             !remove_block_snapshot(&volume, error)))
+        if (!ext4_layer_is_container_mount(mount->source))
+            continue;
+        if (!volume_handle_find_and_mount_dir(settings->storages, mount->source, &volume,
+                                              error))
+            return FALSE;
+        if (!remove_block_snapshot(&volume, error))
             return FALSE;
     }
     return TRUE;

@@ -30,6 +30,7 @@ static char *build_lxc_config_for_boot_test(const GuestSpec *spec, const char *c
 {
     GString *config = g_string_new("lxc.include = " SHIPPED "common.conf\n");
     g_auto(GStrv) lines = g_strsplit_set(spec->definition, "\r\n", -1);
+
     if (spec->unprivileged)
         g_string_append(config, "lxc.include = " SHIPPED "userns.conf\n");
     for (char **line = lines; *line; line++)
@@ -37,12 +38,14 @@ static char *build_lxc_config_for_boot_test(const GuestSpec *spec, const char *c
             g_string_append_printf(config, "%s\n", *line);
     g_string_append_printf(config, "lxc.net.0.type = empty\nlxc.console.logfile = %s\n",
                            console);
+
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
         if (disk->own && g_str_equal(disk->path, "/"))
             lxc_mounts_set_source(config, &(LxcMount){0}, disk->source);
         else if (disk->own)
             lxc_mounts_add(config, disk->path, disk->source);
     }
+
     lxc_application_write_config(config, NULL, spec);
     return g_string_free(config, FALSE);
 }
@@ -55,12 +58,14 @@ static void wait_for_boot_test_result(BootTest *test, LxcHandle *handle, const c
     int lease = handle->console_getfd(handle, &number, &terminal);
     if (lease >= 0)
         (void)g_unix_set_fd_nonblocking(terminal, TRUE, NULL);
+
     while (boot_test_should_continue(test)) {
         boot_test_read_console(test, console);
         boot_test_read_console(test, lease >= 0 ? terminal : -1);
         if (!handle->is_running(handle))
             boot_test_set_verdict(test, FALSE, "it stopped");
     }
+
     io_close(&terminal);
     io_close(&lease);
 }
@@ -134,10 +139,12 @@ static gboolean stop_boot_test_guest(const BootTest *test, GError **error)
     g_autoptr(LxcHandle) handle = lxc_open_container_handle(native, NULL);
     if (!handle)
         return TRUE;
+
     /* The container may exit by itself at any moment, so only the end state counts. */
     if (handle->is_running(handle))
         (void)handle->stop(handle);
     lxc_action_await_stable_state(native);
+
     return !handle->is_running(handle) ||
            wire_fail(error, WIRE_ERROR_FAILED,
                      "the test copy can't be stopped: run 'lxc-stop -k -P %s %s'", test->path,

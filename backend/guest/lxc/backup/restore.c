@@ -31,6 +31,7 @@ static void grant_subid_range_to_root(const Job *job, gboolean users, guint64 fi
     g_autoptr(GError) failure = NULL;
     if (given && lxc_subids_contain(given, first, count))
         return;
+
     g_autofree char *range =
         g_strdup_printf("%" G_GUINT64_FORMAT "-%" G_GUINT64_FORMAT, first, first + count - 1);
     const char *argv[] = {"usermod", users ? "--add-subuids" : "--add-subgids", range, "root",
@@ -75,6 +76,7 @@ static ArchiveIdmap read_idmap(const char *config)
     g_auto(GStrv) lines = lxc_config_find_all(config, "lxc.idmap");
     ArchiveIdmap ids = {0};
     IdMap map;
+
     for (char **line = lines; *line && ids.count < G_N_ELEMENTS(ids.ranges); line++)
         if (parse_idmap_line(*line, &map))
             ids.ranges[ids.count++] = (ArchiveIdRange){!map.users, (guint32)map.inside,
@@ -94,6 +96,7 @@ static gboolean is_complete_id_map(GStrv lines, gboolean *reaches)
 {
     gboolean user = FALSE, group = FALSE;
     IdMap map;
+
     for (char **line = lines; *line; line++) {
         if (!g_regex_match_simple("^[ug][ \t0-9]+$", *line, G_REGEX_RAW, 0) ||
             !parse_idmap_line(*line, &map) ||
@@ -112,18 +115,21 @@ static gboolean accept_id_map_from_backup(const GuestRestore *restore)
     gboolean reaches = FALSE;
     if (!source->id_map)
         return FALSE;
+
     if (!is_complete_id_map(source->id_map, &reaches)) {
         restore_source_add_warning(
             source, "the container's lxc.idmap is left out, since it is not valid or "
                     "maps to the node's root: it gets this node's usual map");
         return FALSE;
     }
+
     g_autofree char *text = g_strjoinv(", ", source->id_map);
     if (!reaches || restore->trusted) {
         restore_source_log_config_change(
             source, "the container keeps its user and group ID map: %s", text);
         return TRUE;
     }
+
     text_array_add_printf(restore->imported ? source->refusals : source->warnings,
                           "the container's lxc.idmap maps to users or groups of the "
                           "node, and is accepted only with --trust: %s",
@@ -136,6 +142,7 @@ static char *build_container_config(const GuestRestore *restore, GError **error)
     GuestSpec *spec = restore->source->spec;
     const gboolean has_own = accept_id_map_from_backup(restore);
     LxcSubidRange usual;
+
     /* Only predict the ID range, since a plan must change nothing. Root is granted its first
      * subordinate IDs in define_container(). */
     if (!has_own && (restore->imported || restore->plan) && spec->unprivileged &&
@@ -143,6 +150,7 @@ static char *build_container_config(const GuestRestore *restore, GError **error)
         return g_string_free(lxc_spec_to_new_config(spec, usual.first, usual.count), FALSE);
     if (!has_own)
         return lxc_definition_from_spec(restore->settings, spec, restore->job, error);
+
     g_autoptr(GString) config = lxc_spec_to_new_config(spec, 1, 1);
     g_autofree char *lines = g_strjoinv("\nlxc.idmap = ", restore->source->id_map);
     (void)g_string_replace(config, "u 0 1 1\nlxc.idmap = g 0 1 1", lines, 1);
@@ -161,12 +169,14 @@ static gboolean write_idmap(GString *config, gboolean unprivileged, const Job *j
         "^[ \t]*lxc\\.(idmap[ \t]*=.*|include[ \t]*=.*[/.]userns\\.conf|"
         "mount\\.auto = sys:mixed)[ \t]*(\n|\\z)";
     LxcSubidRange map;
+
     if (!unprivileged) {
         g_autoptr(GRegex) regex = g_regex_new(lines, G_REGEX_MULTILINE | G_REGEX_RAW, 0, NULL);
         g_autofree char *text =
             g_regex_replace_literal(regex, config->str, -1, 0, "", 0, error);
         return text && g_string_assign(config, text);
     }
+
     if (!lxc_subid_range_ensure(&map, job, error))
         return FALSE;
     g_autofree char *mapped = g_strdup_printf(
@@ -191,11 +201,14 @@ static gboolean convert_config_privilege_mode(GuestSpec *spec, gboolean unprivil
         return wire_fail_field(
             error, WIRE_ERROR_STATE, "unprivileged",
             "the container has an lxc.idmap of its own, and so stays unprivileged");
+
     bare->devices = NULL;
     bare->lxc = NULL;
     lxc_spec_write(config, whole, bare);
+
     if (!write_idmap(config, unprivileged, job, error))
         return FALSE;
+
     bare->unprivileged = whole->unprivileged = unprivileged;
     lxc_spec_write(config, bare, whole);
     spec->definition = guest_spec_strdup(spec, config->str);
@@ -209,10 +222,12 @@ static gboolean set_restore_privilege_mode(const GuestRestore *restore, gboolean
     if (source->spec->definition &&
         !convert_config_privilege_mode(source->spec, unprivileged, restore->job, error))
         return FALSE;
+
     if (source->id_map)
         restore_source_add_warning(
             source, "the container's lxc.idmap is left out, since it becomes privileged");
     g_clear_pointer(&source->id_map, g_strfreev);
+
     GUEST_SET(source->spec, unprivileged, unprivileged);
     restore_source_log_config_change(
         source,
@@ -231,12 +246,14 @@ static char *find_admin_only_config_key(const char *config)
 {
     static const char program[] = "^\\s*lxc\\.(hook|include|net\\S*script)";
     static const char shipped[] = "^[^=]*=\\s*/usr/share/lxc(fs)?(/\\w[\\w.-]*)+/?\\s*$";
+
     g_autofree char *valid = g_utf8_make_valid(config, -1);
     g_auto(GStrv) lines = g_strsplit_set(valid, "\r\n", -1);
     for (char **line = lines; *line; line++)
         if (g_regex_match_simple(program, *line, 0, 0) &&
             !g_regex_match_simple(shipped, *line, 0, 0))
             return g_strstrip(g_strndup(*line, strcspn(*line, "=")));
+
     g_autoptr(GuestSpec) spec = lxc_spec_read(config);
     if (spec->lxc)
         return g_strstrip(g_strndup(spec->lxc, strcspn(spec->lxc, "=:\n")));
@@ -262,8 +279,12 @@ static gboolean check_restore_target(const GuestRestore *restore, GuestSpec **pr
                wire_fail_field(error, WIRE_ERROR_CONFLICT, "name",
                                "cannot create a new container at %s: choose another name",
                                restore->native);
+
     g_autoptr(LxcHandle) handle = lxc_open_container_handle(restore->native, error);
-    g_autoptr(GPtrArray) snapshots = handle ? lxc_snapshot_names(restore->native, error) : NULL;
+    if (!handle)
+        return FALSE;
+
+    g_autoptr(GPtrArray) snapshots = lxc_snapshot_names(restore->native, error);
     if (!snapshots)
         return FALSE;
     if (snapshots->len > 0 && !restore->drop_snapshots)
@@ -271,12 +292,17 @@ static gboolean check_restore_target(const GuestRestore *restore, GuestSpec **pr
                          "container '%s' has snapshots, which depend on its current files: "
                          "delete them first, or restore the backup as a new container",
                          restore->name);
+
     if (g_strcmp0(handle->state(handle), "STOPPED") != 0)
         return wire_fail(error, WIRE_ERROR_STATE,
                          "container '%s' is not off: shut it down first", restore->name);
+
     g_autofree char *config =
         guest_driver_lxc.get_definition(restore->settings, restore->native, TRUE, error);
-    return config && (*present = lxc_spec_read(config));
+    if (!config)
+        return FALSE;
+    *present = lxc_spec_read(config);
+    return TRUE;
 }
 
 /* Rejects two mounts at one path: the restored container would then share a volume with the
@@ -316,7 +342,10 @@ static char *set_new_hostname(const GuestRestore *restore, const GuestSpec *save
 {
     g_autoptr(GError) failure = NULL;
     const GuestDiskSpec *disk = guest_spec_disk(spec, "/");
-    g_autoptr(LxcRootfs) root = disk ? lxc_rootfs_open(disk->source, &failure) : NULL;
+    g_autoptr(LxcRootfs) root = NULL;
+    if (disk)
+        root = lxc_rootfs_open(disk->source, &failure);
+
     if (!root || !lxc_identity_update_hostname(root, saved->hostname ? saved->hostname : "",
                                                restore->hostname, restore->job, &failure))
         job_warn(restore->job,
@@ -336,6 +365,7 @@ static gboolean add_init_and_network_config(const GuestSpec *spec, GString *conf
     unaddressed.nics = NULL;
     if (!root)
         return TRUE;
+
     if (!guest_is_application(spec))
         g_string_append(config, lxc_config_lines_for_init_system(root));
     return !lxc_network_is_set_by_lxc(root) ||
@@ -351,16 +381,20 @@ static gboolean define_container(const GuestRestore *restore, const GuestSpec *s
     if (!check_unique_mount_points(config->str, spec, error) ||
         (restore->source->proxmox_config && !add_init_and_network_config(spec, config, error)))
         return FALSE;
+
     if (present)
         lxc_network_write_after_restore(saved, spec, config, restore->job);
+
     if (restore->imported && spec->unprivileged && !restore->source->id_map)
         (void)lxc_subid_range_ensure(&(LxcSubidRange){0}, restore->job, NULL);
     grant_subids(restore->job, config->str); /* warns if the range is still missing */
+
     lxc_application_set_log_path(config, restore->native);
     g_autofree char *moved = lxc_config_rewrite_container_dir(
         config->str, was && *was ? was : restore->native, restore->native);
     g_autofree char *text =
         restore->hostname ? set_new_hostname(restore, saved, spec, moved) : g_strdup(moved);
+
     if (present) {
         g_autofree char *own = present->uuid && g_strcmp0(present->uuid, spec->uuid) != 0
                                    ? lxc_config_set_uuid(text, present->uuid)
@@ -368,9 +402,11 @@ static gboolean define_container(const GuestRestore *restore, const GuestSpec *s
         return lxc_config_replace_file(restore->native, present->definition, own ? own : text,
                                        error);
     }
+
     if (!restore->same_macs && g_regex_match_simple("address.*/[0-9]", text, 0, 0))
         wire_array_add(restore->remarks, "the container has the same static addresses as the "
                                          "original: change them before both run");
+
     /* Disable autostart, or the copy would start beside the original with the same address. */
     g_string_assign(config, text);
     lxc_config_remove_key(config, "lxc.start.auto", "1");

@@ -19,11 +19,14 @@ gboolean lxc_subids_contain(const char *subids, guint64 first, guint64 count)
 {
     SPLIT_EACH (line, subids, "\n") {
         g_auto(GStrv) fields = g_strsplit(g_strstrip(line), ":", 4);
+        if (g_strv_length(fields) != 3 || !text_is_any(fields[0], "root", "0"))
+            continue;
+
         guint64 start, length;
-        if (g_strv_length(fields) == 3 && text_is_any(fields[0], "root", "0") &&
-            g_ascii_string_to_unsigned(fields[1], 10, 0, G_MAXUINT32, &start, NULL) &&
-            g_ascii_string_to_unsigned(fields[2], 10, 0, G_MAXUINT32, &length, NULL) &&
-            first >= start && first + count <= start + length)
+        if (!g_ascii_string_to_unsigned(fields[1], 10, 0, G_MAXUINT32, &start, NULL) ||
+            !g_ascii_string_to_unsigned(fields[2], 10, 0, G_MAXUINT32, &length, NULL))
+            continue;
+        if (first >= start && first + count <= start + length)
             return TRUE;
     }
     return FALSE;
@@ -61,6 +64,7 @@ void lxc_check_idmap(const char *lines, const char *subuid, const char *subgid,
         guint64 first, count;
         if (!parse_idmap_line(g_strstrip(line), &kind, &first, &count))
             continue;
+
         if (kind != 'g')
             check_subid_range("/etc/subuid", "users", subuid, first, count, verdict);
         if (kind != 'u')
@@ -120,6 +124,7 @@ void lxc_check_apparmor(const char *profile, const char *profiles, MigrationVerd
 {
     if (!profile || !profiles || text_is_any(profile, "unconfined", "unchanged", "generated"))
         return;
+
     SPLIT_EACH (line, profiles, "\n") {
         char *mode = strrchr(line, '(');
         if (mode && mode > line && mode[-1] == ' ')
@@ -127,6 +132,7 @@ void lxc_check_apparmor(const char *profile, const char *profiles, MigrationVerd
         if (strcmp(line, profile) == 0)
             return;
     }
+
     migration_add_obstacle(
         verdict,
         "load it on the target node: run apparmor_parser -r on its file in /etc/apparmor.d",
@@ -147,6 +153,7 @@ static void check_config(const MigrationOffer *offer, MigrationVerdict *verdict)
             lxc_get_version(), offer->lxc ? offer->lxc : "?");
         return;
     }
+
     g_autofree char *profile = lxc_get_config_item(handle, "lxc.apparmor.profile");
     g_autofree char *profiles = io_read_text(APPARMOR_PROFILES);
     lxc_check_apparmor(profile, profiles, verdict);
@@ -171,11 +178,13 @@ gboolean lxc_migration_check(const GuestSettings *settings, const MigrationOffer
             "the directory of %s is not a container path on the target node", offer->native);
         return TRUE;
     }
+
     if (lstat(offer->native, &status) == 0)
         migration_add_obstacle(
             verdict,
             "rename one of the two containers, or remove the leftover on the target node",
             "%s already exists on the target node", offer->native);
+
     check_program_installed("rsync", "apt install rsync", verdict);
     check_program_installed("bwrap", "apt install bubblewrap", verdict);
     check_config(offer, verdict);

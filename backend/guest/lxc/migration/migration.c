@@ -57,6 +57,7 @@ static MigrationDisk *offer_volume(MigrationOffer *offer, char *target, const ch
     tree->format = g_strdup("tree");
     tree->address = (VolumeLocator){.path = g_strdup(tree->path), .format = STORAGE_TREE};
     tree->owner = owner;
+
     if (!ext4_layer_acquire_volume_mount(path, &error) ||
         !ext4_layer_estimate_space_for_tree(path, &tree->allocation, &tree->ext4_bytes, &error))
         migration_add_obstacle(verdict, "check its storage", "%s", error->message);
@@ -77,10 +78,12 @@ static void add_volumes_to_migration_offer(LxcHandle *handle, MigrationOffer *of
         migration_add_obstacle(verdict,
                                "only containers on plain directories can be migrated so far",
                                "its root file system is %s", rootfs ? rootfs : "not known");
+
     for (guint i = 0; i < mounts->len; i++) {
         const LxcMount *mount = mounts->pdata[i];
         if (!mount->own)
             continue;
+
         if (!mount->entry && ext4_layer_acquire_volume_mount(mount->source, NULL))
             (void)stat(mount->source, &root);
         MigrationDisk *tree =
@@ -108,10 +111,12 @@ static void check_all_needed_files_migrate(const MigrationOffer *offer,
     g_autoptr(GuestRefs) refs = guest_refs_new_path_index(NULL);
     (void)guest_refs_set_current_guest(refs, GUEST_KIND_CT, offer->native, offer->name);
     (void)lxc_collect_paths_in_definition(config, refs, NULL);
+
     g_autoptr(GError) failure = NULL;
     g_autoptr(GPtrArray) names = directory_list(offer->native, &failure);
     if (!names)
         migration_add_obstacle(verdict, "check the node's file system", "%s", failure->message);
+
     PTR_EACH (const char, name, names) {
         g_autofree char *path = g_build_filename(offer->native, name, NULL);
         g_autofree char *whom = migration_includes_disk_path(offer, path)
@@ -130,13 +135,17 @@ static void add_snapshot_volumes_to_migration(MigrationOffer *offer, const char 
 {
     g_autoptr(GPtrArray) mounts = config ? lxc_mounts_read(config) : NULL;
     const MigrationDisk *root = migration_offer_find_disk(offer, "rootfs");
-    PTR_EACH (const LxcMount, mount, mounts)
-        if (root && mount->own && mount->entry &&
-            !migration_includes_disk_path(offer, mount->source) &&
-            (g_file_test(mount->source, G_FILE_TEST_IS_DIR) ||
-             ext4_layer_volume_exists(mount->source)))
+    if (!root)
+        return;
+
+    PTR_EACH (const LxcMount, mount, mounts) {
+        if (!mount->own || !mount->entry || migration_includes_disk_path(offer, mount->source))
+            continue;
+        if (g_file_test(mount->source, G_FILE_TEST_IS_DIR) ||
+            ext4_layer_volume_exists(mount->source))
             offer_volume(offer, g_strdup_printf(MIGRATION_HELD "%u", offer->disks->len),
                          mount->source, root->owner, verdict);
+    }
 }
 
 static void add_former_root_to_migration(MigrationOffer *offer, const char *config,
@@ -166,8 +175,10 @@ static void add_snapshot_to_migration_offer(const GuestSettings *settings,
     g_autofree char *parent = lxc_snapshot_parent(directory);
     g_autofree char *current = lxc_snapshot_parent(offer->native);
     g_autoptr(GPtrArray) copies = lxc_snapshot_list_volume_paths(offer->native, name);
+
     add_snapshot_volumes_to_migration(offer, config, verdict);
     add_former_root_to_migration(offer, config, name, verdict);
+
     PTR_EACH (const MigrationDisk, disk, offer->disks) {
         guint index;
         g_auto(VolumeHandle) volume = {0};
@@ -176,6 +187,7 @@ static void add_snapshot_to_migration_offer(const GuestSettings *settings,
         if (copy && g_ptr_array_find_with_equal_func(copies, copy, g_str_equal, &index))
             g_ptr_array_remove_index(copies, index);
     }
+
     if (!config || !lxc_name_valid(name))
         migration_add_obstacle(verdict, "delete it", "its snapshot %s is incomplete", name);
     else if (copies->len)
@@ -184,6 +196,7 @@ static void add_snapshot_to_migration_offer(const GuestSettings *settings,
             "its snapshot %s needs %s, which is not a snapshot of one of its "
             "current volumes and would stay behind",
             name, (const char *)copies->pdata[0]);
+
     json_array_append_new(offer->snapshots, snapshot_record_json(&(SnapshotRecord){
                                                 name, config, ts, comment, parent,
                                                 g_strcmp0(current, name) == 0}));
@@ -199,6 +212,7 @@ static void describe_snapshots_for_migration(const GuestSettings *settings,
         migration_add_obstacle(verdict, "check the node's file system", "%s", failure->message);
     PTR_EACH (const char, name, names)
         add_snapshot_to_migration_offer(settings, offer, name, verdict);
+
     if (g_file_test(clones, G_FILE_TEST_EXISTS))
         migration_add_obstacle(verdict, "delete them first", "liblxc clones depend on it");
 }
@@ -218,6 +232,7 @@ static void check_run_state_fits_migration_mode(const LxcInspection *found,
                                active ? "it is running" : "it is not running");
     if (found->summary->state == GUEST_STATE_PAUSED)
         migration_add_obstacle(verdict, "resume it first", "it is frozen");
+
     if (active)
         offer->memory = found->summary->memory_max;
     offer->autostart = found->summary->autostart;
@@ -230,13 +245,17 @@ static MigrationOffer *build_migration_offer(const GuestSettings *settings, cons
     if (!lxc_check_container_path(settings, native, error))
         return NULL;
     g_autoptr(LxcInspection) found = lxc_inspect(native, error);
-    g_autoptr(LxcHandle) handle = found ? lxc_open_container_handle(native, error) : NULL;
+    if (!found)
+        return NULL;
+    g_autoptr(LxcHandle) handle = lxc_open_container_handle(native, error);
     if (!handle)
         return NULL;
+
     g_autoptr(MigrationOffer) offer = migration_offer_new();
     offer->definition = lxc_config_load(native, error);
     if (!offer->definition)
         return NULL;
+
     offer->kind = GUEST_KIND_CT;
     offer->id = g_strdup(options->id);
     offer->number = options->number;
@@ -252,6 +271,7 @@ static MigrationOffer *build_migration_offer(const GuestSettings *settings, cons
     offer->mode = options->mode >= 0                             ? (MigrationMode)options->mode
                   : found->summary->state != GUEST_STATE_STOPPED ? MIGRATION_RESTART
                                                                  : MIGRATION_OFFLINE;
+
     check_run_state_fits_migration_mode(found, offer, verdict);
     add_volumes_to_migration_offer(handle, offer, verdict);
     describe_snapshots_for_migration(settings, offer, verdict);
@@ -283,6 +303,7 @@ static GString *rewrite_config_volume_paths(const char *config, const MigrationO
             migration_verdict_find_disk_to_copy(verdict, disk->target);
         if (!to || g_str_equal(migration_destination_path(to), disk->path))
             continue;
+
         /* Set lxc.rootfs.path explicitly, since the old value may come from an included
          * file. */
         if (g_str_equal(disk->target, "rootfs"))
@@ -328,6 +349,7 @@ static gboolean write_snapshot_record(const GuestSettings *settings,
     if (!lxc_name_valid(record.name) || !record.config)
         return wire_fail(error, WIRE_ERROR_PARAMS, "%s sent an invalid snapshot record",
                          offer->from);
+
     g_autofree char *directory = g_build_filename(offer->native, "snaps", record.name, NULL);
     g_autoptr(GString) config = rewrite_config_volume_paths(record.config, offer, verdict);
     g_autoptr(GString) volumes = g_string_new(NULL);
@@ -335,6 +357,7 @@ static gboolean write_snapshot_record(const GuestSettings *settings,
         const MigrationDestination *to = migration_verdict_find_disk(verdict, disk->target);
         if (!g_ptr_array_find_with_equal_func(disk->snapshots, record.name, g_str_equal, NULL))
             continue;
+
         g_auto(VolumeHandle) volume = {0};
         g_autofree char *copy = lxc_snapshot_path_for_volume(
             settings, migration_destination_path(to), record.name, &volume, error);
@@ -345,16 +368,24 @@ static gboolean write_snapshot_record(const GuestSettings *settings,
         else
             g_string_append_printf(volumes, "%s\n", copy);
     }
+
     if (g_mkdir_with_parents(directory, 0755) < 0)
         return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot create %s", directory);
-    return create_parent_snapshot_symlink(directory, record.parent, error) &&
-           create_parent_snapshot_symlink(offer->native, record.current ? record.name : NULL,
-                                          error) &&
-           lxc_snapshot_write_file(directory, "volumes", volumes->len ? volumes->str : NULL,
-                                   error) &&
-           lxc_snapshot_write_file(directory, "ts", record.ts, error) &&
-           lxc_snapshot_write_file(directory, "comment", record.comment, error) &&
-           lxc_snapshot_write_file(directory, "config", config->str, error);
+
+    if (!create_parent_snapshot_symlink(directory, record.parent, error))
+        return FALSE;
+    if (!create_parent_snapshot_symlink(offer->native, record.current ? record.name : NULL,
+                                        error))
+        return FALSE;
+
+    if (!lxc_snapshot_write_file(directory, "volumes", volumes->len ? volumes->str : NULL,
+                                 error))
+        return FALSE;
+    if (!lxc_snapshot_write_file(directory, "ts", record.ts, error))
+        return FALSE;
+    if (!lxc_snapshot_write_file(directory, "comment", record.comment, error))
+        return FALSE;
+    return lxc_snapshot_write_file(directory, "config", config->str, error);
 }
 
 static char *build_migrated_container_config(const GuestSettings *settings,
@@ -395,6 +426,7 @@ static gboolean write_config(const char *native, const char *config, GError **er
     g_autofree char *rootfs = lxc_mounts_rootfs_path(config);
     if (!rootfs)
         rootfs = g_build_filename(native, "rootfs", NULL);
+
     struct stat status = {0};
     /* Take the owner from the ID map: a block volume is not mounted until the container belongs
      * to this node. */
@@ -405,15 +437,18 @@ static gboolean write_config(const char *native, const char *config, GError **er
     } else if (stat(rootfs, &status) < 0)
         return wire_fail_errno(error, WIRE_ERROR_STORAGE,
                                "cannot access the container's files, %s, on this node", rootfs);
+
     /* A node that has never created a container has no subordinate IDs yet. If they cannot be
      * allocated, the start reports it. */
     if (status.st_uid != 0)
         (void)lxc_subid_range_ensure(&(LxcSubidRange){0}, NULL, NULL);
+
     /* As liblxc creates it: accessible only to the container's root user. */
     if (chown(native, status.st_uid, status.st_gid) < 0 || chmod(native, 0770) < 0)
         return wire_fail_errno(error, WIRE_ERROR_STORAGE,
                                "the owner of the container's directory %s can't be set",
                                native);
+
     return lxc_snapshot_write_file(native, "config", config, error);
 }
 
@@ -470,12 +505,14 @@ static gboolean define_container(const GuestSettings *settings, const char *nati
     (void)query_guest_presence(settings, native, &here, NULL);
     if (here.defined)
         return TRUE;
+
     if (!present && !create_directory(native, error))
         return FALSE;
     if (write_config(native, definition, error)) {
         guest_passthrough_apply_mappings(&guest_driver_lxc, settings, native);
         return TRUE;
     }
+
     if (!present)
         (void)remove_container_dir_if_no_config(native, NULL);
     return FALSE;
@@ -495,14 +532,16 @@ static void remove_container_dir_if_unused(const char *native)
                                LXC_APPLICATION_OLD_LOG,
                                "application.started",
                                NULL};
-    g_autoptr(GDir) listing = g_dir_open(native, 0, NULL);
-    const char *file;
+
+    g_autoptr(GPtrArray) files = directory_list(native, NULL);
+    if (!files || !g_file_test(native, G_FILE_TEST_IS_DIR))
+        return;
+
     /* Keep the directory if it has other files or snapshots, which need their configuration. */
-    while (listing && (file = g_dir_read_name(listing)))
+    PTR_EACH (const char, file, files)
         if (!g_strv_contains(own, file))
             return;
-    if (listing)
-        (void)remove_container_dir_if_no_config(native, NULL);
+    (void)remove_container_dir_if_no_config(native, NULL);
 }
 
 const GuestMigrationOps guest_mover_lxc = {
@@ -539,10 +578,15 @@ static gboolean describe_container(const GuestSettings *settings, const char *na
         guest_driver_lxc.get_definition(settings, native, TRUE, error);
     if (!definition)
         return FALSE;
-    json_t *records = with_snapshots ? lxc_snapshot_records_read(native, error)
-                                     : json_pack("{s:{}}", "snapshots");
+
+    json_t *records;
+    if (with_snapshots)
+        records = lxc_snapshot_records_read(native, error);
+    else
+        records = json_pack("{s:{}}", "snapshots");
     if (!records)
         return FALSE;
+
     json_t *snapshots = json_object_get(records, "snapshots"), *stamps = json_object();
     g_autoptr(json_t) all = json_copy(snapshots);
     JSON_MEMBERS (name, record, all)
@@ -550,6 +594,7 @@ static gboolean describe_container(const GuestSettings *settings, const char *na
             wire_set_string(stamps, name, wire_get_string(record, "ts", ""));
         else
             json_object_del(snapshots, name);
+
     *description = (GuestDescription){.definition = g_steal_pointer(&definition),
                                       .snapshots = stamps,
                                       .records = records,
@@ -572,6 +617,7 @@ static gboolean preserve_orphaned_snapshot_records(const char *native, GError **
     g_autoptr(GPtrArray) names = directory_list(native, error);
     if (!names)
         return FALSE;
+
     PTR_EACH (const char, name, names) {
         deleted |= g_str_has_prefix(name, LXC_DELETED);
         moved |= g_str_equal(name, LXC_MOVED);
@@ -582,10 +628,15 @@ static gboolean preserve_orphaned_snapshot_records(const char *native, GError **
 static gboolean write_snapshot_records(const char *native, const json_t *records,
                                        GError **error)
 {
+    if (!preserve_orphaned_snapshot_records(native, error))
+        return FALSE;
+    if (!records)
+        return TRUE;
+
     g_autofree char *moved = g_build_filename(native, LXC_MOVED, NULL);
-    return preserve_orphaned_snapshot_records(native, error) &&
-           (!records || (dir_tree_remove(moved, error) &&
-                         lxc_snapshot_records_write(native, records, error)));
+    if (!dir_tree_remove(moved, error))
+        return FALSE;
+    return lxc_snapshot_records_write(native, records, error);
 }
 
 /* Removes the container's directory, including the snapshot records: the node that now has the
@@ -605,17 +656,19 @@ static gboolean run_while_frozen(const GuestSettings *settings, const char *nati
                                  gpointer user, GError **error)
 {
     g_autoptr(json_t) note = json_pack("{s:b}", "frozen", 1);
-    g_autoptr(LxcHandle) handle = lxc_check_container_path(settings, native, error)
-                                      ? lxc_open_container_handle(native, error)
-                                      : NULL;
+    if (!lxc_check_container_path(settings, native, error))
+        return FALSE;
+    g_autoptr(LxcHandle) handle = lxc_open_container_handle(native, error);
     if (!handle)
         return FALSE;
     if (g_strcmp0(handle->state(handle), "RUNNING") != 0)
         return still(user, error);
+
     if (!job_save_journal(job, note, error))
         return FALSE;
     if (!handle->freeze(handle))
         return lxc_action_fail(handle, "frozen", error);
+
     gboolean ok = still(user, error);
     if (lxc_action_thaw(handle))
         return job_save_journal(job, NULL, ok ? error : NULL) && ok;

@@ -65,6 +65,7 @@ char *lxc_cgroup_parse_container_path(const char *text, const char *controller)
         g_auto(GStrv) parts = g_strsplit(line, ":", 3);
         if (g_strv_length(parts) != 3)
             continue;
+
         gboolean found = controller ? has_word(parts[1], controller)
                                     : g_str_equal(parts[0], "0") && !*parts[1];
         /* A cgroup outside this process's cgroup namespace begins with "/..". */
@@ -139,6 +140,7 @@ int lxc_cgroup_count_cpus(const char *list)
         g_auto(GStrv) ends = g_strsplit(g_strstrip(range), "-", 2);
         if (!ends[0] || !g_ascii_string_to_unsigned(ends[0], 10, 0, CPUS_MAX, &first, NULL))
             return 0;
+
         last = first;
         if (ends[1] && !g_ascii_string_to_unsigned(ends[1], 10, first, CPUS_MAX, &last, NULL))
             return 0;
@@ -156,12 +158,14 @@ static const char *mount_point_of_cgroup_controller(const char *controller)
                                         "cpu",     "pids",   "cpuset", NULL};
     static char *mounts[G_N_ELEMENTS(names)];
     static gsize done;
+
     if (g_once_init_enter(&done)) {
         g_autoptr(GPtrArray) table = mounts_read(NULL);
         for (gsize i = 0; i < G_N_ELEMENTS(names); i++)
             mounts[i] = lxc_cgroup_find_mount(table, names[i]);
         g_once_init_leave(&done, 1);
     }
+
     for (gsize i = 0; i < G_N_ELEMENTS(names); i++)
         if (g_strcmp0(names[i], controller) == 0)
             return mounts[i];
@@ -198,6 +202,7 @@ LxcCgroup *lxc_cgroup_open(pid_t init)
 {
     LxcCgroup *cgroup = g_new(LxcCgroup, 1);
     g_autofree char *groups = io_read_text("/proc/%d/cgroup", (int)init);
+
     for (int i = 0; i < FILES; i++) {
         const char *controller = counter_files[i].controller;
         const char *name =

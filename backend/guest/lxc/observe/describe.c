@@ -59,6 +59,7 @@ static void describe_rootfs(json_t *object, const char *native, LxcHandle *handl
     g_autofree char *written = text ? lxc_config_find(text, "lxc.rootfs.path") : NULL;
     const char *colon = written && *written != '/' ? strchr(written, ':') : NULL;
     g_autofree char *backing = colon ? g_strndup(written, (gsize)(colon - written)) : NULL;
+
     wire_set_string(object, "rootfs_path", path);
     wire_set_string(object, "rootfs_backing", backing ? backing : path ? "dir" : NULL);
 }
@@ -70,6 +71,7 @@ static json_t *describe_idmap(const char *text)
         g_auto(GStrv) words = g_strsplit(g_strstrip(line), " ", -1);
         if (g_strv_length(words) != 4)
             continue;
+
         (void)json_array_append_new(
             array, json_pack("{s:o, s:I, s:I, s:I}", "type", wire_json_string_new(words[0]),
                              "inside", (json_int_t)g_ascii_strtoll(words[1], NULL, 10),
@@ -87,6 +89,7 @@ static json_t *describe_mounts(LxcHandle *handle)
         g_auto(GStrv) words = g_strsplit_set(g_strstrip(line), " \t", -1);
         if (g_strv_length(words) < 4)
             continue;
+
         (void)json_array_append_new(
             array,
             json_pack("{s:o, s:o, s:o, s:o}", "source", wire_json_string_new(words[0]),
@@ -112,6 +115,7 @@ static void describe_cgroup_limits(json_t *object, LxcHandle *handle)
     guint64 memory = lxc_inspect_memory_limit(handle);
     guint64 swap =
         read_cgroup_limit(handle, "memory", "memory.memsw.limit_in_bytes", "memory.swap.max");
+
     wire_set_string(object, "cgroup", v1 ? "v1" : "v2");
     set_integer_or_null(object, "memory_max", memory);
     /* cgroup v1 limits the sum of memory and swap. */
@@ -119,6 +123,7 @@ static void describe_cgroup_limits(json_t *object, LxcHandle *handle)
         wire_set_integer(object, "swap_max", (gint64)(swap - memory));
     else
         set_integer_or_null(object, "swap_max", swap);
+
     wire_set_integer(object, "vcpus", lxc_inspect_cpu_count(handle));
     double quota = lxc_inspect_cpu_quota(handle);
     set_json_member_or_null(object, "cpu_quota", quota > 0 ? json_real(quota) : NULL);
@@ -127,6 +132,7 @@ static void describe_cgroup_limits(json_t *object, LxcHandle *handle)
     g_autofree char *cpuset =
         lxc_inspect_cgroup_limit(handle, "cpuset", "cpuset.cpus", "cpuset.cpus");
     wire_set_string(object, "cpuset", cpuset);
+
     set_integer_or_null(object, "processes_max",
                         read_cgroup_limit(handle, "pids", "pids.max", "pids.max"));
 }
@@ -136,16 +142,20 @@ static void add_container_config_to_json(json_t *object, const char *native, Lxc
     copy_config_item_to_json(object, "arch", handle, "lxc.arch");
     copy_config_item_to_json(object, "hostname", handle, "lxc.uts.name");
     describe_rootfs(object, native, handle);
+
     g_autofree char *map = lxc_get_config_item(handle, "lxc.idmap");
     wire_set_boolean(object, "privileged", !map);
     set_json_member_or_null(object, "idmap", describe_idmap(map));
+
     g_autofree char *autostart = lxc_get_config_item(handle, "lxc.start.auto");
     wire_set_boolean(object, "autostart", g_strcmp0(autostart, "1") == 0);
     copy_config_integer_to_json(object, "autostart_delay", handle, "lxc.start.delay");
     copy_config_integer_to_json(object, "autostart_order", handle, "lxc.start.order");
+
     g_autofree char *groups = lxc_get_config_item(handle, "lxc.group");
     g_auto(GStrv) list = g_strsplit(groups ? groups : "", "\n", -1);
     set_json_member_or_null(object, "groups", wire_array_from_strv(list));
+
     describe_cgroup_limits(object, handle);
     set_json_member_or_null(object, "mounts", describe_mounts(handle));
 }
@@ -157,11 +167,13 @@ static json_t *host_interface_name(LxcHandle *handle, int index,
 {
     if (inspection->init <= 0)
         return json_null();
+
     g_autoptr(GuestSpec) changed = guest_spec_new(GUEST_KIND_CT);
     lxc_nics_merge_hotplugged(inspection->summary->native, inspection->init, changed);
     const GuestNicSpec *nic = guest_spec_nic(changed, index);
     if (nic)
         return wire_json_string_new(nic->tap);
+
     g_autofree char *key = g_strdup_printf("lxc.net.%d.veth.pair", index);
     g_autofree char *name = handle->get_running_config_item(handle, key);
     return wire_json_string_new(name);
@@ -172,6 +184,7 @@ static void add_interface_state(json_t *object, const GArray *interfaces, const 
     ARRAY_EACH (const LxcNetInterface, live, interfaces) {
         if (strcmp(live->name, name) != 0)
             continue;
+
         if (*live->mac)
             set_json_member_or_null(object, "mac", json_string(live->mac));
         wire_set_boolean(object, "up", live->up);
@@ -189,20 +202,24 @@ static json_t *describe_networks(LxcHandle *handle, const LxcInspection *inspect
     g_autoptr(GArray) live = inspection->net ? lxc_net_interfaces(inspection->net) : NULL;
     g_auto(GStrv) names = lxc_inspect_interfaces(handle);
     char **name = names;
+
     for (int i = 0; i < GUEST_NICS_MAX; i++) {
         g_autofree char *type = lxc_inspect_get_nic_setting(handle, i, "type");
         if (!type)
             continue;
+
         gboolean has_interface = !text_is_any(type, "empty", "none");
         const char *inside = has_interface && *name ? *name++ : NULL;
         g_autofree char *link = lxc_inspect_get_nic_setting(handle, i, "link"),
                         *mac = lxc_inspect_get_nic_setting(handle, i, "hwaddr");
+
         json_t *addresses = json_array();
         for (gsize k = 0; k < G_N_ELEMENTS(configured); k++) {
             g_autofree char *text = lxc_inspect_get_nic_setting(handle, i, configured[k]);
             SPLIT_EACH (line, text, "\n")
                 wire_array_add(addresses, line);
         }
+
         json_t *object =
             json_pack("{s:o, s:o, s:o, s:o, s:n, s:n, s:n, s:o, s:o, s:n, s:n}", "name",
                       wire_json_string_new(inside), "type", wire_json_string_new(type), "link",
@@ -248,6 +265,7 @@ static void describe_processes(json_t *object, pid_t init)
             g_array_append_val(found, process);
     }
     g_array_sort(found, compare_busiest_first);
+
     json_t *array = json_array();
     for (guint i = 0; i < MIN(found->len, LXC_DESCRIBE_PROCESSES); i++)
         (void)json_array_append_new(array,
@@ -264,6 +282,7 @@ static json_t *read_comment(const char *path)
     FILE *file = path ? fopen(path, "re") : NULL;
     if (!file)
         return json_null();
+
     gsize length = fread(text, 1, sizeof text - 1, file);
     (void)fclose(file);
     text[length] = '\0';
@@ -275,9 +294,11 @@ static json_t *parse_snapshot_time(const char *text)
 {
     if (!text || strlen(text) < 19)
         return json_null();
+
     g_autofree char *standard = g_strndup(text, 19);
     standard[4] = standard[7] = '-';
     standard[10] = 'T';
+
     g_autoptr(GTimeZone) here = g_time_zone_new_local();
     g_autoptr(GDateTime) time = g_date_time_new_from_iso8601(standard, here);
     return time ? json_integer(g_date_time_to_unix(time)) : json_null();
@@ -358,11 +379,13 @@ static void add_container_status_fields(json_t *object, const LxcInspection *ins
     wire_set_string(object, "name", summary->name);
     set_json_member_or_null(object, "state", json_string(guest_state_name(summary->state)));
     wire_set_string(object, "reason", summary->reason);
+
     set_integer_or_null(object, "started", (guint64)summary->started);
     const gint64 uptime = MAX(wire_now_unix_seconds() - summary->started, 0);
     set_json_member_or_null(object, "uptime", summary->started ? json_integer(uptime) : NULL);
     set_integer_or_null(object, "init_pid", (guint64)inspection->init);
     set_integer_or_null(object, "monitor_pid", (guint64)inspection->monitor);
+
     LxcCounters counters = {.memory = LXC_COUNTER_UNKNOWN, .rss = LXC_COUNTER_UNKNOWN};
     if (inspection->cgroup)
         lxc_cgroup_read(inspection->cgroup, &counters);
@@ -380,9 +403,12 @@ json_t *lxc_describe(const GuestSettings *settings, const char *native, GError *
     if (!lxc_check_container_path(settings, native, error))
         return NULL;
     g_autoptr(LxcInspection) inspection = lxc_inspect(native, error);
-    g_autoptr(LxcHandle) handle = inspection ? lxc_open_container_handle(native, error) : NULL;
+    if (!inspection)
+        return NULL;
+    g_autoptr(LxcHandle) handle = lxc_open_container_handle(native, error);
     if (!handle)
         return NULL;
+
     json_t *object = json_object();
     add_container_status_fields(object, inspection);
     wire_set_string(object, "lxcpath", handle->config_path);

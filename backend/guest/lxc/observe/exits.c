@@ -80,6 +80,7 @@ static void read_messages(LxcExitTracker *exits)
     MonitorMessage message;
     if (!is_fifo_usable(exits->fifo))
         stop_listening(exits);
+
     while (exits->fifo >= 0 && read(exits->fifo, &message, sizeof message) == sizeof message) {
         message.name[NAME_MAX] = '\0';
         if (message.type == MESSAGE_STOP_REQUESTED)
@@ -107,6 +108,7 @@ gboolean lxc_kill_container_with_stop_notice(LxcHandle *handle)
     (void)g_strlcpy(message.name, handle->name, sizeof message.name);
     if (is_fifo_usable(fifo))
         (void)!write(fifo, &message, sizeof message);
+
     return handle->stop(handle);
 }
 
@@ -121,6 +123,7 @@ void lxc_exit_tracker_listen(LxcExitTracker *exits)
     read_messages(exits);
     if (exits->fifo >= 0)
         return;
+
     g_autofree char *name = lxc_monitor_fifo_path(exits->path),
                     *directory = g_path_get_dirname(name);
     if (g_mkdir_with_parents(directory, 0755) == 0)
@@ -130,6 +133,7 @@ void lxc_exit_tracker_listen(LxcExitTracker *exits)
         stop_listening(exits);
         return;
     }
+
     (void)fcntl(exits->fifo, F_SETPIPE_SZ, FIFO_BYTES);
     exits->source =
         gsource_attach_with_callback(g_unix_fd_source_new(exits->fifo, G_IO_IN), exits->context,

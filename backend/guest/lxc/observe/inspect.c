@@ -51,6 +51,7 @@ double lxc_inspect_cpu_quota(LxcHandle *handle)
         allowed = max ? g_ascii_strtod(max, &end) : 0;
         period = end && *end == ' ' ? g_ascii_strtod(end, NULL) : period;
     }
+
     return allowed > 0 && period > 0 ? allowed / period : 0;
 }
 
@@ -79,6 +80,7 @@ GStrv lxc_inspect_interfaces(LxcHandle *handle)
         g_autofree char *type = lxc_inspect_get_nic_setting(handle, i, "type");
         if (!type || text_is_any(type, "empty", "none"))
             continue;
+
         char *name = lxc_inspect_get_nic_setting(handle, i, "name");
         if (!name && g_str_equal(type, "phys"))
             name = lxc_inspect_get_nic_setting(handle, i, "link");
@@ -94,6 +96,7 @@ void lxc_inspection_free(LxcInspection *inspection)
 {
     if (!inspection)
         return;
+
     guest_summary_free(inspection->summary);
     io_close(&inspection->init_handle);
     io_close(&inspection->monitor_stat);
@@ -111,17 +114,20 @@ static void inspect_running_state(LxcInspection *inspection, LxcHandle *handle)
         inspection->init = 0;
         return;
     }
+
     /* A pidfd is safe against PID reuse. */
     inspection->init_handle = (int)syscall(SYS_pidfd_open, inspection->init, 0);
     inspection->monitor = init.parent;
     inspection->monitor_stat = lxc_process_open_stat(init.parent);
     summary->pid = inspection->init;
     summary->started = lxc_process_start_time(&init);
+
     inspection->cgroup = lxc_cgroup_open(inspection->init);
     LxcCounters counters;
     lxc_cgroup_read(inspection->cgroup, &counters);
     if (summary->state == GUEST_STATE_RUNNING && counters.frozen)
         summary->state = GUEST_STATE_PAUSED;
+
     g_auto(GStrv) names = lxc_inspect_interfaces(handle);
     g_autofree char *type = *names ? NULL : lxc_get_config_item(handle, "lxc.net.0.type");
     inspection->no_nic = g_strcmp0(type, "empty") == 0;
@@ -137,6 +143,7 @@ static void fill_summary_from_lxc_config(GuestSummary *summary, LxcHandle *handl
     g_autofree char *nesting = lxc_get_config_item(handle, "lxc.apparmor.allow_nesting");
     summary->autostart = g_strcmp0(start, "1") == 0;
     summary->privileged = !map;
+
     g_autofree char *hooks = lxc_get_config_item(handle, "lxc.hook.pre-start");
     summary->ungated = !hooks || !strstr(hooks, "/before-start");
     summary->nesting = g_strcmp0(nesting, "1") == 0;
@@ -164,6 +171,7 @@ LxcInspection *lxc_inspect(const char *native, GError **error)
     g_autoptr(LxcHandle) handle = lxc_open_container_handle(native, &local);
     if (!handle && wire_error_code(local) == WIRE_ERROR_NOT_FOUND)
         return wire_pass_null(error, &local);
+
     g_autofree char *config = lxc_config_load(native, NULL);
     g_autofree char *records = lxc_snapshot_records_read_as_text(native, NULL);
     GuestSummary *summary = g_new(GuestSummary, 1);
@@ -174,6 +182,7 @@ LxcInspection *lxc_inspect(const char *native, GError **error)
         .persistent = TRUE,
         .definition = config ? guest_definition_hash(config, strlen(config)) : 0,
         .snapshots = records ? guest_definition_hash(records, strlen(records)) : 0};
+
     LxcInspection *inspection = g_new(LxcInspection, 1);
     *inspection = (LxcInspection){.summary = summary, .init_handle = -1, .monitor_stat = -1};
     if (!handle) {
@@ -182,6 +191,7 @@ LxcInspection *lxc_inspect(const char *native, GError **error)
         summary->reason = g_strdup(local->message);
         return inspection;
     }
+
     fill_summary_from_lxc_config(summary, handle);
     /* Without a listening monitor, skip liblxc, which would also report STOPPED. */
     summary->state = lxc_monitor_is_listening(native) ? lxc_state_parse(handle->state(handle))

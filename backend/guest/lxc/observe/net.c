@@ -51,10 +51,12 @@ LxcNet *lxc_net_open_netlink(pid_t init, const char *const *names)
 {
     if (!names || !*names)
         return NULL;
+
     GThread *thread = g_thread_new("lxc-netns", open_socket_in_netns, GINT_TO_POINTER(init));
     int netlink = GPOINTER_TO_INT(g_thread_join(thread));
     if (netlink < 0)
         return NULL;
+
     LxcNet net = {.socket = netlink, .names = g_strdupv((char **)(gintptr)names)};
     net.indexes = g_new0(int, g_strv_length(net.names));
     return g_memdup2(&net, sizeof net);
@@ -89,10 +91,12 @@ static void netlink_exchange(LxcNet *net, struct nlmsghdr *request, NetlinkHandl
     request->nlmsg_seq = ++net->sequence;
     if (send(net->socket, request, request->nlmsg_len, 0) < 0)
         return;
+
     for (int count = 0; count < MESSAGES_MAX;) {
         ssize_t received = recv(net->socket, answer, sizeof answer, 0);
         if (received <= 0)
             return;
+
         size_t left = (size_t)received;
         for (const struct nlmsghdr *message = (const void *)answer; NLMSG_OK(message, left);
              message = NLMSG_NEXT(message, left), count++) {
@@ -121,6 +125,7 @@ static void netlink_request(LxcNet *net, guint16 type, const char *name, Netlink
         request.attribute = (struct rtattr){RTA_LENGTH(strlen(request.name) + 1), IFLA_IFNAME};
         request.header.nlmsg_len += RTA_ALIGN(request.attribute.rta_len);
     }
+
     netlink_exchange(net, &request.header, handle, user);
 }
 
@@ -137,9 +142,11 @@ static void parse_rtm_newlink(const struct nlmsghdr *message, gpointer user)
     LxcNetInterface *link = user;
     if (message->nlmsg_type != RTM_NEWLINK)
         return;
+
     const struct ifinfomsg *info = NLMSG_DATA(message);
     link->index = info->ifi_index;
     link->up = (info->ifi_flags & IFF_UP) != 0;
+
     size_t left = IFLA_PAYLOAD(message);
     for (const struct rtattr *a = IFLA_RTA(info); RTA_OK(a, left); a = RTA_NEXT(a, left)) {
         gsize length = RTA_PAYLOAD(a);
@@ -235,6 +242,7 @@ gboolean lxc_net_read_counters(LxcNet *net, guint64 *in, guint64 *out)
 {
     *in = *out = 0;
     gboolean found = FALSE;
+
     for (size_t i = 0; net->names[i]; i++) {
         const LxcNetInterface link = read_interface_counters(net, i);
         found |= link.index != 0;
@@ -257,6 +265,7 @@ static void parse_address(const struct nlmsghdr *message, gpointer user)
     if (message->nlmsg_type != RTM_NEWADDR || addresses->len >= LXC_NET_ADDRESSES ||
         (info->ifa_scope != RT_SCOPE_UNIVERSE && info->ifa_scope != RT_SCOPE_SITE))
         return;
+
     const void *bytes = NULL;
     size_t left = IFA_PAYLOAD(message);
     for (const struct rtattr *a = IFA_RTA(info); RTA_OK(a, left); a = RTA_NEXT(a, left)) {
@@ -266,6 +275,7 @@ static void parse_address(const struct nlmsghdr *message, gpointer user)
             (a->rta_type == IFA_LOCAL || (a->rta_type == IFA_ADDRESS && !bytes)))
             bytes = RTA_DATA(a);
     }
+
     Address address = {(int)info->ifa_index, .prefix = info->ifa_prefixlen};
     if (bytes && inet_ntop(info->ifa_family, bytes, address.text, sizeof address.text))
         g_array_append_val(addresses, address);
@@ -289,6 +299,7 @@ static GStrv format_ips_of_interfaces(const GArray *addresses, const int *indexe
                 g_ptr_array_add(
                     texts, prefix ? g_strdup_printf("%s/%d", address->text, address->prefix)
                                   : g_strdup(address->text));
+
     g_ptr_array_sort(texts, wire_compare_strings);
     return text_array_to_strv(texts);
 }
@@ -320,6 +331,7 @@ GArray *lxc_net_interfaces(LxcNet *net)
 {
     GArray *interfaces = g_array_new(FALSE, TRUE, sizeof(LxcNetInterface));
     g_array_set_clear_func(interfaces, interface_free_members);
+
     g_autoptr(GArray) addresses = dump_addresses(net);
     for (char **name = net->names; *name && interfaces->len < GUEST_NICS_MAX; name++) {
         LxcNetInterface link = find_network_interface(net, *name);

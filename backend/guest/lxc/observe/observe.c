@@ -44,6 +44,7 @@ static void collect_metrics(GuestObserver *observer, gboolean slow)
         metrics.native = g_strdup(metrics.native);
         g_array_append_val(all, metrics);
     }
+
     if (all->len > 0)
         guest_event_emit_metrics(observer->report,
                                  (const GuestMetrics *)(const void *)all->data, all->len, all,
@@ -61,9 +62,11 @@ static gboolean on_tick(gpointer data)
     gboolean slow = second >= observer->slow_due;
     if (slow)
         observer->slow_due = second + SLOW;
+
     lxc_thread_pool_check_deadlines(observer->work);
     collect_metrics(observer, slow);
     lxc_observer_detect_starts(observer);
+
     gboolean idle = g_hash_table_size(observer->containers) == 0;
     PTR_EACH (LxcPath, path, observer->paths) {
         if (slow && path->known && !path->exists && !path->busy)
@@ -125,6 +128,7 @@ GuestObserver *lxc_start_observing_containers(const GuestSettings *settings,
         g_hash_table_new_full(g_str_hash, g_str_equal, NULL, lxc_container_watch_free);
     observer->watches = g_hash_table_new_full(NULL, NULL, NULL, g_free);
     observer->answered = wire_now_unix_seconds();
+
     for (const char *const *p = settings->lxc_paths; p && *p; p++) {
         LxcPath *path = g_new0(LxcPath, 1);
         path->observer = observer;
@@ -133,6 +137,7 @@ GuestObserver *lxc_start_observing_containers(const GuestSettings *settings,
         path->looks = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
         g_ptr_array_add(observer->paths, path);
     }
+
     observer->thread = g_thread_new("lxc-observe", container_observer_thread, observer);
     return observer;
 }
@@ -147,10 +152,12 @@ void lxc_stop_observing_containers(GuestObserver *observer)
 {
     if (!observer)
         return;
+
     main_context_invoke_later(observer->context, quit_loop, observer->loop, NULL);
     g_thread_join(observer->thread);
     guest_event_queue_stop_delivery(observer->report);
     guest_event_queue_unref(observer->report);
+
     g_ptr_array_unref(observer->paths);
     g_hash_table_unref(observer->watches);
     close(observer->notify);

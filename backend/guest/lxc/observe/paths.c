@@ -52,6 +52,7 @@ static void report_health(GuestObserver *observer)
     HASH_EACH (const LxcContainerWatch, watched, observer->containers)
         if (!observer->health_told && !watched->told)
             return;
+
     PTR_EACH (const LxcPath, path, observer->paths) {
         if (!path->known && !path->late)
             return; /* this path's first scan is still running */
@@ -60,19 +61,23 @@ static void report_health(GuestObserver *observer)
         else if (path->exists)
             health = GUEST_DRIVER_OK;
     }
+
     g_autofree char *reason = NULL;
     if (hung)
         reason = g_strdup_printf(
             "the container path %s does not answer; is its file system hung?", hung);
     else if (health == GUEST_DRIVER_ABSENT)
         reason = describe_missing_paths(observer);
+
     if (hung && health == GUEST_DRIVER_ABSENT)
         health = GUEST_DRIVER_STALE;
     if (health == GUEST_DRIVER_OK)
         observer->answered = wire_now_unix_seconds();
+
     if (observer->health_told && health == observer->health &&
         g_strcmp0(reason, observer->health_reason) == 0)
         return;
+
     observer->health_told = TRUE;
     observer->health = health;
     text_replace_with_copy(&observer->health_reason, reason);
@@ -130,6 +135,7 @@ static void watch_and_record_subdirectory(Scan *scan, const ScanRequest *request
     g_autofree char *directory = g_build_filename(request->path, name, NULL);
     g_autofree char *config = g_build_filename(name, "config", NULL);
     g_strlcpy(entry.name, name, sizeof entry.name);
+
     entry.watch = inotify_add_watch(request->notify, directory,
                                     IN_CLOSE_WRITE | IN_MOVE | IN_DELETE | IN_ONLYDIR);
     entry.container =
@@ -148,9 +154,11 @@ static gpointer scan_and_watch_path(gconstpointer input)
     scan->watch = inotify_add_watch(request->notify, request->path,
                                     IN_CREATE | IN_DELETE | IN_MOVE | IN_DELETE_SELF |
                                         IN_MOVE_SELF | IN_ONLYDIR);
+
     DIR *listing = opendir(request->path);
     if (!listing)
         return scan;
+
     scan->exists = TRUE;
     const struct dirent *entry;
     while (scan->entries->len < SCAN_LIMIT && (entry = readdir(listing)))
@@ -166,6 +174,7 @@ static void start_watching_container(LxcPath *path, const char *name)
     g_autofree char *native = g_strdup_printf("%s/%s", path->path, name);
     if (g_hash_table_contains(observer->containers, native))
         return;
+
     /* A path may be configured twice, but its monitor FIFO must have only one reader. */
     LxcContainerWatch *watched = lxc_container_watch_new(
         find_lxc_path(observer, path->path, strlen(path->path)), native);
@@ -201,12 +210,14 @@ static void on_scan_done(gpointer input, gpointer result, gpointer user)
     LxcPath *path = user;
     Scan *found = result;
     GuestObserver *observer = path->observer;
+
     path->busy = path->late = FALSE;
     path->known = TRUE;
     path->exists = found->exists;
     if (found->watch >= 0)
         g_hash_table_insert(observer->watches, GINT_TO_POINTER(found->watch),
                             g_strdup(path->path));
+
     g_autoptr(GHashTable) present = g_hash_table_new(g_str_hash, g_str_equal);
     ARRAY_EACH (ScanEntry, entry, found->entries) {
         if (entry->watch >= 0)
@@ -219,6 +230,7 @@ static void on_scan_done(gpointer input, gpointer result, gpointer user)
     }
     remove_vanished_containers(path, present);
     lxc_path_scan_free(found);
+
     report_health(observer);
     if (path->again)
         lxc_path_scan_for_containers(path);
@@ -237,9 +249,11 @@ void lxc_path_scan_for_containers(LxcPath *path)
 {
     static const LxcWorkKind kind = {scan_and_watch_path, on_scan_done, on_lxcpath_scan_overdue,
                                      lxcpath_scan_request_free, lxc_path_scan_free};
+
     path->again = path->busy;
     if (path->busy)
         return;
+
     path->busy = TRUE;
     ScanRequest *request = g_new(ScanRequest, 1);
     /* Duplicate the inotify descriptor, since a hung directory scan may outlive its owner. */
@@ -258,6 +272,7 @@ void lxc_observer_refresh_container(GuestObserver *observer, const char *native)
         (void)refresh_container((gpointer)(gintptr)native, NULL, observer);
         return;
     }
+
     g_hash_table_add(path->looks, g_strdup(native));
     lxc_path_scan_for_containers(path);
 }
@@ -269,11 +284,13 @@ static void handle_inotify_event(GuestObserver *observer, const struct inotify_e
             lxc_path_scan_for_containers(path);
         return;
     }
+
     if (event->wd == observer->root_watch) {
         if (event->len && g_str_has_prefix(event->name, "lxc."))
             lxc_observer_detect_starts(observer);
         return;
     }
+
     const char *about = g_hash_table_lookup(observer->watches, GINT_TO_POINTER(event->wd));
     if (!about) {
         /* A directory scan in progress has added this inotify watch but not reported it yet.
@@ -282,6 +299,7 @@ static void handle_inotify_event(GuestObserver *observer, const struct inotify_e
             path->again = path->again || path->busy;
         return;
     }
+
     LxcPath *path = find_lxc_path(observer, about, strlen(about));
     if (path) {
         lxc_path_scan_for_containers(path);
@@ -295,6 +313,7 @@ static void handle_inotify_event(GuestObserver *observer, const struct inotify_e
         else if (path)
             lxc_path_scan_for_containers(path);
     }
+
     if (event->mask & IN_IGNORED)
         g_hash_table_remove(observer->watches, GINT_TO_POINTER(event->wd));
 }
@@ -303,6 +322,7 @@ gboolean lxc_observer_on_inotify(int descriptor, GIOCondition condition, gpointe
 {
     char buffer[8192] __attribute__((aligned(__alignof__(struct inotify_event))));
     ssize_t length = read(descriptor, buffer, sizeof buffer);
+
     for (ssize_t at = 0; at < length;) {
         const struct inotify_event *event = (const void *)(buffer + at);
         handle_inotify_event(data, event);

@@ -36,6 +36,7 @@ static void report_summary_if_changed(LxcContainerWatch *watched)
                          .persistent = TRUE};
     if (!watched->last && !watched->late)
         return;
+
     g_autoptr(GuestSummary) summary =
         guest_summary_copy(watched->last ? watched->last->summary : &bare);
     if (watched->late) {
@@ -44,6 +45,7 @@ static void report_summary_if_changed(LxcContainerWatch *watched)
     }
     if (watched->told && guest_summary_equal(watched->told, summary))
         return;
+
     guest_event_emit_changed(watched->observer->report, summary);
     g_autoptr(GuestSummary) before = watched->told;
     watched->told = g_steal_pointer(&summary);
@@ -78,11 +80,13 @@ static gboolean poll_state_transitions(gpointer data)
     HASH_EACH (LxcContainerWatch, watched, observer->containers) {
         if (!is_starting_or_stopping(watched) || watched->soon >= SOON_TIMES)
             continue;
+
         more = TRUE;
         watched->soon++;
         if (!watched->busy)
             lxc_container_watch_query_state(watched);
     }
+
     if (!more)
         g_clear_pointer(&observer->soon, g_source_unref);
     return more;
@@ -105,11 +109,13 @@ static void keep_watching_orphaned_init(LxcInspection *before, LxcInspection *af
     struct pollfd init = {.fd = before->init_handle, .events = POLLIN};
     if (poll(&init, 1, 0) != 0)
         return;
+
     after->init = before->init;
     after->init_handle = before->init_handle;
     before->init_handle = -1;
     after->cgroup = g_steal_pointer(&before->cgroup);
     after->net = g_steal_pointer(&before->net);
+
     after->summary->state = GUEST_STATE_CRASHED;
     after->summary->started = before->summary->started;
     after->summary->reason = g_strdup_printf(
@@ -139,16 +145,19 @@ static void update_watch_from_inspection(LxcContainerWatch *watched, LxcInspecti
     gsource_destroy_and_clear(&watched->exit);
     keep_watching_orphaned_init(watched->last, inspection);
     record_container_stop_reason(watched, inspection->summary);
+
     if (!watched->last || watched->last->init != inspection->init) {
         watched->oom_kills = watched->last ? 0 : LXC_COUNTER_UNKNOWN;
         watched->measured = 0;
     }
+
     lxc_inspection_free(watched->last);
     watched->last = inspection;
     if (inspection->init_handle >= 0)
         watched->exit = gsource_attach_with_callback(
             g_unix_fd_source_new(inspection->init_handle, G_IO_IN), observer->context,
             G_SOURCE_FUNC(on_container_init_exit), watched);
+
     if (!is_starting_or_stopping(watched))
         watched->soon = 0;
     else if (!observer->soon)
@@ -176,12 +185,15 @@ static void on_container_inspected(gpointer input, gpointer result, gpointer use
         lxc_container_watch_remove(watched);
         return;
     }
+
     update_watch_from_inspection(watched, result);
     report_summary_if_changed(watched);
+
     if (watched->looking)
         guest_event_emit_refresh_done(watched->observer->report, watched->native);
     watched->looking = watched->look_again;
     watched->look_again = FALSE;
+
     if (watched->again)
         lxc_container_watch_query_state(watched);
 }
@@ -236,10 +248,12 @@ void lxc_container_watch_remove(LxcContainerWatch *watched)
 {
     GuestObserver *observer = watched->observer;
     g_hash_table_steal(observer->containers, watched->native);
+
     if (watched->told)
         guest_event_emit_removed(observer->report, watched->native);
     if (watched->looking || watched->look_again)
         guest_event_emit_refresh_done(observer->report, watched->native);
+
     watched->gone = TRUE;
     gsource_destroy_and_clear(&watched->exit);
     if (!watched->busy)
@@ -271,6 +285,7 @@ static guint64 consume_new_oom_kills(LxcContainerWatch *watched)
     if (now == LXC_COUNTER_UNKNOWN || now <= watched->oom_kills ||
         watched->measured < watched->oom_quiet)
         return 0;
+
     const guint64 kills = now - watched->oom_kills;
     watched->oom_kills = now;
     watched->oom_quiet = watched->measured + G_TIME_SPAN_MINUTE;
@@ -374,6 +389,7 @@ gboolean lxc_container_watch_read_metrics(LxcContainerWatch *watched, gboolean s
         lxc_container_watch_query_state(watched);
     if (!watched->last || !watched->last->init || !watched->last->cgroup)
         return FALSE;
+
     gboolean measured = sample_metrics(watched, slowly, metrics);
     refresh_running_container_state(watched, slowly);
     return measured;

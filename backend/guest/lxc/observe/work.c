@@ -52,8 +52,10 @@ static gboolean finish_work_item(gpointer data)
     g_ptr_array_remove_fast(work->active, item);
     if (item->late)
         work->late--;
+
     item->kind->done(item->input, g_steal_pointer(&item->result), item->user);
     work_item_free(item);
+
     start_queued_work_items(work);
     return G_SOURCE_REMOVE;
 }
@@ -63,6 +65,7 @@ static gpointer run_work_item(gpointer data)
     WorkItem *item = data;
     LxcThreadPool *work = item->work;
     item->result = item->kind->run(item->input);
+
     g_mutex_lock(&work->mutex);
     gboolean closed = work->closed;
     if (!closed)
@@ -70,6 +73,7 @@ static gpointer run_work_item(gpointer data)
     work->running--;
     g_cond_signal(&work->idle);
     g_mutex_unlock(&work->mutex);
+
     if (closed)
         work_item_free(item);
     lxc_thread_pool_unref(work);
@@ -83,12 +87,14 @@ static void start_queued_work_items(LxcThreadPool *work)
         WorkItem *item = g_queue_pop_head(&work->waiting);
         if (!item)
             return;
+
         item->begun = g_get_monotonic_time();
         g_ptr_array_add(work->active, item);
         g_atomic_ref_count_inc(&work->references);
         g_mutex_lock(&work->mutex);
         work->running++;
         g_mutex_unlock(&work->mutex);
+
         g_thread_unref(g_thread_new("lxc-work", run_work_item, item));
     }
 }
@@ -124,6 +130,7 @@ void lxc_thread_pool_check_deadlines(LxcThreadPool *work)
         work->late++;
         item->kind->late(item->input, item->user);
     }
+
     start_queued_work_items(work);
 }
 
@@ -132,15 +139,18 @@ void lxc_thread_pool_free(LxcThreadPool *work)
     if (!work)
         return;
     g_queue_clear_full(&work->waiting, work_item_free);
+
     gint64 deadline = g_get_monotonic_time() + G_USEC_PER_SEC;
     g_mutex_lock(&work->mutex);
     while (work->running > work->late && g_cond_wait_until(&work->idle, &work->mutex, deadline))
         ;
     work->closed = TRUE;
     g_mutex_unlock(&work->mutex);
+
     /* Deliver the results that arrived meanwhile. */
     while (g_main_context_iteration(work->context, FALSE))
         ;
+
     g_queue_clear_full(&work->waiting, work_item_free);
     g_ptr_array_free(work->active, TRUE);
     lxc_thread_pool_unref(work);

@@ -38,6 +38,7 @@ gboolean lxc_snapshots_have_volume(const GuestSettings *settings, const char *na
     if (!names || (names->len &&
                    !volume_handle_find_and_mount_dir(settings->storages, path, &volume, error)))
         return FALSE;
+
     *have = FALSE;
     PTR_EACH (const char, name, names) {
         g_autofree char *copy = volume_snapshot_path(&volume, name);
@@ -78,6 +79,7 @@ static gboolean replace_copy_path(const Move *move, const char *snapshot, const 
     g_autofree char *list = io_read_text("%s/volumes", place);
     if (!text) /* an incomplete snapshot can only be deleted */
         return TRUE;
+
     g_autoptr(GString) config = g_string_new(text), volumes = g_string_new(NULL);
     g_autoptr(GPtrArray) mounts = lxc_mounts_read(text);
     PTR_EACH (const LxcMount, mount, mounts)
@@ -86,6 +88,7 @@ static gboolean replace_copy_path(const Move *move, const char *snapshot, const 
     SPLIT_EACH (line, list, "\n")
         if (*line)
             g_string_append_printf(volumes, "%s\n", g_str_equal(line, old) ? new : line);
+
     return lxc_snapshot_write_file(place, "config", config->str, error) &&
            (!list || lxc_snapshot_write_file(place, "volumes", volumes->str, error));
 }
@@ -97,6 +100,7 @@ static gboolean move_snapshot_record(const Move *move, const char *snapshot, GEr
     if (snapshot_lists_volume_path(move->native, snapshot, old) &&
         !replace_copy_path(move, snapshot, old, new, error))
         return FALSE;
+
     g_autoptr(GPtrArray) paths = g_ptr_array_new();
     g_autoptr(GError) failure = NULL;
     const GuestRefsQuery query = {paths, GUEST_KIND_CT, move->native};
@@ -116,16 +120,20 @@ static gboolean move_snapshot_records(Move *move, const char *from, const char *
     g_autoptr(GPtrArray) names = lxc_snapshot_names(move->native, error);
     if (!names || !names->len)
         return names != NULL;
-    g_autoptr(GPtrArray) arrived =
-        volume_handle_find_and_mount_dir(catalog, from, &move->from, error) &&
-                volume_handle_find_and_mount_dir(catalog, to, &move->to, error)
-            ? move->to.driver->snapshots(&move->to, error)
-            : NULL;
-    for (guint i = 0; arrived && i < names->len; i++)
+
+    if (!volume_handle_find_and_mount_dir(catalog, from, &move->from, error))
+        return FALSE;
+    if (!volume_handle_find_and_mount_dir(catalog, to, &move->to, error))
+        return FALSE;
+    g_autoptr(GPtrArray) arrived = move->to.driver->snapshots(&move->to, error);
+    if (!arrived)
+        return FALSE;
+
+    for (guint i = 0; i < names->len; i++)
         if (g_ptr_array_find_with_equal_func(arrived, names->pdata[i], g_str_equal, NULL) &&
             !move_snapshot_record(move, names->pdata[i], error))
             return FALSE;
-    return arrived != NULL;
+    return TRUE;
 }
 
 gboolean lxc_snapshots_finish_volume_move(const GuestSettings *settings, const char *native,
@@ -137,11 +145,13 @@ gboolean lxc_snapshots_finish_volume_move(const GuestSettings *settings, const c
     g_autofree char *note = g_build_filename(native, NOTE, NULL);
     if (!text || !config)
         return TRUE;
+
     g_auto(GStrv) paths = g_strsplit(text, "\n", 2);
     g_autoptr(GPtrArray) mounts = lxc_mounts_read(config);
     if (g_strv_length(paths) == 2 && lxc_mounts_find_source(mounts, paths[1]) &&
         !move_snapshot_records(&move, paths[0], paths[1], error))
         return FALSE;
+
     (void)unlink(note);
     return TRUE;
 }

@@ -54,6 +54,7 @@ static char *find_snapshot_rootfs(const char *native, const char *snapshot)
     g_autofree char *draft = io_read_text("%s/snaps/%s/" LXC_SNAPSHOT_DRAFT, native, snapshot);
     if (whole || draft)
         return lxc_mounts_rootfs_path(whole ? whole : draft);
+
     g_autofree char *config = io_read_text("%s/config", native);
     g_autofree char *root = config ? lxc_mounts_rootfs_path(config) : NULL;
     return root ? g_strconcat(root, ".", snapshot, NULL) : NULL;
@@ -65,6 +66,7 @@ GPtrArray *lxc_snapshot_list_volume_paths(const char *native, const char *snapsh
     char *root = find_snapshot_rootfs(native, snapshot);
     if (root)
         g_ptr_array_add(copies, root);
+
     g_autofree char *volumes = io_read_text("%s/snaps/%s/volumes", native, snapshot);
     SPLIT_EACH (line, volumes, "\n")
         if (*line == '/')
@@ -95,6 +97,7 @@ void lxc_snapshot_reparent_children(const char *native, const char *snapshot)
     g_autofree char *snapshot_dir = g_build_filename(native, "snaps", snapshot, NULL);
     g_autofree char *parent = lxc_snapshot_parent(snapshot_dir);
     g_autoptr(GPtrArray) names = lxc_snapshot_names(native, NULL);
+
     for (guint i = 0; names && i <= names->len; i++) {
         g_autofree char *child = i < names->len
                                      ? g_build_filename(native, "snaps", names->pdata[i], NULL)
@@ -122,6 +125,7 @@ json_t *lxc_snapshot_records_read(const char *native, GError **error)
     g_autoptr(GPtrArray) names = lxc_snapshot_names(native, error);
     if (!names)
         return NULL;
+
     g_autofree char *current = lxc_snapshot_parent(native);
     json_t *records = json_object();
     PTR_EACH (const char, name, names) {
@@ -133,6 +137,7 @@ json_t *lxc_snapshot_records_read(const char *native, GError **error)
             if (text)
                 wire_set_string(record, record_files[i], text);
         }
+
         if (json_object_get(record, "config") && !contains_rootfs(snapshot_dir))
             json_object_set(records, name, record);
     }
@@ -152,6 +157,7 @@ static gboolean write_snapshot_metadata_files(const char *snapshot_dir, const js
 {
     gboolean ok = g_mkdir_with_parents(snapshot_dir, 0755) == 0;
     lxc_snapshot_set_parent(snapshot_dir, wire_get_string(record, "parent", NULL));
+
     g_auto(Descriptor) directory =
         ok ? open(snapshot_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
     for (size_t i = 0; ok && i < G_N_ELEMENTS(record_files); i++) {
@@ -168,18 +174,21 @@ gboolean lxc_snapshot_records_write(const char *native, const json_t *records, G
     g_autoptr(GPtrArray) names = lxc_snapshot_names(native, error);
     if (!names)
         return FALSE;
+
     PTR_EACH (const char, name, names) {
         g_autofree char *snapshot_dir = g_build_filename(all, name, NULL);
         if (!contains_rootfs(snapshot_dir) && !dir_tree_remove(snapshot_dir, error))
             return FALSE;
     }
     (void)rmdir(all);
+
     JSON_MEMBERS (name, record, json_object_get(records, "snapshots")) {
         g_autofree char *snapshot_dir = g_build_filename(all, name, NULL);
         if (lxc_name_valid(name) && !contains_rootfs(snapshot_dir) &&
             !write_snapshot_metadata_files(snapshot_dir, record, error))
             return FALSE;
     }
+
     lxc_snapshot_set_parent(native, wire_get_string(records, "current", NULL));
     return TRUE;
 }

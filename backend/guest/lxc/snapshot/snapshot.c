@@ -77,10 +77,12 @@ static gboolean op_open(SnapshotOp *work, const char *field, GError **error)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, field,
                                "'%s' is not a valid snapshot name",
                                work->snapshot ? work->snapshot : "");
+
     work->place = g_build_filename(work->native, "snaps", work->snapshot, NULL);
     work->config = lxc_config_load(work->native, error);
     if (!work->config)
         return FALSE;
+
     g_autofree char *root = lxc_mounts_rootfs_path(work->config);
     return root ||
            wire_fail(error, WIRE_ERROR_STATE,
@@ -179,6 +181,7 @@ static gboolean volume_copy_init_from_record(const SnapshotOp *work, const char 
             return TRUE;
         volume_copy_clear(part);
     }
+
     const VolumeLocator address = {STORAGE_AT_FILE, (char *)(gintptr)(path ? path : copy), NULL,
                                    STORAGE_TREE};
     *part = (VolumeCopy){.copy = g_strdup(copy), .name = g_strdup(copy)};
@@ -209,12 +212,16 @@ static gboolean write_draft_snapshot_metadata(const SnapshotOp *work, GArray *pa
     g_autoptr(GString) list = g_string_new(NULL);
     for (guint i = 1; i < parts->len; i++)
         g_string_append_printf(list, "%s\n", get_nth_volume_copy(parts, i)->copy);
+
     if (g_mkdir_with_parents(work->place, 0755) < 0)
         return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot create %s", work->place);
-    return lxc_snapshot_write_file(work->place, LXC_SNAPSHOT_DRAFT, config, error) &&
-           lxc_snapshot_write_file(work->place, "ts", time, error) &&
-           (!list->len || lxc_snapshot_write_file(work->place, "volumes", list->str, error)) &&
-           lxc_snapshot_write_file(work->place, "comment", description, error);
+    if (!lxc_snapshot_write_file(work->place, LXC_SNAPSHOT_DRAFT, config, error))
+        return FALSE;
+    if (!lxc_snapshot_write_file(work->place, "ts", time, error))
+        return FALSE;
+    if (list->len && !lxc_snapshot_write_file(work->place, "volumes", list->str, error))
+        return FALSE;
+    return lxc_snapshot_write_file(work->place, "comment", description, error);
 }
 
 static gboolean delete_snapshot_data_and_metadata(const SnapshotOp *work, GError **error)
@@ -225,9 +232,11 @@ static gboolean delete_snapshot_data_and_metadata(const SnapshotOp *work, GError
     PTR_EACH (const char, copy, copies)
         if (!volume_copy_init_from_record(work, copy, NULL, volume_copies_append(parts), error))
             return FALSE;
+
     if (!rename_snapshot_config_file(work, "config", LXC_SNAPSHOT_DRAFT, error))
         return FALSE;
     lxc_snapshot_reparent_children(work->native, work->snapshot);
+
     job_report_progress(work->job, -1, "deleting the snapshot's files");
     ARRAY_EACH (const VolumeCopy, part, parts) {
         g_autoptr(GError) absent = NULL;
@@ -239,6 +248,7 @@ static gboolean delete_snapshot_data_and_metadata(const SnapshotOp *work, GError
         else if (!part->volume.driver->snapshot_delete(&part->volume, part->name, error))
             return FALSE;
     }
+
     if (!dir_tree_remove(work->place, error))
         return FALSE;
     (void)rmdir(above);
@@ -266,6 +276,7 @@ static gboolean check_can_snapshot(const SnapshotOp *work, gboolean runs, GArray
     g_autoptr(GPtrArray) mounts = list_volumes(work->config);
     g_autoptr(GError) failure = NULL;
     gboolean taken = access(work->place, F_OK) == 0;
+
     PTR_EACH (const LxcMount, mount, mounts) {
         const char *path = mount->source;
         g_autofree char *beside = g_strconcat(path, ".", work->snapshot, NULL);
@@ -278,6 +289,7 @@ static gboolean check_can_snapshot(const SnapshotOp *work, gboolean runs, GArray
         if (!failure)
             (void)storage_check_can_snapshot(&part->volume, runs, &failure);
     }
+
     const char *reason = strlen(work->snapshot) > 40
                              ? "a name has letters, digits, '-', '_' and '.', 40 at the most"
                          : taken   ? "a snapshot of that name already exists"
@@ -300,11 +312,15 @@ static gboolean snapshot_volumes(const SnapshotOp *work, gboolean runs, GArray *
             "container '%s' could not be paused for its snapshot: try again, or stop "
             "it first",
             work->name);
+
     for (guint i = 0; taken && i < parts->len; i++) {
         const VolumeCopy *part = get_nth_volume_copy(parts, i);
         taken = part->volume.driver->snapshot(&part->volume, part->name, work->job, error);
     }
-    return (!paused || run_action(work, GUEST_ACTION_RESUME, taken ? error : NULL)) && taken;
+
+    if (paused && !run_action(work, GUEST_ACTION_RESUME, taken ? error : NULL))
+        return FALSE;
+    return taken;
 }
 
 static gboolean take_snapshot(const SnapshotOp *work, const GuestSnapshotParams *params,
@@ -317,9 +333,11 @@ static gboolean take_snapshot(const SnapshotOp *work, const GuestSnapshotParams 
         return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "memory",
             "only snapshots of VMs can include memory, not those of containers");
+
     if (!check_can_snapshot(work, runs, parts, error) ||
         !write_journal(work, (Journal){.runs = runs}, error))
         return FALSE;
+
     if (write_draft_snapshot_metadata(work, parts, params->description, error) &&
         snapshot_volumes(work, runs, parts, error)) {
         lxc_snapshot_set_parent(work->place, parent);
@@ -327,6 +345,7 @@ static gboolean take_snapshot(const SnapshotOp *work, const GuestSnapshotParams 
         if (rename_snapshot_config_file(work, LXC_SNAPSHOT_DRAFT, "config", error))
             return job_save_journal(work->job, NULL, error);
     }
+
     if (delete_snapshot_data_and_metadata(work, NULL))
         (void)job_save_journal(work->job, NULL, NULL);
     return FALSE;
@@ -406,6 +425,7 @@ static gboolean plan_rollback(const SnapshotOp *work, gboolean old_settings, Rol
 {
     if (!open_snapshot_volumes(work, rollback, error))
         return FALSE;
+
     g_autoptr(GString) config = g_string_new(rollback->config);
     rollback->present = lxc_spec_read(work->config);
     rollback->then = lxc_spec_read(config->str);
@@ -413,6 +433,7 @@ static gboolean plan_rollback(const SnapshotOp *work, gboolean old_settings, Rol
                                              rollback->present, .old_settings = old_settings};
     guest_carry_over_or_drop_settings(&rollback->transition);
     lxc_spec_write(config, rollback->then, rollback->transition.spec);
+
     const char *uuid = rollback->present->uuid;
     g_free(rollback->config);
     rollback->config = uuid && g_strcmp0(uuid, rollback->then->uuid) != 0
@@ -468,6 +489,7 @@ static gboolean delete_newer_snapshots(const SnapshotOp *work, const VolumeCopy 
     if (part->volume.driver->list_newer_snapshots &&
         !find_newer_snapshots(work, part, newer, error))
         return FALSE;
+
     PTR_EACH (const char, name, newer) {
         g_autofree char *place = g_build_filename(work->native, "snaps", name, NULL);
         const SnapshotOp other = {work->settings, work->native, name, work->job,
@@ -520,17 +542,26 @@ static gboolean write_config(const SnapshotOp *work, const Rollback *rollback, G
            lxc_config_replace_file(work->native, work->config, config->str, error);
 }
 
+static gboolean switch_to_snapshot(const SnapshotOp *work, Rollback *rollback, GError **error)
+{
+    if (lxc_monitor_is_listening(work->native) && !run_action(work, GUEST_ACTION_STOP, error))
+        return FALSE;
+
+    if (!roll_back_volumes(work, rollback, TRUE, error))
+        return FALSE;
+    if (!roll_back_volumes(work, rollback, FALSE, error))
+        return FALSE;
+    return write_config(work, rollback, error);
+}
+
 static gboolean apply_rollback(const SnapshotOp *work, Rollback *rollback, GError **error)
 {
-    if ((!lxc_monitor_is_listening(work->native) ||
-         run_action(work, GUEST_ACTION_STOP, error)) &&
-        roll_back_volumes(work, rollback, TRUE, error) &&
-        roll_back_volumes(work, rollback, FALSE, error) &&
-        write_config(work, rollback, error)) {
+    if (switch_to_snapshot(work, rollback, error)) {
         rollback->torn = FALSE;
         lxc_snapshot_set_parent(work->native, work->snapshot);
         return TRUE;
     }
+
     rollback->torn = rollback->torn || !clean_up_staged_volume_rollbacks(rollback, TRUE, NULL);
     if (rollback->torn)
         g_prefix_error(error,
@@ -539,36 +570,6 @@ static gboolean apply_rollback(const SnapshotOp *work, Rollback *rollback, GErro
                        "until you roll back again: ",
                        work->name, work->snapshot);
     return FALSE;
-}
-
-/* Returns the name in /etc/hostname, and the opened root, or NULL. */
-static char *read_hostname(const GuestSpec *spec, LxcRootfs **root)
-{
-    const GuestDiskSpec *disk = guest_spec_disk(spec, "/");
-    *root = disk && spec->hostname ? lxc_rootfs_open(disk->source, NULL) : NULL;
-    return *root ? lxc_identity_read_hostname(*root, NULL) : NULL;
-}
-
-static gboolean has_configured_hostname(const GuestSpec *spec)
-{
-    g_autoptr(LxcRootfs) root = NULL;
-    g_autofree char *name = read_hostname(spec, &root);
-    return name && g_str_equal(name, spec->hostname);
-}
-
-/* Restores the current host name after a rollback: a snapshot from before a rename has the old
- * one in its files. */
-static void update_hostname(const GuestSpec *spec, const Job *job)
-{
-    g_autoptr(LxcRootfs) root = NULL;
-    g_autoptr(GError) failure = NULL;
-    g_autofree char *name = read_hostname(spec, &root);
-    if (!name || !*name || g_str_equal(name, spec->hostname))
-        return;
-    job_log(job, "it keeps the host name %s; the snapshot has %s", spec->hostname, name);
-    if (!lxc_identity_update_hostname(root, name, spec->hostname, job, &failure))
-        job_warn(job, "change the host name in the container's /etc/hostname yourself: %s",
-                 failure->message);
 }
 
 /* Continues from the journal's state. Always clears the journal, since a later recovery would
@@ -580,13 +581,15 @@ static gboolean finish_rollback(const SnapshotOp *work, Rollback *rollback, Jour
         journal.switched = true;
         ok = apply_rollback(work, rollback, error) && write_journal(work, journal, error);
     }
+
     if (ok && journal.switched && journal.named)
-        update_hostname(rollback->transition.spec, work->job);
+        lxc_identity_restore_hostname(rollback->transition.spec, work->job);
     if (ok && journal.switched && journal.runs && !lxc_monitor_is_listening(work->native))
         ok = run_action(work, GUEST_ACTION_START, error);
-    ok = (rollback->torn ||
-          clean_up_staged_volume_rollbacks(rollback, FALSE, ok ? error : NULL)) &&
-         ok;
+
+    if (!rollback->torn &&
+        !clean_up_staged_volume_rollbacks(rollback, FALSE, ok ? error : NULL))
+        ok = FALSE;
     return job_save_journal(work->job, NULL, ok ? error : NULL) && ok;
 }
 
@@ -599,13 +602,15 @@ static gboolean roll_back_container_to_snapshot(const SnapshotOp *work,
     g_autoptr(GPtrArray) newer = g_ptr_array_new_with_free_func(g_free);
     Journal journal = {.runs = lxc_monitor_is_listening(work->native) || params->start,
                        .old_settings = params->old_settings};
+
     if (!plan_rollback(work, params->old_settings, &rollback, error))
         return FALSE;
     if (!check_rollback(work, &rollback, newer, error) ||
         !storage_check_may_drop_snapshots(newer, params->discard_newer, error))
         return wire_fail_prefix(error, "cannot roll back container '%s' to '%s': ", work->name,
                                 work->snapshot);
-    journal.named = has_configured_hostname(rollback.present);
+
+    journal.named = lxc_identity_has_configured_hostname(rollback.present);
     gboolean ok = write_journal(work, journal, error) &&
                   stage_volume_rollbacks(work, &rollback, staged, error);
     journal.staged = staged;
@@ -625,8 +630,10 @@ static gboolean resume_interrupted_rollback(const SnapshotOp *work, Journal jour
                            work->name, work->snapshot);
         return FALSE;
     }
+
     ARRAY_EACH (VolumeCopy, part, rollback.parts)
         part->staged = json_integer_value(json_array_get(journal.staged, EACH_INDEX(part)));
+
     /* Finish the rollback even if the wait fails: the volumes must not stay half reverted. */
     lxc_action_await_stable_state(work->native);
     journal.runs = journal.runs || lxc_monitor_is_listening(work->native);
@@ -640,12 +647,14 @@ json_t *lxc_plan_rollback(const GuestSettings *settings, const char *native,
     g_auto(SnapshotOp) work = {settings, native, options.snapshot};
     g_auto(Rollback) rollback = {.parts = volume_copies_new()};
     g_autoptr(GPtrArray) newer = g_ptr_array_new_with_free_func(g_free);
+
     if (!op_open(&work, "snapshot", error) ||
         !plan_rollback(&work, options.old_settings, &rollback, error))
         return NULL;
     if (!check_rollback(&work, &rollback, newer, error))
         return wire_fail_prefix_null(
             error, "cannot roll back container '%s' to '%s': ", work.name, work.snapshot);
+
     json_t *plan = guest_describe_hardware_changes(&rollback.transition);
     json_object_set_new(plan, "discards", storage_discarded_snapshots_json(newer));
     wire_set_boolean(plan, "starts", options.start || lxc_monitor_is_listening(native));
@@ -663,6 +672,7 @@ gboolean lxc_read_snapshot_disks(const GuestSettings *settings, const char *nati
     g_auto(Rollback) then = {.parts = volume_copies_new()};
     if (!op_open(&work, "snapshot", error) || !open_snapshot_volumes(&work, &then, error))
         return FALSE;
+
     g_autoptr(GuestSpec) spec = lxc_spec_read(then.config);
     g_autoptr(GArray) origins = guest_clone_sources_new();
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
@@ -684,6 +694,7 @@ static gboolean delete_snapshot(const SnapshotOp *work, GError **error)
 {
     if (access(work->place, F_OK) != 0)
         return fail_no_such_snapshot(work, error);
+
     /* Only a complete snapshot (one with a config file) can be in use by other guests. */
     g_autofree char *whole = io_read_text("%s/config", work->place);
     g_autoptr(GPtrArray) copies = lxc_snapshot_list_volume_paths(work->native, work->snapshot);
@@ -692,10 +703,15 @@ static gboolean delete_snapshot(const SnapshotOp *work, GError **error)
         if (!origin && !storage_ensure_mounted(work->settings->storages, copy, error))
             return FALSE;
     }
-    return (!whole || check_paths_unused_by_others(work, copies, error)) &&
-           write_journal(work, (Journal){0}, error) &&
-           delete_snapshot_data_and_metadata(work, error) &&
-           job_save_journal(work->job, NULL, error);
+
+    if (whole && !check_paths_unused_by_others(work, copies, error))
+        return FALSE;
+
+    if (!write_journal(work, (Journal){0}, error))
+        return FALSE;
+    if (!delete_snapshot_data_and_metadata(work, error))
+        return FALSE;
+    return job_save_journal(work->job, NULL, error);
 }
 
 gboolean lxc_snapshot_run_action(const LxcAction *action, GError **error)
@@ -707,14 +723,20 @@ gboolean lxc_snapshot_run_action(const LxcAction *action, GError **error)
                                takes ? taking.name : back.snapshot, action->job};
     if (!op_open(&work, takes ? "name" : "snapshot", error))
         return FALSE;
-    if (action->which == GUEST_ACTION_SNAPSHOT_SET)
-        return access(work.place, F_OK) != 0
-                   ? fail_no_such_snapshot(&work, error)
-                   : lxc_snapshot_write_file(work.place, "comment",
-                                             WIRE_OR(taking, description, ""), error);
-    if (action->which == GUEST_ACTION_ROLLBACK)
+
+    switch (action->which) {
+    case GUEST_ACTION_SNAPSHOT:
+        return take_snapshot(&work, &taking, error);
+    case GUEST_ACTION_ROLLBACK:
         return roll_back_container_to_snapshot(&work, &back, error);
-    return takes ? take_snapshot(&work, &taking, error) : delete_snapshot(&work, error);
+    case GUEST_ACTION_SNAPSHOT_SET:
+        if (access(work.place, F_OK) != 0)
+            return fail_no_such_snapshot(&work, error);
+        return lxc_snapshot_write_file(work.place, "comment", WIRE_OR(taking, description, ""),
+                                       error);
+    default:
+        return delete_snapshot(&work, error);
+    }
 }
 
 gboolean lxc_snapshot_recover_interrupted(const LxcAction *action, char **outcome,
@@ -726,21 +748,24 @@ gboolean lxc_snapshot_recover_interrupted(const LxcAction *action, char **outcom
     g_autoptr(GError) failure = NULL;
     g_auto(SnapshotOp)
         work = {action->settings, action->native, WIRE_OR(journal, snapshot, ""), action->job};
+
     gboolean ok = op_open(&work, "snapshot", &failure);
     if (ok && which == GUEST_ACTION_SNAPSHOT) {
         if (journal.runs)
             (void)run_action(&work, GUEST_ACTION_RESUME, NULL);
         whole = io_read_text("%s/config", work.place);
     }
-    if (ok && !whole)
-        ok = which == GUEST_ACTION_ROLLBACK
-                 ? resume_interrupted_rollback(&work, journal, &failure)
-                 : delete_snapshot(&work, &failure);
+    if (ok && which == GUEST_ACTION_ROLLBACK)
+        ok = resume_interrupted_rollback(&work, journal, &failure);
+    else if (ok && !whole)
+        ok = delete_snapshot(&work, &failure);
+
     if (!ok && !g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND)) {
         if (which == GUEST_ACTION_ROLLBACK)
             (void)job_save_journal(work.job, NULL, NULL); /* see finish_rollback() */
         return wire_pass(error, &failure);
     }
+
     *outcome = g_strdup_printf(
         whole ? "container '%s' has the snapshot '%s'"
         : which != GUEST_ACTION_ROLLBACK

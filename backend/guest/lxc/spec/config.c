@@ -47,10 +47,12 @@ char *lxc_config_set(const char *text, const char *key, const char *value)
         else if (line_sets_key(lines[i], "lxc.include"))
             place = -1;
     }
+
     if (place >= 0) {
         text_set_printf(&lines[place], "%s = %s", key, value);
         return g_strjoinv("\n", lines);
     }
+
     GString *config = g_string_new(text);
     lxc_config_add(config, key, value);
     return g_string_free(config, FALSE);
@@ -93,6 +95,7 @@ void lxc_config_remove_key(GString *config, const char *key, const char *value)
 {
     const char *separator = "";
     g_auto(GStrv) lines = g_strsplit(config->str, "\n", -1);
+
     g_string_truncate(config, 0);
     for (char **line = lines; *line; line++) {
         g_autofree char *has = line_sets_key(*line, key) ? dup_line_value(*line) : NULL;
@@ -146,6 +149,7 @@ char *lxc_replace_path_in_text(const char *value, const char *old, const char *n
     const char *text = value;
     GString *result = g_string_new(NULL);
     gsize length = strlen(old);
+
     for (const char *found; (found = strstr(value, old)); value = found + length) {
         gboolean whole = is_path_start(text, found) && is_path_component_end(found[length]);
         g_string_append_len(result, value, found - value);
@@ -170,10 +174,12 @@ char *lxc_config_rewrite_container_dir(const char *text, const char *old_directo
     g_autofree char *old_name = g_path_get_basename(old_directory);
     g_autofree char *new_name = g_path_get_basename(new_directory);
     g_auto(GStrv) lines = g_strsplit(text, "\n", -1);
+
     for (char **line = lines; *line; line++) {
         const char *value = find_line_value(*line);
         if (!value)
             continue;
+
         g_autofree char *moved =
             line_sets_key(*line, "lxc.uts.name")
                 ? replace_value_keeping_quotes(value, old_name, new_name)
@@ -195,10 +201,12 @@ char *lxc_config_read(int directory, GError **error)
                                     : errno == ELOOP ? WIRE_ERROR_CONFIG
                                                      : WIRE_ERROR_FAILED,
                                     "the configuration could not be opened");
+
     struct stat status;
     if (fstat(file, &status) < 0 || !S_ISREG(status.st_mode))
         return wire_fail_null(error, WIRE_ERROR_CONFIG,
                               "the configuration is not a plain file");
+
     g_autoptr(GString) text = io_read_to_end(file, LXC_CONFIG_LIMIT);
     if (!text && errno == EFBIG)
         return wire_fail_null(error, WIRE_ERROR_LIMIT,
@@ -214,7 +222,9 @@ char *lxc_config_read(int directory, GError **error)
 char *lxc_config_load(const char *native, GError **error)
 {
     g_auto(Descriptor) directory = lxc_open_container_dir(native, error);
-    return directory < 0 ? NULL : lxc_config_read(directory, error);
+    if (directory < 0)
+        return NULL;
+    return lxc_config_read(directory, error);
 }
 
 static gboolean write_keeping_config_owner_and_mode(int directory, int file, const char *text)
@@ -234,6 +244,7 @@ gboolean lxc_config_write_to_file(int directory, const char *name, const char *t
         openat(directory, name, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (file >= 0 && write_keeping_config_owner_and_mode(directory, file, text))
         return TRUE;
+
     int code = errno;
     if (file >= 0)
         (void)unlinkat(directory, name, 0);
@@ -261,12 +272,14 @@ gboolean lxc_config_write(int directory, const char *before, const char *text, G
     if (!lxc_config_sync_new_rootfs_to_disk(before, text, error) ||
         !lxc_config_write_to_file(directory, NEW_CONFIG, text, error))
         return FALSE;
+
     g_autofree char *now = lxc_config_read(directory, NULL);
     if (g_strcmp0(now, before) != 0) {
         (void)unlinkat(directory, NEW_CONFIG, 0);
         return wire_fail(error, WIRE_ERROR_CONFLICT,
                          "the configuration was changed by somebody else just now; try again");
     }
+
     if (renameat(directory, NEW_CONFIG, directory, "config") < 0) {
         wire_error_set(
             error, WIRE_ERROR_STORAGE,

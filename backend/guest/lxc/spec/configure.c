@@ -40,14 +40,16 @@ static json_t *load_settings_from_container_start(LxcHandle *handle, const char 
     g_autoptr(json_t) record = text ? json_loads(text, 0, NULL) : NULL;
     json_t *fields = json_object_get(record, "fields");
     pid_t pid = (pid_t)wire_get_integer(record, "pid", 0);
+
     /* Detect settings that were recorded at an earlier start of the container. The check is
      * skipped in the middle of a reboot, when there is no init. */
     gboolean earlier = pid && lxc_process_read_stat(handle->init_pid(handle), &init) &&
                        pid != init.pid && pid != init.parent;
-    return json_is_object(fields) && !earlier && lxc_process_read_stat(pid, &process) &&
-                   (gint64)process.start_ticks == wire_get_integer(record, "start", -1)
-               ? json_incref(fields)
-               : json_object();
+    if (!json_is_object(fields) || earlier || !lxc_process_read_stat(pid, &process))
+        return json_object();
+    if ((gint64)process.start_ticks != wire_get_integer(record, "start", -1))
+        return json_object();
+    return json_incref(fields);
 }
 
 /* handle: the running container's liblxc handle, or NULL if it is not running. */
@@ -58,12 +60,15 @@ static void record_running_settings_in_config(LxcHandle *handle, const GuestSpec
     g_autofree char *path = handle ? lxc_mounts_rootfs_path(old->definition) : NULL;
     g_autoptr(LxcRootfs) root = path ? lxc_rootfs_open(path, NULL) : NULL;
     lxc_store_setting_in_comment(config, RUNNING, NULL);
+    if (!root || !lxc_process_read_stat(handle->init_pid(handle), &process))
+        return;
+
     /* If LXC assigns the addresses, tie the record to LXC's monitor instead of init: the
      * monitor outlives a reboot, and assigns the addresses that it was started with. */
-    if (!root || !lxc_process_read_stat(handle->init_pid(handle), &process) ||
-        ((lxc_network_is_set_by_lxc(root) || old->lxc || spec->lxc) &&
-         !lxc_process_read_stat(process.parent, &process)))
+    const gboolean tied_to_monitor = lxc_network_is_set_by_lxc(root) || old->lxc || spec->lxc;
+    if (tied_to_monitor && !lxc_process_read_stat(process.parent, &process))
         return;
+
     g_autoptr(json_t) running = load_settings_from_container_start(handle, old->definition);
     g_autoptr(json_t) changed = guest_fields_diff(old, spec, FALSE);
     gboolean dns = lxc_network_manager_sets_dns(root);
@@ -74,6 +79,7 @@ static void record_running_settings_in_config(LxcHandle *handle, const GuestSpec
     if (g_strcmp0(old->lxc, spec->lxc) != 0 && !json_object_get(running, "lxc"))
         json_object_set_new(running, "lxc",
                             old->lxc ? wire_json_string_new(old->lxc) : json_null());
+
     g_autoptr(json_t) record = json_pack("{s:i,s:I,s:O}", "pid", (int)process.pid, "start",
                                          (json_int_t)process.start_ticks, "fields", running);
     g_autofree char *text = json_dumps(record, JSON_SORT_KEYS);
@@ -102,6 +108,7 @@ static GStrv get_running_values_of_key(LxcHandle *handle, const char *key,
     g_autofree char *text = get_running_config_value(key, handle);
     g_auto(GStrv) raw = lxc_config_find_all(spec->lxc ? spec->lxc : "", key);
     GStrv values = g_strsplit(text ? text : "", "\n", -1);
+
     for (char **one = raw; *one; one++)
         for (guint i = g_strv_length(values); i-- > 0;)
             if (g_str_equal(values[i], *one)) {
@@ -119,11 +126,13 @@ static void read_running_container_settings(LxcHandle *handle, GuestSpec *spec)
     g_autofree char *filter = get_running_config_value("lxc.seccomp.profile", handle);
     g_auto(GStrv) entries = get_running_values_of_key(handle, LXC_MOUNT_KEY, spec);
     g_auto(GStrv) rules = get_running_values_of_key(handle, LXC_APPARMOR_RULE, spec);
+
     lxc_devices_read(entries, spec);
     lxc_spec_read_mount_types(rules, spec);
     spec->keyctl = g_strcmp0(filter, LXC_NO_KEYCTL) != 0;
     if (spec->given.nesting && nesting && *nesting)
         spec->nesting = *nesting == '1';
+
     for (GuestNicSpec *nic = spec->nics; nic; nic = nic->next) {
         g_autofree char *key = g_strdup_printf("lxc.net.%d.veth.pair", (int)nic->index);
         if (g_strcmp0(nic->connection, "veth") == 0)
@@ -137,6 +146,7 @@ GuestSpec *lxc_get_spec(const GuestSettings *settings, const char *native, gbool
     g_autofree char *text = lxc_get_definition(settings, native, saved, error);
     if (!text)
         return NULL;
+
     g_autoptr(LxcHandle) handle = saved ? NULL : open_container_if_running(native);
     GuestSpec *spec =
         handle ? lxc_spec_read_with_nic_lookup(text, get_running_config_value, handle)
@@ -149,6 +159,7 @@ GuestSpec *lxc_get_spec(const GuestSettings *settings, const char *native, gbool
         lxc_hotplug_read_kept_memory(handle, spec);
         lxc_nics_merge_hotplugged(native, handle->init_pid(handle), spec);
     }
+
     spec->name = guest_spec_own_pointer(spec, g_path_get_basename(native));
     return spec;
 }
@@ -163,6 +174,20 @@ static void revert_network_files(const GuestSpec *old, const GuestSpec *spec)
         (void)lxc_network_write(rootfs, spec, old, unused, NULL, NULL);
 }
 
+static gboolean write_identity_changes(const LxcRootfs *root, const GuestSpec *old,
+                                       const GuestSpec *spec, const Job *job, GError **error)
+{
+    if (g_strcmp0(old->timezone, spec->timezone) != 0 &&
+        !lxc_identity_set_timezone(root, spec->timezone, job, error))
+        return FALSE;
+    if (!lxc_identity_set_root_credentials(root, spec, job, error))
+        return FALSE;
+
+    if (!old->hostname || g_strcmp0(old->hostname, spec->hostname) == 0)
+        return TRUE;
+    return lxc_identity_update_hostname(root, old->hostname, spec->hostname, job, error);
+}
+
 gboolean lxc_write_config_and_rootfs(GString *config, const GuestSpec *old,
                                      const GuestSpec *spec, const Job *job, GError **error)
 {
@@ -173,23 +198,22 @@ gboolean lxc_write_config_and_rootfs(GString *config, const GuestSpec *old,
                          "the root file system of container '%s' is not a directory: change "
                          "this setting inside the container",
                          spec->name);
+
     lxc_spec_write(config, old, spec);
     if (!lxc_raw_validate_config_lines(config->str, old, spec, job, error))
         return FALSE;
     g_autoptr(LxcHandle) tried = lxc_handle_new_from_config_text(config->str, error);
     if (!tried || !root)
         return tried != NULL;
+
     g_autoptr(LxcRootfs) rootfs = lxc_rootfs_open(root->source, error);
     if (!rootfs || !lxc_network_write(rootfs, old, spec, config, job, error))
         return FALSE;
-    if ((g_strcmp0(old->timezone, spec->timezone) == 0 ||
-         lxc_identity_set_timezone(rootfs, spec->timezone, job, error)) &&
-        lxc_identity_set_root_credentials(rootfs, spec, job, error) &&
-        (!old->hostname || g_strcmp0(old->hostname, spec->hostname) == 0 ||
-         lxc_identity_update_hostname(rootfs, old->hostname, spec->hostname, job, error)))
-        return TRUE;
-    revert_network_files(old, spec);
-    return FALSE;
+    if (!write_identity_changes(rootfs, old, spec, job, error)) {
+        revert_network_files(old, spec);
+        return FALSE;
+    }
+    return TRUE;
 }
 
 /* Warns if a new disk hides another: mounts are made in order, and new ones come last. */
@@ -235,23 +259,27 @@ gboolean lxc_change_definition(const GuestSettings *settings, const char *native
 {
     if (!lxc_ports_check_rate_support(old, spec, error))
         return FALSE;
+
     /* Mount only the root file system, which is written to, and new volumes, so that a missing
      * volume can still be detached. */
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         if ((g_str_equal(disk->path, "/") || !guest_spec_find_disk_in_old_spec(old, disk)) &&
             !storage_ensure_mounted(settings->storages, disk->source, error))
             return FALSE;
+
     g_auto(Descriptor) directory = lxc_open_container_dir(native, error);
     if (directory < 0)
         return FALSE;
     g_autoptr(LxcHandle) handle = open_container_if_running(native);
     if (guest_spec_disk(spec, "/"))
         guest_set_default_nameservers(spec, old, job);
+
     gboolean done = (!handle || lxc_reboot_save_start_config(native, handle->init_pid(handle),
                                                              old->definition, error)) &&
                     apply_spec_to_container(native, directory, handle, old, spec, job, error);
     if (!done && handle)
         (void)lxc_hotplug_mounts(old->name, handle->init_pid(handle), spec, old, NULL);
+
     for (const GuestDiskSpec *disk = spec->disks; done && disk; disk = disk->next)
         warn_of_hidden_mounts(old, disk, job);
     return done;
@@ -261,10 +289,14 @@ gboolean lxc_hotplug(const GuestSettings *settings, const char *native, const Gu
                      const GuestSpec *spec, const Job *job, GError **error)
 {
     g_autoptr(LxcHandle) handle = open_container_if_running(native);
-    g_autofree char *config = handle ? lxc_get_definition(settings, native, TRUE, error) : NULL;
+    if (!handle)
+        return TRUE;
+
+    g_autofree char *config = lxc_get_definition(settings, native, TRUE, error);
     if (!config)
-        return !handle;
+        return FALSE;
     lxc_hotplug_limits(handle, old->definition, config, job);
+
     g_autoptr(GuestSpec) running = lxc_get_spec(settings, native, FALSE, error);
     g_autoptr(GuestSpec) saved = lxc_spec_read(config);
     lxc_network_update_application_dns(handle, old, saved, job);
@@ -273,12 +305,20 @@ gboolean lxc_hotplug(const GuestSettings *settings, const char *native, const Gu
 
 gboolean lxc_define(const LxcAction *action, GError **error)
 {
-    const char *text = WIRE_OR(guest_define_params(action->params), text, "");
+    const GuestDefineParams params = guest_define_params(action->params);
+    const char *text = WIRE_OR(params, text, "");
     g_autoptr(LxcHandle) tried = lxc_handle_new_from_config_text(text, error);
-    g_autofree char *before = tried ? lxc_config_load(action->native, error) : NULL;
-    gboolean done = before && lxc_config_replace_file(action->native, before, text, error);
-    if (done && lxc_monitor_is_listening(action->native))
+    if (!tried)
+        return FALSE;
+
+    g_autofree char *before = lxc_config_load(action->native, error);
+    if (!before)
+        return FALSE;
+    if (!lxc_config_replace_file(action->native, before, text, error))
+        return FALSE;
+
+    if (lxc_monitor_is_listening(action->native))
         job_log(action->job,
                 "the container is running: the configuration takes effect at its next start");
-    return done;
+    return TRUE;
 }

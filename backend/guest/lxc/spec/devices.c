@@ -51,10 +51,12 @@ static GuestDeviceSpec *parse_device_entry(const char *entry, GuestSpec *spec)
 {
     if (!lxc_mount_entry_is_device(entry) || is_fuse(entry))
         return NULL;
+
     g_auto(GStrv) fields = lxc_config_split_value(entry);
     g_autofree char *inside = g_strcompress(fields[1]);
     const char *name = guest_spec_own_pointer(spec, lxc_mount_entry_option(entry, "x-name="));
     name = guest_spec_find_device(spec, name) ? NULL : name;
+
     GuestDeviceSpec *device = guest_spec_add_device(spec);
     *device = (GuestDeviceSpec){
         .name = name,
@@ -112,6 +114,7 @@ static void add_device_to_config(GString *config, const GuestSpec *spec,
     g_autofree char *from = lxc_mounts_escape_path(device->source),
                     *rule = format_cgroup_rule(device);
     g_autofree char *to = lxc_mounts_escape_path(device->target + 1);
+
     g_autoptr(GString) entry = g_string_new(NULL);
     g_string_printf(entry, "%s %s none bind,create=file%s", from, to,
                     device->optional ? ",optional" : "");
@@ -123,6 +126,7 @@ static void add_device_to_config(GString *config, const GuestSpec *spec,
         g_string_append_printf(entry, ",x-uid=%d,x-gid=%d", (int)device->uid, (int)device->gid);
     append_option(entry, ",x-readonly=", device->readonly ? "1" : NULL);
     lxc_config_add(config, LXC_MOUNT_KEY, g_string_append(entry, " 0 0")->str);
+
     /* Add allow rules only if the configuration restricts devices, as common.conf does. */
     gboolean listed = !spec->unprivileged && (strstr(config->str, "/common.conf\n") ||
                                               strstr(config->str, ".devices.deny"));
@@ -143,6 +147,7 @@ void lxc_devices_write(GString *config, const GuestSpec *old, const GuestSpec *s
     g_auto(GStrv) entries = lxc_config_find_all(config->str, LXC_MOUNT_KEY);
     g_autoptr(GuestSpec) there = guest_spec_new(GUEST_KIND_CT);
     lxc_devices_read(entries, there);
+
     const GuestDeviceSpec *before = there->devices;
     for (char **entry = entries; *entry; entry++) {
         if (is_fuse(*entry) && !spec->fuse)
@@ -153,6 +158,7 @@ void lxc_devices_write(GString *config, const GuestSpec *old, const GuestSpec *s
             remove_device(config, *entry, before);
         before = before->next;
     }
+
     if (spec->fuse && !old->fuse)
         lxc_config_add(config, LXC_MOUNT_KEY, FUSE_ENTRY);
     for (const GuestDeviceSpec *device = spec->devices; device; device = device->next)

@@ -79,32 +79,42 @@ static gpointer mount_or_unmount_in_container(gpointer data)
     return NULL;
 }
 
+/* Sets errno on failure. The caller closes work->tree in any case. */
+static gboolean clone_source_tree(MountWorker *work, const GuestDiskSpec *disk)
+{
+    work->tree = open_tree(AT_FDCWD, disk->source, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
+    if (work->tree < 0)
+        return FALSE;
+    if (!disk->readonly)
+        return TRUE;
+
+    struct mount_attr readonly = {.attr_set = MOUNT_ATTR_RDONLY};
+    return mount_setattr(work->tree, "", AT_EMPTY_PATH, &readonly, sizeof readonly) == 0;
+}
+
 static gboolean mount_or_unmount(const char *name, pid_t init, const GuestDiskSpec *disk,
                                  gboolean mounts, GError **error)
 {
     g_autofree char *space = g_strdup_printf("/proc/%d/ns/mnt", (int)init);
     MountWorker work = {
         .space = open(space, O_RDONLY | O_CLOEXEC), .tree = -1, .place = disk->path};
-    struct mount_attr readonly = {.attr_set = MOUNT_ATTR_RDONLY};
-    if (work.space >= 0 && mounts)
-        work.tree = open_tree(AT_FDCWD, disk->source, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
-    if (work.space < 0 || (mounts && work.tree < 0) ||
-        (mounts && disk->readonly &&
-         mount_setattr(work.tree, "", AT_EMPTY_PATH, &readonly, sizeof readonly) < 0))
+    if (work.space < 0 || (mounts && !clone_source_tree(&work, disk)))
         work.failure = errno;
     else
         g_thread_join(g_thread_new("lxc-mount", mount_or_unmount_in_container, &work));
     io_close(&work.space);
     io_close(&work.tree);
+
     if (work.failure == EBUSY)
         return wire_fail(error, WIRE_ERROR_BUSY,
                          "container '%s' uses %s: stop the processes that use it, or stop the "
                          "container first",
                          name, disk->path);
-    return !work.failure ||
-           wire_fail(error, WIRE_ERROR_FAILED,
-                     "cannot change the mount %s in the running container '%s': %s", disk->path,
-                     name, g_strerror(work.failure));
+    if (work.failure)
+        return wire_fail(error, WIRE_ERROR_FAILED,
+                         "cannot change the mount %s in the running container '%s': %s",
+                         disk->path, name, g_strerror(work.failure));
+    return TRUE;
 }
 
 static gboolean has_mount(const GuestSpec *spec, const GuestDiskSpec *disk)
@@ -163,6 +173,7 @@ static gboolean reclaim_memory_to_fit_limit(LxcHandle *handle, const char *value
     const guint64 used = read_cgroup_number(handle, "memory.current");
     if (!size_parse(value, SIZE_KERNEL, &limit) || used <= limit)
         return TRUE;
+
     g_autofree char *excess = g_strdup_printf("%" G_GUINT64_FORMAT, used - limit);
     (void)handle->set_cgroup_item(handle, "memory.reclaim", excess);
     return read_cgroup_number(handle, "memory.current") <= limit;
@@ -174,6 +185,7 @@ static char *list_all_cpus(void)
     LxcCpus cpus;
     GString *list = g_string_new(NULL);
     lxc_cpu_usage_read(&cpus, "");
+
     for (int cpu = 0; cpu < CPU_SETSIZE; cpu++)
         if (CPU_ISSET(cpu, &cpus.available))
             text_append_item(list, ",", "%d", cpu);
@@ -189,6 +201,7 @@ static char *add_resets_for_removed_limits(const char *before, const char *after
     } limits[] = {{"memory", "memory.memsw.limit_in_bytes", "memory.swap.max"},
                   {"memory", "memory.limit_in_bytes", "memory.max"},
                   {"cpuset", "cpuset.cpus", "cpuset.cpus"}};
+
     GString *config = g_string_new(after);
     for (size_t i = 0; i < G_N_ELEMENTS(limits); i++) {
         const char *controller = limits[i].controller, *v1 = limits[i].v1, *v2 = limits[i].v2;
@@ -197,6 +210,7 @@ static char *add_resets_for_removed_limits(const char *before, const char *after
             g_strconcat(is_v1 ? "lxc.cgroup." : "lxc.cgroup2.", is_v1 ? v1 : v2, NULL);
         if (!lxc_config_has(before, key) || lxc_config_has(after, key))
             continue;
+
         g_autoptr(LxcHandle) loaded = lxc_handle_new_from_config_text(after, NULL);
         g_autofree char *value =
             loaded ? lxc_inspect_cgroup_limit(loaded, controller, v1, v2) : NULL;
@@ -217,6 +231,7 @@ static GPtrArray *apply_changed_cgroup_limits(const char *before, const char *af
     g_auto(GStrv) old = g_strsplit(before, "\n", -1);
     GPtrArray *left = g_ptr_array_new_with_free_func((GDestroyNotify)g_strfreev);
     g_autofree char *wanted = add_resets_for_removed_limits(before, after);
+
     SPLIT_EACH (line, wanted, "\n") {
         g_auto(GStrv) halves = g_strsplit(line, "=", 2);
         if (!g_strv_contains((const char *const *)old, line) && g_strv_length(halves) == 2 &&
@@ -224,6 +239,7 @@ static GPtrArray *apply_changed_cgroup_limits(const char *before, const char *af
             !set(halves[0], lxc_config_unquote(halves[1]), user))
             g_ptr_array_add(left, g_steal_pointer(&halves));
     }
+
     for (guint i = 0; i < left->len;) {
         char **limit = left->pdata[i];
         if (set(limit[0], limit[1], user))
@@ -296,6 +312,7 @@ static gboolean write_config_key_to_cgroup(const char *key, const char *value, g
     if (g_str_equal(controller, "devices") ||
         lxc_cgroup_is_v1(controller) != g_str_has_prefix(key, "lxc.cgroup."))
         return TRUE;
+
     g_autofree char *directory = lxc_cgroup_directory(*(pid_t *)init, controller);
     g_autofree char *path = directory ? g_build_filename(directory, name, NULL) : NULL;
     g_auto(Descriptor) file = path ? open(path, O_WRONLY | O_CLOEXEC) : -1;
@@ -329,6 +346,7 @@ static char *read_config_recorded_at_start(const char *native, const char *monit
         return NULL;
     if (g_str_has_prefix(text, monitor))
         return g_strdup(text + strlen(monitor));
+
     (void)unlink(path);
     return NULL;
 }
@@ -340,6 +358,7 @@ gboolean lxc_reboot_save_start_config(const char *native, pid_t init, const char
                     *earlier = read_config_recorded_at_start(native, monitor);
     if (!monitor || earlier)
         return TRUE;
+
     g_autofree char *path = path_of_config_saved_at_start(native),
                     *directory = g_path_get_dirname(path);
     g_autofree char *text = g_strconcat(monitor, config, NULL);
@@ -359,8 +378,10 @@ gboolean lxc_reboot_reapply_changes(const char *native, const GuestSpec *spec, p
     g_autoptr(GuestSpec) started = config ? lxc_spec_read(config) : NULL;
     if (!started)
         return TRUE;
+
     if (!lxc_hotplug_mounts(lxc_native_name(native), init, started, spec, error))
         return FALSE;
+
     /* Write to the cgroup directly: LXC's monitor does not answer during the hook. A refused
      * limit is an error, as at a start. */
     g_autoptr(GPtrArray) rejected = apply_changed_cgroup_limits(

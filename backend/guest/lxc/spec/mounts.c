@@ -45,11 +45,13 @@ GPtrArray *lxc_mounts_read(const char *config)
 {
     GPtrArray *mounts = g_ptr_array_new_with_free_func(mount_free);
     g_auto(GStrv) entries = lxc_config_find_all(config, LXC_MOUNT_KEY);
+
     LxcMount mount = {.source = lxc_mounts_rootfs_path(config), .own = TRUE};
     if (mount.source) {
         mount.inside = g_strdup("/");
         g_ptr_array_add(mounts, g_memdup2(&mount, sizeof mount));
     }
+
     for (char **entry = entries; *entry; entry++) {
         if (!(mount.inside = parse_bind_mount_entry(*entry, &mount.source)))
             continue;
@@ -97,11 +99,13 @@ static gboolean check_target_not_symlink(const GPtrArray *mounts, const LxcMount
 {
     g_auto(GStrv) names = g_strsplit(mount->inside, "/", -1);
     g_autoptr(GString) inside = g_string_new(NULL);
+
     /* Stop at /dev: LXC mounts an empty one first, hiding any symlinks in the container's
      * own. */
     for (char **name = names; *name && !g_str_equal(inside->str, "/dev"); name++) {
         if (!**name)
             continue;
+
         g_string_append_printf(inside, "/%s", *name);
         g_autofree char *path = map_to_host_path(mounts, mount->entry, inside->str);
         if (path && g_file_test(path, G_FILE_TEST_IS_SYMLINK))
@@ -157,6 +161,7 @@ void lxc_mounts_set_source(GString *config, const LxcMount *mount, const char *s
         (void)g_string_replace(config, mount->entry, entry, 0);
         return;
     }
+
     g_autofree char *root = g_strconcat("dir:", source, NULL);
     lxc_config_update(config, "lxc.rootfs.path", root);
 }

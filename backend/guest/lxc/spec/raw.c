@@ -22,10 +22,12 @@ char *lxc_raw_extract_lines(const char *config, char **raw)
     *raw = NULL;
     if (!strstr(config, BEGIN))
         return g_strdup(config);
+
     g_autoptr(GString) text = g_string_new(config);
     (void)g_string_replace(text, ALL_DEVICES, "", 0);
     (void)g_string_replace(text, "\n" RUNTIME, "\n" GUEST_ENV_KEY, 0);
     g_auto(GStrv) lines = g_strsplit(text->str, "\n", -1);
+
     GString *own = g_string_new(NULL), *block = g_string_new(NULL);
     gboolean inside = FALSE;
     for (char **line = lines; *line; line++) {
@@ -39,6 +41,7 @@ char *lxc_raw_extract_lines(const char *config, char **raw)
                 own, line[1] ? "%s\n" : "%s",
                 *line + (g_str_has_prefix(*line, REPLACED) ? strlen(REPLACED) : 0));
     }
+
     *raw = g_string_free(block, block->len == 0);
     return g_string_free(own, FALSE);
 }
@@ -47,6 +50,7 @@ void lxc_raw_append_lines_to_config(GString *config, const char *raw)
 {
     if (!raw)
         return;
+
     gboolean unlisted = strstr(config->str, "/userns.conf\n") &&
                         !lxc_config_has(config->str, "lxc.cgroup2.devices.deny");
     g_autoptr(GRegex) map =
@@ -57,6 +61,7 @@ void lxc_raw_append_lines_to_config(GString *config, const char *raw)
             : NULL;
     if (without)
         g_string_assign(config, without);
+
     g_autoptr(GString) lines = g_string_prepend_c(g_string_new(raw), '\n');
     (void)g_string_replace(lines, "\n" GUEST_ENV_KEY, "\n" RUNTIME, 0);
     g_string_append_printf(
@@ -80,6 +85,7 @@ gboolean lxc_raw_validate_config_lines(const char *config, const GuestSpec *old,
 {
     if (!spec->lxc || (old && g_strcmp0(old->lxc, spec->lxc) == 0))
         return TRUE;
+
     g_autoptr(GPtrArray) mounts = lxc_mounts_read(spec->lxc);
     PTR_EACH (const LxcMount, mount, mounts)
         if (mount->own)
@@ -87,6 +93,7 @@ gboolean lxc_raw_validate_config_lines(const char *config, const GuestSpec *old,
                                    "%s is a storage volume: attach it as a mount point, so "
                                    "that snapshots and backups include it",
                                    mount->source);
+
     g_autofree char *raw = NULL, *own = lxc_raw_extract_lines(config, &raw);
     if (mapped_root_uid(config) != mapped_root_uid(own))
         job_warn(job,
@@ -114,6 +121,7 @@ static GString *copy_non_secret_config_lines(const char *definition)
         const char *key = line + strspn(line, " \t"), *equals = strchr(line, '=');
         if (equals && lxc_mounts_has_password(equals + 1))
             continue;
+
         for (size_t i = 0; i < G_N_ELEMENTS(shown); i++)
             if (g_str_has_prefix(key, shown[i])) {
                 g_string_append_printf(text, "%s\n", line);

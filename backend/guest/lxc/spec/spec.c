@@ -79,6 +79,7 @@ static void write_cgroup_memory_limit(GString *config, const char *key, const Gu
         set_lxc_config_number(config, key, spec->memory);
     else
         lxc_config_update(config, key, NULL);
+
     /* Move the memory+swap line last: the kernel accepts that limit only after the memory
      * limit. */
     if (is_cgroup_v1_key(key) && first)
@@ -103,10 +104,12 @@ static void write_cpu_limit(GString *config, const char *key, const GuestSpec *s
                                 : g_strdup_printf("max %d", PERIOD);
     if (!quota && !lxc_config_has(config->str, key))
         return;
+
     if (!is_cgroup_v1_key(key)) {
         lxc_config_update(config, key, v2);
         return;
     }
+
     if (lxc_config_has(config->str, V1_PERIOD))
         set_lxc_config_number(config, V1_PERIOD, PERIOD);
     set_lxc_config_number(config, key, quota ? quota : -1);
@@ -169,6 +172,7 @@ void lxc_spec_read_mount_types(char *const *rules, GuestSpec *spec)
         const char *type = *rules + strlen(MAY_MOUNT);
         text_append_item(types, " ", "%.*s", (int)strlen(type) - 1, type);
     }
+
     spec->mount_types = types->len ? guest_spec_strdup(spec, types->str) : NULL;
 }
 
@@ -186,6 +190,7 @@ static void write_apparmor_mount_rules(GString *config, const char *key, const G
     for (char **rule = rules; *rule; rule++)
         if (is_apparmor_mount_rule(*rule))
             lxc_config_remove_key(config, key, *rule);
+
     if (*types && !lxc_config_has(config->str, PROFILE))
         lxc_config_update(config, PROFILE, "generated");
     for (char **type = types; *type; type++) {
@@ -293,6 +298,7 @@ static void read_nic(int index, LxcKeyLookup find, gconstpointer user, GuestSpec
     g_autofree char *link_key = nic_config_key(index, "link"), *link = find(link_key, user);
     if (type && *type ? g_str_equal(type, "none") : !link || !*link)
         return;
+
     GuestNicSpec *nic = g_strcmp0(type, "empty") == 0 ? NULL : guest_spec_add_nic(spec, index);
     g_hash_table_add(known, nic_config_key(index, "flags"));
     for (const FieldMapping *row = nic_rows; row->key; row++) {
@@ -301,11 +307,13 @@ static void read_nic(int index, LxcKeyLookup find, gconstpointer user, GuestSpec
         parse_config_value_into_spec(row, value, spec, nic);
         g_hash_table_add(known, key);
     }
+
     char *trunks_key = nic_config_key(index, TRUNKS);
     g_autofree char *trunks = nic ? find(trunks_key, user) : NULL;
     g_hash_table_add(known, trunks_key);
     if (!nic)
         return;
+
     nic->source = nic->bridge;
     nic->trunks = guest_spec_own_pointer(spec, guest_vlans_normalize(trunks));
 }
@@ -314,6 +322,7 @@ static void add_mount_as_spec_disk(const char *config, const LxcMount *mount, Gu
 {
     if (mount->entry && lxc_mount_entry_is_device(mount->entry))
         return;
+
     GuestDiskSpec *disk = guest_spec_add_disk(spec);
     disk->name = disk->path = guest_spec_strdup(spec, mount->inside);
     disk->own = mount->own;
@@ -323,6 +332,7 @@ static void add_mount_as_spec_disk(const char *config, const LxcMount *mount, Gu
         spec, disk, &(VolumeLocator){STORAGE_AT_FILE, mount->source, NULL, STORAGE_TREE});
     if (!mount->entry)
         return;
+
     disk->readonly = lxc_mount_entry_has_flag(mount->entry, "ro");
     disk->optional = lxc_mount_entry_has_flag(mount->entry, "optional");
     disk->label = guest_spec_own_pointer(spec, lxc_mount_entry_option(mount->entry, LABEL));
@@ -348,12 +358,17 @@ static void read_unknown_keys(const char *config, GHashTable *known, const GPtrA
         g_auto(GStrv) halves = g_strsplit(line, "=", 2);
         if (g_strv_length(halves) != 2)
             continue;
+
         g_autofree char *value = lxc_config_unquote(g_strdup(g_strstrip(halves[1])));
-        if (*g_strstrip(halves[0]) == '#' || g_hash_table_contains(known, halves[0]) ||
-            is_known_mount_line(mounts, halves[0], value) ||
-            lxc_is_device_cgroup_rule(spec, halves[0], value) ||
-            (g_str_equal(halves[0], LXC_APPARMOR_RULE) && is_apparmor_mount_rule(value)))
+        const char *key = g_strstrip(halves[0]);
+        if (*key == '#' || g_hash_table_contains(known, key))
             continue;
+        if (is_known_mount_line(mounts, key, value) ||
+            lxc_is_device_cgroup_rule(spec, key, value))
+            continue;
+        if (g_str_equal(key, LXC_APPARMOR_RULE) && is_apparmor_mount_rule(value))
+            continue;
+
         g_autofree char *text = g_strjoinv(" = ", halves);
         wire_array_add(unknown, text);
     }
@@ -386,9 +401,11 @@ GuestSpec *lxc_spec_read_with_nic_lookup(const char *whole, LxcKeyLookup find,
     g_autoptr(GHashTable) known = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     g_autoptr(GPtrArray) mounts = lxc_mounts_read(config);
     g_autofree char *inside = lxc_get_setting_from_comment(config, INSIDE);
+
     spec->definition = guest_spec_strdup(spec, whole);
     spec->lxc = guest_spec_own_pointer(spec, raw);
     spec->uuid = guest_spec_own_pointer(spec, lxc_config_uuid(config));
+
     for (const FieldMapping *row = rows; row->key; row++) {
         g_autofree char *value = lxc_config_find(config, config_key_for_field(row));
         if (row->read)
@@ -401,15 +418,18 @@ GuestSpec *lxc_spec_read_with_nic_lookup(const char *whole, LxcKeyLookup find,
             (row->read != parse_keyctl_feature || !spec->keyctl))
             g_hash_table_add(known, g_strdup(config_key_for_field(row)));
     }
+
     for (int index = 0; index < GUEST_NICS_MAX; index++)
         if (!is_nic_defined_in_raw_config(config, raw, index))
             read_nic(index, find ? find : lookup_key_in_config, find ? user : config, spec,
                      known);
+
     PTR_EACH (const LxcMount, mount, mounts)
         add_mount_as_spec_disk(config, mount, spec);
     g_auto(GStrv) entries = lxc_config_find_all(config, LXC_MOUNT_KEY);
     lxc_devices_read(entries, spec);
     lxc_application_read_config(config, spec, known);
+
     read_unknown_keys(config, known, mounts, spec);
     guest_fields_deserialize(spec, inside, is_field_kept_in_config_comment);
     return spec;
@@ -462,6 +482,7 @@ static void write_trunks(GString *config, const GuestNicSpec *nic)
     GuestVlans vlans;
     g_autofree char *key = nic_config_key(nic->index, TRUNKS);
     remove_nic_keys(config, nic->index, TRUNKS);
+
     (void)guest_vlans_parse(nic->trunks, &vlans);
     for (int vlan = 1; vlan <= GUEST_VLAN_MAX; vlan++)
         if (vlans.has[vlan])
@@ -475,12 +496,14 @@ static void write_nic(GString *config, const GuestNicSpec *old, const GuestNicSp
         lxc_spec_write_nic_key(config, nic->index, "type", "veth");
         lxc_spec_write_nic_key(config, nic->index, "flags", "up");
     }
+
     for (const FieldMapping *row = nic_rows; row->key; row++) {
         g_autofree char *key = nic_config_key(nic->index, row->key);
         if (guest_field_differs(&row->field, old ? old : &(const GuestNicSpec){0}, nic) &&
             !g_strv_contains(guest_spec_part_nic.fixed, row->field.name))
             write_field_to_config(config, key, row, nic);
     }
+
     if (g_strcmp0(old ? old->trunks : NULL, nic->trunks) != 0)
         write_trunks(config, nic);
 }
@@ -494,12 +517,14 @@ static void write_mount_options(GString *config, const char *entry, const GuestD
         if (!text_is_any(option, "ro", "rw") && !g_str_has_prefix(option, LABEL) &&
             !g_str_has_prefix(option, MAPPING))
             text_append_item(kept, ",", "%s", option);
+
     g_string_append(kept, disk->readonly ? ",ro" : "");
     if (disk->label)
         g_string_append_uri_escaped(g_string_append(kept, "," LABEL), disk->label, NULL, FALSE);
     if (disk->mapping)
         g_string_append_uri_escaped(g_string_append(kept, "," MAPPING), disk->mapping, NULL,
                                     FALSE);
+
     text_replace_owned(&fields[3], g_string_free(kept, FALSE));
     g_autofree char *changed = g_strjoinv(" ", fields);
     (void)g_string_replace(config, entry, changed, 0);
@@ -513,6 +538,7 @@ static void apply_disk_change_to_config(GString *config, const GuestDiskSpec *ol
         lxc_mounts_add(config, path, disk->source);
     if (!old || !disk || !g_str_equal(old->source, disk->source))
         lxc_mounts_set_unenforced_size(config, path, disk ? disk->unenforced_size : 0);
+
     g_autoptr(GPtrArray) mounts = lxc_mounts_read(config->str);
     const LxcMount *mount = lxc_mounts_find(mounts, path);
     if (!mount || !mount->entry) {
@@ -553,18 +579,22 @@ static void write_spec_changes_to_config(GString *config, const GuestSpec *old,
         else
             write_field_to_config(config, config_key_for_field(row), row, spec);
     }
+
     for (int index = 0; index < GUEST_NICS_MAX; index++)
         if (guest_spec_nic(spec, index))
             write_nic(config, guest_spec_nic(old, index), guest_spec_nic(spec, index));
         else if (guest_spec_nic(old, index))
             remove_nic(config, index);
+
     for (const GuestDiskSpec *disk = old->disks; disk; disk = disk->next)
         if (!find_matching_disk(spec, disk))
             apply_disk_change_to_config(config, disk, NULL);
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         apply_disk_change_to_config(config, find_matching_disk(old, disk), disk);
+
     lxc_devices_write(config, old, spec);
     lxc_application_write_config(config, old, spec);
+
     g_autofree char *before = lxc_get_setting_from_comment(config->str, INSIDE);
     g_autofree char *inside =
         guest_fields_serialize(spec, before, is_field_kept_in_config_comment);
@@ -579,6 +609,7 @@ void lxc_spec_write(GString *config, const GuestSpec *old, const GuestSpec *spec
     write_spec_changes_to_config(own, old, spec);
     if (g_str_equal(own->str, before) && g_strcmp0(raw, spec->lxc) == 0)
         return;
+
     lxc_raw_append_lines_to_config(own, spec->lxc);
     g_string_assign(config, own->str);
 }
@@ -595,13 +626,16 @@ GString *lxc_spec_to_new_config(const GuestSpec *spec, guint first, guint count)
                                "lxc.idmap = g 0 %u %u\n"
                                "lxc.mount.auto = sys:mixed\n",
                                first, count, first, count);
+
     lxc_config_update(config, "lxc.uts.name", spec->name);
     lxc_mounts_set_source(config, &(LxcMount){0}, guest_spec_disk(spec, "/")->source);
     if (!guest_spec_nic(spec, 0))
         remove_nic(config, 0);
+
     g_autoptr(GuestSpec) plain = lxc_spec_read(config->str);
     plain->hostname = spec->hostname ? plain->hostname : NULL;
     lxc_spec_write(config, plain, spec);
+
     if (spec->uuid) {
         g_autofree char *text = lxc_config_set_uuid(config->str, spec->uuid);
         g_string_assign(config, text);

@@ -346,9 +346,11 @@ static gboolean pull_image_by_any_route(LxcFetch *fetch, GError **error)
 gboolean lxc_fetch_run(LxcFetch *fetch, GError **error)
 {
     g_autoptr(GError) failure = NULL;
-    const gboolean fetched = lxc_fetch_is_from_registry(fetch->template)
-                                 ? pull_image_by_any_route(fetch, &failure)
-                                 : copy_archive(fetch, &failure);
+    gboolean fetched;
+    if (lxc_fetch_is_from_registry(fetch->template))
+        fetched = pull_image_by_any_route(fetch, &failure);
+    else
+        fetched = copy_archive(fetch, &failure);
     if (fetched)
         return TRUE;
 

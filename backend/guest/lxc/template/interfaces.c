@@ -1,5 +1,6 @@
 #include "backend/guest/lxc/template/interfaces.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/each.h"
 #include "backend/base/io.h"
 #include "backend/base/text.h"
@@ -66,7 +67,8 @@ static gboolean may_keep_source(const Merge *merge, const char *keyword, const c
         return TRUE;
 
     g_autofree char *on_node = g_strdup_printf("/proc/self/fd/%d", opened);
-    DIR_EACH (name, on_node) {
+    g_autoptr(GPtrArray) names = directory_list(on_node, NULL); /* in doubt, the line is kept */
+    PTR_EACH (const char, name, names) {
         g_autofree char *path = g_build_filename(directory, name, NULL);
         if (fnmatch(pattern, path, 0) != 0 || !file_has_own_interface(merge, path))
             continue;

@@ -84,6 +84,7 @@ static void read_lines_from_control_fd(PumpState *state)
     ssize_t got = read(state->pump->control, bytes, sizeof bytes);
     if (got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR))
         state->pump->control = -1;
+
     for (ssize_t i = 0; i < got; i++) {
         if (bytes[i] == '\n') {
             state->line[MIN(state->line_length, sizeof state->line - 1)] = '\0';
@@ -127,6 +128,7 @@ static int prepare_poll(const PumpState *state, struct pollfd *polled)
         state->out_ended || !is_empty(&state->out) ? -1 : pump->output, POLLIN, 0};
     polled[END] = (struct pollfd){state->ended ? -1 : pump->end, POLLIN, 0};
     polled[INTERRUPT] = (struct pollfd){pump->interrupt ? pump->interrupt : -1, POLLIN, 0};
+
     if (state->ended && is_empty(&state->out))
         return DRAIN; /* a leftover child may keep the other end open forever */
     if (!pump->deadline)
@@ -141,10 +143,12 @@ static void service_polled_fds(PumpState *state, const struct pollfd *polled)
     const short over = POLLERR | POLLHUP | POLLNVAL;
     if (polled[CONTROL].revents)
         read_lines_from_control_fd(state);
+
     if (polled[OUTPUT].revents && !fill_buffer(pump->output, &state->out))
         state->out_ended = TRUE;
     if ((polled[DATA].revents & POLLOUT) && !drain_buffer(pump->data, &state->out))
         state->gone = TRUE;
+
     if (polled[DATA].revents & POLLIN)
         state->in_ended = !fill_buffer(pump->data, &state->in);
     if (polled[DATA].revents & over && (state->in_ended || !(polled[DATA].revents & POLLIN)))
@@ -155,6 +159,7 @@ static void service_polled_fds(PumpState *state, const struct pollfd *polled)
     }
     if (state->in_ended && is_empty(&state->in))
         handle_input_eof(state);
+
     if (polled[END].revents)
         state->ended = TRUE;
     if (polled[INTERRUPT].revents)
@@ -169,6 +174,7 @@ static LxcPumpEnd run_io_relay_loop(PumpState *state)
         int ready = poll(polled, COUNT, wait);
         if (ready > 0)
             service_polled_fds(state, polled);
+
         if (state->gone)
             return LXC_PUMP_PERSON;
         if (is_empty(&state->out) && state->ended && (state->out_ended || ready == 0))
@@ -182,6 +188,7 @@ LxcPumpEnd lxc_pump_relay_io(LxcPump *pump)
 {
     g_autofree PumpState *state = g_new0(PumpState, 1);
     state->pump = pump;
+
     const int descriptors[] = {pump->data, pump->input, pump->output, pump->control};
     int flags[G_N_ELEMENTS(descriptors)];
     for (gsize i = 0; i < G_N_ELEMENTS(descriptors); i++) {
@@ -189,7 +196,9 @@ LxcPumpEnd lxc_pump_relay_io(LxcPump *pump)
         if (flags[i] >= 0)
             (void)fcntl(descriptors[i], F_SETFL, flags[i] | O_NONBLOCK);
     }
+
     LxcPumpEnd end = run_io_relay_loop(state);
+
     /* Restore the flags: a console's terminal is shared with its monitor and later clients. In
      * reverse order, because a descriptor that is both input and output was already nonblocking
      * when its flags were read the second time. */

@@ -84,6 +84,7 @@ static void drain_console_input(int terminal)
         ioctl(terminal, TIOCGPTPEER, O_RDWR | O_NOCTTY | O_NONBLOCK | O_CLOEXEC);
     if (peer < 0)
         return;
+
     struct pollfd input = {.fd = peer, .events = POLLIN};
     Waiter waiter = waiter_with_retry_timeout(NULL, HANGUP_SECONDS, G_USEC_PER_SEC / 100);
     while (poll(&input, 1, 0) > 0 && input.revents == POLLIN)
@@ -102,6 +103,7 @@ static void pump_console(const GuestStreamRequest *request, int terminal, int ho
     sigaddset(&term, SIGTERM);
     g_auto(Descriptor) signals = signalfd(-1, &term, SFD_CLOEXEC);
     (void)pthread_sigmask(SIG_BLOCK, signals >= 0 ? &term : NULL, &before);
+
     LxcPump pump = {.data = request->data,
                     .control = request->control,
                     .input = terminal,
@@ -112,6 +114,7 @@ static void pump_console(const GuestStreamRequest *request, int terminal, int ho
     (void)lxc_pump_relay_io(&pump);
     if (drains)
         drain_console_input(terminal);
+
     close(terminal);
     close(hold);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
@@ -123,9 +126,11 @@ static gboolean run_console(const char *native, const GuestStreamRequest *reques
     g_autoptr(LxcHandle) handle = lxc_open_for_action(native, GUEST_ACTION_CONSOLE, error);
     if (!handle)
         return FALSE;
+
     g_autofree char *ttys = lxc_get_config_item(handle, "lxc.tty.max");
     int number = ttys && g_ascii_strtoll(ttys, NULL, 10) > 0 ? 1 : 0, terminal = -1;
     int hold = open_console(handle, number, request->take, &terminal);
+
     /* Fall back to /dev/console if nothing runs on tty1: systemd always runs a getty there, but
      * on tty1 only if the template enables one. */
     if (hold >= 0 && number == 1 && tcgetsid(terminal) < 0 && runs_systemd(handle)) {
@@ -140,6 +145,7 @@ static gboolean run_console(const char *native, const GuestStreamRequest *reques
             request->take
                 ? " outside Gantry, for example by lxc-console; 'pgrep -a lxc-console' finds it"
                 : "; it can be taken over");
+
     if (number == 0)
         send_console_log(handle, native, request->data);
     lxc_terminal_set_size(terminal, request->rows, request->columns);
@@ -163,11 +169,13 @@ static void set_up_process_in_container(const Program *program)
     sigset_t none;
     sigemptyset(&none);
     (void)sigprocmask(SIG_SETMASK, &none, NULL);
+
     (void)setsid();
     if (program->terminal)
         (void)ioctl(STDIN_FILENO, TIOCSCTTY, 0);
     else
         (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+
     /* Leak no descriptor of the host. */
     (void)syscall(SYS_close_range, STDERR_FILENO + 1, ~0U, 0);
 }
@@ -180,6 +188,7 @@ static void read_root_passwd_entry(char *passwd, const char **home, const char *
     ssize_t length = file < 0 ? 0 : read(file, passwd, PASSWD_MAX - 1);
     io_close(&file);
     passwd[MAX(length, 0)] = '\0';
+
     for (char *line; (line = strsep(&passwd, "\n"));) {
         char *fields[6]; /* the first six passwd fields; the rest of the line is the shell */
         for (size_t i = 0; i < G_N_ELEMENTS(fields); i++)
@@ -197,10 +206,12 @@ static int run_shell(void)
     static char passwd[PASSWD_MAX];
     const char *home = "/root", *shell = "/bin/sh";
     read_root_passwd_entry(passwd, &home, &shell);
+
     (void)setenv("HOME", home, 1);
     (void)setenv("SHELL", shell, 1);
     if (chdir(home) < 0)
         (void)!chdir("/");
+
     const char *base = strrchr(shell, '/');
     char login[256] = "-";
     (void)g_strlcpy(login + 1, base ? base + 1 : shell, sizeof login - 1);
@@ -248,6 +259,7 @@ static gboolean open_terminal(LxcHandle *handle, int *master, int *slave)
         (void)fcntl(*master, F_SETFD, FD_CLOEXEC);
         (void)fcntl(*slave, F_SETFD, FD_CLOEXEC);
     }
+
     /* The pty belongs to the container's root, as after a login. */
     struct stat init;
     g_autofree char *process = g_strdup_printf("/proc/%d", (int)handle->init_pid(handle));
@@ -273,6 +285,7 @@ static gboolean open_pty_or_pipes(LxcHandle *handle, const GuestStreamRequest *r
         ends->their_output = ends->their_input;
         return TRUE;
     }
+
     if (pipe2(in, O_CLOEXEC) < 0)
         return FALSE;
     if (pipe2(out, O_CLOEXEC) < 0) {
@@ -304,6 +317,7 @@ static pid_t spawn_process_in_container(LxcHandle *handle, Program *program,
         "LANG=C.UTF-8",
         program->terminal ? "TERM=xterm-256color" : "TERM=dumb",
         NULL};
+
     lxc_attach_options_t options = LXC_ATTACH_OPTIONS_DEFAULT;
     options.env_policy = LXC_ATTACH_CLEAR_ENV;
     options.extra_env_vars = (char **)(gintptr)environment;
@@ -311,6 +325,7 @@ static pid_t spawn_process_in_container(LxcHandle *handle, Program *program,
     options.stdin_fd = ends->their_input;
     options.stdout_fd = ends->their_output;
     options.stderr_fd = ends->their_output;
+
     pid_t process = -1;
     return handle->attach(handle, run_program, program, &options, &process) == 0 ? process : -1;
 }
@@ -321,6 +336,7 @@ static int reap_child(pid_t process, int watch, gboolean kill_now)
     struct pollfd end = {.fd = watch, .events = POLLIN};
     if (kill_now || poll(&end, 1, HANGUP_SECONDS * 1000) == 0)
         (void)kill(-process, SIGKILL);
+
     int status = 0;
     while (waitpid(process, &status, 0) < 0 && errno == EINTR)
         ;
@@ -402,9 +418,11 @@ gboolean lxc_run_console_or_command(const GuestSettings *settings, const char *n
     if (request->kind == GUEST_STREAM_SHELL && request->rows < 1)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "rows",
                                "a shell needs the terminal size");
+
     (void)signal(SIGPIPE, SIG_IGN); /* a client that disconnects must not kill us */
     if (request->kind != GUEST_STREAM_CONSOLE)
         return run_process_in_container(native, request, exit_status, error);
+
     if (!run_console(native, request, error))
         return FALSE;
     *exit_status = -1;
