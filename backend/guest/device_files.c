@@ -21,6 +21,7 @@ static gint64 map_id_to_host(int pid, const char *table, gint64 id)
     g_autofree char *text = io_read_text("/proc/%d/%s", pid, table);
     if (!text)
         return -1;
+
     for (char *cursor = text;;) {
         gint64 inside = g_ascii_strtoll(cursor, &cursor, 10);
         gint64 outside = g_ascii_strtoll(cursor, &cursor, 10);
@@ -50,14 +51,19 @@ static gboolean create_device_node(int root, const GuestSpec *spec,
         return wire_fail(error, WIRE_ERROR_STATE,
                          "the uid or gid of %s is not in the container's lxc.idmap",
                          device->name);
+
     if (stat(device->source, &status) != 0)
         return fail_cannot_create_device_node(device, error);
     if (!S_ISCHR(status.st_mode) && !S_ISBLK(status.st_mode))
         return wire_fail(error, WIRE_ERROR_STATE, "%s is not a device", device->source);
-    return (mknodat(root, device->name, status.st_mode & S_IFMT, status.st_rdev) == 0 &&
-            fchownat(root, device->name, (uid_t)uid, (gid_t)gid, 0) == 0 &&
-            fchmodat(root, device->name, mode, 0) == 0) ||
-           fail_cannot_create_device_node(device, error);
+
+    if (mknodat(root, device->name, status.st_mode & S_IFMT, status.st_rdev) != 0)
+        return fail_cannot_create_device_node(device, error);
+    if (fchownat(root, device->name, (uid_t)uid, (gid_t)gid, 0) != 0)
+        return fail_cannot_create_device_node(device, error);
+    if (fchmodat(root, device->name, mode, 0) != 0)
+        return fail_cannot_create_device_node(device, error);
+    return TRUE;
 }
 
 static gboolean needs_device_node(const GuestDeviceSpec *device)
@@ -65,24 +71,35 @@ static gboolean needs_device_node(const GuestDeviceSpec *device)
     return device->mode && g_regex_match_simple("^dev[0-9]+$", device->name, G_REGEX_RAW, 0);
 }
 
+/* Enters a new mount namespace. Returns -1 with errno set on failure. */
+static int open_private_tmpfs(void)
+{
+    if (unshare(CLONE_NEWNS) != 0)
+        return -1;
+    if (mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0)
+        return -1;
+
+    if (mount("gantry", "/run", "tmpfs", MS_NOSUID | MS_NOEXEC, "mode=700") != 0)
+        return -1;
+    return open("/run", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+}
+
 /* Creates the device nodes on a tmpfs over /run, in a mount namespace private to this thread.
  * trees receives a detached mount for each file. */
 static gboolean create_device_nodes(const GuestSpec *spec, int pid, GArray *trees,
                                     GError **error)
 {
-    g_auto(Descriptor) root =
-        unshare(CLONE_NEWNS) == 0 && mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0 &&
-                mount("gantry", "/run", "tmpfs", MS_NOSUID | MS_NOEXEC, "mode=700") == 0
-            ? open("/run", O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-            : -1;
+    g_auto(Descriptor) root = open_private_tmpfs();
     if (root < 0)
         return wire_fail_errno(error, WIRE_ERROR_FAILED,
                                "cannot create a tmpfs for the container's devices");
+
     for (const GuestDeviceSpec *device = spec->devices; device; device = device->next) {
         if (!needs_device_node(device))
             continue;
         if (!create_device_node(root, spec, device, pid, error))
             return FALSE;
+
         int tree = open_tree(root, device->name, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
         if (tree < 0)
             return fail_cannot_create_device_node(device, error);
@@ -98,10 +115,12 @@ static gboolean mount_device_nodes(const GuestSpec *spec, int pid, GError **erro
     g_array_set_clear_func(trees, (GDestroyNotify)io_close);
     if (!create_device_nodes(spec, pid, trees, error))
         return FALSE;
+
     g_auto(Descriptor) space = open(path, O_RDONLY | O_CLOEXEC);
     if (space < 0 || setns(space, CLONE_NEWNS) != 0)
         return wire_fail_errno(error, WIRE_ERROR_FAILED, "cannot enter the mount namespace %s",
                                path);
+
     guint next = 0;
     for (const GuestDeviceSpec *device = spec->devices; device; device = device->next)
         if (needs_device_node(device) &&

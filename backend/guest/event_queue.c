@@ -50,6 +50,7 @@ static gboolean dispatch_guest_event(gpointer data)
     const GuestEventQueue *report = item->report;
     if (report->stopped)
         return G_SOURCE_REMOVE;
+
     if (item->event == CHANGED)
         report->events.changed(item->summary, report->user);
     else if (item->event == GONE)

@@ -52,6 +52,7 @@ static gboolean check_script_file(const char *path, const char *volume, GError *
                                "the hookscript %s is not executable: read it, then run "
                                "'chmod +x %s'",
                                volume, path);
+
     g_autofree char *unsafe = program_find_unsafe_path_part(path);
     return !unsafe ||
            wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "hookscript",
@@ -64,11 +65,13 @@ char *guest_hookscript_find(const json_t *catalog, const char *volume, GError **
 {
     g_auto(GStrv) names = g_strsplit(volume, ":snippets/", 2);
     StorageConfig storage;
+
     /* Validate the name: the definition may come from an untrusted source. */
     if (g_strv_length(names) != 2 || strchr(names[1], '/'))
         return wire_fail_field_null(
             error, WIRE_ERROR_PARAMS, "hookscript",
             "the hookscript %s is not a snippet: expected STORAGE:snippets/NAME", volume);
+
     const StorageDriver *driver = storage_config_find(catalog, names[0], &storage, error);
     if (!driver || !driver->activate(&storage, error))
         return wire_fail_prefix_null(error, "the hookscript %s can't be run: ", volume);
@@ -76,6 +79,7 @@ char *guest_hookscript_find(const json_t *catalog, const char *volume, GError **
         return wire_fail_field_null(
             error, WIRE_ERROR_PARAMS, "hookscript",
             "storage %s does not store files, so it cannot hold a hookscript", names[0]);
+
     g_autofree char *root = storage_files_root_path(&storage);
     g_autofree char *path = g_build_filename(root, "snippets", names[1], NULL);
     return check_script_file(path, volume, error) ? g_steal_pointer(&path) : NULL;
@@ -102,6 +106,16 @@ static gboolean read_output(int descriptor, GString *output)
     return count != 0;
 }
 
+static gboolean may_keep_waiting(gint64 end, guint seconds, const Job *job, GError **error)
+{
+    if (!job_may_continue(job, error))
+        return FALSE;
+    if (g_get_monotonic_time() >= end)
+        return wire_fail(error, WIRE_ERROR_TIMEOUT, "the script did not exit within %u s",
+                         seconds);
+    return TRUE;
+}
+
 /* Waits for the process to exit, not for EOF: its children may keep the output open. */
 static gboolean wait_for_script(GPid pid, int descriptor, guint seconds, const Job *job,
                                 GString *output, GError **error)
@@ -109,23 +123,24 @@ static gboolean wait_for_script(GPid pid, int descriptor, guint seconds, const J
     gint64 end = g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC;
     struct pollfd readable = {.fd = descriptor, .events = POLLIN};
     int status = 0;
+
     while (waitpid(pid, &status, WNOHANG) == 0) {
         if (poll(&readable, 1, SLICE_MS) > 0 && !read_output(descriptor, output))
             readable.fd = -1;
-        if (job_may_continue(job, error) &&
-            (g_get_monotonic_time() < end ||
-             wire_fail(error, WIRE_ERROR_TIMEOUT, "the script did not exit within %u s",
-                       seconds)))
+        if (may_keep_waiting(end, seconds, job, error))
             continue;
+
         (void)kill(-pid, SIGKILL);
         (void)waitpid(pid, NULL, 0);
         return FALSE;
     }
+
     (void)read_output(descriptor, output);
     if (WIFSIGNALED(status))
         return wire_fail(error, WIRE_ERROR_FAILED, "signal %d", WTERMSIG(status));
-    return WEXITSTATUS(status) == 0 ||
-           wire_fail(error, WIRE_ERROR_FAILED, "exit status %d", WEXITSTATUS(status));
+    if (WEXITSTATUS(status) != 0)
+        return wire_fail(error, WIRE_ERROR_FAILED, "exit status %d", WEXITSTATUS(status));
+    return TRUE;
 }
 
 static gboolean run_script(const char *const *words, guint seconds, const Job *job,
@@ -139,15 +154,18 @@ static gboolean run_script(const char *const *words, guint seconds, const Job *j
     Subprocess child = {.errors = SUBPROCESS_ERRORS_TO_OUTPUT,
                         .environment = environment,
                         .set_up = set_up_hookscript_process};
+
     if (!g_unix_open_pipe(ends, FD_CLOEXEC, &failure))
         return wire_fail(error, WIRE_ERROR_FAILED, "%s", failure->message);
-    (void)g_unix_set_fd_nonblocking(ends[0], TRUE, NULL);
+    g_auto(Descriptor) reading = ends[0];
+    (void)g_unix_set_fd_nonblocking(reading, TRUE, NULL);
+
     gboolean started = subprocess_start(&child, words, SUBPROCESS_NULL, ends[1], &failure);
     (void)close(ends[1]);
-    gboolean ok = started ? wait_for_script(child.pid, ends[0], seconds, job, output, error)
-                          : wire_fail(error, WIRE_ERROR_FAILED, "%s", failure->message);
-    (void)close(ends[0]);
-    return ok;
+    if (!started)
+        return wire_fail(error, WIRE_ERROR_FAILED, "%s", failure->message);
+
+    return wait_for_script(child.pid, reading, seconds, job, output, error);
 }
 
 gboolean guest_hookscript_run(const char *path, int number, const char *phase, guint seconds,
@@ -156,14 +174,17 @@ gboolean guest_hookscript_run(const char *path, int number, const char *phase, g
     g_autofree char *vmid = g_strdup_printf("%d", number);
     g_autoptr(GString) output = g_string_new(NULL);
     g_autoptr(GError) failure = NULL;
+
     job_log(job, "running the hookscript for %s", phase);
     gboolean ok = run_script((const char *const[]){path, vmid, phase, NULL}, seconds, job,
                              output, &failure);
+
     g_autofree char *text = g_strchomp(g_utf8_make_valid(output->str, (gssize)output->len));
     SPLIT_EACH (line, text, "\n")
         job_log(job, "%s", line);
     if (ok)
         return TRUE;
+
     g_autofree char *quoted =
         g_utf8_make_valid(text + strlen(text) - MIN(strlen(text), QUOTED_MAX), -1);
     return wire_fail(error, wire_error_code(failure), "the hookscript %s failed in %s (%s)%s%s",
@@ -224,6 +245,7 @@ static gboolean create_post_stop_marker(HookscriptMarker *mark, int number, cons
     (void)mkdir(GUEST_HOOKSCRIPT_MARKS, 0700);
     if (!io_replace_file(AT_FDCWD, mark->path, text, strlen(text), 0600, FALSE))
         return wire_fail_errno(error, WIRE_ERROR_FAILED, "%s can't be written", mark->path);
+
     io_close(&mark->file);
     mark->file = open(mark->path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     (void)lock_marker_file(mark, 0);
@@ -240,8 +262,10 @@ static void run_hookscript_phase_or_warn(const HookscriptMarker *mark, const cha
     (void)io_pread_up_to(mark->file, text, sizeof text - 1, 0);
     int number = (int)g_ascii_strtoll(text, &path, 10);
     path += *path == ' ';
-    if (!check_script_file(path, strrchr(path, '/') ? strrchr(path, '/') + 1 : path,
-                           &failure) ||
+
+    const char *slash = strrchr(path, '/');
+    const char *name = slash ? slash + 1 : path;
+    if (!check_script_file(path, name, &failure) ||
         !guest_hookscript_run(path, number, phase, seconds, job, &failure))
         job_warn(job, "%s", failure->message);
 }
@@ -278,6 +302,7 @@ void guest_hookscript_spawn_post_stop(const char *native)
     g_auto(HookscriptMarker) mark = hookscript_marker_open(native);
     if (mark.file < 0 || subprocess_fork(mark.file) != 0)
         return;
+
     openlog("gantry-hookscript", 0, LOG_DAEMON);
     if (lock_marker_file(&mark, 2 * GUEST_HOOKSCRIPT_SECONDS))
         run_post_stop(&mark, &(const Job){&events, (gpointer)(gintptr)native});
@@ -306,13 +331,17 @@ static gboolean run_pre_start(const GuestHookTarget *guest, const char *volume,
             "the post-stop hookscript is still running after %d s; continuing without waiting",
             LOCK_SECONDS);
     unlink_marker_file_unless_replaced(mark);
+
     if (!volume)
         return TRUE;
     g_autofree char *path = guest_hookscript_find(guest->settings->storages, volume, error);
-    return path &&
-           guest_hookscript_run(path, guest->number, "pre-start", GUEST_HOOKSCRIPT_SECONDS, job,
-                                error) &&
-           create_post_stop_marker(mark, guest->number, path, error);
+    if (!path)
+        return FALSE;
+
+    if (!guest_hookscript_run(path, guest->number, "pre-start", GUEST_HOOKSCRIPT_SECONDS, job,
+                              error))
+        return FALSE;
+    return create_post_stop_marker(mark, guest->number, path, error);
 }
 
 static gboolean create_marker_for_snippet(const GuestHookTarget *guest, const char *volume,
@@ -351,9 +380,11 @@ static gboolean start_with_hooks(const HookedAction *act, HookscriptMarker *mark
     g_autofree char *volume = read_hookscript_name(act->guest);
     if ((!volume && mark->file < 0) || guest_may_be_active(act->guest))
         return run_guest_driver_action(act, error);
+
     if (!run_pre_start(act->guest, volume, mark, act->job, error))
         return wire_fail_prefix(error, "%s/%d is not started: ",
                                 guest_kind_name(act->guest->driver->kind), act->guest->number);
+
     /* The script may have taken minutes, in which another node may have taken over the
      * guest. */
     if (!keeper_check_guest_may_start(act->guest->native, error) ||
@@ -363,6 +394,7 @@ static gboolean start_with_hooks(const HookedAction *act, HookscriptMarker *mark
             run_post_stop(mark, act->job);
         return FALSE;
     }
+
     if (volume)
         run_hookscript_phase(mark, "post-start", act->job);
     return TRUE;
@@ -374,10 +406,12 @@ static gboolean stop_with_hooks(const HookedAction *act, const HookscriptMarker 
 {
     if (!lock_marker_file(mark, 0))
         return run_guest_driver_action(act, error);
+
     gboolean must_end = act->act == GUEST_ACTION_STOP ||
                         g_strcmp0(guest_shutdown_params(act->params).then, "stop") == 0;
     run_hookscript_phase_or_warn(
         mark, "pre-stop", must_end ? URGENT_SECONDS : GUEST_HOOKSCRIPT_SECONDS, act->job);
+
     gboolean stopped = run_guest_driver_action(act, error);
     if (stopped || !guest_may_be_active(act->guest))
         run_post_stop(mark, act->job);
@@ -389,19 +423,26 @@ static gboolean stop_with_hooks(const HookedAction *act, const HookscriptMarker 
 static gboolean roll_back_with_hooks(const HookedAction *act, HookscriptMarker *mark,
                                      GError **error)
 {
-    gboolean needs_post_stop = lock_marker_file(mark, LOCK_SECONDS),
-             done = run_guest_driver_action(act, error);
+    gboolean needs_post_stop = lock_marker_file(mark, LOCK_SECONDS);
+    gboolean done = run_guest_driver_action(act, error);
+
     g_autofree char *volume = read_hookscript_name(act->guest);
     g_autoptr(GError) failure = NULL;
     if (!volume && !needs_post_stop)
         return done;
+
     gboolean active = guest_may_be_active(act->guest);
     if (needs_post_stop && !(active && volume))
         run_post_stop(mark, act->job);
     if (!active || !volume)
         return done;
-    if (needs_post_stop ? !create_marker_for_snippet(act->guest, volume, mark, &failure)
-                        : !run_pre_start(act->guest, volume, mark, act->job, &failure)) {
+
+    gboolean marked;
+    if (needs_post_stop)
+        marked = create_marker_for_snippet(act->guest, volume, mark, &failure);
+    else
+        marked = run_pre_start(act->guest, volume, mark, act->job, &failure);
+    if (!marked) {
         job_warn(act->job, "%s", failure->message);
         unlink_marker_file_unless_replaced(mark);
     } else if (done) {
@@ -416,6 +457,7 @@ gboolean guest_run_action_with_hookscript(const GuestHookTarget *guest, GuestAct
 {
     const HookedAction asked = {guest, action, params, job, result};
     g_auto(HookscriptMarker) mark = hookscript_marker_open(guest->native);
+
     switch (action) {
     case GUEST_ACTION_START:
         return start_with_hooks(&asked, &mark, error);
@@ -457,6 +499,7 @@ void guest_hookscript_record_change(const GuestHookTarget *guest, const char *vo
     g_autoptr(GError) failure = NULL;
     if (!guest_may_be_active(guest))
         return;
+
     unlink_marker_file_unless_replaced(&mark);
     if (volume && !create_marker_for_snippet(guest, volume, &mark, &failure))
         job_warn(job, "%s; the change takes effect at the next start", failure->message);

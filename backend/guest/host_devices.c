@@ -1,5 +1,6 @@
 #include "backend/guest/host_devices.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/base/size.h"
@@ -37,15 +38,23 @@ static int compare_names(gconstpointer a, gconstpointer b)
     return strverscmp(*(char *const *)a, *(char *const *)b);
 }
 
-/* Returns a directory's names, sorted; none if it does not exist. */
-static GStrv list_directory(const char *parent, const char *directory)
+/* Returns a directory's names, sorted; none if it does not exist, NULL if it cannot be read. */
+static GStrv read_directory(const char *parent, const char *directory)
 {
     g_autofree char *path = g_strconcat(parent, directory, NULL);
-    GPtrArray *names = g_ptr_array_new();
-    DIR_EACH (name, path)
-        g_ptr_array_add(names, g_strdup(name));
+    GPtrArray *names = directory_list(path, NULL);
+    if (!names)
+        return NULL;
+
     g_ptr_array_sort(names, compare_names);
     return text_array_to_strv(names);
+}
+
+/* Like read_directory(), but never NULL. Not for deciding whether the node uses a device. */
+static GStrv list_directory(const char *parent, const char *directory)
+{
+    GStrv names = read_directory(parent, directory);
+    return names ? names : g_new0(char *, 1);
 }
 
 static char *build_path(const char *root, const char *directory, const char *name)
@@ -97,21 +106,26 @@ static gboolean is_in_directory(const char *path, const char *directory)
  * LVM, RAID or ZFS. If the agent may not open the disk, its sysfs holders still show this. */
 static gboolean is_claimed_by_kernel(const char *path, const char *in_sysfs)
 {
-    g_auto(GStrv) holders = list_directory(in_sysfs, "/holders");
+    g_auto(GStrv) holders = read_directory(in_sysfs, "/holders");
     g_auto(Descriptor) file = open(path, O_RDONLY | O_EXCL | O_NONBLOCK | O_CLOEXEC);
-    return (file < 0 && errno == EBUSY) || *holders;
+    return (file < 0 && errno == EBUSY) || !holders || *holders;
 }
 
 /* Describes how the node uses a device's disks or network interfaces; NULL if unused. */
 static char *describe_device_use_by_host(const char *root, const char *device)
 {
-    g_auto(GStrv) links = list_directory(root, NET), disks = list_directory(root, BLOCK);
+    g_auto(GStrv) links = read_directory(root, NET), disks = read_directory(root, BLOCK);
+    if (!links || !disks)
+        return g_strdup_printf("it may be in use, since %s cannot be read",
+                               links ? BLOCK : NET);
+
     g_autoptr(GRegex) nvme_path = g_regex_new("^(nvme\\d+)c\\d+(n\\d+)$", G_REGEX_RAW, 0, NULL);
     for (char **name = links; *name; name++) {
         g_autofree char *link = build_path(root, NET, *name);
         if (is_in_directory(link, device) && read_hex(link, "flags") & IFF_UP)
             return g_strdup_printf("its network interface %s is up", *name);
     }
+
     for (char **name = disks; *name; name++) {
         /* The entry below an NVMe controller is only a multipath path; map it to the disk. */
         g_autofree char *disk = g_regex_replace(nvme_path, *name, -1, 0, "\\1\\2", 0, NULL);
@@ -152,6 +166,7 @@ static gboolean find_pci(const char *root, const char *text, HostDevice *device,
     g_autofree char *lower = g_ascii_strdown(text, -1);
     g_auto(GStrv) wanted = g_strsplit_set(lower, ";,", -1), all = list_directory(root, PCI);
     g_autoptr(GString) found = g_string_new(NULL);
+
     for (char **one = wanted; *one; one++) {
         g_autofree char *prefix = g_strconcat((*one)[2] == ':' ? "0000:" : "", *one, NULL);
         gboolean there = FALSE;
@@ -167,6 +182,7 @@ static gboolean find_pci(const char *root, const char *text, HostDevice *device,
                                     "lists what it has",
                                     prefix);
     }
+
     g_autofree char *first = g_strndup(found->str, PCI_ADDRESS_LENGTH);
     g_autofree char *path = build_path(root, PCI, first);
     *device = (HostDevice){"pci", g_strdup(found->str),
@@ -187,6 +203,7 @@ static gboolean check_iommu_group(const char *root, const char *address,
                          "the PCI device %s is in no IOMMU group: switch on VT-d or AMD-Vi in "
                          "the node's firmware, and on Intel boot it with intel_iommu=on",
                          address);
+
     for (char **member = members; *member; member++) {
         g_autofree char *other = build_path(root, PCI, *member);
         if (!g_str_equal(*member, address) && !g_strv_contains(together, *member) &&
@@ -211,6 +228,7 @@ static gboolean check_pci_assignable(const char *root, const char *source,
             return wire_fail(
                 error, WIRE_ERROR_STATE, "the node uses the PCI device %s: %s%s", address, use,
                 read_hex(device, "boot_vga") ? "; bind it to vfio-pci to release it" : "");
+
         if (!check_iommu_group(root, address, together, error))
             return FALSE;
     }
@@ -240,6 +258,7 @@ static char *find_pci_ids_name(const char **from, const char *indent, const char
     for (const char *at = line && *indent ? *from : NULL; at && at < line; at++)
         if (at[0] == '\n' && g_ascii_isxdigit(at[1]))
             return NULL; /* in pci.ids, the matching device belongs to another vendor */
+
     *from = line ? line + strlen(start) : NULL;
     return *from ? g_strndup(*from, strcspn(*from, "\n")) : NULL;
 }
@@ -251,11 +270,13 @@ static char *describe_pci(const char *device, const char *names)
         [0x01] = "storage",    [0x02] = "network",    [0x03] = "graphics",
         [0x04] = "multimedia", [0x0c] = "serial bus", [0x0d] = "wireless",
         [0x12] = "accelerator"};
+
     guint64 class = read_hex(device, "class") >> 16;
     g_autofree char *vendor_id = read_sysfs_value(device, "vendor");
     g_autofree char *product_id = read_sysfs_value(device, "device");
     g_autofree char *vendor = find_pci_ids_name(&names, "", vendor_id);
     g_autofree char *product = find_pci_ids_name(&names, "\t", product_id);
+
     GString *text = g_string_new(
         class < G_N_ELEMENTS(classes) && classes[class] ? classes[class] : "other");
     if (vendor)
@@ -272,6 +293,7 @@ static GPtrArray *find_usb_devices(const char *root, const char *id)
 {
     GPtrArray *found = g_ptr_array_new_with_free_func(g_free);
     g_auto(GStrv) names = list_directory(root, USB);
+
     for (char **name = names; *name; name++) {
         g_autofree char *path = build_path(root, USB, *name);
         g_autofree char *its = read_vendor_product_id(path, "idVendor", "idProduct");
@@ -287,12 +309,14 @@ static gboolean find_usb(const char *root, const char *text, HostDevice *device,
     guint vendor = (guint)g_ascii_strtoull(text, &rest, 16);
     g_autofree char *id =
         g_strdup_printf("%04x:%04x", vendor, (guint)g_ascii_strtoull(rest + 1, NULL, 16));
+
     g_autoptr(GPtrArray) found = find_usb_devices(root, id);
     if (found->len == 0)
         return wire_fail_remedy(error, REMEDY("node.devices"), WIRE_ERROR_NOT_FOUND, "source",
                                 "no USB device %s is plugged into this node: 'gantry node "
                                 "devices' lists what it has",
                                 id);
+
     *device = (HostDevice){"usb", g_strdup(id), g_strdup(id)};
     return TRUE;
 }
@@ -339,6 +363,7 @@ static gboolean find_device_by_path(const char *root, const char *text, HostDevi
     if (stat(file, &status) < 0)
         return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "source",
                                "cannot access %s on this node: %s", path, g_strerror(errno));
+
     gboolean block = S_ISBLK(status.st_mode);
     if (S_ISDIR(status.st_mode))
         *device = (HostDevice){"directory", g_steal_pointer(&path), NULL};
@@ -429,6 +454,7 @@ static json_t *add_device_entry(json_t *list, const char *kind, const char *sour
     wire_set_nonempty_string(entry, "description", description);
     if (use)
         wire_set_string_printf(entry, "used_by", "the node: %s", use);
+
     json_array_append_new(list, entry);
     return entry;
 }
@@ -437,15 +463,18 @@ static void list_pci(const char *root, json_t *list)
 {
     g_auto(GStrv) addresses = list_directory(root, PCI);
     g_autofree char *names = io_read_text("%s/usr/share/misc/pci.ids", root);
+
     for (char **address = addresses; *address; address++) {
         g_autofree char *device = build_path(root, PCI, *address);
         if (is_bridge(device))
             continue;
+
         g_autofree char *id = read_vendor_product_id(device, "vendor", "device");
         g_autofree char *description = describe_pci(device, names);
         g_autofree char *use = describe_pci_host_use(root, device);
         g_autofree char *group = read_link_basename(device, "iommu_group");
         g_autofree char *driver = read_link_basename(device, "driver");
+
         json_t *entry = add_device_entry(list, "pci", *address, id, description, use);
         if (group)
             wire_set_integer(entry, "group", g_ascii_strtoll(group, NULL, 10));
@@ -471,6 +500,7 @@ static void list_disks(const char *root, json_t *list)
 {
     g_auto(GStrv) names = list_directory(root, BLOCK);
     g_autoptr(json_t) devices = *root ? NULL : disk_devices_read(NULL, TRUE, NULL);
+
     for (char **name = names; *name; name++) {
         g_autofree char *entry = build_path(root, BLOCK, *name);
         g_autofree char *hardware = read_link_basename(entry, "device");
@@ -478,6 +508,7 @@ static void list_disks(const char *root, json_t *list)
         guint64 size = g_ascii_strtoull(sectors, NULL, 10) * 512;
         if (!hardware || !size || read_hex(entry, "hidden"))
             continue;
+
         g_autofree char *path = build_path("", "/dev", *name);
         g_autofree char *source = *root ? g_strdup(path) : disk_stable_path(devices, path);
         g_autofree char *model = read_sysfs_value(entry, "device/model");

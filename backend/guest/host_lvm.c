@@ -67,6 +67,7 @@ void host_lvm_record_storage_vgs(const json_t *storages)
     g_autoptr(json_t) recorded = json_load_file(STORAGE_GROUPS, 0, NULL);
     if (recorded ? json_equal(groups, recorded) : json_object_size(groups) == 0)
         return;
+
     g_autofree char *text = json_dumps(groups, 0);
     if (text)
         (void)io_replace_path(STORAGE_GROUPS, text, -1, 0644, NULL);
@@ -77,12 +78,15 @@ void host_lvm_deactivate_guest_vgs(const GuestSpec *spec, const json_t *storages
 {
     if (spec->kind != GUEST_KIND_VM || !has_disk_in_use(spec))
         return;
+
     g_autoptr(GError) error = NULL;
     g_autoptr(json_t) parameters = json_object();
     const StorageConfig storage = {.name = "LVM", .parameters = parameters};
     g_autoptr(json_t) members = lvm_report(&storage, "pvs", "pv_name,vg_uuid", NULL, &error);
-    g_autoptr(json_t) groups =
-        members ? lvm_report(&storage, "vgs", "vg_name,vg_uuid", NULL, &error) : NULL;
+    g_autoptr(json_t) groups = NULL;
+    if (members)
+        groups = lvm_report(&storage, "vgs", "vg_name,vg_uuid", NULL, &error);
+
     g_autoptr(json_t) kept = storages ? list_storage_volume_groups(storages)
                                       : json_load_file(STORAGE_GROUPS, 0, NULL);
     JSON_EACH (group, groups) {
@@ -93,6 +97,7 @@ void host_lvm_deactivate_guest_vgs(const GuestSpec *spec, const json_t *storages
             LVM_CHANGE(&storage, &error, "vgchange", "--activate", "n", "--select", selection))
             job_log(job, "deactivated the guest's volume group %s on this node", name);
     }
+
     if (error)
         job_log(job, "cannot release the disks from the node's LVM: %s", error->message);
 }

@@ -1,5 +1,6 @@
 #include "backend/guest/missing_resources.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/each.h"
 #include "backend/base/text.h"
 #include "backend/guest/file_survey.h"
@@ -193,6 +194,7 @@ static void check_nic(ResourceCheck *search, const GuestNicSpec *nic)
     const char *link = nic->bridge ? nic->bridge : direct ? nic->source : NULL;
     /* A running container takes a "phys" link from the node, so treat that link as a device. */
     const gboolean taken = g_strcmp0(nic->connection, "phys") == 0;
+
     if (nic->network)
         check_libvirt_network(search, nic->network);
     else if (link && *link && !link_exists(search, link))
@@ -206,8 +208,10 @@ static void check_disk_source_exists(const ResourceCheck *search, const GuestDis
 {
     const MissingResourceKind kind =
         disk->cdrom && !disk->seed ? GUEST_LACKS_MEDIUM : GUEST_LACKS_VOLUME;
-    if ((search->kinds & kind) && disk->source && *disk->source == '/' && !disk->optional &&
-        !disk->passthrough && !guest_refs_path_exists(disk->source))
+    if (!(search->kinds & kind) || disk->optional || disk->passthrough)
+        return;
+
+    if (disk->source && *disk->source == '/' && !guest_refs_path_exists(disk->source))
         record_missing_resource(search, kind, "", disk->source,
                                 kind == GUEST_LACKS_MEDIUM
                                     ? "put the file there, or eject it"
@@ -251,6 +255,7 @@ GPtrArray *guest_find_missing_resources_cached(const GuestSettings *settings,
                             .kinds = kinds,
                             .lacks = g_ptr_array_new_with_free_func(missing_resource_free),
                             .cache = cache};
+
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         check_disk_source_exists(&search, disk);
     for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
@@ -259,13 +264,15 @@ GPtrArray *guest_find_missing_resources_cached(const GuestSettings *settings,
         find_missing_devices_and_cpus(&search);
     if ((kinds & GUEST_LACKS_CPU) && spec->kind == GUEST_KIND_VM && spec->definition)
         check_host_cpu_support(&search);
+
     kvm_disconnect(search.connection);
     return search.lacks;
 }
 
 static gboolean has_custom_libvirt_hook(void)
 {
-    DIR_EACH (name, "/etc/libvirt/hooks/qemu.d")
+    g_autoptr(GPtrArray) names = directory_list("/etc/libvirt/hooks/qemu.d", NULL);
+    PTR_EACH (const char, name, names)
         if (!g_str_equal(name, "gantry"))
             return TRUE;
     return access("/etc/libvirt/hooks/qemu", X_OK) == 0;

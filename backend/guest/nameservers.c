@@ -12,6 +12,7 @@ char *guest_read_host_nameservers(void)
 {
     static const char *const paths[] = {"/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"};
     g_autoptr(GString) servers = g_string_new(NULL);
+
     for (size_t i = 0; i < G_N_ELEMENTS(paths) && servers->len == 0; i++) {
         g_autofree char *text = io_read_text("%s", paths[i]);
         SPLIT_EACH (line, text, "\n") {
@@ -30,9 +31,10 @@ char *guest_nameservers_to_inherit(const GuestSpec *spec, const Job *job)
 {
     const GuestNicSpec *nic = guest_spec_nic(spec, 0);
     GuestIp v4 = guest_nic_ip(nic, GUEST_IPV4), v6 = guest_nic_ip(nic, GUEST_IPV6);
-    if (spec->nameserver || v4.mode == GUEST_IP_DHCP ||
-        !((v4.address && v4.gateway) || (v6.address && v6.gateway)))
+    const gboolean has_static_route = (v4.address && v4.gateway) || (v6.address && v6.gateway);
+    if (spec->nameserver || v4.mode == GUEST_IP_DHCP || !has_static_route)
         return NULL;
+
     char *servers = guest_read_host_nameservers();
     if (servers)
         job_log(job, "the guest uses the node's DNS servers: %s", servers);

@@ -23,6 +23,7 @@ static gboolean copy_named_spec_fields(GuestSpec *spec, const GuestSpecPart *typ
         const WireMember *field = guest_spec_find_field(type, name);
         if (!guest_field_differs(field, to, from) || !guest_field_differs(field, from, to))
             continue;
+
         (void)guest_field_set(spec, field, to, guest_field_get(field, from));
         changed = TRUE;
     }
@@ -131,6 +132,7 @@ static gboolean is_omitted_from_backup(const GuestTransition *transition,
         return disk->no_backup;
     if (slot)
         return !backup_contains_disk(transition, slot);
+
     for (slot = transition->spec->disks; slot && !disk->path; slot = slot->next)
         if (is_data_disk(slot) && backup_contains_disk(transition, slot) &&
             !find_disk_in_same_slot(transition->present, slot))
@@ -144,6 +146,7 @@ static void keep_disk_attached(GuestTransition *transition, const GuestDiskSpec 
     GuestDiskSpec *slot = find_disk_in_same_slot(spec, disk), kept = *disk;
     if (slot && backup_contains_disk(transition, slot))
         slot = NULL;
+
     /* A volume of a libvirt pool has no address to write into the definition, so it can stay
      * attached only if the backup's definition already names it. */
     if (!disk_source_exists(disk) ||
@@ -154,6 +157,7 @@ static void keep_disk_attached(GuestTransition *transition, const GuestDiskSpec 
             disk->source ? disk->source : "");
         return;
     }
+
     kept.name = slot ? slot->name : guest_spec_disk(spec, disk->name) ? NULL : disk->name;
     if (guest_spec_disk(spec, disk->label) != slot)
         kept.label = slot ? slot->label : NULL;
@@ -161,6 +165,7 @@ static void keep_disk_attached(GuestTransition *transition, const GuestDiskSpec 
     kept.next = slot->next;
     kept.boot_order = slot->boot_order;
     *slot = kept;
+
     g_ptr_array_add(transition->kept_disks, slot);
     wire_array_add_printf(transition->remarks,
                           "%s is not in the backup: it stays attached, with its current data",
@@ -327,6 +332,7 @@ static void keep_cloud_init_seed_if_needed(GuestTransition *transition, GuestPar
     GuestDiskSpec *seed = guest_spec_find_cloud_init_disk(spec);
     if (!seed || !seed->source || !transition->present)
         return;
+
     const GuestDiskSpec *now = guest_spec_find_cloud_init_disk(transition->present);
     /* Count the seed as lost only if its storage is mounted; otherwise it may well exist. */
     const gboolean lost = !transition->backup && !disk_source_exists(seed) &&
@@ -334,6 +340,7 @@ static void keep_cloud_init_seed_if_needed(GuestTransition *transition, GuestPar
                           storage_ensure_mounted(transition->storages, seed->source, NULL);
     if (!lost && !(transition->circumstances & GUEST_IF_READDRESSED))
         return;
+
     if (!disk_source_exists(now) || (policy != GUEST_PART_KEPT && !lost)) {
         wire_array_add_printf(
             transition->warnings,
@@ -345,6 +352,7 @@ static void keep_cloud_init_seed_if_needed(GuestTransition *transition, GuestPar
             guest_spec_set_disk_source(spec, seed, NULL);
         return;
     }
+
     guest_spec_set_disk_source(spec, seed, &now->address);
     g_ptr_array_add(transition->kept_disks, seed);
     (void)copy_named_spec_fields(spec, &guest_spec_part_guest, LOGIN_FIELDS " " DNS_FIELDS,
@@ -352,6 +360,7 @@ static void keep_cloud_init_seed_if_needed(GuestTransition *transition, GuestPar
     for (GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
         (void)copy_named_spec_fields(spec, &guest_spec_part_nic, ADDRESS_FIELDS " mac", nic,
                                      find_nic_in_current_spec(transition, nic));
+
     wire_array_add_printf(
         lost ? transition->warnings : transition->remarks,
         "the guest keeps its current cloud-init settings, because the %s's seed %s",
@@ -456,11 +465,13 @@ static void keep_current_field_values(GuestTransition *transition, const GuestPa
     if (copy_named_spec_fields(spec, &guest_spec_part_guest, part->fields, spec,
                                transition->present))
         report_setting_not_restored(transition, part, "it");
+
     for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         if (is_data_disk(disk) &&
             copy_named_spec_fields(spec, &guest_spec_part_disk, part->disk_fields, disk,
                                    find_disk_in_current_spec(transition, disk)))
             report_setting_not_restored(transition, part, disk->name);
+
     for (GuestNicSpec *nic = spec->nics; nic; nic = nic->next) {
         g_autofree char *name = g_strdup_printf("net%d", (int)nic->index);
         if (copy_named_spec_fields(spec, &guest_spec_part_nic, part->nic_fields, nic,

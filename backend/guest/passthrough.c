@@ -35,6 +35,7 @@ static GArray *list_passthrough_items(const GuestSpec *spec)
         if (one->kind)
             g_array_append_val(items, item);
     }
+
     for (GuestDiskSpec *one = spec->disks; one; one = one->next) {
         const Item item = {.name = one->name ? one->name : "the new disk",
                            .kind = one->path ? "directory" : "disk",
@@ -63,6 +64,7 @@ static void set_passthrough_source(GuestSpec *spec, Item *item, const HostDevice
         item->device->id = guest_spec_strdup(spec, found->id);
         return;
     }
+
     VolumeLocator address = {STORAGE_AT_BLOCK, found->source, NULL, STORAGE_RAW};
     if (item->disk->path)
         address = (VolumeLocator){STORAGE_AT_FILE, found->source, NULL, STORAGE_TREE};
@@ -86,22 +88,27 @@ gboolean guest_passthrough_find_device(const GuestSettings *settings, const char
                                        gboolean by_root, HostDevice *found, GError **error)
 {
     const Mapping mapping = mapping_of(json_object_get(settings->mappings, text));
-    if (host_device_is_address_or_path(text))
-        return by_root ? host_device_find("", text, found, error)
-                       : wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "source",
-                                         "only root may pass the node's %s to a guest: ask "
-                                         "root to add a mapping, and use its name",
-                                         text);
+    if (host_device_is_address_or_path(text)) {
+        if (!by_root)
+            return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "source",
+                                   "only root may pass the node's %s to a guest: ask "
+                                   "root to add a mapping, and use its name",
+                                   text);
+        return host_device_find("", text, found, error);
+    }
+
     if (!mapping.source)
         return wire_fail_remedy(
             error, REMEDY("mapping.add"), WIRE_ERROR_NOT_FOUND, "source",
             "there is no mapping %s%s: root adds it with 'gantry mapping add "
             "%s SOURCE'",
             text, mapping.kind ? " on this node" : "", text);
+
     g_auto(HostDevice) there = {0};
     if (!host_device_find("", mapping.source, &there, error) ||
         !check_pci_id_unchanged(&there, mapping.id, error))
         return wire_fail_prefix(error, "mapping %s: ", text);
+
     *found = there;
     there = (HostDevice){0};
     return TRUE;
@@ -133,6 +140,7 @@ static GPtrArray *read_vm_specs(const GuestSettings *settings, gboolean all)
     int count = connection ? virConnectListAllDomains(connection, &domains,
                                                       all ? 0 : VIR_CONNECT_LIST_DOMAINS_ACTIVE)
                            : 0;
+
     for (int i = 0; i < count; i++) {
         GuestSpec *spec = kvm_domain_spec(domains[i], all, NULL);
         if (spec)
@@ -152,6 +160,7 @@ static const char *find_conflicting_device(const GuestSpec *spec, const char *ki
         if (one != except && str_equal(one->kind, kind) && one->source &&
             host_devices_conflict("", kind, source, one->source))
             return one->name;
+
     for (const GuestDiskSpec *one = spec->disks; one; one = one->next)
         if (one != except && str_equal(kind, "disk") && one->address.kind == STORAGE_AT_BLOCK &&
             one->source && host_devices_conflict("", kind, source, one->source))
@@ -184,6 +193,7 @@ static gboolean check_virtiofsd(GError **error)
 {
     glob_t files = {0};
     gboolean found = FALSE;
+
     (void)glob("/{usr/share,etc}/qemu/vhost-user/*.json", GLOB_BRACE, NULL, &files);
     for (size_t i = 0; i < files.gl_pathc; i++) {
         g_autoptr(json_t) backend = json_load_file(files.gl_pathv[i], 0, NULL);
@@ -191,6 +201,7 @@ static gboolean check_virtiofsd(GError **error)
                  g_file_test(wire_get_string(backend, "binary", ""), G_FILE_TEST_IS_EXECUTABLE);
     }
     globfree(&files);
+
     return found || wire_fail(error, WIRE_ERROR_UNAVAILABLE,
                               "a VM needs virtiofsd to share a directory, and it is not "
                               "installed on %s: run 'apt install virtiofsd' there",
@@ -207,6 +218,7 @@ static gboolean check_host_device_available(const GuestSettings *settings,
         return TRUE;
     if (str_equal(item->kind, "directory"))
         return check_virtiofsd(error);
+
     g_auto(GStrv) together = list_pci_functions(spec);
     g_autofree char *source = g_strdup(item->source);
     g_autoptr(GPtrArray) running = read_vm_specs(settings, FALSE);
@@ -217,6 +229,7 @@ static gboolean check_host_device_available(const GuestSettings *settings,
             error, WIRE_ERROR_BUSY, "the running vm %s has the device %s%s: shut it down first",
             user->name, source,
             str_equal(item->kind, "pci") ? ", or a device of its IOMMU group" : "");
+
     return host_device_check_assignable("", &(HostDevice){item->kind, source, NULL},
                                         (const char *const *)together, error);
 }
@@ -247,10 +260,12 @@ static gboolean check_passthrough_source_allowed(const GuestSettings *settings,
     const void *self = item->disk ? (void *)item->disk : (void *)item->device;
     const char *twin = find_conflicting_device(spec, item->kind, item->source, self);
     const GuestDeviceSpec *other = guest_spec_find_device(spec, twin);
+
     if (storage || (str_equal(item->kind, "directory") && lxc_mounts_is_volume(item->source)))
         return wire_fail_remedy(error, REMEDY("guest.disk_attach"), WIRE_ERROR_PARAMS, "source",
                                 "%s is a volume of a storage: use 'gantry guest disk-attach'",
                                 item->source);
+
     /* Refuse a duplicate, but allow two different devices of the same IOMMU group in one VM. */
     if (twin && (!other || !str_equal(item->kind, "pci") ||
                  strstr(other->source, item->source) || strstr(item->source, other->source)))
@@ -265,10 +280,12 @@ static gboolean check_passthrough_source_allowed(const GuestSettings *settings,
 static void warn_if_ct_cannot_access_host_path(const GuestSpec *spec, const Item *item,
                                                const Job *job)
 {
+    if (!spec->unprivileged || (item->device && item->device->mode))
+        return;
+
     struct stat status;
     mode_t needed = item->readonly ? S_IROTH : S_IROTH | S_IWOTH;
-    if (spec->unprivileged && !(item->device && item->device->mode) &&
-        stat(item->source, &status) == 0 && status.st_uid < 65536 &&
+    if (stat(item->source, &status) == 0 && status.st_uid < 65536 &&
         (status.st_mode & needed) != needed)
         job_warn(job,
                  "the container is unprivileged, so it may not %s %s: grant access to the "
@@ -288,6 +305,7 @@ static void set_default_device_target(const Item *item)
     GuestDeviceSpec *device = item->device;
     if (!device || device->target)
         return;
+
     if (str_equal(item->kind, "device"))
         device->target = item->source;
     else if (str_equal(item->kind, "directory"))
@@ -300,6 +318,7 @@ gboolean guest_passthrough_resolve(const GuestSettings *settings, GuestSpec *spe
 {
     g_autoptr(GArray) items = list_passthrough_items(spec),
                       added = g_array_new(FALSE, FALSE, sizeof(Item));
+
     ARRAY_EACH (Item, item, items) {
         g_auto(HostDevice) found = {0};
         if (is_new_passthrough(item, old)) {
@@ -310,12 +329,14 @@ gboolean guest_passthrough_resolve(const GuestSettings *settings, GuestSpec *spe
         }
         set_default_device_target(item);
     }
+
     ARRAY_EACH (Item, item, added) {
         if (!check_passthrough_source_allowed(settings, spec, item, error) ||
             !check_host_device_available(settings, spec, item, error))
             return FALSE;
         warn_if_ct_cannot_access_host_path(spec, item, job);
     }
+
     if (is_privileged_and_nesting(spec) && !is_privileged_and_nesting(old))
         job_warn(job,
                  "%s is privileged and has nesting, so its root can change this node's kernel "
@@ -339,6 +360,7 @@ static void list_missing_host_cpus_and_memory(const GuestSpec *spec, const char 
     gint64 size = guest_spec_hugepage_size(spec) / 1024; /* KiB */
     gint64 needed = size ? spec->memory / 1024 / size : 0;
     gint64 there = needed ? host_count_huge_pages("", size, pages) : 0;
+
     if (cpu >= 0)
         text_array_add_printf(lacks, "the CPU %d of its affinity", cpu);
     if (node >= 0)
@@ -367,6 +389,7 @@ static gboolean resolve_passthrough_device_again(const GuestSettings *settings, 
     if (!find_host_device(settings, item, TRUE, &found, error) ||
         (!item->mapping && !check_pci_id_unchanged(&found, item->id, error)))
         return FALSE;
+
     /* A device file's major and minor numbers may change with each boot. */
     if ((item->mapping && !str_equal(found.source, item->source)) ||
         (item->device && g_strcmp0(found.id, item->id) != 0)) {
@@ -385,6 +408,7 @@ static gboolean check_host_resources_available(const GuestSettings *settings,
         if (is_managed_by_gantry(item) &&
             !check_host_device_available(settings, spec, item, error))
             return FALSE;
+
     list_missing_host_cpus_and_memory(spec, "free", lacks);
     return lacks->len == 0 ||
            wire_fail(error, WIRE_ERROR_STATE, "this node lacks %s", (char *)lacks->pdata[0]);
@@ -397,6 +421,7 @@ gboolean guest_passthrough_update_addresses(const GuestSettings *settings, const
     g_autoptr(GuestSpec) spec = guest_spec_copy(saved);
     g_autoptr(GArray) items = list_passthrough_items(spec);
     gboolean changed = FALSE;
+
     ARRAY_EACH (Item, item, items) {
         gboolean needed = starts && !item->optional;
         if (is_managed_by_gantry(item) &&
@@ -405,11 +430,16 @@ gboolean guest_passthrough_update_addresses(const GuestSettings *settings, const
             needed)
             return FALSE;
     }
-    if (starts)
+
+    if (starts) {
         host_lvm_deactivate_guest_vgs(spec, settings->storages, job);
-    return (!starts || check_host_resources_available(settings, spec, error)) &&
-           (!changed ||
-            guest_driver_of(spec->kind)->change(settings, native, saved, spec, job, error));
+        if (!check_host_resources_available(settings, spec, error))
+            return FALSE;
+    }
+
+    if (!changed)
+        return TRUE;
+    return guest_driver_of(spec->kind)->change(settings, native, saved, spec, job, error);
 }
 
 void guest_passthrough_apply_mappings(const GuestDriver *driver, const GuestSettings *settings,
@@ -446,11 +476,13 @@ void guest_passthrough_find_missing(const GuestSettings *settings, const GuestSp
                                                           : "";
         if (item->optional || !item->source || (!*noun && *item->source != '/'))
             continue;
+
         if (!is_host_device_present(settings, item))
             g_ptr_array_add(lacks, item->mapping
                                        ? g_strconcat("the mapping ", item->mapping, NULL)
                                        : g_strconcat(noun, item->source, NULL));
     }
+
     list_missing_host_cpus_and_memory(spec, "nr", lacks);
 }
 
@@ -462,6 +494,7 @@ void guest_passthrough_check_migration(const GuestSpec *spec, gboolean live,
         const char *what = str_equal(item->kind, "directory")
                                ? "it shares a directory of this node"
                                : "a device of this node is passed through to it";
+
         if (!item->mapping && !str_equal(item->kind, "directory"))
             migration_add_obstacle(
                 verdict, "remove it, or pass it through a mapping that both nodes have",
@@ -527,8 +560,10 @@ json_t *guest_passthrough_list_host_devices(const GuestSettings *settings)
             find_guest_using_host_device(running, device.kind, device.source, "");
         if (user)
             wire_set_string_printf(entry, "used_by", "vm %s", user->name);
+
         JSON_MEMBERS (name, value, settings->mappings) {
-            g_auto(GStrv) sources = g_strsplit(WIRE_OR(mapping_of(value), source, ""), ";", -1);
+            const Mapping mapping = mapping_of(value);
+            g_auto(GStrv) sources = g_strsplit(WIRE_OR(mapping, source, ""), ";", -1);
             if (g_strv_contains((const char *const *)sources, device.source))
                 wire_set_string(entry, "mapping", name);
         }

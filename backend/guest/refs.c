@@ -76,6 +76,7 @@ static void refs_clear(gpointer data)
         g_hash_table_unref(refs->users[use]);
         g_clear_pointer(&refs->shortcuts->users[use], g_hash_table_unref);
     }
+
     g_clear_pointer(&refs->shortcuts->parents, g_hash_table_unref);
     g_clear_pointer(&refs->survey, file_survey_free);
     g_clear_pointer(&refs->sources, g_array_unref);
@@ -138,6 +139,7 @@ void guest_refs_set_hung_dirs_to_skip(const char *const *directories)
 gboolean guest_refs_path_is_unresponsive(const char *path)
 {
     gboolean found = FALSE;
+
     G_LOCK(unresponsive);
     for (size_t i = 0; unresponsive && unresponsive[i] && !found; i++) {
         size_t length = strlen(unresponsive[i]);
@@ -183,6 +185,7 @@ static char *resolve_symlinks(const char *path)
     g_autofree char *real = NULL;
     if (guest_refs_path_is_unresponsive(clean))
         return g_steal_pointer(&clean);
+
     while (!(real = realpath(there, NULL)) && strcmp(there, "/") != 0)
         text_replace_owned(&there, g_path_get_dirname(there));
     return g_build_filename(real ? real : "/", clean + strlen(there), NULL);
@@ -271,6 +274,7 @@ void guest_refs_add_paths_from_text(GuestRefs *refs, const char *value)
         guest_refs_mark_path_in_use(refs, value);
         return;
     }
+
     g_auto(GStrv) words = g_strsplit_set(value, " \t\r\n,=:;\"'{}[]", -1);
     for (char **word = words; *word; word++)
         if (**word == '/' && (*word)[1])
@@ -629,6 +633,7 @@ static void add_mounts(GuestRefs *refs)
 {
     g_autoptr(GPtrArray) mounts = mounts_read(NULL);
     guest_refs_set_current_path_user(refs, "a file system mounted there");
+
     PTR_EACH (const Mount, mount, mounts) {
         g_autofree char *above = g_path_get_dirname(mount->path);
         gboolean own =

@@ -12,6 +12,7 @@ void guest_summary_free(GuestSummary *summary)
 {
     if (!summary)
         return;
+
     g_free(summary->native);
     g_free(summary->name);
     g_free(summary->reason);

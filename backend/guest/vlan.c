@@ -79,12 +79,14 @@ gboolean guest_vlan_apply_to_port(const char *port, gint64 tag, const char *trun
     g_autofree char *output = NULL;
     if (!program_run(argv, BRIDGE_SECONDS, &output, error))
         return FALSE;
+
     g_autoptr(json_t) ports = json_loads(output, 0, NULL);
     const json_t *vlans = json_object_get(json_array_get(ports, 0), "vlans");
     gint64 wanted = tag ? tag : read_link_sysfs_number(port, "master/bridge/default_pvid");
     GuestVlans tagged, left = {0};
     g_autoptr(GString) batch = g_string_new(NULL);
     (void)guest_vlans_parse(trunks, &tagged);
+
     JSON_EACH (one, vlans) {
         gint64 first = MAX(wire_get_integer(one, "vlan", 1), 1);
         gint64 last = MIN(wire_get_integer(one, "vlanEnd", first), GUEST_VLAN_MAX);
@@ -93,6 +95,7 @@ gboolean guest_vlan_apply_to_port(const char *port, gint64 tag, const char *trun
     }
     if (wanted > 0 && wanted <= GUEST_VLAN_MAX)
         tagged.has[wanted] = FALSE;
+
     append_vlan_commands(batch, "del", port, &left);
     append_vlan_commands(batch, "add", port, &tagged);
     if (wanted > 0)
@@ -109,11 +112,13 @@ int guest_vlans_trunk_command_main(int argc, char **argv)
         (void)fputs("usage: gantryd trunk PORT VLANS\n", stderr);
         return 2;
     }
+
     if (!guest_vlans_parse(g_strdelimit(argv[2], "\t", ' '), &vlans))
         wire_error_set(&error, WIRE_ERROR_PARAMS,
                        "expected a list such as 10 20-30, with IDs up to %d", GUEST_VLAN_MAX);
     else if (guest_vlan_apply_to_port(argv[1], 0, argv[2], &error))
         return 0;
+
     (void)fprintf(stderr, "gantry: %s does not carry the VLANs '%s': %s\n", argv[1], argv[2],
                   error->message);
     return 1;

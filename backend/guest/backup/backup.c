@@ -24,30 +24,42 @@ static gboolean can_exclude_disk(const GuestDiskSpec *disk)
     return disk && disk->own && disk->name && !disk->seed && g_strcmp0(disk->path, "/") != 0;
 }
 
+static gboolean is_disk_excluded(const GuestBackup *backup, const GuestDiskSpec *disk)
+{
+    if (backup->every_disk || !can_exclude_disk(disk))
+        return FALSE;
+    if (disk->no_backup || wire_strings_contain(backup->exclude_disks, disk->name))
+        return TRUE;
+    return disk->label && wire_strings_contain(backup->exclude_disks, disk->label);
+}
+
 void guest_backup_decide_exclusions(GuestBackup *backup, const GuestSpec *spec)
 {
     size_t own = 0;
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
         own += disk->own && !disk->seed;
-        if (backup->every_disk || !can_exclude_disk(disk) ||
-            !(disk->no_backup || wire_strings_contain(backup->exclude_disks, disk->name) ||
-              (disk->label && wire_strings_contain(backup->exclude_disks, disk->label))))
+        if (!is_disk_excluded(backup, disk))
             continue;
+
         wire_array_add(backup->excluded, disk->name);
         job_log(backup->job, "disk %s is left out, as %s", disk->name,
                 disk->no_backup ? "its backup setting requires" : "asked");
     }
+
     if (own > 0 && json_array_size(backup->excluded) == own)
         job_warn(backup->job,
                  "all its disks are excluded: the backup contains only its definition");
+
     /* In a backup job an unknown disk is no warning, since the job's exclusion list applies to
      * all its guests. */
     const char *level = backup->info.job ? "" : JOB_WARNING;
     STRINGS_EACH (name, backup->exclude_disks)
         if (!can_exclude_disk(guest_spec_disk(spec, name)))
             job_log(backup->job, "%sit has no disk %s that can be left out", level, name);
+
     if (json_array_size(backup->excluded))
         backup->info.excluded_disks = wire_strings_from_json(backup->excluded);
+
     if (backup->exclude_paths.count && spec->kind == GUEST_KIND_VM) {
         job_log(backup->job, "%sno paths are left out: a VM's disks are backed up whole",
                 level);
@@ -81,12 +93,14 @@ BackupIndex *guest_backup_read_previous_index(const GuestBackup *backup, const c
     BackupSession *session = backup->writer->session;
     if (backup->full || !backup->before || !backup_reader_has_file(backup->before, file))
         return NULL;
+
     g_autoptr(GError) error = NULL;
     g_autoptr(BackupIndex) index = backup_reader_read_index(backup->before, file, &error);
     if (!index) {
         job_log(backup->job, "%s; all data is read", error->message);
         return NULL;
     }
+
     for (guint i = 0; i < index->count; i++)
         if (!session->store->ops->has_chunk(session, backup_index_digest_at(index, i))) {
             job_log(backup->job,

@@ -63,11 +63,13 @@ static void scan_byte_for_login_prompt(BootTest *test, char byte)
         test->line_ended = TRUE;
         return;
     }
+
     if (test->line_ended)
         g_string_truncate(line, 0);
     test->line_ended = FALSE;
     if (line->len < LINE_MAX_BYTES)
         g_string_append_c(line, byte);
+
     if (byte == ' ' && g_str_has_suffix(line->str, "login: ") &&
         g_regex_match_simple("^(?!Last )(\\S* )?login: $", line->str, G_REGEX_RAW, 0))
         boot_test_set_verdict(test, TRUE, "it showed a login prompt");
@@ -87,6 +89,7 @@ gboolean boot_test_should_continue(BootTest *test)
         test->started = g_get_monotonic_time();
     else if (!test->verdict.text)
         (void)wait_sleep_cancellable(test->job, POLL_US, NULL);
+
     job_report_progress(test->job, -1, "waiting for the test copy to boot");
     if (g_get_monotonic_time() - test->started > (gint64)test->seconds * G_USEC_PER_SEC)
         boot_test_set_verdict(test, FALSE, "no agent and no login prompt");
@@ -165,10 +168,12 @@ static gboolean create_boot_test_volume(const GuestRestore *restore, const Guest
     const gboolean tree = volume.format == STORAGE_TREE;
     if (volume.reserve > free_space_minus_reserve(run->test->path))
         return fail_no_space(run->test, error);
+
     g_autofree char *path = g_strdup_printf("%s/disk-%u", run->test->path, run->volumes++);
     if (!(tree ? create_volume_directory(run->test, path, &volume)
                : create_sparse_image(path, volume.size)))
         return wire_fail_errno(error, WIRE_ERROR_FAILED, "cannot create %s", path);
+
     *address = (VolumeLocator){STORAGE_AT_FILE, g_steal_pointer(&path), NULL,
                                tree ? STORAGE_TREE : STORAGE_RAW};
     return TRUE;
@@ -200,6 +205,7 @@ static gboolean restore_and_boot(Run *run, RestoreSource *source, GError **error
                                   .job = test->job};
     if (guest_restore(&restore, &failure))
         return TRUE;
+
     const WireErrorCode code = wire_error_code(failure); /* some codes mean a damaged backup */
     if (run->full || run->booting || (code != WIRE_ERROR_PARSE && code != WIRE_ERROR_NOT_FOUND))
         return wire_pass(error, &failure);
@@ -215,9 +221,11 @@ static gboolean copy_disks_and_boot_guest(Run *run, RestoreSource *source, BootT
     const BootTest *test = run->test;
     const GuestDiskSpec *first = source->spec->disks;
     struct stat root = {0};
+
     for (GuestDiskSpec *disk = source->spec->disks; disk; disk = disk->next)
         if (disk->own && !copy(source, disk, test->path, test->job, error))
             return FALSE;
+
     const GuestDriver *driver = guest_driver_of(source->spec->kind);
     const gboolean tree = driver->volume_format == STORAGE_TREE;
     if (tree && !(first && first->own && stat(first->source, &root) == 0))
@@ -226,10 +234,12 @@ static gboolean copy_disks_and_boot_guest(Run *run, RestoreSource *source, BootT
     if (chown(test->path, 0, root.st_gid) != 0 || chmod(test->path, tree ? 0710 : 0711) != 0)
         return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot set the permissions of %s",
                                test->path);
+
     /* Allocate subordinate IDs if needed: a node that has never had a container has none
      * yet. */
-    return (!root.st_uid || driver->get_mapped_root_uid(test->job, &root.st_uid, error)) &&
-           boot_guest(&(GuestRestore){.source = source, .user = run, .job = test->job},
+    if (root.st_uid && !driver->get_mapped_root_uid(test->job, &root.st_uid, error))
+        return FALSE;
+    return boot_guest(&(GuestRestore){.source = source, .user = run, .job = test->job},
                       source->spec, error);
 }
 
@@ -243,12 +253,21 @@ gboolean boot_test_run(const GuestSettings *settings, RestoreSource *source, Boo
     const Job watched = {&events, &run, job ? job->limit : NULL, job};
     test.job = &watched;
     test.seconds = seconds;
+
     if (mkdir(path, 0700) != 0 || (!copy && chmod(path, 0711) != 0))
         return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot create %s", path);
+
     g_autoptr(GError) failure = NULL;
-    if (!(copy ? copy_disks_and_boot_guest(&run, source, copy, &failure)
-               : restore_and_boot(&run, source, &failure)))
-        return run.full ? fail_no_space(&test, error) : wire_pass(error, &failure);
+    gboolean tested;
+    if (copy)
+        tested = copy_disks_and_boot_guest(&run, source, copy, &failure);
+    else
+        tested = restore_and_boot(&run, source, &failure);
+    if (!tested && run.full)
+        return fail_no_space(&test, error);
+    if (!tested)
+        return wire_pass(error, &failure);
+
     g_autofree char *line = wire_text_sanitize(test.line->str, -1, FALSE);
     if (!test.verdict.passed && *line)
         job_log(job, "the last line on the test copy's console: %s", line);

@@ -18,11 +18,13 @@ static gpointer backup_watchdog_thread(gpointer data)
     GuestGuard *guard = data;
     /* Reset this thread's nice value: a guest depends on it, whatever the backup's priority. */
     (void)setpriority(PRIO_PROCESS, 0, 0);
+
     for (int due = 0; due < POLLS_BEFORE_RELEASE;) {
         if (g_async_queue_timeout_pop(guard->stop, POLL_US))
             return GINT_TO_POINTER(FALSE);
         due = guard->is_due(guard->user) ? due + 1 : 0;
     }
+
     guard->let_go(guard->user);
     return GINT_TO_POINTER(TRUE);
 }

@@ -1,5 +1,6 @@
 #include "backend/guest/backup/live.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/base/lock.h"
@@ -87,8 +88,9 @@ gboolean live_record_remove(const char *native, GError **error)
 
 json_t *live_record_list(void)
 {
+    g_autoptr(GPtrArray) names = directory_list(RECORDS, NULL);
     json_t *natives = json_array();
-    DIR_EACH (name, RECORDS)
+    PTR_EACH (const char, name, names)
         if (g_uuid_string_is_valid(name))
             wire_array_add(natives, name);
     return natives;

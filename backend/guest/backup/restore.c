@@ -56,6 +56,7 @@ static void set_placeholder_disk_paths(const GuestRestore *restore, const GuestD
     RestoreSource *source = restore->source;
     GuestSpec *spec = source->spec;
     guint count = 0;
+
     for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
         g_autofree char *path =
             g_strdup_printf("/nonexistent/%s-0-disk-%u", guest_kind_name(spec->kind), count++);
@@ -68,6 +69,7 @@ static void set_placeholder_disk_paths(const GuestRestore *restore, const GuestD
         if (disk->cdrom || restore_source_get_disk_file_name(source, disk) ||
             (disk->seed && restore->complete))
             continue;
+
         if (disk->seed)
             restore_source_add_warning(
                 source, "it is restored without its cloud-init drive, which such "
@@ -87,18 +89,28 @@ static void set_placeholder_disk_paths(const GuestRestore *restore, const GuestD
     }
 }
 
+static void report_privileged_container(const GuestRestore *restore)
+{
+    static const char text[] =
+        "the container is privileged: its root user is root on the node, so start it only "
+        "if you trust";
+
+    if (restore->imported)
+        restore_source_log_config_change(restore->source, "%s where it comes from", text);
+    else
+        restore_source_add_warning(restore->source, "%s the backup", text);
+}
+
 gboolean guest_restore_build_definition(const GuestRestore *restore, GError **error)
 {
     RestoreSource *source = restore->source;
     GuestSpec *spec = source->spec;
     const GuestDriver *driver = guest_driver_of(spec->kind);
+
     set_placeholder_disk_paths(restore, driver);
     if (spec->kind == GUEST_KIND_CT && !spec->unprivileged)
-        (restore->imported ? restore_source_log_config_change : restore_source_add_warning)(
-            source,
-            "the container is privileged: its root user is root on the node, so start it only "
-            "if you trust %s",
-            restore->imported ? "where it comes from" : "the backup");
+        report_privileged_container(restore);
+
     remove_stale_boot_entries(spec);
     spec->name = restore->name;
     if (spec->genid)
@@ -109,9 +121,11 @@ gboolean guest_restore_build_definition(const GuestRestore *restore, GError **er
             "it does not start with the node until you run 'gantry guest autostart %s on'",
             restore->name);
     GUEST_UNSET(spec, onboot);
+
     guest_spec_fill_defaults(spec, NULL);
     if (!guest_spec_check(spec, NULL, error))
         return wire_fail_prefix(error, "cannot create the guest in %s: ", source->name);
+
     spec->definition =
         guest_spec_own_pointer(spec, driver->saver->restorer->build_definition(restore, error));
     return spec->definition != NULL;
@@ -150,6 +164,7 @@ static gboolean check_requested_disks(const RestoreState *restoring, GError **er
         gboolean has = restore_source_get_disk_file_name(source, saved) != NULL;
         if (has && guest_spec_disk(restoring->spec, saved->name))
             continue;
+
         g_autoptr(GString) there = g_string_new(NULL);
         for (saved = source->spec->disks; saved; saved = saved->next)
             if (restore_source_get_disk_file_name(source, saved))
@@ -193,6 +208,7 @@ static void choose_disks(const RestoreState *restoring, GPtrArray *kept)
         const Volume volume = {guest_spec_disk(restore->source->spec, disk->name), disk};
         if (g_ptr_array_find(kept, disk, NULL))
             continue;
+
         if (guest_restore_includes_disk(restore, volume.saved))
             g_array_append_val(restoring->volumes, volume);
         else if (disk->name && !guest_restore_is_partial(restore) &&
@@ -207,10 +223,12 @@ static gboolean resize_volume(const GuestRestore *restore, const VolumeLocator *
                               guint64 size, GError **error)
 {
     g_auto(VolumeHandle) handle = {0};
-    return volume_handle_find_and_mount(restore->settings->storages, address, &handle, error) &&
-           storage_driver_check_support(handle.driver, address->format, STORAGE_CAN_RESIZE,
-                                        FALSE, error) &&
-           handle.driver->resize(&handle, size, error);
+    if (!volume_handle_find_and_mount(restore->settings->storages, address, &handle, error))
+        return FALSE;
+    if (!storage_driver_check_support(handle.driver, address->format, STORAGE_CAN_RESIZE, FALSE,
+                                      error))
+        return FALSE;
+    return handle.driver->resize(&handle, size, error);
 }
 
 /* If the storage has less free space than the disk's size, retries with space for the data
@@ -259,10 +277,12 @@ static guint64 estimate_volume_size(const RestoreSource *source, const GuestDisk
     double all = 0;
     if (ext4_layer_is_container_mount(saved->source) || !source->stored)
         return disk_size_in_backup(saved);
+
     for (const GuestDiskSpec *disk = source->spec->disks; disk; disk = disk->next)
         if (restore_source_get_disk_file_name(source, disk))
             all += disk_size_in_backup(disk) ? (double)disk_size_in_backup(disk)
                                              : (double)source->stored;
+
     const double share =
         disk_size_in_backup(saved) ? (double)disk_size_in_backup(saved) / MAX(all, 1) : 1;
     return ext4_layer_choose_volume_size(disk_size_in_backup(saved),
@@ -324,12 +344,14 @@ static void set_volume_quota(const GuestRestore *restore, const Volume *volume)
         job_warn(restore->job,
                  "volume %s got a new size to hold its files: see 'gantry guest disks'",
                  volume->disk->name);
+
     volume->disk->unenforced_size = storage_reapply_size_limit(
         restore->settings->storages, &volume->address,
         limit ? 0 : volume->saved->unenforced_size, volume->disk->name, restore->job);
     if (!limit || ext4_layer_is_container_mount(volume->address.path) ||
         resize_volume(restore, &volume->address, limit, &failure))
         return;
+
     /* Record the size limit, unless the backup is Proxmox VE's, where even unlimited volumes
      * have a size. */
     if (!restore->source->proxmox_config)
@@ -378,11 +400,15 @@ static gboolean double_volume_size(const GuestRestore *restore, const Volume *vo
 {
     g_auto(VolumeHandle) handle = {0};
     if (!volume_handle_find_and_mount(restore->settings->storages, &volume->address, &handle,
-                                      error) ||
-        (restore->claim && !restore->claim(restore, handle.size, error)) ||
-        !storage_check_free_space(handle.storage.base, &handle.storage,
+                                      error))
+        return FALSE;
+
+    if (restore->claim && !restore->claim(restore, handle.size, error))
+        return FALSE;
+    if (!storage_check_free_space(handle.storage.base, &handle.storage,
                                   &(VolumeSpec){.size = handle.size}, error))
         return FALSE;
+
     g_autofree char *size = size_format(2 * handle.size);
     job_warn(restore->job, "volume %s is too small for its files, and grows to %s",
              volume->disk->name, size);
@@ -397,11 +423,13 @@ static gboolean restore_data_into_volumes(const RestoreState *restoring,
     const guint doublings_max = 4;
     const GuestRestore *restore = restoring->restore;
     RestoreSource *source = restore->source;
+
     for (guint doublings = 0;; doublings++) {
         g_autoptr(GError) failure = NULL;
         const Volume *full = NULL;
         if (source->ops->read(source, read, &failure))
             return TRUE;
+
         ARRAY_EACH (const Volume, volume, restoring->volumes)
             if (!full && ext4_layer_is_container_mount(volume->address.path) &&
                 filesystem_is_full(volume->address.path))
@@ -409,6 +437,7 @@ static gboolean restore_data_into_volumes(const RestoreState *restoring,
         if (!full || !source->ops->rereads_trees || doublings == doublings_max ||
             wire_error_code(failure) == WIRE_ERROR_CANCELLED)
             return wire_pass(error, &failure);
+
         ARRAY_EACH (const Volume, volume, restoring->volumes)
             if (!remove_directory_contents(volume->address.path, error))
                 return FALSE;
@@ -501,6 +530,7 @@ json_t *guest_restore_dup_source_metadata(const RestoreSource *source)
     const GuestSpec *spec = source->spec;
     json_t *facts =
         json_is_object(source->facts) ? json_deep_copy(source->facts) : json_object();
+
     json_object_set_new(facts, "tags", json_deep_copy(spec->tags.items));
     wire_set_nonempty_string(facts, "notes", spec->notes);
     wire_set_nonempty_string(facts, "description", spec->description);
@@ -553,10 +583,14 @@ static gboolean read_existing_spec(const GuestRestore *restore, const GuestDrive
         return TRUE;
     if (!restore->plan || !restore->over)
         return wire_pass(error, &failure);
+
     job_warn(restore->job, "%s", failure->message);
     g_autofree char *text =
         driver->get_definition(restore->settings, restore->native, TRUE, error);
-    return text && (*present = driver->read_spec(text, error));
+    if (!text)
+        return FALSE;
+    *present = driver->read_spec(text, error);
+    return *present != NULL;
 }
 
 /* Gives each disk of the backup the name of the present disk that it replaces, so that it keeps
@@ -571,6 +605,7 @@ static void match_backup_disks_to_existing(RestoreSource *source, const GuestSpe
                 (disk->seed || (label && g_strcmp0(label, disk->label) == 0)))
                 disk->name = guest_spec_strdup(source->spec, now->name);
         }
+
         if (!disk->name && !disk->seed && restore_source_get_disk_file_name(source, disk))
             source->disks_matched = FALSE;
     }

@@ -97,9 +97,11 @@ static int compare_age(gconstpointer a, gconstpointer b)
 json_t *guest_snapshots_list(GuestKind kind, const GuestSettings *settings, const char *native,
                              GError **error)
 {
-    g_autoptr(json_t) found = kind == GUEST_KIND_VM
-                                  ? kvm_list_snapshots(settings, native, error)
-                                  : lxc_list_snapshots(settings, native, error);
+    g_autoptr(json_t) found = NULL;
+    if (kind == GUEST_KIND_VM)
+        found = kvm_list_snapshots(settings, native, error);
+    else
+        found = lxc_list_snapshots(settings, native, error);
     if (!found)
         return NULL;
 

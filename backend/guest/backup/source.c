@@ -16,6 +16,7 @@ void restore_source_free(RestoreSource *source)
 {
     if (!source)
         return;
+
     if (source->ops->clear)
         source->ops->clear(source);
     g_clear_pointer(&source->spec, guest_spec_free);

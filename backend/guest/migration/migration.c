@@ -68,6 +68,7 @@ void migration_offer_free(MigrationOffer *offer)
 {
     if (!offer)
         return;
+
     g_free(offer->id);
     g_free(offer->name);
     g_free(offer->native);
@@ -252,13 +253,22 @@ static gboolean is_safe_file_name(const char *text)
 
 static gboolean is_safe_absolute_path(const char *text)
 {
-    return text && *text == '/' && strlen(text) <= PATH_BYTES && !strstr(text, "/../") &&
-           !g_str_has_suffix(text, "/..") && !strchr(text, '\n');
+    if (!text || *text != '/' || strlen(text) > PATH_BYTES)
+        return FALSE;
+    return !strstr(text, "/../") && !g_str_has_suffix(text, "/..") && !strchr(text, '\n');
 }
 
 static gboolean is_hex_token(const char *text)
 {
     return strlen(text) <= TOKEN_MAX && strspn(text, "0123456789abcdef") == strlen(text);
+}
+
+static gboolean has_valid_sizes(const DiskForm *form)
+{
+    if (!form->given.size || !form->given.allocation)
+        return FALSE;
+    return form->size >= 0 && form->allocation >= 0 && form->limit >= 0 &&
+           form->ext4_bytes >= 0 && form->unenforced_size >= 0;
 }
 
 static gboolean parse_disk_in_migration_offer(MigrationOffer *offer, DiskForm form,
@@ -270,12 +280,12 @@ static gboolean parse_disk_in_migration_offer(MigrationOffer *offer, DiskForm fo
     if (!form.probe != !form.token ||
         (form.probe && (!is_safe_absolute_path(form.probe) || !is_hex_token(form.token))))
         return fail_invalid_migration_offer(error, "an invalid probe");
-    if (!form.given.size || !form.given.allocation || form.size < 0 || form.allocation < 0 ||
-        form.limit < 0 || form.ext4_bytes < 0 || form.unenforced_size < 0)
+    if (!has_valid_sizes(&form))
         return fail_invalid_migration_offer(error, "a disk without a size");
     if (migration_offer_find_disk(offer, form.target) ||
         offer->disks->len >= MIGRATION_DISKS_MAX)
         return fail_invalid_migration_offer(error, "two disks of one name, or too many");
+
     MigrationDisk *disk = migration_offer_add_disk(offer);
     disk->target = g_strdup(form.target);
     disk->path = g_strdup(form.path);
@@ -297,6 +307,7 @@ static gboolean parse_disk_in_migration_offer(MigrationOffer *offer, DiskForm fo
     disk->limit = (guint64)form.limit;
     disk->ext4_bytes = (guint64)form.ext4_bytes;
     disk->unenforced_size = (guint64)form.unenforced_size;
+
     STRINGS_EACH (name, form.snapshots) {
         if (g_str_equal(form.format, "tree") && !is_safe_file_name(name))
             return fail_invalid_migration_offer(error, "a snapshot without a name");
@@ -305,14 +316,20 @@ static gboolean parse_disk_in_migration_offer(MigrationOffer *offer, DiskForm fo
     return TRUE;
 }
 
+static gboolean has_valid_members(const OfferForm *form)
+{
+    if (form->number < GUEST_NUMBER_MIN || form->number > GUEST_NUMBER_MAX)
+        return FALSE;
+    if (form->document && !json_is_object(form->document))
+        return FALSE;
+    return form->given.memory && form->memory >= 0 && json_is_array(form->disks);
+}
+
 static gboolean parse_guest_in_migration_offer(MigrationOffer *offer, const OfferForm *form,
                                                GError **error)
 {
     if (!guest_kind_from_name(form->kind, &offer->kind) ||
-        !migration_mode_from_name(form->mode, &offer->mode) ||
-        form->number < GUEST_NUMBER_MIN || form->number > GUEST_NUMBER_MAX ||
-        (form->document && !json_is_object(form->document)) || !form->given.memory ||
-        form->memory < 0 || !json_is_array(form->disks))
+        !migration_mode_from_name(form->mode, &offer->mode) || !has_valid_members(form))
         return fail_invalid_migration_offer(error,
                                             "kind, number, mode, memory, disks or document");
     if (!is_safe_file_name(form->id) || !is_safe_file_name(form->name) ||
@@ -322,6 +339,7 @@ static gboolean parse_guest_in_migration_offer(MigrationOffer *offer, const Offe
         (offer->kind == GUEST_KIND_VM ? !is_safe_file_name(form->native)
                                       : !is_safe_absolute_path(form->native)))
         return fail_invalid_migration_offer(error, "no definition, or no native identifier");
+
     offer->id = g_strdup(form->id);
     offer->number = (int)form->number;
     offer->name = g_strdup(form->name);
@@ -336,6 +354,7 @@ static gboolean parse_guest_in_migration_offer(MigrationOffer *offer, const Offe
     offer->definition = g_strdup(form->definition);
     offer->live = g_strdup(form->live);
     offer->memory = (guint64)form->memory;
+
     /* An older agent sends no versions; they are then not compared. */
     offer->libvirt = (guint64)MAX(form->libvirt, 0);
     offer->qemu = (guint64)MAX(form->qemu, 0);
@@ -346,6 +365,7 @@ static gboolean parse_guest_in_migration_offer(MigrationOffer *offer, const Offe
     offer->cgroup_v2 = form->cgroup_v2;
     offer->document = form->document ? json_deep_copy(form->document) : json_object();
     offer->streams = form->streams;
+
     JSON_EACH (snapshot, form->snapshots)
         json_array_append(offer->snapshots, snapshot);
     return TRUE;
@@ -361,6 +381,7 @@ MigrationOffer *migration_offer_parse(const char *text, size_t length, GError **
         fail_invalid_migration_offer(error, "it is not a JSON object");
         return NULL;
     }
+
     const OfferForm form = offer_form(object);
     if (form.version > MIGRATION_VERSION)
         return wire_fail_null(
@@ -369,6 +390,7 @@ MigrationOffer *migration_offer_parse(const char *text, size_t length, GError **
             " of the migration protocol, and this node supports version %d: upgrade this node "
             "first",
             form.version, MIGRATION_VERSION);
+
     if (!parse_guest_in_migration_offer(offer, &form, error))
         return NULL;
     WIRE_EACH (disk_form, disk, form.disks)
@@ -457,6 +479,7 @@ void migration_verdict_merge(MigrationVerdict *verdict, const MigrationVerdict *
 {
     PTR_EACH (const MigrationObstacle, obstacle, other->obstacles)
         migration_add_obstacle(verdict, obstacle->fix, "%s", obstacle->text);
+
     g_ptr_array_unref(verdict->destinations);
     verdict->destinations = g_ptr_array_ref(other->destinations);
     verdict->streams = other->streams;
@@ -531,6 +554,7 @@ static gboolean read_disk_destination(MigrationVerdict *verdict, DestinationForm
     if (!is_safe_file_name(form.target) || !is_safe_absolute_path(form.path) ||
         (form.at && !is_safe_absolute_path(form.at)) || form.size < 0)
         return FALSE;
+
     MigrationDestination *to =
         migration_verdict_add_destination(verdict, form.target, form.copy, form.path);
     to->storage = g_strdup(form.storage);
@@ -557,11 +581,13 @@ MigrationVerdict *migration_verdict_parse(const json_t *json, GError **error)
         json_array_size(form.disks) > MIGRATION_DISKS_MAX)
         return wire_fail_null(error, WIRE_ERROR_PARSE,
                               "the other node sent an invalid migration check result");
+
     verdict->streams = form.streams;
     verdict->applications = form.applications;
     verdict->io = (MigrationTargetIo){.io_uring = form.io_uring,
                                       .native = form.native_aio,
                                       .no_iothreads = form.no_iothreads};
+
     WIRE_EACH (obstacle_form, one, form.obstacles)
         migration_add_obstacle(verdict, WIRE_OR(one, fix, ""), "%s", WIRE_OR(one, text, "?"));
     WIRE_EACH (destination_form, to, form.disks)
@@ -577,6 +603,7 @@ gboolean migration_check_no_obstacles(const MigrationVerdict *verdict, const cha
 {
     if (verdict->obstacles->len == 0)
         return TRUE;
+
     g_autoptr(GString) text = g_string_new(NULL);
     PTR_EACH (const MigrationObstacle, obstacle, verdict->obstacles) {
         g_string_append_printf(text, "%s%s", EACH_INDEX(obstacle) ? "; " : "", obstacle->text);

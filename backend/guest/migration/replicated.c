@@ -24,10 +24,12 @@ static json_t *read_or_rebuild_replica_claim(int number)
     g_autoptr(json_t) claim = json_load_file(claim_path, 0, NULL);
     if (replica_claim(claim).number == number)
         return g_steal_pointer(&claim);
+
     g_autofree char *record_path = replica_state_file_path(REPLICA_DIRECTORY, number, "json");
     g_autoptr(json_t) record = json_load_file(record_path, 0, NULL), paths = json_array();
     if (!json_is_object(record))
         return NULL;
+
     /* Parse both the ReplicaRecord and its nested object "moment" as a ReplicaClaim: they use
      * the same JSON keys. */
     const ReplicaClaim state = replica_claim(record);
@@ -130,6 +132,7 @@ gboolean guest_replicas_check_guest_may_start(const char *native, gboolean start
         return wire_pass_prefix(
             error, &failure,
             "cannot tell whether the guest is replicated and runs elsewhere: ");
+
     WIRE_EACH (replica_claim, claim, claims) {
         g_autofree char *open = replica_state_file_path(REPLICA_RUN, (int)claim.number, "open");
         /* On a node that holds only a replica, a container with the same path is a different
@@ -137,6 +140,7 @@ gboolean guest_replicas_check_guest_may_start(const char *native, gboolean start
         if ((g_strcmp0(claim.native, native) != 0 && g_strcmp0(claim.renamed, native) != 0) ||
             (!claim.source && *native == '/'))
             continue;
+
         if (access(open, F_OK) != 0 && !(starting && ha_has_force_start_marker(native)))
             return wire_fail_remedy(
                 error, REMEDY("replica.list"), WIRE_ERROR_STATE, NULL,

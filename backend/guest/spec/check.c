@@ -24,9 +24,14 @@ static gboolean is_same_disk(const GuestDiskSpec *disk, const GuestDiskSpec *old
     if (disk->cdrom)
         return disk->name ? is_set_and_equal(disk->name, old->name)
                           : is_set_and_equal(disk->label, old->label);
-    return disk->seed || is_set_and_equal(disk->volume, old->volume) ||
-           (!disk->volume && is_set_and_equal(disk->mapping, old->mapping)) ||
-           (!disk->volume && !old->volume && is_set_and_equal(disk->name, old->name));
+
+    if (disk->seed)
+        return TRUE;
+    if (disk->volume)
+        return is_set_and_equal(disk->volume, old->volume);
+    if (is_set_and_equal(disk->mapping, old->mapping))
+        return TRUE;
+    return !old->volume && is_set_and_equal(disk->name, old->name);
 }
 
 const GuestDiskSpec *guest_spec_find_disk_in_old_spec(const GuestSpec *old,
@@ -74,15 +79,18 @@ static void fill_disk_defaults(GuestSpec *spec, GuestDiskSpec *disk, const Guest
     const GuestDiskSpec *before = guest_spec_find_disk_in_old_spec(old, disk);
     if (!before && guest_spec_disk(old, disk->name)) /* inherit the replaced disk's order */
         disk->boot_order = guest_spec_disk(old, disk->name)->boot_order;
+
     if (disk->path)
         disk->name = disk->path;
     else if (before || guest_spec_disk(old, disk->name))
         disk->name = before ? guest_spec_strdup(spec, before->name) : NULL;
+
     copy_unset_fields_from_old(spec, &guest_spec_part_disk, guest_spec_part_disk.fixed, before,
                                disk);
     copy_unset_fields_from_old(spec, &guest_spec_part_disk,
                                NAMES("bus", "format", "size", "passthrough", "mapping"), before,
                                disk);
+
     if (disk->mapping) {
         disk->passthrough = true;
         copy_unset_fields_from_old(spec, &guest_spec_part_disk, NAMES("volume"), before, disk);
@@ -91,6 +99,7 @@ static void fill_disk_defaults(GuestSpec *spec, GuestDiskSpec *disk, const Guest
         GUEST_SET(disk, readonly, true);
     if (!before || !is_set_and_equal(disk->volume, before->volume))
         return;
+
     const char *volume = disk->volume;
     guest_spec_set_disk_source(spec, disk, &before->address);
     disk->source = guest_spec_strdup(spec, before->source);
@@ -103,12 +112,14 @@ static void fill_nic_defaults(GuestSpec *spec, GuestNicSpec *nic, const GuestSpe
     copy_unset_fields_from_old(spec, &guest_spec_part_nic, guest_spec_part_nic.fixed, before,
                                nic);
     copy_unset_fields_from_old(spec, &guest_spec_part_nic, NAMES("mac", "ifname"), before, nic);
+
     const char *trunks = guest_spec_own_pointer(spec, guest_vlans_normalize(nic->trunks));
     nic->trunks = trunks ? trunks : nic->trunks;
     if (!nic->mac && !before)
         nic->mac = guest_spec_own_pointer(spec, guest_mac_new());
     if (spec->kind == GUEST_KIND_CT && !nic->ifname && !before)
         nic->ifname = guest_spec_own_pointer(spec, g_strdup_printf("eth%d", (int)nic->index));
+
     if (spec->kind != GUEST_KIND_VM)
         return;
     if (nic->mac) /* lower-case the MAC address, as libvirt does */
@@ -122,6 +133,7 @@ static void fill_device_defaults(GuestSpec *spec, GuestDeviceSpec *device, const
     if (spec->kind == GUEST_KIND_CT && !device->mode &&
         (device->uid || device->gid || device->readonly))
         device->mode = "0660";
+
     if (!before)
         return;
     copy_unset_fields_from_old(spec, &guest_spec_part_device, NAMES("kind", "id", "managed"),
@@ -139,6 +151,7 @@ static void fill_vm_defaults(GuestSpec *spec, const GuestSpec *old)
         spec, &guest_spec_part_guest,
         NAMES("memory", "sockets", "cores", "cpu", "cpuunits", "machine", "bios", "vga"), old,
         spec);
+
     if (old && is_set_and_equal(spec->machine, old->machine))
         copy_unset_fields_from_old(spec, &guest_spec_part_guest, NAMES("machine_type"), old,
                                    spec);
@@ -154,6 +167,7 @@ void guest_spec_fill_defaults(GuestSpec *spec, const GuestSpec *old)
                                NAMES("name", "uuid", "hostname", "unprivileged", "emulated",
                                      "acpi", "scsi_controller", "keyctl", "identity"),
                                old, spec);
+
     if (is_set_and_equal(spec->password, GUEST_PASSWORD_HIDDEN))
         spec->password = old ? guest_spec_strdup(spec, old->password) : NULL;
     if (is_set_and_equal(spec->userdata, GUEST_PASSWORD_HIDDEN))
@@ -163,12 +177,14 @@ void guest_spec_fill_defaults(GuestSpec *spec, const GuestSpec *old)
     if (is_set_and_equal(spec->lxc, GUEST_PASSWORD_HIDDEN))
         spec->lxc = old ? guest_spec_strdup(spec, old->lxc) : NULL;
     guest_application_restore_secrets(spec, old);
+
     if (guest_is_application(spec) && !spec->restart)
         spec->restart = "no";
     if (spec->kind == GUEST_KIND_VM)
         fill_vm_defaults(spec, old);
     else
         fill_defaults(spec, guest, NAMES("unprivileged", "keyctl"), old, spec);
+
     for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         fill_disk_defaults(spec, disk, old);
     for (GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
@@ -201,6 +217,7 @@ static gboolean check_changed_fields(const GuestSpec *spec, const GuestSpecPart 
         if (!guest_field_differs(field, old, object) ||
             (!before && json_is_false(json_object_get(one, field->name))))
             continue;
+
         if (g_strv_contains(part->fixed, field->name))
             return fail_invalid_field(
                 item, field->name,
@@ -211,6 +228,7 @@ static gboolean check_changed_fields(const GuestSpec *spec, const GuestSpecPart 
                                           ? "a VM has no such field"
                                           : "a container has no such field",
                                       error);
+
         g_autofree char *expected =
             wire_parameter_describe_valid_values(&part->rows[field - part->fields]);
         g_autofree char *reason = g_strconcat(
@@ -231,6 +249,7 @@ static gboolean check_nic(const GuestSpec *spec, const GuestSpec *old, const Gue
     g_autofree char *item = g_strdup_printf("net%" G_GINT64_FORMAT, nic->index);
     if (guest_spec_nic(spec, nic->index) != nic)
         return fail_invalid_field(item, "index", "two NICs have this index", error);
+
     /* A new NIC may omit the bridge if it explicitly asks for the connection type that needs
      * none ("user" or "veth"). */
     const GuestNicSpec fresh = {.connection = spec->kind == GUEST_KIND_VM ? "user" : "veth"};
@@ -243,12 +262,14 @@ static gboolean check_nic(const GuestSpec *spec, const GuestSpec *old, const Gue
         !is_set_and_equal(nic->connection, "veth"))
         return fail_invalid_field(item, nic->rate ? "rate" : "disconnect",
                                   "this setting needs a NIC of type veth", error);
+
     const GuestNicSpec *there = guest_spec_nic(old, nic->index);
     for (const GuestNicSpec *other = spec->nics; other; other = other->next)
         if (other != nic && is_set_and_equal(nic->mac, other->mac) &&
             !(there && is_set_and_equal(nic->mac, there->mac)))
             return fail_invalid_field(item, "mac", "another NIC of the guest has this address",
                                       error);
+
     return check_changed_fields(spec, &guest_spec_part_nic,
                                 before  ? before
                                 : alone ? &fresh
@@ -286,6 +307,7 @@ static gboolean check_new_disk(const GuestSpec *spec, const GuestDiskSpec *disk,
         return fail_invalid_field(
             item, "path", "its mount point must be a canonical absolute path, such as /srv",
             error);
+
     if (disk->passthrough &&
         (disk->cdrom || disk->seed || disk->image || is_set_and_equal(disk->path, "/")))
         return fail_invalid_field(
@@ -295,6 +317,7 @@ static gboolean check_new_disk(const GuestSpec *spec, const GuestDiskSpec *disk,
         return disk->mapping || (disk->volume && *disk->volume == '/') ||
                fail_invalid_field(item, "volume", "give a path on the node, or a mapping",
                                   error);
+
     if (disk->volume || disk->cdrom || disk->seed)
         return TRUE;
     if (disk->size > 0 && disk->size < DISK_MIN)
@@ -316,10 +339,12 @@ static gboolean validate_disk_spec(const GuestSpec *spec, const GuestSpec *old,
     const GuestDiskSpec *before = guest_spec_find_disk_in_old_spec(old, disk);
     gboolean drive = disk->cdrom || disk->seed;
     if (!check_changed_fields(spec, &guest_spec_part_disk,
-                              before ? before : &(GuestDiskSpec){0}, disk, item, error) ||
-        ((!before || g_strcmp0(before->label, disk->label) != 0) &&
-         !check_disk_unique(spec, disk, item, error)))
+                              before ? before : &(GuestDiskSpec){0}, disk, item, error))
         return FALSE;
+    if ((!before || g_strcmp0(before->label, disk->label) != 0) &&
+        !check_disk_unique(spec, disk, item, error))
+        return FALSE;
+
     for (const GuestDiskSpec *other = disk->next; other; other = other->next)
         if (!drive && is_set_and_equal(disk->volume, other->volume) &&
             (!before || before == guest_spec_find_disk_in_old_spec(old, other) ||
@@ -328,6 +353,7 @@ static gboolean validate_disk_spec(const GuestSpec *spec, const GuestSpec *old,
                                       error);
         else if (!disk->path && is_set_and_equal(disk->name, other->name))
             return fail_invalid_field(item, "name", "two disks have this name", error);
+
     if (disk->wwn && !(before && before->wwn) &&
         (is_set_and_equal(disk->bus, "sata") || is_set_and_equal(disk->bus, "virtio")))
         return fail_invalid_field(item, "wwn", "libvirt supports a WWN only on scsi disks",
@@ -338,6 +364,7 @@ static gboolean validate_disk_spec(const GuestSpec *spec, const GuestSpec *old,
     if ((disk->volume || drive) && (disk->image || (disk->storage && !disk->seed)))
         return fail_invalid_field(item, disk->image ? "image" : "storage",
                                   "this setting is only for a new disk", error);
+
     if (!before)
         return check_new_disk(spec, disk, item, error);
     if (disk->passthrough != before->passthrough ||
@@ -381,10 +408,12 @@ static gboolean check_device_path_or_virtiofs_tag(const GuestSpec *spec,
                               ? "^/dev(/[\\w:+@-][\\w.:+@-]*)+$"
                           : is_set_and_equal(device->kind, "directory") ? "^[\\w.-]{1,36}$"
                                                                         : NULL;
+
     for (const GuestDeviceSpec *other = spec->devices; other; other = other->next)
         if (other != device && is_set_and_equal(other->target, device->target))
             return fail_invalid_field(device->name, "target", "another device has this target",
                                       error);
+
     if (!pattern)
         return fail_invalid_field(device->name, "target", "a PCI or USB device has no target",
                                   error);
@@ -404,16 +433,19 @@ static gboolean validate_passthrough_device(const GuestSpec *spec, const GuestSp
     const char *item = device->name;
     g_autofree char *form =
         g_strconcat("^", guest_device_name_prefix(device->kind), "[0-9]{1,3}$", NULL);
+
     if (guest_spec_find_device(spec, item) != device)
         return fail_invalid_field(item, "name", "two devices have this name", error);
     if (!guest_device_differs(before, device))
         return TRUE;
+
     if (!check_changed_fields(spec, &guest_spec_part_device,
                               device->located ? device
                               : before        ? before
                                               : &(GuestDeviceSpec){0},
                               device, item, error))
         return FALSE;
+
     if (g_str_equal(guest_device_name_prefix(device->kind), "hostdev"))
         return fail_invalid_field(item, "kind", "it must be pci, usb, directory or device",
                                   error);
@@ -431,6 +463,7 @@ static gboolean validate_passthrough_device(const GuestSpec *spec, const GuestSp
     if (!device->source && !device->mapping)
         return fail_invalid_field(item, "source", "a device needs a source or a mapping",
                                   error);
+
     if (device->readonly && spec->kind == GUEST_KIND_VM &&
         !is_set_and_equal(device->kind, "directory"))
         return fail_invalid_field(item, "readonly",
@@ -474,11 +507,17 @@ gboolean guest_spec_check(const GuestSpec *spec, const GuestSpec *old, GError **
                              .oci_digest = spec->oci_digest,
                              .oci_config = spec->oci_config};
     const GuestSpec *before = old ? old : &blank;
-    if (!check_changed_fields(spec, &guest_spec_part_guest, before, spec, NULL, error) ||
-        ((DIFFERS(memory) || DIFFERS(hugepages) || DIFFERS(numa) || DIFFERS(sockets)) &&
-         !check_hugepages(spec, error)) ||
-        (DIFFERS(boot) && !check_boot_devices_exist(spec, error)))
+
+    if (!check_changed_fields(spec, &guest_spec_part_guest, before, spec, NULL, error))
         return FALSE;
+
+    const gboolean memory_layout_differs =
+        DIFFERS(memory) || DIFFERS(hugepages) || DIFFERS(numa) || DIFFERS(sockets);
+    if (memory_layout_differs && !check_hugepages(spec, error))
+        return FALSE;
+    if (DIFFERS(boot) && !check_boot_devices_exist(spec, error))
+        return FALSE;
+
     /* A new container's image is not known yet. */
     if (old && !guest_application_check_applies(spec, error))
         return FALSE;
@@ -492,6 +531,7 @@ gboolean guest_spec_check(const GuestSpec *spec, const GuestSpec *old, GError **
                 return fail_invalid_field(
                     NULL, "keyctl",
                     "it has its own lxc.seccomp.profile: forbid keyctl in that profile", error);
+
     if ((DIFFERS(iommu) || DIFFERS(machine)) && spec->iommu &&
         is_set_and_equal(spec->machine, "pc"))
         return fail_invalid_field(NULL, "iommu", "an IOMMU needs the machine q35", error);
@@ -500,12 +540,14 @@ gboolean guest_spec_check(const GuestSpec *spec, const GuestSpec *old, GError **
                                   error);
     if ((DIFFERS(memory) || DIFFERS(balloon)) && spec->balloon > spec->memory)
         return fail_invalid_field(NULL, "balloon", "it cannot be more than the memory", error);
+
     for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
         if (!check_nic(spec, old, nic, error))
             return FALSE;
     for (const GuestDeviceSpec *device = spec->devices; device; device = device->next)
         if (!validate_passthrough_device(spec, old, device, error))
             return FALSE;
+
     if (spec->kind == GUEST_KIND_CT && old && !check_rootfs_unchanged(spec, old, error))
         return FALSE;
     int place = 0;
@@ -515,8 +557,11 @@ gboolean guest_spec_check(const GuestSpec *spec, const GuestSpec *old, GError **
         if (!validate_disk_spec(spec, old, disk, item, error))
             return FALSE;
     }
-    return spec->kind != GUEST_KIND_CT || old || guest_spec_disk(spec, "/") ||
-           fail_invalid_field(NULL, "disks", "a container needs a disk with the path /", error);
+
+    if (spec->kind == GUEST_KIND_CT && !old && !guest_spec_disk(spec, "/"))
+        return fail_invalid_field(NULL, "disks", "a container needs a disk with the path /",
+                                  error);
+    return TRUE;
 }
 
 const char *guest_spec_find_setting_that_needs_hook(const GuestSpec *spec)
@@ -524,6 +569,7 @@ const char *guest_spec_find_setting_that_needs_hook(const GuestSpec *spec)
     for (const GuestDeviceSpec *device = spec->devices; device; device = device->next)
         if (device->mode)
             return "devices' owner and mode";
+
     for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
         if (nic->trunks && spec->kind == GUEST_KIND_VM)
             return "trunks";

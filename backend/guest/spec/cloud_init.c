@@ -30,6 +30,7 @@ static json_t *build_user_data(const GuestSpec *spec)
     json_t *data =
         json_pack("{s:s,s:b,s:b,s:{s:b}}", "hostname", spec->name, "manage_etc_hosts", 1,
                   "package_upgrade", spec->upgrade, "chpasswd", "expire", 0);
+
     if (!user) {
         json_object_set_new(data, "users", json_pack("[s]", "default"));
         if (password)
@@ -38,6 +39,7 @@ static json_t *build_user_data(const GuestSpec *spec)
             json_object_set(data, "ssh_authorized_keys", keys);
         return data;
     }
+
     if (shell)
         add_doas_nopass_runcmd(data, user);
     json_t *who = json_pack("{s:o,s:s,s:s,s:b}", "name", wire_json_string_new(user), "shell",
@@ -51,6 +53,7 @@ static json_t *build_user_data(const GuestSpec *spec)
         wire_set_string(who, "hashed_passwd", password);
     if (keys)
         json_object_set(who, "ssh_authorized_keys", keys);
+
     json_object_set_new(data, "users", json_pack("[o]", who));
     return data;
 }
@@ -93,12 +96,14 @@ static json_t *build_nic_config(const GuestSpec *spec, const GuestNicSpec *nic)
     gboolean dhcp = ips[GUEST_IPV4].mode == GUEST_IP_DHCP || guest_nic_defaults_to_dhcp(nic);
     if (!nic->mac || !(dhcp || ips[GUEST_IPV4].mode || v6->mode))
         return NULL;
+
     g_autofree char *lower = g_ascii_strdown(nic->mac, -1);
     json_t *config = json_pack("{s:{s:s},s:b}", "match", "macaddress", lower, "dhcp4", dhcp);
     if (v6->mode == GUEST_IP_DHCP)
         wire_set_boolean(config, "dhcp6", TRUE);
     if (v6->mode)
         wire_set_boolean(config, "accept-ra", !v6->address || !v6->gateway);
+
     g_autoptr(json_t) addresses = json_array(), routes = json_array();
     for (const GuestIp *ip = ips; ip <= v6; ip++) {
         if (ip->address)
@@ -115,6 +120,7 @@ static json_t *build_nic_config(const GuestSpec *spec, const GuestNicSpec *nic)
         wire_set_integer(config, "mtu", nic->mtu);
     if (json_array_size(routes) > 0)
         json_object_set(config, "routes", routes);
+
     g_autoptr(json_t) names = json_object();
     set_json_array_from_words(names, "addresses", spec->nameserver);
     set_json_array_from_words(names, "search", spec->searchdomain);
@@ -152,11 +158,13 @@ json_t *cloud_init_render_with_snippets(const GuestSpec *spec, const char *nativ
 {
     json_t *files = json_object();
     g_autoptr(json_t) user = build_user_data(spec), nics = json_object();
+
     add_machine_id_and_host_key_reset(user, spec, native);
     add_json_to_cloud_init_files(files, spec->userdata ? "vendor-data" : "user-data",
                                  "#cloud-config\n", user);
     if (spec->userdata)
         wire_set_string(files, "user-data", spec->userdata);
+
     for (int index = 0; index < GUEST_NICS_MAX; index++) {
         const GuestNicSpec *nic = guest_spec_nic(spec, index);
         g_autofree char *key = g_strdup_printf("net%d", index);
@@ -166,8 +174,10 @@ json_t *cloud_init_render_with_snippets(const GuestSpec *spec, const char *nativ
     g_autoptr(json_t) network = json_pack("{s:i,s:O}", "version", 2, "ethernets", nics);
     if (json_object_size(nics) > 0)
         add_json_to_cloud_init_files(files, "network-config", "", network);
+
     JSON_MEMBERS (name, text, texts)
         json_object_set(files, name, text);
+
     g_autofree char *all = describe_instance(files);
     /* Clones share their cloud-init snippets, so hash the UUID and name into the instance
      * ID. */

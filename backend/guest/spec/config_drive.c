@@ -29,6 +29,7 @@ static json_t *build_config_drive_ip_settings(const GuestNicSpec *nic, GuestIpFa
         ip.mode = GUEST_IP_DHCP;
     if (ip.mode == GUEST_IP_NONE)
         return NULL;
+
     json_t *network =
         json_pack("{s:o,s:o,s:o}", "id", json_sprintf("net%d-%s", (int)nic->index, type),
                   "link", json_sprintf("net%d", (int)nic->index), "type",
@@ -38,6 +39,7 @@ static json_t *build_config_drive_ip_settings(const GuestNicSpec *nic, GuestIpFa
                                                           : "_slaac"));
     if (!ip.address)
         return network;
+
     size_t length = strcspn(ip.address, "/");
     json_object_set_new(network, "ip_address", json_stringn(ip.address, length));
     json_object_set_new(
@@ -55,6 +57,7 @@ static json_t *build_network_data(const GuestSpec *spec)
 {
     json_t *links = json_array(), *networks = json_array(), *services = json_array();
     g_auto(GStrv) domains = g_strsplit(spec->searchdomain ? spec->searchdomain : "", " ", -1);
+
     for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next) {
         size_t before = json_array_size(networks);
         for (GuestIpFamily family = 0; nic->mac && family < GUEST_IP_FAMILIES; family++)
@@ -66,6 +69,7 @@ static json_t *build_network_data(const GuestSpec *spec)
                                             "phy", "ethernet_mac_address", nic->mac, "mtu",
                                             nic->mtu ? json_integer(nic->mtu) : NULL));
     }
+
     if (*domains)
         (void)json_object_set_new(json_array_get(networks, 0), "dns_search",
                                   wire_array_from_strv(domains));
@@ -87,6 +91,7 @@ static json_t *build_meta_data(const GuestSpec *spec, const json_t *files)
         g_autofree char *name = g_strdup_printf("key-%zu", i);
         wire_set_string(keys, name, key);
     }
+
     return json_pack(
         "{s:O*,s:s*,s:o,s:{s:s*},s:o*}", "uuid", json_object_get(plain, "instance-id"),
         "hostname", spec->name, "public_keys", keys, "meta", "admin_username", spec->user,
@@ -106,22 +111,26 @@ json_t *cloud_init_to_seed_format(const GuestSpec *spec, json_t *files)
 {
     if (!spec->config_drive)
         return files;
+
     json_t *drive = json_pack("{s:O}", LATEST "user_data", json_object_get(files, "user-data"));
     json_t *vendor = json_object_get(files, "vendor-data");
     if (spec->snippet_meta)
         json_object_set(drive, LATEST "meta_data.json", json_object_get(files, "meta-data"));
     else
         add_json_to_config_drive(drive, LATEST "meta_data.json", build_meta_data(spec, files));
+
     if (spec->snippet_network)
         json_object_set(drive, "openstack/content/0000",
                         json_object_get(files, "network-config"));
     else
         add_json_to_config_drive(drive, LATEST "network_data.json", build_network_data(spec));
+
     if (vendor) {
         json_t *parsed = json_loads(json_string_value(vendor), 0, NULL);
         add_json_to_config_drive(drive, LATEST "vendor_data.json",
                                  parsed ? parsed : json_incref(vendor));
     }
+
     json_decref(files);
     return drive;
 }

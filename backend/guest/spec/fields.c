@@ -78,6 +78,7 @@ GuestIp guest_nic_ip(const GuestNicSpec *nic, GuestIpFamily family)
     gboolean v6 = family == GUEST_IPV6;
     const char *address = !nic ? NULL : v6 ? nic->address6 : nic->address;
     const char *gateway = !nic ? NULL : v6 ? nic->gateway6 : nic->gateway;
+
     Address subnet = {0}, router = {0};
     GuestIp ip = {.gateway =
                       gateway && parse_ip_address(gateway, family, &router) ? gateway : NULL};
@@ -223,6 +224,7 @@ static gboolean check_lxc_lines(const char *text, GError **error)
 {
     if (g_strcmp0(text, GUEST_PASSWORD_HIDDEN) == 0)
         return TRUE;
+
     SPLIT_EACH (line, text, "\n") {
         if (!g_regex_match_simple("^lxc(\\.[\\w-]+)+ *=[^\\x01-\\x08\\x0a-\\x1f]*\\z", line, 0,
                                   0))
@@ -330,11 +332,13 @@ static void add_spec_fields_to_json(json_t *fields, const GuestSpec *spec,
     for (const WireMember *field = part->fields; field->name; field++) {
         if (method && !wire_parameter_find(method, field->name))
             continue;
+
         g_autofree char *name = g_strconcat(prefix, field->name, NULL);
         json_t *value = guest_field_get(field, object);
         if (!value && field->type == WIRE_MEMBER_BOOLEAN && spec->kind == GUEST_KIND_VM &&
             object != spec)
             value = json_false();
+
         /* Omit these flags when false, or every definition would need metadata for them. */
         if (json_is_false(value) &&
             (text_is_any(field->name, "no_backup", "no_replicate", "no_firewall", "primary",
@@ -362,12 +366,14 @@ json_t *guest_fields_from_spec(const GuestSpec *spec, gboolean all)
                                                    : json_integer(spec->millicpus / 1000));
     if (spec->kind == GUEST_KIND_CT && spec->given.onboot)
         wire_set_boolean(fields, "onboot", spec->onboot);
+
     if (!guest_spec_nic(spec, 0))
         wire_set_string(fields, "bridge", "none");
     for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
         add_spec_fields_to_json(fields, spec, &guest_spec_part_nic, nic,
                                 guest_nic_field_name(nic->index, ""),
                                 all ? NULL : "guest.nic_set");
+
     gboolean first = !all;
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
         if (!disk->name || !(all || is_writable_disk(disk)))
@@ -380,6 +386,7 @@ json_t *guest_fields_from_spec(const GuestSpec *spec, gboolean all)
                                 all ? NULL : "guest.disk_set");
         first = FALSE;
     }
+
     for (const GuestDeviceSpec *device = all ? spec->devices : NULL; device;
          device = device->next) {
         g_autofree char *prefix = g_strconcat(device->name, ".", NULL);
@@ -397,6 +404,7 @@ json_t *guest_fields_diff(const GuestSpec *old, const GuestSpec *spec, gboolean 
     g_autoptr(json_t) both = json_copy(after);
     json_t *diff = json_object();
     (void)json_object_update(both, before);
+
     JSON_MEMBERS (name, unused, both) {
         json_t *value = json_object_get(before, name), *other = json_object_get(after, name);
         json_t *either = value ? value : other, *only = value && other ? NULL : either;
@@ -415,11 +423,13 @@ static gboolean set_field(GuestSpec *spec, const char *name, json_t *value, GErr
     int index = device ? guest_nic_index(device) : 0;
     const GuestSpecPart *part = &guest_spec_part_disk;
     void *object = guest_spec_disk(spec, device);
+
     if (strcmp(name, "cpulimit") == 0) {
         double cpus = CLAMP(json_number_value(value), 0, G_MAXINT32);
         GUEST_SET(spec, millicpus, (gint64)(cpus * 1000 + 0.5));
         return TRUE;
     }
+
     if (!device && guest_spec_find_field(&guest_spec_part_guest, base)) {
         part = &guest_spec_part_guest;
         object = spec;
@@ -430,10 +440,12 @@ static gboolean set_field(GuestSpec *spec, const char *name, json_t *value, GErr
         part = &guest_spec_part_device;
         object = guest_spec_find_device(spec, device);
     }
+
     const WireMember *field = guest_spec_find_field(part, base);
     if (!field || !guest_field_applies(part, field, spec->kind))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, name, "%s has no field '%s'",
                                spec->name, name);
+
     if (object)
         (void)guest_field_set(spec, field, object, json_incref(value));
     else if (device || part == &guest_spec_part_nic)
@@ -473,6 +485,7 @@ static void update_dependent_fields(GuestSpec *spec, const GuestSpec *before,
 {
     if (spec->memory != before->memory && !json_object_get(changes, "balloon"))
         GUEST_UNSET(spec, balloon);
+
     /* Without a topology each vCPU counts as a socket, so use one socket; otherwise the new
      * core count would be multiplied. */
     if (spec->kind == GUEST_KIND_VM && !before->threads && json_object_get(changes, "cores") &&
@@ -485,6 +498,7 @@ static void update_dependent_fields(GuestSpec *spec, const GuestSpec *before,
     }
     if (guest_spec_can_hotplug(spec, "memory") && !guest_spec_can_hotplug(before, "memory"))
         GUEST_SET(spec, numa, true);
+
     /* A machine version implies its chipset. Without a version, libvirt pins the newest. */
     if (spec->machine_type && g_strcmp0(spec->machine_type, before->machine_type) != 0)
         spec->machine = strstr(spec->machine_type, "q35") ? "q35" : "pc";
@@ -492,27 +506,40 @@ static void update_dependent_fields(GuestSpec *spec, const GuestSpec *before,
         GUEST_UNSET(spec, machine_type);
     else if (!spec->machine_type && before->machine_type)
         spec->machine_type = spec->machine;
+
     if (!spec->scsi_controller && before->scsi_controller)
         spec->scsi_controller = "virtio-scsi";
     if (g_strcmp0(spec->ostype, before->ostype) != 0)
         GUEST_UNSET(spec, localtime);
 }
 
+static gboolean is_nic_added_by_changes(const GuestSpec *spec, const json_t *changes, int index)
+{
+    if (!json_object_get(changes, guest_nic_field_name(index, "bridge")) ||
+        guest_spec_nic(spec, index))
+        return FALSE;
+    if (index == 0)
+        return TRUE;
+    if (is_nic_removed_by_changes(changes, index))
+        return FALSE;
+    return spec->kind == GUEST_KIND_CT || guest_spec_nic(spec, index - 1);
+}
+
 gboolean guest_fields_apply(GuestSpec *spec, const json_t *changes, GError **error)
 {
     const GuestSpec before = *spec;
     for (int index = 0; index < GUEST_NICS_MAX; index++)
-        if (json_object_get(changes, guest_nic_field_name(index, "bridge")) &&
-            !guest_spec_nic(spec, index) &&
-            (index == 0 || (!is_nic_removed_by_changes(changes, index) &&
-                            (spec->kind == GUEST_KIND_CT || guest_spec_nic(spec, index - 1)))))
+        if (is_nic_added_by_changes(spec, changes, index))
             (void)guest_spec_add_nic(spec, index);
+
     JSON_MEMBERS (name, value, changes)
         if (!set_field(spec, name, value, error))
             return FALSE;
+
     for (int index = GUEST_NICS_MAX - 1; index >= 0; index--)
         if (is_nic_removed_by_changes(changes, index))
             remove_nic(spec, index);
+
     update_dependent_fields(spec, &before, changes);
     return TRUE;
 }

@@ -22,6 +22,7 @@ static gboolean read_word(const char **text, GString *word)
             g_string_append_c(word, *c);
         }
     }
+
     *text = c;
     return !quote;
 }
@@ -60,6 +61,7 @@ gboolean guest_vlans_parse(const char *text, GuestVlans *vlans)
 {
     g_auto(GStrv) items = g_strsplit_set(text ? text : "", ",; \n", -1);
     *vlans = (GuestVlans){0};
+
     for (char **item = items; *item; item++) {
         g_auto(GStrv) ends = g_strsplit(*item, "-", 2);
         guint64 first, last;
@@ -68,6 +70,7 @@ gboolean guest_vlans_parse(const char *text, GuestVlans *vlans)
         if (!parse_vlan(ends[0], &first) || !parse_vlan(ends[1] ? ends[1] : ends[0], &last) ||
             first > last)
             return FALSE;
+
         while (first <= last)
             vlans->has[first++] = TRUE;
     }
@@ -79,6 +82,7 @@ char *guest_vlans_normalize(const char *text)
     GuestVlans vlans;
     if (!text || !guest_vlans_parse(text, &vlans))
         return NULL;
+
     GString *list = g_string_new(NULL);
     for (int vlan = 1; vlan <= GUEST_VLAN_MAX; vlan++) {
         if (vlans.has[vlan] && !vlans.has[vlan - 1])

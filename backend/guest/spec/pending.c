@@ -27,6 +27,7 @@ static GArray *pair_running_and_saved_hardware(const GuestSpec *running, const G
     g_array_set_clear_func(pairs, clear_running_vs_saved_item);
     append_running_vs_saved_item(
         pairs, (ItemPair){&guest_spec_part_guest, NULL, running, (void *)(gintptr)saved});
+
     for (int turn = 0; turn < 2; turn++) {
         const GuestSpec *spec = turn ? running : saved;
         for (const GuestDiskSpec *one = spec->disks; one; one = one->next)
@@ -35,6 +36,7 @@ static GArray *pair_running_and_saved_hardware(const GuestSpec *running, const G
                     pairs, (ItemPair){&guest_spec_part_disk, g_strdup(one->name),
                                       guest_spec_disk(running, one->name),
                                       guest_spec_disk(saved, one->name)});
+
         for (const GuestNicSpec *one = spec->nics; one; one = one->next)
             if (!(turn && guest_spec_nic(saved, one->index)))
                 append_running_vs_saved_item(
@@ -42,6 +44,7 @@ static GArray *pair_running_and_saved_hardware(const GuestSpec *running, const G
                     (ItemPair){&guest_spec_part_nic, g_strdup_printf("net%d", (int)one->index),
                                guest_spec_nic(running, one->index),
                                guest_spec_nic(saved, one->index)});
+
         for (const GuestDeviceSpec *one = spec->devices; one; one = one->next)
             if (one->name && !(turn && guest_spec_find_device(saved, one->name)))
                 append_running_vs_saved_item(
@@ -106,6 +109,7 @@ json_t *guest_pending_changes(const GuestSpec *running, const GuestSpec *saved)
                                describe_device_by_host_resource(pair, pair->next));
             continue;
         }
+
         for (const WireMember *field = pair->part->fields; field->name; field++) {
             g_autofree char *item = format_qualified_field_name(pair, field);
             if (is_field_pending(pair, field))
@@ -165,6 +169,7 @@ static void revert_fields(GuestSpec *spec, const ItemPair *pair, WireStrings ite
               is_change_selected_for_revert(items, item)) ||
             g_strv_contains(pair->part->fixed, field->name))
             continue;
+
         (void)guest_field_set(spec, field, pair->next, guest_field_get(field, pair->now));
         if (g_str_equal(field->name, "volume"))
             guest_spec_set_disk_source(spec, pair->next,
@@ -178,6 +183,7 @@ gboolean guest_pending_revert(GuestSpec *spec, const GuestSpec *running, WireStr
     g_autoptr(GArray) pairs = pair_running_and_saved_hardware(running, spec);
     g_autoptr(json_t) changes = guest_pending_changes(running, spec);
     const char *chipset = spec->machine;
+
     ARRAY_EACH (const ItemPair, pair, pairs) {
         if (pair->now && pair->next)
             revert_fields(spec, pair, items);
@@ -188,6 +194,7 @@ gboolean guest_pending_revert(GuestSpec *spec, const GuestSpec *running, WireStr
     }
     if (g_strcmp0(chipset, spec->machine) != 0)
         spec->machine_type = running->machine_type;
+
     STRINGS_EACH (item, items)
         if (!is_setting_or_device_in_changes(changes, item))
             return wire_fail_field(

@@ -10,6 +10,7 @@ void guest_spec_set_proxmox_keys(GuestSpec *spec, const char *text)
     g_autoptr(json_t) keys = text ? json_loads(text, 0, NULL) : NULL;
     g_auto(GStrv) features = g_strsplit(wire_get_string(keys, "features", ""), ",", -1);
     const json_t *names = json_object_get(keys, NEXT_NAME);
+
     spec->remembered = guest_spec_strdup(spec, text);
     spec->disks_in_folder = spec->iso_as_disk = spec->follows_node_dns = text != NULL;
     spec->named_by_host = text && spec->kind == GUEST_KIND_CT;

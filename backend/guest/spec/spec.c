@@ -55,6 +55,7 @@ GuestSpec *guest_spec_copy(const GuestSpec *spec)
     GuestSpec *copy = g_memdup2(spec, sizeof *spec);
     g_ptr_array_ref(copy->memory_kept);
     json_incref(copy->values_kept);
+
     for (const List *list = lists; list < lists + LISTS; list++)
         for (void **link = spec_list_head_pointer(copy, list); *link; link = *link)
             *link = guest_spec_own_pointer(copy, g_memdup2(*link, list->size));
@@ -358,6 +359,7 @@ static gboolean parse_spec_list_field(GuestSpec *spec, const List *list, const j
         return wire_fail_field(error, WIRE_ERROR_PARAMS, list->key,
                                "%s must be a list of at most %d objects", list->key,
                                GUEST_DISKS_MAX);
+
     JSON_EACH (item, items) {
         g_autofree char *where = g_strdup_printf("%s[%zu].", list->key, EACH_INDEX(item));
         if (!parse_spec_part_from_json(spec, list->part, append_new_item_to_spec(spec, list),
@@ -371,17 +373,20 @@ GuestSpec *guest_spec_from_json(GuestKind kind, const json_t *json, GError **err
 {
     g_autoptr(GuestSpec) spec = guest_spec_new(kind);
     g_autoptr(json_t) fields = json_copy((json_t *)(gintptr)json);
+
     for (const List *list = lists; list < lists + LISTS; list++) {
         if (!parse_spec_list_field(spec, list, json_object_get(json, list->key), error))
             return NULL;
         (void)json_object_del(fields, list->key);
     }
+
     gint64 next = 0;
     for (GuestNicSpec *nic = spec->nics; nic; nic = nic->next) {
         GUEST_SET(nic, index, WIRE_OR(*nic, index, next));
         next = MIN(nic->index, GUEST_NICS_MAX) + 1;
     }
-    return parse_spec_part_from_json(spec, &guest_spec_part_guest, spec, fields, "", error)
-               ? g_steal_pointer(&spec)
-               : NULL;
+
+    if (!parse_spec_part_from_json(spec, &guest_spec_part_guest, spec, fields, "", error))
+        return NULL;
+    return g_steal_pointer(&spec);
 }
