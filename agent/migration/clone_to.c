@@ -29,6 +29,7 @@ static gboolean check_clone_to_node(TaskStart *start, GError **error)
     if (!params.target)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "target",
                                "specify the node for the clone");
+
     task_start_set_object(start, "", params.name, "");
     json_object_set_new(start->params, "guest", json_string(source->id));
     return guest_check_action_allowed(source, GUEST_ACTION_CLONE, error);
@@ -43,13 +44,17 @@ static gboolean run_subtask(const TaskRequest *request, gint64 since, const char
     const char *name = guest_clone_params(request->params).name;
     g_autofree char *found =
         since ? task_find_guest_task_created_since(request, method, name, since) : NULL;
-    g_autoptr(json_t) answer =
-        found ? NULL : task_call_agent(request, method, json_incref(owned), error);
-    if (!found && !answer)
-        return FALSE;
+    g_autoptr(json_t) answer = NULL;
+    if (!found) {
+        answer = task_call_agent(request, method, json_incref(owned), error);
+        if (!answer)
+            return FALSE;
+    }
+
     g_auto(TaskWatch) watch = task_watch_new(request, found ? found : made_from(answer).task);
     watch.owned = TRUE;
     job_log(job, "started %s as task %s", method, watch.id);
+
     gboolean done = task_await(&watch, 0, job, error);
     task_forward_warnings(&watch, job, NULL);
     if (done && result)
@@ -78,6 +83,7 @@ static gboolean start_clone_on_target_node(const MigrationPeer *route, const cha
             (wire_error_code(failure) != WIRE_ERROR_BUSY || !wait_before_retry(&waiter)))
             return wire_pass(error, &failure);
     }
+
     g_auto(TaskWatch) watch = {.call = call_target_node,
                                .user = route,
                                .id = made_from(answer).task,
@@ -98,10 +104,12 @@ static gboolean migrate_clone_or_delete_it(const MigrationPeer *route,
                                       .shared_disks = true,
                                       .storage = is_shared ? NULL : params->storage};
     const GuestDeleteParams undo = {.guest = guest, .confirm = params->name, .all_disks = true};
+
     job_report_progress(route->job, 50, "migrating the clone");
     if (run_subtask(route->request, since, "guest.migrate", guest_migrate_params_json(&there),
                     route->job, NULL, error))
         return TRUE;
+
     if (run_subtask(route->request, since, "guest.delete", guest_delete_params_json(&undo),
                     NULL, NULL, NULL))
         g_prefix_error(error,
@@ -119,30 +127,36 @@ static gboolean clone_and_migrate(const TaskRequest *request, gint64 since, cons
     const GuestCloneParams params = guest_clone_params(request->params);
     g_auto(MigrationPeer) route = {0};
     g_autoptr(json_t) made = NULL;
+    if (!migration_peer_init(&route, request, job, params.target, error))
+        return FALSE;
+
     /* Check that the target responds before copying anything. */
     g_autoptr(json_t) tasks =
-        migration_peer_init(&route, request, job, params.target, error)
-            ? migration_peer_call_rpc(&route, "task.list", json_pack("{s:i}", "limit", 1),
-                                      error)
-            : NULL;
+        migration_peer_call_rpc(&route, "task.list", json_pack("{s:i}", "limit", 1), error);
     if (!tasks)
         return FALSE;
+
     json_t *here = json_deep_copy(request->params);
     (void)json_object_del(here, "target");
     (void)json_object_del(here, "start");
     if (!params.linked && !storage_is_shared_by_nodes(route.settings.storages, params.storage))
         (void)json_object_del(here, "storage");
+
     job_report_progress(job, 0, "cloning");
     if (!run_subtask(request, since, "guest.clone", here, job, &made, error))
         return FALSE;
+
     const char *guest = made_from(made).guest;
     if (!migrate_clone_or_delete_it(&route, &params, guest, since, error))
         return FALSE;
+
     *result = made_from_json(&(Made){.guest = guest, .node = params.target});
     (void)json_object_set(*result, "references", json_object_get(made, "references"));
-    return !params.start || start_clone_on_target_node(&route, guest, error) ||
-           wire_fail_prefix(error, "%s %s was created on %s, but not started: ", guest,
-                            params.name, params.target);
+
+    if (params.start && !start_clone_on_target_node(&route, guest, error))
+        return wire_fail_prefix(error, "%s %s was created on %s, but not started: ", guest,
+                                params.name, params.target);
+    return TRUE;
 }
 
 static gboolean run_clone_to_node(const TaskRequest *request, const Job *job, json_t **result,

@@ -34,12 +34,16 @@ static int connect_to_libvirt(const PeerPurpose *purpose, GError **error)
 {
     static const char *const sockets[] = {"/run/libvirt/libvirt-sock",
                                           "/run/libvirt/virtqemud-sock"};
+
     /* The lock is held until this process exits. */
     if (migration_dir_lock_shared(purpose->id) < 0)
         return wire_fail_negative(error, WIRE_ERROR_NOT_FOUND,
                                   "there is no incoming migration %s (any more)", purpose->id);
+
     int made = peer_socket_connect(sockets[0], NULL);
-    return made >= 0 ? made : peer_socket_connect(sockets[1], error);
+    if (made >= 0)
+        return made;
+    return peer_socket_connect(sockets[1], error);
 }
 
 static int connect_to_requested_socket(const PeerPurpose *purpose, GError **error)
@@ -66,6 +70,7 @@ static void await_libvirt_replies(LibvirtCalls *calls, int libvirt)
 {
     gint64 deadline = g_get_monotonic_time() + (gint64)ANSWER_SECONDS * G_USEC_PER_SEC;
     char piece[4096];
+
     while (libvirt_calls_count_pending(calls) > 0 && g_get_monotonic_time() < deadline) {
         struct pollfd one = {libvirt, POLLIN, 0};
         (void)poll(&one, 1, POLL_MS);
@@ -86,6 +91,7 @@ static gboolean relay_connection(const PeerPurpose *purpose, PeerStream *stream,
     const PeerPumpWatch watch = {on_data_relayed, &calls};
     if (purpose->kind != PEER_PURPOSE_LIBVIRT)
         return peer_stream_pump(stream, descriptor, NULL, error);
+
     gboolean ok = peer_stream_pump(stream, descriptor, &watch, error);
     await_libvirt_replies(&calls, descriptor);
     return ok;

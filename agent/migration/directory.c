@@ -1,5 +1,6 @@
 #include "agent/migration/directory.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
@@ -40,16 +41,28 @@ char *migration_format_socket_name(const char *kind, const char *guest)
                                                                    : g_strdup(kind);
 }
 
+/* Sets errno on failure. */
+static gboolean make_directories(const char *path, uid_t uid, gid_t gid)
+{
+    if (g_mkdir_with_parents(MIGRATION_DIRECTORY, 0711) != 0 ||
+        chmod(MIGRATION_DIRECTORY, 0711) != 0)
+        return FALSE;
+    if (mkdir(path, 0711) != 0 || chmod(path, 0711) != 0)
+        return FALSE;
+
+    g_autofree char *qemu = g_build_filename(path, QEMU, NULL);
+    if (mkdir(qemu, 0711) != 0 || chmod(qemu, uid ? 0700 : 0711) != 0)
+        return FALSE;
+    return lchown(qemu, uid, gid) == 0;
+}
+
 gboolean migration_dir_create(const char *id, uid_t uid, gid_t gid, GError **error)
 {
     g_autofree char *path = migration_dir_path(id, NULL);
-    g_autofree char *qemu = g_build_filename(path, QEMU, NULL);
-    if (g_mkdir_with_parents(MIGRATION_DIRECTORY, 0711) == 0 &&
-        chmod(MIGRATION_DIRECTORY, 0711) == 0 && mkdir(path, 0711) == 0 &&
-        chmod(path, 0711) == 0 && mkdir(qemu, 0711) == 0 &&
-        chmod(qemu, uid ? 0700 : 0711) == 0 && lchown(qemu, uid, gid) == 0)
-        return TRUE;
-    return wire_fail_errno(error, WIRE_ERROR_FAILED, "cannot create the directory %s", path);
+    if (!make_directories(path, uid, gid))
+        return wire_fail_errno(error, WIRE_ERROR_FAILED, "cannot create the directory %s",
+                               path);
+    return TRUE;
 }
 
 gboolean migration_dir_allow_qemu_group(const char *id, gid_t gid, GError **error)
@@ -67,9 +80,19 @@ static int open_migration_directory(const char *id)
     return open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 }
 
-int migration_dir_connect_socket(const char *id, const char *name, GError **error)
+static gboolean is_trusted_socket(int socket, int directory, gboolean shared)
 {
     struct stat owner, found;
+    if (fstat(directory, &owner) != 0 || fstat(socket, &found) != 0)
+        return FALSE;
+    if (!S_ISSOCK(found.st_mode))
+        return FALSE;
+    return (owner.st_uid == 0 && !shared) || found.st_uid == owner.st_uid;
+}
+
+int migration_dir_connect_socket(const char *id, const char *name, GError **error)
+{
+    struct stat owner;
     g_auto(Descriptor) place = open_migration_directory(id);
     g_auto(Descriptor) within =
         place >= 0 && is_qemu_socket(name)
@@ -79,15 +102,13 @@ int migration_dir_connect_socket(const char *id, const char *name, GError **erro
     g_auto(Descriptor) socket =
         within < 0 ? -1
                    : openat(shared ? place : within, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
-    if (socket >= 0 && fstat(within, &owner) == 0 && fstat(socket, &found) == 0 &&
-        S_ISSOCK(found.st_mode) &&
-        ((owner.st_uid == 0 && !shared) || found.st_uid == owner.st_uid)) {
-        g_autofree char *path = g_strdup_printf("/proc/self/fd/%d", socket);
-        return peer_socket_connect(path, error);
-    }
-    return wire_fail_negative(error, WIRE_ERROR_NOT_FOUND,
-                              "there is no socket %s in the directory of migration %s", name,
-                              id);
+    if (socket < 0 || !is_trusted_socket(socket, within, shared))
+        return wire_fail_negative(error, WIRE_ERROR_NOT_FOUND,
+                                  "there is no socket %s in the directory of migration %s",
+                                  name, id);
+
+    g_autofree char *path = g_strdup_printf("/proc/self/fd/%d", socket);
+    return peer_socket_connect(path, error);
 }
 
 int migration_dir_lock_shared(const char *id)
@@ -124,7 +145,8 @@ enum { KEEP_SECONDS = 365 * 24 * 3600 };
 
 static void remove_expired_marker_files(const char *directory)
 {
-    DIR_EACH (name, directory) {
+    g_autoptr(GPtrArray) names = directory_list(directory, NULL);
+    PTR_EACH (const char, name, names) {
         g_autofree char *path = g_build_filename(directory, name, NULL);
         struct stat status;
         if (stat(path, &status) == 0 && status.st_mtime < time(NULL) - KEEP_SECONDS)

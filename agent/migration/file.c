@@ -21,6 +21,7 @@ gboolean migration_file_header_parse(const guint8 head[MIGRATION_RECORD_HEAD], g
 {
     MigrationRecord found = {(char)head[0], bytes_get_be(head + 1, 8),
                              (guint32)bytes_get_be(head + 9, 4)};
+
     gboolean ok = found.offset >= position && found.offset <= MIGRATION_FILE_MAX;
     if (found.kind == 'D')
         ok = ok && found.length > 0 && found.length <= MIGRATION_RECORD_MAX &&
@@ -29,6 +30,7 @@ gboolean migration_file_header_parse(const guint8 head[MIGRATION_RECORD_HEAD], g
         ok = ok && found.kind == 'E' && found.length == HASH_BYTES;
     if (!ok)
         return wire_fail(error, WIRE_ERROR_PARSE, "received a malformed file transfer record");
+
     *record = found;
     return TRUE;
 }
@@ -73,6 +75,7 @@ static gboolean put_record(Transfer *transfer, MigrationRecord record, GError **
         (void)EVP_DigestUpdate(transfer->hash, head, sizeof head);
         (void)EVP_DigestUpdate(transfer->hash, stream->frame, record.length);
     }
+
     return storage_stream_write(stream, head, sizeof head, error) &&
            storage_stream_write(stream, stream->frame, record.length, error);
 }
@@ -85,20 +88,24 @@ gboolean migration_file_send(const char *path, StorageChannel *channel, GError *
     if (from < 0 || fstat(from, &status) < 0 || !S_ISREG(status.st_mode))
         return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be read: %s", path,
                          from < 0 ? g_strerror(errno) : "it is not a file");
+
     const guint64 size = (guint64)status.st_size;
     if (!file_transfer_init(&transfer, channel, error))
         return FALSE;
+
     for (guint64 at = 0, end = 0; at < end || io_find_data_extent(from, size, &at, &end);) {
         ssize_t got = io_pread_up_to(from, transfer.stream.frame,
                                      MIN(end - at, MIGRATION_RECORD_MAX), (off_t)at);
         if (got <= 0)
             return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be read: %s", path,
                              got ? g_strerror(errno) : "it shrank during the copy");
+
         if (!put_record(&transfer, (MigrationRecord){'D', at, (guint32)got}, error))
             return FALSE;
         at += (guint64)got;
         storage_stream_report_progress(&transfer.stream, (double)at / (double)size);
     }
+
     (void)EVP_DigestFinal_ex(transfer.hash, transfer.stream.frame, NULL);
     return put_record(&transfer, (MigrationRecord){'E', size, HASH_BYTES}, error);
 }
@@ -111,23 +118,30 @@ gboolean migration_file_receive(int to, StorageChannel *channel, GError **error)
     MigrationRecord record = {0};
     if (!file_transfer_init(&transfer, channel, error))
         return FALSE;
+
     for (;;) {
-        if (!storage_stream_read(stream, head, sizeof head, error) ||
-            !migration_file_header_parse(head, record.offset + record.length, &record, error) ||
-            !storage_stream_read(stream, stream->frame, record.length, error))
+        if (!storage_stream_read(stream, head, sizeof head, error))
+            return FALSE;
+        if (!migration_file_header_parse(head, record.offset + record.length, &record, error))
+            return FALSE;
+        if (!storage_stream_read(stream, stream->frame, record.length, error))
             return FALSE;
         if (record.kind == 'E')
             break;
+
         (void)EVP_DigestUpdate(transfer.hash, head, sizeof head);
         (void)EVP_DigestUpdate(transfer.hash, stream->frame, record.length);
         if (!io_write_all_at(to, stream->frame, record.length, (off_t)record.offset))
             return wire_fail_errno(error, WIRE_ERROR_STORAGE, "%s can't be written",
                                    channel->what);
     }
+
     (void)EVP_DigestFinal_ex(transfer.hash, hash, NULL);
     if (memcmp(stream->frame, hash, HASH_BYTES) != 0)
         return wire_fail(error, WIRE_ERROR_FAILED, "copying %s: the checksum does not match",
                          channel->what);
-    return (ftruncate(to, (off_t)record.offset) == 0 && fsync(to) == 0) ||
-           wire_fail_errno(error, WIRE_ERROR_STORAGE, "%s can't be written", channel->what);
+
+    if (ftruncate(to, (off_t)record.offset) != 0 || fsync(to) != 0)
+        return wire_fail_errno(error, WIRE_ERROR_STORAGE, "%s can't be written", channel->what);
+    return TRUE;
 }

@@ -48,12 +48,14 @@ void legacy_check_migration_to_0_1_0(const GuestDriver *driver, const MigrationO
         migration_add_obstacle(verdict, UPGRADE,
                                "%s runs Gantry 0.1.0, which would ignore the guest's %s", node,
                                ignored);
+
     gboolean has_snapshots = json_array_size(offer->snapshots) > 0;
     /* A container would lose its snapshots, whose records are not part of its definition. */
     gboolean loses_snapshots = has_snapshots && migration_offer_find_rootfs(offer);
     PTR_EACH (const MigrationDisk, disk, offer->disks) {
         if (!migration_verdict_find_disk_to_copy(verdict, disk->target))
             continue;
+
         loses_snapshots |=
             (has_snapshots && !migration_disk_name_is_state_file(disk->target)) ||
             (disk->snapshots->len && disk->address.format != STORAGE_QCOW2);
@@ -64,6 +66,7 @@ void legacy_check_migration_to_0_1_0(const GuestDriver *driver, const MigrationO
                 "%s runs Gantry 0.1.0, which cannot receive disk %s, as it %s", node,
                 disk->target, disk->linked ? "has a backing image" : "is not a file");
     }
+
     if (loses_snapshots)
         migration_add_obstacle(verdict, "upgrade that node first, or delete the snapshots",
                                "%s runs Gantry 0.1.0, which cannot receive its snapshots",

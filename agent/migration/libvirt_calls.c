@@ -28,6 +28,7 @@ static void count_rpc_message(LibvirtCalls *calls, LibvirtCallStream *stream)
     stream->head_length = 0;
     if (program == KEEPALIVE_PROGRAM)
         return;
+
     if (stream == &calls->requests && type == TYPE_CALL)
         calls->waiting++;
     else if (stream == &calls->replies && type == TYPE_REPLY && calls->waiting > 0)
@@ -45,6 +46,7 @@ void libvirt_calls_track(LibvirtCalls *calls, gboolean is_request, const void *d
 {
     LibvirtCallStream *stream = is_request ? &calls->requests : &calls->replies;
     const guint8 *bytes = data;
+
     while (size > 0 && !calls->malformed) {
         gboolean in_head = stream->head_length < LIBVIRT_CALLS_HEAD;
         gsize room = in_head ? LIBVIRT_CALLS_HEAD - stream->head_length : stream->remaining;
@@ -57,6 +59,7 @@ void libvirt_calls_track(LibvirtCalls *calls, gboolean is_request, const void *d
         } else {
             stream->remaining -= taken;
         }
+
         bytes += taken;
         size -= taken;
         if (stream->head_length == LIBVIRT_CALLS_HEAD && stream->remaining == 0 &&

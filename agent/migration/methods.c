@@ -103,6 +103,7 @@ static void serve_migration_cancel(Request *request)
     const TaskInfo *task = task_engine_find_task_info(engine, id);
     const TaskKind *kind =
         task ? task_manager_get_hooks(request->agent->tasks)->find(task->method) : NULL;
+
     if (task && !(kind && kind->peers_cancel))
         wire_error_set_field(&error, WIRE_ERROR_NOT_ALLOWED, "task",
                              "%s is not a migration task", id);
@@ -165,12 +166,14 @@ static void serve_migration_check(Request *request)
         request_fail(request, error);
         return;
     }
+
     MigrationQuery *query = g_new(MigrationQuery, 1);
     g_autoptr(json_t) catalog = storage_catalog_build(request->agent);
     *query = (MigrationQuery){agent_get_guest_settings(request->agent), offer,
                               json_deep_copy(catalog), mappings_for_this_node(request->agent)};
     query->settings.storages = query->catalog;
     query->settings.mappings = query->mappings;
+
     queue_migration_query_in_worker(request, query, check_migration_offer_in_worker,
                                     CHECK_DEADLINE, request_finish_with_worker_result);
 }
@@ -185,6 +188,7 @@ static gpointer probe_guest_presence(gpointer data, GError **error)
     if (!guest_driver_of(kind)->mover->probe_presence(&query->settings, params.native, &here,
                                                       error))
         return NULL;
+
     gboolean withdrawn = params.migration && peer_random_id_is_valid(params.migration) &&
                          migration_is_marked_aborted(query->state, params.migration);
     return migration_outcome_json(&(MigrationOutcome){here.working, here.defined, here.active,
@@ -203,11 +207,13 @@ static void on_guest_presence_probed(gpointer result, const GError *error, gpoin
         request_fail(request, g_error_copy(error));
         return;
     }
+
     g_autoptr(GPtrArray) tasks = task_engine_list(engine, TASK_KEPT_IN_MEMORY);
     gboolean busy = FALSE;
     PTR_EACH (const TaskInfo, task, tasks)
         if (g_strcmp0(task->native, native) == 0)
             busy |= !task_manager_has_ended(request->agent->tasks, task);
+
     json_object_update_new(
         result, migration_outcome_json(&(MigrationOutcome){.busy = busy, .given.busy = true}));
     request_reply_with_result(request, result);
@@ -243,9 +249,11 @@ static void serve_migration_receive(Request *request)
         request_fail(request, error);
         return;
     }
+
     /* Register the guest's number before it arrives, or it would be assigned a new one. */
     guest_table_expect_incoming_guest(request->agent->guests, offer->kind, offer->number,
                                       offer->native, offer->name);
+
     request->object = g_strdup_printf("%s/%d", guest_kind_name(offer->kind), offer->number);
     task_engine_submit(task_manager_get_engine(request->agent->tasks),
                        &(TaskSubmission){.method = request->method->name,

@@ -66,6 +66,7 @@ static void mark_blocks_written(const Connection *connection, guint64 first, gui
         g_byte_array_set_size(bits, (guint)(last / 8 + 1));
         memset(bits->data + had, 0, bits->len - had);
     }
+
     for (guint64 block = first; block <= last; block++)
         bits->data[block / 8] |= (guint8)(1u << block % 8);
 }
@@ -79,6 +80,7 @@ static gboolean is_redundant_zero_write(Connection *connection, guint64 offset, 
         connection->fresh = FALSE;
     if (!connection->fresh || !length)
         return FALSE;
+
     guint64 first = offset >> BLOCK_BITS, last = (offset + length - 1) >> BLOCK_BITS;
     if (bytes_are_zero(data->data, data->len))
         return is_range_unwritten(connection, first, last);
@@ -107,6 +109,7 @@ static gboolean relay_nbd_option(Connection *connection, guint8 *head)
     if (!io_read_all(connection->client, head + 4, 12) ||
         !read_payload(connection, bytes_get_be(head + 12, 4)))
         return FALSE;
+
     guint64 option = bytes_get_be(head + 8, 4);
     if (option == OPTION_GO || option == OPTION_EXPORT_NAME) {
         g_mutex_lock(&filter->lock);
@@ -114,6 +117,7 @@ static gboolean relay_nbd_option(Connection *connection, guint8 *head)
             filter->exports, g_bytes_new(connection->payload->data, connection->payload->len));
         g_mutex_unlock(&filter->lock);
     }
+
     return forward_request(connection, head, 16);
 }
 
@@ -125,14 +129,17 @@ static gboolean filter_and_forward_nbd_request(Connection *connection, guint8 *h
     size_t size = 24 + length_bytes;
     if (!io_read_all(connection->client, head + 4, size - 4))
         return FALSE;
+
     guint64 type = bytes_get_be(head + 6, 2), length = bytes_get_be(head + 24, length_bytes);
     if (!read_payload(connection, type == WRITE ? length : 0))
         return FALSE;
+
     if (options->skip_zeros && (type == WRITE || type == WRITE_ZEROES) &&
         is_redundant_zero_write(connection, bytes_get_be(head + 16, 8), length)) {
         memcpy(head + 4, (const guint8[]){0, 0, 0, TRIM}, 4);
         g_byte_array_set_size(connection->payload, 0);
     }
+
     /* After a cancellation, QEMU still has to finish its requests. */
     (void)wait_for_rate_limit(options->job, &options->limit, connection->payload->len, NULL);
     return forward_request(connection, head, size);
@@ -145,6 +152,7 @@ static gpointer forward_nbd_requests_thread(gpointer data)
     /* The NBD handshake starts with 4 bytes of client flags. */
     gboolean ok =
         io_read_all(connection->client, head, 4) && forward_request(connection, head, 4);
+
     while (ok && io_read_all(connection->client, head, 4)) {
         guint64 magic = bytes_get_be(head, 4);
         if (magic == OPTION)
@@ -153,6 +161,7 @@ static gpointer forward_nbd_requests_thread(gpointer data)
             ok = (magic == REQUEST || magic == EXTENDED_REQUEST) &&
                  filter_and_forward_nbd_request(connection, head, magic == REQUEST ? 4 : 8);
     }
+
     (void)shutdown(connection->server, SHUT_WR);
     return NULL;
 }
@@ -166,6 +175,7 @@ static gpointer forward_replies_to_client(gpointer data)
     for (ssize_t got; (got = read(connection->server, piece, sizeof piece)) != 0;)
         if (got < 0 ? errno != EINTR : !io_send_all(connection->client, piece, (size_t)got))
             break;
+
     shutdown_connection(connection);
     return NULL;
 }
@@ -178,6 +188,7 @@ static void connection_free(gpointer data)
     shutdown_connection(connection);
     g_thread_join(connection->requests);
     g_thread_join(connection->replies);
+
     (void)close(connection->client);
     (void)close(connection->server);
     g_byte_array_unref(connection->written);
@@ -195,6 +206,7 @@ static gpointer accept_connections(gpointer data)
         int server = client < 0 ? -1 : peer_socket_connect(filter->upstream, NULL);
         if (server < 0)
             break;
+
         Connection *connection = g_new(Connection, 1);
         *connection =
             (Connection){filter, g_steal_fd(&client), server, .written = g_byte_array_new(),
@@ -205,6 +217,7 @@ static gpointer accept_connections(gpointer data)
             g_thread_new("mirror-replies", forward_replies_to_client, connection);
         g_ptr_array_add(filter->connections, connection);
     }
+
     (void)shutdown(filter->listening, SHUT_RDWR);
     return NULL;
 }
@@ -216,6 +229,7 @@ MirrorNbdProxy *mirror_nbd_proxy_new(const char *path, uid_t uid, gid_t gid,
     int listening = peer_socket_listen(path, uid, gid, error);
     if (listening < 0)
         return NULL;
+
     MirrorNbdProxy *filter = g_new(MirrorNbdProxy, 1);
     *filter =
         (MirrorNbdProxy){.upstream = g_strdup(upstream),
@@ -233,9 +247,11 @@ void mirror_nbd_proxy_free(MirrorNbdProxy *filter)
 {
     if (!filter)
         return;
+
     (void)shutdown(filter->listening, SHUT_RDWR);
     g_thread_join(filter->thread);
     g_ptr_array_unref(filter->connections);
+
     (void)close(filter->listening);
     g_hash_table_unref(filter->exports);
     g_mutex_clear(&filter->lock);

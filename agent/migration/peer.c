@@ -23,12 +23,15 @@ gboolean migration_peer_init(MigrationPeer *route, const TaskRequest *request, c
                              .refs_resolver = task_make_path_in_use_checker(request),
                              .settings = guest_task_settings_read(request->settings)};
     route->settings.needs = &route->refs_resolver;
+
     route->peers = peer_directory_from_corosync(error);
-    if (route->peers)
-        route->peers->link = (guint)guest_migrate_params(request->params).link;
-    if (route->peers && migration_context(request->params).any_link)
+    if (!route->peers)
+        return FALSE;
+
+    route->peers->link = (guint)guest_migrate_params(request->params).link;
+    if (migration_context(request->params).any_link)
         route->peers->network = config.move_addresses;
-    return route->peers != NULL;
+    return TRUE;
 }
 
 void migration_peer_clear(MigrationPeer *route)
@@ -94,6 +97,7 @@ gboolean migration_peer_is_lost(const MigrationPeer *route, const char *native)
     if (wire_array_find(nodes, "name", route->local_node) &&
         !wire_array_find(nodes, "name", route->node))
         return TRUE;
+
     g_autoptr(json_t) list = call_local_agent(route, "ha.list", json_object(), NULL);
     JSON_EACH (guest, json_object_get(list, "guests"))
         if (g_strcmp0(wire_get_string(guest, "native", ""), native) == 0)
@@ -132,18 +136,22 @@ json_t *migration_send_command(PeerStream *control, const MigrationPeer *route,
                                gboolean *refused, GError **error)
 {
     g_autoptr(json_t) line = command ? migration_command_json(command) : NULL;
+    if (line && !peer_stream_send(control, line, seconds, error))
+        return NULL;
+
     const PeerCancellation cancellation = {is_cancelled, (gpointer)(gintptr)route};
-    g_autoptr(json_t) answer = !line || peer_stream_send(control, line, seconds, error)
-                                   ? peer_stream_receive(control, seconds, &cancellation, error)
-                                   : NULL;
-    const json_t *failure = json_object_get(answer, "error");
+    g_autoptr(json_t) answer = peer_stream_receive(control, seconds, &cancellation, error);
     if (!answer)
         return NULL;
+
+    const json_t *failure = json_object_get(answer, "error");
     json_t *done = json_object_get(answer, "done");
+    if (!failure && !done)
+        return wire_fail_null(error, WIRE_ERROR_PARSE, "%s sent a reply without a result",
+                              route->node);
     if (!failure)
-        return done ? json_incref(done)
-                    : wire_fail_null(error, WIRE_ERROR_PARSE,
-                                     "%s sent a reply without a result", route->node);
+        return json_incref(done);
+
     if (refused)
         *refused = TRUE;
     return wire_fail_null(error,

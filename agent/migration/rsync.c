@@ -51,12 +51,14 @@ static void read_rsync_progress(int *descriptor, const MigrationRsyncOptions *tr
         return;
     }
     piece[got] = '\0';
+
     const char *sign = strrchr(piece, '%');
     const char *digits = sign;
     while (digits && digits > piece && g_ascii_isdigit(digits[-1]))
         digits--;
     if (!sign || digits == sign)
         return;
+
     double part = (double)g_ascii_strtoull(digits, NULL, 10) / 100;
     job_report_progress(tree->job, tree->from + (tree->to - tree->from) * MIN(part, 1),
                         tree->activity);
@@ -71,6 +73,7 @@ static gboolean wait_for_rsync(const Subprocess *child, const MigrationRsyncOpti
     g_autoptr(GString) messages = g_string_new(NULL);
     gboolean cancelled = FALSE;
     int status = 0;
+
     while (waitpid(child->pid, &status, WNOHANG) == 0) {
         struct pollfd polls[] = {{output, POLLIN, 0}, {errors, POLLIN, 0}};
         (void)poll(polls, 2, SLICE_MS);
@@ -83,10 +86,12 @@ static gboolean wait_for_rsync(const Subprocess *child, const MigrationRsyncOpti
             (void)kill(child->pid, SIGTERM);
         }
     }
+
     while (errors >= 0)
         read_stderr(&errors, messages);
     if (cancelled)
         return FALSE;
+
     /* Exit status 24: files vanished during the transfer, as is normal in a running
      * container. */
     if (WIFEXITED(status) && (WEXITSTATUS(status) == 0 || WEXITSTATUS(status) == 24))
@@ -150,9 +155,11 @@ int migration_rsync_rsh_main(int argc, char **argv)
     for (int i = 2; i < argc && !options; i++)
         if (*argv[i] == '-' && argv[i][1] != '-')
             options = argv[i];
-    int stream = argc > 2 && migration_rsync_options_valid(options)
-                     ? peer_socket_connect(argv[1], &error)
-                     : -1;
+
+    int stream = -1;
+    if (argc > 2 && migration_rsync_options_valid(options))
+        stream = peer_socket_connect(argv[1], &error);
+
     g_autofree char *line = g_strconcat(options ? options : "", "\n", NULL);
     (void)signal(SIGPIPE, SIG_IGN);
     if (stream < 0 || send(stream, line, strlen(line), MSG_NOSIGNAL) != (ssize_t)strlen(line) ||
@@ -171,18 +178,22 @@ gboolean migration_rsync_receive(const char *path, const json_t *extras, int str
 {
     if (!storage_check_rsync_version(error))
         return FALSE;
+
     g_autofree char *options = io_read_line(stream, MIGRATION_TREE_OPTIONS_MAX);
     if (!migration_rsync_options_valid(options))
         return wire_fail(error, WIRE_ERROR_PARSE,
                          "the other node's rsync sent unexpected options");
+
     if (!dir_tree_precreate_btrfs_inodes(path, extras, error))
         return FALSE;
+
     /* Compare times to the nanosecond, or the second pass would skip files changed in the same
      * second as the first. */
     g_autoptr(GStrvBuilder) words = sandbox_argv_new(path);
     g_strv_builder_add_many(words, "rsync", "--server", options, "--delete", "--numeric-ids",
                             "--modify-window=-1", ".", "/tree/", NULL);
     g_auto(GStrv) argv = g_strv_builder_end(words);
+
     Subprocess rsync = {.errors = SUBPROCESS_ERRORS_PIPE};
     return subprocess_start(&rsync, (const char *const *)argv, stream, stream, error) &&
            wait_for_rsync(&rsync, NULL, job, error);

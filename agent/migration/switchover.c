@@ -50,6 +50,7 @@ static gpointer forward_replies_to_client(gpointer data)
     for (ssize_t got; (got = read(switchover->server, piece, sizeof piece)) != 0;)
         if (got < 0 ? errno != EINTR : !io_send_all(switchover->client, piece, (size_t)got))
             break;
+
     shutdown_connection(switchover);
     return NULL;
 }
@@ -64,10 +65,12 @@ static GByteArray *read_message(int client, gboolean *finishes)
     guint32 length = GUINT32_FROM_BE(head[0]);
     if (length < sizeof head || length > MESSAGE_MAX)
         return NULL;
+
     g_autoptr(GByteArray) message = g_byte_array_set_size(g_byte_array_new(), length);
     memcpy(message->data, head, sizeof head);
     if (!io_read_all(client, message->data + sizeof head, length - sizeof head))
         return NULL;
+
     memcpy(&cancelled, message->data + length - sizeof cancelled, sizeof cancelled);
     *finishes = GUINT32_FROM_BE(head[1]) == REMOTE_PROGRAM &&
                 GUINT32_FROM_BE(head[3]) == MIGRATE_FINISH3_PARAMS && !cancelled;
@@ -82,6 +85,7 @@ static gpointer forward_calls_to_server(gpointer data)
     switchover->client = accept4(switchover->listening, NULL, NULL, SOCK_CLOEXEC);
     if (switchover->client < 0)
         return NULL;
+
     GThread *replies =
         g_thread_new("switchover-replies", forward_replies_to_client, switchover);
     for (gboolean ok = TRUE, finishes = FALSE; ok;) {
@@ -94,6 +98,7 @@ static gpointer forward_calls_to_server(gpointer data)
             ok = message && forward_to_target_libvirtd(switchover, message);
         }
     }
+
     shutdown_connection(switchover);
     g_thread_join(replies);
     return NULL;
@@ -103,9 +108,12 @@ Switchover *migration_switchover_proxy_start(const char *path, const char *upstr
                                              SwitchoverStep step, gpointer user, GError **error)
 {
     g_auto(Descriptor) listening = peer_socket_listen(path, 0, 0, error);
-    int server = listening < 0 ? -1 : peer_socket_connect(upstream, error);
+    if (listening < 0)
+        return NULL;
+    int server = peer_socket_connect(upstream, error);
     if (server < 0)
         return NULL;
+
     Switchover *switchover = g_new(Switchover, 1);
     *switchover = (Switchover){g_steal_fd(&listening), -1, server, step, user};
     g_mutex_init(&switchover->writing);
@@ -120,6 +128,7 @@ GError *migration_switchover_proxy_stop(Switchover *switchover)
     g_thread_join(switchover->calls);
     if (switchover->stepping)
         g_thread_join(switchover->stepping);
+
     GError *failure = switchover->failure;
     io_close(&switchover->listening);
     io_close(&switchover->client);

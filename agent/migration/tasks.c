@@ -51,24 +51,28 @@ static gboolean check_migration(TaskStart *start, GError **error)
                                guest->id, guest->summary->name, params.node);
     if (!guest_check_action_allowed(guest, GUEST_ACTION_MIGRATE, error))
         return FALSE;
+
     /* Skip the placement check if another node asks: its request is one step of a larger plan
      * (see methods.c). */
     if (!start->request->peer &&
         !ha_manager_check_placement_rules(start->agent->ha, guest->id, params.node,
                                           PLACEMENT_ALONE, error))
         return FALSE;
+
     params.bandwidth = WIRE_OR(
         params, bandwidth, cluster_settings_get_integer(start->agent->store, "move_bandwidth"));
     params.link =
         WIRE_OR(params, link, cluster_settings_get_integer(start->agent->store, "move_link"));
     params.given.link = true;
     params.given.shared_disks |= start->request->peer != NULL; /* drains leave shared disks */
+
     g_autoptr(json_t) document = guest_table_get_metadata(start->agent->guests, guest);
     g_autoptr(json_t) replica = replica_document_read(start->agent->store, guest->number);
     const MigrationContext context = {
         ha_manager_has_guest(start->agent->ha, guest), measured_throughput(start, &params),
         document, replica_document_find_copy(replica, params.node).state ? replica : NULL,
         .any_link = !guest_migrate_params(start->params).given.link};
+
     json_object_update_new(start->params, guest_migrate_params_json(&params));
     json_object_update_new(start->params, migration_context_json(&context));
     return TRUE;

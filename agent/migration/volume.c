@@ -14,6 +14,7 @@ json_t *journal_entry_for_volume(JournalVolume volume, const GPtrArray *snapshot
     struct stat status;
     g_autoptr(json_t) names = snapshots ? wire_array_from_ptr_array(snapshots) : NULL;
     volume.snapshots = wire_strings_from_json(names);
+
     if (exists && stat(volume.path, &status) == 0 && !S_ISBLK(status.st_mode)) {
         volume.device = (gint64)status.st_dev;
         volume.inode = (gint64)status.st_ino;
@@ -33,6 +34,7 @@ static gboolean find_volume_handle(const json_t *catalog, JournalVolume volume,
             volume_handle_init_unmanaged(&tree, handle);
         return TRUE;
     }
+
     handle->driver = storage_config_find(catalog, volume.storage, &handle->storage, error);
     handle->volume = g_strdup(volume.volume);
     handle->address = volume_locator_copy(&tree);
@@ -48,10 +50,12 @@ static gboolean find_legacy_volume(const json_t *catalog, JournalVolume volume,
     struct stat status;
     if (lstat(volume.path, &status) < 0)
         return TRUE;
+
     if (!volume.inode && S_ISDIR(status.st_mode))
         (void)rmdir(volume.path);
     if (!volume.inode && (!S_ISREG(status.st_mode) || status.st_size != 0))
         return TRUE;
+
     const VolumeLocator address = {.path = (char *)(gintptr)volume.path,
                                    .format =
                                        S_ISDIR(status.st_mode) ? STORAGE_TREE : STORAGE_RAW};
@@ -65,17 +69,21 @@ gboolean delete_journaled_volume(const json_t *catalog, JournalVolume volume, GE
     struct stat status;
     if (!volume.path || *volume.path != '/')
         return TRUE;
-    if (!(volume.volume ? find_volume_handle(catalog, volume, &handle, error)
-                        : find_legacy_volume(catalog, volume, &handle, error)))
+
+    if (volume.volume && !find_volume_handle(catalog, volume, &handle, error))
+        return FALSE;
+    if (!volume.volume && !find_legacy_volume(catalog, volume, &handle, error))
         return FALSE;
     if (!handle.driver)
         return TRUE;
+
     if (volume.inode && lstat(volume.path, &status) == 0 &&
         (gint64)status.st_ino != volume.inode)
         return wire_fail(error, WIRE_ERROR_CONFLICT,
                          "%s was kept: it is no longer the file that was to be deleted (its "
                          "inode has changed)",
                          volume.path);
+
     /* A directory's snapshots are sibling copies, which delete_volume() does not remove. */
     STRINGS_EACH (snapshot, volume.snapshots)
         if (!ext4_layer_is_container_mount(volume.path) &&

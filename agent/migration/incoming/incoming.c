@@ -69,6 +69,7 @@ static int accept_connection(const Incoming *incoming, int listening, int second
         g_strdup_printf("%s did not connect within %d s", incoming->offer->from, seconds);
     if (!wait_until_readable(incoming, listening, seconds, what, error))
         return -1;
+
     int made = accept4(listening, NULL, NULL, SOCK_CLOEXEC);
     if (made < 0)
         wire_error_set_errno(error, WIRE_ERROR_FAILED, "cannot accept a connection");
@@ -99,9 +100,10 @@ static int listen_and_accept_data_connection(Incoming *incoming, const char *nam
     g_auto(Descriptor) listening = peer_socket_listen(path, 0, 0, error);
     if (listening < 0)
         return -1;
-    int made = send_answer(incoming, migration_reply_json(&(MigrationReply){name}), NULL, error)
-                   ? accept_connection(incoming, listening, CONNECT_SECONDS, error)
-                   : -1;
+
+    int made = -1;
+    if (send_answer(incoming, migration_reply_json(&(MigrationReply){name}), NULL, error))
+        made = accept_connection(incoming, listening, CONNECT_SECONDS, error);
     (void)unlink(path);
     return made;
 }
@@ -120,6 +122,7 @@ static json_t *receive_command(Incoming *incoming, GError **error)
                                   incoming->offer->from);
         g_string_append_len(input, piece, got);
     }
+
     const size_t length = (size_t)(end - input->str);
     g_autoptr(json_t) line = json_loadb(input->str, length, JSON_REJECT_DUPLICATES, NULL);
     g_string_erase(input, 0, (gssize)length + 1);
@@ -147,10 +150,12 @@ static gboolean resume_or_start_migrated_guest(Incoming *incoming, gboolean run,
     GuestPresence here;
     if (!driver->mover->probe_presence(incoming->settings, offer->native, &here, error))
         return FALSE;
+
     if (offer->mode == MIGRATION_LIVE)
         driver->mover->complete(incoming->settings, offer);
     if (here.active ? !here.paused : !run)
         return TRUE;
+
     if (!ha_gate_await_start_permission(offer->native, error))
         return FALSE;
     if (!run) {
@@ -159,6 +164,7 @@ static gboolean resume_or_start_migrated_guest(Incoming *incoming, gboolean run,
     }
     if (here.active)
         return driver->mover->resume(incoming->settings, offer->native, error);
+
     g_autoptr(json_t) none = json_object(), result = NULL;
     const GuestHookTarget guest = get_guest_hookscript_context(incoming);
     return guest_run_action_with_hookscript(&guest, GUEST_ACTION_START, none, incoming->job,
@@ -205,10 +211,12 @@ static json_t *handle_allocate_images(Incoming *incoming, const MigrationCommand
     const MigrationOffer *offer = incoming->offer;
     if (!legacy_allow_prerelease_qemu_sockets(&incoming->route, offer, incoming->gid, error))
         return NULL;
+
     PTR_EACH (const MigrationDisk, disk, offer->disks)
         if (migration_disk_is_live_mirrored(offer, incoming->verdict, disk) &&
             !incoming_migration_allocate_volume(incoming, disk, error))
             return NULL;
+
     const GuestHookTarget guest = get_guest_hookscript_context(incoming);
     if (offer->mode == MIGRATION_LIVE &&
         !guest_hookscript_pre_start(&guest, offer->definition, incoming->job, error))
@@ -249,9 +257,11 @@ static gboolean receive_rootfs(Incoming *incoming, const MigrationDisk *disk,
         return FALSE;
     if (!command->last)
         return TRUE;
+
     if (!dir_tree_apply_inode_attrs(to->address.path, command->extras, job, error))
         return FALSE;
     incoming_migration_limit_volume_size(incoming, disk, (guint64)MAX(command->limit, 0), job);
+
     /* Sync the files that rsync left in the page cache: the source is about to delete its
      * copy. */
     int problem = storage_flush_path_to_disk(to->address.path);
@@ -272,22 +282,29 @@ static json_t *handle_disk_copy_command(Incoming *incoming, const MigrationComma
     if (!disk || !to || !peer_socket_name_is_valid(target) ||
         (tree && to->address.format != STORAGE_TREE))
         return wire_fail_null(error, WIRE_ERROR_PARAMS, "there is no such disk to copy");
+
+    if (tree && !incoming_migration_allocate_volume(incoming, disk, error))
+        return NULL;
+
     g_autofree char *name = tree ? g_strdup("tree") : g_strconcat("file-", target, NULL);
-    g_auto(Descriptor) stream =
-        !tree || incoming_migration_allocate_volume(incoming, disk, error)
-            ? listen_and_accept_data_connection(incoming, name, error)
-            : -1;
+    g_auto(Descriptor) stream = listen_and_accept_data_connection(incoming, name, error);
     if (stream < 0)
         return NULL;
+
     g_autoptr(json_t) warnings = json_array();
     const Job job = {&relay_events, &(Relay){incoming->job, warnings}};
-    gboolean ok = tree ? receive_rootfs(incoming, disk, command, stream, &job, error)
-                  : g_str_equal(command->do_, "file")
-                      ? incoming_receive_file(incoming, disk, stream, error)
-                      : incoming_receive_volume(incoming, disk, stream, &job, error);
-    return ok ? migration_reply_json(
-                    &(MigrationReply){.warnings = wire_strings_from_json(warnings)})
-              : NULL;
+    gboolean received;
+    if (tree)
+        received = receive_rootfs(incoming, disk, command, stream, &job, error);
+    else if (g_str_equal(command->do_, "file"))
+        received = incoming_receive_file(incoming, disk, stream, error);
+    else
+        received = incoming_receive_volume(incoming, disk, stream, &job, error);
+    if (!received)
+        return NULL;
+
+    return migration_reply_json(
+        &(MigrationReply){.warnings = wire_strings_from_json(warnings)});
 }
 
 static json_t *handle_replication_run(Incoming *incoming, const MigrationCommand *command,
@@ -312,6 +329,7 @@ static json_t *handle_define_guest(Incoming *incoming, const MigrationCommand *c
     const GuestMigrationOps *mover = incoming->driver->mover;
     if (!incoming_migration_create_guest_dir(incoming, error))
         return NULL;
+
     g_autofree char *definition =
         mover->build_target_definition(incoming->settings, offer, incoming->verdict, error);
     if (!definition ||
@@ -325,9 +343,11 @@ static json_t *handle_commit(Incoming *incoming, const MigrationCommand *command
 {
     gboolean run = incoming->journal.run = command->run;
     gboolean live = incoming->offer->mode == MIGRATION_LIVE;
+
     /* A live-migrated guest now exists only on this node: journal that first, for recovery. */
     if (live && !write_journal_step(incoming, "committed", error))
         return NULL;
+
     g_autoptr(json_t) warnings = json_array();
     const Job job = {&relay_events, &(Relay){incoming->job, warnings}};
     if (!resume_or_start_migrated_guest(incoming, run, &job, error)) {
@@ -337,12 +357,14 @@ static json_t *handle_commit(Incoming *incoming, const MigrationCommand *command
             job_log(incoming->job, "the guest could not be removed either");
         return NULL;
     }
+
     job_log(incoming->job, "%s now belongs to this node%s", incoming->offer->name,
             run ? ", and runs here" : "");
     /* Ignore a journal error: failing now would make the source start the guest too. Without
      * this step in the journal, recovery queries the source. */
     if (!live)
         (void)write_journal_step(incoming, "committed", NULL);
+
     incoming_finalize_replica(incoming, TRUE);
     const GuestHookTarget guest = get_guest_hookscript_context(incoming);
     if (live)
@@ -378,11 +400,12 @@ static gboolean serve_migration_command_run(Incoming *incoming, MigrationCommand
     for (size_t i = 0; i < G_N_ELEMENTS(commands); i++) {
         if (strcmp(commands[i].word, word) != 0)
             continue;
-        json_t *result =
-            commands[i].agreed && !check_migration_precheck_passed(incoming, &failure)
-                ? NULL
-                : commands[i].run(incoming, &command, &failure);
+
+        json_t *result = NULL;
+        if (!commands[i].agreed || check_migration_precheck_passed(incoming, &failure))
+            result = commands[i].run(incoming, &command, &failure);
         *done = result && commands[i].last;
+
         gboolean told = send_answer(incoming, result, failure, *done ? NULL : error);
         if (failure)
             g_propagate_error(error && *error ? NULL : error, g_steal_pointer(&failure));
@@ -417,17 +440,20 @@ static gboolean incoming_open_migration(Incoming *incoming, const TaskRequest *r
                            .control = -1,
                            .input = g_string_new(NULL),
                            .journal = incoming_journal(journal)};
+
     if (!journal)
         incoming->journal.offer = migration_receive_params(request->params).offer;
     incoming->volumes =
         incoming->journal.files ? json_deep_copy(incoming->journal.files) : json_array();
     incoming->journal.files = incoming->volumes;
+
     const char *text = incoming->journal.offer ? incoming->journal.offer : "";
     incoming->offer = migration_offer_parse(text, strlen(text), error);
     if (!incoming->offer)
         return FALSE;
     if (!peer_random_id_is_valid(incoming->offer->id))
         return wire_fail(error, WIRE_ERROR_PARAMS, "the migration has no identifier");
+
     incoming->driver = guest_driver_of(incoming->offer->kind);
     return migration_peer_init(&incoming->route, request, job, incoming->offer->from, error);
 }
@@ -445,20 +471,28 @@ gboolean incoming_run_migration(const TaskRequest *request, const Job *job, json
                                 GError **error)
 {
     g_auto(Incoming) incoming = {.listening = -1, .control = -1};
-    if (!incoming_open_migration(&incoming, request, NULL, job, error) ||
-        !find_qemu_user(&incoming, error) || !write_journal_step(&incoming, "begun", error) ||
-        !listen_on_control_socket(&incoming, error))
+    if (!incoming_open_migration(&incoming, request, NULL, job, error))
         return FALSE;
+    if (!find_qemu_user(&incoming, error))
+        return FALSE;
+
+    if (!write_journal_step(&incoming, "begun", error))
+        return FALSE;
+    if (!listen_on_control_socket(&incoming, error))
+        return FALSE;
+
     job_report_progress(job, -1, "receiving");
     incoming.control = accept_connection(&incoming, incoming.listening, ARRIVAL_SECONDS, error);
     if (incoming.control < 0)
         return FALSE;
+
     for (gboolean done = FALSE; !done;) {
         g_autoptr(json_t) command = receive_command(&incoming, error);
         if (!command ||
             !serve_migration_command_run(&incoming, migration_command(command), &done, error))
             return FALSE;
     }
+
     migration_dir_remove(incoming.offer->id);
     return TRUE;
 }
@@ -479,6 +513,7 @@ static gboolean ask_source_who_has_guest(Incoming *incoming, SourceAnswer *sourc
         gboolean answer = migration_peer_query_guest_state(
             &incoming->route, offer->kind, offer->native, offer->streams ? offer->id : NULL,
             &found, &failure);
+
         gboolean has = WIRE_OR(found, defined, true);
         /* While the source's task is running, it may be about to release the guest. */
         if (answer && !(has && found.busy)) {
@@ -489,6 +524,7 @@ static gboolean ask_source_who_has_guest(Incoming *incoming, SourceAnswer *sourc
             *source = SOURCE_LOST;
             return TRUE;
         }
+
         if (!told)
             job_log(incoming->job,
                     "cannot ask %s whether it has %s: %s. If it is lost for good, 'gantry "
@@ -528,6 +564,7 @@ static gboolean probe_local_guest(Incoming *incoming, gboolean *here, GError **e
     gboolean foreign = driver->mover->create_directory && !incoming->journal.directory;
     Waiter waiter = waiter_with_max_attempts(
         NULL, CLEANUP_SECONDS * G_USEC_PER_SEC / CLEANUP_POLL_US, CLEANUP_POLL_US);
+
     do {
         g_clear_error(&failure);
         if ((foreign ||
@@ -553,6 +590,7 @@ static gboolean remove_guest_and_volumes(Incoming *incoming, GError **error)
         if (remove_guest(incoming, &failure) &&
             incoming_migration_delete_volumes(incoming, &failure))
             return TRUE;
+
         if (!told)
             job_log(incoming->job, "the clean-up is not complete yet: %s",
                     failure ? failure->message : "reason unknown");
@@ -592,6 +630,7 @@ static gboolean stop_guest_if_paused(const Incoming *incoming, GError **error)
         return FALSE;
     if (!here.paused)
         return TRUE;
+
     job_warn(incoming->job,
              "%s boots without its saved memory, which may be stale: the guest may have kept "
              "running on %s before that node was lost",
@@ -606,22 +645,29 @@ static gboolean complete_or_abort_migration(Incoming *incoming, char **outcome, 
     SourceAnswer source = SOURCE_KEEPS;
     const MigrationOffer *offer = incoming->offer;
     gboolean committed = g_strcmp0(incoming->journal.step, "committed") == 0;
-    if ((!committed && !close_listener_and_drain_clients(incoming, error)) ||
-        !probe_local_guest(incoming, &here, error))
+
+    if (!committed && !close_listener_and_drain_clients(incoming, error))
         return FALSE;
+    if (!probe_local_guest(incoming, &here, error))
+        return FALSE;
+
     if (here && committed)
         return complete_incoming_migration(incoming, incoming->journal.run, outcome, error);
     if (committed)
         return wire_fail(error, WIRE_ERROR_STATE,
                          "%s was handed over, but is not defined here; its volumes are kept",
                          offer->name);
-    if ((here && !ask_source_who_has_guest(incoming, &source, error)) ||
-        (source == SOURCE_LOST && !stop_guest_if_paused(incoming, error)))
+
+    if (here && !ask_source_who_has_guest(incoming, &source, error))
         return FALSE;
+    if (source == SOURCE_KEEPS)
+        return abort_incoming_migration(incoming, outcome, error);
+    if (source == SOURCE_LOST && !stop_guest_if_paused(incoming, error))
+        return FALSE;
+
     gboolean run =
         offer->mode == MIGRATION_RESTART || (offer->mode == MIGRATION_LIVE && !offer->paused);
-    return source != SOURCE_KEEPS ? complete_incoming_migration(incoming, run, outcome, error)
-                                  : abort_incoming_migration(incoming, outcome, error);
+    return complete_incoming_migration(incoming, run, outcome, error);
 }
 
 gboolean incoming_migration_recover(const TaskRequest *request, const json_t *journal,

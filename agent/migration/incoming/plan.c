@@ -71,13 +71,16 @@ static TargetStorage *measure_storage_space(const Planner *planner, const char *
     TargetStorage *space = find_target_storage(planner, storage);
     if (space)
         return space;
+
     g_autoptr(json_t) room =
         storage_run_query("measure", storage, planner->catalog, QUERY_SECONDS, error);
+    if (!room)
+        return NULL;
     g_autoptr(json_t) listing =
-        room ? storage_run_query("list", storage, planner->catalog, QUERY_SECONDS, error)
-             : NULL;
+        storage_run_query("list", storage, planner->catalog, QUERY_SECONDS, error);
     if (!listing)
         return NULL;
+
     gint64 free = wire_get_integer(room, "total", 0) - wire_get_integer(room, "used", 0);
     space = add_target_storage(planner, storage, (guint64)MAX(free, 0));
     JSON_EACH (volume, json_object_get(listing, "volumes")) {
@@ -160,6 +163,7 @@ static char *directory_that_must_exist_for_file(const Planner *planner, const ch
     char *directory = g_path_get_dirname(path);
     if (!storage_name_for_location(planner->catalog, path, &volume))
         return directory;
+
     if (volume_name_get_vmid_from_dir(volume))
         *strrchr(directory, '/') = '\0';
     if (g_str_has_suffix(directory, "/images") && strchr(volume, '/'))
@@ -176,11 +180,13 @@ static void plan_disk_copy_to_path(const Planner *planner, const MigrationDisk *
     to->kind = g_strdup(storage_driver_dir.kind);
     if (migration_disk_name_is_state_file(disk->target))
         return;
+
     /* The guest's own directory is created with the guest. */
     g_autofree char *home = migration_disk_is_in_guest_dir(planner->offer, disk)
                                 ? g_path_get_dirname(directory)
                                 : directory_that_must_exist_for_file(planner, to->path);
     g_autofree char *reason = g_strdup_printf("there is no directory %s", home);
+
     if (!migration_disk_is_in_guest_dir(planner->offer, disk) && lstat(to->path, &status) == 0)
         add_path_exists_obstacle(planner, disk, to->path);
     else if (!g_file_test(home, G_FILE_TEST_IS_DIR))
@@ -255,12 +261,14 @@ static char *choose_unused_volume_name(const Planner *planner, const MigrationDi
     g_autofree char *owner =
         g_strdup_printf("%s-%d-", guest_kind_name(offer->kind), offer->number);
     char *name = volume_basename_without_extension(disk->volume ? disk->volume : disk->path);
+
     for (guint number = 0;; number++) {
         g_autofree char *flat = build_driver_volume_name(driver, 0, name, format);
         g_autofree char *inside = build_driver_volume_name(driver, offer->number, name, format);
         if (g_str_has_prefix(name, owner) && !strchr(name, '.') &&
             is_name_free(planner, space, flat) && is_name_free(planner, space, inside))
             return name;
+
         g_free(name);
         name = g_strdup_printf("%s%s-%u", owner, disk->seed ? "cloudinit" : "disk", number);
     }
@@ -274,14 +282,21 @@ static void plan_disk_copy_to_storage(const Planner *planner, const MigrationDis
     g_autoptr(GError) failure = NULL;
     StorageConfig config;
     gboolean tree = to->address.format == STORAGE_TREE;
-    const StorageDriver *driver =
-        name ? storage_config_find(planner->catalog, storage, &config, &failure)
-             : guest_volumes_find_storage(planner->catalog, storage,
-                                          tree ? STORAGE_ROOTDIR : STORAGE_IMAGES, &config,
-                                          &failure);
+    const StorageDriver *driver;
+    if (name)
+        driver = storage_config_find(planner->catalog, storage, &config, &failure);
+    else
+        driver = guest_volumes_find_storage(planner->catalog, storage,
+                                            tree ? STORAGE_ROOTDIR : STORAGE_IMAGES, &config,
+                                            &failure);
+    if (!driver) {
+        add_disk_copy_obstacle(planner, disk, CHOOSE, failure->message);
+        return;
+    }
+
     /* A source running 0.1.0 sends a VM's disks as files and must know their paths in
      * advance. */
-    if (driver && !name && !tree && (!to->format || !planner->offer->streams)) {
+    if (!name && !tree && (!to->format || !planner->offer->streams)) {
         if (is_file_based(driver))
             plan_disk_copy_as_plain_file(planner, disk, &config, to);
         else
@@ -291,11 +306,13 @@ static void plan_disk_copy_to_storage(const Planner *planner, const MigrationDis
                                        : "only qcow2 and raw disks can become volumes");
         return;
     }
-    TargetStorage *space = driver ? measure_storage_space(planner, storage, &failure) : NULL;
+
+    TargetStorage *space = measure_storage_space(planner, storage, &failure);
     if (!space) {
         add_disk_copy_obstacle(planner, disk, CHOOSE, failure->message);
         return;
     }
+
     StorageFormat format =
         name ? to->address.format
              : choose_format_for_target_disk(driver, disk, to->address.format);
@@ -307,6 +324,7 @@ static void plan_disk_copy_to_storage(const Planner *planner, const MigrationDis
         name ? g_strdup(name) : choose_unused_volume_name(planner, disk, driver, space, format);
     to->address.format = format;
     text_replace_with_copy(&to->format, storage_format_to_string(format));
+
     int folder = name ? volume_name_get_vmid_from_dir(disk->path)
                       : choose_vmid_directory_for_disk(planner, disk);
     char *volume = build_driver_volume_name(driver, folder, to->name, format);
@@ -337,12 +355,14 @@ static const char *storage_for_path(const Planner *planner, const MigrationDisk 
                 : NULL;
     if (!driver || !storage_driver_capability(driver, format))
         return NULL;
+
     driver = ext4_layer_pick_storage_driver(driver, format,
                                             ext4_layer_is_container_mount(disk->path));
     *name = volume_basename_without_extension(volume);
     g_autofree char *usual =
         build_driver_volume_name(driver, volume_name_get_vmid_from_dir(volume), *name, format);
     g_autofree char *where = driver->volume_path(&config, usual, format);
+
     /* Compare the paths: the ZFS driver would map any file in a dataset to the dataset
      * itself. */
     gboolean same = g_str_equal(where, disk->path) ||
@@ -371,6 +391,7 @@ static void choose_snapshot_file_destination(const Planner *planner, const Migra
             return;
         }
     }
+
     plan_disk_copy_to_path(planner, disk, to);
 }
 
@@ -398,11 +419,13 @@ static void choose_disk_destination(const Planner *planner, const MigrationDisk 
     else if (offer->mode == MIGRATION_LIVE)
         add_disk_copy_obstacle(planner, disk, "migrate it with a restart",
                                "only qcow2 and raw are copied live");
+
     const char *same =
         to->format ? storage_for_path(planner, disk, to->address.format, &name) : NULL;
     gboolean plain =
         disk->address.kind == STORAGE_AT_FILE && to->address.format != STORAGE_TREE;
     gboolean namesake = disk->storage && json_object_get(planner->catalog, disk->storage);
+
     if (offer->storage)
         plan_disk_copy_to_storage(planner, disk, offer->storage, NULL, to);
     else if (same)
@@ -464,6 +487,7 @@ static void plan_disk_migration(const Planner *planner, const MigrationDisk *dis
         planner->verdict, disk->target, !shared && !disk->readonly, disk->path);
     if (shared)
         return;
+
     if (disk->readonly)
         check_media_file_exists_on_target(planner, disk);
     else if (disk->of_snapshot)
@@ -511,15 +535,17 @@ MigrationVerdict *incoming_plan_migration(const GuestSettings *settings,
     const Planner planner = {settings->storages, offer, verdict, spaces};
     verdict->streams = TRUE;
     verdict->applications = TRUE;
+
     if (offer->storage && !json_object_get(settings->storages, offer->storage))
         migration_add_obstacle(verdict, "gantry storage ls lists that node's storages",
                                "the target node has no storage %s", offer->storage);
     else
         PTR_EACH (const MigrationDisk, disk, offer->disks)
             plan_disk_migration(&planner, disk);
+
     check_free_space(&planner);
     check_admission(settings, offer, verdict);
-    return guest_driver_of(offer->kind)->mover->check(settings, offer, verdict, error)
-               ? g_steal_pointer(&verdict)
-               : NULL;
+    if (!guest_driver_of(offer->kind)->mover->check(settings, offer, verdict, error))
+        return NULL;
+    return g_steal_pointer(&verdict);
 }

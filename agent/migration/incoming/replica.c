@@ -28,6 +28,7 @@ gboolean incoming_receive_replication(Incoming *incoming, int stream, GError **e
         incoming->replica = report_replication_event(incoming, "read", error);
     if (!incoming->replica)
         return FALSE;
+
     const ReplicaCopy copy =
         replica_document_find_copy(incoming->replica, incoming->route.local_node);
     if (!copy.state || replica_copy_is_in_state(copy, REPLICA_KEPT) ||
@@ -35,6 +36,7 @@ gboolean incoming_receive_replication(Incoming *incoming, int stream, GError **e
         return wire_fail(error, WIRE_ERROR_STATE,
                          "the target node has no replica of %s from node %s",
                          incoming->offer->name, incoming->offer->from);
+
     g_auto(ReplicaContext) site =
         replica_task_site(incoming->route.request, incoming->replica, incoming->job);
     return replica_receive(&site, stream, TRUE, error);
@@ -58,12 +60,14 @@ void incoming_finalize_replica(const Incoming *incoming, gboolean stays)
     g_autoptr(GError) error = NULL;
     if (!incoming_migration_uses_replica(incoming))
         return;
+
     g_auto(ReplicaContext) site =
         replica_task_site(incoming->route.request, NULL, incoming->job);
     if (!stays) {
         replica_set_guest_start_allowed(site.number, FALSE);
         return;
     }
+
     g_autoptr(json_t) document = report_replication_event(incoming, "arrive", &error);
     if (!document || !replica_promote(&site, TRUE, &error))
         job_warn(incoming->job,

@@ -82,6 +82,7 @@ static gboolean init_volume_handle_for_plain_path(VolumeCopy *copy, GError **err
     if (!guest_directories_make(directory))
         return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot create the directory %s",
                                directory);
+
     volume_handle_init_unmanaged(&(VolumeLocator){.path = path}, &copy->handle);
     copy->spec.name = copy->spec.volume = copy->handle.volume;
     return !migration_disk_name_is_state_file(copy->disk->target) ||
@@ -138,18 +139,24 @@ static gboolean volume_copy_begin(VolumeCopy *copy, Incoming *incoming,
                                   .capacity = ext4_capacity(disk),
                                   .reserve = 1},
                          .index = json_array_size(incoming->volumes)};
+
     const VolumeHandle *handle = &copy->handle;
-    if (!incoming_migration_create_guest_dir(incoming, error) ||
-        !(to->storage ? init_destination_volume_handle(copy, error)
-                      : init_volume_handle_for_plain_path(copy, error)) ||
-        !storage_check_name_unused(handle->driver, &handle->storage, handle->volume, error))
+    if (!incoming_migration_create_guest_dir(incoming, error))
         return FALSE;
+    if (to->storage && !init_destination_volume_handle(copy, error))
+        return FALSE;
+    if (!to->storage && !init_volume_handle_for_plain_path(copy, error))
+        return FALSE;
+    if (!storage_check_name_unused(handle->driver, &handle->storage, handle->volume, error))
+        return FALSE;
+
     if (!tree)
         copy->throttle =
             to->storage
                 ? storage_get_throttle(&handle->storage)
                 : storage_get_throttle_for_location(incoming->settings->storages, to->path);
     to->limit = copy->throttle ? copy->throttle->rate : 0;
+
     job_log(incoming->job, "creating %s for %s", to->path, disk->target);
     return record_volume_in_journal(copy, FALSE, error);
 }
@@ -179,6 +186,7 @@ static gboolean volume_copy_finish(VolumeCopy *copy, GError *failure, GError **e
             return FALSE;
         return inherit_owners(copy, error);
     }
+
     /* Someone else took the name first: this migration must not release that volume. */
     if (g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_STATE) &&
         handle->driver->remove_partial(&handle->storage, handle->volume, NULL) &&
@@ -198,13 +206,16 @@ gboolean incoming_migration_allocate_volume(Incoming *incoming, const MigrationD
         migration_verdict_find_disk_to_copy(incoming->verdict, disk->target);
     if (to->address.path || to->address.network)
         return TRUE;
+
     if (!volume_copy_begin(&copy, incoming, disk, error))
         return FALSE;
+
     const StorageDriver *driver = copy.handle.driver;
     if (driver->begin_create(&copy.handle.storage, &copy.spec, &part, &failure))
         (void)driver->commit_create(&part, &copy.spec, &failure);
     if (!volume_copy_finish(&copy, failure, error))
         return FALSE;
+
     to->address.stale_block = part.address.stale_block;
     return copy.spec.format != STORAGE_RAW ||
            storage_image_size(&to->address, &to->size, error);
@@ -217,13 +228,16 @@ gboolean incoming_receive_volume(Incoming *incoming, const MigrationDisk *disk, 
     GError *failure = NULL;
     StorageChannel channel = {
         .descriptor = stream, .what = disk->target, .to = 100, .job = job};
+
     if (!volume_copy_begin(&copy, incoming, disk, error))
         return FALSE;
     channel.throttle = copy.throttle;
+
     (void)storage_receive(copy.handle.driver, &copy.handle.storage, &copy.spec, &channel,
                           &failure);
     if (!volume_copy_finish(&copy, failure, error))
         return FALSE;
+
     incoming_migration_limit_volume_size(incoming, disk, disk->limit, job);
     return !migration_disk_is_live_mirrored(incoming->offer, incoming->verdict, disk) ||
            storage_image_size(&copy.to->address, &copy.to->size, error);
@@ -236,6 +250,7 @@ static gboolean receive_file_content(const VolumeCopy *copy, const VolumeHandle 
                               .throttle = copy->throttle};
     if (part->address.kind != STORAGE_AT_FILE || part->address.format == STORAGE_TREE)
         return wire_fail(error, WIRE_ERROR_PARAMS, "%s is not a file", channel.what);
+
     g_auto(Descriptor) file =
         open(part->address.path, O_RDWR | O_TRUNC | O_NOFOLLOW | O_CLOEXEC);
     if (file < 0 || fchmod(file, 0600) < 0)
@@ -251,6 +266,7 @@ gboolean incoming_receive_file(Incoming *incoming, const MigrationDisk *disk, in
     GError *failure = NULL;
     if (!volume_copy_begin(&copy, incoming, disk, error))
         return FALSE;
+
     const StorageDriver *driver = copy.handle.driver;
     if (driver->begin_create(&copy.handle.storage, &copy.spec, &part, &failure) &&
         receive_file_content(&copy, &part, stream, &failure))
@@ -258,24 +274,37 @@ gboolean incoming_receive_file(Incoming *incoming, const MigrationDisk *disk, in
     return volume_copy_finish(&copy, failure, error);
 }
 
+static gboolean set_tree_size_limit(const json_t *catalog, const VolumeLocator *address,
+                                    guint64 limit, GError **error)
+{
+    g_auto(VolumeHandle) volume = {0};
+    if (!volume_handle_find_and_mount(catalog, address, &volume, error))
+        return FALSE;
+    if (!storage_driver_check_support(volume.driver, STORAGE_TREE, STORAGE_CAN_RESIZE, FALSE,
+                                      error))
+        return FALSE;
+    return volume.driver->resize(&volume, limit, error);
+}
+
 void incoming_migration_limit_volume_size(const Incoming *incoming, const MigrationDisk *disk,
                                           guint64 limit, const Job *job)
 {
     const MigrationDestination *to =
         migration_verdict_find_disk_to_copy(incoming->verdict, disk->target);
-    g_auto(VolumeHandle) volume = {0};
+    const json_t *catalog = incoming->settings->storages;
+
+    if (!limit) {
+        (void)storage_reapply_size_limit(catalog, &to->address, disk->unenforced_size,
+                                         disk->target, job);
+        if (ext4_layer_is_container_mount(to->path))
+            job_warn(job, "disk %s has a size limit now: see 'gantry guest disks'",
+                     disk->target);
+        return;
+    }
+
     g_autoptr(GError) failure = NULL;
-    if (!limit)
-        (void)storage_reapply_size_limit(incoming->settings->storages, &to->address,
-                                         disk->unenforced_size, disk->target, job);
-    if (!limit && ext4_layer_is_container_mount(to->path))
-        job_warn(job, "disk %s has a size limit now: see 'gantry guest disks'", disk->target);
-    if (limit && !ext4_layer_is_container_mount(to->path) &&
-        (!volume_handle_find_and_mount(incoming->settings->storages, &to->address, &volume,
-                                       &failure) ||
-         !storage_driver_check_support(volume.driver, STORAGE_TREE, STORAGE_CAN_RESIZE, FALSE,
-                                       &failure) ||
-         !volume.driver->resize(&volume, limit, &failure)))
+    if (!ext4_layer_is_container_mount(to->path) &&
+        !set_tree_size_limit(catalog, &to->address, limit, &failure))
         job_warn(job, "volume %s has lost its size limit: %s", to->path, failure->message);
 }
 
@@ -287,6 +316,7 @@ gboolean incoming_migration_create_guest_dir(Incoming *incoming, GError **error)
         return TRUE;
     if (!incoming->driver->mover->create_directory(path, error))
         return FALSE;
+
     incoming->journal.directory = path;
     incoming->journal.inode = stat(path, &status) == 0 ? (gint64)status.st_ino : 0;
     return incoming_save_migration_journal(incoming, error);
@@ -322,11 +352,13 @@ gboolean incoming_migration_delete_volumes(const Incoming *incoming, GError **er
     struct stat status;
     if (!check_new_volumes_unused(incoming, error))
         return FALSE;
+
     WIRE_EACH (journal_volume, volume, incoming->volumes) {
         if (!delete_journaled_volume(incoming->settings->storages, volume, error))
             return FALSE;
         job_log(incoming->job, "removed %s", WIRE_OR(volume, path, "nothing"));
     }
+
     if (!directory || !g_str_equal(directory, incoming->offer->native) ||
         lstat(directory, &status) < 0 || (gint64)status.st_ino != incoming->journal.inode)
         return TRUE;

@@ -69,10 +69,12 @@ static gboolean outgoing_migration_open(Outgoing *outgoing, const TaskRequest *r
                            .volumes = json_array(),
                            .probes = json_array()};
     g_array_set_clear_func(outgoing->handles, (GDestroyNotify)volume_handle_clear);
+
     JSON_EACH (volume, outgoing->journal.files)
         json_array_append(outgoing->volumes, volume);
     outgoing->journal.files = outgoing->volumes;
     outgoing->journal.probes = outgoing->probes;
+
     if (!guest_id_parse(request->object, &kind, &outgoing->number))
         return wire_fail(error, WIRE_ERROR_INTERNAL, "%s is not a guest ID", request->object);
     outgoing->driver = guest_driver_of(kind);
@@ -124,6 +126,7 @@ static gboolean wait_for_libvirt_and_probe_guest(const Outgoing *outgoing, Guest
         gboolean told = probe_guest(outgoing, found, &failure);
         if (told && !found->working)
             return TRUE;
+
         if (told && outgoing->mode == MIGRATION_LIVE)
             outgoing->driver->mover->abort(outgoing->settings, outgoing->request->native);
         job_report_progress(outgoing->job, -1, "waiting for libvirt");
@@ -151,12 +154,15 @@ static gboolean remove_guest_from_source(const Outgoing *outgoing, GError **erro
 {
     GuestPresence here = {0};
     gboolean live = outgoing->mode == MIGRATION_LIVE;
-    if (!(live ? wait_for_libvirt_and_probe_guest : probe_guest)(outgoing, &here, error))
+    if (live && !wait_for_libvirt_and_probe_guest(outgoing, &here, error))
+        return FALSE;
+    if (!live && !probe_guest(outgoing, &here, error))
         return FALSE;
     if (here.active && !(live && here.paused))
         return wire_fail(error, WIRE_ERROR_CONFLICT,
                          "%s was started during its migration: it stays on the source node",
                          outgoing->request->name);
+
     if (live && !here.defined)
         return TRUE;
     if (live)
@@ -198,6 +204,7 @@ static void write_shared_storage_test_files(Outgoing *outgoing)
         if (migration_disk_is_in_guest_dir(outgoing->offer, disk) || disk->readonly ||
             disk->address.kind != STORAGE_AT_FILE)
             continue;
+
         if (!g_hash_table_contains(tokens, path)) {
             g_autofree char *one = peer_random_id_new(), *two = peer_random_id_new();
             char *token = g_strconcat(one, two, NULL);
@@ -206,6 +213,7 @@ static void write_shared_storage_test_files(Outgoing *outgoing)
                 g_clear_pointer(&token, g_free);
             g_hash_table_insert(tokens, g_strdup(path), token);
         }
+
         const char *token = g_hash_table_lookup(tokens, path);
         disk->probe = token ? g_strdup(path) : NULL;
         disk->token = g_strdup(token);
@@ -227,10 +235,14 @@ static gboolean merge_migration_verdict_reply(const Outgoing *outgoing, json_t *
                                               GError **error)
 {
     g_autoptr(json_t) taken = answer;
-    g_autoptr(MigrationVerdict) theirs = taken ? migration_verdict_parse(taken, error) : NULL;
-    if (theirs)
-        migration_verdict_merge(outgoing->verdict, theirs);
-    return theirs != NULL;
+    if (!taken)
+        return FALSE;
+    g_autoptr(MigrationVerdict) theirs = migration_verdict_parse(taken, error);
+    if (!theirs)
+        return FALSE;
+
+    migration_verdict_merge(outgoing->verdict, theirs);
+    return TRUE;
 }
 
 /* A live migration needs no file: QEMU still has a deleted one open. */
@@ -329,6 +341,7 @@ static void exclude_multi_guest_disks_from_copy(const Outgoing *outgoing, const 
     PTR_EACH (MigrationDisk, disk, outgoing->offer->disks) {
         if (!storage_is_shared_by_nodes(outgoing->settings->storages, disk->storage))
             continue;
+
         const GuestDiskSpec *attached = guest_spec_disk(spec, disk->target);
         g_autoptr(GPtrArray) paths = g_ptr_array_new_with_free_func(g_free);
         g_autoptr(GError) user = NULL;
@@ -339,6 +352,7 @@ static void exclude_multi_guest_disks_from_copy(const Outgoing *outgoing, const 
         if (!(attached && attached->shareable) &&
             guest_refs_check_paths_unused(outgoing->settings, &query, &user))
             continue;
+
         job_warn(outgoing->job, "disk %s stays in the storage %s: %s", disk->target,
                  disk->storage, user ? user->message : "it is shared between VMs");
         g_clear_pointer(&disk->storage, g_free);
@@ -396,15 +410,18 @@ static json_t *build_migration_plan(Outgoing *outgoing)
 {
     const MigrationOffer *offer = outgoing->offer;
     guint64 bytes = migration_verdict_bytes_to_copy(outgoing->verdict, offer);
+
     /* Assume the rate of the last migration to that node. Without one, assume gigabit Ethernet,
      * which most clusters have. */
     double pace = outgoing->context.pace > 0 ? outgoing->context.pace : 110 * 1048576.0;
     if (outgoing->params.bandwidth)
         pace = MIN(pace, (double)outgoing->params.bandwidth * 1048576.0);
     double sent = (double)bytes + (offer->mode == MIGRATION_LIVE ? (double)offer->memory : 0);
+
     outgoing_migration_record_volumes(outgoing);
     g_autoptr(json_t) verdict = migration_verdict_json(outgoing->verdict);
     g_autoptr(json_t) kept = outgoing_migration_list_kept_volumes(outgoing);
+
     MigrationPlan plan = migration_plan(verdict); /* sets plan.obstacles and plan.disks */
     plan.guest = outgoing->request->object;
     plan.name = outgoing->request->name;
@@ -466,6 +483,7 @@ static gboolean start_receive_task_on_target(Outgoing *outgoing, GError **error)
         migration_receive_params_json(&(MigrationReceiveParams){.offer = text}), error);
     if (!answer)
         return FALSE;
+
     const MigrationReceipt receipt = migration_receipt(answer);
     int number = (int)WIRE_OR(receipt, number, outgoing->number);
     if (number != outgoing->number)
@@ -475,9 +493,11 @@ static gboolean start_receive_task_on_target(Outgoing *outgoing, GError **error)
     outgoing->number = number;
     job_log(outgoing->job, "%s receives the guest in task %s", outgoing->route.node,
             WIRE_OR(receipt, task, "?"));
+
     outgoing->control = migration_peer_connect(&outgoing->route, outgoing->id, TRUE, error);
     if (!outgoing->control || !outgoing_migration_request_precheck(outgoing, "verdict", error))
         return FALSE;
+
     check_disk_destinations(outgoing);
     outgoing_migration_record_volumes(outgoing);
     outgoing->journal.connected = true;
@@ -509,14 +529,17 @@ static gboolean hand_over_guest(Outgoing *outgoing, GError **error)
         if (ext4_layer_is_container_mount(disk->path) &&
             !filesystem_unmount_when_unused(disk->path, error))
             return FALSE;
+
     if (!remove_guest_from_source(outgoing, error))
         return FALSE;
+
     if (commit_migration_on_target(outgoing, outgoing->control, &refused, error)) {
         if (outgoing->stopped_at)
             outgoing->statistics.downtime_ms =
                 (g_get_monotonic_time() - outgoing->stopped_at) / 1000;
         return TRUE;
     }
+
     if (refused && outgoing->mode != MIGRATION_LIVE &&
         !redefine_guest_on_source(outgoing, NULL))
         job_log(outgoing->job, "the handover could not be undone immediately");
@@ -525,15 +548,24 @@ static gboolean hand_over_guest(Outgoing *outgoing, GError **error)
 
 static gboolean migrate_guest(Outgoing *outgoing, GError **error)
 {
-    if (!migration_check_no_obstacles(outgoing->verdict, "it can't be moved", error) ||
-        !write_migration_start_to_journal(outgoing, error) ||
-        (outgoing->context.managed &&
-         !migration_peer_await_ha_lease(&outgoing->route, outgoing->request->object, error)) ||
-        !start_receive_task_on_target(outgoing, error))
+    if (!migration_check_no_obstacles(outgoing->verdict, "it can't be moved", error))
         return FALSE;
+
+    if (!write_migration_start_to_journal(outgoing, error))
+        return FALSE;
+    if (outgoing->context.managed &&
+        !migration_peer_await_ha_lease(&outgoing->route, outgoing->request->object, error))
+        return FALSE;
+    if (!start_receive_task_on_target(outgoing, error))
+        return FALSE;
+
     remove_probe_files(outgoing->probes);
-    return job_may_continue(outgoing->job, error) && outgoing_transfer_guest(outgoing, error) &&
-           hand_over_guest(outgoing, error);
+    if (!job_may_continue(outgoing->job, error))
+        return FALSE;
+
+    if (!outgoing_transfer_guest(outgoing, error))
+        return FALSE;
+    return hand_over_guest(outgoing, error);
 }
 
 /* Waits for the target's task to end. That task answers the commit earlier but keeps the guest
@@ -552,12 +584,17 @@ gboolean outgoing_run_migration(const TaskRequest *request, const Job *job, json
                                 GError **error)
 {
     g_auto(Outgoing) outgoing = {0};
-    if (!outgoing_migration_open(&outgoing, request, NULL, job, error) ||
-        !check_migration_on_both_nodes(&outgoing, error) || !migrate_guest(&outgoing, error))
+    if (!outgoing_migration_open(&outgoing, request, NULL, job, error))
         return FALSE;
+    if (!check_migration_on_both_nodes(&outgoing, error))
+        return FALSE;
+    if (!migrate_guest(&outgoing, error))
+        return FALSE;
+
     job_report_progress(job, 96, "removing what was copied");
     g_autoptr(json_t) kept = outgoing_delete_source_volumes(&outgoing);
     await_target_task_end(&outgoing);
+
     job_log(job, "%s is on %s", request->name, outgoing.route.node);
     *result = migration_result_json(
         &(MigrationResult){.node = outgoing.route.node,
@@ -593,25 +630,31 @@ static gboolean retry_migration_commit(const Outgoing *outgoing, gboolean *refus
         g_autoptr(GError) failure = NULL;
         if (target_node_has_guest(outgoing, &failure))
             return TRUE;
-        g_autoptr(PeerStream) control =
-            failure ? NULL : migration_peer_connect(route, outgoing->id, FALSE, &failure);
+
+        g_autoptr(PeerStream) control = NULL;
+        if (!failure)
+            control = migration_peer_connect(route, outgoing->id, FALSE, &failure);
         if (control && commit_migration_on_target(outgoing, control, refused, &failure))
             return TRUE;
         if (*refused)
             return FALSE;
+
         if (outgoing->context.managed &&
             migration_peer_is_lost(route, outgoing->request->native))
             return wire_fail(error, WIRE_ERROR_UNREACHABLE,
                              "%s was lost while it received the guest, which starts here again",
                              route->node);
+
         job_report_progress(outgoing->job, -1, "waiting for the other node");
-        if (!wait_before_retry(&waiter))
-            return job_may_continue(outgoing->job, error) &&
-                   wire_fail(error, WIRE_ERROR_UNREACHABLE,
-                             "%s was handed over to %s, which does not answer: %s; it will run "
-                             "there when the nodes reconnect",
-                             outgoing->request->name, route->node,
-                             failure ? failure->message : "no answer");
+        if (wait_before_retry(&waiter))
+            continue;
+        if (!job_may_continue(outgoing->job, error))
+            return FALSE;
+        return wire_fail(error, WIRE_ERROR_UNREACHABLE,
+                         "%s was handed over to %s, which does not answer: %s; it will run "
+                         "there when the nodes reconnect",
+                         outgoing->request->name, route->node,
+                         failure ? failure->message : "no answer");
     }
 }
 
@@ -622,11 +665,13 @@ static gboolean resume_on_source(const Outgoing *outgoing, char **outcome, GErro
     g_autoptr(GError) failure = NULL;
     if (!probe_guest(outgoing, &here, error))
         return FALSE;
+
     if (here.defined && !migration_mark_aborted(outgoing->route.state, outgoing->id, &failure))
         job_warn(outgoing->job,
                  "keep the guest on this node until %s has dropped its copy; the aborted "
                  "migration could not be recorded: %s",
                  outgoing->route.node, failure->message);
+
     if (outgoing->mode == MIGRATION_LIVE && here.active && here.paused) {
         const char *native = outgoing->request->native;
         if (outgoing->journal.paused)
@@ -637,6 +682,7 @@ static gboolean resume_on_source(const Outgoing *outgoing, char **outcome, GErro
     if (outgoing->mode == MIGRATION_RESTART && !here.active &&
         !run_guest_action(outgoing, GUEST_ACTION_START, json_object(), error))
         return FALSE;
+
     *outcome = g_strdup_printf(
         "%s stays on %s%s", outgoing->request->name, outgoing->route.local_node,
         outgoing->mode == MIGRATION_LIVE && !here.active ? ", and is shut off" : "");
@@ -650,11 +696,13 @@ gboolean outgoing_recover_migration(const TaskRequest *request, const json_t *no
     const OutgoingJournal journal = outgoing_journal(note);
     gboolean refused = FALSE;
     GuestPresence here = {0};
+
     remove_probe_files(journal.probes);
     if (g_strcmp0(journal.step, "move") != 0) {
         *outcome = g_strdup("the migration had not started");
         return TRUE;
     }
+
     if (!outgoing_migration_open(&outgoing, request, note, job, error))
         return FALSE;
     if (!peer_random_id_is_valid(journal.id) ||
@@ -662,12 +710,14 @@ gboolean outgoing_recover_migration(const TaskRequest *request, const json_t *no
         return wire_fail(error, WIRE_ERROR_PARSE,
                          "the migration's recovery journal is damaged");
     outgoing.id = g_strdup(journal.id); /* cleanup needs the ID to remove the sockets */
+
     if (!wait_for_libvirt_and_probe_guest(&outgoing, &here, error))
         return FALSE;
     if (here.defined) {
         outgoing_delete_temp_snapshots(&outgoing);
         if (!resume_on_source(&outgoing, outcome, error))
             return FALSE;
+
         /* Connect to the target and hang up: its task may still be waiting for the first
          * connection, with the guest locked. */
         g_autoptr(PeerStream) hangup =
@@ -676,12 +726,16 @@ gboolean outgoing_recover_migration(const TaskRequest *request, const json_t *no
                 : migration_peer_connect(&outgoing.route, outgoing.id, TRUE, NULL);
         return TRUE;
     }
+
     if (retry_migration_commit(&outgoing, &refused, error)) {
         json_decref(outgoing_delete_source_volumes(&outgoing));
         *outcome = g_strdup_printf("%s is on %s now", request->name, outgoing.route.node);
         return TRUE;
     }
-    return refused && outgoing.mode != MIGRATION_LIVE &&
-           redefine_guest_on_source(&outgoing, error) &&
-           resume_on_source(&outgoing, outcome, error);
+
+    if (!refused || outgoing.mode == MIGRATION_LIVE)
+        return FALSE;
+    if (!redefine_guest_on_source(&outgoing, error))
+        return FALSE;
+    return resume_on_source(&outgoing, outcome, error);
 }

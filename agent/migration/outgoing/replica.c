@@ -25,9 +25,11 @@ gboolean outgoing_migration_check_replica(Outgoing *outgoing, GError **error)
     g_auto(ReplicaDiskInventory) survey = {0};
     if (!document)
         return TRUE;
+
     g_auto(ReplicaContext) site = replica_task_site(outgoing->request, document, outgoing->job);
     if (!replica_disk_inventory_collect(&site, &survey, error))
         return FALSE;
+
     g_autofree char *drop =
         g_strdup_printf("if that data is not needed: gantry replica drop %s %s",
                         outgoing->request->object, node);
@@ -42,6 +44,7 @@ gboolean outgoing_migration_check_replica(Outgoing *outgoing, GError **error)
     if (json_array_size(offer->snapshots) > 0 && !survey.streams)
         migration_add_obstacle(outgoing->verdict, "delete the snapshots, or run " WHOLE,
                                "its replica on %s does not have its snapshots", node);
+
     PTR_EACH (MigrationDisk, disk, offer->disks) {
         const gboolean held = g_str_has_prefix(disk->target, MIGRATION_HELD);
         if (held && !disk->seed)
@@ -66,13 +69,17 @@ static gboolean run_replication(Outgoing *outgoing, ReplicaRun *run, GError **er
     g_autofree char *socket = migration_dir_path(outgoing->id, "run");
     g_autoptr(json_t) ready =
         outgoing_migration_call_target(outgoing, (MigrationCommand){"replica"}, error);
-    g_autoptr(PeerRelay) relay = ready ? migration_peer_open_socket_relay(
-                                             &outgoing->route, outgoing->id,
-                                             migration_reply(ready).socket, socket, 0, 0, error)
-                                       : NULL;
-    int connection = relay ? peer_socket_connect(socket, error) : -1;
+    if (!ready)
+        return FALSE;
+
+    g_autoptr(PeerRelay) relay = migration_peer_open_socket_relay(
+        &outgoing->route, outgoing->id, migration_reply(ready).socket, socket, 0, 0, error);
+    if (!relay)
+        return FALSE;
+    int connection = peer_socket_connect(socket, error);
     if (connection < 0)
         return FALSE;
+
     g_auto(ReplicaContext) site =
         replica_task_site(outgoing->request, outgoing->context.replica, outgoing->job);
     static const JobEvents silent = {.cancelled = is_cancelled};
@@ -81,12 +88,15 @@ static gboolean run_replication(Outgoing *outgoing, ReplicaRun *run, GError **er
         site.job = &background; /* report the progress of the memory transfer only */
     run->node = outgoing->route.node;
     run->bandwidth = run->last && !run->mirror ? 0 : (guint)outgoing->params.bandwidth;
+
     gboolean ok = replica_send_on_socket(&site, run, connection, error);
     (void)close(connection);
     outgoing->statistics.bytes += (gint64)run->bytes;
-    g_autoptr(json_t) done = ok ? migration_send_command(outgoing->control, &outgoing->route,
-                                                         NULL, ANSWER_SECONDS, NULL, error)
-                                : NULL;
+    if (!ok)
+        return FALSE;
+
+    g_autoptr(json_t) done = migration_send_command(outgoing->control, &outgoing->route, NULL,
+                                                    ANSWER_SECONDS, NULL, error);
     return done != NULL;
 }
 
@@ -94,6 +104,7 @@ gboolean outgoing_update_replica_on_target(Outgoing *outgoing, gboolean runs, GE
 {
     (void)replica_take_or_release_send_lock(outgoing->number, TRUE);
     job_log(outgoing->job, "bringing its replica on %s up to date", outgoing->route.node);
+
     for (int i = 0; i < (runs ? RUNS_MAX : 1); i++) {
         ReplicaRun run = {.tracks = outgoing->mode == MIGRATION_LIVE};
         if (!run_replication(outgoing, &run, error))
@@ -123,6 +134,7 @@ static gboolean run_mirror_pass(Outgoing *outgoing, ReplicaRun *run, guint64 *sl
     const gint64 allowed = WIRE_OR(outgoing->params, downtime, MIGRATION_DOWNTIME_MAX);
     if (!run_replication(outgoing, run, error))
         return FALSE;
+
     const gint64 took = (g_get_monotonic_time() - began) / G_TIME_SPAN_MILLISECOND;
     const guint64 before = *slow;
     *slow = took > allowed && run->bytes > FEW_BYTES ? run->bytes : 0;
@@ -140,6 +152,7 @@ static gpointer run_replica_mirror_loop(gpointer data)
     GError *error = NULL;
     ReplicaRun run = {0};
     guint64 slow = 0;
+
     while (!g_async_queue_timeout_pop(outgoing->mirror.stop,
                                       run.bytes < IDLE_BYTES ? IDLE_US : 0)) {
         run = (ReplicaRun){.last = TRUE, .mirror = TRUE};

@@ -54,11 +54,12 @@ static gboolean transfer_begin(Transfer *transfer, MigrationCommand command, con
     const Outgoing *outgoing = transfer->outgoing;
     command.target = transfer->disk->target;
     g_autoptr(json_t) ready = outgoing_migration_call_target(outgoing, command, error);
+    if (!ready)
+        return FALSE;
+
     transfer->socket = migration_dir_path(outgoing->id, name);
-    transfer->relay =
-        ready ? migration_peer_open_socket_relay(&outgoing->route, outgoing->id, name,
-                                                 transfer->socket, 0, 0, error)
-              : NULL;
+    transfer->relay = migration_peer_open_socket_relay(&outgoing->route, outgoing->id, name,
+                                                       transfer->socket, 0, 0, error);
     return transfer->relay != NULL;
 }
 
@@ -79,6 +80,7 @@ static gboolean finish_transfer_and_await_reply(Transfer *transfer, GError *fail
         if (!transfer->reply)
             return FALSE;
     }
+
     STRINGS_EACH (warning, migration_reply(transfer->reply).warnings)
         job_warn(outgoing->job, "%s", warning);
     return !own || wire_pass(error, &own);
@@ -94,6 +96,7 @@ static gboolean send_volume_or_file(Transfer *transfer, gboolean as_file, GError
     GError *failure = NULL;
     if (!transfer_begin(transfer, (MigrationCommand){as_file ? "file" : "volume"}, name, error))
         return FALSE;
+
     StorageChannel channel = {.descriptor = peer_socket_connect(transfer->socket, error),
                               .limit = (guint64)outgoing->params.bandwidth << 20,
                               .what = disk->target,
@@ -102,11 +105,15 @@ static gboolean send_volume_or_file(Transfer *transfer, gboolean as_file, GError
                               .job = outgoing->job};
     if (channel.descriptor < 0)
         return FALSE;
+
     job_log(outgoing->job, "copying %s to %s", disk->path,
             migration_verdict_find_disk_to_copy(outgoing->verdict, disk->target)->path);
-    (void)(as_file ? migration_file_send(disk->path, &channel, &failure)
-                   : outgoing_send_volume(outgoing, transfer->index, &channel, &failure));
+    if (as_file)
+        (void)migration_file_send(disk->path, &channel, &failure);
+    else
+        (void)outgoing_send_volume(outgoing, transfer->index, &channel, &failure);
     (void)shutdown(channel.descriptor, SHUT_WR);
+
     gboolean ok = finish_transfer_and_await_reply(transfer, failure, error);
     (void)close(channel.descriptor);
     outgoing->statistics.bytes += (gint64)channel.bytes;
@@ -129,10 +136,12 @@ static gboolean rsync_rootfs(Transfer *transfer, GError **error)
             "%s has %zu subvolumes and files with flags (see lsattr), too many for "
             "a migration: move it to a shared storage first",
             disk->path, json_array_size(extras));
+
     const MigrationCommand command = {"tree", .extras = extras, .limit = (gint64)disk->limit,
                                       .last = !transfer->pass.early};
     if (!transfer_begin(transfer, command, "tree", error))
         return FALSE;
+
     job_log(outgoing->job, "%s", transfer->pass.activity);
     (void)migration_rsync_send(
         &(MigrationRsyncOptions){.path = disk->path,
@@ -143,9 +152,12 @@ static gboolean rsync_rootfs(Transfer *transfer, GError **error)
                                  .activity = transfer->pass.activity,
                                  .job = outgoing->job},
         &failure);
-    return finish_transfer_and_await_reply(transfer, failure, error) &&
-           (migration_reply(transfer->reply).given.warnings ||
-            legacy_check_target_keeps_file_attrs(&outgoing->route, disk, extras, error));
+    if (!finish_transfer_and_await_reply(transfer, failure, error))
+        return FALSE;
+
+    if (migration_reply(transfer->reply).given.warnings)
+        return TRUE;
+    return legacy_check_target_keeps_file_attrs(&outgoing->route, disk, extras, error);
 }
 
 /* ---- all disks ---- */
@@ -164,6 +176,7 @@ static gboolean send_disks(Outgoing *outgoing, Pass pass, GError **error)
     const MigrationOffer *offer = outgoing->offer;
     double total = (double)MAX(migration_verdict_bytes_to_copy(outgoing->verdict, offer), 1);
     double at = pass.from;
+
     PTR_EACH (const MigrationDisk, disk, offer->disks) {
         const MigrationDestination *to =
             migration_verdict_find_disk_to_copy(outgoing->verdict, disk->target);
@@ -175,6 +188,7 @@ static gboolean send_disks(Outgoing *outgoing, Pass pass, GError **error)
                      "disk %s takes more space on %s: after a live migration it shares no "
                      "blocks with its snapshots",
                      disk->target, outgoing->route.node);
+
         g_auto(Transfer) transfer = {outgoing, EACH_INDEX(disk), disk, pass};
         transfer.pass.from = at;
         transfer.pass.to = at += (pass.to - pass.from) * (double)disk->allocation / total;
@@ -182,6 +196,13 @@ static gboolean send_disks(Outgoing *outgoing, Pass pass, GError **error)
             return FALSE;
     }
     return TRUE;
+}
+
+static gboolean update_and_activate_replica(Outgoing *outgoing, gboolean runs, GError **error)
+{
+    if (!outgoing_update_replica_on_target(outgoing, runs, error))
+        return FALSE;
+    return outgoing_migration_activate_replica(outgoing, error);
 }
 
 /* A running container is copied twice; the second pass, after it stops, sends only changes. */
@@ -193,13 +214,23 @@ static gboolean transfer_guest_offline(Outgoing *outgoing, GError **error)
     const Pass last = twice ? (Pass){"copying what has changed meanwhile", 75, 90}
                             : (Pass){"copying the container's files", 10, 90};
     gboolean replica = outgoing->context.replica != NULL;
-    if ((twice && !send_disks(outgoing, first, error)) ||
-        (restart && replica && !outgoing_update_replica_on_target(outgoing, TRUE, error)) ||
-        (restart && !outgoing_migration_stop_guest(outgoing, error)) ||
-        (replica && (!outgoing_update_replica_on_target(outgoing, FALSE, error) ||
-                     !outgoing_migration_activate_replica(outgoing, error))) ||
-        !send_disks(outgoing, last, error) || !job_may_continue(outgoing->job, error))
+
+    if (restart) {
+        if (twice && !send_disks(outgoing, first, error))
+            return FALSE;
+        if (replica && !outgoing_update_replica_on_target(outgoing, TRUE, error))
+            return FALSE;
+        if (!outgoing_migration_stop_guest(outgoing, error))
+            return FALSE;
+    }
+
+    if (replica && !update_and_activate_replica(outgoing, FALSE, error))
         return FALSE;
+    if (!send_disks(outgoing, last, error))
+        return FALSE;
+    if (!job_may_continue(outgoing->job, error))
+        return FALSE;
+
     g_autoptr(json_t) done =
         outgoing_migration_call_target(outgoing, (MigrationCommand){"define"}, error);
     return done != NULL;
@@ -234,11 +265,11 @@ static guint64 lowest_target_storage_rate_limit(const Outgoing *outgoing)
 
 static gboolean prepare_live_migration(Outgoing *outgoing, GError **error)
 {
-    if (!send_disks(outgoing, (Pass){NULL, 5, 10}, error) ||
-        (outgoing->context.replica &&
-         (!outgoing_update_replica_on_target(outgoing, TRUE, error) ||
-          !outgoing_migration_activate_replica(outgoing, error))))
+    if (!send_disks(outgoing, (Pass){NULL, 5, 10}, error))
         return FALSE;
+    if (outgoing->context.replica && !update_and_activate_replica(outgoing, TRUE, error))
+        return FALSE;
+
     if (outgoing->verdict->streams)
         return outgoing_migration_request_precheck(outgoing, "images", error);
     g_autoptr(json_t) done =
@@ -251,20 +282,28 @@ static gboolean migrate_live(Outgoing *outgoing, GuestLiveMigration live, GError
     const GuestMigrationOps *mover = outgoing->driver->mover;
     if (!outgoing->context.replica)
         return mover->migrate_live(outgoing->settings, &live, &outgoing->statistics, error);
+
     g_autofree char *filtered = migration_dir_path(outgoing->id, "switchover");
     Switchover *switchover = migration_switchover_proxy_start(
         filtered, live.target, outgoing_run_final_replication, outgoing, error);
     if (!switchover)
         return FALSE;
+
     g_autoptr(GError) failure = NULL;
     live.target = filtered;
     outgoing_migration_start_disk_mirror(outgoing);
     gboolean ok =
         mover->migrate_live(outgoing->settings, &live, &outgoing->statistics, &failure);
+
     g_autoptr(GError) cause = migration_switchover_proxy_stop(switchover);
     (void)outgoing_migration_stop_disk_mirror(
         outgoing, cause || !job_may_continue(outgoing->job, NULL) ? NULL : &cause);
-    return ok || (cause ? wire_pass(error, &cause) : wire_pass(error, &failure));
+
+    if (ok)
+        return TRUE;
+    if (cause)
+        return wire_pass(error, &cause);
+    return wire_pass(error, &failure);
 }
 
 /* The socket relays to the target node last while libvirt needs them, and end with this
@@ -281,28 +320,43 @@ static gboolean run_live_migration(Outgoing *outgoing, GError **error)
     g_autofree char *filtered = migration_dir_path(id, "filtered");
     uid_t uid = 0;
     gid_t gid = 0;
-    if (!prepare_live_migration(outgoing, error) ||
-        !outgoing->driver->mover->get_disk_owner(outgoing->settings, &uid, &gid, error))
+
+    if (!prepare_live_migration(outgoing, error))
         return FALSE;
+    if (!outgoing->driver->mover->get_disk_owner(outgoing->settings, &uid, &gid, error))
+        return FALSE;
+
     const MirrorOptions options = {new_disks_read_as_zeros(outgoing),
                                    {lowest_target_storage_rate_limit(outgoing)},
                                    outgoing->job};
     const gboolean filters = options.skip_zeros || options.limit.rate;
-    g_autoptr(PeerRelay) one =
+
+    g_autoptr(PeerRelay) libvirt_relay =
         migration_peer_open_socket_relay(route, id, NULL, libvirt, 0, 0, error);
-    g_autoptr(PeerRelay) two =
-        one ? migration_peer_open_socket_relay(route, id, memory_name, memory, uid, gid, error)
-            : NULL;
-    g_autoptr(PeerRelay) three =
-        !two ? NULL
-        : filters
-            ? migration_peer_open_socket_relay(route, id, disk_name, filtered, 0, 0, error)
-            : migration_peer_open_socket_relay(route, id, disk_name, disks, uid, gid, error);
-    g_autoptr(MirrorNbdProxy) filter =
-        three && filters ? mirror_nbd_proxy_new(disks, uid, gid, filtered, options, error)
-                         : NULL;
-    if (!three || (filters && !filter))
+    if (!libvirt_relay)
         return FALSE;
+    g_autoptr(PeerRelay) memory_relay =
+        migration_peer_open_socket_relay(route, id, memory_name, memory, uid, gid, error);
+    if (!memory_relay)
+        return FALSE;
+
+    g_autoptr(PeerRelay) disk_relay = NULL;
+    if (filters)
+        disk_relay =
+            migration_peer_open_socket_relay(route, id, disk_name, filtered, 0, 0, error);
+    else
+        disk_relay =
+            migration_peer_open_socket_relay(route, id, disk_name, disks, uid, gid, error);
+    if (!disk_relay)
+        return FALSE;
+
+    g_autoptr(MirrorNbdProxy) filter = NULL;
+    if (filters) {
+        filter = mirror_nbd_proxy_new(disks, uid, gid, filtered, options, error);
+        if (!filter)
+            return FALSE;
+    }
+
     job_report_progress(outgoing->job, 10, "migrating the VM's memory");
     const GuestLiveMigration live = {.offer = outgoing->offer,
                                      .verdict = outgoing->verdict,
@@ -319,7 +373,10 @@ static gboolean run_live_migration(Outgoing *outgoing, GError **error)
 gboolean outgoing_transfer_guest(Outgoing *outgoing, GError **error)
 {
     outgoing_migration_warn_unused_disks(outgoing);
-    return migration_dir_create(outgoing->id, 0, 0, error) &&
-           (outgoing->mode == MIGRATION_LIVE ? run_live_migration(outgoing, error)
-                                             : transfer_guest_offline(outgoing, error));
+    if (!migration_dir_create(outgoing->id, 0, 0, error))
+        return FALSE;
+
+    if (outgoing->mode == MIGRATION_LIVE)
+        return run_live_migration(outgoing, error);
+    return transfer_guest_offline(outgoing, error);
 }

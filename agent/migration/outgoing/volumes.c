@@ -101,6 +101,7 @@ static void check_volume_can_be_sent(const Outgoing *outgoing, const MigrationDi
     const StorageSendOptions options = build_send_options(outgoing, disk, to);
     g_autoptr(GError) failure = NULL;
     guint count = disk->snapshots->len;
+
     if (outgoing->offer->with_disks && volume->adhoc && disk->address.kind != STORAGE_AT_FILE)
         migration_add_obstacle(verdict, "move it into a storage with 'gantry guest disk-move'",
                                "disk %s (%s) is a device of this node that is in no storage",
@@ -159,6 +160,7 @@ void outgoing_migration_record_volumes(Outgoing *outgoing)
         if (!migration_verdict_find_disk_to_copy(outgoing->verdict, disk->target) ||
             migration_disk_is_in_guest_dir(offer, disk))
             continue;
+
         const GPtrArray *snapshots =
             disk->address.format == STORAGE_TREE ? disk->snapshots : NULL;
         const JournalVolume entry = {
@@ -216,10 +218,12 @@ void outgoing_migration_warn_unused_disks(const Outgoing *outgoing)
                                 outgoing->request->object, outgoing->request->native};
     g_autoptr(json_t) disks = guest_disks_list_attached(&guest, NULL);
     g_autoptr(json_t) unused = disks ? guest_unused_list_volumes(&guest, disks) : NULL;
+
     JSON_EACH (disk, unused) {
         const char *volume = wire_get_string(disk, "volume", "");
         if (migration_includes_volume(outgoing->offer, volume))
             continue;
+
         (void)guest_volume_assign_owner(outgoing->request, volume, NULL, outgoing->job);
         job_warn(outgoing->job, "%s is not migrated: %s stays on %s",
                  wire_get_string(disk, "disk", "an unused volume"), volume,
@@ -289,8 +293,14 @@ static void release_volume(const Outgoing *outgoing, const json_t *kept, const c
             (void)guest_volume_assign_owner(outgoing->request, name, NULL, outgoing->job);
         return;
     }
-    if (volume ? delete_journaled_volume(outgoing->settings->storages, *volume, &error)
-               : outgoing->driver->mover->remove_undefined(path, &error))
+
+    gboolean removed;
+    if (volume)
+        removed = delete_journaled_volume(outgoing->settings->storages, *volume, &error);
+    else
+        removed = outgoing->driver->mover->remove_undefined(path, &error);
+
+    if (removed)
         job_log(outgoing->job, "removed %s, which is on %s now", path, outgoing->route.node);
     else
         job_warn(outgoing->job, "%s stays on this node: %s", path, error->message);
