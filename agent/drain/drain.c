@@ -101,11 +101,13 @@ static Drain drain_init(const TaskRequest *request, const Job *job)
         [DRAIN_BALANCE] = "balance", [DRAIN_MEND] = "mend", [DRAIN_GROUP] = "group"};
     NodeDrainParams params = node_drain_params(request->params);
     params.skip |= *mode == DRAIN_BALANCE || *mode == DRAIN_MEND;
+
+    const TaskConfig config = task_config(request->settings);
     return (Drain){.request = request,
                    .params = params,
                    .job = job,
-                   .own = task_config(request->settings).node,
-                   .state = task_config(request->settings).state,
+                   .own = config.node,
+                   .state = config.state,
                    .back = *mode == DRAIN_BACK,
                    .aim = aims[*mode],
                    .lost = lost ? guest_recover_params(request->params).node : NULL,
@@ -127,6 +129,7 @@ DrainGuest *drain_add_guest(Drain *drain, const json_t *object, const char *from
 {
     DrainGuest *guest = g_new0(DrainGuest, 1);
     guest->object = json_deep_copy(object);
+
     const LostGuestRecord record = lost_guest_record(guest->object);
     guest->id = WIRE_OR(record, id, "?");
     guest->name = record.name;
@@ -134,6 +137,7 @@ DrainGuest *drain_add_guest(Drain *drain, const json_t *object, const char *from
     guest->from = g_strdup(from);
     guest->runs =
         text_is_any(WIRE_OR(record, last_state, record.state), "running", "starting", "paused");
+
     g_ptr_array_add(drain->guests, guest);
     return guest;
 }
@@ -159,6 +163,7 @@ json_t *drain_send_rpc_to_node(Drain *drain, const char *node, const char *metho
         peer->session.to = migration_peer_get_connect_params(&peer->route);
         g_hash_table_insert(drain->peers, g_strdup(node), peer);
     }
+
     return peer_session_call(&peer->session, method, params, refused, error);
 }
 
@@ -206,10 +211,11 @@ static json_t *drain_plan_to_json(const Drain *drain)
     json_t *plans = json_array();
     PTR_EACH (const DrainGuest, guest, drain->guests)
         json_array_append(plans, guest->plan);
+
+    const ClusterMovesResult arrangement = cluster_moves_result(drain->arrangement);
     return json_pack("{s:o,s:I,s:O*,s:O*}", "guests", plans, "blocked",
-                     (json_int_t)drain_count_blocked(drain), "nodes",
-                     cluster_moves_result(drain->arrangement).nodes, "even",
-                     cluster_moves_result(drain->arrangement).even);
+                     (json_int_t)drain_count_blocked(drain), "nodes", arrangement.nodes, "even",
+                     arrangement.even);
 }
 
 static json_t *drain_result_to_json(const Drain *drain)
@@ -221,6 +227,7 @@ static json_t *drain_result_to_json(const Drain *drain)
             json_pack("{s:o,s:o,s:o,s:b}", "guest", wire_json_string_new(guest->id), "name",
                       wire_json_string_new(guest->label), "node",
                       wire_json_string_new(moved ? guest->to : guest->from), "moved", moved);
+
         if (guest->task)
             wire_set_string(row, "task", guest->task);
         if (moved && guest->reason)
@@ -233,6 +240,7 @@ static json_t *drain_result_to_json(const Drain *drain)
             wire_set_boolean(row, "started", TRUE);
         json_array_append_new(rows, row);
     }
+
     guint count = drain_count_guests_in_state(drain, DRAIN_MOVED);
     return json_pack("{s:o,s:I,s:o*}", "guests", rows, "moved", (json_int_t)count, "recovered",
                      drain->lost ? json_sprintf("%u of %u guests", count, drain->guests->len)
@@ -294,20 +302,26 @@ static gboolean drain_run(const TaskRequest *request, const Job *job, json_t **r
     g_auto(Drain) drain = drain_init(request, job);
     if (!drain_plan(&drain, error))
         return FALSE;
+
     if (drain.params.plan) {
         if (!drain_decide_kept_files(&drain, error))
             return FALSE;
         *result = drain_plan_to_json(&drain);
         return TRUE;
     }
+
     if (!check_all_guests_can_migrate(&drain, error))
         return FALSE;
+
     if (!drain.lost && !drain.aim)
         update_maintenance_mode(&drain);
-    if (!drain_migrate_all(&drain, error) ||
-        (drain.lost && !drain_restore_lost_node_guests(&drain, error)) ||
-        !fail_if_any_guest_move_failed(&drain, error))
+    if (!drain_migrate_all(&drain, error))
         return FALSE;
+    if (drain.lost && !drain_restore_lost_node_guests(&drain, error))
+        return FALSE;
+    if (!fail_if_any_guest_move_failed(&drain, error))
+        return FALSE;
+
     *result = drain_result_to_json(&drain);
     return TRUE;
 }
@@ -353,6 +367,7 @@ static gboolean fill_drain_defaults(TaskStart *start, GError **error)
     const NodeDrainParams filled = {
         .parallel = WIRE_OR(params, parallel, WIRE_OR(settings, drain_parallel, 1)),
         .order = WIRE_OR(params, order, settings.drain_order)};
+
     json_object_update_new(start->params, node_drain_params_json(&filled));
     return TRUE;
 }
@@ -374,6 +389,7 @@ static gboolean check_guest_recover_request(TaskStart *start, GError **error)
         wire_set_string(start->params, "confirm", params.node);
     if (!guest_recover_validate_request(start, error))
         return FALSE;
+
     if (params.plan)
         task_start_set_object(start, "", params.node, "");
     return TRUE;

@@ -16,6 +16,7 @@ json_t *drain_list_read(const char *state, GError **error)
     json_error_t failure;
     if (!g_file_test(path, G_FILE_TEST_EXISTS))
         return json_array();
+
     g_autoptr(json_t) root = json_load_file(path, 0, &failure);
     json_t *guests = json_object_get(root, "guests");
     if (json_is_array(guests))
@@ -69,6 +70,7 @@ gboolean drained_list_add_guest(const char *state, const json_t *guest, GError *
     g_autoptr(json_t) guests = drain_list_read(state, error);
     if (!guests)
         return FALSE;
+
     g_autoptr(json_t) list = copy_list_without_guest(guests, guest);
     json_array_append_new(list, drained_guest_json(&entry));
     return save_list_of_drained_guests(state, list, error);

@@ -61,6 +61,7 @@ static void report_progress(const Drain *drain)
             moved += (guint64)((double)guest->bytes * guest->watch.percent / 100);
         }
     }
+
     g_autofree char *some = size_format(moved);
     g_autofree char *all = size_format(total);
     g_autofree char *activity =
@@ -100,6 +101,7 @@ static void handle_guest_move_task_done(Drain *drain, DrainGuest *guest)
         job_log(drain->job, "%s %s runs", guest->id, guest->name);
     if (drain->lost)
         task_forward_warnings(&guest->watch, drain->job, NULL);
+
     guest->taken = drain->lost != NULL;
     guest->state = starts ? DRAIN_WAITS : DRAIN_MOVED;
     task_watch_clear(&guest->watch);
@@ -115,6 +117,7 @@ static gboolean poll_guest_task(Drain *drain, DrainGuest *guest)
     if (!guest->watch.id)
         guest->watch = drain_make_remote_task_poller(
             drain, drain_get_node_for_guest_task(drain, guest), guest->task, SILENCE_SECONDS);
+
     TaskState state = task_poll(&guest->watch, &failure);
     if (state == TASK_DONE)
         handle_guest_move_task_done(drain, guest);
@@ -133,6 +136,7 @@ static const char *choose_next_rpc_for_guest(const Drain *drain, const DrainGues
         *work = "guest.migrate";
         return drain_get_migration_rpc_name(drain);
     }
+
     *params = json_pack("{s:o}", "guest", wire_json_string_new(guest->id));
     *work = guest->taken ? "guest.start" : "guest.take";
     if (guest->taken)
@@ -162,17 +166,21 @@ static void start_guest_move_task(Drain *drain, DrainGuest *guest)
     gboolean refused = FALSE;
     g_autoptr(json_t) params = NULL;
     const char *work, *method = choose_next_rpc_for_guest(drain, guest, &params, &work);
+
     if (!guest->tried && guest->reason)
         job_log(drain->job, "%s %s: %s", guest->id, guest->name, guest->reason);
     guest->tried = TRUE;
+
     if (guest->unsure)
         guest->task = find_started_task(drain, guest, work, &failure);
     if (!guest->task && !failure) {
         g_autoptr(json_t) reply =
             drain_send_rpc_to_node(drain, drain_get_node_for_guest_task(drain, guest), method,
                                    json_incref(params), &refused, &failure);
-        guest->task = g_strdup(WIRE_OR(task_reply(reply), task, NULL));
+        const TaskReply started = task_reply(reply);
+        guest->task = g_strdup(WIRE_OR(started, task, NULL));
     }
+
     if (guest->task) {
         guest->state = DRAIN_MOVES;
         guest->silent = 0;
@@ -180,6 +188,7 @@ static void start_guest_move_task(Drain *drain, DrainGuest *guest)
                 guest->to, guest->task, drain_get_node_for_guest_task(drain, guest));
         return;
     }
+
     guest->unsure = !refused;
     /* After a takeover the node reports busy until the cluster has recorded it as the guest's
      * owner, so keep retrying for a while. */
@@ -227,6 +236,7 @@ static gboolean start_waiting_guests(Drain *drain, GError **error)
         DrainGuest *guest = drain->guests->pdata[i];
         if (guest->state != DRAIN_WAITS)
             continue;
+
         if (!drain->back && !drain->lost && !drain->aim &&
             !drained_list_add_guest(drain->state, guest->object, error))
             return FALSE;
@@ -275,6 +285,7 @@ gboolean drain_migrate_all(Drain *drain, GError **error)
                 error, WIRE_ERROR_CANCELLED, "%u of %u guests had moved when it was cancelled",
                 drain_count_guests_in_state(drain, DRAIN_MOVED), drain->guests->len);
         }
+
         if (!start_waiting_guests(drain, error) || !poll_all_tasks(drain, error))
             return FALSE;
         report_progress(drain);

@@ -35,6 +35,7 @@ static json_t *call_with_retry(Drain *drain, const char *node, const char *metho
 {
     Waiter waiter = waiter_with_retry_timeout(drain->job, SILENCE_SECONDS, POLL_US);
     g_autoptr(json_t) given = params ? params : json_object();
+
     for (;;) {
         g_autoptr(GError) failure = NULL;
         gboolean refused = FALSE;
@@ -42,6 +43,7 @@ static json_t *call_with_retry(Drain *drain, const char *node, const char *metho
             drain_send_rpc_to_node(drain, node, method, json_incref(given), &refused, &failure);
         if (answer)
             return answer;
+
         if ((refused && wire_error_code(failure) != WIRE_ERROR_BUSY) ||
             strcmp(node, drain->own) != 0 || !wait_before_retry(&waiter)) {
             (void)wait_pass(&waiter, error, &failure);
@@ -59,6 +61,7 @@ static json_t *query_guest_placements(Drain *drain, const char *from, GError **e
             wire_array_add(ids, guest->id);
     if (json_array_size(ids) == 0)
         return json_array();
+
     const GuestPlaceParams params = {.from = from,
                                      .guests = wire_strings_from_json(ids),
                                      .targets = drain->params.targets,
@@ -111,12 +114,14 @@ static gboolean plan_migration_to_node(Drain *drain, DrainGuest *guest, const ch
     g_autofree char *reason = NULL;
     g_autoptr(json_t) plan = NULL;
     text_replace_with_copy(&guest->to, to);
+
     Waiter waiter = waiter_with_max_attempts(drain->job, PLAN_TRIES, AGAIN_US);
     while (!(plan = request_migration_plan(drain, guest, &reason)) &&
            wait_before_retry(&waiter))
         continue;
     if (!job_may_continue(drain->job, error))
         return FALSE;
+
     wire_json_unref_and_set(&guest->plan, plan ? g_steal_pointer(&plan)
                                                : blocked_migration_plan_json(guest, reason));
     return TRUE;
@@ -138,8 +143,9 @@ guint drain_count_blocked(const Drain *drain)
 
 static const char *first_migration_obstacle_text(const DrainGuest *guest)
 {
-    return WIRE_OR(obstacle_item(json_array_get(guest_plan_result(guest->plan).obstacles, 0)),
-                   text, "?");
+    const GuestPlanResult plan = guest_plan_result(guest->plan);
+    const ObstacleItem first = obstacle_item(json_array_get(plan.obstacles, 0));
+    return WIRE_OR(first, text, "?");
 }
 
 /* Sets the guest's byte count and state from its final plan. */
@@ -149,6 +155,7 @@ static void apply_migration_plan_result(DrainGuest *guest)
     guest->bytes = (guint64)MAX(plan.disk_bytes, 0);
     if (g_strcmp0(plan.mode, "live") == 0)
         guest->bytes += (guint64)MAX(plan.memory_bytes, 0);
+
     if (!is_guest_move_blocked(guest))
         return;
     guest->state = DRAIN_FAILED;
@@ -168,6 +175,7 @@ static gboolean plan_guest_migration(Drain *drain, DrainGuest *guest, const char
     } else {
         wire_json_unref_and_set(&guest->plan, blocked_migration_plan_json(guest, reason));
     }
+
     apply_migration_plan_result(guest);
     return TRUE;
 }
@@ -186,6 +194,7 @@ static void enforce_keep_together_rules(Drain *drain, const json_t *answers)
                 is_guest_move_blocked(mate) ||
                 (!is_guest_move_blocked(guest) && g_strcmp0(guest->to, mate->to) == 0))
                 continue;
+
             g_autofree char *reason =
                 g_strdup_printf("a rule keeps it together with %s, which can't go to %s",
                                 guest->label, mate->to);
@@ -201,6 +210,7 @@ static gboolean plan_migration_to_best_node(Drain *drain, DrainGuest *guest,
 {
     g_autoptr(json_t) first = NULL;
     g_autoptr(GString) passed = g_string_new(NULL);
+
     PlacementOption option;
     for (size_t i = 0; (option = placement_option(json_array_get(placed.nodes, i))).suitable;
          i++) {
@@ -213,10 +223,12 @@ static gboolean plan_migration_to_best_node(Drain *drain, DrainGuest *guest,
             wire_set_string(guest->plan, "reason", guest->reason);
             return TRUE;
         }
+
         g_string_append_printf(passed, "; not %s: %s", option.node,
                                first_migration_obstacle_text(guest));
         first = first ? first : json_incref(guest->plan);
     }
+
     wire_json_unref_and_set(&guest->plan,
                             first ? json_incref(first)
                                   : blocked_migration_plan_json(guest, placed.reason));
@@ -319,6 +331,7 @@ static json_t *list_guests_per_node(Drain *drain, const PeerDirectory *peers, gb
     PTR_EACH (const CorosyncNode, node, peers->nodes) {
         if (!node->name || g_str_equal(node->name, drain->own))
             continue;
+
         g_autoptr(GError) failure = NULL;
         g_autoptr(json_t) list =
             call_with_retry(drain, node->name, "guest.list", NULL, &failure);
@@ -327,6 +340,7 @@ static json_t *list_guests_per_node(Drain *drain, const PeerDirectory *peers, gb
                                 json_deep_copy(guest_list_result(list).guests));
             continue;
         }
+
         *silent = TRUE;
         job_log(drain->job, "%s", failure ? failure->message : "no answer");
     }
@@ -337,21 +351,25 @@ static json_t *list_guests_per_node(Drain *drain, const PeerDirectory *peers, gb
 static gboolean plan_return_of_drained_guest(Drain *drain, const json_t *entry, json_t *lists,
                                              gboolean silent, GError **error)
 {
-    const char *name = WIRE_OR(guest_item(entry), name, "?");
+    const GuestItem item = guest_item(entry);
+    const char *name = WIRE_OR(item, name, "?");
     if (drained_list_find_guest(json_object_get(lists, drain->own), entry)) {
         job_log(drain->job, "%s is here already", name);
         return drained_list_remove_guest(drain->state, entry, error);
     }
+
     JSON_MEMBERS (node, guests, lists) {
         const json_t *object = drained_list_find_guest(guests, entry);
         if (object)
             return plan_guest_migration(drain, drain_add_guest(drain, object, node), drain->own,
                                         NULL, error);
     }
+
     if (!silent) {
         job_log(drain->job, "%s no longer exists on any node", name);
         return drained_list_remove_guest(drain->state, entry, error);
     }
+
     DrainGuest *guest = drain_add_guest(drain, entry, "?");
     guest->to = g_strdup(drain->own);
     return plan_guest_migration(drain, guest, NULL,
@@ -362,13 +380,18 @@ static gboolean plan_return_of_guests(Drain *drain, GError **error)
 {
     gboolean silent = FALSE;
     g_autoptr(json_t) wanted = drain_list_read(drain->state, error);
-    g_autoptr(PeerDirectory) peers = wanted ? peer_directory_from_corosync(error) : NULL;
-    g_autoptr(json_t) own =
-        peers ? call_with_retry(drain, drain->own, "guest.list", NULL, error) : NULL;
+    if (!wanted)
+        return FALSE;
+    g_autoptr(PeerDirectory) peers = peer_directory_from_corosync(error);
+    if (!peers)
+        return FALSE;
+    g_autoptr(json_t) own = call_with_retry(drain, drain->own, "guest.list", NULL, error);
     if (!own)
         return FALSE;
+
     g_autoptr(json_t) lists = list_guests_per_node(drain, peers, &silent);
     json_object_set_new(lists, drain->own, json_deep_copy(guest_list_result(own).guests));
+
     JSON_EACH (entry, wanted) {
         job_report_progress(drain->job, -1, "planning");
         if (!plan_return_of_drained_guest(drain, entry, lists, silent, error))
@@ -384,10 +407,12 @@ static gboolean plan_return_of_guests(Drain *drain, GError **error)
 static gboolean require_lost_node_unreachable(Drain *drain, GError **error)
 {
     g_autoptr(PeerDirectory) peers = peer_directory_from_corosync(error);
-    guint port = (guint)WIRE_OR(task_config(drain->request->settings), cluster_port, PEER_PORT);
     job_report_progress(drain->job, -1, "checking whether the node is off");
     if (!peers)
         return FALSE;
+
+    const TaskConfig config = task_config(drain->request->settings);
+    guint port = (guint)WIRE_OR(config, cluster_port, PEER_PORT);
     if (!peer_directory_host_is_up(peers, drain->lost, port))
         return TRUE;
     return wire_fail(
@@ -407,11 +432,13 @@ static void set_guest_target_from_placement(DrainGuest *guest, PlacementAnswer p
         is_all = is_all && ((option.unreached && *option.unreached == '/') ||
                             g_str_equal(option.node, guest->from));
     }
+
     guest->options = json_deep_copy(placed.nodes);
     guest->to = g_strdup(placed.node);
     guest->reason = g_strdup(placed.reason);
     if (placed.node)
         return;
+
     guest->state = DRAIN_FAILED;
     guest->error =
         disks && is_all
@@ -426,31 +453,43 @@ static gboolean plan_recovery(Drain *drain, GError **error)
     const RecoveryLookParams params = {.node = drain->lost};
     /* If the node is online, only its missing guests are recovered. */
     const gboolean is_online = guest_left_params(drain->request->params).owner != NULL;
-    g_autoptr(json_t) list = is_online || require_lost_node_unreachable(drain, error)
-                                 ? call_with_retry(drain, drain->own, "recovery.look",
-                                                   recovery_look_params_json(&params), error)
-                                 : NULL;
-    g_autoptr(json_t) only =
-        list ? resolve_requested_guests(drain, recovery_look_result(list).guests, error) : NULL;
+    if (!is_online && !require_lost_node_unreachable(drain, error))
+        return FALSE;
+
+    g_autoptr(json_t) list = call_with_retry(drain, drain->own, "recovery.look",
+                                             recovery_look_params_json(&params), error);
+    if (!list)
+        return FALSE;
+    const RecoveryLookResult found = recovery_look_result(list);
+    g_autoptr(json_t) only = resolve_requested_guests(drain, found.guests, error);
     if (!only)
         return FALSE;
-    JSON_MEMBERS (id, object, recovery_look_result(list).guests) {
+
+    JSON_MEMBERS (id, object, found.guests) {
+        const LostGuestRecord record = lost_guest_record(object);
         if (json_array_size(only) && !wire_array_has(only, id))
             continue;
-        if (is_online && !g_str_equal(lost_guest_record(object).state, "missing"))
+        if (is_online && !g_str_equal(record.state, "missing"))
             continue;
+
         DrainGuest *guest = drain_add_guest(drain, object, drain->lost);
-        guest->error = g_strdup(lost_guest_record(object).obstacle);
+        guest->error = g_strdup(record.obstacle);
         guest->state = guest->error ? DRAIN_FAILED : DRAIN_WAITS;
     }
+
     g_autoptr(json_t) answers = query_guest_placements(drain, drain->lost, error);
-    for (guint i = 0, next = 0; answers && i < drain->guests->len; i++) {
+    if (!answers)
+        return FALSE;
+    for (guint i = 0, next = 0; i < drain->guests->len; i++) {
         DrainGuest *guest = drain->guests->pdata[i];
         if (guest->state == DRAIN_WAITS)
             set_guest_target_from_placement(guest,
                                             placement_answer(json_array_get(answers, next++)));
     }
-    return answers && (!drain->params.plan || drain_plan_lost_guest_recovery(drain, error));
+
+    if (!drain->params.plan)
+        return TRUE;
+    return drain_plan_lost_guest_recovery(drain, error);
 }
 
 /* ---- cluster.balance, rule.mend and rule.move ---- */
@@ -464,6 +503,7 @@ static gboolean plan_migrations(Drain *drain, const json_t *moves, const json_t 
         const PlacementMoveRow move = placement_move_row(row);
         if (!move.node && wire_array_has(except, move.id))
             continue;
+
         DrainGuest *guest = drain_add_guest(drain, row, move.from);
         if (!plan_guest_migration(drain, guest, move.node, move.reason, error))
             return FALSE;
@@ -482,6 +522,7 @@ static gboolean plan_rebalance(Drain *drain, GError **error)
         params.except.count ? json_deep_copy(params.except.items) : json_array();
     params.aim = drain->aim;
     params.to_run = !drain->params.plan;
+
     for (guint blocked = 0; blocked < REBALANCE_ROUNDS; blocked++) {
         job_report_progress(drain->job, -1, "planning");
         params.except = wire_strings_from_json(except);
@@ -492,14 +533,17 @@ static gboolean plan_rebalance(Drain *drain, GError **error)
             !plan_migrations(drain, cluster_moves_result(drain->arrangement).moves, except,
                              error))
             return FALSE;
+
         guint count = drain->guests->len;
         const DrainGuest *last = count > blocked ? drain->guests->pdata[count - 1] : NULL;
         if (!last || !last->to || last->state != DRAIN_FAILED)
             return TRUE;
+
         job_log(drain->job, "%s can't migrate to %s: %s", last->id, last->to, last->error);
         wire_array_add(except, last->id);
         g_ptr_array_remove_range(drain->guests, blocked, count - blocked - 1);
     }
+
     return wire_fail(error, WIRE_ERROR_STATE,
                      "nothing was moved: %d guests in a row can't migrate; the task's log says "
                      "why",
@@ -525,7 +569,9 @@ static gboolean plan_moves_for_drain_mode(Drain *drain, GError **error)
         return plan_rebalance(drain, error);
     if (drain->lost)
         return plan_recovery(drain, error);
-    return drain->back ? plan_return_of_guests(drain, error) : plan_evacuation(drain, error);
+    if (drain->back)
+        return plan_return_of_guests(drain, error);
+    return plan_evacuation(drain, error);
 }
 
 gboolean drain_plan(Drain *drain, GError **error)

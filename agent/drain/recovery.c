@@ -31,9 +31,11 @@ static gint64 replica_data_loss_seconds(const RecoveryFacts *facts, const char *
 {
     double least = -1;
     WIRE_EACH (replica_item, row, facts->replicas) {
+        if (g_strcmp0(row.guest, id) != 0 || (node && g_strcmp0(row.node, node) != 0))
+            continue;
+
         double age = WIRE_OR(row, age, -1);
-        if (g_strcmp0(row.guest, id) == 0 && (!node || g_strcmp0(row.node, node) == 0) &&
-            age >= 0 && (least < 0 || age < least))
+        if (age >= 0 && (least < 0 || age < least))
             least = age;
     }
     return least < 0 ? -1 : MAX((gint64)least - (facts->listed_at - facts->lost_at) + 1, 0);
@@ -62,6 +64,7 @@ static const json_t *list_backups(const RecoveryFacts *facts, const char *node)
                      storage, json_string_value(reason));
         json_object_set_new(facts->backups, node, list ? list : json_object());
     }
+
     return backup_list_result(json_object_get(facts->backups, node)).backups;
 }
 
@@ -88,6 +91,7 @@ static BackupItem find_backup(const RecoveryFacts *facts, const DrainGuest *gues
             continue;
         if (option.node && !option.unreached)
             return (BackupItem){0};
+
         const json_t *backups = list_backups(facts, member.name);
         WIRE_EACH (backup_item, backup, backups) {
             gint64 newer = backup.time - best.time;
@@ -198,15 +202,19 @@ gboolean drain_plan_lost_guest_recovery(Drain *drain, GError **error)
 {
     const TaskRequest *request = drain->request;
     g_autoptr(json_t) nodes = task_call_agent(request, "cluster.status", json_object(), error);
-    g_autoptr(json_t) guests =
-        nodes ? task_call_agent(request, "cluster.guests", json_object(), error) : NULL;
-    g_autoptr(json_t) ha =
-        guests ? task_call_agent(request, "ha.list", json_object(), error) : NULL;
-    g_autoptr(json_t) replicas =
-        ha ? task_call_agent(request, "replica.list", json_object(), error) : NULL;
-    g_autoptr(json_t) backups = json_object();
+    if (!nodes)
+        return FALSE;
+    g_autoptr(json_t) guests = task_call_agent(request, "cluster.guests", json_object(), error);
+    if (!guests)
+        return FALSE;
+    g_autoptr(json_t) ha = task_call_agent(request, "ha.list", json_object(), error);
+    if (!ha)
+        return FALSE;
+    g_autoptr(json_t) replicas = task_call_agent(request, "replica.list", json_object(), error);
     if (!replicas)
         return FALSE;
+
+    g_autoptr(json_t) backups = json_object();
     RecoveryFacts facts = {drain,
                            cluster_status_result(nodes).nodes,
                            replica_list_result(replicas).replicas,
@@ -214,8 +222,9 @@ gboolean drain_plan_lost_guest_recovery(Drain *drain, GError **error)
                            ha_list_result(ha),
                            backups};
     facts.listed_at = wire_now_unix_seconds();
-    facts.lost_at = WIRE_OR(member_item(wire_array_find(facts.nodes, "name", drain->lost)),
-                            lost_since, facts.listed_at);
+    const MemberItem lost = member_item(wire_array_find(facts.nodes, "name", drain->lost));
+    facts.lost_at = WIRE_OR(lost, lost_since, facts.listed_at);
+
     PTR_EACH (DrainGuest, guest, drain->guests)
         if (drain->params.plan || (guest->state == DRAIN_FAILED && !guest->tried))
             guest->plan = plan_guest_recovery(&facts, guest);
@@ -358,10 +367,12 @@ gboolean drain_restore_lost_node_guests(Drain *drain, GError **error)
     if (guest_recover_params(drain->request->params).restore &&
         !drain_plan_lost_guest_recovery(drain, error))
         return FALSE;
+
     PTR_EACH (DrainGuest, guest, drain->guests) {
         const RecoveryRow row = recovery_row(guest->plan);
         if (!job_may_continue(drain->job, error))
             return FALSE;
+
         if (recovery_guest_strategy_equals(&row, "restored"))
             text_set_printf(&guest->error, "the guest's copy %s already exists on %s", row.copy,
                             row.node);
