@@ -29,14 +29,16 @@ static json_t *call_agent(const char *path, const char *task, const char *node,
     g_auto(Descriptor) socket = connect_to_gantryd_with_retries(path, error);
     if (socket < 0)
         return NULL;
+
     json_t *hello = wire_hello_params_new("gantryd task", NULL);
     if (task)
         wire_set_string(hello, "task", task);
     if (node)
         wire_set_string(hello, "node", node);
-    return agent_send_hello(socket, hello, error)
-               ? agent_call(socket, AGENT_HELLO + 1, method, g_steal_pointer(&given), error)
-               : NULL;
+    if (!agent_send_hello(socket, hello, error))
+        return NULL;
+
+    return agent_call(socket, AGENT_HELLO + 1, method, g_steal_pointer(&given), error);
 }
 
 json_t *agent_call_local(const char *socket, const char *method, json_t *params, GError **error)

@@ -64,10 +64,12 @@ static void job_set_progress(double percent, const char *activity, gpointer user
 {
     Child *child = user;
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&child->mutex);
+
     child->progress = MIN(percent, 100);
     if (g_strcmp0(activity, child->doing) != 0)
         text_replace_owned(&child->doing,
                            activity ? wire_text_hide_url_secrets(activity) : NULL);
+
     child->stale = TRUE;
     if (g_get_monotonic_time() - child->written >= STATUS_INTERVAL_US)
         write_status(child);
@@ -91,8 +93,10 @@ static void job_add_log(const char *text, gpointer user)
     g_autofree char *line = wire_text_hide_url_secrets(text);
     Child *child = user;
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&child->mutex);
+
     if (g_str_has_prefix(line, JOB_WARNING))
         add_warning(child->warnings, line + strlen(JOB_WARNING));
+
     if (child->log_full || task_files_append_log(child->directory, child->log_max, line))
         return;
     child->log_full = TRUE;
@@ -115,12 +119,14 @@ static gboolean job_is_cancelled(gpointer user)
 {
     Child *child = user;
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&child->mutex);
+
     if (g_get_monotonic_time() - child->signals_checked >= STATUS_INTERVAL_US) {
         const int saved = errno;
         consume_pending_sigterm();
         errno = saved;
         child->signals_checked = g_get_monotonic_time();
     }
+
     /* Long jobs poll this often, so write any deferred status update here. */
     if (child->stale && g_get_monotonic_time() - child->written >= STATUS_INTERVAL_US)
         write_status(child);
@@ -131,9 +137,11 @@ static gboolean job_write_journal(const json_t *journal, gpointer user, GError *
 {
     Child *child = user;
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&child->mutex);
+
     child->has_journal = journal != NULL;
     if (journal)
         return task_files_write_json(child->directory, "note.json", journal, TRUE, error);
+
     (void)unlinkat(child->directory, "note.json", 0);
     (void)fsync(child->directory);
     return TRUE;
@@ -175,12 +183,14 @@ static int finish_task(Child *child, json_t *result, const GError *error)
 {
     if (end_task)
         end_task();
+
     g_autoptr(json_t) end = json_object();
     g_autoptr(GError) failure = NULL;
     if (error)
         json_object_set_new(end, "error", error_json(error));
     else
         json_object_set(end, "result", result);
+
     if (json_dumpb(end, NULL, 0, JSON_COMPACT) > TASK_RESULT_MAX) {
         g_autoptr(GError) dropped = NULL;
         wire_error_set(&dropped, WIRE_ERROR_LIMIT,
@@ -195,10 +205,12 @@ static int finish_task(Child *child, json_t *result, const GError *error)
             json_object_set_new(end, "error", error_json(dropped));
         }
     }
+
     if (json_array_size(child->warnings))
         json_object_set(end, "warnings", child->warnings);
     if (child->stale)
         write_status(child);
+
     /* The database records the result shortly after, so fsync the result file only if there is
      * a journal: the journal must not survive a crash without the result. */
     const char *name = child->recovers ? "outcome.json" : "result.json";
@@ -206,6 +218,7 @@ static int finish_task(Child *child, json_t *result, const GError *error)
         job_add_log(failure->message, child);
         return EXIT_WRITE;
     }
+
     /* Remove the journal only now: if the process is killed earlier, recovery needs it to
      * finish or undo the task. */
     if (!error)
@@ -248,6 +261,7 @@ static int run_task(Child *child, TaskKindFind find)
     Job job = {&job_events, child};
     g_autoptr(GError) error = NULL;
     g_autoptr(json_t) result = NULL;
+
     const TaskKind *kind =
         find_task_kind_and_run_begin_hook(find, &child->view, FALSE, &job, &error);
     gboolean done = kind && job_may_continue(&job, &error) &&
@@ -257,12 +271,14 @@ static int run_task(Child *child, TaskKindFind find)
                        child->view.method);
     if (error)
         job_log(&job, "failed: %s", error->message);
+
     if (!result)
         result = json_object();
     if (done)
         report_notes(&child->view, &job, result);
     if (child->remedy)
         json_object_set(result, REMEDY_MEMBER, child->remedy);
+
     return finish_task(child, result, error);
 }
 
@@ -271,16 +287,19 @@ static int recover_task(Child *child, TaskKindFind find)
     Job job = {&job_events, child};
     g_autoptr(GError) error = NULL;
     g_autofree char *outcome = NULL;
+
     /* A recovery started by a previous agent process has already finished: keep its outcome. */
     if (faccessat(child->directory, "note.json", F_OK, AT_SYMLINK_NOFOLLOW) != 0 &&
         errno == ENOENT)
         return EXIT_DONE;
+
     (void)unlinkat(child->directory, "outcome.json", 0); /* stale after a failed recovery */
     g_autoptr(json_t) journal =
         task_files_read(child->directory, "note.json", TASK_FILE_MAX, &error);
-    const TaskKind *kind =
-        journal ? find_task_kind_and_run_begin_hook(find, &child->view, TRUE, &job, &error)
-                : NULL;
+    const TaskKind *kind = NULL;
+    if (journal)
+        kind = find_task_kind_and_run_begin_hook(find, &child->view, TRUE, &job, &error);
+
     job_log(&job, "cleaning up: finishing or undoing what the task began");
     if (kind && !kind->recover)
         wire_error_set(
@@ -290,12 +309,14 @@ static int recover_task(Child *child, TaskKindFind find)
     else if (kind && !kind->recover(&child->view, journal, &job, &outcome, &error) && !error)
         wire_error_set(&error, WIRE_ERROR_INTERNAL,
                        "the recovery of %s failed without a reason", child->view.method);
+
     if (!outcome)
         outcome = g_strdup("nothing was left to do");
     if (error)
         job_log(&job, "recovery failed: %s", error->message);
     else
         job_log(&job, "recovered: %s", outcome);
+
     g_autoptr(json_t) result = json_pack("{s:o}", "outcome", wire_json_string_new(outcome));
     return finish_task(child, result, error);
 }
@@ -310,11 +331,13 @@ static gboolean lock_task_directory(int directory, gboolean recover)
         return FALSE;
     if (fd >= 0 && !recover && pread(fd, text, sizeof text, 0) > 0)
         return FALSE;
+
     int length =
         g_snprintf(text, sizeof text, "%d %s\n", (int)getpid(), recover ? "recover" : "run");
     /* Overwrite in place: on a full disk a recovery could not allocate a new block. */
     if (fd >= 0 && pwrite(fd, text, (size_t)length, 0) == length && ftruncate(fd, length) == 0)
         return TRUE;
+
     /* stderr is the task's log, so this message is lost if the disk is full. */
     (void)fprintf(stderr, "the task cannot start: cannot write its lock: %s\n",
                   g_strerror(errno));
@@ -326,6 +349,7 @@ static gboolean read_request(Child *child, const char *id, GError **error)
     child->request = task_files_read(child->directory, "request.json", TASK_FILE_MAX, error);
     if (!child->request || (!child->recovers && !task_secrets_restore(child->request, error)))
         return FALSE;
+
     const TaskRequestFile request = task_request_file(child->request);
     child->caller = caller_from_json(request.caller, request.owner,
                                      (uid_t)WIRE_OR(request, uid, CALLER_NO_UID));
@@ -341,8 +365,10 @@ static gboolean read_request(Child *child, const char *id, GError **error)
         .settings = request.settings,
     };
     compat_set_emulated_release(wire_get_string(child->view.settings, "compat", NULL));
-    return (json_is_object(child->view.params) && json_is_object(child->view.settings)) ||
-           wire_fail(error, WIRE_ERROR_INTERNAL, "the task's request has no parameters");
+
+    if (!json_is_object(child->view.params) || !json_is_object(child->view.settings))
+        return wire_fail(error, WIRE_ERROR_INTERNAL, "the task's request has no parameters");
+    return TRUE;
 }
 
 static void install_signal_handlers(void)
@@ -360,6 +386,7 @@ int task_child_main(TaskKindFind find, int argc, char **argv)
         (void)fputs("usage: gantryd task --directory DIR [--recover] ID\n", stderr);
         return EXIT_USAGE;
     }
+
     install_signal_handlers();
     g_autoptr(GError) error = NULL;
     Child child = {.directory = -1,
@@ -367,6 +394,7 @@ int task_child_main(TaskKindFind find, int argc, char **argv)
                    .has_journal = recover,
                    .recovers = recover,
                    .log_max = TASK_LOG_MAX + (recover ? TASK_LOG_SPARE : 0)};
+
     const char *id = argv[argc - 1];
     int tasks = open(argv[2], O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (tasks >= 0) {
@@ -378,14 +406,17 @@ int task_child_main(TaskKindFind find, int argc, char **argv)
                       error ? error->message : "can't be opened");
         return EXIT_USAGE;
     }
+
     if (!lock_task_directory(child.directory, recover))
         return EXIT_TAKEN;
+
     child.warnings = json_array();
     int status;
     if (!read_request(&child, id, &error))
         status = finish_task(&child, NULL, error);
     else
         status = recover ? recover_task(&child, find) : run_task(&child, find);
+
     caller_unref(child.caller);
     json_decref(child.request);
     json_decref(child.warnings);

@@ -17,6 +17,7 @@ void task_engine_unref(TaskEngine *engine)
 {
     if (!g_atomic_ref_count_dec(&engine->references))
         return;
+
     io_close(&engine->tasks_directory);
     io_close(&engine->spare_directory);
     io_close(&engine->inotify);
@@ -40,6 +41,7 @@ static void task_free(gpointer data)
 {
     Task *task = data;
     task_monitor_unwatch_task(task);
+
     task_info_free(task->info);
     g_free(task->canceller);
     g_free(task->unrecorded);
@@ -72,6 +74,7 @@ TaskEngine *task_engine_new(const TaskSettings *settings, Local *local,
                                             (GDestroyNotify)g_ptr_array_unref);
     engine->watches = g_hash_table_new(NULL, NULL);
     engine->inotify = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+
     task_engine_reload(engine, settings);
     task_io_pool_start(engine);
     task_monitor_attach_inotify(engine);
@@ -87,11 +90,13 @@ void task_engine_reload(TaskEngine *engine, const TaskSettings *settings)
     engine->slots[TASK_LANE_PATIENT] =
         settings->patient ? settings->patient : TASK_PATIENT_DEFAULT;
     engine->slots[TASK_LANE_FREE] = G_MAXUINT;
+
     engine->keep_days = settings->keep_days ? settings->keep_days : LOCAL_TASK_DAYS;
     engine->grace = settings->grace ? settings->grace : TASK_GRACE_S;
     wire_json_unref_and_set(&engine->settings, settings->settings
                                                    ? json_deep_copy(settings->settings)
                                                    : json_object());
+
     if (engine->is_loaded)
         queue_start_ready_tasks(engine);
 }
@@ -100,11 +105,13 @@ void task_engine_free(TaskEngine *engine)
 {
     if (!engine)
         return;
+
     engine->closed = TRUE;
     gsource_destroy_and_clear(&engine->inotify_source);
     gsource_destroy_and_clear(&engine->trim_source);
     gsource_destroy_and_clear(&engine->load_source);
     queue_clear_waiting_tasks(engine);
+
     g_tree_unref(engine->tasks);
     g_hash_table_unref(engine->holders);
     g_hash_table_unref(engine->watches);
@@ -125,6 +132,7 @@ Task *task_engine_add_task(TaskEngine *engine, TaskInfo *info, TaskPhase phase)
     Task *task = g_new(Task, 1);
     *task = (Task){.engine = engine, .info = info, .phase = phase, .pidfd = -1, .watch = -1};
     task->kind = engine->find(info->method);
+
     g_tree_insert(engine->tasks, info->id, task);
     if (phase == PHASE_ENDED)
         engine->ended++;
@@ -141,6 +149,7 @@ static void evict_oldest_tasks(TaskEngine *engine)
         node = g_tree_node_next(node);
         if (task->phase != PHASE_ENDED)
             continue;
+
         g_autofree char *id = g_strdup(task->info->id);
         engine->ended--;
         g_tree_remove(engine->tasks, id);
@@ -154,11 +163,13 @@ void task_engine_end_task(Task *task)
     TaskEngine *engine = task->engine;
     queue_release_slot(task);
     locks_release(task);
+
     task->phase = PHASE_ENDED;
     task->info->ended = (double)g_get_real_time() / G_USEC_PER_SEC;
     engine->ended++;
     task_engine_save_task_to_database(task);
     task_engine_notify_task_changed(task);
+
     evict_oldest_tasks(engine);
     queue_start_ready_tasks(engine);
 }
@@ -215,6 +226,7 @@ static void on_log_read(TaskIo *work)
     gboolean can_grow = task && task->phase != PHASE_ENDED;
     TaskLogChunk piece = {work->text ? work->text : "", work->next, work->size,
                           !can_grow && work->next >= work->size};
+
     /* A task that has not started has no directory yet: report an empty log. */
     gboolean is_empty =
         can_grow && g_error_matches(work->error, WIRE_ERROR, WIRE_ERROR_NOT_FOUND);

@@ -1,6 +1,7 @@
 #include "agent/task/files.h"
 
 #include "agent/local/task_info.h"
+#include "backend/base/directory.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/base/proc.h"
@@ -40,13 +41,16 @@ int task_files_open_directory(int tasks, const char *id, gboolean create, GError
         wire_error_set_field(error, WIRE_ERROR_PARAMS, "task", "not a valid task ID");
         return -1;
     }
+
     if (create && mkdirat(tasks, id, 0700) < 0 && errno != EEXIST) {
         set_file_error(error, "created", id);
         return -1;
     }
+
     int directory = openat(tasks, id, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
     if (directory >= 0)
         return directory;
+
     if (errno == ENOENT)
         wire_error_set(error, WIRE_ERROR_NOT_FOUND, "there is no task %s any more", id);
     else
@@ -71,11 +75,13 @@ json_t *task_files_read(int directory, const char *name, size_t max, GError **er
         set_file_error(error, "read", name);
         return NULL;
     }
+
     json_error_t where;
     json_t *value = json_loadb(text->str, text->len, JSON_DECODE_ANY, &where);
-    return value ? value
-                 : wire_fail_null(error, WIRE_ERROR_STORAGE,
-                                  "the task's file %s is not JSON: %s", name, where.text);
+    if (!value)
+        return wire_fail_null(error, WIRE_ERROR_STORAGE, "the task's file %s is not JSON: %s",
+                              name, where.text);
+    return value;
 }
 
 static pid_t find_lock_holder_pid(int fd)
@@ -93,6 +99,7 @@ static void read_task_liveness_from_lock(int directory, TaskSavedState *on_disk)
     g_auto(Descriptor) fd = openat(directory, "lock", O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
     if (fd < 0)
         return;
+
     char text[64] = "";
     pid_t holder = find_lock_holder_pid(fd);
     if (pread(fd, text, sizeof text - 1, 0) > 0) {
@@ -100,6 +107,7 @@ static void read_task_liveness_from_lock(int directory, TaskSavedState *on_disk)
         on_disk->pid = (pid_t)g_ascii_strtoll(text, NULL, 10);
         on_disk->recovery = strstr(text, "recover") != NULL;
     }
+
     g_auto(Descriptor) pidfd = holder > 0 ? pidfd_open(holder, 0) : -1;
     if (pidfd >= 0 && find_lock_holder_pid(fd) == holder) {
         on_disk->life = TASK_LIFE_ALIVE;
@@ -115,8 +123,10 @@ void task_files_read_state(int tasks, const char *id, TaskSavedState *on_disk)
     struct stat info;
     if (directory < 0)
         return;
+
     /* Check the lock first: if the process has exited, the files read below are final. */
     read_task_liveness_from_lock(directory, on_disk);
+
     /* A task process that has just started may finish during these reads. It removes its
      * journal last, so if the journal is gone, the files read below exist. */
     on_disk->has_note = fstatat(directory, "note.json", &info, AT_SYMLINK_NOFOLLOW) == 0;
@@ -135,10 +145,12 @@ gboolean task_files_append_log(int directory, guint64 max, const char *line)
     struct stat info;
     if (fd < 0)
         return FALSE;
+
     g_autoptr(GDateTime) now = g_date_time_new_now_utc();
     g_autofree char *stamp = g_date_time_format(now, "%Y-%m-%dT%H:%M:%SZ");
     g_autofree char *clean = wire_text_sanitize(line, -1, FALSE);
     g_autofree char *full = g_strdup_printf("%s %s\n", stamp, clean);
+
     return fstat(fd, &info) == 0 && (guint64)info.st_size + strlen(full) <= max &&
            io_write_text(fd, full);
 }
@@ -162,6 +174,7 @@ char *task_files_read_log(int tasks, const char *id, guint64 offset, guint64 *ne
     g_auto(Descriptor) directory = task_files_open_directory(tasks, id, FALSE, error);
     if (directory < 0)
         return NULL;
+
     g_auto(Descriptor) fd =
         openat(directory, "log", O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
     struct stat info = {0};
@@ -169,12 +182,14 @@ char *task_files_read_log(int tasks, const char *id, guint64 offset, guint64 *ne
     ssize_t got = 0;
     if (fd >= 0 && fstat(fd, &info) == 0)
         got = pread(fd, text, TASK_LOG_PIECE, (off_t)MIN(offset, (guint64)info.st_size));
+
     size_t length = got > 0 ? (size_t)got : 0;
     offset = MIN(offset, (guint64)info.st_size);
     if (offset + length < (guint64)info.st_size)
         length -= partial_utf8_length(text, length);
     *next = offset + length;
     *size = (guint64)info.st_size;
+
     /* Sanitize: programs that the task runs also write to the log. */
     return wire_text_sanitize(text, (gssize)length, TRUE);
 }
@@ -198,6 +213,7 @@ static gboolean environ_has_task_id(int process, const char *id, gboolean *blank
     g_auto(Descriptor) fd = openat(process, "environ", O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return FALSE;
+
     ssize_t got = read(fd, text, sizeof text - 1);
     *blank = got <= 0;
     return got > 0 && memmem(text, (size_t)got + 1, wanted, strlen(wanted) + 1) != NULL;
@@ -206,8 +222,12 @@ static gboolean environ_has_task_id(int process, const char *id, gboolean *blank
 /* Kills the task's processes. Returns TRUE if it found any that are, or may be, the task's. */
 static gboolean kill_task_processes(pid_t session, const char *id)
 {
+    g_autoptr(GPtrArray) names = directory_list("/proc", NULL);
+    if (!names)
+        return TRUE;
+
     gboolean any = FALSE;
-    DIR_EACH (name, "/proc") {
+    PTR_EACH (const char, name, names) {
         pid_t pid = (pid_t)g_ascii_strtoll(name, NULL, 10);
         g_autofree char *path = g_build_filename("/proc", name, NULL);
         g_auto(Descriptor) process =
@@ -215,6 +235,7 @@ static gboolean kill_task_processes(pid_t session, const char *id)
         g_auto(Descriptor) pidfd = process >= 0 ? pidfd_open(pid, 0) : -1;
         if (pidfd < 0)
             continue;
+
         /* A dead process's /proc directory is unreadable, so if both checks pass, the pidfd
          * refers to the same process. */
         gboolean blank = FALSE;

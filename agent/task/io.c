@@ -76,6 +76,7 @@ int task_io_open_parent_directory(TaskEngine *engine, const char *id, GError **e
         path == engine->directory ? &engine->tasks_directory : &engine->spare_directory;
     if (*directory >= 0)
         return *directory;
+
     if (g_mkdir_with_parents(path, 0700) == 0)
         *directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (*directory < 0)
@@ -106,6 +107,7 @@ static void create_space_reserve_file(int directory)
     if (fstatvfs(directory, &usage) != 0 ||
         (guint64)usage.f_bavail * usage.f_frsize < (guint64)RESERVE_FROM * RESERVE_SIZE)
         return;
+
     g_auto(Descriptor) file =
         openat(directory, RESERVE, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (file < 0)
@@ -119,10 +121,12 @@ void task_io_ensure_disk_space(TaskEngine *engine, const char *id)
     int directory = task_io_open_parent_directory(engine, NULL, NULL);
     if (directory < 0)
         return; /* the next access to the directory reports the error */
+
     create_space_reserve_file(directory);
     if (has_min_free_space(directory) ||
         (unlinkat(directory, RESERVE, 0) == 0 && has_min_free_space(directory)))
         return;
+
     g_autofree char *spare = g_build_filename(SPARE, id, NULL);
     (void)g_mkdir_with_parents(spare, 0700);
 }

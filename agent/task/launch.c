@@ -27,15 +27,18 @@ gboolean launch_task_process(TaskIo *work, int directory, GError **error)
     g_auto(Descriptor) input = task_secrets_extract(work->request, work->recover, error);
     if (input < 0 || !write_request(directory, work->request, work->recover, error))
         return FALSE;
+
     const char *id = work->id, *path = task_io_get_parent_of_task_dir(work->engine, id);
     const char *with_recover[] = {"gantryd",   "task", "--directory", path,
                                   "--recover", id,     NULL};
     const char *without[] = {"gantryd", "task", "--directory", path, id, NULL};
     g_autofree char *variable = g_strconcat(TASK_VARIABLE "=", id, NULL);
+
     g_auto(Descriptor) log =
         openat(directory, "log", O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     if (log < 0)
         return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot write the task's log");
+
     return launch_process(&(Launch){.arguments = work->recover ? with_recover : without,
                                     .variable = variable,
                                     .files = {input, log, log},

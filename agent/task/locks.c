@@ -27,8 +27,10 @@ static gboolean conflicts_with_lock_holder(const Task *holder, const TaskKind *k
 
 static gboolean may_overtake_queued_task(const TaskKind *kind, const Task *holder)
 {
-    return kind && kind->power && kind->helps && holder->kind &&
-           holder->kind->lane == TASK_LANE_BULK && holder->phase <= PHASE_QUEUED;
+    if (!kind || !kind->power || !kind->helps)
+        return FALSE;
+    return holder->kind && holder->kind->lane == TASK_LANE_BULK &&
+           holder->phase <= PHASE_QUEUED;
 }
 
 GPtrArray *locks_list_for_task(const TaskKind *kind, const TaskInfo *info)
@@ -64,6 +66,7 @@ void locks_release(Task *task)
         if (holders->len == 0)
             g_hash_table_remove(task->engine->holders, object);
     }
+
     g_clear_pointer(&task->locks, g_ptr_array_unref);
 }
 
@@ -77,6 +80,7 @@ const Task *locks_find_conflict(const TaskEngine *engine, const TaskKind *kind,
             if (!conflicts_with_lock_holder(holder, kind, info, object) ||
                 may_overtake_queued_task(kind, holder))
                 continue;
+
             *contested = object;
             if (!kind || !kind->overrules ||
                 !g_strv_contains(kind->overrules, holder->info->method))

@@ -134,6 +134,7 @@ void task_manager_wait(TaskManager *manager, const char *id, guint timeout, Requ
         request_reply_with_result(request, task_manager_task_json(manager, info, TRUE));
         return;
     }
+
     Waiter *waiter = g_new(Waiter, 1);
     *waiter = (Waiter){manager, g_strdup(id), request};
     if (timeout)
@@ -149,6 +150,7 @@ static void log_task_end(const TaskManager *manager, const TaskInfo *info)
     g_autofree char *title = task_info_title(info), *wanted = task_text_lowercase_first(title);
     g_autofree char *outcome = task_info_outcome(info),
                     *warning = task_info_join_warnings(info);
+
     if (outcome)
         event_log_add(events, warning ? EVENT_WARNING : EVENT_INFO, info->object, info->owner,
                       "%s%s%s", outcome, warning ? ". Warning: " : "", warning ? warning : "");
@@ -171,6 +173,7 @@ static void publish_task(TaskManager *manager, const TaskInfo *info)
     const TaskKind *kind = manager->hooks->find(info->method);
     if (kind && kind->changed)
         kind->changed(manager->agent, info);
+
     if (!is_dry_run(kind, info))
         inventory_update(manager->agent->inventory, OBJECT_TASK, info->id,
                          task_manager_task_json(manager, info, FALSE));
@@ -211,12 +214,14 @@ static void publish_task_end(gpointer user)
     FinishingTask *ending = user;
     const TaskInfo *info = find_info_of_finishing_task(ending);
     g_hash_table_remove(ending->manager->ending, ending->id);
+
     if (info) {
         log_task_end(ending->manager, info);
         if (!is_dry_run(ending->manager->hooks->find(info->method), info))
             ending->manager->hooks->ended(ending->manager->agent, info);
         publish_task(ending->manager, info);
     }
+
     finishing_task_free(ending);
 }
 
@@ -234,6 +239,7 @@ static void on_task_target_refreshed(gpointer user)
         publish_task_end(ending);
         return;
     }
+
     kind->ended(agent, info);
     store_flush(agent->store, STORE_FLUSH_TIMEOUT, publish_task_end, ending);
 }
@@ -255,6 +261,7 @@ static void on_task_changed(const TaskInfo *info, gpointer user)
     gboolean ended = task_info_has_ended(info);
     if (g_hash_table_contains(manager->ending, info->id))
         return;
+
     const json_t *before = inventory_find(manager->agent->inventory, OBJECT_TASK, info->id);
     /* Another task may still be running on the guest, which can be started during a backup. */
     const TaskInfo *working =
@@ -263,6 +270,7 @@ static void on_task_changed(const TaskInfo *info, gpointer user)
         manager->hooks->set_task(manager->agent, info->object, working);
     if (!ended && !is_dry_run(manager->hooks->find(info->method), info))
         manager->hooks->active(manager->agent, info);
+
     /* Report the end only once, and not for tasks loaded at agent startup. */
     if (ended && !task_state_has_ended(task_state_of(before)))
         refresh_object_then_publish_task_end(manager, info);
@@ -304,12 +312,14 @@ static void on_tasks_loaded(const GError *error, gpointer user)
                      "no task can be started on %s: %s", manager->agent->node, error->message);
     else
         alarms_clear_by_key(manager->agent->alarms, "tasks");
+
     /* Publish unfinished tasks again, so that the hooks of their TaskKind run, also for tasks
      * that finished while the agent was down. */
     g_autoptr(GPtrArray) tasks = task_engine_list(manager->engine, G_MAXUINT);
     PTR_EACH (const TaskInfo, info, tasks)
         if (!task_info_has_ended(info))
             on_task_changed(info, manager);
+
     publish_tasks_from_before_restart(manager);
     manager->read(manager->user);
 }
@@ -342,6 +352,7 @@ TaskManager *task_manager_new(Agent *agent, const TaskHooks *hooks)
     manager->waiters = g_ptr_array_new_with_free_func(waiter_free);
     manager->ending = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     manager->earlier = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+
     agent->local = local_database_open(path, on_database_health, agent);
     manager->trim = g_timeout_add_seconds(TRIM_EVERY, on_task_retention_timer, manager);
     return manager;
@@ -400,6 +411,7 @@ void task_manager_free(TaskManager *manager)
 {
     if (!manager)
         return;
+
     g_source_remove(manager->trim);
     (void)local_database_close(manager->agent->local);
     g_ptr_array_unref(manager->waiters);

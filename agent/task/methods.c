@@ -15,6 +15,7 @@ static void on_tasks_listed(GPtrArray *tasks, const GError *error, gpointer user
         request_fail(request, g_error_copy(error));
         return;
     }
+
     json_t *list = json_array();
     PTR_EACH (const TaskInfo, info, tasks)
         json_array_append_new(list, task_manager_task_json(request->agent->tasks, info, FALSE));
@@ -24,9 +25,11 @@ static void on_tasks_listed(GPtrArray *tasks, const GError *error, gpointer user
 /* Prefers the tasks in memory, because progress is not written to the database. */
 static void serve_task_list(Request *request)
 {
-    guint limit = (guint)WIRE_OR(task_list_params(request->params), limit, LIST_DEFAULT);
+    const TaskListParams params = task_list_params(request->params);
+    guint limit = (guint)WIRE_OR(params, limit, LIST_DEFAULT);
     g_autoptr(GPtrArray) tasks =
         task_engine_list(task_manager_get_engine(request->agent->tasks), limit);
+
     if (tasks->len < limit && tasks->len >= TASK_KEPT_IN_MEMORY)
         local_task_list(request->agent->local, NULL, limit, on_tasks_listed, request);
     else
@@ -108,9 +111,13 @@ static void serve_task_cancel(Request *request)
     GError *error = NULL;
     TaskEngine *engine = task_manager_get_engine(request->agent->tasks);
     const char *id = task_cancel_params(request->params).task;
+
     if (may_cancel(request, task_engine_find_task_info(engine, id), &error))
         (void)task_engine_cancel(engine, id, request->user, &error);
-    request_finish(request, error ? NULL : json_object(), error);
+    if (error)
+        request_fail(request, error);
+    else
+        request_reply_with_result(request, json_object());
 }
 
 static void serve_task_wait(Request *request)

@@ -29,6 +29,7 @@ void task_monitor_unwatch_task(Task *task)
     gsource_destroy_and_clear(&task->process_source);
     gsource_destroy_and_clear(&task->grace_source);
     gsource_destroy_and_clear(&task->poll_source);
+
     if (task->watch >= 0) {
         g_hash_table_remove(engine->watches, GINT_TO_POINTER(task->watch));
         (void)inotify_rm_watch(engine->inotify, task->watch);
@@ -46,6 +47,7 @@ static gboolean refresh_task_from_status_files(Task *task, const TaskSavedState 
     const char *activity = task->recovering ? cleaning : status.doing;
     gboolean differs = info->log_size != on_disk->log_size || info->progress != progress ||
                        g_strcmp0(info->doing, activity) != 0;
+
     info->log_size = on_disk->log_size;
     info->progress = progress;
     text_replace_with_copy(&info->doing, activity);
@@ -58,12 +60,14 @@ static gboolean on_poll_due(gpointer data)
 {
     Task *task = data;
     g_clear_pointer(&task->poll_source, g_source_unref);
+
     /* Saving is deferred so that a short task does not compete with its database write for the
      * disk. If the agent restarts before then, it finds the task queued with its lock held, and
      * adopts it. */
     if (!task->is_saved)
         task_engine_save_task_to_database(task);
     task->is_saved = TRUE;
+
     if (task->poll_again)
         poll_task_directory_throttled(task);
     return G_SOURCE_REMOVE;
@@ -81,9 +85,11 @@ static void on_task_files_polled(TaskIo *work)
     Task *task = task_engine_find_task(work->engine, work->id);
     if (!task)
         return;
+
     task->is_polling = FALSE;
     if (task->phase != PHASE_RUNNING)
         return;
+
     if (refresh_task_from_status_files(task, &work->on_disk))
         task_engine_notify_task_changed(task);
     task->poll_source = gsource_attach_with_callback(g_timeout_source_new(POLL_INTERVAL_MS),
@@ -106,6 +112,7 @@ static gboolean on_inotify(gint fd, GIOCondition condition, gpointer data)
     TaskEngine *engine = data;
     _Alignas(struct inotify_event) char buffer[16384];
     ssize_t got;
+
     while ((got = read(fd, buffer, sizeof buffer)) > 0) {
         for (char *p = buffer; p < buffer + got;) {
             const struct inotify_event *event = (const void *)p;
@@ -142,11 +149,13 @@ static gboolean on_process_end(gint fd, GIOCondition condition, gpointer data)
     siginfo_t info = {0};
     g_clear_pointer(&task->exit, g_free);
     task->has_ended = TRUE;
+
     /* An adopted process is not our child, so there is nothing to reap. */
     if (waitid(P_PIDFD, (id_t)fd, &info, WEXITED | WNOHANG) == 0 && info.si_pid)
         task->exit = g_strdup_printf(info.si_code == CLD_EXITED ? "it ended with status %d"
                                                                 : "signal %d",
                                      info.si_status);
+
     task_monitor_unwatch_task(task);
     task->phase = PHASE_SETTLING;
     task_monitor_begin_finalizing_task(task);
@@ -186,10 +195,12 @@ static void watch_task_process(Task *task, int pidfd, int watch)
     task->process_source = gsource_attach_with_callback(g_unix_fd_source_new(pidfd, G_IO_IN),
                                                         task->engine->context,
                                                         G_SOURCE_FUNC(on_process_end), task);
+
     task->info->state = TASK_RUNNING;
     if (task->info->started <= 0)
         task->info->started = (double)g_get_real_time() / G_USEC_PER_SEC;
     task_engine_notify_task_changed(task);
+
     if (task->is_cancelling)
         task_monitor_terminate_task(task);
     poll_task_directory_throttled(task);
@@ -215,11 +226,15 @@ static void launch_task_in_worker(TaskIo *work)
 {
     if (!work->recover)
         task_io_ensure_disk_space(work->engine, work->id);
+
     int tasks = task_io_open_parent_directory(work->engine, work->id, &work->error);
+    if (tasks < 0)
+        return;
     g_auto(Descriptor) directory =
-        tasks < 0 ? -1 : task_files_open_directory(tasks, work->id, TRUE, &work->error);
+        task_files_open_directory(tasks, work->id, TRUE, &work->error);
     if (directory < 0)
         return;
+
     work->watch = watch_task_directory(work->engine, work->id);
     (void)launch_task_process(work, directory, &work->error);
 }
@@ -260,6 +275,7 @@ static void on_task_launch_done(TaskIo *work)
         watch_task_process(task, g_steal_fd(&work->pidfd), work->watch);
         return;
     }
+
     task->phase = PHASE_SETTLING;
     if (task->recovering) {
         end_task_after_failed_recovery(task, work->error->message);
@@ -288,11 +304,13 @@ static void read_final_task_state(TaskIo *work)
     int tasks = task_io_open_parent_directory(work->engine, work->id, &work->error);
     if (tasks < 0)
         return;
+
     task_files_read_state(tasks, work->id, on_disk);
     if (on_disk->life == TASK_LIFE_ALIVE)
         work->watch = watch_task_directory(work->engine, work->id);
     if (on_disk->life != TASK_LIFE_GONE || (on_disk->result && !on_disk->has_note))
         return;
+
     /* Kill the task's remaining processes, which must not run during recovery. */
     task_kill_leftover_processes(on_disk->pid, work->id);
     g_auto(Descriptor) directory = task_files_open_directory(tasks, work->id, FALSE, NULL);
@@ -358,6 +376,7 @@ static void merge_warnings(TaskInfo *info, const TaskSavedState *on_disk)
     (void)json_array_extend(warnings, json_object_get(on_disk->outcome, "warnings"));
     if (!json_array_size(warnings))
         return;
+
     if (!info->result)
         info->result = json_object();
     json_object_set(info->result, "warnings", warnings);
@@ -369,6 +388,7 @@ static void end_task_as_succeeded(Task *task, json_t *result, const TaskSavedSta
     merge_warnings(task->info, on_disk);
     if (task->unrecorded)
         wire_set_string(task->info->result, "unrecorded", task->unrecorded);
+
     task->info->state = TASK_DONE;
     task->info->progress = 100;
     task->info->unrecovered = FALSE;
@@ -389,18 +409,20 @@ static void begin_recovery(Task *task)
 /* Finalizes a failed task, whose error is set, or starts its recovery if it left a journal. */
 static void fail_or_recover_task(Task *task, const TaskSavedState *on_disk)
 {
-    const json_t *error = task_result_file(on_disk->outcome).error;
-    const char *outcome =
-        wire_get_string(task_result_file(on_disk->outcome).result, "outcome", NULL);
+    const TaskResultFile recovery = task_result_file(on_disk->outcome);
+    const char *outcome = wire_get_string(recovery.result, "outcome", NULL);
+
     if (on_disk->has_note && !task->has_recovered) {
         begin_recovery(task);
         return;
     }
     if (on_disk->has_note) {
+        const TaskFileError error = task_file_error(recovery.error);
         end_task_after_failed_recovery(
-            task, WIRE_OR(task_file_error(error), message, "the recovery process was killed"));
+            task, WIRE_OR(error, message, "the recovery process was killed"));
         return;
     }
+
     task->info->unrecovered = FALSE;
     if (outcome) {
         text_set_printf(&task->info->error, "%s; %s", task->info->error, outcome);
@@ -408,6 +430,7 @@ static void fail_or_recover_task(Task *task, const TaskSavedState *on_disk)
                                 json_pack("{s:s,s:o*}", "outcome", outcome, REMEDY_MEMBER,
                                           remedy_copy_from(task->info->result)));
     }
+
     merge_warnings(task->info, on_disk);
     end_task_as_failed_or_cancelled(task);
 }
@@ -423,17 +446,20 @@ static void on_task_finalize_done(TaskIo *work)
         end_task_as_failed_or_cancelled(task);
         return;
     }
+
     if (on_disk->life == TASK_LIFE_ALIVE) {
         task->recovering = task->has_recovered = on_disk->recovery;
         watch_task_process(task, g_steal_fd(&on_disk->pidfd), work->watch);
         return;
     }
+
     (void)refresh_task_from_status_files(task, on_disk);
     json_t *result = json_object_get(on_disk->result, "result");
     if (result) {
         end_task_as_succeeded(task, result, on_disk);
         return;
     }
+
     if (on_disk->life == TASK_LIFE_FRESH && !task->has_ended &&
         is_task_from_current_boot(task)) {
         /* The task was queued, or interrupted before its first step. Either way it has not
@@ -441,6 +467,7 @@ static void on_task_finalize_done(TaskIo *work)
         task_monitor_launch_task_process(task, FALSE);
         return;
     }
+
     /* If the task's recovery ran, keep the error of the original failure. */
     if (!task->info->error) {
         if (on_disk->result)
@@ -451,6 +478,7 @@ static void on_task_finalize_done(TaskIo *work)
         else
             set_process_died_error(task);
     }
+
     fail_or_recover_task(task, on_disk);
 }
 

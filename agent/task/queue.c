@@ -36,6 +36,7 @@ void queue_add_task(Task *task)
         owner->name = g_strdup(task->info->owner);
         g_queue_push_tail(&task->engine->owners, owner);
     }
+
     g_queue_push_tail(&owner->tasks, task);
     task->phase = PHASE_QUEUED;
     task->engine->queued++;
@@ -74,6 +75,7 @@ static Task *dequeue_next_task(TaskEngine *engine)
     }
     if (!task)
         return NULL;
+
     next->turn = ++engine->turns;
     queue_remove_waiting_task(task);
     return task;

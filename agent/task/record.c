@@ -1,4 +1,5 @@
 #include "agent/task/engine_private.h"
+#include "backend/base/directory.h"
 #include "backend/base/source.h"
 #include "backend/storage/tree/tree.h"
 
@@ -14,12 +15,15 @@ static void remove_orphaned_directories(TaskIo *work)
     int tasks = task_io_open_parent_directory(work->engine, NULL, NULL);
     if (tasks < 0)
         return;
-    DIR_EACH (id, work->engine->directory) {
+
+    g_autoptr(GPtrArray) names = directory_list(work->engine->directory, NULL);
+    PTR_EACH (const char, id, names) {
         if (!task_id_is_valid(id) || g_hash_table_contains(work->ids, id))
             continue;
         /* Skip a task created after the ids were read: it is not orphaned. */
         if ((guint64)task_id_time(id) > work->offset)
             continue;
+
         g_auto(TaskSavedState) on_disk;
         task_files_read_state(tasks, id, &on_disk);
         g_autofree char *path = g_build_filename(work->engine->directory, id, NULL);
@@ -64,10 +68,12 @@ static void add_task_from_database(TaskEngine *engine, const TaskInfo *record)
     gboolean ended = task_info_has_ended(record) && !record->unrecovered;
     gint64 time = task_id_is_valid(record->id) ? task_id_time(record->id) : 0;
     engine->last_time = MAX(engine->last_time, time);
+
     Task *task = task_engine_add_task(engine, task_info_copy(record),
                                       ended ? PHASE_ENDED : PHASE_SETTLING);
     if (ended)
         return;
+
     if (!record->unrecovered)
         g_clear_pointer(&task->info->error, g_free);
     if (record->state == TASK_QUEUED && g_str_equal(record->boot, engine->boot)) {
@@ -83,11 +89,13 @@ static void on_tasks_loaded(GPtrArray *tasks, const GError *error, gpointer data
     g_autoptr(TaskEngine) engine = data;
     if (engine->closed)
         return;
+
     PTR_EACH (const TaskInfo, record, tasks)
         add_task_from_database(engine, record);
     engine->is_loaded = tasks != NULL;
     if (engine->events.loaded)
         engine->events.loaded(error, engine->user);
+
     if (tasks) {
         engine->trim_source =
             gsource_attach_with_callback(g_timeout_source_new_seconds(TRIM_INTERVAL_S),

@@ -27,6 +27,7 @@ int task_secrets_extract(json_t *request, gboolean recover, GError **error)
     g_autoptr(json_t) secrets = json_object();
     g_autoptr(json_t) redacted =
         method ? wire_method_redact_params(method->name, params) : NULL;
+
     for (const WireParameter *row = method ? method->parameters : NULL; row && row->name;
          row++) {
         json_t *value = json_object_get(params, row->name);
@@ -34,6 +35,7 @@ int task_secrets_extract(json_t *request, gboolean recover, GError **error)
         gboolean is_as_shown = json_equal(value, json_object_get(redacted, row->name));
         if (!value || (is_as_shown && !is_redacted(shown)))
             continue;
+
         if (!recover)
             json_array_append_new(names, json_string(row->name));
         /* Do not pass on redacted values: they are all a restarted agent gets from the task
@@ -43,6 +45,7 @@ int task_secrets_extract(json_t *request, gboolean recover, GError **error)
         (void)json_object_del(params, row->name);
     }
     json_object_set_new(request, NAMES, names);
+
     g_autofree char *text = json_dumps(secrets, JSON_COMPACT);
     int file = text ? io_create_memfd("gantry-secrets", text) : -1;
     if (file < 0)

@@ -21,7 +21,8 @@ void task_start_set_object(TaskStart *start, const char *object, const char *nam
 
 void task_start_reply_with_task_id(const char *id, const GError *error, gpointer user)
 {
-    request_finish_with_worker_result(id ? json_pack("{s:s}", "task", id) : NULL, error, user);
+    json_t *answer = id ? json_pack("{s:s}", "task", id) : NULL;
+    request_finish_with_worker_result(answer, error, user);
 }
 
 void task_start_with_method_override(Request *request, const char *method)
@@ -35,6 +36,7 @@ void task_start_with_method_override(Request *request, const char *method)
                  .kind = task_manager_get_hooks(request->agent->tasks)->find(method),
                  .params = json_copy(request->params)};
     task_start_set_object(&start, start.agent->node, start.agent->node, "");
+
     gboolean found = task_manager_get_hooks(start.agent->tasks)->find_subject(&start, &error);
     if (found && !request->object)
         request->object = g_strdup(start.object);
@@ -42,9 +44,11 @@ void task_start_with_method_override(Request *request, const char *method)
         request_fail(request, error);
         return;
     }
+
     /* The task's check() callback may have set start.object to the ID of its guest. */
     if (!request->object || (start.object && guest_id_parse(start.object, &kind, &number)))
         text_replace_with_copy(&request->object, start.object);
+
     task_engine_submit(task_manager_get_engine(start.agent->tasks),
                        &(TaskSubmission){.method = method,
                                          .object = start.object,

@@ -40,6 +40,7 @@ static gboolean check_task_submittable(const TaskEngine *engine, const TaskInfo 
     const char *contested = NULL;
     const Task *other = locks_find_conflict(engine, kind, info, wanted, overruled, &contested);
     g_autofree char *busy = other ? task_info_busy_message(other->info, contested) : NULL;
+
     if (!engine->is_loaded)
         return wire_fail(error, reason ? WIRE_ERROR_STORAGE : WIRE_ERROR_UNAVAILABLE,
                          "tasks can't be started yet: %s",
@@ -48,7 +49,9 @@ static gboolean check_task_submittable(const TaskEngine *engine, const TaskInfo 
         return wire_fail(error, WIRE_ERROR_LIMIT,
                          "%d tasks are waiting already: try again when some have ended",
                          TASK_QUEUE_MAX);
-    return !busy || wire_fail(error, WIRE_ERROR_BUSY, "%s", busy);
+    if (busy)
+        return wire_fail(error, WIRE_ERROR_BUSY, "%s", busy);
+    return TRUE;
 }
 
 static void replace_with_valid_utf8_copy(char **field, const char *text)
@@ -62,6 +65,7 @@ static TaskInfo *task_info_from_submission(TaskEngine *engine, const TaskSubmiss
     /* IDs always increase, even if the clock goes back. */
     engine->last_time = MAX(g_get_real_time(), engine->last_time + 1);
     text_replace_owned(&info->id, task_id_new(engine->last_time, engine->node));
+
     replace_with_valid_utf8_copy(&info->method, submission->method);
     replace_with_valid_utf8_copy(&info->object, submission->object);
     text_replace_owned(&info->name,
@@ -90,10 +94,12 @@ static void on_task_recorded(const GError *error, gpointer data)
     PendingSubmit *pending = data;
     TaskEngine *engine = pending->engine;
     Task *task = engine->closed ? NULL : task_engine_find_task(engine, pending->id);
+
     /* Stop, resume and delete must work on a full disk, so they need no database record. */
     if (task && task->kind && task->kind->helps &&
         g_error_matches(error, WIRE_ERROR, WIRE_ERROR_STORAGE))
         task->unrecorded = g_strdup(error->message);
+
     if (task && error && !task->unrecorded) {
         pending->error = g_error_copy(error);
         g_prefix_error(&pending->error, "%s cannot record the task: ", engine->node);
@@ -111,6 +117,7 @@ static void on_task_recorded(const GError *error, gpointer data)
         else if (task)
             queue_start_ready_tasks(engine);
     }
+
     pending_submit_free(pending);
 }
 
@@ -125,6 +132,7 @@ void task_engine_submit(TaskEngine *engine, const TaskSubmission *submission,
     PendingSubmit *pending = g_new(PendingSubmit, 1);
     *pending = (PendingSubmit){task_engine_ref(engine), done, user};
     engine->submitting++;
+
     g_autoptr(GPtrArray) overruled = g_ptr_array_new();
     TaskInfo *info = task_info_from_submission(engine, submission);
     if (!check_task_submittable(engine, info, overruled, &pending->error)) {
@@ -133,10 +141,12 @@ void task_engine_submit(TaskEngine *engine, const TaskSubmission *submission,
                                   pending_submit_free);
         return;
     }
+
     g_autofree char *title = task_info_title(info);
     g_autofree char *who = g_strdup_printf("%s (%s)", submission->caller->user, title);
     PTR_EACH (const Task, holder, overruled)
         (void)task_engine_cancel(engine, holder->info->id, who, NULL);
+
     (void)task_engine_add_task(engine, info, PHASE_RECORDING);
     pending->id = g_strdup(info->id);
     local_task_save(engine->local, info, on_task_recorded, pending);
@@ -145,12 +155,13 @@ void task_engine_submit(TaskEngine *engine, const TaskSubmission *submission,
 gboolean task_engine_cancel(TaskEngine *engine, const char *id, const char *who, GError **error)
 {
     Task *task = task_engine_find_task(engine, id);
-    if (!task || task->phase == PHASE_ENDED)
-        return wire_fail(error, task ? WIRE_ERROR_STATE : WIRE_ERROR_NOT_FOUND,
-                         task ? "the task %s has ended already" : "there is no running task %s",
-                         id);
+    if (!task)
+        return wire_fail(error, WIRE_ERROR_NOT_FOUND, "there is no running task %s", id);
+    if (task->phase == PHASE_ENDED)
+        return wire_fail(error, WIRE_ERROR_STATE, "the task %s has ended already", id);
     if (task->is_cancelling)
         return TRUE;
+
     task->is_cancelling = TRUE;
     text_replace_with_copy(&task->canceller, who);
     if (task->phase == PHASE_QUEUED)
