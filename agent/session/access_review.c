@@ -56,6 +56,7 @@ static gboolean caller_may_keep_stream_open(const Caller *caller, const char *gu
     const Identity *account = find_account(review, caller->user);
     if (!account) /* the agent itself */
         return TRUE;
+
     Identity now = *account;
     now.most = WIRE_ROLE_ADMIN;
     now.token = caller->token;
@@ -63,6 +64,7 @@ static gboolean caller_may_keep_stream_open(const Caller *caller, const char *gu
     WireRole role = session_current_role(agent, &now, NULL);
     if (role == WIRE_ROLE_NONE || role >= needed)
         return role != WIRE_ROLE_NONE;
+
     g_autoptr(json_t) pools = roles_highest_per_scope(agent->store, &now, NULL);
     /* A tenant's download from a backup is tied to no guest, so close it on any change of the
      * tenant's roles. */
@@ -79,10 +81,12 @@ static void recheck_session_access(const AccessReview *review, Session *session)
                                   : NULL;
     if (!account)
         return;
+
     identity->disabled = is_account_disabled_or_replaced(account, identity->uid);
     identity->foreign = account->foreign;
     g_strfreev(identity->groups);
     identity->groups = g_strdupv(account->groups);
+
     if (session->watches->len == 0)
         return;
     if (session_role_if_grant_removed(session, NULL) != WIRE_ROLE_NONE) {
@@ -94,6 +98,7 @@ static void recheck_session_access(const AccessReview *review, Session *session)
             session_close_and_free(session);
         return;
     }
+
     g_autoptr(GError) error = NULL;
     wire_error_set(&error, WIRE_ERROR_NOT_ALLOWED, "user %s no longer has a role on node %s",
                    identity->user, review->table->agent->node);
@@ -120,6 +125,7 @@ static void on_accounts_resolved(gpointer result, const GError *error, gpointer 
     const SessionTable *table = ((const Agent *)user)->sessions;
     if (!table) /* the agent is stopping */
         return;
+
     table->review->is_looking_up = FALSE;
     PTR_EACH (const Identity, account, accounts)
         session_access_review_cache_account(table->review, account);
@@ -135,6 +141,7 @@ static void start_account_refresh(AccessReview *review)
                    (json_object_size(tokens) && ++review->count % TRACK_EVERY == 0));
     if (!track && json_object_size(review->in_use) == 0)
         return;
+
     if (track)
         wire_json_unref_and_set(&review->tracked, json_deep_copy(tokens));
     review->is_looking_up = TRUE;
@@ -157,13 +164,16 @@ static gboolean on_timer(gpointer user)
     AccessReview *review = user;
     const GPtrArray *sessions = review->table->sessions;
     review->in_use = json_object();
+
     for (guint i = sessions->len; i > 0; i--)
         recheck_session_access(review, sessions->pdata[i - 1]);
     stream_table_close_unauthorized(review->table->agent->streams, caller_may_keep_stream_open,
                                     review);
+
     HASH_EACH (const Identity, account, review->accounts)
         if (!json_object_get(review->in_use, account->user))
             HASH_REMOVE(account);
+
     if (!review->is_looking_up)
         start_account_refresh(review);
     json_decref(g_steal_pointer(&review->in_use));

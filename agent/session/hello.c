@@ -66,6 +66,7 @@ static void convert_rpc_session_to_stream(Session *session, gint64 id, const cha
         session_send_error(session, id, error);
         return;
     }
+
     wire_channel_send_steal(session->channel,
                             wire_message_format_response(id, hello_reply(session)));
     int descriptor = wire_channel_steal_descriptor(g_steal_pointer(&session->channel));
@@ -85,11 +86,13 @@ static void forward_to_node(Session *session, gint64 id, const char *node, const
                                   .token = identity->token,
                                   .hello = id,
                                   .stream = stream};
+
     Peers *peers = session->table->agent->peers;
     if (!peers_check_forwarded_session_limit(peers, &error)) {
         session_send_error(session, id, error);
         return;
     }
+
     peers_forward_client_to_node(
         peers, &forward, wire_channel_steal_descriptor(g_steal_pointer(&session->channel)));
     session_close_and_free(session);
@@ -132,10 +135,12 @@ static gboolean assume_peer_identity(Identity *identity, bool privileged, const 
     if (!privileged || !peer || !person)
         return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "peer",
                                "only gantryd itself may act on behalf of other nodes");
+
     if (role) {
         identity->token = g_strdup(params->token_mark);
         return TRUE;
     }
+
     g_free(identity->user);
     /* Do not append "@node" for a task that calls its own agent: its user is local. */
     identity->user = strchr(person, '@') || g_str_equal(peer, own)
@@ -150,10 +155,12 @@ static gboolean assume_peer_identity(Identity *identity, bool privileged, const 
 static const TaskInfo *find_calling_task(const Session *session, const HelloParams *params)
 {
     const TaskEngine *engine = task_manager_get_engine(session->table->agent->tasks);
-    const TaskInfo *task = params->task && engine && session->privileged && !params->peer &&
-                                   !login_has_credentials(params)
-                               ? task_engine_find_task_info(engine, params->task)
-                               : NULL;
+    if (!params->task || !engine)
+        return NULL;
+    if (!session->privileged || params->peer || login_has_credentials(params))
+        return NULL;
+
+    const TaskInfo *task = task_engine_find_task_info(engine, params->task);
     return task && !task_info_has_ended(task) ? task : NULL;
 }
 
@@ -175,10 +182,12 @@ static gboolean assume_task_identity(Session *session, Identity *identity,
         return wire_fail_field(
             error, WIRE_ERROR_NOT_ALLOWED, "task",
             "only a running task may act on behalf of the user who started it");
+
     if (task_runs_as_submitting_user(session->table->agent, task)) {
         identity->token = g_strdup(task->caller->token);
         return TRUE;
     }
+
     text_replace_with_copy(&identity->user, task->owner);
     identity->foreign = false; /* `foreign` (account not created by Gantry) referred to root */
     Caller caller = *task->caller;
@@ -195,9 +204,11 @@ static gboolean authorize_client_session(Session *session, Identity *identity,
     if (!assume_peer_identity(identity, session->privileged, agent->node, params, error) ||
         !assume_task_identity(session, identity, params, error))
         return FALSE;
+
     identity->role = session_current_role(agent, identity, NULL);
     if (identity->role != WIRE_ROLE_NONE)
         return TRUE;
+
     if (!session_check_not_locked_out(agent, identity, error))
         return FALSE;
     return wire_fail(error, WIRE_ERROR_NOT_ALLOWED,
@@ -216,6 +227,7 @@ static void on_caller_identity_resolved(gpointer result, const GError *failure, 
         request_free(hello);
         return;
     }
+
     const char *own = session->table->agent->node;
     const HelloParams params = hello_params(hello->params);
     if (!identity || !authorize_client_session(session, identity, &params, &error)) {
@@ -224,6 +236,7 @@ static void on_caller_identity_resolved(gpointer result, const GError *failure, 
         request_fail(hello, identity ? error : g_error_copy(failure));
         return;
     }
+
     session->identity = g_steal_pointer(&identity);
     session->most_on_pools = session->identity->most;
     /* params.pool_role can be trusted: assume_peer_identity() lets only root pass a role
@@ -233,14 +246,17 @@ static void on_caller_identity_resolved(gpointer result, const GError *failure, 
     const TaskInfo *task = find_calling_task(session, &params);
     if (task && !session->task_caller)
         session->most_on_pools = caller_highest_role(task->caller);
+
     g_autoptr(Caller) caller = session_get_caller_with_rights(session);
     session->privileged = caller_is_root(caller);
     /* Root's restricted tokens do not use up root's limits. */
     session->uid = caller_get_uid_for_old_releases(caller);
     if (!session->task_caller && !session->identity->peer)
         session_access_review_cache_account(session->table->review, session->identity);
+
     g_clear_handle_id(&session->hello_deadline, g_source_remove);
     wire_channel_set_line_limit(session->channel, WIRE_MESSAGE_MAX);
+
     g_autofree char *node = g_strdup(WIRE_OR(params, node, own));
     g_autofree char *stream = g_strdup(params.stream);
     const gboolean is_local = strcmp(node, own) == 0;
@@ -248,6 +264,7 @@ static void on_caller_identity_resolved(gpointer result, const GError *failure, 
         request_reply_with_result(hello, hello_reply(session));
         return;
     }
+
     gint64 id = hello->id;
     request_free(hello);
     if (is_local)
@@ -263,6 +280,7 @@ static Login *rate_limited_login_new(Session *session, const HelloParams *params
     static const RateLimit limit = {.rate = 1, .burst = 20};
     const char *const slowed[] = {params->person, params->address};
     const Agent *agent = session->table->agent;
+
     for (size_t i = 0; params->password && i < G_N_ELEMENTS(slowed); i++) {
         gint64 wait;
         const char *who = slowed[i];
@@ -272,6 +290,7 @@ static Login *rate_limited_login_new(Session *session, const HelloParams *params
                 error, WIRE_ERROR_AUTH,
                 "authentication failure: too many logins of %s, try again later", who);
     }
+
     return login_new(params, agent->store, agent->config->state, error);
 }
 
@@ -280,6 +299,7 @@ void session_handle_client_hello(Session *session, const WireMessage *message)
     GError *error = NULL;
     const WireMethod *hello = wire_method_find("hello");
     const HelloParams params = hello_params(message->params);
+
     if (g_strcmp0(message->method, "hello") != 0)
         wire_error_set(&error, WIRE_ERROR_PARSE, "the first request must be hello");
     else if (session->greeted)
@@ -291,6 +311,7 @@ void session_handle_client_hello(Session *session, const WireMessage *message)
         session_send_error(session, message->id, error);
         return;
     }
+
     session->greeted = TRUE;
     IdentityQuery *query = g_new(IdentityQuery, 1);
     *query = (IdentityQuery){.uid = session->uid};
@@ -308,6 +329,7 @@ void session_handle_client_hello(Session *session, const WireMessage *message)
         }
     } else if (session->privileged && wire_role_from_name(params.role, &query->most))
         query->person = g_strdup(params.person);
+
     worker_submit(session->table->agent->workers,
                   &(WorkerJob){.key = query->login ? "passwords" : "user database",
                                .deadline = query->login ? LOGIN_DEADLINE : IDENTITY_DEADLINE,

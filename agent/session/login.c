@@ -1,6 +1,7 @@
 #include "agent/session/login.h"
 
 #include "agent/session/tokens.h"
+#include "backend/base/directory.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/base/subprocess.h"
@@ -59,12 +60,14 @@ Login *login_new(const HelloParams *params, const Store *store, const char *stat
     login->most = WIRE_ROLE_ADMIN;
     login->password = g_strdup(params->password);
     login->ticket = g_strdup(params->ticket);
+
     if (token)
         login->token = api_token_authenticate(store, token, &login->user, &login->most);
     else if (login->password)
         login->user = parse_pam_user(WIRE_OR(*params, person, ""));
     if (login->token || login->ticket || (login->password && login->user))
         return login;
+
     login_free(login);
     return wire_fail_null(error, WIRE_ERROR_AUTH, AUTH_FAILURE);
 }
@@ -73,6 +76,7 @@ void login_free(Login *login)
 {
     if (!login)
         return;
+
     if (login->password)
         explicit_bzero(login->password, strlen(login->password));
     g_free(login->user);
@@ -101,6 +105,7 @@ static gboolean load_standalone_node_ticket_key(const char *state, guint8 *key, 
         (void)unlink(fresh);
         file = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
     }
+
     ssize_t got = file < 0 ? -1 : io_read_up_to(file, key, KEY_BYTES);
     if (got < 0)
         return wire_fail_errno(error, WIRE_ERROR_STORAGE,
@@ -120,6 +125,7 @@ static gboolean get_ticket_key(const char *state, guint8 *key, GError **error)
     PeerKey derived;
     if (!peers)
         return load_standalone_node_ticket_key(state, key, error);
+
     if (!peer_key_derive(peers->authkey, "!api", "!ticket", &derived, error))
         return FALSE;
     memcpy(key, derived.bytes, KEY_BYTES);
@@ -131,6 +137,7 @@ static char *sign_ticket(const guint8 *key, const char *user, guint64 time)
     guint8 digest[32];
     gsize size = sizeof digest;
     g_autofree char *text = g_strdup_printf("%s:%08" G_GINT64_MODIFIER "X", user, time);
+
     GHmac *hmac = g_hmac_new(G_CHECKSUM_SHA256, key, KEY_BYTES);
     g_hmac_update(hmac, (const guchar *)text, -1);
     g_hmac_get_digest(hmac, digest, &size);
@@ -158,6 +165,7 @@ static char *verify_ticket(const guint8 *key, const char *ticket)
     if (g_strv_length(parts) != TICKET_PARTS || strcmp(parts[0], "PVE") != 0 ||
         !g_ascii_string_to_unsigned(parts[2], 16, 0, G_MAXUINT32, &time, NULL))
         return NULL;
+
     g_autofree char *user = parse_pam_user(parts[1]);
     g_autofree char *signature = user ? sign_ticket(key, user, time) : NULL;
     /* Allow for clock skew between nodes. */
@@ -176,9 +184,11 @@ static int run_pam_child(const char *option, const char *user, const char *passw
     g_autofree char *text = g_strdup_printf("%s\n%s\n", user, password);
     int status = -1, input = io_create_memfd("gantry-password", text);
     Subprocess child = {.errors = SUBPROCESS_ERRORS_INHERIT};
+
     if (input >= 0 && !strchr(user, '\n') && !strchr(password, '\n') &&
         subprocess_start(&child, arguments, input, SUBPROCESS_NULL, NULL))
         status = subprocess_wait(&child, NULL);
+
     explicit_bzero(text, strlen(text));
     io_close(&input);
     return WIFEXITED(status) ? WEXITSTATUS(status) : VERDICT_UNKNOWN;
@@ -198,6 +208,7 @@ static int pam_converse(int count, const struct pam_message **messages,
     struct pam_response *made = calloc((size_t)count, sizeof *made);
     if (!made)
         return PAM_BUF_ERR;
+
     for (int i = 0; i < count; i++)
         if (messages[i]->msg_style == PAM_PROMPT_ECHO_OFF)
             made[i].resp = strdup(password);
@@ -356,6 +367,7 @@ static gboolean check_token_account_not_deleted(const char *state, const char *h
         return !had;
     if (had || identity_is_root_account(account->uid))
         return TRUE;
+
     (void)g_mkdir_with_parents(directory, 0700); /* if this fails, the write below reports it */
     if (!io_replace_path(path, "", 0, 0644, &error))
         g_warning("cannot record that the API token's user %s has a local account: %s",
@@ -367,11 +379,14 @@ void login_track_accounts_of_api_tokens(const char *state, json_t *users)
 {
     g_autofree char *directory = g_build_filename(state, TOKEN_ACCOUNTS, NULL);
     g_autoptr(json_t) untracked = json_copy(users);
-    DIR_EACH (hash, directory) {
+
+    g_autoptr(GPtrArray) hashes = directory_list(directory, NULL);
+    PTR_EACH (const char, hash, hashes) {
         g_autofree char *path = g_build_filename(directory, hash, NULL);
         if (json_object_del(untracked, hash) != 0 && !strchr(hash, '.'))
             (void)unlink(path);
     }
+
     JSON_MEMBERS (hash, user, untracked) {
         g_autoptr(Identity) account =
             identity_resolve_user_name(json_string_value(user), WIRE_ROLE_NONE);
@@ -387,6 +402,7 @@ static Identity *resolve_api_token_user(const Login *login, GError **error)
         return wire_fail_null(error, WIRE_ERROR_AUTH, AUTH_FAILURE);
     if (!check_token_account_not_deleted(login->state, hash, identity))
         return wire_fail_null(error, WIRE_ERROR_AUTH, AUTH_FAILURE);
+
     identity->token = g_strdup(login->token);
     return g_steal_pointer(&identity);
 }
@@ -398,6 +414,7 @@ Identity *login_authenticate(const Login *login, GError **error)
         return resolve_api_token_user(login, error);
     if (!get_ticket_key(login->state, key, error))
         return NULL;
+
     /* A client renews a ticket by sending it as the password. */
     const char *ticket = login->ticket ? login->ticket : login->password;
     g_autofree char *user = verify_ticket(key, ticket);
@@ -406,11 +423,13 @@ Identity *login_authenticate(const Login *login, GError **error)
     /* Only PAM knows whether a directory service has disabled an account. */
     if (user && !login->ticket && !check_with_pam(user, NULL))
         g_clear_pointer(&user, g_free);
+
     if (!user && login->user && login->password && !g_str_has_prefix(login->password, "PVE:") &&
         check_with_pam(login->user, login->password))
         user = g_strdup(login->user);
     if (!user)
         return wire_fail_null(error, WIRE_ERROR_AUTH, AUTH_FAILURE);
+
     Identity *identity = identity_resolve_user_name(user, WIRE_ROLE_ADMIN);
     identity->ticket = make_ticket(key, user);
     return identity;

@@ -63,6 +63,7 @@ static void serve_inventory_watch_open(Request *request)
 {
     static const InventoryWatcher watcher = {send_delta_to_watcher, get_session_send_backlog};
     Session *session = session_of_requesting_client(request);
+
     unsigned kinds = 0;
     STRINGS_EACH (name, watch_open_params(request->params).kinds) {
         ObjectKind kind;
@@ -75,15 +76,18 @@ static void serve_inventory_watch_open(Request *request)
     }
     if (!kinds)
         kinds = (1u << OBJECT_KIND_COUNT) - 1;
+
     if (session->watches->len >= WATCHES_MAX) {
         request_refuse(request, WIRE_ERROR_LIMIT, NULL,
                        "a session can have at most %d watches (subscriptions to changes)",
                        WATCHES_MAX);
         return;
     }
+
     /* The reply with the watch's number must precede the first notification. */
     SessionWatch watch = {.number = ++session->watch_number};
     request_reply_with_result(request, json_pack("{s:i}", "watch", watch.number));
+
     if (session->watches->len == 0) {
         caller_unref(session->watcher);
         session->watcher = session_get_caller_with_rights(session);
@@ -100,6 +104,7 @@ static void serve_inventory_watch_close(Request *request)
     ARRAY_EACH (const SessionWatch, watch, session->watches) {
         if (watch->number != number)
             continue;
+
         inventory_unwatch(request->agent->inventory, watch->watch);
         g_autofree char *key = g_strdup_printf("%d", number);
         (void)json_object_del(session->shown, key);
@@ -107,6 +112,7 @@ static void serve_inventory_watch_close(Request *request)
         request_reply_with_result(request, json_object());
         return;
     }
+
     request_refuse(request, WIRE_ERROR_NOT_FOUND, "watch",
                    "this session has no watch (subscription to changes) %d", number);
 }

@@ -137,10 +137,13 @@ char *pool_roles_allowed_methods(void)
 static json_t *get_effective_scoped_roles(const Request *request)
 {
     const GuestCreateParams params = guest_create_params(request->params);
+    const GuestConfigureParams configure = guest_configure_params(request->params);
+
     gboolean is_basic = find_method(basic, request->method) && !params.spec && !params.number;
-    is_basic &= !guest_configure_params(request->params).given.revert && !params.given.tags;
-    STRINGS_EACH (field, guest_configure_params(request->params).unset)
+    is_basic &= !configure.given.revert && !params.given.tags;
+    STRINGS_EACH (field, configure.unset)
         is_basic &= !strchr(field, '.'); /* only self-service pools may unset disk/NIC fields */
+
     return is_basic
                ? json_incref(request->caller->pools)
                : acl_demote_unless_self_service_pool(request->agent, request->caller->pools);
@@ -182,6 +185,7 @@ gboolean pool_roles_fail_not_allowed(const Request *request, const char *reason,
         text_append_item(roles, ", ", "%s on %s%s",
                          wire_role_name((WireRole)json_integer_value(role)),
                          strchr(scope, '/') ? "" : "the pool ", scope);
+
     const WireRole needed = request->method->role;
     const gboolean is_listed = find_method_open_to_pool_roles(request->method) != NULL;
     const gboolean lacks_self_service = is_listed &&
@@ -206,6 +210,7 @@ static char *find_permitted_guest(const Request *request, const char *text, Wire
         return g_steal_pointer(&id);
     if (!id && request->caller->confined)
         return NULL;
+
     g_autofree char *pool = acl_pool_of_guest(request->agent, id);
     g_autofree char *reason = NULL;
     if (!id)
@@ -228,6 +233,7 @@ static gboolean authorize_guest_parameter(Grant *grant, const char *name, const 
     grant->guest = find_permitted_guest(request, text, request->method->role, error);
     if (!grant->guest)
         return FALSE;
+
     wire_set_nonempty_string(request->params, name, grant->guest);
     text_replace_owned(&grant->pool, acl_pool_of_guest(request->agent, grant->guest));
     return TRUE;
@@ -262,12 +268,14 @@ static gboolean authorize_new_guest(Grant *grant, GError **error)
                                             guest_create_params(request->params).bridge);
     const char *preferred[] = {requested_pool(request->params), vnet_of(network).pool,
                                grant->pool};
+
     const char *chosen = NULL;
     for (size_t i = 0; i <= G_N_ELEMENTS(preferred); i++)
         JSON_MEMBERS (pool, role, own)
             if (!chosen && json_integer_value(role) == WIRE_ROLE_ADMIN && !strchr(pool, '/') &&
                 (i == G_N_ELEMENTS(preferred) || g_strcmp0(pool, preferred[i]) == 0))
                 chosen = pool;
+
     text_replace_with_copy(&grant->pool, chosen);
     return chosen ||
            pool_roles_fail_not_allowed(request, "a new guest needs that role on a pool", error);
@@ -285,9 +293,11 @@ static gboolean authorize_clone(Grant *grant, GError **error)
         error);
     if (!source)
         return FALSE;
+
     if (params.target && !g_str_equal(params.target, request->agent->node))
         return pool_roles_fail_not_allowed(
             request, "the clone must be on the node of its original", error);
+
     wire_set_nonempty_string(request->params, "guest", source);
     grant->pool = acl_pool_of_guest(request->agent, source);
     return authorize_new_guest(grant, error);
@@ -296,8 +306,9 @@ static gboolean authorize_clone(Grant *grant, GError **error)
 static gboolean authorize_restore(Grant *grant, GError **error)
 {
     const char *over = backup_restore_params(grant->request->params).over;
-    return over ? authorize_guest_parameter(grant, "over", over, error)
-                : authorize_new_guest(grant, error);
+    if (over)
+        return authorize_guest_parameter(grant, "over", over, error);
+    return authorize_new_guest(grant, error);
 }
 
 /* For a tenant, "all guests" means all of that tenant's own guests. */
@@ -308,6 +319,7 @@ static gboolean authorize_guest_selection(Grant *grant, GError **error)
     g_autoptr(json_t) ids = json_array(), scopes = get_effective_scoped_roles(request);
     g_autoptr(json_t) all =
         named.count ? NULL : guest_table_list_cluster_guests(request->agent->guests, NULL);
+
     STRINGS_EACH (name, named) {
         g_autofree char *id = find_permitted_guest(request, name, request->method->role, error);
         if (!id)
@@ -318,6 +330,7 @@ static gboolean authorize_guest_selection(Grant *grant, GError **error)
         if (acl_role_on_guest(request->agent, scopes, cluster_guest_item(guest).id) >=
             request->method->role)
             json_array_append(ids, json_object_get(guest, "id"));
+
     json_object_set(request->params, "guests", ids);
     return json_array_size(ids) ||
            pool_roles_fail_not_allowed(request, "that covers no guest", error);
@@ -419,6 +432,7 @@ static gboolean preauthorize_task_sequence_steps(Grant *grant, GError **error)
         const char *guest = guest_show_params(call.params).guest;
         if (!call.method || call.method->role <= call.role)
             continue;
+
         if (!pool_roles_may_permit_request(&call))
             return pool_roles_fail_not_allowed(&call, "ask an administrator", error);
         if (!guest || g_strcmp0(guest, made) == 0)
@@ -443,12 +457,13 @@ static char *describe_name_conflict(const Agent *agent, const char *name)
 {
     g_autoptr(json_t) guests = guest_table_list_cluster_guests(agent->guests, NULL);
     g_autoptr(json_t) schedules = schedule_table_to_json(agent->schedules, NULL);
-    JSON_EACH (guest, guests) {
-        const char *id = cluster_guest_item(guest).id, *slash = strchr(id, '/');
-        if (is_same_name(name, cluster_guest_item(guest).name) ||
-            (slash && is_same_name(name, slash + 1)))
-            return g_strdup(id);
+
+    WIRE_EACH (cluster_guest_item, guest, guests) {
+        const char *slash = strchr(guest.id, '/');
+        if (is_same_name(name, guest.name) || (slash && is_same_name(name, slash + 1)))
+            return g_strdup(guest.id);
     }
+
     JSON_EACH (schedule, schedules) {
         const json_t *call = json_object_get(schedule, "params");
         gboolean refers = is_same_name(name, guest_show_params(call).guest);
@@ -470,6 +485,7 @@ static gboolean check_new_name(const Request *request, const Guest *guest, GErro
     g_autofree char *user = name && !(guest && is_same_name(name, guest->summary->name))
                                 ? describe_name_conflict(request->agent, name)
                                 : NULL;
+
     g_autoptr(GHashTable) reserved = guest_table_reserved_numbers(request->agent->guests);
     if (params.number && g_hash_table_contains(reserved, GINT_TO_POINTER(params.number)))
         return wire_fail_field(error, WIRE_ERROR_STATE, "number",
@@ -504,6 +520,7 @@ static json_t *check_and_list_pool_vnets(const Grant *grant, gboolean adds, GErr
     g_autoptr(json_t) config = vnet_config_read(request->agent->store);
     g_autoptr(GString) own = g_string_new(NULL);
     g_autoptr(json_t) bridges = json_array();
+
     JSON_MEMBERS (name, network, vnet_get_definitions(config)) {
         if (!*grant->pool || g_strcmp0(vnet_of(network).pool, grant->pool) != 0)
             continue;
@@ -512,6 +529,7 @@ static json_t *check_and_list_pool_vnets(const Grant *grant, gboolean adds, GErr
         json_array_append_new(bridges, json_string(name));
         text_append_item(own, ", ", "%s", name);
     }
+
     if ((!adds && !bridge) ||
         (bridge && (g_str_equal(bridge, "none") || wire_array_has(bridges, bridge))))
         return g_steal_pointer(&bridges);
@@ -589,6 +607,7 @@ static void authorize_and_run_request(Grant *grant, GError *error)
     Request *request = grant->request;
     const PoolMethod *row = find_method_open_to_pool_roles(request->method);
     g_autoptr(json_t) scopes = get_effective_scoped_roles(request);
+
     if (!error && (!row->check || row->check(grant, &error)) &&
         apply_tenant_limits(grant, row->flags, &error)) {
         request->role = grant->guest
@@ -598,6 +617,7 @@ static void authorize_and_run_request(Grant *grant, GError *error)
     } else {
         request_fail(request, error);
     }
+
     g_free(grant->guest);
     g_free(grant->pool);
     g_free(grant);
@@ -616,6 +636,7 @@ static void on_backups_listed(const json_t *listed, const GError *failure, gpoin
                       backup_config_params(request->params).backup) != 0 ||
             acl_role_on_backup(request->agent, scopes, backup) < request->method->role)
             continue;
+
         json_object_set(request->params, "storage", json_object_get(backup, "storage"));
         grant->pool = acl_find_pool_owning_backup(request->agent, scopes, backup);
         if (find_method_open_to_pool_roles(request->method)->flags & ALTERS_BACKUP &&
@@ -627,6 +648,7 @@ static void on_backups_listed(const json_t *listed, const GError *failure, gpoin
         authorize_and_run_request(grant, error);
         return;
     }
+
     if (failure && wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
         error = g_error_copy(failure);
     else
@@ -642,8 +664,10 @@ void pool_roles_authorize(Request *request, RequestHandler proceed)
     GError *error = NULL;
     Grant *grant = g_memdup2(&(Grant){request, proceed}, sizeof(Grant));
     const BackupConfigParams params = backup_config_params(request->params);
-    g_autofree char *group =
-        params.backup ? backup_storage_parse_group(params.backup, &error) : NULL;
+    g_autofree char *group = NULL;
+    if (params.backup)
+        group = backup_storage_parse_group(params.backup, &error);
+
     if (group)
         request_dispatch_as_agent(
             request->agent, request->user, "backup.list",

@@ -162,9 +162,9 @@ static void add_used_guest_numbers(const Request *request, const json_t *unfilte
 {
     g_autoptr(GHashTable) reserved = guest_table_reserved_numbers(request->agent->guests);
     json_t *taken = json_array();
-    JSON_EACH (guest, json_object_get(unfiltered, "guests"))
-        json_array_append_new(
-            taken, json_string(strchr(WIRE_OR(object_key(guest), id, "/"), '/') + 1));
+
+    WIRE_EACH (object_key, guest, json_object_get(unfiltered, "guests"))
+        json_array_append_new(taken, json_string(strchr(WIRE_OR(guest, id, "/"), '/') + 1));
     HASH_EACH (void, number, reserved)
         wire_array_add_printf(taken, "%d", GPOINTER_TO_INT(HASH_KEY(number)));
     json_object_set_new(result, "taken", taken);
@@ -206,6 +206,7 @@ static void add_visible_backup_jobs(const Request *request, const json_t *unfilt
             if (acl_role_on_guest(request->agent, request->caller->pools,
                                   json_string_value(id)))
                 json_array_append(covered, id);
+
         g_auto(GStrv) ids = wire_strings_dup(wire_strings_from_json(covered));
         g_autofree char *selection = g_strjoinv(" ", ids);
         (void)json_object_update_new(shown, json_pack("{s:s,s:{s:O}}", "guests", selection,
@@ -215,6 +216,7 @@ static void add_visible_backup_jobs(const Request *request, const json_t *unfilt
         if (json_array_size(covered))
             json_array_append(jobs, shown);
     }
+
     json_object_set_new(result, "jobs", jobs);
 }
 
@@ -324,9 +326,12 @@ static const ReadMethod *find_privacy_rule_for_method(const WireMethod *method)
 static gboolean resolve_guest_parameter(Request *request, const char *name, const char *text,
                                         GError **error)
 {
-    g_autofree char *id = text ? acl_find_visible_guest(request, text, error) : NULL;
+    if (!text)
+        return TRUE;
+
+    g_autofree char *id = acl_find_visible_guest(request, text, error);
     wire_set_nonempty_string(request->params, name, id);
-    return !text || id;
+    return id != NULL;
 }
 
 typedef struct {
@@ -351,7 +356,9 @@ void privacy_authorize_confined_user_read(Request *request, RequestHandler proce
     const ReadMethod *read = find_privacy_rule_for_method(request->method);
     json_t *params = request->params;
     const TaskShowParams task = task_show_params(params);
-    if (!read || (read->needs_target && !common(params).target)) {
+    const Common asked = common(params);
+
+    if (!read || (read->needs_target && !asked.target)) {
         g_autofree char *call = session_describe_rpc_method(request->method);
         request_refuse(request, WIRE_ERROR_NOT_ALLOWED, NULL,
                        "%s needs the role viewer in the whole cluster, and %s has access only "
@@ -367,12 +374,13 @@ void privacy_authorize_confined_user_read(Request *request, RequestHandler proce
     if (read->visible == is_callers_backup) /* "brief" would omit the backups' owners */
         (void)json_object_del(params, "brief");
     if (wire_parameter_find(request->method, "limit")) { /* applied after filtering */
-        json_int_t limit = WIRE_OR(common(params), limit, ROWS_DEFAULT);
+        json_int_t limit = WIRE_OR(asked, limit, ROWS_DEFAULT);
         wire_set_integer(params, "visible_limit", limit);
         wire_set_integer(params, "limit", MAX(limit, ROWS_SEARCHED));
     }
-    if (!resolve_guest_parameter(request, "guest", common(params).guest, &error) ||
-        !resolve_guest_parameter(request, "target", common(params).target, &error))
+
+    if (!resolve_guest_parameter(request, "guest", asked.guest, &error) ||
+        !resolve_guest_parameter(request, "target", asked.target, &error))
         request_fail(request, error);
     else if (task.task)
         request_dispatch_as_agent(
@@ -391,13 +399,16 @@ char *privacy_filter_reply(const Request *request, char *line)
     if (json_object_get(reply, "error"))
         return line;
     free(line);
+
     const json_t *unfiltered = json_object_get(reply, "result");
-    const size_t limit = (size_t)WIRE_OR(common(request->params), visible_limit, G_MAXINT);
+    const Common asked = common(request->params);
+    const size_t limit = (size_t)WIRE_OR(asked, visible_limit, G_MAXINT);
     json_t *items = json_array(), *result = json_pack("{s:o}", read->list, items);
     JSON_EACH (item, read->visible ? json_object_get(unfiltered, read->list) : NULL)
         if (json_array_size(items) < limit &&
             read->visible(request->agent, request->caller, item))
             json_array_append(items, item);
+
     copy_json_members(result, unfiltered, read->keep);
     if (read->add)
         read->add(request, unfiltered, result);
@@ -406,9 +417,9 @@ char *privacy_filter_reply(const Request *request, char *line)
 
 /* ---- watches ---- */
 
-static char *join_object_kind_and_id(const json_t *object)
+static char *join_object_kind_and_id(ObjectKey object)
 {
-    return g_strconcat(object_key(object).kind, " ", object_key(object).id, NULL);
+    return g_strconcat(object.kind, " ", object.id, NULL);
 }
 
 char *privacy_redact_watch_event(const Agent *agent, const Caller *caller, json_t *shown,
@@ -420,14 +431,17 @@ char *privacy_redact_watch_event(const Agent *agent, const Caller *caller, json_
     g_autofree char *watch = g_strdup_printf("%d", (int)wire_get_integer(delta, "watch", 0));
     (void)json_object_update_missing_new(shown, json_pack("{s:{}}", watch));
     json_t *known = json_object_get(shown, watch);
+
     JSON_EACH (object, json_object_get(delta, "gone")) {
-        g_autofree char *key = join_object_kind_and_id(object);
+        g_autofree char *key = join_object_kind_and_id(object_key(object));
         if (json_object_del(known, key) == 0)
             json_array_append(gone, object);
     }
+
     JSON_EACH (change, json_object_get(delta, "objects")) {
-        g_autofree char *key = join_object_kind_and_id(change);
-        const char *name = object_key(change).kind, *id = object_key(change).id;
+        const ObjectKey changed = object_key(change);
+        g_autofree char *key = join_object_kind_and_id(changed);
+        const char *name = changed.kind, *id = changed.id;
         ObjectKind kind = OBJECT_NODE;
         const json_t *object = object_kind_from_name(name, &kind)
                                    ? inventory_find(agent->inventory, kind, id)
@@ -441,6 +455,7 @@ char *privacy_redact_watch_event(const Agent *agent, const Caller *caller, json_
             json_array_append_new(gone, json_pack("{s:s,s:s}", "kind", name, "id", id));
         }
     }
+
     json_object_set_new(delta, "gone", gone);
     json_object_set_new(delta, "objects", objects);
     return wire_message_format_notification("watch.delta", json_incref(delta));

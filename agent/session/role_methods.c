@@ -26,13 +26,17 @@ static char *role_document_path_from_request(const Request *request, GError **er
         return wire_fail_field_null(
             error, WIRE_ERROR_PARAMS, "guest",
             "a role applies to either a pool or a guest: give only one of them");
-    g_autofree char *guest =
-        acl_find_visible_guest(request, params.guest, params.guest ? error : NULL);
-    if (params.guest)
-        return guest ? roles_path(request->object, guest, error) : NULL;
-    return !params.pool || resource_pool_check_exists(request->agent->store, params.pool, error)
-               ? roles_path(request->object, params.pool, error)
-               : NULL;
+
+    if (params.guest) {
+        g_autofree char *guest = acl_find_visible_guest(request, params.guest, error);
+        if (!guest)
+            return NULL;
+        return roles_path(request->object, guest, error);
+    }
+
+    if (params.pool && !resource_pool_check_exists(request->agent->store, params.pool, error))
+        return NULL;
+    return roles_path(request->object, params.pool, error);
 }
 
 static void serve_role_list(Request *request)
@@ -69,6 +73,7 @@ StoreTransaction *role_build_set_transaction(const Store *store, gpointer user, 
     if (!path || !check_revision(store, request, path, error) ||
         (params.guest && !resource_pool_check_node_versions(store, "a role on a guest", error)))
         return NULL;
+
     g_autofree char *id = acl_find_visible_guest(request, params.guest, NULL);
     g_autoptr(json_t) guest = roles_read_guest_document(store, id);
     json_t *identity = json_object_get(guest, "identity");
@@ -76,6 +81,7 @@ StoreTransaction *role_build_set_transaction(const Store *store, gpointer user, 
         return wire_fail_null(
             error, WIRE_ERROR_BUSY,
             "guest %s is not in the cluster's configuration store yet: try again", id);
+
     g_autoptr(json_t) content =
         json_pack("{s:s,s:s*,s:O*}", "role", params.role, "guest", id, "identity", identity);
     document_preserve_unknown_keys(store, path, content, "");
@@ -93,6 +99,7 @@ static StoreTransaction *build_remove_role_transaction(const Store *store, gpoin
             "%s has no role assigned in the cluster's configuration store", request->object);
     if (!path || !check_revision(store, request, path, error))
         return NULL;
+
     StoreTransaction *transaction = document_replace(store, path, NULL);
     roles_record_revocation(transaction);
     return transaction;
@@ -107,6 +114,7 @@ static gpointer describe_unusable_account(gpointer data, GError **error)
     g_autofree char *buffer = g_malloc(ENTRY_MAX);
     struct passwd user, *found_user = NULL;
     struct group group, *found_group = NULL;
+
     if (*who == '@')
         return getgrnam_r(who + 1, &group, buffer, ENTRY_MAX, &found_group) == 0 && !found_group
                    ? json_sprintf("%s has no group %s: create it with addgroup %s", node,
@@ -116,6 +124,7 @@ static gpointer describe_unusable_account(gpointer data, GError **error)
         return json_sprintf("%s has no user %s: create it with 'gantry user add', or on each "
                             "node with adduser %s",
                             node, who, who);
+
     g_autoptr(Identity) identity = identity_resolve_user_name(who, WIRE_ROLE_ADMIN);
     if (!needed || identity_is_root_account(identity->uid) ||
         g_strv_contains((const char *const *)identity->groups, needed))
@@ -158,6 +167,7 @@ static void serve_role_change(Request *request)
     const gboolean sets = request->row->build == role_build_set_transaction;
     const WireRole role = sets ? caller_parse_role(params.role) : WIRE_ROLE_NONE;
     request->object = g_strdup(params.who);
+
     g_autofree char *path = role_document_path_from_request(request, &error);
     if (!path || !check_caller_stays_admin(request, path, role, &error))
         request_fail(request, error);

@@ -53,18 +53,19 @@ static gboolean definition_has_uuid(const Agent *agent, const char *id, const ch
  * have that guest. */
 static const char *find_guest_of_backup(const Agent *agent, const json_t *backup)
 {
-    const char *id = backup_origin(backup).guest;
+    const BackupOrigin origin = backup_origin(backup);
+    const char *id = origin.guest;
     while (strchr(id, '/') != strrchr(id, '/')) /* skip the namespace */
         id = strchr(id, '/') + 1;
+
     g_autoptr(json_t) guest = roles_read_guest_document(agent->store, id);
-    const json_t *identity = backup_origin(backup).identity;
-    if (identity || !guest)
-        return json_equal(identity, json_object_get(guest, "identity")) ? id : NULL;
+    if (origin.identity || !guest)
+        return json_equal(origin.identity, json_object_get(guest, "identity")) ? id : NULL;
+
     /* Archives, and backups made before 0.3.0, record only the UUID, which a restore keeps. */
-    return backup_origin(backup).time >= wire_get_number(guest, "created", 0) &&
-                   definition_has_uuid(agent, id, backup_origin(backup).uuid)
-               ? id
-               : NULL;
+    if (origin.time < wire_get_number(guest, "created", 0))
+        return NULL;
+    return definition_has_uuid(agent, id, origin.uuid) ? id : NULL;
 }
 
 char *acl_find_pool_owning_backup(const Agent *agent, const json_t *scopes,
@@ -72,6 +73,7 @@ char *acl_find_pool_owning_backup(const Agent *agent, const json_t *scopes,
 {
     const char *guest = find_guest_of_backup(agent, backup);
     const char *recorded = backup_origin(backup).pool_identity;
+
     JSON_MEMBERS (scope, role, scopes) {
         g_autofree char *identity = guest ? NULL : resource_pool_read_uuid(agent->store, scope);
         if (g_strcmp0(identity, recorded) == 0)
@@ -108,12 +110,13 @@ char *acl_find_visible_guest(const Request *request, const char *text, GError **
     const Guest *local = text ? guest_table_resolve(request->agent->guests, text, NULL) : NULL;
     if (local && is_visible(request, local->id))
         return g_strdup(local->id);
+
     g_autoptr(json_t) all =
         text ? guest_table_list_cluster_guests(request->agent->guests, NULL) : NULL;
     const char *found = NULL;
-    JSON_EACH (guest, all) {
-        const char *id = WIRE_OR(cluster_guest_item(guest), id, "/");
-        const char *names[] = {id, strchr(id, '/') + 1, cluster_guest_item(guest).name, NULL};
+    WIRE_EACH (cluster_guest_item, guest, all) {
+        const char *id = WIRE_OR(guest, id, "/");
+        const char *names[] = {id, strchr(id, '/') + 1, guest.name, NULL};
         if (!g_strv_contains(names, text) || !is_visible(request, id))
             continue;
         if (found)
@@ -122,8 +125,10 @@ char *acl_find_visible_guest(const Request *request, const char *text, GError **
                 "%s is the name of both %s and %s: use one of these IDs", text, found, id);
         found = id;
     }
-    return found ? g_strdup(found)
-                 : wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "guest",
-                                        "there is no guest '%s': see 'gantry guest ls'",
-                                        text ? text : "");
+
+    if (!found)
+        return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "guest",
+                                    "there is no guest '%s': see 'gantry guest ls'",
+                                    text ? text : "");
+    return g_strdup(found);
 }

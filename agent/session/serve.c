@@ -42,11 +42,13 @@ static gboolean may_call(const Session *session, const Request *request, GError 
     const Identity *identity = session->identity;
     if (wire_role_permits(identity->role, method->role))
         return TRUE;
+
     if (!session_check_not_locked_out(request->agent, identity, error))
         return FALSE;
     if (identity->token && identity->role == WIRE_ROLE_NONE)
         return wire_fail(error, WIRE_ERROR_AUTH,
                          "the API token of this session is no longer valid");
+
     g_autofree char *call = session_describe_rpc_method(method);
     if (method->role == WIRE_ROLE_PEER || identity->role == WIRE_ROLE_PEER)
         return wire_fail(error, WIRE_ERROR_NOT_ALLOWED,
@@ -143,6 +145,17 @@ static void dispatch_request(Request *request)
         request_fail(request, error);
 }
 
+/* pooled: the caller's roles on pools will decide, not the role in the whole cluster. */
+static gboolean check_request(Session *session, const Request *request, gboolean pooled,
+                              GError **error)
+{
+    if (!pooled && !may_call(session, request, error))
+        return FALSE;
+    if (!authorize_admin_params(session, request->method, request->params, error))
+        return FALSE;
+    return wire_method_check_params(request->method, request->params, error);
+}
+
 void session_handle_request(Session *session, const WireMessage *message)
 {
     GError *error = NULL;
@@ -158,14 +171,13 @@ void session_handle_request(Session *session, const WireMessage *message)
         session_send_error(session, message->id, error);
         return;
     }
+
     /* Check the role first, so that an unauthorized caller learns nothing about the method. */
     session->identity->role =
         session_current_role(session->table->agent, session->identity, NULL);
     Request *request = session_new_request(session, message, method);
     const gboolean pooled = pool_roles_may_permit_request(request);
-    if ((!pooled && !may_call(session, request, &error)) ||
-        !authorize_admin_params(session, method, message->params, &error) ||
-        !wire_method_check_params(method, message->params, &error))
+    if (!check_request(session, request, pooled, &error))
         request_fail(request, error);
     else if (pooled)
         pool_roles_authorize(request, dispatch_request);

@@ -19,6 +19,7 @@ static void client_session_free(gpointer data)
     PTR_EACH (Request, request, session->client.requests)
         request->client = NULL;
     g_clear_handle_id(&session->hello_deadline, g_source_remove);
+
     g_ptr_array_unref(session->client.requests);
     g_array_unref(session->watches);
     wire_channel_free(session->channel);
@@ -61,10 +62,12 @@ Caller *session_get_caller_with_rights(const Session *session)
         return caller_new(&(Caller){.uid = session->uid, .role = WIRE_ROLE_NONE});
     if (session->task_caller)
         return caller_ref(session->task_caller);
+
     const Agent *agent = session->table->agent;
     g_autoptr(json_t) pools = roles_highest_per_scope(agent->store, identity, NULL);
     JSON_MEMBERS (pool, role, pools)
         (void)json_integer_set(role, MIN(json_integer_value(role), session->most_on_pools));
+
     const bool confined =
         !identity->peer &&
         identity_role_from_config(identity, agent->config) == WIRE_ROLE_NONE &&
@@ -85,6 +88,7 @@ Request *session_new_request(Session *session, const WireMessage *message,
         request->role = session->identity->role;
         request->peer = g_strdup(session->identity->peer);
     }
+
     g_ptr_array_add(session->client.requests, request);
     return request;
 }
@@ -99,6 +103,7 @@ static void on_request_line(const char *line, size_t length, gpointer user)
     if (message && message->kind != WIRE_REQUEST)
         wire_error_set(&error, WIRE_ERROR_PARSE,
                        "only RPC requests are accepted, not replies or notifications");
+
     if (!message || error)
         session_send_error(session, message ? message->id : 0, error);
     else if (session->identity)
@@ -135,11 +140,13 @@ static Session *find_pre_hello_session_to_evict(const SessionTable *table, uid_t
     g_autoptr(GHashTable) counts = g_hash_table_new(NULL, NULL);
     Session *found = NULL;
     guint most = 0, own = 1;
+
     for (guint i = table->sessions->len; i > 0; i--) { /* the newest first */
         Session *session = table->sessions->pdata[i - 1];
         gpointer user = GUINT_TO_POINTER(session->uid);
         if (session->identity || session->privileged)
             continue;
+
         guint count = GPOINTER_TO_UINT(g_hash_table_lookup(counts, user)) + 1;
         g_hash_table_insert(counts, user, GUINT_TO_POINTER(count));
         if (session->uid == newcomer) {
@@ -149,6 +156,7 @@ static Session *find_pre_hello_session_to_evict(const SessionTable *table, uid_t
             found = session;
         }
     }
+
     return most > own ? found : NULL;
 }
 
@@ -172,6 +180,7 @@ static gboolean enforce_client_session_limits(const SessionTable *table, uid_t u
         of_user += session->uid == uid;
         of_class += session->privileged == privileged;
     }
+
     if (!privileged && of_user >= config->session_max_per_user)
         return wire_fail(error, WIRE_ERROR_LIMIT,
                          "this user has %u sessions open on %s, which is the limit "
@@ -179,11 +188,13 @@ static gboolean enforce_client_session_limits(const SessionTable *table, uid_t u
                          config->session_max_per_user, table->agent->node);
     if (of_class < config->session_max)
         return TRUE;
+
     Session *displaced = privileged ? NULL : find_pre_hello_session_to_evict(table, uid);
     if (displaced) {
         evict_session_awaiting_hello(displaced);
         return TRUE;
     }
+
     return wire_fail(error, WIRE_ERROR_LIMIT,
                      "%u sessions are open on %s, which is the limit (sessions.max)",
                      config->session_max, table->agent->node);
@@ -210,16 +221,19 @@ void session_table_accept_client(SessionTable *table, int descriptor)
         close(descriptor);
         return;
     }
+
     const bool privileged = identity_is_root_account(peer.uid);
     if (!enforce_client_session_limits(table, peer.uid, privileged, &error)) {
         reject_connection(descriptor, error);
         return;
     }
+
     Session *session = g_new(Session, 1);
     *session = (Session){.table = table, .uid = peer.uid, .privileged = privileged};
     session->client = (RequestClient){send_reply, g_ptr_array_new(), g_get_monotonic_time()};
     session->watches = g_array_new(FALSE, FALSE, sizeof(SessionWatch));
     session->shown = json_object();
+
     session->channel = wire_channel_new(descriptor, &events, session);
     wire_channel_set_line_limit(session->channel, SESSION_HELLO_MAX);
     session->hello_deadline =
@@ -242,6 +256,7 @@ void session_table_free(SessionTable *table)
 {
     if (!table)
         return;
+
     table->agent->sessions = NULL;
     session_access_review_free(table->review);
     users_free(table->users);

@@ -41,20 +41,22 @@ static json_t *read_api_token_with_capped_role(const Store *store, const char *p
 {
     const StoreDocument *document = path ? store_get(store, path) : NULL;
     g_autoptr(json_t) token = document ? document_parse(document->content) : NULL;
-    gint64 expires = token_record(token).expires;
-    const char *named = token_record(token).parent;
-    if (expires && expires <= wire_now_unix_seconds())
+    const TokenRecord record = token_record(token);
+    if (record.expires && record.expires <= wire_now_unix_seconds())
         return NULL;
-    if (!named)
+    if (!record.parent)
         return g_steal_pointer(&token);
-    g_autofree char *above = g_path_get_dirname(named), *hash = g_path_get_basename(named);
+
+    g_autofree char *above = g_path_get_dirname(record.parent);
+    g_autofree char *hash = g_path_get_basename(record.parent);
     g_autoptr(json_t) parent =
         parents ? read_api_token_with_capped_role(store, above, parents - 1) : NULL;
-    if (!g_str_equal(hash, token_record(parent).hash))
+    const TokenRecord parent_record = token_record(parent);
+    if (!g_str_equal(hash, parent_record.hash))
         return NULL;
+
     json_t *limited = json_copy(token);
-    if (caller_parse_role(token_record(parent).role) <
-        caller_parse_role(token_record(token).role))
+    if (caller_parse_role(parent_record.role) < caller_parse_role(record.role))
         json_object_set(limited, "role", json_object_get(parent, "role"));
     return limited;
 }
@@ -67,8 +69,8 @@ static json_t *read_api_token(const Store *store, const char *path)
 /* The fingerprint includes the role, so that a role change ends the token's open sessions. */
 static char *make_token_fingerprint(const char *path, const json_t *token)
 {
-    return g_strdup_printf("%s/%s-%s", path, token_record(token).hash,
-                           token_record(token).role);
+    const TokenRecord record = token_record(token);
+    return g_strdup_printf("%s/%s-%s", path, record.hash, record.role);
 }
 
 char *api_token_authenticate(const Store *store, const char *presented, char **user,
@@ -80,13 +82,15 @@ char *api_token_authenticate(const Store *store, const char *presented, char **u
     if (!name || !g_str_has_suffix(id, "@pam"))
         return NULL;
     id[strlen(id) - strlen("@pam")] = '\0';
+
     g_autofree char *path = store_path_of_api_token(id, name);
     g_autoptr(json_t) token = read_api_token(store, path);
     g_autofree char *hash = g_compute_checksum_for_string(G_CHECKSUM_SHA256, equals + 1, -1);
+    const TokenRecord record = token_record(token);
     /* strcmp() is safe here: its timing on hashes reveals nothing about the secret. */
-    if (!token || strcmp(hash, token_record(token).hash) != 0 ||
-        !wire_role_from_name(token_record(token).role, role))
+    if (!token || strcmp(hash, record.hash) != 0 || !wire_role_from_name(record.role, role))
         return NULL;
+
     *user = g_steal_pointer(&id);
     return make_token_fingerprint(path, token);
 }
@@ -133,9 +137,11 @@ static void serve_api_token_list(Request *request)
     DOCUMENT_EACH (document, request->agent->store, FOLDER) {
         g_auto(GStrv) parts = g_strsplit(document->path, "/", 3);
         g_autoptr(json_t) token = document_parse(document->content);
-        gint64 expires = token_record(token).expires;
-        g_autofree char *named = g_strdup(token_record(token).parent);
+        const TokenRecord record = token_record(token);
+        gint64 expires = record.expires;
+        g_autofree char *named = g_strdup(record.parent);
         g_autofree char *parent = caller_token_name(&(Caller){.token = named});
+
         if (g_strv_length(parts) == 3 && token &&
             (request->role == WIRE_ROLE_ADMIN || g_str_equal(parts[1], request->user)))
             json_array_append_new(rows, json_pack("{s:o,s:o,s:O?,s:O?,s:o,s:o}", "user",
@@ -146,6 +152,7 @@ static void serve_api_token_list(Request *request)
                                                   expires ? json_integer(expires) : json_null(),
                                                   "parent", wire_json_string_new(parent)));
     }
+
     request_reply_with_result(request, json_pack("{s:o}", "tokens", rows));
 }
 
@@ -157,6 +164,7 @@ static void on_token_written(guint64 revision, const GError *error, gpointer use
         wire_set_string_printf(answer, "token", "%s@pam!%s=%s", change->token.user,
                                change->token.name, change->secret);
     request_finish_with_worker_result(answer, error, change->request);
+
     g_free(change->path);
     g_free(change->secret);
     g_free(change);
@@ -167,11 +175,14 @@ static void remove_derived_api_tokens(const Store *store, StoreTransaction *tran
 {
     if (depth > PARENTS_MAX)
         return;
+
     DOCUMENT_EACH (document, store, FOLDER) {
         g_autoptr(json_t) token = document_parse(document->content);
-        g_autofree char *parent = g_path_get_dirname(WIRE_OR(token_record(token), parent, ""));
+        const TokenRecord record = token_record(token);
+        g_autofree char *parent = g_path_get_dirname(WIRE_OR(record, parent, ""));
         if (!g_str_equal(parent, path))
             continue;
+
         store_transaction_add_delete(transaction, document->path);
         remove_derived_api_tokens(store, transaction, document->path, depth + 1);
     }
@@ -186,6 +197,7 @@ static StoreTransaction *build_token_removal(const Store *store, gpointer user, 
             error, WIRE_ERROR_NOT_FOUND, "name",
             "there is no token %s: see 'gantry token ls'; another user's needs --user",
             path + strlen(FOLDER "/"));
+
     StoreTransaction *transaction = document_replace(store, path, NULL);
     remove_derived_api_tokens(store, transaction, path, 0);
     roles_record_revocation(transaction);
@@ -226,6 +238,7 @@ static StoreTransaction *build_add_token_transaction(const Store *store, gpointe
                                     change->path + strlen(FOLDER "/"));
     if (!is_below_token_limit(store, change, error))
         return NULL;
+
     gint64 days = change->token.days;
     g_autofree char *hash =
         g_compute_checksum_for_string(G_CHECKSUM_SHA256, change->secret, -1);
@@ -234,9 +247,10 @@ static StoreTransaction *build_add_token_transaction(const Store *store, gpointe
                   (json_int_t)wire_now_unix_seconds(), "expires",
                   (json_int_t)(days ? wire_now_unix_seconds() + days * 86400 : 0));
     const char *mark = change->request->caller->token;
-    return !mark || link_to_parent_api_token(store, content, mark, error)
-               ? document_replace(store, change->path, content)
-               : NULL;
+    if (mark && !link_to_parent_api_token(store, content, mark, error))
+        return NULL;
+
+    return document_replace(store, change->path, content);
 }
 
 static gboolean may_add_token(const Request *request, const TokenAddParams *token,
@@ -249,6 +263,7 @@ static gboolean may_add_token(const Request *request, const TokenAddParams *toke
     g_autoptr(json_t) asking = read_api_token(request->agent->store, path);
     gint64 expires = token_record(asking).expires,
            left = (expires - wire_now_unix_seconds()) / 86400;
+
     /* A token for root has root's privileges, which an admin may lack. */
     if (!request_caller_is_root(request) && strcmp(token->user, request->user) != 0)
         return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "user",
@@ -257,6 +272,7 @@ static gboolean may_add_token(const Request *request, const TokenAddParams *toke
         return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "role",
                                "your role here is %s, and you cannot grant a higher one",
                                wire_role_name(caller_highest_role(request->caller)));
+
     g_autoptr(json_t) scopes =
         acl_demote_unless_self_service_pool(request->agent, request->caller->pools);
     if (role > caller_highest_role(&(Caller){.role = request->caller->role, .pools = scopes}))
@@ -265,6 +281,7 @@ static gboolean may_add_token(const Request *request, const TokenAddParams *toke
             "cannot create a token with the role %s: roles on pools do not count when creating "
             "tokens, except on self-service pools (private, or with a quota)",
             token->role);
+
     if (expires && (!token->days || token->days > left))
         return wire_fail_field(
             error, WIRE_ERROR_NOT_ALLOWED, "days",
@@ -283,15 +300,18 @@ static StoreTransaction *build_update_token_transaction(const Store *store, gpoi
     if (!store_get(store, change->path))
         return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "name", "there is no token %s",
                                     change->path + strlen(FOLDER "/"));
+
     if (token.given.role)
         json_object_set_new(content, "role", json_string(token.role));
     if (token.given.days)
         wire_set_integer(content, "expires",
                          token.days ? wire_now_unix_seconds() + token.days * 86400 : 0);
-    token.role = WIRE_OR(token_record(content), role, "admin");
-    return may_add_token(change->request, &token, error)
-               ? document_replace(store, change->path, content)
-               : NULL;
+
+    const TokenRecord record = token_record(content);
+    token.role = WIRE_OR(record, role, "admin");
+    if (!may_add_token(change->request, &token, error))
+        return NULL;
+    return document_replace(store, change->path, content);
 }
 
 /* A token must not revoke or weaken a token that has a higher role. */
@@ -315,6 +335,7 @@ static void serve_token_change(Request *request)
     TokenAddParams token = token_add_params(request->params);
     token.user = WIRE_OR(token, user, request->user);
     token.role = WIRE_OR(token, role, wire_role_name(WIRE_ROLE_VIEWER));
+
     g_autofree char *path = store_path_of_api_token(token.user, token.name);
     if (!path)
         wire_error_set_field(&error, WIRE_ERROR_PARAMS, "name",
@@ -328,6 +349,7 @@ static void serve_token_change(Request *request)
         request_fail(request, error);
         return;
     }
+
     Change *wanted = g_new0(Change, 1);
     *wanted = (Change){request, token, g_strdup(path), add ? g_uuid_string_random() : NULL};
     request->object = g_strdup(path);

@@ -75,6 +75,7 @@ static void on_accounts_applied(gpointer result, const GError *error, gpointer u
     g_autoptr(GString) text = g_string_new(error ? error->message : NULL);
     if (!agent->sessions) /* the agent is stopping */
         return;
+
     JSON_MEMBERS (name, problem, problems)
         text_append_item(text, "; ", "%s: %s", name, json_string_value(problem));
     if (text->len)
@@ -82,6 +83,7 @@ static void on_accounts_applied(gpointer result, const GError *error, gpointer u
                      "cannot update the users' accounts: %s", text->str);
     else
         alarms_clear_by_key(agent->alarms, "users");
+
     wire_json_unref_and_set(&agent->sessions->users->problems, g_steal_pointer(&problems));
     reconciler_end_pass(&agent->sessions->users->reconciler, error);
 }
@@ -93,6 +95,7 @@ static void reconcile_users(gpointer user)
     g_autoptr(json_t) users = read_users(agent->store);
     if (!reconciler_try_begin_pass(&agent->sessions->users->reconciler))
         return;
+
     if (!store_has_all_documents(agent->store, &error))
         reconciler_end_pass(&agent->sessions->users->reconciler, error);
     else if (!json_object_size(users) && !g_file_test(ACCOUNTS_HOME, G_FILE_TEST_EXISTS))
@@ -162,6 +165,7 @@ static void answer_user_list(gpointer unused, const GError *conflict, gpointer d
     Request *request = data;
     g_autoptr(json_t) users = read_users(request->agent->store),
                       roles = roles_list(request->agent->store);
+
     json_t *rows = json_array();
     JSON_MEMBERS (name, user, users) {
         json_t *row =
@@ -170,6 +174,7 @@ static void answer_user_list(gpointer unused, const GError *conflict, gpointer d
         (void)json_object_update(row, user);
         json_array_append_new(rows, row);
     }
+
     request_reply_with_result(request,
                               json_pack("{s:o,s:o*}", "users", rows, "warnings",
                                         conflict ? json_pack("[s]", conflict->message) : NULL));
@@ -209,18 +214,20 @@ static void on_user_accounts_reconciled(const GError *error, gpointer user)
                        problem);
         return;
     }
+
     g_autoptr(json_t) users = read_users(agent->store), roles = roles_list(agent->store);
     g_autoptr(json_t) warnings = json_array();
     const json_t *saved = json_object_get(users, name);
     STRINGS_EACH (node, added(request->params).unchecked)
         wire_array_add_printf(warnings,
-                              "%s did not answer: if it has an account %s of its own, "
-                              "nobody can use that name there, and it raises an alarm",
+                              "%s did not answer: if it already has an account %s, that name "
+                              "cannot be used there, and the node raises an alarm",
                               node, name);
     if (saved && !user_add_params(saved).sshkeys.count)
         wire_array_add_printf(
             warnings, "%s cannot log in without a key: gantry user set %s --sshkeys FILE", name,
             name);
+
     g_autoptr(json_t) holders = api_token_list_users(agent->store);
     gboolean has_tokens = FALSE;
     JSON_MEMBERS (hash, holder, holders)
@@ -229,9 +236,11 @@ static void on_user_accounts_reconciled(const GError *error, gpointer user)
         wire_array_add_printf(
             warnings, "the tokens of %s stay valid: if a key was lost, check 'gantry token ls'",
             name);
+
     if (saved && !wire_array_find(roles, "who", name))
         wire_array_add_printf(warnings, "%s has no role yet: gantry role set %s ROLE", name,
                               name);
+
     request_reply_with_result(
         request, json_pack("{s:O*}", "warnings", json_array_size(warnings) ? warnings : NULL));
 }
@@ -323,28 +332,33 @@ static StoreTransaction *build_user_add_or_set_transaction(const Store *store, R
     if (!params.role && (params.pool || params.guest))
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "role",
                                     "a pool or a guest needs a role: give --role too");
+
     g_autoptr(json_t) user =
         exists ? document_read(store, path, NULL)
                : json_pack("{s:[],s:b,s:s,s:I}", "sshkeys", "shell", FALSE, "comment", "",
                            "created", (json_int_t)wire_now_unix_seconds());
     (void)json_object_update_existing(user, request->params);
     g_autofree char *text = json_dumps(user, JSON_COMPACT);
-    StoreTransaction *transaction = params.role
-                                        ? role_build_set_transaction(store, request, error)
-                                        : store_transaction_new();
-    if (transaction) {
-        document_require_unchanged(store, transaction, path);
-        store_transaction_put(transaction, path, text, strlen(text));
-    }
+
+    StoreTransaction *transaction;
+    if (params.role)
+        transaction = role_build_set_transaction(store, request, error);
+    else
+        transaction = store_transaction_new();
+    if (!transaction)
+        return NULL;
+
+    document_require_unchanged(store, transaction, path);
+    store_transaction_put(transaction, path, text, strlen(text));
     return transaction;
 }
 
 static StoreTransaction *build_add_user_transaction(const Store *store, gpointer request,
                                                     GError **error)
 {
-    return resource_pool_check_node_versions(store, "adding a user", error)
-               ? build_user_add_or_set_transaction(store, request, FALSE, error)
-               : NULL;
+    if (!resource_pool_check_node_versions(store, "adding a user", error))
+        return NULL;
+    return build_user_add_or_set_transaction(store, request, FALSE, error);
 }
 
 static StoreTransaction *build_update_user_transaction(const Store *store, gpointer request,
@@ -359,6 +373,7 @@ static StoreTransaction *build_user_removal(const Store *store, gpointer user, G
     g_autofree char *path = store_path_of_requested_user(request, TRUE, error);
     if (!path || !check_not_own_account(request, error))
         return NULL;
+
     g_autofree char *roles = g_strconcat("/user/", request->object, NULL);
     g_autofree char *tokens = g_strconcat("token/", request->object, NULL);
     StoreTransaction *transaction = document_replace(store, path, NULL);
@@ -367,6 +382,7 @@ static StoreTransaction *build_user_removal(const Store *store, gpointer user, G
             store_transaction_add_delete(transaction, document->path);
     DOCUMENT_EACH (document, store, tokens)
         store_transaction_add_delete(transaction, document->path);
+
     roles_record_revocation(transaction);
     return transaction;
 }
@@ -377,17 +393,21 @@ static gpointer check_user_name_free_in_cluster(gpointer data, GError **error)
 {
     const char *socket = wire_get_string(data, "socket", "");
     const UserListParams params = {.check = wire_get_string(data, "name", "")};
-    g_autoptr(json_t) nodes =
-        accounts_check_name_usable(params.check, error)
-            ? agent_call_local(socket, "cluster.nodes", json_object(), error)
-            : NULL;
+    if (!accounts_check_name_usable(params.check, error))
+        return NULL;
+
+    g_autoptr(json_t) nodes = agent_call_local(socket, "cluster.nodes", json_object(), error);
+    if (!nodes)
+        return NULL;
+
     g_autoptr(json_t) unchecked = json_array();
-    JSON_EACH (node, cluster_nodes_result(nodes).nodes) {
-        const char *name = WIRE_OR(cluster_node_item(node), name, "");
-        g_autoptr(json_t) answer = WIRE_OR(cluster_node_item(node), member, TRUE)
-                                       ? agent_call_node(socket, name, "user.list",
-                                                         user_list_params_json(&params), NULL)
-                                       : NULL;
+    WIRE_EACH (cluster_node_item, node, cluster_nodes_result(nodes).nodes) {
+        const char *name = WIRE_OR(node, name, "");
+        g_autoptr(json_t) answer = NULL;
+        if (WIRE_OR(node, member, TRUE))
+            answer = agent_call_node(socket, name, "user.list", user_list_params_json(&params),
+                                     NULL);
+
         const json_t *conflict = json_array_get(json_object_get(answer, "warnings"), 0);
         if (conflict)
             return wire_fail_field_null(error, WIRE_ERROR_STATE, "user", "%s",
@@ -395,7 +415,7 @@ static gpointer check_user_name_free_in_cluster(gpointer data, GError **error)
         if (!answer)
             json_array_append_new(unchecked, json_string(name));
     }
-    return nodes ? g_steal_pointer(&unchecked) : NULL;
+    return g_steal_pointer(&unchecked);
 }
 
 static void on_nodes_checked(gpointer result, const GError *error, gpointer user)
@@ -406,6 +426,7 @@ static void on_nodes_checked(gpointer result, const GError *error, gpointer user
         request_fail(request, g_error_copy(error));
         return;
     }
+
     (void)json_object_update_new(request->params,
                                  added_json(&(Added){wire_strings_from_json(unchecked)}));
     audit_and_commit_document_change(request, build_add_user_transaction, on_user_stored);
@@ -420,6 +441,7 @@ static void serve_user_add(Request *request)
         request_fail(request, error);
         return;
     }
+
     worker_submit_json_in_out(request->agent->workers, "the other nodes' accounts",
                               NODES_DEADLINE, check_user_name_free_in_cluster,
                               json_pack("{s:s,s:s}", "socket", request->agent->config->socket,
