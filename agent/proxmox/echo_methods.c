@@ -27,6 +27,7 @@ static StoreTransaction *build_txn_saving_api_params(const Store *store, gpointe
     const ApiStateParams params = api_state_params(request->params);
     g_autofree char *path = saved_api_params_document_path(request);
     g_autoptr(json_t) records = document_read(store, path, NULL);
+
     (void)json_object_del(records, params.item);
     if (json_object_size(params.values) > 0)
         json_object_set_new(records, params.item, json_deep_copy(params.values));

@@ -73,6 +73,7 @@ static gint64 next_retry_time(void)
 static gboolean backoff_allows_node_query(const char *node, gboolean needed)
 {
     gint64 now = g_get_monotonic_time();
+
     G_LOCK(backoffs);
     Backoff *backoff = backoffs ? g_hash_table_lookup(backoffs, node) : NULL;
     gboolean may = !backoff || now >= backoff->next_try ||
@@ -94,6 +95,7 @@ static void record_node_unresponsive(const char *node, gint64 since)
         backoff = g_new0(Backoff, 1);
         g_hash_table_insert(backoffs, g_strdup(node), backoff);
     }
+
     gint64 now = g_get_monotonic_time();
     backoff->waited += now - MAX(since, backoff->counted);
     backoff->counted = now;
@@ -135,6 +137,7 @@ static Session *open_rpc_session_to_agent(ApiNodeSessions *agents, const char *n
     int descriptor = agent_connect(agents->socket, API_CALL_SECONDS, error);
     if (descriptor < 0)
         return NULL;
+
     Session *session = g_new0(Session, 1);
     *session = (Session){.node = g_strdup(node),
                          .descriptor = descriptor,
@@ -142,6 +145,7 @@ static Session *open_rpc_session_to_agent(ApiNodeSessions *agents, const char *n
                          .received = g_string_new(NULL),
                          .calls = AGENT_HELLO};
     g_ptr_array_add(agents->sessions, session);
+
     /* Ignore a send error: an agent that disconnects at once has sent the reason, read next. */
     (void)io_send_line(
         session->descriptor,
@@ -176,9 +180,11 @@ static Session *find_or_open_agent_session(ApiNodeSessions *agents, const char *
     const Session *own = find_session_with_local_agent(agents);
     if (own && g_strcmp0(node, proxmox_greeting(own->greeting).node) == 0)
         node = NULL;
+
     PTR_EACH (Session, session, agents->sessions)
         if (g_strcmp0(session->node, node) == 0)
             return session;
+
     if (!node || backoff_allows_node_query(node, !agents->listing))
         return open_rpc_session_to_agent(agents, node, error);
     return wire_fail_null(error, WIRE_ERROR_TIMEOUT, "%s does not answer", node);
@@ -209,6 +215,7 @@ static gboolean send_pending_requests_to_agent(ApiNodeSessions *agents, Session 
     ARRAY_EACH (PendingRequest, pending, agents->pending) {
         if (pending->session != session || pending->number)
             continue;
+
         pending->number = ++session->calls;
         if (!io_send_line(session->descriptor,
                           wire_message_format_request(pending->number, pending->call->method,
@@ -232,6 +239,7 @@ static gboolean handle_message(ApiNodeSessions *agents, Session *session,
                wire_fail_errno(error, WIRE_ERROR_UNREACHABLE,
                                "cannot send a request to the agent");
     }
+
     ARRAY_EACH (PendingRequest, pending, agents->pending)
         if (pending->session == session && pending->number == message->id && message->id)
             complete_pending_request(pending, wire_message_get_result(message, NULL),
@@ -250,8 +258,10 @@ static gboolean read_replies_from_agent(ApiNodeSessions *agents, Session *sessio
         return wire_fail(error, WIRE_ERROR_UNREACHABLE,
                          "the agent%s%s hung up without an answer", session->node ? " of " : "",
                          session->node ? session->node : "");
+
     gsize before = session->received->len;
     g_string_append_len(session->received, piece, got);
+
     gsize begin = 0;
     for (char *end = memchr(session->received->str + before, '\n', (gsize)got); end;
          end = memchr(session->received->str + begin, '\n', session->received->len - begin)) {
@@ -265,6 +275,7 @@ static gboolean read_replies_from_agent(ApiNodeSessions *agents, Session *sessio
         if (!message || !handle_message(agents, session, message, error))
             return FALSE;
     }
+
     g_string_erase(session->received, 0, (gssize)begin);
     return TRUE;
 }
@@ -289,9 +300,11 @@ static void poll_agents_for_replies(ApiNodeSessions *agents, gint64 until)
         g_array_append_val(polls, one);
         g_ptr_array_add(sessions, session);
     }
+
     gint64 left = MAX(until - g_get_monotonic_time(), 0) / 1000 + 1;
     if (poll((struct pollfd *)(gpointer)polls->data, polls->len, (int)left) <= 0)
         return;
+
     for (guint i = 0; i < sessions->len; i++) {
         g_autoptr(GError) error = NULL;
         Session *session = sessions->pdata[i];
@@ -307,6 +320,7 @@ static void drop_timed_out_sessions(ApiNodeSessions *agents, gint64 deadline)
 {
     gint64 now = g_get_monotonic_time();
     gint64 timeout = agents->listing ? API_GREETING_SECONDS : SILENCE_HUNG_SECONDS;
+
     ARRAY_EACH (PendingRequest, pending, agents->pending) {
         Session *session = pending->session;
         g_autoptr(GError) error = NULL;
@@ -316,6 +330,7 @@ static void drop_timed_out_sessions(ApiNodeSessions *agents, gint64 deadline)
                           now > session->opened + timeout * G_USEC_PER_SEC;
         if (!silent && now < deadline)
             continue;
+
         if (silent)
             record_node_unresponsive(session->node, session->opened);
         wire_error_set(&error, WIRE_ERROR_TIMEOUT, "%s does not answer",
@@ -357,6 +372,7 @@ static void await_replies(ApiNodeSessions *agents, gint64 deadline)
     PendingRequest *probe =
         &g_array_index(agents->pending, PendingRequest, agents->pending->len - 1);
     gint64 next = g_get_monotonic_time() + G_USEC_PER_SEC;
+
     while (has_pending_requests(agents)) {
         poll_agents_for_replies(agents, MIN(deadline, next));
         drop_timed_out_sessions(agents, deadline);
@@ -365,16 +381,19 @@ static void await_replies(ApiNodeSessions *agents, gint64 deadline)
                                             json_object_get(probe->call->result, "nodes"));
         if (!probe->session)
             proxmox_agent_call_clear(probe->call);
+
         if (g_get_monotonic_time() < next)
             continue;
         next += G_USEC_PER_SEC;
         if (probe->session || !has_pending_requests(agents))
             continue;
+
         *probe->call = (ProxmoxAgentCall){.method = "node.list"};
         *probe = (PendingRequest){probe->call,
                                   (Session *)(gintptr)find_session_with_local_agent(agents), 0};
         send_pending_requests(agents);
     }
+
     proxmox_agent_call_clear(probe->call);
 }
 
@@ -384,6 +403,7 @@ static void call_agents(ProxmoxAgentCall *calls, guint count, gpointer user)
     ProxmoxAgentCall probe = {0};
     g_autoptr(GArray) requests = g_array_new(FALSE, FALSE, sizeof(PendingRequest));
     agents->pending = requests;
+
     agents->listing = FALSE;
     for (guint i = 1; i < count; i++)
         agents->listing |= g_strcmp0(calls[i].node, calls[0].node) != 0;
@@ -391,6 +411,7 @@ static void call_agents(ProxmoxAgentCall *calls, guint count, gpointer user)
         g_get_monotonic_time() +
         (gint64)(agents->listing || agents->hurry ? API_LIST_SECONDS : API_CALL_SECONDS) *
             G_USEC_PER_SEC;
+
     drop_closed_agent_sessions(agents);
     for (guint i = 0; i < count; i++) {
         const PendingRequest one = {
@@ -398,6 +419,7 @@ static void call_agents(ProxmoxAgentCall *calls, guint count, gpointer user)
         g_array_append_val(requests, one);
     }
     g_array_append_vals(requests, &(PendingRequest){.call = &probe}, 1);
+
     send_pending_requests(agents);
     await_replies(agents, deadline);
     agents->pending = NULL;
@@ -410,12 +432,14 @@ static json_t *get_cached_agent_hello_reply(gpointer user, GError **error)
     gint64 now = g_get_monotonic_time();
     if (agents->greeting && now < agents->refreshed + (gint64)MEMBERS_AGE * G_USEC_PER_SEC)
         return json_incref(agents->greeting);
+
     ProxmoxAgentCall call = {.method = "node.list"};
     call_agents(&call, 1, agents);
     g_autoptr(json_t) listed = call.result;
     const Session *own = find_session_with_local_agent(agents);
     if (call.error || !own)
         return wire_pass_null(error, &call.error);
+
     wire_json_unref_and_set(&agents->greeting, json_copy(own->greeting));
     const NodeItem node = node_item(json_array_get(json_object_get(listed, "nodes"), 0));
     if (node.json)
@@ -451,6 +475,7 @@ void api_node_sessions_free(ApiNodeSessions *agents)
 {
     if (!agents)
         return;
+
     g_ptr_array_unref(agents->sessions);
     g_free(agents->socket);
     g_free(agents->client);
@@ -477,6 +502,7 @@ int api_node_sessions_open_stream(ApiNodeSessions *agents, const char *node, con
     g_auto(Descriptor) socket = agent_connect(agents->socket, API_STREAM_SECONDS, error);
     if (socket < 0)
         return -1;
+
     json_t *hello = build_hello(agents, node);
     json_object_set_new(hello, "stream", json_string(stream));
     if (agent_send_hello(socket, hello, error))

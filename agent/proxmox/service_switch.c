@@ -35,6 +35,7 @@ static char **read_server_status(void)
         open(API_DIRECTORY "/" API_SERVING, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     if (file < 0)
         return NULL;
+
     gboolean held = fstat(file, &status) == 0 && S_ISREG(status.st_mode) &&
                     status.st_nlink == 1 && fcntl(file, F_OFD_GETLK, &lock) == 0 &&
                     lock.l_type == F_WRLCK;
@@ -51,6 +52,7 @@ static gpointer run_service_command(gpointer data, GError **error)
     const gint64 began = g_get_monotonic_time();
     if (*command && !program_run((const char *const *)command, TOTAL_SECONDS, &output, error))
         return NULL;
+
     const gint64 left = TOTAL_SECONDS - (g_get_monotonic_time() - began) / G_USEC_PER_SEC;
     Waiter waiter =
         waiter_with_retry_timeout(NULL, CLAMP(left, 1, SWITCH_SECONDS), POLL_INTERVAL);

@@ -103,6 +103,7 @@ static json_t *query_capabilities(const ProxmoxAgents *interface)
     g_auto(ProxmoxApiResponse) answer = {0};
     proxmox_api_handle_request(&(ProxmoxRequest){.verb = "GET", .path = "/access/permissions"},
                                interface, &answer);
+
     json_t *made = json_object();
     JSON_MEMBERS (path, privileges, answer.data)
         if (path[1])
@@ -126,6 +127,7 @@ static void log_in(const char *socket, const ApiRequest *request, ProxmoxApiResp
             json_pack("{s:s}", "password", "property is missing and it is not optional");
         return;
     }
+
     g_autoptr(ApiNodeSessions) agents = api_node_sessions_new(
         socket, "gantry-api",
         hello_params_json(&(HelloParams){
@@ -137,6 +139,7 @@ static void log_in(const char *socket, const ApiRequest *request, ProxmoxApiResp
         set_error_answer(answer, 401, "authentication failure");
         return;
     }
+
     g_autofree char *csrf = api_http_csrf_token(ticket);
     g_autofree char *id = proxmox_user_id(wire_get_string(greeting, "user", ""));
     answer->data = json_pack("{s:s,s:s,s:s,s:o}", "ticket", ticket, "CSRFPreventionToken", csrf,
@@ -186,6 +189,7 @@ static gboolean check_credentials(const ApiRequest *request, ProxmoxApiResponse 
 {
     const ApiCredentials *shown = &request->credentials;
     g_autofree char *csrf = shown->ticket ? api_http_csrf_token(shown->ticket) : NULL;
+
     if (!shown->ticket && !shown->token)
         set_error_answer(answer, 401, "No ticket");
     else if (shown->ticket && is_ticket_expired(shown->ticket))
@@ -204,6 +208,7 @@ static void call_with_upload(const ApiRequest *request, ApiNodeSessions *agents,
     const ProxmoxAgents *interface = api_node_sessions_get_rpc_vtable(agents);
     ApiUpload upload = {.agents = agents, .body = request->body, .boundary = request->boundary};
     g_autoptr(GError) error = NULL;
+
     g_autoptr(json_t) greeting = interface->greeting(interface->user, &error);
     if (!greeting)
         set_error_answer(answer, wire_error_code(error) == WIRE_ERROR_AUTH ? 401 : 595,
@@ -223,11 +228,13 @@ static ApiStream *call_api_and_open_console(const ApiRequest *request, ApiNodeSe
     g_autoptr(GError) error = NULL;
     ApiStream *stream = g_new(ApiStream, 1);
     *stream = (ApiStream){.descriptor = -1};
+
     call_api(request, (ProxmoxRequest){.console = &stream->to},
              api_node_sessions_get_rpc_vtable(agents), answer);
     if (stream->to.stream)
         stream->descriptor =
             api_node_sessions_open_stream(agents, stream->to.node, stream->to.stream, &error);
+
     if (error) {
         gboolean is_spent = wire_error_code(error) == WIRE_ERROR_NOT_FOUND ||
                             wire_error_code(error) == WIRE_ERROR_BUSY;
@@ -236,6 +243,7 @@ static ApiStream *call_api_and_open_console(const ApiRequest *request, ApiNodeSe
                          is_spent || wire_error_code(error) == WIRE_ERROR_AUTH ? 401 : 595,
                          is_spent ? PROXMOX_INVALID_CONSOLE : error->message);
     }
+
     if (stream->descriptor < 0)
         g_clear_pointer(&stream, api_stream_free);
     return stream;
@@ -247,12 +255,14 @@ static void call_as_user(ApiSessionPool *pool, const ApiRequest *request,
     const ApiCredentials *shown = &request->credentials;
     if (!check_credentials(request, answer))
         return;
+
     ApiNodeSessions *agents = api_session_pool_acquire(pool, shown);
     /* Listing a storage's content may hang; a short timeout reports that before clients time
      * out. */
     api_node_sessions_use_short_timeout(agents,
                                         strcmp(request->verb, "GET") == 0 &&
                                             g_str_has_suffix(request->path, "/content"));
+
     if (request->boundary)
         call_with_upload(request, agents, answer);
     else if (request->upgrade)
@@ -260,6 +270,7 @@ static void call_as_user(ApiSessionPool *pool, const ApiRequest *request,
     else
         call_api(request, (ProxmoxRequest){0}, api_node_sessions_get_rpc_vtable(agents),
                  answer);
+
     /* Do not reuse a session whose request was refused: its credentials may have been
      * revoked. */
     api_session_pool_release(pool, shown, agents,
@@ -326,6 +337,7 @@ static gboolean is_still_authorized(ApiSessionPool *pool, const ApiRequest *requ
     g_auto(ProxmoxApiResponse) answer = {0};
     if (!check_credentials(request, &answer))
         return FALSE;
+
     ApiNodeSessions *agents = api_session_pool_acquire(pool, &request->credentials);
     const ProxmoxAgents *interface = api_node_sessions_get_rpc_vtable(agents);
     g_autoptr(json_t) greeting = interface->greeting(interface->user, NULL);
@@ -342,6 +354,7 @@ gboolean api_answer_using_cache(ApiSessionPool *pool, const char *socket,
             return old;
         api_reply_clear(reply);
     }
+
     api_answer_on_cache_miss(pool, socket, request, reply);
     return FALSE;
 }

@@ -48,6 +48,7 @@ gboolean api_cache_find(const ApiRequest *request, ApiReply *reply, gboolean *ol
         touched, api_credentials_get_token_or_ticket(&request->credentials));
     gboolean ok =
         one && !is_older_than(one->begun, KEPT_MOST) && (!since || one->begun > *since);
+
     if (ok) {
         copy_reply(&one->reply, reply);
         *old = !one->renewed && is_older_than(one->begun, KEPT_SECONDS);
@@ -62,6 +63,7 @@ void api_cache_put(const ApiRequest *request, const ApiReply *reply, gint64 begu
     CachedReply *one = g_new0(CachedReply, 1);
     copy_reply(reply, &one->reply);
     one->begun = begun;
+
     G_LOCK(cache);
     ensure_cache_tables();
     g_hash_table_replace(answers, g_strdup(request->question), one);

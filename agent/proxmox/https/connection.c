@@ -47,8 +47,10 @@ static void end_connection(ApiConnection *connection)
     g_clear_pointer(&connection->pipe, bufferevent_free);
     g_clear_pointer(&connection->linger, event_free);
     g_clear_pointer(&connection->channel, bufferevent_free);
+
     if (connection->stage == WORK)
         return; /* api_connection_send_reply() frees the connection */
+
     api_http_headers_clear(&connection->head);
     g_free(connection->address);
     g_free(connection);
@@ -73,10 +75,12 @@ static void begin_lingering_close(ApiConnection *connection)
     const struct timeval pause = {.tv_sec = LINGER_SECONDS};
     struct bufferevent *channel = connection->channel;
     SSL *tls = bufferevent_openssl_get_ssl(channel);
+
     (void)bufferevent_disable(channel, EV_READ | EV_WRITE);
     SSL_set_shutdown(tls, SSL_RECEIVED_SHUTDOWN);
     (void)SSL_shutdown(tls);
     (void)shutdown(bufferevent_getfd(channel), SHUT_WR);
+
     connection->linger =
         event_new(bufferevent_get_base(channel), bufferevent_getfd(channel),
                   EV_READ | EV_PERSIST, on_closing_socket_readable, connection);
@@ -102,6 +106,7 @@ static void send_reply(ApiConnection *connection, const ApiReply *reply)
     gsize length;
     const void *data = g_bytes_get_data(reply->body, &length);
     gboolean keep = connection->head.keep && reply->status < 400;
+
     set_cork(connection, TRUE);
     /* Some clients compare the Content-Type exactly. */
     (void)evbuffer_add_printf(output,
@@ -114,9 +119,11 @@ static void send_reply(ApiConnection *connection, const ApiReply *reply)
                               reply->type ? reply->type : "application/json;charset=UTF-8",
                               reply->packed ? "Content-Encoding: gzip\r\n" : "", length,
                               keep ? "keep-alive" : "close");
+
     if (g_strcmp0(connection->head.verb, "HEAD") != 0)
         (void)evbuffer_add_reference(output, data, length, unref_body_bytes,
                                      g_bytes_ref(reply->body));
+
     connection->stage = keep ? HEAD : ENDING;
 }
 
@@ -133,12 +140,14 @@ static ApiRequest *build_request(const ApiConnection *connection, const char *bo
             target += strlen(roots[i]);
             break;
         }
+
     const char *mark = strchr(target, '?');
     ApiRequest *request = g_new0(ApiRequest, 1);
     request->verb = g_strdup(head->verb);
     request->path = mark ? g_strndup(target, (gsize)(mark - target)) : g_strdup(target);
     request->address = g_strdup(connection->address);
     request->csrf = g_strdup(api_http_headers_lookup(head, "csrfpreventiontoken"));
+
     const char *type = api_http_headers_lookup(head, "content-type");
     request->body = connection->upload;
     request->boundary = request->body < 0 ? NULL : api_upload_get_multipart_boundary(type);
@@ -146,10 +155,12 @@ static ApiRequest *build_request(const ApiConnection *connection, const char *bo
     request->params =
         api_http_parse_params(mark ? mark + 1 : NULL, request->boundary ? NULL : type, body,
                               length, &request->refusal);
+
     api_http_parse_credentials(api_http_headers_lookup(head, "authorization"),
                                api_http_headers_lookup(head, "cookie"), &request->credentials);
     const char *codings = api_http_headers_lookup(head, "accept-encoding");
     request->unpacks = codings && strstr(codings, "gzip") != NULL;
+
     const char *who = api_credentials_get_token_or_ticket(&request->credentials);
     request->upgrade = api_websocket_handshake_reply(head);
     if (who && length == 0 && !request->upgrade && strcmp(head->verb, "GET") == 0)
@@ -171,6 +182,7 @@ static void pump_upload(struct bufferevent *unused, void *user)
     struct evbuffer *input = bufferevent_get_input(connection->channel),
                     *output = bufferevent_get_output(connection->pipe);
     size_t length = MIN(evbuffer_get_length(input), connection->left);
+
     if (evbuffer_get_length(output) < API_BODY_MAX) {
         connection->left -= length;
         (void)evbuffer_remove_buffer(input, output, length);
@@ -187,14 +199,17 @@ static void begin_upload(ApiConnection *connection)
         api_connection_refuse(connection, 503, "too many requests");
         return;
     }
+
     (void)evutil_make_socket_nonblocking(ends[0]);
     connection->pipe = bufferevent_socket_new(bufferevent_get_base(connection->channel),
                                               ends[0], BEV_OPT_CLOSE_ON_FREE);
     bufferevent_setcb(connection->pipe, NULL, pump_upload, NULL, connection);
+
     connection->upload = ends[1];
     connection->left = connection->head.length;
     connection->head.keep = FALSE;
     connection->stage = WORK;
+
     pump_upload(NULL, connection);
     connection->request(connection, build_request(connection, "", 0), connection->user);
 }
@@ -204,6 +219,7 @@ static gboolean read_request_header(ApiConnection *connection)
 {
     struct evbuffer *input = bufferevent_get_input(connection->channel);
     const char *reason = "";
+
     struct evbuffer_ptr mark = evbuffer_search(input, "\r\n\r\n", 4, NULL);
     size_t length = mark.pos < 0 ? evbuffer_get_length(input) : (size_t)mark.pos;
     if (length > API_HTTP_HEADERS_MAX) {
@@ -212,6 +228,7 @@ static gboolean read_request_header(ApiConnection *connection)
     }
     if (mark.pos < 0)
         return FALSE;
+
     api_http_headers_clear(&connection->head);
     const char *text = (const char *)evbuffer_pullup(input, (ev_ssize_t)length + 4);
     guint status = api_http_headers_parse(text, length, &connection->head, &reason);
@@ -220,6 +237,7 @@ static gboolean read_request_header(ApiConnection *connection)
         status = 413;
         reason = "the body is too large";
     }
+
     if (status)
         api_connection_refuse(connection, status, reason);
     else if (connection->head.waits && connection->head.length > 0)
@@ -236,6 +254,7 @@ static gboolean has_buffered_http_request_bytes(ApiConnection *connection)
         (void)evbuffer_drain(input, 2);
     if (evbuffer_get_length(input) == 0)
         return FALSE;
+
     if (!connection->begun)
         connection->begun = g_get_monotonic_time();
     return TRUE;
@@ -248,6 +267,7 @@ static void on_readable(struct bufferevent *channel, void *user)
     if (connection->stage == HEAD && has_buffered_http_request_bytes(connection) &&
         read_request_header(connection))
         connection->stage = BODY;
+
     if (connection->pipe) {
         pump_upload(NULL, connection);
     } else if (connection->stage == BODY && is_upload(&connection->head)) {
@@ -297,6 +317,7 @@ void api_connection_start(struct bufferevent *channel, const char *address,
                                   .request = request,
                                   .user = user,
                                   .upload = -1};
+
     bufferevent_setcb(channel, on_readable, on_output_written, on_connection_event, connection);
     bufferevent_setwatermark(channel, EV_READ, 0, API_HTTP_HEADERS_MAX + API_BODY_MAX);
     /* Raise the write size, or a large reply would take one loop iteration per 16 KiB. */
@@ -314,6 +335,7 @@ void api_connection_send_reply(ApiConnection *connection, const ApiReply *reply)
         end_connection(connection);
         return;
     }
+
     send_reply(connection, reply);
     if (connection->stage == HEAD)
         on_readable(connection->channel, connection); /* a pipelined request */

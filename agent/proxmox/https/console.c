@@ -42,6 +42,7 @@ static void close_and_free_console(Console *console)
     g_clear_pointer(&console->clock, event_free);
     if (console->is_checking)
         return;
+
     api_websocket_free(console->socket);
     evbuffer_free(console->protocol.from_client);
     evbuffer_free(console->protocol.to_client);
@@ -80,16 +81,21 @@ static void reauthenticate_and_resize_console(const char *socket, gpointer data)
     Console *console = data;
     ApiCredentials *shown = &console->credentials;
     g_autoptr(GError) error = NULL;
+
     g_autoptr(ApiNodeSessions) agents = api_session_open_unpooled(socket, shown);
     const ProxmoxAgents *interface = api_node_sessions_get_rpc_vtable(agents);
     api_node_sessions_use_short_timeout(agents, TRUE);
     g_autoptr(json_t) greeting = interface->greeting(interface->user, &error);
-    console->is_revoked = greeting ? !has_operator_role(greeting, "role") &&
-                                         !has_operator_role(greeting, "pool_role")
-                                   : wire_error_code(error) == WIRE_ERROR_AUTH ||
-                                         wire_error_code(error) == WIRE_ERROR_NOT_ALLOWED;
+
+    if (greeting)
+        console->is_revoked =
+            !has_operator_role(greeting, "role") && !has_operator_role(greeting, "pool_role");
+    else
+        console->is_revoked = wire_error_code(error) == WIRE_ERROR_AUTH ||
+                              wire_error_code(error) == WIRE_ERROR_NOT_ALLOWED;
     if (shown->ticket && wire_get_string(greeting, "ticket", NULL))
         text_replace_with_copy(&shown->ticket, wire_get_string(greeting, "ticket", NULL));
+
     if (!greeting || console->is_resized)
         return;
     const ProxmoxConsole *to = &console->stream->to;
@@ -107,6 +113,7 @@ static void queue_console_reauth_and_resize(Console *console, gboolean due)
 {
     if (console->is_checking)
         return;
+
     if (console->protocol.rows != console->rows ||
         console->protocol.columns != console->columns) {
         console->rows = console->protocol.rows;
@@ -115,6 +122,7 @@ static void queue_console_reauth_and_resize(Console *console, gboolean due)
     } else if (!due) {
         return;
     }
+
     console->is_checking = TRUE;
     console->is_last_check = console->has_ended;
     api_queue_run_in_worker(console->queue, reauthenticate_and_resize_console,
@@ -125,6 +133,7 @@ static void on_console_login_rechecked(gpointer data)
 {
     Console *console = data;
     console->is_checking = FALSE;
+
     if (!console->client)
         close_and_free_console(console);
     else if (console->is_revoked)
@@ -155,8 +164,13 @@ static void on_tick(evutil_socket_t unused, short what, void *user)
 
 static void set_read_enabled(struct bufferevent *side, gboolean enabled)
 {
-    if (enabled != ((bufferevent_get_enabled(side) & EV_READ) != 0))
-        (void)(enabled ? bufferevent_enable : bufferevent_disable)(side, EV_READ);
+    if (enabled == ((bufferevent_get_enabled(side) & EV_READ) != 0))
+        return;
+
+    if (enabled)
+        (void)bufferevent_enable(side, EV_READ);
+    else
+        (void)bufferevent_disable(side, EV_READ);
 }
 
 /* Stops reading a side while the buffers are full. The client's limit is higher, so that its
@@ -179,26 +193,31 @@ static void on_data_ready(struct bufferevent *side, void *user)
     Console *console = user;
     ApiConsoleProtocol *protocol = &console->protocol;
     g_autoptr(GError) error = NULL;
+
     if (!api_websocket_read(console->socket, bufferevent_get_input(console->client),
                             protocol->from_client))
         console->has_closed = TRUE;
+
     if (console->guest) {
         gboolean ok = api_console_protocol_process_input(protocol, &error);
         api_websocket_write(console->socket, protocol->to_client);
         if (!ok)
             close_console(console, API_CLOSE_REFUSED, error->message);
     }
+
     if (console->guest && console->has_closed) {
         /* Flush the client's last keystrokes, as far as possible without blocking. */
         (void)evbuffer_unfreeze(protocol->to_guest, TRUE);
         (void)evbuffer_write(protocol->to_guest, bufferevent_getfd(console->guest));
         close_console(console, API_CLOSE_NORMAL, "");
     }
+
     if (console->guest) {
         apply_backpressure(console);
         queue_console_reauth_and_resize(console, FALSE);
         return;
     }
+
     (void)evbuffer_drain(protocol->from_client, evbuffer_get_length(protocol->from_client));
     if (console->has_closed && pending_output_bytes(console->client) == 0)
         close_and_free_console(console);
@@ -233,15 +252,18 @@ void api_console_start(ApiQueue *queue, ApiConnection *connection, ApiRequest *r
         api_stream_free(stream);
         return;
     }
+
     struct event_base *base = bufferevent_get_base(client);
     (void)evutil_make_socket_nonblocking(stream->descriptor);
     struct bufferevent *guest =
         bufferevent_socket_new(base, stream->descriptor, BEV_OPT_CLOSE_ON_FREE);
     stream->descriptor = -1;
+
     protocol.from_client = evbuffer_new();
     protocol.to_client = evbuffer_new();
     protocol.from_guest = bufferevent_get_input(guest);
     protocol.to_guest = bufferevent_get_output(guest);
+
     Console *console = g_new(Console, 1);
     *console = (Console){.queue = queue,
                          .stream = stream,
@@ -255,6 +277,7 @@ void api_console_start(ApiQueue *queue, ApiConnection *connection, ApiRequest *r
                          .is_resized = TRUE};
     request->credentials = (ApiCredentials){0};
     consoles++;
+
     (void)evbuffer_add_printf(bufferevent_get_output(client), "%s", request->upgrade);
     (void)event_add(console->clock, &(struct timeval){.tv_sec = API_CONSOLE_LOOK_SECONDS});
     bufferevent_setcb(guest, on_data_ready, on_data_ready, on_eof_or_error, console);

@@ -21,6 +21,7 @@ static gboolean check_termproxy_ticket_line(ApiConsoleProtocol *protocol, GError
     g_autofree char *line = evbuffer_readln(protocol->from_client, &length, EVBUFFER_EOL_LF);
     if (!line && evbuffer_get_length(protocol->from_client) <= LINE_MAX_BYTES)
         return TRUE;
+
     /* With a token, clients append its name to the user: root@pam!deploy:TICKET. */
     size_t user = line ? strcspn(line, "!:") : 0;
     const char *ticket = line ? strchr(line, ':') : NULL;
@@ -30,6 +31,7 @@ static gboolean check_termproxy_ticket_line(ApiConsoleProtocol *protocol, GError
     if (!protocol->is_open)
         return wire_fail(error, WIRE_ERROR_AUTH,
                          "the first line must be USER:TICKET, as termproxy gave them");
+
     (void)evbuffer_add(protocol->to_client, "OK", 2);
     return TRUE;
 }
@@ -60,6 +62,7 @@ static ParseResult read_message(ApiConsoleProtocol *protocol)
         (void)evbuffer_drain(protocol->from_client, 1);
         return WHOLE;
     }
+
     if (length < at)
         return PARTIAL;
     ParseResult reading = text[1] == ':' ? read_number(text, length, &at, &first) : BROKEN;
@@ -67,6 +70,7 @@ static ParseResult read_message(ApiConsoleProtocol *protocol)
         reading = read_number(text, length, &at, &second);
     if (reading != WHOLE)
         return reading;
+
     (void)evbuffer_drain(protocol->from_client, at);
     if (text[0] == '0') {
         protocol->keys = (size_t)first;
@@ -83,7 +87,9 @@ static gboolean relay_termproxy_input_and_output(ApiConsoleProtocol *protocol, G
         return FALSE;
     if (!protocol->is_open)
         return TRUE;
+
     (void)evbuffer_add_buffer(protocol->to_client, protocol->from_guest);
+
     ParseResult reading = WHOLE;
     while (reading == WHOLE) {
         size_t count = MIN(protocol->keys, evbuffer_get_length(protocol->from_client));
@@ -91,6 +97,7 @@ static gboolean relay_termproxy_input_and_output(ApiConsoleProtocol *protocol, G
         protocol->keys -= count;
         reading = read_message(protocol);
     }
+
     return reading == PARTIAL ||
            wire_fail(error, WIRE_ERROR_PARSE,
                      "a message must be 0:LENGTH:BYTES, 1:COLUMNS:ROWS: or 2");
@@ -113,6 +120,7 @@ static gboolean handle_vnc_server_version(ApiConsoleProtocol *protocol, const gu
         (void)evbuffer_add(protocol->to_guest, RFB_VERSION, VERSION_BYTES);
         return TRUE;
     }
+
     if (memcmp(bytes, "\r\n[", 3) != 0)
         return wire_fail(error, WIRE_ERROR_PARSE, "the VM's VNC server does not speak RFB 3.8");
     (void)evbuffer_remove(protocol->from_guest, rest, sizeof rest - 1);
@@ -146,11 +154,13 @@ static gboolean handle_client_version(ApiConsoleProtocol *protocol, const guint8
     if (memcmp(bytes, RFB_VERSION, VERSION_BYTES - 2) != 0 || !g_ascii_isdigit(bytes[10]))
         return wire_fail(error, WIRE_ERROR_PARSE,
                          "this ticket is for a VNC console, but the client does not speak VNC");
+
     protocol->version = bytes[10] - '0';
     if (protocol->version >= 7) {
         (void)evbuffer_add(protocol->to_client, (const guint8[]){1, SECURITY_VNC}, 2);
         return TRUE;
     }
+
     add_be32(protocol->to_client, SECURITY_VNC);
     (void)evbuffer_add(protocol->to_client, protocol->challenge, sizeof protocol->challenge);
     protocol->stage++;
@@ -177,6 +187,7 @@ static gboolean check_vnc_response(const ApiConsoleProtocol *protocol, const gui
         for (guint bit = 0; bit < 8 && i % DES_BYTES < length; bit++)
             key[i] |=
                 (guint8)((((guint8)protocol->secret[i % DES_BYTES] >> bit) & 1U) << (7 - bit));
+
     int made = 0;
     EVP_CIPHER_CTX *cipher = EVP_CIPHER_CTX_new();
     gboolean ok = cipher &&
@@ -185,6 +196,7 @@ static gboolean check_vnc_response(const ApiConsoleProtocol *protocol, const gui
                                     sizeof protocol->challenge) == 1 &&
                   made == sizeof protocol->challenge;
     EVP_CIPHER_CTX_free(cipher);
+
     return ok && CRYPTO_memcmp(right, response, sizeof protocol->challenge) == 0;
 }
 
@@ -193,11 +205,13 @@ static gboolean handle_client_auth_response(ApiConsoleProtocol *protocol, const 
 {
     static const char reason[] = "Authentication failed";
     protocol->is_open = check_vnc_response(protocol, bytes);
+
     add_be32(protocol->to_client, !protocol->is_open);
     if (!protocol->is_open && protocol->version >= 8) {
         add_be32(protocol->to_client, sizeof reason - 1);
         (void)evbuffer_add(protocol->to_client, reason, sizeof reason - 1);
     }
+
     return protocol->is_open || wire_fail(error, WIRE_ERROR_AUTH,
                                           "the password is not the one that vncproxy returned");
 }
@@ -226,11 +240,13 @@ static gboolean step_vnc_protocol(ApiConsoleProtocol *protocol, GError **error)
             stages[stage].of_guest ? protocol->from_guest : protocol->from_client;
         if (evbuffer_get_length(source) < stages[stage].length)
             return TRUE;
+
         (void)evbuffer_remove(source, bytes, stages[stage].length);
         if (!stages[stage].take(protocol, bytes, error))
             return FALSE;
         protocol->stage++;
     }
+
     (void)evbuffer_add_buffer(protocol->to_client, protocol->from_guest);
     (void)evbuffer_add_buffer(protocol->to_guest, protocol->from_client);
     return TRUE;
@@ -238,6 +254,7 @@ static gboolean step_vnc_protocol(ApiConsoleProtocol *protocol, GError **error)
 
 gboolean api_console_protocol_process_input(ApiConsoleProtocol *protocol, GError **error)
 {
-    return protocol->screen ? step_vnc_protocol(protocol, error)
-                            : relay_termproxy_input_and_output(protocol, error);
+    if (protocol->screen)
+        return step_vnc_protocol(protocol, error);
+    return relay_termproxy_input_and_output(protocol, error);
 }

@@ -34,12 +34,14 @@ static json_t *parse_urlencoded_form(const char *text, GError **error)
 {
     g_auto(GStrv) pairs = g_strsplit(text, "&", API_PARAMS_MAX + 1);
     g_autoptr(json_t) params = json_object();
+
     for (char **pair = pairs; *pair; pair++) {
         char *equals = strchr(*pair, '=');
         if (!**pair)
             continue;
         if (equals)
             *equals = '\0';
+
         g_autofree char *name = percent_decode(*pair, TRUE);
         g_autoptr(GString) encoded = g_string_new(equals ? equals + 1 : "");
         if (g_strcmp0(name, ENV) == 0) {
@@ -47,6 +49,7 @@ static json_t *parse_urlencoded_form(const char *text, GError **error)
                 return refuse_line_break(error);
             (void)g_string_replace(encoded, "%00", "%0A", 0);
         }
+
         g_autofree char *value = percent_decode(encoded->str, TRUE);
         if (!name || !value || pair - pairs >= API_PARAMS_MAX)
             return wire_fail_null(error, WIRE_ERROR_PARAMS,
@@ -90,9 +93,16 @@ json_t *api_http_parse_params(const char *query, const char *type, const char *b
     if (type && length > 0 && !json &&
         g_ascii_strncasecmp(type, "application/x-www-form-urlencoded", 33) != 0)
         return wire_fail_null(error, WIRE_ERROR_PARAMS, "unsupported content type %.64s", type);
-    g_autoptr(json_t) params =
-        json ? read_json(text, length, error) : parse_urlencoded_form(text, error);
-    g_autoptr(json_t) more = params ? parse_urlencoded_form(query ? query : "", error) : NULL;
+
+    g_autoptr(json_t) params = NULL;
+    if (json)
+        params = read_json(text, length, error);
+    else
+        params = parse_urlencoded_form(text, error);
+    if (!params)
+        return NULL;
+
+    g_autoptr(json_t) more = parse_urlencoded_form(query ? query : "", error);
     if (!more)
         return NULL;
     json_object_update(params, more);
@@ -137,10 +147,12 @@ char *api_http_csrf_token(const char *ticket)
     gsize size = sizeof digest;
     const char *user = strchr(ticket, ':');
     const char *time = user ? strchr(user + 1, ':') : NULL;
+
     g_autoptr(GChecksum) checksum = g_checksum_new(G_CHECKSUM_SHA256);
     g_checksum_update(checksum, (const guchar *)"CSRFPreventionToken:", -1);
     g_checksum_update(checksum, (const guchar *)ticket, -1);
     g_checksum_get_digest(checksum, digest, &size);
+
     g_autofree char *text = g_base64_encode(digest, size);
     return g_strdup_printf("%.*s:%s", TICKET_TIME, time ? time + 1 : "", text);
 }

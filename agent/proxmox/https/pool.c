@@ -66,6 +66,7 @@ ApiNodeSessions *api_session_pool_acquire(ApiSessionPool *pool,
                                           const ApiCredentials *credentials)
 {
     const char *key = api_credentials_get_token_or_ticket(credentials);
+
     g_mutex_lock(&pool->lock);
     Entry *entry = ensure_session_pool_entry(pool, key);
     while (entry->used >= POOL_EACH) {
@@ -75,6 +76,7 @@ ApiNodeSessions *api_session_pool_acquire(ApiSessionPool *pool,
     entry->used++;
     ApiNodeSessions *agents = g_queue_pop_head(&entry->idle);
     g_mutex_unlock(&pool->lock);
+
     if (agents && !is_session_still_valid(agents))
         g_clear_pointer(&agents, api_node_sessions_free);
     return agents ? agents : api_session_open_unpooled(pool->socket, credentials);
@@ -91,6 +93,7 @@ void api_session_pool_release(ApiSessionPool *pool, const ApiCredentials *creden
         g_queue_push_head(&entry->idle, g_steal_pointer(&agents));
     g_cond_broadcast(&pool->given);
     g_mutex_unlock(&pool->lock);
+
     api_node_sessions_free(agents);
 }
 

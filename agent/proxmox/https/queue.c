@@ -50,6 +50,7 @@ static void run_queued_work(gpointer data, gpointer user)
     QueueJob *work = data;
     ApiQueue *queue = user;
     const guint64 one = 1;
+
     if (work->run)
         work->run(queue->socket, work->data);
     else if (work->connections->len == 0)
@@ -57,6 +58,7 @@ static void run_queued_work(gpointer data, gpointer user)
     else if (has_open_client(work))
         work->old =
             api_answer_using_cache(queue->pool, queue->socket, work->request, &work->reply);
+
     g_async_queue_push(queue->done, work);
     (void)!write(queue->wake, &one, sizeof one);
 }
@@ -89,13 +91,16 @@ static void finish_queued_api_job(ApiQueue *queue, QueueJob *work)
         queue_job_free(work);
         return;
     }
+
     if (work->request->question && work->connections->len > 0)
         g_hash_table_remove(queue->running, work->request->question);
     if (work->next)
         push_job_to_thread_pool(queue, work->next);
+
     /* A client may send its next request as soon as it is answered. */
     for (guint i = 0; i < work->connections->len; i++)
         api_connection_send_reply(work->connections->pdata[i], &work->reply);
+
     if (work->old)
         queue_cached_reply_refresh(queue, g_steal_pointer(&work->request));
     queue_job_free(work);
@@ -128,11 +133,13 @@ void api_queue_add_http_request(ApiQueue *queue, ApiConnection *connection, ApiR
         api_request_free(request);
         return;
     }
+
     if (g_thread_pool_unprocessed(queue->workers) >= QUEUE_MAX) {
         api_connection_refuse(connection, 503, "too many requests");
         api_request_free(request);
         return;
     }
+
     QueueJob *work = g_new0(QueueJob, 1);
     *work = (QueueJob){.connections = g_ptr_array_new(), .request = request};
     g_ptr_array_add(work->connections, connection);

@@ -67,6 +67,7 @@ static void on_client_accepted(struct evconnlistener *listener, evutil_socket_t 
     char text[NI_MAXHOST] = "";
     (void)setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
     (void)getnameinfo(address, (socklen_t)length, text, sizeof text, NULL, 0, NI_NUMERICHOST);
+
     struct bufferevent *channel =
         bufferevent_openssl_socket_new(server->base, socket, SSL_new(server->tls),
                                        BUFFEREVENT_SSL_ACCEPTING, BEV_OPT_CLOSE_ON_FREE);
@@ -76,21 +77,31 @@ static void on_client_accepted(struct evconnlistener *listener, evutil_socket_t 
         (void)close(socket);
 }
 
+static gboolean configure_tls_context(SSL_CTX *tls, const Server *server)
+{
+    /* The cheapest cipher first: encryption is the main cost of large lists. */
+    const char *ciphers =
+        "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256";
+    if (!SSL_CTX_set_options(tls, SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA))
+        return FALSE;
+    if (SSL_CTX_set_ciphersuites(tls, ciphers) != 1)
+        return FALSE;
+    if (SSL_CTX_set_min_proto_version(tls, TLS1_2_VERSION) != 1)
+        return FALSE;
+
+    if (SSL_CTX_use_certificate_chain_file(tls, server->chain) != 1)
+        return FALSE;
+    if (SSL_CTX_use_PrivateKey_file(tls, server->key, SSL_FILETYPE_PEM) != 1)
+        return FALSE;
+    return SSL_CTX_check_private_key(tls) == 1;
+}
+
 static SSL_CTX *create_tls_context(const Server *server, GError **error)
 {
     SSL_CTX *tls = SSL_CTX_new(TLS_server_method());
-    /* The cheapest cipher first: encryption is the main cost of large lists. */
-    if (tls &&
-        SSL_CTX_set_options(tls, SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA) &&
-        SSL_CTX_set_ciphersuites(
-            tls,
-            "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256") ==
-            1 &&
-        SSL_CTX_set_min_proto_version(tls, TLS1_2_VERSION) == 1 &&
-        SSL_CTX_use_certificate_chain_file(tls, server->chain) == 1 &&
-        SSL_CTX_use_PrivateKey_file(tls, server->key, SSL_FILETYPE_PEM) == 1 &&
-        SSL_CTX_check_private_key(tls) == 1)
+    if (tls && configure_tls_context(tls, server))
         return tls;
+
     wire_error_set(error, WIRE_ERROR_CONFIG,
                    "cannot use the certificate %s with the key %s: %s", server->chain,
                    server->key, ERR_reason_error_string(ERR_get_error()));
@@ -105,6 +116,7 @@ static void on_expiry_timer(evutil_socket_t descriptor, short what, void *user)
     Server *server = user;
     server->idle_ticks = server->had_request ? 0 : MIN(server->idle_ticks + 1, IDLE_TICKS_MAX);
     server->had_request = FALSE;
+
     api_session_pool_close_expired(server->pool);
     api_cache_expire();
     if (server->idle_ticks > 0 && server->idle_ticks < IDLE_TICKS_MAX)
@@ -141,6 +153,7 @@ static gboolean open_listener(Server *server, const char *address)
         errno = EADDRNOTAVAIL;
         return FALSE;
     }
+
     struct evconnlistener *listener = evconnlistener_new_bind(
         server->base, on_client_accepted, server,
         LEV_OPT_REUSEABLE | LEV_OPT_CLOSE_ON_FREE | LEV_OPT_CLOSE_ON_EXEC, BACKLOG,
@@ -169,12 +182,14 @@ static gboolean write_status_file(const Server *server, GError **error)
     g_autofree char *url = g_uri_join(G_URI_FLAGS_NONE, "https", NULL, host, server->port,
                                       "/api2/json", NULL, NULL);
     g_autoptr(GString) text = g_string_new(url);
+
     unsigned char digest[EVP_MAX_MD_SIZE];
     unsigned length = 0;
     (void)X509_digest(SSL_CTX_get0_certificate(server->tls), EVP_sha256(), digest, &length);
     for (unsigned i = 0; i < length; i++)
         g_string_append_printf(text, "%c%02X", i ? ':' : '\n', digest[i]);
     g_string_append_c(text, '\n');
+
     int file = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (file >= 0 && io_write_text(file, text->str) &&
         fcntl(file, F_OFD_SETLK, &(struct flock){.l_type = F_WRLCK}) == 0)
@@ -197,13 +212,16 @@ static int run_server(Server *server)
     if (!write_status_file(server, &error))
         (void)fprintf(stderr, "gantry-api: %s; gantry api status will say that it is off\n",
                       error->message);
+
     server->pool = api_session_pool_new(server->socket);
     server->queue =
         api_queue_new(server->base, server->pool, server->socket, api_console_start);
+
     (void)event_add(event_new(server->base, -1, EV_PERSIST, on_expiry_timer, server),
                     &(struct timeval){.tv_sec = TIDY_SECONDS});
     (void)event_add(evsignal_new(server->base, SIGTERM, on_stop_signal, server->base), NULL);
     (void)event_add(evsignal_new(server->base, SIGINT, on_stop_signal, server->base), NULL);
+
     (void)fprintf(stderr, "gantry-api: serves port %u\n", server->port);
     (void)event_base_dispatch(server->base);
     return 0;
@@ -219,6 +237,7 @@ static char *subject_alt_names(void)
     g_string_append(names, g_get_host_name());
     if (getifaddrs(&addresses) != 0)
         return g_string_free(names, FALSE);
+
     for (const struct ifaddrs *one = addresses; one; one = one->ifa_next) {
         char text[NI_MAXHOST];
         int family = one->ifa_addr ? one->ifa_addr->sa_family : AF_UNSPEC;
@@ -264,6 +283,7 @@ int main(int argc, char **argv)
         {NULL}};
     g_autoptr(GError) error = NULL;
     g_autoptr(GOptionContext) context = g_option_context_new(NULL);
+
     (void)setlocale(LC_ALL, "C.UTF-8");
     (void)signal(SIGPIPE, SIG_IGN);
     /* Limit the malloc arenas: large replies are built in many threads, and each would retain
@@ -271,6 +291,7 @@ int main(int argc, char **argv)
     (void)mallopt(M_ARENA_MAX, 2);
     (void)mallopt(M_TRIM_THRESHOLD, TRIM);
     (void)umask(0077);
+
     g_option_context_add_main_entries(context, entries, NULL);
     g_option_context_set_summary(context, "Proxmox VE's API over HTTPS. See gantry-api(8).");
     if (!g_option_context_parse(context, &argc, &argv, &error) || port < 1 || port > 65535) {
@@ -284,6 +305,7 @@ int main(int argc, char **argv)
             "gantry-api: must not run as root: gantry api enable runs it as its own user\n");
         return 2;
     }
+
     if (!directory)
         directory = g_strdup(API_DIRECTORY);
     /* The paths are absolute, since openssl runs in /. */
@@ -294,6 +316,7 @@ int main(int argc, char **argv)
         (void)fprintf(stderr, "gantry-api: %s\n", error->message);
         return 1;
     }
+
     static Server server; /* static: workers may still be busy at exit */
     server = (Server){.socket = socket ? socket : "/run/gantry.sock",
                       .address = address,

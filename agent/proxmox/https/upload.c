@@ -35,10 +35,12 @@ gboolean api_upload_parse(const char *text, const char *boundary, json_t *params
     g_autofree char *whole = g_strconcat("\r\n", text, NULL);
     g_autofree char *mark = g_strconcat("\r\n--", boundary, "\r\n", NULL);
     g_auto(GStrv) parts = g_strsplit(whole, mark, -1);
+
     for (char **part = parts + 1; *part; part++) {
         g_auto(GStrv) halves = g_strsplit(*part, "\r\n\r\n", 2);
         if (g_strv_length(halves) != 2)
             return FALSE;
+
         g_autofree char *name = parse_http_header_parameter(halves[0], "name"),
                         *file = parse_http_header_parameter(halves[0], "filename");
         if (file) {
@@ -73,12 +75,14 @@ static gboolean stream_upload_to_node(const ApiUpload *upload, int stream)
     char *piece = window + overlap;
     guint64 skip = 0, size = upload->file.size;
     gboolean taken = line && g_ascii_string_to_unsigned(line, 10, 0, size, &skip, NULL);
+
     for (guint64 done = 0, length; done < size; done += length) {
         length = MIN((done < skip ? skip : size) - done, PIECE);
         if (!io_read_all(upload->body, piece, length) ||
             memmem(window, overlap + length, mark, overlap) ||
             (done + length == size && !read_closing_boundary(upload)))
             return FALSE;
+
         /* Keep reading after a failure: clients read no reply until they have sent
          * everything. */
         taken = taken && (done < skip || io_send_all(stream, piece, length));
@@ -107,6 +111,7 @@ gboolean api_upload_begin(ApiUpload *upload, guint64 length, json_t *params, GEr
     g_autoptr(GString) text = g_string_new(NULL);
     g_autofree char *tail = multipart_closing_boundary(upload);
     char byte;
+
     while (text->len < API_UPLOAD_FIELDS_MAX && text->len + strlen(tail) < length &&
            io_read_all(upload->body, &byte, 1) && byte) {
         g_string_append_c(text, byte);
@@ -116,5 +121,6 @@ gboolean api_upload_begin(ApiUpload *upload, guint64 length, json_t *params, GEr
         upload->file = (ProxmoxFile){length - text->len - strlen(tail), send_file};
         return TRUE;
     }
+
     return wire_fail(error, WIRE_ERROR_PARAMS, "the upload request contains no file");
 }

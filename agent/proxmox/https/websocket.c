@@ -32,12 +32,16 @@ char *api_websocket_handshake_reply(const ApiHttpHeaders *head)
 {
     const char *key = api_http_headers_lookup(head, "sec-websocket-key");
     gboolean binary = http_header_has_word(head, "sec-websocket-protocol", "binary");
-    if (!g_str_equal(head->verb, "GET") ||
-        !http_header_has_word(head, "upgrade", "websocket") ||
-        !http_header_has_word(head, "sec-websocket-version", "13") || !key ||
-        strlen(key) != KEY_LENGTH ||
-        (!binary && api_http_headers_lookup(head, "sec-websocket-protocol")))
+
+    if (!g_str_equal(head->verb, "GET") || !http_header_has_word(head, "upgrade", "websocket"))
         return NULL;
+    if (!http_header_has_word(head, "sec-websocket-version", "13"))
+        return NULL;
+    if (!key || strlen(key) != KEY_LENGTH)
+        return NULL;
+    if (!binary && api_http_headers_lookup(head, "sec-websocket-protocol"))
+        return NULL;
+
     guint8 digest[SHA1_BYTES];
     gsize size = sizeof digest;
     g_autoptr(GChecksum) checksum = g_checksum_new(G_CHECKSUM_SHA1);
@@ -45,6 +49,7 @@ char *api_websocket_handshake_reply(const ApiHttpHeaders *head)
     g_checksum_update(checksum, (const guchar *)ACCEPT_SALT, -1);
     g_checksum_get_digest(checksum, digest, &size);
     g_autofree char *proof = g_base64_encode(digest, size);
+
     return g_strdup_printf("HTTP/1.1 101 Switching Protocols\r\n"
                            "Upgrade: websocket\r\n"
                            "Connection: Upgrade\r\n"
@@ -97,6 +102,7 @@ ApiWebsocket *api_websocket_new(struct evbuffer *output)
         .send_callback = on_wslay_send,
         .on_frame_recv_start_callback = on_websocket_frame_start,
         .on_frame_recv_chunk_callback = on_websocket_frame_chunk};
+
     ApiWebsocket *socket = g_new0(ApiWebsocket, 1);
     socket->output = output;
     if (wslay_event_context_server_init(&socket->frames, &callbacks, socket) != 0)

@@ -43,6 +43,7 @@ gboolean pvefs_caller_is_killed(pid_t thread)
     g_autofree char *memory = read_proc_status_field(thread, "\nVmSize");
     if (*memory)
         return FALSE;
+
     g_autofree char *path = g_strdup_printf("/proc/%d/stat", (int)thread);
     g_autoptr(GString) line = io_read_file(AT_FDCWD, path, STATUS_MAX);
     const char *rest = line ? strrchr(line->str, ')') : NULL;
@@ -60,6 +61,7 @@ static int open_caller_stderr(pid_t thread)
     g_auto(Descriptor) held = open(path, O_PATH | O_CLOEXEC);
     if (held < 0)
         return -1;
+
     g_autofree char *own = g_strdup_printf("/proc/self/fd/%d", held);
     g_autofree char *target = g_file_read_link(own, NULL);
     if (target &&
@@ -74,6 +76,7 @@ void pvefs_print_error_to_caller_stderr(pid_t thread, const char *message)
     for (char *at = line; at[1]; at++)
         if (g_ascii_iscntrl(*at))
             *at = '?';
+
     (void)fputs(line, stderr);
     g_auto(Descriptor) theirs = open_caller_stderr(thread);
     if (theirs < 0)

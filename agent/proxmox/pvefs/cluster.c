@@ -58,6 +58,7 @@ static json_t *call(const AgentSession *session, const char *verb, const char *p
                                session, &answer);
     if (answer.status == 200)
         return answer.data ? json_incref(answer.data) : json_null();
+
     g_autoptr(GString) why = g_string_new(NULL);
     JSON_MEMBERS (name, text, answer.errors)
         text_append_item(why, "; ", "%s: %s", name, json_string_value(text));
@@ -77,11 +78,12 @@ GStrv pvefs_list_nodes(gboolean hurry, GError **error)
     g_autoptr(json_t) greeting = session.greeting(session.user, error);
     if (!greeting)
         return NULL;
-    const char *own = proxmox_greeting(greeting).node;
+
+    const ProxmoxGreeting own = proxmox_greeting(greeting);
     g_autoptr(GStrvBuilder) names = g_strv_builder_new();
-    g_strv_builder_add(names, own);
-    WIRE_EACH (proxmox_peer, peer, proxmox_greeting(greeting).peers)
-        if (peer.name && !g_str_equal(peer.name, own))
+    g_strv_builder_add(names, own.node);
+    WIRE_EACH (proxmox_peer, peer, own.peers)
+        if (peer.name && !g_str_equal(peer.name, own.node))
             g_strv_builder_add(names, peer.name);
     return g_strv_builder_end(names);
 }
@@ -105,15 +107,18 @@ static GArray *list_guests(GError **error)
 {
     g_auto(AgentSession) session = open_session_to_local_agent();
     g_autoptr(json_t) greeting = session.greeting(session.user, error);
-    g_autoptr(json_t) here =
-        greeting ? proxmox_call_gantryd_on_node(&session, NULL, "guest.list",
-                                                json_pack("{s:[s]}", "fields", "id"), error)
-                 : NULL;
+    if (!greeting)
+        return NULL;
+
+    g_autoptr(json_t) here = proxmox_call_gantryd_on_node(
+        &session, NULL, "guest.list", json_pack("{s:[s]}", "fields", "id"), error);
+    if (!here)
+        return NULL;
     g_autoptr(json_t) stored =
-        here ? proxmox_call_gantryd_on_node(&session, NULL, "cluster.guests", NULL, error)
-             : NULL;
+        proxmox_call_gantryd_on_node(&session, NULL, "cluster.guests", NULL, error);
     if (!stored)
         return NULL;
+
     const char *own = proxmox_greeting(greeting).node;
     const json_t *ours = guest_list_result(here).guests;
     GArray *guests = g_array_new(FALSE, FALSE, sizeof(PvefsGuest));
@@ -123,6 +128,7 @@ static GArray *list_guests(GError **error)
         if (guest.given.node && guest.given.id && !g_str_equal(guest.node, own) &&
             !wire_array_find(ours, "id", guest.id))
             append_guest_to_array(guests, guest.id, guest.node);
+
     g_array_sort(guests, compare_guest_numbers);
     return guests;
 }
@@ -132,6 +138,7 @@ GStrv pvefs_list_guest_files(const char *node, GuestKind kind, GError **error)
     g_autoptr(GArray) guests = list_guests(error);
     if (!guests)
         return NULL;
+
     g_autoptr(GStrvBuilder) names = g_strv_builder_new();
     ARRAY_EACH (const PvefsGuest, guest, guests) {
         g_autofree char *name = g_strdup_printf("%d.conf", guest->number);
@@ -159,6 +166,7 @@ char *pvefs_format_vmlist(GError **error)
     g_autoptr(GArray) guests = list_guests(error);
     if (!guests)
         return NULL;
+
     GString *text = g_string_new("{\n\"ids\": {");
     ARRAY_EACH (const PvefsGuest, guest, guests)
         g_string_append_printf(text, "%s\n\"%d\": { \"node\": \"%s\", \"type\": \"%s\" }",
@@ -178,6 +186,7 @@ static void append_cluster_nodelist_json(GString *text, const json_t *cluster,
                            "\"nodes\": %d, \"quorate\": %d },\n\"nodelist\": {",
                            entry.name, (int)entry.version, (int)entry.nodes,
                            (int)entry.quorate);
+
     WIRE_EACH (pve_member, node, status) {
         if (node.json == cluster)
             continue;
@@ -195,10 +204,12 @@ char *pvefs_format_members(GError **error)
 {
     g_auto(AgentSession) session = open_session_to_local_agent();
     g_autoptr(json_t) greeting = session.greeting(session.user, error);
-    g_autoptr(json_t) status =
-        greeting ? call(&session, "GET", "/cluster/status", NULL, error) : NULL;
+    if (!greeting)
+        return NULL;
+    g_autoptr(json_t) status = call(&session, "GET", "/cluster/status", NULL, error);
     if (!status)
         return NULL;
+
     const json_t *cluster = wire_array_find(status, "type", "cluster");
     GString *text = g_string_new(NULL);
     g_string_printf(text, "{\n\"nodename\": \"%s\"", proxmox_greeting(greeting).node);
@@ -225,6 +236,7 @@ char *pvefs_format_storage_cfg(GError **error)
     g_autoptr(json_t) storages = call(&session, "GET", "/storage", NULL, error);
     if (!storages)
         return NULL;
+
     GString *text = g_string_new(NULL);
     WIRE_EACH (pve_storage, storage, storages) {
         g_string_append_printf(text, "%s: %s\n", storage.type, storage.storage);
@@ -264,6 +276,7 @@ static json_t *read_firewall_rules(const AgentSession *session, const PvefsGuest
     json_t *listed = proxmox_call_gantryd_on_node(
         session, NULL, "firewall.list",
         json_pack("{s:o}", "target", wire_json_string_new(target)), error);
+
     g_autoptr(GMutexLocker) held = g_mutex_locker_new(&spelling);
     const json_t *written = json_object_get(spellings, target);
     if (json_equal(json_object_get(written, "stored"), json_object_get(listed, "text")))
@@ -303,25 +316,29 @@ static gboolean change_firewall_rules(const PvefsGuest *file, const char *before
     g_autoptr(json_t) listed = read_firewall_rules(&session, file, error);
     if (!listed)
         return FALSE;
-    const char *now = firewall_reply(listed).text;
+
+    const FirewallReply rules = firewall_reply(listed);
+    const char *now = rules.text;
     g_autofree char *after = g_strconcat(before || !text ? "" : now, text, NULL);
     if (g_str_equal(after, now) || g_strcmp0(after, before) == 0)
         return TRUE;
     if (before && !g_str_equal(before, now))
         return wire_fail(error, WIRE_ERROR_STATE,
                          "somebody else has changed the rules meanwhile: edit the file again");
+
     if (text && !*after)
         return wire_fail(error, WIRE_ERROR_PARAMS,
                          "the new text is empty: to drop all rules, remove the file (VMID.fw)");
     if (!g_utf8_validate(after, -1, NULL))
         return wire_fail(error, WIRE_ERROR_PARAMS, "the new text is not UTF-8");
-    g_autoptr(json_t) done = proxmox_call_gantryd_on_node(
-        &session, NULL, "firewall.import",
-        json_pack("{s:s,s:s,s:s,s:s}", "target", firewall_reply(listed).target, "text", after,
-                  "digest", WIRE_OR(firewall_reply(listed), digest, ""), "client", "local"),
-        error);
+
+    json_t *params = json_pack("{s:s,s:s,s:s,s:s}", "target", rules.target, "text", after,
+                               "digest", WIRE_OR(rules, digest, ""), "client", "local");
+    g_autoptr(json_t) done =
+        proxmox_call_gantryd_on_node(&session, NULL, "firewall.import", params, error);
     if (!done)
         return FALSE;
+
     cache_firewall_text_as_written(file, after);
     JSON_EACH (warning, json_object_get(done, "warnings"))
         pvefs_print_error_to_caller_stderr(fuse_get_context()->pid, json_string_value(warning));
@@ -358,9 +375,11 @@ GStrv pvefs_list_firewall_files(GError **error)
     g_autoptr(GArray) guests = list_guests(error);
     g_auto(AgentSession) session = open_session_to_local_agent();
     g_autoptr(GStrvBuilder) names = g_strv_builder_new();
+
     if (!guests || !list_firewall_file_if_nonempty(&session, &(PvefsGuest){.rules = TRUE},
                                                    "cluster" SUFFIX, names, error))
         return NULL;
+
     ARRAY_EACH (const PvefsGuest, guest, guests) {
         g_autofree char *name = g_strdup_printf("%d" SUFFIX, guest->number);
         if (!list_firewall_file_if_nonempty(&session, guest, name, names, error))
@@ -399,6 +418,7 @@ static char *read_config_from_store(const AgentSession *session, const PvefsGues
     const SpecReply reply = spec_reply(found);
     if (!found)
         return NULL;
+
     gboolean is_copy = !reply.digest;
     if (!is_copy && !is_silent)
         return wire_pass_null(error, failure);
@@ -406,6 +426,7 @@ static char *read_config_from_store(const AgentSession *session, const PvefsGues
         return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "%s is on another node", id);
     if (!is_silent) /* the node responds, so the spec in the cluster store is stale */
         return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "%s is gone", id);
+
     g_autoptr(GuestSpec) spec = guest_spec_from_json(guest->kind, reply.spec, error);
     g_autoptr(json_t) config = spec ? proxmox_config_from_spec(spec) : NULL;
     return config ? proxmox_edit_format_guest_config(config) : NULL;
@@ -416,13 +437,16 @@ char *pvefs_config_read(const PvefsGuest *guest, GError **error)
     g_auto(AgentSession) session = open_session_to_local_agent();
     if (guest->rules)
         return read_firewall_text(&session, guest, error);
+
     g_autoptr(GError) failure = NULL;
     g_autoptr(json_t) greeting = session.greeting(session.user, error);
     if (!greeting)
         return NULL;
+
     g_autoptr(json_t) config = call_guest_config_api(&session, "GET", guest, NULL, &failure);
     if (config)
         return proxmox_edit_format_guest_config(config);
+
     if (wire_error_code(failure) == WIRE_ERROR_UNREACHABLE &&
         g_str_equal(guest->node, proxmox_greeting(greeting).node))
         return wire_pass_null(error, &failure);
@@ -450,6 +474,7 @@ static gboolean apply_guest_config_edit(const AgentSession *session, const Pvefs
     if (!proxmox_edit_check_no_conflict(guest->kind, before, after, now, error) ||
         !has_quorum(session, error))
         return FALSE;
+
     wire_set_nonempty_string(request, "digest", digest);
     g_autoptr(json_t) done = call_guest_config_api(session, "PUT", guest, request, error);
     return done != NULL;
@@ -463,6 +488,7 @@ static gboolean change_config(const PvefsGuest *guest, const char *before, const
     g_auto(AgentSession) session = open_session_to_local_agent();
     g_autoptr(GError) failure = NULL;
     g_autofree char *tried = NULL;
+
     for (;;) {
         g_autoptr(json_t) config = call_guest_config_api(&session, "GET", guest, NULL, error);
         const char *digest = wire_get_string(config, "digest", "");
@@ -470,12 +496,14 @@ static gboolean change_config(const PvefsGuest *guest, const char *before, const
             return FALSE;
         if (g_strcmp0(digest, tried) == 0)
             return wire_pass(error, &failure);
+
         g_autofree char *now = proxmox_edit_format_guest_config(config);
         g_autofree char *after = g_strconcat(before ? "" : now, text, NULL);
         g_clear_error(&failure);
         if (apply_guest_config_edit(&session, guest, before ? before : now, after, now, digest,
                                     &failure))
             return TRUE;
+
         if (wire_error_code(failure) == WIRE_ERROR_UNREACHABLE) /* maybe applied: no retry */
             return wire_pass(error, &failure);
         text_replace_with_copy(&tried, digest);
@@ -485,5 +513,7 @@ static gboolean change_config(const PvefsGuest *guest, const char *before, const
 gboolean pvefs_config_replace(const PvefsGuest *guest, const char *before, const char *after,
                               GError **error)
 {
-    return (guest->rules ? change_firewall_rules : change_config)(guest, before, after, error);
+    if (guest->rules)
+        return change_firewall_rules(guest, before, after, error);
+    return change_config(guest, before, after, error);
 }

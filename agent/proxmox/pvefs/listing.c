@@ -49,7 +49,9 @@ GStrv pvefs_listing_nodes(GError **error)
     GStrv nodes = is_caller_listing() ? g_strdupv(last.nodes) : NULL;
     g_mutex_unlock(&lock);
 
-    return nodes ? nodes : pvefs_list_nodes(FALSE, error);
+    if (nodes)
+        return nodes;
+    return pvefs_list_nodes(FALSE, error);
 }
 
 /* Returns the guest's key in `texts` (g_free), or NULL if its revision is not known. */

@@ -61,15 +61,18 @@ static const char *prepare_mount_point(void)
     struct statfs unused;
     if (is_mounted_by_us() && statfs(PVEFS_PATH, &unused) != 0 && errno == ENOTCONN)
         (void)unmount_etc_pve(); /* stale after a crash */
+
     g_autofree char *type = mounted_fs_type();
     if (type)
         return "something is mounted there already";
     if (access(PMXCFS, F_OK) == 0)
         return "Proxmox VE's pve-cluster is installed, and needs it";
+
     if (mkdir(PVEFS_PATH, 0700) == 0)
         return NULL;
     if (errno != EEXIST)
         return g_strerror(errno);
+
     g_autoptr(GDir) folder = g_dir_open(PVEFS_PATH, 0, NULL);
     return !folder || g_dir_read_name(folder) || g_file_test(PVEFS_PATH, G_FILE_TEST_IS_SYMLINK)
                ? "it is not an empty directory: move it away, and restart gantry-pvefs"
@@ -99,6 +102,7 @@ static int serve_fuse(struct fuse *fuse)
         (void)unmount_etc_pve();
         return print_error(NOT_HERE, "mount", "FUSE is missing here, or not allowed");
     }
+
     int result = -1;
     (void)sigaction(SIGTERM, &(struct sigaction){.sa_handler = on_stop_signal}, NULL);
     (void)sigaction(SIGALRM, &(struct sigaction){.sa_handler = unmount_and_exit_on_sigalrm},
@@ -113,6 +117,7 @@ static int serve_fuse(struct fuse *fuse)
         fuse_loop_cfg_destroy(config);
         fuse_remove_signal_handlers(session);
     }
+
     fuse_unmount(fuse);
     return result < 0;
 }
@@ -125,13 +130,16 @@ int main(int argc, char **argv)
         (void)fputs("usage: " NAME " [--unmount]\nSee " NAME "(8).\n", stderr);
         return USAGE;
     }
+
     g_autoptr(GError) error = NULL;
     g_autoptr(AgentConfig) config = conf_agent_load(NULL, &error);
     if (!config)
         return print_error(1, "mount", error->message);
+
     const char *reason = prepare_mount_point();
     if (reason)
         return print_error(NOT_HERE, "mount", reason);
+
     g_autofree char *spare = g_build_filename(config->state, "pvefs", NULL);
     PvefsSettings settings = {.socket = config->socket, .spare = spare};
     /* allow_other lets everybody see that the directory exists; its mode still admits only
@@ -141,6 +149,7 @@ int main(int argc, char **argv)
     struct fuse *fuse =
         fuse_new(&arguments, &pvefs_operations, sizeof pvefs_operations, &settings);
     int status = fuse ? serve_fuse(fuse) : 1;
+
     if (fuse)
         fuse_destroy(fuse);
     fuse_opt_free_args(&arguments);

@@ -19,8 +19,9 @@ struct timespec pvefs_mounted;
 static char *read_corosync_conf(GError **error)
 {
     GString *text = io_read_file(AT_FDCWD, COROSYNC_CONF, PVEFS_FILE_MAX);
-    return text ? g_string_free(text, FALSE)
-                : wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "this node is not in a cluster");
+    if (!text)
+        return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "this node is not in a cluster");
+    return g_string_free(text, FALSE);
 }
 
 /* Makes etckeeper ignore the whole tree, so that apt does not depend on the agent. */
@@ -78,6 +79,7 @@ PvefsPath pvefs_classify_path(const char *path)
     PvefsPath resolved = {NOWHERE};
     if (!path)
         return resolved;
+
     g_auto(GStrv) parts = g_strsplit(path + 1, "/", -1);
     guint depth = g_strv_length(parts);
     for (size_t i = 0; depth == 1 && pvefs_tops[i].name; i++)
@@ -85,6 +87,7 @@ PvefsPath pvefs_classify_path(const char *path)
             return (PvefsPath){pvefs_tops[i].text ? TOP_FILE : LINK, &pvefs_tops[i]};
     if (depth == 0)
         return (PvefsPath){ROOT};
+
     if (g_str_equal(parts[0], "firewall"))
         return depth == 1   ? (PvefsPath){FIREWALL}
                : depth == 2 ? classify_firewall_file_name(parts[1])
@@ -93,6 +96,7 @@ PvefsPath pvefs_classify_path(const char *path)
         return matches_regex(RESERVED, parts[0]) ? resolved : (PvefsPath){SPARE};
     if (depth > 2 && !text_is_any(parts[2], "lxc", "qemu-server"))
         return depth == 3 ? resolve_file_in_node_directory(parts[1], parts[2]) : resolved;
+
     resolved.kind = (const PvefsPathKind[]){NODES, NODE, FOLDER, SPARE}[MIN(depth, 4) - 1];
     (void)g_strlcpy(resolved.guest.node, depth > 1 ? parts[1] : "", sizeof resolved.guest.node);
     resolved.guest.kind =

@@ -3,6 +3,8 @@
 #include "agent/proxmox/pvefs/caller.h"
 #include "agent/proxmox/pvefs/listing.h"
 #include "agent/proxmox/pvefs/path.h"
+#include "backend/base/directory.h"
+#include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/base/text.h"
@@ -82,6 +84,7 @@ static char *new_scratch_path(const char *path)
     char *spare = scratch_path(path);
     g_autofree char *folder = g_path_get_dirname(spare);
     (void)g_mkdir_with_parents(folder, 0700);
+
     /* Warn that a new top-level file is not replicated: its creator may expect it on other
      * nodes. */
     if (!strchr(path + 1, '/') && access(COROSYNC_CONF, F_OK) == 0 &&
@@ -188,6 +191,7 @@ static void remember_source_of_temp_file(const char *path)
         const Handle *reader = each->data;
         if (reader->opener != maker)
             continue;
+
         size_t size = strlen(reader->applied) + 1;
         CopyOrigin *origin = g_malloc(sizeof *origin + size);
         origin->maker = maker;
@@ -242,12 +246,17 @@ static int apply_buffered_config_writes(Handle *handle)
     g_autofree char *text = read_text_from_fd(handle->descriptor, &error);
     size_t applied = strlen(handle->applied);
     handle->changed = FALSE;
-    if (text &&
-        (handle->appends ? pvefs_config_replace(guest, NULL, text + applied, &error)
-                         : pvefs_config_replace(guest, handle->applied, text, &error))) {
+
+    gboolean replaced = FALSE;
+    if (text && handle->appends)
+        replaced = pvefs_config_replace(guest, NULL, text + applied, &error);
+    else if (text)
+        replaced = pvefs_config_replace(guest, handle->applied, text, &error);
+    if (replaced) {
         text_replace_owned(&handle->applied, g_steal_pointer(&text));
         return 0;
     }
+
     if (handle->appends && ftruncate(handle->descriptor, (off_t)applied) != 0)
         return -errno;
     return error_to_errno("change", handle->path, error);
@@ -258,16 +267,18 @@ static int open_in_memory_file_copy(Handle *handle, int flags)
     g_autoptr(GError) error = NULL;
     if (handle->resolved.kind != GUEST && ((flags & O_ACCMODE) != O_RDONLY || flags & O_TRUNC))
         return refuse_with_errno("write", handle->path, EROFS, READ_ONLY);
+
     handle->applied = read_file_content(&handle->resolved, &error);
     if (!handle->applied)
         return error_to_errno("open", handle->path, error);
+
     handle->opener = pvefs_caller_pid(fuse_caller_tid());
     handle->changed = (flags & O_TRUNC) != 0;
     handle->appends = flags & O_APPEND && !handle->changed;
     handle->descriptor = io_create_memfd("pvefs", handle->changed ? "" : handle->applied);
-    return handle->descriptor < 0
-               ? -errno
-               : result_or_negative_errno(fcntl(handle->descriptor, F_SETFL, flags & O_APPEND));
+    if (handle->descriptor < 0)
+        return -errno;
+    return result_or_negative_errno(fcntl(handle->descriptor, F_SETFL, flags & O_APPEND));
 }
 
 static void file_handle_free(Handle *handle)
@@ -276,6 +287,7 @@ static void file_handle_free(Handle *handle)
     readers = g_slist_remove(readers, handle);
     writers = g_slist_remove(writers, handle);
     g_mutex_unlock(&state_lock);
+
     io_close(&handle->descriptor);
     g_mutex_clear(&handle->lock);
     g_free(handle->applied);
@@ -289,6 +301,7 @@ static int open_file(const char *path, mode_t mode, struct fuse_file_info *info)
     *handle = (Handle){
         .resolved = pvefs_classify_path(path), .path = g_strdup(path), .descriptor = -1};
     g_mutex_init(&handle->lock);
+
     int result = -ENOENT;
     if (handle->resolved.kind == SPARE) {
         g_autofree char *spare =
@@ -303,6 +316,7 @@ static int open_file(const char *path, mode_t mode, struct fuse_file_info *info)
         file_handle_free(handle);
         return result;
     }
+
     info->fh = (uintptr_t)handle;
     g_autoptr(GMutexLocker) held = g_mutex_locker_new(&state_lock);
     if (handle->resolved.kind == GUEST &&
@@ -320,14 +334,15 @@ static int on_fuse_open(const char *path, struct fuse_file_info *info)
 
 static int refuse_file_creation(const char *path)
 {
-    if (pvefs_classify_path(path).guest.rules)
+    const PvefsPath resolved = pvefs_classify_path(path);
+    if (resolved.guest.rules)
         return refuse_with_errno("create", path, EPERM,
                                  "there is no such guest: create it first");
-    return pvefs_classify_path(path).kind == GUEST
-               ? refuse_with_errno(
-                     "create", path, EPERM,
-                     "no such guest is on this node: use qm or pct to create or migrate one")
-               : refuse_with_errno("create", path, EROFS, READ_ONLY);
+    if (resolved.kind == GUEST)
+        return refuse_with_errno(
+            "create", path, EPERM,
+            "no such guest is on this node: use qm or pct to create or migrate one");
+    return refuse_with_errno("create", path, EROFS, READ_ONLY);
 }
 
 static int on_fuse_create(const char *path, mode_t mode, struct fuse_file_info *info)
@@ -339,6 +354,7 @@ static int on_fuse_create(const char *path, mode_t mode, struct fuse_file_info *
         remember_source_of_temp_file(path);
     else if (!resolved.guest.rules)
         return refuse_file_creation(path);
+
     int result = open_file(path, mode, info);
     return result == -ENOENT && resolved.guest.rules ? refuse_file_creation(path) : result;
 }
@@ -358,14 +374,17 @@ static int on_write(const char *path, const char *data, size_t size, off_t offse
     int result = 0;
     if (handle->broken)
         return handle->refusal;
+
     if (offset > PVEFS_FILE_MAX - (off_t)size)
         result = refuse_with_errno("write", handle->path, EFBIG,
                                    "a file in /etc/pve can be at most 1 MiB");
     else if (!io_write_all_at(handle->descriptor, data, size, offset))
         result = -errno;
+
     handle->changed = result == 0 && handle->resolved.kind == GUEST;
     if (handle->changed && handle->appends && size > 0 && data[size - 1] == '\n')
         result = apply_buffered_config_writes(handle);
+
     handle->refusal = result;
     handle->broken = result < 0;
     return result < 0 ? result : (int)size;
@@ -377,15 +396,17 @@ static int on_fuse_truncate(const char *path, off_t size, struct fuse_file_info 
         return -EFBIG;
     if (!info) {
         g_autofree char *spare = scratch_path(path);
-        return pvefs_classify_path(path).kind == SPARE
-                   ? result_or_negative_errno(truncate(spare, size))
-                   : refuse_with_errno("truncate", path, EPERM,
-                                       "write the whole new text instead");
+        if (pvefs_classify_path(path).kind != SPARE)
+            return refuse_with_errno("truncate", path, EPERM,
+                                     "write the whole new text instead");
+        return result_or_negative_errno(truncate(spare, size));
     }
+
     Handle *handle = get_fuse_file_handle(info);
     g_autoptr(GMutexLocker) held = g_mutex_locker_new(&handle->lock);
     if (handle->broken)
         return handle->refusal;
+
     handle->appends = FALSE;
     handle->changed = handle->resolved.kind == GUEST;
     return result_or_negative_errno(ftruncate(handle->descriptor, size));
@@ -403,11 +424,13 @@ static int on_flush(const char *path, struct fuse_file_info *info)
         return 0;
     if (lseek(handle->descriptor, 0, SEEK_END) == 0)
         return *handle->applied ? -EINVAL : 0;
+
     handle->changed = FALSE;
-    handle->refusal =
-        pvefs_caller_is_killed(fuse_caller_tid())
-            ? refuse_with_errno("change", handle->path, EIO, "its writer was killed")
-            : apply_buffered_config_writes(handle);
+    if (pvefs_caller_is_killed(fuse_caller_tid()))
+        handle->refusal =
+            refuse_with_errno("change", handle->path, EIO, "its writer was killed");
+    else
+        handle->refusal = apply_buffered_config_writes(handle);
     return handle->refusal;
 }
 
@@ -452,12 +475,16 @@ static char *symlink_target(const PvefsPath *resolved, GError **error)
 static int stat_generated_file(const char *path, const PvefsPath *resolved, struct stat *status)
 {
     g_autoptr(GError) error = NULL;
-    g_autofree char *text = resolved->kind == LINK ? symlink_target(resolved, &error)
-                                                   : read_file_content(resolved, &error);
+    g_autofree char *text = NULL;
+    if (resolved->kind == LINK)
+        text = symlink_target(resolved, &error);
+    else
+        text = read_file_content(resolved, &error);
     if (!text)
         return error_to_errno("read", path, error);
     if (is_empty_firewall_file(&resolved->guest, text))
         return -ENOENT;
+
     fill_stat(status,
               resolved->kind == LINK    ? S_IFLNK | 0777
               : resolved->kind == GUEST ? S_IFREG | 0640
@@ -486,6 +513,7 @@ static int on_getattr(const char *path, struct stat *status, struct fuse_file_in
             status->st_mode = S_IFREG | 0640;
         return result;
     }
+
     switch (resolved.kind) {
     case NOWHERE:
         return -ENOENT;
@@ -510,6 +538,7 @@ static int on_readlink(const char *path, char *target, size_t size)
     g_autoptr(GError) error = NULL;
     if (resolved.kind != LINK)
         return -EINVAL;
+
     g_autofree char *text = symlink_target(&resolved, &error);
     if (!text)
         return error_to_errno("read", path, error);
@@ -525,12 +554,14 @@ static GStrv list_root_directory(void)
     static gint was_silent;
     g_autoptr(GError) error = NULL;
     g_autoptr(GStrvBuilder) names = g_strv_builder_new();
+
     g_auto(GStrv) nodes = pvefs_list_nodes(g_atomic_int_get(&was_silent), &error);
     g_atomic_int_set(&was_silent, !nodes && wire_error_code(error) == WIRE_ERROR_TIMEOUT);
     if (nodes)
         g_strv_builder_add_many(names, "nodes", "firewall", NULL);
     else
         (void)error_to_errno("list", "", error);
+
     for (const PvefsTopEntry *top = pvefs_tops; nodes && top->name; top++)
         if (!g_str_equal(top->name, "corosync.conf") || access(COROSYNC_CONF, F_OK) == 0)
             g_strv_builder_add(names, top->name);
@@ -575,15 +606,21 @@ static int on_readdir(const char *path, void *entries, fuse_fill_dir_t fill, off
     g_auto(GStrv) names = list_directory(&resolved, &error);
     if (!names)
         return error_to_errno("list", path, error);
+
     (void)fill(entries, ".", NULL, 0, 0);
     (void)fill(entries, "..", NULL, 0, 0);
     for (char **name = names; *name; name++)
         (void)fill(entries, *name, &(struct stat){.st_mode = entry_file_type(path, *name)}, 0,
                    0);
+
     g_autofree char *spare = scratch_path(path);
     gboolean has_spares = resolved.kind == ROOT ? *names != NULL : resolved.kind >= NODE;
-    g_autoptr(GDir) folder = has_spares ? g_dir_open(spare, 0, NULL) : NULL;
-    for (const char *name; folder && (name = g_dir_read_name(folder));)
+    if (!has_spares)
+        return 0;
+    g_autoptr(GPtrArray) spares = directory_list(spare, &error);
+    if (!spares)
+        return error_to_errno("list", path, error);
+    PTR_EACH (const char, name, spares)
         if (!g_strv_contains((const char *const *)names, name))
             (void)fill(entries, name, NULL, 0, 0);
     return 0;
@@ -594,10 +631,12 @@ static int on_unlink(const char *path)
     const PvefsPath resolved = pvefs_classify_path(path);
     g_autofree char *spare = scratch_path(path);
     g_free(steal_original_config_of_temp_file(path));
+
     if (resolved.kind == SPARE)
         return result_or_negative_errno(unlink(spare));
     if (resolved.kind != GUEST)
         return refuse_with_errno("remove", path, EROFS, READ_ONLY);
+
     g_autoptr(GError) error = NULL;
     if (pvefs_caller_has_process_name(fuse_caller_tid(), "mv"))
         remember_guest_config_unlink(&resolved.guest);
@@ -613,19 +652,22 @@ static int rename_over_guest_config(const char *from, const char *to, const Pvef
 {
     g_autoptr(GError) error = NULL;
     g_autofree char *spare = scratch_path(from), *now = read_file_content(target, &error);
+    if (!now && wire_error_code(error) == WIRE_ERROR_NOT_FOUND)
+        return refuse_file_creation(to);
     if (!now)
-        return wire_error_code(error) == WIRE_ERROR_NOT_FOUND
-                   ? refuse_file_creation(to)
-                   : error_to_errno("change", to, error);
+        return error_to_errno("change", to, error);
+
     g_auto(Descriptor) descriptor = open(spare, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     if (descriptor < 0)
         return -errno;
+
     g_autofree char *text = read_text_from_fd(descriptor, &error);
     gboolean is_edit = origin && pvefs_config_is_same_file(&origin->guest, &target->guest) &&
                        origin->maker == pvefs_caller_pid(fuse_caller_tid());
     if (!text ||
         !pvefs_config_replace(&target->guest, is_edit ? origin->text : now, text, &error))
         return error_to_errno("change", to, error);
+
     (void)unlink(spare);
     return 0;
 }
@@ -649,12 +691,15 @@ static int on_rename(const char *from, const char *to, unsigned flags)
     const PvefsPath source = pvefs_classify_path(from), target = pvefs_classify_path(to);
     if (flags & ~(unsigned)RENAME_NOREPLACE)
         return -EINVAL;
+
     g_autofree CopyOrigin *origin = steal_original_config_of_temp_file(from);
     g_free(steal_original_config_of_temp_file(to));
+
     if (source.kind == SPARE && target.kind == GUEST)
         return rename_over_guest_config(from, to, &target, origin);
     if (source.kind == GUEST && target.kind == SPARE)
         return copy_guest_file_to_scratch(from, &source, to);
+
     if (source.kind == GUEST && target.kind == GUEST &&
         (source.guest.rules || target.guest.rules))
         return refuse_with_errno("move", from, EPERM, "copy it, and then remove it");
@@ -665,6 +710,7 @@ static int on_rename(const char *from, const char *to, unsigned flags)
             "guest of a node that is gone; a clone gets another number");
     if (source.kind != SPARE || target.kind != SPARE)
         return refuse_with_errno("move", from, EROFS, READ_ONLY);
+
     g_autofree char *old = scratch_path(from), *new = new_scratch_path(to);
     return result_or_negative_errno(rename(old, new));
 }
@@ -714,6 +760,7 @@ static void *on_fuse_init(struct fuse_conn_info *connection, struct fuse_config 
     config->attr_timeout = 1;
     config->direct_io = 1;
     config->hard_remove = 1;
+
     (void)clock_gettime(CLOCK_REALTIME, &pvefs_mounted);
     stamps = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
     origins = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);

@@ -46,10 +46,12 @@ static json_t *list_permissions(const ProxmoxCall *call, GError **error)
     WireRole role = WIRE_ROLE_NONE;
     (void)wire_role_from_name(call->greeting.role, &role);
     (void)wire_role_from_name(call->greeting.pool_role, &role);
+
     if (who && g_strcmp0(who, own) != 0)
         return wire_fail_field_null(
             error, WIRE_ERROR_NOT_ALLOWED, "userid",
             "only your own permissions can be shown; gantry role list shows those of others");
+
     json_t *made = json_object();
     for (size_t i = 0; !wanted && i < G_N_ELEMENTS(paths); i++)
         json_object_set_new(made, paths[i], role_privileges(role));
@@ -69,6 +71,7 @@ static json_t *list_users(const ProxmoxCall *call, GError **error)
     g_autofree char *own = proxmox_user_id(call->greeting.user);
     g_autoptr(json_t) roles =
         proxmox_rpc_get_result_field(call, "role.list", NULL, "roles", NULL);
+
     g_autoptr(json_t) seen = json_object();
     wire_set_boolean(seen, own, TRUE);
     WIRE_EACH (role_item, role, roles) {
@@ -79,6 +82,7 @@ static json_t *list_users(const ProxmoxCall *call, GError **error)
     }
     if (!WIRE_OR(call->args, enabled, TRUE))
         json_object_clear(seen);
+
     json_t *made = json_array();
     JSON_MEMBERS (id, unused, seen)
         json_array_append_new(made, json_pack("{s:s,s:i,s:i,s:s,s:s}", "userid", id, "enable",

@@ -32,7 +32,10 @@ json_t *proxmox_call_gantryd_on_node(const ProxmoxAgents *agents, const char *no
     ProxmoxAgentCall call = {.node = node, .method = method, .params = params};
     agents->ask(&call, 1, agents->user);
     json_decref(params);
-    return call.result ? call.result : wire_pass_null(error, &call.error);
+
+    if (!call.result)
+        return wire_pass_null(error, &call.error);
+    return call.result;
 }
 
 static json_t *call_agent_of_watched_task(const TaskWatch *watch, const char *method,
@@ -149,12 +152,13 @@ json_t *proxmox_guest_find(const ProxmoxCall *call, const char *sid, GError **er
 {
     g_autoptr(json_t) guests =
         proxmox_rpc_get_result_field(call, "cluster.guests", NULL, "guests", error);
-    JSON_EACH (guest, guests)
-        if (proxmox_sid_matches(cluster_guest_item(guest).id, sid))
-            return json_incref(guest);
-    return guests
-               ? wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "guest '%s' does not exist", sid)
-               : NULL;
+    if (!guests)
+        return NULL;
+
+    WIRE_EACH (cluster_guest_item, guest, guests)
+        if (proxmox_sid_matches(guest.id, sid))
+            return json_incref(guest.json);
+    return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "guest '%s' does not exist", sid);
 }
 
 static json_t *translate_proxmox_params_to_gantry(const ProxmoxCall *call)
@@ -162,6 +166,7 @@ static json_t *translate_proxmox_params_to_gantry(const ProxmoxCall *call)
     json_t *params = json_object();
     if (call->guest)
         json_object_set_new(params, "guest", json_string(call->guest));
+
     for (const ProxmoxParameter *p = call->row->parameters; p && p->name; p++) {
         json_t *value = json_object_get(call->params, p->name);
         if (!value || !p->gives || (p->word && !json_is_true(value)))
@@ -202,6 +207,7 @@ json_t *proxmox_await_task(const ProxmoxCall *call, json_t *started, GError **er
     const char *id = wire_get_string(started, "task", NULL);
     if (!id)
         return json_incref(started);
+
     g_auto(TaskWatch) watch = proxmox_task_watch(call->agents, call->node, id);
     if (!task_await(&watch, FINISH_SECONDS, NULL, error))
         return NULL;
@@ -300,6 +306,7 @@ static char *proxmox_error_message(const ProxmoxCall *call, const GError *error)
 {
     const WireErrorCode code = wire_error_code(error);
     const gboolean container = call->kind == GUEST_KIND_CT;
+
     if (code == WIRE_ERROR_NOT_FOUND && call->guest &&
         g_strcmp0(wire_error_get_field_name(error), "guest") == 0)
         return g_strdup_printf("Configuration file 'nodes/%s/%s/%d.conf' does not exist",
@@ -325,6 +332,7 @@ static void set_error_answer(ProxmoxApiResponse *answer, const ProxmoxCall *call
         answer->message = proxmox_error_message(call, error);
         return;
     }
+
     answer->message = g_strdup("Parameter verification failed.");
     answer->errors = json_object();
     for (const ProxmoxParameter *p = call->row->parameters; field && p && p->name; p++)
@@ -349,22 +357,30 @@ static json_t *run_api_handler_with_retry(const ProxmoxCall *call, GError **erro
 {
     gint64 deadline =
         g_get_monotonic_time() + (gint64)call->agents->lock_seconds * G_USEC_PER_SEC;
+
     for (int conflicts = 0;; g_clear_error(error)) {
         g_autoptr(json_t) params = json_copy(call->params);
         gboolean has_acted = FALSE;
         ProxmoxCall attempt = *call;
         attempt.params = params;
         attempt.has_acted = &has_acted;
-        json_t *data = call->row->answer
-                           ? call->row->answer(&attempt, error)
-                           : proxmox_run_guest_action(&attempt, call->row->method, error);
+
+        json_t *data;
+        if (call->row->answer)
+            data = call->row->answer(&attempt, error);
+        else
+            data = proxmox_run_guest_action(&attempt, call->row->method, error);
         if (!*error && !proxmox_save_or_overlay_api_params(&attempt, data, error))
             g_clear_pointer(&data, json_decref);
-        if (!*error || has_acted ||
-            !(is_unrequested_digest_conflict(call, *error)
-                  ? conflicts++ < CONFLICTS_MAX
-                  : wire_error_code(*error) == WIRE_ERROR_BUSY && call->guest &&
-                        proxmox_guest_await_unlock(call, deadline, error)))
+        if (!*error || has_acted)
+            return data;
+
+        gboolean retry = FALSE;
+        if (is_unrequested_digest_conflict(call, *error))
+            retry = conflicts++ < CONFLICTS_MAX;
+        else if (wire_error_code(*error) == WIRE_ERROR_BUSY && call->guest)
+            retry = proxmox_guest_await_unlock(call, deadline, error);
+        if (!retry)
             return data;
         json_decref(data);
     }
@@ -391,6 +407,7 @@ static void serve_call(ProxmoxCall *call, ProxmoxApiResponse *answer)
     g_autoptr(json_t) greeting = call->agents->greeting(call->agents->user, &error);
     call->greeting = proxmox_greeting(greeting);
     call->own = call->greeting.node;
+
     call->node = call->args.node;
     if (g_strcmp0(call->node, "localhost") == 0)
         call->node = call->own;
@@ -398,13 +415,16 @@ static void serve_call(ProxmoxCall *call, ProxmoxApiResponse *answer)
     if (g_str_has_prefix(call->row->path, "/cluster/backup") &&
         proxmox_node_is_unreachable(call->greeting.peers, call->node, NULL))
         call->node = NULL;
+
     call->number = (int)call->args.vmid;
     call->kind = g_strcmp0(call->args.kind, "lxc") == 0 ? GUEST_KIND_CT : GUEST_KIND_VM;
     if (call->args.kind && call->number > 0)
         call->guest = g_strdup_printf("%s/%d", guest_kind_name(call->kind), call->number);
+
     if (greeting && (!call->node || strcmp(call->node, call->own) == 0 ||
                      !proxmox_node_is_unreachable(call->greeting.peers, call->node, &error)))
         answer->data = run_api_handler_with_retry(call, &error);
+
     explain_unknown_node(call, &error);
     if (error)
         set_error_answer(answer, call, error);
@@ -416,6 +436,7 @@ void proxmox_api_handle_request(const ProxmoxRequest *request, const ProxmoxAgen
     g_autoptr(json_t) params = json_object();
     g_autoptr(json_t) errors = json_object();
     *answer = (ProxmoxApiResponse){.status = 200, .total = -1};
+
     const ProxmoxRoute *row = proxmox_route_find(request->verb, request->path, params);
     if (!row) {
         const char *reason = proxmox_unsupported_path_advice(request->path);
@@ -425,12 +446,14 @@ void proxmox_api_handle_request(const ProxmoxRequest *request, const ProxmoxAgen
                             reason ? ": " : "", reason ? reason : "");
         return;
     }
+
     if (!proxmox_parameters_check(row, request, params, errors)) {
         answer->status = 400;
         answer->message = g_strdup("Parameter verification failed.");
         answer->errors = g_steal_pointer(&errors);
         return;
     }
+
     ProxmoxCall call = {.row = row,
                         .request = request,
                         .params = params,

@@ -14,6 +14,7 @@ static gboolean add_backup_retention_params(json_t *params, const char *text, GE
     g_auto(GStrv) parts = g_strsplit(text ? text : "", ",", 16);
     if (g_strv_contains((const char *const *)parts, "keep-all=1"))
         return TRUE;
+
     for (char **part = parts; *part; part++) {
         char *equals = strchr(*part, '=');
         gint64 count;
@@ -23,6 +24,7 @@ static gboolean add_backup_retention_params(json_t *params, const char *text, GE
             !g_ascii_string_to_signed(g_strstrip(equals + 1), 10, 0, 1000, &count, NULL))
             return wire_fail_field(error, WIRE_ERROR_PARAMS, "prune-backups",
                                    "'%s' is not a rule like keep-last=3", *part);
+
         *equals = '\0';
         g_strdelimit(*part, "-", '_');
         wire_set_integer(params, *part, count);
@@ -57,6 +59,7 @@ static gboolean set_storage_from_dumpdir(json_t *params, const ProxmoxCall *call
         wire_set_nonempty_string(params, "storage", storage.id);
         return TRUE;
     }
+
     return storages && wire_fail_field(error, WIRE_ERROR_PARAMS, parameter,
                                        "%s is not the directory dump/ of a storage: add one "
                                        "with 'gantry storage add NAME dir "
@@ -71,6 +74,7 @@ static json_t *common_backup_params(const ProxmoxCall *call, GError **error)
         {"storage", "storage"}, {"notes-template", "notes"}, {"vmid", "guests"},
         {"exclude", "except"},  {"pool", "pools"},           {"exclude-path", "exclude_paths"},
         {"mode", "mode"},       {"format", "format"},        PROXMOX_FIELDS_END};
+
     g_autoptr(json_t) params = json_object();
     proxmox_copy_params_to_gantry(params, call, copied);
     const BackupAllParams choice = backup_all_params(params);
@@ -79,17 +83,22 @@ static json_t *common_backup_params(const ProxmoxCall *call, GError **error)
     const gboolean prunes = WIRE_OR(call->args, remove, TRUE);
     if (prunes && !call->args.prune_backups)
         proxmox_copy_param(params, "keep_last", call, "maxfiles");
+
     if (!choice.given.guests && !choice.given.pools && !choice.except.count &&
         !g_str_equal(call->row->verb, "PUT") && !call->args.all)
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "vmid",
                                     "specify the guests, or all=1 for all of them");
+
     const char *dumpdir = call->args.dumpdir;
     if (dumpdir)
         wire_set_string(params, "format", "vzdump");
-    if (!proxmox_translate_bwlimit_param(params, call, error) ||
-        (dumpdir && !set_storage_from_dumpdir(params, call, "dumpdir", dumpdir, error)) ||
-        !add_backup_hook_script_param(params, call->args.script, error) ||
-        (prunes && !add_backup_retention_params(params, call->args.prune_backups, error)))
+    if (!proxmox_translate_bwlimit_param(params, call, error))
+        return NULL;
+    if (dumpdir && !set_storage_from_dumpdir(params, call, "dumpdir", dumpdir, error))
+        return NULL;
+    if (!add_backup_hook_script_param(params, call->args.script, error))
+        return NULL;
+    if (prunes && !add_backup_retention_params(params, call->args.prune_backups, error))
         return NULL;
     return g_steal_pointer(&params);
 }
@@ -116,6 +125,7 @@ static json_t *start_vzdump(const ProxmoxCall *call, GError **error)
         return NULL;
     if (guests.items && !node_has_any_guest(call, guests, error))
         return *error ? NULL : json_string("OK");
+
     if (call->args.protected)
         proxmox_copy_param(params, "protected", call, "protected");
     const char *only = guests.count == 1 ? wire_strings_get_nth(guests, 0) : "";
@@ -128,6 +138,7 @@ static json_t *extract_config(const ProxmoxCall *call, GError **error)
 {
     const char *volume = call->args.volume;
     g_autoptr(json_t) params = json_object();
+
     if (*volume == '/') {
         g_autofree char *directory = g_path_get_dirname(volume);
         wire_set_nonempty_string(params, "backup", strrchr(volume, '/') + 1);
@@ -143,6 +154,7 @@ static json_t *extract_config(const ProxmoxCall *call, GError **error)
         wire_set_nonempty_string(params, "storage", halves[0]);
         wire_set_nonempty_string(params, "backup", halves[1]);
     }
+
     g_autoptr(json_t) read =
         proxmox_rpc_and_wait(call, "backup.config", json_incref(params), error);
     json_t *config = json_object_get(read, "config");
@@ -189,16 +201,19 @@ static json_t *job_to_json(const json_t *job)
                                           {"storage", "storage"},
                                           {"next-run", "next"},
                                           PROXMOX_FIELDS_END};
+
     const json_t *stored = backup_job_item(job).params;
     const BackupAllParams params = backup_all_params(stored);
     g_autofree char *guests = join_vmids(params.guests), *except = join_vmids(params.except);
     g_autofree char *retention = format_retention(stored);
+
     json_t *made =
         json_pack("{s:s,s:s}", "type", "vzdump", "mode", WIRE_OR(params, mode, "snapshot"));
     wire_set_nonempty_string(made, "notes-template", params.notes);
     proxmox_add_translated_fields(made, job, fields);
     (void)json_object_set_new(made, "mailto",
                               proxmox_join_string_array(json_object_get(job, "mailto"), ","));
+
     if (*guests)
         wire_set_string(made, "vmid", guests);
     else if (params.pools.count > 0)
@@ -206,6 +221,7 @@ static json_t *job_to_json(const json_t *job)
     else
         wire_set_integer(made, "all", 1);
     wire_set_nonempty_string(made, "exclude", except);
+
     wire_set_nonempty_string(made, "prune-backups", retention);
     if (params.exclude_paths.count > 0)
         json_object_set_new(made, "exclude-path", json_deep_copy(params.exclude_paths.items));
@@ -247,11 +263,13 @@ static gboolean skip_unsafe_backup_option_deletions(json_t *resets, const Proxmo
     if (!proxmox_call_deletes_key(call, "dumpdir") &&
         !proxmox_call_deletes_key(call, "maxfiles"))
         return TRUE;
+
     const ProxmoxCall here = proxmox_call_on_node(call, NULL);
     g_autoptr(json_t) all =
         proxmox_rpc_get_result_field(&here, "backup.jobs", NULL, "jobs", error);
     const json_t *stored = backup_job_item(wire_array_find(all, "name", call->args.id)).params;
     g_autofree char *retention = format_retention(stored);
+
     if (g_strcmp0(backup_all_params(stored).format, "vzdump") != 0)
         (void)json_object_clear(json_object_get(resets, "dumpdir"));
     if (strchr(retention, ','))
@@ -263,17 +281,35 @@ static gboolean skip_unsafe_backup_option_deletions(json_t *resets, const Proxmo
  * replaces. */
 static gboolean reset_deleted_options(json_t *params, const ProxmoxCall *call, GError **error)
 {
-    g_autoptr(json_t) resets = json_pack(
-        "{s:{s:[]},s:{s:[]},s:{s:[]},s:{s:[]},s:{s:s},s:{s:s},s:{s:s},s:{s:s},s:{s:s},s:{s:i},"
-        "s:{s:i},s:{s:b},s:{s:s},s:{s:i},s:{s:s,s:s},s:{},s:{}}",
-        "vmid", "guests", "pool", "pools", "exclude", "except", "exclude-path", "exclude_paths",
-        "storage", "storage", "", "notes-template", "notes", "", "script", "hook", "", "node",
-        "node", "", "mode", "mode", "snapshot", "bwlimit", "bandwidth", 0, "stopwait",
-        "stop_timeout", 0, "enabled", "enabled", TRUE, "mailnotification", "notify", "failure",
-        "maxfiles", "keep_last", 0, "dumpdir", "storage", "", "format", "datastore", "all",
-        "prune-backups");
+    static const struct {
+        const char *option, *params_json;
+    } defaults[] = {
+        {"vmid", "{\"guests\": []}"},
+        {"pool", "{\"pools\": []}"},
+        {"exclude", "{\"except\": []}"},
+        {"exclude-path", "{\"exclude_paths\": []}"},
+        {"storage", "{\"storage\": \"\"}"},
+        {"notes-template", "{\"notes\": \"\"}"},
+        {"script", "{\"hook\": \"\"}"},
+        {"node", "{\"node\": \"\"}"},
+        {"mode", "{\"mode\": \"snapshot\"}"},
+        {"bwlimit", "{\"bandwidth\": 0}"},
+        {"stopwait", "{\"stop_timeout\": 0}"},
+        {"enabled", "{\"enabled\": true}"},
+        {"mailnotification", "{\"notify\": \"failure\"}"},
+        {"maxfiles", "{\"keep_last\": 0}"},
+        {"dumpdir", "{\"storage\": \"\", \"format\": \"datastore\"}"},
+        {"all", "{}"},
+        {"prune-backups", "{}"},
+    };
+
+    g_autoptr(json_t) resets = json_object();
+    for (size_t i = 0; i < G_N_ELEMENTS(defaults); i++)
+        json_object_set_new(resets, defaults[i].option,
+                            json_loads(defaults[i].params_json, 0, NULL));
     if (!skip_unsafe_backup_option_deletions(resets, call, error))
         return FALSE;
+
     STRINGS_EACH (name, call->args.deletions) {
         json_t *reset = json_object_get(resets, name);
         if (reset)
@@ -286,11 +322,13 @@ static gboolean reset_deleted_options(json_t *params, const ProxmoxCall *call, G
             return wire_fail_field(error, WIRE_ERROR_PARAMS, "delete",
                                    "backup jobs do not support '%s'", name);
     }
+
     const BackupAllParams choice = backup_all_params(params);
     if (choice.guests.count || choice.pools.count || call->args.all) {
         (void)json_object_update_missing(params, json_object_get(resets, "vmid"));
         (void)json_object_update_missing(params, json_object_get(resets, "pool"));
     }
+
     gboolean replaces_retention = call->args.prune_backups ||
                                   proxmox_call_deletes_key(call, "prune-backups") ||
                                   !WIRE_OR(call->args, remove, TRUE);
@@ -308,15 +346,18 @@ static json_t *add_or_update_backup_job(const ProxmoxCall *call, GError **error)
                                           {"enabled", "enabled"},
                                           {"node", "node"},
                                           PROXMOX_FIELDS_END};
+
     gboolean is_new = g_str_equal(call->row->verb, "POST");
     g_autoptr(json_t) params = common_backup_params(call, error);
     g_autofree char *default_id = g_strdup_printf("backup-%08x", g_random_int());
     if (!params || (!is_new && !reset_deleted_options(params, call, error)))
         return NULL;
+
     proxmox_copy_param(params, "notify", call, "mailnotification");
     proxmox_copy_or_reset_param(params, "mailto", call, "mailto", json_array());
     (void)json_object_update_missing_new(call->params, json_pack("{s:s}", "id", default_id));
     proxmox_copy_params_to_gantry(params, call, copied);
+
     const ProxmoxCall here = proxmox_call_on_node(call, NULL);
     return proxmox_rpc_discard_result(&here, is_new ? "backup.job_add" : "backup.job_set",
                                       json_incref(params), error);
@@ -326,6 +367,7 @@ static json_t *list_guests_without_backup_job(const ProxmoxCall *call, GError **
 {
     g_autoptr(json_t) guests =
         proxmox_rpc_get_result_field(call, "backup.jobs", NULL, "uncovered", error);
+
     json_t *made = guests ? json_array() : NULL;
     WIRE_EACH (uncovered_guest_item, guest, guests) {
         GuestKind kind;
@@ -346,6 +388,7 @@ static json_t *prune_candidate_to_json(const char *storage, PrunedBackupItem bac
     json_t *made =
         json_pack("{s:o,s:s}", "volid", json_sprintf("%s:backup/%s", storage, backup.id),
                   "mark", WIRE_OR(backup, kept, TRUE) ? "keep" : "remove");
+
     g_auto(GStrv) parts = g_regex_split_simple("(vm|ct)/(\\d+)/([^/]+)$", backup.id, 0, 0);
     g_autoptr(GDateTime) time =
         g_strv_length(parts) >= 4 ? g_date_time_new_from_iso8601(parts[3], NULL) : NULL;
@@ -366,14 +409,18 @@ static json_t *prune_backups(const ProxmoxCall *call, GError **error)
     g_autoptr(json_t) keep = json_object();
     if (!add_backup_retention_params(keep, call->args.prune_backups, error))
         return NULL;
+
     json_t *params = json_pack("{s:s,s:b,s:o*}", "storage", storage, "preview", preview, "of",
                                call->number ? json_sprintf("%d", call->number) : NULL);
     JSON_MEMBERS (name, count, keep)
         json_object_set(params, name + strlen("keep_"), count);
     g_autoptr(json_t) backups =
         proxmox_rpc_get_result_field(call, "backup.prune", params, "backups", error);
-    if (!backups || !preview)
-        return backups ? proxmox_start_task_sequence(call, NULL, "backup.prune", error) : NULL;
+    if (!backups)
+        return NULL;
+    if (!preview)
+        return proxmox_start_task_sequence(call, NULL, "backup.prune", error);
+
     json_t *made = json_array();
     WIRE_EACH (pruned_backup_item, backup, backups)
         json_array_append_new(made, prune_candidate_to_json(storage, backup));

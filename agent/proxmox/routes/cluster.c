@@ -29,10 +29,12 @@ static void append_guests(const ProxmoxCall *call, json_t *list, const char *nam
         json_array_get(proxmox_node_get_result_field(results, "node.list", "nodes"), 0);
     const json_t *guests = proxmox_node_get_result_field(results, "guest.list", "guests");
     const gboolean offline = !guests;
+
     WIRE_EACH (guest_item, guest, offline ? cluster_guests_result(stored).guests : guests) {
         const char *type = g_strcmp0(guest.type, "ct") == 0 ? "lxc" : "qemu";
         if (offline && strcmp(WIRE_OR(guest, node, ""), name) != 0)
             continue;
+
         json_t *made = proxmox_guest_json(guest, node, "maxcpu");
         if (!made)
             continue;
@@ -46,6 +48,7 @@ static void append_guests(const ProxmoxCall *call, json_t *list, const char *nam
             json_object_set_new(made, "hastate", json_null());
         if (!json_object_get(made, "template"))
             wire_set_integer(made, "template", 0);
+
         append_cluster_resource(
             list, made, type, g_strdup_printf("%s/%d", type, (int)pve_guest(made).vmid), name);
     }
@@ -58,6 +61,7 @@ static void append_storages(json_t *list, const char *name, StorageListReply lis
                                           {"storage", "storage"}, {"plugintype", "type"},
                                           {"content", "content"}, {"shared", "shared"},
                                           PROXMOX_FIELDS_END};
+
     WIRE_EACH (storage_item, storage, listed.storages) {
         g_autoptr(json_t) full = proxmox_storage_json(storage.json, listed.definitions, stated);
         gboolean active = pve_storage(full).active != 0;
@@ -66,6 +70,7 @@ static void append_storages(json_t *list, const char *name, StorageListReply lis
             (void)json_object_del(full, "used");
             (void)json_object_del(full, "total");
         }
+
         proxmox_add_translated_fields(made, full, fields);
         append_cluster_resource(
             list, made, "storage",
@@ -90,23 +95,29 @@ static void append_sdn_zones_of_node(const ProxmoxCall *call, json_t *list, cons
 static void add_ha_states(const ProxmoxCall *call, json_t *list)
 {
     g_autoptr(json_t) ha = NULL;
+    HaListResult states = {0};
     JSON_EACH (one, list) {
         if (json_object_del(one, "hastate") != 0)
             continue;
-        if (!ha)
+        if (!ha) {
             ha = proxmox_call_gantryd(call, "ha.list", NULL, NULL);
+            states = ha_list_result(ha);
+        }
+
         const PveGuest listed = pve_guest(one);
         g_autofree char *id = g_strdup_printf(
             "%s/%d", g_strcmp0(listed.type, "lxc") == 0 ? "ct" : "vm", (int)listed.vmid);
-        const json_t *guest = wire_array_find(ha_list_result(ha).guests, "id", id);
+        const json_t *guest = wire_array_find(states.guests, "id", id);
         wire_set_nonempty_string(one, "hastate", guest ? proxmox_ha_state(guest) : NULL);
     }
+
     JSON_EACH (one, ha ? list : NULL) {
         const PveGuest node = pve_guest(one);
         if (g_strcmp0(node.type, "node") != 0)
             continue;
+
         const char *state = g_strcmp0(node.status, "online") == 0 ? "online" : "unknown";
-        if (wire_array_find(ha_list_result(ha).maintenance, "node", node.node))
+        if (wire_array_find(states.maintenance, "node", node.node))
             state = "maintenance";
         wire_set_nonempty_string(one, "hastate", state);
     }
@@ -121,12 +132,14 @@ static json_t *list_cluster_resources(const ProxmoxCall *call, GError **error)
                                    ? proxmox_read_saved_api_params(call, "/storage")
                                    : NULL;
     g_autoptr(json_t) nodes = proxmox_rpc_all_nodes(call, methods), list = json_array();
+
     JSON_MEMBERS (name, results, nodes) {
         g_autoptr(GError) failure = NULL;
         if (!proxmox_node_get_result_field(results, "guest.list", "guests") && !stored)
             stored = proxmox_call_gantryd(call, "cluster.guests", NULL, &failure);
         if (g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_AUTH)) /* not an offline node */
             return wire_pass_null(error, &failure);
+
         if (is_resource_type_requested(call, "vm"))
             append_guests(call, list, name, results, stored);
         if (is_resource_type_requested(call, "node"))
@@ -142,6 +155,7 @@ static json_t *list_cluster_resources(const ProxmoxCall *call, GError **error)
                             storage_list_reply(json_object_get(results, "storage.list")),
                             stated);
     }
+
     add_ha_states(call, list);
     return g_steal_pointer(&list);
 }
@@ -164,10 +178,12 @@ static json_t *show_cluster_status(const ProxmoxCall *call, GError **error)
     const ClusterStatusResult cluster = cluster_status_result(found);
     if (!found)
         return NULL;
+
     if (json_array_size(cluster.nodes) == 0)
         return json_pack("[{s:s,s:o,s:s,s:i,s:i,s:i,s:s,s:s}]", "type", "node", "id",
                          json_sprintf("node/%s", call->own), "name", call->own, "nodeid", 0,
                          "online", 1, "local", 1, "level", "", "ip", "127.0.0.1");
+
     json_t *list = json_pack("[{s:s,s:s,s:s,s:i,s:i,s:I}]", "type", "cluster", "id", "cluster",
                              "name", WIRE_OR(cluster, cluster, ""), "nodes",
                              (int)json_array_size(cluster.nodes), "quorate", cluster.quorate,
@@ -195,15 +211,16 @@ static json_t *show_quorum_device(const ProxmoxCall *call, GError **error)
 static json_t *find_next_vmid(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) answer = proxmox_call_gantryd(call, "cluster.guests", NULL, error);
-    const json_t *guests = cluster_guests_result(answer).guests;
+    const ClusterGuestsResult listed = cluster_guests_result(answer);
+    const json_t *guests = listed.guests;
     /* Guest numbers that are hidden from a private pool's user. */
     const json_t *hidden = json_object_get(answer, "taken");
+
     for (int number = call->number ? call->number : GUEST_NUMBER_MIN; guests; number++) {
         g_autofree char *vm = g_strdup_printf("vm/%d", number),
                         *ct = g_strdup_printf("ct/%d", number);
         gboolean container = wire_array_find(guests, "id", ct) != NULL;
-        if (!call->number &&
-            wire_strings_contain(cluster_guests_result(answer).reserved, vm + strlen("vm/")))
+        if (!call->number && wire_strings_contain(listed.reserved, vm + strlen("vm/")))
             continue;
         if (!container && !wire_array_find(guests, "id", vm) &&
             !wire_array_has(hidden, vm + strlen("vm/")))

@@ -53,6 +53,7 @@ static void fix_boot_order(json_t *keys)
     g_autoptr(GString) order = g_string_new(NULL);
     if (letters[strspn(letters, "acdn")])
         return;
+
     qsort(names, g_strv_length(names), sizeof *names, compare_version_strings);
     for (; *letters; letters++)
         for (char **name = names; *name; name++) {
@@ -62,6 +63,7 @@ static void fix_boot_order(json_t *keys)
                 (letter != 'c' || !only || g_str_equal(only, *name)))
                 g_string_append_printf(order, "%s%s", order->len ? ";" : "order=", *name);
         }
+
     if (order->len)
         json_object_set_new(keys, "boot", json_string(order->str));
 }
@@ -81,15 +83,18 @@ void proxmox_compat_add_create_defaults(GuestKind kind, json_t *keys)
 {
     if (!compat_emulates_gantry_0_1(COMPAT_CREATE_DEFAULTS))
         return;
+
     if (kind == GUEST_KIND_VM) {
         fix_boot_order(keys);
         proxmox_compat_add_cloudinit_defaults(NULL, keys);
     }
+
     for (size_t i = 0; i < G_N_ELEMENTS(defaults); i++) {
         const char *key = defaults[i].key, *option = defaults[i].option;
         const char *given = wire_get_string(keys, key, NULL);
         if (defaults[i].kind != kind)
             continue;
+
         g_autoptr(json_t) options =
             given && option ? proxmox_property_parse(given, NULL, NULL) : NULL;
         if (!given && !option)
@@ -109,6 +114,7 @@ void proxmox_compat_sort_disks(GuestSpec *spec)
 {
     if (spec->kind != GUEST_KIND_VM || !compat_emulates_gantry_0_1(COMPAT_CREATE_DEFAULTS))
         return;
+
     GuestDiskSpec *rest = g_steal_pointer(&spec->disks);
     while (rest) {
         GuestDiskSpec *disk = rest, **link = &spec->disks;
@@ -127,6 +133,7 @@ static char *format_legacy_ct_config_value(const char *key, const char *text)
     gboolean is_nic = proxmox_key_matches_pattern("net[n]", key);
     if (!text || !(is_nic || g_str_equal(key, "rootfs")))
         return NULL;
+
     g_autoptr(json_t) options = proxmox_property_parse(text, "file", NULL);
     gboolean dhcp = g_str_equal(wire_get_string(options, "ip", ""), "dhcp");
     (void)json_object_del(options, dhcp ? "ip" : "size");
@@ -148,6 +155,7 @@ void proxmox_compat_add_config_keys(const GuestSpec *spec, json_t *config)
         "name|ostype|memory|swap|sockets|cores|machine|scsihw|vga|boot|lxc";
     if (!compat_emulates_gantry_0_1(COMPAT_CONFIG_KEYS))
         return;
+
     /* Show these keys as for a guest that was never configured through Proxmox keys. */
     GuestSpec native = *spec;
     guest_spec_set_proxmox_keys(&native, NULL);
@@ -156,6 +164,7 @@ void proxmox_compat_add_config_keys(const GuestSpec *spec, json_t *config)
         if (proxmox_word_is_one_of(key, shown) &&
             (!json_object_get(config, key) || proxmox_word_is_one_of(key, "machine|boot|lxc")))
             json_object_set(config, key, value);
+
     JSON_MEMBERS (key, value, config) {
         g_autofree char *old =
             spec->kind == GUEST_KIND_CT
@@ -164,6 +173,7 @@ void proxmox_compat_add_config_keys(const GuestSpec *spec, json_t *config)
         if (old)
             wire_set_string(config, key, old);
     }
+
     if (json_object_get(config, "tags"))
         json_object_set_new(config, "tags", sorted_tags(wire_get_string(config, "tags", "")));
     (void)json_object_update_missing_new(config, json_pack("{s:i}", "cpuunits", 100));

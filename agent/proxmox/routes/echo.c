@@ -110,6 +110,7 @@ static json_t *convert_param_to_proxmox_type(const char *key, json_t *value)
 {
     const char *text = json_string_value(value);
     gint64 number;
+
     if (json_is_boolean(value))
         return json_integer(json_is_true(value));
     if (text && proxmox_word_is_one_of(key, "pigz|zstd|ionice|lockwait|vxlan-port|rate") &&
@@ -141,6 +142,7 @@ static json_t *read_back_object_after_change(const EchoList *list, const Proxmox
     get.params = params;
     get.row = proxmox_route_find("GET", path, params);
     get.args = proxmox_args(params);
+
     g_autoptr(json_t) all = get.row ? get.row->answer(&get, &ignored) : NULL;
     const char *id = wire_get_string(call->params, list->id, "");
     json_t *object = wire_array_find(all, list->id, id);
@@ -156,6 +158,7 @@ static json_t *diff_api_params_with_stored_values(const EchoList *list, const Pr
                *derived = json_object_get(object, key);
         gboolean absent =
             g_str_equal(call->row->verb, "POST") || proxmox_call_deletes_key(call, key);
+
         g_autoptr(json_t) stated = NULL;
         if (given)
             stated = convert_param_to_proxmox_type(key, given);
@@ -163,6 +166,7 @@ static json_t *diff_api_params_with_stored_values(const EchoList *list, const Pr
             stated = json_incref(proxmox_prefer_saved_api_param(old, key, derived));
         else if (g_str_equal(key, "content")) /* Proxmox returns `content` even if never set */
             stated = json_incref(derived);
+
         /* Remember the client's differing value only for these settings, which have several
          * spellings. Any other mismatch with Gantry's value must stay visible. */
         if (stated && derived &&
@@ -180,21 +184,25 @@ gboolean proxmox_save_or_overlay_api_params(const ProxmoxCall *call, json_t *ans
     const EchoList *list = find_params_to_save_for_api_path(call->row->path);
     if (!list)
         return TRUE;
+
     g_autoptr(GString) path = g_string_new(list->path);
     (void)g_string_replace(path, "{vnet}", call->args.vnet, 1);
     g_autoptr(json_t) records = proxmox_read_saved_api_params(call, path->str);
+
     if (g_str_equal(call->row->verb, "GET")) {
         overlay_saved_api_params_on_object(list, records, answer);
         JSON_EACH (object, answer)
             overlay_saved_api_params_on_object(list, records, object);
         return TRUE;
     }
+
     g_autoptr(json_t) object = read_back_object_after_change(list, call, path->str);
     const char *id = wire_get_string(object ? object : call->params, list->id, "");
     const json_t *old = json_object_get(records, id);
     g_autoptr(json_t) record = diff_api_params_with_stored_values(list, call, old, object);
     if (old ? json_equal(old, record) : json_object_size(record) == 0)
         return TRUE;
+
     const ProxmoxCall here = proxmox_call_on_node(call, NULL);
     const ApiStateParams params = {.path = path->str, .item = id, .values = record};
     g_autoptr(json_t) done =

@@ -32,6 +32,7 @@ static json_t *call_rpc_on_firewall_named_in_url(const ProxmoxCall *call, const 
     if (!call->guest || !g_error_matches(*error, WIRE_ERROR, WIRE_ERROR_NOT_FOUND) ||
         g_strcmp0(wire_error_get_field_name(*error), "target") != 0)
         return result;
+
     g_clear_error(error);
     wire_set_string_printf(retry_params, "target", FIREWALL_NUMBER_PREFIX "%d", call->number);
     return proxmox_call_gantryd(call, method, json_incref(retry_params), error);
@@ -49,9 +50,11 @@ json_t *proxmox_firewall_change(const ProxmoxCall *call, const char *method,
     wire_set_string(params, "client", client ? client : "local");
     wire_set_nonempty_string(params, "digest",
                              *digest ? digest : firewall_reply(listed).digest);
-    json_decref(wire_parameter_find(wire_method_find(method), "target")
-                    ? call_rpc_on_firewall_named_in_url(call, method, params, error)
-                    : proxmox_call_gantryd(call, method, params, error));
+
+    if (wire_parameter_find(wire_method_find(method), "target"))
+        json_decref(call_rpc_on_firewall_named_in_url(call, method, params, error));
+    else
+        json_decref(proxmox_call_gantryd(call, method, params, error));
     return NULL;
 }
 
@@ -70,6 +73,7 @@ static json_t *rule_to_json(const json_t *rule, const json_t *listed)
         {"pos", "pos"},     {"type", "type"},       {"action", "action"},
         {"macro", "macro"}, {"comment", "comment"}, {"enable", "enabled", PROXMOX_BIT},
         PROXMOX_FIELDS_END};
+
     json_t *object = proxmox_object_from_gantry(rule, fields);
     for (size_t i = 0; i < G_N_ELEMENTS(parts); i++)
         (void)json_object_set(object, parts[i].name, json_object_get(rule, parts[i].name));
@@ -89,14 +93,15 @@ static json_t *list_firewall_rules(const ProxmoxCall *call, GError **error)
 static json_t *find_rule(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) rules = list_firewall_rules(call, error);
+    if (!rules)
+        return NULL;
+
     const char *text = call->args.pos;
     guint64 pos;
-    json_t *rule = g_ascii_string_to_unsigned(text, 10, 0, G_MAXINT, &pos, NULL)
-                       ? json_array_get(rules, pos)
-                       : NULL;
-    return rule || !rules
-               ? json_incref(rule)
-               : wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "no rule at position %s", text);
+    if (!g_ascii_string_to_unsigned(text, 10, 0, G_MAXINT, &pos, NULL) ||
+        pos >= json_array_size(rules))
+        return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "no rule at position %s", text);
+    return json_incref(json_array_get(rules, pos));
 }
 
 /* For a single rule Proxmox returns pos as a string; Terraform's bpg provider rejects
@@ -124,12 +129,14 @@ static json_t *format_rule(const json_t *fields, GError **error)
         if (json_is_string(value) && !text_is_any(name, "comment", "digest") &&
             strpbrk(json_string_value(value), " \t#()"))
             return wire_fail_field_null(error, WIRE_ERROR_PARAMS, name, "it must be one word");
+
     const char *macro = get_json_string_if_set(fields, "macro");
     const char *action = wire_get_string(fields, "action", "");
     if (macro)
         g_string_append_printf(text, " %s(%s)", macro, action);
     else
         g_string_append_printf(text, " %s", action);
+
     for (size_t i = 0; i < G_N_ELEMENTS(parts); i++)
         if (get_json_string_if_set(fields, parts[i].name))
             g_string_append_printf(text, " %s %s", parts[i].option,
@@ -157,16 +164,19 @@ static json_t *change_rule(const ProxmoxCall *call, GError **error)
     json_int_t pos = wire_get_integer(rule, "pos", 0), to = WIRE_OR(call->args, moveto, pos);
     if (!rule)
         return NULL;
+
     if (to != pos)
         return proxmox_firewall_change(
             call, "firewall.set", rule,
             json_pack("{s:I,s:I}", "pos", pos, "to", to - (to > pos)), error);
+
     (void)json_object_update(fields, call->params);
     STRINGS_EACH (name, call->args.deletions)
         (void)json_object_del(fields, name);
     json_t *text = format_rule(fields, error);
     if (!text)
         return NULL;
+
     gboolean enabled = *json_string_value(text) != '|';
     json_t *params = json_pack("{s:I,s:b,s:o}", "pos", pos, "enabled", enabled, "rule", text);
     return proxmox_firewall_change(call, "firewall.set", rule, params, error);
@@ -175,10 +185,11 @@ static json_t *change_rule(const ProxmoxCall *call, GError **error)
 static json_t *remove_rule(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) rule = find_rule(call, error);
-    return rule ? proxmox_firewall_change(
-                      call, "firewall.remove", rule,
-                      json_pack("{s:O}", "pos", json_object_get(rule, "pos")), error)
-                : NULL;
+    if (!rule)
+        return NULL;
+
+    json_t *params = json_pack("{s:O}", "pos", json_object_get(rule, "pos"));
+    return proxmox_firewall_change(call, "firewall.remove", rule, params, error);
 }
 
 /* ---- options ---- */
@@ -186,9 +197,12 @@ static json_t *remove_rule(const ProxmoxCall *call, GError **error)
 static json_t *show_options(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) listed = proxmox_firewall_read_config(call, error);
-    json_t *options =
-        listed ? json_pack("{s:s}", "digest", firewall_reply(listed).digest) : NULL;
-    WIRE_EACH (firewall_option_reply, option, firewall_reply(listed).options) {
+    if (!listed)
+        return NULL;
+
+    const FirewallReply firewall = firewall_reply(listed);
+    json_t *options = json_pack("{s:s}", "digest", firewall.digest);
+    WIRE_EACH (firewall_option_reply, option, firewall.options) {
         gint64 number;
         if (option.given_)
             json_object_set_new(
@@ -213,10 +227,11 @@ static json_t *set_firewall_options(const ProxmoxCall *call, GError **error)
                                   : json_is_true(value) ? "1"
                                                         : "0");
     }
-    return json_array_size(options)
-               ? proxmox_firewall_change(call, "firewall.option", NULL,
-                                         json_pack("{s:O}", "options", options), error)
-               : NULL;
+
+    if (json_array_size(options) == 0)
+        return NULL;
+    return proxmox_firewall_change(call, "firewall.option", NULL,
+                                   json_pack("{s:O}", "options", options), error);
 }
 
 /* ---- macros and the log ---- */
@@ -247,6 +262,7 @@ static json_t *show_log(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) drops = proxmox_rpc_get_result_field(
         call, "firewall.drops", json_pack("{s:s*}", "target", call->guest), "drops", error);
+
     g_autoptr(json_t) lines = json_array();
     for (size_t i = json_array_size(drops); i-- > 0;) {
         const DropReply drop = drop_reply(json_array_get(drops, i));

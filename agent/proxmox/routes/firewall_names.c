@@ -54,9 +54,9 @@ static json_t *find_firewall_object_or_fail(const json_t *parent, const NamedObj
                                             const char *name, GError **error)
 {
     json_t *one = find_firewall_object_by_name(parent, kind, name);
-    return one || !parent ? one
-                          : wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "no such %s '%s'",
-                                           kind->noun, name);
+    if (parent && !one)
+        return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "no such %s '%s'", kind->noun, name);
+    return one;
 }
 
 static gboolean check_name_unused(const json_t *parent, const NamedObjectKind *kind,
@@ -109,9 +109,12 @@ static json_t *put_ipset_or_group(const ProxmoxCall *call, GError **error)
     g_autoptr(json_t) listed = proxmox_firewall_read_config(call, error);
     const char *name = kind == &groups ? call->args.group : call->args.name,
                *old = call->args.rename;
-    if (old ? !find_firewall_object_or_fail(listed, kind, old, error)
-            : !check_name_unused(listed, kind, name, error))
+
+    if (old && !find_firewall_object_or_fail(listed, kind, old, error))
         return NULL;
+    if (!old && !check_name_unused(listed, kind, name, error))
+        return NULL;
+
     json_t *params = json_pack("{s:s,s:s*,s:s*}", "name", old ? old : name, "rename",
                                old ? name : NULL, "comment", call->args.comment);
     return proxmox_firewall_change(call, method, NULL, params, error);
@@ -130,10 +133,12 @@ static json_t *show_alias(const ProxmoxCall *call, GError **error)
 static json_t *create_or_update_firewall_alias(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) listed = proxmox_firewall_read_config(call, error);
-    if (g_str_equal(call->row->verb, "PUT")
-            ? !find_firewall_object_or_fail(listed, &aliases, call->args.name, error)
-            : !check_name_unused(listed, &aliases, call->args.name, error))
+    const gboolean updates = g_str_equal(call->row->verb, "PUT");
+    if (updates && !find_firewall_object_or_fail(listed, &aliases, call->args.name, error))
         return NULL;
+    if (!updates && !check_name_unused(listed, &aliases, call->args.name, error))
+        return NULL;
+
     return proxmox_firewall_change(
         call, "firewall.alias_add", NULL,
         json_pack("{s:s,s:s,s:s,s:s*}", "name", call->args.name, "address", call->args.cidr,
@@ -153,12 +158,14 @@ static json_t *remove_ipset(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) listed = proxmox_firewall_read_config(call, error);
     const json_t *ipset = find_firewall_object_or_fail(listed, &ipsets, call->args.name, error);
+    if (!ipset)
+        return NULL;
     if (json_array_size(json_object_get(ipset, "entries")) && !call->args.force)
         return wire_fail_null(error, WIRE_ERROR_STATE, "IPSet '%s' is not empty",
                               call->args.name);
-    return ipset ? proxmox_firewall_change(call, "firewall.ipset_remove", listed,
-                                           json_pack("{s:s}", "name", call->args.name), error)
-                 : NULL;
+
+    return proxmox_firewall_change(call, "firewall.ipset_remove", listed,
+                                   json_pack("{s:s}", "name", call->args.name), error);
 }
 
 static json_t *show_ipset_entries(const ProxmoxCall *call, GError **error)
@@ -176,14 +183,18 @@ static json_t *change_ipset_entry(const ProxmoxCall *call, GError **error)
     g_autoptr(json_t) listed = proxmox_firewall_read_config(call, error);
     const char *name = call->args.name, *cidr = call->args.cidr;
     const json_t *ipset = find_firewall_object_or_fail(listed, &ipsets, name, error);
-    if (g_str_equal(call->row->verb, "POST")
-            ? !check_name_unused(ipset, &entries, cidr, error)
-            : !find_firewall_object_or_fail(ipset, &entries, cidr, error))
+
+    const gboolean adds = g_str_equal(call->row->verb, "POST");
+    if (adds && !check_name_unused(ipset, &entries, cidr, error))
         return NULL;
+    if (!adds && !find_firewall_object_or_fail(ipset, &entries, cidr, error))
+        return NULL;
+
     cidr =
         wire_get_string(find_firewall_object_by_name(ipset, &entries, cidr), "address", cidr);
     json_t *params = json_pack("{s:s,s:[o]}", "name", name, "addresses",
                                json_sprintf("%s%s", call->args.nomatch ? "!" : "", cidr));
+
     if (g_str_equal(call->row->verb, "DELETE"))
         return proxmox_firewall_change(call, "firewall.ipset_remove", NULL, params, error);
     json_object_set_new(params, "comment", json_string(WIRE_OR(call->args, comment, "")));
@@ -195,12 +206,14 @@ static json_t *change_ipset_entry(const ProxmoxCall *call, GError **error)
 static json_t *remove_security_group(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) listed = proxmox_firewall_read_config(call, error);
+    if (!listed)
+        return NULL;
     if (json_array_size(firewall_reply(listed).rules))
         return wire_fail_null(error, WIRE_ERROR_STATE, "Security group '%s' is not empty",
                               call->args.group);
-    return listed ? proxmox_firewall_change(call, "firewall.group_remove", listed,
-                                            json_pack("{s:s}", "name", call->args.group), error)
-                  : NULL;
+
+    return proxmox_firewall_change(call, "firewall.group_remove", listed,
+                                   json_pack("{s:s}", "name", call->args.group), error);
 }
 
 /* ---- all aliases and IP sets that a rule can refer to ---- */
@@ -212,6 +225,7 @@ static gboolean add_alias_and_ipset_refs(const ProxmoxCall *call, json_t *refs, 
         const char *type = is_set ? "ipset" : "alias";
         if (!g_str_equal(WIRE_OR(call->args, type, type), type))
             continue;
+
         JSON_EACH (one, json_object_get(listed, is_set ? ipsets.member : aliases.member)) {
             const char *name = wire_get_string(one, "name", "");
             json_array_append_new(refs, json_pack("{s:s,s:s,s:o,s:s,s:O*}", "type", type,
@@ -230,6 +244,7 @@ static json_t *list_alias_and_ipset_refs(const ProxmoxCall *call, GError **error
     ProxmoxCall of_cluster = *call;
     of_cluster.guest = NULL;
     of_cluster.node = NULL;
+
     if (!add_alias_and_ipset_refs(&of_cluster, refs, error) ||
         (call->guest && !add_alias_and_ipset_refs(call, refs, error)))
         return NULL;

@@ -5,7 +5,8 @@
 /* Converts vm/100 to vm:100. */
 static json_t *ha_resource_id_of_guest(const json_t *guest)
 {
-    g_autofree char *id = g_strdup(WIRE_OR(ha_item(guest), id, ""));
+    const HaItem item = ha_item(guest);
+    g_autofree char *id = g_strdup(WIRE_OR(item, id, ""));
     return wire_json_string_new(g_strdelimit(id, "/", ':'));
 }
 
@@ -71,6 +72,7 @@ static json_t *list_ha_resources(const ProxmoxCall *call, GError **error)
     g_autoptr(json_t) guests =
         proxmox_rpc_get_result_field(call, "ha.list", NULL, "guests", error);
     g_autoptr(json_t) rules = guests ? proxmox_ha_list_rules(call, NULL) : NULL;
+
     json_t *made = guests ? json_array() : NULL;
     WIRE_EACH (ha_item, guest, guests)
         if (g_str_has_prefix(WIRE_OR(guest, id, ""), WIRE_OR(call->args, type, "")))
@@ -84,12 +86,14 @@ static json_t *find_ha_resource(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) guests =
         proxmox_rpc_get_result_field(call, "ha.list", NULL, "guests", error);
-    JSON_EACH (guest, guests)
-        if (proxmox_sid_matches(ha_item(guest).id, call->args.sid))
-            return json_incref(guest);
-    return guests ? wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "sid",
-                                         "no such resource '%s'", call->args.sid)
-                  : NULL;
+    if (!guests)
+        return NULL;
+
+    WIRE_EACH (ha_item, guest, guests)
+        if (proxmox_sid_matches(guest.id, call->args.sid))
+            return json_incref(guest.json);
+    return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "sid", "no such resource '%s'",
+                                call->args.sid);
 }
 
 json_t *proxmox_guest_ha_status(const ProxmoxCall *call)
@@ -133,17 +137,19 @@ static json_t *build_ha_resource_params(const ProxmoxCall *call, const json_t *g
     const char *had = wire_get_string(guest, "comment", "");
     const char *comment =
         WIRE_OR(call->args, comment, proxmox_call_deletes_key(call, "comment") ? "" : had);
+
     g_autoptr(json_t) stated = json_array();
     gboolean differs = FALSE;
     for (size_t i = 0; i < G_N_ELEMENTS(optional); i++) {
         gboolean was = is_option_explicit(guest, optional[i]);
+        gboolean inherited = was && (guest || shows_default_limits()) && !call->args.type;
         gboolean is = json_object_get(call->params, optional[i]) ||
-                      (was && (guest || shows_default_limits()) && !call->args.type &&
-                       !proxmox_call_deletes_key(call, optional[i]));
+                      (inherited && !proxmox_call_deletes_key(call, optional[i]));
         if (is)
             json_array_append_new(stated, json_string(optional[i]));
         differs |= is != was;
     }
+
     if (differs)
         json_object_set(params, "stated", stated);
     if (!g_str_equal(comment, had))
@@ -174,7 +180,11 @@ static gboolean set_requested_ha_group(const ProxmoxCall *call, const json_t *gu
 {
     const char *group =
         WIRE_OR(call->args, group, proxmox_call_deletes_key(call, "group") ? "" : NULL);
-    return !group || proxmox_ha_set_group(call, WIRE_OR(ha_item(guest), id, ""), group, error);
+    if (!group)
+        return TRUE;
+
+    const HaItem item = ha_item(guest);
+    return proxmox_ha_set_group(call, WIRE_OR(item, id, ""), group, error);
 }
 
 /* Asks the guest's own node, since the others do not know the guest. */
@@ -182,12 +192,14 @@ static json_t *add_ha_resource(const ProxmoxCall *call, GError **error)
 {
     if (!check_failback_is_default(call, error))
         return NULL;
+
     g_autoptr(json_t) guest = proxmox_guest_find(call, call->args.sid, error);
     if (guest)
         json_decref(start_task_for_ha_guest(call, "ha.add", guest, TRUE,
                                             build_ha_resource_params(call, NULL), error));
     if (*error)
         return NULL;
+
     if (!set_requested_ha_group(call, guest, error))
         json_decref(
             start_task_for_ha_guest(call, "ha.remove", guest, TRUE, json_object(), NULL));
@@ -200,10 +212,13 @@ static json_t *add_ha_resource(const ProxmoxCall *call, GError **error)
 
 static json_t *update_ha_resource(const ProxmoxCall *call, GError **error)
 {
-    g_autoptr(json_t) guest =
-        check_failback_is_default(call, error) ? find_ha_resource(call, error) : NULL;
+    if (!check_failback_is_default(call, error))
+        return NULL;
+
+    g_autoptr(json_t) guest = find_ha_resource(call, error);
     if (!guest || !set_requested_ha_group(call, guest, error))
         return NULL;
+
     json_t *params = build_ha_resource_params(call, guest);
     wire_set_nonempty_string(params, "state", requested_state(call));
     return start_task_for_ha_guest(call, "ha.set", guest, FALSE, params, error);
@@ -212,9 +227,13 @@ static json_t *update_ha_resource(const ProxmoxCall *call, GError **error)
 static json_t *remove_ha_resource(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) guest = find_ha_resource(call, error);
-    return guest && proxmox_ha_set_group(call, WIRE_OR(ha_item(guest), id, ""), "", error)
-               ? start_task_for_ha_guest(call, "ha.remove", guest, FALSE, json_object(), error)
-               : NULL;
+    if (!guest)
+        return NULL;
+
+    const HaItem item = ha_item(guest);
+    if (!proxmox_ha_set_group(call, WIRE_OR(item, id, ""), "", error))
+        return NULL;
+    return start_task_for_ha_guest(call, "ha.remove", guest, FALSE, json_object(), error);
 }
 
 gboolean proxmox_guest_is_ha_managed(const ProxmoxCall *call)
@@ -242,8 +261,10 @@ static json_t *migrate_or_relocate_ha_resource(const ProxmoxCall *call, GError *
     g_autoptr(json_t) guest = find_ha_resource(&here, error);
     if (!guest)
         return NULL;
+
+    const HaItem item = ha_item(guest);
     gboolean restarts =
-        g_str_has_suffix(call->row->path, "relocate") && WIRE_OR(ha_item(guest), wanted, TRUE);
+        g_str_has_suffix(call->row->path, "relocate") && WIRE_OR(item, wanted, TRUE);
     json_t *params = json_pack("{s:s,s:b,s:s*}", "node", call->node, "with_disks", TRUE, "mode",
                                restarts ? "restart" : NULL);
     g_autoptr(json_t) upid =
@@ -256,18 +277,22 @@ static json_t *migrate_or_relocate_ha_resource(const ProxmoxCall *call, GError *
 static json_t *show_ha_status(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) cluster = proxmox_call_gantryd(call, "cluster.status", NULL, error);
-    g_autoptr(json_t) found =
-        cluster ? proxmox_call_gantryd(call, "ha.list", NULL, error) : NULL;
-    gboolean quorate = json_array_size(cluster_status_result(cluster).nodes) == 0 ||
-                       cluster_status_result(cluster).quorate;
+    if (!cluster)
+        return NULL;
+    g_autoptr(json_t) found = proxmox_call_gantryd(call, "ha.list", NULL, error);
     if (!found)
         return NULL;
+
+    const ClusterStatusResult status = cluster_status_result(cluster);
+    gboolean quorate = json_array_size(status.nodes) == 0 || status.quorate;
     json_t *made =
         json_pack("[{s:s,s:s,s:s,s:i,s:s}]", "id", "quorum", "type", "quorum", "node",
                   call->own, "quorate", quorate, "status", quorate ? "OK" : "No quorum!");
+
     JSON_EACH (guest, ha_list_result(found).guests) {
         json_t *one = ha_resource_to_json(guest, NULL);
-        wire_set_string_printf(one, "id", "service:%s", WIRE_OR(pve_ha_status(one), sid, ""));
+        const PveHaStatus resource = pve_ha_status(one);
+        wire_set_string_printf(one, "id", "service:%s", WIRE_OR(resource, sid, ""));
         wire_set_string(one, "type", "service");
         json_object_set_new(one, "node", json_string(ha_item(guest).node));
         wire_set_nonempty_string(one, "state", proxmox_ha_state(guest));

@@ -18,8 +18,9 @@ static const struct {
 
 static size_t index_of_ha_rule_kind(const json_t *rule)
 {
+    const RuleItem item = rule_item(rule);
     size_t i = G_N_ELEMENTS(kinds) - 1;
-    while (i > 0 && !g_str_equal(kinds[i].kind, WIRE_OR(rule_item(rule), kind, "")))
+    while (i > 0 && !g_str_equal(kinds[i].kind, WIRE_OR(item, kind, "")))
         i--;
     return i;
 }
@@ -39,7 +40,8 @@ static char *requested_rule_name(const ProxmoxCall *call)
 /* Returns the group's name, or NULL if the rule is not a group. */
 static const char *ha_group_name_of_rule(const json_t *rule)
 {
-    const char *name = WIRE_OR(rule_item(rule), name, "");
+    const RuleItem item = rule_item(rule);
+    const char *name = WIRE_OR(item, name, "");
     return g_str_has_prefix(name, GROUP) && !kinds[index_of_ha_rule_kind(rule)].affinity
                ? name + strlen(GROUP)
                : NULL;
@@ -58,6 +60,7 @@ static json_t *rule_to_json(const ProxmoxCall *call, const json_t *listed)
     const RuleItem rule = rule_item(listed);
     size_t kind = index_of_ha_rule_kind(listed);
     const char *affinity = kinds[kind].affinity;
+
     json_t *made =
         is_ha_groups_api_call(call)
             ? json_pack("{s:s,s:s,s:i,s:i}", "group", ha_group_name_of_rule(listed), "type",
@@ -89,13 +92,20 @@ static gboolean rule_has_ha_resource(const json_t *rule, const char *sid)
 static json_t *list_ha_rules(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) rules = proxmox_ha_list_rules(call, error);
-    json_t *made = rules ? json_array() : NULL;
-    JSON_EACH (rule, rules)
-        if ((!is_ha_groups_api_call(call) || ha_group_name_of_rule(rule)) &&
-            (!call->args.resource || rule_has_ha_resource(rule, call->args.resource)) &&
-            (!call->args.type ||
-             g_str_equal(call->args.type, kinds[index_of_ha_rule_kind(rule)].type)))
-            json_array_append_new(made, rule_to_json(call, rule));
+    if (!rules)
+        return NULL;
+
+    json_t *made = json_array();
+    JSON_EACH (rule, rules) {
+        if (is_ha_groups_api_call(call) && !ha_group_name_of_rule(rule))
+            continue;
+        if (call->args.resource && !rule_has_ha_resource(rule, call->args.resource))
+            continue;
+        if (call->args.type &&
+            !g_str_equal(call->args.type, kinds[index_of_ha_rule_kind(rule)].type))
+            continue;
+        json_array_append_new(made, rule_to_json(call, rule));
+    }
     return made;
 }
 
@@ -107,6 +117,7 @@ static json_t *find_rule(const ProxmoxCall *call, GError **error)
     json_t *rule = wire_array_find(rules, "name", name);
     if (rule && (!is_ha_groups_api_call(call) || ha_group_name_of_rule(rule)))
         return json_incref(rule);
+
     if (rules)
         wire_error_set(error, WIRE_ERROR_NOT_FOUND, "no such ha %s '%s'", what,
                        is_ha_groups_api_call(call) ? name + strlen(GROUP) : name);
@@ -134,9 +145,11 @@ static const char *choose_rule_kind(const ProxmoxCall *call, const json_t *befor
     gboolean strict = kinds[old].strict && !proxmox_call_deletes_key(call, flag);
     /* A Proxmox API endpoint takes either `strict` or `restricted`, never both. */
     strict = WIRE_OR(call->args, restricted, WIRE_OR(call->args, strict, strict));
+
     /* Newer clients send affinity=positive for node affinity too. */
     if (g_str_equal(type, kinds[0].type) && g_strcmp0(affinity, "positive") == 0)
         affinity = NULL;
+
     for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++)
         if (g_str_equal(type, kinds[i].type) && g_strcmp0(affinity, kinds[i].affinity) == 0 &&
             strict == kinds[i].strict)
@@ -150,10 +163,17 @@ static json_t *add_or_update_ha_rule(const ProxmoxCall *call, GError **error)
 {
     gboolean is_new = g_str_equal(call->row->verb, "POST");
     g_autofree char *name = requested_rule_name(call);
-    g_autoptr(json_t) before = is_new ? NULL : find_rule(call, error);
-    const char *kind = is_new || before ? choose_rule_kind(call, before, error) : NULL;
+    g_autoptr(json_t) before = NULL;
+    if (!is_new) {
+        before = find_rule(call, error);
+        if (!before)
+            return NULL;
+    }
+
+    const char *kind = choose_rule_kind(call, before, error);
     if (!kind)
         return NULL;
+
     json_t *params = json_pack("{s:s,s:s}", "name", name, "kind", kind);
     g_autoptr(json_t) guests = json_array();
     STRINGS_EACH (sid, call->args.resources) {
@@ -166,6 +186,7 @@ static json_t *add_or_update_ha_rule(const ProxmoxCall *call, GError **error)
     proxmox_copy_or_reset_param(params, "comment", call, "comment", json_string(""));
     if (call->args.given.nofailback || proxmox_call_deletes_key(call, "nofailback"))
         wire_set_boolean(params, "failback", !call->args.nofailback);
+
     return proxmox_rpc_discard_result(call, before ? "rule.set" : "rule.add", params, error);
 }
 
@@ -173,6 +194,7 @@ static json_t *remove_rule(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) rule = find_rule(call, error);
     const RuleItem item = rule_item(rule);
+
     if (is_ha_groups_api_call(call) && json_array_size(item.guests) > 0)
         wire_error_set(error, WIRE_ERROR_STATE, "ha group is used by service '%s'",
                        json_string_value(json_array_get(item.guests, 0)));
@@ -214,10 +236,12 @@ gboolean proxmox_ha_set_group(const ProxmoxCall *call, const char *guest, const 
     if (*group && !wire_array_find(rules, "name", name))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "group", "no such ha group '%s'",
                                group);
+
     if (old && !add_or_remove_guest_in_ha_group(call, old, "leave", guest, error))
         return FALSE;
     if (!*group || add_or_remove_guest_in_ha_group(call, group, "join", guest, error))
         return TRUE;
+
     if (old)
         (void)add_or_remove_guest_in_ha_group(call, old, "join", guest, NULL);
     return FALSE;

@@ -45,9 +45,12 @@ static json_t *read_capacity_fields(const ProxmoxCall *call, GError **error)
         {"swaptotal", "swap_total"}, {"roottotal", "root_total"}, PROXMOX_FIELDS_END};
     static const ProxmoxField of_guest[] = {
         {"maxcpu", "vcpus"}, {"maxmem", "mem_max", PROXMOX_WHOLE}, PROXMOX_FIELDS_END};
-    g_autoptr(json_t) now = call->guest
-                                ? proxmox_call_gantryd_for_guest(call, "guest.show", error)
-                                : proxmox_call_gantryd(call, "node.show", NULL, error);
+
+    g_autoptr(json_t) now = NULL;
+    if (call->guest)
+        now = proxmox_call_gantryd_for_guest(call, "guest.show", error);
+    else
+        now = proxmox_call_gantryd(call, "node.show", NULL, error);
     return proxmox_object_from_gantry(now, call->guest ? of_guest : of_node);
 }
 
@@ -56,6 +59,7 @@ static json_t *make_data_point(const ProxmoxCall *call, const json_t *all, size_
 {
     /* A guest's CPU usage is relative to its own CPUs. */
     double share = call->guest ? MAX(wire_get_number(known, "maxcpu", 1), 1) : 1;
+
     json_t *made = json_copy((json_t *)(gintptr)known);
     for (const Series *one = call->guest ? guest_series : node_series; one->theirs; one++) {
         const json_t *value = json_array_get(json_object_get(all, one->ours), index);
@@ -77,11 +81,13 @@ static json_t *downsample_keeping_peaks(json_t *points, int step)
             peak = json_pack("{s:I}", "time", (json_int_t)time);
             json_array_append_new(made, peak);
         }
+
         JSON_MEMBERS (name, value, one)
             if (!g_str_equal(name, "time") &&
                 json_number_value(value) > wire_get_number(peak, name, -1))
                 json_object_set(peak, name, value);
     }
+
     json_decref(points);
     return made;
 }
@@ -92,28 +98,36 @@ static json_t *serve_rrddata(const ProxmoxCall *call, GError **error)
     size_t frame = 0;
     while (strcmp(frames[frame].timeframe, wanted) != 0)
         frame++;
+
     gboolean peaks = g_str_equal(call->args.cf, "MAX");
     if (peaks && g_str_equal(frames[frame].span, "month"))
         return wire_fail_field_null(
             error, WIRE_ERROR_PARAMS, "cf",
             "peaks are kept for an hour and a day; for a %s only averages are kept", wanted);
+
     json_t *params = json_pack("{s:s,s:i,s:I}", "span", frames[frame].span, "step",
                                peaks ? 1 : frames[frame].step, "since",
                                (json_int_t)(wire_now_unix_seconds() - frames[frame].length));
     if (call->guest)
         json_object_set_new(params, "guest", json_string(call->guest));
     g_autoptr(json_t) found = proxmox_call_gantryd(call, "node.history", params, error);
-    g_autoptr(json_t) known = found ? read_capacity_fields(call, error) : NULL;
+    if (!found)
+        return NULL;
+    g_autoptr(json_t) known = read_capacity_fields(call, error);
+    if (!known)
+        return NULL;
+
     const json_t *series = json_object_get(found, "series");
-    json_t *made = known ? json_array() : NULL;
-    for (size_t i = 0; known && i < json_array_size(json_object_get(series, "cpu")); i++) {
+    json_t *made = json_array();
+    for (size_t i = 0; i < json_array_size(json_object_get(series, "cpu")); i++) {
         json_t *one = make_data_point(call, series, i, known);
         wire_set_integer(one, "time",
                          wire_get_integer(found, "start", 0) +
                              (json_int_t)i * wire_get_integer(found, "step", 0));
         json_array_append_new(made, one);
     }
-    return made && peaks ? downsample_keeping_peaks(made, frames[frame].step) : made;
+
+    return peaks ? downsample_keeping_peaks(made, frames[frame].step) : made;
 }
 
 static const ProxmoxParameter parameters[] = {

@@ -29,6 +29,7 @@ static json_t *read_image_params(const ProxmoxCall *call, GError **error)
     g_autofree char *name = g_path_get_basename(call->args.filename);
     (void)g_strcanon(name, G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "_.-", '_');
     const char *content = call->args.content, *ours = content_type_for_file(name);
+
     /* Version 0.1.0 also accepted these names as import content. */
     const gboolean is_legacy_import = g_str_equal(content, "import") &&
                                       !g_str_has_suffix(name, ".iso") && !strstr(name, ".tar.");
@@ -42,6 +43,7 @@ static json_t *read_image_params(const ProxmoxCall *call, GError **error)
     if (call->args.checksum_algorithm && !call->args.checksum)
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "checksum",
                                     "missing property required by 'checksum-algorithm'");
+
     size_t stem;
     (void)image_name_kind(name, &stem);
     json_t *params = json_pack("{s:s,s:s,s:s*}", "image", name, "storage", call->args.storage,
@@ -56,6 +58,7 @@ static gboolean has_existing_file_to_replace(const ProxmoxCall *call, const json
 {
     if (compat_emulates_gantry_0_1(COMPAT_UPLOAD_EXISTS))
         return FALSE;
+
     g_autofree char *ending = g_strconcat("/", wire_get_string(params, "image", ""), NULL);
     g_autoptr(json_t) volumes = proxmox_rpc_get_result_field(
         call, "storage.show", json_pack("{s:s}", "storage", call->args.storage), "volumes",
@@ -80,15 +83,18 @@ static json_t *upload_image(const ProxmoxCall *call, GError **error)
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "filename",
                                     "the file must be sent over HTTPS, as multipart/form-data; "
                                     "over SSH use 'gantry image put'");
+
     json_t *params = read_image_params(call, error);
     if (!params)
         return NULL;
     wire_set_integer(params, "size", file->size);
     add_flag_if_set(params, "replace", has_existing_file_to_replace(call, params));
+
     g_autoptr(json_t) stream = proxmox_call_gantryd(call, "image.put", params, error);
     g_autoptr(json_t) steps = json_array();
     if (!stream || !file->send(file, call->node, wire_get_string(stream, "stream", ""), error))
         return NULL;
+
     proxmox_steps_append_agent_call(steps, NULL, "stream.wait", json_incref(stream));
     return proxmox_start_task_sequence(call, steps, "image.put", error);
 }
@@ -112,9 +118,11 @@ static json_t *probe_url(const ProxmoxCall *call, GError **error)
 {
     static const ProxmoxField fields[] = {
         {"filename", "name"}, {"size", "size"}, {"mimetype", "type"}, PROXMOX_FIELDS_END};
+
     g_autofree char *url = url_normalize(call->args.url);
     json_t *params = json_pack("{s:s}", "url", url);
     add_tls_verification(params, call);
+
     g_autoptr(json_t) found = proxmox_rpc_and_wait(call, "image.probe", params, error);
     return proxmox_object_from_gantry(found, fields);
 }
@@ -126,11 +134,13 @@ gboolean proxmox_eject_cloudinit_iso(const ProxmoxCall *call, const char *id, GE
     g_auto(GStrv) parts = g_regex_split_simple(":iso/user-data-([0-9]{3,9})\\.iso$", id, 0, 0);
     if (g_strv_length(parts) < 2)
         return TRUE;
+
     g_autofree char *path = g_strdup_printf("/nodes/%s/qemu/%s/config", call->node, parts[1]);
     g_autofree char *medium = g_strconcat(id, ",", NULL);
     g_autoptr(json_t) now = json_pack("{s:i}", "current", 1), emptied = json_object();
     g_auto(ProxmoxApiResponse) config = {0}, changed = {0};
     proxmox_api_handle_request(&(ProxmoxRequest){"GET", path, now}, call->agents, &config);
+
     JSON_MEMBERS (key, value, config.data) {
         const char *text = json_string_value(value);
         if (text && g_str_has_prefix(text, medium) && strstr(text, "media=cdrom") &&
@@ -139,6 +149,7 @@ gboolean proxmox_eject_cloudinit_iso(const ProxmoxCall *call, const char *id, GE
     }
     if (json_object_size(emptied) == 0)
         return TRUE;
+
     proxmox_api_handle_request(&(ProxmoxRequest){"PUT", path, emptied}, call->agents, &changed);
     return changed.status == 200 ||
            wire_fail(error, WIRE_ERROR_FAILED, "cannot eject %s from VM %s: %s", id, parts[1],
@@ -150,6 +161,7 @@ static json_t *list_templates(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) images =
         proxmox_rpc_get_result_field(call, "image.list", NULL, "images", error);
+
     json_t *made = images ? json_array() : NULL;
     WIRE_EACH (image_item, item, images) {
         const char *name = WIRE_OR(item, name, ""), *url = WIRE_OR(item, url, "");

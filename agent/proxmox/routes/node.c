@@ -26,6 +26,7 @@ static json_t *find_cluster_nodes(const ProxmoxCall *call)
         gboolean seen = peer.member || g_str_equal(name, call->own);
         json_object_set_new(nodes, name, seen ? json_object() : json_null());
     }
+
     if (json_object_size(nodes) == 0)
         json_object_set_new(nodes, call->own, json_object());
     return nodes;
@@ -42,6 +43,7 @@ json_t *proxmox_rpc_all_nodes(const ProxmoxCall *call, const char *const *method
                 query.params = json_pack("{s:o}", "fields", proxmox_guest_field_names());
             g_array_append_val(queries, query);
         }
+
     call->agents->ask((gpointer)queries->data, queries->len, call->agents->user);
     ARRAY_EACH (ProxmoxAgentCall, query, queries) {
         /* Retry without the field list on a node of an earlier release, which refuses fields
@@ -81,6 +83,7 @@ static json_t *list_nodes(const ProxmoxCall *call, GError **error)
 {
     static const char *const methods[] = {"node.list", "api.status", NULL};
     g_autoptr(json_t) nodes = proxmox_rpc_all_nodes(call, methods);
+
     json_t *made = json_array();
     JSON_MEMBERS (name, results, nodes) {
         json_t *one = proxmox_node_json(name, results);
@@ -121,9 +124,11 @@ static json_t *show_node_status(const ProxmoxCall *call, GError **error)
                                          {"uptime", "boot", PROXMOX_SINCE},
                                          {"kversion", "kernel"},
                                          PROXMOX_FIELDS_END};
+
     g_autoptr(json_t) node = proxmox_call_gantryd(call, "node.show", NULL, error);
     if (!node)
         return NULL;
+
     const NodeItem item = node_item(node);
     json_t *root_file_system = space_usage_to_json(item.root_total, item.root_used);
     wire_set_integer(root_file_system, "avail", item.root_total - item.root_used);
@@ -133,6 +138,7 @@ static json_t *show_node_status(const ProxmoxCall *call, GError **error)
     json_t *load = json_array();
     for (size_t i = 0; i < 3; i++)
         wire_array_add_printf(load, "%.2f", json_number_value(json_array_get(item.load, i)));
+
     json_t *made =
         json_pack("{s:i,s:s,s:o,s:o,s:o,s:o,s:o}", "idle", 0, "pveversion",
                   "pve-manager/" PROXMOX_VERSION "/" REPOSITORY, "loadavg", load, "cpuinfo",
@@ -151,11 +157,13 @@ static json_t *show_node_time(const ProxmoxCall *call, GError **error)
     g_autoptr(json_t) setup = proxmox_call_gantryd(call, "node.setup", NULL, error);
     if (!setup)
         return NULL;
+
     const char *name = wire_get_string(setup, "zone", "UTC");
     g_autoptr(GTimeZone) zone = g_time_zone_new_identifier(name);
     if (!zone)
         return wire_fail_null(error, WIRE_ERROR_FAILED, "the time zone %s is not known here",
                               name);
+
     g_autoptr(GDateTime) now = g_date_time_new_now(zone);
     json_int_t seconds = g_date_time_to_unix(now);
     return json_pack("{s:s,s:I,s:I}", "timezone", name, "time", seconds, "localtime",
@@ -177,12 +185,14 @@ static void add_addresses(json_t *made, const json_t *addresses)
     static const struct {
         const char *address, *netmask, *cidr;
     } keys[] = {{"address", "netmask", "cidr"}, {"address6", "netmask6", "cidr6"}};
+
     for (size_t i = json_array_size(addresses); i-- > 0;) {
         const char *text = json_string_value(json_array_get(addresses, i));
         const char *slash = text ? strchr(text, '/') : NULL;
         size_t family = text && strchr(text, ':') != NULL;
         if (!slash || g_str_has_prefix(text, "fe80:"))
             continue;
+
         json_object_set_new(made, keys[family].cidr, json_string(text));
         json_object_set_new(made, keys[family].address,
                             json_stringn(text, (size_t)(slash - text)));
@@ -198,6 +208,7 @@ static void add_stanza_options(json_t *made, const json_t *stanza, gboolean ipv6
     } names[] = {{"gateway=", "gateway", "gateway6"}, {"bridge-ports=", "bridge_ports"},
                  {"bridge_ports=", "bridge_ports"},   {"bond-slaves=", "slaves"},
                  {"bond-mode=", "bond_mode"},         {"vlan-raw-device=", "vlan-raw-device"}};
+
     JSON_EACH (option, network_item(stanza).options) {
         const char *text = json_string_value(option);
         for (size_t i = 0; text && i < G_N_ELEMENTS(names); i++)
@@ -219,6 +230,7 @@ static void add_interface_settings(json_t *made, const json_t *stanzas, const ch
         const NetworkItem item = network_item(stanza);
         if (!g_str_equal(WIRE_OR(item, name, ""), name))
             continue;
+
         gboolean ipv6 = g_strcmp0(item.family, "inet6") == 0;
         wire_set_integer(made, "priority", (json_int_t)i + 1);
         if (ipv6) /* as in 0.1.0, the IPv4 "method" depends only on whether there is an address
@@ -230,6 +242,14 @@ static void add_interface_settings(json_t *made, const json_t *stanzas, const ch
     }
 }
 
+static gboolean interface_type_matches(const char *wanted, const char *type)
+{
+    if (!wanted || g_str_equal(wanted, type) || g_str_equal(wanted, "include_sdn"))
+        return TRUE;
+    return proxmox_word_is_one_of(wanted, "any_bridge|any_local_bridge") &&
+           g_str_equal(type, "bridge");
+}
+
 static json_t *list_interfaces(const ProxmoxCall *call, GError **error)
 {
     const char *wanted = call->args.type;
@@ -238,14 +258,15 @@ static json_t *list_interfaces(const ProxmoxCall *call, GError **error)
     g_autoptr(json_t) stanzas =
         links ? proxmox_rpc_get_result_field(call, "network.list", NULL, "networks", NULL)
               : NULL;
+
     json_t *made = links ? json_array() : NULL;
     WIRE_EACH (link_item, link, links) {
         const char *type = text_is_any(link.type, "physical", "veth") ? "eth" : link.type;
-        if (!text_is_any(link.type, "physical", "veth", "bridge", "bond", "vlan") ||
-            (wanted && strcmp(wanted, type) != 0 && strcmp(wanted, "include_sdn") != 0 &&
-             (!proxmox_word_is_one_of(wanted, "any_bridge|any_local_bridge") ||
-              strcmp(type, "bridge") != 0)))
+        if (!text_is_any(link.type, "physical", "veth", "bridge", "bond", "vlan"))
             continue;
+        if (!interface_type_matches(wanted, type))
+            continue;
+
         json_t *one = json_pack("{s:s,s:s,s:i,s:i}", "iface", link.id, "type", type, "active",
                                 g_strcmp0(link.state, "up") == 0, "priority",
                                 (int)(json_array_size(stanzas) + EACH_INDEX(link) + 1));

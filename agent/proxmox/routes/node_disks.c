@@ -48,6 +48,7 @@ static json_t *disk_to_json(DiskItem disk)
     static const ProxmoxField fields[] = {
         {"devpath", "path"}, {"size", "size"},     {"type", "kind"}, {"vendor", "vendor"},
         {"model", "model"},  {"serial", "serial"}, {"wwn", "wwn"},   PROXMOX_FIELDS_END};
+
     json_t *made = json_pack("{s:i,s:i,s:i,s:n}", "gpt", has_gpt(disk), "mounted",
                              disk.given.mountpoint, "osdid", -1, "osdid-list");
     proxmox_add_translated_fields(made, disk.json, fields);
@@ -58,6 +59,7 @@ static json_t *disk_to_json(DiskItem disk)
         wire_set_string_printf(made, "parent", "/dev/%s", disk.parent);
         return made;
     }
+
     /* Proxmox's wearout is the remaining life. */
     gint64 wear = WIRE_OR(disk, wear, -1);
     json_object_set_new(made, "wearout",
@@ -76,9 +78,11 @@ static gboolean has_only_empty_gpt(DiskItem disk, const json_t *rows)
 static json_t *list_disks(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) all = query_disks(call, error);
+    const json_t *disks = disk_list_result(all).disks;
+
     json_t *made = all ? json_array() : NULL;
-    WIRE_EACH (disk_item, disk, disk_list_result(all).disks) {
-        if (has_only_empty_gpt(disk, disk_list_result(all).disks))
+    WIRE_EACH (disk_item, disk, disks) {
+        if (has_only_empty_gpt(disk, disks))
             disk.unused = true;
         if ((!disk.parent || call->args.include_partitions) &&
             (!call->args.type || !disk_usage_text(disk)))
@@ -99,11 +103,14 @@ static json_t *show_smart(const ProxmoxCall *call, GError **error)
                                           {"normalized", "value"},    {"worst", "worst"},
                                           {"threshold", "threshold"}, {"raw", "raw"},
                                           {"flags", "flags"},         PROXMOX_FIELDS_END};
+
     g_autoptr(json_t) disk = show_disk(call, error), table = json_array();
     g_autoptr(GString) text = g_string_new(NULL);
     if (!disk)
         return NULL;
-    json_t *made = json_pack("{s:s}", "health", disk_health_text(disk_item(disk)));
+
+    const DiskItem item = disk_item(disk);
+    json_t *made = json_pack("{s:s}", "health", disk_health_text(item));
     WIRE_EACH (smart_attribute, attribute, json_object_get(disk, "attributes")) {
         g_string_append_printf(text, "%s: %s\n", attribute.name, attribute.raw);
         if (!attribute.given.id)
@@ -113,13 +120,14 @@ static json_t *show_smart(const ProxmoxCall *call, GError **error)
         wire_set_nonempty_string(row, "fail", WIRE_OR(attribute, failed, "-"));
         json_array_append_new(table, row);
     }
+
     if (call->args.healthonly)
         return made;
     wire_set_nonempty_string(made, "type", json_array_size(table) ? "ata" : "text");
     if (json_array_size(table))
         json_object_set(made, "attributes", table);
     else
-        wire_set_nonempty_string(made, "text", text->len ? text->str : disk_item(disk).finding);
+        wire_set_nonempty_string(made, "text", text->len ? text->str : item.finding);
     return made;
 }
 
@@ -132,6 +140,7 @@ static json_t *wipe_disk(const ProxmoxCall *call, GError **error)
         return NULL;
     if (item.refusal)
         return wire_fail_null(error, WIRE_ERROR_BUSY, "%s %s", name, item.refusal);
+
     return proxmox_start_task(
         call, "disk.wipe",
         json_pack("{s:s,s:s,s:s}", "disk", name, "confirm", name, "id", item.id), name, error);
@@ -195,10 +204,12 @@ static json_t *list_volume_groups(const ProxmoxCall *call, GError **error)
 {
     static const ProxmoxField fields[] = {
         {"name", "pool"}, {"size", "size"}, {"free", "free"}, PROXMOX_FIELDS_END};
+
     g_autoptr(json_t) all = query_disks(call, error), groups = json_array();
     WIRE_EACH (disk_pool_item, pool, disk_list_result(all).pools) {
         if (!g_str_equal(pool.kind, "lvm"))
             continue;
+
         json_t *group = proxmox_object_from_gantry(pool.json, fields), *members = json_array();
         JSON_EACH (name, pool.disks.items)
             json_array_append_new(members,
@@ -217,6 +228,7 @@ static json_t *list_thin_pools(const ProxmoxCall *call, GError **error)
 {
     static const ProxmoxField fields[] = {
         {"lv_size", "total"}, {"used", "used"}, PROXMOX_FIELDS_END};
+
     g_autoptr(json_t) storages =
         proxmox_rpc_get_result_field(call, "storage.list", NULL, "storages", error);
     g_autoptr(json_t) made = storages ? json_array() : NULL;
@@ -228,9 +240,11 @@ static json_t *list_thin_pools(const ProxmoxCall *call, GError **error)
             error);
         if (!settings)
             return NULL;
+
         json_t *pool = proxmox_object_from_gantry(storage.json, fields);
-        wire_set_nonempty_string(pool, "vg", settings_reply(settings).group);
-        wire_set_nonempty_string(pool, "lv", settings_reply(settings).pool);
+        const SettingsReply definition = settings_reply(settings);
+        wire_set_nonempty_string(pool, "vg", definition.group);
+        wire_set_nonempty_string(pool, "lv", definition.pool);
         json_array_append_new(made, pool);
     }
     return g_steal_pointer(&made);
@@ -240,6 +254,7 @@ static json_t *list_zfs_pools(const ProxmoxCall *call, GError **error)
 {
     static const ProxmoxField fields[] = {{"name", "pool"}, PROXMOX_FIELDS_END};
     g_autoptr(json_t) all = query_disks(call, error);
+
     json_t *made = all ? json_array() : NULL;
     WIRE_EACH (disk_pool_item, pool, disk_list_result(all).pools) {
         if (!g_str_equal(pool.kind, "zfs"))

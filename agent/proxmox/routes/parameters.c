@@ -35,6 +35,7 @@ static const char *expand_abbreviated_parameter(const ProxmoxParameter *paramete
     const char *found = NULL;
     if (proxmox_parameter_find(parameters, name))
         return name;
+
     for (const ProxmoxParameter *p = parameters; p && p->name; p++) {
         if (g_ascii_strncasecmp(p->name, name, strlen(name)) != 0)
             continue;
@@ -69,6 +70,7 @@ static json_t *read_integer(const json_t *value, const ProxmoxParameter *paramet
 {
     gint64 min = parameter->min || parameter->max ? parameter->min : G_MININT64;
     gint64 max = parameter->min || parameter->max ? parameter->max : G_MAXINT64;
+
     const char *text = json_string_value(value);
     gint64 number = json_integer_value(value);
     if (!json_is_integer(value) &&
@@ -88,6 +90,7 @@ static json_t *read_delimited_list(const json_t *value)
         const char *text = number ? number : json_string_value(item);
         if (!text)
             return NULL;
+
         g_auto(GStrv) words = g_strsplit_set(text, ",; \t\r\n", -1);
         for (char **word = words; *word; word++)
             if (**word)
@@ -101,6 +104,7 @@ static json_t *parse_argv_parameter(const json_t *value)
     g_auto(GStrv) words = NULL;
     if (json_is_string(value))
         (void)g_shell_parse_argv(json_string_value(value), NULL, &words, NULL);
+
     g_autoptr(json_t) list = wire_array_from_strv(words);
     JSON_EACH (item, value)
         if (!json_is_string(item) || json_array_append(list, item) != 0)
@@ -115,6 +119,7 @@ static json_t *parse_string_parameter(const json_t *value, const ProxmoxParamete
     g_autofree char *made = json_is_number(value) ? json_dumps(value, JSON_ENCODE_ANY) : NULL;
     const char *text = made ? made : json_string_value(value);
     gint64 length = text ? (gint64)strlen(text) : -1;
+
     if (length < parameter->min || length > max ||
         (parameter->choices && !proxmox_word_is_one_of(text, parameter->choices)))
         return NULL;
@@ -128,6 +133,7 @@ static json_t *read_config_value(const json_t *value, const ProxmoxParameter *pa
         return json_string(json_is_true(value) ? "1" : "0");
     if (strcmp(parameter->name, "tags") != 0)
         return parse_string_parameter(value, parameter);
+
     g_autoptr(json_t) list = read_delimited_list(value);
     g_auto(GStrv) tags = wire_strings_dup(wire_strings_from_json(list));
     g_autofree char *text = g_strjoinv(";", tags);
@@ -141,6 +147,7 @@ static json_t *parse_api_parameter_value(const json_t *value, const ProxmoxParam
         parameter->type != PROXMOX_LIST && parameter->type != PROXMOX_ARRAY &&
         parameter->type != PROXMOX_TEXTS)
         value = json_array_get(value, 0);
+
     switch (parameter->type) {
     case PROXMOX_BOOLEAN:
         return read_boolean(value);
@@ -218,6 +225,7 @@ static void check_parameter(const ProxmoxRoute *row, const char *name, const jso
             errors, name, "the call has no such parameter here: 'pvesh usage PATH' lists them");
         return;
     }
+
     g_autoptr(json_t) typed = parse_api_parameter_value(value, parameter);
     if (!typed)
         json_object_set_new(errors, name, type_error_text(parameter));
@@ -241,11 +249,13 @@ gboolean proxmox_parameters_check(const ProxmoxRoute *row, const ProxmoxRequest 
         else
             json_object_set_new(errors, name, type_error_text(parameter));
     }
+
     JSON_MEMBERS (key, given, request->params)
         check_parameter(
             row,
             request->abbreviated ? expand_abbreviated_parameter(row->parameters, key) : key,
             given, params, errors);
+
     for (const ProxmoxParameter *p = row->parameters; p && p->name; p++)
         if (p->required && !json_object_get(params, p->name) &&
             !json_object_get(errors, p->name))

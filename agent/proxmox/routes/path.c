@@ -83,6 +83,7 @@ static gboolean path_matches(const char *pattern, char *const *segments, json_t 
             return FALSE;
         if (**part != '{')
             continue;
+
         g_autofree char *name = g_strndup(*part + 1, strcspn(*part + 1, "*}"));
         if (g_str_has_suffix(*part, "*}")) {
             g_autofree char *joined = g_strjoinv("/", (char **)segments);
@@ -129,6 +130,7 @@ GStrv proxmox_api_list_subpaths(const char *path)
     g_autoptr(json_t) seen = json_object(), variables = json_object();
     gboolean known = FALSE;
     size_t table = 0;
+
     for (const ProxmoxRoute *row = NULL;
          segments && (row = proxmox_route_iter_next(row, &table));) {
         g_autofree char *segment = next_route_path_segment(row, segments);
@@ -175,6 +177,7 @@ char *proxmox_api_usage_text(const char *path, const char *verb)
     g_autoptr(GString) text = g_string_new(NULL);
     g_autoptr(json_t) variables = json_object();
     size_t table = 0;
+
     for (const ProxmoxRoute *row = NULL;
          segments && (row = proxmox_route_iter_next(row, &table));)
         if (path_matches(row->path, segments, variables) &&

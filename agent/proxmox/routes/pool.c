@@ -31,6 +31,7 @@ static json_t *list_resource_pools(const ProxmoxCall *call, GError **error)
     g_autoptr(json_t) found =
         proxmox_rpc_get_result_field(call, "pool.list", NULL, "pools", error),
                       made = json_array();
+
     WIRE_EACH (pool_item, pool, found) {
         const char *name = WIRE_OR(pool, pool, ""), *comment = WIRE_OR(pool, comment, "");
         if (!wanted || strcmp(wanted, name) == 0)
@@ -39,6 +40,7 @@ static json_t *list_resource_pools(const ProxmoxCall *call, GError **error)
                                             *comment ? comment : NULL, "members",
                                             wanted ? list_pool_members(call, name) : NULL));
     }
+
     if (found && wanted && json_array_size(made) == 0)
         wire_error_set(error, WIRE_ERROR_NOT_FOUND, "pool '%s' does not exist", wanted);
     return *error ? NULL : json_incref(made);
@@ -58,7 +60,10 @@ static json_t *add_resource_pool(const ProxmoxCall *call, GError **error)
         proxmox_rpc_get_result_field(call, "pool.list", NULL, "pools", error);
     if (wire_array_find(pools, "pool", name))
         return wire_fail_null(error, WIRE_ERROR_FAILED, "pool '%s' already exists", name);
-    return *error ? NULL : proxmox_run_guest_action(call, "pool.add", error);
+    if (*error)
+        return NULL;
+
+    return proxmox_run_guest_action(call, "pool.add", error);
 }
 
 /* Adds the guest to the call's pool or removes it, by a call to the guest's own node. */
@@ -74,6 +79,7 @@ static gboolean set_guest_pool(const ProxmoxCall *call, const json_t *guests,
         if (strcmp(now, pool) != 0 && (out || !call->args.allow_move))
             return wire_fail(error, WIRE_ERROR_STATE, "VM %s belongs to pool '%s'", number,
                              now);
+
         const ProxmoxCall there = proxmox_call_on_node(call, guest.node);
         g_autoptr(json_t) done = proxmox_call_gantryd(
             &there, "guest.set",
@@ -87,11 +93,16 @@ static json_t *update_resource_pool(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) pool = show_resource_pool(call, error),
                       guests = list_cluster_guests(call);
+    if (!pool)
+        return NULL;
+
     STRINGS_EACH (number, call->args.vms)
-        if (!pool || !set_guest_pool(call, guests, number, error))
+        if (!set_guest_pool(call, guests, number, error))
             return NULL;
-    return pool && call->args.comment ? proxmox_run_guest_action(call, "pool.add", error)
-                                      : NULL;
+
+    if (!call->args.comment)
+        return NULL;
+    return proxmox_run_guest_action(call, "pool.add", error);
 }
 
 #define POOL    PROXMOX_ONE("poolid", PROXMOX_STRING, TRUE, .min = 1, .max = 64, .gives = "pool")

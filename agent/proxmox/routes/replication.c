@@ -51,6 +51,7 @@ static gint64 schedule_to_interval(const char *schedule, GError **error)
         if (count > 0 && count <= schedules[i].most && g_str_equal(end, schedules[i].after))
             return count * schedules[i].unit;
     }
+
     wire_error_set_field(
         error, WIRE_ERROR_PARAMS, "schedule",
         "replication runs at intervals: use */15 for minutes, or */2:00 for hours");
@@ -74,6 +75,7 @@ static json_t *query_replication_jobs(const ProxmoxCall *call, GError **error)
         if (replica.given.job)
             wire_set_string_printf(replica.json, "id", "%d-%d", replica_vmid(replica.json),
                                    (int)replica.job);
+
     JSON_EACH (replica, replicas)
         for (int job = 0; !pve_replication(replica).given.id; job++) {
             g_autofree char *id = g_strdup_printf("%d-%d", replica_vmid(replica), job);
@@ -94,8 +96,8 @@ static json_t *find_replication_job(const ProxmoxCall *call, GError **error)
 
 static json_int_t replication_job_number(const json_t *replica)
 {
-    return g_ascii_strtoll(strchr(WIRE_OR(pve_replication(replica), id, "-"), '-') + 1, NULL,
-                           10);
+    const PveReplication job = pve_replication(replica);
+    return g_ascii_strtoll(strchr(WIRE_OR(job, id, "-"), '-') + 1, NULL, 10);
 }
 
 /* Adds the job's state. Gantry does not count failed runs, so fail_count is 0 after a success
@@ -105,6 +107,7 @@ static void add_replication_job_state(const json_t *replica, json_t *made)
     const ReplicaItem item = replica_item(replica);
     const char *reason = item.reason;
     gint64 last = wire_now_unix_seconds() - (gint64)item.age;
+
     json_object_set_new(made, reason ? "error" : "fail_count",
                         reason ? wire_json_string_new(reason) : json_integer(0));
     if (item.given.age) {
@@ -123,6 +126,7 @@ static json_t *job_to_json(const ProxmoxCall *call, const json_t *replica)
     const ReplicaItem item = replica_item(replica);
     static const ProxmoxField fields[] = {
         {"id", "id"}, {"source", "source"}, {"target", "node"}, PROXMOX_FIELDS_END};
+
     json_t *made = json_pack("{s:s,s:i,s:I,s:o}", "type", "local", "guest",
                              replica_vmid(replica), "jobnum", replication_job_number(replica),
                              "schedule", interval_to_schedule(item.every));
@@ -130,6 +134,7 @@ static json_t *job_to_json(const ProxmoxCall *call, const json_t *replica)
     wire_set_nonempty_string(made, "comment", item.comment);
     if (item.bandwidth > 0)
         wire_set_integer(made, "rate", item.bandwidth);
+
     if (call->node) {
         wire_set_nonempty_string(
             made, "vmtype", g_str_has_prefix(WIRE_OR(item, guest, ""), "ct/") ? "lxc" : "qemu");
@@ -165,6 +170,7 @@ static gboolean add_replication_job_params(const ProxmoxCall *call, gint64 every
         return FALSE;
     if (every)
         wire_set_integer(params, "every", every);
+
     char *end = NULL;
     double megabytes = call->args.rate ? g_ascii_strtod(call->args.rate, &end) : 0;
     if (call->args.rate && (*end || !(megabytes >= 1 && megabytes <= G_MAXINT)))
@@ -172,6 +178,7 @@ static gboolean add_replication_job_params(const ProxmoxCall *call, gint64 every
                                "the rate must be a number of MB/s, at least 1");
     if (call->args.rate || proxmox_call_deletes_key(call, "rate"))
         wire_set_integer(params, "bandwidth", megabytes);
+
     proxmox_copy_or_reset_param(params, "comment", call, "comment", json_string(""));
     return TRUE;
 }
@@ -185,6 +192,7 @@ static void await_replication_job_listed(const ProxmoxCall *call, const json_t *
         proxmox_task_watch(call->agents, call->node, task_reply(started).task);
     Waiter waiter = waiter_with_retry_timeout(NULL, LISTED_SECONDS, POLL_US);
     const ProxmoxCall here = proxmox_call_on_node(call, NULL);
+
     do {
         g_autoptr(json_t) replica = find_replication_job(&here, NULL);
         (void)task_poll(&watch, error);
@@ -199,19 +207,27 @@ static json_t *add_replication_job(const ProxmoxCall *call, GError **error)
     if (!g_regex_match_simple("\\A[1-9][0-9]{2,8}-(0|[1-9][0-9]{0,8})\\z", id, 0, 0))
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "id",
                                     "the ID must be GUEST-JOBNUMBER, such as 100-0");
+
     g_autofree char *number = g_strndup(id, strcspn(id, "-"));
     g_autoptr(json_t) all = query_replication_jobs(call, error);
+    if (!all)
+        return NULL;
     if (wire_array_find(all, "id", id))
         return wire_fail_null(error, WIRE_ERROR_STATE, "replication job '%s' already exists",
                               id);
-    g_autoptr(json_t) guest = all ? proxmox_guest_find(call, number, error) : NULL;
+
+    g_autoptr(json_t) guest = proxmox_guest_find(call, number, error);
+    if (!guest)
+        return NULL;
+
     g_autoptr(json_t) params =
         json_pack("{s:s,s:I}", "guest", number, "job", replication_job_number(call->params));
     proxmox_copy_param(params, "node", call, "target");
-    if (!guest || !add_replication_job_params(call, DEFAULT_EVERY, params, error))
+    if (!add_replication_job_params(call, DEFAULT_EVERY, params, error))
         return NULL;
-    const ProxmoxCall there =
-        proxmox_call_on_node(call, WIRE_OR(cluster_guest_item(guest), node, NULL));
+
+    const ClusterGuestItem item = cluster_guest_item(guest);
+    const ProxmoxCall there = proxmox_call_on_node(call, WIRE_OR(item, node, NULL));
     g_autoptr(json_t) started =
         proxmox_call_gantryd(&there, "replica.add", json_incref(params), error);
     if (started)
@@ -240,19 +256,22 @@ static json_t *update_replication_job(const ProxmoxCall *call, GError **error)
 static json_t *remove_replication_job(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) replica = find_replication_job(call, error);
-    return replica ? proxmox_rpc_discard_result(call, "replica.remove",
-                                                build_params_naming_replica(replica), error)
-                   : NULL;
+    if (!replica)
+        return NULL;
+    return proxmox_rpc_discard_result(call, "replica.remove",
+                                      build_params_naming_replica(replica), error);
 }
 
 static json_t *run_replication_job_now(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) replica = find_replication_job(call, error);
-    const ProxmoxCall there = proxmox_call_on_node(call, replica_item(replica).source);
-    return replica
-               ? proxmox_start_task(&there, "replica.run", build_params_naming_replica(replica),
-                                    WIRE_OR(replica_item(replica), guest, ""), error)
-               : NULL;
+    if (!replica)
+        return NULL;
+
+    const ReplicaItem item = replica_item(replica);
+    const ProxmoxCall there = proxmox_call_on_node(call, item.source);
+    return proxmox_start_task(&there, "replica.run", build_params_naming_replica(replica),
+                              WIRE_OR(item, guest, ""), error);
 }
 
 /* Returns the replication job's log, which covers only the last run. */
@@ -260,6 +279,7 @@ static json_t *show_job_log(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) replica = find_replication_job(call, error);
     const ReplicaItem item = replica_item(replica);
+
     g_autoptr(json_t) lines = json_array();
     if (item.reason)
         wire_array_add(lines, item.reason);

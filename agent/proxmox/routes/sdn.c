@@ -33,6 +33,7 @@ static json_t *format_vxlan_peer_addresses(const ProxmoxCall *call)
 {
     g_autoptr(json_t) nodes =
         proxmox_rpc_get_result_field(call, "cluster.nodes", NULL, "nodes", NULL);
+
     g_autoptr(GString) peers = g_string_new(NULL);
     WIRE_EACH (cluster_node_item, node, nodes) {
         const char *address = json_string_value(json_array_get(node.addresses.items, 0));
@@ -50,14 +51,17 @@ static json_t *zone_to_json(const ProxmoxCall *call, const json_t *zone, const j
                                           {"vlan-protocol", "service_protocol"},
                                           {"mtu", "mtu"},
                                           PROXMOX_FIELDS_END};
-    const char *name = zone_reply(zone).zone;
-    const json_t *source = zone_reply(zone).kind ? zone : wire_array_find(vnets, "zone", name);
-    const char *kind = WIRE_OR(zone_reply(source), kind, "local");
+
+    const ZoneReply own = zone_reply(zone);
+    const char *name = own.zone;
+    const ZoneReply source = own.kind ? own : zone_reply(wire_array_find(vnets, "zone", name));
+    const char *kind = WIRE_OR(source, kind, "local");
     gboolean is_simple = g_str_equal(kind, "local");
+
     json_t *made =
         json_pack("{s:s,s:s,s:s,s:s*}", "zone", name, "type", is_simple ? "simple" : kind,
                   "ipam", "pve", "dhcp", is_simple ? "dnsmasq" : NULL);
-    proxmox_add_translated_fields(made, source, fields);
+    proxmox_add_translated_fields(made, source.json, fields);
     if (g_str_equal(kind, "vxlan"))
         json_object_set_new(made, "peers", format_vxlan_peer_addresses(call));
     return made;
@@ -82,6 +86,7 @@ static void add_pending_state_to_sdn_zone(json_t *zone, const json_t *states,
     const char *state = wire_get_string(json_object_get(states, name), "state", NULL);
     if (!state)
         return;
+
     json_t *pending = json_copy(zone);
     proxmox_overlay_saved_api_params(json_object_get(stated, name), pending);
     (void)json_object_del(pending, "zone");
@@ -95,13 +100,19 @@ static json_t *list_sdn_zones_of_type(const ProxmoxCall *call, const char *type,
 {
     g_autoptr(json_t) zones =
         proxmox_rpc_get_result_field(call, "zone.list", NULL, "zones", error);
-    g_autoptr(json_t) vnets = zones ? query_vnets(call, error) : NULL;
+    if (!zones)
+        return NULL;
+    g_autoptr(json_t) vnets = query_vnets(call, error);
+    if (!vnets)
+        return NULL;
+
     gboolean pending = call->args.pending;
     g_autoptr(json_t) states = pending ? proxmox_read_saved_api_params(call, SDN) : NULL,
                       stated =
                           pending ? proxmox_read_saved_api_params(call, SDN "/zones") : NULL;
-    json_t *made = vnets ? json_array() : NULL;
-    JSON_EACH (zone, vnets ? zones : NULL) {
+
+    json_t *made = json_array();
+    JSON_EACH (zone, zones) {
         g_autoptr(json_t) one = zone_to_json(call, zone, vnets);
         add_pending_state_to_sdn_zone(one, states, stated);
         if (!type || g_str_equal(type, pve_zone(one).type))
@@ -125,6 +136,7 @@ static gboolean check_vxlan_peers_are_members(const ProxmoxCall *call, GError **
 {
     g_autoptr(json_t) nodes =
         proxmox_rpc_get_result_field(call, "cluster.nodes", NULL, "nodes", NULL);
+
     STRINGS_EACH (peer, call->args.peers) {
         gboolean is_member = json_array_size(nodes) <= 1;
         WIRE_EACH (cluster_node_item, node, nodes)
@@ -161,6 +173,7 @@ static json_t *add_or_update_zone(const ProxmoxCall *call, GError **error)
                 "a zone of this type needs its %s, which cannot be deleted", needed[i]);
     if (!check_vxlan_peers_are_members(call, error) || !check_zone_lists_all_nodes(call, error))
         return NULL;
+
     json_t *params =
         json_pack("{s:s,s:s*}", "zone", call->args.zone, "kind",
                   g_strcmp0(call->args.type, "simple") == 0 ? "local" : call->args.type);
@@ -178,7 +191,9 @@ static json_t *add_or_update_zone(const ProxmoxCall *call, GError **error)
         proxmox_call_deletes_key(call, "vlan-protocol"))
         wire_set_nonempty_string(params, "service_protocol", "802.1q");
     proxmox_copy_param(params, "service_protocol", call, "vlan-protocol");
+
     (void)proxmox_rpc_discard_result(call, "zone.add", params, error);
+
     const char *name = call->args.zone;
     g_autoptr(json_t) states = before ? proxmox_read_saved_api_params(call, SDN) : NULL;
     if (!*error && !json_object_get(states, name))
@@ -191,16 +206,21 @@ static json_t *add_sdn_zone(const ProxmoxCall *call, GError **error)
     const char *name = call->args.zone;
     g_autoptr(json_t) zones =
         proxmox_rpc_get_result_field(call, "zone.list", NULL, "zones", error);
+    if (!zones)
+        return NULL;
     if (wire_array_find(zones, "zone", name))
         return wire_fail_null(error, WIRE_ERROR_STATE,
                               "sdn zone object ID '%s' already defined", name);
-    return zones ? add_or_update_zone(call, error) : NULL;
+
+    return add_or_update_zone(call, error);
 }
 
 static json_t *update_existing_zone(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) zone = show_sdn_zone(call, error);
-    return zone ? add_or_update_zone(call, error) : NULL;
+    if (!zone)
+        return NULL;
+    return add_or_update_zone(call, error);
 }
 
 static json_t *apply_sdn_config(const ProxmoxCall *call, GError **error)
@@ -252,19 +272,25 @@ static json_t *show_vnet(const ProxmoxCall *call, GError **error)
 static json_t *add_or_update_vnet(const ProxmoxCall *call, GError **error)
 {
     gboolean is_new = g_str_equal(call->row->verb, "POST");
-    g_autoptr(json_t) zone = call->args.zone ? show_sdn_zone(call, error) : NULL;
+    g_autoptr(json_t) zone = NULL;
+    if (call->args.zone)
+        zone = show_sdn_zone(call, error);
     if (*error)
         return NULL;
+
+    const char *type = pve_zone(zone).type;
     json_t *params = json_pack("{s:s}", "vnet", call->args.vnet);
-    if (is_new && !g_str_equal(pve_zone(zone).type, "simple"))
-        wire_set_nonempty_string(params, "kind", pve_zone(zone).type);
+    if (is_new && !g_str_equal(type, "simple"))
+        wire_set_nonempty_string(params, "kind", type);
     proxmox_copy_param(params, "zone", call, "zone");
     proxmox_copy_or_reset_param(params, "tag", call, "tag", json_integer(0));
     proxmox_copy_or_reset_param(params, "comment", call, "alias", json_string(""));
+
     g_autoptr(json_t) before = is_new ? NULL : find_vnet(call, NULL);
     if (call->args.isolate_ports || vnet_reply(before).isolate_ports) /* older nodes lack it */
         proxmox_copy_or_reset_param(params, "isolate_ports", call, "isolate-ports",
                                     json_false());
+
     return proxmox_rpc_discard_result(call, is_new ? "vnet.add" : "vnet.set", params, error);
 }
 
@@ -293,6 +319,7 @@ static json_t *subnet_to_json(VnetReply vnet, size_t family)
     g_auto(GStrv) halves = g_strsplit(values.subnet, "/", 2);
     if (g_strv_length(halves) != 2)
         return NULL;
+
     g_autofree char *id = g_strjoin("-", vnet.zone, halves[0], halves[1], NULL);
     json_t *made =
         json_pack("{s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:i}", "type", "subnet", "subnet", id, "id",
@@ -359,42 +386,54 @@ static json_t *set_or_remove_vnet_subnet(const ProxmoxCall *call, const char *su
                                          GError **error)
 {
     size_t family = requested_address_family(call);
-    g_autoptr(json_t) vnet = find_vnet(call, error);
+    g_autoptr(json_t) found = find_vnet(call, error);
+    if (!found)
+        return NULL;
+
+    const VnetReply vnet = vnet_reply(found);
     g_autoptr(json_t) params =
         json_pack("{s:s,s:s*}", "vnet", call->args.vnet, families[family].subnet, subnet);
     proxmox_copy_or_reset_param(params, families[family].gateway, call, "gateway",
                                 json_string(""));
     proxmox_copy_or_reset_param(params, "nat", call, "snat", json_false());
+
     /* Clear the nameserver only if set: clients delete every unset option, and older nodes do
      * not know this one. */
     const char *nameserver = families[family].nameserver;
-    if (*subnet_of_family(vnet_reply(vnet), family).nameserver &&
+    if (*subnet_of_family(vnet, family).nameserver &&
         (proxmox_call_deletes_key(call, "dhcp-dns-server") || g_strcmp0(subnet, "") == 0))
         wire_set_string(params, nameserver, "");
     proxmox_copy_param(params, nameserver, call, "dhcp-dns-server");
-    return vnet && choose_vnet_router(vnet_reply(vnet), params, error)
-               ? proxmox_rpc_discard_result(call, "vnet.set", json_incref(params), error)
-               : NULL;
+
+    if (!choose_vnet_router(vnet, params, error))
+        return NULL;
+    return proxmox_rpc_discard_result(call, "vnet.set", json_incref(params), error);
 }
 
 static json_t *add_subnet(const ProxmoxCall *call, GError **error)
 {
-    g_autoptr(json_t) vnet = find_vnet(call, error);
-    const char *present =
-        subnet_of_family(vnet_reply(vnet), requested_address_family(call)).subnet;
+    g_autoptr(json_t) found = find_vnet(call, error);
+    if (!found)
+        return NULL;
+
+    const VnetReply vnet = vnet_reply(found);
+    const char *present = subnet_of_family(vnet, requested_address_family(call)).subnet;
     if (*present)
         return wire_fail_field_null(
             error, WIRE_ERROR_STATE, "subnet",
             "%s has the subnet %s already, and a network has one of IPv4 "
             "and one of IPv6: add another network",
-            vnet_reply(vnet).vnet, present);
-    return vnet ? set_or_remove_vnet_subnet(call, call->args.subnet, error) : NULL;
+            vnet.vnet, present);
+
+    return set_or_remove_vnet_subnet(call, call->args.subnet, error);
 }
 
 static json_t *set_subnet(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) subnet = show_subnet(call, error);
-    return subnet ? set_or_remove_vnet_subnet(call, NULL, error) : NULL;
+    if (!subnet)
+        return NULL;
+    return set_or_remove_vnet_subnet(call, NULL, error);
 }
 
 /* Removing the last subnet also disables NAT. */
@@ -402,9 +441,12 @@ static json_t *remove_subnet(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) subnets = list_subnets(call, error);
     g_autoptr(json_t) subnet = find_row(subnets, "id", call->args.subnet, error);
+    if (!subnet)
+        return NULL;
+
     if (json_array_size(subnets) == 1)
         wire_set_boolean(call->params, "snat", FALSE);
-    return subnet ? set_or_remove_vnet_subnet(call, "", error) : NULL;
+    return set_or_remove_vnet_subnet(call, "", error);
 }
 
 /* ---- per-node status ---- */
@@ -430,9 +472,14 @@ json_t *proxmox_list_node_zones(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) zones =
         proxmox_rpc_get_result_field(call, "zone.list", NULL, "zones", error);
-    g_autoptr(json_t) vnets = zones ? query_vnets(call, error) : NULL;
-    json_t *made = vnets ? json_array() : NULL;
-    WIRE_EACH (zone_reply, zone, vnets ? zones : NULL)
+    if (!zones)
+        return NULL;
+    g_autoptr(json_t) vnets = query_vnets(call, error);
+    if (!vnets)
+        return NULL;
+
+    json_t *made = json_array();
+    WIRE_EACH (zone_reply, zone, zones)
         json_array_append_new(made, json_pack("{s:s,s:s}", "zone", zone.zone, "status",
                                               zone_status(vnets, zone.zone, call->node)));
     return made;
@@ -440,11 +487,17 @@ json_t *proxmox_list_node_zones(const ProxmoxCall *call, GError **error)
 
 static json_t *list_zone_vnets(const ProxmoxCall *call, GError **error)
 {
-    g_autoptr(json_t) zone = show_sdn_zone(call, error),
-                      vnets = zone ? query_vnets(call, error) : NULL;
-    json_t *made = vnets ? json_array() : NULL;
+    g_autoptr(json_t) zone = show_sdn_zone(call, error);
+    if (!zone)
+        return NULL;
+    g_autoptr(json_t) vnets = query_vnets(call, error);
+    if (!vnets)
+        return NULL;
+
+    const char *name = zone_reply(zone).zone;
+    json_t *made = json_array();
     WIRE_EACH (vnet_reply, vnet, vnets)
-        if (g_str_equal(vnet.zone, zone_reply(zone).zone))
+        if (g_str_equal(vnet.zone, name))
             json_array_append_new(made, json_pack("{s:s,s:s,s:s*}", "vnet", vnet.vnet, "status",
                                                   vnet_status(vnet, call->node), "statusmsg",
                                                   vnet.problem));
@@ -463,20 +516,23 @@ static json_t *list_ipams(const ProxmoxCall *call, GError **error)
 static json_t *list_ipam_addresses(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) vnets = query_vnets(call, error);
+    if (!vnets)
+        return NULL;
     g_autoptr(json_t) addresses =
-        vnets ? proxmox_rpc_get_result_field(call, "vnet.addresses", NULL, "addresses", error)
-              : NULL;
-    json_t *made = addresses ? json_array() : NULL;
+        proxmox_rpc_get_result_field(call, "vnet.addresses", NULL, "addresses", error);
+    if (!addresses)
+        return NULL;
+
+    json_t *made = json_array();
     WIRE_EACH (address_reply, one, addresses) {
-        const json_t *vnet = wire_array_find(vnets, "vnet", one.vnet);
+        const VnetReply vnet = vnet_reply(wire_array_find(vnets, "vnet", one.vnet));
         const char *address = one.address, *slash = strchr(one.guest, '/');
         g_autofree char *mac = g_ascii_strup(one.mac, -1);
-        json_array_append_new(
-            made,
-            json_pack("{s:s,s:s,s:s,s:s,s:s,s:s,s:s*}", "ip", address, "mac", mac, "hostname",
-                      one.name, "vnet", one.vnet, "zone", vnet_reply(vnet).zone, "subnet",
-                      subnet_of_family(vnet_reply(vnet), strchr(address, ':') != NULL).subnet,
-                      "vmid", slash ? slash + 1 : NULL));
+        const char *subnet = subnet_of_family(vnet, strchr(address, ':') != NULL).subnet;
+        json_array_append_new(made, json_pack("{s:s,s:s,s:s,s:s,s:s,s:s,s:s*}", "ip", address,
+                                              "mac", mac, "hostname", one.name, "vnet",
+                                              one.vnet, "zone", vnet.zone, "subnet", subnet,
+                                              "vmid", slash ? slash + 1 : NULL));
     }
     return made;
 }

@@ -64,11 +64,14 @@ static json_t *read_journal(const ProxmoxCall *call, GError **error)
         proxmox_copy_param(params, "lines", call, "lastentries");
     proxmox_copy_param(params, "after", call, "startcursor");
     proxmox_copy_param(params, "before", call, "endcursor");
+
     g_autoptr(json_t) answer = proxmox_call_gantryd(call, "node.journal", params, error);
-    const json_t *entries = node_journal_result(answer).entries;
-    const char *end = WIRE_OR(node_journal_result(answer), cursor, "");
     if (!answer)
         return NULL;
+
+    const NodeJournalResult journal = node_journal_result(answer);
+    const json_t *entries = journal.entries;
+    const char *end = WIRE_OR(journal, cursor, "");
     json_t *lines =
         json_pack("[s]", wire_get_string(json_array_get(entries, 0), "cursor", end));
     WIRE_EACH (journal_entry_item, entry, entries)
@@ -86,8 +89,10 @@ static json_t *read_syslog_page(const ProxmoxCall *call, GError **error)
     if (call->args.service)
         json_object_set_new(params, "unit",
                             json_pack("[s]", gantry_service_name(call->args.service)));
+
     g_autoptr(json_t) entries =
         proxmox_rpc_get_result_field(call, "node.journal", params, "entries", error);
+
     g_autoptr(json_t) lines = json_array();
     WIRE_EACH (journal_entry_item, entry, entries)
         wire_array_add(lines, entry.line);

@@ -25,6 +25,7 @@ json_t *proxmox_start_task_sequence(const ProxmoxCall *call, const json_t *steps
     const json_t *first = json_array_get(steps, 0);
     const WireMethod *first_method =
         first ? wire_method_find(sequence_step(first).method) : NULL;
+
     gboolean at_once = first && first_method->task;
     JSON_EACH (step, steps) {
         const WireMethod *method = wire_method_find(sequence_step(step).method);
@@ -34,6 +35,7 @@ json_t *proxmox_start_task_sequence(const ProxmoxCall *call, const json_t *steps
          * all steps: a caller who may run only the first must run none. */
         at_once = at_once && wire_role_permits(first_method->role, method->role);
     }
+
     if (at_once) {
         begun = proxmox_call_gantryd(call, first_method->name,
                                      json_incref(json_object_get(first, "params")), error);
@@ -43,6 +45,7 @@ json_t *proxmox_start_task_sequence(const ProxmoxCall *call, const json_t *steps
         (void)json_object_update_missing(wait, json_array_get(steps, 0));
         json_array_set_new(rest, 0, wait);
     }
+
     g_autofree char *text = json_dumps(rest, JSON_COMPACT | JSON_SORT_KEYS);
     const TaskSequenceParams params = {.title = call->guest ? call->guest : call->row->help,
                                        .steps = text};

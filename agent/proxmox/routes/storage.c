@@ -26,6 +26,7 @@ json_t *proxmox_storage_json(const json_t *storage, const json_t *definitions,
                                           {"shared", "shared", PROXMOX_BIT},
                                           {"used", "used"},
                                           PROXMOX_FIELDS_END};
+
     const char *type = WIRE_OR(item, type, "");
     gboolean available = g_strcmp0(item.state, "available") == 0;
     json_t *made = json_pack("{s:s,s:s,s:i,s:i,s:i,s:i,s:i,s:I}", "type", type, "content",
@@ -36,6 +37,7 @@ json_t *proxmox_storage_json(const json_t *storage, const json_t *definitions,
             json_object_set_new(made, "type", json_string(kinds[i].theirs));
             json_object_set_new(made, "content", json_string(kinds[i].content));
         }
+
     const char *name = WIRE_OR(item, id, "");
     (void)json_object_set_new(
         made, "content", proxmox_storage_content_types(json_object_get(definitions, name)));
@@ -43,6 +45,7 @@ json_t *proxmox_storage_json(const json_t *storage, const json_t *definitions,
                           proxmox_prefer_saved_api_param(json_object_get(stated, name),
                                                          "content",
                                                          json_object_get(made, "content")));
+
     proxmox_add_translated_fields(made, storage, fields);
     if (item.total > 0)
         json_object_set_new(made, "used_fraction",
@@ -66,12 +69,15 @@ static json_t *list_storages_when_ready(const ProxmoxCall *call, GError **error)
 {
     for (Waiter waiter = waiter_with_retry_timeout(NULL, MEASURE_SECONDS, POLL_US);;) {
         g_autoptr(json_t) listed = proxmox_call_gantryd(call, "storage.list", NULL, error);
+        const StorageListReply reply = storage_list_reply(listed);
+
         gboolean lacks = FALSE;
-        JSON_MEMBERS (name, definition, storage_list_reply(listed).definitions) {
+        JSON_MEMBERS (name, definition, reply.definitions) {
             const json_t *nodes = json_object_get(definition, "nodes");
             lacks |= (!nodes || wire_array_has(nodes, call->node)) &&
-                     !wire_array_find(storage_list_reply(listed).storages, "id", name);
+                     !wire_array_find(reply.storages, "id", name);
         }
+
         if (!lacks || !wait_before_retry(&waiter))
             return g_steal_pointer(&listed);
     }
@@ -84,16 +90,21 @@ static json_t *list_storages(const ProxmoxCall *call, GError **error)
         proxmox_call_on_node(call, WIRE_OR(call->args, target, call->node));
     gboolean both =
         !g_str_equal(there.node, call->node) && !g_str_equal(there.node, "localhost");
-    g_autoptr(json_t) theirs =
-        both ? proxmox_rpc_get_result_field(&there, "storage.list", NULL, "storages", error)
-             : NULL;
-    g_autoptr(json_t) listed = *error ? NULL : list_storages_when_ready(call, error);
-    g_autoptr(json_t) stated = listed ? proxmox_read_saved_api_params(call, "/storage") : NULL;
-    const json_t *storages = storage_list_reply(listed).storages;
-    json_t *made = storages ? json_array() : NULL;
-    WIRE_EACH (storage_item, storage, storages) {
-        g_autoptr(json_t) one =
-            proxmox_storage_json(storage.json, storage_list_reply(listed).definitions, stated);
+    g_autoptr(json_t) theirs = NULL;
+    if (both)
+        theirs = proxmox_rpc_get_result_field(&there, "storage.list", NULL, "storages", error);
+    if (*error)
+        return NULL;
+
+    g_autoptr(json_t) listed = list_storages_when_ready(call, error);
+    if (!listed)
+        return NULL;
+    g_autoptr(json_t) stated = proxmox_read_saved_api_params(call, "/storage");
+
+    const StorageListReply reply = storage_list_reply(listed);
+    json_t *made = reply.storages ? json_array() : NULL;
+    WIRE_EACH (storage_item, storage, reply.storages) {
+        g_autoptr(json_t) one = proxmox_storage_json(storage.json, reply.definitions, stated);
         const json_t *same = wire_array_find(theirs, "id", WIRE_OR(storage, id, ""));
         if (matches_filter(call, pve_storage(one)) && (!both || storage_item(same).shared))
             json_array_append(made, one);
@@ -115,6 +126,7 @@ json_t *proxmox_storage_find(const ProxmoxCall *call, const json_t *all, GError 
     const char *name = call->args.storage;
     if (!all || wire_array_find(all, "storage", name))
         return json_incref(wire_array_find(all, "storage", name));
+
     g_autoptr(json_t) storages =
         proxmox_rpc_get_result_field(call, "storage.list", NULL, "storages", NULL);
     g_autoptr(GPtrArray) names = collect_strings_by_json_key(storages, "id");
@@ -148,9 +160,11 @@ static json_t *backup_to_json(const ProxmoxCall *call, BackupItem backup)
                                           {"notes", "notes"},
                                           {"protected", "protected", PROXMOX_FLAG},
                                           PROXMOX_FIELDS_END};
+
     gboolean container = g_str_has_prefix(WIRE_OR(backup, guest, backup.id), "ct/");
     const char *ending = g_str_has_prefix(backup.id, "vzdump-") ? strchr(backup.id, '.') : NULL;
     const char *format = container ? "pbs-ct" : "pbs-vm";
+
     json_t *made = json_pack("{s:o,s:s,s:s,s:s}", "volid",
                              json_sprintf("%s:" BACKUPS "%s", call->args.storage, backup.id),
                              "content", "backup", "format", ending ? ending + 1 : format,
@@ -193,14 +207,16 @@ static char *gantry_volume_name(const json_t *shown, const char *theirs, GError 
     const char *unused;
     if (volume_name_get_vmid_from_dir(theirs))
         return g_strdup(theirs);
+
+    const json_t *volumes = storage_show_result(shown).volumes;
     if (g_str_has_prefix(theirs, "iso/") && g_str_has_suffix(theirs, ".img")) {
         g_autofree char *import = g_strconcat("import", strchr(theirs, '/'), NULL);
-        if (wire_array_find(storage_show_result(shown).volumes, "name", import))
+        if (wire_array_find(volumes, "name", import))
             return g_steal_pointer(&import);
     }
+
     g_autofree char *ours = proxmox_volume_translate_name(theirs, FALSE, &unused);
-    g_autoptr(GPtrArray) names =
-        collect_strings_by_json_key(storage_show_result(shown).volumes, "name");
+    g_autoptr(GPtrArray) names = collect_strings_by_json_key(volumes, "name");
     return g_strdup(
         volume_name_find_unique_match(ours, names, g_str_equal(ours, theirs), error));
 }
@@ -226,6 +242,7 @@ static const char *proxmox_format_of_volume(const char *name, const char *conten
                                               {".tar.zst", "tzst"},
                                               {".tar.bz2", "tbz2"},
                                               {".tar", "tar"}};
+
     for (size_t i = 0; g_str_equal(content, "vztmpl") && i < G_N_ELEMENTS(archives); i++)
         if (g_str_has_suffix(name, archives[i][0]))
             return archives[i][1];
@@ -242,6 +259,7 @@ static json_t *volume_to_json(const ProxmoxCall *call, VolumeItem volume)
         {"format", "format"},   {"size", "size"},
         {"used", "allocation"}, {"ctime", "modified", PROXMOX_WHOLE},
         {"parent", "backing"},  PROXMOX_FIELDS_END};
+
     gboolean tree = strcmp(volume.format, "tree") == 0;
     const char *content = tree ? "rootdir" : "images";
     g_autofree char *name = to_proxmox_volume_name(volume.name, &content);
@@ -249,11 +267,13 @@ static json_t *volume_to_json(const ProxmoxCall *call, VolumeItem volume)
     json_t *made =
         json_pack("{s:o,s:s}", "volid", wire_json_string_new(id), "content", content);
     proxmox_add_translated_fields(made, volume.json, fields);
+
     /* Only a guest's disk is listed with its virtual size. Terraform compares the size of a
      * downloaded file with the URL's, and replaces file and VM if they differ. */
     gint64 file_size = wire_get_integer(volume.json, "file_size", 0);
     if (file_size > 0 && !proxmox_word_is_one_of(content, "images|rootdir"))
         wire_set_integer(made, "size", file_size);
+
     /* 0.1.0 listed a cloud-init drive with its real format, iso. */
     const gboolean is_disk = g_str_equal(content, "images") && !strstr(name, "-cloudinit");
     if (!compat_emulates_gantry_0_1(COMPAT_API_WORDS) || is_disk)
@@ -276,10 +296,12 @@ static json_t *list_storage_content(const ProxmoxCall *call, GError **error)
     g_autoptr(json_t) found = query_storage(call, error), all = json_array();
     if (!found)
         return NULL;
+
     WIRE_EACH (volume_item, volume, storage_show_result(found).volumes)
         json_array_append_new(all, volume_to_json(call, volume));
     g_autoptr(json_t) backups = find_backups(call);
     json_array_extend(all, backups);
+
     json_t *made = json_array();
     WIRE_EACH (pve_volume, one, all)
         if ((!wanted || strcmp(wanted, one.content) == 0) && (!guest || guest == one.vmid))
@@ -306,19 +328,24 @@ static json_t *resolve_volume_path(const ProxmoxCall *call, StorageItem storage,
                          !volume_name_get_vmid_from_dir(name) && !strchr(name, '.');
     if (*root == '/')
         return json_sprintf("%s/%s%s", root, name, subvolume ? "/disk.raw" : "");
+
     g_autoptr(json_t) settings =
         proxmox_call_gantryd(call, "storage.settings",
                              json_pack("{s:s}", "storage", WIRE_OR(storage, id, "")), NULL);
-    const char *pool = WIRE_OR(settings_reply(settings), pool, "rbd");
-    if (settings && proxmox_word_is_one_of(kind, "lvm|lvmthin"))
-        return json_sprintf("/dev/%s/%s", settings_reply(settings).group, name);
-    if (settings && g_str_equal(kind, "zfs"))
+    if (!settings)
+        return NULL;
+
+    const SettingsReply definition = settings_reply(settings);
+    const char *pool = WIRE_OR(definition, pool, "rbd");
+    if (proxmox_word_is_one_of(kind, "lvm|lvmthin"))
+        return json_sprintf("/dev/%s/%s", definition.group, name);
+    if (g_str_equal(kind, "zfs"))
         return json_sprintf("%s/%s/%s", g_str_equal(format, "tree") ? "" : "/dev/zvol", pool,
                             name);
-    if (settings && g_str_equal(kind, "rbd"))
+    if (g_str_equal(kind, "rbd"))
         return json_sprintf("rbd:%s/%s:conf=%s:id=%s", pool, name,
-                            WIRE_OR(settings_reply(settings), config, "/etc/ceph/ceph.conf"),
-                            WIRE_OR(settings_reply(settings), user, "admin"));
+                            WIRE_OR(definition, config, "/etc/ceph/ceph.conf"),
+                            WIRE_OR(definition, user, "admin"));
     return NULL;
 }
 
@@ -326,24 +353,28 @@ static json_t *show_volume(const ProxmoxCall *call, GError **error)
 {
     const char *name = requested_volume_name(call), *storage = call->args.storage;
     g_autoptr(json_t) found = query_storage(call, error);
-    g_autofree char *ours = found ? gantry_volume_name(found, name, error) : NULL;
+    if (!found)
+        return NULL;
+    g_autofree char *ours = gantry_volume_name(found, name, error);
     if (!ours)
         return NULL;
+
     g_autofree char *id = g_strdup_printf("%s:%s", storage, name);
-    const json_t *listed = wire_array_find(storage_show_result(found).volumes, "name", ours);
+    const StorageShowResult shown = storage_show_result(found);
+    const json_t *listed = wire_array_find(shown.volumes, "name", ours);
     g_autoptr(json_t) backups = listed ? NULL : find_backups(call);
     json_t *one = listed ? volume_to_json(call, volume_item(listed))
                          : json_incref(wire_array_find(backups, "volid", id));
     if (!one)
         return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "volume",
                                     "volume '%s' does not exist", id);
+
     g_autofree char *dump = !listed && g_str_has_prefix(name, BACKUPS "vzdump-")
                                 ? g_strconcat("dump/", name + strlen(BACKUPS), NULL)
                                 : NULL;
-    (void)json_object_set_new(
-        one, "path",
-        resolve_volume_path(call, storage_item(storage_show_result(found).storage),
-                            dump ? dump : ours, pve_volume(one).format));
+    json_t *path = resolve_volume_path(call, storage_item(shown.storage), dump ? dump : ours,
+                                       pve_volume(one).format);
+    (void)json_object_set_new(one, "path", path);
     return one;
 }
 
@@ -388,10 +419,12 @@ static json_t *delete_volume(const ProxmoxCall *call, GError **error)
             call, "backup.delete",
             json_pack("{s:s,s:s}", "backup", name + strlen(BACKUPS), "storage", storage),
             error);
+
     g_autofree char *id = g_strdup_printf("%s:%s", storage, name);
     g_autofree char *volume = proxmox_volume_resolve_id(call, id, error);
     if (!volume || !proxmox_eject_cloudinit_iso(call, id, error))
         return NULL;
+
     if (g_regex_match_simple("^(iso|vztmpl|import|snippets)/", name, 0, 0))
         return delete_file(call, name, volume, error);
     return proxmox_start_task(call, "volume.delete",

@@ -33,6 +33,7 @@ static json_t *convert_proxmox_storage_value(const char *ours, json_t *value)
     }
     if (!g_str_equal(ours, "content"))
         return json_incref(value);
+
     json_t *list = json_array();
     JSON_EACH (word, value) {
         const char *content = TRANSLATE(contents, json_string_value(word));
@@ -59,6 +60,7 @@ static json_t *save_definition(const ProxmoxCall *call, json_t *settings, GError
                                     "a storage keeps all backups: give '--prune-backups %s' to "
                                     "vzdump or to the backup job instead",
                                     rules);
+
     STRINGS_EACH (name, call->args.deletions) {
         const ProxmoxParameter *parameter = proxmox_parameter_find(call->row->parameters, name);
         if (!parameter)
@@ -67,6 +69,7 @@ static json_t *save_definition(const ProxmoxCall *call, json_t *settings, GError
         if (parameter->gives)
             (void)json_object_del(settings, to_gantry_parameter_name(settings, parameter));
     }
+
     for (const ProxmoxParameter *p = call->row->parameters; p->name; p++) {
         json_t *value = json_object_get(call->params, p->name);
         if (!value || !p->gives)
@@ -77,20 +80,25 @@ static json_t *save_definition(const ProxmoxCall *call, json_t *settings, GError
             json_object_set_new(settings, to_gantry_parameter_name(settings, p),
                                 convert_proxmox_storage_value(p->gives, value));
     }
+
+    const SettingsReply definition = settings_reply(settings);
     /* Drop `shared` for storage kinds that are always shared; scripts pass it anyway. */
-    if (proxmox_word_is_one_of(settings_reply(settings).kind, ALWAYS_SHARED))
+    if (proxmox_word_is_one_of(definition.kind, ALWAYS_SHARED))
         (void)json_object_del(settings, "shared");
-    if (!proxmox_word_is_one_of(settings_reply(settings).kind, "dir|nfs|cifs") &&
-        g_str_equal(settings_reply(settings).format,
-                    "raw")) /* the only format of such storage */
+    if (!proxmox_word_is_one_of(definition.kind, "dir|nfs|cifs") &&
+        g_str_equal(definition.format, "raw")) /* the only format of such storage */
         (void)json_object_del(settings, "format");
+
     proxmox_copy_param(settings, "storage", call, "storage");
     g_autoptr(json_t) done =
         proxmox_call_gantryd(call, "storage.add", json_incref(settings), error);
-    const char *type = settings_reply(settings).kind;
+    if (!done)
+        return NULL;
+
+    const char *type = definition.kind;
     for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++)
         type = g_str_equal(kinds[i][1], type) ? kinds[i][0] : type;
-    return done ? json_pack("{s:s,s:s}", "storage", call->args.storage, "type", type) : NULL;
+    return json_pack("{s:s,s:s}", "storage", call->args.storage, "type", type);
 }
 
 static json_t *read_settings(const ProxmoxCall *call, GError **error)
@@ -108,6 +116,7 @@ static json_t *add_storage(const ProxmoxCall *call, GError **error)
                               call->args.storage);
     if (wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
         return wire_pass_null(error, &failure);
+
     g_autoptr(json_t) settings = json_pack("{s:s}", "kind", TRANSLATE(kinds, call->args.type));
     return save_definition(call, settings, error);
 }
@@ -115,7 +124,9 @@ static json_t *add_storage(const ProxmoxCall *call, GError **error)
 static json_t *update_storage_definition(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) settings = read_settings(call, error);
-    return settings ? save_definition(call, settings, error) : NULL;
+    if (!settings)
+        return NULL;
+    return save_definition(call, settings, error);
 }
 
 static json_t *remove_storage(const ProxmoxCall *call, GError **error)
@@ -188,16 +199,19 @@ static json_t *storage_config_to_proxmox_json(const json_t *listed, const char *
 {
     static const ProxmoxField fields[] = {
         {"storage", "storage"}, {"type", "type"}, {"content", "content"}, PROXMOX_FIELDS_END};
-    const json_t *all = storage_list_reply(listed).definitions,
-                 *settings = json_object_get(all, name),
-                 *measured = wire_array_find(storage_list_reply(listed).storages, "id", name);
-    const char *kind =
-        WIRE_OR(settings_reply(settings), kind, WIRE_OR(storage_item(measured), type, ""));
+
+    const StorageListReply reply = storage_list_reply(listed);
+    const json_t *all = reply.definitions, *settings = json_object_get(all, name);
+    const SettingsReply definition = settings_reply(settings);
+    const StorageItem measured = storage_item(wire_array_find(reply.storages, "id", name));
+    const char *kind = WIRE_OR(definition, kind, WIRE_OR(measured, type, ""));
+
     g_autoptr(json_t) bare = json_pack("{s:s,s:s}", "id", name, "type", kind);
     g_autoptr(json_t) full = proxmox_storage_json(bare, all, NULL);
     json_t *made = proxmox_object_from_gantry(full, fields);
     wire_set_integer(made, "shared", proxmox_word_is_one_of(kind, ALWAYS_SHARED));
-    wire_set_nonempty_string(made, "path", storage_item(measured).path);
+    wire_set_nonempty_string(made, "path", measured.path);
+
     for (const ProxmoxParameter *p = change_parameters; p->name; p++) {
         json_t *value =
             p->gives ? json_object_get(settings, to_gantry_parameter_name(settings, p)) : NULL;
@@ -222,6 +236,7 @@ static json_t *list_storages(const ProxmoxCall *call, GError **error)
     WIRE_EACH (storage_item, storage, storage_list_reply(listed).storages)
         json_object_set(names, WIRE_OR(storage, id, ""), storage.json);
     (void)json_object_update(names, json_object_get(listed, "definitions"));
+
     JSON_MEMBERS (name, unused, names) {
         g_autoptr(json_t) one = storage_config_to_proxmox_json(listed, name);
         if (!wanted || g_str_equal(wanted, pve_storage(one).type))

@@ -14,11 +14,13 @@ static gboolean has_task_ended(const json_t *task)
 /* Returns "OK", or why the task failed. */
 static const char *exit_status(const json_t *task)
 {
-    if (task_state_of(task) == TASK_DONE)
+    const TaskState state = task_state_of(task);
+    if (state == TASK_DONE)
         return "OK";
-    return WIRE_OR(task_item(task), error,
-                   task_state_of(task) == TASK_CANCELLED ? "interrupted by signal"
-                                                         : "unexpected status");
+
+    const TaskItem item = task_item(task);
+    return WIRE_OR(item, error,
+                   state == TASK_CANCELLED ? "interrupted by signal" : "unexpected status");
 }
 
 /* Returns the task's exit status as a new string, in the Proxmox wording that clients match. */
@@ -65,6 +67,7 @@ static json_t *show_status(const ProxmoxCall *call, GError **error)
     json_t *made = task ? upid_fields(task) : NULL;
     if (!made)
         return NULL;
+
     /* Return the UPID that the client sent, even if Gantry would now generate a different
      * one. */
     wire_set_nonempty_string(made, "upid", call->args.upid);
@@ -81,10 +84,12 @@ static gboolean read_task_log(const ProxmoxCall *call, const char *id, GString *
         g_autoptr(json_t) piece = proxmox_call_gantryd(
             call, "task.log", json_pack("{s:s,s:I}", "task", id, "offset", (json_int_t)offset),
             error);
-        gint64 next = WIRE_OR(task_log_result(piece), offset, offset);
         if (!piece)
             return FALSE;
-        g_string_append(text, task_log_result(piece).text);
+
+        const TaskLogResult result = task_log_result(piece);
+        gint64 next = WIRE_OR(result, offset, offset);
+        g_string_append(text, result.text);
         if (next <= offset || text->len > (gsize)LOG_PIECE * 256)
             return TRUE;
         offset = next;
@@ -94,15 +99,21 @@ static gboolean read_task_log(const ProxmoxCall *call, const char *id, GString *
 static json_t *show_task_log(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) task = call_method_on_upid_task(call, "task.show", error);
-    g_autoptr(GString) text = g_string_new(NULL);
-    if (!task || !read_task_log(call, WIRE_OR(task_item(task), id, ""), text, error))
+    if (!task)
         return NULL;
+
+    const TaskItem item = task_item(task);
+    g_autoptr(GString) text = g_string_new(NULL);
+    if (!read_task_log(call, WIRE_OR(item, id, ""), text, error))
+        return NULL;
+
     if (text->len > 0 && text->str[text->len - 1] != '\n')
         g_string_append_c(text, '\n');
     if (has_task_ended(task))
         g_string_append_printf(
             text, strcmp(exit_status(task), "OK") == 0 ? "TASK %s\n" : "TASK ERROR: %s\n",
             exit_status(task));
+
     g_auto(GStrv) parts = g_strsplit(text->str, "\n", -1);
     g_autoptr(json_t) lines = wire_array_from_strv(parts);
     (void)json_array_remove(lines, json_array_size(lines) - 1); /* after the last newline */
@@ -126,6 +137,7 @@ static gboolean matches_status_filter(const ProxmoxCall *call, const char *statu
                                                         : "error";
     if (call->args.errors)
         return !g_str_equal(kind, "ok");
+
     STRINGS_EACH (word, call->args.statusfilter)
         if (g_ascii_strcasecmp(word, kind) == 0)
             return TRUE;
@@ -136,12 +148,17 @@ static gboolean matches_filter(const ProxmoxCall *call, const json_t *task, PveT
 {
     const char *source = WIRE_OR(call->args, source, "archive"), *type = call->args.typefilter;
     g_autofree char *vmid = g_strdup_printf("%d", (int)call->args.vmid);
+
     if (strcmp(source, "all") != 0 && (strcmp(source, "active") == 0) == has_task_ended(task))
         return FALSE;
-    return (!type || g_strcmp0(type, listed.type) == 0) &&
-           (!call->args.vmid || g_strcmp0(vmid, listed.id) == 0) &&
-           matches_status_filter(call, listed.status) &&
-           strstr(listed.user, call->args.userfilter) && listed.starttime >= call->args.since &&
+    if (type && g_strcmp0(type, listed.type) != 0)
+        return FALSE;
+    if (call->args.vmid && g_strcmp0(vmid, listed.id) != 0)
+        return FALSE;
+    if (!matches_status_filter(call, listed.status) ||
+        !strstr(listed.user, call->args.userfilter))
+        return FALSE;
+    return listed.starttime >= call->args.since &&
            listed.starttime <= WIRE_OR(call->args, until, G_MAXINT64);
 }
 
@@ -152,12 +169,14 @@ static void append_tasks(const ProxmoxCall *call, const json_t *tasks, const cha
         g_autoptr(json_t) made = upid_fields(task.json);
         if (!made)
             continue;
+
         if (has_task_ended(task.json)) {
             wire_set_integer(made, "endtime", task.ended);
             wire_set_string(made, "status", exit_status(task.json));
         } else if (running) {
             json_object_set_new(made, "status", json_string(running));
         }
+
         if (!call->node || matches_filter(call, task.json, pve_task(made)))
             json_array_append(list, made);
     }

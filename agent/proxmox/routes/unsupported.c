@@ -56,6 +56,7 @@ const char *proxmox_unsupported_path_advice(const char *path)
         {"^/?nodes/[^/]+/(qemu|lxc)/[^/]+/spiceproxy/?$",
          "consoles are served by VNC and as text; use vncproxy or termproxy"},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(absences); i++)
         if (g_regex_match_simple(absences[i].pattern, path, G_REGEX_RAW, 0))
             return absences[i].why;

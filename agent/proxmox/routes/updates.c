@@ -15,6 +15,7 @@ static json_t *reboot_or_shutdown(const ProxmoxCall *call, GError **error)
         proxmox_call_gantryd(call, reboots ? "node.reboot" : "node.shutdown", NULL, error);
     if (!started)
         return NULL;
+
     g_auto(TaskWatch) watch =
         proxmox_task_watch(call->agents, call->node, task_reply(started).task);
     if (!task_await(&watch, REFUSAL_SECONDS, NULL, &failure) &&
@@ -28,8 +29,10 @@ static json_t *list_updates(const ProxmoxCall *call, GError **error)
     static const ProxmoxField fields[] = {{"Package", "package"}, {"Title", "package"},
                                           {"Version", "new"},     {"OldVersion", "old"},
                                           {"Arch", "arch"},       PROXMOX_FIELDS_END};
+
     g_autoptr(json_t) packages =
         proxmox_rpc_get_result_field(call, "node.updates", NULL, "packages", error);
+
     json_t *made = packages ? json_array() : NULL;
     WIRE_EACH (package_reply, package, packages) {
         if (!package.new)
@@ -47,12 +50,14 @@ static json_t *list_package_versions(const ProxmoxCall *call, GError **error)
     static const ProxmoxField fields[] = {{"Package", "package"}, {"Title", "package"},
                                           {"Version", "version"}, {"OldVersion", "version"},
                                           {"Arch", "arch"},       PROXMOX_FIELDS_END};
+
     g_autoptr(json_t) survey = proxmox_call_gantryd(call, "node.updates", NULL, error);
+    const NodeUpdatesResult updates = node_updates_result(survey);
+
     json_t *made = survey ? json_array() : NULL;
-    WIRE_EACH (package_reply, package, node_updates_result(survey).versions) {
+    WIRE_EACH (package_reply, package, updates.versions) {
         json_t *one = proxmox_object_from_gantry(package.json, fields);
-        const json_t *update =
-            wire_array_find(node_updates_result(survey).packages, "package", package.package);
+        const json_t *update = wire_array_find(updates.packages, "package", package.package);
         wire_set_string(one, "CurrentState", "Installed");
         wire_set_nonempty_string(one, "Version", package_reply(update).new);
         json_array_append_new(made, one);

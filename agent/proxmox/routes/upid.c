@@ -89,11 +89,13 @@ char *proxmox_upid_make(const char *task, const char *method, const char *object
     if (!time ||
         !g_ascii_string_to_unsigned(fraction, 10, 0, G_USEC_PER_SEC - 1, &micros, NULL))
         return NULL;
+
     g_autofree char *id = guest_id_parse(object, &kind, &number)
                               ? g_strdup_printf("%d", number)
                               : g_strdup(object ? object : "");
     g_autofree char *type = g_strdup(upid_task_type(method, kind));
     g_autofree char *user = proxmox_user_id(owner);
+
     /* These three characters would end a UPID field or break a path. */
     g_strdelimit(id, ":/ ", '-');
     g_strdelimit(type, ":/ ", '-');
@@ -111,12 +113,15 @@ static gboolean parse_hex(const char *text, guint64 *number)
 gboolean proxmox_upid_parse(const char *upid, ProxmoxTask *task, GError **error)
 {
     g_auto(GStrv) parts = g_strsplit(upid, ":", PARTS + 1);
-    guint64 pid, pstart, start;
-    if (g_strv_length(parts) != PARTS || strcmp(parts[0], "UPID") != 0 || !*parts[1] ||
-        !parse_hex(parts[2], &pid) || pid >= G_USEC_PER_SEC || !parse_hex(parts[3], &pstart) ||
-        !parse_hex(parts[4], &start) || start > G_MAXUINT32 || *parts[PARTS - 1])
+    guint64 pid = 0, pstart = 0, start = 0;
+    const gboolean has_parts = g_strv_length(parts) == PARTS && g_str_equal(parts[0], "UPID") &&
+                               *parts[1] && !*parts[PARTS - 1];
+    const gboolean has_numbers = has_parts && parse_hex(parts[2], &pid) &&
+                                 parse_hex(parts[3], &pstart) && parse_hex(parts[4], &start);
+    if (!has_numbers || pid >= G_USEC_PER_SEC || start > G_MAXUINT32)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "upid",
                                "unable to parse worker upid '%s'", upid);
+
     g_autoptr(GDateTime) time = g_date_time_new_from_unix_utc((gint64)start);
     g_autofree char *stamp = g_date_time_format(time, "%Y%m%dT%H%M%S");
     *task = (ProxmoxTask){

@@ -50,6 +50,7 @@ static int add_api_token(Tool *tool)
             "expire: must be 0, or a time in seconds since 1970 at least a day from now");
     if (tool_get_command_line_option(tool, "comment", NULL))
         (void)fputs("WARN: token comments are not stored\n", stderr);
+
     g_autoptr(json_t) made = tool_call_agent_and_wait_for_task(
         tool, "token.add",
         json_pack("{s:s,s:s,s:s,s:o*}", "user", user, "name",
@@ -59,6 +60,7 @@ static int add_api_token(Tool *tool)
     g_auto(GStrv) halves = g_strsplit(wire_get_string(made, "token", ""), "=", 2);
     if (g_strv_length(halves) != 2)
         return TOOL_FAILED;
+
     g_autoptr(json_t) answer = json_pack("{s:s,s:{s:i},s:s}", "full-tokenid", halves[0], "info",
                                          "privsep", separate, "value", halves[1]);
     if (tool->command.format != API_TEXT)
@@ -72,6 +74,7 @@ static int list_tokens(Tool *tool)
     g_autofree char *user = parse_user_id(tool_get_command_line_option(tool, "userid", ""));
     g_autoptr(json_t) found =
         user ? tool_call_agent_and_wait_for_task(tool, "token.list", NULL) : NULL;
+
     g_autoptr(json_t) tokens = json_array();
     WIRE_EACH (token_item, token, token_list_result(found).tokens)
         if (g_strcmp0(WIRE_OR(token, user, ""), user) == 0)
@@ -109,6 +112,7 @@ static int parse_acl_users_or_tokens(const Tool *tool, const char *option, json_
         if (tokens != (halves[1] != NULL))
             return tool_fail_printf("%s: each is USER" REALM "%s, not '%s'", option,
                                     tokens ? "!NAME" : "", *whom);
+
         g_autofree char *user = parse_user_id(halves[0]);
         if (!user)
             return TOOL_FAILED;
@@ -141,17 +145,20 @@ static int grant_role(Tool *tool, Grantee grant, const char *role, const char *p
     const char *present = find_role_in_list(list, user, token, pool);
     if (!list)
         return TOOL_FAILED;
+
     if (g_str_equal(role, "viewer") && proxmox_word_is_one_of(present, "operator|admin")) {
         g_autofree char *id = g_strconcat(user, REALM, token ? "!" : NULL, token, NULL);
         (void)printf("WARN: %s stays %s: 'gantry %s set' lowers a role\n", id, present,
                      token ? "token" : "role");
         return 0;
     }
+
     json_t *params = token
                          ? json_pack("{s:s,s:s,s:s}", "user", user, "name", token, "role", role)
                          : json_pack("{s:s,s:s,s:s*}", "who", user, "role", role, "pool", pool);
     g_autoptr(json_t) done =
         tool_call_agent_and_wait_for_task(tool, token ? "token.set" : "role.set", params);
+
     JSON_EACH (warning, json_object_get(done, "warnings"))
         (void)printf("WARN: %s\n", json_is_string(warning) ? json_string_value(warning) : "");
     if (done && pool)
@@ -184,6 +191,7 @@ static int modify_acl(Tool *tool)
     const char *role = highest_role(theirs);
     const char *pool = g_str_has_prefix(path, POOL) ? path + strlen(POOL) : NULL;
     g_autoptr(json_t) grants = json_array();
+
     if (!role)
         return tool_fail_printf(
             "roles: Administrator and PVEAuditor exist here, not '%s'; 'gantry role "
@@ -196,11 +204,13 @@ static int modify_acl(Tool *tool)
     if (pool && *tool_get_command_line_option(tool, "tokens", ""))
         return tool_fail_printf(
             "a token's role applies wherever its user's does: give the path /");
+
     if (parse_acl_users_or_tokens(tool, "users", grants) ||
         parse_acl_users_or_tokens(tool, "tokens", grants))
         return TOOL_FAILED;
     if (json_array_size(grants) == 0)
         return tool_fail_printf("specify who gets the role, with --users or --tokens");
+
     WIRE_EACH (grantee, grant, grants)
         if (grant_role(tool, grant, role, pool))
             return TOOL_FAILED;

@@ -27,9 +27,11 @@ static int show_quorum(Tool *tool)
     g_autoptr(json_t) cluster = find_cluster(tool);
     if (!cluster)
         return TOOL_FAILED;
+
+    const PveMember entry = pve_member(cluster);
     (void)printf("Cluster information\n-------------------\nName:             %s\n"
                  "Config Version:   %d\nTransport:        knet\nSecure auth:      on\n\n",
-                 pve_member(cluster).name, (int)pve_member(cluster).version);
+                 entry.name, (int)entry.version);
     return run_quorumtool("-siH");
 }
 
@@ -102,6 +104,7 @@ static void print_job_states(const json_t *data)
     g_autoptr(json_t) sorted = tool_sort_json_by_member(data, "guest");
     (void)printf("%-10s %-10s %-20s %20s %20s %10s %10s %s\n", "JobID", "Enabled", "Target",
                  "LastSync", "NextSync", "Duration", "FailCount", "State");
+
     WIRE_EACH (pve_replication, job, sorted) {
         gint64 due = job.next_sync;
         g_autofree char *last = format_time(job.last_sync);

@@ -46,10 +46,12 @@ static gboolean parse_option(ApiCommand *command, const char *name, const char *
             command->no_header = on;
         return TRUE;
     }
+
     if (*name && g_str_has_prefix("output-format", name))
         return api_format_from_name(value, &command->format) ||
                wire_fail_field(error, WIRE_ERROR_PARAMS, "output-format",
                                "it must be text, json, json-pretty or yaml");
+
     proxmox_params_add(params, name, value);
     return TRUE;
 }
@@ -97,6 +99,7 @@ gboolean api_command_parse_options(ApiCommand *command, char **argv, json_t *par
             g_ptr_array_add(operands, *word);
             continue;
         }
+
         const char *name = *word + strspn(*word, "-");
         const char *equals = strchr(name, '=');
         g_autofree char *key = g_strndup(name, strcspn(name, "="));
@@ -110,6 +113,7 @@ gboolean api_command_parse_options(ApiCommand *command, char **argv, json_t *par
         }
         if (!value)
             return wire_fail_field(error, WIRE_ERROR_PARAMS, key, "no password was entered");
+
         if (!parse_option(command, key, value, params, error))
             return FALSE;
     }
@@ -153,6 +157,7 @@ static gint64 print_log(const TaskWatch *watch, gint64 offset, gboolean terse)
     const TaskLogParams params = {.task = watch->id, .offset = offset};
     g_autoptr(json_t) piece =
         watch->call(watch, "task.log", task_log_params_json(&params), NULL);
+
     g_auto(GStrv) lines = g_strsplit(wire_get_string(piece, "text", ""), "\n", -1);
     for (char **line = lines; *line; line++) {
         const char *message = *line + strcspn(*line, " "); /* after the timestamp */
@@ -208,6 +213,7 @@ int api_command_print_result(ApiCommand *command, const json_t *data)
     if (upid && g_str_has_prefix(upid, "UPID:") &&
         (command->format == API_TEXT || command->format == API_YAML))
         status = api_command_follow_upid(command, upid);
+
     g_autofree char *text = api_format_result(
         data,
         command->format == API_TEXT && command->no_header ? API_TEXT_BARE : command->format);

@@ -46,6 +46,7 @@ static void complete_options(Tool *tool)
         {"c", "compress"},   {"d", "dumpdir"}, {"stor", "storage"},      {"stdo", "stdout"},
         {"max", "maxfiles"}, {"po", "pool"},   {"pru", "prune-backups"}, {"pro", "protected"},
         {"a", "all"},        {"r", "remove"},  {"sc", "script"}};
+
     g_autoptr(json_t) given = json_copy(tool->options);
     JSON_MEMBERS (word, value, given)
         for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
@@ -63,6 +64,7 @@ static json_t *split_list_option(const Tool *tool, const char *name)
         json_is_array(value) ? wire_strings_dup(wire_strings_from_json(value)) : NULL;
     g_autofree char *text = operands ? g_strjoinv(",", operands)
                                      : g_strdup(tool_get_command_line_option(tool, name, ""));
+
     g_auto(GStrv) words = g_strsplit_set(text, ",; ", -1);
     json_t *list = json_array();
     for (char **word = words; *word; word++)
@@ -79,6 +81,7 @@ static int read_retention(Dump *dump)
         count = rules + strlen("keep-last=");
     else if (g_strcmp0(rules, "keep-all=1") == 0)
         count = "0";
+
     if (!tool_get_bool_cli_option(dump->tool, "remove", TRUE) ||
         g_ascii_string_to_unsigned(count, 10, 0, G_MAXINT, &dump->keep, NULL))
         return 0;
@@ -97,11 +100,13 @@ static int read_options(Dump *dump)
         if (value && !proxmox_boolean_parse(value, &on))
             return tool_fail_printf("%s: it must be 1 or 0, not '%s'", name, value);
     }
+
     const char *given = tool_get_command_line_option(tool, "dumpdir", NULL);
     if (given && !*given)
         return tool_fail_printf("dumpdir: it is empty");
     g_autofree char *directory = given ? tool_realpath_allow_missing(given) : NULL;
     g_autofree char *dumps = directory ? tool_find_vzdump_directory(tool, directory) : NULL;
+
     dump->piped = tool_get_bool_cli_option(tool, "stdout", FALSE);
     (void)json_object_del(tool->options, "stdout");
     const char *compress =
@@ -112,6 +117,7 @@ static int read_options(Dump *dump)
     if (!proxmox_word_is_one_of(compress, dump->compressor->names))
         return tool_fail_printf("compress: it must be 0, 1, gzip, lzo or zstd, not '%s'",
                                 compress);
+
     if ((given != NULL) + dump->piped +
             (tool_get_command_line_option(tool, "storage", NULL) != NULL) >
         1)
@@ -120,6 +126,7 @@ static int read_options(Dump *dump)
     if ((dump->piped || (directory && !dumps)) &&
         tool_get_bool_cli_option(tool, "protected", FALSE))
         return tool_fail_printf("protected: only a backup in a storage can be protected");
+
     if (!directory || dumps)
         return 0;
     if (!g_file_test(directory, G_FILE_TEST_IS_DIR))
@@ -132,6 +139,7 @@ static int read_options(Dump *dump)
         return tool_fail_printf(
             "script: a hook runs only for a storage: add one with 'pvesm add dir "
             "NAME --path PATH --content backup'");
+
     dump->directory = g_steal_pointer(&directory);
     return read_retention(dump);
 }
@@ -144,6 +152,7 @@ static json_t *choose_guests(Tool *tool, const char *node)
     g_autoptr(json_t) pools = split_list_option(tool, "pool");
     g_autoptr(json_t) all = tool_call_proxmox_api(tool, "GET", "/cluster/resources",
                                                   json_pack("{s:s}", "type", "vm"));
+
     g_autoptr(json_t) sorted = tool_sort_json_by_member(all, "vmid"), chosen = json_array();
     g_autoptr(json_t) known = json_array();
     WIRE_EACH (pve_guest, guest, sorted) {
@@ -154,6 +163,7 @@ static json_t *choose_guests(Tool *tool, const char *node)
              wire_array_has(pools, guest.pool)))
             json_array_append_new(chosen, json_string(vmid));
     }
+
     JSON_EACH (vmid, all ? named : NULL)
         if (!wire_array_has(known, json_string_value(vmid))) {
             (void)tool_fail_printf("unable to find VM '%s'", json_string_value(vmid));
@@ -212,9 +222,11 @@ static int move_and_recompress_archive(const Compressor *compressor, const char 
     int output = g_mkstemp_full(part, O_WRONLY | O_CLOEXEC, (int)(status.st_mode & 0666));
     if (output < 0)
         return tool_fail_errno(target);
+
     gboolean ok = write_compressed(compressor, archive, output) == 0 && fsync(output) == 0;
     if (close(output) == 0 && ok && rename(part, target) == 0 && fsync_parent_directory(target))
         return unlink(archive) == 0 ? 0 : tool_fail_errno(archive);
+
     (void)unlink(part);
     return tool_fail_printf("%s cannot be written", target);
 }
@@ -241,6 +253,7 @@ static int move_archive(const Compressor *compressor, const char *archive, const
     if (compressor->program ? move_and_recompress_archive(compressor, archive, target)
                             : move_file(archive, target))
         return tool_fail_printf("the archive stays in %s", archive);
+
     int status = move_if_exists(log, new_log);
     SPLIT_EACH (ending, ".notes|.protected", "|") {
         g_autofree char *from = g_strconcat(archive, ending, NULL);
@@ -260,6 +273,7 @@ static int prune_archives(const Dump *dump, const char *fresh)
         g_strv_length(parts) == 4 ? g_dir_open(dump->directory, 0, NULL) : NULL;
     if (!directory)
         return tool_fail_printf("%s cannot be pruned", dump->directory);
+
     g_autofree char *pattern = g_strdup_printf(
         "^vzdump-%s-%s-\\d{4}(_\\d\\d){2}-\\d\\d(_\\d\\d){2}\\.(vma|tar)(\\.(zst|gz|lzo))?\\z",
         parts[1], parts[2]);
@@ -270,6 +284,7 @@ static int prune_archives(const Dump *dump, const char *fresh)
             g_ptr_array_add(older, g_build_filename(dump->directory, each, NULL));
     }
     g_ptr_array_sort(older, wire_compare_strings);
+
     int status = 0;
     /* The new archive counts towards dump->keep. */
     for (gint64 i = (gint64)older->len - (gint64)dump->keep; i >= 0; i--) {
@@ -287,6 +302,7 @@ static int move_archive_to_destination(const Dump *dump, const char *archive, co
         int status = write_compressed(dump->compressor, archive, -1);
         return remove_archive(archive) || status ? TOOL_FAILED : 0;
     }
+
     const char *base = strrchr(archive, '/');
     g_autofree char *folder = g_path_get_dirname(archive);
     const Compressor *compressor = dump->compressor;
@@ -294,6 +310,7 @@ static int move_archive_to_destination(const Dump *dump, const char *archive, co
         (void)fputs(STAYS_ZSTD, stderr);
         compressor = &compressors[0];
     }
+
     g_autofree char *target =
         g_strdup_printf("%s%.*s%s", dump->directory ? dump->directory : folder,
                         (int)(strlen(base) - strlen(ZSTD)), base, compressor->ending);
@@ -301,9 +318,11 @@ static int move_archive_to_destination(const Dump *dump, const char *archive, co
         return tool_fail_printf("%s already exists: the archive stays in %s", target, archive);
     if (move_archive(compressor, archive, target))
         return TOOL_FAILED;
+
     if (!dump->tool->command.quiet)
         (void)printf("INFO: creating vzdump archive '%s'\nINFO: Finished Backup of VM %s\n",
                      target, vmid);
+
     /* Wait for the next second: archive names have a resolution of one second, and after the
      * move the storage no longer knows that this name is taken. */
     if (!g_str_equal(archive, target))
@@ -320,6 +339,7 @@ static char *find_archive(Tool *tool, const char *archive)
     g_autoptr(json_t) states =
         tool_pve_api_get_or_null(tool, "storage"); /* to skip offline storages */
     const char *asked = tool_get_command_line_option(tool, "storage", NULL);
+
     WIRE_EACH (pve_storage, storage, storages) {
         const char *name = storage.storage;
         if (*storage.path != '/' ||
@@ -340,10 +360,12 @@ static char *read_task_log(Tool *tool, const char *task)
     for (json_int_t offset = 0;;) {
         g_autoptr(json_t) piece = tool_call_agent_and_wait_for_task(
             tool, "task.log", json_pack("{s:s,s:I}", "task", task, "offset", offset));
-        if (task_log_result(piece).offset <= offset)
+        const TaskLogResult result = task_log_result(piece);
+        if (result.offset <= offset)
             return g_string_free(log, FALSE);
-        g_string_append(log, task_log_result(piece).text);
-        offset = task_log_result(piece).offset;
+
+        g_string_append(log, result.text);
+        offset = result.offset;
     }
 }
 
@@ -354,6 +376,7 @@ static json_t *list_archives_created_by_task(Tool *tool, const char *upid)
     g_auto(ProxmoxTask) all = {0};
     g_autofree char *log =
         proxmox_upid_parse(upid, &all, NULL) ? read_task_log(tool, all.task) : g_strdup("");
+
     g_autoptr(GRegex) line =
         g_regex_new(" is saved by the task (\\S+)$", G_REGEX_MULTILINE | G_REGEX_RAW, 0, NULL);
     g_autoptr(GMatchInfo) match = NULL;
@@ -380,9 +403,11 @@ static int back_up_guests(const Dump *dump)
         api_command_print_error(&answer);
         return TOOL_FAILED;
     }
+
     const char *upid = json_is_string(answer.data) ? json_string_value(answer.data) : "";
     int status =
         g_str_has_prefix(upid, "UPID:") ? api_command_follow_upid(&tool->command, upid) : 0;
+
     g_autoptr(json_t) names = list_archives_created_by_task(tool, upid);
     gboolean delivered = FALSE;
     JSON_EACH (name, names) {
@@ -392,6 +417,7 @@ static int back_up_guests(const Dump *dump)
         status = archive && move_archive_to_destination(dump, archive, parts[2]) ? TOOL_FAILED
                                                                                  : status;
     }
+
     if (!status && !delivered && (dump->directory || dump->piped))
         return tool_fail_printf(
             "no new archive can be read in the storage local: see 'gantry backup ls'");
@@ -405,10 +431,12 @@ static int back_up_guests_serially(const Dump *dump, const json_t *guests)
 {
     json_t *options = dump->tool->options;
     int status = 0;
+
     SPLIT_EACH (consumed, "dumpdir|all|pool|exclude|maxfiles|prune-backups", "|")
         (void)json_object_del(options, consumed);
     wire_set_nonempty_string(options, "storage", "local");
     wire_set_nonempty_string(options, "remove", "0");
+
     JSON_EACH (guest, guests) {
         json_object_set_new(options, "vmid", json_pack("[O]", guest));
         status = back_up_guests(dump) ? TOOL_FAILED : status;
@@ -423,11 +451,13 @@ static int run_vzdump(Tool *tool)
     complete_options(tool);
     if (!node || read_options(&dump))
         return TOOL_FAILED;
+
     /* Succeed silently if --node names another node: all nodes may run the same vzdump cron
      * job. */
     if (!g_str_equal(tool_get_command_line_option(tool, "node", node), "localhost") &&
         !g_str_equal(tool_get_command_line_option(tool, "node", node), node))
         return 0;
+
     (void)json_object_del(tool->options, "node");
     if (g_str_equal(tool_get_command_line_option(tool, "notification-mode", ""),
                     "legacy-sendmail")) {
@@ -438,22 +468,26 @@ static int run_vzdump(Tool *tool)
         !json_object_get(tool->options, "vmid") &&
         !tool_get_command_line_option(tool, "pool", NULL))
         wire_set_nonempty_string(tool->options, "all", "1");
+
     g_autoptr(json_t) guests = choose_guests(tool, node);
     g_autoptr(json_t) storage = tool_get_command_line_option(tool, "storage", NULL)
                                     ? tool_pve_api_get_or_null(tool, "/storage/{storage}")
                                     : NULL;
     if (!guests)
         return TOOL_FAILED;
+
     /* Scripts expect an archive file afterwards, except on a backup server, which has none. */
     if (!proxmox_word_is_one_of(pve_storage(storage).type, "pbs|s3"))
         (void)json_object_update_missing_new(tool->options,
                                              json_pack("{s:s}", "format", "vzdump"));
+
     if (dump.piped && json_array_size(guests) != 1)
         return tool_fail_printf("you can only backup a single VM with option --stdout");
     if (dump.directory && json_array_size(guests) == 0 &&
         !tool_get_bool_cli_option(tool, "all", FALSE))
         return tool_fail_printf(
             "no guest of this node is selected: give their numbers, or --all");
+
     tool->command.quiet |= dump.piped;
     int status = dump.directory || dump.piped ? back_up_guests_serially(&dump, guests)
                                               : back_up_guests(&dump);

@@ -25,6 +25,7 @@ static void print_config(const json_t *data)
         if (!g_str_equal(*key, "lxc"))
             (void)json_object_set(sorted, *key, json_object_get(data, *key));
     (void)json_object_set(sorted, "lxc", json_object_get(data, "lxc"));
+
     g_autofree char *text = proxmox_config_keys_to_text(sorted);
     (void)fputs(text, stdout);
 }
@@ -49,6 +50,7 @@ static int show_status(Tool *tool)
         tool_call_proxmox_api(tool, "GET", TOOL_GUEST "/status/current", NULL);
     if (!data)
         return TOOL_FAILED;
+
     if (tool_get_bool_cli_option(tool, "verbose", FALSE))
         print_json_members(data, 0);
     else
@@ -65,6 +67,7 @@ static void print_snapshot_tree(const json_t *all, const char *parent, int inden
         const char *below = snapshot.parent;
         if (g_strcmp0(below && wire_array_find(all, "name", below) ? below : NULL, parent) != 0)
             continue;
+
         gint64 seconds = snapshot.snaptime;
         g_autoptr(GDateTime) time = seconds ? g_date_time_new_from_unix_local(seconds) : NULL;
         g_autofree char *when = time ? g_date_time_format(time, "%F %T") : g_strdup("");
@@ -73,6 +76,7 @@ static void print_snapshot_tree(const json_t *all, const char *parent, int inden
         (void)printf("%*s`-> %-*s %-23s %.*s\n", indent, "",
                      MAX(0, SNAPSHOT_COLUMN - indent - (int)strlen("`->")), snapshot.name, when,
                      (int)strcspn(description, "\n"), description);
+
         /* The "current" entry has no time, and a real snapshot may have the same name. */
         if (seconds)
             print_snapshot_tree(all, snapshot.name, indent + 1);
@@ -103,23 +107,28 @@ static int stop_guest_before_rollback(Tool *tool)
 {
     g_autoptr(json_t) snapshot =
         tool_call_proxmox_api(tool, "GET", SNAPSHOT "/{snapname}/config", NULL);
+    if (!snapshot)
+        return TOOL_FAILED;
     g_autoptr(json_t) status =
-        snapshot ? tool_call_proxmox_api(tool, "GET", TOOL_GUEST "/status/current", NULL)
-                 : NULL;
+        tool_call_proxmox_api(tool, "GET", TOOL_GUEST "/status/current", NULL);
     if (!status)
         return TOOL_FAILED;
-    if (!g_str_equal(pve_guest(status).status, "running") || pve_snapshot(snapshot).vmstate ||
-        wire_get_integer(pve_guest(status).ha, "managed", 0))
+
+    const PveGuest guest = pve_guest(status);
+    if (!g_str_equal(guest.status, "running") || pve_snapshot(snapshot).vmstate ||
+        wire_get_integer(guest.ha, "managed", 0))
         return 0;
+
     g_autoptr(json_t) plan = tool_call_agent_and_wait_for_task(
         tool, "guest.rollback_plan",
         json_pack("{s:s,s:s}", "guest", tool_get_vmid(tool), "snapshot",
                   tool_get_command_line_option(tool, "snapname", "")));
     if (!plan)
         return TOOL_FAILED;
-    return json_array_size(json_object_get(plan, "discards")) > 0
-               ? 0
-               : tool_run_api_call_as_command(tool, "POST", TOOL_GUEST "/status/stop", NULL);
+    if (json_array_size(json_object_get(plan, "discards")) > 0)
+        return 0;
+
+    return tool_run_api_call_as_command(tool, "POST", TOOL_GUEST "/status/stop", NULL);
 }
 
 static int run_guest_rollback_command(Tool *tool)
@@ -164,6 +173,7 @@ void tool_await_guest_ip_addresses(Tool *tool)
 {
     const gint64 started = g_get_monotonic_time();
     g_autoptr(json_t) config = tool_pve_api_get_or_null(tool, TOOL_GUEST "/config");
+
     Waiter waiter = waiter_with_retry_timeout(NULL, 0, G_USEC_PER_SEC / 10);
     do {
         g_autoptr(json_t) interfaces = tool_pve_api_get_or_null(tool, TOOL_GUEST "/interfaces");
@@ -202,10 +212,12 @@ static int rescan_guest_volumes(Tool *tool, const char *vmid)
     g_autoptr(json_t) found = tool_call_agent_and_wait_for_task(
         tool, "guest.disks",
         json_pack("{s:o}", "guest", json_sprintf("%s/%s", tool->is_vm ? "vm" : "ct", vmid)));
+
     int status = found ? 0 : TOOL_FAILED;
     WIRE_EACH (disk_row, disk, guest_disks_result(found).disks) {
         if (status || !g_str_equal(disk.kind, "unused") || disk.disk)
             continue;
+
         g_autofree char *volume = proxmox_volume_translate_id(disk.volume, TRUE);
         if (!tool->is_vm) {
             (void)printf("CT %s: unreferenced volume '%s'; 'pct set %s --mpN' attaches it\n",
@@ -225,6 +237,7 @@ static int rescan_volumes(Tool *tool)
     (void)printf("rescan volumes...\n");
     if (only)
         return rescan_guest_volumes(tool, only);
+
     g_autoptr(json_t) guests = tool_call_proxmox_api(tool, "GET", "{kind}", NULL);
     int status = guests ? 0 : TOOL_FAILED;
     JSON_EACH (guest, guests) {

@@ -70,6 +70,7 @@ static int run_with_lxc_attach(Tool *tool, const json_t *argv)
                                                     "command", json_array_get(argv, 0)));
     if (!found)
         return TOOL_FAILED;
+
     const char *native = wire_get_string(found, "native", "");
     g_autofree char *top = g_path_get_dirname(native), *name = g_path_get_basename(native);
     json_t *command = json_pack(
@@ -89,6 +90,7 @@ static gboolean vmid_arg_is_name_or_remote_guest(Tool *tool)
     const char *asked = tool_get_vmid(tool);
     if (asked[strspn(asked, G_CSET_DIGITS)])
         return TRUE;
+
     g_autoptr(json_t) here = tool_pve_api_get_or_null(tool, TOOL_GUEST "/status/current");
     g_autoptr(json_t) all = here ? NULL : tool_pve_api_get_or_null(tool, "/cluster/resources");
     g_autofree char *id = g_strconcat("lxc/", asked, NULL);
@@ -101,15 +103,16 @@ static int run_in_container(Tool *tool, json_t *argv)
     gboolean streams = vmid_arg_is_name_or_remote_guest(tool);
     if (!streams && check_container_running(tool))
         return compat_emulates_gantry_0_1(COMPAT_STOPPED_GUEST) ? 1 : TOOL_FAILED;
+
     if (!streams && geteuid() == 0 &&
         (!compat_emulates_gantry_0_1(COMPAT_EXEC_ENVIRONMENT) ||
          tool_get_bool_cli_option(tool, "keep-env", FALSE)))
         return run_with_lxc_attach(tool, owned_argv);
-    return tool_get_bool_cli_option(tool, "keep-env", FALSE)
-               ? tool_fail_printf(
-                     "keep-env: only root's environment is passed on, to a container of "
-                     "this node by its number: run 'env NAME=VALUE PROGRAM' in the container")
-               : run_in_container_via_cli(tool, json_incref(owned_argv), -1, -1);
+    if (tool_get_bool_cli_option(tool, "keep-env", FALSE))
+        return tool_fail_printf(
+            "keep-env: only root's environment is passed on, to a container of "
+            "this node by its number: run 'env NAME=VALUE PROGRAM' in the container");
+    return run_in_container_via_cli(tool, json_incref(owned_argv), -1, -1);
 }
 
 static int exec_command(Tool *tool)
@@ -137,6 +140,7 @@ static int set_owner_and_mode(const Tool *tool, const char *file, gboolean insid
 {
     static const char *const programs[][2] = {
         {"user", "chown"}, {"group", "chgrp"}, {"perms", "chmod"}};
+
     for (size_t i = 0; i < G_N_ELEMENTS(programs); i++) {
         const char *value = tool_get_command_line_option(tool, programs[i][0], NULL);
         json_t *argv = value ? json_pack("[s,s,s,s]", programs[i][1], "--", value, file) : NULL;
@@ -156,6 +160,7 @@ static int push_file(Tool *tool)
         return TOOL_FAILED;
     if (g_file_test(file, G_FILE_TEST_IS_DIR))
         return tool_fail_printf("%s is a directory: push an archive of it", file);
+
     g_auto(Descriptor) input = open(file, O_RDONLY | O_CLOEXEC);
     if (input < 0)
         return tool_fail_errno(file);
@@ -165,8 +170,10 @@ static int push_file(Tool *tool)
                   tool_get_command_line_option(tool, "perms", NULL) ? "077" : "022",
                   destination),
         input, -1);
-    return status ? tool_fail_printf("%s cannot be written in the container", destination)
-                  : set_owner_and_mode(tool, destination, TRUE);
+    if (status)
+        return tool_fail_printf("%s cannot be written in the container", destination);
+
+    return set_owner_and_mode(tool, destination, TRUE);
 }
 
 /* A regular file is replaced only by a complete copy. /dev/stdout etc. are written in place. */
@@ -179,12 +186,14 @@ static int pull_file(Tool *tool)
     g_autofree char *file = g_strconcat(destination, special ? "" : ".XXXXXX", NULL);
     if (check_container_running(tool))
         return TOOL_FAILED;
+
     const int append = g_str_has_prefix(file, "/dev/") ? O_APPEND : O_TRUNC;
     const int mode = tool_get_command_line_option(tool, "perms", NULL) ? 0600 : 0644;
     int output = special ? open(file, O_WRONLY | O_CLOEXEC | append)
                          : g_mkstemp_full(file, O_WRONLY | O_CLOEXEC, mode);
     if (output < 0)
         return tool_fail_errno(destination);
+
     const char *path = tool_get_command_line_option(tool, "path", "");
     int status = 0;
     if (run_in_container_via_cli(tool, json_pack("[s,s,s]", "cat", "--", path), TOOL_NO_INPUT,
@@ -192,7 +201,9 @@ static int pull_file(Tool *tool)
         status = tool_fail_printf("%s cannot be read in the container", path);
     if (close(output) != 0 && !status)
         status = tool_fail_errno(destination);
-    status = status ? status : set_owner_and_mode(tool, file, FALSE);
+
+    if (!status)
+        status = set_owner_and_mode(tool, file, FALSE);
     if (!special && !status && rename(file, destination) != 0)
         status = tool_fail_errno(destination);
     if (!special && status)
@@ -216,20 +227,24 @@ static json_t *find_volumes(Tool *tool)
     g_autoptr(json_t) config = tool_call_proxmox_api(tool, "GET", TOOL_GUEST "/config", NULL);
     if (!config)
         return NULL;
+
     json_t *guest = json_sprintf("ct/%s", tool_get_vmid(tool));
     g_autoptr(json_t) found = tool_call_agent_and_wait_for_task(
         tool, "guest.disks", json_pack("{s:o}", "guest", guest));
+
     json_t *volumes = found ? json_array() : NULL;
     JSON_MEMBERS (key, value, found ? config : NULL) {
         gboolean root = g_str_equal(key, "rootfs");
         if (!root && !proxmox_key_matches_pattern("mp[n]", key))
             continue;
+
         g_autoptr(json_t) parts =
             proxmox_property_parse(json_string_value(value), "volume", NULL);
         const char *path = wire_get_string(parts, "mp", "/");
         const char *volume = wire_get_string(parts, "volume", "");
         gboolean readonly = FALSE;
         (void)proxmox_boolean_parse(wire_get_string(parts, "ro", "0"), &readonly);
+
         const GuestDiskItem disk =
             guest_disk_item(wire_array_find(guest_disks_result(found).disks, "disk", path));
         const MountPoint point = {key,      volume,    path,     WIRE_OR(disk, where, volume),
@@ -242,7 +257,8 @@ static json_t *find_volumes(Tool *tool)
 
 static const char *container_rootfs_source(const json_t *volumes)
 {
-    return WIRE_OR(mount_point(json_array_get(volumes, 0)), where, "");
+    const MountPoint root = mount_point(json_array_get(volumes, 0));
+    return WIRE_OR(root, where, "");
 }
 
 /* A block volume is not mounted on the node. */
@@ -277,15 +293,18 @@ static int show_disk_usage(Tool *tool)
     int width = (int)strlen("Volume");
     if (!volumes)
         return TOOL_FAILED;
+
     WIRE_EACH (mount_point, volume, volumes)
         width = MAX(width, (int)strlen(volume.volume));
     (void)printf("%-6s %-*s %7s %7s %7s %5s %s\n", "MP", width, "Volume", "Size", "Used",
                  "Avail", "Use%", "Path");
+
     WIRE_EACH (mount_point, volume, volumes) {
         struct statvfs space = {.f_frsize = 1, .f_blocks = (fsblkcnt_t)volume.size};
         space.f_bavail = space.f_bfree = space.f_blocks - (fsblkcnt_t)volume.used;
         if (!is_block_volume(volume.where) && statvfs(volume.where, &space) != 0)
             return tool_fail_errno(volume.where);
+
         double block = (double)space.f_frsize;
         guint64 used = space.f_blocks - space.f_bfree;
         int permille = (int)(used * 1000 / MAX(space.f_blocks, 1));
@@ -326,6 +345,7 @@ static int unmount_volumes(const Tool *tool)
                     *path = build_container_mount_path(tool, "rootfs");
     if (access(mark, F_OK) != 0)
         return 0;
+
     (void)umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW);
     if (rmdir(path) != 0 && errno != ENOENT)
         return tool_fail_errno(path);
@@ -339,6 +359,7 @@ static int open_directory_beneath(const char *top, const char *path)
     g_autofree char *plain = g_canonicalize_filename(path, "/");
     g_auto(GStrv) names = g_strsplit(plain + strspn(plain, "/"), "/", -1);
     const int flags = O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC;
+
     int directory = open(top, flags);
     for (char **name = names; *name && directory >= 0; name++) {
         struct stat above;
@@ -357,6 +378,7 @@ static gboolean mount_within_directory(const char *top, const char *path, const 
     g_auto(Descriptor) directory = open_directory_beneath(top, path);
     if (directory < 0)
         return FALSE;
+
     g_autofree char *target = g_strdup_printf("/proc/%d/fd/%d", (int)getpid(), directory);
     errno = EIO; /* the gantryd helper prints the real error itself */
     int result = source && is_block_volume(source)
@@ -390,6 +412,7 @@ static int mount_rootfs_and_mark_mounted(const Tool *tool, const char *path,
     g_autofree char *mark = build_container_mount_path(tool, MARK);
     if (!io_replace_path(mark, "", 0, 0644, NULL))
         return tool_fail_printf("%s cannot be written", mark);
+
     int status = mkdir(path, 0700) == 0 ? mount_volumes(path, volumes) : tool_fail_errno(path);
     if (status)
         (void)unmount_volumes(tool);
@@ -408,10 +431,12 @@ static int mount_container_rootfs(Tool *tool)
     if (!is_block_volume(where) && !g_file_test(where, G_FILE_TEST_IS_DIR))
         return tool_fail_printf("the root of CT %s, '%s', is not a directory that you can open",
                                 vmid, where);
+
     g_autofree char *folder = build_container_mount_path(tool, NULL),
                     *path = build_container_mount_path(tool, "rootfs");
     if (g_file_test(path, G_FILE_TEST_IS_SYMLINK) && !g_str_equal(path, where))
         (void)unlink(path);
+
     gboolean taken = g_file_test(path, G_FILE_TEST_EXISTS),
              alone = json_array_size(volumes) == 1 && !is_block_volume(where);
     if (!taken &&
@@ -419,6 +444,7 @@ static int mount_container_rootfs(Tool *tool)
         return tool_fail_errno(path);
     if (!taken && !alone && mount_rootfs_and_mark_mounted(tool, path, volumes))
         return TOOL_FAILED;
+
     (void)printf("mounted CT %s in '%s'\n", vmid, taken ? where : path);
     WIRE_EACH (mount_point, volume, taken ? volumes : NULL)
         if (EACH_INDEX(volume) > 0)
@@ -433,9 +459,11 @@ static int unmount_root(Tool *tool)
     const char *vmid = tool_get_vmid(tool);
     if (!vmid[strspn(vmid, G_CSET_DIGITS)] && unmount_volumes(tool))
         return TOOL_FAILED;
+
     g_autoptr(json_t) volumes = find_volumes(tool);
     if (!volumes)
         return TOOL_FAILED;
+
     g_autofree char *folder = build_container_mount_path(tool, NULL),
                     *path = build_container_mount_path(tool, "rootfs");
     g_autofree char *target = g_file_read_link(path, NULL);
@@ -475,6 +503,7 @@ static int check_filesystem(Tool *tool)
     if (!is_block_volume(volume.where))
         return tool_fail_printf("%s is a directory: check the file system of its storage",
                                 volume.volume);
+
     return run_filesystem_helper_on_volume(
         "check", volume.where, tool_get_bool_cli_option(tool, "force", FALSE) ? "-f" : NULL);
 }

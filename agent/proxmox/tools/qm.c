@@ -65,6 +65,7 @@ static int set_vm_config(Tool *tool)
     }
     if (!line->len)
         return tool_fail_printf("no options specified");
+
     (void)printf("update VM %s:%s\n", tool_get_vmid(tool), line->str);
     return tool_call_api_and_print_result(tool);
 }
@@ -112,10 +113,12 @@ static int guest_exec(Tool *tool)
         json_pack("{s:O}", "command", json_object_get(tool->options, "command"));
     if (tool_get_bool_cli_option(tool, "pass-stdin", FALSE) && add_stdin_data(params) != 0)
         return TOOL_FAILED;
+
     g_autoptr(json_t) started =
         tool_call_proxmox_api(tool, "POST", AGENT "exec", json_incref(params));
     if (!started)
         return TOOL_FAILED;
+
     gboolean waits = tool_get_bool_cli_option(tool, "synchronous", TRUE);
     Waiter waiter = poll_timer_from_timeout_option(tool, "30");
     for (gboolean again = waits; again; again = wait_before_retry(&waiter)) {
@@ -126,6 +129,7 @@ static int guest_exec(Tool *tool)
         print_guest_agent_result(status);
         return status ? 0 : TOOL_FAILED;
     }
+
     if (waits)
         (void)fputs("timeout reached, returning pid\n", stderr);
     print_guest_agent_result(started);
@@ -165,7 +169,11 @@ static char *query_domain_uuid(Tool *tool)
     json_t *id = json_sprintf("vm/%s", tool_get_vmid(tool));
     g_autoptr(json_t) guest =
         tool_call_agent_and_wait_for_task(tool, "guest.show", json_pack("{s:o}", "guest", id));
-    return guest ? g_strdup(WIRE_OR(guest_item(guest), native, "")) : NULL;
+    if (!guest)
+        return NULL;
+
+    const GuestItem item = guest_item(guest);
+    return g_strdup(WIRE_OR(item, native, ""));
 }
 
 static int show_qemu_command(Tool *tool)
@@ -175,9 +183,11 @@ static int show_qemu_command(Tool *tool)
     enum { VIRSH_SECONDS = 120 };
     if (!uuid)
         return TOOL_FAILED;
+
     const char *argv[] = {VIRSH, "domxml-to-native", "qemu-argv", "--domain", uuid, NULL};
     if (!program_run(argv, VIRSH_SECONDS, &line, &error))
         return tool_fail_printf("%s", error->message);
+
     /* A word ends at an unquoted space. Environment variables before the program are
      * skipped. */
     g_autoptr(GRegex) word = g_regex_new("(?:'[^']*+'|\\\\.|[^\\s'])++", G_REGEX_RAW, 0, NULL);
@@ -203,6 +213,7 @@ static int run_qemu_monitor(Tool *tool)
     int status = 0;
     if (!uuid)
         return TOOL_FAILED;
+
     (void)puts("Entering QEMU Monitor for VM - type 'help' for help");
     for (;;) {
         if (isatty(STDIN_FILENO))
@@ -227,13 +238,16 @@ static int run_qemu_monitor(Tool *tool)
 static const char *choose_disk_format(Tool *tool)
 {
     g_autoptr(json_t) storage = tool_call_proxmox_api(tool, "GET", "/storage/{storage}", NULL);
-    const char *format = tool_get_command_line_option(
-        tool, "format", WIRE_OR(pve_storage(storage), format, "raw"));
     if (!storage)
         return NULL;
+
+    const PveStorage defined = pve_storage(storage);
+    const char *format =
+        tool_get_command_line_option(tool, "format", WIRE_OR(defined, format, "raw"));
     if (g_str_equal(format, "raw") ||
-        !proxmox_word_is_one_of(pve_storage(storage).type, "lvm|lvmthin|zfspool|rbd"))
+        !proxmox_word_is_one_of(defined.type, "lvm|lvmthin|zfspool|rbd"))
         return format;
+
     (void)printf("format '%s' is not supported by the target storage - using 'raw' instead\n",
                  format);
     return "raw";
@@ -267,6 +281,7 @@ static json_t *reserve_disk_numbers(Tool *tool, const json_t *config, const char
     g_autoptr(json_t) volumes = tool_pve_api_get_or_null(tool, CONTENT);
     const char *vmid = tool_get_vmid(tool);
     json_t *held = json_array();
+
     for (int number = 0, states = count_efi_and_tpm_volumes(tool, config);; number++) {
         g_autofree char *name = g_strdup_printf("vm-%s-disk-%d", vmid, number);
         const gboolean exists = tool_find_pve_volid_by_name(volumes, name, NULL) != NULL;
@@ -303,10 +318,12 @@ static int import_disk(Tool *tool)
         return tool_fail_printf("%s: non-existent or non-regular file", given);
     if (strchr(source, ','))
         return tool_fail_printf("%s: a comma cannot be in an image's path: rename it", source);
+
     g_autoptr(json_t) before = tool_call_proxmox_api(tool, "GET", TOOL_GUEST "/config", NULL);
     const char *format = before ? choose_disk_format(tool) : NULL;
     if (!format)
         return TOOL_FAILED;
+
     (void)printf("importing disk '%s' to VM %s ...\n", given, tool_get_vmid(tool));
     g_autofree char *disk =
         g_strdup_printf("%s:0,import-from=%s,format=%s",
@@ -317,6 +334,7 @@ static int import_disk(Tool *tool)
     release_disk_numbers(tool, held);
     if (status)
         return status;
+
     g_autoptr(json_t) after = tool_call_proxmox_api(tool, "GET", TOOL_GUEST "/config", NULL);
     JSON_MEMBERS (name, value, after)
         if (g_str_has_prefix(name, unused ? "unused" : target) &&
@@ -359,13 +377,17 @@ static int import_ovf(Tool *tool)
     const char *format = tool_get_command_line_option(tool, "format", NULL);
     if (format && !proxmox_word_is_one_of(format, "raw|qcow2"))
         return tool_fail_printf("format: it must be raw or qcow2, not '%s'", format);
+
     if (tool_get_bool_cli_option(tool, "dryrun", FALSE)) {
         json_t *argv =
             json_pack("[s,s,s,s,s]", "gantry", "import", manifest, "--on-node", "--plan");
         return tool_spawn(argv, TOOL_NO_INPUT, -1) ? TOOL_FAILED : 0;
     }
+
     int status = tool_import_pve_guest_file(tool, manifest);
-    return status ? status : adjust_imported_vm(tool, format);
+    if (status)
+        return status;
+    return adjust_imported_vm(tool, format);
 }
 
 /* ---- the subcommands ---- */

@@ -42,15 +42,18 @@ static int restore_via_local_storage(Tool *tool, const char *operand)
     guint64 vmid;
     if (!local)
         return TOOL_FAILED;
-    if (*pve_storage(local).path != '/')
+
+    const char *root = pve_storage(local).path;
+    if (*root != '/')
         return tool_fail_printf("storage 'local' is not a directory of this node");
-    g_autofree char *dumps = g_build_filename(pve_storage(local).path, "dump", NULL);
+    g_autofree char *dumps = g_build_filename(root, "dump", NULL);
     if (!g_ascii_string_to_unsigned(tool_get_vmid(tool), 10, 1, G_MAXINT, &vmid, NULL))
         return tool_fail_printf("vmid: '%s' is not a guest number", tool_get_vmid(tool));
     g_autofree char *staged = g_strdup_printf(
         "%s/vzdump-%s-%d-2000_01_01-%02d_%02d_%02d.%s", dumps, tool->is_vm ? "qemu" : "lxc",
         (int)vmid, g_random_int_range(0, 24), g_random_int_range(0, 60),
         g_random_int_range(0, 60), tool->is_vm ? "vma" : "tar");
+
     gboolean piped = g_str_equal(file, "-");
     int status = 0;
     (void)g_mkdir_with_parents(dumps, 0755);
@@ -60,11 +63,13 @@ static int restore_via_local_storage(Tool *tool, const char *operand)
             return tool_fail_errno(staged);
         status = tool_spawn(json_pack("[s,s,s]", "cat", "--", file), piped ? -1 : TOOL_NO_INPUT,
                             output);
-        status =
-            close(output) != 0 || status ? tool_fail_printf("%s cannot be written", staged) : 0;
+        if (close(output) != 0 || status)
+            status = tool_fail_printf("%s cannot be written", staged);
     }
+
     wire_set_nonempty_string(tool->options, operand, staged);
-    status = status ? status : tool_call_api_and_print_result(tool);
+    if (!status)
+        status = tool_call_api_and_print_result(tool);
     (void)unlink(staged);
     return status;
 }
@@ -88,14 +93,15 @@ static int restore_guest(Tool *tool)
     const char *operand = tool->is_vm ? "archive" : "ostemplate";
     if (!tool->is_vm)
         wire_set_string(tool->options, "restore", "1");
+
     if (g_str_equal(tool_get_command_line_option(tool, operand, ""), "-"))
         return restore_via_local_storage(tool, operand);
     if (!resolve_file_operand(tool, operand) || resolve_backup_in_storage(tool, operand))
         return tool_call_api_and_print_result(tool);
-    return can_import(tool, operand)
-               ? tool_import_pve_guest_file(tool,
-                                            tool_get_command_line_option(tool, operand, ""))
-               : restore_via_local_storage(tool, operand);
+    if (can_import(tool, operand))
+        return tool_import_pve_guest_file(tool,
+                                          tool_get_command_line_option(tool, operand, ""));
+    return restore_via_local_storage(tool, operand);
 }
 
 #define FOR_RESTORE                                                                            \
@@ -112,6 +118,7 @@ static char *expand_option_name(const char *word)
     const char *last = "";
     if (g_strv_contains((const char *const *)own, word))
         return g_strdup(word);
+
     for (char **name = own; *name; name++)
         if (g_str_has_prefix(*name, word))
             (void)g_hash_table_add(found, (gpointer)(gintptr)(last = *name));
@@ -123,6 +130,7 @@ static char *expand_option_name(const char *word)
         if (g_str_has_prefix(key->name, word))
             (void)g_hash_table_add(found, (gpointer)(gintptr)(last = key->name));
     }
+
     return g_hash_table_size(found) == 1 && !strchr(last, '[') ? g_strdup(last) : NULL;
 }
 
@@ -144,6 +152,7 @@ static int split_restore_options(Tool *tool, json_t *later)
 {
     g_autoptr(json_t) given = json_copy(tool->options);
     (void)json_object_clear(tool->options);
+
     JSON_MEMBERS (word, value, given) {
         g_autofree char *name = expand_option_name(word);
         if (!name)
@@ -154,6 +163,7 @@ static int split_restore_options(Tool *tool, json_t *later)
                 "%s: a backup's files are not restored into a new mount point: "
                 "leave it out, and use 'pct move-volume' or 'pct set' afterwards",
                 name);
+
         if (proxmox_word_is_one_of(name, FOR_CREATION))
             (void)printf("WARN: --%s has no effect on a restore\n", name);
         else if (!g_str_equal(name, "restore"))
@@ -178,6 +188,7 @@ static int restore_container(Tool *tool)
     g_autoptr(json_t) keys = json_object();
     if (split_restore_options(tool, keys) || tool_check_no_active_pct_mount(tool))
         return TOOL_FAILED;
+
     g_autofree char *root = g_strdup(wire_get_string(keys, "rootfs", NULL));
     gboolean start = FALSE;
     double gib = 0;
@@ -185,6 +196,7 @@ static int restore_container(Tool *tool)
         return tool_fail_printf("start: it must be 1 or 0");
     if (root && !proxmox_parse_new_volume_size(root, &gib))
         return tool_fail_printf("rootfs: for a restore it must be STORAGE:GIB, not '%s'", root);
+
     (void)json_object_del(keys, "rootfs");
     (void)json_object_del(keys, "start");
     /* Also set the hostname after the restore: an import names the guest but not the OS inside
@@ -196,9 +208,11 @@ static int restore_container(Tool *tool)
         (void)json_object_del(tool->options, "hostname");
     if (root && strchr(root, ':'))
         json_object_set_new(tool->options, "storage", json_stringn(root, strcspn(root, ":")));
+
     int status = restore_guest(tool);
     if (status)
         return status;
+
     if ((root && gib > 0 && resize_container_rootfs(tool, root)) ||
         (json_object_size(keys) > 0 &&
          tool_run_api_call_as_command(tool, "PUT", TOOL_GUEST "/config", json_incref(keys))))
@@ -233,6 +247,7 @@ static void replace_root_disk_with_directory(Tool *tool)
         size = volume_size(tool, volume);
     if (!size)
         return;
+
     (void)printf(
         "WARN: the root is a new directory: '%s' is not used, and 'pvesm free' removes it\n",
         volume);
@@ -257,8 +272,10 @@ static int create_container(Tool *tool)
 {
     if (tool_get_bool_cli_option(tool, "restore", FALSE))
         return restore_container(tool);
+
     (void)resolve_file_operand(tool, "ostemplate");
     replace_root_disk_with_directory(tool);
+
     /* Fetch the agent's greeting to learn the `compat` setting. Ignore an error: the call below
      * then fails too. */
     const ProxmoxAgents *agents = api_node_sessions_get_rpc_vtable(tool->command.agents);
@@ -266,6 +283,7 @@ static int create_container(Tool *tool)
     if (!compat_emulates_gantry_0_1(COMPAT_CREATE_DEFAULTS))
         add_default_option(tool, "memory", "512");
     add_default_option(tool, "swap", "512");
+
     int status = tool_call_api_and_print_result(tool);
     if (!status && tool_get_bool_cli_option(tool, "start", FALSE))
         tool_await_guest_ip_addresses(tool);

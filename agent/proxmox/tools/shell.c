@@ -40,8 +40,10 @@ static int call_api(ApiCommand *command, const char *word, const char *path,
             (void)fprintf(stderr, "%s\n", proxmox_unsupported_path_advice(path));
         return NO_SUCH_PATH;
     }
+
     if (api_command_send_request(command, http_method_for_command(word), path, params, &answer))
         return api_command_print_result(command, answer.data);
+
     api_command_print_error(&answer);
     if (answer.errors)
         (void)fputs(usage_text, stderr);
@@ -57,6 +59,7 @@ static int print_api_subpaths_or_usage(const char *path, gboolean lists)
         (void)fprintf(stderr, "no such resource '%s'\n", path);
         return NO_SUCH_PATH;
     }
+
     for (char **child = children; child && *child; child++)
         (void)printf("%s\n", *child);
     (void)fputs(text ? text : "", stdout);
@@ -71,6 +74,7 @@ static int run_pvesh_command(ApiCommand *command, const GPtrArray *operands,
     const char *path = operands->len > 1 ? operands->pdata[1] : lists ? "/" : NULL;
     if (g_str_equal(word, "help") || json_object_get(params, "help"))
         return fputs(usage, stdout) < 0 ? FAILED : 0;
+
     if (*word && !http_method_for_command(word) && !lists && !g_str_equal(word, "usage"))
         (void)fprintf(stderr, "ERROR: unknown command 'pvesh %s'\n", word);
     else if (operands->len > 2)
@@ -78,6 +82,7 @@ static int run_pvesh_command(ApiCommand *command, const GPtrArray *operands,
     else if (path)
         return http_method_for_command(word) ? call_api(command, word, path, params)
                                              : print_api_subpaths_or_usage(path, lists);
+
     (void)fputs(usage, stderr);
     return FAILED;
 }
@@ -89,6 +94,7 @@ int api_pvesh_main(char **argv)
     g_autoptr(GError) error = NULL;
     g_autoptr(ApiNodeSessions) agents = api_command_new_agent_client("pvesh");
     ApiCommand command = {.agents = agents};
+
     if (api_command_parse_options(&command, argv, params, operands, &error))
         return run_pvesh_command(&command, operands, params);
     (void)fprintf(stderr, "400 %s: %s\n", wire_error_get_field_name(error), error->message);

@@ -28,6 +28,7 @@ static void print_storages(const json_t *data)
     static const char *const old[] = {"Total", "Used", "Available"};
     static const char *const with_unit[] = {"Total (KiB)", "Used (KiB)", "Available (KiB)"};
     const char *const *sizes = compat_emulates_gantry_0_1(COMPAT_TABLES) ? old : with_unit;
+
     (void)printf("%-*s %10s %10s %15s %15s %15s %8s\n", width, "Name", "Type", "Status",
                  sizes[0], sizes[1], sizes[2], "%");
     WIRE_EACH (pve_storage, storage, sorted)
@@ -43,6 +44,7 @@ static void print_volumes(const json_t *data)
 {
     g_autoptr(json_t) sorted = tool_sort_json_by_member(data, "volid");
     int names = column_width(data, "volid"), sizes = column_width(data, "size");
+
     (void)printf("%-*s %-7s %-9s %*s VMID\n", names, "Volid", "Format", "Type", sizes, "Size");
     for (int owned = 1; owned >= 0; owned--)
         WIRE_EACH (pve_volume, volume, sorted) {
@@ -91,6 +93,7 @@ static void expand_volume_name(Tool *tool)
     const char *name = strchr(tool_get_command_line_option(tool, "volume", ""), ':');
     if (!name || !g_regex_match_simple("^:vm-[0-9]+-disk-[0-9]+$", name, 0, 0))
         return;
+
     g_autoptr(json_t) volumes = tool_pve_api_get_or_null(tool, CONTENT);
     const char *raw = tool_find_pve_volid_by_name(volumes, name + 1, "raw");
     const char *qcow2 = tool_find_pve_volid_by_name(volumes, name + 1, "qcow2");
@@ -120,15 +123,18 @@ static int show_volume_path(Tool *tool)
 {
     if (check_volume_id(tool) != 0)
         return TOOL_FAILED;
+
     g_autoptr(json_t) storage = tool_call_proxmox_api(tool, "GET", "/storage/{storage}", NULL);
     const PveStorage defined = pve_storage(storage);
     if (!storage)
         return TOOL_FAILED;
+
     const char *name = strchr(tool_get_command_line_option(tool, "volume", ":"), ':') + 1,
                *content;
     gboolean files = proxmox_word_is_one_of(defined.type, "dir|btrfs|nfs|cifs");
     if (files && *defined.path != '/')
         return tool_fail_printf("storage '%s' is not mounted", defined.storage);
+
     const gboolean may_be_new = files && !compat_emulates_gantry_0_1(COMPAT_MISSING_PATH);
     g_autoptr(json_t) volume =
         may_be_new ? tool_pve_api_get_or_null(tool, CONTENT "/{volume}")
@@ -137,6 +143,7 @@ static int show_volume_path(Tool *tool)
     g_autofree char *ours = g_str_has_prefix(name, "backup/vzdump-")
                                 ? g_strconcat("dump/", name + strlen("backup/"), NULL)
                                 : proxmox_volume_translate_name(name, FALSE, &content);
+
     if (path)
         (void)printf("%s\n", path);
     else if (may_be_new)
@@ -167,6 +174,7 @@ static int define_storage(Tool *tool)
     g_autoptr(GError) error = NULL;
     if (file && !g_file_get_contents(file, &keyring, NULL, &error))
         return tool_fail_printf("keyring: %s", error->message);
+
     wire_set_nonempty_string(tool->options, "keyring", keyring);
     return tool_call_api_and_print_result(tool);
 }
@@ -186,12 +194,14 @@ static int add_storage(Tool *tool)
     int status = define_storage(tool);
     if (status || !nodes_option_includes_this_node(tool))
         return status;
+
     Waiter waiter = waiter_with_max_attempts(NULL, MEASURE_POLLS, POLL_MICROSECONDS);
     do {
         g_autoptr(json_t) listed = tool_pve_api_get_or_null(tool, "storage/{storage}/status");
         if (listed)
             return 0;
     } while (wait_before_retry(&waiter));
+
     (void)printf("WARN: storage '%s' is added, but this node has not measured it yet\n",
                  tool_get_command_line_option(tool, "storage", ""));
     return 0;
@@ -205,6 +215,7 @@ static int prune_backups(Tool *tool)
         json_pack("[s,s,s,s,s,s]", "gantry", "backup", "prune", "--storage",
                   tool_get_command_line_option(tool, "storage", ""),
                   tool_get_bool_cli_option(tool, "dry-run", FALSE) ? "--preview" : "--yes");
+
     g_autoptr(json_t) storage = tool_pve_api_get_or_null(tool, "/storage/{storage}");
     /* Except on a backup server, prune the vzdump archives, since that is what vzdump
      * creates. */
@@ -214,6 +225,7 @@ static int prune_backups(Tool *tool)
         if (proxmox_word_is_one_of(name, KEEPS "|vmid"))
             wire_array_add_printf(argv, "--%s=%s", *name == 'k' ? name + strlen("keep-") : "of",
                                   json_string_value(value));
+
     return tool_spawn(argv, -1, -1) ? TOOL_FAILED : 0;
 }
 
@@ -260,6 +272,7 @@ static json_t *find_templates(Tool *tool)
         int length = (int)(strlen(name) - (g_str_has_suffix(name, "-ct") ? strlen("-ct") : 0));
         if (!ending)
             continue;
+
         json_object_set_new(
             image.json, "template",
             g_regex_match_simple("^[^_]+_[^_]+_\\w+\\.tar\\.", file, 0, 0)
@@ -267,6 +280,7 @@ static json_t *find_templates(Tool *tool)
                 : json_sprintf("%.*s-standard_latest_amd64%s", length, name, ending));
         (void)json_array_append(templates, image.json);
     }
+
     /* Drop the generated "_latest_" name of a release that also has a Proxmox name: scripts
      * pick the last name, and expect Proxmox's. */
     json_t *sorted = found ? tool_sort_json_by_member(templates, "template") : NULL;
@@ -295,6 +309,7 @@ static int list_available_templates(Tool *tool)
     if (!proxmox_word_is_one_of(section, "system|mail|turnkeylinux"))
         return tool_fail_printf("section: it must be system, mail or turnkeylinux, not '%s'",
                                 section);
+
     g_autoptr(json_t) templates = find_templates(tool);
     WIRE_EACH (ct_template, one, g_str_equal(section, "system") ? templates : NULL)
         (void)printf("%-15s %s\n", section, one.template);
@@ -308,6 +323,7 @@ static const json_t *find_template_of_same_release(const json_t *templates, cons
     size_t length = strcspn(name, "_");
     if (!g_regex_match_simple("^[^_]+_[0-9][\\w.-]*_amd64\\.tar\\.(gz|xz|zst)$", name, 0, 0))
         return NULL;
+
     WIRE_EACH (ct_template, one, templates)
         if (strncmp(one.template, name, length + 1) == 0) {
             (void)printf("WARN: %s is not listed: the file gets the contents of %s\n", name,
@@ -326,9 +342,11 @@ static int download_template(Tool *tool)
         (void)printf("%s is there already, no need to download\n", name);
         return 0;
     }
+
     g_autoptr(json_t) templates = find_templates(tool);
     if (!templates)
         return TOOL_FAILED;
+
     const json_t *image = wire_array_find(templates, "template", name);
     g_auto(GStrv) own =
         g_strsplit(name, ".tar.", 2); /* the API lists templates without .tar.* */
@@ -339,13 +357,14 @@ static int download_template(Tool *tool)
                                 "add others to /etc/gantry/images.yaml, or download "
                                 "them with 'gantry image get --url'",
                                 name);
-    const char *sum =
-        WIRE_OR(ct_template(image), checksum, WIRE_OR(ct_template(image), checksums, ""));
+
+    const CtTemplate chosen = ct_template(image);
+    const char *sum = WIRE_OR(chosen, checksum, WIRE_OR(chosen, checksums, ""));
     g_autoptr(json_t) done = tool_call_agent_and_wait_for_task(
         tool, "image.get",
         json_pack("{s:s,s:s,s:s,s:s}", "image", name, "storage",
-                  tool_get_command_line_option(tool, "storage", ""), "url",
-                  ct_template(image).url, "checksum", sum));
+                  tool_get_command_line_option(tool, "storage", ""), "url", chosen.url,
+                  "checksum", sum));
     return done ? 0 : TOOL_FAILED;
 }
 
@@ -366,14 +385,17 @@ static int show_version(Tool *tool)
     const char *kernel = wire_get_string(status, "kversion", "");
     if (!status)
         return TOOL_FAILED;
+
     if (!tool_get_bool_cli_option(tool, "verbose", FALSE)) {
         (void)printf("%s (running kernel: %s)\n", version, kernel);
         return 0;
     }
+
     g_autoptr(json_t) node = tool_call_agent_and_wait_for_task(tool, "node.show", NULL);
     (void)printf("proxmox-ve: " PROXMOX_VERSION " (running kernel: %s)\n"
                  "pve-manager: " PROXMOX_VERSION " (running version: %s)\n",
                  kernel, strchr(version, '/') + 1);
+
     const NodeItem item = node_item(node);
     const char *const parts[][2] = {{"gantry", item.agent},
                                     {"libvirt", item.libvirt},

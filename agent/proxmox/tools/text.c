@@ -15,6 +15,7 @@ gboolean api_format_from_name(const char *name, ApiFormat *format)
         [API_JSON_PRETTY] = "json-pretty",
         [API_YAML] = "yaml",
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
         if (g_strcmp0(names[i], name) == 0) {
             *format = (ApiFormat)i;
@@ -50,6 +51,7 @@ static void append_rows_as_text_table(GString *text, const json_t *rows, gboolea
         (void)json_object_update(all, row);
     g_auto(GStrv) columns = proxmox_sorted_keys(all);
     g_autofree glong *widths = g_new0(glong, g_strv_length(columns) + 1);
+
     /* The first pass measures, the second prints. Line 0 is the heading. */
     for (int pass = 0; pass < 2; pass++)
         for (size_t i = heading ? 0 : 1; i <= json_array_size(rows); i++) {
@@ -71,6 +73,7 @@ static void append_key_value_rows(GString *text, const json_t *object)
     glong width = 0;
     for (char **key = keys; *key; key++)
         width = MAX(width, g_utf8_strlen(*key, -1));
+
     for (char **key = keys; *key; key++) {
         g_autofree char *word = format_cell(json_object_get(object, *key));
         append_padded_cell(text, *key, width, FALSE);
@@ -139,6 +142,7 @@ static void emit_yaml(yaml_emitter_t *emitter, const json_t *value)
             (int)(text ? strlen(text) : json_string_length(value)), 1, 1,
             quoted ? YAML_SINGLE_QUOTED_SCALAR_STYLE : YAML_ANY_SCALAR_STYLE);
     }
+
     (void)yaml_emitter_emit(emitter, &event);
 }
 
@@ -147,10 +151,12 @@ static char *format_yaml(const json_t *data)
     GString *text = g_string_new(NULL);
     yaml_emitter_t emitter;
     yaml_event_t event;
+
     (void)yaml_emitter_initialize(&emitter);
     yaml_emitter_set_output(&emitter, append_output, text);
     yaml_emitter_set_unicode(&emitter, 1);
     yaml_emitter_set_width(&emitter, -1); /* no line wrapping, for scripts that use grep */
+
     (void)yaml_stream_start_event_initialize(&event, YAML_UTF8_ENCODING);
     (void)yaml_emitter_emit(&emitter, &event);
     (void)yaml_document_start_event_initialize(&event, NULL, NULL, NULL, 0);
@@ -160,6 +166,7 @@ static char *format_yaml(const json_t *data)
     (void)yaml_emitter_emit(&emitter, &event);
     (void)yaml_stream_end_event_initialize(&event);
     (void)yaml_emitter_emit(&emitter, &event);
+
     yaml_emitter_delete(&emitter);
     return g_string_free(text, FALSE);
 }

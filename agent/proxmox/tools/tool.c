@@ -50,6 +50,7 @@ static char *expand_api_path(const Tool *tool, const char *pattern, json_t *rest
     GString *path = g_string_new(*pattern == '/' ? "" : "/nodes/localhost/");
     const char *volume = tool_get_command_line_option(tool, "volume", "");
     g_autofree char *storage = g_strndup(volume, strcspn(volume, ":"));
+
     g_string_append(path, pattern);
     (void)g_string_replace(path, "{kind}", tool->is_vm ? "qemu" : "lxc", 1);
     JSON_MEMBERS (name, value, tool->options) {
@@ -72,6 +73,7 @@ json_t *tool_call_proxmox_api(Tool *tool, const char *verb, const char *path, js
         api_command_print_error(&answer);
         return NULL;
     }
+
     const char *text = json_string_value(answer.data);
     if (text && g_str_has_prefix(text, "UPID:") &&
         api_command_follow_upid(&tool->command, text) != 0)
@@ -90,6 +92,7 @@ int tool_call_api_and_print_result(Tool *tool)
     const Subcommand *row = tool->row;
     g_autoptr(json_t) data =
         tool_call_proxmox_api(tool, row->verb, row->path, json_copy(tool->options));
+
     if (data && row->print)
         row->print(data);
     if (data && row->shows)
@@ -122,6 +125,7 @@ json_t *tool_call_agent_and_wait_for_task(Tool *tool, const char *method, json_t
     const char *task = wire_get_string(result, "task", NULL);
     if (!result)
         (void)tool_fail_printf("%s", error->message);
+
     if (task && api_command_follow_task(&tool->command, NULL, task) != 0)
         return NULL;
     return g_steal_pointer(&result);
@@ -130,7 +134,11 @@ json_t *tool_call_agent_and_wait_for_task(Tool *tool, const char *method, json_t
 char *tool_query_local_pve_node_name(Tool *tool)
 {
     g_autoptr(json_t) node = tool_call_agent_and_wait_for_task(tool, "node.show", NULL);
-    return node ? g_strdup(WIRE_OR(node_item(node), id, "")) : NULL;
+    if (!node)
+        return NULL;
+
+    const NodeItem item = node_item(node);
+    return g_strdup(WIRE_OR(item, id, ""));
 }
 
 int tool_spawn(json_t *argv, int input, int output)
@@ -143,6 +151,7 @@ int tool_spawn(json_t *argv, int input, int output)
         strings[EACH_INDEX(argument)] = json_string_value(argument);
     if (!strings[0])
         return tool_fail_printf("an argument is not UTF-8");
+
     /* An ignored SIGCHLD is inherited from the caller, and the exit status would be lost. */
     (void)signal(SIGCHLD, SIG_DFL);
     if (input < 0)
@@ -150,6 +159,7 @@ int tool_spawn(json_t *argv, int input, int output)
     if (!subprocess_start(&child, strings, input, output < 0 ? SUBPROCESS_INHERIT : output,
                           &error))
         return tool_fail_printf("%s", error->message);
+
     int status = subprocess_wait(&child, NULL);
     if (status < 0)
         return tool_fail_printf("cannot get the exit status of %s", strings[0]);
@@ -208,6 +218,7 @@ char *tool_realpath_allow_missing(const char *path)
     g_autofree char *whole = g_canonicalize_filename(real ? real : path, NULL);
     if (real)
         return g_steal_pointer(&whole);
+
     g_autofree char *above = g_path_get_dirname(whole), *base = g_path_get_basename(whole);
     g_autofree char *top =
         strcmp(above, whole) == 0 ? g_strdup(above) : tool_realpath_allow_missing(above);
@@ -250,6 +261,7 @@ gboolean tool_config_refers_to_volume(const Tool *tool, const json_t *config, co
             json_array_append_new(volumes,
                                   json_pack("{s:s%}", "volid", text, strcspn(text, ",")));
     }
+
     return tool_find_pve_volid_by_name(volumes, name, NULL) != NULL;
 }
 
@@ -267,16 +279,19 @@ int tool_qm_add_disk_to_vm(Tool *tool, const char *key, const char *value)
             "VM %s is a template, which takes no unused disk: attach it at once, "
             "with --target-disk or 'qm set'",
             tool_get_vmid(tool));
+
     for (size_t i = 0; !slot && i < G_N_ELEMENTS(spare); i++)
         slot = json_object_get(config, spare[i]) ? NULL : spare[i];
     if (!slot || json_object_get(config, slot))
         return tool_fail_printf("%s is in use: name a free slot with --target-disk",
                                 key ? key : "every SATA port");
+
     int status =
         tool_run_api_call_as_command(tool, "POST", TOOL_GUEST "/config",
                                      json_pack("{s:o}", slot, wire_json_string_new(value)));
     if (status || key)
         return status;
+
     /* Suppress the notice that the volume is kept. */
     gboolean quiet = tool->command.quiet;
     tool->command.quiet = TRUE;
@@ -306,6 +321,7 @@ int tool_import_pve_guest_file(Tool *tool, const char *file)
                                               json_pack("{s:s}", "vmid", vmid));
     if (status || run_import(tool, file, tool_get_command_line_option(tool, "hostname", NULL)))
         return TOOL_FAILED;
+
     g_autoptr(json_t) made = tool_pve_api_get_or_null(tool, TOOL_GUEST "/config");
     g_autofree char *name = g_strconcat(tool->is_vm ? "VM" : "CT", vmid, NULL);
     return made ? 0 : run_import(tool, file, name);

@@ -65,6 +65,7 @@ static const Subcommand *find_subcommand(const GPtrArray *rows, char *const *arg
             *length = count;
             return row;
         }
+
         if ((count = match_command(*names, argv, TRUE)) >= 0) {
             *length = count;
             found = row;
@@ -101,6 +102,7 @@ static int refuse_command(const char *program, const GPtrArray *rows, char *cons
     gboolean grouped = FALSE;
     PTR_EACH (const Subcommand, row, argv[0] && argv[1] ? rows : NULL)
         grouped |= g_str_has_prefix(row->names, group);
+
     if (argv[0])
         (void)tool_fail_printf("ERROR: unknown command '%s %s%s'", program,
                                grouped ? group : argv[0], grouped ? argv[1] : "");
@@ -136,6 +138,7 @@ static json_t *merge_repeated_option(const char *name, json_t *value)
         return json_incref(value);
     if (!proxmox_word_is_one_of(name, LISTS))
         return json_incref(json_array_get(value, json_array_size(value) - 1));
+
     g_auto(GStrv) items = wire_strings_dup(wire_strings_from_json(value));
     g_autofree char *joined = g_strjoinv(",", items);
     return json_string(joined);
@@ -192,6 +195,7 @@ static gboolean parse_options(Tool *tool, const json_t *given, GError **error)
         g_autofree char *name = known ? expand_abbreviated_choice(known, word) : g_strdup(word);
         if (!name)
             return wire_fail_field(error, WIRE_ERROR_PARAMS, word, "unknown option");
+
         json_t *value = merge_repeated_option(name, values);
         json_object_set_new(tool->options, name, value);
         if ((known && !check_option_value(name, json_string_value(value), error)) ||
@@ -214,12 +218,14 @@ static gboolean parse_operands(Tool *tool, const GPtrArray *operands, GError **e
         if (next == operands->len ||
             (!*(char *)operands->pdata[next] && !g_str_equal(name, "filename")))
             return wire_fail_field(error, WIRE_ERROR_PARAMS, name, "this argument is missing");
+
         json_t *value =
             strchr(pattern, '.') ? json_array() : wire_json_string_new(operands->pdata[next++]);
         while (json_is_array(value) && next < operands->len)
             wire_array_add(value, operands->pdata[next++]);
         json_object_set_new(tool->options, name, value);
     }
+
     return next == operands->len ||
            wire_fail_field(error, WIRE_ERROR_PARAMS, operands->pdata[next],
                            "too many arguments");
@@ -243,22 +249,29 @@ static int parse_and_run_subcommand(Tool *tool, char **argv, gboolean help)
     g_autoptr(GPtrArray) operands = g_ptr_array_new();
     g_autoptr(json_t) given = json_object();
     g_autoptr(GError) error = NULL;
+
     if (row->instead) {
         (void)tool_fail_printf("Gantry has no '%s %.*s': %s", tool->program,
                                (int)strcspn(row->names, "|"), row->names, row->instead);
         return TOOL_USAGE;
     }
+
     gboolean ok = read_arguments(tool, argv, given, operands, &error);
     if (help || json_object_get(given, "help")) {
         (void)fputs("USAGE:\n", stdout);
         print_usage(stdout, tool->program, row);
         return 0;
     }
+
     ok = ok && parse_options(tool, given, &error);
-    if (ok && parse_operands(tool, operands, &error))
-        return row->moves && tool_check_no_active_pct_mount(tool) ? TOOL_FAILED
-               : row->run                                         ? row->run(tool)
-                          : tool_call_api_and_print_result(tool);
+    if (ok && parse_operands(tool, operands, &error)) {
+        if (row->moves && tool_check_no_active_pct_mount(tool))
+            return TOOL_FAILED;
+        if (row->run)
+            return row->run(tool);
+        return tool_call_api_and_print_result(tool);
+    }
+
     (void)tool_fail_printf("400 Parameter verification failed.\n%s: %s",
                            wire_error_get_field_name(error), error->message);
     print_usage(stderr, tool->program, row);
@@ -271,6 +284,7 @@ int proxmox_cli_main(const char *program, char **argv)
     gboolean help = argv[0] && proxmox_word_is_one_of(argv[0], "help|--help|-help|-h");
     int length = 0;
     const Subcommand *row = find_subcommand(rows, argv + help, &length);
+
     /* Line-buffer stdout to keep it in order with stderr and the output of subprocesses. */
     (void)setvbuf(stdout, NULL, _IOLBF, 0);
     if (!row && help && (!argv[1] || *argv[1] == '-')) {
@@ -279,6 +293,7 @@ int proxmox_cli_main(const char *program, char **argv)
     }
     if (!row)
         return refuse_command(program, rows, argv + help);
+
     g_autoptr(ApiNodeSessions) agents = api_command_new_agent_client(program);
     g_autoptr(json_t) options =
         proxmox_property_parse(row->implies ? row->implies : "", NULL, NULL);

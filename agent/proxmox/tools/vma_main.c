@@ -67,6 +67,7 @@ static gboolean list_archive(const VmaJob *job, GError **error)
     struct tm parts;
     if (!names)
         return FALSE;
+
     for (char **name = names; *name; name++) {
         g_autofree char *text = vma_reader_config(job->reader, *name);
         (void)printf("CFG: size: %zu name: %s\n", strlen(text), *name);
@@ -75,6 +76,7 @@ static gboolean list_archive(const VmaJob *job, GError **error)
         if (devices[i].name)
             (void)printf("DEV: dev_id=%u size: %" G_GUINT64_FORMAT " devname: %s\n", i,
                          devices[i].size, devices[i].name);
+
     if (localtime_r(&made, &parts))
         (void)strftime(when, sizeof when, "%a %b %e %T %Y", &parts);
     (void)printf("CTIME: %s\n", when);
@@ -145,16 +147,19 @@ static gboolean extract_archive(const VmaJob *job, GError **error)
     int disks[VMA_DEVICES];
     gboolean ok =
         names && (mkdir(job->directory, 0777) == 0 || fail_io("create", job->directory, error));
+
     for (char **name = names; ok && *name; name++) {
         g_autofree char *text = vma_reader_config(job->reader, *name);
         g_autofree char *path = g_build_filename(job->directory, *name, NULL);
         ok = io_write_path(path, text, -1, 0600, error);
     }
+
     for (guint i = 0; i < VMA_DEVICES; i++) {
         disks[i] = -1;
         ok = ok && (!devices[i].name || create_disk(job, devices + i, disks + i, error));
     }
     ok = ok && extract_or_verify_extents(job, disks, error);
+
     for (guint i = 0; i < VMA_DEVICES; i++)
         if (disks[i] >= 0) {
             ok = ok && sync_and_rename_disk(job, devices + i, disks[i], error);
@@ -183,12 +188,23 @@ static gboolean run_command(const struct Command *command, const char *file, Vma
     if (descriptor != STDIN_FILENO && S_ISREG(status.st_mode) &&
         !(input = import_input_open(descriptor, TRUE, error)))
         return FALSE;
-    g_autoptr(VmaReader) reader =
-        input ? vma_reader_new(read_file, input, error)
-              : vma_reader_new(read_pipe, GINT_TO_POINTER(descriptor), error);
+
+    g_autoptr(VmaReader) reader = NULL;
+    if (input)
+        reader = vma_reader_new(read_file, input, error);
+    else
+        reader = vma_reader_new(read_pipe, GINT_TO_POINTER(descriptor), error);
+    if (!reader)
+        return FALSE;
     job->reader = reader;
-    return reader && (!verbose || list_archive(job, error)) && command->run(job, error) &&
-           (fflush(stdout) == 0 || fail_io("write to", "standard output", error));
+
+    if (verbose && !list_archive(job, error))
+        return FALSE;
+    if (!command->run(job, error))
+        return FALSE;
+    if (fflush(stdout) != 0)
+        return fail_io("write to", "standard output", error);
+    return TRUE;
 }
 
 static int print_usage_and_get_exit_status(gboolean asked)
@@ -204,22 +220,26 @@ int main(int argc, char **argv)
     VmaJob job = {.config = "qemu-server.conf"};
     gboolean verbose = FALSE;
     api_terminal_sanitize_output();
+
     for (size_t i = 0; argc > 1 && i < G_N_ELEMENTS(commands); i++)
         if (g_str_equal(commands[i].name, argv[1]))
             command = commands + i;
     if (!command)
         return print_usage_and_get_exit_status(
             argc > 1 && g_regex_match_simple("^(-h|(--)?help)$", argv[1], 0, 0));
+
     for (int option; (option = getopt(argc - 1, argv + 1, command->options)) != -1;) {
         if (option == '?')
             return print_usage_and_get_exit_status(FALSE);
         verbose |= option == 'v';
         job.config = option == 'c' ? optarg : job.config;
     }
+
     char **operands = argv + 1 + optind;
     if (argv + argc - operands != command->operands)
         return print_usage_and_get_exit_status(FALSE);
     job.directory = operands[1];
+
     if (run_command(command, operands[0], &job, verbose, &error))
         return 0;
     (void)fprintf(stderr, "vma: %s: %s\n", operands[0], error->message);

@@ -68,11 +68,14 @@ static json_t *show_exec_status(const ProxmoxCall *call, GError **error)
                                           {"out-truncated", "out-truncated", PROXMOX_FLAG},
                                           {"err-truncated", "err-truncated", PROXMOX_FLAG},
                                           PROXMOX_FIELDS_END};
+
     g_autoptr(json_t) status = run_guest_agent_command(
         call, "exec-status", json_pack("{s:I}", "pid", (json_int_t)call->args.pid), error);
+
     json_t *made = proxmox_object_from_gantry(status, fields);
-    set_json_key_from_base64(made, "out-data", exec_output(status).out);
-    set_json_key_from_base64(made, "err-data", exec_output(status).err);
+    const ExecOutput output = exec_output(status);
+    set_json_key_from_base64(made, "out-data", output.out);
+    set_json_key_from_base64(made, "err-data", output.err);
     return made;
 }
 
@@ -99,11 +102,12 @@ static json_t *run_guest_agent_file_command(const ProxmoxCall *call, const char 
         error);
     if (!handle)
         return NULL;
+
     json_object_set(given, "handle", handle);
-    g_autoptr(json_t) result =
-        file_seek(call, handle, error)
-            ? run_guest_agent_command(call, command, json_incref(given), error)
-            : NULL;
+    g_autoptr(json_t) result = NULL;
+    if (file_seek(call, handle, error))
+        result = run_guest_agent_command(call, command, json_incref(given), error);
+
     g_autoptr(json_t) closed = run_guest_agent_command(
         call, "file-close", json_pack("{s:O}", "handle", handle), result ? error : NULL);
     return closed ? json_incref(result) : NULL;
@@ -117,6 +121,7 @@ static json_t *file_read(const ProxmoxCall *call, GError **error)
     const FilePiece read = file_piece(piece);
     if (!piece)
         return NULL;
+
     json_t *made = json_pack("{s:s,s:I}", "content", "", "bytes-read", (json_int_t)read.count);
     if (WIRE_OR(call->args, decode, TRUE))
         set_json_key_from_base64(made, "content", read.data);

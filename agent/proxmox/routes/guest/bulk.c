@@ -62,19 +62,28 @@ static gboolean is_in_state(GuestItem guest, const char *states)
 
 static json_t *start_all_guests(const ProxmoxCall *call, GError **error)
 {
-    g_autoptr(json_t) guests = list_guests_in_start_order(call, error), steps = json_array();
+    g_autoptr(json_t) guests = list_guests_in_start_order(call, error);
+    if (!guests)
+        return NULL;
+
+    g_autoptr(json_t) steps = json_array();
     WIRE_EACH (guest_item, guest, guests)
         if (is_in_state(guest, "stopped|saved") && !guest.ha &&
             !guest_show_result(guest.json).recovered_as &&
             (guest.autostart || call->args.force))
             proxmox_steps_append_agent_call(steps, WIRE_OR(guest, id, ""), "guest.start",
                                             json_object());
-    return guests ? proxmox_start_task_sequence(call, steps, "startall", error) : NULL;
+
+    return proxmox_start_task_sequence(call, steps, "startall", error);
 }
 
 static json_t *stop_all_guests(const ProxmoxCall *call, GError **error)
 {
-    g_autoptr(json_t) guests = list_guests_in_start_order(call, error), steps = json_array();
+    g_autoptr(json_t) guests = list_guests_in_start_order(call, error);
+    if (!guests)
+        return NULL;
+
+    g_autoptr(json_t) steps = json_array();
     json_int_t seconds = MAX(WIRE_OR(call->args, timeout, SHUTDOWN_SECONDS), 1);
     const char *then = WIRE_OR(call->args, force_stop, TRUE) ? "stop" : "fail";
     for (size_t i = json_array_size(guests); i-- > 0;) {
@@ -84,12 +93,17 @@ static json_t *stop_all_guests(const ProxmoxCall *call, GError **error)
                                             json_pack("{s:I,s:s,s:b}", "timeout", seconds,
                                                       "then", then, "if_running", TRUE));
     }
-    return guests ? proxmox_start_task_sequence(call, steps, "stopall", error) : NULL;
+
+    return proxmox_start_task_sequence(call, steps, "stopall", error);
 }
 
 static json_t *migrate_all(const ProxmoxCall *call, GError **error)
 {
-    g_autoptr(json_t) guests = list_guests_in_start_order(call, error), steps = json_array();
+    g_autoptr(json_t) guests = list_guests_in_start_order(call, error);
+    if (!guests)
+        return NULL;
+
+    g_autoptr(json_t) steps = json_array();
     WIRE_EACH (guest_item, guest, guests) {
         gboolean runs = is_in_state(guest, "running|paused");
         gboolean container = g_strcmp0(guest.type, "ct") == 0;
@@ -100,7 +114,8 @@ static json_t *migrate_all(const ProxmoxCall *call, GError **error)
                       WIRE_OR(call->args, with_local_disks, container || !runs), "mode",
                       container && runs ? "restart" : NULL));
     }
-    return guests ? proxmox_start_task_sequence(call, steps, "node.drain", error) : NULL;
+
+    return proxmox_start_task_sequence(call, steps, "node.drain", error);
 }
 
 #define GUESTS                                                                                 \

@@ -36,6 +36,7 @@ static json_t *open_console(const ProxmoxCall *call, gboolean vnc, json_t *param
     g_autoptr(json_t) opened = proxmox_call_gantryd(call, method, params, error);
     if (!opened)
         return NULL;
+
     int port = PORT_FIRST + call->number % PORTS;
     g_autofree char *user = proxmox_user_id(call->greeting.user);
     g_autofree char *ticket =
@@ -68,10 +69,12 @@ static json_t *check_ticket(const ProxmoxCall *call, GError **error)
     gboolean vnc = !g_str_has_prefix(ticket, "PVEVNC:");
     g_auto(GStrv) parts = g_strsplit(ticket, ":", 4);
     const char *stream = g_strv_length(parts) == 4 ? parts[vnc ? 2 : 1] : "";
+
     g_autofree char *expected = make_ticket(call, stream, port, vnc),
                     *user = proxmox_user_id(call->greeting.user);
     if (!g_str_equal(ticket, expected))
         return wire_fail_null(error, WIRE_ERROR_AUTH, PROXMOX_INVALID_CONSOLE);
+
     if (call->request->console)
         *call->request->console =
             (ProxmoxConsole){.node = g_strdup(call->node),

@@ -5,9 +5,9 @@
 
 /* Returns the default name of a clone. Names are unique in Gantry, so a further copy gets its
  * VMID appended. The caller frees it. */
-static char *default_clone_name(const ProxmoxCall *call, const json_t *guest)
+static char *default_clone_name(const ProxmoxCall *call, GuestItem guest)
 {
-    g_autofree char *name = g_strdup_printf("Copy-of-%s", WIRE_OR(guest_item(guest), name, ""));
+    g_autofree char *name = g_strdup_printf("Copy-of-%s", WIRE_OR(guest, name, ""));
     g_autoptr(json_t) guests = proxmox_rpc_get_result_field(
         call, "guest.list", json_pack("{s:[s]}", "fields", "name"), "guests", NULL);
     return wire_array_find(guests, "name", name)
@@ -26,11 +26,13 @@ static gboolean check_target_node(const ProxmoxCall *call, const char *target,
         proxmox_rpc_get_result_field(&there, "storage.list", NULL, "storages", error);
     if (!storages || full_clone)
         return storages != NULL;
+
     if (!proxmox_guest_read(call, &guest, error))
         return FALSE;
     for (const GuestDiskSpec *disk = guest.spec->disks; disk; disk = disk->next) {
         if (!disk->volume || disk->cdrom || *disk->volume == '/')
             continue;
+
         g_autofree char *name = g_strndup(disk->volume, strcspn(disk->volume, ":"));
         if (!storage_item(wire_array_find(storages, "id", name)).shared)
             return wire_fail(error, WIRE_ERROR_STATE,
@@ -53,12 +55,14 @@ static json_t *clone_guest(const ProxmoxCall *call, GError **error)
     const GuestItem item = guest_item(guest);
     if (!guest)
         return NULL;
-    g_autofree char *wanted = name ? g_strdup(name) : default_clone_name(call, guest);
+
+    g_autofree char *wanted = name ? g_strdup(name) : default_clone_name(call, item);
     gboolean full_clone =
         WIRE_OR(call->args, full,
                 call->kind == GUEST_KIND_CT || g_strcmp0(item.state, "template") != 0);
     if (strcmp(target, call->node) != 0 && !check_target_node(call, target, full_clone, error))
         return NULL;
+
     g_autofree char *own = proxmox_guest_unique_name(call, wanted, number);
     json_t *params =
         json_pack("{s:s,s:i,s:s,s:s*}", "guest", call->guest, "number", number, "name", own,
@@ -68,12 +72,14 @@ static json_t *clone_guest(const ProxmoxCall *call, GError **error)
     proxmox_copy_param(params, "snapshot", call, "snapname");
     proxmox_copy_param(params, "format", call, "format");
     proxmox_copy_param(params, "storage", call, "storage");
+
     g_autofree char *made = g_strdup_printf("%s/%d", guest_kind_name(call->kind), number);
     g_autoptr(json_t) steps = json_array(), metadata = json_object();
     proxmox_copy_param(metadata, "notes", call, "description");
     if (item.tags.count > 0)
         json_object_set_new(metadata, "tags", json_deep_copy(item.tags.items));
     proxmox_copy_param(metadata, "pool", call, "pool");
+
     proxmox_steps_append_agent_call(steps, NULL, "guest.clone", params);
     wire_set_nonempty_string(json_array_get(steps, 0), "makes", made);
     if (json_object_size(metadata) > 0)

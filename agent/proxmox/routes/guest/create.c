@@ -35,7 +35,8 @@ static void name_efi_or_tpm_volume(const ProxmoxCall *call, json_t *config, cons
         g_autofree char *storage = g_strndup(file, strcspn(file, ":"));
         g_autoptr(json_t) all =
             proxmox_rpc_get_result_field(call, "storage.list", NULL, "storages", NULL);
-        const char *kind = WIRE_OR(storage_item(wire_array_find(all, "id", storage)), type, "");
+        const StorageItem found = storage_item(wire_array_find(all, "id", storage));
+        const char *kind = WIRE_OR(found, type, "");
         json_object_set_new(
             options, "file",
             proxmox_word_is_one_of(kind, "lvm|lvmthin|zfs|rbd")
@@ -43,6 +44,7 @@ static void name_efi_or_tpm_volume(const ProxmoxCall *call, json_t *config, cons
                 : json_sprintf("%s:%d/vm-%d-disk-%d.%s", storage, call->number, call->number,
                                number, wire_get_string(options, "format", "raw")));
     }
+
     g_autofree char *text = proxmox_property_print(options, "file");
     wire_set_string(config, key, text);
 }
@@ -53,6 +55,7 @@ static void apply_proxmox_quirks(const ProxmoxCall *call, const GuestSpec *spec,
 {
     name_efi_or_tpm_volume(call, config, "efidisk0", PROXMOX_STATE_DISK);
     name_efi_or_tpm_volume(call, config, "tpmstate0", PROXMOX_STATE_DISK + 1);
+
     g_autofree char *trimmed = g_strdup(wire_get_string(config, "description", NULL));
     if (trimmed && spec->kind == GUEST_KIND_VM &&
         !compat_emulates_gantry_0_2(COMPAT_DESCRIPTION))
@@ -61,6 +64,7 @@ static void apply_proxmox_quirks(const ProxmoxCall *call, const GuestSpec *spec,
                *efi = wire_get_string(config, "efidisk0", NULL);
     if (spec->kind == GUEST_KIND_CT && !g_str_has_suffix(notes, "\n"))
         wire_set_string_printf(config, "description", "%s\n", notes);
+
     if (!efi)
         return;
     const char *option = strchr(efi, ',') ? "" : ",pre-enrolled-keys=0";
@@ -78,6 +82,7 @@ static void add_size_option(json_t *config, const char *key, const char *size)
     g_autoptr(json_t) options = text ? proxmox_property_parse(text, "file", NULL) : NULL;
     if (!options || json_object_get(options, "size"))
         return;
+
     json_object_set_new(options, "size", json_string(size));
     g_autofree char *sized = proxmox_property_print(options, "file");
     wire_set_string(config, key, sized);
@@ -90,6 +95,7 @@ static json_t *spec_to_config(const ProxmoxCall *call, const GuestSpec *spec,
     json_t *config = proxmox_config_from_spec(spec);
     proxmox_compat_add_config_keys(spec, config);
     apply_proxmox_quirks(call, spec, config);
+
     /* The sizes of efidisk0 and tpmstate0 in a vzdump archive. */
     add_size_option(config, "efidisk0", "528K");
     add_size_option(config, "tpmstate0", "4M");
@@ -97,6 +103,7 @@ static json_t *spec_to_config(const ProxmoxCall *call, const GuestSpec *spec,
         g_autofree char *id = proxmox_volume_translate_id(json_string_value(volume), TRUE);
         wire_set_string(config, key, id);
     }
+
     g_autofree char *text = json_dumps(config, JSON_COMPACT | JSON_SORT_KEYS);
     g_autofree char *digest = g_compute_checksum_for_string(G_CHECKSUM_SHA1, text, -1);
     json_object_set_new(config, "digest", json_string(digest));
@@ -113,14 +120,18 @@ void proxmox_guest_clear(ProxmoxGuest *guest)
 gboolean proxmox_guest_read(const ProxmoxCall *call, ProxmoxGuest *guest, GError **error)
 {
     g_autoptr(json_t) found = proxmox_call_gantryd_for_guest(call, "guest.spec", error);
+    if (!found)
+        return FALSE;
+
     const SpecReply reply = spec_reply(found);
     /* Fail for a guest on another node: this error tells clients that it has migrated. */
-    if (found && !reply.digest)
+    if (!reply.digest)
         return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "guest",
                                "guest %s is on another node", call->guest);
-    guest->spec = found ? guest_spec_from_json(call->kind, reply.spec, error) : NULL;
+    guest->spec = guest_spec_from_json(call->kind, reply.spec, error);
     if (!guest->spec)
         return FALSE;
+
     g_autoptr(json_t) unused = proxmox_rpc_get_result_field(
         call, "guest.unused", json_pack("{s:s}", "guest", call->guest), "unused", NULL);
     g_autoptr(GuestSpec) running = guest_spec_from_json(call->kind, reply.running, NULL);
@@ -129,11 +140,13 @@ gboolean proxmox_guest_read(const ProxmoxCall *call, ProxmoxGuest *guest, GError
     guest->digest = guest_spec_strdup(guest->spec, reply.digest);
     guest->config = spec_to_config(call, guest->spec, unused);
     guest->current = running ? spec_to_config(call, running, unused) : json_copy(guest->config);
-    return !call->args.digest ||
-           g_str_equal(call->args.digest, wire_get_string(guest->config, "digest", "")) ||
-           wire_fail(
-               error, WIRE_ERROR_FAILED,
-               "detected modified configuration - file changed by other user? Try again.");
+
+    if (call->args.digest &&
+        !g_str_equal(call->args.digest, wire_get_string(guest->config, "digest", "")))
+        return wire_fail(
+            error, WIRE_ERROR_FAILED,
+            "detected modified configuration - file changed by other user? Try again.");
+    return TRUE;
 }
 
 static gboolean check_guest_not_protected(const ProxmoxCall *call, const ProxmoxGuest *guest,
@@ -162,8 +175,10 @@ static json_t *read_snapshot_config(const ProxmoxCall *call, const char *snapsho
     g_autoptr(json_t) found = proxmox_call_gantryd(
         call, "guest.spec", json_pack("{s:s,s:s}", "guest", call->guest, "snapshot", snapshot),
         error);
-    g_autoptr(GuestSpec) spec =
-        found ? guest_spec_from_json(call->kind, spec_reply(found).spec, error) : NULL;
+    if (!found)
+        return NULL;
+
+    g_autoptr(GuestSpec) spec = guest_spec_from_json(call->kind, spec_reply(found).spec, error);
     return spec ? spec_to_config(call, spec, NULL) : NULL;
 }
 
@@ -184,10 +199,12 @@ static json_t *show_pending_config(const ProxmoxCall *call, GError **error)
     g_auto(ProxmoxGuest) guest = {0};
     if (!proxmox_guest_read(call, &guest, error))
         return NULL;
+
     g_autoptr(json_t) all = json_copy(guest.config);
     json_t *entries = json_array();
     (void)json_object_update(all, guest.current);
     (void)json_object_del(all, "digest");
+
     JSON_MEMBERS (key, now, all) {
         json_t *next = json_object_get(guest.config, key);
         now = json_object_get(guest.current, key);
@@ -206,11 +223,12 @@ static json_t *show_pending_config(const ProxmoxCall *call, GError **error)
 static json_t *regenerate_cloudinit(const ProxmoxCall *call, GError **error)
 {
     g_auto(ProxmoxGuest) guest = {0};
-    const GuestDiskSpec *seed = proxmox_guest_read(call, &guest, error)
-                                    ? guest_spec_find_cloud_init_disk(guest.spec)
-                                    : NULL;
+    if (!proxmox_guest_read(call, &guest, error))
+        return NULL;
+    const GuestDiskSpec *seed = guest_spec_find_cloud_init_disk(guest.spec);
     if (!seed || !seed->volume || !json_object_get(guest.config, "cicustom"))
         return NULL;
+
     g_autofree char *storage = g_strndup(seed->volume, strcspn(seed->volume, ":"));
     const GuestConfigureParams params = {.guest = call->guest, .seed = storage};
     json_decref(proxmox_rpc_and_wait(call, "guest.configure",
@@ -225,6 +243,7 @@ static json_t *dump_cloudinit(const ProxmoxCall *call, GError **error)
     g_auto(ProxmoxGuest) guest = {0};
     if (!proxmox_guest_read(call, &guest, error))
         return NULL;
+
     const GuestSpec named = guest_spec_copy_with_pending_name(guest.spec);
     g_autoptr(json_t) files =
         cloud_init_render_with_snippets(&named, named.uuid ? named.uuid : "", NULL);
@@ -244,6 +263,7 @@ static json_t *requested_config_keys(const ProxmoxCall *call)
         if (parameter && parameter->type == PROXMOX_KEY)
             json_object_set(keys, name, value);
     }
+
     const char *medium = call->args.cdrom;
     if (medium)
         wire_set_string_printf(keys, "ide2", "%s%s", medium,
@@ -291,12 +311,14 @@ static gboolean collect_deleted_and_reverted_keys(const ProxmoxCall *call,
                                 ? json_sprintf("%" JSON_INTEGER_FORMAT, json_integer_value(now))
                                 : json_string(wire_get_string(guest->current, key, "")));
     }
+
     STRINGS_EACH (key, deleted) {
         key = strcmp(key, "cdrom") == 0 ? "ide2" : key;
         const GuestDiskSpec *disk = proxmox_disk_find(guest->spec, key);
         gboolean has_data = disk && !disk->cdrom && !disk->seed;
         const char *unused =
             g_str_has_prefix(key, "unused") ? wire_get_string(guest->config, key, NULL) : NULL;
+
         if (json_object_get(keys, key))
             return wire_fail_field(error, WIRE_ERROR_PARAMS, "delete",
                                    "%s cannot be both set and deleted", key);
@@ -305,6 +327,7 @@ static gboolean collect_deleted_and_reverted_keys(const ProxmoxCall *call,
             return FALSE;
         if (!unused && !disk && call->args.given.idlist)
             return wire_fail(error, WIRE_ERROR_NOT_FOUND, "disk '%s' does not exist", key);
+
         if (unused)
             wire_array_add(volumes, unused);
         else if (has_data && disk->volume && call->args.force &&
@@ -319,7 +342,10 @@ static gboolean collect_deleted_and_reverted_keys(const ProxmoxCall *call,
 static void delete_volumes(const ProxmoxCall *call, const json_t *volumes, GError **error)
 {
     STRINGS_EACH (volume, wire_strings_from_json(volumes)) {
-        g_autofree char *id = *error ? NULL : proxmox_volume_resolve_id(call, volume, error);
+        if (*error)
+            return;
+
+        g_autofree char *id = proxmox_volume_resolve_id(call, volume, error);
         if (id)
             json_decref(proxmox_rpc_and_wait(
                 call, "volume.delete", json_pack("{s:s,s:s}", "volume", id, "confirm", id),
@@ -366,6 +392,7 @@ static gboolean defer_guest_rename_if_blocked(const ProxmoxCall *call, GuestSpec
                                "'%s' can't be a guest's name: give up to 63 letters, digits, "
                                "'-' and '.', with a letter among them",
                                next);
+
     spec->name = now;
     guest_spec_set_pending_name(spec, next);
     return TRUE;
@@ -385,6 +412,7 @@ json_t *proxmox_guest_submit_config_change(const ProxmoxCall *call, const Proxmo
         proxmox_call_gantryd(call, "guest.change", guest_change_params_json(&params), error);
     if (started || !live || g_strcmp0(wire_error_get_field_name(*error), "live") != 0)
         return started;
+
     /* A node of an earlier release lacks `live`, and leaves such changes pending. */
     g_clear_error(error);
     return proxmox_guest_submit_config_change(call, guest, password, NULL, error);
@@ -401,9 +429,11 @@ void proxmox_guest_apply_pending_name(const ProxmoxCall *call)
     g_auto(ProxmoxGuest) guest = {0};
     if (!caller_is_admin(call) || !proxmox_guest_read(call, &guest, NULL))
         return;
+
     const char *next = guest_spec_pending_new_name(guest.spec);
     if (!next || is_name_taken(call, next))
         return;
+
     guest_spec_set_pending_name(guest.spec, NULL);
     guest.spec->name = next;
     g_autoptr(json_t) started =
@@ -450,6 +480,7 @@ static json_t *change_config(const ProxmoxCall *call, GError **error)
     if (!proxmox_guest_read(call, &guest, error) ||
         !collect_deleted_and_reverted_keys(call, &guest, keys, volumes, error))
         return NULL;
+
     /* Drop unchanged keys: clients send back what they have read, including unusedN, which is
      * not in the spec. */
     JSON_MEMBERS (key, value, guest.config)
@@ -457,16 +488,19 @@ static json_t *change_config(const ProxmoxCall *call, GError **error)
             (void)json_object_del(keys, key);
     if (call->kind == GUEST_KIND_VM && !guest_spec_find_cloud_init_disk(guest.spec))
         proxmox_compat_add_cloudinit_defaults(guest.config, keys);
+
     const char *name = guest.spec->name;
     if (!proxmox_config_apply_to_spec(guest.spec, keys, NULL, error) ||
         !defer_guest_rename_if_blocked(call, guest.spec, name, error))
         return NULL;
+
     const char *password = extract_password(guest.spec);
     g_autoptr(json_t) live =
         call->kind == GUEST_KIND_VM ? list_hotpluggable_device_kinds(guest.config) : NULL;
     g_autoptr(json_t) started =
         proxmox_guest_submit_config_change(call, &guest, password, live, error);
     map_error_field_to_key(call, error);
+
     if (started && (waits || json_array_size(volumes) > 0))
         json_decref(proxmox_await_task(call, started, error));
     explain_missing_storage(call, guest.spec, error);
@@ -490,6 +524,7 @@ static json_t *create_guest(const ProxmoxCall *call, json_t *keys, GError **erro
 {
     gboolean container = call->kind == GUEST_KIND_CT;
     g_autoptr(GuestSpec) spec = guest_spec_new(call->kind);
+
     proxmox_compat_add_create_defaults(call->kind, keys);
     if (container)
         (void)json_object_update_missing_new(
@@ -500,6 +535,7 @@ static json_t *create_guest(const ProxmoxCall *call, json_t *keys, GError **erro
     if (!proxmox_config_apply_to_spec(spec, keys, NULL, error))
         return NULL;
     proxmox_compat_sort_disks(spec);
+
     if (!spec->name)
         spec->name = guest_spec_own_pointer(spec, g_strdup_printf("VM%d", call->number));
     const char *wanted = spec->name;
@@ -510,6 +546,7 @@ static json_t *create_guest(const ProxmoxCall *call, json_t *keys, GError **erro
     if (!container && !spec->uuid) /* choose the UUID now, since it salts the password hash */
         spec->uuid = guest_spec_own_pointer(spec, g_uuid_string_random());
     spec->pool = call->args.pool;
+
     GuestDiskSpec *root = container ? proxmox_disk_find(spec, "rootfs") : NULL;
     if (root && root->volume)
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "rootfs",
@@ -524,6 +561,7 @@ static json_t *create_guest(const ProxmoxCall *call, json_t *keys, GError **erro
             spec, proxmox_key_parse_value(&lines, call->args.ssh_public_keys)));
         spec->password = call->args.password;
     }
+
     const char *password = extract_password(spec);
     g_autoptr(json_t) json = guest_spec_to_json(spec);
     const GuestCreateParams params = {.type = guest_kind_name(call->kind),
@@ -533,6 +571,7 @@ static json_t *create_guest(const ProxmoxCall *call, json_t *keys, GError **erro
                                       .storage = call->args.storage,
                                       .password = password,
                                       .spec = json};
+
     g_autoptr(json_t) steps = json_array();
     proxmox_steps_append_agent_call(steps, NULL, "guest.create",
                                     guest_create_params_json(&params));
@@ -565,6 +604,7 @@ static char *archive_volume_id(const ProxmoxCall *call, const char *path)
         proxmox_rpc_get_result_field(call, "storage.list", NULL, "storages", NULL);
     g_autofree char *name = g_path_get_basename(path),
                     *wanted = g_canonicalize_filename(path, "/");
+
     WIRE_EACH (storage_item, storage, storages) {
         g_autofree char *file =
             g_build_filename(WIRE_OR(storage, path, ""), "dump", name, NULL);
@@ -646,8 +686,9 @@ static json_t *create_or_restore_guest(const ProxmoxCall *call, GError **error)
                                     "only a backup can be restored live, not an imported disk");
 
     g_autoptr(json_t) keys = requested_config_keys(call);
-    return archive ? restore_guest(call, keys, archive, error)
-                   : create_guest(call, keys, error);
+    if (archive)
+        return restore_guest(call, keys, archive, error);
+    return create_guest(call, keys, error);
 }
 
 /* ---- API routes ---- */

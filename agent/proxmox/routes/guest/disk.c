@@ -12,9 +12,11 @@ static const GuestDiskSpec *find_disk(const ProxmoxCall *call, const char *key,
 {
     if (!proxmox_guest_read(call, guest, error))
         return NULL;
+
     const GuestDiskSpec *disk = proxmox_disk_find(guest->spec, key);
-    return disk ? disk
-                : wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "disk '%s' does not exist", key);
+    if (!disk)
+        return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "disk '%s' does not exist", key);
+    return disk;
 }
 
 /* Parses the options of a Proxmox configuration key of the guest, such as rootfs, into a new
@@ -60,6 +62,7 @@ static json_t *resize_disk(const ProxmoxCall *call, GError **error)
     const GuestDiskSpec *disk = find_disk(call, key, &guest, error);
     if (!disk)
         return NULL;
+
     g_autoptr(json_t) options = parse_options_of_config_key(&guest, key);
     gint64 size, now = disk->size;
     if (!now && disk->path)
@@ -71,6 +74,7 @@ static json_t *resize_disk(const ProxmoxCall *call, GError **error)
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "size",
                                     "'%s' is not a size like +10G", text);
     size += *text == '+' ? now : 0;
+
     if (now && size == now)
         return proxmox_start_task_sequence(call, NULL, "guest.disk_resize", error);
     if (now && !disk->size && size < now)
@@ -83,6 +87,7 @@ static json_t *resize_disk(const ProxmoxCall *call, GError **error)
         return save_ignored_disk_options(call, &guest, key, options, "guest.disk_resize",
                                          error);
     }
+
     /* Send "+SIZE" as a relative size, since an earlier resize may finish before this task
      * runs. That needs at least 1 MiB, and a node newer than 0.1.0, which has no `grow`. */
     const bool grow = *text == '+' && size - now >= 1 << 20 && node_supports_disk_resize(call);
@@ -101,10 +106,12 @@ static json_t *move_efi_or_tpm_volume(const ProxmoxCall *call, const char *key, 
     g_auto(ProxmoxGuest) guest = {0};
     if (!proxmox_guest_read(call, &guest, error))
         return NULL;
+
     g_autoptr(json_t) options = parse_options_of_config_key(&guest, key);
     const char *name = strchr(wire_get_string(options, "file", ""), ':');
     if (!name)
         return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "disk '%s' does not exist", key);
+
     wire_set_string_printf(options, "file", "%s%s", call->args.storage, name);
     proxmox_copy_param(options, "format", call, "format");
     return save_ignored_disk_options(call, &guest, key, options, "guest.disk_move", error);
@@ -116,11 +123,13 @@ static json_t *move_disk(const ProxmoxCall *call, GError **error)
     const char *key = call->args.disk;
     if (proxmox_word_is_one_of(key, "efidisk0|tpmstate0"))
         return move_efi_or_tpm_volume(call, key, error);
+
     g_auto(ProxmoxGuest) guest = {0};
     const GuestDiskSpec *disk =
         find_disk(call, call->kind == GUEST_KIND_CT ? call->args.volume : key, &guest, error);
     if (!disk)
         return NULL;
+
     const GuestDiskMoveParams params = {.guest = call->guest,
                                         .disk = disk->name,
                                         .storage = call->args.storage,
@@ -139,6 +148,7 @@ static json_t *allocate_volume(const ProxmoxCall *call, GError **error)
     gint64 size = 0, vmid = call->args.vmid;
     int named = volume_name_owner_vmid(name[0], NULL);
     (void)proxmox_size_parse(with_unit, &size); /* on error size is 0, which is refused later */
+
     g_autoptr(json_t) params =
         json_pack("{s:s,s:I,s:s*}", "name", name[0], "size", (json_int_t)size, "format",
                   WIRE_OR(call->args, format, name[1]));
@@ -147,6 +157,7 @@ static json_t *allocate_volume(const ProxmoxCall *call, GError **error)
      * which then determines the owner. */
     if ((!named || named == vmid) && !compat_emulates_gantry_0_1(COMPAT_DISK_PATHS))
         proxmox_copy_param(params, "folder", call, "vmid");
+
     g_autoptr(GError) failure = NULL;
     g_autoptr(json_t) made =
         proxmox_rpc_and_wait(call, "volume.create", json_copy(params), &failure);
@@ -156,6 +167,7 @@ static json_t *allocate_volume(const ProxmoxCall *call, GError **error)
         made = proxmox_rpc_and_wait(call, "volume.create", json_copy(params), error);
     else if (!made)
         return wire_pass_null(error, &failure);
+
     g_autofree char *volume =
         proxmox_volume_translate_id(wire_get_string(made, "volume", ""), TRUE);
     return *volume ? wire_json_string_new(volume) : NULL;

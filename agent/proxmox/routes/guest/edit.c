@@ -36,12 +36,14 @@ char *proxmox_edit_format_guest_config(const json_t *config)
 {
     GString *text = g_string_new(NULL);
     g_auto(GStrv) names = proxmox_sorted_keys(config);
+
     append_description(text, wire_get_string(config, "description", ""));
     for (char **name = names; *name; name++)
         if (!proxmox_word_is_one_of(*name, "description|env|" RAW))
             append_config_key_lines(text, config, *name);
     append_config_key_lines(text, config, "env");
     append_config_key_lines(text, config, RAW);
+
     (void)g_string_replace(text, ": \n", ":\n", 0); /* scripts look for "^lxc.cap.drop:$" */
     return g_string_free(text, FALSE);
 }
@@ -81,10 +83,12 @@ static gboolean parse_config_line(GuestKind kind, json_t *keys, const char *line
     if (*line == '[')
         return wire_fail(error, WIRE_ERROR_PARAMS,
                          "%.60s: sections are not supported; qm and pct make snapshots", line);
+
     gboolean is_raw = kind == GUEST_KIND_CT && g_str_has_prefix(line, RAW ".");
     g_auto(GStrv) halves = g_strsplit_set(line, is_raw ? ":=" : ":", 2);
     if (!halves[1] || (!*g_strstrip(halves[1]) && !is_raw))
         return wire_fail(error, WIRE_ERROR_PARAMS, "'%.60s' is not 'key: value'", line);
+
     const char *name = g_strstrip(halves[0]), *value = halves[1];
     if (is_raw && g_str_equal(name, GUEST_ENV_KEY)) {
         append_line_to_config_value(keys, "env", value);
@@ -109,11 +113,13 @@ static json_t *parse_config_text(GuestKind kind, const char *text, GError **erro
 {
     if (!g_utf8_validate(text, -1, NULL))
         return wire_fail_null(error, WIRE_ERROR_PARAMS, "the text is not UTF-8");
+
     g_auto(GStrv) lines = g_strsplit(text, "\n", -1);
     g_autoptr(json_t) keys = json_object();
     if (g_strv_length(lines) > LINES_MAX)
         return wire_fail_null(error, WIRE_ERROR_PARAMS, "the file has more than %d lines",
                               LINES_MAX);
+
     for (char **line = lines; *line; line++)
         if (!parse_config_line(kind, keys, g_strstrip(*line), error))
             return NULL;
@@ -135,6 +141,7 @@ static char *parse_volume_id_of_disk_key(GuestKind kind, const char *name, const
     if (!(key && key->role & PROXMOX_KEY_DISK) && !is_unused_disk_key(name) &&
         !proxmox_word_is_one_of(name, "efidisk0|tpmstate0"))
         return NULL;
+
     g_autoptr(json_t) options = proxmox_property_parse(text, "file", NULL);
     const char *file = wire_get_string(options, "file", wire_get_string(options, "volume", ""));
     if (g_str_equal(wire_get_string(options, "media", ""), "cdrom") ||
@@ -189,19 +196,27 @@ json_t *proxmox_edit_build_params(GuestKind kind, const char *before, const char
     if (is_config_cut_off_mid_line(before, after))
         return wire_fail_null(error, WIRE_ERROR_PARAMS,
                               "the new configuration ends in the middle of a line");
+
     g_autoptr(json_t) old = parse_config_text(kind, before, error);
-    g_autoptr(json_t) new = old ? parse_config_text(kind, after, error) : NULL;
-    if (new &&json_object_size(new) == (json_object_get(new, "description") ? 1 : 0))
+    if (!old)
+        return NULL;
+    g_autoptr(json_t) new = parse_config_text(kind, after, error);
+    if (!new)
+        return NULL;
+
+    if (json_object_size(new) == (json_object_get(new, "description") ? 1 : 0))
         return wire_fail_null(
             error, WIRE_ERROR_PARAMS,
             "the new text has no keys: a guest's configuration needs 'key: value' lines");
-    if (!new || !check_edit_keeps_volumes(kind, old, new, error))
+    if (!check_edit_keeps_volumes(kind, old, new, error))
         return NULL;
+
     json_t *request = json_object();
     g_autoptr(GString) deleted = g_string_new(NULL);
     JSON_MEMBERS (name, text, new)
         if (!json_equal(text, json_object_get(old, name)))
             json_object_set(request, name, text);
+
     /* Delete the keys that only the old configuration has, except unusedN: deleting that would
      * erase the volume, which is now listed under another key. */
     JSON_MEMBERS (name, text, old)
@@ -220,10 +235,15 @@ gboolean proxmox_edit_check_no_conflict(GuestKind kind, const char *before, cons
                                         const char *now, GError **error)
 {
     g_autoptr(json_t) old = parse_config_text(kind, before, error);
-    g_autoptr(json_t) ours = old ? parse_config_text(kind, after, error) : NULL;
-    g_autoptr(json_t) theirs = ours ? parse_config_text(kind, now, error) : NULL;
+    if (!old)
+        return FALSE;
+    g_autoptr(json_t) ours = parse_config_text(kind, after, error);
+    if (!ours)
+        return FALSE;
+    g_autoptr(json_t) theirs = parse_config_text(kind, now, error);
     if (!theirs)
         return FALSE;
+
     g_autoptr(json_t) all = json_copy(old);
     (void)json_object_update(all, ours);
     JSON_MEMBERS (name, unused, all)

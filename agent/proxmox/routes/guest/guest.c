@@ -83,6 +83,7 @@ json_t *proxmox_guest_json(GuestItem guest, const json_t *node, const char *cpus
     int number;
     if (!guest_id_parse(guest.id, &kind, &number))
         return NULL;
+
     json_t *made = json_pack("{s:i,s:s,s:f,s:I}", "vmid", number, "status",
                              states[parse_guest_state(guest.state)].status, "cpu",
                              cpu_fraction(guest), cpus, (json_int_t)WIRE_OR(guest, vcpus, 1));
@@ -91,6 +92,7 @@ json_t *proxmox_guest_json(GuestItem guest, const json_t *node, const char *cpus
     proxmox_add_translated_fields(made, guest.json, fields);
     if (parse_guest_state(guest.state) == GUEST_STATE_TEMPLATE)
         wire_set_integer(made, "template", 1);
+
     /* Default the metrics to 0: clients read them without checking that they exist, even before
      * the first measurement. */
     for (const ProxmoxField *field = live_fields; field->theirs; field++)
@@ -128,6 +130,7 @@ void proxmox_guest_add_size_fields(const json_t *sizes, GuestItem guest, json_t 
         {"maxdisk", "size"}, {"name", "name"}, PROXMOX_FIELDS_END};
     static const ProxmoxField live[] = {{"disk", "used"}, {"pid", "pid"}, PROXMOX_FIELDS_END};
     const json_t *own = json_object_get(sizes, WIRE_OR(guest, id, ""));
+
     /* As in Proxmox, `disk` stays 0 for VMs and stopped containers. The allocated size of a
      * VM's image would be mistaken for a full disk. */
     proxmox_add_translated_fields(made, own, always);
@@ -144,8 +147,10 @@ static void add_pid_swap_and_maxdisk_fields(const json_t *guest, json_t *made)
                                        {"swap", "swap_used"},
                                        {"maxswap", "swap_max"},
                                        PROXMOX_FIELDS_END};
+
     const DetailReply detail = detail_reply(guest_show_result(guest).detail);
     const json_t *disk = object_find_guest_boot_disk(detail.disks, "device");
+
     if (g_str_equal(detail.kind, "ct"))
         wire_set_integer(made, "maxswap", 0);
     proxmox_add_translated_fields(made, detail.json, now);
@@ -199,11 +204,13 @@ static json_t *show_current_guest_status(const ProxmoxCall *call, GError **error
     const GuestItem item = guest_item(guest);
     if (!guest)
         return NULL;
+
     /* Query the node's memory size only for a container without a memory limit. */
     g_autoptr(json_t) nodes =
         json_is_number(json_object_get(guest, "mem_max"))
             ? NULL
             : proxmox_rpc_get_result_field(call, "node.list", NULL, "nodes", NULL);
+
     json_t *made = proxmox_guest_json(item, json_array_get(nodes, 0), "cpus");
     add_status_fields(call, item, made);
     g_autoptr(json_t) measured = proxmox_call_gantryd_for_guest(call, "guest.sizes", NULL);
@@ -234,6 +241,7 @@ static json_t *start_power_off(const ProxmoxCall *call, const char *method, json
     json_t *upid = proxmox_start_task(call, method, lenient, call->guest, error);
     if (!g_error_matches(*error, WIRE_ERROR, WIRE_ERROR_PARAMS))
         return upid;
+
     g_clear_error(error);
     return proxmox_start_task(call, method, json_incref(params), call->guest, error);
 }
@@ -250,12 +258,14 @@ static json_t *power_off(const ProxmoxCall *call, const char *method, json_t *pa
 {
     if (compat_emulates_gantry_0_1(COMPAT_STOPPED_GUEST) && is_guest_stopped(call))
         return wire_fail_null(error, WIRE_ERROR_STATE, "%s is not running", call->guest);
+
     if (!proxmox_guest_state_forbids_call(call)) {
         json_t *upid = start_power_off(call, method, params, error);
         if (!g_error_matches(*error, WIRE_ERROR, WIRE_ERROR_STATE) || !is_guest_stopped(call))
             return upid;
         g_clear_error(error);
     }
+
     return proxmox_start_task_sequence(call, NULL, method, error);
 }
 
@@ -268,12 +278,14 @@ static json_t *start_ha_guest(const ProxmoxCall *call, GError **error)
     g_autoptr(json_t) started = proxmox_call_gantryd_for_guest(call, "guest.start", &failure);
     if (started)
         json_decref(proxmox_await_task(call, started, &failure));
+
     g_autoptr(json_t) guest =
         failure && (started || wire_error_code(failure) == WIRE_ERROR_STATE)
             ? proxmox_call_gantryd_for_guest(call, "guest.show", NULL)
             : NULL;
     if (guest && is_running(guest_live_state(guest)))
         return proxmox_start_task_sequence(call, NULL, "guest.start", error);
+
     if (!started)
         return wire_pass_null(error, &failure);
     return proxmox_result_to_upid(call, "guest.start", call->guest, started);
@@ -287,6 +299,7 @@ static json_t *start_guest(const ProxmoxCall *call, GError **error)
         return proxmox_start_task_sequence(call, NULL, "guest.start", error);
     if (proxmox_guest_state_forbids_call(call))
         return wire_fail_null(error, WIRE_ERROR_STATE, "%s was already running", call->guest);
+
     proxmox_guest_apply_pending_name(call);
     return proxmox_run_guest_action(call, "guest.start", error);
 }
@@ -304,12 +317,14 @@ static json_t *reboot_guest(const ProxmoxCall *call, GError **error)
                       steps = json_array();
     if (WIRE_OR(call->args, timeout, 1) == 0)
         wire_set_integer(call->params, "timeout", 1);
+
     /* To detect pending changes, also compare the saved and running configurations: the guest
      * list's `pending` flag misses a change just made, and a container's address changes. */
     g_auto(ProxmoxGuest) keys = {0};
     if (!guest_item(guest).pending &&
         (!proxmox_guest_read(call, &keys, NULL) || json_equal(keys.config, keys.current)))
         return proxmox_run_guest_action(call, "guest.reboot", error);
+
     json_t *shutdown = json_object();
     proxmox_copy_param(shutdown, "timeout", call, "timeout");
     proxmox_steps_append_agent_call(steps, call->guest, "guest.shutdown", shutdown);
@@ -332,6 +347,7 @@ static gboolean is_efi_or_tpm_volume(const json_t *config, const char *volume)
 {
     g_autoptr(GRegex) extras = g_regex_new("(?<=:).*/|\\.(raw|qcow2|vmdk)$", 0, 0, NULL);
     g_autofree char *bare = g_regex_replace_literal(extras, volume, -1, 0, "", 0, NULL);
+
     SPLIT_EACH (key, "efidisk0|tpmstate0", "|") {
         g_autoptr(json_t) parts =
             proxmox_property_parse(wire_get_string(config, key, ""), "file", NULL);
@@ -350,6 +366,7 @@ static void choose_disks_to_delete(const ProxmoxCall *call, const json_t *disks,
     json_t *named = json_array();
     g_auto(ProxmoxGuest) guest = {0};
     (void)proxmox_guest_read(call, &guest, NULL);
+
     WIRE_EACH (disk_row, disk, disks) {
         if (disk.given.owned && !disk.owned)
             json_object_set(params, "owned_only", json_true());
@@ -357,6 +374,7 @@ static void choose_disks_to_delete(const ProxmoxCall *call, const json_t *disks,
             wire_set_boolean(params, "unused", TRUE);
         if (strcmp(disk.kind, "unused") != 0)
             continue;
+
         json_object_set(params, "owned_only", json_true()); /* the VMID keeps unused volumes */
         if (disk.lender)
             continue;
@@ -365,6 +383,7 @@ static void choose_disks_to_delete(const ProxmoxCall *call, const json_t *disks,
         else if (disk.disk || is_efi_or_tpm_volume(guest.config, disk.volume))
             json_array_append_new(named, json_string(WIRE_OR(disk, volume, NULL)));
     }
+
     json_object_set_new(params, "disks", named);
 }
 
@@ -393,30 +412,37 @@ static gboolean can_purge_in_deletion(const ProxmoxCall *call)
     if (compat_emulates_gantry_0_2(COMPAT_PURGE_JOBS))
         return FALSE;
 
-    g_autoptr(json_t) node = proxmox_call_gantryd(call, "node.show", NULL, NULL);
-    return strverscmp(WIRE_OR(node_item(node), agent, ""), "0.4.0") >= 0;
+    g_autoptr(json_t) shown = proxmox_call_gantryd(call, "node.show", NULL, NULL);
+    const NodeItem node = node_item(shown);
+    return strverscmp(WIRE_OR(node, agent, ""), "0.4.0") >= 0;
 }
 
 /* Looks up the guest's name, which guest.delete requires as confirmation. */
 static json_t *delete_guest(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) guest = proxmox_call_gantryd_for_guest(call, "guest.show", error);
-    g_autoptr(json_t) disks =
-        guest ? proxmox_call_gantryd_for_guest(call, "guest.disks", error) : NULL;
+    if (!guest)
+        return NULL;
+    g_autoptr(json_t) disks = proxmox_call_gantryd_for_guest(call, "guest.disks", error);
     if (!disks || !proxmox_guest_check_unprotected(call, "remove", error))
         return NULL;
+
     gboolean forced = call->args.force;
     if (!forced && is_running(guest_live_state(guest)))
         return wire_fail_null(error, WIRE_ERROR_STATE, "%s %d is running",
                               call->kind == GUEST_KIND_CT ? "CT" : "VM", call->number);
+
     if (call->args.purge && !proxmox_ha_remove_guest(call, error))
         return NULL;
-    json_t *params = json_pack("{s:s,s:b}", "confirm", WIRE_OR(guest_item(guest), name, ""),
-                               "all_disks", TRUE);
+
+    const GuestItem item = guest_item(guest);
+    json_t *params =
+        json_pack("{s:s,s:b}", "confirm", WIRE_OR(item, name, ""), "all_disks", TRUE);
     choose_disks_to_delete(call, guest_disks_result(disks).disks, params);
+
     g_autoptr(json_t) steps = json_array();
     const char *live = guest_live_state(guest); /* "" if the driver reported no state */
-    if (forced && is_running(*live ? live : guest_item(guest).state))
+    if (forced && is_running(*live ? live : item.state))
         proxmox_steps_append_agent_call(steps, call->guest, "guest.stop", json_object());
 
     const gboolean purges = call->args.purge && g_str_equal(call->greeting.role, "admin");
@@ -434,7 +460,8 @@ static json_t *delete_guest(const ProxmoxCall *call, GError **error)
 static gboolean is_volume_shared(const json_t *storages, const char *volume)
 {
     g_autofree char *name = g_strndup(volume, strcspn(volume, ":"));
-    return WIRE_OR(storage_item(wire_array_find(storages, "id", name)), shared, *volume != '/');
+    const StorageItem storage = storage_item(wire_array_find(storages, "id", name));
+    return WIRE_OR(storage, shared, *volume != '/');
 }
 
 /* Returns a new array of the disks that are not on shared storage. */
@@ -446,6 +473,7 @@ static json_t *list_local_disks(const ProxmoxCall *call)
     json_t *disks = json_array();
     if (!proxmox_guest_read(call, &guest, NULL))
         return disks;
+
     for (const GuestDiskSpec *disk = guest.spec->disks; disk; disk = disk->next) {
         if (!disk->volume || disk->cdrom || is_volume_shared(storages, disk->volume))
             continue;
@@ -465,11 +493,13 @@ static json_t *migrate_guest(const ProxmoxCall *call, GError **error)
     /* targetstorage=1 keeps each disk in the storage of the same name on the target. */
     if (g_strcmp0(storage, "1") == 0)
         (void)json_object_del(call->params, "targetstorage");
+
     g_autoptr(json_t) limit = json_object();
     if (!proxmox_translate_bwlimit_param(limit, call, error))
         return NULL;
     (void)json_object_del(call->params, "bwlimit");
     (void)json_object_set(call->params, "bwlimit", json_object_get(limit, "bandwidth"));
+
     /* Proxmox copies local disks by default, except in the live migration of a VM. */
     g_autoptr(json_t) local = list_local_disks(call);
     if (json_array_size(local) > 0 && (!call->args.online || is_guest_stopped(call)) &&
@@ -478,6 +508,7 @@ static json_t *migrate_guest(const ProxmoxCall *call, GError **error)
     /* Proxmox never moves shared disks to the target storage. */
     if (json_array_size(local) == 0)
         (void)json_object_del(call->params, "targetstorage");
+
     return proxmox_run_guest_action(call, "guest.migrate", error);
 }
 
@@ -496,12 +527,15 @@ static json_t *find_migration_blockers(const ProxmoxCall *call, const char *targ
         return json_pack("[o]", wire_json_string_new(refusal->message));
     if (!plan)
         return wire_pass_null(error, &refusal);
-    if (!guest_plan_result(plan).obstacles)
+
+    const json_t *obstacles = guest_plan_result(plan).obstacles;
+    if (!obstacles)
         return wire_fail_null(error, WIRE_ERROR_TIMEOUT,
                               "%s did not report in time whether it can receive %s", target,
                               call->guest);
+
     json_t *reasons = json_array();
-    WIRE_EACH (obstacle_item, obstacle, guest_plan_result(plan).obstacles)
+    WIRE_EACH (obstacle_item, obstacle, obstacles)
         (void)json_array_append_new(reasons, json_string(obstacle.text));
     return reasons;
 }
@@ -513,15 +547,19 @@ static json_t *check_migration(const ProxmoxCall *call, GError **error)
     g_autoptr(json_t) guest = proxmox_call_gantryd_for_guest(call, "guest.show", error);
     if (!guest)
         return NULL;
+
     gboolean running = is_running(guest_item(guest).state);
     gboolean container = call->kind == GUEST_KIND_CT;
     g_autoptr(json_t) disks = list_local_disks(call);
-    g_autoptr(json_t) reasons = call->args.target
-                                    ? find_migration_blockers(call, call->args.target,
-                                                              json_array_size(disks) > 0, error)
-                                    : json_array();
+    g_autoptr(json_t) reasons = NULL;
+    if (call->args.target)
+        reasons =
+            find_migration_blockers(call, call->args.target, json_array_size(disks) > 0, error);
+    else
+        reasons = json_array();
     if (!reasons)
         return NULL;
+
     json_t *allowed = json_array(), *not_allowed = json_object();
     if (json_array_size(reasons) > 0)
         json_object_set_new(not_allowed, call->args.target,
@@ -530,6 +568,7 @@ static json_t *check_migration(const ProxmoxCall *call, GError **error)
         if (peer.member && strcmp(WIRE_OR(peer, name, ""), call->node) != 0 &&
             !json_object_get(not_allowed, WIRE_OR(peer, name, "")))
             json_array_append_new(allowed, json_string(peer.name));
+
     return json_pack("{s:b,s:o,s:o,s:O,s:[],s:[],s:{},s:b}", "running", running,
                      container ? "allowed-nodes" : "allowed_nodes", allowed,
                      container ? "not-allowed-nodes" : "not_allowed_nodes", not_allowed,
@@ -544,6 +583,7 @@ static json_t *addresses_to_json(const json_t *addresses)
 {
     const gboolean old = compat_emulates_gantry_0_1(COMPAT_API_WORDS);
     const char *const families[] = {old ? "ipv4" : "inet", old ? "ipv6" : "inet6"};
+
     json_t *made = json_array();
     STRINGS_EACH (text, wire_strings_from_json(addresses)) {
         const char *slash = strchr(text, '/');
@@ -561,6 +601,7 @@ static json_t *list_container_interfaces(const ProxmoxCall *call, GError **error
 {
     g_autoptr(json_t) guest = proxmox_call_gantryd_for_guest(call, "guest.show", error);
     const json_t *found = detail_reply(guest_show_result(guest).detail).networks;
+
     json_t *made = guest ? json_array() : NULL;
     WIRE_EACH (detail_nic, nic, found) {
         const json_t *addresses = nic.addresses.items;

@@ -26,9 +26,10 @@ static size_t find_lock_index(const ProxmoxCall *call, GuestItem guest)
     g_autoptr(json_t) task =
         id ? proxmox_call_gantryd(&there, "task.show", json_pack("{s:s}", "task", id), NULL)
            : NULL;
+    const TaskItem item = task_item(task);
+
     size_t i = 0;
-    while (i < G_N_ELEMENTS(locks) &&
-           !g_str_equal(locks[i].method, WIRE_OR(task_item(task), method, "")))
+    while (i < G_N_ELEMENTS(locks) && !g_str_equal(locks[i].method, WIRE_OR(item, method, "")))
         i++;
     return i;
 }
@@ -49,16 +50,18 @@ gboolean proxmox_guest_await_unlock(const ProxmoxCall *call, gint64 deadline, GE
     gint64 left = (deadline - g_get_monotonic_time()) / G_USEC_PER_SEC;
     if (left < 1)
         return FALSE;
+
     g_autoptr(json_t) guest = proxmox_call_gantryd_for_guest(call, "guest.show", NULL);
-    size_t i = find_lock_index(call, guest_item(guest));
+    const GuestItem item = guest_item(guest);
+    size_t i = find_lock_index(call, item);
     if (i < G_N_ELEMENTS(locks) && locks[i].at_once) {
         g_prefix_error(refusal,
                        "%s is locked (%s): ", call->kind == GUEST_KIND_CT ? "CT" : "VM",
                        locks[i].lock);
         return FALSE;
     }
-    g_auto(TaskWatch) watch =
-        proxmox_task_watch(call->agents, call->node, guest_item(guest).task);
+
+    g_auto(TaskWatch) watch = proxmox_task_watch(call->agents, call->node, item.task);
     if (!watch.id || !task_await(&watch, (guint)left, NULL, NULL))
         g_usleep(PAUSE_US);
     return TRUE;

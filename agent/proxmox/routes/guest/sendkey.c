@@ -42,6 +42,7 @@ static json_t *linux_keycode_name(const char *key)
             return json_sprintf("KEY_%s", names[i][1]);
     if (g_str_has_prefix(key, "kp_") && g_ascii_isdigit(key[3]) && !key[4])
         return json_sprintf("KEY_KP%c", key[3]);
+
     g_autofree char *upper = g_ascii_strup(key, -1);
     return json_sprintf("KEY_%s", upper);
 }

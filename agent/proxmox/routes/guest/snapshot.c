@@ -20,6 +20,7 @@ static json_t *list_snapshots(const ProxmoxCall *call, GError **error)
     g_autoptr(json_t) all = query_snapshots(call, error);
     json_t *current = json_pack("{s:s,s:s}", "name", "current", "description", "You are here!");
     json_t *made = json_array();
+
     WIRE_EACH (snapshot_item, snapshot, all) {
         json_t *one = json_pack("{s:s}", "description", "");
         proxmox_add_translated_fields(one, snapshot.json, fields);
@@ -27,6 +28,7 @@ static json_t *list_snapshots(const ProxmoxCall *call, GError **error)
         if (snapshot.current)
             wire_set_nonempty_string(current, "parent", snapshot.name);
     }
+
     json_array_append_new(made, current);
     return made;
 }
@@ -45,6 +47,7 @@ static json_t *set_description(const ProxmoxCall *call, GError **error)
 {
     if (!call->args.description)
         return NULL;
+
     json_t *params = json_pack("{s:s}", "guest", call->guest);
     proxmox_copy_param(params, "snapshot", call, "snapname");
     proxmox_copy_param(params, "description", call, "description");
