@@ -63,6 +63,7 @@ static void fill_missing_sizes(const json_t *catalog, json_t *disks)
         const char *volume = WIRE_OR(disk, volume, NULL);
         if (!volume || disk.size)
             continue;
+
         guint64 size = strcmp(disk.format, "tree") == 0
                            ? guest_volumes_size_limit_of_path(catalog, disk.where)
                            : guest_volumes_size(catalog, volume);
@@ -95,6 +96,7 @@ static void add_subvolume_usage(const json_t *catalog, json_t *disks)
         if (!names[0] || !disk.size || !g_str_equal(disk.format, "tree") ||
             ext4_layer_is_container_mount(disk.where))
             continue;
+
         if (!json_object_get(listings, names[0]))
             (void)json_object_set_new(
                 listings, names[0],
@@ -125,6 +127,7 @@ static gpointer run_list_disks(gpointer data, GError **error)
     json_t *disks = guest_disks_list_attached(&guest, error);
     if (!disks)
         return NULL;
+
     g_autoptr(json_t) unused = guest_unused_list_volumes(&guest, disks);
     json_t *offers = guest_volumes_list_media(guest.catalog), *volumes = json_array();
     WIRE_EACH (disk_row, disk, unused)
@@ -132,6 +135,7 @@ static gpointer run_list_disks(gpointer data, GError **error)
     json_object_set_new(offers, "disk", list_disk_names(disks, FALSE));
     json_object_set_new(offers, "drive", list_disk_names(disks, TRUE));
     json_object_set_new(offers, "volume", volumes);
+
     measure_filesystems(guest.catalog, disks);
     fill_missing_sizes(guest.catalog, disks);
     add_subvolume_usage(guest.catalog, disks);
@@ -207,24 +211,30 @@ static gpointer read_boot_disk_size_and_usage(gpointer data, GError **error)
     g_autoptr(json_t) disks = guest_disks_list_attached(&guest, error), first = json_array();
     if (!disks)
         return NULL;
+
     json_t *disk = object_find_guest_boot_disk(disks, "kind");
     if (!disk)
         return json_pack("{s:i,s:o*}", "size", -1, "name",
                          read_guest_display_name_as_json(&guest));
-    const char *where = WIRE_OR(disk_row(disk), where, NULL);
+    const DiskRow listed = disk_row(disk);
+    const char *where = WIRE_OR(listed, where, NULL);
     if (where && guest_refs_path_is_unresponsive(where))
         return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE, "%s does not answer", where);
+
     (void)json_array_append(first, disk);
     measure_filesystems(guest.catalog, first);
     fill_missing_sizes(guest.catalog, first);
-    json_int_t size = disk_row(disk).size, used = disk_row(disk).used;
+
+    const DiskRow measured = disk_row(disk);
+    json_int_t size = measured.size, used = measured.used;
     struct statvfs root;
-    if (where && query->runs && g_str_equal(disk_row(disk).format, "tree") &&
+    if (where && query->runs && g_str_equal(measured.format, "tree") &&
         statvfs(where, &root) == 0) {
         json_int_t total = (json_int_t)root.f_blocks * (json_int_t)root.f_frsize;
         size = size ? size : total;
         used = total <= size ? total - (json_int_t)root.f_bfree * (json_int_t)root.f_frsize : 0;
     }
+
     return json_pack("{s:I,s:I,s:o*}", "size", size, "used", used, "name",
                      read_guest_display_name_as_json(&guest));
 }
@@ -249,6 +259,7 @@ static Guest *next_guest_to_measure(const SizeQuery *query)
             !guest_table_guest_has_task(table, guest->id) &&
             (!oldest || last_measurement_time(guest) < last_measurement_time(oldest)))
             oldest = guest;
+
     gint64 at = oldest ? last_measurement_time(oldest) : 0;
     if (at && now - at < MAX_AGE)
         return NULL;
@@ -307,6 +318,7 @@ static void on_disk_size_measured(gpointer result, const GError *error, gpointer
         guest->disk_used = wire_get_integer(result, "used", 0);
         text_replace_with_copy(&guest->called, wire_get_string(result, "name", NULL));
     }
+
     json_decref(result);
     measure_boot_disk_of_next_guest(query);
 }
@@ -321,6 +333,7 @@ static void measure_boot_disk_of_next_guest(SizeQuery *query)
                    on_disk_size_measured, query);
         return;
     }
+
     request_reply_with_result(query->request, build_guest_disk_sizes_reply(query));
     g_free(query->only);
     g_free(query->current);
@@ -331,12 +344,14 @@ static void serve_guest_disks_measure(Request *request)
 {
     GError *error = NULL;
     const char *name = guest_sizes_params(request->params).guest;
-    const Guest *guest =
-        name ? guest_table_resolve(request->agent->guests, name, &error) : NULL;
+    const Guest *guest = NULL;
+    if (name)
+        guest = guest_table_resolve(request->agent->guests, name, &error);
     if (error) {
         request_fail(request, error);
         return;
     }
+
     SizeQuery *query = g_new(SizeQuery, 1);
     *query =
         (SizeQuery){request, guest ? g_strdup(guest->id) : NULL, NULL, g_get_monotonic_time()};
@@ -379,6 +394,7 @@ static void submit_path_references_query(Request *request, const Guest *guest)
         guest_removal_add_params(request->agent, guest->id, query->params);
         (void)guest_references_note_deletion(request, guest->id, query->params, NULL);
     }
+
     /* Two nodes may query each other at once, so queries from peers get their own threads. */
     request_serve_in_worker(request, request->peer ? "references on other nodes" : "needs",
                             GUEST_REFS_DEADLINE, request->row->run, query,
@@ -408,11 +424,14 @@ static gpointer query_guests_using_paths(gpointer data, GError **error)
     STRINGS_EACH (path, params.paths)
         g_ptr_array_add(paths, (gpointer)(gintptr)path);
 
-    g_autoptr(GPtrArray) users =
-        params.local ? guest_refs_query_local_users(&query->settings, &about, error)
-                     : guest_refs_query_who_uses_paths(&query->settings, &about, error);
+    g_autoptr(GPtrArray) users = NULL;
+    if (params.local)
+        users = guest_refs_query_local_users(&query->settings, &about, error);
+    else
+        users = guest_refs_query_who_uses_paths(&query->settings, &about, error);
     if (!users)
         return NULL;
+
     json_t *list = json_array();
     for (guint i = 0; i < paths->len; i++)
         json_array_append_new(list, json_pack("{s:o,s:o}", "path",
@@ -447,10 +466,12 @@ static gpointer query_local_guests_using_paths(gpointer data, GError **error)
         return wire_fail_field_null(
             error, WIRE_ERROR_PARAMS, "probes",
             "the lists 'paths', 'directories' and 'probes' must have the same number of items");
+
     g_autoptr(GuestRefs) here = guest_refs_collect_local_used_paths(
         &query->settings, query->node, kind, params.native, error);
     if (!here)
         return NULL;
+
     json_t *users = json_array();
     for (size_t i = 0; i < params.paths.count; i++) {
         g_autofree char *path =

@@ -59,20 +59,23 @@ static gboolean check_field_names(const json_t *fields, GError **error)
 
 static void serve_guest_list(Request *request)
 {
-    const json_t *fields = guest_list_params(request->params).fields.items;
+    const GuestListParams params = guest_list_params(request->params);
+    const json_t *fields = params.fields.items;
     GError *error = NULL;
     if (!check_field_names(fields, &error)) {
         request_fail(request, error);
         return;
     }
+
     guest_table_publish_metrics(request->agent->guests);
-    GString *list = inventory_list_as_json(request->agent->inventory, OBJECT_GUEST, fields,
-                                           guest_list_params(request->params).rows);
+    GString *list =
+        inventory_list_as_json(request->agent->inventory, OBJECT_GUEST, fields, params.rows);
     g_autoptr(json_t) warnings = guest_table_warnings(request->agent->guests);
     if (json_array_size(warnings) > 0) {
         g_autofree char *text = json_dumps(warnings, WIRE_DUMP);
         g_string_append_printf(list, ",\"warnings\":%s", text);
     }
+
     request_answer_serialized_list(request, "guests", list);
 }
 
@@ -83,6 +86,7 @@ static void serve_cluster_guests(Request *request)
     json_t *guests = params.search
                          ? guest_table_search_notes_and_macs(table, params.node, params.search)
                          : guest_table_list_cluster_guests(table, params.node);
+
     g_autoptr(GHashTable) numbers = guest_table_reserved_numbers(table);
     g_autoptr(json_t) reserved = json_array();
     HASH_EACH (void, number, numbers) {
@@ -90,6 +94,7 @@ static void serve_cluster_guests(Request *request)
         if (!guest_table_get_uuid_or_path(table, GPOINTER_TO_INT(HASH_KEY(number)), &kind))
             wire_array_add_printf(reserved, "%d", GPOINTER_TO_INT(HASH_KEY(number)));
     }
+
     request_reply_with_result(request, json_pack("{s:o,s:O*}", "guests", guests, "reserved",
                                                  json_array_size(reserved) ? reserved : NULL));
 }
@@ -106,6 +111,7 @@ static void query_guest_in_worker(Request *request, const Guest *guest, WorkerFu
     GuestQuery *query = guest_query_new(request->agent, guest, catalog);
     query->params = json_deep_copy(request->params);
     query->is_admin = wire_role_permits(request->role, WIRE_ROLE_ADMIN);
+
     /* Use separate worker queue keys, so that a hung container, storage or guest agent does not
      * block other queries. */
     g_autofree char *key = NULL;
@@ -116,6 +122,7 @@ static void query_guest_in_worker(Request *request, const Guest *guest, WorkerFu
     else
         key = guest->driver->hangs_alone ? g_strdup_printf("LXC on %s", guest->id)
                                          : g_strdup("libvirt");
+
     guest_query_submit(request->agent, query, key, READ_DEADLINE, run, done, request);
 }
 
@@ -124,10 +131,15 @@ static json_t *list_pending_changes(const GuestQuery *query, GError **error)
 {
     const GuestDriver *driver = query->driver;
     g_autoptr(GuestSpec) saved = driver->get_spec(&query->settings, query->native, TRUE, error);
+    if (!saved)
+        return NULL;
     g_autoptr(GuestSpec) running =
-        saved ? driver->get_spec(&query->settings, query->native, !query->runs, error) : NULL;
-    json_t *pending = running ? guest_pending_changes(running, saved) : NULL;
-    if (pending && query->has_pending && json_array_size(pending) == 0)
+        driver->get_spec(&query->settings, query->native, !query->runs, error);
+    if (!running)
+        return NULL;
+
+    json_t *pending = guest_pending_changes(running, saved);
+    if (query->has_pending && json_array_size(pending) == 0)
         json_array_append_new(pending,
                               json_pack("{s:s,s:s}", "item", "definition", "next",
                                         "as 'gantry guest definition --saved' prints it"));
@@ -222,11 +234,13 @@ static void serve_guest_show(Request *request)
         request_fail(request, error);
         return;
     }
+
     guest_table_publish_metrics(request->agent->guests);
     if (guest_show_params(request->params).brief) {
         on_guest_described(NULL, NULL, request);
         return;
     }
+
     guest_table_refresh(request->agent->guests, guest);
     if (guest_check_driver_responds(guest, &error)) {
         query_guest_in_worker(request, guest, run_describe_guest, on_guest_described);
@@ -266,10 +280,13 @@ static gpointer read_guest_fields_in_worker(gpointer data, GError **error)
     const GuestQuery *query = data;
     g_autoptr(GuestSpec) saved =
         query->driver->get_spec(&query->settings, query->native, TRUE, error);
+    if (!saved)
+        return NULL;
     g_autoptr(GuestSpec) running =
-        saved ? query->driver->get_spec(&query->settings, query->native, FALSE, error) : NULL;
+        query->driver->get_spec(&query->settings, query->native, FALSE, error);
     if (!running)
         return NULL;
+
     g_autoptr(json_t) fields = guest_fields_from_spec(saved, FALSE);
     json_t *pending = guest_fields_diff(running, saved, FALSE);
     hide_secrets(fields, query->is_admin);
@@ -282,16 +299,22 @@ static gpointer read_guest_fields_in_worker(gpointer data, GError **error)
 static void on_guest_fields_read(gpointer result, const GError *error, gpointer user)
 {
     Request *request = user;
-    GError *gone = NULL;
-    const Guest *guest = error ? NULL : resolve_guest(request, &gone);
-    if (guest) {
-        g_autofree char *digest = guest_definition_digest(guest);
-        json_object_set_new(result, "digest", json_string(digest));
-        json_object_set_new(result, "type", json_string(guest_kind_name(guest->summary->kind)));
-    } else {
-        g_clear_pointer((json_t **)&result, json_decref);
+    GError *failure = NULL;
+    const Guest *guest = NULL;
+    if (error)
+        failure = g_error_copy(error);
+    else
+        guest = resolve_guest(request, &failure);
+    if (!guest) {
+        json_decref(result);
+        request_finish(request, NULL, failure);
+        return;
     }
-    request_finish(request, result, error ? g_error_copy(error) : gone);
+
+    g_autofree char *digest = guest_definition_digest(guest);
+    json_object_set_new(result, "digest", json_string(digest));
+    json_object_set_new(result, "type", json_string(guest_kind_name(guest->summary->kind)));
+    request_reply_with_result(request, result);
 }
 
 /* request->row->data may point to a WorkerDone that replies instead. */
@@ -343,6 +366,7 @@ static json_t *redacted_spec_json(const GuestDriver *driver, GuestSpec *spec,
     g_autofree char *text =
         redact && spec->definition ? driver->redact_definition(spec->definition) : NULL;
     g_autoptr(GuestSpec) shown = text ? driver->read_spec(text, NULL) : NULL;
+
     /* A VM's snapshot has no definition to redact, so hide all its unknown lines. */
     if (redact && !shown)
         spec->unknown = wire_strings_from_json(guest_spec_own_json_ref(spec, json_array()));
@@ -352,6 +376,7 @@ static json_t *redacted_spec_json(const GuestDriver *driver, GuestSpec *spec,
             wire_array_add(lines, line);
         spec->unknown = wire_strings_from_json(lines);
     }
+
     guest_spec_resolve_volume_names(spec, catalog);
     json_t *json = guest_spec_to_json(spec);
     hide_secrets(json, is_admin);
@@ -381,8 +406,10 @@ static json_t *read_snapshot_spec(const GuestQuery *query, const char *snapshot,
 static gpointer read_guest_spec_in_worker(gpointer data, GError **error)
 {
     const GuestQuery *query = data;
-    if (guest_spec_params(query->params).snapshot)
-        return read_snapshot_spec(query, guest_spec_params(query->params).snapshot, error);
+    const GuestSpecParams params = guest_spec_params(query->params);
+    if (params.snapshot)
+        return read_snapshot_spec(query, params.snapshot, error);
+
     const GuestDriver *driver = query->driver;
     const GuestContext guest = guest_context_from_query(query);
     g_autoptr(json_t) answer = json_object();
@@ -393,6 +420,7 @@ static gpointer read_guest_spec_in_worker(gpointer data, GError **error)
             driver->get_spec(guest.settings, guest.native, saved, error);
         if (!spec)
             return NULL;
+
         guest_spec_fill_disk_sizes(spec, measured, &guest);
         if (saved)
             measured = guest_spec_copy(spec);
@@ -419,12 +447,15 @@ static void serve_guest_spec_get(Request *request)
     g_autofree char *node = NULL;
     const Guest *guest = resolve_guest(request, &error);
     const GuestTable *table = request->agent->guests;
-    const char *asked = guest_spec_params(request->params).guest;
-    const GuestDriver *driver = guest || guest_spec_params(request->params).snapshot
-                                    ? NULL
-                                    : guest_table_driver_of_remote_guest(table, asked);
+    const GuestSpecParams params = guest_spec_params(request->params);
+    const char *asked = params.guest;
+
+    const GuestDriver *driver = NULL;
+    if (!guest && !params.snapshot)
+        driver = guest_table_driver_of_remote_guest(table, asked);
     g_autofree char *copy = driver ? guest_table_remote_definition(table, asked, &node) : NULL;
     g_autoptr(GuestSpec) spec = copy ? driver->read_spec(copy, NULL) : NULL;
+
     if (spec) {
         g_autoptr(json_t) catalog = storage_catalog_build(request->agent);
         gboolean is_admin = wire_role_permits(request->role, WIRE_ROLE_ADMIN);
@@ -485,6 +516,7 @@ static void serve_guest_definition(Request *request)
     const char *asked = guest_show_params(request->params).guest;
     const GuestDriver *driver = guest ? NULL : guest_table_driver_of_remote_guest(table, asked);
     g_autofree char *copy = driver ? guest_table_remote_definition(table, asked, &node) : NULL;
+
     if (copy) {
         g_clear_error(&error);
         json_t *answer = build_guest_definition_reply(
@@ -504,13 +536,13 @@ static void serve_guest_definition(Request *request)
 static gpointer run_guest_agent_command(gpointer data, GError **error)
 {
     const GuestQuery *query = data;
-    g_autofree char *command =
-        g_strconcat("guest-", guest_agent_params(query->params).command, NULL);
-    g_autoptr(json_t) arguments =
-        json_loads(WIRE_OR(guest_agent_params(query->params), arguments, "{}"), 0, NULL);
+    const GuestAgentParams params = guest_agent_params(query->params);
+    g_autofree char *command = g_strconcat("guest-", params.command, NULL);
+    g_autoptr(json_t) arguments = json_loads(WIRE_OR(params, arguments, "{}"), 0, NULL);
     if (!json_is_object(arguments))
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "arguments",
                                     "arguments must be a JSON object");
+
     json_t *result = query->driver->call_guest_agent(&query->settings, query->native, command,
                                                      arguments, error);
     return result ? json_pack("{s:o}", "result", result) : NULL;
@@ -524,6 +556,7 @@ static void serve_guest_agent_command(Request *request)
         (!guest->driver->call_guest_agent || !guest->summary->agent))
         wire_error_set(&error, WIRE_ERROR_STATE, "QEMU guest agent is not running in %s %s",
                        guest->id, guest->summary->name);
+
     if (guest && !error)
         query_guest_in_worker(request, guest, run_guest_agent_command,
                               request_finish_with_worker_result);
@@ -554,6 +587,7 @@ static void open_console_or_exec_stream(Request *request, GuestStreamKind kind)
         request_fail(request, error);
         return;
     }
+
     const char *stream =
         stream_open(request,
                     &(StreamOptions){.driver = guest->driver,

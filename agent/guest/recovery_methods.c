@@ -147,13 +147,14 @@ static gboolean was_replaced(const GuestTable *table, const char *id)
 static gboolean recovery_request_covers_guest(const Request *request, const char *id,
                                               const char **obstacle)
 {
-    const char *one = recovery_look_params(request->params).guest;
+    const RecoveryLookParams params = recovery_look_params(request->params);
     gboolean managed = guest_has_ha_document(request->agent, id);
     *obstacle = NULL;
-    if (one)
-        return strcmp(one, id) == 0;
-    if (recovery_look_params(request->params).managed)
+    if (params.guest)
+        return strcmp(params.guest, id) == 0;
+    if (params.managed)
         return managed;
+
     if (was_replaced(request->agent->guests, id))
         return FALSE;
     if (managed)

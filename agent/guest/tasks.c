@@ -48,13 +48,17 @@ static gboolean precheck_guest_action(TaskStart *start, GError **error)
     if (!guest_action_from_name(strchr(start->kind->method, '.') + 1, &action))
         return wire_fail(error, WIRE_ERROR_INTERNAL, "%s is not a guest action",
                          start->kind->method);
+
     /* Check HA first: it would restart a guest that was stopped for deletion. */
-    if ((action == GUEST_ACTION_DELETE &&
-         !start->agent->supervisor->lets_go(start->agent, guest, error)) ||
-        !guest_check_action_allowed(guest, action, error) ||
-        (action == GUEST_ACTION_START &&
-         !guest_check_not_running_elsewhere(start->agent->guests, guest, error)))
+    if (action == GUEST_ACTION_DELETE &&
+        !start->agent->supervisor->lets_go(start->agent, guest, error))
         return FALSE;
+    if (!guest_check_action_allowed(guest, action, error))
+        return FALSE;
+    if (action == GUEST_ACTION_START &&
+        !guest_check_not_running_elsewhere(start->agent->guests, guest, error))
+        return FALSE;
+
     if (!confirm || g_str_equal(confirm, guest->summary->name))
         return TRUE;
     return wire_fail_field(error, WIRE_ERROR_PARAMS, "confirm",
@@ -96,12 +100,14 @@ static gboolean run_guest_stop_or_shutdown(const TaskRequest *request, const Job
     GuestPresence here;
     if (run_action(request, job, result, error))
         return TRUE;
+
     const GuestSettings settings = guest_task_settings_read(request->settings);
     if ((!added(request->params).managed && !guest_stop_params(request->params).if_running) ||
         !guest_driver_for_guest_id(request->object)
              ->mover->probe_presence(&settings, request->native, &here, NULL) ||
         here.active)
         return FALSE;
+
     g_clear_error(error);
     return TRUE;
 }

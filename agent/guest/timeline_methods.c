@@ -44,7 +44,8 @@ static void add_gap(const Collection *collection, const char *source, const char
 static void reply(Collection *collection)
 {
     Request *request = g_steal_pointer(&collection->request);
-    const gint64 limit = WIRE_OR(guest_history_params(request->params), limit, LIMIT_DEFAULT);
+    const GuestHistoryParams params = guest_history_params(request->params);
+    const gint64 limit = WIRE_OR(params, limit, LIMIT_DEFAULT);
     json_t *history = timeline_merge(&collection->parts, (size_t)limit);
 
     WIRE_EACH (guest_history_item, entry, history) {
@@ -238,8 +239,10 @@ static void serve_history(Request *request)
     }
 
     const int number = guest_number_in_id(request->object);
-    g_autoptr(json_t) record = guest_documents_read_by_number(table->documents, number);
+    g_autoptr(json_t) document = guest_documents_read_by_number(table->documents, number);
     g_autoptr(json_t) metadata = guest_documents_read_metadata(table->documents, number);
+    const GuestRecord record = guest_record(document);
+    const GuestSetParams settings = guest_set_params(metadata);
 
     Collection *collection = g_new(Collection, 1);
     *collection = (Collection){.request = request,
@@ -248,8 +251,8 @@ static void serve_history(Request *request)
                                .awaited = g_ptr_array_new(),
                                .timer = g_timeout_add(DEADLINE, on_deadline, collection)};
     if (request->caller->confined)
-        collection->parts.confined_to = g_strdup(WIRE_OR(guest_set_params(metadata), pool, ""));
-    ask_sources(collection, WIRE_OR(guest_record(record), identity, ""));
+        collection->parts.confined_to = g_strdup(WIRE_OR(settings, pool, ""));
+    ask_sources(collection, WIRE_OR(record, identity, ""));
 }
 
 static void on_part_read(json_t *entries, const GError *error, gpointer request)

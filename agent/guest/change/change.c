@@ -56,6 +56,7 @@ void guest_change_renew_cloudinit_disk(GuestSpec *spec, const char *storage)
         seed = guest_spec_add_disk(spec);
         seed->seed = seed->readonly = true;
     }
+
     const char *colon = seed->volume && *seed->volume != '/' ? strchr(seed->volume, ':') : NULL;
     if (storage)
         seed->storage = storage;
@@ -69,6 +70,7 @@ static void update_cloud_init_seed(const GuestChange *change)
 {
     if (!change->task.driver->seeded)
         return;
+
     const char *native = change->task.request->native;
     const GuestDiskSpec *seed = guest_spec_find_cloud_init_disk(change->spec);
     const GuestSpec old = guest_spec_copy_with_pending_name(change->old),
@@ -76,6 +78,7 @@ static void update_cloud_init_seed(const GuestChange *change)
     g_autoptr(json_t) before = cloud_init_render(&old, native);
     g_autoptr(json_t) after = cloud_init_render(&next, native);
     g_autoptr(json_t) fields = guest_fields_from_spec(change->spec, FALSE);
+
     if (!json_equal(before, after) &&
         (seed ? seed->source != NULL
               : change->variant->adds_seed && guest_fields_have_os_setting(fields)))
@@ -119,29 +122,35 @@ static gboolean check_guest_change_is_allowed(const GuestChange *change, GError 
     g_autoptr(json_t) changed = guest_fields_diff(change->old, change->spec, TRUE);
     const char *forbidden = NULL;
     gboolean disks = FALSE;
+
     JSON_MEMBERS (field, unused, changed)
         forbidden = operator_may_change_field(change, field) ? forbidden : field;
+
     for (const GuestDiskSpec *disk = change->spec->disks; disk; disk = disk->next) {
         const GuestDiskSpec *before = guest_spec_find_disk_in_old_spec(change->old, disk);
         forbidden = before ? forbidden : "disks";
-        disks |= !disk->seed && !((disk->cdrom || !before) && limits.any_drives) &&
-                 (!before || g_strcmp0(before->volume, disk->volume) != 0);
+        if (disk->seed || (limits.any_drives && (disk->cdrom || !before)))
+            continue;
+        disks |= !before || g_strcmp0(before->volume, disk->volume) != 0;
     }
     for (const GuestDiskSpec *disk = change->old->disks; disk; disk = disk->next)
         disks |= !is_disk_kept_in_new_spec(change, disk) &&
                  !((disk->cdrom || disk->seed) && limits.any_drives);
+
     if (g_strcmp0(guest_spec_pending_new_name(change->old),
                   guest_spec_pending_new_name(change->spec)) != 0)
         forbidden = "name";
+
     if (forbidden && limits.by_operator)
         return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, forbidden,
                                "changing %s needs the role admin, but %s is operator",
                                forbidden, request->owner);
     if (limits.protection && removes_disk(change))
         return guest_protection_fail_protected(request->object, "can't lose a disk", error);
-    return !disks || !limits.disks_refusal ||
-           wire_fail(error, WIRE_ERROR_STATE, "cannot change the disks of %s %s: it %s",
-                     request->object, request->name, limits.disks_refusal);
+    if (disks && limits.disks_refusal)
+        return wire_fail(error, WIRE_ERROR_STATE, "cannot change the disks of %s %s: it %s",
+                         request->object, request->name, limits.disks_refusal);
+    return TRUE;
 }
 
 /* Removing a VM's NIC renumbers the later ones, but the firewall rules keep the old numbers. */
@@ -181,24 +190,34 @@ static gboolean check_stopped_if_renaming(const GuestChange *change, GError **er
 static gboolean prepare_guest_spec_change(GuestChange *change, GError **error)
 {
     change->old = read_spec(&change->task, TRUE, error);
-    change->running = change->old ? read_spec(&change->task, FALSE, error) : NULL;
+    if (!change->old)
+        return FALSE;
+    change->running = read_spec(&change->task, FALSE, error);
     if (!change->running)
         return FALSE;
+
     change->spec = guest_spec_copy(change->old);
     if (!change->variant->edit(change, error))
         return FALSE;
+
     GuestSpec *spec = change->spec;
     spec->given.onboot = spec->onboot != change->old->onboot || change->old->given.onboot;
     guest_spec_fill_defaults(spec, change->old);
     if (!guest_vnets_assign_ips(&change->task, spec, change->old, error))
         return FALSE;
     update_cloud_init_seed(change);
-    return check_guest_change_is_allowed(change, error) &&
-           check_stopped_if_renaming(change, error) &&
-           guest_creation_check_admission(&change->task, GUEST_ADMIT_REQUEST, change->old, spec,
-                                          error) &&
-           check_nic_renumbering(change, error) &&
-           guest_provision_volumes(&change->task, spec, change->old, error);
+
+    if (!check_guest_change_is_allowed(change, error))
+        return FALSE;
+    if (!check_stopped_if_renaming(change, error))
+        return FALSE;
+    if (!guest_creation_check_admission(&change->task, GUEST_ADMIT_REQUEST, change->old, spec,
+                                        error))
+        return FALSE;
+    if (!check_nic_renumbering(change, error))
+        return FALSE;
+
+    return guest_provision_volumes(&change->task, spec, change->old, error);
 }
 
 /* ---- writing the definition ---- */
@@ -235,12 +254,16 @@ static gboolean hotplug_with_new_ports_blocked(const GuestChange *change, const 
     gboolean filtered = firewall_look_up_guest_in_plan(native, NULL) == FIREWALL_PLANNED_HERE;
     if (filtered && !firewall_block_new_bridge_ports(native, error))
         return FALSE;
+
     gboolean plugged =
         task->driver->hotplug(&task->settings, native, from, change->spec, task->job, error);
-    g_autoptr(GuestSpec) running = filtered ? read_spec(task, FALSE, NULL) : NULL;
-    return (!filtered ||
-            firewall_unblock_new_bridge_ports(native, running, plugged ? error : NULL)) &&
-           plugged;
+
+    if (filtered) {
+        g_autoptr(GuestSpec) running = read_spec(task, FALSE, NULL);
+        if (!firewall_unblock_new_bridge_ports(native, running, plugged ? error : NULL))
+            return FALSE;
+    }
+    return plugged;
 }
 
 static gboolean must_be_hotplugged(const GuestChange *change, const char *field)
@@ -266,6 +289,7 @@ static void unplug_nics_needing_replug(GuestChange *change, GuestSpec *from)
             differs |= guest_field_differs(&fixed[i], old, nic);
         if (!differs || !change->running || !guest_spec_nic_by_mac(change->running, old->mac))
             continue;
+
         g_autoptr(GuestSpec) without = guest_spec_copy(from);
         guest_spec_remove_device(without, guest_spec_nic(without, old->index));
         if (task->driver->hotplug(&task->settings, task->request->native, from, without,
@@ -283,15 +307,18 @@ static gboolean apply_change_to_running_guest(GuestChange *change, GError **erro
     g_autoptr(json_t) running =
         change->asked ? guest_fields_from_spec(change->running, FALSE) : NULL;
     g_autoptr(GError) failure = NULL;
+
     JSON_MEMBERS (field, unused, change->asked) {
         g_autoptr(json_t) one = json_pack("{s:O?}", field, json_object_get(running, field));
         if (!g_str_equal(guest_field_base_name(field), "mac"))
             guest_fields_set_values(from, one);
     }
+
     if (must_be_hotplugged(change, "network"))
         unplug_nics_needing_replug(change, from);
     if (hotplug_with_new_ports_blocked(change, from, &failure))
         return TRUE;
+
     if (guest_change_limits(task->request->params).transient)
         return wire_pass(error, &failure);
     if (!change->not_live && must_be_hotplugged(change, wire_error_get_field_name(failure)))
@@ -335,15 +362,18 @@ static gboolean release_detached_volumes(const GuestChange *change, GError **err
     }
     if (change->detached)
         guest_creation_record_unused_volume(task, change->detached, NULL);
+
     /* Only guest.disk_attach makes the guest the volume's owner; a volume attached through a
      * spec or Proxmox's API keeps its owner. */
     if (change->added && guest_disk_attach_params(task->request->params).volume)
         guest_volume_take_ownership(task->request, change->added->volume, change->added->name,
                                     task->job);
+
     const GuestDiskSpec *seed = guest_spec_find_cloud_init_disk(change->spec),
                         *old = guest_spec_find_cloud_init_disk(change->old);
     if (seed && (!old || g_strcmp0(old->source, seed->source) != 0))
         job_log(task->job, "cloud-init reconfigures the guest at its next boot");
+
     return guest_volumes_delete_journal_listed(task->request, seeds, task->job, error);
 }
 
@@ -356,6 +386,7 @@ static void save_guest_metadata(const GuestCreation *task)
     g_autoptr(GError) failure = NULL;
     if (!set.given.tags && !set.notes && !set.description && !set.pool && !set.given.protection)
         return;
+
     set.guest = task->request->object;
     json_decref(
         task_call_agent(task->request, "guest.set", guest_set_params_json(&set), &failure));
@@ -382,14 +413,21 @@ static gboolean apply_saved_spec_change(GuestChange *change, GError **error)
                                           change->old, spec);
     const GuestHookTarget guest = guest_task_get_hookscript_context(
         change->task.request, change->task.driver, &change->task.settings);
+
     save_guest_metadata(&change->task);
     if (g_strcmp0(change->old->hookscript, spec->hookscript) != 0)
         guest_hookscript_record_change(&guest, spec->hookscript, change->task.job);
-    return apply_change_to_running_guest(change, error) &&
-           release_detached_volumes(change, error) &&
-           (!onboot || guest_creation_set_autostart(&change->task, spec->onboot, error)) &&
-           guest_make_read_only_if_template(&change->task, error) &&
-           make_template_disks_read_only(change, error);
+
+    if (!apply_change_to_running_guest(change, error))
+        return FALSE;
+    if (!release_detached_volumes(change, error))
+        return FALSE;
+    if (onboot && !guest_creation_set_autostart(&change->task, spec->onboot, error))
+        return FALSE;
+
+    if (!guest_make_read_only_if_template(&change->task, error))
+        return FALSE;
+    return make_template_disks_read_only(change, error);
 }
 
 static gboolean rename_guest(const GuestCreation *task, const char *name, GError **error)
@@ -408,6 +446,7 @@ static void warn_of_pending_changes(const GuestChange *change, const GuestSpec *
     g_autoptr(json_t) before = guest_pending_changes(change->running, change->old);
     g_autoptr(json_t) now = guest_pending_changes(running, saved);
     g_autoptr(GString) items = g_string_new(NULL);
+
     JSON_EACH (one, now) {
         size_t k = 0;
         while (k < json_array_size(before) && !json_equal(one, json_array_get(before, k)))
@@ -415,6 +454,7 @@ static void warn_of_pending_changes(const GuestChange *change, const GuestSpec *
         if (k == json_array_size(before))
             text_append_item(items, ", ", "%s", wire_get_string(one, "item", ""));
     }
+
     if (items->len > 0)
         job_warn(change->task.job, "pending until %s is shut down and started again: %s",
                  saved->name, items->str);
@@ -428,6 +468,7 @@ static json_t *report_pending_fields(const GuestChange *change, const GuestSpec 
     g_autoptr(json_t) changed = change->asked
                                     ? json_incref(change->asked)
                                     : guest_fields_diff(change->old, change->spec, TRUE);
+
     json_t *pending = json_array();
     JSON_MEMBERS (field, unused, changed) {
         gboolean waits = json_object_get(waiting, field) != NULL;
@@ -452,12 +493,14 @@ static json_t *build_result_of_guest_change(const GuestChange *change)
     g_autoptr(GuestSpec) running = saved ? read_spec(&change->task, FALSE, NULL) : NULL;
     if (!change->result && !change->added && !change->added_device)
         return report_pending_fields(change, running, saved);
+
     if (running)
         warn_of_pending_changes(change, running, saved);
     if (change->result)
         return json_incref(change->result);
     if (change->added_device)
         return json_pack("{s:o}", "device", wire_json_string_new(change->added_device->name));
+
     job_log(change->task.job, "%s has the disk %s", change->task.request->object,
             change->added->name);
     return json_pack("{s:o}", change->added->passthrough ? "device" : "disk",
@@ -466,16 +509,25 @@ static json_t *build_result_of_guest_change(const GuestChange *change)
 
 /* ---- running and recovering the task ---- */
 
+static gboolean prepare_and_save_change(GuestChange *change, GError **error)
+{
+    if (!prepare_guest_spec_change(change, error))
+        return FALSE;
+
+    const GuestChangeLimits limits = guest_change_limits(change->task.request->params);
+    if (!save_recovery_journal(change, !limits.transient, error))
+        return FALSE;
+    return write_definition(change, error);
+}
+
 gboolean guest_change_run(const TaskRequest *request, const Job *job, json_t **result,
                           GError **error)
 {
     g_auto(GuestChange) change = {.variant = request->variant};
     if (!guest_creation_begin(&change.task, request, job, error))
         return FALSE;
-    if (!prepare_guest_spec_change(&change, error) ||
-        !save_recovery_journal(&change, !guest_change_limits(request->params).transient,
-                               error) ||
-        !write_definition(&change, error)) {
+
+    if (!prepare_and_save_change(&change, error)) {
         if (change.old && save_recovery_journal(&change, FALSE, NULL) &&
             guest_volumes_delete_journal_listed(request, change.task.volumes.note, job, NULL))
             (void)job_save_journal(job, NULL, NULL);
@@ -486,13 +538,18 @@ gboolean guest_change_run(const TaskRequest *request, const Job *job, json_t **r
     reconnect_named_nics(&change);
     if (!apply_saved_spec_change(&change, error))
         return FALSE;
+
     *result = build_result_of_guest_change(&change);
-    return (g_str_equal(change.spec->name, change.old->name) ||
-            rename_guest(&change.task, change.spec->name, error)) &&
-           job_save_journal(job, NULL, error) &&
-           (!change.not_live ||
-            wire_fail(error, WIRE_ERROR_STATE, "%s; the change is saved for the next start",
-                      change.not_live->message));
+    if (!g_str_equal(change.spec->name, change.old->name) &&
+        !rename_guest(&change.task, change.spec->name, error))
+        return FALSE;
+    if (!job_save_journal(job, NULL, error))
+        return FALSE;
+
+    if (change.not_live)
+        return wire_fail(error, WIRE_ERROR_STATE, "%s; the change is saved for the next start",
+                         change.not_live->message);
+    return TRUE;
 }
 
 static gboolean regenerate_cloud_init_seed(GuestChange *change, GError **error)
@@ -511,10 +568,12 @@ static gboolean resume_change_from_journal(GuestChange *change, const ChangeJour
 {
     GuestCreation *task = &change->task;
     g_autoptr(GuestSpec) now = read_spec(task, TRUE, error);
-    g_autoptr(GuestSpec) wanted =
-        now ? guest_spec_from_json(now->kind, journal->spec, error) : NULL;
+    if (!now)
+        return FALSE;
+    g_autoptr(GuestSpec) wanted = guest_spec_from_json(now->kind, journal->spec, error);
     if (!wanted)
         return FALSE;
+
     g_autoptr(json_t) definition = wire_json_string_new(now->definition);
     g_autoptr(GError) failure = NULL;
     if (g_strcmp0(json_string_value(definition), journal->definition) == 0) {
@@ -523,12 +582,16 @@ static gboolean resume_change_from_journal(GuestChange *change, const ChangeJour
         guest_spec_fill_defaults(change->spec, change->old);
         *done = guest_provision_volumes(task, change->spec, change->old, &failure) &&
                 write_definition(change, &failure);
-        if (!*done)
-            job_log(task->job, "the change cannot be finished: %s", failure->message);
-        return *done || (save_recovery_journal(change, FALSE, error) &&
-                         guest_volumes_delete_journal_listed(task->request, task->volumes.note,
-                                                             task->job, error));
+        if (*done)
+            return TRUE;
+
+        job_log(task->job, "the change cannot be finished: %s", failure->message);
+        if (!save_recovery_journal(change, FALSE, error))
+            return FALSE;
+        return guest_volumes_delete_journal_listed(task->request, task->volumes.note, task->job,
+                                                   error);
     }
+
     if (!(change->old = task->driver->read_spec(journal->definition, error)))
         return FALSE;
     guest_spec_resolve_volume_names(change->old, task->volumes.catalog);
@@ -538,6 +601,7 @@ static gboolean resume_change_from_journal(GuestChange *change, const ChangeJour
     now->name = guest_spec_strdup(now, wanted->name);
     change->spec = g_steal_pointer(&now);
     *done = TRUE;
+
     /* Release the new volumes unless the definition uses them. It may not, since another writer
      * may have replaced the old definition. */
     return guest_volumes_delete_journal_listed(task->request, task->volumes.note, task->job,
@@ -565,10 +629,12 @@ gboolean guest_change_recover(const TaskRequest *request, const json_t *note, co
     g_autoptr(GError) refusal = NULL;
     ChangeJournal journal = change_journal(note);
     gboolean done = !journal.volumes || journal.seed;
+
     guest_remove_seed_directory(note);
     if (!guest_creation_resume(&change.task, request, job, error))
         return FALSE;
     (void)json_object_update_new(change.task.volumes.note, json_deep_copy(note));
+
     if (!journal.volumes) {
         if (!finish_rename(&change.task, note, error))
             return FALSE;
@@ -587,6 +653,7 @@ gboolean guest_change_recover(const TaskRequest *request, const json_t *note, co
         *outcome = g_strdup_printf("the guest's name is still %s", change.old->name);
         return job_save_journal(job, NULL, error);
     }
+
     *outcome =
         g_strdup_printf(done ? "%s %s: the change was fully applied" : "%s %s is unchanged",
                         request->object, request->name);

@@ -34,9 +34,11 @@ static gboolean replace_guest_spec_from_params(GuestChange *change, GError **err
     const GuestContext guest = guest_disk_context_from_task(&change->task);
     const json_t *params = change->task.request->params;
     guest_spec_fill_disk_sizes(change->old, NULL, &guest);
+
     guest_spec_free(change->spec);
     change->spec =
         guest_spec_from_json(change->old->kind, guest_change_params(params).spec, error);
+
     /* Operators and tenants see only some of the settings that Gantry does not model
      * (`unknown`), so keep the old ones. */
     if (change->spec &&
@@ -59,6 +61,7 @@ static gboolean unset_field(json_t *changes, const char *name, GError **error)
     if (!row || g_str_equal(base, "mac"))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "unset",
                                "'%s' is not a field that can be unset", name);
+
     gboolean usual = row->initial && !g_str_equal(base, "bridge");
     json_object_set_new(
         changes, name, usual ? wire_parameter_from_text(row, row->initial, NULL) : json_null());
@@ -151,12 +154,12 @@ static gboolean add_nic(GuestChange *change, GError **error)
     int index = 0;
     while (guest_spec_nic(change->old, index))
         index++;
-    return index < GUEST_NICS_MAX
-               ? apply_params_to_guest_fields(change, guest_nic_field_name(index, ""),
-                                              guest_configure_find_field("bridge")->initial,
-                                              error)
-               : wire_fail(error, WIRE_ERROR_LIMIT, "a guest can have at most %d NICs",
-                           GUEST_NICS_MAX);
+    if (index >= GUEST_NICS_MAX)
+        return wire_fail(error, WIRE_ERROR_LIMIT, "a guest can have at most %d NICs",
+                         GUEST_NICS_MAX);
+
+    return apply_params_to_guest_fields(change, guest_nic_field_name(index, ""),
+                                        guest_configure_find_field("bridge")->initial, error);
 }
 
 static gboolean revert_pending_guest_changes(GuestChange *change, GError **error)
@@ -193,6 +196,7 @@ static gboolean add_disk(GuestChange *change, GError **error)
     const GuestDiskSpec *first = change->old->disks;
     while (first && (!first->own || first->seed))
         first = first->next;
+
     GuestDiskSpec *disk = guest_spec_add_disk(change->spec);
     *disk = (GuestDiskSpec){.size = params.size,
                             .image = params.image,
@@ -207,16 +211,20 @@ static gboolean add_disk(GuestChange *change, GError **error)
                             .discard = change->task.driver->volume_format != STORAGE_TREE &&
                                        (!first || first->discard)};
     change->added = disk;
+
     StorageConfig storage;
     if (compat_emulates_gantry_0_1(COMPAT_DISK_STORAGE) && !disk->storage && !disk->volume &&
         guest_volumes_find_storage(change->task.volumes.catalog, NULL,
                                    disk->path ? STORAGE_ROOTDIR : STORAGE_IMAGES, &storage,
                                    NULL))
         disk->storage = guest_spec_strdup(change->spec, storage.name);
+
+    if (disk->image && !has_drives(change, error))
+        return FALSE;
+    if (!disk->volume)
+        return TRUE;
     /* Resolve the volume now, so that one which is already attached is refused as in use. */
-    return (!disk->image || has_drives(change, error)) &&
-           (!disk->volume ||
-            guest_provision_volume(&change->task, change->spec, disk, change->old, error));
+    return guest_provision_volume(&change->task, change->spec, disk, change->old, error);
 }
 
 static gboolean add_cdrom_drive(GuestChange *change, GError **error)
@@ -261,6 +269,7 @@ static gboolean set_disk_replicate_flag(GuestChange *change, GError **error)
                                "cannot change whether disk %s of %s is replicated: such a disk "
                                "is part of %s replica",
                                disk->name, change->old->name, disk->own ? "every" : "no");
+
     disk->given.no_replicate = disk->no_replicate = excludes;
     change->result = json_object();
     return TRUE;
@@ -272,6 +281,7 @@ static gboolean set_disk_backup_flag(GuestChange *change, GError **error)
     GuestDiskSpec *disk = guest_spec_disk(change->spec, params.disk);
     if (!disk)
         return fail_no_disk(change, params.disk, error);
+
     if (disk->seed || g_strcmp0(disk->path, "/") == 0)
         return wire_fail_field(error, WIRE_ERROR_STATE, "disk",
                                "cannot change the backup setting of disk %s of %s: it is the "
@@ -287,6 +297,7 @@ static gboolean set_disk_backup_flag(GuestChange *change, GError **error)
                                disk->name, change->old->name,
                                disk->path ? "a directory of the node"
                                           : "removable media or read-only disks");
+
     disk->given.no_backup = disk->no_backup = g_str_equal(params.state, "off");
     change->result = json_object();
     return TRUE;
@@ -305,6 +316,7 @@ static gboolean detach_disk(GuestChange *change, GError **error)
         !disk->seed && !disk->passthrough)
         return guest_protection_fail_protected(change->task.request->object,
                                                "can't lose a disk", error);
+
     change->result =
         json_pack("{s:o}", "volume",
                   wire_json_string_new(disk->volume ? disk->volume : "an empty drive"));
@@ -312,6 +324,7 @@ static gboolean detach_disk(GuestChange *change, GError **error)
     guest_spec_remove_device(wanted, running);
     if (!hotplug_unsaved_guest_spec(change, wanted, error))
         return FALSE;
+
     if (!saved && disk->volume && !disk->cdrom && !disk->passthrough)
         change->detached = disk->volume;
     return TRUE;
@@ -334,10 +347,12 @@ static gboolean change_medium(GuestChange *change, GError **error)
     GuestDiskSpec *saved = find_drive(change->spec, running ? running->name : params.drive);
     GuestDiskSpec medium = {.cdrom = true, .volume = params.iso};
     const GuestDiskSpec *drive = running ? running : saved;
+
     if (!drive && !params.drive && params.iso) {
         job_log(change->task.job, "adding a CD drive, as the guest has none");
         return add_cdrom_drive(change, error);
     }
+
     if (!has_drives(change, error))
         return FALSE;
     if (drive && drive->seed)
@@ -348,6 +363,7 @@ static gboolean change_medium(GuestChange *change, GError **error)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "drive", "vm %s has no CD drive%s%s",
                                change->old->name, params.drive ? " " : "",
                                params.drive ? params.drive : "");
+
     if (!guest_provision_volume(&change->task, change->spec, &medium, change->old, error))
         return FALSE;
     if (running)
@@ -355,6 +371,7 @@ static gboolean change_medium(GuestChange *change, GError **error)
     if (saved && saved->cdrom)
         guest_spec_set_disk_source(change->spec, saved, &medium.address);
     guest_spec_resolve_volume_names(change->spec, change->task.volumes.catalog);
+
     change->result = json_object();
     return hotplug_unsaved_guest_spec(change, wanted, error);
 }
@@ -378,6 +395,7 @@ static gboolean run_rename_guest(const TaskRequest *request, const Job *job, jso
     g_autoptr(json_t) unused = NULL;
     if (!guest_task_run(guest_drivers, request, job, result, error))
         return FALSE;
+
     if (guest_driver_for_guest_id(request->object)->seeded &&
         g_strcmp0(request->name, guest_rename_params(request->params).name) != 0 &&
         !guest_change_run(request, job, &unused, &failure))
@@ -455,6 +473,7 @@ guint32 guest_nics_named_in_firewall(const Agent *agent, const Guest *guest)
     g_autoptr(json_t) document = guest_table_get_metadata(agent->guests, guest);
     g_autoptr(FirewallFile) file =
         firewall_file_parse(wire_get_string(document, "firewall", NULL), FIREWALL_GUEST, NULL);
+
     guint32 named = 0;
     PTR_EACH (const FirewallSection, section, file->sections) {
         if (section->name && g_ascii_strncasecmp(section->name, filter, strlen(filter)) == 0)
@@ -481,6 +500,7 @@ static gboolean check_field_edit(TaskStart *start, GError **error)
         return wire_fail(error, WIRE_ERROR_STATE,
                          "%s %s has no saved definition that could be changed", guest->id,
                          guest->summary->name);
+
     const GuestChangeLimits limits = {.named_nics =
                                           guest_nics_named_in_firewall(start->agent, guest)};
     (void)json_object_update_new(start->params, guest_change_limits_json(&limits));
@@ -528,12 +548,13 @@ static gboolean check_full_spec(TaskStart *start, GError **error)
     const Guest *guest = guest_of_task(start);
     GuestKind kind = guest->summary->kind;
     gboolean by_operator = !wire_role_permits(start->request->role, WIRE_ROLE_ADMIN);
+    if (!check_field_edit(start, error))
+        return FALSE;
     g_autoptr(GuestSpec) spec =
-        check_field_edit(start, error)
-            ? guest_configure_prepare_spec(start->agent, guest, kind, start->params, error)
-            : NULL;
+        guest_configure_prepare_spec(start->agent, guest, kind, start->params, error);
     if (!spec)
         return FALSE;
+
     /* Allow changing a template's CD drives: no clone depends on them, and image builders
      * change them as their last step. */
     gboolean any_drives = !by_operator && guest_state(guest) == GUEST_STATE_TEMPLATE;
@@ -542,20 +563,25 @@ static gboolean check_full_spec(TaskStart *start, GError **error)
                                    .any_drives = any_drives,
                                    .disks_refusal = guest_action_refusal(
                                        kind, guest_state(guest), GUEST_ACTION_DISK)});
+
     const json_t *changes = guest_metadata_changes_from_params(start->params);
     if (!guest_protection_check_change(
-            start->request, guest_is_protected(start->agent, guest->number), changes, error) ||
-        !resource_pool_check_guest_move(start->request, NULL, guest_set_params(changes).pool,
+            start->request, guest_is_protected(start->agent, guest->number), changes, error))
+        return FALSE;
+    if (!resource_pool_check_guest_move(start->request, NULL, guest_set_params(changes).pool,
                                         error))
         return FALSE;
     if (by_operator && guest_metadata_has_template_flag(start->params))
         return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "is_template",
                                "making a template needs the role admin, but %s is operator",
                                start->request->user);
+
     if (!spec->name || g_str_equal(spec->name, guest->summary->name))
         return TRUE;
     wire_set_string(start->params, "name", spec->name);
-    return guest_check_name(spec->name, error) && check_guest_rename_allowed(start, error);
+    if (!guest_check_name(spec->name, error))
+        return FALSE;
+    return check_guest_rename_allowed(start, error);
 }
 
 static gboolean check_tuning(TaskStart *start, GError **error)

@@ -20,6 +20,7 @@ static GuestDiskSpec *add_passthrough_disk(GuestSpec *spec, const GuestDeviceSet
                             .mapping = device_mapping_name_or_null(params->source),
                             .path = params->target,
                             .readonly = params->readonly};
+
     if (is_block) {
         disk->cache = "none";
         disk->discard = true;
@@ -39,6 +40,7 @@ gboolean guest_device_add(GuestChange *change, GError **error)
     if (!guest_passthrough_find_device(&change->task.settings, params.source,
                                        caller_is_root(request->caller), &found, error))
         return FALSE;
+
     const char *source = guest_spec_strdup(spec, found.source);
     if (g_str_equal(found.kind, blocks ? "disk" : "directory")) {
         if (params.optional || (blocks && params.target))
@@ -48,6 +50,7 @@ gboolean guest_device_add(GuestChange *change, GError **error)
         change->added = add_passthrough_disk(spec, &params, source, blocks);
         return TRUE;
     }
+
     GuestDeviceSpec *device = guest_spec_add_device(spec);
     *device = (GuestDeviceSpec){.kind = g_str_equal(found.kind, "disk") ? "device" : found.kind,
                                 .source = source,
@@ -55,6 +58,7 @@ gboolean guest_device_add(GuestChange *change, GError **error)
                                 .target = params.target,
                                 .readonly = params.readonly,
                                 .optional = params.optional};
+
     /* Avoid the name of a device that the running guest still has. */
     for (int number = 0; !device->name; number++) {
         g_autofree char *name =
@@ -87,6 +91,7 @@ gboolean guest_device_set(GuestChange *change, GError **error)
     GuestDiskSpec *disk;
     if (!find_device_or_disk(change, &device, &disk, error))
         return FALSE;
+
     change->result = json_object();
     if (!device) {
         GUEST_SET(disk, readonly, WIRE_OR(params, readonly, disk->readonly));
@@ -96,6 +101,7 @@ gboolean guest_device_set(GuestChange *change, GError **error)
                          "it, and add it again",
                          disk->name);
     }
+
     device->target = WIRE_OR(params, target, device->target);
     device->readonly = WIRE_OR(params, readonly, device->readonly);
     device->optional = WIRE_OR(params, optional, device->optional);
@@ -113,6 +119,7 @@ gboolean guest_device_remove(GuestChange *change, GError **error)
     GuestDiskSpec *disk;
     if (!find_device_or_disk(change, &device, &disk, error))
         return FALSE;
+
     guest_spec_remove_device(change->spec, device ? (void *)device : (void *)disk);
     change->result = json_object();
     return TRUE;

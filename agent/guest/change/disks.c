@@ -41,13 +41,17 @@ static gboolean resize_disk(const GuestCreation *work, const GuestDisk *disk, gu
                          "%s can use all free space of its file system: it is not in a storage "
                          "that could limit its size",
                          disk->address.path);
-    gboolean by_qemu = open && (volume.adhoc || disk->address.kind != STORAGE_AT_BLOCK);
     if (!storage_driver_check_support(volume.driver, disk->address.format, STORAGE_CAN_RESIZE,
-                                      disk->runs, error) ||
-        (!by_qemu && !volume.driver->resize(&volume, size, error)) ||
-        (open && !work->driver->disks->resize(&work->settings, work->request->native, disk,
-                                              size, error)))
+                                      disk->runs, error))
         return FALSE;
+
+    gboolean by_qemu = open && (volume.adhoc || disk->address.kind != STORAGE_AT_BLOCK);
+    if (!by_qemu && !volume.driver->resize(&volume, size, error))
+        return FALSE;
+    if (open &&
+        !work->driver->disks->resize(&work->settings, work->request->native, disk, size, error))
+        return FALSE;
+
     storage_warn_if_overcommitted(&volume, disk->size, size, work->job);
     return TRUE;
 }
@@ -59,6 +63,7 @@ gboolean guest_disk_check_data_fits(const json_t *catalog, const VolumeLocator *
     guint64 limit = guest_volumes_size_limit_of_path(catalog, address->path), used = 0;
     if (limit && size >= limit)
         return TRUE;
+
     if (!storage_ensure_mounted(catalog, address->path, error) ||
         !dir_tree_disk_usage(address->path, &used, error))
         return FALSE;
@@ -81,6 +86,7 @@ static gboolean check_disk_move_or_resize_limits(const GuestCreation *work, cons
     GuestDiskSpec *disk = guest_spec_disk(after, name);
     if (!disk)
         return TRUE;
+
     disk->storage = storage;
     disk->size = (gint64)size;
     return guest_creation_check_admission(work, GUEST_ADMIT_COPY, before, after, error);
@@ -238,6 +244,7 @@ static gboolean decide_overlay_for_disk_move(const GuestDisk *disk, const Volume
     *wanted = disk->runs && disk->lasts && (target->stores_zeros || slow);
     if (*wanted && !storage_volume_allocation(volume, data, error))
         return FALSE;
+
     *data = MIN(*data, disk->size);
     *wanted = *wanted && (target->stores_zeros || *data < disk->size / 2);
     return TRUE;
@@ -254,6 +261,7 @@ static char *overlay_path(const json_t *catalog, const VolumeHandle *volume,
     if (!storage_files_pick_image_storage(
             catalog, storage_config_is_shared(volume->driver, &volume->storage), &storage))
         return NULL;
+
     g_autofree char *path = storage_files_volume_path(&storage, name, STORAGE_RAW);
     return storage_files_make_parent(path, &(VolumeSpec){.format = STORAGE_RAW}, NULL)
                ? g_steal_pointer(&path)
@@ -265,9 +273,10 @@ static char *overlay_path(const json_t *catalog, const VolumeHandle *volume,
 static gboolean open_source_volume(const GuestCreation *work, const GuestDisk *disk,
                                    VolumeHandle *volume, GError **error)
 {
-    return (ext4_layer_is_container_mount(disk->address.path) ? volume_handle_from_locator
-                                                              : volume_handle_find_and_mount)(
-        work->volumes.catalog, &disk->address, volume, error);
+    const json_t *catalog = work->volumes.catalog;
+    if (ext4_layer_is_container_mount(disk->address.path))
+        return volume_handle_from_locator(catalog, &disk->address, volume, error);
+    return volume_handle_find_and_mount(catalog, &disk->address, volume, error);
 }
 
 /* Creates the target volume. For a running guest it is empty and of the same size, and the
@@ -416,8 +425,11 @@ static gboolean run_disk_task(const TaskRequest *request, const Job *job, json_t
 {
     g_auto(GuestCreation) work = {0};
     const TaskVariant *variant = request->variant;
-    return guest_creation_begin(&work, request, job, error) &&
-           variant->run(&work, result, error) && job_save_journal(job, NULL, error);
+    if (!guest_creation_begin(&work, request, job, error))
+        return FALSE;
+    if (!variant->run(&work, result, error))
+        return FALSE;
+    return job_save_journal(job, NULL, error);
 }
 
 static gboolean recover_disk_task(const TaskRequest *request, const json_t *note,
@@ -425,12 +437,16 @@ static gboolean recover_disk_task(const TaskRequest *request, const json_t *note
 {
     g_auto(GuestCreation) work = {0};
     const char *disk = wire_get_string(note, "disk", NULL);
-    if (!guest_creation_resume(&work, request, job, error) ||
-        (disk &&
-         !work.driver->disks->recover_move(&work.settings, request->native, disk,
-                                           wire_get_string(note, "overlay", NULL), error)) ||
-        !guest_volumes_delete_journal_listed(request, note, job, error))
+    if (!guest_creation_resume(&work, request, job, error))
         return FALSE;
+
+    const char *overlay = wire_get_string(note, "overlay", NULL);
+    if (disk && !work.driver->disks->recover_move(&work.settings, request->native, disk,
+                                                  overlay, error))
+        return FALSE;
+    if (!guest_volumes_delete_journal_listed(request, note, job, error))
+        return FALSE;
+
     /* A move may have been killed before or after the guest switched to the new volume. */
     g_auto(GuestDisk) moved = {0};
     g_autofree char *volume =

@@ -78,8 +78,9 @@ static gboolean begin_clone_task(Clone *clone, const TaskRequest *request, const
                                  GError **error)
 {
     static const JobEvents events = {.save_journal = journal_clone_step};
+    const CloneTask task = clone_task(request->params);
     clone->params = guest_clone_params(request->params);
-    clone->source = WIRE_OR(clone_task(request->params), source, "");
+    clone->source = WIRE_OR(task, source, "");
     clone->step = (Job){&events, &clone->creation, .parent = job};
     return guest_creation_begin(&clone->creation, request, job, error);
 }
@@ -128,6 +129,7 @@ static void set_clone_ip_addresses(const GuestCreation *creation, GuestSpec *spe
             job_warn(creation->job,
                      "the clone has the original's address %s: change it before both run",
                      fixed6);
+
         if (nic->index == 0 && params.address)
             nic->address = params.address;
         else if (guest_nic_ip(nic, GUEST_IPV4).address)
@@ -135,6 +137,7 @@ static void set_clone_ip_addresses(const GuestCreation *creation, GuestSpec *spe
                      "the copy has the original's address %s: change it before both run",
                      nic->address);
     }
+
     if ((params.address || params.address6) && !guest_spec_nic(spec, 0))
         job_warn(creation->job, "the clone has no net0, so it does not get the address");
 }
@@ -152,8 +155,11 @@ static gboolean check_linked_clone(const VolumeHandle *base, const char *storage
         reason = *format == STORAGE_TREE
                      ? "for containers this needs an lvmthin, rbd, btrfs or zfs storage"
                      : failure->message;
-    return !reason || wire_fail_field(error, WIRE_ERROR_PARAMS, "linked",
-                                      "no linked clone can be created: %s", reason);
+
+    if (reason)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "linked",
+                               "no linked clone can be created: %s", reason);
+    return TRUE;
 }
 
 static gboolean copy_volume(Clone *clone, const GuestCloneSource *origin,
@@ -166,6 +172,7 @@ static gboolean copy_volume(Clone *clone, const GuestCloneSource *origin,
     VolumeSpec spec = {.format = volume->address.format,
                        .image = volume->lower != NULL,
                        .capacity = disk->unenforced_size};
+
     if (spec.format == STORAGE_TREE && volume->adhoc &&
         !storage_ensure_mounted(volumes->catalog, volume->address.path, error))
         return FALSE;
@@ -177,6 +184,7 @@ static gboolean copy_volume(Clone *clone, const GuestCloneSource *origin,
     spec.gid = status.st_gid;
     if (clone->params.linked && !check_linked_clone(volume, storage, &spec.format, error))
         return FALSE;
+
     /* Default to the original volume's storage. A container's snapshot may be a plain copy that
      * belongs to no storage; then look the storage up by the volume's location. */
     if (!storage)
@@ -188,6 +196,7 @@ static gboolean copy_volume(Clone *clone, const GuestCloneSource *origin,
         g_strcmp0(storage, volume->storage.name) != 0 &&
         !storage_driver_capability(volume->driver, STORAGE_QCOW2))
         spec.format = guest_choose_disk_format(volumes->catalog, storage, STORAGE_QCOW2);
+
     if (origin->frozen.network)
         return guest_volumes_create(volumes, storage, "disk", spec, &origin->frozen, copy,
                                     error);
@@ -263,6 +272,7 @@ static gboolean replace_address(const GMatchInfo *match, GString *text, gpointer
     JSON_MEMBERS (from, to, (json_t *)map)
         if (net_address_equal(from, word))
             result = json_string_value(to);
+
     g_string_append(text, result);
     return FALSE;
 }
@@ -276,6 +286,7 @@ static gboolean copy_firewall(const Clone *clone, const char *rules, const Guest
     const TaskRequest *request = clone->creation.request;
     if (!rules)
         return TRUE;
+
     g_autoptr(json_t) map =
         guest_vnets_map_old_to_new_addresses(request, clone->params.guest, old, spec);
     /* Match single addresses only: an address in a range or subnet covers more than this
@@ -286,6 +297,7 @@ static gboolean copy_firewall(const Clone *clone, const char *rules, const Guest
         g_regex_replace_eval(host, rules, -1, 0, 0, replace_address, map, error);
     if (!text)
         return FALSE;
+
     if (!g_str_equal(text, rules))
         wire_array_add(
             json_object_get(clone->plan, "remarks"),
@@ -295,6 +307,7 @@ static gboolean copy_firewall(const Clone *clone, const char *rules, const Guest
                  "the clone's IP filter lists the same addresses as the original's: check "
                  "'gantry firewall show %s'",
                  request->name);
+
     const FirewallImportParams params = {request->object, text, .partial = true};
     g_autoptr(json_t) done = task_call_agent(request, "firewall.import",
                                              firewall_import_params_json(&params), error);
@@ -317,6 +330,7 @@ static void gather_source_guest_facts(Clone *clone)
     g_auto(GuestDescription) description = {0};
     clone->facts = task.facts ? json_deep_copy(task.facts)
                               : json_pack("{s:s*}", "firewall", task.firewall);
+
     json_object_set_new(clone->facts, "unused", guest_unused_volumes_by_key(&source, NULL));
     if (guest_replicator_for_kind(source.driver->kind)
             ->describe(source.settings, source.native, TRUE, &description, NULL))
@@ -331,10 +345,12 @@ static void adapt_spec_for_clone(Clone *clone, GuestSpec *spec, GuestTransition 
     if (!creation->driver->seeded)
         spec->hostname = WIRE_OR(clone->params, hostname, spec->name);
     guest_spec_set_pending_name(spec, clone->params.hostname);
+
     *parts = (GuestTransition){GUEST_OP_CLONE, spec, .facts = clone->facts};
     guest_carry_over_or_drop_settings(parts);
     clone->plan =
         guest_plan_log_warnings(guest_describe_hardware_changes(parts), creation->job);
+
     guest_vnets_clear_addresses(creation, spec);
     guest_tenant_move_nics_to_pool_net(creation->request, spec, creation->job);
     set_clone_ip_addresses(creation, spec);
@@ -394,13 +410,15 @@ static gboolean clone_from_stopped(Clone *clone, GError **error)
     g_autoptr(GArray) addresses = g_array_new(FALSE, TRUE, sizeof(VolumeLocator));
     g_autoptr(GArray) origins = guest_clone_sources_new();
     g_array_set_clear_func(addresses, (GDestroyNotify)volume_locator_clear);
+
+    if (!creation->driver->list_volumes(&creation->settings, clone->source,
+                                        collect_volume_location, addresses, error))
+        return FALSE;
     g_autoptr(GuestSpec) spec =
-        creation->driver->list_volumes(&creation->settings, clone->source,
-                                       collect_volume_location, addresses, error)
-            ? creation->driver->get_spec(&creation->settings, clone->source, TRUE, error)
-            : NULL;
+        creation->driver->get_spec(&creation->settings, clone->source, TRUE, error);
     if (!spec)
         return FALSE;
+
     guint next = 0; /* `addresses` has the guest's own disks, in the spec's order */
     for (GuestDiskSpec *disk = spec->disks; disk && next < addresses->len; disk = disk->next) {
         const VolumeLocator *address =
@@ -411,6 +429,7 @@ static gboolean clone_from_stopped(Clone *clone, GError **error)
                                           error))
             return FALSE;
     }
+
     return create_clone(spec, origins, clone, error);
 }
 
@@ -430,12 +449,14 @@ static gboolean clone_from_running(Clone *clone, GError **error)
     g_autofree char *reason =
         g_strdup_printf("temporary, for the clone %s", clone->params.name);
     g_autoptr(GError) failure = NULL;
+
     json_object_set_new(creation->volumes.note, "snapshot", json_string(name));
     if (act_on_source(clone, GUEST_ACTION_SNAPSHOT,
                       guest_snapshot_params_json(
                           &(GuestSnapshotParams){.name = name, .description = reason}),
                       &failure))
         return clone_from_snapshot(clone, name, error) && delete_snapshot(clone, name, error);
+
     /* Fall back to reading the disks through QEMU only if the snapshot was refused before it
      * began, that is, if the task's journal has no "step" for it. */
     if (!disks->read_running || json_object_get(creation->volumes.note, "step") ||
@@ -443,6 +464,7 @@ static gboolean clone_from_running(Clone *clone, GError **error)
         return wire_fail(error, wire_error_code(failure),
                          "%s is running, so it is cloned from a temporary snapshot, but %s",
                          clone->params.guest, failure->message);
+
     (void)json_object_del(creation->volumes.note, "snapshot");
     return disks->read_running(
         &creation->settings, clone->source,
@@ -583,6 +605,7 @@ static gboolean recover_interrupted_clone_step(Clone *clone, const Journal *jour
     g_autofree char *outcome = NULL;
     if (!json_is_object(journal->step))
         return TRUE;
+
     if (!journal->snapshot)
         return driver->saver->save_recover(settings, clone->source, journal->step, &clone->step,
                                            error);
@@ -602,8 +625,12 @@ gboolean guest_clone_recover(const TaskRequest *request, const json_t *note, con
     if (!begin_clone_task(&clone, request, job, error))
         return FALSE;
     json_object_update_new(clone.creation.volumes.note, json_deep_copy(note));
-    return recover_interrupted_clone_step(&clone, &journal, error) &&
-           guest_create_recover(request, note, &clone.step, outcome, error) &&
-           (!journal.snapshot || delete_snapshot(&clone, journal.snapshot, error)) &&
-           job_save_journal(job, NULL, error);
+
+    if (!recover_interrupted_clone_step(&clone, &journal, error))
+        return FALSE;
+    if (!guest_create_recover(request, note, &clone.step, outcome, error))
+        return FALSE;
+    if (journal.snapshot && !delete_snapshot(&clone, journal.snapshot, error))
+        return FALSE;
+    return job_save_journal(job, NULL, error);
 }

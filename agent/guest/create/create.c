@@ -36,6 +36,7 @@ static void add_vm_disks(GuestSpec *spec, const GuestCreateParams *params,
                             .size = params->disk || params->image ? params->disk : DISK_SIZE};
         json_array_append_new(boot, json_string(name));
     }
+
     if (params->iso) {
         const char *name = guest_spec_disk(spec, "sda") ? "sdb" : "sda";
         *guest_spec_add_disk(spec) =
@@ -44,6 +45,7 @@ static void add_vm_disks(GuestSpec *spec, const GuestCreateParams *params,
     }
     if (params->image || has_os_settings)
         guest_spec_add_disk(spec)->seed = true;
+
     if (spec->disks && g_strcmp0(params->bridge, "none") != 0)
         wire_array_add(boot, "net0");
     spec->boot = wire_strings_from_json(boot);
@@ -72,10 +74,12 @@ static gboolean apply_create_params_to_spec(GuestSpec *spec, const json_t *given
                                                      .size = params.disk};
         GUEST_SET(spec, unprivileged, WIRE_OR(params, unprivileged, true));
     }
+
     if (!guest_application_merge_variables(spec, fields, error))
         return FALSE;
     if (!guest_fields_apply(spec, fields, error))
         return FALSE;
+
     if (seeded && gets_generation_id(spec))
         spec->genid = guest_spec_own_pointer(spec, g_uuid_string_random());
     /* A VM without cloud-init settings needs no seed, and uses DHCP on its own. */
@@ -87,10 +91,14 @@ static gboolean apply_create_params_to_spec(GuestSpec *spec, const json_t *given
 GuestSpec *guest_create_build_spec(GuestKind kind, const json_t *given, GError **error)
 {
     GuestCreateParams params = guest_create_params(given);
-    g_autoptr(GuestSpec) spec =
-        params.spec ? guest_spec_from_json(kind, params.spec, error) : guest_spec_new(kind);
+    g_autoptr(GuestSpec) spec = NULL;
+    if (params.spec)
+        spec = guest_spec_from_json(kind, params.spec, error);
+    else
+        spec = guest_spec_new(kind);
     if (!spec)
         return NULL;
+
     spec->name = params.name;
     if (!params.spec && !apply_create_params_to_spec(spec, given, error))
         return NULL;
@@ -101,7 +109,10 @@ GuestSpec *guest_create_build_spec(GuestKind kind, const json_t *given, GError *
         if (!disk->volume && !disk->cdrom && !disk->storage)
             disk->storage = params.storage;
     guest_spec_fill_defaults(spec, NULL);
-    return guest_check_spec_and_bridges(NULL, spec, error) ? g_steal_pointer(&spec) : NULL;
+
+    if (!guest_check_spec_and_bridges(NULL, spec, error))
+        return NULL;
+    return g_steal_pointer(&spec);
 }
 
 /* ---- login hints ---- */
@@ -115,6 +126,7 @@ static const char *guess_login_user(const GuestDriver *driver, const GuestSpec *
                                         "rocky",  "alpine", "opensuse"};
     if (!driver->seeded)
         return "root";
+
     const char *user = spec->user;
     g_autofree char *file = g_path_get_basename(source ? source : "");
     g_autofree char *image = g_ascii_strdown(file, -1);
@@ -146,6 +158,7 @@ static json_t *build_login_hints(const GuestDriver *driver, const GuestSpec *spe
     gboolean keys = spec->sshkeys.count > 0, password = spec->password != NULL, iso = FALSE;
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         iso |= disk->cdrom && disk->volume;
+
     if (keys && spec->nics)
         json_array_append_new(remarks, ssh_login_hint(user, name, spec->nics));
     if (password)
@@ -162,6 +175,7 @@ static json_t *build_login_hints(const GuestDriver *driver, const GuestSpec *spe
             "A cloud image has no login until it gets a key or a password: gantry "
             "guest set %s --sshkeys ~/.ssh/id_ed25519.pub",
             name);
+
     if (json_array_size(remarks) > 0 && !starts)
         json_array_insert_new(remarks, 0,
                               json_sprintf("Start it: gantry guest start %s", name));
@@ -185,32 +199,40 @@ static void apply_image_defaults(GuestSpec *spec, const Job *job)
 gboolean guest_create_run(const TaskRequest *request, const Job *job, json_t **result,
                           GError **error)
 {
+    const GuestCreateParams params = guest_create_params(request->params);
     g_auto(GuestCreation) creation = {0};
-    g_autoptr(GuestSpec) spec =
-        guest_creation_begin(&creation, request, job, error)
-            ? guest_create_build_spec(creation.driver->kind, request->params, error)
-            : NULL;
-    if (!spec ||
-        !guest_creation_check_admission(&creation, GUEST_ADMIT_REQUEST, NULL, spec, error) ||
-        !guest_vnets_assign_ips_on_create(&creation, spec, error))
+    if (!guest_creation_begin(&creation, request, job, error))
         return FALSE;
+
+    g_autoptr(GuestSpec) spec =
+        guest_create_build_spec(creation.driver->kind, request->params, error);
+    if (!spec)
+        return FALSE;
+    if (!guest_creation_check_admission(&creation, GUEST_ADMIT_REQUEST, NULL, spec, error))
+        return FALSE;
+    if (!guest_vnets_assign_ips_on_create(&creation, spec, error))
+        return FALSE;
+
     apply_image_defaults(spec, job);
-    g_autoptr(json_t) remarks =
-        build_login_hints(creation.driver, spec, guest_create_params(request->params).start);
+    g_autoptr(json_t) remarks = build_login_hints(creation.driver, spec, params.start);
+
     /* Write the journal even with no volumes: a killed task's definition may still appear
      * later. */
-    if (!job_save_journal(job, creation.volumes.note, error) ||
-        !guest_provision_volumes(&creation, spec, NULL, error))
+    if (!job_save_journal(job, creation.volumes.note, error))
         return FALSE;
-    guest_bridge_warn_of_nat(guest_create_params(request->params).bridge, job);
+    if (!guest_provision_volumes(&creation, spec, NULL, error))
+        return FALSE;
+    guest_bridge_warn_of_nat(params.bridge, job);
+
     job_report_progress(job, -1, "writing its definition");
-    if (!creation.driver->create(&creation.settings, request->native, spec, job, error) ||
-        !guest_creation_end(&creation, result, error))
+    if (!creation.driver->create(&creation.settings, request->native, spec, job, error))
         return FALSE;
+    if (!guest_creation_end(&creation, result, error))
+        return FALSE;
+
     if (guest_is_application(spec))
         wire_array_add_printf(remarks, "Read its output: gantry guest logs %s", spec->name);
-    if (spec->emulated && json_array_size(remarks) > 0 &&
-        !guest_create_params(request->params).spec)
+    if (spec->emulated && json_array_size(remarks) > 0 && !params.spec)
         wire_array_add_printf(
             remarks, "It is emulated, and slow. Once the node has KVM: gantry guest tune %s",
             spec->name);
@@ -228,6 +250,7 @@ gboolean guest_create_recover(const TaskRequest *request, const json_t *note, co
     if (!guest_creation_resume(&creation, request, job, error))
         return FALSE;
     guest_remove_seed_directory(note);
+
     g_autofree char *definition =
         creation.driver->get_definition(&creation.settings, request->native, TRUE, &failure);
     if (definition) {
@@ -236,6 +259,7 @@ gboolean guest_create_recover(const TaskRequest *request, const json_t *note, co
     }
     if (!g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND))
         return wire_pass(error, &failure);
+
     if (!guest_volumes_delete_journal_listed(request, note, job, error))
         return FALSE;
     *outcome = g_strdup_printf("%s was not created, and nothing is left of it", request->name);

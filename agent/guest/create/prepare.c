@@ -68,20 +68,24 @@ static gboolean check_root_disk_params(GuestKind kind, GuestCreateParams params,
 static gboolean prepare_create_params(CreateRequest *create, GError **error)
 {
     json_t *params = create->params;
-    const char *pool = guest_create_params(params).pool;
-    if (!guest_bridge_resolve(params, error) ||
-        (pool && !resource_pool_check_exists(create->request->agent->store, pool, error)))
+    const GuestCreateParams requested = guest_create_params(params);
+    if (!guest_bridge_resolve(params, error))
         return FALSE;
-    if (pool)
-        guest_metadata_set_pool_in_params(params, pool);
 
-    const WireStrings tags = guest_create_params(params).tags;
-    if (tags.count && !guest_metadata_set_tags_in_params(params, tags, error))
+    if (requested.pool) {
+        if (!resource_pool_check_exists(create->request->agent->store, requested.pool, error))
+            return FALSE;
+        guest_metadata_set_pool_in_params(params, requested.pool);
+    }
+    if (requested.tags.count &&
+        !guest_metadata_set_tags_in_params(params, requested.tags, error))
         return FALSE;
 
     wire_method_add_defaults(create->request->method, params);
-    return check_root_disk_params(create->kind, guest_create_params(params), error) &&
-           guest_configure_prepare_params(params, error);
+    const GuestCreateParams with_defaults = guest_create_params(params);
+    if (!check_root_disk_params(create->kind, with_defaults, error))
+        return FALSE;
+    return guest_configure_prepare_params(params, error);
 }
 
 /* A VM's UUID is its native identifier, so no guest of the cluster may have it. */
@@ -94,6 +98,7 @@ static gboolean use_requested_uuid_if_free(CreateRequest *create, const char *uu
     gboolean taken = guest_table_find_by_uuid_or_path(table, create->native) != NULL;
     WIRE_EACH (added, guest, all)
         taken |= g_strcmp0(guest.native, create->native) == 0;
+
     if (taken || !guest_driver_of(create->kind)->native_is_unique)
         return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "uuid", "uuid: %s; leave it out to get a new one",
@@ -111,6 +116,7 @@ static gboolean prepare_creation_from_spec(CreateRequest *create, GError **error
                 error, WIRE_ERROR_PARAMS, key,
                 "'%s' cannot be given together with the parameter 'spec': put it into the spec",
                 key);
+
     g_autoptr(GuestSpec) spec = guest_configure_prepare_spec(
         create->request->agent, NULL, create->kind, create->params, error);
     if (!spec)
@@ -119,6 +125,7 @@ static gboolean prepare_creation_from_spec(CreateRequest *create, GError **error
         guest_create_params(create->params).start)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "start",
                                "a template cannot be started");
+
     wire_set_boolean(create->params, "onboot", spec->onboot);
     return !spec->uuid || use_requested_uuid_if_free(create, spec->uuid, error);
 }
@@ -152,6 +159,7 @@ static void on_guest_number_claimed(int number, const GError *error, gpointer us
         fail_guest_create_request(create, g_error_copy(error));
         return;
     }
+
     create->object = g_strdup_printf("%s/%d", guest_kind_name(create->kind), number);
     if (create->number && create->number != number) {
         GError *taken = NULL;
@@ -160,11 +168,13 @@ static void on_guest_number_claimed(int number, const GError *error, gpointer us
         fail_guest_create_request(create, taken);
         return;
     }
+
     request->object = g_strdup(create->object);
-    if (guest_tenant(request->params).tenant_pool)
-        guest_metadata_set_pool_in_params(create->params,
-                                          guest_tenant(request->params).tenant_pool);
+    const GuestTenant tenant = guest_tenant(request->params);
+    if (tenant.tenant_pool)
+        guest_metadata_set_pool_in_params(create->params, tenant.tenant_pool);
     guest_references_note_new(request, create->object, create->name, create->params);
+
     task_engine_submit(task_manager_get_engine(request->agent->tasks),
                        &(TaskSubmission){.method = request->method->name,
                                          .object = create->object,
@@ -179,27 +189,41 @@ static gboolean prepare_guest_create_request(CreateRequest *create, GError **err
 {
     GuestCreateParams params = guest_create_params(create->request->params);
     (void)guest_kind_from_name(params.type, &create->kind);
-    if (!guest_check_name(create->name, error) ||
-        !(params.spec ? prepare_creation_from_spec : prepare_create_params)(create, error))
+    if (!guest_check_name(create->name, error))
         return FALSE;
+
+    if (params.spec && !prepare_creation_from_spec(create, error))
+        return FALSE;
+    if (!params.spec && !prepare_create_params(create, error))
+        return FALSE;
+
     g_autoptr(GuestSpec) spec = guest_create_build_spec(create->kind, create->params, error);
     return spec != NULL;
+}
+
+static gboolean claim_guest_identity(CreateRequest *create, int first_number, GError **error)
+{
+    if (!ensure_vm_uuid_or_container_path(create, error))
+        return FALSE;
+    return guest_table_claim_number(create->request->agent->guests, create->kind, first_number,
+                                    create->native, create->name, on_guest_number_claimed,
+                                    create, error);
 }
 
 /* Takes ownership of params. */
 static void begin_guest_creation(Request *request, json_t *params,
                                  gboolean (*prepare)(CreateRequest *, GError **))
 {
-    GError *error = NULL;
+    const GuestCreateParams requested = guest_create_params(params);
     CreateRequest *create = g_new0(CreateRequest, 1);
     create->request = request;
     create->params = params;
-    create->name = g_strdup(WIRE_OR(guest_create_params(params), name, ""));
+    create->name = g_strdup(WIRE_OR(requested, name, ""));
     create->number = (int)guest_create_params(request->params).number;
     int first = create->number ? create->number : (int)added(params).preferred_number;
-    if (!prepare(create, &error) || !ensure_vm_uuid_or_container_path(create, &error) ||
-        !guest_table_claim_number(request->agent->guests, create->kind, first, create->native,
-                                  create->name, on_guest_number_claimed, create, &error))
+
+    GError *error = NULL;
+    if (!prepare(create, &error) || !claim_guest_identity(create, first, &error))
         fail_guest_create_request(create, error);
 }
 

@@ -50,6 +50,7 @@ static void collect_online_members(ClusterPathUsage *refs, const Agent *agent)
         refs->unknown = g_strdup_printf("corosync.conf can't be used: %s", problem);
     if (!conf || problem)
         return;
+
     const Membership *membership = cluster_manager_membership(agent->cluster);
     const MembershipView *view = membership_get_view(membership);
     gboolean up = view && membership_state(membership, NULL) == MEMBERSHIP_UP;
@@ -62,6 +63,7 @@ static void collect_online_members(ClusterPathUsage *refs, const Agent *agent)
             continue;
         if (seen && seen->member && cluster_nodes_runs_prerelease(agent->store, name))
             continue; /* a pre-0.1.0 node cannot be queried: use the store instead */
+
         if (seen && seen->member)
             g_ptr_array_add(refs->members, g_strdup(name));
         else if (!up || !view->quorate)
@@ -128,6 +130,7 @@ ClusterPathUsage *cluster_path_usage_new(const Agent *agent, const char *person)
     refs->callback = (GuestRefsResolver){find_path_users_in_cluster, refs};
     refs->settings = agent_get_guest_settings(agent);
     refs->settings.needs = &refs->callback;
+
     collect_online_members(refs, agent);
     if (agent->guests)
         collect_stored_guests(refs, agent);
@@ -184,6 +187,7 @@ static void mark_storage_paths_in_use(GuestRefs *refs, const json_t *storages)
         g_autofree char *whom = g_strdup_printf("storage %s", name);
         if (!path || *path != '/')
             continue;
+
         guest_refs_set_current_path_user(refs, whom);
         guest_refs_mark_path_in_use(refs, path);
     }
@@ -197,9 +201,11 @@ static gboolean find_local_users_of_paths(const ClusterPathUsage *self,
         &self->settings, NULL, query->kind, query->native, error);
     if (!here)
         return FALSE;
+
     mark_storage_paths_in_use(here, self->storages);
     if (!guest_refs_record_overlays_of_paths(here, query->paths, error))
         return FALSE;
+
     find_path_users(users, here, query->paths);
     return TRUE;
 }
@@ -384,6 +390,7 @@ static gboolean find_all_users(const ClusterPathUsage *self, const GuestRefsQuer
 {
     if (self->unknown)
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "%s", self->unknown);
+
     if (!find_local_users_of_paths(self, query, users, error))
         return FALSE;
     if (!find_path_users_in_stored_guests(self, query, users, error))

@@ -157,6 +157,7 @@ static json_t *build_delete_params_for_driver(const Plan *plan, const json_t *di
     g_autoptr(json_t) names = json_deep_copy(plan->params.disks.items);
     GuestDeleteParams own = plan->params;
     json_t *leave = json_array();
+
     WIRE_EACH (disk_row, disk, disks) {
         g_autofree char *reason = reason_to_keep_disk(plan, disk);
         if ((reason && !disk_has_kind(disk, "unused")) ||
@@ -166,6 +167,7 @@ static json_t *build_delete_params_for_driver(const Plan *plan, const json_t *di
             if (disk_matches_name(disk, wire_strings_get_nth(wire_strings_from_json(names), i)))
                 json_array_remove(names, i);
     }
+
     own.disks = wire_strings_from_json(names);
     json_t *params = guest_delete_params_json(&own);
     json_object_set_new(params, "leave", leave);
@@ -312,6 +314,7 @@ static gboolean plan_disk_removal(const Plan *plan, DiskRow disk, GError **error
     gssize kept = find_disk_index_in_list(plan, plan->kept, disk);
     if (disk_has_kind(disk, "cd") || !*disk.where)
         return TRUE;
+
     if (reason)
         mark_disk_to_delete_or_keep(plan, plan->kept, disk, reason);
     else if (is_storage_volume(disk) && (named || (all && disk.owned)))

@@ -15,6 +15,7 @@ guint64 guest_volumes_size(const json_t *catalog, const char *name)
     const StorageDriver *driver = storage_config_find(catalog, names[0], &storage, NULL);
     if (driver && driver->size && names[1])
         return driver->size(&storage, names[1]);
+
     if (!driver || !driver->list(&storage, &listing, NULL))
         return 0;
     PTR_EACH (const StorageVolume, volume, listing.volumes)
@@ -43,10 +44,12 @@ void guest_spec_fill_disk_sizes(GuestSpec *spec, const GuestSpec *measured,
         GuestDiskSpec *disk = guest_spec_disk(spec, one.disk);
         if (!disk || g_strcmp0(disk->source, WIRE_OR(one, where, NULL)) != 0)
             continue;
+
         const GuestDiskSpec *same = guest_spec_disk(measured, disk->name);
         disk->size = same && g_strcmp0(same->source, disk->source) == 0 ? same->size : 0;
         if (disk->size)
             continue;
+
         disk->size =
             disk->path ? (gint64)guest_volumes_size_limit_of_path(guest->catalog, disk->source)
                        : one.size;

@@ -16,11 +16,13 @@ static GPtrArray *query_path_users(const GuestRefsQuery *query, gconstpointer us
                                            query->native ? guest_kind_name(query->kind) : NULL,
                                        .native = query->native,
                                        .beside = query->beside};
+
     g_autoptr(json_t) answer =
         task_call_agent(request, "cluster.needs", cluster_needs_params_json(&params), error);
     const json_t *found = cluster_needs_result(answer).needs;
     if (!answer)
         return NULL;
+
     GPtrArray *users = g_ptr_array_new_with_free_func(g_free);
     for (guint i = 0; i < query->paths->len; i++)
         g_ptr_array_add(users, g_strdup(need_item(json_array_get(found, i)).users));

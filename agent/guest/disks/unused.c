@@ -301,6 +301,7 @@ static json_t *unused_volumes_by_key(const GuestContext *guest, const json_t *re
 {
     if (!json_array_size(record))
         return json_object();
+
     g_autoptr(json_t) disks = guest_disks_list_attached(guest, error);
     g_autoptr(json_t) unused = disks ? list_unused_volumes(guest, disks, record, FALSE) : NULL;
     json_t *names = disks ? json_object() : NULL;
@@ -353,11 +354,13 @@ gboolean guest_unused_volumes_add(const GuestContext *guest, const char *volume,
     volume = volume_of_unused_disk_entry(entry); /* as recorded: valid UTF-8 */
     if (!guest_owns_volume(guest, volume))
         return TRUE;
+
     g_autoptr(json_t) record = read_unused_disk_list(guest),
                       names = unused_volumes_by_key(guest, record, error);
     gboolean placed = FALSE;
     if (!names)
         return FALSE;
+
     for (size_t i = 0; i < json_array_size(record); i++) {
         g_autofree char *name = g_strdup_printf("unused%zu", i);
         if (strcmp(wire_get_string(names, name, volume), volume) != 0)
@@ -367,6 +370,7 @@ gboolean guest_unused_volumes_add(const GuestContext *guest, const char *volume,
     }
     if (!placed)
         json_array_append(record, entry);
+
     g_autofree char *text = json_dumps(record, JSON_COMPACT);
     g_autofree char *word = g_uri_escape_string(text, NULL, FALSE);
     return guest->driver->disks->write_unused(guest->settings, guest->native, word, error);
@@ -392,6 +396,7 @@ gboolean guest_unused_volume_is_from_rollback(const GuestContext *guest, const c
             continue;
         if (g_str_equal(recorded, volume))
             return json_is_array(entry);
+
         g_autofree char *one = volume_filename_stem(recorded),
                         *other = volume_filename_stem(volume);
         *(json_is_array(entry) ? &by_rollback : &by_user) += g_str_equal(one, other) ? 1 : 0;
@@ -409,6 +414,7 @@ gboolean guest_volume_assign_owner(const TaskRequest *request, const char *volum
     g_autoptr(GError) failure = NULL;
     json_decref(task_call_agent(request, "volume.assign", volume_assign_params_json(&params),
                                 &failure));
+
     if (failure)
         job_warn(job, "the owner of volume %s could not be set to %s: %s", volume,
                  request->object, failure->message);

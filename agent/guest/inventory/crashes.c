@@ -166,11 +166,13 @@ void guest_detect_unobserved_stop(const GuestTable *table, Guest *guest)
     struct stat status;
     if (stat(marker, &status) == 0)
         guest->interrupted = status.st_mtime;
+
     if (guest->interrupted || guest->summary->state != GUEST_STATE_STOPPED ||
         !g_str_equal(wire_get_string(stored, "state", ""), "running") ||
         !g_str_equal(wire_get_string(stored, "node", ""), table->agent->node) ||
         guest_recent_task_owner(table, guest->id))
         return;
+
     guest->interrupted = wire_now_unix_seconds();
     create_empty_marker_file(marker);
     event_log_add(table->agent->events, EVENT_INFO, guest->id, NULL,

@@ -149,17 +149,22 @@ static gpointer read_guest_definition_in_worker(gpointer data, GError **error)
         reading->driver->get_definition(&reading->settings, reading->native, TRUE, error);
     if (!text)
         return NULL;
+
     g_autoptr(GuestRefs) refs = guest_refs_new_path_index(NULL);
     guest_refs_set_current_path_user(refs, reading->native);
     (void)reading->driver->collect_definition_paths(text, refs, NULL);
-    ReadResult *read = g_new(ReadResult, 1);
+    char *files = guest_refs_serialize_used_paths(refs);
+
     const GuestReplicator *replicator = guest_replicator_for_kind(reading->driver->kind);
     g_autoptr(GError) failure = NULL;
-    *read = (ReadResult){text, guest_refs_serialize_used_paths(refs),
-                         replicator->records ? replicator->records(reading->native, &failure)
-                                             : NULL};
-    if (!read->snapshots && !failure)
-        read->snapshots = g_strdup(NO_SNAPSHOTS);
+    char *snapshots = NULL;
+    if (replicator->records)
+        snapshots = replicator->records(reading->native, &failure);
+    if (!snapshots && !failure)
+        snapshots = g_strdup(NO_SNAPSHOTS);
+
+    ReadResult *read = g_new(ReadResult, 1);
+    *read = (ReadResult){text, files, snapshots};
     return read;
 }
 
@@ -177,6 +182,7 @@ static void hash_stored_guest_definition(Definition *definition, int number)
     const GuestDocuments *documents = definition->table->documents;
     g_autoptr(GBytes) copy = guest_documents_get_definition(documents, number);
     g_autofree char *records = guest_documents_dup_text(documents, number, "/snapshots");
+
     gsize size;
     const char *text = copy ? g_bytes_get_data(copy, &size) : NULL;
     definition->stored = text ? guest_definition_hash(text, size) : 0;
@@ -217,6 +223,7 @@ static void on_guest_definition_read(gpointer result, const GError *error, gpoin
     Definition *definition = g_hash_table_lookup(reading->table->definitions, reading->native);
     if (definition && read && read->snapshots)
         save_snapshots_document_if_changed(definition, read->snapshots);
+
     if (definition && read && should_store_guest_definition(definition)) {
         guest_documents_set_text(reading->table->documents, definition->number, "/files",
                                  read->files, NULL, NULL);
@@ -228,6 +235,7 @@ static void on_guest_definition_read(gpointer result, const GError *error, gpoin
         else
             hash_stored_guest_definition(definition, definition->number);
     }
+
     g_clear_pointer(&read, definition_read_result_free);
 }
 
@@ -239,8 +247,10 @@ static void sync_definition_if_changed(Definition *definition)
          definition->snapshots == definition->stored_snapshots) ||
         !guest_documents_is_vmid_claimed_here(table->documents, definition->number))
         return;
+
     definition->busy = TRUE;
     definition->stored_snapshots = definition->snapshots;
+
     ReadJob *reading = g_new0(ReadJob, 1);
     *reading = (ReadJob){table, definition->driver, g_strdup(definition->native),
                          agent_get_guest_settings(table->agent)};
@@ -266,6 +276,7 @@ void guest_definitions_update(GuestTable *table, const Guest *guest, const char 
         *definition = (Definition){table, guest->driver, g_strdup(summary->native)};
         g_hash_table_insert(table->definitions, definition->native, definition);
     }
+
     if (definition->number != guest->number)
         hash_stored_guest_definition(definition, guest->number);
     definition->number = guest->number;
@@ -277,6 +288,7 @@ void guest_definitions_update(GuestTable *table, const Guest *guest, const char 
                                 timeline_find_cause(table->timeline, guest->id));
     definition->hash = summary->definition;
     definition->snapshots = summary->snapshots;
+
     timeline_observe_guest(table->timeline, guest);
     sync_definition_if_changed(definition);
 }

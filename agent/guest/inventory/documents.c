@@ -18,6 +18,7 @@ static gboolean on_flush(gpointer user)
     documents->flush_idle = 0;
     documents->backlog = FALSE;
     guest_documents_flush_deletions(documents);
+
     g_autoptr(GList) owners = g_list_sort(g_hash_table_get_values(documents->by_number),
                                           compare_vmid_claims_by_number);
     for (GList *node = owners; node; node = node->next) {
@@ -30,6 +31,7 @@ static gboolean on_flush(gpointer user)
         else if (!owner->written)
             guest_vmid_claim_write_document(documents, owner);
     }
+
     if (all && store_state(documents->store) == STORE_WORKING &&
         store_get_pre_join_documents(documents->store))
         store_delete_pre_join_documents(documents->store);
@@ -58,6 +60,7 @@ static void correct_stale_stored_guest_state(GuestDocuments *documents, GuestVmi
                                state); /* the driver's first report is compared with this */
         return;
     }
+
     if (documents->events.stale_state)
         documents->events.stale_state(owner->native, documents->user);
     owner->written = FALSE;
@@ -74,11 +77,13 @@ static void load_guest_number_assignment(GuestDocuments *documents, int number,
      * exists. */
     if (!native || !guest_kind_from_name(WIRE_OR(record, kind, NULL), &kind))
         return;
+
     GuestVmidClaim *known = g_hash_table_lookup(documents->by_native, native);
     if (known && known->number == number) {
         correct_stale_stored_guest_state(documents, known, record.state);
         return;
     }
+
     /* The guest was removed while its VMID was being reserved; its document in the cluster
      * store is about to be deleted. */
     if (!known && !guest_vmid_claim_find(documents, number) &&
@@ -89,6 +94,7 @@ static void load_guest_number_assignment(GuestDocuments *documents, int number,
      * number. */
     if (other && guest_vmid_claim_had_uuid_or_path(other, native))
         return;
+
     /* An agent that starts before its store has caught up may have allocated the number
      * twice. */
     if (other && other->seen && !other->visiting)
@@ -98,6 +104,7 @@ static void load_guest_number_assignment(GuestDocuments *documents, int number,
         guest_documents_forget_ownership(documents, from);
         documents->events.renumbered(native, from, number, documents->user);
     }
+
     GuestVmidClaim *owner =
         guest_vmid_claim_add(documents, number, kind, native, WIRE_OR(record, name, ""));
     text_replace_with_copy(&owner->state, record.state);
@@ -119,6 +126,7 @@ static void handle_guest_document_change(GuestDocuments *documents, int number,
         load_guest_number_assignment(documents, number, object);
         return;
     }
+
     if (!owner || owner->visiting)
         return;
     /* The guest is on another node now, so any pending local write is obsolete. */
@@ -156,6 +164,7 @@ static void load_guest_number_owners(GuestDocuments *documents)
         gboolean here = guest_document_is_local(documents, object);
         if (object && (here || store_is_standalone(documents->store)))
             load_guest_number_assignment(documents, *number, object);
+
         GuestVmidClaim *owner = guest_vmid_claim_find(documents, *number);
         if (owner && !here)
             owner->written = FALSE;
@@ -179,6 +188,7 @@ GuestDocuments *guest_documents_new(Store *store, const char *node,
                                                       (GDestroyNotify)store_content_unref);
     documents->alone_definitions = g_hash_table_new_full(g_str_hash, g_str_equal, g_free,
                                                          (GDestroyNotify)store_content_unref);
+
     load_guest_number_owners(documents);
     documents->watch =
         store_watch(store, GUEST_DOCUMENTS_FOLDER, on_store_changed, documents, NULL);
@@ -192,6 +202,7 @@ void guest_documents_free(GuestDocuments *documents)
         return;
     g_clear_handle_id(&documents->flush_idle, g_source_remove);
     store_unwatch(documents->store, documents->watch);
+
     g_hash_table_destroy(documents->by_native);
     g_hash_table_destroy(documents->by_number);
     g_hash_table_unref(documents->alone_metadata);
@@ -228,12 +239,14 @@ int guest_documents_ensure_number(GuestDocuments *documents, GuestKind kind, con
         documents->by_number, is_being_renamed_to_uuid_or_path, (gpointer)(gintptr)native);
     if (renamed)
         guest_documents_set_uuid_or_path(documents, kind, renamed->number, native, name);
+
     GuestVmidClaim *owner = g_hash_table_lookup(documents->by_native, native);
     *fresh = !owner;
     if (owner) {
         owner->seen = TRUE;
         return owner->number;
     }
+
     owner =
         guest_vmid_claim_add(documents, guest_vmid_find_unused(documents), kind, native, name);
     owner->guessed = !store_has_all_documents(documents->store, NULL);
@@ -247,6 +260,7 @@ gboolean guest_documents_claim_number(GuestDocuments *documents, GuestKind kind,
 {
     if (g_hash_table_contains(documents->by_native, native))
         return FALSE;
+
     GuestVmidClaim *owner = guest_vmid_claim_add(
         documents, number ? number : guest_vmid_find_unused(documents), kind, native, name);
     const StoreDocument *waiting = guest_document_find(documents, owner->number, "/gantry");
@@ -263,6 +277,7 @@ void guest_documents_set_name_and_state(GuestDocuments *documents, int number, c
     GuestVmidClaim *owner = guest_vmid_claim_find(documents, number);
     if (!owner || (g_str_equal(owner->name, name) && g_str_equal(owner->state, state)))
         return;
+
     text_replace_with_copy(&owner->name, name);
     text_replace_with_copy(&owner->state, state);
     owner->written = owner->visiting;
@@ -302,6 +317,7 @@ void guest_documents_set_uuid_or_path(GuestDocuments *documents, GuestKind kind,
         guest_vmid_claim_set_uuid_or_path(documents, owner, native, name);
     else
         owner = guest_vmid_claim_add(documents, number, kind, native, name);
+
     owner->seen = TRUE;
     if (!owner->written)
         guest_vmid_claim_write_document(documents, owner);

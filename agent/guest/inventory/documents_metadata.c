@@ -69,6 +69,7 @@ static StoreTransaction *replace_document(const DocumentChange *change, const ch
     document_require_unchanged(store, transaction, change->path);
     if (claim)
         store_transaction_require_revision(transaction, claim->path, claim->revision);
+
     store_transaction_put(transaction, change->path, text, strlen(text));
     return transaction;
 }
@@ -81,6 +82,7 @@ static StoreTransaction *build_change_transaction(const Store *store, gpointer u
         return NULL;
     if (!change->edit)
         return replace_document(change, change->text);
+
     if (!guest_documents_check_revision(change->documents, change->number, change->params,
                                         error))
         return NULL;
@@ -89,6 +91,7 @@ static StoreTransaction *build_change_transaction(const Store *store, gpointer u
     g_autoptr(json_t) changes = change->edit(metadata, change->user, error);
     if (!changes)
         return NULL;
+
     json_object_update(metadata, changes);
     wire_set_integer(metadata, "changed", wire_now_unix_seconds());
     g_autofree char *text = json_dumps(metadata, JSON_COMPACT | JSON_SORT_KEYS);
@@ -100,6 +103,7 @@ static void on_guest_metadata_stored(guint64 revision, const GError *error, gpoi
     DocumentChange *change = user;
     if (change->saved)
         change->saved(error, change->user);
+
     g_free(change->path);
     g_free(change->text);
     g_free(change->native);

@@ -23,7 +23,8 @@ const StoreDocument *guest_document_find(const GuestDocuments *documents, int nu
 
 gboolean guest_document_is_local(const GuestDocuments *documents, const json_t *object)
 {
-    const char *node = WIRE_OR(guest_record(object), node, documents->node);
+    const GuestRecord record = guest_record(object);
+    const char *node = WIRE_OR(record, node, documents->node);
     return g_str_equal(node, documents->node);
 }
 
@@ -53,6 +54,7 @@ static json_t *parse_row(const GuestDocuments *documents, int number)
     const GuestRecord record = guest_record(object);
     if (!record.given.kind)
         return NULL;
+
     g_autoptr(json_t) metadata = guest_documents_read_metadata(documents, number);
     const char *pool = wire_get_string(metadata, "pool", "");
     json_t *tags = json_object_get(metadata, "tags");
@@ -163,11 +165,15 @@ int guest_documents_find_remote_guest(const GuestDocuments *documents, const cha
                                             &plain, NULL)
                      ? (int)plain
                      : find_guest_number_by_name(documents, text);
+
     g_autoptr(json_t) object = guest_documents_read_by_number(documents, number);
-    if (!object || guest_document_is_local(documents, object) ||
-        (is_id && !g_str_has_prefix(text, guest_record(object).kind)))
+    if (!object || guest_document_is_local(documents, object))
         return 0;
-    *node = g_strdup(WIRE_OR(guest_record(object), node, "?"));
+    const GuestRecord record = guest_record(object);
+    if (is_id && !g_str_has_prefix(text, record.kind))
+        return 0;
+
+    *node = g_strdup(WIRE_OR(record, node, "?"));
     return number;
 }
 
@@ -210,6 +216,7 @@ static void delete_document(GuestDocuments *documents, int number)
         g_hash_table_remove(documents->doomed, GINT_TO_POINTER(number));
         return;
     }
+
     PendingDelete *deleting = g_new(PendingDelete, 1);
     *deleting = (PendingDelete){documents, number};
     StoreTransaction *transaction = store_transaction_new();
@@ -237,6 +244,7 @@ void guest_documents_remove(GuestDocuments *documents, int number)
     const guint64 kept = owner && !*owner->state ? owner->waiting_revision : 0;
     if (owner || !g_hash_table_contains(documents->doomed, GINT_TO_POINTER(number)))
         g_hash_table_insert(documents->doomed, GINT_TO_POINTER(number), GSIZE_TO_POINTER(kept));
+
     guest_documents_forget_ownership(documents, number);
     if (!writing)
         delete_document(documents, number);
@@ -248,6 +256,7 @@ void guest_documents_remove_for_orphan(GuestDocuments *documents, int number)
     g_autoptr(json_t) object = claim ? document_parse(claim->content) : NULL;
     if (!object || guest_document_is_local(documents, object))
         return;
+
     StoreTransaction *transaction = store_transaction_new();
     store_transaction_require_revision(transaction, claim->path, claim->revision);
     add_document_deletions(documents, transaction, number);
@@ -263,6 +272,7 @@ void guest_documents_prune(GuestDocuments *documents)
         if (object && !guest_document_is_local(documents, object))
             g_array_append_val(numbers, *number);
     }
+
     for (guint i = 0; i < numbers->len;) {
         StoreTransaction *transaction = store_transaction_new();
         for (guint end = MIN(i + PRUNED_MAX, numbers->len); i < end; i++)

@@ -5,10 +5,9 @@
  * node with such a guest raises an alarm at once, and does not start it while it runs
  * elsewhere.
  *
- * Two VMs are the same if they have the same UUID. Containers have no UUID: two are the same if
- * the other node took the container over from this one (guest/lifecycle/orphans.h) and their
- * definitions match. Migrating guests are not duplicates, nor are HA guests, which HA handles
- * itself.
+ * Two VMs are the same if they have the same UUID. Two containers are the same if the other
+ * node took the container over from this one (guest/lifecycle/orphans.h) and their definitions
+ * match. Migrating guests are not duplicates, nor are HA guests, which HA handles itself.
  *
  * After a recovery it is known which of the two is the original (recovery/originals.h), and
  * only that one has an alarm. */
@@ -47,25 +46,28 @@ static void unindex_guest(GuestDuplicates *copies, int number)
 /* Returns whether another node's guest may have a duplicate here. Containers on different nodes
  * may have the same path, so they count only if they moved from this node. */
 static gboolean may_have_local_duplicate_guest(const GuestDuplicates *copies,
-                                               const json_t *object)
+                                               const GuestRecord *record)
 {
     const char *own = copies->table->agent->node;
-    if (!object || g_strcmp0(WIRE_OR(guest_record(object), node, own), own) == 0)
+    if (g_strcmp0(WIRE_OR(*record, node, own), own) == 0)
         return FALSE;
+
     GuestKind kind;
-    return (guest_kind_from_name(guest_record(object).kind, &kind) &&
-            guest_driver_of(kind)->native_is_unique) ||
-           g_strcmp0(guest_record(object).from, own) == 0;
+    if (guest_kind_from_name(record->kind, &kind) && guest_driver_of(kind)->native_is_unique)
+        return TRUE;
+    return g_strcmp0(record->from, own) == 0;
 }
 
 static void index_guest_by_uuid_or_path(GuestDuplicates *copies, int number)
 {
     g_autoptr(json_t) object = guest_documents_read_by_number(copies->table->documents, number);
-    const char *native = guest_record(object).native;
+    const GuestRecord record = guest_record(object);
+    const char *native = record.native;
     unindex_guest(copies, number);
     if (!native)
         return;
-    if (may_have_local_duplicate_guest(copies, object)) {
+
+    if (may_have_local_duplicate_guest(copies, &record)) {
         g_hash_table_insert(copies->elsewhere, g_strdup(native), GINT_TO_POINTER(number));
         g_hash_table_insert(copies->natives, GINT_TO_POINTER(number), g_strdup(native));
     }
@@ -116,8 +118,9 @@ static json_t *find_duplicate_guest_on_other_node(const GuestDuplicates *copies,
 
 static gboolean is_running(const json_t *other)
 {
+    const ClusterGuestItem item = cluster_guest_item(other);
     GuestState state;
-    return guest_state_from_name(WIRE_OR(cluster_guest_item(other), state, ""), &state) &&
+    return guest_state_from_name(WIRE_OR(item, state, ""), &state) &&
            guest_state_is_active(state);
 }
 
@@ -127,7 +130,9 @@ gboolean guest_check_not_running_elsewhere(const GuestTable *table, const Guest 
     g_autoptr(json_t) other = find_duplicate_guest_on_other_node(table->copies, guest);
     if (!other || !is_running(other))
         return TRUE;
-    const char *node = cluster_guest_item(other).node, *id = cluster_guest_item(other).id;
+
+    const ClusterGuestItem item = cluster_guest_item(other);
+    const char *node = item.node, *id = item.id;
     gboolean lost =
         g_hash_table_contains(cluster_manager_lost_nodes(table->agent->cluster), node);
     return wire_fail(
@@ -225,6 +230,7 @@ static gboolean on_idle_check_duplicate_guests(gpointer user)
     g_autoptr(GHashTable) due = g_steal_pointer(&copies->due);
     copies->due = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     copies->idle = 0;
+
     HASH_EACH (const char, native, due) {
         renumber_if_number_taken(copies->table, native);
         update_duplicate_guest_alarm(copies, native);
@@ -247,6 +253,7 @@ GuestDuplicates *guest_duplicates_new(GuestTable *table)
     copies->natives = g_hash_table_new_full(NULL, NULL, NULL, g_free);
     copies->due = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     copies->alarms = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+
     g_autoptr(GArray) numbers = guest_documents_list_numbers(table->documents);
     ARRAY_EACH (const int, number, numbers)
         index_guest_by_uuid_or_path(copies, *number);
@@ -261,6 +268,7 @@ void guest_duplicates_free(GuestDuplicates *copies)
         return;
     g_clear_handle_id(&copies->idle, g_source_remove);
     store_unwatch(copies->table->agent->store, copies->watch);
+
     g_hash_table_unref(copies->elsewhere);
     g_hash_table_unref(copies->natives);
     g_hash_table_unref(copies->due);

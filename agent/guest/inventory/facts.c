@@ -11,11 +11,13 @@ json_t *guest_gather_facts(const Agent *agent, const Guest *guest)
     g_autoptr(json_t) networks = document_read(agent->store, VNET_CONFIG_PATH, NULL);
     g_autoptr(json_t) forwards = json_array();
     g_autofree char *replica = g_strdup_printf("replica/%d", guest->number);
+
     JSON_EACH (forward, vnet_get_port_forwards(networks))
         if (vnet_forward_of(forward).guest == guest->number)
             json_array_append(forwards, forward);
     if (json_array_size(forwards))
         json_object_set(facts, "forwards", forwards);
+
     if (guest->summary->autostart)
         wire_set_boolean(facts, "onboot", TRUE);
     if (agent->supervisor->has(agent, guest))

@@ -101,6 +101,7 @@ static void on_document_changed(int number, gpointer user)
         Guest *guest = guest_table_find(table, id);
         if (!guest)
             continue;
+
         guest_definitions_update(table, guest, NULL);
         guest_publish_to_inventory(table, guest);
         guest_duplicates_queue_check(table->copies, guest->summary->native);
@@ -114,8 +115,10 @@ static void on_guest_renumbered(const char *native, int from, int to, gpointer u
     Guest *guest = g_hash_table_lookup(table->by_native, native);
     if (!guest)
         return;
+
     inventory_remove_object(table->agent->inventory, OBJECT_GUEST, guest->id);
     g_hash_table_remove(table->by_id, guest->id);
+
     g_autofree char *before = guest->id;
     guest->number = to;
     if (!guest->former_number)
@@ -123,6 +126,7 @@ static void on_guest_renumbered(const char *native, int from, int to, gpointer u
     guest->id = g_strdup_printf("%s/%d", guest_kind_name(guest->summary->kind), to);
     memset(&guest->history, 0, sizeof guest->history);
     g_hash_table_insert(table->by_id, guest->id, guest);
+
     event_log_add(
         table->agent->events, EVENT_WARNING, guest->id, NULL,
         "%s was renumbered from %s to %s: another guest in the cluster has its old number",
@@ -160,6 +164,7 @@ GuestTable *guest_table_new(Agent *agent)
     table->departed = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     table->versions = json_object();
     table->waits = g_ptr_array_new_with_free_func(guest_refresh_wait_free);
+
     table->documents = guest_documents_new(agent->store, agent->node, &documents_events, table);
     table->timeline = timeline_new(table);
     table->definitions = guest_definitions_new();
@@ -168,6 +173,7 @@ GuestTable *guest_table_new(Agent *agent)
     table->copies = guest_duplicates_new(table);
     table->originals = guest_originals_new(table);
     table->gate = start_gate_new(table);
+
     for (size_t i = 0; guest_drivers[i]; i++) {
         GuestTableDriver *driver = g_new(GuestTableDriver, 1);
         *driver = (GuestTableDriver){table, guest_drivers[i], .measured = g_ptr_array_new(),
@@ -284,6 +290,7 @@ gboolean guest_check_action_allowed(const Guest *guest, GuestAction action, GErr
 {
     if (!guest_check_driver_responds(guest, error))
         return FALSE;
+
     GuestState state = guest->template || guest_state_is_stable(guest) ? guest_state(guest)
                                                                        : GUEST_STATE_UNKNOWN;
     const char *refusal = guest_action_refusal(guest->summary->kind, state, action);
@@ -315,6 +322,7 @@ static gboolean set_error_if_wrong_guest_kind(const GuestTable *table, const cha
     const GuestDriver *driver = guest_driver_for_guest_id(id);
     if (!guest || !driver || g_str_equal(id, text))
         return FALSE;
+
     wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "guest",
                          "there is no %s: %d is a %s, %s %s on %s", text, number, driver->noun,
                          id, wire_get_string(guest, "name", ""),
@@ -330,6 +338,7 @@ static gboolean check_guest_number_unambiguous(const GuestTable *table, const ch
         number ? guest_documents_find(table->documents, (int)number) : NULL;
     g_autoptr(json_t) all = owner ? guest_documents_list(table->documents, NULL) : NULL;
     const char *id = wire_get_string(owner, "id", "");
+
     JSON_EACH (guest, all) {
         const char *other = wire_get_string(guest, "id", "");
         if (g_str_equal(wire_get_string(guest, "name", ""), text) && !g_str_equal(other, id))
@@ -347,6 +356,7 @@ static void set_guest_not_found_error(const GuestTable *table, const char *text,
     if (set_error_if_wrong_guest_kind(table, text, error) ||
         guest_orphan_set_not_found_error(table, text, error))
         return;
+
     const GuestDriver *wanted = guest_driver_for_guest_id(text);
     PTR_EACH (const GuestTableDriver, driver, table->drivers) {
         if (driver->known || (wanted && driver->driver != wanted))
@@ -357,6 +367,7 @@ static void set_guest_not_found_error(const GuestTable *table, const char *text,
                              text, table->agent->node, driver->driver->name);
         return;
     }
+
     gboolean alone =
         !table->agent->cluster || !cluster_manager_corosync_conf(table->agent->cluster);
     wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "guest", "there is no guest %s %s %s",
@@ -380,15 +391,18 @@ Guest *guest_table_resolve(const GuestTable *table, const char *text, GError **e
     Guest *found = g_hash_table_lookup(table->by_id, text), *other = NULL;
     if (found)
         return found;
+
     guint64 number = 0;
     (void)g_ascii_string_to_unsigned(text, 10, GUEST_NUMBER_MIN, GUEST_NUMBER_MAX, &number,
                                      NULL);
     if (!check_guest_number_unambiguous(table, text, number, error))
         return NULL;
+
     g_autofree char *folded = wire_normalize_and_casefold_name(text);
     found = find_matching_guest(table, text, NULL, number, &other);
     if (!found && folded)
         found = find_matching_guest(table, text, folded, number, &other);
+
     if (found && other)
         return wire_fail_field_null(
             error, WIRE_ERROR_AMBIGUOUS, "guest",
@@ -449,10 +463,12 @@ gboolean guest_table_refresh_async(GuestTable *table, const char *id,
         guest ? g_strdup(guest->summary->native) : find_guest_uuid_or_path_in_store(table, id);
     if (!native)
         return FALSE;
+
     guest_table_start_observers(table);
     PTR_EACH (const GuestTableDriver, driver, table->drivers) {
         if (driver->driver != guest_driver_for_guest_id(id))
             continue;
+
         gboolean silent = driver->known && driver->health != GUEST_DRIVER_OK;
         PendingWait *wait = g_new(PendingWait, 1);
         *wait = (PendingWait){table->waits, g_strdup(native), 0, done, user, release};
@@ -483,6 +499,7 @@ void guest_table_set_task(GuestTable *table, const char *id, const char *task,
     }
     if (!guest)
         return;
+
     guest->acted = g_get_monotonic_time();
     if (owner)
         text_replace_with_copy(&guest->actor, owner);

@@ -23,6 +23,7 @@ void guest_table_end_rename(GuestTable *table, const char *id, gboolean succeede
     const GuestVmidClaim *owner = guest_vmid_claim_find(table->documents, number);
     if (!owner || !owner->next_native)
         return;
+
     g_autofree char *native = g_strdup(owner->next_native), *name = g_path_get_basename(native);
     if (succeeded)
         guest_documents_set_uuid_or_path(table->documents, owner->kind, number, native, name);
@@ -147,6 +148,7 @@ gboolean guest_table_check_name_and_number(const GuestTable *table, GuestKind ki
         if (guest->summary->kind == kind && g_strcmp0(guest->summary->name, name) == 0)
             return wire_fail_field(error, WIRE_ERROR_STATE, "name", "%s is named %s already",
                                    guest->id, name);
+
     if (number && !guest_documents_number_is_free(table->documents, number)) {
         guest_set_error_number_in_use(number, error);
         return FALSE;
@@ -220,6 +222,7 @@ static json_t *find_line(const char *text, const char *folded)
         g_autofree char *candidate = g_utf8_casefold(line, -1);
         if (!strstr(candidate, folded))
             continue;
+
         g_autofree char *shown =
             g_utf8_substring(line, 0, MIN(g_utf8_strlen(line, -1), LINE_SHOWN));
         return wire_json_string_new(shown);
@@ -244,6 +247,7 @@ static json_t *find_mac(const GuestTable *table, int number, const char *digits)
     static const char *const keys[] = {"<mac address", ".hwaddr"};
     g_autofree char *definition =
         guest_documents_dup_text(table->documents, number, "/definition");
+
     for (size_t i = 0; i < G_N_ELEMENTS(keys); i++)
         for (const char *at = definition; at && (at = strstr(at, keys[i]));) {
             at += strlen(keys[i]);
@@ -261,11 +265,13 @@ json_t *guest_table_search_notes_and_macs(const GuestTable *table, const char *n
     enum { DIGITS_MIN = 4 }; /* fewer digits of a MAC address would match by chance */
     g_autoptr(json_t) all = guest_table_list_cluster_guests(table, node);
     g_autofree char *folded = g_utf8_casefold(text, -1), *digits = mac_digits(text);
+
     json_t *found = json_array();
     JSON_EACH (guest, all) {
         const int number = guest_number_in_id(wire_get_string(guest, "id", ""));
         if (!number)
             continue;
+
         g_autoptr(json_t) metadata = guest_documents_read_metadata(table->documents, number);
         json_t *match = find_line(wire_get_string(metadata, "description", ""), folded);
         if (!match)

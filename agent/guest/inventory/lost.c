@@ -21,6 +21,7 @@ static void update_guest(LostGuests *self, int number)
         guest && g_hash_table_contains(self->nodes, wire_get_string(guest, "node", ""));
     if (is_lost && json_equal(before, guest))
         return;
+
     if (before) {
         inventory_remove_object(self->inventory, OBJECT_LOST_GUEST,
                                 wire_get_string(before, "id", ""));
@@ -48,6 +49,7 @@ void lost_guests_set_unreachable_nodes(LostGuests *self, GHashTable *nodes)
     g_hash_table_remove_all(self->nodes);
     HASH_EACH (void, node, nodes)
         g_hash_table_add(self->nodes, g_strdup(HASH_KEY(node)));
+
     HASH_EACH (void, guest, self->shown)
         g_hash_table_add(numbers, HASH_KEY(guest));
     g_autoptr(GArray) stored = g_hash_table_size(self->nodes) > 0
@@ -55,6 +57,7 @@ void lost_guests_set_unreachable_nodes(LostGuests *self, GHashTable *nodes)
                                    : NULL;
     ARRAY_EACH (const int, number, stored)
         g_hash_table_add(numbers, GINT_TO_POINTER(*number));
+
     HASH_EACH (void, number, numbers)
         update_guest(self, GPOINTER_TO_INT(number));
 }

@@ -22,9 +22,9 @@ json_t *mappings_for_this_node(const Agent *agent)
     g_autoptr(json_t) all = document_read_all_in_folder(agent->store, FOLDER);
     json_t *here = json_object();
     JSON_MEMBERS (name, document, all) {
-        NodeSource entry =
-            node_source(json_object_get(mapping_of(document).nodes, agent->node));
-        entry.kind = mapping_of(document).kind;
+        const Mapping mapping = mapping_of(document);
+        NodeSource entry = node_source(json_object_get(mapping.nodes, agent->node));
+        entry.kind = mapping.kind;
         json_object_set_new(here, name, node_source_json(&entry));
     }
     return here;
@@ -53,6 +53,7 @@ static void serve_mapping_list(Request *request)
                                                   node_source(entry).source, "comment",
                                                   WIRE_OR(mapping, comment, "")));
     }
+
     request_reply_with_result(request, json_pack("{s:o}", "mappings", rows));
 }
 
@@ -72,11 +73,13 @@ static StoreTransaction *build_device_mapping_add_transaction(const Store *store
         json_is_object(mapping.nodes) ? json_deep_copy(mapping.nodes) : json_object();
     json_object_set_new(
         nodes, node, node_source_json(&(NodeSource){.source = found.source, .id = found.id}));
+
     if (mapping.kind && g_strcmp0(mapping.kind, found.kind) != 0)
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "source",
                                     "mapping %s is of kind %s, but %s is of kind %s: choose "
                                     "another name, or remove the mapping first",
                                     request->object, mapping.kind, found.source, found.kind);
+
     const Mapping changes = {found.kind, mapping_add_params(request->params).comment, nodes};
     (void)json_object_update_new(document, mapping_of_json(&changes));
     return document_replace(store, path, document);
@@ -106,6 +109,7 @@ static void serve_mapping_add(Request *request)
 {
     const MappingAddParams params = mapping_add_params(request->params);
     request->object = g_strdup(params.mapping);
+
     if (!request_caller_is_root(request))
         request_refuse(request, WIRE_ERROR_NOT_ALLOWED, NULL,
                        "only root may add a mapping, since it gives guests access to the "
@@ -133,6 +137,7 @@ static StoreTransaction *build_mapping_removal_transaction(const Store *store, g
             error, WIRE_ERROR_NOT_FOUND, "mapping",
             "there is no mapping %s%s%s: 'gantry mapping ls' lists them", request->object,
             node ? " on " : "", node ? node : "");
+
     return document_replace(store, path, node && json_object_size(nodes) > 0 ? document : NULL);
 }
 
@@ -154,9 +159,12 @@ static gpointer list_host_devices(gpointer data, GError **error)
     const GuestSettings settings = {.libvirt_uri = wire_get_string(data, "uri", NULL),
                                     .mappings = json_object_get(data, "mappings")};
     json_t *devices = guest_passthrough_list_host_devices(&settings), *offers = json_array();
-    JSON_MEMBERS (name, one, json_object_get(data, "mappings"))
-        if (node_source(one).source)
-            add_completion(offers, name, node_source(one).source);
+    JSON_MEMBERS (name, mapping, json_object_get(data, "mappings")) {
+        const NodeSource entry = node_source(mapping);
+        if (entry.source)
+            add_completion(offers, name, entry.source);
+    }
+
     JSON_EACH (one, devices) {
         json_object_set(one, "node", json_object_get(data, "node"));
         if (!json_object_get(one, "used_by"))

@@ -32,6 +32,7 @@ static StoreTransaction *build_prune_of_missing_guest_list(const Store *store, g
     const Agent *agent = user;
     g_autofree char *path = g_strconcat(FOLDER, agent->node, NULL);
     g_autoptr(json_t) document = document_read(store, path, NULL);
+
     json_t *ids = json_object_get(document, "guests");
     for (size_t i = json_array_size(ids); i-- > 0;)
         if (json_is_string(json_array_get(ids, i)) &&
@@ -62,6 +63,7 @@ static void add_guest_id_if_missing(const GuestTable *table, const StoreDocument
     if (!g_str_has_suffix(document->path, "/definition") ||
         !guest_table_get_uuid_or_path(table, number, &kind))
         return;
+
     g_autofree char *id = g_strdup_printf("%s/%d", guest_kind_name(kind), number);
     PTR_EACH (const GuestTableDriver, driver, table->drivers)
         if (driver->driver->kind == kind && driver->health == GUEST_DRIVER_OK &&
@@ -78,6 +80,7 @@ static void update_alarm(const Agent *agent, const json_t *ids)
     JSON_EACH (id, ids)
         if (!g_hash_table_contains(agent->guests->departed, json_string_value(id)))
             text_append_item(names, ", ", "%s", json_string_value(id));
+
     if (names->len)
         alarms_raise(
             agent->alarms, EVENT_ERROR, ALARM, agent->node,
@@ -94,6 +97,7 @@ static gboolean on_timer(gpointer user)
     const Agent *agent = missing->agent;
     if (store_state(agent->store) != STORE_WORKING || !guest_table_is_complete(agent->guests))
         return G_SOURCE_CONTINUE;
+
     g_autoptr(json_t) before = missing->absent, ids = json_array();
     missing->absent = json_array();
     if (cluster_manager_corosync_conf(agent->cluster))
@@ -103,6 +107,7 @@ static gboolean on_timer(gpointer user)
         if (wire_array_has(before, json_string_value(id)))
             json_array_append(ids, id);
     update_alarm(agent, ids);
+
     g_autofree char *path = g_strconcat(FOLDER, agent->node, NULL);
     g_autoptr(json_t) stored = document_read(agent->store, path, NULL);
     g_autoptr(json_t) wanted = json_array_size(ids) ? json_pack("{s:O}", "guests", ids) : NULL;

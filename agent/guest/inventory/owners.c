@@ -31,6 +31,7 @@ void guest_vmid_claim_free(gpointer data)
                        owner->number, owner->name);
         notify_vmid_claim_finished(owner, gone);
     }
+
     g_free(owner->native);
     g_free(owner->name);
     g_free(owner->state);
@@ -51,6 +52,7 @@ GuestVmidClaim *guest_vmid_claim_add(GuestDocuments *documents, int number, Gues
      */
     if (guest_vmid_claim_find(documents, number))
         guest_documents_forget_ownership(documents, number);
+
     GuestVmidClaim *owner = g_new0(GuestVmidClaim, 1);
     owner->number = number;
     owner->kind = kind;
@@ -59,6 +61,7 @@ GuestVmidClaim *guest_vmid_claim_add(GuestDocuments *documents, int number, Gues
     owner->state = g_strdup("");
     owner->former_natives = g_ptr_array_new_with_free_func(g_free);
     owner->seen = TRUE;
+
     g_hash_table_replace(documents->by_number, GINT_TO_POINTER(number), owner);
     g_hash_table_replace(documents->by_native, owner->native, owner);
     return owner;
@@ -83,10 +86,12 @@ void guest_vmid_claim_set_uuid_or_path(GuestDocuments *documents, GuestVmidClaim
 {
     if (g_str_equal(owner->native, native))
         return;
+
     /* Forget a container that had this path before and was removed outside of Gantry. */
     const GuestVmidClaim *stale = g_hash_table_lookup(documents->by_native, native);
     if (stale)
         guest_documents_remove(documents, stale->number);
+
     if (g_hash_table_lookup(documents->by_native, owner->native) == owner)
         g_hash_table_remove(documents->by_native, owner->native);
     g_ptr_array_add(owner->former_natives, owner->native);
@@ -117,10 +122,12 @@ int guest_vmid_find_unused(GuestDocuments *documents)
             last--;
         return last;
     }
+
     int number = documents->hint;
     while (number < GUEST_NUMBER_MAX && !guest_documents_number_is_free(documents, number))
         number++;
     documents->hint = number;
+
     g_autoptr(GHashTable) reserved = guest_numbers_still_referenced(documents->store);
     while (number < GUEST_NUMBER_MAX &&
            (g_hash_table_contains(reserved, GINT_TO_POINTER(number)) ||
@@ -137,6 +144,7 @@ void guest_vmid_assign_next_unused(GuestDocuments *documents, GuestVmidClaim *ow
     owner->number = guest_vmid_find_unused(documents);
     owner->written = owner->writing = owner->guessed = FALSE;
     g_hash_table_replace(documents->by_number, GINT_TO_POINTER(owner->number), owner);
+
     documents->events.renumbered(owner->native, from, owner->number, documents->user);
     guest_vmid_claim_write_document(documents, owner);
 }
@@ -164,9 +172,11 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(PendingWrite, pending_write_free)
 static gboolean is_from_former_node_name(GuestDocuments *documents, const GuestVmidClaim *owner,
                                          const json_t *object)
 {
-    return documents->events.has_left &&
-           g_strcmp0(WIRE_OR(guest_record(object), native, ""), owner->native) == 0 &&
-           documents->events.has_left(guest_record(object).node, documents->user) &&
+    const GuestRecord record = guest_record(object);
+    if (!documents->events.has_left ||
+        g_strcmp0(WIRE_OR(record, native, ""), owner->native) != 0)
+        return FALSE;
+    return documents->events.has_left(record.node, documents->user) &&
            guest_prejoin_matches_cluster_guest(documents, owner);
 }
 
@@ -183,8 +193,9 @@ static gboolean document_belongs_to_this_node(GuestDocuments *documents,
 gboolean guest_vmid_claim_moved_to_other_node(const GuestDocuments *documents,
                                               const GuestVmidClaim *owner, const json_t *object)
 {
-    return !owner->taking && g_strcmp0(guest_record(object).from, documents->node) == 0 &&
-           g_strcmp0(WIRE_OR(guest_record(object), native, ""), owner->native) == 0;
+    const GuestRecord record = guest_record(object);
+    return !owner->taking && g_strcmp0(record.from, documents->node) == 0 &&
+           g_strcmp0(WIRE_OR(record, native, ""), owner->native) == 0;
 }
 
 /* Handles a write conflict: retries, unless another guest has the number. Only a guest that
@@ -193,11 +204,13 @@ static void handle_write_conflict(GuestDocuments *documents, GuestVmidClaim *own
 {
     const StoreDocument *document = guest_document_find(documents, owner->number, "");
     g_autoptr(json_t) object = document ? document_parse(document->content) : NULL;
-    const char *native = WIRE_OR(guest_record(object), native, "");
+    const GuestRecord record = guest_record(object);
+    const char *native = WIRE_OR(record, native, "");
     gboolean own = object &&
                    (owner->taking || document_belongs_to_this_node(documents, owner, object)) &&
                    (g_str_equal(native, owner->native) ||
                     guest_vmid_claim_had_uuid_or_path(owner, native));
+
     if (!document || own) {
         guest_vmid_claim_write_document(documents, owner);
     } else if (owner->seen && !guest_vmid_claim_moved_to_other_node(documents, owner, object)) {
@@ -216,9 +229,11 @@ static void on_vmid_claim_written(guint64 revision, const GError *error, gpointe
     const WireErrorCode code = wire_error_code(error);
     if (code == WIRE_ERROR_CANCELLED)
         return;
+
     documents->writes--;
     if (documents->backlog && documents->writes < WRITES_MAX / 2)
         guest_documents_schedule_flush(documents);
+
     GuestVmidClaim *owner = guest_vmid_claim_find(documents, writing->number);
     /* The guest was removed while the write that claims its number was in flight. */
     if (!owner && g_hash_table_contains(documents->doomed, GINT_TO_POINTER(writing->number)))
@@ -226,6 +241,7 @@ static void on_vmid_claim_written(guint64 revision, const GError *error, gpointe
     gboolean renamed = owner && !g_str_equal(owner->native, writing->native);
     if (!owner || (renamed && !guest_vmid_claim_had_uuid_or_path(owner, writing->native)))
         return;
+
     owner->writing = FALSE;
     gboolean same = !renamed && g_str_equal(owner->name, writing->name) &&
                     g_str_equal(owner->state, writing->state) &&
@@ -239,6 +255,7 @@ static void on_vmid_claim_written(guint64 revision, const GError *error, gpointe
             g_hash_table_remove(documents->alone_metadata, owner->native);
         documents->events.changed(owner->number, documents->user);
     }
+
     if (code == WIRE_ERROR_CONFLICT) {
         handle_write_conflict(documents, owner);
     } else if (error && owner->claimed) {
@@ -263,6 +280,7 @@ void guest_vmid_claim_write_document(GuestDocuments *documents, GuestVmidClaim *
     }
     documents->writes++;
     owner->writing = TRUE;
+
     g_autoptr(json_t) content = json_pack(
         "{s:s,s:o,s:o,s:s,s:s}", "kind", guest_kind_name(owner->kind), "native",
         wire_json_string_new(owner->native), "name", wire_json_string_new(owner->name), "node",
@@ -270,33 +288,37 @@ void guest_vmid_claim_write_document(GuestDocuments *documents, GuestVmidClaim *
     g_autofree char *path = guest_document_path(owner->number, "");
     const StoreDocument *present = store_get(documents->store, path);
     g_autoptr(json_t) object = present ? document_parse(present->content) : NULL;
-    gboolean takes = object && owner->taking &&
-                     g_strcmp0(WIRE_OR(guest_record(object), native, ""), owner->native) == 0;
+    const GuestRecord record = guest_record(object);
+    gboolean takes =
+        object && owner->taking && g_strcmp0(WIRE_OR(record, native, ""), owner->native) == 0;
+
     /* Record the previous node, so that it can tell a takeover from a number collision. */
     if (takes && !guest_document_is_local(documents, object))
-        wire_set_string(content, "from", guest_record(object).node);
-    else if (object && guest_record(object).given.from)
+        wire_set_string(content, "from", record.node);
+    else if (record.given.from)
         json_object_set(content, "from", json_object_get(object, "from"));
+
     g_autofree char *identity = g_uuid_string_random();
-    wire_set_nonempty_string(content, "identity",
-                             WIRE_OR(guest_record(object), identity, identity));
+    wire_set_nonempty_string(content, "identity", WIRE_OR(record, identity, identity));
     if (!object)
         json_object_set_new(content, "created",
                             json_real((double)g_get_real_time() / G_USEC_PER_SEC));
     wire_set_nonempty_string(content, "next_native", owner->next_native);
     document_preserve_unknown_keys(documents->store, path, content, "from next_native");
     g_autofree char *text = json_dumps(content, JSON_COMPACT);
+
     StoreTransaction *transaction = store_transaction_new();
     if (object && (takes || document_belongs_to_this_node(documents, owner, object)))
         store_transaction_require_revision(transaction, path, present->revision);
     else
         store_transaction_require_absent(transaction, path);
     store_transaction_put(transaction, path, text, strlen(text));
-    const char *old_name = WIRE_OR(guest_record(object), name, owner->name);
+    const char *old_name = WIRE_OR(record, name, owner->name);
     if (!g_str_equal(old_name, owner->name))
         guest_references_rename(documents, owner, old_name, transaction);
     gboolean with_metadata = guest_has_prejoin_metadata(documents, owner);
     guest_merge_prejoin_metadata(documents, owner, transaction);
+
     PendingWrite *writing = g_new0(PendingWrite, 1);
     *writing = (PendingWrite){documents,
                               owner->number,

@@ -30,6 +30,7 @@ gboolean resource_pool_check_guest_move(const Request *request, const char *from
 {
     if (!to || g_strcmp0(from, to) == 0 || wire_role_permits(request->role, WIRE_ROLE_ADMIN))
         return TRUE;
+
     g_autoptr(json_t) roles = roles_list(request->agent->store);
     JSON_EACH (role, roles)
         if (g_strcmp0(wire_get_string(role, "pool", NULL), to) == 0 &&
@@ -151,6 +152,7 @@ static void serve_pool_list(Request *request)
         json_object_set_new(row, "guests", list_pool_members(guests, name));
         json_array_append_new(pools, row);
     }
+
     request_reply_with_result(request, json_pack("{s:o}", "pools", pools));
 }
 
@@ -162,6 +164,7 @@ static StoreTransaction *build_pool_add_transaction(const Store *store, gpointer
     g_autoptr(json_t) merged = document_read(store, path, NULL);
     (void)json_object_update(merged, request->params);
     g_autoptr(json_t) pool = pool_settings_json(merged);
+
     if (pool_is_private_or_has_quota(pool) &&
         !resource_pool_check_node_versions(store, "a private pool or a quota", error))
         return NULL;
@@ -172,11 +175,13 @@ static StoreTransaction *build_pool_add_transaction(const Store *store, gpointer
                 error, WIRE_ERROR_PARAMS, key,
                 "a quota of %d bytes is too small: give its unit, as in 16G",
                 (int)json_integer_value(value));
+
     document_preserve_unknown_keys(store, path, pool,
                                    "private max_cores max_memory max_disk max_backups");
     g_autofree char *identity = g_uuid_string_random();
     if (pool_is_private_or_has_quota(pool) && !json_object_get(pool, "identity"))
         wire_set_nonempty_string(pool, "identity", identity);
+
     if (conf_check_name(request->object))
         return document_replace(store, path, pool);
     return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "pool",
@@ -192,6 +197,7 @@ static StoreTransaction *build_pool_removal_transaction(const Store *store, gpoi
     g_autoptr(json_t) members = list_pool_members(guests, request->object);
     if (!resource_pool_check_exists(store, request->object, error))
         return NULL;
+
     g_autoptr(json_t) roles = roles_list(store);
     const json_t *role = wire_array_find(roles, "pool", request->object);
     if (role)
@@ -200,6 +206,7 @@ static StoreTransaction *build_pool_removal_transaction(const Store *store, gpoi
             "%s has a role on the pool: 'gantry role remove %s --pool %s' revokes it",
             wire_get_string(role, "who", ""), wire_get_string(role, "who", ""),
             request->object);
+
     g_autoptr(json_t) networks = document_read(store, VNET_CONFIG_PATH, NULL);
     JSON_MEMBERS (name, network, vnet_get_definitions(networks))
         if (g_strcmp0(vnet_of(network).pool, request->object) == 0)
@@ -207,6 +214,7 @@ static StoreTransaction *build_pool_removal_transaction(const Store *store, gpoi
                                   "the virtual network %s belongs to the pool: delete the "
                                   "network, or run \"gantry vnet set %s --pool ''\"",
                                   name, name);
+
     if (json_array_size(members) == 0)
         return document_replace(store, path, NULL);
     return wire_fail_null(

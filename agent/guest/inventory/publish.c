@@ -38,6 +38,7 @@ static json_t *guest_summary_to_json(const GuestTable *table, Guest *guest)
     g_autoptr(json_t) metadata = guest_table_get_metadata(table, guest);
     guest->template = wire_get_boolean(metadata, "template", FALSE);
     gboolean ordered = json_is_object(json_object_get(metadata, "startup"));
+
     json_t *fields = json_pack(
         "{s:s,s:o,s:o,s:s,s:s,s:o,s:o,s:o,s:o,s:b,s:b,s:b,s:o,s:o}", "type",
         guest_kind_name(summary->kind), "name", wire_json_string_new(summary->name), "native",
@@ -49,12 +50,14 @@ static json_t *guest_summary_to_json(const GuestTable *table, Guest *guest)
         summary->autostart || ordered, "persistent", summary->persistent, "pending",
         summary->pending, "addresses", wire_array_from_strv(summary->addresses), "stale_since",
         metric_nonzero_or_null(guest->stale_since));
+
     if (guest->driver->get_mapped_root_uid) {
         wire_set_boolean(fields, "privileged", summary->privileged);
         wire_set_boolean(fields, "nesting", summary->nesting);
     }
     if (guest->driver->call_guest_agent)
         wire_set_boolean(fields, "agent", summary->agent);
+
     const GuestRunningTask *work = g_hash_table_lookup(table->works, guest->id);
     wire_set_string(fields, "task", work ? work->task : NULL);
     const char *pool = wire_get_string(metadata, "pool", "");
@@ -63,6 +66,7 @@ static json_t *guest_summary_to_json(const GuestTable *table, Guest *guest)
     json_object_set_new(fields, "ha", ha ? json_string(ha) : json_null());
     json_t *tags = json_object_get(metadata, "tags");
     json_object_set_new(fields, "tags", tags ? json_incref(tags) : json_array());
+
     /* A guest that was recovered elsewhere is not down. */
     const gint64 interrupted = guest_originals_find(table, guest) ? 0 : guest->interrupted;
     json_object_update_new(

@@ -45,6 +45,7 @@ GHashTable *guest_numbers_still_referenced(const Store *store)
     g_autoptr(json_t) records = volume_records_read_all(store);
     JSON_EACH (record, records)
         add_guest_number_to_set(numbers, volume_record(record).guest);
+
     /* Also reserve the numbers in port forwards: those of a deleted guest are removed slightly
      * later than the guest. */
     g_autoptr(json_t) networks = document_read(store, VNET_CONFIG_PATH, NULL);

@@ -21,6 +21,7 @@ json_t *guest_find_remote_or_missing(const GuestTable *table, const char *text)
     int number = guest_documents_find_remote_guest(table->documents, text, &node);
     if (number)
         return guest_documents_find(table->documents, number);
+
     g_autoptr(json_t) local = guest_is_missing(table->agent, own, NULL)
                                   ? guest_table_list_cluster_guests(table, own)
                                   : NULL;
@@ -50,6 +51,7 @@ gboolean guest_orphan_set_not_found_error(const GuestTable *table, const char *t
     const char *name = guest.name, *own = table->agent->node;
     if (!other)
         return FALSE;
+
     if (cluster_manager_node_has_left(table->agent->cluster, node))
         wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "guest",
                              "%s %s was a guest of %s, which has left the cluster. If %s can "

@@ -68,6 +68,7 @@ static void on_snapshot_checked(gpointer refusal, const GError *error, gpointer 
         guest->snapshot_needs_stop = obstacle.needs_stop;
         guest_publish_to_inventory(check->table, guest);
     }
+
     json_decref(refusal);
     g_free(check->native);
     g_free(check);
@@ -86,10 +87,12 @@ static void recheck_whether_guest_can_snapshot(GuestTable *table, Guest *guest)
     guint64 definition = applies ? summary->definition : 0;
     if (definition == guest->snapshot_checked)
         return;
+
     guest->snapshot_checked = definition;
     g_clear_pointer(&guest->snapshot_refusal, g_free);
     if (!definition)
         return;
+
     SnapshotCheck *check = g_new(SnapshotCheck, 1);
     *check = (SnapshotCheck){table, g_strdup(summary->native), definition};
     GuestQuery *query =
@@ -109,6 +112,7 @@ static void log_state_change(GuestTable *table, const Guest *guest, const GuestS
                       before->name, now->name);
     if (before->state == now->state)
         return;
+
     EventSeverity severity = now->state == GUEST_STATE_CRASHED ? EVENT_ERROR : EVENT_INFO;
     /* libvirt cannot tell a task's pause, such as a backup's, from a user's. */
     gboolean by_task = who && now->cause == GUEST_CAUSE_PAUSE_REQUEST;
@@ -161,6 +165,7 @@ static Guest *add_guest_to_table(GuestTable *table, const GuestDriver *driver,
     guest->number = guest_documents_ensure_number(
         table->documents, summary->kind, summary->native, summary->name, &guest->fresh);
     guest->id = g_strdup_printf("%s/%d", guest_kind_name(summary->kind), guest->number);
+
     g_hash_table_insert(table->by_native, g_strdup(summary->native), guest);
     g_hash_table_replace(table->by_id, guest->id, guest);
     return guest;
@@ -184,6 +189,7 @@ static void update_guest_from_summary(GuestTableDriver *driver, const GuestSumma
     Guest *guest = g_hash_table_lookup(table->by_native, summary->native);
     if (!guest && table->agent->supervisor->takes_leftover(table->agent, summary))
         return;
+
     gboolean was_active = guest && guest_state_is_active(guest->summary->state);
     if (!guest) {
         guest = add_guest_to_table(table, driver->driver, summary);
@@ -198,6 +204,7 @@ static void update_guest_from_summary(GuestTableDriver *driver, const GuestSumma
     }
     guest->unreachable = FALSE;
     guest->stale_since = summary->busy_since;
+
     guest_documents_set_name_and_state(table->documents, guest->number, summary->name,
                                        guest_state_name(summary->state));
     guest_definitions_update(table, guest, guest_recent_task_owner(table, guest->id));
@@ -206,6 +213,7 @@ static void update_guest_from_summary(GuestTableDriver *driver, const GuestSumma
     guest_publish_to_inventory(table, guest);
     guest_duplicates_queue_check(table->copies, summary->native);
     update_disk_alarm(table, guest);
+
     if (!guest_state_is_active(summary->state) && guest->figures.native) {
         clear_metrics(guest);
         guest_publish_metrics(table, guest);
@@ -229,13 +237,17 @@ static void on_guest_summary_changed(const GuestSummary *summary, gpointer user)
         g_clear_handle_id(&guest->pause, g_source_remove);
         g_clear_pointer(&guest->paused, guest_summary_free);
     }
-    if (!guest || summary->state != GUEST_STATE_PAUSED ||
-        guest->summary->state != GUEST_STATE_RUNNING ||
-        g_get_monotonic_time() > guest->steady ||
-        (guest->steady != G_MAXINT64 && guest_table_guest_has_task(driver->table, guest->id))) {
+
+    const gboolean has_paused = guest && summary->state == GUEST_STATE_PAUSED &&
+                                guest->summary->state == GUEST_STATE_RUNNING;
+    const gboolean is_deferred =
+        has_paused && g_get_monotonic_time() <= guest->steady &&
+        (guest->steady == G_MAXINT64 || !guest_table_guest_has_task(driver->table, guest->id));
+    if (!is_deferred) {
         update_guest_from_summary(driver, summary);
         return;
     }
+
     guest->reporter = driver;
     guest->paused = guest_summary_copy(summary);
     guest->pause = g_timeout_add(GUEST_SETTLE_MS, on_pause_timeout, guest);
@@ -250,15 +262,18 @@ static void on_guest_gone(const char *native, gpointer user)
         guest_complete_pending_waits(table->waits, native);
         return;
     }
+
     event_log_add(table->agent->events, EVENT_INFO, guest->id,
                   guest_recent_task_owner(table, guest->id), "%s is gone",
                   guest->summary->name);
     g_hash_table_add(table->departed, g_strdup(guest->id));
+
     g_autofree char *alarm = g_strdup_printf("guest/%s/disk", guest->id);
     alarms_clear_by_key(table->agent->alarms, alarm);
     guest_clear_crash_alarms(table, guest);
     g_ptr_array_set_size(driver->measured, 0);
     g_hash_table_remove(table->definitions, native);
+
     /* Leave the ID (ct/100) registered if another Guest has it by now: a renamed container may
      * be reported under its new path before the old path is removed. */
     if (guest_table_find(table, guest->id) == guest) {
@@ -267,6 +282,7 @@ static void on_guest_gone(const char *native, gpointer user)
         timeline_forget_guest(table->timeline, guest->id);
     }
     g_hash_table_remove(table->by_native, native);
+
     guest_duplicates_queue_check(table->copies, native);
     guest_complete_pending_waits(table->waits, native);
 }
@@ -292,6 +308,7 @@ static void publish_hourly_load(GuestTableDriver *driver)
     gint64 now = g_get_monotonic_time();
     if (driver->hours && now - driver->hours < (gint64)HISTORY_HOUR_EVERY * G_USEC_PER_SEC)
         return;
+
     driver->hours = now;
     PTR_EACH (const Guest, guest, driver->measured)
         if (guest && inventory_find(driver->table->agent->inventory, OBJECT_GUEST, guest->id))
@@ -315,6 +332,7 @@ static void on_metrics(const GuestMetrics *metrics, size_t count, gpointer user)
     GuestTable *table = driver->table;
     g_ptr_array_set_size(driver->measured, (gint)count);
     gboolean watched = inventory_is_watched(table->agent->inventory, OBJECT_GUEST);
+
     for (size_t i = 0; i < count; i++) {
         Guest *guest = find_guest_for_metrics(driver, i, metrics[i].native);
         if (guest && metrics[i].oom_kills)
@@ -322,6 +340,7 @@ static void on_metrics(const GuestMetrics *metrics, size_t count, gpointer user)
         /* Metrics sampled before the guest stopped may arrive after the stop event. */
         if (!guest || is_inactive_state(guest->summary->state))
             continue;
+
         size_t size = (size_t)metrics[i].vcpu_count * sizeof(double);
         guest->vcpu = g_realloc(guest->vcpu, size);
         if (metrics[i].vcpu && size)
@@ -330,11 +349,13 @@ static void on_metrics(const GuestMetrics *metrics, size_t count, gpointer user)
         guest->figures.native = guest->summary->native;
         guest->figures.vcpu = metrics[i].vcpu ? guest->vcpu : NULL;
         guest->shown = FALSE;
+
         metrics_history_add_guest_sample(table->agent->history, guest->id, &guest->history,
                                          &guest->figures);
         if (watched)
             guest_publish_metrics(table, guest);
     }
+
     publish_hourly_load(driver);
 }
 
@@ -344,6 +365,7 @@ static void set_guests_unreachable(GuestTable *table, const GuestTableDriver *dr
     HASH_EACH (Guest, guest, table->by_native) {
         if (guest->driver != driver->driver || (!since && !guest->unreachable))
             continue;
+
         guest->unreachable = since != 0;
         guest->stale_since = since ? since : guest->summary->busy_since;
         if (since)
@@ -365,6 +387,7 @@ static void publish_driver_health(const GuestTable *table)
                             metric_nonzero_or_null(driver->since), "reason",
                             driver->known ? wire_json_string_new(driver->reason)
                                           : json_string("it has not been reached yet")));
+
     json_t *fields = json_pack("{s:o}", "drivers", list);
     json_object_update(fields, table->versions);
     inventory_update(table->agent->inventory, OBJECT_NODE, table->agent->node, fields);
@@ -397,17 +420,20 @@ static void on_hypervisor_health(GuestDriverHealth health, gint64 since, const c
                     [GUEST_DRIVER_ABSENT] = {EVENT_WARNING, "is not available"}};
     GuestTableDriver *driver = user;
     GuestTable *table = driver->table;
+
     if (driver->known ? driver->health != health : health == GUEST_DRIVER_STALE)
         event_log_add(table->agent->events, messages[health].severity, driver->driver->name,
                       NULL, "the %s driver %s%s%s", driver->driver->name, messages[health].text,
                       reason ? ": " : "", reason ? reason : "");
     update_hypervisor_health_alarm(table, driver, health, reason);
+
     driver->health = health;
     driver->known = TRUE;
     driver->since = since;
     text_replace_with_copy(&driver->reason, reason);
     if (versions)
         json_object_update(table->versions, (json_t *)(gintptr)versions);
+
     set_guests_unreachable(table, driver, health == GUEST_DRIVER_OK ? 0 : since);
     publish_driver_health(table);
 }

@@ -15,6 +15,7 @@ static void read_pre_join_guest_metadata(GuestDocuments *documents, const GArray
     int owner = 0;
     g_hash_table_remove_all(documents->alone_metadata);
     g_hash_table_remove_all(documents->alone_definitions);
+
     ARRAY_EACH (const StoreWrite, write, alone) {
         const char *rest;
         int number = guest_store_path_parse(write->path, &rest);
@@ -87,6 +88,7 @@ void guest_merge_prejoin_metadata(GuestDocuments *documents, const GuestVmidClai
 {
     if (!guest_has_prejoin_metadata(documents, owner))
         return;
+
     StoreContent *metadata = find_pre_join_guest_metadata(documents, owner->native);
     const StoreDocument *present = guest_document_find(documents, owner->number, "/gantry");
     g_autofree char *path = guest_document_path(owner->number, "/gantry");
@@ -96,12 +98,14 @@ void guest_merge_prejoin_metadata(GuestDocuments *documents, const GuestVmidClai
         wire_get_integer(alone, "changed", 0) > wire_get_integer(theirs, "changed", 0);
     if (theirs && metadata_equal(alone, theirs))
         return;
+
     document_require_unchanged(documents->store, transaction, path);
     if (theirs)
         add_audit_entry_for_lost_metadata(documents, owner, newer ? theirs : alone,
                                           transaction);
     if (theirs && !newer)
         return;
+
     g_autoptr(GBytes) bytes = store_content_to_bytes(metadata);
     gsize size;
     gconstpointer data = g_bytes_get_data(bytes, &size);

@@ -10,6 +10,7 @@ gboolean guest_resolve_from_task_params(TaskStart *start, GError **error)
     gboolean needed = !start->kind->elsewhere;
     if (!name || !parameter || parameter->type != WIRE_TYPE_GUEST)
         return TRUE;
+
     const Guest *guest = guest_table_resolve(start->agent->guests, name, needed ? error : NULL);
     start->subject = guest;
     if (guest)

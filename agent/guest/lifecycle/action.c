@@ -36,12 +36,14 @@ static gboolean init_guest_task_from_request(const GuestDriver *const *drivers,
         return wire_fail(error, WIRE_ERROR_INTERNAL,
                          "%s is not a guest action, or %s is not a guest ID", request->method,
                          request->object);
+
     for (const GuestDriver *const *driver = drivers; *driver; driver++)
         if ((*driver)->kind == kind)
             task->driver = *driver;
     if (!task->driver)
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "this gantryd has no driver for %s",
                          request->object);
+
     task->settings = guest_task_settings_read(request->settings);
     task->resolver = task_make_path_in_use_checker(request);
     task->settings.needs = &task->resolver;
@@ -50,20 +52,32 @@ static gboolean init_guest_task_from_request(const GuestDriver *const *drivers,
 
 /* ---- rebooting ---- */
 
-static gboolean shut_down_and_start(const TaskRequest *request, const GuestSettings *settings,
-                                    const Job *job, GError **error)
+static gboolean cycle_power(const TaskRequest *request, const GuestSettings *settings,
+                            const Job *job, GError **error)
 {
     const GuestHookTarget guest = guest_task_get_hookscript_context(
         request, guest_driver_for_guest_id(request->object), settings);
-    g_autoptr(json_t) unused = NULL,
-                      params = guest_shutdown_params_json(&(GuestShutdownParams){
-                          .timeout = guest_reboot_params(request->params).timeout});
     GuestPresence here = {0};
-    const gboolean done =
-        guest.driver->mover->probe_presence(settings, request->native, &here, error) &&
-        (!here.active || guest_run_action_with_hookscript(&guest, GUEST_ACTION_SHUTDOWN, params,
-                                                          job, &unused, error)) &&
-        job_may_continue(job, error) && guest_start(request, settings, job, error);
+    if (!guest.driver->mover->probe_presence(settings, request->native, &here, error))
+        return FALSE;
+
+    const GuestShutdownParams limits = {.timeout =
+                                            guest_reboot_params(request->params).timeout};
+    g_autoptr(json_t) unused = NULL, params = guest_shutdown_params_json(&limits);
+    if (here.active && !guest_run_action_with_hookscript(&guest, GUEST_ACTION_SHUTDOWN, params,
+                                                         job, &unused, error))
+        return FALSE;
+
+    if (!job_may_continue(job, error))
+        return FALSE;
+    return guest_start(request, settings, job, error);
+}
+
+static gboolean shut_down_and_start(const TaskRequest *request, const GuestSettings *settings,
+                                    const Job *job, GError **error)
+{
+    const gboolean done = cycle_power(request, settings, job, error);
+
     /* Clear the journal even on failure, so that recovery runs only after a kill: if a stop has
      * cancelled this reboot, the guest must stay stopped. */
     return job_save_journal(job, NULL, done ? error : NULL) && done;
@@ -138,12 +152,14 @@ static gboolean check_new_definition_allowed(const GuestTask *task, const TaskRe
 {
     g_autoptr(GuestSpec) before =
         task->driver->get_spec(&task->settings, request->native, TRUE, NULL);
-    g_autoptr(GuestSpec) after =
-        task->driver->read_spec(WIRE_OR(guest_define_params(request->params), text, ""), NULL);
-    return !after ||
-           guest_check_admission_rules(&(GuestAdmission){GUEST_ADMIT_COPY, request,
-                                                         &task->settings, before, after, job},
-                                       error);
+    const GuestDefineParams params = guest_define_params(request->params);
+    g_autoptr(GuestSpec) after = task->driver->read_spec(WIRE_OR(params, text, ""), NULL);
+    if (!after)
+        return TRUE;
+
+    return guest_check_admission_rules(
+        &(GuestAdmission){GUEST_ADMIT_COPY, request, &task->settings, before, after, job},
+        error);
 }
 
 static gboolean take_snapshot(const TaskRequest *request, const GuestSettings *settings,
@@ -195,6 +211,7 @@ static gboolean perform_action(const GuestTask *task, const TaskRequest *request
     default:
         break;
     }
+
     return admitted && guest_run_action_with_hookscript(&guest, task->action, request->params,
                                                         job, result, error);
 }
@@ -206,8 +223,10 @@ gboolean guest_task_run(const GuestDriver *const *drivers, const TaskRequest *re
     g_autoptr(GError) failure = NULL;
     if (!init_guest_task_from_request(drivers, request, &task, error))
         return FALSE;
+
     if (perform_action(&task, request, job, result, &failure))
         return TRUE;
+
     /* Add the id and name: the driver's message has only the native identifier. */
     if (g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND) &&
         g_strcmp0(wire_error_get_field_name(failure), "snapshot") != 0)

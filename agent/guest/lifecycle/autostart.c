@@ -23,6 +23,7 @@ gboolean guest_autostart_check_request(TaskStart *start, GError **error)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "order",
                                "%s %s cannot have a boot order unless it starts with the node",
                                guest_of_task(start)->id, guest_of_task(start)->summary->name);
+
     json_object_set_new(start->params, "startup",
                         json_pack("{s:I,s:I}", "order", (json_int_t)params.order, "delay",
                                   (json_int_t)params.delay));

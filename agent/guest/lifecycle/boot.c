@@ -77,6 +77,7 @@ static char *read_boot_id_and_init_start_time(void)
     g_autofree char *kernel = proc_boot_id(), *first = NULL;
     if (!*kernel || !g_file_get_contents("/proc/1/stat", &first, NULL, NULL))
         return NULL;
+
     const char *end = strrchr(first, ')');
     g_auto(GStrv) words = g_strsplit(end ? end : "", " ", -1);
     const int began = 20; /* field 22 of proc(5), where the name is field 2 */
@@ -116,6 +117,7 @@ gboolean guest_boot_in_progress(void)
     g_autoptr(AgentConfig) config = conf_agent_load(NULL, NULL);
     if (!config)
         return FALSE;
+
     g_autofree char *path = g_build_filename(config->state, "boot", NULL);
     g_autofree char *list = g_strconcat(config->socket, DUE_LIST, NULL);
     g_autofree char *now = read_boot_id_and_init_start_time(), *before = NULL, *due = NULL;
@@ -145,11 +147,13 @@ gboolean guest_boot_save_resume_list(const char *state, const json_t *guests, GE
             guest_state_is_active(now))
             json_array_append(ids, json_object_get(guest.json, "id"));
     }
+
     g_autofree char *path = g_build_filename(state, RESUME_FILE, NULL),
                     *text = json_dumps(ids, 0);
-    return io_replace_path(path, text, -1, 0600, &failure) ||
-           wire_fail(error, WIRE_ERROR_STORAGE, "cannot record the running guests: %s",
-                     failure->message);
+    if (!io_replace_path(path, text, -1, 0600, &failure))
+        return wire_fail(error, WIRE_ERROR_STORAGE, "cannot record the running guests: %s",
+                         failure->message);
+    return TRUE;
 }
 
 void guest_boot_delete_resume_list(const char *state)
@@ -508,10 +512,12 @@ static gboolean on_tick(gpointer user)
         boot->due = list_pending_starts(boot);
         save_pending_starts(boot);
     }
+
     if (!boot->agent->supervisor->node_is_leaving())
         start_next_guests(boot);
     if (boot->due->len > 0)
         return G_SOURCE_CONTINUE;
+
     if (boot->resumed)
         guest_boot_delete_resume_list(boot->agent->config->state);
     boot->timer = 0;
@@ -525,6 +531,7 @@ GuestBoot *guest_boot_autostarter_new(Agent *agent)
     boot->agent = agent;
     boot->queues = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, start_queue_free);
     boot->path = g_strconcat(agent->config->socket, DUE_LIST, NULL);
+
     detect_new_boot(boot);
     if (g_file_get_contents(boot->path, &text, NULL, NULL)) {
         boot->listed = g_strsplit(text, "\n", -1);

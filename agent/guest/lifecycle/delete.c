@@ -46,12 +46,14 @@ static gboolean delete_owned_volume(const TaskRequest *request, RemovalVolume vo
     g_autoptr(GError) failure = NULL;
     if (!driver)
         return FALSE;
+
     if (driver->locate(&storage, name, &address, &failure)) {
         if (!guest_volumes_require_unused(request, &address, error))
             return FALSE;
     } else if (!g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND)) {
         return wire_pass(error, &failure);
     }
+
     if (!driver->delete_volume(&storage, name, error))
         return FALSE;
     guest_volume_clear_owner(request, storage.name, name);
@@ -67,6 +69,7 @@ static void delete_owned_volumes(const TaskRequest *request, const json_t *owned
         g_autoptr(GError) failure = NULL;
         if (delete_owned_volume(request, volume, job, &failure))
             continue;
+
         g_autofree char *name = g_strconcat(volume.storage, ":", volume.volume, NULL);
         job_warn(job, "volume %s could not be deleted, and stays: %s", name, failure->message);
         if (volume_is_owned_by(json_object_get(request->settings, "storages"), name,

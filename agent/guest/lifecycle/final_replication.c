@@ -39,11 +39,13 @@ static gboolean start_or_poll_replication(ReplicationRun *run, GError **error)
 {
     if (run->begun)
         return task_state_has_ended(task_poll(&run->watch, error));
+
     g_autoptr(GError) failure = NULL;
     run->begun = agent_call_local(
         run->watch.user, "replica.run",
         replica_run_params_json(&(ReplicaRunParams){.guest = run->id}), &failure);
     run->watch.id = task_reply(run->begun).task;
+
     if (run->begun || wire_error_code(failure) == WIRE_ERROR_BUSY)
         return FALSE;
     g_propagate_error(error, g_steal_pointer(&failure));
@@ -64,6 +66,7 @@ static gboolean await_replications(GArray *runs, const char *program)
                 continue;
             if (!is_over && run->begun)
                 task_cancel(&run->watch);
+
             if (is_over && !error)
                 (void)printf("%s %s is replicated\n", run->id, run->name);
             else
@@ -80,20 +83,24 @@ static gboolean await_replications(GArray *runs, const char *program)
 gboolean guest_run_final_replication(const char *socket, const char *program)
 {
     g_autoptr(GError) error = NULL;
-    g_autoptr(GArray) runs = g_array_new(FALSE, FALSE, sizeof(ReplicationRun));
     g_autoptr(json_t) replicas =
         agent_call_local(socket, "replica.list", json_object(), &error);
-    g_autoptr(json_t) here =
-        replicas ? agent_call_local(socket, "guest.list", json_object(), &error) : NULL;
-    g_array_set_clear_func(runs, replication_run_clear);
-    if (!here)
+    g_autoptr(json_t) here = NULL;
+    if (replicas)
+        here = agent_call_local(socket, "guest.list", json_object(), &error);
+    if (!here) {
         (void)fprintf(stderr, "%s: cannot run the final replications: %s\n", program,
                       error->message);
+        return FALSE;
+    }
+
+    g_autoptr(GArray) runs = g_array_new(FALSE, FALSE, sizeof(ReplicationRun));
+    g_array_set_clear_func(runs, replication_run_clear);
     WIRE_EACH (guest_item, guest, guest_list_result(here).guests) {
         const ReplicationRun run = {WIRE_OR(guest, id, ""), WIRE_OR(guest, name, ""),
                                     .watch = agent_task_watch_new(socket, NULL, AGENT_TIMEOUT)};
         if (has_active_replica(replicas, run.id))
             g_array_append_val(runs, run);
     }
-    return here && await_replications(runs, program);
+    return await_replications(runs, program);
 }

@@ -45,6 +45,7 @@ static gboolean mount_volumes(const GuestSpec *spec, gboolean starting, GError *
             filesystem_release_all_mounts();
             return FALSE;
         }
+
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
         if (!ext4_layer_is_container_mount(disk->source))
             continue;
@@ -62,6 +63,7 @@ static gboolean run_hook(const char *what, const GuestSpec *spec, const char *na
     const GuestDriver *driver = guest_driver_of(spec->kind);
     const char *pid = g_getenv("LXC_PID");
     int init = (int)g_ascii_strtoll(pid ? pid : "", NULL, 10);
+
     if (g_str_equal(what, "starting"))
         return check_start_allowed(spec, native, error);
     if (g_str_equal(what, "reapply") && driver->reapply_changes)
@@ -77,6 +79,7 @@ static gboolean run_hook(const char *what, const GuestSpec *spec, const char *na
         driver->release_ports(native, g_strcmp0(g_getenv("LXC_TARGET"), "reboot") == 0);
         return TRUE;
     }
+
     if (!g_str_equal(what, "ended"))
         return wire_fail(error, WIRE_ERROR_PARAMS, "there is no hook '%s'", what);
     guest_hookscript_spawn_post_stop(native);
@@ -93,6 +96,7 @@ int guest_hook_main(int argc, char **argv)
             "reapply|init vm|ct\n");
         return 2;
     }
+
     const char *file = g_str_equal(argv[2], "ct") ? g_getenv("LXC_CONFIG_FILE") : NULL;
     g_autofree char *directory = file ? g_path_get_dirname(file) : NULL;
     g_autoptr(GString) text = file ? io_read_file(AT_FDCWD, file, DEFINITION_MAX)
@@ -101,10 +105,17 @@ int guest_hook_main(int argc, char **argv)
         text ? guest_driver_of(file ? GUEST_KIND_CT : GUEST_KIND_VM)->read_spec(text->str, NULL)
              : NULL;
     const char *native = file || !spec ? directory : spec->uuid;
-    if (!spec || !native ||
-        (g_str_equal(argv[1], "mounts") ? guest_mount_points_check(text->str, &error)
-                                        : run_hook(argv[1], spec, native, &error)))
+    if (!spec || !native)
         return 0;
+
+    gboolean ok;
+    if (g_str_equal(argv[1], "mounts"))
+        ok = guest_mount_points_check(text->str, &error);
+    else
+        ok = run_hook(argv[1], spec, native, &error);
+    if (ok)
+        return 0;
+
     (void)fprintf(stderr, "gantry: %s\n", error->message);
     return 1;
 }

@@ -51,6 +51,7 @@ static gboolean check_guest_takeover_allowed(const TaskStart *start, ClusterGues
     const char *node = other.node, *id = other.id;
     const char *confirm = guest_take_params(start->params).confirm;
     const Guest *here = guest_table_find_by_uuid_or_path(table, WIRE_OR(other, native, ""));
+
     if (is_node_up(table, node) && !guest_is_missing(table->agent, other.node, other.id) &&
         !guest_has_replication_claim_file(id))
         return wire_fail(
@@ -88,6 +89,7 @@ gboolean guest_takeover_check(TaskStart *start, GError **error)
                 ? ", with an unfinished task whose log says what it waits for: see "
                   "'gantry task ls'"
                 : "");
+
     g_autoptr(json_t) other = guest_find_remote_or_missing(table, text);
     const ClusterGuestItem guest = cluster_guest_item(other);
     if (!other) {
@@ -97,6 +99,7 @@ gboolean guest_takeover_check(TaskStart *start, GError **error)
     if (!check_guest_takeover_allowed(start, guest, error) ||
         !start->agent->supervisor->lets_take(start->agent, guest.id, error))
         return FALSE;
+
     const char *node = guest.node;
     g_autofree char *definition = guest_orphan_dup_stored_definition(table, text);
     if (!definition)
@@ -104,6 +107,7 @@ gboolean guest_takeover_check(TaskStart *start, GError **error)
                          "the cluster has no definition of %s, so it cannot be recreated here: "
                          "restore a backup of it",
                          text);
+
     const GuestLeftParams added = {
         .definition = definition,
         .owner =
@@ -172,19 +176,29 @@ static gboolean check_disks_reachable(const TaskRequest *request, const GuestSet
         request->object, missing);
 }
 
+static gboolean define_taken_guest(const TaskRequest *request, const Job *job, GError **error)
+{
+    const GuestSettings settings = guest_task_settings_read(request->settings);
+    const GuestDriver *driver = guest_driver_for_guest_id(request->object);
+    GuestPresence here = {0};
+    if (!driver->mover->probe_presence(&settings, request->native, &here, error))
+        return FALSE;
+
+    /* Skip the disk check if the guest is already defined here: a takeover from a replica has
+     * defined it with the replica's disks. */
+    if (!here.defined && !check_disks_reachable(request, &settings, error))
+        return FALSE;
+
+    if (!guest_define_from_task_params(request, &settings, FALSE, error))
+        return FALSE;
+    return guest_check_operation_preconditions(GUEST_ADMIT_COPY, request, &settings, job,
+                                               error);
+}
+
 gboolean guest_takeover_from_lost_node(const TaskRequest *request, const Job *job,
                                        json_t **result, GError **error)
 {
-    const GuestSettings settings = guest_task_settings_read(request->settings);
-    GuestPresence here = {0};
-    /* Skip the disk check if the guest is already defined here: a takeover from a replica has
-     * defined it with the replica's disks. */
-    const gboolean done =
-        guest_driver_for_guest_id(request->object)
-            ->mover->probe_presence(&settings, request->native, &here, error) &&
-        (here.defined || check_disks_reachable(request, &settings, error)) &&
-        guest_define_from_task_params(request, &settings, FALSE, error) &&
-        guest_check_operation_preconditions(GUEST_ADMIT_COPY, request, &settings, job, error);
+    const gboolean done = define_taken_guest(request, job, error);
     return job_save_journal(job, NULL, done ? error : NULL) && done;
 }
 
@@ -201,12 +215,14 @@ gboolean guest_takeover_recover(const TaskRequest *request, const json_t *note, 
          !driver->recover_define(&settings, request->native, error)) ||
         !driver->mover->probe_presence(&settings, request->native, &here, error))
         return FALSE;
+
     /* Remove the snapshot records if the guest was not defined: they would block a later
      * migration to this node. */
     const GuestReplicator *replicator = guest_replicator_for_kind(driver->kind);
     if (!here.defined && guest_left_params(request->params).snapshots &&
         replicator->remove_leftovers && !replicator->remove_leftovers(request->native, error))
         return FALSE;
+
     *outcome =
         g_strdup(here.defined ? "the guest is on this node" : "the guest was not taken over");
     return TRUE;
@@ -249,6 +265,7 @@ static gboolean check_can_recover(const TaskStart *start, const char *node, GErr
     const Agent *agent = start->agent;
     g_autoptr(json_t) known = cluster_nodes_read_document(agent->store, node);
     const StoreState state = store_state(agent->store);
+
     if (json_object_size(known) == 0)
         return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "node",
                                "the cluster knows no node %s: see gantry cluster nodes", node);
@@ -317,7 +334,8 @@ gboolean guest_recover_validate_request(TaskStart *start, GError **error)
 gboolean guest_check_can_delete_orphan_guest(TaskStart *start, GError **error)
 {
     const GuestTable *table = start->agent->guests;
-    const char *text = guest_delete_params(start->params).guest;
+    const GuestDeleteParams params = guest_delete_params(start->params);
+    const char *text = params.guest;
     g_autoptr(json_t) other = guest_find_remote_or_missing(table, text);
     const ClusterGuestItem guest = cluster_guest_item(other);
     const char *node = guest.node, *name = guest.name;
@@ -326,9 +344,10 @@ gboolean guest_check_can_delete_orphan_guest(TaskStart *start, GError **error)
         (void)guest_table_resolve(table, text, error);
         return FALSE;
     }
-    if (g_strcmp0(guest_delete_params(start->params).confirm, name) != 0)
+    if (g_strcmp0(params.confirm, name) != 0)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "confirm",
                                "to confirm, repeat the guest's name: --confirm %s", name);
+
     json_object_update_new(start->params,
                            guest_left_params_json(&(GuestLeftParams){.left = node}));
     set_task_target_guest(start, guest);

@@ -67,12 +67,16 @@ static gboolean check_unprotected(const GuestContext *guest, const json_t *names
 static gboolean check_disks_to_reattach(const Rollback *rollback, GError **error)
 {
     for (const GuestDiskSpec *disk = rollback->after->disks; disk; disk = disk->next) {
-        if (!disk->own || disk->seed || !disk->source ||
-            guest_find_disk_with_same_volume(rollback->before, disk) ||
-            guest_find_disk_with_same_volume(rollback->running, disk) ||
-            (disk->path && access(disk->source, F_OK) != 0 &&
-             !ext4_layer_volume_exists(disk->source)))
+        if (!disk->own || disk->seed || !disk->source)
             continue;
+        if (guest_find_disk_with_same_volume(rollback->before, disk) ||
+            guest_find_disk_with_same_volume(rollback->running, disk))
+            continue;
+        const gboolean is_gone = disk->path && access(disk->source, F_OK) != 0 &&
+                                 !ext4_layer_volume_exists(disk->source);
+        if (is_gone)
+            continue;
+
         g_autofree char *volume =
             guest_volumes_id_for_path(rollback->guest->catalog, disk->source);
         if (!guest_unused_volume_is_from_rollback(rollback->guest, volume))
@@ -221,6 +225,7 @@ static void delete_old_cloudinit_seed(const TaskRequest *request, const GuestSet
     g_autoptr(GError) failure = NULL;
     if (!seed || !seed->source || !now || guest_find_disk_with_same_volume(now, seed))
         return;
+
     g_free(guest_volumes_journal_and_get_name(settings->storages, &seed->address,
                                               json_object_get(note, "volumes")));
     if (!guest_volumes_delete_journal_listed(request, note, NULL, &failure))

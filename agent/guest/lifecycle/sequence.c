@@ -48,8 +48,11 @@ static json_t *read_steps(const json_t *params, GError **error)
 /* A step is an operation on a guest or a volume, or a wait. */
 static gboolean is_method_allowed_in_task_sequence(const WireMethod *method)
 {
-    return method->waits || (g_str_has_prefix(method->name, "volume.") && method->task) ||
-           (g_str_has_prefix(method->name, "guest.") && (method->task || method->stored));
+    if (method->waits)
+        return TRUE;
+    if (g_str_has_prefix(method->name, "volume.") && method->task)
+        return TRUE;
+    return g_str_has_prefix(method->name, "guest.") && (method->task || method->stored);
 }
 
 static gboolean check_step_is_valid_and_permitted(const Request *request, SequenceStep step,
@@ -67,6 +70,7 @@ static gboolean check_step_is_valid_and_permitted(const Request *request, Sequen
         return wire_fail(
             error, WIRE_ERROR_NOT_ALLOWED, "%s needs the role %s, but user %s is %s", name,
             wire_role_name(method->role), request->user, wire_role_name(request->role));
+
     /* The sequence's steps are saved to disk, so hash any password in their parameters. */
     return wire_method_check_params(method, params, error) &&
            (!step_params(params).password || guest_configure_prepare_params(params, error));
@@ -81,10 +85,11 @@ static gboolean check_steps_of_task_sequence(TaskStart *start, GError **error)
                                                              sequence_step(step.undo), error)))
             return FALSE;
     }
+
     g_autofree char *text = json_dumps(steps, JSON_COMPACT);
     wire_set_string(start->params, "steps", text);
-    task_start_set_object(start, "", WIRE_OR(task_sequence_params(start->params), title, ""),
-                          "");
+    const TaskSequenceParams params = task_sequence_params(start->params);
+    task_start_set_object(start, "", WIRE_OR(params, title, ""), "");
     return steps != NULL;
 }
 
@@ -107,27 +112,51 @@ static gboolean run_or_await_sequence_step(const TaskRequest *request, SequenceS
         return wire_fail(error, WIRE_ERROR_STATE,
                          "the interrupted task cannot resume, because its passwords and keys "
                          "are not saved: repeat the steps that did not finish");
-    g_autoptr(json_t) answer =
-        now.task ? json_object()
-                 : task_call_agent(request, step.method, json_deep_copy(step.params), error);
+
+    g_autoptr(json_t) answer = NULL;
+    if (now.task)
+        answer = json_object();
+    else
+        answer = task_call_agent(request, step.method, json_deep_copy(step.params), error);
     now.task = wire_get_string(answer, "task", now.task);
     job_log(job, "%s %s", step.method, now.task ? now.task : "");
+
     const char *reason =
         wire_get_string(answer, "error", NULL); /* set if a stream has failed */
     if (reason)
         return wire_fail(error, WIRE_ERROR_FAILED, "%s", reason);
     if (!answer || !now.task)
         return answer != NULL;
+
     if (journal)
         (void)save_sequence_task_journal(&now, job,
                                          NULL); /* recovery can also use find_started_task() */
     g_auto(TaskWatch) watch = task_watch_new(request, now.task);
     watch.owned = !awaited;
     gboolean done = task_await(&watch, 0, job, error);
+
     task_forward_warnings(&watch, job, NULL);
     WIRE_EACH (removal_file_item, file, result_notes(watch.result).kept)
         job_warn(job, "%s is kept: %s", WIRE_OR(file, path, "?"), WIRE_OR(file, why, "?"));
     return done;
+}
+
+static gboolean journal_and_run_step(const TaskRequest *request, SequenceStep step,
+                                     const Journal *journal, const Job *job, GError **error)
+{
+    if (!job_may_continue(job, error))
+        return FALSE;
+    if (!save_sequence_task_journal(journal, job, error))
+        return FALSE;
+    return run_or_await_sequence_step(request, step, journal, job, error);
+}
+
+/* Returns whether the step has an undo, and that succeeded. */
+static gboolean try_to_undo_step(const TaskRequest *request, SequenceStep step, const Job *job)
+{
+    if (!step.undo || !job_may_continue(job, NULL))
+        return FALSE;
+    return run_or_await_sequence_step(request, sequence_step(step.undo), NULL, job, NULL);
 }
 
 /* For a step that waited for a task which failed: returns whether that task's recovery created
@@ -138,6 +167,7 @@ static gboolean guest_was_created_despite_failure(const TaskRequest *request, Se
     const TaskShowParams awaited = {.task = step_params(step.params).task};
     if (!guest.guest || !awaited.task)
         return FALSE;
+
     g_autoptr(json_t) task =
         task_call_agent(request, "task.show", task_show_params_json(&awaited), NULL);
     g_autoptr(json_t) found =
@@ -164,24 +194,26 @@ static gboolean run_steps(const TaskRequest *request, const json_t *steps, Journ
                      step.method);
             continue;
         }
-        if (job_may_continue(job, &failure) &&
-            save_sequence_task_journal(&journal, job, &failure) &&
-            run_or_await_sequence_step(request, step, &journal, job, &failure))
+
+        if (journal_and_run_step(request, step, &journal, job, &failure))
             continue;
+
         if (!interrupted && job_may_continue(job, NULL) &&
             guest_was_created_despite_failure(request, step)) {
             interrupted = g_steal_pointer(&failure);
             journal.degraded = true;
             continue;
         }
-        if (i > 0 &&
-            !(step.undo && job_may_continue(job, NULL) &&
-              run_or_await_sequence_step(request, sequence_step(step.undo), NULL, job, NULL)))
+
+        if (i > 0 && !try_to_undo_step(request, step, job))
             g_prefix_error(&failure, "%zu of %zu steps are done, then %s failed: ", i, count,
                            step.method);
         return wire_pass(error, &failure);
     }
-    return !interrupted || wire_pass(error, &interrupted);
+
+    if (interrupted)
+        return wire_pass(error, &interrupted);
+    return TRUE;
 }
 
 /* Returns a copy for the journal, in which calls that have secrets lack their parameters. */
@@ -209,6 +241,7 @@ static gboolean run_step_sequence(const TaskRequest *request, const Job *job, js
     g_autoptr(json_t) saved = copy_task_steps_without_secrets(steps);
     if (steps && run_steps(request, steps, (Journal){.steps = saved, .boot = boot}, job, error))
         return TRUE;
+
     (void)job_save_journal(job, NULL, NULL);
     return FALSE;
 }
@@ -229,6 +262,7 @@ static gboolean recover_interrupted_task_sequence(const TaskRequest *request,
                      : task_find_guest_task_created_since(
                            request, step.method, step_params(step.params).guest, journal.since);
     journal.task = task;
+
     if (g_strcmp0(boot, journal.boot) != 0 && !sequence_step(json_array_get(steps, 0)).makes)
         *outcome = g_strdup_printf("%d of %zu steps are done", (int)journal.step,
                                    json_array_size(steps));

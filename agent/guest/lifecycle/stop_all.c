@@ -41,10 +41,10 @@ static json_t *fetch_guest_summary(const StopAll *all, const char *id, GError **
                             json_pack("{s:s,s:b}", "guest", id, "brief", TRUE), error);
 }
 
-static GuestState parse_guest_state(const json_t *guest)
+static GuestState parse_guest_state(const GuestItem *guest)
 {
     GuestState state = GUEST_STATE_UNKNOWN;
-    (void)guest_state_from_name(WIRE_OR(guest_item(guest), state, ""), &state);
+    (void)guest_state_from_name(WIRE_OR(*guest, state, ""), &state);
     return state;
 }
 
@@ -64,8 +64,9 @@ static GArray *list_guests_to_stop(const StopAll *all, const json_t *list, const
     WIRE_EACH (guest_item, item, guest_list_result(list).guests) {
         GuestStop one = {.id = WIRE_OR(item, id, ""), .name = WIRE_OR(item, name, "")};
         if (wire_array_find(ha_list_result(ha).guests, "id", one.id) ||
-            !(guest_state_is_active(parse_guest_state(item.json)) || item.task))
+            !(guest_state_is_active(parse_guest_state(&item)) || item.task))
             continue;
+
         g_autoptr(json_t) shown = fetch_guest_summary(all, one.id, NULL);
         const GuestShowResult detail = guest_show_result(shown);
         one.queue = g_quark_from_string(detail.start_queue);
@@ -74,6 +75,7 @@ static GArray *list_guests_to_stop(const StopAll *all, const json_t *list, const
         if (one.order >= all->order)
             g_array_append_val(guests, one);
     }
+
     g_array_sort(guests, compare_shutdown_order);
     return guests;
 }
@@ -84,19 +86,23 @@ static GArray *list_guests_to_stop(const StopAll *all, const json_t *list, const
 static gboolean shut_down_or_resume_guest(const StopAll *all, GuestStop *one, GuestState state,
                                           GError **error)
 {
-    g_autoptr(json_t) answer =
-        state == GUEST_STATE_PAUSED
-            ? agent_call_local(all->socket, "guest.resume",
-                               json_pack("{s:s}", "guest", one->id), error)
-            : agent_call_local(all->socket, "guest.shutdown",
-                               json_pack("{s:s,s:I,s:s}", "guest", one->id, "timeout",
-                                         (json_int_t)one->timeout, "then", "stop"),
-                               error);
-    if (answer && state != GUEST_STATE_PAUSED) {
-        one->asked = TRUE;
-        (void)printf("shutting down %s %s\n", one->id, one->name);
+    if (state == GUEST_STATE_PAUSED) {
+        g_autoptr(json_t) resumed = agent_call_local(
+            all->socket, "guest.resume", json_pack("{s:s}", "guest", one->id), error);
+        return resumed != NULL;
     }
-    return answer != NULL;
+
+    g_autoptr(json_t) answer =
+        agent_call_local(all->socket, "guest.shutdown",
+                         json_pack("{s:s,s:I,s:s}", "guest", one->id, "timeout",
+                                   (json_int_t)one->timeout, "then", "stop"),
+                         error);
+    if (!answer)
+        return FALSE;
+
+    one->asked = TRUE;
+    (void)printf("shutting down %s %s\n", one->id, one->name);
+    return TRUE;
 }
 
 /* Advances the shutdown of one guest. Returns FALSE on a permanent error. A refusal due to
@@ -105,20 +111,24 @@ static gboolean advance_shutdown(const StopAll *all, GuestStop *one, GError **er
 {
     g_autoptr(GError) failure = NULL;
     g_autoptr(json_t) guest = fetch_guest_summary(all, one->id, &failure);
-    const char *task = guest_item(guest).task;
-    if (guest && !guest_state_is_active(parse_guest_state(guest))) {
+    const GuestItem item = guest_item(guest);
+    const GuestState state = parse_guest_state(&item);
+    const char *task = item.task;
+
+    if (guest && !guest_state_is_active(state)) {
         one->finished = !task;
         return TRUE;
     }
-    if (guest &&
-        (one->asked || shut_down_or_resume_guest(all, one, parse_guest_state(guest), &failure)))
+    if (guest && (one->asked || shut_down_or_resume_guest(all, one, state, &failure)))
         return TRUE;
+
     WireErrorCode code = wire_error_code(failure);
     if (all->job && task && code == WIRE_ERROR_BUSY && ++one->refusals % REFUSALS_MAX == 0) {
         job_log(all->job, "cancelling task %s of %s", task, one->name);
         json_decref(agent_call_local(all->socket, "task.cancel",
                                      json_pack("{s:s}", "task", task), NULL));
     }
+
     one->finished = code == WIRE_ERROR_NOT_FOUND; /* a transient VM vanishes on stop */
     if (one->finished || code == WIRE_ERROR_BUSY || code == WIRE_ERROR_STATE)
         return TRUE;
@@ -212,14 +222,17 @@ int guest_stop_all_main(int argc, char **argv)
                       TIMEOUT_MAX);
         return 2;
     }
+
     (void)setvbuf(stdout, NULL, _IOLBF, 0);
     g_autoptr(json_t) list = agent_call_local(all.socket, "guest.list", json_object(), &error);
-    g_autoptr(json_t) ha =
-        list ? agent_call_local(all.socket, "ha.list", json_object(), &error) : NULL;
+    g_autoptr(json_t) ha = NULL;
+    if (list)
+        ha = agent_call_local(all.socket, "ha.list", json_object(), &error);
     if (!ha) {
         (void)fprintf(stderr, "gantryd stop-guests: %s\n", error->message);
         return 1;
     }
+
     const gboolean with_cluster = g_file_test(GUEST_CLUSTER_SHUTDOWN_MARK, G_FILE_TEST_EXISTS);
     stop_guests_in_order(&all, list, with_cluster ? NULL : ha);
     if (!with_cluster)

@@ -43,9 +43,15 @@ void guest_template_on_task_changed(Agent *agent, const TaskInfo *info)
 
 void guest_template_on_task_ended(Agent *agent, const TaskInfo *info)
 {
-    gboolean off = guest_template_params(info->params).off == (info->state == TASK_DONE);
+    const GuestTemplateParams params = guest_template_params(info->params);
+    const gboolean succeeded = info->state == TASK_DONE;
+    if (params.off && !succeeded)
+        return; /* still a template */
+    if (!params.off && succeeded)
+        return; /* the flag was set when the task began */
+
     Guest *guest = guest_table_find(agent->guests, info->object);
-    if (!guest || !off)
+    if (!guest)
         return;
     guest->template = FALSE;
     guest_metadata_save(agent, info->object, json_pack("{s:b}", "template", FALSE));

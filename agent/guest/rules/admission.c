@@ -45,6 +45,7 @@ static gboolean report_start_obstacle(const GuestAdmission *admission, const cha
     if (admission->starts)
         return wire_fail(error, WIRE_ERROR_STATE, "%s %s can't be started: %s", request->object,
                          request->name, reason);
+
     job_warn(admission->job, "%s can't be started yet: %s", request->name, reason);
     return TRUE;
 }
@@ -56,6 +57,7 @@ gboolean guest_check_spec_and_bridges(const GuestSpec *before, const GuestSpec *
 {
     if (!guest_spec_check(after, before, error))
         return FALSE;
+
     for (const GuestNicSpec *nic = after->nics; nic; nic = nic->next) {
         const GuestNicSpec *old = guest_spec_find_old_nic(before, after, nic);
         if ((!old || g_strcmp0(old->bridge, nic->bridge) != 0) &&
@@ -83,12 +85,16 @@ static gboolean check_spec(const GuestAdmission *admission, GError **error)
 
 static gboolean check_tenant_rights(const GuestAdmission *admission, GError **error)
 {
-    return (admission->reason == GUEST_ADMIT_ROLLBACK ? guest_tenant_check_rollback
-                                                      : guest_tenant_check_change)(
-               admission->request, admission->before, admission->after, error) &&
-           (admission->reason != GUEST_ADMIT_REQUEST ||
-            guest_tenant_check_request(admission->request, admission->before, admission->after,
-                                       error));
+    const TaskRequest *request = admission->request;
+    const GuestSpec *before = admission->before, *after = admission->after;
+    if (admission->reason == GUEST_ADMIT_ROLLBACK)
+        return guest_tenant_check_rollback(request, before, after, error);
+
+    if (!guest_tenant_check_change(request, before, after, error))
+        return FALSE;
+    if (admission->reason != GUEST_ADMIT_REQUEST)
+        return TRUE;
+    return guest_tenant_check_request(request, before, after, error);
 }
 
 /* Reverting a pending removal brings a disk back without looking its volume up. */
@@ -116,13 +122,15 @@ static gboolean check_requested_guest_number(const GuestAdmission *admission, GE
     const int number = (int)guest_create_params(request->params).number;
     if (!number || !guest_tenant(request->params).tenant_pool)
         return TRUE;
+
     const GuestContext guest = {guest_driver_of(admission->after->kind), admission->settings,
                                 admission->settings->storages, request->object,
                                 request->native};
     g_autoptr(json_t) volumes = guest_unused_list_volumes(&guest, NULL);
-    return json_array_size(volumes) == 0 ||
-           wire_fail_field(error, WIRE_ERROR_STATE, "number",
-                           "the guest number %d is reserved; choose another", number);
+    if (json_array_size(volumes) > 0)
+        return wire_fail_field(error, WIRE_ERROR_STATE, "number",
+                               "the guest number %d is reserved; choose another", number);
+    return TRUE;
 }
 
 /* Only a rollback changes sizes by itself. steps/volumes.h admits the volumes that a task
@@ -189,13 +197,15 @@ static gboolean check_hookscript(const GuestAdmission *admission, GError **error
     g_autoptr(GError) failure = NULL;
     if (!script || (admission->before && g_strcmp0(admission->before->hookscript, script) == 0))
         return TRUE;
+
     g_autofree char *path =
         guest_hookscript_find(admission->settings->storages, script, &failure);
     if (path)
         return TRUE;
-    return admission->reason == GUEST_ADMIT_REQUEST
-               ? wire_pass(error, &failure)
-               : report_start_obstacle(admission, failure->message, error);
+
+    if (admission->reason == GUEST_ADMIT_REQUEST)
+        return wire_pass(error, &failure);
+    return report_start_obstacle(admission, failure->message, error);
 }
 
 static gboolean list_missing_hookscript(const GuestAdmission *admission, GError **error)
@@ -347,6 +357,19 @@ static gboolean check_storages(const GuestAdmission *admission, GError **error)
            guest_volumes_check_storages(admission->settings->storages, admission->after, error);
 }
 
+static gboolean is_required_bind_source_missing(const json_t *catalog,
+                                                const GuestDiskSpec *disk)
+{
+    if (!disk->passthrough || !disk->path || disk->optional || disk->mapping)
+        return FALSE;
+    if (!disk->source || *disk->source != '/')
+        return FALSE;
+
+    if (!storage_ensure_mounted(catalog, disk->source, NULL))
+        return FALSE;
+    return access(disk->source, F_OK) < 0 && errno == ENOENT;
+}
+
 /* Checks that the sources of bind mounts exist, because liblxc does not say which one is
  * missing. A source that is a volume is mounted first, as the start would do. */
 static gboolean check_bind_mounts(const GuestAdmission *admission, GError **error)
@@ -354,11 +377,9 @@ static gboolean check_bind_mounts(const GuestAdmission *admission, GError **erro
     const TaskRequest *request = admission->request;
     if (!admission->starts || guest_has_start_hook(admission->after))
         return TRUE;
+
     for (const GuestDiskSpec *disk = admission->after->disks; disk; disk = disk->next)
-        if (disk->passthrough && disk->path && !disk->optional && !disk->mapping &&
-            disk->source && *disk->source == '/' &&
-            storage_ensure_mounted(admission->settings->storages, disk->source, NULL) &&
-            access(disk->source, F_OK) < 0 && errno == ENOENT)
+        if (is_required_bind_source_missing(admission->settings->storages, disk))
             return wire_fail(error, WIRE_ERROR_FAILED,
                              "%s %s can't be started: %s does not exist on the node. Restore "
                              "it, or run 'gantry guest device-remove %s %s'",
@@ -445,12 +466,14 @@ static DiskStorage find_storage(const GuestAdmission *admission, const GuestDisk
         named = g_strndup(disk->volume, (gsize)(colon - disk->volume));
     else if (!disk->volume)
         named = guest_choose_storage(catalog, admission->after, disk);
+
     g_autofree char *volume = NULL;
     const char *name = disk->storage ? disk->storage : named;
     StorageConfig storage;
     if (!name && disk->volume &&
         !(name = storage_name_for_location(catalog, disk->volume, &volume)))
         return (DiskStorage){.shared = disk->address.kind == STORAGE_AT_NETWORK};
+
     const StorageDriver *driver =
         name ? storage_config_find_even_if_down(catalog, name, &storage, NULL)
              : guest_volumes_find_storage(catalog, NULL,
@@ -482,6 +505,7 @@ static const char *find_failover_problem(const GuestDiskSpec *disk, DiskStorage 
         return storage.shared ? NULL
                               : "high availability cannot restart the guest on another node. "
                                 "Use shared storage, or 'gantry replica add'";
+
     if (disk->no_replicate)
         return NULL;
     if (storage.shared)
@@ -510,16 +534,19 @@ static gboolean warn_if_change_impairs_failover(const GuestAdmission *admission,
     const gboolean replicated = guest_has_replication_claim_file(request->object);
     if (!admission->before || (!replicated && !ha_guest_list_has(request->native)))
         return TRUE;
+
     for (const GuestDiskSpec *disk = admission->after->disks; disk; disk = disk->next) {
         const DiskStorage storage = find_storage(admission, disk);
         const char *harm = find_failover_problem(disk, storage, replicated);
         if (!harm || !is_disk_new_to_storage(admission, disk, storage))
             continue;
+
         const char *where = storage.shared ? "the shared storage " : "the node's own storage ";
         job_warn(admission->job, "%s of %s is in %s%s: %s",
                  disk->name ? disk->name : "the new disk", request->name,
                  storage.name ? where : "no storage", storage.name ? storage.name : "", harm);
     }
+
     for (const GuestDeviceSpec *one = admission->after->devices; one; one = one->next)
         if (!guest_spec_find_device(admission->before, one->name))
             job_warn(admission->job,
@@ -541,6 +568,7 @@ static gboolean warn_unreplicated_snapshots(const GuestAdmission *admission, GEr
         if (disk->own && !disk->seed && !storage.shared && !storage.streams)
             break;
     }
+
     if (disk)
         job_warn(admission->job,
                  "the snapshots of %s are not replicated, because %s is not on btrfs or ZFS: a "
@@ -612,6 +640,7 @@ gboolean guest_check_operation_preconditions(GuestAdmitReason reason,
                                       spec,
                                       job,
                                       .starts = reason == GUEST_ADMIT_START};
-    return (spec ? guest_check_admission_rules : check_ha_lease_allows_start)(&admission,
-                                                                              error);
+    if (!spec)
+        return check_ha_lease_allows_start(&admission, error);
+    return guest_check_admission_rules(&admission, error);
 }

@@ -50,6 +50,7 @@ static void set_no_bridge_error(const GPtrArray *links, const char *missing, GEr
                  has_non_link_local_ip(link))
             nic = link->name;
     }
+
     g_autofree char *option = missing ? g_strconcat(" --name ", missing, NULL) : g_strdup("");
     const char *port = nic && !others->len ? nic : "NIC";
     wire_error_set_with_remedy(
@@ -74,6 +75,7 @@ static char *find_bridge(const char *name, GError **error)
             best_rank = rank;
         }
     }
+
     if (links && !best)
         set_no_bridge_error(links, name, error);
     return g_strdup(best);
@@ -98,10 +100,12 @@ gboolean guest_bridge_resolve(json_t *params, GError **error)
     const char *name = guest_nic_add_params(params).bridge;
     if (name)
         return guest_bridge_check_exists_if_strict(name, error);
+
     const gboolean may_lack = compat_emulates_gantry_0_1(COMPAT_MISSING_BRIDGE);
     g_autofree char *best = find_bridge(NULL, may_lack ? NULL : error);
     if (!best && may_lack)
         best = g_strdup("vmbr0");
+
     json_object_update_new(params,
                            guest_nic_add_params_json(&(GuestNicAddParams){.bridge = best}));
     return best != NULL;

@@ -165,7 +165,8 @@ static void serve_pool_usage(Request *request)
 {
     GError *error = NULL;
     const Agent *agent = request->agent;
-    const char *only = WIRE_OR(pool_usage_params(request->params), pool, "");
+    const PoolUsageParams params = pool_usage_params(request->params);
+    const char *only = WIRE_OR(params, pool, "");
     if (!request->caller->confined && !resource_pool_check_exists(agent->store, only, &error)) {
         request_fail(request, error);
         return;

@@ -232,20 +232,25 @@ gboolean guest_quota_check_backups(const TaskRequest *request, const json_t *quo
     const char *member = pool_identity ? "pool_identity" : "identity";
     const char *owner = pool_identity ? pool_identity : identity;
     const gint64 most = wire_get_integer(quota, "backups", BACKUPS_DEFAULT);
+
     g_autoptr(json_t) listed = task_call_agent(
         request, "backup.list",
         backup_list_params_json(&(BackupListParams){.storage = storage}), error);
+    if (!listed)
+        return FALSE;
+
     gint64 count = 0;
     JSON_EACH (backup, json_object_get(listed, "backups"))
         count += wire_get_boolean(backup, "by_tenant", FALSE) &&
                  g_strcmp0(wire_get_string(backup, member, NULL), owner) == 0;
-    return listed &&
-           (count < most ||
-            wire_fail(error, WIRE_ERROR_LIMIT,
-                      "cannot back up %s: %s users have made %d backups on %s, and their quota "
-                      "is %d; delete one with 'gantry backup rm', or ask an administrator",
-                      request->name, pool_identity ? "its pool's" : "its", (int)count, storage,
-                      (int)most));
+    if (count < most)
+        return TRUE;
+
+    return wire_fail(error, WIRE_ERROR_LIMIT,
+                     "cannot back up %s: %s users have made %d backups on %s, and their quota "
+                     "is %d; delete one with 'gantry backup rm', or ask an administrator",
+                     request->name, pool_identity ? "its pool's" : "its", (int)count, storage,
+                     (int)most);
 }
 
 gboolean guest_quota_has_disk_limit(const TaskRequest *request)

@@ -114,6 +114,7 @@ void guest_tenant_move_nics_to_pool_net(const TaskRequest *request, GuestSpec *s
     for (GuestNicSpec *nic = spec->nics; bridge && nic; nic = nic->next) {
         if (is_nic_on_tenant_bridge(&tenant, nic) || !nic->bridge)
             continue;
+
         job_warn(job, "net%d is connected to %s, because %s is not a network of the pool %s",
                  (int)nic->index, bridge, nic->bridge, tenant.tenant_pool);
         guest_nic_copy_network(
@@ -131,14 +132,20 @@ static gboolean is_nic_allowed_for_tenant(const GuestTenant *tenant, const Guest
 {
     /* A change may add an unfiltered NIC if the guest has no firewall, since Proxmox's API
      * creates NICs that way by default. */
-    if ((nic->no_firewall && (tenant->filtered || !is_change) && !(now && now->no_firewall)) ||
-        (!now && tenant->fixed_nics) ||
-        (nic->trunks && !(now && g_strcmp0(nic->trunks, now->trunks) == 0)))
+    const gboolean loses_firewall = nic->no_firewall && !(now && now->no_firewall);
+    if (loses_firewall && (tenant->filtered || !is_change))
         return FALSE;
+    if (!now && tenant->fixed_nics)
+        return FALSE;
+    if (nic->trunks && (!now || g_strcmp0(nic->trunks, now->trunks) != 0))
+        return FALSE;
+
     /* `source` is NULL in a spec that comes from a client. */
-    return (now && (!nic->source || g_strcmp0(nic->source, now->source) == 0) &&
-            g_strcmp0(nic->bridge, now->bridge) == 0 && nic->vlan == now->vlan) ||
-           is_nic_on_tenant_bridge(tenant, nic);
+    const gboolean keeps_source =
+        now && (!nic->source || g_strcmp0(nic->source, now->source) == 0);
+    if (keeps_source && g_strcmp0(nic->bridge, now->bridge) == 0 && nic->vlan == now->vlan)
+        return TRUE;
+    return is_nic_on_tenant_bridge(tenant, nic);
 }
 
 static gboolean spec_uses_host_device_or_disk(const GuestSpec *spec, const char *source)
@@ -163,6 +170,7 @@ static const char *find_changed_privileged_setting(const GuestSpec *proposed,
         return "other arguments for QEMU";
     if (g_strcmp0(proposed->hookscript, now->hookscript) != 0)
         return proposed->hookscript ? "another hookscript" : "no hookscript";
+
     for (const GuestDeviceSpec *device = proposed->devices; device; device = device->next)
         for (const GuestDeviceSpec *same = now->devices; same; same = same->next)
             if (g_strcmp0(same->source, device->source) == 0 &&
@@ -170,6 +178,19 @@ static const char *find_changed_privileged_setting(const GuestSpec *proposed,
                  g_strcmp0(same->mode, device->mode) != 0))
                 return "different permissions on a device";
     return NULL;
+}
+
+static gboolean gains_container_privilege(const GuestSpec *proposed, const GuestSpec *now)
+{
+    if (now->unprivileged && !proposed->unprivileged)
+        return TRUE;
+    if (proposed->nesting && !now->nesting)
+        return TRUE;
+    if (proposed->fuse && !now->fuse)
+        return TRUE;
+    if (proposed->keyctl && !now->keyctl)
+        return TRUE;
+    return proposed->mount_types && g_strcmp0(proposed->mount_types, now->mount_types) != 0;
 }
 
 /* Describes a privilege that `proposed` has and `now` lacks, or returns NULL; the caller frees
@@ -186,16 +207,15 @@ static char *find_added_privilege(const GuestTenant *tenant, const GuestSpec *pr
             return g_strdup_printf("net%d on %s%s", (int)nic->index,
                                    nic->bridge ? nic->bridge : "another network",
                                    nic->no_firewall ? ", without firewall" : "");
+
     for (const GuestDeviceSpec *device = proposed->devices; device; device = device->next)
         if (!spec_uses_host_device_or_disk(now, device->source))
             return g_strdup_printf("the device %s", device->name);
     for (const GuestDiskSpec *disk = proposed->disks; disk; disk = disk->next)
         if (disk->passthrough && !spec_uses_host_device_or_disk(now, disk->source))
             return g_strdup_printf("%s of the node", disk->source);
-    if ((now->unprivileged && !proposed->unprivileged) ||
-        (proposed->nesting && !now->nesting) || (proposed->fuse && !now->fuse) ||
-        (proposed->keyctl && !now->keyctl) ||
-        (proposed->mount_types && g_strcmp0(proposed->mount_types, now->mount_types) != 0))
+
+    if (gains_container_privilege(proposed, now))
         return g_strdup("more privileges");
     return g_strdup(find_changed_privileged_setting(proposed, now));
 }
@@ -219,6 +239,7 @@ gboolean guest_tenant_check_change(const TaskRequest *request, const GuestSpec *
     const char *verb = old ? "change" : "create";
     if (old ? !is_restricted_caller(request) : !tenant.tenant_pool)
         return TRUE;
+
     old = old ? old : &blank;
     for (const GuestNicSpec *nic = spec->nics; tenant.fixed_nics && nic; nic = nic->next)
         if (!guest_spec_nic(old, nic->index))
@@ -227,6 +248,7 @@ gboolean guest_tenant_check_change(const TaskRequest *request, const GuestSpec *
                              "which they might not cover, needs the role admin in the whole "
                              "cluster, and %s has it only on the pool %s",
                              request->name, request->owner, tenant.tenant_pool);
+
     gboolean moves = g_strcmp0(old->affinity, spec->affinity) != 0 ||
                      g_strcmp0(old->hostnodes, spec->hostnodes) != 0 ||
                      (spec->hugepages && g_strcmp0(old->hugepages, spec->hugepages) != 0);
@@ -246,6 +268,17 @@ static gboolean nic_differs(const GuestNicSpec *old, const GuestNicSpec *nic)
     return !old;
 }
 
+static gboolean passthrough_disk_differs(const GuestDiskSpec *before, const GuestDiskSpec *disk)
+{
+    if (!before)
+        return disk->passthrough;
+    if (!disk->passthrough && !before->passthrough)
+        return FALSE;
+    return disk->passthrough != before->passthrough || disk->readonly != before->readonly ||
+           g_strcmp0(disk->volume, before->volume) != 0 ||
+           g_strcmp0(disk->mapping, before->mapping) != 0;
+}
+
 /* Describes a forbidden edit, or returns NULL. A tenant may remove what an admin has given the
  * guest from outside the pool, but not edit it. */
 static const char *find_forbidden_edit(const GuestTenant *tenant, const GuestSpec *old,
@@ -258,15 +291,13 @@ static const char *find_forbidden_edit(const GuestTenant *tenant, const GuestSpe
     for (const GuestDeviceSpec *device = spec->devices; device; device = device->next)
         if (guest_device_differs(guest_spec_find_device(old, device->name), device))
             return "a device of the node";
+
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
         const GuestDiskSpec *before = guest_spec_find_disk_in_old_spec(old, disk);
-        if ((disk->passthrough || (before && before->passthrough)) &&
-            (!before || disk->passthrough != before->passthrough ||
-             disk->readonly != before->readonly ||
-             g_strcmp0(disk->volume, before->volume) != 0 ||
-             g_strcmp0(disk->mapping, before->mapping) != 0))
+        if (passthrough_disk_differs(before, disk))
             return "a disk or directory of the node";
     }
+
     g_autoptr(json_t) snippets = cloud_init_snippet_names(spec);
     g_autoptr(json_t) given = old ? cloud_init_snippet_names(old) : NULL;
     JSON_MEMBERS (name, snippet, snippets)
@@ -294,18 +325,21 @@ gboolean guest_tenant_check_rollback(const TaskRequest *request, const GuestSpec
 {
     if (!is_restricted_caller(request))
         return TRUE;
+
     const GuestTenant tenant = guest_tenant(request->params);
     g_autofree char *regained = find_added_privilege(&tenant, proposed, now, FALSE);
-    if (regained && !tenant.tenant_pool)
+    if (!regained)
+        return TRUE;
+
+    const GuestRollbackParams params = guest_rollback_params(request->params);
+    if (!tenant.tenant_pool)
         return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "snapshot",
                                "in the snapshot %s, %s has %s: rolling back to it needs the "
                                "role admin, but %s is operator",
-                               guest_rollback_params(request->params).snapshot, request->name,
-                               regained, request->owner);
-    return !regained ||
-           wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "snapshot",
+                               params.snapshot, request->name, regained, request->owner);
+    return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "snapshot",
                            "in the snapshot %s, %s has %s: rolling back to it needs a role in "
                            "the whole cluster, and %s has one only on the pool %s",
-                           guest_rollback_params(request->params).snapshot, request->name,
-                           regained, request->owner, tenant.tenant_pool);
+                           params.snapshot, request->name, regained, request->owner,
+                           tenant.tenant_pool);
 }

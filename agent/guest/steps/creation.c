@@ -28,6 +28,7 @@ gboolean guest_creation_begin(GuestCreation *creation, const TaskRequest *reques
     creation->driver = guest_driver_for_guest_id(request->object);
     if (!creation->driver)
         return wire_fail(error, WIRE_ERROR_INTERNAL, "%s is not a guest ID", request->object);
+
     creation->request = request;
     creation->job = job;
     creation->settings = guest_task_settings_read(request->settings);
@@ -178,10 +179,12 @@ gboolean guest_make_disks_writable(const GuestCreation *task, GError **error)
 
 gboolean guest_creation_complete(const GuestCreation *creation, GError **error)
 {
-    return (!guest_create_params(creation->request->params).onboot ||
-            guest_creation_set_autostart(creation, TRUE, error)) &&
-           guest_make_read_only_if_template(creation, error) &&
-           job_save_journal(creation->job, NULL, error);
+    const GuestCreateParams params = guest_create_params(creation->request->params);
+    if (params.onboot && !guest_creation_set_autostart(creation, TRUE, error))
+        return FALSE;
+    if (!guest_make_read_only_if_template(creation, error))
+        return FALSE;
+    return job_save_journal(creation->job, NULL, error);
 }
 
 gboolean guest_creation_end(const GuestCreation *creation, json_t **result, GError **error)
@@ -191,6 +194,7 @@ gboolean guest_creation_end(const GuestCreation *creation, json_t **result, GErr
         return FALSE;
     job_log(creation->job, "%s %s was created", request->object, request->name);
     *result = json_pack("{s:s}", "guest", request->object);
+
     if (!guest_create_params(request->params).start ||
         guest_start(request, &creation->settings, creation->job, error))
         return TRUE;

@@ -16,9 +16,11 @@ gboolean guest_define_from_task_params(const TaskRequest *request,
     const GuestReplicator *replicator = guest_replicator_for_kind(driver->kind);
     const char *native = request->native;
     g_autoptr(json_t) records = stored.snapshots ? json_loads(stored.snapshots, 0, NULL) : NULL;
+
     GuestPresence here = {0};
     if (!driver->mover->probe_presence(settings, native, &here, error))
         return FALSE;
+
     /* Write the snapshot records before defining the guest. Otherwise its empty snapshot list
      * would replace the store's copy. */
     const gboolean writes_records = !here.defined && replicator->write_snapshot_records;
@@ -30,6 +32,7 @@ gboolean guest_define_from_task_params(const TaskRequest *request,
         driver->mover->define(settings, native, WIRE_OR(stored, definition, ""), autostart,
                               error))
         return TRUE;
+
     if (creates_directory)
         (void)driver->mover->remove_undefined(native, NULL);
     return FALSE;

@@ -76,6 +76,7 @@ static json_t *merge_tags(WireStrings tags, WireStrings less, WireStrings more, 
                                         tag);
         g_ptr_array_add(all, g_strdup(tag));
     }
+
     g_ptr_array_sort(all, wire_compare_strings);
     for (guint i = 0; i < all->len; i++)
         if (i == 0 || strcmp(all->pdata[i], all->pdata[i - 1]) != 0)
@@ -91,13 +92,18 @@ static json_t *build_metadata_changes(const Agent *agent, const json_t *document
                                       GuestSetParams params, GError **error)
 {
     gboolean tagged = params.given.tags || params.given.add_tags || params.given.remove_tags;
-    g_autoptr(json_t) tags = tagged
-                                 ? merge_tags(WIRE_OR(params, tags, document_of(document).tags),
-                                              params.remove_tags, params.add_tags, error)
-                                 : NULL;
-    if ((tagged && !tags) ||
-        !resource_pool_check_exists(agent->store, params.pool ? params.pool : "", error))
+    g_autoptr(json_t) tags = NULL;
+    if (tagged) {
+        const Document old = document_of(document);
+        tags = merge_tags(WIRE_OR(params, tags, old.tags), params.remove_tags, params.add_tags,
+                          error);
+        if (!tags)
+            return NULL;
+    }
+
+    if (!resource_pool_check_exists(agent->store, params.pool ? params.pool : "", error))
         return NULL;
+
     return document_of_json(&(Document){
         wire_strings_from_json(tags), params.notes, params.description, params.pool,
         .protection = params.protection, .given.protection = params.given.protection});
@@ -107,13 +113,15 @@ static json_t *build_requested_metadata_changes(const json_t *document, gpointer
                                                 GError **error)
 {
     const Request *request = user;
-    if (!guest_protection_check_change(request, document_of(document).protection,
-                                       request->params, error) ||
-        !resource_pool_check_guest_move(request, document_of(document).pool,
-                                        guest_set_params(request->params).pool, error))
+    const Document old = document_of(document);
+    const GuestSetParams params = guest_set_params(request->params);
+
+    if (!guest_protection_check_change(request, old.protection, request->params, error))
         return NULL;
-    return build_metadata_changes(request->agent, document, guest_set_params(request->params),
-                                  error);
+    if (!resource_pool_check_guest_move(request, old.pool, params.pool, error))
+        return NULL;
+
+    return build_metadata_changes(request->agent, document, params, error);
 }
 
 static void on_metadata_set(const GError *error, gpointer user)
@@ -132,6 +140,7 @@ void guest_serve_set_metadata(Request *request)
         request_fail(request, error);
         return;
     }
+
     if (!request->object)
         request->object = g_strdup(guest->id);
     timeline_begin_request(request);
@@ -194,6 +203,7 @@ static gboolean check_guest_metadata(const Guest *guest, const GuestSpec *spec,
             error, WIRE_ERROR_PARAMS, "is_template",
             "%s is a template: 'gantry guest template --off' makes it a guest again",
             guest->id);
+
     return !guest || guest->template || !spec->is_template ||
            guest_check_action_allowed(guest, GUEST_ACTION_TEMPLATE, error);
 }
@@ -207,6 +217,7 @@ gboolean guest_metadata_extract(const Agent *agent, const Guest *guest, GuestSpe
     g_autoptr(json_t) document =
         guest ? guest_table_get_metadata(agent->guests, guest) : json_object();
     Document old = document_of(document);
+
     const GuestSpec wanted = *spec;
     GuestSpec metadata = {.kind = GUEST_KIND_VM}; /* a VM spec is valid without disks */
     for (size_t i = 0; i < G_N_ELEMENTS(names); i++) {
@@ -214,6 +225,7 @@ gboolean guest_metadata_extract(const Agent *agent, const Guest *guest, GuestSpe
         (void)guest_field_set(spec, field, &metadata, guest_field_get(field, spec));
         (void)guest_field_set(spec, field, spec, NULL);
     }
+
     gboolean tagged = (old.tags.count || metadata.tags.count) &&
                       !json_equal(old.tags.items, metadata.tags.items);
     GuestSetParams set = {.tags = metadata.tags,
@@ -224,12 +236,14 @@ gboolean guest_metadata_extract(const Agent *agent, const Guest *guest, GuestSpe
                           .pool = text_or_null_if_unchanged(old.pool, metadata.pool),
                           .protection = metadata.protection && !old.protection,
                           .given.protection = metadata.protection != old.protection};
+
+    if (!check_guest_metadata(guest, &wanted, &metadata, error))
+        return FALSE;
     json_t *changes =
-        check_guest_metadata(guest, &wanted, &metadata, error)
-            ? guest_spec_own_json_ref(spec, build_metadata_changes(agent, document, set, error))
-            : NULL;
+        guest_spec_own_json_ref(spec, build_metadata_changes(agent, document, set, error));
     if (!changes)
         return FALSE;
+
     g_autoptr(json_t) startup =
         metadata.given.start_order || metadata.given.start_delay
             ? json_pack("{s:I,s:I}", "order", (json_int_t)metadata.start_order, "delay",
@@ -239,11 +253,13 @@ gboolean guest_metadata_extract(const Agent *agent, const Guest *guest, GuestSpe
     (void)json_object_del(old_startup, "scope");
     if (!json_equal(startup, old_startup))
         json_object_set(changes, "startup", startup);
+
     if (metadata.is_template && !old.template)
         wire_set_boolean(changes, "template", TRUE);
     if (metadata.is_template && spec->onboot != old.template_onboot)
         wire_set_boolean(changes, "template_onboot", spec->onboot);
     GUEST_SET(spec, onboot, spec->onboot && json_is_null(startup) && !metadata.is_template);
+
     g_autofree char *before = guest_config_fingerprint(guest);
     (void)json_object_update_new(params, added_json(&(Added){changes, before}));
     return TRUE;
@@ -301,8 +317,8 @@ void guest_metadata_set_startup_scope(const Agent *agent, const TaskInfo *info, 
 
     g_autoptr(json_t) metadata = guest_documents_read_metadata(
         agent->guests->documents, guest_number_in_id(info->object));
-    const char *pool =
-        WIRE_OR(document_of(changes), pool, WIRE_OR(document_of(metadata), pool, ""));
+    const Document stored = document_of(metadata), changed = document_of(changes);
+    const char *pool = WIRE_OR(changed, pool, WIRE_OR(stored, pool, ""));
     const WireRole pool_role =
         (WireRole)wire_get_integer(info->caller->pools, pool, WIRE_ROLE_NONE);
 
@@ -324,7 +340,8 @@ static void hold_lost_original(const Agent *agent, const TaskInfo *info, const j
 
     /* The original was found by its name, which the backup's guest may only share. */
     g_autofree char *group = g_strconcat(id, "/", NULL);
-    if (!strstr(WIRE_OR(backup_restore_params(info->params), backup, ""), group))
+    const BackupRestoreParams params = backup_restore_params(info->params);
+    if (!strstr(WIRE_OR(params, backup, ""), group))
         return;
 
     g_autoptr(json_t) original =

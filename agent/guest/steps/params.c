@@ -28,6 +28,7 @@ static json_t *hash_password(const char *password, const char *uuid, GError **er
         g_regex_match_simple("^\\$[56y](\\$[./=A-Za-z0-9]+){1,2}\\$[./A-Za-z0-9]{43,86}$",
                              password, G_REGEX_DOLLAR_ENDONLY, 0))
         return json_string(password);
+
     char salt[CRYPT_GENSALT_OUTPUT_SIZE];
     g_autofree struct crypt_data *data = g_new0(struct crypt_data, 1);
     guint8 bytes[32];
@@ -35,6 +36,7 @@ static json_t *hash_password(const char *password, const char *uuid, GError **er
     g_autoptr(GChecksum) sum = g_checksum_new(G_CHECKSUM_SHA256);
     g_checksum_update(sum, (const guchar *)(uuid ? uuid : ""), -1);
     g_checksum_get_digest(sum, bytes, &count);
+
     json_t *hash = crypt_gensalt_rn("$6$", 0, uuid ? (const char *)bytes : NULL,
                                     uuid ? (int)count : 0, salt, sizeof salt)
                        ? json_string(crypt_rn(password, salt, data, sizeof *data))
@@ -79,6 +81,7 @@ GuestSpec *guest_configure_prepare_spec(const Agent *agent, const Guest *guest, 
     g_autoptr(GuestSpec) spec = guest_spec_from_json(kind, given.spec, error);
     if (!spec || !guest_metadata_extract(agent, guest, spec, params, error))
         return NULL;
+
     const char *password = given.password ? given.password : spec->password;
     if (password && !*password)
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "password",
@@ -86,6 +89,7 @@ GuestSpec *guest_configure_prepare_spec(const Agent *agent, const Guest *guest, 
     if (password && !(spec->password = json_string_value(guest_spec_own_json_ref(
                           spec, hash_password(password, spec->uuid, error)))))
         return NULL;
+
     json_t *attached = json_array(); /* for guest_list_name_and_volumes_to_lock() */
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         if (disk->volume && !disk->cdrom && !disk->name)
@@ -135,6 +139,7 @@ void guest_list_name_and_volumes_to_lock(const TaskInfo *info, GPtrArray *object
 {
     const char *name = guest_create_params(info->params).name;
     const char *volume = guest_disk_attach_params(info->params).volume;
+
     if (name)
         text_array_add_printf(objects, "the name %s", name);
     if (volume)

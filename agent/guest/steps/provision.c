@@ -54,6 +54,7 @@ static gboolean find_iso_image_or_template(const GuestCreation *task, const char
 {
     gboolean root = caller_is_root(task->request->caller);
     g_autoptr(GError) missing = NULL, unlisted = NULL;
+
     /* Only root may name a registry: skopeo can reach any host, and uses root's registry
      * logins. */
     if (content == STORAGE_TEMPLATE && g_str_has_prefix(text, "docker://")) {
@@ -64,10 +65,12 @@ static gboolean find_iso_image_or_template(const GuestCreation *task, const char
         address->path = g_strdup(text);
         return TRUE;
     }
+
     if (guest_tenant_find_medium(task->request, task->volumes.catalog, text, content, address,
                                  &missing))
         return guest_tenant_require_public_image(task->request, task->volumes.catalog, address,
                                                  content, field, error);
+
     gboolean is_unknown =
         wire_error_code(missing) == WIRE_ERROR_NOT_FOUND && !strpbrk(text, ":/");
     g_autofree char *template = is_unknown && content == STORAGE_TEMPLATE
@@ -76,6 +79,7 @@ static gboolean find_iso_image_or_template(const GuestCreation *task, const char
     if (template)
         return find_iso_image_or_template(task, template, field, content, downloads, address,
                                           error);
+
     if (downloads && is_unknown && images_fetch(task->request, text, task->job, &unlisted))
         return find_iso_image_or_template(task, text, field, content, FALSE, address, error);
     const GError *why =
@@ -109,7 +113,11 @@ static gboolean find_volume_to_attach(const GuestCreation *task, const GuestSpec
                                       VolumeLocator *address, GError **error)
 {
     const GuestContext guest = guest_disk_context_from_task(task);
-    g_autoptr(json_t) disks = old ? guest_disks_list_attached(&guest, error) : json_array();
+    g_autoptr(json_t) disks = NULL;
+    if (old)
+        disks = guest_disks_list_attached(&guest, error);
+    else
+        disks = json_array();
     if (!disks)
         return FALSE;
 
@@ -127,16 +135,19 @@ static gboolean find_volume_to_attach(const GuestCreation *task, const GuestSpec
                                address->format == STORAGE_TREE
                                    ? "a directory for containers: a VM needs a disk image"
                                    : "a disk for VMs: a container needs a directory");
+
     g_autofree char *name = guest_volumes_id_for_path(
         guest.catalog,
         address->path ? address->path : wire_get_string(address->network, "name", ""));
     if (!guest_tenant_check_volume(task->request, guest.catalog, name, error))
         return FALSE;
+
     gboolean is_free = old && name && !guest_volume_belongs_to_snapshot(name) &&
                        (!guest_disks_any_uses_volume(guest.catalog, disks, name) ||
                         is_volume_being_detached(spec, old, name));
-    return (is_free ? guest_volumes_check_unused_by_others
-                    : guest_volumes_require_unused)(task->request, address, error);
+    if (is_free)
+        return guest_volumes_check_unused_by_others(task->request, address, error);
+    return guest_volumes_require_unused(task->request, address, error);
 }
 
 /* ---- new volumes ---- */
@@ -246,6 +257,7 @@ static gboolean create_disk_volume(GuestCreation *task, GuestSpec *spec, GuestDi
     task->volumes.in_folder = spec->disks_in_folder;
     volume.format = guest_choose_disk_format(task->volumes.catalog, storage, volume.format);
     volume.image = g_strcmp0(disk->format, "raw") == 0;
+
     if (disk->takes_files && !tree)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "copy",
                                "only a container's files can be copied to a new disk");
@@ -254,19 +266,28 @@ static gboolean create_disk_volume(GuestCreation *task, GuestSpec *spec, GuestDi
                                "a container's image file must be raw, not %s", disk->format);
     if (disk->format && !tree)
         (void)storage_format_from_name(disk->format, &volume.format);
-    if ((tree && !set_container_volume_owner(task, spec, old, &volume, error)) ||
-        (disk->image && !find_iso_image_or_template(
-                            task, disk->image, tree ? "template" : "image",
-                            tree ? STORAGE_TEMPLATE : STORAGE_IMPORT, !old, &image, error)))
+
+    if (tree && !set_container_volume_owner(task, spec, old, &volume, error))
         return FALSE;
-    if (!(disk->image && !tree
-              ? import_disk(task, storage, volume, &image, spec->iso_as_disk, address, error)
-              : guest_volumes_create(&task->volumes, storage, "disk", volume, NULL, address,
-                                     error)))
+    const char *field = tree ? "template" : "image";
+    const StorageContent content = tree ? STORAGE_TEMPLATE : STORAGE_IMPORT;
+    if (disk->image &&
+        !find_iso_image_or_template(task, disk->image, field, content, !old, &image, error))
         return FALSE;
+
+    gboolean made;
+    if (disk->image && !tree)
+        made = import_disk(task, storage, volume, &image, spec->iso_as_disk, address, error);
+    else
+        made =
+            guest_volumes_create(&task->volumes, storage, "disk", volume, NULL, address, error);
+    if (!made)
+        return FALSE;
+
     disk->fresh = tree;
     if (tree)
         disk->archive = guest_spec_strdup(spec, image.path);
+
     if (tree && volume.image && !ext4_layer_is_container_mount(address->path))
         job_warn(task->job, "the disk is a directory, not an image file, because its storage "
                             "can limit the size of directories");
@@ -371,6 +392,25 @@ static json_t *build_cloud_init_files(const GuestCreation *task, const GuestSpec
         &seeded, cloud_init_render_with_snippets(&seeded, task->request->native, texts));
 }
 
+/* Journals and creates the temporary directory, and builds the image in it. */
+static gboolean build_seed_image(GuestCreation *task, const GuestSpec *spec, json_t *files,
+                                 const char *directory, const char *image, GError **error)
+{
+    wire_set_string(task->volumes.note, "temporary", directory);
+    if (!job_save_journal(task->job, task->volumes.note, error))
+        return FALSE;
+
+    if (g_mkdir(directory, 0700) != 0)
+        return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot create %s", directory);
+    if (!write_json_members_as_files(directory, files, error))
+        return FALSE;
+
+    const char *argv[] = {
+        "xorriso", "-as", "mkisofs", "-quiet", "-V",      cloud_init_volume_label(spec),
+        "-J",      "-r",  "-o",      image,    directory, NULL};
+    return program_run(argv, SEED_SECONDS, NULL, error);
+}
+
 /* The temporary directory holds a password hash, so it is journaled before it is created. */
 static gboolean create_cloud_init_seed(GuestCreation *task, const GuestSpec *spec,
                                        const GuestDiskSpec *disk, VolumeLocator *address,
@@ -379,23 +419,18 @@ static gboolean create_cloud_init_seed(GuestCreation *task, const GuestSpec *spe
     g_autoptr(json_t) files = build_cloud_init_files(task, spec, error);
     if (!files)
         return FALSE;
+
     g_autofree char *storage = guest_choose_storage(task->volumes.catalog, spec, disk);
     g_autofree char *unique = g_uuid_string_random();
     g_autofree char *directory = g_strconcat(g_get_tmp_dir(), "/gantry-seed-", unique, NULL);
     g_autofree char *image = g_build_filename(directory, "seed.iso", NULL);
-    const char *argv[] = {
-        "xorriso", "-as", "mkisofs", "-quiet", "-V",      cloud_init_volume_label(spec),
-        "-J",      "-r",  "-o",      image,    directory, NULL};
     const VolumeLocator from = {STORAGE_AT_FILE, image, NULL, STORAGE_RAW};
-    wire_set_string(task->volumes.note, "temporary", directory);
-    gboolean made =
-        job_save_journal(task->job, task->volumes.note, error) &&
-        (g_mkdir(directory, 0700) == 0 ||
-         wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot create %s", directory)) &&
-        write_json_members_as_files(directory, files, error) &&
-        program_run(argv, SEED_SECONDS, NULL, error) &&
-        guest_volumes_create(&task->volumes, storage, "cloudinit",
-                             (VolumeSpec){.format = STORAGE_RAW}, &from, address, error);
+
+    gboolean made = build_seed_image(task, spec, files, directory, image, error);
+    if (made)
+        made = guest_volumes_create(&task->volumes, storage, "cloudinit",
+                                    (VolumeSpec){.format = STORAGE_RAW}, &from, address, error);
+
     guest_remove_seed_directory(task->volumes.note);
     return made;
 }
@@ -407,17 +442,20 @@ gboolean guest_provision_volume(GuestCreation *task, GuestSpec *spec, GuestDiskS
     if (disk->source || (!disk->volume && !disk->seed &&
                          (disk->cdrom || guest_spec_find_disk_in_old_spec(old, disk))))
         return TRUE;
+
     gboolean found;
     if (disk->cdrom)
         found = find_iso_image_or_template(task, disk->volume, "iso", STORAGE_ISO, !old,
                                            &address, error);
     else if (disk->volume)
         found = find_volume_to_attach(task, spec, disk->volume, old, &address, error);
+    else if (disk->seed)
+        found = create_cloud_init_seed(task, spec, disk, &address, error);
     else
-        found = disk->seed ? create_cloud_init_seed(task, spec, disk, &address, error)
-                           : create_disk_volume(task, spec, disk, old, &address, error);
+        found = create_disk_volume(task, spec, disk, old, &address, error);
     if (!found)
         return FALSE;
+
     guest_spec_set_disk_source(spec, disk, &address);
     guest_spec_resolve_volume_names(spec, task->volumes.catalog);
     disk->storage = NULL;
@@ -438,6 +476,7 @@ gboolean guest_provision_volumes(GuestCreation *task, GuestSpec *spec, const Gue
     if (!guest_passthrough_resolve(&task->settings, spec, old,
                                    caller_is_root(task->request->caller), task->job, error))
         return FALSE;
+
     for (int pass = 0; pass < 3; pass++)
         for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
             if (pass == (disk->volume ? 0
@@ -445,6 +484,7 @@ gboolean guest_provision_volumes(GuestCreation *task, GuestSpec *spec, const Gue
                                       : 1) &&
                 !guest_provision_volume(task, spec, disk, old, error))
                 return FALSE;
+
     /* Two different names may resolve to the same volume. */
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         for (const GuestDiskSpec *other = disk->next; other; other = other->next)

@@ -64,11 +64,13 @@ static void clear_old_vnet_settings(const GuestCreation *task, GuestSpec *spec,
         if (g_strcmp0(spec->nameserver, vnet_dns_server(&vnet)) == 0)
             spec->nameserver = NULL;
     }
+
     if (!nic)
         return;
     clear_vnet_addresses(nic, before, &vnet);
     if (task->driver->seeded && nic->mtu == before->mtu)
         GUEST_UNSET(nic, mtu);
+
     const Vnet next = vnet_of(guest_nic_find_vnet(task->request, nic));
     if (!task->driver->seeded && !next.subnet && !next.subnet6 &&
         guest_nic_defaults_to_dhcp(nic))
@@ -120,18 +122,21 @@ static void apply_assigned_addresses(const GuestCreation *task, GuestSpec *spec,
     const Vnet vnet = vnet_of(guest_nic_find_vnet(task->request, nic));
     gboolean is_first = nic == spec->nics, is_static = FALSE;
     gboolean reattached = request_renews_outdated_nic_ips(task->request, nic);
+
     for (VnetFamily family = 0; family < VNET_FAMILIES; family++) {
         const char *given = family == VNET_IPV4 ? assigned->address : assigned->address6;
         const char **address = nic_address_field_for_family(nic, family),
                    **gateway = nic_gateway_field_for_family(nic, family);
         if (!given)
             continue;
+
         job_log(task->job, "net%d has the address %s in %s", (int)nic->index, given,
                 nic->bridge);
         if ((!*address || (reattached && net_address_equal(*address, given))) && writable)
             *address = guest_spec_own_pointer(
                 spec, g_strdup_printf("%s/%u", given,
                                       subnet_prefix_length(vnet_subnet(&vnet, family))));
+
         gboolean is_written = *address && net_address_equal(*address, given);
         if (is_written && is_first && !*gateway)
             *gateway = guest_spec_strdup(spec, vnet_gateway(&vnet, family));
@@ -139,12 +144,14 @@ static void apply_assigned_addresses(const GuestCreation *task, GuestSpec *spec,
             *gateway = NULL;
         is_static |= is_written;
     }
+
     if (is_static && is_first && vnet_dns_server(&vnet) && !spec->nameserver) {
         spec->nameserver = guest_spec_strdup(spec, vnet_dns_server(&vnet));
         if (!spec->searchdomain)
             spec->searchdomain =
                 guest_spec_own_pointer(spec, g_strconcat(nic->bridge, VNET_DOMAIN, NULL));
     }
+
     if (task->driver->seeded && !nic->mtu && assigned->mtu != ETHERNET_MTU)
         GUEST_SET(nic, mtu, assigned->mtu);
 }
@@ -216,6 +223,7 @@ json_t *guest_vnets_map_old_to_new_addresses(const TaskRequest *request, const c
             ? task_call_agent(request, "vnet.addresses", json_object(), NULL)
             : NULL;
     const json_t *reserved = json_object_get(answer, "addresses");
+
     json_t *map = json_object();
     for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
         for (GuestIpFamily family = 0; family < GUEST_IP_FAMILIES; family++) {

@@ -178,6 +178,7 @@ static gboolean record_volume_in_journal(GuestVolumes *volumes, const StorageCon
         entry.origin_storage = origin->storage.name;
         entry.origin_volume = origin->volume;
     }
+
     json_array_append_new(json_object_get(volumes->note, "volumes"), entry_of_json(&entry));
     return job_save_journal(volumes->job, volumes->note, error);
 }
@@ -207,6 +208,7 @@ static guint64 size_limit_for_volume_copy(const GuestVolumes *volumes, const Vol
     if (!from->size || from->used < from->size - MIN(from->size / 10, headroom) ||
         volume_is_owned_by(volumes->catalog, name, volumes->guest))
         return from->size;
+
     job_warn(volumes->job, "volume %s is full, so its copy is 8 MiB larger", name);
     return from->size + headroom;
 }
@@ -423,6 +425,7 @@ static gboolean delete_rootfs_snapshots(const StorageDriver *driver,
 {
     if (storage->base != &storage_driver_dir || !g_str_has_prefix(volume, "rootdir/"))
         return TRUE;
+
     g_auto(VolumeHandle)
         tree = {driver,
                 *storage,
@@ -449,9 +452,11 @@ gboolean guest_volumes_delete_journal_listed(const TaskRequest *request, const j
             storage_config_find(catalog, WIRE_OR(entry, storage, ""), &config, error);
         if (!driver)
             return FALSE;
+
         if (entry.origin_storage && entry.origin_volume && entry.name)
             guest_volumes_remove_temp_snapshot(catalog, entry.origin_storage,
                                                entry.origin_volume, entry.name, job);
+
         /* The volume may have come into use since it was journaled. */
         if (driver->locate(&config, volume, &address, NULL) &&
             !guest_volumes_require_unused(request, &address, &user)) {
@@ -460,8 +465,10 @@ gboolean guest_volumes_delete_journal_listed(const TaskRequest *request, const j
             job_warn(job, "%s:%s is kept: %s", config.name, volume, user->message);
             continue;
         }
-        if ((entry.history && !delete_rootfs_snapshots(driver, &config, volume, error)) ||
-            !driver->delete_volume(&config, volume, error))
+
+        if (entry.history && !delete_rootfs_snapshots(driver, &config, volume, error))
+            return FALSE;
+        if (!driver->delete_volume(&config, volume, error))
             return FALSE;
         guest_volume_clear_owner(request, config.name, volume);
         job_log(job, "removed %s:%s", config.name, volume);
@@ -478,6 +485,7 @@ static gboolean check_volume_unused(const TaskRequest *request, const VolumeLoca
     settings.needs = &resolver;
     g_ptr_array_add(paths, volume_locator_to_absolute_path(address));
     query.paths = paths;
+
     return guest_refs_check_paths_unused(&settings, &query, error);
 }
 
