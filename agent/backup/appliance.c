@@ -1,5 +1,6 @@
 #include "agent/backup/appliance.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/base/lock.h"
@@ -25,38 +26,47 @@ enum { WAIT_SECONDS = 20, STALL_SECONDS = 300 };
 static gboolean serve_client(BackupBrowser *files, const GError *failure, int client)
 {
     socket_set_timeout(client, STALL_SECONDS);
-    g_autofree char *line =
-        io_write_text(client, "\n") ? io_read_line(client, WIRE_STRING_MAX) : NULL;
-    g_autoptr(json_t) json = line ? json_loads(line, 0, NULL) : NULL;
-    g_autoptr(GError) error = NULL;
-    const FilesWork work = files_work(json);
+    if (!io_write_text(client, "\n"))
+        return TRUE;
+    g_autofree char *line = io_read_line(client, WIRE_STRING_MAX);
+    if (!line)
+        return TRUE;
+    g_autoptr(json_t) json = json_loads(line, 0, NULL);
     if (!json)
         return TRUE;
+
     if (!files)
         return !files_write_end_frame_and_result(client, NULL, failure);
-    return files_serve_backup_list_or_get(files, &work, client, &error) ||
-           wire_error_code(error) != WIRE_ERROR_UNAVAILABLE;
+
+    const FilesWork work = files_work(json);
+    g_autoptr(GError) error = NULL;
+    if (files_serve_backup_list_or_get(files, &work, client, &error))
+        return TRUE;
+    return wire_error_code(error) != WIRE_ERROR_UNAVAILABLE;
 }
 
 int libguestfs_helper_main(int argc, char **argv)
 {
     if (argc != 2)
         return 2;
+
     (void)setsid();
     (void)fcntl(LISTENER, F_SETFD, FD_CLOEXEC);
+
     g_autoptr(json_t) json = json_loadf(stdin, 0, NULL);
     const FilesWork work = files_work(json);
     g_auto(OpenedBackup) backup = {0};
     g_autoptr(GError) failure = NULL;
-    g_autoptr(BackupBrowser) files =
-        files_open_backup_for_browsing(&backup, &work, &failure)
-            ? backup_browser_open_vm(backup.source, argv[1], &failure)
-            : NULL;
+    g_autoptr(BackupBrowser) files = NULL;
+    if (files_open_backup_for_browsing(&backup, &work, &failure))
+        files = backup_browser_open_vm(backup.source, argv[1], &failure);
+
     struct pollfd wait = {LISTENER, POLLIN};
     for (gboolean usable = TRUE; usable && poll(&wait, 1, APPLIANCE_IDLE_SECONDS * 1000) > 0;) {
         g_auto(Descriptor) client = accept4(LISTENER, NULL, NULL, SOCK_CLOEXEC);
         usable = client >= 0 && serve_client(files, failure, client);
     }
+
     /* Remove the disks' sockets before the next appliance process can create its own. */
     g_clear_pointer(&files, backup_browser_close);
     (void)unlink(argv[1]);
@@ -66,13 +76,19 @@ int libguestfs_helper_main(int argc, char **argv)
 
 /* ---- clients of the appliance process ---- */
 
-static guint count_running_guestfs_appliances(const char *directory)
+/* Returns -1 on failure. */
+static int count_running_guestfs_appliances(const char *directory, GError **error)
 {
-    guint count = 0;
-    DIR_EACH (name, directory) {
+    g_autoptr(GPtrArray) names = directory_list(directory, error);
+    if (!names)
+        return -1;
+
+    int count = 0;
+    PTR_EACH (const char, name, names) {
+        if (!g_str_has_suffix(name, ENDING))
+            continue;
         g_autofree char *path = g_build_filename(directory, name, NULL);
-        g_auto(Descriptor) appliance =
-            g_str_has_suffix(name, ENDING) ? socket_connect(path, SOCK_STREAM, 0) : -1;
+        g_auto(Descriptor) appliance = socket_connect(path, SOCK_STREAM, 0);
         count += appliance >= 0;
     }
     return count;
@@ -83,15 +99,20 @@ static gboolean start_libguestfs_helper(const FilesWork *work, const char *direc
 {
     const char *const argv[] = {"/proc/self/exe", "gantryd", "appliance", path, NULL};
 
-    if (count_running_guestfs_appliances(directory) >= APPLIANCES_MAX)
+    const int running = count_running_guestfs_appliances(directory, error);
+    if (running < 0)
+        return FALSE;
+    if (running >= APPLIANCES_MAX)
         return wire_fail(error, WIRE_ERROR_LIMIT,
                          "%d backups of VMs are open for file access on %s, which is the "
                          "limit: each is closed %d s after its last use, so try again then",
                          APPLIANCES_MAX, work->node, APPLIANCE_IDLE_SECONDS);
+
     (void)unlink(path);
     g_auto(Descriptor) listener = socket_listen(path, SOCK_STREAM, BACKLOG);
     if (listener < 0)
         return wire_fail_errno(error, WIRE_ERROR_FAILED, "cannot create %s", path);
+
     g_autoptr(json_t) json = files_work_json(work);
     g_autofree char *text = json_dumps(json, WIRE_DUMP);
     g_auto(Descriptor) input = io_create_memfd("gantry-appliance", text);
@@ -113,6 +134,7 @@ static int connect_or_start_libguestfs_helper(const FilesWork *work, const char 
         g_strconcat(store, "\n", backup_files_params(work->params).backup, NULL);
     g_autofree char *sum = g_compute_checksum_for_string(G_CHECKSUM_SHA256, key, -1);
     g_autofree char *path = g_strdup_printf("%s/%.20s" ENDING, directory, sum);
+
     (void)g_mkdir_with_parents(directory, 0700);
     g_auto(Descriptor) lock = lock_directory(directory, LOCK_EX);
     if (lock < 0)
@@ -120,10 +142,15 @@ static int connect_or_start_libguestfs_helper(const FilesWork *work, const char 
                                         directory);
 
     int appliance = socket_connect(path, SOCK_STREAM, 0);
-    if (appliance < 0 && start_libguestfs_helper(work, directory, path, error) &&
-        (appliance = socket_connect(path, SOCK_STREAM, 0)) < 0)
-        wire_error_set(error, WIRE_ERROR_FAILED,
-                       "the libguestfs process exited right after it started");
+    if (appliance >= 0)
+        return appliance;
+
+    if (!start_libguestfs_helper(work, directory, path, error))
+        return -1;
+    appliance = socket_connect(path, SOCK_STREAM, 0);
+    if (appliance < 0)
+        return wire_fail_negative(error, WIRE_ERROR_FAILED,
+                                  "the libguestfs process exited right after it started");
     return appliance;
 }
 
@@ -138,6 +165,7 @@ static gboolean forward_request_to_guestfs(const FilesWork *work, int appliance,
             to, json_pack("{s:[],s:b}", "files", "waiting", 1), NULL);
     if (ready == 0 || wait[1].revents)
         return TRUE;
+
     g_autoptr(json_t) json =
         files_work_json(&(FilesWork){.get = work->get, .params = work->params});
     g_autofree guint8 *piece = g_malloc(PIECE);
@@ -145,6 +173,7 @@ static gboolean forward_request_to_guestfs(const FilesWork *work, int appliance,
     if (!io_read_all(appliance, piece, 1) ||
         !io_send_line(appliance, json_dumps(json, WIRE_DUMP)))
         return FALSE;
+
     for (ssize_t got; (got = io_read_up_to(appliance, piece, PIECE)) > 0;) {
         answered = TRUE;
         if (!io_write_all(to, piece, (size_t)got))
@@ -164,6 +193,7 @@ gboolean libguestfs_helper_forward_request(const FilesWork *work, const char *st
         if (forward_request_to_guestfs(work, appliance, to))
             return TRUE;
     }
+
     return wire_fail(error, WIRE_ERROR_FAILED,
                      "the libguestfs process keeps exiting: run libguestfs-test-tool on %s",
                      work->node);

@@ -77,6 +77,7 @@ static GPtrArray *list_backups_missing_on_target(const CopyRun *run,
                      backup->name, run->params.to);
         if (copy || (!backup->manifest && !backup->problem))
             continue;
+
         if (is_usable_backup(backup) && !backup->future)
             g_ptr_array_add(missing, backup);
         else
@@ -95,6 +96,7 @@ static void skip_backups_target_would_prune(const CopyRun *run, GPtrArray *missi
         backup_mark_as_copy(backup->manifest);
     g_ptr_array_extend(all, target_backups, NULL, NULL);
     g_ptr_array_sort(all, backup_compare_newest_first);
+
     g_autoptr(json_t) rows = backup_prune_plan(all, &run->keep, &spared);
     WIRE_EACH (pruned_backup_item, row, rows)
         for (guint k = missing->len; !WIRE_OR(row, kept, TRUE) && k-- > 0;)
@@ -111,6 +113,7 @@ static void copy_backup(CopyRun *run, const Backup *backup, gboolean newest)
     g_autoptr(GError) error = NULL;
     BackupCopy *copy = &run->copy;
     copy->name = backup->name;
+
     if (backup_copy_between_stores(copy, &run->stats, &error)) {
         job_log(copy->job, "copied %s", backup->name);
         copy->previous = backup->name;
@@ -190,22 +193,27 @@ static void copy_backup_group(CopyRun *run, const GPtrArray *source_backups, dou
         record_failure(run, group, error);
         return;
     }
+
     g_autoptr(GPtrArray) missing =
         list_backups_missing_on_target(run, source_backups, target_backups);
     skip_backups_target_would_prune(run, missing, target_backups);
+
     run->copy.previous = NULL;
     for (guint i = target_backups->len; i-- > 0;)
         if (is_usable_backup(target_backups->pdata[i]))
             run->copy.previous = ((const Backup *)target_backups->pdata[i])->name;
+
     const Backup *newest = NULL;
     for (guint i = source_backups->len; i-- > 0;)
         if (is_usable_backup(source_backups->pdata[i]))
             newest = source_backups->pdata[i];
+
     for (guint i = missing->len; i-- > 0 && !run->stopped;) {
         run->copy.start = end - (end - start) * (i + 1) / missing->len;
         run->copy.end = end - (end - start) * i / missing->len;
         copy_backup(run, missing->pdata[i], missing->pdata[i] == newest);
     }
+
     if (run->failed == failed && !prune_keeps_all(&run->keep))
         prune_old_backup_copies(run, group, newest);
 }
@@ -233,10 +241,12 @@ static gboolean copy_all_backup_groups(CopyRun *run, GError **error)
     g_autoptr(GPtrArray) groups = g_ptr_array_new_with_free_func(g_free);
     if (!from->ops->list_groups(from, groups, error))
         return FALSE;
+
     for (guint i = 0; i < groups->len && !run->stopped; i++) {
         g_autoptr(GPtrArray) source_backups = backup_list(from, groups->pdata[i], error);
         if (!source_backups || !job_may_continue(run->copy.job, error))
             return FALSE;
+
         guint newest = 0;
         while (newest + 1 < source_backups->len &&
                !((const Backup *)source_backups->pdata[newest])->manifest)
@@ -244,10 +254,12 @@ static gboolean copy_all_backup_groups(CopyRun *run, GError **error)
         if (source_backups->len == 0 ||
             !is_guest_selected(run, source_backups->pdata[newest], found))
             continue;
+
         run->matched++;
         copy_backup_group(run, source_backups, 100.0 * i / groups->len,
                           100.0 * (i + 1) / groups->len);
     }
+
     STRINGS_EACH (guest, run->params.guests)
         if (!run->stopped && !g_hash_table_contains(found, guest))
             job_warn(run->copy.job, "storage %s has no backup of %s", run->params.from, guest);
@@ -261,6 +273,7 @@ static gboolean find_jobs_writing_to_target(CopyRun *run, const TaskRequest *req
 {
     g_autoptr(json_t) answer = task_call_agent(request, "backup.jobs", json_object(), error);
     const json_t *jobs = backup_jobs_result(answer).jobs;
+
     WIRE_EACH (backup_job_item, job, jobs) {
         const char *storage = backup_all_params(job.params).storage;
         if (g_strcmp0(backup_storage_choose(backup_task_storages(request), storage, NULL),
@@ -280,14 +293,19 @@ static gboolean open_source_and_target_stores(CopyRun *run, const json_t *storag
     if (!copy->from)
         return wire_fail(error, WIRE_ERROR_NOT_FOUND, "storage %s has no backups to copy",
                          run->params.from);
-    if (!(copy->to = backup_storage_open_or_create(storages, run->params.to, error)) ||
-        !storage_config_find_even_if_down(storages, run->params.to, &storage, error))
+
+    copy->to = backup_storage_open_or_create(storages, run->params.to, error);
+    if (!copy->to)
+        return FALSE;
+    if (!storage_config_find_even_if_down(storages, run->params.to, &storage, error))
         return FALSE;
     copy->limit = storage_config_get_write_limit(&storage);
-    return !g_str_equal(copy->from->label, copy->to->label) ||
-           wire_fail_field(error, WIRE_ERROR_PARAMS, "to",
-                           "both storages keep their backups in %s: choose another target",
-                           copy->to->label);
+
+    if (g_str_equal(copy->from->label, copy->to->label))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "to",
+                               "both storages keep their backups in %s: choose another target",
+                               copy->to->label);
+    return TRUE;
 }
 
 static gboolean report_copy_result(const CopyRun *run, json_t **result, GError **error)
@@ -299,6 +317,7 @@ static gboolean report_copy_result(const CopyRun *run, json_t **result, GError *
     if (!run->matched)
         return wire_fail(error, WIRE_ERROR_NOT_FOUND, "storage %s has no %sbackups to copy",
                          run->params.from, run->params.guests.count ? "such " : "");
+
     g_autofree char *sent = size_format(run->stats.bytes);
     *result = json_pack(
         "{s:i,s:i,s:I,s:I,s:[o]}", "copied", (int)run->copied, "deleted", (int)run->deleted,

@@ -22,21 +22,31 @@ gboolean backup_format_is_vzdump(const char *format)
 BackupStore *backup_open_store_for_format(const json_t *storages, const char *storage,
                                           const char *format, gboolean create, GError **error)
 {
-    if (!backup_format_is_vzdump(format))
-        return create ? backup_storage_open_or_create(storages, storage, error)
-                      : backup_storage_open(storages, storage, NULL, error);
+    if (!backup_format_is_vzdump(format)) {
+        if (create)
+            return backup_storage_open_or_create(storages, storage, error);
+        return backup_storage_open(storages, storage, NULL, error);
+    }
+
     g_autofree char *directory = backup_storage_dump_directory(storages, storage, error);
-    return directory ? vzdump_store_open(directory, error) : NULL;
+    if (!directory)
+        return NULL;
+    return vzdump_store_open(directory, error);
 }
 
 static char *vzdump_staging_directory(const TaskRequest *request, const BackupStore *dumps,
                                       GError **error)
 {
     const char *scratch = backup_run_params(request->params).scratch;
-    g_autofree char *above = scratch && *scratch
-                                 ? backup_task_scratch_directory(request, scratch, error)
-                                 : g_strdup(dumps->label);
-    return above ? g_strdup_printf("%s/.gantry-%s.tmp", above, request->id) : NULL;
+    g_autofree char *above = NULL;
+    if (scratch && *scratch)
+        above = backup_task_scratch_directory(request, scratch, error);
+    else
+        above = g_strdup(dumps->label);
+    if (!above)
+        return NULL;
+
+    return g_strdup_printf("%s/.gantry-%s.tmp", above, request->id);
 }
 
 static gboolean archive_exists(const BackupStore *dumps, const char *name)
@@ -52,14 +62,18 @@ BackupStore *backup_create_vzdump_staging_store(const TaskRequest *request, Back
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "namespace",
                                     "vzdump archives have no namespaces: give each cluster a "
                                     "storage of its own");
+
     /* Archive names count in whole seconds, so wait if this second's name is taken. */
     g_autofree char *last = vzdump_archive_name(group, wire_now_unix_seconds());
     if (archive_exists(dumps, last))
         g_usleep(G_USEC_PER_SEC);
+
     g_autofree char *path = vzdump_staging_directory(request, dumps, error);
-    if (path && mkdir(path, 0700) != 0)
+    if (!path)
+        return NULL;
+    if (mkdir(path, 0700) != 0)
         return wire_fail_errno_null(error, WIRE_ERROR_STORAGE, "cannot create %s", path);
-    return path ? datastore_open(path, TRUE, error) : NULL;
+    return datastore_open(path, TRUE, error);
 }
 
 gboolean backup_write_vzdump_from_staging(BackupStore *stage, BackupStore *dumps,
@@ -67,11 +81,14 @@ gboolean backup_write_vzdump_from_staging(BackupStore *stage, BackupStore *dumps
 {
     g_autoptr(RestoreSource) source =
         backup_open_as_guest_source(stage, backup_run_result(result).backup, job, error);
+    if (!source)
+        return FALSE;
+
     guint64 size = 0;
-    g_autofree char *name =
-        source ? vzdump_store_add_archive(dumps, source, job, &size, error) : NULL;
+    g_autofree char *name = vzdump_store_add_archive(dumps, source, job, &size, error);
     if (!name)
         return FALSE;
+
     g_autofree char *stored = size_format(size);
     (void)json_object_update_new(
         result,
@@ -84,14 +101,20 @@ gboolean backup_write_vzdump_from_staging(BackupStore *stage, BackupStore *dumps
 gboolean backup_remove_vzdump_staging(const TaskRequest *request, BackupStore *dumps,
                                       const char *staged, char **archive, GError **error)
 {
-    gint64 time;
-    g_autofree char *group = NULL, *stage = vzdump_staging_directory(request, dumps, error);
-    g_autofree char *name = staged && backup_name_split(staged, &group, &time, NULL)
-                                ? vzdump_archive_name(group, time)
-                                : NULL;
-    g_autofree char *part = name ? g_strdup_printf("%s/%s.part", dumps->label, name) : NULL;
-    if (!stage || !dir_tree_remove(stage, error) || (part && !dir_tree_remove(part, error)))
+    g_autofree char *stage = vzdump_staging_directory(request, dumps, error);
+    if (!stage)
         return FALSE;
+    if (!dir_tree_remove(stage, error))
+        return FALSE;
+
+    gint64 time;
+    g_autofree char *group = NULL, *name = NULL;
+    if (staged && backup_name_split(staged, &group, &time, NULL))
+        name = vzdump_archive_name(group, time);
+    g_autofree char *part = name ? g_strdup_printf("%s/%s.part", dumps->label, name) : NULL;
+    if (part && !dir_tree_remove(part, error))
+        return FALSE;
+
     if (archive)
         *archive = name && archive_exists(dumps, name) ? g_steal_pointer(&name) : NULL;
     return TRUE;

@@ -21,6 +21,7 @@ static char *find_directory(const TaskRequest *request, const char *to, GError *
                                     to);
     if (*to != '/')
         return backup_storage_dump_directory(backup_task_storages(request), to, error);
+
     if (!caller_is_root(request->caller))
         return wire_fail_field_null(
             error, WIRE_ERROR_NOT_ALLOWED, "to",
@@ -40,22 +41,33 @@ static gboolean export_backup_as_vzdump(const TaskRequest *request, const Job *j
                                params.backup);
     if (!backup_name_split(params.backup, &group, &time, error))
         return FALSE;
+
     g_autoptr(BackupStore) store = backup_storage_open(backup_task_storages(request),
                                                        params.storage, params.backup, error);
+    if (!store)
+        return FALSE;
     g_autoptr(RestoreSource) source =
-        store ? backup_open_as_guest_source(store, params.backup, job, error) : NULL;
-    g_autofree char *directory = source ? find_directory(request, params.to, error) : NULL;
+        backup_open_as_guest_source(store, params.backup, job, error);
+    if (!source)
+        return FALSE;
+    g_autofree char *directory = find_directory(request, params.to, error);
     if (!directory)
         return FALSE;
+
     g_autofree char *name = vzdump_archive_name(group, time),
                     *path = g_build_filename(directory, name, NULL);
     g_autoptr(json_t) journal = export_journal_json(&(ExportJournal){.archive = path});
     if (!job_save_journal(job, journal, error))
         return FALSE;
+
     g_autofree char *log = g_strdup_printf("INFO: exported by Gantry from %s\n", params.backup);
-    gboolean ok = vzdump_export(source, path, log, job, error);
-    if (!job_save_journal(job, NULL, ok ? error : NULL) || !ok)
+    if (!vzdump_export(source, path, log, job, error)) {
+        (void)job_save_journal(job, NULL, NULL);
         return FALSE;
+    }
+    if (!job_save_journal(job, NULL, error))
+        return FALSE;
+
     *result = json_pack("{s:s,s:o,s:[o]}", "backup", name, "path", wire_json_string_new(path),
                         "remarks", json_sprintf("%s is written to %s", params.backup, path));
     return TRUE;

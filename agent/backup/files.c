@@ -86,6 +86,7 @@ gboolean files_serve_backup_list_or_get(BackupBrowser *files, const FilesWork *w
     const BackupFilesParams params = backup_files_params(work->params);
     const BackupBrowserOutput output = {append_to_reply, &answer,
                                         backup_get_params(work->params).no_tar};
+
     g_autofree char *path = backup_browser_unescape_path(WIRE_OR(params, path, "/"));
     json_t *result = NULL;
     if (!work->get)
@@ -93,6 +94,7 @@ gboolean files_serve_backup_list_or_get(BackupBrowser *files, const FilesWork *w
     else if (files->ops->get(files, path, &output, &job, &failure) &&
              flush_reply(&answer, &failure))
         result = json_object();
+
     (void)json_object_set(result, "warnings", warnings);
     if (failure && wire_error_code(failure) == WIRE_ERROR_NOT_FOUND &&
         json_array_size(warnings))
@@ -115,10 +117,12 @@ gboolean files_open_backup_for_browsing(OpenedBackup *backup, const FilesWork *w
                                 "a vzdump archive has no index to find single files by: run "
                                 "'gantry backup restore %s' and take them from the new guest",
                                 params.backup);
+
     backup->store = backup_storage_open(work->catalog, params.storage, params.backup, &failure);
     if (backup->store)
         backup->source =
             backup_storage_open_guest_backup(backup->store, params.backup, NULL, &failure);
+
     if (!failure || wire_error_code(failure) != WIRE_ERROR_NOT_FOUND ||
         wire_error_get_field_name(failure))
         return backup->source || wire_pass(error, &failure);
@@ -147,6 +151,7 @@ gboolean files_serve_backup_download(const json_t *json, int data, GError **erro
         if (files)
             return files_serve_backup_list_or_get(files, &work, data, error);
     }
+
     (void)files_write_end_frame_and_result(data, NULL, failure);
     return wire_pass(error, &failure);
 }
@@ -170,7 +175,12 @@ static void serve_backup_file_download(Request *request)
     g_autoptr(json_t) work = build_worker_params(request, true);
     const char *stream = stream_open(
         request, &(StreamOptions){.kind = GUEST_STREAM_EXEC, .id = "", .upload = work}, &error);
-    request_finish(request, stream ? json_pack("{s:s}", "stream", stream) : NULL, error);
+    if (!stream) {
+        request_fail(request, error);
+        return;
+    }
+
+    request_reply_with_result(request, json_pack("{s:s}", "stream", stream));
 }
 
 static gpointer list_backup_files_in_helper(gpointer work, GError **error)
@@ -178,11 +188,13 @@ static gpointer list_backup_files_in_helper(gpointer work, GError **error)
     int ends[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
         return wire_fail_errno_null(error, WIRE_ERROR_FAILED, "cannot create a socket");
+
     g_auto(Descriptor) from = ends[0];
     g_autoptr(Helper) helper = helper_process_start(
         (HelperCall){"stream", NULL, json_pack("{s:O}", "upload", work), ends[1]}, error);
     if (!helper)
         return NULL;
+
     socket_set_timeout(from, LIST_SECONDS);
     g_autoptr(GString) text = io_read_to_end(from, WIRE_MESSAGE_MAX);
     helper_process_kill(helper);

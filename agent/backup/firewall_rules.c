@@ -15,6 +15,7 @@ gboolean backup_restore_firewall_rules(const TaskRequest *request, const Restore
 {
     if (!source->firewall)
         return TRUE;
+
     g_autofree char *text = g_utf8_make_valid(source->firewall, -1);
     const FirewallImportParams params = {
         .target = request->object, .text = text, .partial = true};
@@ -22,6 +23,7 @@ gboolean backup_restore_firewall_rules(const TaskRequest *request, const Restore
                                                firewall_import_params_json(&params), error);
     if (!answer)
         return wire_fail_prefix(error, "cannot store the guest's firewall rules: ");
+
     JSON_EACH (warning, result_notes(answer).warnings.items)
         job_warn(job, "%s", json_string_value(warning));
     return TRUE;
@@ -62,6 +64,7 @@ static gboolean restore_port_forward(const TaskRequest *request, const GuestRest
     if (!restore->same_macs)
         return wire_fail(error, WIRE_ERROR_STATE,
                          "this guest is a copy with new MAC addresses");
+
     const VnetForwardParams params = {.vnet = forward->vnet,
                                       .port = forward->port,
                                       .to = to,
@@ -70,6 +73,7 @@ static gboolean restore_port_forward(const TaskRequest *request, const GuestRest
                                       .address = forward->address};
     g_autoptr(json_t) answer =
         task_call_agent(request, "vnet.forward", vnet_forward_params_json(&params), error);
+
     JSON_EACH (warning, result_notes(answer).warnings.items)
         job_warn(restore->job, "%s", json_string_value(warning));
     return answer != NULL;
@@ -84,6 +88,7 @@ void backup_restore_port_forwards(const TaskRequest *request, const GuestRestore
         g_autofree char *outer = format_ports(&forward, forward.port);
         g_autofree char *inner = format_ports(&forward, forward.to);
         g_autofree char *to = g_strconcat(request->object, ":", inner, NULL);
+
         if (restore->plan || restore_port_forward(request, restore, &forward, to, &failure))
             wire_array_add_printf(
                 restore->remarks, "port %s/%s of the node is forwarded to its port %s again%s",

@@ -29,14 +29,17 @@ static gboolean save_journal_as_halted(const json_t *note, gpointer user, GError
 static gboolean run_power_action(const TaskRequest *request, const char *method, gint64 timeout,
                                  const Job *job, GError **error)
 {
-    g_autoptr(json_t) reply =
-        task_call_agent(request, method,
-                        json_pack("{s:s,s:o*}", "guest", request->object, "timeout",
-                                  timeout ? json_integer(timeout) : NULL),
-                        error);
-    const char *id = WIRE_OR(task_reply(reply), task, NULL);
+    json_t *params = json_pack("{s:s,s:o*}", "guest", request->object, "timeout",
+                               timeout ? json_integer(timeout) : NULL);
+    g_autoptr(json_t) reply = task_call_agent(request, method, params, error);
+    if (!reply)
+        return FALSE;
+
+    const TaskReply started = task_reply(reply);
+    const char *id = WIRE_OR(started, task, NULL);
     if (!id)
-        return reply != NULL;
+        return TRUE;
+
     job_log(job, "started %s as task %s", method, id);
     g_auto(TaskWatch) watch = task_watch_new(request, id);
     return task_await(&watch, 0, NULL, error);
@@ -46,9 +49,10 @@ static gboolean query_guest_state(const TaskRequest *request, GuestState *state,
 {
     g_autoptr(json_t) guest = task_call_agent(
         request, "guest.show", json_pack("{s:s}", "guest", request->object), error);
+
+    const GuestItem item = guest_item(guest_show_result(guest).detail);
     *state = GUEST_STATE_UNKNOWN;
-    (void)guest_state_from_name(WIRE_OR(guest_item(guest_show_result(guest).detail), state, ""),
-                                state);
+    (void)guest_state_from_name(WIRE_OR(item, state, ""), state);
     return guest != NULL;
 }
 
@@ -85,30 +89,39 @@ gboolean backup_halt_guest(BackupHalt *halt, const BackupHook *hook, GError **er
     gboolean stops = is_stop_mode_backup(request);
     GuestState state = GUEST_STATE_STOPPED;
     *halt = (BackupHalt){*hook->job, hook};
+
     if (backup_mode_halts_guest(request->params) && !query_guest_state(request, &state, error))
         return FALSE;
     /* For other states, the shutdown or pause call reports why it cannot halt the guest. */
-    if (state == GUEST_STATE_STOPPED || state == GUEST_STATE_SAVED ||
-        state == GUEST_STATE_CRASHED || state == GUEST_STATE_TEMPLATE ||
-        (state == GUEST_STATE_PAUSED && !stops))
+    const gboolean is_off = state == GUEST_STATE_STOPPED || state == GUEST_STATE_SAVED ||
+                            state == GUEST_STATE_CRASHED || state == GUEST_STATE_TEMPLATE;
+    if (is_off || (state == GUEST_STATE_PAUSED && !stops))
         return TRUE;
+
     halt->is_halted = TRUE;
     halt->job = (Job){&events, halt, hook->job->limit, hook->job};
-    return backup_hook_run(hook, "pre-stop", error) &&
-           job_save_journal(&halt->job, NULL, error) &&
-           (stops
-                ? run_power_action(request, "guest.shutdown",
-                                   params.stop_timeout ? params.stop_timeout : SHUTDOWN_SECONDS,
-                                   hook->job, error)
-                : run_power_action(request, "guest.pause", 0, hook->job, error));
+    if (!backup_hook_run(hook, "pre-stop", error))
+        return FALSE;
+    if (!job_save_journal(&halt->job, NULL, error))
+        return FALSE;
+
+    if (!stops)
+        return run_power_action(request, "guest.pause", 0, hook->job, error);
+    const gint64 timeout = params.stop_timeout ? params.stop_timeout : SHUTDOWN_SECONDS;
+    return run_power_action(request, "guest.shutdown", timeout, hook->job, error);
 }
 
 gboolean backup_resume_halted_guest(const BackupHalt *halt, GError **error)
 {
     const BackupHook *hook = halt->hook;
-    return !halt->is_halted || (backup_hook_run(hook, "pre-restart", error) &&
-                                resume_or_start_guest(hook->request, hook->job, error) &&
-                                backup_hook_run(hook, "post-restart", error));
+    if (!halt->is_halted)
+        return TRUE;
+
+    if (!backup_hook_run(hook, "pre-restart", error))
+        return FALSE;
+    if (!resume_or_start_guest(hook->request, hook->job, error))
+        return FALSE;
+    return backup_hook_run(hook, "post-restart", error);
 }
 
 /* Waits for the guest's shutdown or pause task, which outlives a killed backup task. */
@@ -120,6 +133,7 @@ static void await_halt_task(const TaskRequest *request)
         if (!g_str_equal(WIRE_OR(item, method, ""), method) ||
             !g_str_equal(WIRE_OR(item, object, ""), request->object))
             continue;
+
         g_auto(TaskWatch) watch = task_watch_new(request, WIRE_OR(item, id, ""));
         (void)task_await(&watch, 0, NULL, NULL);
     }

@@ -28,6 +28,7 @@ static char *find_hook_program(const char *given, GError **error)
     const char *name = backup_hook_parse_name(given, error);
     if (!name)
         return NULL;
+
     g_autofree char *path = g_build_filename(BACKUP_HOOKS, name, NULL);
     g_autofree char *real = realpath(path, NULL);
     if (!real)
@@ -38,6 +39,7 @@ static char *find_hook_program(const char *given, GError **error)
     if (!g_file_test(real, G_FILE_TEST_IS_EXECUTABLE))
         return wire_fail_field_null(error, WIRE_ERROR_STATE, "hook",
                                     "the hook is not executable: run 'chmod +x %s'", path);
+
     g_autofree char *unsafe = program_find_unsafe_path_part(path);
     if (unsafe)
         return wire_fail_field_null(error, WIRE_ERROR_NOT_ALLOWED, "hook",
@@ -63,6 +65,7 @@ static GStrv build_hook_argv(const BackupHook *hook, const char *program, const 
     g_autofree char *log = g_build_filename(task_config(request->settings).state, "tasks",
                                             request->id, "log", NULL);
     const gboolean of_job = g_str_has_prefix(phase, "job-");
+
     g_strv_builder_add(argv, "env");
     append_env_variable_to_argv(
         argv, "STOREID", backup_storage_choose(backup_task_storages(request), storage, NULL));
@@ -74,7 +77,9 @@ static GStrv build_hook_argv(const BackupHook *hook, const char *program, const 
         append_env_variable_to_argv(argv, "TARGET", hook->backup);
         append_env_variable_to_argv(argv, "LOGFILE", log);
     }
-    const char *mode = WIRE_OR(backup_run_params(request->params), mode, "snapshot");
+
+    const BackupRunParams params = backup_run_params(request->params);
+    const char *mode = WIRE_OR(params, mode, "snapshot");
     g_strv_builder_add_many(argv, program, phase, of_job ? NULL : mode, number, NULL);
     return g_strv_builder_end(argv);
 }
@@ -85,15 +90,18 @@ gboolean backup_hook_run(const BackupHook *hook, const char *phase, GError **err
     const BackupRunParams params = backup_run_params(hook->request->params);
     if (!params.hook || !*params.hook)
         return TRUE;
+
     g_autofree char *program = find_hook_program(params.hook, error), *output = NULL;
     if (!program)
         return FALSE;
+
     g_auto(GStrv) argv = build_hook_argv(hook, program, phase, params.storage);
     job_log(hook->job, "hook %s: %s", params.hook, phase);
     if (!program_run((const char *const *)argv,
                      params.hook_timeout ? (guint)params.hook_timeout : HOOK_SECONDS, &output,
                      error))
         return wire_fail_prefix(error, "the hook %s failed at phase %s: ", params.hook, phase);
+
     SPLIT_EACH (line, output, "\n")
         job_log(hook->job, "hook %s: %s", params.hook, line);
     return TRUE;

@@ -41,10 +41,11 @@ static json_t *find_encryption_key(const json_t *keys, const char *text, const c
                                         text);
         found = key.json;
     }
-    return found ? found
-                 : wire_fail_remedy_null(error, REMEDY("backup.keys"), WIRE_ERROR_NOT_FOUND,
-                                         field, "there is no key %s: see 'gantry backup keys'",
-                                         text);
+
+    if (!found)
+        return wire_fail_remedy_null(error, REMEDY("backup.keys"), WIRE_ERROR_NOT_FOUND, field,
+                                     "there is no key %s: see 'gantry backup keys'", text);
+    return found;
 }
 
 /* Returns a new object mapping each key fingerprint to the names of storages using that key. */
@@ -53,7 +54,8 @@ static json_t *map_key_fingerprints_to_storages(const Store *store)
     json_t *users = json_object();
     g_autoptr(json_t) storages = document_read_all_in_folder(store, ENCRYPTION_STORAGES);
     JSON_MEMBERS (name, document, storages) {
-        const char *key = WIRE_OR(encryption_of(document), key, "");
+        const Encryption encryption = encryption_of(document);
+        const char *key = WIRE_OR(encryption, key, "");
         if (!json_object_get(users, key))
             json_object_set_new(users, key, json_array());
         json_array_append_new(json_object_get(users, key), json_string(name));
@@ -84,10 +86,13 @@ static void serve_in_worker(Request *request)
 static gpointer list_backup_encryption_keys(gpointer data, GError **error)
 {
     const KeyJob work = key_job(data);
-    const size_t count = json_array_size(work.keys);
-    g_autoptr(SecretKey) node = count ? secret_key_load(SECRET_KEY_PATH, error) : NULL;
-    if (count && !node)
+    if (json_array_size(work.keys) == 0)
+        return json_pack("{s:[]}", "keys");
+
+    g_autoptr(SecretKey) node = secret_key_load(SECRET_KEY_PATH, error);
+    if (!node)
         return NULL;
+
     json_t *rows = json_array();
     WIRE_EACH (encryption_key, key, work.keys) {
         g_autoptr(GError) problem = NULL;
@@ -122,9 +127,17 @@ static gpointer unseal_and_export_backup_key(gpointer data, GError **error)
     const KeyJob work = key_job(data);
     const json_t *document = find_encryption_key(
         work.keys, backup_key_export_params(work.params).name, "name", error);
-    g_autoptr(SecretKey) node = document ? secret_key_load(SECRET_KEY_PATH, error) : NULL;
-    g_autoptr(BackupKey) key = node ? encryption_key_unseal(node, document, error) : NULL;
-    return key ? export_key_file(&work, key, error) : NULL;
+    if (!document)
+        return NULL;
+
+    g_autoptr(SecretKey) node = secret_key_load(SECRET_KEY_PATH, error);
+    if (!node)
+        return NULL;
+    g_autoptr(BackupKey) key = encryption_key_unseal(node, document, error);
+    if (!key)
+        return NULL;
+
+    return export_key_file(&work, key, error);
 }
 
 /* ---- creating a key ---- */
@@ -137,10 +150,16 @@ WIRE_STRUCT(SealedKey, sealed_key, SEALED_KEY)
 static json_t *seal(const KeyJob *work, const BackupKey *key, json_t *answer, GError **error)
 {
     g_autoptr(json_t) taken = answer;
-    g_autoptr(SecretKey) node = taken ? secret_key_load(SECRET_KEY_PATH, error) : NULL;
-    g_autofree char *file = node ? backup_key_serialize(key, NULL, error) : NULL;
+    if (!taken)
+        return NULL;
+
+    g_autoptr(SecretKey) node = secret_key_load(SECRET_KEY_PATH, error);
+    if (!node)
+        return NULL;
+    g_autofree char *file = backup_key_serialize(key, NULL, error);
     if (!file)
         return NULL;
+
     g_autoptr(json_t) parameters =
         json_pack("{s:o}", "key", secret_seal(node, work->node, file, NULL));
     const EncryptionKey document = {backup_key_create_params(work->params).name,
@@ -160,8 +179,9 @@ static gpointer run_import(gpointer data, GError **error)
     const KeyJob work = key_job(data);
     g_autoptr(BackupKey) key = backup_key_parse(backup_key_import_params(work.params).key,
                                                 get_passphrase(&work), error);
-    return key ? seal(&work, key, json_pack("{s:s}", "fingerprint", key->fingerprint), error)
-               : NULL;
+    if (!key)
+        return NULL;
+    return seal(&work, key, json_pack("{s:s}", "fingerprint", key->fingerprint), error);
 }
 
 typedef struct {
@@ -179,6 +199,7 @@ static StoreTransaction *build_backup_key_add_transaction(const Store *store, gp
     const EncryptionKey new = encryption_key(document);
     g_autoptr(json_t) keys = encryption_list_keys(store);
     g_autofree char *path = encryption_key_document_path(document);
+
     if (!g_regex_match_simple("^[A-Za-z0-9][A-Za-z0-9_.-]*\\z", new.name, 0, 0) ||
         g_str_equal(new.name, NO_KEY))
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "name",
@@ -191,6 +212,7 @@ static StoreTransaction *build_backup_key_add_transaction(const Store *store, gp
                                         "a different key named %s exists: choose another name, "
                                         "or print its file with 'gantry backup key-export %s'",
                                         new.name, new.name);
+
     document_preserve_unknown_keys(store, path, document, "");
     return document_replace(store, path, document);
 }
@@ -199,8 +221,8 @@ static void on_encryption_key_stored(guint64 revision, const GError *error, gpoi
 {
     g_autofree KeyAddition *adding = user;
     g_autoptr(json_t) sealed = adding->sealed;
-    request_finish_with_worker_result(error ? NULL : json_deep_copy(sealed_key(sealed).answer),
-                                      error, adding->request);
+    json_t *answer = error ? NULL : json_deep_copy(sealed_key(sealed).answer);
+    request_finish_with_worker_result(answer, error, adding->request);
 }
 
 static void on_key_sealed(gpointer result, const GError *error, gpointer user)
@@ -226,6 +248,7 @@ static StoreTransaction *build_key_removal_transaction(const Store *store, gpoin
     const json_t *document = find_encryption_key(keys, request->object, "name", error);
     if (!document)
         return NULL;
+
     const char *storage = wire_strings_get_nth(
         wire_strings_from_json(json_object_get(users, encryption_key(document).fingerprint)),
         0);
@@ -236,6 +259,7 @@ static StoreTransaction *build_key_removal_transaction(const Store *store, gpoin
             "storage %s encrypts with the key %s: first choose another, or "
             "run 'gantry backup encrypt %s " NO_KEY "'",
             storage, request->object, storage);
+
     return document_replace(store, path, NULL);
 }
 
@@ -255,13 +279,20 @@ static gboolean check_can_encrypt(const Agent *agent, const char *storage, GErro
     g_autofree char *old = cluster_nodes_find_older_than_release(agent->store, "0.2.0", NULL);
     if (store_get(agent->store, path))
         json_object_set_new(storages, storage, document_read(agent->store, path, NULL));
+
     const StorageDriver *driver =
         storage_config_find_even_if_down(storages, storage, &config, error);
-    return driver && storage_driver_check_content(driver, STORAGE_BACKUP, "storage", error) &&
-           (!old || wire_fail(error, WIRE_ERROR_STATE,
-                              "%s runs a release of Gantry that would not encrypt its backups: "
-                              "upgrade it first",
-                              old));
+    if (!driver)
+        return FALSE;
+    if (!storage_driver_check_content(driver, STORAGE_BACKUP, "storage", error))
+        return FALSE;
+
+    if (old)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s runs a release of Gantry that would not encrypt its backups: "
+                         "upgrade it first",
+                         old);
+    return TRUE;
 }
 
 static StoreTransaction *build_storage_encryption_update(const Store *store, gpointer user,
@@ -272,15 +303,18 @@ static StoreTransaction *build_storage_encryption_update(const Store *store, gpo
     g_autofree char *path = g_strconcat(ENCRYPTION_STORAGES "/", params.storage, NULL);
     g_autoptr(json_t) keys = encryption_list_keys(store);
     const gboolean ends = g_str_equal(params.key, NO_KEY);
+
     /* Encryption can be turned off even for a storage that has been removed. */
     if (!(ends && store_get(store, path)) &&
         !check_can_encrypt(request->agent, params.storage, error))
         return NULL;
     if (ends)
         return document_replace(store, path, NULL);
+
     const json_t *document = find_encryption_key(keys, params.key, "key", error);
     if (!document)
         return NULL;
+
     g_autoptr(json_t) chosen =
         encryption_of_json(&(Encryption){.key = encryption_key(document).fingerprint});
     g_autofree char *key_path = encryption_key_document_path(document);

@@ -39,6 +39,7 @@ static void submit_job(Request *request, WorkerFunction run, GDestroyNotify free
                               .state = agent->config->state,
                               .owners = owners,
                               .cluster = cluster};
+
     /* All methods in this file have a `storage` parameter, so they share backup.verify's
      * parser. */
     g_autofree char *key =
@@ -227,6 +228,7 @@ static gpointer run_backup_list(gpointer data, GError **error)
     g_autoptr(json_t) backups = json_array();
     g_autoptr(json_t) silent = json_object();
     g_autoptr(GError) unread = NULL;
+
     if (params.storage && !list_storage_backups(&work, params.storage, backups, error))
         return NULL;
     JSON_MEMBERS (name, storage, params.storage ? NULL : work.storages) {
@@ -238,6 +240,7 @@ static gpointer run_backup_list(gpointer data, GError **error)
         if (!unread)
             unread = g_steal_pointer(&failure);
     }
+
     /* Do not return an empty list while a server is down: the backups would appear to be
      * gone. */
     if (unread && json_array_size(backups) == 0) {
@@ -245,6 +248,7 @@ static gpointer run_backup_list(gpointer data, GError **error)
                                    "no backup was found, but not all storages could be read: ");
         return NULL;
     }
+
     return json_pack("{s:O,s:O*,s:s*}", "backups", backups, "silent", unread ? silent : NULL,
                      "hint",
                      json_array_size(backups) ? NULL : empty_list_hint(work.storages, &params));
@@ -305,6 +309,7 @@ static void on_backup_inspected(gpointer result, const GError *error, gpointer u
         refuse_restore_suggesting_node(request, error);
     else
         request_finish_with_worker_result(NULL, error, user);
+
     backed_up_guest_free(result);
 }
 
@@ -338,7 +343,9 @@ static gpointer read_cluster_settings_backup(gpointer data, GError **error)
     BackupRestoreSettingsParams params = backup_restore_settings_params(work.params);
     g_autoptr(BackupStore) store =
         backup_storage_open(work.storages, params.storage, params.backup, error);
-    return store ? backup_settings_read(store, &params, work.state, error) : NULL;
+    if (!store)
+        return NULL;
+    return backup_settings_read(store, &params, work.state, error);
 }
 
 static void serve_cluster_settings_restore(Request *request)
@@ -357,10 +364,12 @@ static json_t *delete_pruned_backups(BackupStore *store, json_t *rows,
     WIRE_EACH (pruned_backup_item, row, params->given.only ? rows : NULL)
         if (!WIRE_OR(row, kept, TRUE) && !wire_strings_contain(params->only, row.id))
             backup_prune_mark_kept(row.json, "not confirmed");
+
     if (!params->preview)
         (void)backup_prune_apply(store, rows, NULL, &failure);
     if (failure)
         return wire_pass_null(error, &failure);
+
     json_t *victims = json_array();
     WIRE_EACH (pruned_backup_item, row, rows)
         if (!WIRE_OR(row, kept, TRUE))

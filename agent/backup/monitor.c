@@ -181,6 +181,7 @@ static void count_failure(WatchedStorage *storage, const GError *error)
     const Agent *agent = storage->monitor->agent;
     g_autofree char *key = g_strconcat("backup-unread/", storage->name, NULL);
     storage->failures = error ? storage->failures + 1 : 0;
+
     if (!error)
         alarms_clear_by_key(agent->alarms, key);
     else if (storage->failures >= FAILURES_MAX)

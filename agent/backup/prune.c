@@ -26,6 +26,7 @@ char *backup_retention_describe(const BackupAllParams *params)
     } rules[] = {{params->keep_last, "last"},       {params->keep_hourly, "hourly"},
                  {params->keep_daily, "daily"},     {params->keep_weekly, "weekly"},
                  {params->keep_monthly, "monthly"}, {params->keep_yearly, "yearly"}};
+
     GString *text = g_string_new(NULL);
     for (size_t i = 0; i < G_N_ELEMENTS(rules); i++)
         if (rules[i].count)
@@ -49,6 +50,7 @@ static void plan_guest_backup_retention(const PruneKeep *keep, GPtrArray *group,
 {
     g_autofree const char **reason = g_new0(const char *, group->len + 1);
     prune_select_kept(keep, group, reason);
+
     for (guint i = 0; i < group->len; i++) {
         const Backup *backup = group->pdata[i];
         json_t *row =
@@ -101,6 +103,7 @@ static void plan_retention_per_guest(const GPtrArray *all, const PruneKeep *keep
                 first = all->pdata[to];
             g_ptr_array_add(group, all->pdata[to]);
         }
+
         plan_guest_backup_retention(keep, group, rows);
     }
 }
@@ -113,12 +116,18 @@ json_t *backup_prune_plan(const GPtrArray *all, const PruneKeep *keep,
     json_t *rows = json_array();
     g_autoptr(GPtrArray) own = g_ptr_array_new(), foreign = g_ptr_array_new(),
                          by_tenants = g_ptr_array_new();
-    PTR_EACH (Backup, backup, all)
-        if (!is_prune_exempt(backup, exemptions))
-            g_ptr_array_add(is_third_party_backup(backup)                           ? foreign
-                            : backup_info_from_manifest(backup->manifest).by_tenant ? by_tenants
-                                                                                    : own,
-                            backup);
+    PTR_EACH (Backup, backup, all) {
+        if (is_prune_exempt(backup, exemptions))
+            continue;
+
+        if (is_third_party_backup(backup))
+            g_ptr_array_add(foreign, backup);
+        else if (backup_info_from_manifest(backup->manifest).by_tenant)
+            g_ptr_array_add(by_tenants, backup);
+        else
+            g_ptr_array_add(own, backup);
+    }
+
     plan_retention_per_guest(own, keep, rows);
     plan_retention_per_guest(by_tenants, keep, rows);
     plan_retention_per_guest(foreign, keep, rows);

@@ -89,6 +89,7 @@ static GHashTable *list_backup_guest_numbers(BackupStore *store, const char *gro
     g_autoptr(GPtrArray) groups = g_ptr_array_new_with_free_func(g_free);
     g_autofree char *space = backup_group_namespace(group);
     (void)store->ops->list_groups(store, groups, NULL);
+
     PTR_EACH (const char, other, groups) {
         g_autofree char *other_space = backup_group_namespace(other);
         if (g_str_equal(other_space, space))
@@ -102,14 +103,18 @@ BackedUpGuest *backup_restore_read_guest_config(const json_t *storages,
                                                 GError **error)
 {
     GuestKind kind;
+    if (!parse_guest_kind(params, &kind, error))
+        return NULL;
+
     g_autoptr(BackupStore) store =
-        parse_guest_kind(params, &kind, error)
-            ? backup_storage_open(storages, params->storage, params->backup, error)
-            : NULL;
+        backup_storage_open(storages, params->storage, params->backup, error);
+    if (!store)
+        return NULL;
     g_autoptr(RestoreSource) source =
-        store ? backup_storage_open_guest_backup(store, params->backup, NULL, error) : NULL;
+        backup_storage_open_guest_backup(store, params->backup, NULL, error);
     if (!source)
         return NULL;
+
     g_autofree char *group = backup_storage_parse_group(params->backup, NULL);
     BackedUpGuest *saved = g_new(BackedUpGuest, 1);
     json_t *facts = guest_restore_dup_source_metadata(source);
@@ -123,6 +128,7 @@ void backed_up_guest_free(gpointer data)
     BackedUpGuest *saved = data;
     if (!saved)
         return;
+
     guest_spec_free(saved->spec);
     json_decref(saved->facts);
     g_hash_table_unref(saved->numbers);
@@ -150,6 +156,7 @@ static gint64 choose_guest_number(const Agent *agent, const BackedUpGuest *saved
                                    &number, NULL) &&
         is_guest_number_unused(agent, number))
         return (gint64)number;
+
     g_autoptr(GHashTable) reserved = guest_table_reserved_numbers(agent->guests);
     for (number = GUEST_NUMBER_MIN;; number++) {
         g_autofree char *text = g_strdup_printf("%" G_GUINT64_FORMAT, number);
@@ -179,6 +186,7 @@ static json_t *build_guest_metadata_from_backup(const BackedUpGuest *saved)
     g_autoptr(GuestSpec) spec = guest_spec_copy(saved->spec);
     g_auto(GuestTransition) parts = {GUEST_OP_RESTORE, spec, .facts = saved->facts};
     guest_carry_over_or_drop_settings(&parts);
+
     const GuestSetParams set = guest_set_params(parts.document);
     json_t *document = guest_set_params_json(&set);
     wire_set_boolean(document, "template", spec->is_template);
@@ -243,9 +251,11 @@ void backup_restore_begin(Request *request, const BackedUpGuest *saved)
                             .document = document};
     /* Keep the UUID if it is free. For a VM it is the native identifier; a container's native
      * identifier is its directory. */
-    if (keeps_uuid)
-        *(guest_driver_of(spec->kind)->volume_format == STORAGE_TREE ? &extras.uuid
-                                                                     : &extras.native) = uuid;
+    if (keeps_uuid && guest_driver_of(spec->kind)->volume_format == STORAGE_TREE)
+        extras.uuid = uuid;
+    else if (keeps_uuid)
+        extras.native = uuid;
+
     json_t *params = backup_restore_params_json(
         &(BackupRestoreParams){.name = name, .same_macs = keeps_macs});
     (void)json_object_update_new(params, restore_extras_json(&extras));
@@ -262,9 +272,13 @@ static gboolean check_restore_over_guest(TaskStart *start, GError **error)
     BackupRestoreParams params = backup_restore_params(start->params);
     const Guest *guest =
         guest_table_resolve(start->agent->guests, WIRE_OR(params, over, ""), error);
-    if (!guest || !guest_check_driver_responds(guest, error) ||
-        !parse_guest_kind(&params, &kind, error))
+    if (!guest)
         return FALSE;
+    if (!guest_check_driver_responds(guest, error))
+        return FALSE;
+    if (!parse_guest_kind(&params, &kind, error))
+        return FALSE;
+
     task_start_set_object(start, guest->id, guest->summary->name, guest->summary->native);
     if (params.name || params.given.number)
         return wire_fail_field(
@@ -365,6 +379,7 @@ static void choose_storage(const GuestRestore *restore, GuestDiskSpec *disk)
                                     &failure))
         job_warn(restore->job, "disk %s is restored to the default storage: %s", disk->name,
                  failure->message);
+
     if (to || failure)
         disk->storage = to;
 }
@@ -403,6 +418,7 @@ static gboolean rebuild_cloud_init_seed(const GuestRestore *restore, GuestSpec *
     g_autoptr(GError) failure = NULL;
     if (!seed || task->keeps_seed)
         return TRUE;
+
     spec->identity = restore->native;
     guest_spec_set_disk_source(spec, seed, NULL);
     seed->volume = NULL;
@@ -434,9 +450,11 @@ static gboolean run_guest_admission_checks(const GuestRestore *restore,
     task->keeps_seed =
         g_ptr_array_find(parts->kept_disks, guest_spec_find_cloud_init_disk(parts->spec), NULL);
     json_array_extend(restore->remarks, parts->remarks);
+
     for (GuestDiskSpec *disk = parts->spec->disks; disk; disk = disk->next)
         if (disk->own && !g_ptr_array_find(parts->kept_disks, disk, NULL))
             choose_storage(restore, disk);
+
     const GuestAdmission admission = {.reason = GUEST_ADMIT_COPY,
                                       .request = request,
                                       .settings = restore->settings,
@@ -478,6 +496,7 @@ static gboolean restore_guest_metadata(const GuestRestore *restore, GError **err
         backup_warn_if_no_firewall_rules(request, restore->source, restore->job);
     else if (!backup_restore_firewall_rules(request, restore->source, restore->job, error))
         return FALSE;
+
     if (!set.given.tags && !set.notes && !set.description)
         return TRUE;
     set.guest = request->object;
@@ -496,6 +515,7 @@ static gboolean convert_container_privilege(const GuestRestore *restore, gboolea
                                "only a container can be privileged or unprivileged");
     if (spec->unprivileged == unprivileged)
         return TRUE;
+
     if (spec->definition && !backup_source_is_single_archive(restore->source))
         return wire_fail_field(error, WIRE_ERROR_STATE, "unprivileged",
                                "a backup made by Gantry 0.1.0 cannot be converted between "
@@ -595,6 +615,62 @@ static json_t *describe_outcome(const TaskRequest *request, const BackupRestoreP
                         request->object, request->name);
 }
 
+static gboolean write_restored_guest(const GuestRestore *restore, const Job *job,
+                                     GError **error)
+{
+    const Restore *task = restore->user;
+    const TaskRequest *request = task->creation.request;
+    g_autoptr(GuestSpec) before = NULL;
+    if (restore->over && !restore->plan)
+        before =
+            task->creation.driver->get_spec(restore->settings, request->native, TRUE, NULL);
+
+    if (!guest_restore(restore, error))
+        return FALSE;
+    if (!live_restore_commit(request, restore->journal, error))
+        return FALSE;
+
+    if (!restore->plan && !guest_old_disks_delete(request, restore->journal, job, error))
+        return FALSE;
+
+    record_replaced_volumes(&task->creation, before);
+    return job_save_journal(job, NULL, error);
+}
+
+static gboolean restore_and_report(const GuestRestore *restore, const Job *job, json_t **result,
+                                   GError **error)
+{
+    Restore *task = restore->user;
+    const TaskRequest *request = task->creation.request;
+    json_t *remarks = restore->remarks;
+    gboolean has_macs = FALSE;
+    for (const GuestNicSpec *nic = restore->source->spec->nics; nic; nic = nic->next)
+        has_macs |= nic->mac != NULL;
+
+    if (!write_restored_guest(restore, job, error))
+        return FALSE;
+
+    backup_restore_port_forwards(request, restore, restored_document(task->document).forwards);
+    if (restore->plan) {
+        guest_volumes_warn_of_shortages(&task->creation.volumes);
+        *result = json_pack("{s:O,s:O}", "changes", task->changes, "remarks", remarks);
+        return TRUE;
+    }
+
+    if (restore->over && !guest_restore_is_partial(restore) &&
+        !restore_guest_metadata(restore, error))
+        return wire_fail_prefix(error, "%s is restored, but ", request->name);
+
+    if (!restore->over && has_macs)
+        wire_array_add(remarks, restore->same_macs ? "it has the MAC addresses of the original"
+                                                   : "it has new MAC addresses");
+    JSON_EACH (remark, remarks)
+        job_log(job, "%s", json_string_value(remark));
+    *result = json_pack("{s:s,s:s,s:O*}", "guest", request->object, "name", request->name,
+                        "remarks", remarks);
+    return TRUE;
+}
+
 static gboolean restore_guest(const TaskRequest *request, gboolean plan, const Job *job,
                               json_t **result, GError **error)
 {
@@ -602,11 +678,16 @@ static gboolean restore_guest(const TaskRequest *request, gboolean plan, const J
     BackupRestoreParams params = backup_restore_params(request->params);
     JobLimit limit;
     const Job limited = job_copy_with_rate_limit(job, (guint64)params.bandwidth << 20, &limit);
+
     g_autoptr(BackupStore) store = backup_storage_open(backup_task_storages(request),
                                                        params.storage, params.backup, error);
+    if (!store)
+        return FALSE;
     g_autoptr(RestoreSource) source =
-        store ? backup_storage_open_guest_backup(store, params.backup, job, error) : NULL;
-    if (!source || !guest_creation_begin(&task.creation, request, job, error))
+        backup_storage_open_guest_backup(store, params.backup, job, error);
+    if (!source)
+        return FALSE;
+    if (!guest_creation_begin(&task.creation, request, job, error))
         return FALSE;
 
     backup_warn_if_of_predecessor(request, job);
@@ -656,46 +737,11 @@ static gboolean restore_guest(const TaskRequest *request, gboolean plan, const J
                                   .live_disks = live_disks,
                                   .remarks = remarks,
                                   .job = &limited};
+
     if (params.given.unprivileged &&
         !convert_container_privilege(&restore, params.unprivileged, error))
         return FALSE;
-    gboolean has_macs = FALSE;
-    for (const GuestNicSpec *nic = restore.source->spec->nics; nic; nic = nic->next)
-        has_macs |= nic->mac != NULL;
-
-    g_autoptr(GuestSpec) before = NULL;
-    if (restore.over && !plan)
-        before = task.creation.driver->get_spec(restore.settings, request->native, TRUE, NULL);
-
-    if (!guest_restore(&restore, error))
-        return FALSE;
-    if (!live_restore_commit(request, restore.journal, error))
-        return FALSE;
-
-    if (!plan && !guest_old_disks_delete(request, restore.journal, job, error))
-        return FALSE;
-
-    record_replaced_volumes(&task.creation, before);
-    if (!job_save_journal(job, NULL, error))
-        return FALSE;
-
-    backup_restore_port_forwards(request, &restore, restored_document(task.document).forwards);
-    if (plan) {
-        guest_volumes_warn_of_shortages(&task.creation.volumes);
-        *result = json_pack("{s:O,s:O}", "changes", task.changes, "remarks", remarks);
-        return TRUE;
-    }
-    if (restore.over && !guest_restore_is_partial(&restore) &&
-        !restore_guest_metadata(&restore, error))
-        return wire_fail_prefix(error, "%s is restored, but ", request->name);
-    if (!restore.over && has_macs)
-        wire_array_add(remarks, restore.same_macs ? "it has the MAC addresses of the original"
-                                                  : "it has new MAC addresses");
-    JSON_EACH (remark, remarks)
-        job_log(job, "%s", json_string_value(remark));
-    *result = json_pack("{s:s,s:s,s:O*}", "guest", request->object, "name", request->name,
-                        "remarks", remarks);
-    return TRUE;
+    return restore_and_report(&restore, job, result, error);
 }
 
 static gboolean run_restore(const TaskRequest *request, const Job *job, json_t **result,
@@ -760,6 +806,7 @@ static gboolean find_restored_volume_in_use(const TaskRequest *request, const js
             !driver->locate(&config, wire_get_string(entry, "volume", ""), &address, NULL) ||
             guest_volumes_require_unused(request, &address, &user))
             continue;
+
         if (!g_error_matches(user, WIRE_ERROR, WIRE_ERROR_BUSY))
             return wire_pass(error, &user);
         *used |= guest_volumes_check_unused_by_others(request, &address, NULL);

@@ -33,9 +33,11 @@ static GArray *select_backups(const BackupRestoreAllParams *params, const json_t
     g_autoptr(GArray) sorted = g_array_new(FALSE, FALSE, sizeof(BackupItem));
     g_autoptr(GHashTable) seen = g_hash_table_new(g_str_hash, g_str_equal);
     GArray *chosen = g_array_new(FALSE, FALSE, sizeof(SelectedBackup));
+
     WIRE_EACH (backup_item, backup, rows)
         g_array_append_val(sorted, backup);
     g_array_sort(sorted, compare_newest_first);
+
     ARRAY_EACH (const BackupItem, backup, sorted) {
         const char *id =
             g_str_has_prefix(backup->guest, prefix) ? backup->guest + strlen(prefix) : "";
@@ -44,6 +46,7 @@ static GArray *select_backups(const BackupRestoreAllParams *params, const json_t
             g_str_equal(backup->state, "unfinished") ||
             !backup_selection_includes(&choice, guest))
             continue;
+
         if (!g_str_equal(backup->state, "good") || backup->problem) {
             job_warn(job, "skipped %s: %s", backup->id,
                      WIRE_OR(*backup, problem, "it is damaged"));
@@ -52,6 +55,7 @@ static GArray *select_backups(const BackupRestoreAllParams *params, const json_t
         if (g_str_equal(backup->tested, "failed"))
             job_warn(job, "%s has failed its boot test: the guest may need an older backup",
                      backup->id);
+
         g_hash_table_add(seen, (gpointer)(gintptr)id);
         g_array_append_vals(chosen, &(SelectedBackup){*backup, id}, 1);
     }
@@ -68,6 +72,7 @@ static gboolean report_if_guest_already_exists(const SelectedBackup *selected,
         gboolean number = g_strcmp0(strchr(other_id, '/'), strchr(selected->id, '/')) == 0;
         gboolean named = g_str_equal(
             guest.name, WIRE_OR(selected->backup, current_name, selected->backup.name));
+
         if (number && named)
             job_log(job, "%s already exists", label);
         else if (number || named)
@@ -93,6 +98,7 @@ static gboolean restore_guest(const TaskRequest *request, const BackupRestoreAll
         task_call_agent(request, "backup.restore", backup_restore_params_json(&params), error);
     if (!reply)
         return FALSE;
+
     g_auto(TaskWatch) watch = task_watch_new(request, task_reply(reply).task);
     watch.owned = TRUE;
     gboolean done = task_await(&watch, 0, job, error);
@@ -109,22 +115,27 @@ gboolean backup_restore_all_run(const TaskRequest *request, const Job *job, json
         backup_list_params_json(&(BackupListParams){.storage = params.storage}), error);
     if (!list)
         return FALSE;
-    JSON_MEMBERS (storage, reason, backup_list_result(list).silent)
+
+    const BackupListResult listed = backup_list_result(list);
+    JSON_MEMBERS (storage, reason, listed.silent)
         job_warn(job, "storage %s can't be read, and may have newer backups: %s", storage,
                  json_string_value(reason));
-    g_autoptr(GArray) chosen = select_backups(&params, backup_list_result(list).backups, job);
+
+    g_autoptr(GArray) chosen = select_backups(&params, listed.backups, job);
     g_autoptr(GString) failures = g_string_new(NULL);
     g_autoptr(json_t) remarks = json_array();
     if (chosen->len == 0)
         return wire_fail(error, WIRE_ERROR_NOT_FOUND,
                          "no usable backup of a matching guest was found: %s",
-                         WIRE_OR(backup_list_result(list), hint,
+                         WIRE_OR(listed, hint,
                                  "check --storage and --namespace against 'gantry backup ls'"));
+
     for (guint i = 0; i < chosen->len && job_may_continue(job, NULL); i++) {
         const SelectedBackup *selected = &g_array_index(chosen, SelectedBackup, i);
         const char *name = selected->backup.name;
         g_autofree char *label = g_strconcat(selected->id, *name ? " " : "", name, NULL);
         g_autoptr(GError) failure = NULL;
+
         g_autoptr(json_t) cluster =
             task_call_agent(request, "cluster.guests", json_object(), error);
         if (!cluster)
@@ -132,6 +143,7 @@ gboolean backup_restore_all_run(const TaskRequest *request, const Job *job, json
         if (report_if_guest_already_exists(selected, label,
                                            cluster_guests_result(cluster).guests, job))
             continue;
+
         job_report_progress(job, 100.0 * i / chosen->len, label);
         job_log(job, "restoring %s from %s", label, selected->backup.id);
         if (restore_guest(request, &params, selected, job, &failure))
@@ -140,12 +152,14 @@ gboolean backup_restore_all_run(const TaskRequest *request, const Job *job, json
         else
             g_string_append_printf(failures, "; %s: %s", label, failure->message);
     }
+
     if (!job_may_continue(job, error))
         return FALSE;
     if (failures->len)
         return wire_fail(error, WIRE_ERROR_FAILED,
                          "not all guests were restored (%zu succeeded)%s",
                          json_array_size(remarks), failures->str);
+
     const int restored = (int)json_array_size(remarks);
     if (restored == 0)
         wire_array_add(remarks, "nothing was restored: every guest's number or name is already "

@@ -82,6 +82,7 @@ static void decide_full_or_incremental(const BackupRunParams *params, gint64 las
     /* Make the periodic non-incremental backup due an hour early, so that a daily job does not
      * miss it by seconds. */
     gboolean due = last <= now - days * DAY_S + 3600;
+
     backup->full = due || params->full;
     if (due && backup->before)
         job_log(backup->job, "reading all data: a full read is due every %d days", (int)days);
@@ -95,12 +96,15 @@ void backup_task_submit_guest_thaw(const GuestBackup *backup)
     g_autoptr(json_t) reply = task_call_agent(
         request, "backup.thaw",
         backup_thaw_params_json(&(BackupThawParams){.of = request->object}), &failure);
-    if (reply)
-        job_log(backup->job, "task %s thaws the guest as soon as its agent answers",
-                WIRE_OR(task_reply(reply), task, "?"));
-    else
+    if (!reply) {
         job_warn(backup->job, "the guest may stay frozen (%s): run 'gantry backup thaw %s'",
                  failure->message, request->name);
+        return;
+    }
+
+    const TaskReply started = task_reply(reply);
+    job_log(backup->job, "task %s thaws the guest as soon as its agent answers",
+            WIRE_OR(started, task, "?"));
 }
 
 static gboolean add_proxmox_config(const GuestBackup *backup, GError **error)
@@ -117,9 +121,12 @@ static gboolean on_backup_pause_or_resume(const GuestBackup *backup, gboolean be
     const BackupHook hook = {backup->user, backup->job, session->store->label, session->name};
     if (backup_mode_halts_guest(hook.request->params))
         return TRUE;
-    return begins ? backup_hook_run(&hook, "pre-stop", error)
-                  : backup_hook_run(&hook, "pre-restart", error) &&
-                        backup_hook_run(&hook, "post-restart", error);
+
+    if (begins)
+        return backup_hook_run(&hook, "pre-stop", error);
+    if (!backup_hook_run(&hook, "pre-restart", error))
+        return FALSE;
+    return backup_hook_run(&hook, "post-restart", error);
 }
 
 static gboolean write_guest_backup(const TaskRequest *request, GuestBackup *backup,
@@ -129,10 +136,13 @@ static gboolean write_guest_backup(const TaskRequest *request, GuestBackup *back
     g_autofree char *text = json_dumps(document ? document : json_null(), JSON_ENCODE_ANY);
     const GuestSettings settings = guest_task_settings_read(request->settings);
     const GuestBackupOps *saver = guest_driver_for_guest_id(request->object)->saver;
-    return backup_writer_add_blob(backup->writer, GUEST_BACKUP_DOCUMENT, text, strlen(text),
-                                  error) &&
-           backup_settings_save(request, backup->writer, backup->job, error) &&
-           saver->save(&settings, request->native, backup, error);
+
+    if (!backup_writer_add_blob(backup->writer, GUEST_BACKUP_DOCUMENT, text, strlen(text),
+                                error))
+        return FALSE;
+    if (!backup_settings_save(request, backup->writer, backup->job, error))
+        return FALSE;
+    return saver->save(&settings, request->native, backup, error);
 }
 
 static json_t *log_and_build_backup_result(const GuestBackup *backup)
@@ -142,6 +152,7 @@ static json_t *log_and_build_backup_result(const GuestBackup *backup)
     g_autofree char *size = size_format((guint64)info->size);
     g_autofree char *read = size_format((guint64)info->read);
     g_autofree char *stored = size_format((guint64)info->stored);
+
     job_log(backup->job, "backup done: %s, of which %s were read; %s are new in the store",
             size, read, stored);
     return json_pack(
@@ -162,22 +173,28 @@ static gboolean back_up_to_store(const TaskRequest *request, BackupStore *store,
         return FALSE;
     job_log(job, "writing the backup %s to %s", backup_writer_get_backup_name(writer),
             store->label);
+
     g_autoptr(Backup) newest = backup_find_last(store, group);
     g_autoptr(BackupReader) before =
         newest ? backup_reader_open(store, newest->name, job, NULL) : NULL;
     const BackupInfo last = backup_info_from_manifest(before ? before->manifest : NULL);
+
     const guint freeze = params.freeze_timeout ? (guint)params.freeze_timeout : FREEZE_SECONDS;
     g_autoptr(ChunkWriter) packer = chunk_writer_new(writer->session, 0);
     g_autoptr(json_t) journal =
         run_journal_json(&(RunJournal){.backup = backup_writer_get_backup_name(writer)});
     g_autofree char *notes = params.notes ? expand_notes_template(request, params.notes) : NULL;
     g_autoptr(json_t) excluded = json_array();
-    g_autofree char *scratch =
-        params.scratch && *params.scratch
-            ? backup_task_scratch_directory(request, params.scratch, error)
-            : g_strdup(WIRE_OR(task_config(request->settings), state, "/var/tmp"));
+
+    const TaskConfig config = task_config(request->settings);
+    g_autofree char *scratch = NULL;
+    if (params.scratch && *params.scratch)
+        scratch = backup_task_scratch_directory(request, params.scratch, error);
+    else
+        scratch = g_strdup(WIRE_OR(config, state, "/var/tmp"));
     if (!scratch)
         return FALSE;
+
     GuestBackup backup = {
         .writer = writer,
         .packer = packer,
@@ -203,9 +220,10 @@ static gboolean back_up_to_store(const TaskRequest *request, BackupStore *store,
                  .pool_identity = extras.pool_identity,
                  .by_tenant = extras.quota != NULL,
                  .cluster = extras.cluster,
-                 .node = task_config(request->settings).node,
+                 .node = config.node,
                  .job = backup_task_schedule_name(request),
                  .chunk_size = choose_chunk_size(&params, &last)}};
+
     decide_full_or_incremental(&params, last.full, &backup);
     if (!write_guest_backup(request, &backup, error))
         return FALSE;
@@ -219,17 +237,24 @@ static gboolean back_up_to_vzdump(const TaskRequest *request, BackupStore *dumps
                                   GError **error)
 {
     g_autoptr(json_t) begun = json_object();
+    if (!job_save_journal(job, begun, error))
+        return FALSE;
+
     g_autoptr(BackupStore) stage =
-        job_save_journal(job, begun, error)
-            ? backup_create_vzdump_staging_store(request, dumps, group, error)
-            : NULL;
-    if (!stage || !back_up_to_store(request, stage, group, job, result, error))
+        backup_create_vzdump_staging_store(request, dumps, group, error);
+    if (!stage)
         return FALSE;
-    g_autoptr(json_t) staged = run_journal_json(
-        &(RunJournal){.backup = WIRE_OR(backup_run_result(*result), backup, NULL)});
-    if (!job_save_journal(job, staged, error) ||
-        !backup_write_vzdump_from_staging(stage, dumps, job, *result, error))
+    if (!back_up_to_store(request, stage, group, job, result, error))
         return FALSE;
+
+    const BackupRunResult made = backup_run_result(*result);
+    g_autoptr(json_t) staged =
+        run_journal_json(&(RunJournal){.backup = WIRE_OR(made, backup, NULL)});
+    if (!job_save_journal(job, staged, error))
+        return FALSE;
+    if (!backup_write_vzdump_from_staging(stage, dumps, job, *result, error))
+        return FALSE;
+
     g_clear_pointer(&stage, backup_store_close);
     return backup_remove_vzdump_staging(request, dumps, NULL, NULL, error);
 }
@@ -244,17 +269,30 @@ static gboolean back_up_with_hook(const TaskRequest *request, BackupStore *store
     const BackupRunParams params = backup_run_params(request->params);
     g_autoptr(json_t) journal = json_object();
     BackupHook hook = {request, job, store->label};
-    BackupHalt halt;
-    if ((params.hook && *params.hook && !job_save_journal(job, journal, error)) ||
-        !backup_hook_run(&hook, "backup-start", error) ||
-        !backup_halt_guest(&halt, &hook, error) ||
-        !(backup_format_is_vzdump(params.format) ? back_up_to_vzdump : back_up_to_store)(
-            request, store, group, &halt.job, result, error))
+    if (params.hook && *params.hook && !job_save_journal(job, journal, error))
         return FALSE;
-    hook.backup = WIRE_OR(backup_run_result(*result), backup, NULL);
-    if (!backup_resume_halted_guest(&halt, error) ||
-        (params.protected && !backup_protect(store, hook.backup, job, error)) ||
-        !backup_hook_run(&hook, "backup-end", error))
+    if (!backup_hook_run(&hook, "backup-start", error))
+        return FALSE;
+
+    BackupHalt halt;
+    if (!backup_halt_guest(&halt, &hook, error))
+        return FALSE;
+
+    if (backup_format_is_vzdump(params.format)) {
+        if (!back_up_to_vzdump(request, store, group, &halt.job, result, error))
+            return FALSE;
+    } else if (!back_up_to_store(request, store, group, &halt.job, result, error)) {
+        return FALSE;
+    }
+
+    const BackupRunResult made = backup_run_result(*result);
+    hook.backup = WIRE_OR(made, backup, NULL);
+    if (!backup_resume_halted_guest(&halt, error))
+        return FALSE;
+    if (params.protected && !backup_protect(store, hook.backup, job, error))
+        return FALSE;
+
+    if (!backup_hook_run(&hook, "backup-end", error))
         return FALSE;
     backup_hook_run_or_warn(&hook, "log-end");
     return TRUE;
@@ -339,6 +377,7 @@ static gboolean run_backup(const TaskRequest *request, const Job *job, json_t **
                                "in berlin or berlin/test");
     if (!check_quota(request, params.storage, error))
         return FALSE;
+
     set_low_priority(TRUE);
     JobLimit limit;
     const Job limited = job_copy_with_rate_limit(job, (guint64)params.bandwidth << 20, &limit);
@@ -353,10 +392,16 @@ static gboolean run_backup(const TaskRequest *request, const Job *job, json_t **
     warn_of_default_storage(request, job);
 
     g_autoptr(GError) failure = NULL;
-    if (!back_up_with_hook(request, store, group, &limited, result, &failure))
-        return check_guest_storages(request, error) && wire_pass(error, &failure);
+    if (!back_up_with_hook(request, store, group, &limited, result, &failure)) {
+        if (!check_guest_storages(request, error))
+            return FALSE;
+        return wire_pass(error, &failure);
+    }
+
     set_low_priority(FALSE); /* the container that test-boots the backup would inherit it */
-    return !params.test || run_boot_test(request, store, &limited, *result, error);
+    if (!params.test)
+        return TRUE;
+    return run_boot_test(request, store, &limited, *result, error);
 }
 
 /* Returns whether the backup is complete. Only a readable manifest proves that: a server may be
@@ -378,16 +423,19 @@ static gboolean clean_up_interrupted_backup(const TaskRequest *request, const js
 {
     BackupRunParams params = backup_run_params(request->params);
     const GuestSettings settings = guest_task_settings_read(request->settings);
-    const char *name = run_journal(note).backup;
-    if (run_journal(note).ended) {
+    const RunJournal journal = run_journal(note);
+    const char *name = journal.backup;
+    if (journal.ended) {
         *outcome = g_strdup("the backup is complete, and the boot test's copy was deleted");
         return backup_test_remove_leftover_guest(request, note, error);
     }
+
     const GuestBackupOps *saver = guest_driver_for_guest_id(request->object)->saver;
     gboolean is_released = saver->save_recover(&settings, request->native, note, job, error);
     backup_resume_guest_left_halted(request, note, job);
     if (!is_released)
         return FALSE;
+
     g_autoptr(GError) offline = NULL;
     g_autoptr(BackupStore) store = backup_open_store_for_format(
         backup_task_storages(request), params.storage, params.format, FALSE, &offline);
@@ -395,6 +443,7 @@ static gboolean clean_up_interrupted_backup(const TaskRequest *request, const js
     g_autofree char *archive = NULL;
     if (store && dump && !backup_remove_vzdump_staging(request, store, name, &archive, error))
         return FALSE;
+
     name = dump ? archive : name;
     gboolean unreachable = !store && name;
     gboolean finished =
@@ -403,9 +452,11 @@ static gboolean clean_up_interrupted_backup(const TaskRequest *request, const js
         return wire_fail_prefix(error, "the backup is complete, but not protected: ");
     if (store && !finished)
         backup_reclaim_failed_writes(store, TRUE, job);
+
     const BackupHook hook = {request, job, store ? store->label : NULL, name};
     backup_hook_run_or_warn(&hook, "backup-abort");
     backup_hook_run_or_warn(&hook, "log-end");
+
     if (dump && !store) {
         *outcome =
             g_strdup_printf("nothing was cleaned up (%s): once the storage is back, "
@@ -414,6 +465,7 @@ static gboolean clean_up_interrupted_backup(const TaskRequest *request, const js
                             offline->message, request->id);
         return TRUE;
     }
+
     const char *left =
         "only chunks remain of the incomplete backup, and the next clean-up removes them";
     if (dump)
@@ -487,6 +539,7 @@ static gboolean check_fs_thaw_request(TaskStart *start, GError **error)
     if (!guest->driver->saver->thaw)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "of", "%s has no guest agent",
                                guest->id);
+
     (void)json_object_update_new(start->params,
                                  backup_thaw_params_json(&(BackupThawParams){.of = guest->id}));
     task_start_set_object(start, "", guest->summary->name, guest->summary->native);

@@ -61,10 +61,14 @@ const char *backup_selection_find_unknown_guest(const BackupAllParams *params,
 gboolean backup_selection_includes(const BackupAllParams *params, const json_t *guest)
 {
     const ClusterGuestItem item = cluster_guest_item(guest);
-    return (!params->pools.count || matches_any(&item, is_in_resource_pool, params->pools)) &&
-           (!params->guests.count || matches_any(&item, name_matches, params->guests)) &&
-           (!params->tags.count || matches_any(&item, has_tag, params->tags)) &&
-           !matches_any(&item, name_matches, params->except);
+
+    if (params->pools.count && !matches_any(&item, is_in_resource_pool, params->pools))
+        return FALSE;
+    if (params->guests.count && !matches_any(&item, name_matches, params->guests))
+        return FALSE;
+    if (params->tags.count && !matches_any(&item, has_tag, params->tags))
+        return FALSE;
+    return !matches_any(&item, name_matches, params->except);
 }
 
 static void append_words_with_prefix(GString *text, const char *before, WireStrings list)
@@ -97,16 +101,19 @@ char *backup_selection_find_error(const BackupAllParams *params, const json_t *g
 {
     if (compat_emulates_gantry_0_1(COMPAT_STALE_SELECTION))
         return NULL;
+
     g_autoptr(GString) missing = g_string_new(NULL);
     append_filters_matching_no_guest(missing, "", params->guests, name_matches, guests, node);
     if (missing->len)
         return g_strdup_printf("%s has no guest %s (renamed, %s?)", node ? node : "the cluster",
                                missing->str, node ? "migrated or deleted" : "or deleted");
+
     if (params->guests.count + params->tags.count + params->pools.count == 0)
         return NULL;
     WIRE_EACH (cluster_guest_item, guest, guests)
         if (is_on_node(&guest, node) && backup_selection_includes(params, guest.json))
             return NULL;
+
     g_autofree char *choice = backup_selection_describe(params);
     return g_strdup_printf("the selection '%s' matches no guest of %s", choice,
                            node ? node : "the cluster");

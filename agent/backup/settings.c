@@ -47,6 +47,7 @@ void backup_settings_serve_cluster_dump(Request *request)
             documents, document->path,
             json_stringn(g_bytes_get_data(bytes, NULL), g_bytes_get_size(bytes)));
     }
+
     request_reply_with_result(request, json_pack("{s:o}", "documents", documents));
 }
 
@@ -56,6 +57,7 @@ static json_t *read_node_config_files(void)
     glob_t found = {0};
     (void)glob("/etc/{network/interfaces,network/interfaces.d/*,gantry/gantryd.yaml}",
                GLOB_BRACE, NULL, &found);
+
     for (size_t i = 0; i < found.gl_pathc; i++) {
         g_autoptr(GString) content = io_read_file(AT_FDCWD, found.gl_pathv[i], FILE_MAX);
         g_autofree char *text =
@@ -63,6 +65,7 @@ static json_t *read_node_config_files(void)
         if (text)
             (void)json_object_set_new(files, found.gl_pathv[i], json_string(text));
     }
+
     globfree(&found);
     return files;
 }
@@ -77,6 +80,7 @@ gboolean backup_settings_save(const TaskRequest *request, BackupWriter *writer, 
         job_warn(job, "the cluster's settings are not in this backup: %s", failure->message);
         return TRUE;
     }
+
     json_object_set_new(settings, "files", read_node_config_files());
     g_autofree char *text = json_dumps(settings, JSON_COMPACT);
     return backup_writer_add_secret_blob(writer, BLOB, text, error);
@@ -106,6 +110,7 @@ static gboolean restore_node_files(const json_t *files, const char *directory, g
             directory, strstr(path, "/interfaces.d/") ? "/interfaces.d-" : "/", name, NULL);
         if (!json_is_string(text) || !backup_name_part_is_valid(name, strlen(name)))
             continue;
+
         if (!preview)
             (void)g_mkdir_with_parents(directory, 0700); /* the write reports errors */
         if (!preview && !io_replace_path(copy, json_string_value(text), -1, 0600, error))
@@ -123,6 +128,8 @@ json_t *backup_settings_read(BackupStore *store, const BackupRestoreSettingsPara
     g_autoptr(json_t) found = json_pack("{s:[]}", "files");
     if (!all)
         return NULL;
+
+    gboolean has_documents = FALSE;
     g_ptr_array_sort(all, backup_compare_newest_first);
     PTR_EACH (const Backup, backup, all) {
         const char *node = backup_info_from_manifest(backup->manifest).node;
@@ -130,23 +137,31 @@ json_t *backup_settings_read(BackupStore *store, const BackupRestoreSettingsPara
             !backup_name_part_is_valid(node, strlen(node)) ||
             !g_hash_table_add(nodes, (gpointer)(gintptr)node))
             continue;
+
         g_autoptr(BackupReader) reader = backup_reader_open(store, backup->name, NULL, error);
-        g_autoptr(GBytes) blob = reader ? backup_reader_read_blob(reader, BLOB, error) : NULL;
+        if (!reader)
+            return NULL;
+        g_autoptr(GBytes) blob = backup_reader_read_blob(reader, BLOB, error);
         if (!blob)
             return NULL;
+
         g_autoptr(json_t) saved =
             json_loadb(g_bytes_get_data(blob, NULL), g_bytes_get_size(blob), 0, NULL);
         g_autofree char *directory = g_build_filename(state, "restored", node, NULL);
-        if (!restore_node_files(saved_settings(saved).files, directory, params->preview,
+        const SavedSettings settings = saved_settings(saved);
+        if (!restore_node_files(settings.files, directory, params->preview,
                                 json_object_get(found, "files"), error))
             return NULL;
-        if (!saved_settings(found).documents &&
-            json_object_set_new(found, "documents",
-                                json_deep_copy(saved_settings(saved).documents)) == 0)
-            json_object_update_new(found, json_pack("{s:s,s:I}", "backup", backup->name, "time",
-                                                    (json_int_t)backup->time));
+
+        if (has_documents || !settings.documents)
+            continue;
+        has_documents = TRUE;
+        json_object_set_new(found, "documents", json_deep_copy(settings.documents));
+        json_object_update_new(found, json_pack("{s:s,s:I}", "backup", backup->name, "time",
+                                                (json_int_t)backup->time));
     }
-    if (saved_settings(found).documents)
+
+    if (has_documents)
         return g_steal_pointer(&found);
     return wire_fail_null(
         error, WIRE_ERROR_NOT_FOUND,
@@ -171,6 +186,7 @@ static char *strip_host_state_from_document(const char *path, const char *text)
     if (!json_is_object(document) ||
         (!schedule && !g_str_has_prefix(path, STORAGE_CATALOG_PATH "/")))
         return g_strdup(text);
+
     (void)json_object_del(document, schedule ? "asked" : "marker");
     if (schedule)
         wire_set_integer(document, "since", wire_now_unix_seconds());
@@ -181,13 +197,16 @@ static StoreTransaction *build_restore_transaction(const Store *store, gpointer 
                                                    GError **error)
 {
     const SettingsRestore *adding = user;
+    const SavedSettings settings = saved_settings(adding->saved);
     StoreTransaction *transaction = store_transaction_new();
     json_t *added = json_array(), *kept = json_array(), *withheld = json_array();
+
     /* Roles and tokens that only the backup has may have been revoked on purpose since. */
-    gboolean revoked = roles_last_revocation(store) >= saved_settings(adding->saved).time;
-    JSON_MEMBERS (path, text, saved_settings(adding->saved).documents) {
+    gboolean revoked = roles_last_revocation(store) >= settings.time;
+    JSON_MEMBERS (path, text, settings.documents) {
         if (!json_is_string(text) || !backup_is_settings_path(path))
             continue;
+
         if (store_get(store, path)) {
             wire_array_add(kept, path);
         } else if (revoked && g_regex_match_simple("^(role|token|user)/", path, 0, 0)) {
@@ -200,6 +219,7 @@ static StoreTransaction *build_restore_transaction(const Store *store, gpointer 
             store_transaction_put(transaction, path, content, strlen(content));
         }
     }
+
     json_object_set_new(adding->saved, "added", added);
     json_object_set_new(adding->saved, "kept", kept);
     json_object_set_new(adding->saved, "withheld", withheld);
@@ -218,6 +238,7 @@ static void on_settings_stored(guint64 revision, const GError *error, gpointer u
     g_autoptr(json_t) answer = adding->saved;
     gboolean preview = backup_restore_settings_params(adding->request->params).preview;
     const BackupRestoreSettingsResult restored = backup_restore_settings_result(answer);
+
     json_t *report = json_pack("[s+]", "settings of the backup ", restored.backup);
     add_paths_to_report(report, preview ? "would add" : "added", restored.added.items);
     add_paths_to_report(
@@ -226,6 +247,7 @@ static void on_settings_stored(guint64 revision, const GError *error, gpointer u
     add_paths_to_report(report,
                         preview ? "would copy a node's file to" : "not applied, but copied to",
                         restored.files.items);
+
     json_object_set_new(answer, "report", report);
     (void)json_object_del(answer, "documents");
     request_finish_with_worker_result(error ? NULL : g_steal_pointer(&answer), error,
@@ -238,6 +260,7 @@ void backup_settings_restore_to_cluster(Request *request, json_t *saved)
     SettingsRestore *adding = g_new(SettingsRestore, 1);
     *adding = (SettingsRestore){request, saved};
     store_transaction_free(build_restore_transaction(store, adding, NULL));
+
     if (backup_restore_settings_params(request->params).preview ||
         backup_restore_settings_result(saved).added.count == 0)
         on_settings_stored(0, NULL, adding);

@@ -77,6 +77,7 @@ static gboolean backup_store_never_existed(const ActiveStorage *active, const ch
         return FALSE;
     if (lstat(path, &status) != 0)
         return errno == ENOENT;
+
     g_autoptr(GDir) directory = g_dir_open(path, 0, NULL);
     for (const char *name; directory && (name = g_dir_read_name(directory));) {
         g_autofree char *entry = g_build_filename(folder, name, NULL);
@@ -94,14 +95,16 @@ static gboolean check_backup_folder_mounted(const ActiveStorage *active, const c
     g_autofree char *path = g_build_filename(active->top, folder, NULL);
     g_autoptr(json_t) parameters = json_pack("{s:o}", "path", wire_json_string_new(path));
     const StorageConfig storage = {active->config.name, parameters};
+
     /* Forget the recorded mount if this backup store has never been seen: the record then
      * belongs to an earlier storage of the same name. */
-    const gboolean check =
-        WIRE_OR(storage_options(active->config.parameters), mountpoint, TRUE);
+    const StorageOptions options = storage_options(active->config.parameters);
+    const gboolean check = WIRE_OR(options, mountpoint, TRUE);
     if (!check || !backup_store_was_seen_before(active, folder))
         storage_mount_record_delete(&storage);
     if (!check)
         return TRUE;
+
     if (!storage_check_still_mounted(&storage, path, error))
         return FALSE;
     storage_mount_record_save(&storage);
@@ -156,7 +159,10 @@ static BackupStore *open_vzdump_store(const ActiveStorage *active, gboolean crea
                                       GError **error)
 {
     g_autofree char *below = vzdump_directory_path(active, error);
-    BackupStore *store = below ? vzdump_store_open(below, error) : NULL;
+    if (!below)
+        return NULL;
+
+    BackupStore *store = vzdump_store_open(below, error);
     if (store)
         mark_backup_store_as_seen(active, DUMPS);
     return store;
@@ -200,18 +206,21 @@ const char *backup_storage_choose(const json_t *storages, const char *given, GEr
 {
     if (given && *given)
         return given;
+
     const char *found[2] = {NULL, NULL};
     guint counts[2] = {0, 0};
     gint64 oldest[2] = {G_MAXINT64, G_MAXINT64};
     JSON_MEMBERS (name, storage, storages) {
-        gboolean dedicated = is_configured_for_backups(storage_document(storage));
-        gint64 added = storage_document(storage).added;
+        const StorageDocument document = storage_document(storage);
+        gboolean dedicated = is_configured_for_backups(document);
+        gint64 added = document.added;
         if (!can_hold_backups(storages, name) || added > oldest[dedicated])
             continue;
         counts[dedicated] = added < oldest[dedicated] ? 1 : counts[dedicated] + 1;
         found[dedicated] = name;
         oldest[dedicated] = added;
     }
+
     gboolean dedicated = counts[TRUE] > 0;
     if (counts[dedicated] == 1)
         return found[dedicated];
@@ -230,10 +239,12 @@ static gboolean activate_storage(const json_t *storages, const char *name,
     if (!can_hold_backups(storages, storage))
         return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "storage",
                                "this node has no storage %s that can hold backups", storage);
+
     const StorageDriver *driver =
         storage_config_find(storages, storage, &active->config, error);
     if (!driver || !driver->activate(&active->config, error))
         return FALSE;
+
     active->top =
         storage_holds_only_backups(driver) ? NULL : storage_files_root_path(&active->config);
     const StorageDocument document = storage_document(json_object_get(storages, storage));
@@ -248,8 +259,10 @@ static gboolean load_encryption_keys(BackupStore *store, const ActiveStorage *ac
 {
     const Encryption *encryption = &active->encryption;
     g_autoptr(GError) failure = NULL;
-    g_autoptr(SecretKey) node =
-        json_array_size(encryption->keys) ? secret_key_load(SECRET_KEY_PATH, &failure) : NULL;
+    g_autoptr(SecretKey) node = NULL;
+    if (json_array_size(encryption->keys))
+        node = secret_key_load(SECRET_KEY_PATH, &failure);
+
     store->keys = g_ptr_array_new_with_free_func((GDestroyNotify)backup_key_free);
     JSON_EACH (document, node ? encryption->keys : NULL) {
         gboolean chosen = g_strcmp0(encryption_key(document).fingerprint, encryption->key) == 0;
@@ -260,12 +273,14 @@ static gboolean load_encryption_keys(BackupStore *store, const ActiveStorage *ac
         if (chosen)
             store->key = key;
     }
-    return store->key || !encryption->key ||
-           wire_fail_remedy(error, REMEDY("backup.key_import"), WIRE_ERROR_UNAVAILABLE, NULL,
-                            "storage %s encrypts its backups, but %s", active->config.name,
-                            failure
-                                ? failure->message
-                                : "the cluster lacks the key: see 'gantry backup key-import'");
+
+    if (encryption->key && !store->key)
+        return wire_fail_remedy(
+            error, REMEDY("backup.key_import"), WIRE_ERROR_UNAVAILABLE, NULL,
+            "storage %s encrypts its backups, but %s", active->config.name,
+            failure ? failure->message
+                    : "the cluster lacks the key: see 'gantry backup key-import'");
+    return TRUE;
 }
 
 /* Opens the storage's backup store of the type that the name `backup` (may be NULL) implies. A
@@ -274,13 +289,18 @@ static BackupStore *open_backup_store(const json_t *storages, const char *storag
                                       const char *backup, gboolean create, GError **error)
 {
     g_auto(ActiveStorage) active = {0};
+    if (!activate_storage(storages, storage, &active, error))
+        return NULL;
     g_autoptr(BackupStore) store =
-        activate_storage(storages, storage, &active, error)
-            ? detect_store_kind_of_backup(backup)->open(&active, create, error)
-            : NULL;
-    return store && (load_encryption_keys(store, &active, create ? error : NULL) || !create)
-               ? g_steal_pointer(&store)
-               : NULL;
+        detect_store_kind_of_backup(backup)->open(&active, create, error);
+    if (!store)
+        return NULL;
+
+    if (!create)
+        (void)load_encryption_keys(store, &active, NULL);
+    else if (!load_encryption_keys(store, &active, error))
+        return NULL;
+    return g_steal_pointer(&store);
 }
 
 BackupStore *backup_storage_open_or_create(const json_t *storages, const char *storage,
@@ -296,6 +316,7 @@ static const char *find_missing_backup_store_folder(const ActiveStorage *active,
 {
     if (!backup_store_never_existed(active, missing->folder))
         return missing->folder;
+
     for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++) {
         g_autoptr(BackupStore) store = kinds[i].open(active, FALSE, NULL);
         if (!store && backup_store_was_seen_before(active, kinds[i].folder))
@@ -312,11 +333,13 @@ gboolean backup_storage_open_if_exists(const json_t *storages, const char *stora
     const struct StoreKind *kind = &kinds[archives ? 1 : 0];
     if (!activate_storage(storages, storage, &active, error))
         return FALSE;
+
     BackupStore *opened = kind->open(&active, FALSE, &failure);
     if (opened)
         (void)load_encryption_keys(opened, &active, NULL);
     else if (!active.top || wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
         return wire_pass(error, &failure);
+
     const char *lost = opened ? NULL : find_missing_backup_store_folder(&active, kind);
     if (lost)
         return wire_fail(error, WIRE_ERROR_NOT_FOUND,
@@ -343,21 +366,30 @@ static BackupStore *open_store_if_it_has_backup(const json_t *storages, const ch
 BackupStore *backup_storage_open(const json_t *storages, const char *storage,
                                  const char *backup, GError **error)
 {
-    g_autofree char *group = backup ? backup_storage_parse_group(backup, error) : NULL;
-    g_autoptr(GError) unread = NULL;
-    BackupStore *store = NULL;
-    if (backup && !group)
-        return NULL;
-    if (backup && !storage) {
-        store = open_store_if_it_has_backup(storages, NULL, group, backup, &unread);
-        JSON_MEMBERS (name, other, storages)
-            store = store ? store
-                          : open_store_if_it_has_backup(storages, name, group, backup, &unread);
+    g_autofree char *group = NULL;
+    if (backup) {
+        group = backup_storage_parse_group(backup, error);
+        if (!group)
+            return NULL;
     }
+
+    g_autoptr(GError) unread = NULL;
+    if (backup && !storage) {
+        BackupStore *store =
+            open_store_if_it_has_backup(storages, NULL, group, backup, &unread);
+        if (store)
+            return store;
+        JSON_MEMBERS (name, other, storages) {
+            store = open_store_if_it_has_backup(storages, name, group, backup, &unread);
+            if (store)
+                return store;
+        }
+    }
+
     /* Do not report a backup as missing while its server is unreachable. */
-    if (!store && unread)
+    if (unread)
         return wire_pass_null(error, &unread);
-    return store ? store : open_backup_store(storages, storage, backup, FALSE, error);
+    return open_backup_store(storages, storage, backup, FALSE, error);
 }
 
 gboolean backup_storage_list_backups(const json_t *storages, const char *storage,
@@ -366,6 +398,7 @@ gboolean backup_storage_list_backups(const json_t *storages, const char *storage
     g_auto(ActiveStorage) active = {0};
     if (!activate_storage(storages, storage, &active, error))
         return FALSE;
+
     for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++) {
         g_autoptr(GError) failure = NULL;
         g_autoptr(BackupStore) store = kinds[i].open(&active, FALSE, &failure);
@@ -400,6 +433,7 @@ char *backup_storage_dump_directory(const json_t *storages, const char *storage,
                               "storage %s encrypts its backups, and a vzdump archive can't be "
                               "encrypted: choose another storage",
                               active.config.name);
+
     if (active.top && !check_backup_folder_mounted(&active, DUMPS, error))
         return NULL;
     char *directory = vzdump_directory_path(&active, error);

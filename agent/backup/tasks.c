@@ -52,14 +52,17 @@ static gboolean run_gc(const TaskRequest *request, const Job *job, json_t **resu
     BackupCleanParams params = backup_clean_params(request->params);
     const CollectOptions options = {.wait = TRUE, .complete = params.complete};
     const json_t *storages = backup_task_storages(request);
+
     g_autoptr(BackupStore) store = NULL;
     if (!backup_storage_open_if_exists(storages, params.storage, FALSE, &store, error))
         return FALSE;
     if (!store && params.complete &&
         !(store = backup_storage_open_or_create(storages, params.storage, error)))
         return FALSE;
+
     if (store && !store->ops->gc(store, options, job, &stats, error))
         return FALSE;
+
     g_autofree char *freed = size_format(stats.freed);
     g_autofree char *kept = size_format(stats.bytes);
     g_autofree char *summary = g_strdup_printf("freed %s; %s still in use", freed, kept);
@@ -85,18 +88,23 @@ static char *read_config(const RestoreSource *source, const char *backup, GError
 {
     if (source->proxmox_config)
         return g_strdup(source->proxmox_config);
+
     const BackupReader *reader = backup_source_get_reader(source);
     g_autofree char *file =
         g_strconcat(proxmox_config_file_name(source->spec->kind), ".blob", NULL);
     if (!backup_reader_has_file(reader, file)) {
         g_autofree char *group = backup_storage_parse_group(backup, error);
-        return group ? proxmox_format_config_for_backup(source, group, &(ProxmoxState){0})
-                     : NULL;
+        if (!group)
+            return NULL;
+        return proxmox_format_config_for_backup(source, group, &(ProxmoxState){0});
     }
+
     g_autoptr(GBytes) blob = backup_reader_read_blob(reader, file, error);
+    if (!blob)
+        return NULL;
     gsize length = 0;
-    const char *data = blob ? g_bytes_get_data(blob, &length) : NULL;
-    return blob ? g_strndup(length ? data : "", length) : NULL;
+    const char *data = g_bytes_get_data(blob, &length);
+    return g_strndup(length ? data : "", length);
 }
 
 static gboolean run_read_backup_config(const TaskRequest *request, const Job *job,
@@ -105,11 +113,16 @@ static gboolean run_read_backup_config(const TaskRequest *request, const Job *jo
     const BackupConfigParams params = backup_config_params(request->params);
     g_autoptr(BackupStore) store = backup_storage_open(backup_task_storages(request),
                                                        params.storage, params.backup, error);
+    if (!store)
+        return FALSE;
     g_autoptr(RestoreSource) source =
-        store ? backup_storage_open_guest_backup(store, params.backup, job, error) : NULL;
-    g_autofree char *config = source ? read_config(source, params.backup, error) : NULL;
+        backup_storage_open_guest_backup(store, params.backup, job, error);
+    if (!source)
+        return FALSE;
+    g_autofree char *config = read_config(source, params.backup, error);
     if (!config)
         return FALSE;
+
     g_autofree char *valid = g_utf8_make_valid(config, -1);
     g_autoptr(GRegex) secret =
         g_regex_new(SECRET, G_REGEX_MULTILINE | G_REGEX_NEWLINE_LF, 0, NULL);

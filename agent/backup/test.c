@@ -21,17 +21,23 @@ gboolean backup_notes_change(BackupStore *store, const char *backup, const char 
                              const char *test, GError **error)
 {
     g_autofree char *group = backup_storage_parse_group(backup, error);
-    g_autoptr(GPtrArray) all = group ? backup_list(store, group, error) : NULL;
+    if (!group)
+        return FALSE;
+    g_autoptr(GPtrArray) all = backup_list(store, group, error);
+    if (!all)
+        return FALSE;
+
     const char *stored = NULL;
     PTR_EACH (const Backup, entry, all)
         if (g_str_equal(entry->name, backup))
             stored = backup_notes_from_manifest(entry->manifest);
+
     g_auto(BackupNotes) old = backup_notes_split_test_result(stored);
     g_auto(BackupNotes) given = backup_notes_split_test_result(own);
     const char *first = own ? given.own : old.own, *last = test ? test : old.test;
     g_autofree char *notes =
         g_strconcat(first ? first : "", first && *first && last ? "\n" : "", last, NULL);
-    return all && store->ops->set_notes(store, backup, notes, error);
+    return store->ops->set_notes(store, backup, notes, error);
 }
 
 /* Records the result in the backup's notes. A failure only warns: backups on read-only storage
@@ -46,6 +52,7 @@ static void record_boot_test_in_backup_notes(BackupStore *store, const char *bac
         wire_text_sanitize(verdict->text, (gssize)MIN(strlen(verdict->text), TEXT_MAX), FALSE);
     g_autofree char *line = g_strdup_printf(BACKUP_TEST_MARK "%s %s: %s",
                                             verdict->passed ? "passed" : "failed", time, text);
+
     job_log(job, "%s", line);
     if (!backup_notes_change(store, backup, NULL, line, &failure))
         job_warn(job, "the test's result is not recorded on the backup: %s", failure->message);
@@ -84,14 +91,16 @@ gboolean backup_test_boot(const TaskRequest *request, RestoreSource *source, Boo
     g_autofree char *scratch = choose_scratch_directory(request, params.scratch, error);
     if (!scratch)
         return FALSE;
+
     g_autofree char *path = boot_test_generate_scratch_path(scratch);
     const TestJournal entry = {.copy = path, .copy_kind = guest_kind_name(source->spec->kind)};
     (void)json_object_update_new(journal, test_journal_json(&entry));
     job_log(job, "boot test of %s, in %s", source->name, path);
-    return job_save_journal(job, journal, error) &&
-           boot_test_run(&settings, source, copy, path,
-                         params.test_timeout ? (guint)params.test_timeout : TEST_SECONDS, job,
-                         verdict, error);
+    if (!job_save_journal(job, journal, error))
+        return FALSE;
+
+    const guint seconds = params.test_timeout ? (guint)params.test_timeout : TEST_SECONDS;
+    return boot_test_run(&settings, source, copy, path, seconds, job, verdict, error);
 }
 
 gboolean backup_test_run_and_record_result(const TaskRequest *request, BackupStore *store,
@@ -103,15 +112,21 @@ gboolean backup_test_run_and_record_result(const TaskRequest *request, BackupSto
         backup_storage_open_guest_backup(store, backup, job, error);
     if (!source)
         return FALSE;
-    gboolean judged = backup_test_boot(request, source, NULL, journal, job, &verdict, error);
-    g_autofree char *outcome = judged ? verdict.text : NULL;
-    if (judged)
-        record_boot_test_in_backup_notes(store, backup, &verdict, job);
-    else
-        g_prefix_error(error, "backup %s can't be tested: ", backup);
-    if (!backup_test_remove_leftover_guest(request, journal, judged ? error : NULL) ||
-        !job_save_journal(job, NULL, judged ? error : NULL) || !judged)
+
+    if (!backup_test_boot(request, source, NULL, journal, job, &verdict, error)) {
+        if (backup_test_remove_leftover_guest(request, journal, NULL))
+            (void)job_save_journal(job, NULL, NULL);
+        return wire_fail_prefix(error, "backup %s can't be tested: ", backup);
+    }
+
+    g_autofree char *outcome = verdict.text;
+    record_boot_test_in_backup_notes(store, backup, &verdict, job);
+
+    if (!backup_test_remove_leftover_guest(request, journal, error))
         return FALSE;
+    if (!job_save_journal(job, NULL, error))
+        return FALSE;
+
     if (!verdict.passed)
         return wire_fail(error, WIRE_ERROR_FAILED, "backup %s failed its boot test: %s", backup,
                          outcome);
@@ -129,11 +144,13 @@ static gboolean run_boot_test(const TaskRequest *request, const Job *job, json_t
     const Job limited = job_copy_with_rate_limit(job, (guint64)params.bandwidth << 20, &limit);
     g_autoptr(json_t) journal = json_object();
     g_autofree char *text = NULL;
+
     g_autoptr(BackupStore) store = backup_storage_open(backup_task_storages(request),
                                                        params.storage, params.backup, error);
     if (!store || !backup_test_run_and_record_result(request, store, params.backup, journal,
                                                      &limited, &text, error))
         return FALSE;
+
     *result = json_pack("{s:s,s:[s]}", "backup", params.backup, "remarks", text);
     return TRUE;
 }

@@ -43,6 +43,7 @@ static gboolean copy_disk(RestoreSource *source, GuestDiskSpec *disk, const char
     }
     if (!replica_disk_open(site, held, &volume, error))
         return FALSE;
+
     g_autofree char *name = name_for_test_copy(held),
                     *path = g_build_filename(directory, name, NULL);
     const VolumeLocator address = {STORAGE_AT_FILE, path, NULL,
@@ -51,6 +52,7 @@ static gboolean copy_disk(RestoreSource *source, GuestDiskSpec *disk, const char
     const VolumeSpec spec = {.name = name, .volume = name, .format = address.format};
     volume_handle_init_unmanaged(&address, &scratch);
     guest_spec_set_disk_source(source->spec, disk, &address);
+
     return storage_create_volume(
         scratch.driver, &scratch.storage, &spec,
         &(StorageOrigin){&volume, held.stream ? moment.snapshot : NULL}, job, error);
@@ -62,16 +64,22 @@ static void read_nvram_and_tpm_state(ReplicaSource *replica, ReplicaSyncPoint mo
     g_autoptr(GPtrArray) paths = g_ptr_array_new_with_free_func(g_free);
     if (mover->state_files)
         mover->state_files(moment.definition, paths);
+
     PTR_EACH (const char, path, paths) {
         const ReplicaFile file = replica_file(wire_array_find(moment.files, "path", path));
-        g_autofree char *copy =
-            file.path ? replica_staged_file_path(replica->site->number, file) : NULL;
+        if (!file.path)
+            continue;
+
+        g_autofree char *copy = replica_staged_file_path(replica->site->number, file);
         char *content = NULL;
         gsize length = 0;
-        if (copy && g_file_get_contents(copy, &content, &length, NULL))
-            *(g_str_has_suffix(path, ".permall") ? &replica->source.tpm
-                                                 : &replica->source.nvram) =
-                g_bytes_new_take(content, length);
+        if (!copy || !g_file_get_contents(copy, &content, &length, NULL))
+            continue;
+
+        if (g_str_has_suffix(path, ".permall"))
+            replica->source.tpm = g_bytes_new_take(content, length);
+        else
+            replica->source.nvram = g_bytes_new_take(content, length);
     }
 }
 
@@ -85,13 +93,19 @@ static gboolean run_replica_test(const TaskRequest *request, const Job *job, jso
         return wire_fail_remedy(error, REMEDY("replica.list"), WIRE_ERROR_STATE, NULL,
                                 "%s has no complete replica of %s: see 'gantry replica ls'",
                                 site.own, request->name);
-    if (!replica_check_disks_usable(&site, error) || !replica_replay_journal(&site, error))
+
+    if (!replica_check_disks_usable(&site, error))
         return FALSE;
-    const ReplicaSyncPoint moment = replica_sync_point(replica_record(site.record).moment);
+    if (!replica_replay_journal(&site, error))
+        return FALSE;
+
+    const ReplicaRecord replayed = replica_record(site.record);
+    const ReplicaSyncPoint moment = replica_sync_point(replayed.moment);
     g_autoptr(GuestSpec) spec =
         guest_driver_for_guest_id(request->object)->read_spec(moment.definition, error);
     if (!spec)
         return FALSE;
+
     job_warn(job, "%s is not replicated to %s until this test ends", request->name, site.own);
     ReplicaSource replica = {{.name = (char *)(gintptr)request->name, .spec = spec}, &site};
     read_nvram_and_tpm_state(&replica, moment);
@@ -100,9 +114,14 @@ static gboolean run_replica_test(const TaskRequest *request, const Job *job, jso
     g_autofree char *text = verdict.text;
     g_bytes_unref(replica.source.nvram);
     g_bytes_unref(replica.source.tpm);
-    if (!judged || !backup_test_remove_leftover_guest(request, journal, error) ||
-        !job_save_journal(job, NULL, error))
+    if (!judged)
         return FALSE;
+
+    if (!backup_test_remove_leftover_guest(request, journal, error))
+        return FALSE;
+    if (!job_save_journal(job, NULL, error))
+        return FALSE;
+
     if (!verdict.passed)
         return wire_fail(error, WIRE_ERROR_FAILED,
                          "the replica of %s on %s failed its boot test: %s", request->name,
@@ -124,6 +143,7 @@ static gboolean recover_replica_test(const TaskRequest *request, const json_t *n
             !storage_remove_clone_leftovers(&volume, name, error))
             return FALSE;
     }
+
     if (!backup_test_remove_leftover_guest(request, note, error))
         return FALSE;
     *outcome = g_strdup("the copy is deleted");

@@ -10,8 +10,10 @@ static gboolean run_verify_backups(const TaskRequest *request, const Job *job, j
 {
     VerifyStats stats;
     BackupVerifyParams params = backup_verify_params(request->params);
-    const char *node = WIRE_OR(task_config(request->settings), node, "node");
+    const TaskConfig config = task_config(request->settings);
+    const char *node = WIRE_OR(config, node, "node");
     const json_t *storages = backup_task_storages(request);
+
     g_autoptr(BackupStore) store = NULL;
     if (!backup_storage_open_if_exists(storages, params.storage, FALSE, &store, error))
         return FALSE;
@@ -23,8 +25,10 @@ static gboolean run_verify_backups(const TaskRequest *request, const Job *job, j
                 backup_storage_choose(storages, params.storage, NULL), node));
         return TRUE;
     }
+
     if (!store->ops->verify(store, node, job, &stats, error))
         return FALSE;
+
     g_autofree char *locked = stats.locked
                                   ? g_strdup_printf("%u encrypted backups were checked by "
                                                     "checksums alone, without decrypting them",
@@ -32,6 +36,7 @@ static gboolean run_verify_backups(const TaskRequest *request, const Job *job, j
                                   : NULL;
     if (locked)
         job_log(job, "%s", locked);
+
     if (stats.unreadable_chunks > 0)
         return wire_fail(
             error, WIRE_ERROR_FAILED,
@@ -39,6 +44,7 @@ static gboolean run_verify_backups(const TaskRequest *request, const Job *job, j
             "log %s' names them; check the disk of %s, then verify again",
             stats.unreadable_chunks, stats.damaged_chunks, stats.damaged_backups, request->id,
             store->label);
+
     g_autofree char *chunks =
         stats.damaged_chunks
             ? g_strdup_printf("%u %s damaged, and ", stats.damaged_chunks,
@@ -50,12 +56,14 @@ static gboolean run_verify_backups(const TaskRequest *request, const Job *job, j
                          "new backups of those guests",
                          chunks ? chunks : "", stats.damaged_backups,
                          stats.damaged_backups == 1 ? "" : "s", store->label, request->id);
+
     if (stats.skipped > 0)
         job_warn(
             job,
             "the server did not verify %u backups in %s: 'gantry task log %s' names them. "
             "To verify other owners' backups, give the token the privilege Datastore.Verify",
             stats.skipped, store->label, request->id);
+
     g_autofree char *scope = stats.skipped
                                  ? g_strdup_printf("the verified backups of %s", store->label)
                                  : g_strdup(store->label);

@@ -56,6 +56,7 @@ static json_t *build_backup_params_for_guest(const BatchGuest *guest, gpointer u
     run.guest = guest->id;
     memset(&run.given, 0, sizeof run.given);
     g_autoptr(json_t) shared = backup_run_params_json(&run);
+
     json_t *params = json_object();
     JSON_MEMBERS (name, value, shared)
         if (g_strcmp0(json_string_value(value), "") != 0)
@@ -72,6 +73,7 @@ static void prune_old_backups(const BatchGuest *backup, gpointer user)
     g_autoptr(GError) failure = NULL;
     if (prune_keeps_all(&keep))
         return;
+
     g_autoptr(BackupStore) store = open_backup_store(batch, FALSE, &failure);
     g_autofree char *group = backup_group_path(batch->params.namespace, backup->id);
     const char *made = backup_run_result(backup->watch.result).backup;
@@ -89,10 +91,12 @@ static gboolean save_recovery_journal(const BackupBatch *batch, GError **error)
 {
     if (!has_hook(batch))
         return TRUE;
+
     g_autoptr(json_t) tasks = json_array();
     PTR_EACH (const BatchGuest, backup, batch->members.guests)
         if (backup->state == BATCH_RUNNING)
             json_array_append_new(tasks, json_string(backup->task));
+
     g_autoptr(json_t) journal = all_journal_json(
         &(AllJournal){.directory = batch->directory, .tasks = wire_strings_from_json(tasks)});
     return job_save_journal(batch->job, journal, error);
@@ -203,10 +207,12 @@ static gboolean abort_interrupted_backup_all_job(const TaskRequest *request, con
         g_auto(TaskWatch) watch = task_watch_new(request, task);
         task_cancel(&watch);
     }
+
     STRINGS_EACH (task, journal.tasks) {
         g_auto(TaskWatch) watch = task_watch_new(request, task);
         (void)task_await(&watch, CANCEL_S, job, NULL);
     }
+
     backup_hook_run_or_warn(&(BackupHook){request, job, journal.directory}, "job-abort");
     *outcome = g_strdup("the job is aborted");
     return TRUE;

@@ -166,7 +166,8 @@ static void start_guest_task(const GuestBatch *batch, BatchGuest *guest)
     g_autoptr(GError) refusal = NULL;
     g_autoptr(json_t) reply = task_call_agent(batch->request, kind->method,
                                               kind->build_params(guest, batch->user), &refusal);
-    guest->task = g_strdup(WIRE_OR(task_reply(reply), task, NULL));
+    const TaskReply started = task_reply(reply);
+    guest->task = g_strdup(WIRE_OR(started, task, NULL));
     if (!guest->task) {
         handle_refusal(batch, guest, refusal);
         return;

@@ -43,6 +43,7 @@ static gboolean record_guest_backup_job_coverage(const json_t *jobs, ClusterGues
         if ((job.node && strcmp(job.node, guest.node) != 0) ||
             !backup_selection_includes(&params, guest.json))
             continue;
+
         json_array_append_new(json_object_get(job.json, "covered"), json_string(guest.id));
         covered |= WIRE_OR(job, enabled, TRUE);
     }
@@ -142,14 +143,18 @@ static StoreTransaction *build_backup_job_add_transaction(const Store *store, gp
                                                           GError **error)
 {
     g_autoptr(json_t) params = extract_task_params(user, error);
-    return params ? schedule_build_create_transaction(user, METHOD, params, error) : NULL;
+    if (!params)
+        return NULL;
+    return schedule_build_create_transaction(user, METHOD, params, error);
 }
 
 static StoreTransaction *build_job_update_transaction(const Store *store, gpointer user,
                                                       GError **error)
 {
     g_autoptr(json_t) params = extract_task_params(user, error);
-    return params ? schedule_build_update_transaction(user, METHOD, params, error) : NULL;
+    if (!params)
+        return NULL;
+    return schedule_build_update_transaction(user, METHOD, params, error);
 }
 
 /* Returns why the stored job's storage cannot take its backups, as a new string, or NULL. */
@@ -160,24 +165,30 @@ static json_t *find_storage_warning(const Agent *agent, const char *name)
     g_autoptr(json_t) job = document_read(agent->store, path, NULL),
                       all = storage_catalog_read_for_cluster(agent),
                       own = storage_catalog_read_for_this_node(agent);
-    const BackupAllParams params = backup_all_params(schedule_document(job).params);
-    const char *node = schedule_document(job).node;
+    const ScheduleDocument schedule = schedule_document(job);
+    const BackupAllParams params = backup_all_params(schedule.params);
+    const char *node = schedule.node;
+
     /* Another node's default storage is not known here. */
     const char *storage = backup_storage_choose(
         !node || g_str_equal(node, agent->node) ? own : NULL, params.storage, NULL);
-    const StorageDriver *driver =
-        storage ? storage_config_find_even_if_down(all, storage, &config, NULL) : NULL;
-    if (driver && !(driver->contents & STORAGE_BACKUP))
+    if (!storage)
+        return NULL;
+    const StorageDriver *driver = storage_config_find_even_if_down(all, storage, &config, NULL);
+    if (!driver)
+        return NULL;
+
+    if (!(driver->contents & STORAGE_BACKUP))
         return json_sprintf(
             "job %s will fail: storage %s is of the kind %s, which can't hold backups; "
             "choose another with 'gantry backup job-set %s --storage'",
             name, storage, driver->kind, name);
-    if (driver && params.lock_days > 0 && !g_str_equal(driver->kind, "s3"))
+    if (params.lock_days > 0 && !g_str_equal(driver->kind, "s3"))
         return json_sprintf(
             "job %s will fail: storage %s cannot lock backups; choose one of the "
             "kind s3, or --lock-days 0, with 'gantry backup job-set %s'",
             name, storage, name);
-    if (driver && is_vzdump_on_encrypted_storage(agent, params.format, storage))
+    if (is_vzdump_on_encrypted_storage(agent, params.format, storage))
         return json_sprintf(
             "job %s will fail: storage %s encrypts its backups, and a vzdump archive can't be "
             "encrypted; choose another --storage or --format with 'gantry backup job-set %s'",
@@ -220,6 +231,7 @@ static void serve_backup_copy_jobs_list(Request *request)
         wire_set_string(job.json, "to", params.to);
         wire_set_string(job.json, "keeps", keeps);
     }
+
     schedule_reply_with_next_run_times(request, json_pack("{s:o}", "jobs", jobs), jobs);
 }
 
@@ -247,10 +259,13 @@ static json_t *extract_copy_params(const Request *request, GError **error)
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "to",
                                     "%s is both source and target: copy to another storage",
                                     params.to);
-    if (job_runs_on_this_node(request) &&
-        ((params.from && !find_storage(agent, catalog, params.from, &storage, error)) ||
-         (params.to && !find_storage(agent, catalog, params.to, &storage, error))))
-        return NULL;
+
+    if (job_runs_on_this_node(request)) {
+        if (params.from && !find_storage(agent, catalog, params.from, &storage, error))
+            return NULL;
+        if (params.to && !find_storage(agent, catalog, params.to, &storage, error))
+            return NULL;
+    }
     return backup_copy_params_json(&params);
 }
 
@@ -264,6 +279,7 @@ static void pin_backup_copy_job_to_node(const Request *request)
     g_autoptr(json_t) catalog = storage_catalog_read_for_this_node(agent);
     const StorageDriver *driver = find_storage(agent, catalog, params.from, &storage, NULL);
     const WireStrings nodes = storage_document(json_object_get(catalog, params.from)).nodes;
+
     if (!params.node && driver &&
         (nodes.count == 1 || storage_config_is_shared(driver, &storage)))
         json_object_set_new(
@@ -275,16 +291,20 @@ static StoreTransaction *build_new_copy_job_transaction(const Store *store, gpoi
                                                         GError **error)
 {
     g_autoptr(json_t) params = extract_copy_params(user, error);
-    if (params)
-        pin_backup_copy_job_to_node(user);
-    return params ? schedule_build_create_transaction(user, COPY_METHOD, params, error) : NULL;
+    if (!params)
+        return NULL;
+
+    pin_backup_copy_job_to_node(user);
+    return schedule_build_create_transaction(user, COPY_METHOD, params, error);
 }
 
 static StoreTransaction *build_copy_job_update(const Store *store, gpointer user,
                                                GError **error)
 {
     g_autoptr(json_t) params = extract_copy_params(user, error);
-    return params ? schedule_build_update_transaction(user, COPY_METHOD, params, error) : NULL;
+    if (!params)
+        return NULL;
+    return schedule_build_update_transaction(user, COPY_METHOD, params, error);
 }
 
 /* ---- default storages, for jobs and new guests ---- */
