@@ -3,6 +3,7 @@
 #include "backend/base/directory.h"
 #include "backend/base/each.h"
 #include "backend/base/error.h"
+#include "backend/base/mounts.h"
 #include "backend/base/text.h"
 #include "backend/guest/index.h"
 #include "backend/guest/lxc/action.h"
@@ -10,6 +11,7 @@
 #include "backend/guest/lxc/live_mounts.h"
 #include "backend/guest/lxc/snapshot/former_root.h"
 #include "backend/guest/lxc/spec/config.h"
+#include "backend/guest/lxc/spec/mounts.h"
 #include "backend/guest/refs_bridge.h"
 #include "backend/storage/filesystem/layer.h"
 
@@ -86,28 +88,30 @@ static void collect_paths_from_lxc_include(ConfigScan *scan, const char *path)
     }
 }
 
-/* Adds an fstab(5) line: source, target, type and options such as lowerdir=/a, with spaces
- * written as \040. The source's whole tree counts as used by the container, unless the mount is
- * read-only (as in a backup container) or the source is "/". */
-static void add_paths_from_mount_entry(GuestRefs *refs, const char *entry)
+/* Adds fstab(5) lines: source, target and options such as lowerdir=/a. The source's whole tree
+ * counts as used by the container, unless the mount is read-only (as in a backup container) or
+ * the source is "/". */
+static void add_paths_from_mount_entries(GuestRefs *refs, const char *text)
 {
-    g_auto(GStrv) words = g_strsplit_set(entry, " \t", -1);
-    gboolean reads = g_regex_match_simple("[ \t,]ro(,|[ \t]|$)", entry, 0, 0);
-
-    for (char **word = words; *word && **word != '#'; word++) {
-        g_autofree char *plain = g_strcompress(*word);
-        if (word == words && !reads && *plain == '/' && plain[strspn(plain, "/")])
-            guest_refs_add_directory_tree(refs, plain);
+    g_autoptr(GPtrArray) entries = lxc_mounts_parse_entries(text);
+    PTR_EACH (const FstabEntry, entry, entries) {
+        const char *source = entry->source;
+        const gboolean read_only =
+            g_regex_match_simple("(^|,)ro(,|$)", entry->options, G_REGEX_RAW, 0);
+        if (!read_only && *source == '/' && source[strspn(source, "/")])
+            guest_refs_add_directory_tree(refs, source);
         else
-            guest_refs_add_paths_from_text(refs, plain);
+            guest_refs_add_paths_from_text(refs, source);
+
+        guest_refs_add_paths_from_text(refs, entry->path);
+        guest_refs_add_paths_from_text(refs, entry->options);
     }
 }
 
 static void add_paths_referenced_by_fstab(GuestRefs *refs, const char *path)
 {
     g_autofree char *text = read_source_file(refs, path);
-    SPLIT_EACH (line, text, "\n")
-        add_paths_from_mount_entry(refs, g_strchug(line));
+    add_paths_from_mount_entries(refs, text);
 }
 
 static void collect_paths_from_setting(ConfigScan *scan, const char *key, const char *value)
@@ -119,7 +123,7 @@ static void collect_paths_from_setting(ConfigScan *scan, const char *key, const 
         if (!directories[0])
             guest_refs_mark_path_in_use(scan->refs, value);
     } else if (strcmp(key, "lxc.mount.entry") == 0) {
-        add_paths_from_mount_entry(scan->refs, value);
+        add_paths_from_mount_entries(scan->refs, value);
     } else if (g_str_has_prefix(key, "lxc.net.") && g_str_has_suffix(key, ".link")) {
         guest_refs_add_bridge(scan->refs, value);
     } else {

@@ -2,20 +2,29 @@
 
 #include "backend/base/each.h"
 #include "backend/base/error.h"
+#include "backend/base/mounts.h"
 #include "backend/base/text.h"
 #include "backend/guest/lxc/spec/config.h"
 
 #include <string.h>
 
-/* Returns the mount point of an fstab(5) line and sets *source; NULL if not a bind mount. */
-static char *parse_bind_mount_entry(const char *entry, char **source)
+GPtrArray *lxc_mounts_parse_entries(const char *text)
 {
-    g_auto(GStrv) words = lxc_config_split_value(entry);
-    if (g_strv_length(words) < 4 || *words[0] != '/' || !strstr(words[3], "bind"))
+    g_autoptr(GString) octal = g_string_new(text);
+    (void)g_string_replace(octal, "\\\\", "\\134", 0);
+    return mounts_parse_fstab(octal->str);
+}
+
+/* Returns the mount point of an fstab(5) line and sets *source; NULL if not a bind mount. */
+static char *parse_bind_mount_entry(const char *line, char **source)
+{
+    g_autoptr(GPtrArray) entries = lxc_mounts_parse_entries(line);
+    const FstabEntry *entry = entries->len ? entries->pdata[0] : NULL;
+    if (!entry || *line != '/' || !strstr(entry->options, "bind"))
         return NULL;
-    g_autofree char *inside = g_strcompress(words[1]), *path = g_strcompress(words[0]);
-    *source = g_canonicalize_filename(path, "/");
-    return g_strconcat("/", inside + strspn(inside, "/"), NULL);
+
+    *source = g_canonicalize_filename(entry->source, "/");
+    return g_strconcat("/", entry->path + strspn(entry->path, "/"), NULL);
 }
 
 char *lxc_mounts_rootfs_path(const char *config)

@@ -17,6 +17,9 @@ typedef struct {
     gboolean own;
 } LxcMount;
 
+/* Like mounts_parse_fstab(), for lxc.mount.entry or the file of lxc.mount.fstab. liblxc reads
+ * those with getmntent(3), which also takes two backslashes for one. */
+GPtrArray *lxc_mounts_parse_entries(const char *text);
 /* Returns whether source is a storage volume, judging by its name. */
 gboolean lxc_mounts_is_volume(const char *source);
 /* Returns the root file system's path, or NULL if it is not a plain directory. The caller frees
