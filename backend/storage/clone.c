@@ -56,6 +56,7 @@ static gboolean copy_via_stream(const Creation *work, GError **error)
     int ends[2];
     if (!g_unix_open_pipe(ends, FD_CLOEXEC, error))
         return FALSE;
+
     const char *name = work->spec.name;
     Sender sender = {
         origin->volume,
@@ -63,16 +64,20 @@ static gboolean copy_via_stream(const Creation *work, GError **error)
         {ends[1], storage_config_get_write_limit(work->storage), name, 0, 100, work->job}};
     StorageChannel channel = {ends[0], 0, name, 0, 100, work->job};
     g_autoptr(GError) failure = NULL;
+
     GThread *thread = g_thread_new("send", volume_sender_thread, &sender);
     gboolean received =
         storage_receive(work->driver, work->storage, &work->spec, &channel, &failure);
     gboolean by_sender = received || g_atomic_int_get(&sender.failed);
     (void)close(ends[0]);
     (void)g_thread_join(thread);
+
     g_autoptr(GError) unsent = sender.failure;
     if (received && !unsent)
         return TRUE;
-    return by_sender ? wire_pass(error, &unsent) : wire_pass(error, &failure);
+    if (!by_sender)
+        return wire_pass(error, &failure);
+    return wire_pass(error, &unsent);
 }
 
 /* Copies a snapshot by stream, then deletes the snapshot that the stream left on the copy. */
@@ -80,9 +85,12 @@ static gboolean copy_snapshot_via_stream(const Creation *work, GError **error)
 {
     const StorageDriver *driver = work->driver;
     g_auto(VolumeHandle) copy = {driver, *work->storage, driver->new_volume_name(&work->spec)};
-    return copy_via_stream(work, error) &&
-           driver->locate(work->storage, copy.volume, &copy.address, error) &&
-           driver->snapshot_delete(&copy, work->origin.snapshot, error);
+
+    if (!copy_via_stream(work, error))
+        return FALSE;
+    if (!driver->locate(work->storage, copy.volume, &copy.address, error))
+        return FALSE;
+    return driver->snapshot_delete(&copy, work->origin.snapshot, error);
 }
 
 /* ---- copying with the driver's native clones ---- */
@@ -95,6 +103,21 @@ static gboolean create_linked_clone(const Creation *work, GError **error)
            work->driver->commit_create(&part, &work->spec, error);
 }
 
+/* Takes the origin's snapshot anew, and clones or copies it. The caller removes the snapshot.
+ */
+static gboolean create_from_new_snapshot(const Creation *work, GError **error)
+{
+    const StorageOrigin *origin = &work->origin;
+    if (!work->driver->snapshot_delete(origin->volume, origin->snapshot, error))
+        return FALSE;
+    if (!work->driver->snapshot(origin->volume, origin->snapshot, work->job, error))
+        return FALSE;
+
+    if (origin->linked)
+        return create_linked_clone(work, error);
+    return copy_snapshot_via_stream(work, error);
+}
+
 /* Copies between volumes of one driver that has begin_linked_clone(). Linked and full copies
  * both start from a snapshot. */
 static gboolean copy_via_driver_snapshot(Creation work, GError **error)
@@ -102,13 +125,14 @@ static gboolean copy_via_driver_snapshot(Creation work, GError **error)
     const VolumeHandle *volume = work.origin.volume;
     if (work.origin.snapshot)
         return copy_snapshot_via_stream(&work, error);
+
     g_autofree char *temporary = temp_snapshot_name(work.spec.name);
     work.origin.snapshot = temporary;
-    gboolean ok = work.driver->snapshot_delete(volume, temporary, error) &&
-                  work.driver->snapshot(volume, temporary, work.job, error) &&
-                  (work.origin.linked ? create_linked_clone(&work, error)
-                                      : copy_snapshot_via_stream(&work, error));
-    return storage_remove_clone_leftovers(volume, work.spec.name, ok ? error : NULL) && ok;
+    if (!create_from_new_snapshot(&work, error)) {
+        (void)storage_remove_clone_leftovers(volume, work.spec.name, NULL);
+        return FALSE;
+    }
+    return storage_remove_clone_leftovers(volume, work.spec.name, error);
 }
 
 gboolean storage_remove_clone_leftovers(const VolumeHandle *origin, const char *name,
@@ -118,10 +142,14 @@ gboolean storage_remove_clone_leftovers(const VolumeHandle *origin, const char *
     g_autofree char *temporary = temp_snapshot_name(name);
     if (!driver->begin_linked_clone)
         return TRUE;
+
     g_autofree char *raw = ext4_layer_backing_raw_volume_name(name);
-    if (origin->lower)
-        return driver->remove_partial(&origin->storage, name, error) &&
-               storage_remove_clone_leftovers(origin->lower, raw, error);
+    if (origin->lower) {
+        if (!driver->remove_partial(&origin->storage, name, error))
+            return FALSE;
+        return storage_remove_clone_leftovers(origin->lower, raw, error);
+    }
+
     gboolean swept = driver->remove_partial(&origin->storage, name, error);
     return driver->snapshot_delete(origin, temporary, swept ? error : NULL) && swept;
 }
@@ -160,6 +188,7 @@ static GArray *read_extents_for_sparse_copy(const StorageDriver *driver,
         volume->address.format == STORAGE_TREE ||
         (driver == volume->driver && !driver->snapshot_locate))
         return NULL;
+
     GArray *extents = storage_extents_read(volume, origin->snapshot);
     if (!extents && volume->driver->extents)
         job_log(job, "all of %s:%s is read, including its holes", volume->storage.name,
@@ -174,21 +203,33 @@ gboolean storage_copy_into_volume(const VolumeHandle *from, const VolumeHandle *
     return storage_copy_disk_to_volume(&from->address, NULL, extents, to, job, error);
 }
 
+/* On failure the caller removes the partial volume. */
+static gboolean write_volume_from_extents(const Creation *work, const VolumeLocator *from,
+                                          const VolumeSpec *spec, GError **error)
+{
+    g_auto(VolumeHandle) part = {0};
+    if (!work->driver->begin_create(work->storage, spec, &part, error))
+        return FALSE;
+    if (!storage_copy_disk_to_volume(from, NULL, work->extents, &part, work->job, error))
+        return FALSE;
+    return work->driver->commit_create(&part, spec, error);
+}
+
 static gboolean create_volume_from_extents(const Creation *work, const VolumeLocator *from,
                                            GError **error)
 {
     VolumeSpec spec = work->spec;
-    g_auto(VolumeHandle) part = {0};
     g_autofree char *name = work->driver->new_volume_name(&spec);
+
     if (!storage_image_size(from, &spec.size, error))
         return FALSE;
     spec.size = MAX(spec.size, work->spec.size);
-    if (work->driver->begin_create(work->storage, &spec, &part, error) &&
-        storage_copy_disk_to_volume(from, NULL, work->extents, &part, work->job, error) &&
-        work->driver->commit_create(&part, &spec, error))
-        return TRUE;
-    (void)work->driver->remove_partial(work->storage, name, NULL);
-    return FALSE;
+
+    if (!write_volume_from_extents(work, from, &spec, error)) {
+        (void)work->driver->remove_partial(work->storage, name, NULL);
+        return FALSE;
+    }
+    return TRUE;
 }
 
 static gboolean create_volume_as_copy(const Creation *work, const VolumeLocator *from,
@@ -197,6 +238,7 @@ static gboolean create_volume_as_copy(const Creation *work, const VolumeLocator 
     const StorageDriver *driver = work->driver;
     const char *internal = from->format == STORAGE_QCOW2 ? work->origin.snapshot : NULL;
     g_autofree char *made = NULL;
+
     if (work->extents)
         return create_volume_from_extents(work, from, error);
     if (driver->clone)
@@ -215,9 +257,13 @@ static gboolean copy_data_from_source_volume(const Creation *work, GError **erro
     g_auto(VolumeHandle) view = {0};
     if (!snapshot)
         return create_volume_as_copy(work, &volume->address, error);
-    if (from->snapshot_locate)
-        return from->snapshot_locate(volume, snapshot, &view.address, error) &&
-               create_volume_as_copy(work, &view.address, error);
+
+    if (from->snapshot_locate) {
+        if (!from->snapshot_locate(volume, snapshot, &view.address, error))
+            return FALSE;
+        return create_volume_as_copy(work, &view.address, error);
+    }
+
     const VolumeSpec same_format = {work->spec.name, volume->address.format};
     gboolean ok = from->begin_linked_clone(volume, snapshot, &same_format, &view, error) &&
                   create_volume_as_copy(work, &view.address, error);
@@ -230,21 +276,27 @@ static gboolean create_or_copy_volume(Creation *work, GError **error)
     const VolumeHandle *from = work->origin.volume;
     VolumeSpec *spec = &work->spec;
     g_autofree char *made = NULL;
+
     if (from && work->origin.linked && spec->format == STORAGE_QCOW2)
         spec->backing = from->volume;
-    if (!from || spec->backing)
-        return driver->allocate ? driver->allocate(work->storage, spec, &made, error)
-                                : storage_create_volume_generic(driver, work->storage, NULL,
-                                                                NULL, spec, NULL, &made, error);
+    if (!from || spec->backing) {
+        if (driver->allocate)
+            return driver->allocate(work->storage, spec, &made, error);
+        return storage_create_volume_generic(driver, work->storage, NULL, NULL, spec, NULL,
+                                             &made, error);
+    }
+
     if (work->origin.history)
         return copy_via_stream(work, error);
+
     /* On Ceph, use native clones only for a linked clone: a full copy would take and release
      * snapshots, each of which waits for the monitors. */
     gboolean native = driver == from->driver && driver->begin_linked_clone &&
                       from->address.format == spec->format &&
                       (work->origin.linked || !driver->snapshot_locate);
-    return native ? copy_via_driver_snapshot(*work, error)
-                  : copy_data_from_source_volume(work, error);
+    if (native)
+        return copy_via_driver_snapshot(*work, error);
+    return copy_data_from_source_volume(work, error);
 }
 
 /* ---- free space ---- */
@@ -270,8 +322,10 @@ gboolean storage_volume_allocation(const VolumeHandle *volume, guint64 *bytes, G
         *bytes = storage_extents_total_bytes(extents);
         return TRUE;
     }
+
     if (volume->address.kind != STORAGE_AT_BLOCK || !volume->driver->thin)
         return storage_image_allocation(&volume->address, bytes, error);
+
     if (!volume->driver->list(&volume->storage, &listing, error))
         return FALSE;
     PTR_EACH (const StorageVolume, one, listing.volumes)
@@ -326,9 +380,11 @@ static gboolean choose_filesystem_size(VolumeSpec *spec, const VolumeHandle *fro
     guint64 needed = spec->reserve;
     if (!from && limit)
         return TRUE;
+
     if (from &&
         !ext4_layer_estimate_space_for_tree(from->address.path, &spec->reserve, &needed, error))
         return FALSE;
+
     spec->size = ext4_layer_choose_volume_size(limit, needed);
     g_autofree char *text = size_format(spec->size);
     if (spec->size != limit)
@@ -347,16 +403,21 @@ gboolean storage_create_volume(const StorageDriver *driver, const StorageConfig 
     VolumeSpec thin = *spec;
     guint64 size = origin ? from->size : 0, left = G_MAXUINT64, data = 0;
     gboolean formats = spec->format == STORAGE_TREE && ext4_layer_uses_raw_volumes(driver);
+
     if (formats && from && from->lower)
         return ext4_layer_copy_container_volume(storage, spec, origin, job, error);
     if (formats && !choose_filesystem_size(&thin, from, job, error))
         return FALSE;
-    if ((spec->format != STORAGE_TREE || (formats && !from)) &&
-        (!read_free_space(driver, storage, &left, error) ||
-         (origin && !size && driver->thin &&
-          !storage_image_size(&from->address, &size, error))))
-        return FALSE;
+
+    if (spec->format != STORAGE_TREE || (formats && !from)) {
+        if (!read_free_space(driver, storage, &left, error))
+            return FALSE;
+        if (origin && !size && driver->thin &&
+            !storage_image_size(&from->address, &size, error))
+            return FALSE;
+    }
     size = MAX(size, spec->size);
+
     g_autoptr(GArray) extents =
         origin ? read_extents_for_sparse_copy(driver, storage, origin, job) : NULL;
     if (extents)
@@ -365,14 +426,17 @@ gboolean storage_create_volume(const StorageDriver *driver, const StorageConfig 
              !will_copy_share_origin_blocks(storage, origin) &&
              !storage_volume_allocation(from, &data, error))
         return FALSE;
+
     if (!thin.reserve)
         thin.reserve = MAX(MIN(data, size), 1);
     thin.known_free = left == G_MAXUINT64 ? 0 : left;
+
     Creation work = {driver, storage, thin, .job = job, .extents = extents};
     if (origin)
         work.origin = *origin;
     if (!create_or_copy_volume(&work, error))
         return storage_rewrite_enospc_error(storage, error);
+
     g_autofree char *volume = driver->new_volume_name(spec);
     g_autofree char *name = g_strdup_printf("%s:%s", storage->name, volume);
     if (size > left)
@@ -388,6 +452,7 @@ guint64 storage_reapply_size_limit(const json_t *catalog, const VolumeLocator *c
     guint64 used = 0;
     if (!size || ext4_layer_is_container_mount(copy->path))
         return 0;
+
     if (volume_handle_find_and_mount(catalog, copy, &volume, &failure)) {
         if (volume.size)
             return 0;
@@ -397,6 +462,7 @@ guint64 storage_reapply_size_limit(const json_t *catalog, const VolumeLocator *c
         if (dir_tree_disk_usage(copy->path, &used, &failure) && used <= size)
             (void)volume.driver->resize(&volume, size, &failure);
     }
+
     if (failure || used > size)
         job_warn(job,
                  "the disk %s does not get its former size limit: %s. Set a new one with "

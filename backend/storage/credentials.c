@@ -2,6 +2,7 @@
  * "user", "version"}. The version is random, and changes with the key. */
 #include "backend/storage/credentials.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/base/lock.h"
@@ -37,7 +38,8 @@ static json_t *read_credential_metadata(const char *storage)
 static json_t *read_all_credential_metadata(void)
 {
     json_t *all = json_object();
-    DIR_EACH (name, DIRECTORY) {
+    g_autoptr(GPtrArray) names = directory_list(DIRECTORY, NULL);
+    PTR_EACH (const char, name, names) {
         if (!g_str_has_suffix(name, ABOUT))
             continue;
         g_autofree char *storage = g_strndup(name, strlen(name) - strlen(ABOUT));
@@ -73,16 +75,19 @@ gboolean storage_credential_save(const char *storage, const StorageCredential *c
         field_equals(old, "pool", credential->pool) &&
         field_equals(old, "user", credential->user))
         return TRUE;
+
     g_autofree char *version = g_uuid_string_random(), *path = credential_path(storage, ABOUT);
     g_autoptr(json_t) about =
         json_pack("{s:s,s:s,s:s,s:s}", "config", credential->config, "pool", credential->pool,
                   "user", credential->user, "version", version);
     g_autofree char *text = json_dumps(about, 0);
+
     /* Remove the old version ID before writing the new key, or libvirt's stale secret looks
      * current. */
     (void)unlink(path);
-    return write_file(storage, KEY, credential->key, error) &&
-           write_file(storage, ABOUT, text, error);
+    if (!write_file(storage, KEY, credential->key, error))
+        return FALSE;
+    return write_file(storage, ABOUT, text, error);
 }
 
 void storage_credential_remove(const char *storage)
@@ -107,6 +112,7 @@ char *storage_credential_find(const char *config, const char *image, char **user
 {
     g_autoptr(json_t) all = read_all_credential_metadata();
     g_autofree char *pool = g_path_get_dirname(image);
+
     JSON_MEMBERS (storage, about, all) {
         if (field_equals(about, "config", config) && field_equals(about, "pool", pool)) {
             *user = g_strdup(wire_get_string(about, "user", NULL));
@@ -152,16 +158,21 @@ static gboolean set_libvirt_secret(virConnectPtr connection, const char *storage
     g_autofree char *encoded = read_storage_key_file(storage), *uuid = g_uuid_string_random();
     if (!encoded || (text && strstr(text, version)))
         return TRUE;
+
     if (secret)
         (void)virSecretGetUUIDString(secret, uuid);
     else
         secret = define_secret(connection, uuid, usage, "none");
+
     gsize size = 0;
     g_autofree guchar *key = g_base64_decode(encoded, &size);
     if (!secret || virSecretSetValue(secret, key, size, 0) != 0)
         return fail_key_rejected(storage, error);
+
     g_autoptr(LibvirtSecret) done = define_secret(connection, uuid, usage, version);
-    return done || fail_key_rejected(storage, error);
+    if (!done)
+        return fail_key_rejected(storage, error);
+    return TRUE;
 }
 
 gboolean storage_sync_libvirt_secrets(virConnectPtr connection, GError **error)
@@ -171,6 +182,7 @@ gboolean storage_sync_libvirt_secrets(virConnectPtr connection, GError **error)
     g_auto(Descriptor) lock = lock_directory(DIRECTORY, LOCK_EX);
     if (lock < 0)
         return TRUE;
+
     g_autoptr(json_t) all = read_all_credential_metadata();
     gboolean ok = TRUE;
     JSON_MEMBERS (storage, about, all)
@@ -184,10 +196,12 @@ gboolean storage_sync_libvirt_secrets_by_uri(const char *uri, GError **error)
     g_autoptr(json_t) all = read_all_credential_metadata();
     if (json_object_size(all) == 0)
         return TRUE;
+
     virConnectPtr connection = virConnectOpen(uri);
     if (!connection)
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "libvirt at %s can't be reached: %s",
                          uri, virGetLastErrorMessage());
+
     gboolean ok = storage_sync_libvirt_secrets(connection, error);
     (void)virConnectClose(connection);
     return ok;

@@ -10,8 +10,9 @@
 
 gboolean storage_device_acquire(const char *path, GError **error)
 {
-    return lun_is_symlink_path(path) ? lun_rescan_and_check_symlink(path, error)
-                                     : lvm_volume_lock_and_activate(path, error);
+    if (lun_is_symlink_path(path))
+        return lun_rescan_and_check_symlink(path, error);
+    return lvm_volume_lock_and_activate(path, error);
 }
 
 gboolean storage_device_acquire_for_qemu(const char *path, GError **error)
@@ -32,21 +33,26 @@ gboolean storage_device_claim_for_guest(const char *path, GError **error)
 {
     if (!lun_is_symlink_path(path))
         return lvm_volume_lock_and_activate(path, error);
+
     g_autofree char *name = g_path_get_basename(path);
-    if (!lun_rescan_and_check_symlink(path, error) ||
-        !storage_lock_hold_until_exit(name, error))
+    if (!lun_rescan_and_check_symlink(path, error))
         return FALSE;
+    if (!storage_lock_hold_until_exit(name, error))
+        return FALSE;
+
     g_autofree char *group = lvm_find_storage_vg_on_device(path);
     if (group)
         return wire_fail_field(error, WIRE_ERROR_BUSY, "volume",
                                "%s holds the volume group %s of an lvm storage: add a disk on "
                                "that storage instead",
                                name, group);
-    return !lun_is_mounted_or_mapped(path) ||
-           wire_fail_field(error, WIRE_ERROR_BUSY, "volume",
-                           "%s is mounted on this node, or part of a volume group or RAID "
-                           "here: 'lsblk %s' shows what uses it",
-                           name, path);
+
+    if (lun_is_mounted_or_mapped(path))
+        return wire_fail_field(error, WIRE_ERROR_BUSY, "volume",
+                               "%s is mounted on this node, or part of a volume group or RAID "
+                               "here: 'lsblk %s' shows what uses it",
+                               name, path);
+    return TRUE;
 }
 
 gboolean storage_device_is_shared(const char *path)

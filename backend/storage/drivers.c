@@ -61,6 +61,7 @@ static char *unsupported_operation_hint(const StorageDriver *driver,
     GString *text = g_string_new(NULL);
     if (running && supports_operation(ability, operation, FALSE))
         return g_string_free(g_string_assign(text, ": stop its guest first"), FALSE);
+
     for (size_t i = 0; i < driver->ability_count; i++)
         if (supports_operation(&driver->abilities[i], operation, running))
             g_string_append_printf(text, "%s%s", text->len ? " or " : ": supported with ",
@@ -74,11 +75,13 @@ gboolean storage_driver_check_content(const StorageDriver *driver, unsigned cont
     unsigned lacking = contents & ~ext4_layer_wrap_storage_driver(driver)->contents;
     if (!lacking)
         return TRUE;
+
     const char *reason = "it holds only guests' volumes";
     if (driver->contents == STORAGE_BACKUP)
         reason = "it holds only backups";
     else if (lacking == STORAGE_ROOTDIR)
         reason = "its LUNs are not formatted by Gantry; add an lvm storage on one with --base";
+
     return wire_fail_field(
         error, WIRE_ERROR_PARAMS, field, "a storage of the kind %s can't hold %s: %s",
         driver->kind, storage_content_name((StorageContent)(1U << g_bit_nth_lsf(lacking, -1))),
@@ -164,6 +167,7 @@ gboolean storage_check_volume_fits(const StorageConfig *storage, guint64 left,
         return wire_fail_field(error, WIRE_ERROR_STORAGE, "storage",
                                "storage %s is full: free some space, or choose another storage",
                                storage->name);
+
     g_autofree char *needed = size_format(wanted);
     g_autofree char *free = size_format(left);
     return wire_fail_field(
@@ -200,6 +204,7 @@ json_t *storage_driver_extract_params(const StorageDriver *driver, const json_t 
             return wire_fail_field_null(error, WIRE_ERROR_PARAMS, wanted[i],
                                         "a storage of the kind %s needs %s", driver->kind,
                                         wanted[i]);
+
     g_autoptr(json_t) taken = json_object();
     JSON_MEMBERS (name, value, params) {
         if (g_strv_contains((const char *const *)wanted, name) || g_str_equal(name, "limit") ||
@@ -222,6 +227,7 @@ const StorageDriver *storage_config_find_even_if_down(const json_t *catalog, con
     const json_t *document = json_object_get(catalog, name);
     const char *kind = wire_get_string(document, "kind", "");
     const StorageDriver *driver = storage_driver_find(kind);
+
     if (!document) {
         g_autoptr(GPtrArray) names = storage_list_storages_oldest_first(catalog);
         g_autofree char *advice = volume_name_suggest_storages(name, names);
@@ -232,6 +238,7 @@ const StorageDriver *storage_config_find_even_if_down(const json_t *catalog, con
         return wire_fail_field_null(
             error, WIRE_ERROR_UNAVAILABLE, "storage",
             "this version of gantryd does not support storages of the kind %s", kind);
+
     *storage = (StorageConfig){name, json_object_get(document, "parameters"), driver};
     return ext4_layer_wrap_storage_driver(driver);
 }

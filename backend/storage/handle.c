@@ -63,17 +63,23 @@ gboolean volume_handle_open(const json_t *catalog, const char *storage, const ch
 {
     VolumeHandle found = {0};
     found.driver = storage_config_find(catalog, storage, &found.storage, error);
-    if (!found.driver || !found.driver->activate(&found.storage, error) ||
-        !found.driver->locate(&found.storage, volume, &found.address, error))
+    if (!found.driver)
         return FALSE;
+    if (!found.driver->activate(&found.storage, error))
+        return FALSE;
+    if (!found.driver->locate(&found.storage, volume, &found.address, error))
+        return FALSE;
+
     found.volume = g_strdup(volume);
     /* Borrow the storage's name from the catalog, whose key lives as long as the handle. */
     found.storage.name =
         json_object_iter_key(json_object_iter_at((json_t *)(gintptr)catalog, storage));
+
     if (!ext4_layer_open_raw_volume(&found, error)) {
         volume_handle_clear(&found);
         return FALSE;
     }
+
     *handle = found;
     return TRUE;
 }
@@ -357,6 +363,7 @@ gboolean volume_handle_from_locator(const json_t *catalog, const VolumeLocator *
 {
     g_autoptr(GArray) candidates =
         find_candidate_storages(catalog, volume_locator_path_or_rbd_image(address));
+
     VolumeHandle found = {0};
     for (guint i = 0; i < candidates->len && !found.driver; i++)
         if (!open_volume_if_in_storage(catalog, &g_array_index(candidates, Candidate, i),
@@ -364,6 +371,7 @@ gboolean volume_handle_from_locator(const json_t *catalog, const VolumeLocator *
             return FALSE;
     if (!found.driver)
         volume_handle_init_unmanaged(address, &found);
+
     *handle = found;
     return TRUE;
 }
@@ -372,11 +380,14 @@ gboolean volume_handle_find_and_mount(const json_t *catalog, const VolumeLocator
                                       VolumeHandle *handle, GError **error)
 {
     g_auto(VolumeHandle) found = {0};
-    if (!volume_handle_from_locator(catalog, address, &found, error) ||
-        (found.adhoc && !ext4_layer_acquire_volume_mount(address->path, error)) ||
-        (address->format == STORAGE_TREE && found.driver->activate_tree &&
-         !found.driver->activate_tree(&found.storage, found.volume, error)))
+    if (!volume_handle_from_locator(catalog, address, &found, error))
         return FALSE;
+    if (found.adhoc && !ext4_layer_acquire_volume_mount(address->path, error))
+        return FALSE;
+    if (address->format == STORAGE_TREE && found.driver->activate_tree &&
+        !found.driver->activate_tree(&found.storage, found.volume, error))
+        return FALSE;
+
     *handle = found;
     memset(&found, 0, sizeof found); /* ownership has moved to *handle */
     return TRUE;
@@ -397,11 +408,18 @@ gboolean storage_ensure_mounted(const json_t *catalog, const char *path, GError 
     const char *name = storage_name_for_location(catalog, path, &volume);
     const StorageDriver *driver =
         name ? storage_config_find_even_if_down(catalog, name, &storage, NULL) : NULL;
-    if (driver && json_object_get(storage.parameters, "path") &&
-        !driver->activate(&storage, error))
+    if (!driver)
+        return TRUE;
+
+    if (json_object_get(storage.parameters, "path") && !driver->activate(&storage, error))
         return FALSE;
+    if (!driver->activate_tree || !*volume)
+        return TRUE;
+
+    if (driver->activate_tree(&storage, volume, &failure))
+        return TRUE;
     /* NOT_FOUND is no error: it means a plain directory inside the storage, not a volume. */
-    return !driver || !driver->activate_tree || !*volume ||
-           driver->activate_tree(&storage, volume, &failure) ||
-           wire_error_code(failure) == WIRE_ERROR_NOT_FOUND || wire_pass(error, &failure);
+    if (wire_error_code(failure) == WIRE_ERROR_NOT_FOUND)
+        return TRUE;
+    return wire_pass(error, &failure);
 }

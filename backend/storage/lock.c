@@ -46,6 +46,7 @@ static gboolean try_acquire_storage_lock(StorageLock *lock, gboolean cluster, GE
         return wire_fail(error, WIRE_ERROR_BUSY, "another task of this node holds the lock");
     if (!cluster)
         return TRUE;
+
     if (!send_storage_lock_request(lock, "storage.lock", error))
         return FALSE;
     lock->end = asked + (gint64)STORAGE_LOCK_SECONDS * G_USEC_PER_SEC;
@@ -56,16 +57,19 @@ StorageLock *storage_lock_acquire(const char *name, gboolean cluster, GError **e
 {
     g_autofree char *path = g_build_filename(DIRECTORY, name, NULL);
     Waiter waiter = waiter_with_retry_timeout(NULL, WAIT_SECONDS, 0);
+
     (void)mkdir(DIRECTORY, 0700);
     int file = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
     if (file < 0)
         return wire_fail_errno_null(error, WIRE_ERROR_FAILED, "%s can't be opened", path);
+
     g_autoptr(StorageLock) lock = g_new(StorageLock, 1);
     *lock = (StorageLock){g_strdup(name), g_uuid_string_random(), file, 0};
     for (int pause = PAUSE_MS;; pause = MIN(pause + PAUSE_MS, PAUSE_MAX_MS)) {
         g_autoptr(GError) failure = NULL;
         if (try_acquire_storage_lock(lock, cluster, &failure))
             return g_steal_pointer(&lock);
+
         /* Random jitter, so that no node always retries just after another. */
         waiter.interval = g_random_int_range(pause, 2 * pause) * G_TIME_SPAN_MILLISECOND;
         if (wire_error_code(failure) != WIRE_ERROR_BUSY || !wait_before_retry(&waiter))
@@ -86,6 +90,7 @@ void storage_lock_release(StorageLock *lock)
         return;
     if (lock->end)
         (void)send_storage_lock_request(lock, "storage.unlock", NULL);
+
     (void)close(lock->file);
     g_free(lock->name);
     g_free(lock->token);
@@ -108,6 +113,7 @@ static gpointer renew_held_locks(gpointer user)
 {
     for (gboolean more = TRUE; more;) {
         g_usleep((gulong)RENEW_SECONDS * G_USEC_PER_SEC);
+
         G_LOCK(held_locks);
         for (const GSList *one = held_locks; one; one = one->next)
             (void)send_storage_lock_request(one->data, "storage.lock", NULL);
@@ -122,9 +128,11 @@ static gboolean acquire_lock_until_process_exit(const char *name, GError **error
     for (const GSList *one = held_locks; one; one = one->next)
         if (g_str_equal(((const StorageLock *)one->data)->name, name))
             return TRUE;
+
     G_UNLOCK(held_locks); /* let the held storage locks be renewed during the wait */
     StorageLock *lock = storage_lock_acquire(name, TRUE, error);
     G_LOCK(held_locks);
+
     if (lock && !held_locks) {
         (void)atexit(release_held_locks);
         g_thread_unref(g_thread_new("renew", renew_held_locks, NULL));

@@ -80,6 +80,7 @@ gboolean storage_check_still_mounted(const StorageConfig *storage, const char *p
     g_autofree char *recorded = record ? io_read_text("%s", record) : NULL;
     if (record && !recorded)
         recorded = find_fstab_mount_point(path);
+
     g_autofree char *current = recorded ? find_mount_point(path) : NULL;
     if (!is_recorded_mount_gone(recorded, current))
         return TRUE;
@@ -100,6 +101,7 @@ void storage_mount_record_save(const StorageConfig *storage)
         (void)unlink(record);
         return;
     }
+
     g_autofree char *recorded = io_read_text("%s", record);
     g_autofree char *current =
         find_mount_point(wire_get_string(storage->parameters, "path", ""));
@@ -107,6 +109,7 @@ void storage_mount_record_save(const StorageConfig *storage)
     if (!current || g_str_equal(current, recorded ? recorded : "/") ||
         is_recorded_mount_gone(recorded, current))
         return;
+
     if (g_mkdir_with_parents(RECORDS, 0700) == 0)
         (void)io_replace_path(record, current, -1, 0644, NULL);
 }

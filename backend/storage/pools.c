@@ -81,12 +81,14 @@ gboolean storage_pool_parse(const char *xml, Storage *storage)
     size_t length = strnlen(xml, XML_MAX + 1);
     if (length > XML_MAX)
         return FALSE;
+
     xmlDoc *document = xmlReadMemory(xml, (int)length, NULL, NULL,
                                      XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING);
     const xmlNode *pool = document ? xmlDocGetRootElement(document) : NULL;
     char *type = pool && strcmp((const char *)pool->name, "pool") == 0
                      ? dup_and_free_xml_text(xmlGetProp(pool, (const xmlChar *)"type"))
                      : NULL;
+
     if (type) {
         char *path = xml_node_text(
             find_xml_child_element(find_xml_child_element(pool, "target"), "path"));
@@ -96,6 +98,7 @@ gboolean storage_pool_parse(const char *xml, Storage *storage)
         text_replace_owned(&storage->type, type);
         text_replace_owned(&storage->path, path);
     }
+
     xmlFreeDoc(document);
     return type != NULL;
 }
@@ -128,6 +131,7 @@ static Storage *read_libvirt_pool(virStoragePoolPtr pool)
     const char *name = virStoragePoolGetName(pool);
     if (!name || virStoragePoolGetInfo(pool, &info) < 0)
         return NULL; /* the pool was removed meanwhile */
+
     Storage *storage = g_new(Storage, 1);
     *storage = (Storage){.name = g_strdup(name)};
     g_autofree char *xml = virStoragePoolGetXMLDesc(pool, 0);
@@ -142,11 +146,13 @@ GPtrArray *storage_pools_read(const char *uri, const char *const *known, GError 
     g_autoptr(virConnect) connection = connect_libvirt(uri, error);
     if (!connection)
         return NULL;
+
     virStoragePoolPtr *pools = NULL;
     int count = virConnectListAllStoragePools(connection, &pools, 0);
     if (count < 0)
         return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE, "libvirt can't list its pools: %s",
                               virGetLastErrorMessage());
+
     GPtrArray *list = g_ptr_array_new_with_free_func((GDestroyNotify)storage_free);
     for (int i = 0; i < count; i++) {
         Storage *storage = i < POOLS_MAX ? read_libvirt_pool(pools[i]) : NULL;
@@ -156,6 +162,7 @@ GPtrArray *storage_pools_read(const char *uri, const char *const *known, GError 
             storage_free(storage);
         (void)virStoragePoolFree(pools[i]);
     }
+
     free(pools);
     return list;
 }
@@ -164,6 +171,7 @@ static void fill_volume_listing(virStorageVolPtr *volumes, int count, StorageLis
 {
     *listing = storage_listing_new();
     listing->more = count > STORAGE_VOLUMES_MAX;
+
     for (int i = 0; i < count; i++) {
         virStorageVolInfo info;
         const char *name = virStorageVolGetName(volumes[i]);
@@ -173,6 +181,7 @@ static void fill_volume_listing(virStorageVolPtr *volumes, int count, StorageLis
                                                          .allocation = info.allocation});
         (void)virStorageVolFree(volumes[i]);
     }
+
     g_ptr_array_sort(listing->volumes, storage_volume_compare);
 }
 
@@ -182,6 +191,7 @@ gboolean storage_pool_volumes_read(const char *uri, const char *name, StorageLis
     g_autoptr(virConnect) connection = connect_libvirt(uri, error);
     if (!connection)
         return FALSE;
+
     g_autoptr(virStoragePool) pool = virStoragePoolLookupByName(connection, name);
     virStorageVolPtr *volumes = NULL;
     int count = pool ? virStoragePoolListAllVolumes(pool, &volumes, 0) : -1;
@@ -192,6 +202,7 @@ gboolean storage_pool_volumes_read(const char *uri, const char *name, StorageLis
         return wire_fail(error, code, "can't list the libvirt pool %s: %s", name,
                          virGetLastErrorMessage());
     }
+
     fill_volume_listing(volumes, count, listing);
     free(volumes);
     return TRUE;

@@ -29,18 +29,23 @@ static gboolean generate_node_keypair_seed_file(const char *path, GError **error
     g_autofree char *directory = g_path_get_dirname(path);
     char seed[crypto_box_SEEDBYTES];
     randombytes_buf(seed, sizeof seed);
+
     if (!directory_make(directory, error))
         return FALSE;
     if (!io_replace_path(fresh, seed, sizeof seed, 0400, &failure))
         return wire_fail(error, WIRE_ERROR_STORAGE,
                          "cannot generate this node's encryption key (secret.key): %s",
                          failure->message);
+
     int problem = link(fresh, path) == 0 || errno == EEXIST ? 0 : errno;
     (void)unlink(fresh);
     if (!problem)
         problem = storage_flush_path_to_disk(directory);
-    return !problem || wire_fail(error, WIRE_ERROR_STORAGE, "cannot create %s: %s", path,
-                                 g_strerror(problem));
+
+    if (problem)
+        return wire_fail(error, WIRE_ERROR_STORAGE, "cannot create %s: %s", path,
+                         g_strerror(problem));
+    return TRUE;
 }
 
 SecretKey *secret_key_load(const char *path, GError **error)
@@ -50,14 +55,17 @@ SecretKey *secret_key_load(const char *path, GError **error)
     gsize size = 0;
     if (sodium_init() < 0)
         return wire_fail_null(error, WIRE_ERROR_INTERNAL, "cannot initialize libsodium");
+
     if (access(path, F_OK) != 0 && !generate_node_keypair_seed_file(path, error))
         return NULL;
+
     if (!g_file_get_contents(path, &seed, &size, &failure) || size != crypto_box_SEEDBYTES)
         return wire_fail_null(
             error, WIRE_ERROR_STORAGE,
             "this node's key, %s, can't be used: %s. Restore the file, or remove it "
             "to get the secrets from the other nodes again",
             path, failure ? failure->message : "it is damaged");
+
     SecretKey *key = g_new(SecretKey, 1);
     (void)crypto_box_seed_keypair(key->public, key->private, (const guchar *)seed);
     sodium_memzero(seed, size);
@@ -100,6 +108,7 @@ static void encrypt_secret_for_recipient(json_t *entry, const char *text)
     if (key_size != crypto_box_PUBLICKEYBYTES ||
         crypto_box_seal(box, (const guchar *)text, length, public) != 0)
         return;
+
     g_autofree char *encoded = g_base64_encode(box, length + crypto_box_SEALBYTES);
     json_object_set_new(entry, "box", json_string(encoded));
 }
@@ -139,6 +148,7 @@ json_t *secret_seal(const SecretKey *key, const char *node, const char *text,
     JSON_MEMBERS (name, entry, get_sealed_secrets(before))
         json_object_set_new(entries, name, json_pack("{s:s}", "to", sealed_entry(entry).to));
     json_object_set_new(entries, node, json_pack("{s:s}", "to", key->address));
+
     JSON_MEMBERS (name, entry, entries)
         encrypt_secret_for_recipient(entry, text);
     return json_pack("{s:o}", "sealed", entries);
@@ -151,6 +161,7 @@ void secret_share_with_members(const SecretKey *key, const char *node,
     json_t *entries = get_sealed_secrets(sealed), *entry = json_object_get(entries, node);
     const char *name;
     void *next;
+
     /* If this node's encrypted copy is the only one, keep it: the node may have lost the
      * matching key, which can still be restored. */
     if (!text && json_object_size(entries) == 1 && entry)
@@ -159,14 +170,16 @@ void secret_share_with_members(const SecretKey *key, const char *node,
         json_object_set_new(entries, node, json_pack("{s:s}", "to", key->address));
     if (!text)
         return;
+
     json_object_foreach_safe(entries, next, name, entry)
     {
         gboolean member = !members || g_str_equal(name, node) || g_strv_contains(members, name);
         /* For a node outside the cluster, remove only its encrypted copy of the secret. Its
          * request for a copy stays: if removed, it would be re-added at once, endlessly. */
-        if (!member && sealed_entry(entry).given.box)
+        const gboolean has_copy = sealed_entry(entry).given.box;
+        if (!member && has_copy)
             (void)json_object_del(entries, name);
-        else if (member && !sealed_entry(entry).given.box)
+        else if (member && !has_copy)
             encrypt_secret_for_recipient(entry, text);
     }
 }
@@ -180,15 +193,18 @@ gboolean storage_read_secret(const StorageConfig *storage, const char *name, cha
         *text = json_string_length(value) ? g_strdup(json_string_value(value)) : NULL;
         return TRUE;
     }
+
     g_autoptr(SecretKey) key = secret_key_load(SECRET_KEY_PATH, error);
     if (!key)
         return FALSE;
+
     char *opened = secret_unseal(key, value);
     if (!opened)
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
                          "storage %s: its %s has not reached this node. Start a node that has "
                          "it, or give it again with 'gantry storage add --%s -'",
                          storage->name, name, name);
+
     *text = opened;
     return TRUE;
 }

@@ -11,10 +11,10 @@
 gboolean storage_check_can_snapshot(const VolumeHandle *volume, gboolean running,
                                     GError **error)
 {
-    return volume->driver->check_can_snapshot
-               ? volume->driver->check_can_snapshot(volume, running, error)
-               : storage_driver_check_support(volume->driver, volume->address.format,
-                                              STORAGE_CAN_SNAPSHOT, running, error);
+    if (volume->driver->check_can_snapshot)
+        return volume->driver->check_can_snapshot(volume, running, error);
+    return storage_driver_check_support(volume->driver, volume->address.format,
+                                        STORAGE_CAN_SNAPSHOT, running, error);
 }
 
 gboolean storage_snapshot_check_exists(const VolumeHandle *volume, const char *snapshot,
@@ -34,6 +34,7 @@ gboolean storage_list_newer_snapshots(const VolumeHandle *volume, const char *sn
         return FALSE;
     if (!volume->driver->list_newer_snapshots)
         return TRUE;
+
     g_autoptr(GPtrArray) newer = volume->driver->list_newer_snapshots(volume, snapshot, error);
     PTR_EACH (const char, name, newer)
         if (!g_ptr_array_find_with_equal_func(names, name, g_str_equal, NULL))

@@ -56,6 +56,7 @@ static gboolean wait_for_descriptor(const StorageStream *stream, int descriptor,
     const StorageChannel *channel = stream->channel;
     Waiter waiter = waiter_with_retry_timeout(
         channel->job, channel->timeout ? channel->timeout : WAIT_FOREVER, 0);
+
     while (wait_before_retry(&waiter))
         if (poll(&one, 1, SLICE_MS) > 0)
             return TRUE;
@@ -70,6 +71,7 @@ static gboolean transfer_bytes(const StorageStream *stream, int descriptor, shor
     while (length) {
         if (!wait_for_descriptor(stream, descriptor, direction, error))
             return FALSE;
+
         ssize_t done = direction == POLLIN
                            ? read(descriptor, bytes, length)
                            : send(descriptor, bytes, length, MSG_DONTWAIT | MSG_NOSIGNAL);
@@ -81,6 +83,7 @@ static gboolean transfer_bytes(const StorageStream *stream, int descriptor, shor
             return wire_fail(error, WIRE_ERROR_UNREACHABLE, "copying %s: %s",
                              stream->channel->what,
                              done ? g_strerror(errno) : "the sender closed the connection");
+
         bytes += done;
         length -= (size_t)done;
     }
@@ -93,9 +96,12 @@ static gboolean transfer_bytes_with_rate_limit(StorageStream *stream, short dire
     StorageChannel *channel = stream->channel;
     stream->bytes += length;
     channel->bytes += length;
-    return transfer_bytes(stream, channel->descriptor, direction, bytes, length, error) &&
-           wait_for_rate_limit(channel->job, &stream->limit, length, error) &&
-           wait_for_rate_limit(channel->job, channel->throttle, length, error);
+
+    if (!transfer_bytes(stream, channel->descriptor, direction, bytes, length, error))
+        return FALSE;
+    if (!wait_for_rate_limit(channel->job, &stream->limit, length, error))
+        return FALSE;
+    return wait_for_rate_limit(channel->job, channel->throttle, length, error);
 }
 
 gboolean storage_stream_write(StorageStream *stream, const void *bytes, size_t length,
@@ -129,11 +135,13 @@ gboolean storage_stream_read_frame(StorageStream *stream, size_t *length, GError
     FrameHeader sent = {0};
     if (!storage_stream_read(stream, &sent, sizeof sent, error))
         return FALSE;
+
     *length = GUINT32_FROM_BE(sent.length);
     if (*length > STORAGE_FRAME_MAX)
         return storage_stream_fail_corrupt(stream, error);
     if (!storage_stream_read(stream, stream->frame, *length, error))
         return FALSE;
+
     FrameHeader found = make_frame_header(stream, stream->frame, *length);
     return found.sum == sent.sum || storage_stream_fail_corrupt(stream, error);
 }
@@ -145,6 +153,7 @@ gboolean storage_stream_write_json(StorageStream *stream, const json_t *value, G
     size_t length = json_dumpb(value, NULL, 0, JSON_COMPACT);
     g_autofree char *text = g_malloc(length);
     (void)json_dumpb(value, text, length, JSON_COMPACT);
+
     for (size_t at = 0; at < length; at += STORAGE_FRAME_MAX)
         if (!storage_stream_write_frame(stream, text + at, MIN(length - at, STORAGE_FRAME_MAX),
                                         error))
@@ -161,6 +170,7 @@ json_t *storage_stream_read_json(StorageStream *stream, GError **error)
             return NULL;
         g_string_append_len(text, (const char *)stream->frame, (gssize)length);
     } while (length && text->len <= JSON_MAX);
+
     json_t *value = length ? NULL : json_loadb(text->str, text->len, 0, NULL);
     if (!value)
         (void)storage_stream_fail_corrupt(stream, error);
@@ -182,6 +192,7 @@ static gboolean start_piped_process(Child *child, gboolean reads, GError **error
                           reads ? SUBPROCESS_PIPE : SUBPROCESS_NULL,
                           reads ? SUBPROCESS_NULL : SUBPROCESS_PIPE, error))
         return FALSE;
+
     child->pipe = child->process.pipes[reads ? STDIN_FILENO : STDOUT_FILENO];
     (void)fcntl(child->pipe, F_SETFL, O_NONBLOCK);
     (void)fcntl(child->pipe, F_SETPIPE_SZ, 1 << 20);
@@ -198,6 +209,7 @@ static gboolean wait_for_child_process(Child *child, gboolean strict, GError *fa
         (void)kill(child->process.pid, SIGKILL);
     (void)close(child->pipe);
     int status = subprocess_wait(&child->process, &reason);
+
     if (failure)
         return wire_pass(error, &failure);
     return (status == 0 && (!strict || !*reason)) ||
@@ -218,6 +230,7 @@ gboolean storage_stream_from_program(StorageStream *stream, const char *const *a
     GError *failure = NULL;
     if (!start_piped_process(&child, FALSE, error))
         return FALSE;
+
     while (wait_for_descriptor(stream, child.pipe, POLLIN, &failure)) {
         ssize_t got = read(child.pipe, stream->frame, STORAGE_FRAME_MAX);
         if (got == 0 || (got > 0 && !storage_stream_write_frame(stream, stream->frame,
@@ -225,8 +238,10 @@ gboolean storage_stream_from_program(StorageStream *stream, const char *const *a
             break;
         report_progress(stream);
     }
-    return wait_for_child_process(&child, strict, failure, error) &&
-           storage_stream_write_frame(stream, NULL, 0, error);
+
+    if (!wait_for_child_process(&child, strict, failure, error))
+        return FALSE;
+    return storage_stream_write_frame(stream, NULL, 0, error);
 }
 
 gboolean storage_stream_to_program(StorageStream *stream, const char *const *argv,
@@ -238,6 +253,7 @@ gboolean storage_stream_to_program(StorageStream *stream, const char *const *arg
     gboolean reads = TRUE;
     if (!start_piped_process(&child, TRUE, error))
         return FALSE;
+
     while (storage_stream_read_frame(stream, &length, &failure) && length) {
         siginfo_t end = {0};
         reads =
@@ -250,5 +266,6 @@ gboolean storage_stream_to_program(StorageStream *stream, const char *const *arg
             break;
         report_progress(stream);
     }
+
     return wait_for_child_process(&child, strict, failure, error);
 }

@@ -9,6 +9,7 @@ JobLimit *storage_get_throttle(const StorageConfig *storage)
     const JobLimit limit = {.rate = storage_config_get_write_limit(storage)};
     if (!limit.rate)
         return NULL;
+
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&mutex);
     if (!throttles)
         throttles = g_hash_table_new(g_str_hash, g_str_equal);

@@ -36,6 +36,7 @@ gboolean storage_command_run_with_input(const StorageConfig *storage,
             success_hook();
         return TRUE;
     }
+
     for (; known_errors->pattern; known_errors++)
         if (strstr(failure->message, known_errors->pattern))
             return wire_fail(error, known_errors->code, "storage %s: %s (%s)", storage->name,
@@ -103,9 +104,11 @@ gboolean storage_create_volume_generic(const StorageDriver *driver,
     g_auto(VolumeHandle) part = {0};
     g_autofree char *name = driver->new_volume_name(spec);
     VolumeSpec sized = *spec;
+
     if (from && spec->format != STORAGE_TREE && !storage_image_size(from, &sized.size, error))
         return FALSE;
     sized.size = MAX(sized.size, spec->size);
+
     gboolean ok = driver->begin_create(storage, &sized, &part, error);
     if (ok && from && part.address.format == STORAGE_TREE)
         ok = storage_copy_tree(from->path, part.address.path, job, error);
@@ -115,6 +118,7 @@ gboolean storage_create_volume_generic(const StorageDriver *driver,
         (void)driver->remove_partial(storage, name, NULL);
         return FALSE;
     }
+
     *volume = g_steal_pointer(&name);
     return TRUE;
 }
@@ -125,6 +129,7 @@ gboolean storage_rewrite_enospc_error(const StorageConfig *storage, GError **err
     for (size_t i = 0; error && *error && i < G_N_ELEMENTS(causes); i++) {
         if (!strstr((*error)->message, causes[i]))
             continue;
+
         g_clear_error(error);
         return wire_fail_field(error, WIRE_ERROR_STORAGE, "storage",
                                "cannot copy the volume to storage %s: %s. Free some space, or "

@@ -2,6 +2,7 @@
  * step's encoding, either in full or as a delta from the previous step. */
 #include "backend/storage/transfer.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/error.h"
 #include "backend/base/text.h"
 #include "backend/storage/block/blocks.h"
@@ -57,6 +58,7 @@ static gboolean locate_block_source(const VolumeHandle *volume, const char *snap
         source->address = volume_locator_copy(&volume->address);
         return TRUE;
     }
+
     source->snapshot = volume->address.format == STORAGE_QCOW2 ? snapshot : NULL;
     return volume->driver->snapshot_locate(volume, snapshot, &source->address, error);
 }
@@ -81,10 +83,13 @@ static gboolean can_use_native_send_stream(const VolumeHandle *volume, const Sto
                                            const GPtrArray *snapshots)
 {
     const StorageDriver *from = volume->driver;
-    return from->stream && g_strcmp0(from->stream, to->stream) == 0 &&
-           storage_check_can_snapshot(volume, TRUE, NULL) &&
-           (!is_directory_volume(volume) || !from->snapshot_locate ||
-            can_use_btrfs_stream(volume, snapshots));
+    if (!from->stream || g_strcmp0(from->stream, to->stream) != 0)
+        return FALSE;
+    if (!storage_check_can_snapshot(volume, TRUE, NULL))
+        return FALSE;
+    if (!is_directory_volume(volume) || !from->snapshot_locate)
+        return TRUE;
+    return can_use_btrfs_stream(volume, snapshots);
 }
 
 GPtrArray *storage_list_user_snapshots(const VolumeHandle *volume, GError **error)
@@ -102,13 +107,19 @@ GPtrArray *storage_list_user_snapshots(const VolumeHandle *volume, GError **erro
 static GPtrArray *list_snapshots_to_send(const VolumeHandle *volume,
                                          const StorageSendOptions *options, GError **error)
 {
-    g_autoptr(GPtrArray) states = options->history ? storage_list_user_snapshots(volume, error)
-                                                   : g_ptr_array_new_with_free_func(g_free);
-    if (!states ||
-        (options->snapshot &&
-         !storage_snapshot_check_exists(volume, options->snapshot, error)) ||
-        (options->base && !storage_snapshot_check_exists(volume, options->base, error)))
+    g_autoptr(GPtrArray) states = NULL;
+    if (options->history)
+        states = storage_list_user_snapshots(volume, error);
+    else
+        states = g_ptr_array_new_with_free_func(g_free);
+    if (!states)
         return NULL;
+
+    if (options->snapshot && !storage_snapshot_check_exists(volume, options->snapshot, error))
+        return NULL;
+    if (options->base && !storage_snapshot_check_exists(volume, options->base, error))
+        return NULL;
+
     g_ptr_array_add(states, g_strdup(options->snapshot));
     return g_steal_pointer(&states);
 }
@@ -145,9 +156,11 @@ static GPtrArray *choose_send_encoding_and_snapshots(const VolumeHandle *volume,
         return wire_fail_null(error, WIRE_ERROR_STATE,
                               "%s cannot become a %s volume of a %s storage", name,
                               storage_format_to_string(options->format), options->kind);
+
     g_autoptr(GPtrArray) states = list_snapshots_to_send(volume, options, error);
     if (!states)
         return NULL;
+
     gboolean present = states->len == 1 && !options->snapshot && !options->base;
     const char *reason = NULL;
     if (!options->in_use && can_use_native_send_stream(volume, to, states)) {
@@ -161,6 +174,7 @@ static GPtrArray *choose_send_encoding_and_snapshots(const VolumeHandle *volume,
         *encoding = is_directory_volume(volume) ? TAR : BLOCKS;
         reason = why_snapshots_unsupported(volume, to, ability);
     }
+
     if (present || !reason)
         return g_steal_pointer(&states);
     return wire_fail_null(error, WIRE_ERROR_STATE,
@@ -222,8 +236,22 @@ static gboolean send_as_tar_or_blocks(const VolumeHandle *volume, const Step *st
         source.address.format = STORAGE_RAW;
     if (is_directory_volume(volume))
         return send_directory_as_tar(source.address.path, stream, error);
-    return (!step->base || locate_block_source(volume, step->base, &base, error)) &&
-           storage_blocks_send(&source, step->base ? &base : NULL, stream, error);
+
+    if (step->base && !locate_block_source(volume, step->base, &base, error))
+        return FALSE;
+    return storage_blocks_send(&source, step->base ? &base : NULL, stream, error);
+}
+
+static gboolean send_header_and_data(const VolumeHandle *volume, const Step *step,
+                                     gboolean in_use, StorageStream *stream, GError **error)
+{
+    g_autoptr(json_t) header = step_from_json(step);
+    if (!storage_stream_write_json(stream, header, error))
+        return FALSE;
+
+    if (g_strcmp0(step->encoding, volume->driver->stream) == 0)
+        return volume->driver->send(volume, step->snapshot, step->base, stream, error);
+    return send_as_tar_or_blocks(volume, step, in_use, stream, error);
 }
 
 static gboolean send_snapshot_or_current_data(const VolumeHandle *volume, Step step,
@@ -232,34 +260,39 @@ static gboolean send_snapshot_or_current_data(const VolumeHandle *volume, Step s
 {
     const StorageDriver *driver = volume->driver;
     gboolean native = g_strcmp0(step.encoding, driver->stream) == 0;
-    gboolean temporary = native && !step.snapshot;
-    if (temporary) {
-        step.snapshot = STORAGE_SEND_SNAPSHOT;
-        if (!driver->snapshot_delete(volume, step.snapshot, error) ||
-            !driver->snapshot(volume, step.snapshot, stream->channel->job, error))
-            return FALSE;
+    if (!native || step.snapshot)
+        return send_header_and_data(volume, &step, in_use, stream, error);
+
+    step.snapshot = STORAGE_SEND_SNAPSHOT;
+    if (!driver->snapshot_delete(volume, step.snapshot, error))
+        return FALSE;
+    if (!driver->snapshot(volume, step.snapshot, stream->channel->job, error))
+        return FALSE;
+
+    if (!send_header_and_data(volume, &step, in_use, stream, error)) {
+        (void)driver->snapshot_delete(volume, step.snapshot, NULL);
+        return FALSE;
     }
-    g_autoptr(json_t) header = step_from_json(&step);
-    gboolean ok = storage_stream_write_json(stream, header, error) &&
-                  (native ? driver->send(volume, step.snapshot, step.base, stream, error)
-                          : send_as_tar_or_blocks(volume, &step, in_use, stream, error));
-    return (!temporary || driver->snapshot_delete(volume, step.snapshot, ok ? error : NULL)) &&
-           ok;
+    return driver->snapshot_delete(volume, step.snapshot, error);
 }
 
 gboolean storage_send_volume(const VolumeHandle *volume, const StorageSendOptions *options,
                              StorageChannel *channel, GError **error)
 {
     StorageSendOptions adjusted = *options;
-    if (choose_volume_to_send(volume, &adjusted) != volume)
-        return filesystem_unmount_when_unused(volume->address.path, error) &&
-               storage_send_volume(volume->lower, &adjusted, channel, error);
+    if (choose_volume_to_send(volume, &adjusted) != volume) {
+        if (!filesystem_unmount_when_unused(volume->address.path, error))
+            return FALSE;
+        return storage_send_volume(volume->lower, &adjusted, channel, error);
+    }
+
     g_auto(StorageStream) stream = storage_stream_open(channel);
     Step step = {.snapshot = options->base, .size = (gint64)volume->size};
     g_autoptr(GPtrArray) states =
         choose_send_encoding_and_snapshots(volume, options, &step.encoding, error);
     if (!states)
         return FALSE;
+
     stream.expected = volume->size;
     for (guint i = 0; i < states->len; i++) {
         step.base = step.snapshot;
@@ -297,11 +330,13 @@ static gboolean begin_volume(Receiver *receiver, guint64 size, GError **error)
 {
     if (receiver->volume.driver || !receiver->spec) /* the target volume already exists */
         return TRUE;
+
     VolumeSpec spec = *receiver->spec;
     spec.backing = NULL;
     spec.reserve = MAX(spec.reserve, 1);
     if (spec.format != STORAGE_TREE)
         spec.size = size;
+
     return receiver->driver->begin_create(receiver->storage, &spec, &receiver->volume, error);
 }
 
@@ -310,31 +345,41 @@ static gboolean create_or_grow_volume(guint64 size, gpointer user, GError **erro
     Receiver *receiver = user;
     VolumeHandle *volume = &receiver->volume;
     guint64 now = 0;
-    if (volume->driver)
-        return storage_image_size(&volume->address, &now, error) &&
-               (now >= size || volume->driver->resize(volume, size, error));
+    if (volume->driver) {
+        if (!storage_image_size(&volume->address, &now, error))
+            return FALSE;
+        if (now >= size)
+            return TRUE;
+        return volume->driver->resize(volume, size, error);
+    }
+
     if (!begin_volume(receiver, size, error))
         return FALSE;
     if (!receiver->as_file)
         return TRUE;
+
     volume->address.format = STORAGE_RAW;
-    return (truncate(volume->address.path, 0) == 0 &&
-            truncate(volume->address.path, (off_t)size) == 0) ||
-           wire_fail_errno(error, WIRE_ERROR_STORAGE, "%s can't be written",
-                           volume->address.path);
+    if (truncate(volume->address.path, 0) != 0 ||
+        truncate(volume->address.path, (off_t)size) != 0)
+        return wire_fail_errno(error, WIRE_ERROR_STORAGE, "%s can't be written",
+                               volume->address.path);
+    return TRUE;
 }
 
 /* Empties a directory, since each snapshot arrives as a full archive. The top directory stays:
  * it may be a subvolume or a mount point. */
 static gboolean clear_directory(const char *path, GError **error)
 {
-    g_autoptr(GDir) directory = g_dir_open(path, 0, NULL);
-    for (const char *name; directory && (name = g_dir_read_name(directory));) {
+    g_autoptr(GPtrArray) names = directory_list(path, NULL);
+    if (!names || !g_file_test(path, G_FILE_TEST_IS_DIR))
+        return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be read", path);
+
+    PTR_EACH (const char, name, names) {
         g_autofree char *entry = g_build_filename(path, name, NULL);
         if (!dir_tree_remove(entry, error))
             return FALSE;
     }
-    return directory || wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be read", path);
+    return TRUE;
 }
 
 static gboolean receive_directory_as_tar(const char *path, StorageStream *stream,
@@ -344,15 +389,24 @@ static gboolean receive_directory_as_tar(const char *path, StorageStream *stream
         "tar",       "--extract",    "--directory",        path,
         TAR_OPTIONS, "--same-owner", "--same-permissions", "--warning=no-timestamp",
         NULL};
+
     g_autoptr(json_t) extras = storage_stream_read_json(stream, error);
-    if (!extras || !clear_directory(path, error) ||
-        !dir_tree_precreate_btrfs_inodes(path, extras, error) ||
-        !storage_stream_to_program(stream, argv, TRUE, error) ||
-        !dir_tree_apply_inode_attrs(path, extras, stream->channel->job, error))
+    if (!extras)
         return FALSE;
+    if (!clear_directory(path, error))
+        return FALSE;
+    if (!dir_tree_precreate_btrfs_inodes(path, extras, error))
+        return FALSE;
+    if (!storage_stream_to_program(stream, argv, TRUE, error))
+        return FALSE;
+    if (!dir_tree_apply_inode_attrs(path, extras, stream->channel->job, error))
+        return FALSE;
+
     int problem = storage_flush_path_to_disk(path);
-    return !problem || wire_fail(error, WIRE_ERROR_STORAGE, "cannot write %s: %s", path,
-                                 g_strerror(problem));
+    if (problem)
+        return wire_fail(error, WIRE_ERROR_STORAGE, "cannot write %s: %s", path,
+                         g_strerror(problem));
+    return TRUE;
 }
 
 static gboolean receive_snapshot_or_current_data(Receiver *receiver, const Step *step,
@@ -365,11 +419,17 @@ static gboolean receive_snapshot_or_current_data(Receiver *receiver, const Step 
     gboolean alone = receiver->spec && !step->snapshot && !step->base;
     if (format != STORAGE_TREE && !stream->channel->throttle)
         stream->channel->throttle = storage_get_throttle(receiver->storage);
-    if (g_strcmp0(step->encoding, driver->stream) == 0 && step->snapshot)
-        return begin_volume(receiver, MAX((guint64)step->size, 1), error) &&
-               driver->receive(volume, step->snapshot, step->base, stream, error) &&
-               (!g_str_equal(step->snapshot, STORAGE_SEND_SNAPSHOT) ||
-                driver->snapshot_delete(volume, step->snapshot, error));
+
+    if (g_strcmp0(step->encoding, driver->stream) == 0 && step->snapshot) {
+        if (!begin_volume(receiver, MAX((guint64)step->size, 1), error))
+            return FALSE;
+        if (!driver->receive(volume, step->snapshot, step->base, stream, error))
+            return FALSE;
+        if (!g_str_equal(step->snapshot, STORAGE_SEND_SNAPSHOT))
+            return TRUE;
+        return driver->snapshot_delete(volume, step->snapshot, error);
+    }
+
     receiver->as_file = g_str_equal(step->encoding, QCOW2) && alone && format == STORAGE_QCOW2;
     if (!receiver->as_file &&
         !g_str_equal(step->encoding, format == STORAGE_TREE ? TAR : BLOCKS))
@@ -377,13 +437,21 @@ static gboolean receive_snapshot_or_current_data(Receiver *receiver, const Step 
                          "storage %s cannot make a %s volume from a transfer stream of type %s",
                          receiver->storage->name, storage_format_to_string(format),
                          step->encoding);
-    return (format == STORAGE_TREE
-                ? begin_volume(receiver, 0, error) &&
-                      receive_directory_as_tar(volume->address.path, stream, error)
-                : storage_blocks_receive(&volume->address, create_or_grow_volume, receiver,
-                                         stream, error)) &&
-           (!step->snapshot ||
-            driver->snapshot(volume, step->snapshot, stream->channel->job, error));
+
+    if (format == STORAGE_TREE) {
+        if (!begin_volume(receiver, 0, error))
+            return FALSE;
+        if (!receive_directory_as_tar(volume->address.path, stream, error))
+            return FALSE;
+    } else {
+        if (!storage_blocks_receive(&volume->address, create_or_grow_volume, receiver, stream,
+                                    error))
+            return FALSE;
+    }
+
+    if (!step->snapshot)
+        return TRUE;
+    return driver->snapshot(volume, step->snapshot, stream->channel->job, error);
 }
 
 /* Rolls the volume back to the base snapshot, where an increment starts. */
@@ -392,8 +460,10 @@ static gboolean roll_back_to_base_snapshot(Receiver *receiver, const Step *step,
     const VolumeHandle *volume = &receiver->volume;
     g_autoptr(GPtrArray) newer = g_ptr_array_new_with_free_func(g_free);
     g_autofree char *name = volume_handle_display_name(volume);
-    if (!volume->driver->snapshot_delete(volume, STORAGE_SEND_SNAPSHOT, error) ||
-        !storage_list_newer_snapshots(volume, step->base, newer, error))
+
+    if (!volume->driver->snapshot_delete(volume, STORAGE_SEND_SNAPSHOT, error))
+        return FALSE;
+    if (!storage_list_newer_snapshots(volume, step->base, newer, error))
         return FALSE;
     if (newer->len ||
         (step->snapshot && storage_snapshot_check_exists(volume, step->snapshot, NULL)))
@@ -402,6 +472,7 @@ static gboolean roll_back_to_base_snapshot(Receiver *receiver, const Step *step,
                          "snapshot '%s' already",
                          name, step->base,
                          newer->len ? (const char *)newer->pdata[0] : step->snapshot);
+
     receiver->last = g_strdup(step->base);
     return storage_roll_back(volume, step->base, receiver->stream.channel->job, error);
 }
@@ -411,10 +482,14 @@ static gboolean receive_volume_and_snapshots(Receiver *receiver, GError **error)
     for (gboolean more = TRUE; more;) {
         g_autoptr(json_t) header = storage_stream_read_json(&receiver->stream, error);
         const Step step = step_from(header);
-        if (!header || (step.snapshot && !storage_check_snapshot_name(step.snapshot, error)) ||
-            (!receiver->spec && !receiver->last && step.base &&
-             !roll_back_to_base_snapshot(receiver, &step, error)))
+        if (!header)
             return FALSE;
+        if (step.snapshot && !storage_check_snapshot_name(step.snapshot, error))
+            return FALSE;
+        if (!receiver->spec && !receiver->last && step.base &&
+            !roll_back_to_base_snapshot(receiver, &step, error))
+            return FALSE;
+
         if (!step.encoding || step.size < 0 || (step.more && !step.snapshot))
             return storage_stream_fail_corrupt(&receiver->stream, error);
         if (g_strcmp0(step.base, receiver->last) != 0 || (!receiver->spec && !step.base))
@@ -423,10 +498,12 @@ static gboolean receive_volume_and_snapshots(Receiver *receiver, GError **error)
                 step.base ? "copying %s: an incremental stream cannot create a new volume"
                           : "copying %s: expected an incremental stream, received a full one",
                 receiver->stream.channel->what);
+
         if (receiver->raw && !receiver->volume.driver && !g_str_equal(step.encoding, TAR)) {
             receiver->driver = receiver->storage->base;
             receiver->spec = receiver->raw;
         }
+
         receiver->stream.expected = (guint64)step.size;
         if (!receive_snapshot_or_current_data(receiver, &step, error))
             return FALSE;
@@ -448,13 +525,18 @@ gboolean storage_receive(const StorageDriver *driver, const StorageConfig *stora
     const VolumeSpec raw = {raw_name, STORAGE_RAW, .reserve = spec->reserve};
     receiver.raw =
         spec->format == STORAGE_TREE && ext4_layer_uses_raw_volumes(driver) ? &raw : NULL;
-    if (!storage_driver_check_support(driver, spec->format, STORAGE_CAN_CREATE, FALSE, error) ||
-        !driver->activate(storage, error) ||
-        !storage_check_name_unused(driver, storage, name, error))
+
+    if (!storage_driver_check_support(driver, spec->format, STORAGE_CAN_CREATE, FALSE, error))
         return FALSE;
+    if (!driver->activate(storage, error))
+        return FALSE;
+    if (!storage_check_name_unused(driver, storage, name, error))
+        return FALSE;
+
     if (receive_volume_and_snapshots(&receiver, error) &&
         receiver.driver->commit_create(&receiver.volume, receiver.spec, error))
         return TRUE;
+
     (void)driver->remove_partial(storage, name, NULL);
     return storage_rewrite_enospc_error(storage, error);
 }

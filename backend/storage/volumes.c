@@ -127,16 +127,19 @@ static void walk_directory(Walk *walk, int descriptor, const char *prefix, int d
         io_close(&descriptor);
         return;
     }
+
     const struct dirent *entry;
     while (!walk->listing.more && (entry = readdir(directory))) {
         const char *name = entry->d_name;
         struct stat status;
         if (is_name_skipped_in_volume_scan(name) || belongs_to_other_guest(walk, prefix, name))
             continue;
+
         walk->listing.more = ++walk->entries > ENTRIES_MAX;
         if (walk->listing.more ||
             fstatat(descriptor, name, &status, AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT) < 0)
             continue;
+
         if (S_ISREG(status.st_mode)) {
             add_file_as_volume(walk, descriptor, name, prefix);
         } else if (S_ISDIR(status.st_mode) && depth < STORAGE_DEPTH_MAX &&
@@ -169,6 +172,7 @@ gboolean storage_volumes_read_for_guest(const char *path, int guest, StorageList
         return wire_fail_errno(error,
                                errno == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_UNAVAILABLE,
                                "can't list %s", path);
+
     Walk walk = {.listing = storage_listing_new(), .device = status.st_dev, .guest = guest};
     walk_directory(&walk, g_steal_fd(&descriptor), "", 0);
     g_ptr_array_sort(walk.listing.volumes, storage_volume_compare);

@@ -47,6 +47,7 @@ gboolean storage_blocks_write_changed_extents(StorageStream *stream, StorageExte
         while (end < piece.length &&
                classify_block_same_zero_or_data(new, old, end, piece.length) == change)
             end = MIN(end + BLOCK, piece.length);
+
         if (change != SAME && !storage_blocks_write_extent(
                                   stream, (StorageExtent){piece.offset + begin, end - begin},
                                   change == DATA ? new + begin : NULL, error))
@@ -80,14 +81,19 @@ gboolean storage_blocks_send(const StorageBlocksSource *source, const StorageBlo
     const Job *job = stream->channel->job;
     g_auto(DiskReader) disk = {0}, before = {0};
     g_autofree guint8 *new = g_malloc(PIECE), *old = g_malloc(PIECE);
-    if (!open_source_disk_reader(&disk, source, job, error) ||
-        (base && !open_source_disk_reader(&before, base, job, error)) ||
-        !storage_blocks_write_extent(stream, (StorageExtent){disk.size, before.size}, NULL,
+
+    if (!open_source_disk_reader(&disk, source, job, error))
+        return FALSE;
+    if (base && !open_source_disk_reader(&before, base, job, error))
+        return FALSE;
+    if (!storage_blocks_write_extent(stream, (StorageExtent){disk.size, before.size}, NULL,
                                      error))
         return FALSE;
+
     const guint64 size = disk.size;
     if (source->blank)
         disk.size = 0;
+
     for (guint64 at = 0; at < size;) {
         guint64 here = next_data_offset(&disk, at), there = next_data_offset(&before, at);
         const StorageExtent piece = {at, MIN(PIECE, size - at)};
@@ -95,13 +101,18 @@ gboolean storage_blocks_send(const StorageBlocksSource *source, const StorageBlo
             at = MIN(here, there);
             continue;
         }
-        if (!disk_reader_read(&disk, at, new, piece.length, error) ||
-            !disk_reader_read(&before, at, old, piece.length, error) ||
-            !storage_blocks_write_changed_extents(stream, piece, new, old, error))
+
+        if (!disk_reader_read(&disk, at, new, piece.length, error))
             return FALSE;
+        if (!disk_reader_read(&before, at, old, piece.length, error))
+            return FALSE;
+        if (!storage_blocks_write_changed_extents(stream, piece, new, old, error))
+            return FALSE;
+
         at += piece.length;
         storage_stream_report_progress(stream, (double)at / (double)size);
     }
+
     return storage_stream_write_frame(stream, NULL, 0, error);
 }
 
@@ -114,12 +125,17 @@ static gboolean receive_extents(DiskWriter *writer, guint64 size, StorageStream 
     while (storage_stream_read_frame(stream, &length, error)) {
         if (!length)
             return disk_writer_close(writer, error);
+
         const StorageExtent extent = parse_extent_from_stream_frame(stream);
-        if (length < sizeof extent || !extent.length || extent.offset > size ||
-            extent.length > size - extent.offset ||
-            (length > sizeof extent && length - sizeof extent != extent.length))
+        const gboolean has_data = length > sizeof extent;
+        if (length < sizeof extent || !extent.length)
             return storage_stream_fail_corrupt(stream, error);
-        const guint8 *data = length > sizeof extent ? stream->frame + sizeof extent : NULL;
+        if (extent.offset > size || extent.length > size - extent.offset)
+            return storage_stream_fail_corrupt(stream, error);
+        if (has_data && length - sizeof extent != extent.length)
+            return storage_stream_fail_corrupt(stream, error);
+
+        const guint8 *data = has_data ? stream->frame + sizeof extent : NULL;
         if (!disk_writer_write(writer, extent.offset, data, extent.length, error))
             return FALSE;
         storage_stream_report_progress(stream,
@@ -134,17 +150,21 @@ gboolean storage_blocks_receive(const VolumeLocator *to, StorageBlocksGrow grow,
     size_t length = 0;
     if (!storage_stream_read_frame(stream, &length, error))
         return FALSE;
+
     const StorageExtent sizes = parse_extent_from_stream_frame(stream);
     guint64 size = sizes.offset, base_size = sizes.length;
     if (length != sizeof sizes || size > G_MAXINT64)
         return storage_stream_fail_corrupt(stream, error);
+
     if (!grow(size, user, error))
         return FALSE;
+
     const DiskServer server = {.job = stream->channel->job, .is_volume = TRUE};
     g_autoptr(DiskWriter) writer =
         disk_writer_new(&server, (DiskTarget){to, .has_data = base_size != 0}, error);
     if (!writer)
         return FALSE;
+
     if (base_size > size) {
         job_warn(stream->channel->job,
                  "the copy of %s is as large as its largest snapshot: a volume cannot shrink",
@@ -152,6 +172,7 @@ gboolean storage_blocks_receive(const VolumeLocator *to, StorageBlocksGrow grow,
         if (!disk_writer_write(writer, size, NULL, base_size - size, error))
             return FALSE;
     }
+
     return receive_extents(writer, size, stream, error);
 }
 
@@ -161,20 +182,27 @@ gboolean storage_blocks_write_undo_stream(const VolumeLocator *disk, StorageStre
     g_auto(DiskReader) reader = {0};
     g_autofree guint8 *bytes = g_malloc(PIECE);
     size_t length = 0;
-    if (!disk_reader_open_volume(&reader, disk, NULL, stream->channel->job, error) ||
-        !storage_stream_read_frame(stream, &length, error) ||
-        !storage_blocks_write_extent(undo, (StorageExtent){reader.size, reader.size}, NULL,
+
+    if (!disk_reader_open_volume(&reader, disk, NULL, stream->channel->job, error))
+        return FALSE;
+    if (!storage_stream_read_frame(stream, &length, error))
+        return FALSE;
+    if (!storage_blocks_write_extent(undo, (StorageExtent){reader.size, reader.size}, NULL,
                                      error))
         return FALSE;
+
     while (storage_stream_read_frame(stream, &length, error)) {
         if (!length)
             return storage_stream_write_frame(undo, NULL, 0, error);
+
         const StorageExtent extent = parse_extent_from_stream_frame(stream);
         if (length < sizeof extent || extent.length > PIECE || extent.offset > reader.size ||
             extent.length > reader.size - extent.offset)
             return storage_stream_fail_corrupt(stream, error);
-        if (!disk_reader_read(&reader, extent.offset, bytes, extent.length, error) ||
-            !storage_blocks_write_changed_extents(undo, extent, bytes, NULL, error))
+
+        if (!disk_reader_read(&reader, extent.offset, bytes, extent.length, error))
+            return FALSE;
+        if (!storage_blocks_write_changed_extents(undo, extent, bytes, NULL, error))
             return FALSE;
     }
     return FALSE;

@@ -16,10 +16,12 @@ static gboolean read_and_hash_chunk(DiskReader *reader, StorageExtent chunk, gui
     StorageExtent data;
     if (!disk_reader_next_extent(reader, chunk.offset, &data, error))
         return FALSE;
+
     *zero = data.offset >= chunk.offset + chunk.length;
     if (!*zero && !disk_reader_read(reader, chunk.offset, bytes, chunk.length, error))
         return FALSE;
     *zero = *zero || bytes_are_zero(bytes, chunk.length);
+
     if (digest && *zero)
         memset(digest, 0, DIGEST);
     else if (digest)
@@ -35,13 +37,16 @@ static gboolean send_disk_chunk_digests(DiskReader *reader, StorageStream *strea
     g_autofree guint8 *bytes = g_malloc(CHUNK);
     g_autofree guint8 *digests = g_malloc((gsize)DIGESTS_AT_ONCE * DIGEST);
     gsize count = 0;
+
     for (guint64 at = 0; at < reader->size; at += CHUNK) {
         const StorageExtent chunk = {at, MIN(CHUNK, reader->size - at)};
         gboolean zero;
-        if (!job_may_continue(stream->channel->job, error) ||
-            !read_and_hash_chunk(reader, chunk, bytes, &zero, digests + count++ * DIGEST,
+        if (!job_may_continue(stream->channel->job, error))
+            return FALSE;
+        if (!read_and_hash_chunk(reader, chunk, bytes, &zero, digests + count++ * DIGEST,
                                  error))
             return FALSE;
+
         if (count < DIGESTS_AT_ONCE && at + CHUNK < reader->size)
             continue;
         if (!storage_stream_write_frame(stream, digests, count * DIGEST, error))
@@ -66,12 +71,14 @@ GByteArray *storage_digests_receive(guint64 size, StorageStream *stream, GError 
     g_autoptr(GByteArray) digests = g_byte_array_new();
     guint64 wanted = (size + CHUNK - 1) / CHUNK * DIGEST;
     size_t length = 0;
+
     do {
         if (!storage_stream_read_frame(stream, &length, error))
             return NULL;
         if (digests->len < wanted)
             g_byte_array_append(digests, stream->frame, (guint)length);
     } while (length);
+
     if (digests->len < wanted)
         return wire_fail_null(
             error, WIRE_ERROR_UNREACHABLE,
@@ -89,9 +96,11 @@ static gboolean send_dirty_extents(DiskReader *reader, guint8 *bytes, StorageStr
     while (disk_reader_next_extent(reader, piece.offset + piece.length, &piece, error)) {
         if (!piece.length)
             return TRUE;
+
         piece.length = MIN(piece.length, CHUNK);
-        if (!disk_reader_read(reader, piece.offset, bytes, piece.length, error) ||
-            !storage_blocks_write_changed_extents(stream, piece, bytes, NULL, error))
+        if (!disk_reader_read(reader, piece.offset, bytes, piece.length, error))
+            return FALSE;
+        if (!storage_blocks_write_changed_extents(stream, piece, bytes, NULL, error))
             return FALSE;
         storage_stream_report_progress(stream, (double)(piece.offset + piece.length) /
                                                    (double)reader->size);
@@ -109,6 +118,7 @@ static gboolean send_changed_chunks(DiskReader *reader, const StorageDelta *delt
         guint64 digest_offset = at / CHUNK * DIGEST;
         guint8 digest[DIGEST];
         gboolean zero;
+
         /* Ignore the digests of the range that is added when the receiver's disk grows: a block
          * device may show stale data there. */
         gboolean has_digest = digests &&
@@ -116,17 +126,24 @@ static gboolean send_changed_chunks(DiskReader *reader, const StorageDelta *delt
                               digest_offset + DIGEST <= digests->len;
         gboolean has_zeros =
             !digests || (has_digest && bytes_are_zero(digests->data + digest_offset, DIGEST));
-        if (!job_may_continue(stream->channel->job, error) ||
-            !read_and_hash_chunk(reader, chunk, bytes, &zero, has_zeros ? NULL : digest, error))
+
+        if (!job_may_continue(stream->channel->job, error))
+            return FALSE;
+        if (!read_and_hash_chunk(reader, chunk, bytes, &zero, has_zeros ? NULL : digest, error))
             return FALSE;
         if (has_zeros
                 ? zero
                 : has_digest && memcmp(digest, digests->data + digest_offset, DIGEST) == 0)
             continue;
-        if (!(zero ? storage_blocks_write_extent(stream, chunk, NULL, error)
-                   : storage_blocks_write_changed_extents(stream, chunk, bytes,
-                                                          has_zeros ? zeros : NULL, error)))
-            return FALSE;
+
+        if (zero) {
+            if (!storage_blocks_write_extent(stream, chunk, NULL, error))
+                return FALSE;
+        } else {
+            const guint8 *old = has_zeros ? zeros : NULL;
+            if (!storage_blocks_write_changed_extents(stream, chunk, bytes, old, error))
+                return FALSE;
+        }
         storage_stream_report_progress(stream,
                                        (double)(at + chunk.length) / (double)reader->size);
     }
@@ -140,11 +157,21 @@ gboolean storage_delta_send(const StorageDelta *delta, StorageStream *stream, GE
     g_auto(DiskReader) reader = {0};
     g_autofree guint8 *bytes = g_malloc(CHUNK);
     gboolean is_new = !delta->bitmap && !delta->digests;
+
     (void)!sodium_init();
-    return disk_reader_open(&reader, &server, delta->bitmap, error) &&
-           storage_blocks_write_extent(
-               stream, (StorageExtent){reader.size, is_new ? 0 : reader.size}, NULL, error) &&
-           (delta->bitmap ? send_dirty_extents(&reader, bytes, stream, error)
-                          : send_changed_chunks(&reader, delta, bytes, stream, error)) &&
-           storage_stream_write_frame(stream, NULL, 0, error);
+
+    if (!disk_reader_open(&reader, &server, delta->bitmap, error))
+        return FALSE;
+    const StorageExtent sizes = {reader.size, is_new ? 0 : reader.size};
+    if (!storage_blocks_write_extent(stream, sizes, NULL, error))
+        return FALSE;
+
+    if (delta->bitmap) {
+        if (!send_dirty_extents(&reader, bytes, stream, error))
+            return FALSE;
+    } else {
+        if (!send_changed_chunks(&reader, delta, bytes, stream, error))
+            return FALSE;
+    }
+    return storage_stream_write_frame(stream, NULL, 0, error);
 }

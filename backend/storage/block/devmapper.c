@@ -74,8 +74,13 @@ static int replace_thin_snapshot(dev_t origin, Request *delete, Request *create)
 {
     Request suspend = build_dm_ioctl_request(origin, DM_SUSPEND_FLAG),
             resume = build_dm_ioctl_request(origin, 0);
+
     int problem = send_request(DM_TARGET_MSG, delete);
-    if (problem || (problem = send_request(DM_DEV_SUSPEND, &suspend)) != 0)
+    if (problem)
+        return problem;
+
+    problem = send_request(DM_DEV_SUSPEND, &suspend);
+    if (problem)
         return problem;
     problem = send_request(DM_TARGET_MSG, create);
     int stuck = send_request(DM_DEV_SUSPEND, &resume);
@@ -87,14 +92,17 @@ int devmapper_replace_with_snapshot(dev_t origin, guint32 id)
     g_auto(GStrv) thin = devmapper_read_table(origin, "thin");
     if (!thin || g_strv_length(thin) < 2 || g_ascii_strtoull(thin[1], NULL, 10) == id)
         return EINVAL;
+
     Request delete = build_dm_ioctl_request(parse_device_number(thin[0]), 0), create = delete;
     (void)g_snprintf(delete.message.text, sizeof delete.message.text, "delete %u", id);
     (void)g_snprintf(create.message.text, sizeof create.message.text, "create_snap %u %s", id,
                      thin[1]);
+
     int status = 0;
     pid_t child = subprocess_fork(SUBPROCESS_INHERIT);
     if (child == 0)
         _exit(replace_thin_snapshot(origin, &delete, &create));
+
     while (child < 0 || waitpid(child, &status, 0) < 0)
         if (child < 0 || errno != EINTR)
             return errno;
@@ -127,14 +135,17 @@ GArray *thin_map_parse(const char *dump)
     guint64 sectors = parse_number_attribute(dump, "data_block_size");
     if (sectors == G_MAXUINT64 || !strstr(dump, "</device>") || !strstr(dump, "</superblock>"))
         return NULL;
+
     SPLIT_EACH (line, dump, "\n") {
         if (!strstr(line, "_mapping "))
             continue;
+
         gboolean single = strstr(line, "<single_mapping ") != NULL;
         guint64 begin = parse_number_attribute(line, single ? "origin_block" : "origin_begin");
         guint64 length = single ? 1 : parse_number_attribute(line, "length");
         if (begin == G_MAXUINT64 || length == G_MAXUINT64)
             return NULL;
+
         const StorageExtent extent = {begin * sectors * SECTOR, length * sectors * SECTOR};
         g_array_append_val(extents, extent);
     }
@@ -147,13 +158,16 @@ GArray *thin_map_read(const char *device)
     struct stat status;
     if (stat(device, &status) < 0 || !S_ISBLK(status.st_mode))
         return NULL;
+
     g_auto(GStrv) thin = devmapper_read_table(status.st_rdev, "thin");
     if (!thin || g_strv_length(thin) != 2)
         return NULL;
+
     g_auto(GStrv) pool = devmapper_read_table(parse_device_number(thin[0]), "thin-pool");
     dev_t metadata = pool && *pool ? parse_device_number(*pool) : 0;
     if (major(metadata) != major(status.st_rdev))
         return NULL;
+
     g_autofree char *minor = g_strdup_printf("%u", minor(metadata));
     const char *argv[] = {"setsid", "-fw",   "flock",     "/run/gantry-thin.lock",
                           "sh",     "-c",    dump_script, "sh",

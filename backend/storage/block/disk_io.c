@@ -54,6 +54,7 @@ static Nbd *connect_nbd(const DiskServer *server, const char *context, GError **
             (void)nbd_set_pread_initialize(nbd, FALSE);
             return g_steal_pointer(&nbd);
         }
+
         if (--tries == 0) {
             (void)fail_nbd(server, "opened", 0, error);
             return NULL;
@@ -78,6 +79,7 @@ static gboolean read_or_write_nbd_range(Nbd *nbd, const DiskServer *server, gboo
     const nbd_completion_callback callback = {.callback = on_io_completed,
                                               .user_data = &reason};
     const size_t read_piece = server->chunk_size ? BACKUP_PIECE : READ_PIECE;
+
     gboolean ok = TRUE;
     for (size_t done = 0; (ok && done < length) || nbd_aio_in_flight(nbd) > 0;) {
         if (ok && done < length &&
@@ -93,7 +95,10 @@ static gboolean read_or_write_nbd_range(Nbd *nbd, const DiskServer *server, gboo
         }
         ok = ok && reason == 0;
     }
-    return ok || fail_nbd(server, write ? "written" : "read", reason, error);
+
+    if (!ok)
+        return fail_nbd(server, write ? "written" : "read", reason, error);
+    return TRUE;
 }
 
 void disk_report_progress(const DiskServer *server, const char *verb, guint64 done,
@@ -115,6 +120,7 @@ gboolean disk_reader_open(DiskReader *reader, const DiskServer *server, const ch
     g_autoptr(Nbd) nbd = connect_nbd(server, context, error);
     if (!nbd)
         return FALSE;
+
     const gint64 size = nbd_get_size(nbd);
     const gboolean has_map = nbd_can_meta_context(nbd, context) > 0;
     if (size < 0)
@@ -123,6 +129,7 @@ gboolean disk_reader_open(DiskReader *reader, const DiskServer *server, const ch
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
                          "QEMU does not export the dirty bitmap %s of %s", bitmap,
                          server->what);
+
     *reader = (DiskReader){*server,
                            (guint64)size,
                            bitmap != NULL,
@@ -183,12 +190,14 @@ static gboolean load_extent_map(DiskReader *reader, guint64 offset, guint64 quer
     g_array_set_size(reader->map, 0);
     reader->map_begin = offset;
     reader->map_end = query_from;
+
     if (!job_may_continue(reader->server.job, error))
         return FALSE;
     if (nbd_block_status(reader->nbd, MIN(reader->size - query_from, MAP_PIECE), query_from,
                          callback, 0) < 0 ||
         reader->map_end <= query_from)
         return fail_nbd(&reader->server, "queried for its block status", 0, error);
+
     storage_extents_sort(reader->map);
     return TRUE;
 }
@@ -200,6 +209,7 @@ gboolean disk_reader_next_extent(DiskReader *reader, guint64 offset, StorageExte
     *found = (StorageExtent){G_MAXUINT64, 0};
     if (offset >= reader->size)
         return TRUE;
+
     if ((offset < reader->map_begin || offset > reader->map_end) &&
         !load_extent_map(reader, offset, offset, error))
         return FALSE;
@@ -207,6 +217,7 @@ gboolean disk_reader_next_extent(DiskReader *reader, guint64 offset, StorageExte
            reader->map_end < reader->size)
         if (!load_extent_map(reader, offset, reader->map_end, error))
             return FALSE;
+
     if (next.offset < reader->size)
         *found = (StorageExtent){next.offset, MIN(next.length, reader->size - next.offset)};
     return TRUE;
@@ -239,6 +250,7 @@ DiskWriter *disk_writer_new(const DiskServer *server, DiskTarget target, GError 
     *writer =
         (DiskWriter){*server, target, g_async_queue_new_full((GDestroyNotify)disconnect_nbd)};
     g_mutex_init(&writer->mutex);
+
     if (!image_nbd_server_start(&writer->image, target.address,
                                 storage_format_to_string(target.address->format), FALSE, error))
         return NULL;
@@ -246,6 +258,7 @@ DiskWriter *disk_writer_new(const DiskServer *server, DiskTarget target, GError 
     writer->server.name = "";
     if (!server->what)
         writer->server.what = volume_locator_path_or_rbd_image(target.address);
+
     /* Zero the first thin pool block: lvcreate wrote to its start, so the rest of the block may
      * expose stale data. */
     if (target.address->stale_block && !target.has_data &&
@@ -258,6 +271,7 @@ void disk_writer_free(DiskWriter *writer)
 {
     if (!writer)
         return;
+
     g_async_queue_unref(writer->idle);
     (void)image_nbd_server_stop(&writer->image, NULL);
     g_mutex_clear(&writer->mutex);
@@ -301,16 +315,21 @@ static gboolean initialize_new_thin_blocks(DiskWriter *writer, Nbd *nbd, guint64
                   size = (guint64)MAX(nbd_get_size(nbd), 0);
     if (!writer->touched)
         writer->touched = g_malloc0(size / block / 8 + 1);
+
     for (guint64 i = from / block; i * block < MIN(to, size); i++) {
         const guint64 begin = i * block, end = MIN(begin + block, size);
         if (writer->touched[i / 8] >> i % 8 & 1)
             continue;
-        if (writer->target.has_data
-                ? (begin < from || to < end) &&
-                      !read_and_write_back_range(writer, nbd, begin, end, error)
-                : !write_zeros(writer, nbd, begin, from, error) ||
-                      !write_zeros(writer, nbd, to, end, error))
-            return FALSE;
+
+        if (!writer->target.has_data) {
+            if (!write_zeros(writer, nbd, begin, from, error))
+                return FALSE;
+            if (!write_zeros(writer, nbd, to, end, error))
+                return FALSE;
+        } else if (begin < from || to < end) {
+            if (!read_and_write_back_range(writer, nbd, begin, end, error))
+                return FALSE;
+        }
         writer->touched[i / 8] |= (guint8)(1u << i % 8);
     }
     return TRUE;
@@ -321,15 +340,27 @@ gboolean disk_writer_write(DiskWriter *writer, guint64 offset, const void *data,
 {
     const DiskServer *server = &writer->server;
     const guint64 end = offset + length;
+
     g_autoptr(Nbd) nbd = g_async_queue_try_pop(writer->idle);
-    if ((!nbd && !(nbd = connect_nbd(server, NULL, error))) ||
-        (writer->target.address->stale_block &&
-         !initialize_new_thin_blocks(writer, nbd, offset, end, error)) ||
-        !(data ? read_or_write_nbd_range(nbd, server, TRUE, (guint8 *)(gintptr)data, length,
-                                         offset, error)
-               : write_zeros(writer, nbd, offset, end, error)))
+    if (!nbd)
+        nbd = connect_nbd(server, NULL, error);
+    if (!nbd)
         return FALSE;
+
+    if (writer->target.address->stale_block &&
+        !initialize_new_thin_blocks(writer, nbd, offset, end, error))
+        return FALSE;
+
+    if (data) {
+        if (!read_or_write_nbd_range(nbd, server, TRUE, (guint8 *)(gintptr)data, length, offset,
+                                     error))
+            return FALSE;
+    } else {
+        if (!write_zeros(writer, nbd, offset, end, error))
+            return FALSE;
+    }
     g_async_queue_push(writer->idle, g_steal_pointer(&nbd));
+
     job_throttle(server->job, data ? length : 0);
     return wait_for_rate_limit(server->job, writer->target.throttle, data ? length : 0, error);
 }

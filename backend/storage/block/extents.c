@@ -35,6 +35,7 @@ void storage_extents_sort(GArray *extents)
 {
     guint count = 0;
     g_array_sort(extents, compare_offsets);
+
     for (guint i = 0; i < extents->len; i++) {
         const StorageExtent one = *extent_at(extents, i);
         StorageExtent *last = count ? extent_at(extents, count - 1) : NULL;
@@ -64,6 +65,7 @@ StorageExtent storage_extents_next(const GArray *extents, guint64 offset)
         else
             high = middle;
     }
+
     if (low == extents->len)
         return (StorageExtent){G_MAXUINT64, 0};
     offset = MAX(offset, extent_at(extents, low)->offset);
@@ -104,6 +106,7 @@ static gboolean next_chunk(gpointer user, gpointer piece, GError **error)
     StorageExtent *range = &((CopyChunk *)piece)->range;
     if (!disk_reader_next_extent(copy->source, copy->next, range, error) || !range->length)
         return FALSE;
+
     range->length = MIN(range->length, PIECE - range->offset % PIECE);
     copy->next = extent_end(range);
     copy->done += range->length;
@@ -117,10 +120,13 @@ static gboolean copy_chunk(gpointer user, gpointer item, GError **error)
     const Copy *copy = user;
     CopyChunk *piece = item;
     const StorageExtent range = piece->range;
-    if ((!piece->reader.size &&
-         !disk_reader_open(&piece->reader, &copy->source->server, NULL, error)) ||
-        !disk_reader_read(&piece->reader, range.offset, piece->data, range.length, error))
+
+    if (!piece->reader.size &&
+        !disk_reader_open(&piece->reader, &copy->source->server, NULL, error))
         return FALSE;
+    if (!disk_reader_read(&piece->reader, range.offset, piece->data, range.length, error))
+        return FALSE;
+
     for (size_t at = 0, run; at < range.length; at += run) {
         gboolean zero;
         run = bytes_measure_zero_or_data_run(piece->data + at, range.length - at,
@@ -141,9 +147,15 @@ gboolean storage_extents_copy(const VolumeLocator *from, const GArray *extents,
     if (!disk_reader_open_volume(&source, from, NULL, job, error))
         return FALSE;
     disk_reader_set_extents(&source, extents);
+
     const DiskTarget target = {&to->address, storage_get_throttle(&to->storage)};
     g_autoptr(DiskWriter) writer =
         disk_writer_new(&(DiskServer){.job = job, .is_volume = TRUE}, target, error);
+    if (!writer)
+        return FALSE;
+
     Copy copy = {&source, writer, .total = storage_extents_total_bytes(extents)};
-    return writer && parallel_run(&work, &copy, error) && disk_writer_close(writer, error);
+    if (!parallel_run(&work, &copy, error))
+        return FALSE;
+    return disk_writer_close(writer, error);
 }

@@ -133,6 +133,7 @@ static void fill_volume_from_stat(const StorageConfig *storage, StorageVolume *v
     if (!btrfs_locate_volume(storage, volume->name, &address, NULL) ||
         stat(address.path, &status) < 0)
         return;
+
     volume->format = "raw";
     volume->size = (guint64)status.st_size;
     volume->allocation = (guint64)status.st_blocks * 512;
@@ -152,8 +153,11 @@ static void read_quota(const StorageConfig *storage, StorageVolume *volume)
 static gboolean btrfs_list(const StorageConfig *storage, StorageListing *listing,
                            GError **error)
 {
-    if (!btrfs_activate(storage, error) || !storage_driver_dir.list(storage, listing, error))
+    if (!btrfs_activate(storage, error))
         return FALSE;
+    if (!storage_driver_dir.list(storage, listing, error))
+        return FALSE;
+
     storage_files_list_directories(storage, "images", listing);
     PTR_EACH (StorageVolume, volume, listing->volumes) {
         if (g_strcmp0(volume->format, "tree") != 0)
@@ -206,22 +210,34 @@ static gboolean remove_snapshots(const char *path, GError **error)
 {
     g_autofree char *above = g_path_get_dirname(path), *name = g_path_get_basename(path);
     g_autofree char *hidden = g_strconcat(above, "/.", name, NULL);
-    return dir_tree_remove_snapshots(path, '@', error) &&
-           dir_tree_remove_snapshots(hidden, '@', error) &&
-           dir_tree_unstage_rollback(path, 0, error);
+
+    if (!dir_tree_remove_snapshots(path, '@', error))
+        return FALSE;
+    if (!dir_tree_remove_snapshots(hidden, '@', error))
+        return FALSE;
+    return dir_tree_unstage_rollback(path, 0, error);
 }
 
 /* Snapshots without a volume are leftovers of an interrupted commit or deletion. */
 static gboolean btrfs_remove_partial_volume(const StorageConfig *storage, const char *volume,
                                             GError **error)
 {
-    if (!storage_files_check_volume_path(storage, volume, error) ||
-        !btrfs_activate(storage, error))
+    if (!storage_files_check_volume_path(storage, volume, error))
         return FALSE;
+    if (!btrfs_activate(storage, error))
+        return FALSE;
+
     g_autofree char *path = storage_files_volume_path(storage, volume, STORAGE_TREE);
     g_autofree char *hidden = storage_files_temporary_path(path);
-    return remove_snapshots(hidden, error) && dir_tree_remove(hidden, error) &&
-           (access(path, F_OK) == 0 || errno != ENOENT || remove_snapshots(path, error));
+
+    if (!remove_snapshots(hidden, error))
+        return FALSE;
+    if (!dir_tree_remove(hidden, error))
+        return FALSE;
+
+    if (access(path, F_OK) == 0 || errno != ENOENT)
+        return TRUE;
+    return remove_snapshots(path, error);
 }
 
 static int create_empty_volume(const char *path, const VolumeSpec *spec)
@@ -231,6 +247,7 @@ static int create_empty_volume(const char *path, const VolumeSpec *spec)
         return problem ? problem : errno;
     if (spec->format == STORAGE_TREE)
         return 0;
+
     g_autofree char *file = g_build_filename(path, DISK, NULL);
     g_auto(Descriptor) disk = open(file, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     return disk < 0 || ftruncate(disk, (off_t)round_up_to_blocks(spec->size)) < 0 ? errno : 0;
@@ -242,13 +259,19 @@ static gboolean btrfs_begin_create(const StorageConfig *storage, const VolumeSpe
     g_autofree char *name = btrfs_new_volume_name(spec);
     g_autofree char *path = storage_files_volume_path(storage, name, spec->format);
     g_autofree char *hidden = storage_files_temporary_path(path);
-    if (!storage_files_check_volume_name(storage, spec, error) ||
-        !btrfs_remove_partial_volume(storage, name, error) ||
-        !storage_files_check_free_space(storage, spec, error) ||
-        !storage_files_make_parent(path, spec, error) ||
-        !check_btrfs_errno(storage, "make", spec->name, create_empty_volume(hidden, spec),
+
+    if (!storage_files_check_volume_name(storage, spec, error))
+        return FALSE;
+    if (!btrfs_remove_partial_volume(storage, name, error))
+        return FALSE;
+    if (!storage_files_check_free_space(storage, spec, error))
+        return FALSE;
+    if (!storage_files_make_parent(path, spec, error))
+        return FALSE;
+    if (!check_btrfs_errno(storage, "make", spec->name, create_empty_volume(hidden, spec),
                            error))
         return FALSE;
+
     *part = (VolumeHandle){&storage_driver_btrfs, *storage, g_steal_pointer(&name),
                            volume_locator_for_subvolume(hidden, spec->format)};
     return TRUE;
@@ -261,17 +284,21 @@ static gboolean btrfs_commit_new_volume(const VolumeHandle *part, const VolumeSp
     g_autofree char *hidden = subvolume_path(part);
     g_autofree char *path =
         storage_files_volume_path(&part->storage, part->volume, spec->format);
+
     g_autoptr(GPtrArray) snapshots = dir_tree_list_snapshots(hidden, '@', error);
     if (!snapshots)
         return FALSE;
+
     int problem = access(path, F_OK) == 0 ? EEXIST : 0;
     if (!problem && spec->format == STORAGE_TREE && spec->size)
         problem = set_quota_limit(hidden, spec->size);
+
     for (guint i = 0; i < snapshots->len && !problem; i++) {
         g_autofree char *from = snapshot_path(part, snapshots->pdata[i]);
         g_autofree char *to = g_strconcat(path, "@", snapshots->pdata[i], NULL);
         problem = rename_durably(from, to);
     }
+
     if (!problem)
         problem = rename_durably(hidden, path);
     return check_btrfs_errno(&part->storage, "make", spec->name, problem, error);
@@ -314,7 +341,8 @@ static gboolean check_snapshot_name(const char *snapshot, GError **error)
     return !strchr(snapshot, '/') || storage_check_snapshot_name(snapshot, error);
 }
 
-/* Returns the path (g_free) of a subvolume that is nested in path and has files, or NULL. */
+/* Returns the path (g_free) of a subvolume that is nested in path and has files or cannot be
+ * read, or NULL. */
 static char *find_nonempty_nested_subvolume(const char *path)
 {
     struct btrfs_ioctl_get_subvol_rootref_args nested = {0};
@@ -327,9 +355,10 @@ static char *find_nonempty_nested_subvolume(const char *path)
                 .dirid = nested.rootref[i].dirid, .treeid = nested.rootref[i].treeid};
             if (ioctl(top, BTRFS_IOC_INO_LOOKUP_USER, &lookup) < 0)
                 continue;
+
             g_autofree char *inner = g_build_filename(path, lookup.path, lookup.name, NULL);
             g_autoptr(GDir) listing = g_dir_open(inner, 0, NULL);
-            if (listing && g_dir_read_name(listing))
+            if (listing ? g_dir_read_name(listing) != NULL : access(inner, F_OK) == 0)
                 return g_steal_pointer(&inner);
         }
     }
@@ -382,8 +411,12 @@ static gboolean btrfs_snapshot_delete(const VolumeHandle *volume, const char *sn
 {
     g_autofree char *copy = snapshot_path(volume, snapshot);
     g_autofree char *hidden = storage_files_temporary_path(copy);
-    return check_snapshot_name(snapshot, error) && dir_tree_remove(hidden, error) &&
-           dir_tree_remove(copy, error);
+
+    if (!check_snapshot_name(snapshot, error))
+        return FALSE;
+    if (!dir_tree_remove(hidden, error))
+        return FALSE;
+    return dir_tree_remove(copy, error);
 }
 
 static gboolean btrfs_stage_rollback(const VolumeHandle *volume, const char *snapshot,
@@ -435,6 +468,7 @@ static void set_received_uuid_on_base(const VolumeHandle *volume, const char *ba
     g_autofree char *path = snapshot_path(volume, base);
     struct btrfs_ioctl_get_subvol_info_args info = {0};
     g_auto(Descriptor) subvolume = open_directory(path);
+
     if (subvolume >= 0 && ioctl(subvolume, BTRFS_IOC_GET_SUBVOL_INFO, &info) == 0 &&
         memcmp(info.received_uuid, none, sizeof none) == 0 &&
         subvolume_set_read_only(subvolume, FALSE) == 0) {
@@ -442,9 +476,42 @@ static void set_received_uuid_on_base(const VolumeHandle *volume, const char *ba
         memcpy(received.uuid, info.uuid, sizeof received.uuid);
         (void)ioctl(subvolume, BTRFS_IOC_SET_RECEIVED_SUBVOL, &received);
     }
+
     /* Make the base snapshot read-only in any case: an earlier receive may have been killed
      * while it was writable. */
     (void)subvolume_set_read_only(subvolume, TRUE);
+}
+
+static gboolean receive_into_inbox(const VolumeHandle *volume, const char *inbox,
+                                   StorageStream *stream, GError **error)
+{
+    if (!dir_tree_remove(inbox, error))
+        return FALSE;
+    if (mkdir(inbox, 0700) < 0)
+        return check_btrfs_errno(&volume->storage, "make", inbox, errno, error);
+
+    const char *argv[] = {"btrfs", "-q", "receive", inbox, NULL};
+    return storage_stream_to_program(stream, argv, FALSE, error);
+}
+
+/* Snapshots the received subvolume as copy, and removes the inbox even if that fails. */
+static gboolean move_out_of_inbox(const VolumeHandle *volume, const char *inbox,
+                                  const char *copy, GError **error)
+{
+    g_autoptr(GDir) listing = g_dir_open(inbox, 0, NULL);
+    const char *name = listing ? g_dir_read_name(listing) : NULL;
+    g_autofree char *received = g_build_filename(inbox, name, NULL);
+
+    const int problem = name ? create_subvolume_or_snapshot(copy, received) : ENOENT;
+    const gboolean copied =
+        check_btrfs_errno(&volume->storage, "receive", copy, problem, error);
+
+    GError **removal_error = copied ? error : NULL;
+    if (name && !dir_tree_remove(received, removal_error))
+        return FALSE;
+    if (!dir_tree_remove(inbox, removal_error))
+        return FALSE;
+    return copied;
 }
 
 /* The subvolume arrives under the sender's name, so it is received into a separate directory. A
@@ -457,22 +524,20 @@ static gboolean btrfs_receive(const VolumeHandle *volume, const char *snapshot,
     g_autofree char *copy = snapshot_path(volume, snapshot);
     g_autofree char *incoming = snapshot_path(volume, "gantry:receive");
     g_autofree char *inbox = storage_files_temporary_path(incoming);
-    const char *argv[] = {"btrfs", "-q", "receive", inbox, NULL};
+
     if (base)
         set_received_uuid_on_base(volume, base);
-    gboolean ok = dir_tree_remove(inbox, error) &&
-                  (mkdir(inbox, 0700) == 0 ||
-                   check_btrfs_errno(&volume->storage, "make", inbox, errno, error)) &&
-                  storage_stream_to_program(stream, argv, FALSE, error);
-    g_autoptr(GDir) listing = ok ? g_dir_open(inbox, 0, NULL) : NULL;
-    const char *name = listing ? g_dir_read_name(listing) : NULL;
-    g_autofree char *received = g_build_filename(inbox, name, NULL);
-    int problem = name ? create_subvolume_or_snapshot(copy, received) : ENOENT;
-    ok = ok && check_btrfs_errno(&volume->storage, "receive", copy, problem, error);
-    return (!name || dir_tree_remove(received, ok ? error : NULL)) &&
-           dir_tree_remove(inbox, ok ? error : NULL) && ok &&
-           (g_str_has_prefix(snapshot, STORAGE_REPLICA_SNAPSHOT) ||
-            storage_roll_back(volume, snapshot, stream->channel->job, error));
+
+    if (!receive_into_inbox(volume, inbox, stream, error)) {
+        (void)dir_tree_remove(inbox, NULL);
+        return FALSE;
+    }
+    if (!move_out_of_inbox(volume, inbox, copy, error))
+        return FALSE;
+
+    if (g_str_has_prefix(snapshot, STORAGE_REPLICA_SNAPSHOT))
+        return TRUE;
+    return storage_roll_back(volume, snapshot, stream->channel->job, error);
 }
 
 /* ---- deleting and resizing ---- */
@@ -482,9 +547,11 @@ static gboolean btrfs_receive(const VolumeHandle *volume, const char *snapshot,
 static gboolean btrfs_delete_volume(const StorageConfig *storage, const char *volume,
                                     GError **error)
 {
-    return btrfs_remove_partial_volume(storage, volume, error) &&
-           storage_dir_delete_volume(storage, volume, error) &&
-           btrfs_remove_partial_volume(storage, volume, error);
+    if (!btrfs_remove_partial_volume(storage, volume, error))
+        return FALSE;
+    if (!storage_dir_delete_volume(storage, volume, error))
+        return FALSE;
+    return btrfs_remove_partial_volume(storage, volume, error);
 }
 
 static gboolean btrfs_resize(const VolumeHandle *volume, guint64 size, GError **error)
@@ -492,6 +559,7 @@ static gboolean btrfs_resize(const VolumeHandle *volume, guint64 size, GError **
     const StorageConfig *storage = &volume->storage;
     if (volume->address.format != STORAGE_TREE)
         return storage_dir_resize(volume, round_up_to_blocks(size), error);
+
     int problem = set_quota_limit(volume->address.path, size);
     if (problem == ENOTDIR)
         return wire_fail_remedy(

@@ -52,6 +52,7 @@ static char *build_mount_options(const Cifs *cifs, gboolean anonymous, gboolean 
     struct passwd entry, *qemu = NULL;
     char text[1024];
     (void)getpwnam_r("libvirt-qemu", &entry, text, sizeof text, &qemu);
+
     /* Use a separate connection, so that another mount's login is not reused for this one. */
     GString *options = g_string_new("nosharesock,nosuid,nodev,file_mode=0600,dir_mode=0711");
     g_string_append_printf(options, ",uid=%u,forceuid,%s", qemu ? qemu->pw_uid : 0,
@@ -77,6 +78,7 @@ static char *read_credentials(const StorageConfig *storage, GError **error)
                                     "storage %s needs both a user and a password, or neither "
                                     "for the server's guest account",
                                     storage->name);
+
     if (!cifs.user)
         return g_strdup("");
     return g_strdup_printf("username=%s\npassword=%s\n%s%s\n", cifs.user, password,
@@ -110,6 +112,7 @@ static gboolean mount_share(const StorageConfig *storage, const char *source, co
     g_autofree char *chunks = g_build_filename(path, ".chunks", NULL);
     if (!credentials || !mount_cifs(storage, source, path, credentials, FALSE, error))
         return FALSE;
+
     /* If the share is a Proxmox Backup Server datastore, its lock file is in the top directory,
      * so mount all of it with locks. */
     const char *below = access(chunks, F_OK) == 0 ? "" : "/" BACKUPS;
@@ -121,6 +124,7 @@ static gboolean mount_share(const StorageConfig *storage, const char *source, co
         (void)storage_command_run(storage, known, argv, STORAGE_TOOL_QUERY, NULL, NULL);
         return FALSE;
     }
+
     g_autofree char *digest = hash_mount_options_and_login(storage, credentials);
     return io_replace_path(digest_path, digest, -1, 0600, error);
 }
@@ -159,9 +163,11 @@ static gboolean remount_if_settings_changed(const StorageConfig *storage, GError
 static gboolean cifs_get_usage(const StorageConfig *storage, StorageUsage *usage,
                                GError **error)
 {
-    return remote_mount_for_usage_query(storage, cifs_activate, error) &&
-           remount_if_settings_changed(storage, error) &&
-           storage_driver_dir.get_usage(storage, usage, error);
+    if (!remote_mount_for_usage_query(storage, cifs_activate, error))
+        return FALSE;
+    if (!remount_if_settings_changed(storage, error))
+        return FALSE;
+    return storage_driver_dir.get_usage(storage, usage, error);
 }
 
 /* Unmounts the share. If it is in use, only its second mount (with locks) goes away. The

@@ -41,9 +41,11 @@ static gboolean dir_activate(const StorageConfig *storage, GError **error)
 static gboolean dir_get_usage(const StorageConfig *storage, StorageUsage *usage, GError **error)
 {
     g_autofree char *path = storage_files_root_path(storage);
-    return dir_activate(storage, error) &&
-           (storage_measure_directory(path, usage, error) ||
-            wire_fail_prefix(error, "storage %s: ", storage->name));
+    if (!dir_activate(storage, error))
+        return FALSE;
+    if (!storage_measure_directory(path, usage, error))
+        return wire_fail_prefix(error, "storage %s: ", storage->name);
+    return TRUE;
 }
 
 static gboolean dir_storage_list_volumes(const StorageConfig *storage, StorageListing *listing,
@@ -81,15 +83,18 @@ static StorageFormat infer_format_from_volume_name(const char *volume)
 gboolean storage_dir_locate_volume(const StorageConfig *storage, const char *volume,
                                    VolumeLocator *address, GError **error)
 {
-    if (!storage_files_check_volume_path(storage, volume, error) ||
-        !dir_activate(storage, error))
+    if (!storage_files_check_volume_path(storage, volume, error))
         return FALSE;
+    if (!dir_activate(storage, error))
+        return FALSE;
+
     g_autofree char *path = full_path(storage, volume);
     struct stat status;
     if (lstat(path, &status) < 0)
         return wire_fail_errno(error,
                                errno == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_UNAVAILABLE,
                                "%s:%s", storage->name, volume);
+
     *address = (VolumeLocator){STORAGE_AT_FILE, g_steal_pointer(&path), NULL,
                                S_ISDIR(status.st_mode) ? STORAGE_TREE
                                                        : infer_format_from_volume_name(volume)};
@@ -119,6 +124,7 @@ static gboolean create_image_file(const StorageConfig *storage, const VolumeSpec
     g_auto(VolumeLocator) base = {0};
     if (spec->backing && !storage_dir_locate_volume(storage, spec->backing, &base, error))
         return FALSE;
+
     g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
     g_strv_builder_add_many(builder, "qemu-img", "create", "-q", "-f",
                             storage_format_to_string(spec->format), NULL);
@@ -129,6 +135,7 @@ static gboolean create_image_file(const StorageConfig *storage, const VolumeSpec
             builder, "-b", base.path, "-F",
             storage_format_to_string(infer_format_from_volume_name(spec->backing)), NULL);
     g_strv_builder_add_many(builder, path, spec->size ? size : NULL, NULL);
+
     g_auto(GStrv) argv = g_strv_builder_end(builder);
     return program_run((const char *const *)argv, HEADER_SECONDS, NULL, error);
 }
@@ -148,13 +155,24 @@ gboolean storage_dir_begin_create_volume(const StorageConfig *storage, const Vol
     g_autofree char *name = storage_dir_new_volume_name(spec);
     g_autofree char *path = full_path(storage, name);
     g_autofree char *temporary = storage_files_temporary_path(path);
-    if (!storage_files_check_volume_name(storage, spec, error) ||
-        !storage_dir_remove_partial_volume(storage, name, error) ||
-        !storage_files_check_free_space(storage, spec, error) ||
-        !storage_files_make_parent(path, spec, error) ||
-        !(spec->format == STORAGE_TREE ? create_volume_directory(spec, temporary, error)
-                                       : create_image_file(storage, spec, temporary, error)))
+
+    if (!storage_files_check_volume_name(storage, spec, error))
         return FALSE;
+    if (!storage_dir_remove_partial_volume(storage, name, error))
+        return FALSE;
+    if (!storage_files_check_free_space(storage, spec, error))
+        return FALSE;
+
+    if (!storage_files_make_parent(path, spec, error))
+        return FALSE;
+    if (spec->format == STORAGE_TREE) {
+        if (!create_volume_directory(spec, temporary, error))
+            return FALSE;
+    } else {
+        if (!create_image_file(storage, spec, temporary, error))
+            return FALSE;
+    }
+
     *part = (VolumeHandle){&storage_driver_dir,
                            *storage,
                            g_steal_pointer(&name),
@@ -169,12 +187,14 @@ gboolean storage_dir_commit_new_volume(const VolumeHandle *part, const VolumeSpe
     g_autoptr(GPtrArray) snapshots = dir_tree_list_snapshots(part->address.path, '.', error);
     if (!snapshots)
         return FALSE;
+
     for (guint i = 0; i < snapshots->len && access(path, F_OK) != 0; i++) {
         g_autofree char *from = g_strconcat(part->address.path, ".", snapshots->pdata[i], NULL);
         g_autofree char *to = g_strconcat(path, ".", snapshots->pdata[i], NULL);
         if (!storage_files_rename_durably(from, to, error))
             return FALSE;
     }
+
     return storage_files_rename_durably(part->address.path, path, error);
 }
 
@@ -205,12 +225,14 @@ gboolean storage_dir_delete_volume(const StorageConfig *storage, const char *vol
 {
     if (!storage_dir_remove_partial_volume(storage, volume, error))
         return FALSE;
+
     g_autofree char *path = full_path(storage, volume);
     g_autofree char *hidden = storage_files_temporary_path(path);
     if (rename(path, hidden) < 0 && errno != ENOENT)
         return wire_fail_errno(error, WIRE_ERROR_STORAGE, "%s can't be removed", path);
     if (!dir_tree_remove(hidden, error))
         return FALSE;
+
     g_autofree char *folder = g_path_get_dirname(path);
     /* Remove only a per-VM directory, never a storage's own, whatever its name. For a plain
      * path outside any storage, the storage name is a path. */
@@ -222,9 +244,11 @@ gboolean storage_dir_delete_volume(const StorageConfig *storage, const char *vol
 gboolean storage_dir_resize(const VolumeHandle *volume, guint64 size, GError **error)
 {
     guint64 now = 0;
-    return storage_image_size(&volume->address, &now, error) &&
-           storage_check_not_shrinking(volume, now, size, 1, error) &&
-           storage_image_resize(&volume->address, size, error);
+    if (!storage_image_size(&volume->address, &now, error))
+        return FALSE;
+    if (!storage_check_not_shrinking(volume, now, size, 1, error))
+        return FALSE;
+    return storage_image_resize(&volume->address, size, error);
 }
 
 /* ---- snapshots ---- */
@@ -273,9 +297,12 @@ gboolean storage_dir_check_can_snapshot(const VolumeHandle *volume, gboolean run
 
 GPtrArray *storage_dir_list_snapshots(const VolumeHandle *volume, GError **error)
 {
-    if (!is_directory_volume(volume))
-        return is_qcow2(volume) ? qcow2_snapshots(volume->address.path, error)
-                                : g_ptr_array_new_with_free_func(g_free);
+    if (!is_directory_volume(volume)) {
+        if (is_qcow2(volume))
+            return qcow2_snapshots(volume->address.path, error);
+        return g_ptr_array_new_with_free_func(g_free);
+    }
+
     GPtrArray *names = dir_tree_list_snapshots(volume->address.path, '.', error);
     guint index;
     /* rootfs.dev is no snapshot: liblxc keeps a container's devices there. */
@@ -317,10 +344,11 @@ gboolean storage_dir_stage_rollback(const VolumeHandle *volume, const char *snap
 gboolean storage_dir_roll_back(const VolumeHandle *volume, const char *snapshot, gint64 staged,
                                GError **error)
 {
-    return is_directory_volume(volume)
-               ? dir_tree_apply_staged_rollback(volume->address.path, staged, error)
-               : storage_dir_check_can_snapshot(volume, FALSE, error) &&
-                     qcow2_roll_back(volume->address.path, snapshot, error);
+    if (is_directory_volume(volume))
+        return dir_tree_apply_staged_rollback(volume->address.path, staged, error);
+    if (!storage_dir_check_can_snapshot(volume, FALSE, error))
+        return FALSE;
+    return qcow2_roll_back(volume->address.path, snapshot, error);
 }
 
 gboolean storage_dir_unstage_rollback(const VolumeHandle *volume, gint64 undo, GError **error)
@@ -361,15 +389,22 @@ gboolean storage_dir_clone(const StorageConfig *storage, const VolumeLocator *fr
     g_autofree char *name = storage_dir_new_volume_name(spec);
     g_autofree char *path = full_path(storage, name);
     g_autofree char *temporary = storage_files_temporary_path(path);
-    if (!storage_files_check_volume_name(storage, spec, error) ||
-        !dir_activate(storage, error) || !storage_files_make_parent(path, spec, error) ||
-        !dir_tree_remove(temporary, error))
+
+    if (!storage_files_check_volume_name(storage, spec, error))
         return FALSE;
+    if (!dir_activate(storage, error))
+        return FALSE;
+    if (!storage_files_make_parent(path, spec, error))
+        return FALSE;
+    if (!dir_tree_remove(temporary, error))
+        return FALSE;
+
     if (!copy_volume_to_path(storage, from, snapshot, spec, temporary, job, error) ||
         !storage_files_rename_durably(temporary, path, error)) {
         (void)dir_tree_remove(temporary, NULL);
         return FALSE;
     }
+
     *clone = g_steal_pointer(&name);
     return TRUE;
 }

@@ -63,6 +63,7 @@ int storage_files_open_directory(const StorageConfig *storage, GError **error)
                               "Guests keep their old paths if the storage's path is changed"
                             : "storage %s: %s can't be opened",
             storage->name, path);
+
     if (storage_requires_mount_point(storage) && !is_mount_root(directory))
         return wire_fail_negative(
             error, WIRE_ERROR_UNAVAILABLE,
@@ -74,7 +75,9 @@ int storage_files_open_directory(const StorageConfig *storage, GError **error)
                                   "storage %s: %s cannot be read because of an I/O error: see "
                                   "'journalctl -k'",
                                   storage->name, path);
-    return storage_check_still_mounted(storage, path, error) ? g_steal_fd(&directory) : -1;
+    if (!storage_check_still_mounted(storage, path, error))
+        return -1;
+    return g_steal_fd(&directory);
 }
 
 static gboolean read_mount_id(int descriptor, guint64 *mount)
@@ -105,6 +108,7 @@ gboolean storage_measure_directory(const char *path, StorageUsage *usage, GError
     struct statvfs status;
     if (directory < 0 || fstatvfs(directory, &status) < 0)
         return fail_directory_access(errno, error);
+
     guint64 id = 0, block = status.f_frsize ? status.f_frsize : status.f_bsize;
     g_autoptr(GPtrArray) mounts = read_mount_id(directory, &id) ? mounts_read(NULL) : NULL;
     const Mount *own = NULL;
@@ -116,6 +120,7 @@ gboolean storage_measure_directory(const char *path, StorageUsage *usage, GError
                          "the kernel has made %s read-only, usually after a "
                          "disk error: see 'journalctl -k'",
                          own->path);
+
     *usage =
         (StorageUsage){.total = status.f_blocks * block,
                        .used = (status.f_blocks - MIN(status.f_bfree, status.f_blocks)) * block,
@@ -143,10 +148,15 @@ const StorageDriver *storage_files_pick_image_storage(const json_t *catalog, gbo
     for (guint i = 0; i < 2 * names->len; i++) {
         const char *name = names->pdata[i < names->len ? i : i - names->len];
         const StorageDriver *driver = storage_config_find(catalog, name, storage, NULL);
-        if (driver && (driver->contents & STORAGE_ISO) &&
-            (i >= names->len || storage_config_is_shared(driver, storage) == shared) &&
-            storage_allows_content(json_object_get(catalog, name), driver, STORAGE_IMAGES) &&
-            driver->activate(storage, NULL))
+        if (!driver || !(driver->contents & STORAGE_ISO))
+            continue;
+
+        const gboolean first_round = i < names->len;
+        if (first_round && storage_config_is_shared(driver, storage) != shared)
+            continue;
+        if (!storage_allows_content(json_object_get(catalog, name), driver, STORAGE_IMAGES))
+            continue;
+        if (driver->activate(storage, NULL))
             return driver;
     }
     return NULL;
@@ -208,9 +218,12 @@ char *storage_files_volume_path(const StorageConfig *storage, const char *volume
 
 static gboolean is_mount_usable_as_storage(const Mount *mount, const char *filesystem)
 {
-    return g_str_has_prefix(mount->source, "/dev/") && strcmp(mount->path, "/") != 0 &&
-           !g_str_has_prefix(mount->path, "/boot") && !g_str_has_prefix(mount->path, "/etc/") &&
-           (!filesystem || strcmp(mount->type, filesystem) == 0);
+    const gboolean of_system = strcmp(mount->path, "/") == 0 ||
+                               g_str_has_prefix(mount->path, "/boot") ||
+                               g_str_has_prefix(mount->path, "/etc/");
+    if (of_system || !g_str_has_prefix(mount->source, "/dev/"))
+        return FALSE;
+    return !filesystem || strcmp(mount->type, filesystem) == 0;
 }
 
 void storage_files_scan_mounts(const char *filesystem, json_t *offers)
@@ -298,14 +311,21 @@ gboolean storage_files_make_parent(const char *path, const VolumeSpec *spec, GEr
             return FALSE;
         storage_files_allow_qemu_access(path);
     }
+
     gboolean made = mkdir(parent, 0755) == 0;
     if (made)
         (void)storage_files_sync_parent(parent); /* so the new directory survives a crash */
-    if ((made || errno == EEXIST) && (spec->format == STORAGE_TREE && !spec->volume
-                                          ? allow_only_container_root_user(parent, spec)
-                                          : !made || chmod(parent, 0755) == 0))
-        return TRUE;
-    return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot create %s", parent);
+    else if (errno != EEXIST)
+        return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot create %s", parent);
+
+    gboolean accessible = TRUE;
+    if (spec->format == STORAGE_TREE && !spec->volume)
+        accessible = allow_only_container_root_user(parent, spec);
+    else if (made)
+        accessible = chmod(parent, 0755) == 0;
+    if (!accessible)
+        return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot create %s", parent);
+    return TRUE;
 }
 
 /* Emulates RENAME_NOREPLACE for NFS: hard-links a file, or renames a directory over a new empty
@@ -334,6 +354,7 @@ gboolean storage_files_rename_durably(const char *temporary, const char *path, G
         problem = errno;
     if (!problem)
         problem = storage_files_sync_parent(path);
+
     if (!problem)
         return TRUE;
     return wire_fail(error, problem == EEXIST ? WIRE_ERROR_STATE : WIRE_ERROR_STORAGE,
@@ -348,15 +369,19 @@ void storage_files_list_directories(const StorageConfig *storage, const char *fo
     DIR *directory = opendir(path);
     const struct dirent *entry;
     struct stat status;
+
     while (directory && !listing->more && (entry = readdir(directory))) {
         if (storage_is_name_of_other_guest(entry->d_name, storage->only_guest))
             continue;
-        if (entry->d_name[0] == '.' || strchr(entry->d_name, '@') ||
-            (g_str_equal(folder, "images") &&
-             !entry->d_name[strspn(entry->d_name, "0123456789")]) ||
-            fstatat(dirfd(directory), entry->d_name, &status, AT_SYMLINK_NOFOLLOW) < 0 ||
+        if (entry->d_name[0] == '.' || strchr(entry->d_name, '@'))
+            continue;
+        const gboolean is_guest_id = !entry->d_name[strspn(entry->d_name, "0123456789")];
+        if (g_str_equal(folder, "images") && is_guest_id)
+            continue;
+        if (fstatat(dirfd(directory), entry->d_name, &status, AT_SYMLINK_NOFOLLOW) < 0 ||
             !S_ISDIR(status.st_mode))
             continue;
+
         const StorageVolume tree = {.name = g_strdup_printf("%s/%s", folder, entry->d_name),
                                     .format = "tree",
                                     .modified = status.st_mtim.tv_sec};
@@ -364,5 +389,6 @@ void storage_files_list_directories(const StorageConfig *storage, const char *fo
     }
     if (directory)
         (void)closedir(directory);
+
     g_ptr_array_sort(listing->volumes, storage_volume_compare);
 }

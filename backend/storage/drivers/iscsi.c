@@ -79,6 +79,7 @@ static gboolean portal_probe(const StorageConfig *storage, const char *name, Por
     g_autoptr(GInetSocketAddress) peer = NULL;
     if (!remote_probe_server(storage, name, PORT, "iSCSI service", &peer, error))
         return FALSE;
+
     g_autofree char *address =
         g_inet_address_to_string(g_inet_socket_address_get_address(peer));
     g_autofree char *port = g_strdup_printf("%u", g_inet_socket_address_get_port(peer));
@@ -99,6 +100,7 @@ static char *read_iscsi_record(const StorageConfig *storage, const Portal *porta
 {
     static const char *const tops[] = {"/var/lib/iscsi/nodes", "/etc/iscsi/nodes"};
     static const char *const endings[] = {"", ",-1/default"};
+
     for (size_t i = 0; i < G_N_ELEMENTS(tops); i++)
         for (size_t k = 0; k < G_N_ELEMENTS(endings); k++) {
             g_autofree char *path =
@@ -123,6 +125,7 @@ static char *build_chap_settings(const StorageConfig *storage, GError **error)
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, password ? "user" : "password",
                                     "storage %s: CHAP needs both a user and a password",
                                     storage->name);
+
     return user ? g_strdup_printf("node.session.auth.authmethod = CHAP\n"
                                   "node.session.auth.username = %s\n"
                                   "node.session.auth.password = %s\n",
@@ -166,6 +169,17 @@ static char *iscsi_session_marker_path(const StorageConfig *storage, const Porta
     return g_strdup_printf(OWN_SESSIONS "/%s,%s", iscsi_target_name(storage), portal->text);
 }
 
+/* Creates the node record, and the file `mark` that says that its session is Gantry's. */
+static gboolean create_own_iscsi_record(const StorageConfig *storage, const Portal *portal,
+                                        const char *login, const char *mark, GError **error)
+{
+    if (!run_iscsiadm_on_node_record(storage, portal, "--op=new", error))
+        return FALSE;
+    if (!add_login_to_iscsi_record(storage, portal, login, error))
+        return FALSE;
+    return io_replace_path(mark, "", 0, 0644, error);
+}
+
 static gboolean log_in_to_portal(const StorageConfig *storage, const Portal *portal,
                                  GError **error)
 {
@@ -173,18 +187,20 @@ static gboolean log_in_to_portal(const StorageConfig *storage, const Portal *por
                     *mark = iscsi_session_marker_path(storage, portal);
     if (!login)
         return FALSE;
+
     /* Replace the iscsiadm node record only if Gantry has credentials for it or created it: any
      * other may hold an administrator's settings, such as mutual CHAP. */
     gboolean anew = *login || is_iscsi_record_ours(storage, portal);
     gboolean own = anew || !run_iscsiadm_on_node_record(storage, portal, NULL, NULL);
     if (anew)
         (void)run_iscsiadm_on_node_record(storage, portal, "--op=delete", NULL);
+
     (void)g_mkdir_with_parents(OWN_SESSIONS, 0700);
-    if ((!own || (run_iscsiadm_on_node_record(storage, portal, "--op=new", error) &&
-                  add_login_to_iscsi_record(storage, portal, login, error) &&
-                  io_replace_path(mark, "", 0, 0644, error))) &&
-        run_iscsiadm_on_node_record(storage, portal, "--login", error))
+    const gboolean has_record =
+        !own || create_own_iscsi_record(storage, portal, login, mark, error);
+    if (has_record && run_iscsiadm_on_node_record(storage, portal, "--login", error))
         return TRUE;
+
     if (own)
         (void)run_iscsiadm_on_node_record(storage, portal, "--op=delete", NULL);
     (void)unlink(mark);
@@ -214,10 +230,12 @@ static gboolean open_iscsi_sessions(const StorageConfig *storage, guint wanted, 
     g_autoptr(GError) unreached = NULL, refused = NULL;
     if (sessions->len >= wanted)
         return TRUE;
+
     g_autoptr(StorageLock) lock =
         storage_lock_acquire(iscsi_target_name(storage), FALSE, error);
     if (!lock)
         return FALSE;
+
     for (gsize i = 0;; i++) {
         g_auto(Portal) portal = {0};
         g_ptr_array_unref(sessions);
@@ -225,10 +243,12 @@ static gboolean open_iscsi_sessions(const StorageConfig *storage, guint wanted, 
         const char *name = wire_strings_get_nth(iscsi_of(storage->parameters).portals, i);
         if (!name || sessions->len >= wanted)
             break;
+
         if (portal_probe(storage, name, &portal, unreached ? NULL : &unreached) &&
             !has_session_to_portal(sessions, &portal))
             (void)log_in_to_portal(storage, &portal, refused ? NULL : &refused);
     }
+
     if (sessions->len)
         return TRUE;
     if (refused)
@@ -296,13 +316,16 @@ static gboolean try_login(const StorageConfig *storage, const LunSession *sessio
     g_autofree char *trial = g_strconcat("node.session.scan = manual\n", login, NULL);
     if (!path || g_str_has_suffix(text, login))
         return TRUE;
+
     g_autoptr(GPtrArray) before = lun_list_sessions(iscsi_target_name(storage));
     gboolean works = write_iscsi_record(path, text, trial, error) &&
                      run_iscsiadm_on_session(storage, session, "--op=new", error);
+
     g_autoptr(GPtrArray) after = lun_list_sessions(iscsi_target_name(storage));
     PTR_EACH (const LunSession, one, after)
         if (!g_ptr_array_find_with_equal_func(before, one->name, iscsi_session_has_name, NULL))
             (void)run_iscsiadm_on_session(storage, one, "--logout", NULL);
+
     return write_iscsi_record(path, text, works ? login : "", works ? error : NULL) && works;
 }
 
@@ -313,10 +336,12 @@ static gboolean iscsi_set_up(const StorageConfig *storage, GError **error)
     g_autoptr(GPtrArray) sessions = lun_list_sessions(iscsi_target_name(storage));
     if (!login || !sessions->len)
         return login != NULL;
+
     g_autoptr(StorageLock) lock =
         storage_lock_acquire(iscsi_target_name(storage), FALSE, error);
     if (!lock)
         return FALSE;
+
     PTR_EACH (const LunSession, session, sessions)
         if (session->up && !try_login(storage, session, login, error))
             return FALSE;
@@ -340,6 +365,7 @@ static GPtrArray *scan_and_symlink_luns(const StorageConfig *storage, gboolean r
     g_autoptr(GPtrArray) sessions = lun_list_sessions(iscsi_target_name(storage));
     PTR_EACH (const LunSession, session, sessions)
         lun_rescan_session(session);
+
     const gboolean multipath = wanted_iscsi_session_count(storage) > 1;
     g_autoptr(GPtrArray) found = lun_list(iscsi_target_name(storage));
     PTR_EACH (const Lun, lun, found) {
@@ -348,6 +374,7 @@ static GPtrArray *scan_and_symlink_luns(const StorageConfig *storage, gboolean r
         if (!lun->map && multipath)
             add_multipath_map(storage, lun);
     }
+
     GPtrArray *luns = lun_list(iscsi_target_name(storage));
     g_autoptr(GPtrArray) usable = g_ptr_array_new();
     PTR_EACH (Lun, lun, luns)
@@ -362,6 +389,7 @@ static gboolean iscsi_get_usage(const StorageConfig *storage, StorageUsage *usag
 {
     if (!connect_iscsi_target(storage, wanted_iscsi_session_count(storage), error))
         return FALSE;
+
     g_autoptr(GPtrArray) luns = scan_and_symlink_luns(storage, FALSE);
     g_autoptr(GPtrArray) sessions = lun_list_sessions(iscsi_target_name(storage));
     *usage = (StorageUsage){.filesystem = g_strdup_printf(
@@ -377,6 +405,7 @@ static gboolean iscsi_list(const StorageConfig *storage, StorageListing *listing
 {
     if (!iscsi_activate(storage, error))
         return FALSE;
+
     g_autoptr(GPtrArray) luns = scan_and_symlink_luns(storage, TRUE);
     *listing = storage_listing_new();
     PTR_EACH (const Lun, lun, luns)
@@ -405,6 +434,7 @@ static gboolean iscsi_locate_volume(const StorageConfig *storage, const char *vo
 {
     if (!iscsi_activate(storage, error))
         return FALSE;
+
     g_autoptr(GPtrArray) luns = scan_and_symlink_luns(storage, FALSE);
     g_autofree char *path = iscsi_volume_path(storage, volume, STORAGE_RAW);
     if (!lun_find(luns, volume))
@@ -416,6 +446,7 @@ static gboolean iscsi_locate_volume(const StorageConfig *storage, const char *vo
                          "storage %s has several portals, but multipath creates no device for "
                          "%s: 'multipath -v3' says why",
                          storage->name, volume);
+
     *address = (VolumeLocator){STORAGE_AT_BLOCK, g_steal_pointer(&path), NULL, STORAGE_RAW};
     return TRUE;
 }
@@ -442,16 +473,19 @@ static gboolean iscsi_deactivate(const StorageConfig *storage, GError **error)
     g_autoptr(GPtrArray) luns = lun_list(iscsi_target_name(storage));
     g_autoptr(GPtrArray) sessions = lun_list_sessions(iscsi_target_name(storage));
     gboolean flushed = FALSE;
+
     PTR_EACH (const Lun, lun, luns)
         if (lun_is_in_use_on_this_node(lun))
             return wire_fail(error, WIRE_ERROR_BUSY, "storage %s: a LUN is in use",
                              storage->name);
+
     lun_update_symlinks(storage->name, NULL, NULL);
     PTR_EACH (const LunSession, session, sessions) {
         g_auto(Portal) portal = portal_from_address(session->address, session->port);
         g_autofree char *mark = iscsi_session_marker_path(storage, &portal);
         if (access(mark, F_OK) != 0)
             continue;
+
         for (guint k = 0; k < luns->len && !flushed; k++) {
             const Lun *lun = luns->pdata[k];
             g_autofree char *map = g_strconcat("/dev/", lun->map, NULL);
@@ -459,6 +493,7 @@ static gboolean iscsi_deactivate(const StorageConfig *storage, GError **error)
                 return FALSE;
         }
         flushed = TRUE;
+
         if (!run_iscsiadm_on_node_record(storage, &portal, "--logout", error))
             return FALSE;
         /* Remove the marker after logout, so that a retry still owns the session. */
@@ -479,6 +514,7 @@ static void iscsi_scan(const StorageConfig *storage, json_t *offers)
         !RUN(storage, QUERY, &output, NULL, "iscsiadm", "--mode", "discovery", "--type",
              "sendtargets", "--portal", portal.text, "--op=nonpersistent"))
         return;
+
     json_t *targets = json_array();
     SPLIT_EACH (line, output, "\n") {
         const char *blank = strchr(line, ' ');

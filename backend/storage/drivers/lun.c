@@ -84,6 +84,7 @@ GPtrArray *lun_list_sessions(const char *target)
         const char *name = base_name(*path);
         if (!sysfs_value_is(SESSIONS, name, "targetname", target))
             continue;
+
         g_autofree char *connection =
             g_strdup_printf("connection%s:0", name + strlen("session"));
         LunSession *session = g_new(LunSession, 1);
@@ -115,6 +116,7 @@ void lun_rescan_session(const LunSession *session)
         sysfs_glob(SESSIONS "/%s/device/../scsi_host/host*/scan", session->name);
     if (!session->up || !*hosts)
         return;
+
     write_sysfs_value(*hosts, "- - -");
     Waiter waiter = waiter_with_max_attempts(NULL, POLLS, PAUSE_US);
     while (!has_all_block_devices(session) && wait_before_retry(&waiter))
@@ -141,6 +143,7 @@ static char *lun_name_from_wwid(const char *disk)
     gboolean plain = strlen(own) <= IDENTIFIER_MAX &&
                      !own[strspn(own, G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "-_.")];
     g_autofree char *digest = g_compute_checksum_for_string(G_CHECKSUM_SHA256, own, -1);
+
     if (!*own)
         return NULL;
     return plain ? g_strconcat(PREFIX, own, NULL) : g_strdup_printf(PREFIX "%.32s", digest);
@@ -177,12 +180,14 @@ static void add_disk_as_lun_path(GPtrArray *luns, const char *disk)
     g_autofree char *name = lun_name_from_wwid(disk);
     if (!name)
         return;
+
     Lun *lun = lun_find(luns, name);
     if (!lun) {
         lun = g_new(Lun, 1);
         *lun = (Lun){g_steal_pointer(&name), g_ptr_array_new_with_free_func(g_free), NULL, 0};
         g_ptr_array_add(luns, lun);
     }
+
     g_ptr_array_add(lun->paths, g_strdup(disk));
     if (!lun->map)
         lun->map = find_multipath_map(disk);
@@ -193,6 +198,7 @@ GPtrArray *lun_list(const char *target)
 {
     GPtrArray *luns = g_ptr_array_new_with_free_func(lun_free);
     g_autoptr(GPtrArray) sessions = lun_list_sessions(target);
+
     PTR_EACH (const LunSession, session, sessions) {
         g_auto(GStrv) disks =
             sysfs_glob(SESSIONS "/%s/device/target*/*/block/sd*", session->name);
@@ -212,6 +218,7 @@ void lun_refresh_size(const Lun *lun)
             write_sysfs_value(rescan, "1");
         size = MAX(size, read_disk_size(disk));
     }
+
     if (!lun->map || size <= read_disk_size(lun->map))
         return;
     g_autofree char *name = read_sysfs_value(BLOCK, lun->map, "dm/name");
@@ -225,7 +232,12 @@ static gboolean is_open_in_any_process(const char *device)
     g_auto(GStrv) processes = sysfs_glob("/proc/[0-9]*/fd");
     for (char **process = processes; *process; process++) {
         g_autofree char *program = read_sysfs_value(*process, "..", "comm");
-        DIR_EACH (name, *process) {
+        g_autoptr(GPtrArray) names = directory_list(*process, NULL);
+        /* Unless the process has ended, it may have the device open. */
+        if (!names && access(*process, R_OK) == 0)
+            return TRUE;
+
+        PTR_EACH (const char, name, names) {
             g_autofree char *link = g_build_filename(*process, name, NULL);
             g_autofree char *file = g_file_read_link(link, NULL);
             if (g_strcmp0(file, device) == 0 && !g_str_equal(program, "multipathd"))
@@ -302,14 +314,17 @@ gboolean lun_sysfs_entry_is_remote(const char *entry)
     g_autofree char *real_path = realpath(entry, NULL);
     if (!real_path)
         return FALSE;
+
     g_autofree char *disk = sysfs_value_is(real_path, "partition", NULL, "")
                                 ? g_strdup(real_path)
                                 : g_path_get_dirname(real_path);
     g_autofree char *uuid = read_sysfs_value(disk, "dm", "uuid");
+
     g_auto(GStrv) below = sysfs_glob("%s/slaves/*", disk);
     for (char **one = below; *one; one++)
         if (lun_sysfs_entry_is_remote(*one))
             return TRUE;
+
     return strstr(disk, "/session") || strstr(disk, "/rport-") || strstr(uuid, "mpath-") ||
            is_san_disk(disk) || is_nvme_over_fabrics(disk);
 }
@@ -341,6 +356,7 @@ void lun_update_symlinks(const char *storage, const char *target, const GPtrArra
     g_autofree char *directory = g_build_filename(LUN_LINKS, storage, NULL);
     g_autofree char *target_file = g_build_filename(directory, TARGET, NULL);
     g_auto(GStrv) links = sysfs_glob("%s/" PREFIX "*", directory);
+
     for (char **link = links; *link; link++)
         if (!lun_find(luns, base_name(*link)))
             (void)unlink(*link);
@@ -349,10 +365,12 @@ void lun_update_symlinks(const char *storage, const char *target, const GPtrArra
         (void)rmdir(directory);
         return;
     }
+
     (void)g_mkdir_with_parents(STORAGE_DEVICES, 0700);
     (void)directory_make(directory, NULL);
     if (!sysfs_value_is(directory, TARGET, NULL, target))
         (void)io_replace_path(target_file, target, -1, 0644, NULL);
+
     PTR_EACH (const Lun, lun, luns)
         update_symlink(directory, lun);
 }
@@ -368,10 +386,12 @@ gboolean lun_rescan_and_check_symlink(const char *path, GError **error)
 {
     g_autofree char *directory = g_path_get_dirname(path);
     g_autofree char *target = read_sysfs_value(directory, TARGET, NULL);
+
     g_autoptr(GPtrArray) before = lun_list(target);
     const Lun *lun = lun_find(before, base_name(path));
     if (lun)
         lun_refresh_size(lun);
+
     g_autoptr(GPtrArray) luns = lun_list(target);
     lun = lun_find(luns, base_name(path));
     if (!lun || !g_file_test(path, G_FILE_TEST_IS_SYMLINK))
@@ -379,6 +399,7 @@ gboolean lun_rescan_and_check_symlink(const char *path, GError **error)
                          "this node does not see %s:%s: 'gantry storage show %s' lists the "
                          "LUNs that it has",
                          base_name(directory), base_name(path), base_name(directory));
+
     update_symlink(directory, lun);
     return TRUE;
 }

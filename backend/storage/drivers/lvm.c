@@ -119,6 +119,7 @@ static json_t *query_volume_group_with_rescan(const StorageConfig *storage, GErr
     json_t *row = query_volume_group(storage, &failure);
     if (row)
         return row;
+
     if (is_storage_shared(storage) && wire_error_code(failure) == WIRE_ERROR_UNAVAILABLE &&
         unlink(HINTS) == 0)
         return query_volume_group(storage, error);
@@ -162,6 +163,7 @@ static gboolean check_vg_can_be_shared(const StorageConfig *storage, GError **er
 {
     enum { OPEN = 5 }; /* index in lv_attr */
     g_autoptr(json_t) rows = query_logical_volumes(storage, error);
+
     JSON_EACH (row, rows) {
         const char *attributes = lvm_row_text(row, "lv_attr");
         if (strlen(attributes) > OPEN && attributes[OPEN] == 'o' && !is_guest_volume(row) &&
@@ -213,7 +215,9 @@ static gboolean lvm_get_usage(const StorageConfig *storage, StorageUsage *usage,
     g_autoptr(json_t) group = probe_vg_and_record_state(storage, error);
     if (!group)
         return FALSE;
+
     lvm_group_deactivate_idle_volumes(storage);
+
     guint64 total = (guint64)lvm_row_field_as_number(group, "vg_size");
     *usage = (StorageUsage){.total = total,
                             .used = total - (guint64)lvm_row_field_as_number(group, "vg_free")};
@@ -250,8 +254,10 @@ static gboolean create_volume_group(const StorageConfig *storage, const char *ba
                                "'%s' is neither a device nor a LUN: specify /dev/NAME, or "
                                "STORAGE:LUN as 'gantry storage show' lists them",
                                base);
+
     if (!storage_device_acquire(device, error))
         return FALSE;
+
     g_autofree char *link = lun_is_symlink_path(device) ? g_file_read_link(device, NULL) : NULL;
     return CHANGE(storage, error, "vgcreate", "--setautoactivation", "n", "--addtag", LVM_TAG,
                   lvm_group_name(storage), link ? link : device);
@@ -263,14 +269,19 @@ static gboolean lvm_set_up(const StorageConfig *storage, GError **error)
     const char *base = wire_get_string(storage->parameters, "base", NULL);
     if (!check_volume_group_name(storage, error))
         return FALSE;
+
     g_autoptr(json_t) group = query_volume_group_with_rescan(storage, base ? NULL : error);
     if (group && base && !lvm_has_gantry_tag(group, "vg_tags"))
         return wire_fail_field(error, WIRE_ERROR_STATE, "group",
                                "there is a volume group %s already: choose another name for "
                                "the new one, or leave out --base to use that one",
                                lvm_group_name(storage));
-    return group ? prepare_volume_group(storage, group, error)
-                 : base && create_volume_group(storage, base, error);
+
+    if (group)
+        return prepare_volume_group(storage, group, error);
+    if (!base)
+        return FALSE;
+    return create_volume_group(storage, base, error);
 }
 
 /* ---- volumes ---- */
@@ -280,6 +291,7 @@ static gboolean lvm_list(const StorageConfig *storage, StorageListing *listing, 
     g_autoptr(json_t) rows = query_logical_volumes(storage, error);
     if (!rows)
         return FALSE;
+
     *listing = storage_listing_new();
     JSON_EACH (row, rows) {
         if (!is_guest_volume(row))
@@ -291,6 +303,7 @@ static gboolean lvm_list(const StorageConfig *storage, StorageListing *listing, 
                                             .size = size,
                                             .allocation = size});
     }
+
     g_ptr_array_sort(listing->volumes, storage_volume_compare);
     return TRUE;
 }
@@ -327,10 +340,14 @@ static gboolean remove_volume(const StorageConfig *storage, const char *name, GE
     g_autofree char *full = lvm_full_name(storage, name);
     g_autoptr(GError) failure = NULL;
     g_autofree char *device = lvm_device_path(storage, name);
-    return lvm_volume_reserve_name(device, error) &&
-           (CHANGE(storage, &failure, "lvremove", "--yes", full) ||
-            g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND) ||
-            wire_pass(error, &failure));
+
+    if (!lvm_volume_reserve_name(device, error))
+        return FALSE;
+    if (CHANGE(storage, &failure, "lvremove", "--yes", full))
+        return TRUE;
+    if (!g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND))
+        return wire_pass(error, &failure);
+    return TRUE;
 }
 
 /* Removes the volume's temporary LV (NAME.part), and all others that killed processes on this
@@ -340,10 +357,14 @@ static gboolean remove_partial_or_whole_volume(const StorageConfig *storage, con
 {
     g_autofree char *own = storage_temp_name_for_volume(volume),
                     *ending = storage_temp_name_for_volume("");
+
     lvm_wait_for_changes_to_finish();
-    g_autoptr(json_t) rows = storage_check_volume_name(storage, volume, error)
-                                 ? query_logical_volumes(storage, error)
-                                 : NULL;
+    if (!storage_check_volume_name(storage, volume, error))
+        return FALSE;
+    g_autoptr(json_t) rows = query_logical_volumes(storage, error);
+    if (!rows)
+        return FALSE;
+
     JSON_EACH (row, rows) {
         const char *name = lvm_row_text(row, "lv_name");
         g_autofree char *device = lvm_device_path(storage, name);
@@ -356,7 +377,7 @@ static gboolean remove_partial_or_whole_volume(const StorageConfig *storage, con
             (void)remove_volume(storage, name, NULL);
         }
     }
-    return rows != NULL;
+    return TRUE;
 }
 
 static gboolean lvm_remove_partial_volume(const StorageConfig *storage, const char *volume,
@@ -380,6 +401,7 @@ static int zero_device(const char *path)
     guint64 size = 0;
     g_auto(Descriptor) device = open(path, O_WRONLY | O_CLOEXEC);
     int problem = device < 0 || ioctl(device, BLKGETSIZE64, &size) < 0 ? errno : 0;
+
     for (guint64 at = 0; at < size && !problem; at += ZERO_PIECE) {
         guint64 range[2] = {at, MIN(size - at, ZERO_PIECE)};
         if (fallocate(device, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)range[0],
@@ -387,6 +409,7 @@ static int zero_device(const char *path)
             ioctl(device, BLKZEROOUT, range) < 0)
             problem = errno;
     }
+
     if (!problem && fsync(device) < 0)
         problem = errno;
     return problem;
@@ -399,22 +422,31 @@ static gboolean create_zeroed_staging_lv(const StorageConfig *storage, const cha
     g_autofree char *name = storage_temp_name_for_volume(volume),
                     *device = lvm_device_path(storage, name);
     g_autofree char *text = g_strdup_printf("%" G_GUINT64_FORMAT "b", (size + 511) / 512 * 512);
-    g_autoptr(json_t) group = lvm_remove_partial_volume(storage, volume, error)
-                                  ? probe_vg_and_record_state(storage, error)
-                                  : NULL;
-    if (!group ||
-        !storage_check_volume_fits(storage, (guint64)lvm_row_field_as_number(group, "vg_free"),
-                                   &(VolumeSpec){.size = size}, error) ||
-        !lvm_volume_reserve_name(device, error) ||
-        !CHANGE(storage, error, "lvcreate", "--yes", "--wipesignatures", "y",
-                "--setautoactivation", "n", "--addtag", LVM_TAG, "--size", text, "--name", name,
-                lvm_group_name(storage)) ||
-        !storage_await_device(device, error))
+
+    if (!lvm_remove_partial_volume(storage, volume, error))
         return FALSE;
+
+    g_autoptr(json_t) group = probe_vg_and_record_state(storage, error);
+    if (!group)
+        return FALSE;
+    const guint64 free_bytes = (guint64)lvm_row_field_as_number(group, "vg_free");
+    if (!storage_check_volume_fits(storage, free_bytes, &(VolumeSpec){.size = size}, error))
+        return FALSE;
+
+    if (!lvm_volume_reserve_name(device, error))
+        return FALSE;
+    if (!CHANGE(storage, error, "lvcreate", "--yes", "--wipesignatures", "y",
+                "--setautoactivation", "n", "--addtag", LVM_TAG, "--size", text, "--name", name,
+                lvm_group_name(storage)))
+        return FALSE;
+    if (!storage_await_device(device, error))
+        return FALSE;
+
     int problem = zero_device(device);
-    return !problem ||
-           wire_fail(error, WIRE_ERROR_STORAGE, "storage %s: %s can't be zeroed: %s",
-                     storage->name, volume, g_strerror(problem));
+    if (problem)
+        return wire_fail(error, WIRE_ERROR_STORAGE, "storage %s: %s can't be zeroed: %s",
+                         storage->name, volume, g_strerror(problem));
+    return TRUE;
 }
 
 static gboolean lvm_begin_create(const StorageConfig *storage, const VolumeSpec *spec,
@@ -436,10 +468,11 @@ static gboolean lvm_commit_new_volume(const VolumeHandle *part, const VolumeSpec
 {
     const StorageConfig *storage = &part->storage;
     g_autofree char *device = lvm_device_path(storage, spec->name);
-    return lvm_volume_reserve_name(device, error) &&
-           CHANGE(storage, error, "lvrename", lvm_group_name(storage), part->volume,
-                  spec->name) &&
-           storage_await_device(device, error);
+    if (!lvm_volume_reserve_name(device, error))
+        return FALSE;
+    if (!CHANGE(storage, error, "lvrename", lvm_group_name(storage), part->volume, spec->name))
+        return FALSE;
+    return storage_await_device(device, error);
 }
 
 /* Passes the plain LVM driver explicitly, or cleanup would use the ext4 wrapper driver. */
@@ -469,36 +502,46 @@ static gboolean extend_lv_with_zeroed_extents(const StorageConfig *storage, cons
     g_autofree char *full = lvm_full_name(storage, volume);
     g_autofree char *text = g_strdup_printf("%" G_GUINT64_FORMAT "b", (size + 511) / 512 * 512);
     g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
+
     g_auto(GroupLock) change = {0};
-    g_autoptr(json_t) segments = group_lock_acquire(&change, storage, error)
-                                     ? lvm_report(storage, "lvs", "seg_pe_ranges", part, error)
-                                     : NULL;
+    if (!group_lock_acquire(&change, storage, error))
+        return FALSE;
+    g_autoptr(json_t) segments = lvm_report(storage, "lvs", "seg_pe_ranges", part, error);
     if (!segments)
         return FALSE;
+
     g_strv_builder_add_many(builder, "lvextend", "--size", text, full, NULL);
     JSON_EACH (segment, segments)
         g_strv_builder_add(builder, lvm_row_text(segment, "seg_pe_ranges"));
     g_auto(GStrv) argv = g_strv_builder_end(builder);
+
     const char *const remove_part[] = {"lvremove", "--yes", part, NULL};
-    return run_under_vg_lock(&change, remove_part, error) &&
-           run_under_vg_lock(&change, (const char *const *)argv, error);
+    if (!run_under_vg_lock(&change, remove_part, error))
+        return FALSE;
+    return run_under_vg_lock(&change, (const char *const *)argv, error);
 }
 
 static gboolean lvm_resize(const VolumeHandle *volume, guint64 size, GError **error)
 {
     const StorageConfig *storage = &volume->storage;
     guint64 now = 0;
-    if (!lvm_volume_reserve_name(volume->address.path, error) ||
-        !read_size(storage, volume->volume, &now, error))
+    if (!lvm_volume_reserve_name(volume->address.path, error))
         return FALSE;
+    if (!read_size(storage, volume->volume, &now, error))
+        return FALSE;
+
     g_autoptr(json_t) group = probe_vg_and_record_state(storage, error);
     const guint64 extent = (guint64)lvm_row_field_as_number(group, "vg_extent_size");
     if (!group || !storage_check_not_shrinking(volume, now, size, extent, error))
         return FALSE;
+
     /* Succeed if the volume already has that size: it may have grown before a crash, without
      * its QEMU having been notified. */
-    if (size <= now || (create_zeroed_staging_lv(storage, volume->volume, size - now, error) &&
-                        extend_lv_with_zeroed_extents(storage, volume->volume, size, error)))
+    if (size <= now)
+        return TRUE;
+
+    if (create_zeroed_staging_lv(storage, volume->volume, size - now, error) &&
+        extend_lv_with_zeroed_extents(storage, volume->volume, size, error))
         return TRUE;
     (void)lvm_remove_partial_volume(storage, volume->volume, NULL);
     return FALSE;

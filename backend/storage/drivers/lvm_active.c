@@ -1,5 +1,6 @@
 #include "backend/storage/drivers/lvm_active.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/io.h"
 #include "backend/base/lock.h"
 #include "backend/storage/device.h"
@@ -48,10 +49,12 @@ static gboolean parse_device_path(const char *path, Volume *volume)
 {
     if (!path || !g_str_has_prefix(path, "/dev/"))
         return FALSE;
+
     g_auto(GStrv) parts = g_strsplit(path + strlen("/dev/"), "/", -1);
     if (g_strv_length(parts) != 2 || !g_ascii_isalnum(*parts[0]) ||
         !g_ascii_isalnum(*parts[1]) || !has_state_file(parts[0], NULL))
         return FALSE;
+
     *volume =
         (Volume){g_strdup(parts[0]), g_strdup(parts[1]), state_file_path(parts[0], parts[1])};
     return TRUE;
@@ -168,10 +171,16 @@ static gboolean deactivate_volume(const Volume *volume, const char *path)
     g_autofree char *mapping = device_mapper_name(volume);
     if (access(path, F_OK) != 0)
         return TRUE;
+
     g_auto(GStrv) layers = sysfs_glob("/dev/mapper/%s_*", mapping);
-    if (*layers ? !LVM_RUN(&storage, NULL, NULL, "lvchange", "--activate", "n", full)
-                : !LVM_RUN(&storage, NULL, NULL, "dmsetup", "remove", mapping))
-        return FALSE;
+    if (*layers) {
+        if (!LVM_RUN(&storage, NULL, NULL, "lvchange", "--activate", "n", full))
+            return FALSE;
+    } else {
+        if (!LVM_RUN(&storage, NULL, NULL, "dmsetup", "remove", mapping))
+            return FALSE;
+    }
+
     (void)unlink(path);
     return TRUE;
 }
@@ -203,11 +212,14 @@ void lvm_group_deactivate_idle_volumes(const StorageConfig *storage)
 {
     g_autofree char *top = state_file_path(lvm_group_name(storage), NULL);
     g_auto(GStrv) open_ones = NULL;
-    DIR_EACH (name, top) {
+    g_autoptr(GPtrArray) names = directory_list(top, NULL);
+
+    PTR_EACH (const char, name, names) {
         g_autofree char *path = lvm_device_path(storage, name);
         g_auto(Volume) volume = {0};
         if (!parse_device_path(path, &volume))
             continue;
+
         g_autofree char *mapping = device_mapper_name(&volume);
         if (!open_ones)
             open_ones = list_open_dm_devices(storage);
@@ -228,6 +240,7 @@ static gboolean lock_volume_until_exit(const Volume *volume, const char *path, G
     if (!held)
         held = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
     gboolean ok = g_hash_table_contains(held, path);
+
     /* In a shared volume group, remove an unused device-mapper mapping first: it may be
      * stale. */
     if (!ok && has_state_file(volume->group, SHARED))
@@ -236,7 +249,10 @@ static gboolean lock_volume_until_exit(const Volume *volume, const char *path, G
     if (lock >= 0)
         ok = g_hash_table_insert(held, g_strdup(path), g_memdup2(&lock, sizeof lock));
     G_UNLOCK(held);
-    return ok || wire_fail(error, WIRE_ERROR_FAILED, "cannot lock %s", volume->file);
+
+    if (!ok)
+        return wire_fail(error, WIRE_ERROR_FAILED, "cannot lock %s", volume->file);
+    return TRUE;
 }
 
 void lvm_volume_release_all(void)
@@ -260,17 +276,23 @@ gboolean lvm_volume_lock_and_activate(const char *path, GError **error)
     g_auto(Volume) volume = {0};
     if (!parse_device_path(path, &volume))
         return TRUE;
+
     /* Leave alone an active volume that Gantry did not activate: a group may also have thin
      * volumes or the node's own, which are activated automatically. */
     if (access(path, F_OK) == 0 && access(volume.file, F_OK) != 0 &&
         !has_state_file(volume.group, SHARED))
         return TRUE;
+
     g_autofree char *full = g_strconcat(volume.group, "/", volume.name, NULL);
     const StorageConfig storage = {volume.group, NULL};
-    return lock_volume_until_exit(&volume, path, error) &&
-           (access(path, F_OK) == 0 || (LVM_RUN(&storage, NULL, error, "lvchange", "--activate",
-                                                "y", "--ignoreactivationskip", full) &&
-                                        storage_await_device(path, error)));
+    if (!lock_volume_until_exit(&volume, path, error))
+        return FALSE;
+    if (access(path, F_OK) == 0)
+        return TRUE;
+    if (!LVM_RUN(&storage, NULL, error, "lvchange", "--activate", "y", "--ignoreactivationskip",
+                 full))
+        return FALSE;
+    return storage_await_device(path, error);
 }
 
 gboolean lvm_volume_is_in_use_locally(const char *path)

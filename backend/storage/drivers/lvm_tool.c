@@ -44,12 +44,15 @@ gboolean lvm_run_metadata_change(const StorageConfig *storage, guint seconds,
 {
     g_autofree char *limit = g_strdup_printf("%u", seconds);
     g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
+
     int lock = open(LOCK, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
     io_close(&lock);
+
     g_strv_builder_add_many(builder, "setsid", "-fw", "flock", "-so", LOCK, NULL);
     if (seconds)
         g_strv_builder_add_many(builder, "timeout", "--signal=KILL", limit, NULL);
     g_strv_builder_addv(builder, (const char **)(gintptr)argv);
+
     g_auto(GStrv) all = g_strv_builder_end(builder);
     return storage_command_run(storage, known, (const char *const *)all, STORAGE_TOOL_CHANGE,
                                NULL, error);
@@ -75,6 +78,7 @@ json_t *lvm_report(const StorageConfig *storage, const char *program, const char
                  "--reportformat", "json", "--units", "b", "--nosuffix", "--options", fields,
                  "--", about))
         return NULL;
+
     g_autoptr(json_t) report = json_loads(output, 0, NULL);
     json_t *rows = json_object_iter_value(
         json_object_iter(json_array_get(json_object_get(report, "report"), 0)));

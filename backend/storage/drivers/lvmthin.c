@@ -77,6 +77,7 @@ static gboolean lvmthin_get_usage(const StorageConfig *storage, StorageUsage *us
     if (*wire_get_string(row, "lv_attr", "-") != 't')
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "storage %s: %s/%s is not a thin pool",
                          storage->name, lvm_group_name(storage), thin_pool_name(storage));
+
     double size = lvm_row_field_as_number(row, "lv_size"),
            data = lvm_row_field_as_number(row, "data_percent") / 100;
     *usage = (StorageUsage){
@@ -98,6 +99,7 @@ static gboolean lvmthin_list(const StorageConfig *storage, StorageListing *listi
     g_autoptr(json_t) rows = lvm_report(storage, "lvs", FIELDS, lvm_group_name(storage), error);
     if (!rows)
         return FALSE;
+
     *listing = storage_listing_new();
     JSON_EACH (row, rows) {
         g_autofree char *name = g_strdup(lvm_row_text(row, "lv_name"));
@@ -109,6 +111,7 @@ static gboolean lvmthin_list(const StorageConfig *storage, StorageListing *listi
         if (strcmp(lvm_row_text(row, "pool_lv"), thin_pool_name(storage)) != 0 ||
             g_str_has_prefix(name, SNAPSHOT) || g_str_has_suffix(name, STORAGE_TOOL_PART))
             continue;
+
         const double size = lvm_row_field_as_number(row, "lv_size");
         const double used = size * lvm_row_field_as_number(row, "data_percent") / 100;
         storage_listing_add(listing, (StorageVolume){.name = g_steal_pointer(&name),
@@ -116,6 +119,7 @@ static gboolean lvmthin_list(const StorageConfig *storage, StorageListing *listi
                                                      .size = (guint64)size,
                                                      .allocation = (guint64)used});
     }
+
     g_ptr_array_sort(listing->volumes, storage_volume_compare);
     return TRUE;
 }
@@ -126,6 +130,7 @@ static void lvmthin_scan(const StorageConfig *storage, json_t *offers)
     g_autofree char *output = NULL;
     json_t *groups = json_array(), *pools = json_array();
     const char *chosen = lvm_group_name(storage);
+
     (void)LVM_RUN(storage, &output, NULL, "lvs", "--noheadings", "--separator", "/",
                   "--options", "vg_name,lv_name", "--select", "segtype=thin-pool");
     SPLIT_EACH (line, output, "\n") {
@@ -137,6 +142,7 @@ static void lvmthin_scan(const StorageConfig *storage, json_t *offers)
         if (!*chosen || strcmp(chosen, line) == 0)
             wire_array_add(pools, slash + 1);
     }
+
     json_object_set_new(offers, "group", groups);
     json_object_set_new(offers, "pool", pools);
 }
@@ -190,12 +196,13 @@ static gboolean lvmthin_locate_volume(const StorageConfig *storage, const char *
                                       VolumeLocator *address, GError **error)
 {
     g_autoptr(GError) failure = NULL;
+    if (!storage_check_volume_name(storage, volume, error))
+        return FALSE;
     g_autoptr(json_t) group =
-        storage_check_volume_name(storage, volume, error)
-            ? lvm_report(storage, "lvs", FIELDS, lvm_group_name(storage), error)
-            : NULL;
+        lvm_report(storage, "lvs", FIELDS, lvm_group_name(storage), error);
     if (!group)
         return FALSE;
+
     /* Not WIRE_ERROR_NOT_FOUND, which would mean that a new volume can have this name. */
     const json_t *row = lvm_find_row(group, volume);
     const char *pool = row ? lvm_row_text(row, "pool_lv") : thin_pool_name(storage);
@@ -204,6 +211,7 @@ static gboolean lvmthin_locate_volume(const StorageConfig *storage, const char *
                          "the logical volume %s/%s exists outside the thin pool of storage %s: "
                          "use the storage that has it, or another name",
                          lvm_group_name(storage), volume, storage->name);
+
     if (!activate_volume(storage, volume, &failure)) {
         g_autoptr(json_t) rows = list_pool_volumes(storage, NULL);
         if (is_rollback_unfinished(rows, volume))
@@ -213,6 +221,7 @@ static gboolean lvmthin_locate_volume(const StorageConfig *storage, const char *
     }
     if (failure && !activate_volume(storage, volume, error))
         return FALSE;
+
     const guint64 stale = nonzeroing_thin_pool_chunk_size(lvm_find_row(group, pool));
     *address = (VolumeLocator){STORAGE_AT_BLOCK, lvm_device_path(storage, volume), NULL,
                                STORAGE_RAW, stale};
@@ -245,9 +254,12 @@ static gboolean remove_volume(const StorageConfig *storage, const char *name, GE
 {
     g_autofree char *full = lvm_full_name(storage, name);
     g_autoptr(GError) failure = NULL;
-    return LVM_CHANGE(storage, &failure, "lvremove", "--yes", full) ||
-           g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND) ||
-           wire_pass(error, &failure);
+
+    if (LVM_CHANGE(storage, &failure, "lvremove", "--yes", full))
+        return TRUE;
+    if (!g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND))
+        return wire_pass(error, &failure);
+    return TRUE;
 }
 
 /* Returns the volume's snapshot names, an array of char *: the suffixes after snap_VOLUME_.
@@ -256,6 +268,7 @@ static GPtrArray *find_snapshots(const json_t *rows, const char *volume)
 {
     GPtrArray *names = g_ptr_array_new_with_free_func(g_free);
     g_autofree char *prefix = snapshot_name(volume, "");
+
     JSON_EACH (row, rows) {
         const char *name = lvm_row_text(row, "lv_name");
         const char *own = g_str_has_prefix(name, prefix) ? name + strlen(prefix) : NULL;
@@ -289,17 +302,26 @@ static gboolean remove_partial_or_whole_volume(const StorageConfig *storage, con
 {
     g_autofree char *part = g_strconcat(volume, STORAGE_TOOL_PART, NULL);
     g_autofree char *next = g_strconcat(volume, NEXT, NULL);
-    g_autoptr(json_t) rows = storage_check_volume_name(storage, volume, error)
-                                 ? list_pool_volumes(storage, error)
-                                 : NULL;
-    if (!rows || (lvm_find_row(rows, part) && !remove_volume(storage, part, error)) ||
-        !remove_snapshots(storage, rows, part, error))
+
+    if (!storage_check_volume_name(storage, volume, error))
         return FALSE;
+    g_autoptr(json_t) rows = list_pool_volumes(storage, error);
+    if (!rows)
+        return FALSE;
+
+    if (lvm_find_row(rows, part) && !remove_volume(storage, part, error))
+        return FALSE;
+    if (!remove_snapshots(storage, rows, part, error))
+        return FALSE;
+
     if (!whole && (lvm_find_row(rows, volume) || lvm_find_row(rows, next)))
         return TRUE;
-    return (!lvm_find_row(rows, next) || remove_volume(storage, next, error)) &&
-           (!lvm_find_row(rows, volume) || remove_volume(storage, volume, error)) &&
-           remove_snapshots(storage, rows, volume, error);
+
+    if (lvm_find_row(rows, next) && !remove_volume(storage, next, error))
+        return FALSE;
+    if (lvm_find_row(rows, volume) && !remove_volume(storage, volume, error))
+        return FALSE;
+    return remove_snapshots(storage, rows, volume, error);
 }
 
 static gboolean lvmthin_remove_partial_volume(const StorageConfig *storage, const char *volume,
@@ -318,14 +340,18 @@ static gboolean lvmthin_resize(const VolumeHandle *volume, guint64 size, GError 
 {
     g_autofree char *full = lvm_full_name(&volume->storage, volume->volume);
     g_autofree char *text = format_size(size);
+
     g_autoptr(json_t) row = query_volume(&volume->storage, volume->volume, error);
     const guint64 now = (guint64)lvm_row_field_as_number(row, "lv_size"),
                   extent = (guint64)lvm_row_field_as_number(row, "vg_extent_size");
     if (!row || !storage_check_not_shrinking(volume, now, size, extent, error))
         return FALSE;
+
     /* Succeed if the volume already has that size: it may have grown before a crash, without
      * its QEMU having been notified. */
-    return size <= now || LVM_CHANGE(&volume->storage, error, "lvextend", "--size", text, full);
+    if (size <= now)
+        return TRUE;
+    return LVM_CHANGE(&volume->storage, error, "lvextend", "--size", text, full);
 }
 
 /* ---- snapshots ---- */
@@ -359,8 +385,10 @@ static gboolean create_snapshot_placeholder(const VolumeHandle *volume, const ch
                              : NULL;
     if (!thin || g_strv_length(thin) != 2)
         return lvmthin_snapshot(volume, snapshot, NULL, error);
+
     if (!storage_check_snapshot_name(snapshot, error))
         return FALSE;
+
     g_autofree char *pool = lvm_full_name(storage, thin_pool_name(storage));
     g_autoptr(json_t) row = query_volume(storage, volume->volume, error);
     g_autofree char *size = g_strdup_printf("%.0fb", lvm_row_field_as_number(row, "lv_size"));
@@ -377,15 +405,19 @@ static gboolean lvmthin_snapshot_prepare(const VolumeHandle *volume, const char 
 {
     g_autofree char *name = snapshot_name(volume->volume, snapshot);
     g_autofree char *full = lvm_full_name(&volume->storage, name);
+
+    if (!create_snapshot_placeholder(volume, snapshot, name, error))
+        return FALSE;
+
     g_autoptr(json_t) rows =
-        create_snapshot_placeholder(volume, snapshot, name, error)
-            ? lvm_report(&volume->storage, "lvs", "lv_name,thin_id", full, error)
-            : NULL;
-    return rows &&
-           (g_ascii_string_to_signed(lvm_row_text(lvm_find_row(rows, name), "thin_id"), 10, 1,
-                                     G_MAXUINT32, prepared, NULL) ||
-            wire_fail(error, WIRE_ERROR_FAILED, "storage %s: lvs reports no thin_id of %s",
-                      volume->storage.name, full));
+        lvm_report(&volume->storage, "lvs", "lv_name,thin_id", full, error);
+    if (!rows)
+        return FALSE;
+    const char *thin_id = lvm_row_text(lvm_find_row(rows, name), "thin_id");
+    if (!g_ascii_string_to_signed(thin_id, 10, 1, G_MAXUINT32, prepared, NULL))
+        return wire_fail(error, WIRE_ERROR_FAILED, "storage %s: lvs reports no thin_id of %s",
+                         volume->storage.name, full);
+    return TRUE;
 }
 
 static gboolean lvmthin_snapshot_finish(const VolumeHandle *volume, const char *snapshot,
@@ -410,19 +442,28 @@ static gboolean lvmthin_roll_back(const VolumeHandle *volume, const char *snapsh
     g_autofree char *name = snapshot_name(volume->volume, snapshot);
     g_autofree char *from = lvm_full_name(storage, name);
     g_autofree char *next = g_strconcat(volume->volume, NEXT, NULL);
-    g_autoptr(json_t) rows =
-        storage_check_snapshot_name(snapshot, error) ? list_pool_volumes(storage, error) : NULL;
+
+    if (!storage_check_snapshot_name(snapshot, error))
+        return FALSE;
+    g_autoptr(json_t) rows = list_pool_volumes(storage, error);
+    if (!rows)
+        return FALSE;
+
     if (is_rollback_unfinished(rows, volume->volume))
         finish_rollback(storage, volume->volume);
-    else if (!rows || (lvm_find_row(rows, next) && !remove_volume(storage, next, error)))
+    else if (lvm_find_row(rows, next) && !remove_volume(storage, next, error))
         return FALSE;
+
     if (!LVM_CHANGE(storage, error, "lvcreate", "--snapshot", "--setactivationskip", "n",
-                    "--activate", "n", "--name", next, from) ||
-        !remove_volume(storage, volume->volume, error))
+                    "--activate", "n", "--name", next, from))
         return FALSE;
+    if (!remove_volume(storage, volume->volume, error))
+        return FALSE;
+
     finish_rollback(storage, volume->volume);
-    return activate_volume(storage, volume->volume, error) &&
-           storage_await_device(volume->address.path, error);
+    if (!activate_volume(storage, volume->volume, error))
+        return FALSE;
+    return storage_await_device(volume->address.path, error);
 }
 
 static gboolean lvmthin_snapshot_delete(const VolumeHandle *volume, const char *snapshot,
@@ -457,12 +498,18 @@ static gboolean lvmthin_begin_create(const StorageConfig *storage, const VolumeS
 {
     g_autofree char *name = g_strconcat(spec->name, STORAGE_TOOL_PART, NULL);
     g_autofree char *device = lvm_device_path(storage, name);
-    g_autoptr(json_t) pool = lvmthin_remove_partial_volume(storage, spec->name, error)
-                                 ? query_volume(storage, thin_pool_name(storage), error)
-                                 : NULL;
-    if (!pool || !create_volume(storage, name, spec, error) ||
-        !storage_await_device(device, error))
+
+    if (!lvmthin_remove_partial_volume(storage, spec->name, error))
         return FALSE;
+    g_autoptr(json_t) pool = query_volume(storage, thin_pool_name(storage), error);
+    if (!pool)
+        return FALSE;
+
+    if (!create_volume(storage, name, spec, error))
+        return FALSE;
+    if (!storage_await_device(device, error))
+        return FALSE;
+
     const guint64 stale = nonzeroing_thin_pool_chunk_size(pool);
     *part =
         (VolumeHandle){&storage_driver_lvmthin,
@@ -477,12 +524,14 @@ static gboolean lvmthin_commit_new_volume(const VolumeHandle *part, const Volume
 {
     g_autoptr(json_t) rows = list_pool_volumes(&part->storage, error);
     g_autoptr(GPtrArray) snapshots = find_snapshots(rows, part->volume);
+
     for (guint i = 0; i < snapshots->len && !lvm_find_row(rows, spec->name); i++) {
         g_autofree char *from = snapshot_name(part->volume, snapshots->pdata[i]);
         g_autofree char *to = snapshot_name(spec->name, snapshots->pdata[i]);
         if (!rename_volume(&part->storage, from, to, error))
             return FALSE;
     }
+
     return rows && rename_volume(&part->storage, part->volume, spec->name, error);
 }
 
@@ -510,11 +559,15 @@ static gboolean lvmthin_clone(const StorageConfig *storage, const VolumeLocator 
     if (!origin)
         return storage_create_volume_generic(&storage_driver_lvmthin, storage, from, snapshot,
                                              spec, job, clone, error);
-    if (!storage_check_volume_name(storage, spec->name, error) ||
-        !LVM_CHANGE(storage, error, "lvcreate", "--snapshot", "--setactivationskip", "n",
-                    "--permission", "rw", "--name", spec->name, origin) ||
-        !storage_await_device(device, error))
+
+    if (!storage_check_volume_name(storage, spec->name, error))
         return FALSE;
+    if (!LVM_CHANGE(storage, error, "lvcreate", "--snapshot", "--setactivationskip", "n",
+                    "--permission", "rw", "--name", spec->name, origin))
+        return FALSE;
+    if (!storage_await_device(device, error))
+        return FALSE;
+
     *clone = storage_volume_name_from_spec(spec);
     return TRUE;
 }

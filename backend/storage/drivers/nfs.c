@@ -5,6 +5,7 @@
  * but root then cannot chown a disk to QEMU's user or to a container's. Both cases are rejected
  * before anything is created, with a hint at the fix. VM disks do work if all users are mapped
  * to one (all_squash). */
+#include "backend/base/directory.h"
 #include "backend/base/error.h"
 #include "backend/base/program.h"
 #include "backend/storage/drivers/files.h"
@@ -72,7 +73,9 @@ static gboolean check_nfs_export_usable(const StorageConfig *storage, GError **e
     g_autofree char *path = storage_files_root_path(storage);
     if (access(path, W_OK) == 0 || errno != EACCES)
         return TRUE;
-    DIR_EACH (name, path)
+
+    g_autoptr(GPtrArray) names = directory_list(path, NULL);
+    PTR_EACH (const char, name, names)
         if (!g_str_equal(name, "lost+found"))
             return TRUE;
     return fail_root_squash(storage, "nothing can be written", error);
@@ -97,46 +100,61 @@ static gboolean check_can_set_owner(const StorageConfig *storage, const VolumeSp
     int file = g_mkstemp_full(path, O_RDWR | O_CLOEXEC, 0600);
     if (file < 0)
         return errno != EACCES || fail_root_squash(storage, "nothing can be written", error);
+
     gboolean tree = spec->format == STORAGE_TREE;
     gboolean works =
         fchown(file, PROBE_UID, (gid_t)-1) == 0 || (!tree && can_open_as_other_user(path));
     (void)close(file);
     (void)unlink(path);
-    return works || fail_root_squash(storage,
-                                     tree ? "a container's files can't keep their owners"
-                                          : "QEMU could not open the disk",
-                                     error);
+
+    if (!works)
+        return fail_root_squash(storage,
+                                tree ? "a container's files can't keep their owners"
+                                     : "QEMU could not open the disk",
+                                error);
+    return TRUE;
 }
 
 static gboolean nfs_begin_create_volume(const StorageConfig *storage, const VolumeSpec *spec,
                                         VolumeHandle *part, GError **error)
 {
-    return nfs_activate(storage, error) && check_can_set_owner(storage, spec, error) &&
-           storage_dir_begin_create_volume(storage, spec, part, error);
+    if (!nfs_activate(storage, error))
+        return FALSE;
+    if (!check_can_set_owner(storage, spec, error))
+        return FALSE;
+    return storage_dir_begin_create_volume(storage, spec, part, error);
 }
 
 static gboolean nfs_allocate(const StorageConfig *storage, const VolumeSpec *spec,
                              char **volume, GError **error)
 {
-    return nfs_activate(storage, error) && check_can_set_owner(storage, spec, error) &&
-           storage_dir_allocate(storage, spec, volume, error);
+    if (!nfs_activate(storage, error))
+        return FALSE;
+    if (!check_can_set_owner(storage, spec, error))
+        return FALSE;
+    return storage_dir_allocate(storage, spec, volume, error);
 }
 
 static gboolean nfs_clone(const StorageConfig *storage, const VolumeLocator *from,
                           const char *snapshot, const VolumeSpec *spec, const Job *job,
                           char **clone, GError **error)
 {
-    return nfs_activate(storage, error) && check_can_set_owner(storage, spec, error) &&
-           storage_dir_clone(storage, from, snapshot, spec, job, clone, error);
+    if (!nfs_activate(storage, error))
+        return FALSE;
+    if (!check_can_set_owner(storage, spec, error))
+        return FALSE;
+    return storage_dir_clone(storage, from, snapshot, spec, job, clone, error);
 }
 
 /* ---- status and listing ---- */
 
 static gboolean nfs_get_usage(const StorageConfig *storage, StorageUsage *usage, GError **error)
 {
-    return remote_mount_for_usage_query(storage, nfs_activate, error) &&
-           check_nfs_export_usable(storage, error) &&
-           storage_driver_dir.get_usage(storage, usage, error);
+    if (!remote_mount_for_usage_query(storage, nfs_activate, error))
+        return FALSE;
+    if (!check_nfs_export_usable(storage, error))
+        return FALSE;
+    return storage_driver_dir.get_usage(storage, usage, error);
 }
 
 static gboolean nfs_list_volumes(const StorageConfig *storage, StorageListing *listing,
@@ -153,6 +171,7 @@ static void nfs_scan(const StorageConfig *storage, json_t *offers)
     const char *argv[] = {"showmount", "--exports", "--no-headers", "--", server, NULL};
     if (!*server || !program_run(argv, QUERY_SECONDS, &output, NULL))
         return;
+
     g_auto(GStrv) lines = g_strsplit(output, "\n", OFFERS_MAX);
     json_t *exports = json_array();
     for (size_t i = 0; lines[i]; i++) {

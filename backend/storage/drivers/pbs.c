@@ -49,17 +49,20 @@ static gboolean pbs_set_up(const StorageConfig *storage, GError **error)
     g_autoptr(json_t) spaces = query_datastore(storage, "namespace", error);
     if (!spaces)
         return FALSE;
+
     if (!*wanted && json_array_size(spaces) > 0 && !wire_array_find(spaces, "ns", ""))
         return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "namespace",
                                "backup server %s: the token may not use the root namespace of "
                                "the datastore %s: give --namespace, such as '%.200s'",
                                pbs.server, pbs.datastore,
                                listed_namespace(json_array_get(spaces, 0)).ns);
-    return wire_array_find(spaces, "ns", wanted) ||
-           wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "namespace",
-                           "backup server %s: the datastore %s has no namespace '%s' that the "
-                           "token may use: check both on the server",
-                           pbs.server, pbs.datastore, wanted);
+    if (!wire_array_find(spaces, "ns", wanted))
+        return wire_fail_field(
+            error, WIRE_ERROR_NOT_FOUND, "namespace",
+            "backup server %s: the datastore %s has no namespace '%s' that the "
+            "token may use: check both on the server",
+            pbs.server, pbs.datastore, wanted);
+    return TRUE;
 }
 
 /* For a token limited to one namespace the server reports zeros, which mean an unknown size. */
@@ -68,6 +71,7 @@ static gboolean pbs_get_usage(const StorageConfig *storage, StorageUsage *usage,
     g_autoptr(json_t) status = query_datastore(storage, "status", error);
     if (!status)
         return FALSE;
+
     const gint64 total = MAX(wire_get_integer(status, "total", 0), 0);
     const gint64 used = wire_get_integer(status, "used", 0);
     *usage = (StorageUsage){(guint64)total, (guint64)CLAMP(used, 0, total)};

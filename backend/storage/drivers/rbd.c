@@ -7,6 +7,7 @@
  *
  * A volume has the name of its image. Incomplete volumes end in PART and are not listed. The
  * snapshot `before` is vm-101-disk-0@before. */
+#include "backend/base/directory.h"
 #include "backend/base/error.h"
 #include "backend/base/program.h"
 #include "backend/base/wait.h"
@@ -65,6 +66,7 @@ static void build_argv(const StorageConfig *storage, const char *const *command,
                                   "--client-mount-timeout=4",
                                   "--admin-socket=",
                                   "--log-to-stderr=false"};
+
     size_t count = 0;
     argv[count++] = command[0];
     for (size_t i = 0; i < G_N_ELEMENTS(common); i++)
@@ -75,6 +77,7 @@ static void build_argv(const StorageConfig *storage, const char *const *command,
     }
     if (strcmp(command[0], "rados") == 0)
         argv[count++] = "--no-mon-config";
+
     for (size_t i = 1; command[i] && count < ARGUMENTS_MAX + G_N_ELEMENTS(common); i++)
         argv[count++] = command[i];
     argv[count] = NULL;
@@ -105,6 +108,7 @@ static gboolean read_stored_ceph_key(const StorageConfig *storage, char **key, G
     g_autofree char *text = NULL;
     if (!storage_read_secret(storage, "key", &text, error))
         return FALSE;
+
     if (text && !g_regex_match_simple(
                     "^A[A-Za-z0-9+/]{3}([A-Za-z0-9+/]{4})+[A-Za-z0-9+/]{2}[A-Za-z0-9+/=]{2}$",
                     text, G_REGEX_DOLLAR_ENDONLY, 0))
@@ -112,6 +116,7 @@ static gboolean read_stored_ceph_key(const StorageConfig *storage, char **key, G
                          "storage %s: its key is not a valid Ceph key: use the output of 'ceph "
                          "auth get-key client.%s'",
                          storage->name, user_name(storage));
+
     *key = g_steal_pointer(&text);
     return TRUE;
 }
@@ -135,6 +140,7 @@ static json_t *run_ceph_tool_json(const StorageConfig *storage, GError **error,
     g_autofree char *output = NULL;
     if (!run_ceph_tool(storage, QUERY, &output, error, command))
         return NULL;
+
     json_t *answer = json_loads(output, 0, NULL);
     if (!answer)
         wire_error_set(error, WIRE_ERROR_FAILED, "storage %s: %s printed no valid JSON",
@@ -166,14 +172,17 @@ static char *read_keyring_key(const StorageConfig *storage)
                                 "--show-config", NULL};
     if (!program_run(show, QUERY, &output, NULL))
         return NULL;
+
     g_autofree char *given = get_ceph_conf_value(output, "key"),
                     *file = get_ceph_conf_value(output, "keyfile");
     g_autofree char *paths = get_ceph_conf_value(output, "keyring");
     char *key = NULL;
+
     if (*given)
         return g_steal_pointer(&given);
     if (g_file_get_contents(file, &key, NULL, NULL))
         return g_strstrip(key);
+
     g_auto(GStrv) keyrings = g_strsplit_set(paths, ",; \t", -1);
     for (char **keyring = keyrings; *keyring; keyring++) {
         const char *const print[] = {"ceph-authtool", *keyring, "--name", name,
@@ -193,9 +202,12 @@ static gboolean save_ceph_key_for_qemu(const StorageConfig *storage, GError **er
         return FALSE;
     if (!key)
         key = read_keyring_key(storage);
+
     const StorageCredential credential = {config_path(storage), ceph_pool_name(storage),
                                           user_name(storage), key};
-    return !key || storage_credential_save(storage->name, &credential, error);
+    if (!key)
+        return TRUE;
+    return storage_credential_save(storage->name, &credential, error);
 }
 
 static gboolean rbd_deactivate(const StorageConfig *storage, GError **error)
@@ -228,6 +240,7 @@ static gboolean rbd_get_usage(const StorageConfig *storage, StorageUsage *usage,
     g_autoptr(json_t) answer = RUN_JSON(storage, error, "rados", "df");
     if (!answer)
         return FALSE;
+
     const json_t *pool = find_pool(answer, storage);
     gint64 total = wire_get_integer(answer, "total_space", 0);
     if (!pool)
@@ -236,15 +249,19 @@ static gboolean rbd_get_usage(const StorageConfig *storage, StorageUsage *usage,
                                : "storage %s: the cluster does not report the free space of "
                                  "the pool %s: are a ceph-mgr and an OSD running?",
                          storage->name, ceph_pool_name(storage));
+
     gint64 objects = wire_get_integer(pool, "num_objects", 0);
     gint64 copies = objects > 0 ? wire_get_integer(pool, "num_object_copies", 0) / objects : 1;
     guint64 used = (guint64)wire_get_integer(pool, "size_bytes", 0);
     guint64 left = (guint64)wire_get_integer(answer, "total_avail", 0) * 1024;
+
     if (!save_ceph_key_for_qemu(storage, error))
         return FALSE;
+
     copies = MAX(copies, 1);
     *usage = (StorageUsage){.total = (used + left) / (guint64)copies,
                             .used = used / (guint64)copies};
+
     const gint64 available = query_pool_free_bytes(storage);
     if (available >= 0 && usage->used + (guint64)available > 0)
         usage->total = usage->used + (guint64)available;
@@ -277,13 +294,17 @@ static void rbd_scan_configs_and_pools(const StorageConfig *storage, json_t *off
 {
     g_autofree char *output = NULL;
     json_t *configs = json_array(), *pools = json_array();
-    DIR_EACH (name, "/etc/ceph")
+
+    g_autoptr(GPtrArray) names = directory_list("/etc/ceph", NULL);
+    PTR_EACH (const char, name, names)
         if (g_str_has_suffix(name, ".conf"))
             json_array_append_new(configs, json_sprintf("/etc/ceph/%s", name));
+
     (void)RUN(storage, QUERY, &output, NULL, "rados", "lspools");
     SPLIT_EACH (line, output, "\n")
         if (*line && *line != '.' && strcmp(line, "device_health_metrics") != 0)
             json_array_append_new(pools, wire_json_string_new(line));
+
     json_object_set_new(offers, "config", configs);
     json_object_set_new(offers, "pool", pools);
 }
@@ -312,6 +333,7 @@ static json_t *query_images(const StorageConfig *storage, GError **error)
                                   ceph_pool_name(storage));
         if (images)
             return images;
+
         if (wire_error_code(failure) != WIRE_ERROR_NOT_FOUND || !wait_before_retry(&waiter))
             return wire_pass_null(error, &failure);
     }
@@ -322,6 +344,7 @@ static gboolean rbd_list(const StorageConfig *storage, StorageListing *listing, 
     g_autoptr(json_t) images = query_images(storage, error);
     if (!images)
         return FALSE;
+
     StorageListing found = storage_listing_new();
     JSON_EACH (image, images) {
         const char *name = wire_get_string(image, "image", "");
@@ -331,6 +354,7 @@ static gboolean rbd_list(const StorageConfig *storage, StorageListing *listing, 
         found.more = found.volumes->len >= STORAGE_VOLUMES_MAX;
         if (found.more)
             break;
+
         StorageVolume volume = {.name = g_strdup(name),
                                 .format = "raw",
                                 .size = (guint64)wire_get_integer(image, "size", 0)};
@@ -340,6 +364,7 @@ static gboolean rbd_list(const StorageConfig *storage, StorageListing *listing, 
                                              wire_get_string(parent, "snapshot", ""));
         storage_listing_add(&found, volume);
     }
+
     g_ptr_array_sort(found.volumes, storage_volume_compare);
     *listing = found;
     return TRUE;
@@ -354,6 +379,7 @@ static void fill_rbd_address(const StorageConfig *storage, const char *volume,
         .network = json_pack("{s:s,s:s,s:s,s:s}", "protocol", "rbd", "name", image, "config",
                              config_path(storage), "user", user_name(storage)),
         .format = STORAGE_RAW};
+
     json_object_set_new(address->network, "credential", json_string(storage->name));
     g_autofree char *key = storage_credential_find_key_file(address->network);
     if (!key)
@@ -426,6 +452,7 @@ static gboolean remove_image(const StorageConfig *storage, const char *name, GEr
 {
     g_autofree char *image = format_rbd_image_spec(storage, name);
     g_autoptr(GError) failure = NULL;
+
     const gboolean exists =
         RUN(storage, BULK, NULL, &failure, "rbd", "snap", "purge", "--no-progress", image);
     if (exists && RUN(storage, BULK, NULL, &failure, "rbd", "rm", "--no-progress",
@@ -433,6 +460,7 @@ static gboolean remove_image(const StorageConfig *storage, const char *name, GEr
         return TRUE;
     if (wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
         return wire_pass(error, &failure);
+
     /* `rbd rm` also reports ENOENT if a full pool refuses the image's entry in the trash. */
     g_clear_error(&failure);
     if (exists && !RUN(storage, CHANGE, NULL, &failure, "rbd", "info", image))
@@ -454,6 +482,7 @@ static gboolean rbd_remove_partial_volume(const StorageConfig *storage, const ch
     g_autoptr(GError) failure = NULL;
     if (!storage_check_volume_name(storage, volume, error))
         return FALSE;
+
     Waiter waiter = waiter_with_max_attempts(NULL, WATCH_TRIES + 1, WATCH_PAUSE);
     while (!remove_image(storage, part, &failure)) {
         if (wire_error_code(failure) != WIRE_ERROR_BUSY || !wait_before_retry(&waiter))
@@ -473,12 +502,15 @@ static gboolean rbd_delete_volume(const StorageConfig *storage, const char *volu
     g_autofree char *image = format_rbd_image_spec(storage, volume),
                     *hidden = format_rbd_image_spec(storage, part);
     g_autoptr(GError) failure = NULL;
+
     if (!rbd_remove_partial_volume(storage, volume, error))
         return FALSE;
     if (query_pool_free_bytes(storage) == 0)
         return remove_image(storage, volume, error);
+
     if (!RUN(storage, CHANGE, NULL, &failure, "rbd", "rename", image, hidden))
         return wire_error_code(failure) == WIRE_ERROR_NOT_FOUND || wire_pass(error, &failure);
+
     if (remove_image(storage, part, error))
         return TRUE;
     (void)RUN(storage, CHANGE, NULL, NULL, "rbd", "rename", hidden, image);
@@ -538,16 +570,19 @@ static gboolean rbd_prepare_to_take_snapshot(const VolumeHandle *volume, const c
     g_autofree char *part = storage_temp_name_for_volume(volume->volume),
                     *image = format_rbd_image_spec(storage, part);
     g_autofree char *tick = g_strconcat(image, "@tick", NULL);
+
     if (!RUN(storage, CHANGE, NULL, NULL, "rbd", "create", "--size=1M",
              "--image-feature=layering", image) ||
         !RUN(storage, CHANGE, NULL, NULL, "rbd", "snap", "create", "--no-progress", tick))
         return rbd_remove_partial_volume(storage, volume->volume, error);
+
     gint64 first = g_get_monotonic_time();
     gboolean ticks =
         RUN(storage, CHANGE, NULL, NULL, "rbd", "snap", "rm", "--no-progress", tick);
     gint64 second = g_get_monotonic_time();
     if (!ticks || !RUN(storage, CHANGE, NULL, NULL, "rbd", "rm", "--no-progress", image))
         return rbd_remove_partial_volume(storage, volume->volume, error);
+
     /* Sleep until shortly before the Ceph monitors' next commit. The next rbd command needs
      * about as long to send its request as the last one ran in total. */
     gint64 now = g_get_monotonic_time(), lead = now - second + COMMIT_MARGIN;
@@ -599,6 +634,7 @@ static GArray *rbd_list_allocated_extents(const VolumeHandle *volume, const char
                                  "--whole-object", "--format", "json", image)
                                  ? json_loads(output, 0, NULL)
                                  : NULL;
+
     g_autoptr(GArray) extents = json_is_array(list) ? storage_extents_new() : NULL;
     for (size_t i = 0; extents && i < json_array_size(list); i++) {
         gint64 offset = wire_get_integer(json_array_get(list, i), "offset", -1);
@@ -632,10 +668,13 @@ static gboolean rbd_begin_linked_clone(const VolumeHandle *origin, const char *s
     g_autofree char *name = storage_temp_name_for_volume(spec->name),
                     *image = format_rbd_image_spec(storage, name);
     g_autofree char *from = format_rbd_snapshot_name(origin, snapshot);
-    if (!rbd_remove_partial_volume(storage, spec->name, error) ||
-        !RUN(storage, CHANGE, NULL, error, "rbd", "clone", "--rbd-default-clone-format=2", from,
+
+    if (!rbd_remove_partial_volume(storage, spec->name, error))
+        return FALSE;
+    if (!RUN(storage, CHANGE, NULL, error, "rbd", "clone", "--rbd-default-clone-format=2", from,
              image))
         return FALSE;
+
     *part = (VolumeHandle){&storage_driver_rbd, *storage, g_steal_pointer(&name)};
     fill_rbd_address(storage, part->volume, &part->address);
     return TRUE;

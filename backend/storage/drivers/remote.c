@@ -33,12 +33,14 @@ gboolean remote_probe_server(const StorageConfig *storage, const char *server, g
     if (!host)
         return wire_fail(error, WIRE_ERROR_PARAMS, "storage %s: %s", storage->name,
                          problem->message);
+
     g_socket_client_set_timeout(client, ANSWER_SECONDS);
     g_socket_client_set_enable_proxy(client, FALSE);
     g_autoptr(GSocketConnection) connection =
         g_socket_client_connect(client, host, NULL, &problem);
-    GSocketAddress *peer =
-        connection ? g_socket_connection_get_remote_address(connection, &problem) : NULL;
+    GSocketAddress *peer = NULL;
+    if (connection)
+        peer = g_socket_connection_get_remote_address(connection, &problem);
     if (!peer)
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
                          "storage %s: port %d of %s does not answer (%s): check its %s, and "
@@ -46,6 +48,7 @@ gboolean remote_probe_server(const StorageConfig *storage, const char *server, g
                          storage->name, g_network_address_get_port(G_NETWORK_ADDRESS(host)),
                          g_network_address_get_hostname(G_NETWORK_ADDRESS(host)),
                          problem->message, service);
+
     if (address)
         *address = G_INET_SOCKET_ADDRESS(peer);
     else
@@ -60,6 +63,7 @@ static char *find_mount(const char *path, gboolean below)
     g_autoptr(GPtrArray) mounts = mounts_read(NULL);
     const char *found = NULL;
     size_t length = strlen(path);
+
     PTR_EACH (const Mount, mount, mounts)
         if (g_str_has_prefix(mount->path, path) &&
             (!mount->path[length] || (below && mount->path[length] == '/')))
@@ -106,15 +110,22 @@ gboolean remote_ensure_share_mounted(const StorageConfig *storage, const char *s
     g_autofree char *name = g_strconcat("mount-", storage->name, NULL);
     if (is_mounted_from(path, source_file, source))
         return TRUE;
+
     g_autoptr(StorageLock) lock = storage_lock_acquire(name, FALSE, error);
-    if (!lock || is_mounted_from(path, source_file, source))
-        return lock != NULL;
+    if (!lock)
+        return FALSE;
+    if (is_mounted_from(path, source_file, source))
+        return TRUE;
+
     if (!remote_unmount_network_storage(storage, error))
         return wire_fail_prefix(
             error, "storage %s: cannot unmount its previous source: ", storage->name);
-    return directory_make(path, error) &&
-           io_replace_path(source_file, source, -1, 0644, error) &&
-           mount(storage, source, path, error);
+
+    if (!directory_make(path, error))
+        return FALSE;
+    if (!io_replace_path(source_file, source, -1, 0644, error))
+        return FALSE;
+    return mount(storage, source, path, error);
 }
 
 gboolean remote_mount_for_usage_query(const StorageConfig *storage,
@@ -125,6 +136,7 @@ gboolean remote_mount_for_usage_query(const StorageConfig *storage,
     g_autoptr(GError) failure = NULL;
     if (activate(storage, &failure))
         return TRUE;
+
     if (wire_error_code(failure) == WIRE_ERROR_UNAVAILABLE && is_path_mounted(path))
         failure->code = WIRE_ERROR_TIMEOUT;
     return wire_pass(error, &failure);

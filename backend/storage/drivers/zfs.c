@@ -104,6 +104,7 @@ static gboolean zfs_get_usage(const StorageConfig *storage, StorageUsage *usage,
     }
     if (!check_zfs_key_loaded(storage, error))
         return FALSE;
+
     char *rest = output;
     guint64 used = g_ascii_strtoull(output, &rest, 10), left = g_ascii_strtoull(rest, NULL, 10);
     *usage = (StorageUsage){.total = used + left, .used = used, .filesystem = g_strdup("zfs")};
@@ -126,6 +127,7 @@ static void add_dataset_to_listing(StorageListing *listing, const char *line, co
     if (g_strv_length(words) < 6 || !g_str_has_prefix(words[0], pool) ||
         words[0][length] != '/' || g_str_has_suffix(words[0], STORAGE_TOOL_PART))
         return;
+
     gboolean disk = strcmp(words[1], "volume") == 0;
     const StorageVolume volume = {.name = g_strdup(words[0] + length + 1),
                                   .format = disk ? "raw" : "tree",
@@ -140,9 +142,11 @@ static gboolean zfs_list(const StorageConfig *storage, StorageListing *listing, 
     g_autofree char *output = NULL;
     if (!RUN(storage, QUERY, &output, error, "list", "-Hp", "-d", "1", "-t",
              "filesystem,volume", "-o", "name,type,volsize,referenced,creation,refquota",
-             zfs_pool_name(storage)) ||
-        !check_zfs_key_loaded(storage, error))
+             zfs_pool_name(storage)))
         return FALSE;
+    if (!check_zfs_key_loaded(storage, error))
+        return FALSE;
+
     *listing = storage_listing_new();
     SPLIT_EACH (line, output, "\n")
         add_dataset_to_listing(listing, line, zfs_pool_name(storage));
@@ -156,6 +160,7 @@ static void zfs_scan(const StorageConfig *storage, json_t *offers)
     json_t *pools = json_array();
     (void)RUN(storage, QUERY, &output, NULL, "list", "-H", "-d", "1", "-t", "filesystem", "-o",
               "name");
+
     SPLIT_EACH (line, output, "\n")
         if (*line)
             wire_array_add(pools, line);
@@ -183,6 +188,7 @@ static gboolean check_mount_point(const char *full, GError **error)
     g_autoptr(GPtrArray) mounts = mounts_read(NULL);
     g_autofree char *path = g_strconcat("/", full, NULL), *real = realpath(path, NULL);
     const char *other = NULL;
+
     PTR_EACH (const Mount, mount, mounts) {
         if (!g_str_equal(mount->source, full))
             continue;
@@ -190,10 +196,13 @@ static gboolean check_mount_point(const char *full, GError **error)
             return TRUE;
         other = mount->path;
     }
-    return !other || wire_fail(error, WIRE_ERROR_UNAVAILABLE,
-                               "the ZFS dataset %s is mounted on %s, not on %s: correct its "
-                               "mountpoint property",
-                               full, other, path);
+
+    if (other)
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                         "the ZFS dataset %s is mounted on %s, not on %s: correct its "
+                         "mountpoint property",
+                         full, other, path);
+    return TRUE;
 }
 
 /* Mounts the dataset if needed; otherwise its mount point is just an empty directory. For a
@@ -207,6 +216,7 @@ static gboolean zfs_ensure_dataset_mounted(const StorageConfig *storage, const c
         return FALSE;
     if (!g_str_equal(before, "no"))
         return check_mount_point(full, error);
+
     /* Check the property, not the exit status: another process may mount the dataset
      * meanwhile. */
     (void)RUN(storage, CHANGE, NULL, &failure, "mount", full);
@@ -268,6 +278,7 @@ static GArray *list_snapshots_and_bookmarks(const StorageConfig *storage, const 
              "snapshot,bookmark", "-s", "createtxg", "-o",
              "name,createtxg,userrefs,defer_destroy,clones", full))
         return NULL;
+
     GArray *marks = g_array_new(FALSE, FALSE, sizeof(SnapshotEntry));
     g_array_set_clear_func(marks, snapshot_entry_clear);
     SPLIT_EACH (line, output, "\n") {
@@ -275,6 +286,7 @@ static GArray *list_snapshots_and_bookmarks(const StorageConfig *storage, const 
         const char *own = g_strv_length(words) >= 4 ? strpbrk(words[0], "@#") : NULL;
         if (!own)
             continue;
+
         const char *clones = words[4] && strchr(words[4], '/') ? words[4] : NULL;
         const SnapshotEntry mark = {.name = g_strdup(*own == '@' ? own + 1 : own),
                                     .txg = g_ascii_strtoull(words[1], NULL, 10),
@@ -311,6 +323,7 @@ static char *snapshot_or_bookmark_name(const StorageConfig *storage, const char 
 static gboolean await_device(const char *path, GError **error)
 {
     (void)program_run((const char *const[]){"udevadm", "settle", NULL}, SETTLE, NULL, NULL);
+
     Waiter waiter = waiter_with_max_attempts(NULL, DEVICE_POLLS, DEVICE_PAUSE);
     do {
         char name[DATASET_MAX + 1] = "";
@@ -319,6 +332,7 @@ static gboolean await_device(const char *path, GError **error)
             g_str_equal(name, path + strlen(DEVICES)))
             return TRUE;
     } while (wait_before_retry(&waiter));
+
     return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
                      "the device %s did not appear: is udev running?", path);
 }
@@ -334,6 +348,7 @@ static GStrv build_create_argv(const StorageConfig *storage, const char *const *
     g_autofree char *full = dataset_name(storage, name),
                     *target = g_strconcat(full, ending, NULL);
     g_autofree char *mountpoint = g_strconcat("mountpoint=/", full, NULL);
+
     g_strv_builder_addv(argv, (const char **)(gintptr)arguments);
     if (format == STORAGE_TREE)
         g_strv_builder_add_many(argv, "-o", "acltype=posix", "-o", "xattr=sa", "-o", mountpoint,
@@ -377,6 +392,7 @@ static gboolean destroy_dataset(const StorageConfig *storage, const char *name, 
 {
     g_autofree char *full = dataset_name(storage, name);
     g_autoptr(GError) failure = NULL;
+
     /* Retry while busy: udev briefly opens a disk after each writer closes it. */
     Waiter waiter = waiter_with_max_attempts(NULL, 11, G_USEC_PER_SEC / 2);
     while (!RUN(storage, CHANGE, NULL, &failure, "destroy", "-r", full) &&
@@ -384,6 +400,7 @@ static gboolean destroy_dataset(const StorageConfig *storage, const char *name, 
         g_clear_error(&failure);
     if (failure && !g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND))
         return wire_pass(error, &failure);
+
     remove_mount_point(storage, name);
     return TRUE;
 }
@@ -395,15 +412,20 @@ static gboolean create_staging_dataset(const StorageConfig *storage, const char 
     g_autofree char *name = g_strconcat(spec->name, STORAGE_TOOL_PART, NULL);
     g_autofree char *path = zfs_volume_path(storage, name, spec->format);
     const gboolean tree = spec->format == STORAGE_TREE;
-    if (!storage_check_volume_name(storage, spec->name, error) ||
-        !destroy_dataset(storage, name, error) ||
-        !create_dataset(storage, name, origin, spec, error) ||
-        (!tree && !await_device(path, error)))
+
+    if (!storage_check_volume_name(storage, spec->name, error))
+        return FALSE;
+    if (!destroy_dataset(storage, name, error))
+        return FALSE;
+    if (!create_dataset(storage, name, origin, spec, error))
+        return FALSE;
+    if (!tree && !await_device(path, error))
         return FALSE;
     if (tree && !origin && (chmod(path, 0755) < 0 || chown(path, spec->uid, spec->gid) < 0))
         return wire_fail_errno(error, WIRE_ERROR_STORAGE,
                                "cannot change the owner of %s to the container's root user",
                                path);
+
     *part = (VolumeHandle){&storage_driver_zfs, *storage, g_strdup(name),
                            make_volume_locator(storage, name, spec->format)};
     return TRUE;
@@ -436,13 +458,20 @@ static gboolean zfs_commit_new_volume(const VolumeHandle *part, const VolumeSpec
     g_autofree char *mountpoint = g_strdup_printf("mountpoint=/%s", to);
     g_autofree char *limit = format_rounded_size("refquota=", spec->size);
     g_autofree char *path = zfs_volume_path(storage, spec->name, spec->format);
-    if ((tree && spec->size && !RUN(storage, CHANGE, NULL, error, "set", limit, from)) ||
-        !RUN(storage, CHANGE, NULL, error, "rename", from, to))
+
+    if (tree && spec->size && !RUN(storage, CHANGE, NULL, error, "set", limit, from))
         return FALSE;
-    gboolean ok = tree ? RUN(storage, CHANGE, NULL, error, "set", mountpoint, to)
-                       : await_device(path, error);
+    if (!RUN(storage, CHANGE, NULL, error, "rename", from, to))
+        return FALSE;
+
+    gboolean ok;
+    if (tree)
+        ok = RUN(storage, CHANGE, NULL, error, "set", mountpoint, to);
+    else
+        ok = await_device(path, error);
     if (!ok)
         (void)destroy_dataset(storage, spec->name, NULL);
+
     remove_mount_point(storage, part->volume);
     return ok;
 }
@@ -466,6 +495,7 @@ static gboolean promote_clone_before_delete(const StorageConfig *storage, const 
     const char *heir = NULL;
     if (!marks && wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
         return wire_pass(error, &failure);
+
     ARRAY_EACH (const SnapshotEntry, mark, marks) {
         if (mark->clone && !mark->deferred)
             return wire_fail(error, WIRE_ERROR_BUSY,
@@ -476,20 +506,24 @@ static gboolean promote_clone_before_delete(const StorageConfig *storage, const 
     }
     if (!heir)
         return TRUE;
+
     ARRAY_EACH (const SnapshotEntry, mark, marks) {
         g_autofree char *full = snapshot_or_bookmark_name(storage, volume, mark->name);
         if (!mark->deferred && !RUN(storage, CHANGE, NULL, error, "destroy", full))
             return FALSE;
     }
+
     return RUN(storage, CHANGE, NULL, error, "promote", heir);
 }
 
 static gboolean zfs_delete_volume(const StorageConfig *storage, const char *volume,
                                   GError **error)
 {
-    return zfs_remove_partial(storage, volume, error) &&
-           promote_clone_before_delete(storage, volume, error) &&
-           destroy_dataset(storage, volume, error);
+    if (!zfs_remove_partial(storage, volume, error))
+        return FALSE;
+    if (!promote_clone_before_delete(storage, volume, error))
+        return FALSE;
+    return destroy_dataset(storage, volume, error);
 }
 
 /* ZFS accepts a smaller volsize, and discards the data beyond it. */
@@ -533,9 +567,11 @@ static GPtrArray *zfs_list_newer_snapshots(const VolumeHandle *volume, const cha
         list_snapshots_and_bookmarks(&volume->storage, volume->volume, error);
     if (!marks)
         return NULL;
+
     g_autoptr(GPtrArray) names = g_ptr_array_new_with_free_func(g_free);
     g_autofree char *name = volume_handle_display_name(volume);
     const SnapshotEntry *goal = find_snapshot_entry(marks, snapshot);
+
     for (guint i = marks->len; goal && i-- > 0;) {
         const SnapshotEntry *mark = &g_array_index(marks, SnapshotEntry, i);
         if (mark->txg <= goal->txg)
@@ -593,8 +629,10 @@ static gboolean zfs_snapshot_delete(const VolumeHandle *volume, const char *snap
     const SnapshotEntry *mark = find_snapshot_entry(marks, snapshot);
     if (!mark || mark->deferred)
         return marks != NULL;
-    return mark->clone ? RUN(&volume->storage, CHANGE, NULL, error, "destroy", "-d", full)
-                       : RUN(&volume->storage, CHANGE, NULL, error, "destroy", full);
+
+    if (mark->clone)
+        return RUN(&volume->storage, CHANGE, NULL, error, "destroy", "-d", full);
+    return RUN(&volume->storage, CHANGE, NULL, error, "destroy", full);
 }
 
 /* ---- streams ---- */
@@ -611,6 +649,7 @@ static gboolean zfs_send(const VolumeHandle *volume, const char *snapshot, const
     g_autofree char *full = full_snapshot_name(volume, snapshot);
     g_autofree char *parent = base ? full_snapshot_name(volume, base) : NULL;
     g_autofree char *own = dataset_name(&volume->storage, volume->volume), *datasets = NULL;
+
     if (!RUN(&volume->storage, QUERY, &datasets, error, "list", "-H", "-d", "1", "-t",
              "filesystem,volume", "-o", "name", own))
         return FALSE;
@@ -620,6 +659,7 @@ static gboolean zfs_send(const VolumeHandle *volume, const char *snapshot, const
             "%s has datasets below it, which a copy would lose: move them elsewhere "
             "with 'zfs rename'",
             own);
+
     /* Always pass -L: a dataset with records over 128 KiB refuses increments sent without
      * it. */
     const char *argv[] = {"zfs", "send", "-L", base ? "-i" : full, parent, full, NULL};
@@ -657,6 +697,7 @@ static GArray *zfs_list_data_extents(const VolumeHandle *volume, const char *sna
     if (!RUN(&volume->storage, QUERY, &sizes, NULL, "get", "-Hp", "-o", "value",
              "volsize,logicalreferenced", full))
         return NULL;
+
     char *rest = sizes;
     guint64 size = g_ascii_strtoull(sizes, &rest, 10), data = g_ascii_strtoull(rest, NULL, 10);
     return data < size / 2 ? zfs_extents_read(full) : NULL;
@@ -684,10 +725,20 @@ static gboolean zfs_receive(const VolumeHandle *volume, const char *snapshot, co
                                      base ? resumable : NULL, NULL};
     g_auto(GStrv) argv =
         build_create_argv(&volume->storage, arguments, format, NULL, volume->volume, ending);
-    return (base ? remove_refquota(volume, error)
-                 : destroy_dataset(&volume->storage, volume->volume, error)) &&
-           storage_stream_to_program(stream, (const char *const *)argv, FALSE, error) &&
-           (format == STORAGE_TREE || await_device(volume->address.path, error));
+
+    if (base) {
+        if (!remove_refquota(volume, error))
+            return FALSE;
+    } else {
+        if (!destroy_dataset(&volume->storage, volume->volume, error))
+            return FALSE;
+    }
+
+    if (!storage_stream_to_program(stream, (const char *const *)argv, FALSE, error))
+        return FALSE;
+    if (format == STORAGE_TREE)
+        return TRUE;
+    return await_device(volume->address.path, error);
 }
 
 /* ---- driver table ---- */

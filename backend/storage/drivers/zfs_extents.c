@@ -60,6 +60,7 @@ static gboolean parse_send_stream(int stream, GArray *extents)
     Record first, record;
     if (!io_read_all(stream, &first, sizeof first) || first.type != BEGIN)
         return FALSE;
+
     for (guint64 length = first.begin_payload;
          length <= PAYLOAD_MAX && io_read_all(stream, payload, length) &&
          io_read_all(stream, &record, sizeof record);
@@ -85,10 +86,12 @@ GArray *zfs_extents_read(const char *name)
     const char *of_present[] = {"setsid",       "-fw", "sh",   "-c",
                                 present_script, "sh",  moment, NULL};
     const char *const *argv = strchr(name, '@') ? of_snapshot : of_present;
+
     g_autoptr(GArray) extents = storage_extents_new();
     Subprocess child = {0};
     if (!subprocess_start(&child, argv, SUBPROCESS_NULL, SUBPROCESS_PIPE, NULL))
         return NULL;
+
     gboolean whole = parse_send_stream(child.pipes[STDOUT_FILENO], extents);
     (void)close(child.pipes[STDOUT_FILENO]);
     return subprocess_wait(&child, NULL) == 0 && whole ? g_steal_pointer(&extents) : NULL;

@@ -1,5 +1,6 @@
 #include "backend/storage/filesystem/attach.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/base/program.h"
@@ -53,16 +54,17 @@ static char *read_backing_path_symlink(const char *state)
 /* ---- loop devices ---- */
 
 /* Compares names first, because the status of a loop device on a dead server hangs. */
-static gboolean find_loop_device(const char *file, const struct stat *status,
-                                 AttachedDevice *device)
+static gboolean find_loop_device(const GPtrArray *block_devices, const char *file,
+                                 const struct stat *status, AttachedDevice *device)
 {
-    DIR_EACH (name, "/sys/block") {
+    PTR_EACH (const char, name, block_devices) {
         g_autofree char *backing = io_read_text("/sys/block/%s/loop/backing_file", name);
         g_autofree char *path = g_build_filename("/dev", name, NULL);
         struct loop_info64 info = {0};
         if (!backing || !strstr(backing, strrchr(file, '/')) ||
             !open_device(path, O_RDONLY, device))
             continue;
+
         if (ioctl(device->descriptor, LOOP_GET_STATUS64, &info) == 0 &&
             info.lo_device == status->st_dev && info.lo_inode == status->st_ino)
             return TRUE;
@@ -98,10 +100,12 @@ static gboolean create_loop_device(const char *file, AttachedDevice *device)
         .block_size = 4096,
         .info.lo_flags =
             is_file_on_smb_share(file) ? 0 : LO_FLAGS_AUTOCLEAR | LO_FLAGS_DIRECT_IO};
+
     /* Load the loop module: without systemd's static device nodes, nothing loads it on
      * demand. */
     if (access("/dev/loop-control", F_OK) < 0)
         (void)RUN(NULL, NULL, "modprobe", "loop");
+
     g_auto(Descriptor) control = open("/dev/loop-control", O_RDWR | O_CLOEXEC);
     int problem = control < 0 ? errno : EBUSY;
     for (int tries = 0; control >= 0 && problem == EBUSY && tries < LOOP_TRIES; tries++) {
@@ -113,6 +117,7 @@ static gboolean create_loop_device(const char *file, AttachedDevice *device)
         problem = errno;
         attached_device_clear(device);
     }
+
     errno = problem;
     return FALSE;
 }
@@ -123,9 +128,16 @@ static gboolean open_as_block_device(const char *source, gboolean create,
     struct stat status;
     if (stat(source, &status) < 0)
         return FALSE;
-    return S_ISBLK(status.st_mode) ? open_device(source, O_RDONLY, device)
-                                   : find_loop_device(source, &status, device) ||
-                                         (create && create_loop_device(source, device));
+    if (S_ISBLK(status.st_mode))
+        return open_device(source, O_RDONLY, device);
+
+    /* With a second loop device for the file, its file system could be mounted twice. */
+    g_autoptr(GPtrArray) block_devices = directory_list("/sys/block", NULL);
+    if (!block_devices)
+        return FALSE;
+    if (find_loop_device(block_devices, source, &status, device))
+        return TRUE;
+    return create && create_loop_device(source, device);
 }
 
 /* ---- Ceph images ---- */
@@ -164,6 +176,7 @@ static gboolean stop_storage_daemon(const char *state)
     if (umount2(file, UMOUNT_NOFOLLOW) < 0 && errno == EBUSY)
         return FALSE;
     (void)unlink(file);
+
     for (pid_t daemon; (daemon = qemu_storage_daemon_pid(state));)
         if (kill(daemon, SIGTERM) == 0 && !wait_before_retry(&waiter))
             return FALSE;
@@ -180,14 +193,17 @@ static char *start_qemu_storage_daemon(const char *state, json_t *image, const c
         "fuse,id=export,node-name=image,writable=on,allow-other=off,mountpoint=", file, NULL);
     g_autofree char *secret =
         g_strconcat("secret,id=key,", key ? "format=base64,file=" : "data=none", key, NULL);
+
     if (qemu_storage_daemon_pid(state))
         return g_steal_pointer(&file);
+
     (void)stop_storage_daemon(state);
-    return io_replace_path(file, "", 0, 0644, error) &&
-                   RUN(NULL, error, "qemu-storage-daemon", "--daemonize", "--pidfile", pid,
-                       "--object", secret, "--blockdev", blockdev, "--export", export)
-               ? g_steal_pointer(&file)
-               : NULL;
+    if (!io_replace_path(file, "", 0, 0644, error))
+        return NULL;
+    if (!RUN(NULL, error, "qemu-storage-daemon", "--daemonize", "--pidfile", pid, "--object",
+             secret, "--blockdev", blockdev, "--export", export))
+        return NULL;
+    return g_steal_pointer(&file);
 }
 
 /* Unlike Ceph's programs, the kernel must be told the protocol's version, and monitors may
@@ -207,6 +223,7 @@ static char *map_with_krbd(const char *name, const char *config, const char *use
             return wire_pass_null(error, &failure);
         text_append_item(failures, "; ", "%s", failure->message);
     }
+
     return wire_fail_null(error, WIRE_ERROR_FAILED, "%s", failures->str);
 }
 
@@ -218,11 +235,13 @@ static char *map_rbd_image(const char *state, const json_t *network, GError **er
     g_autofree char *pool = g_path_get_dirname(name), *image = g_path_get_basename(name);
     g_autofree char *key = storage_credential_find_key_file(network),
                     *source = read_backing_path_symlink(state);
+
     if (is_krbd_device(source) && device_maps_rbd_image(source, pool, image))
         return g_steal_pointer(&source);
     if (!qemu_storage_daemon_pid(state) &&
         (access("/sys/bus/rbd", F_OK) == 0 || RUN(NULL, NULL, "modprobe", "rbd")))
         return map_with_krbd(name, config, user, key, error);
+
     g_autoptr(json_t) options = json_pack(
         "{s:s,s:s,s:s,s:s,s:s,s:s,s:s*,s:s,s:{s:b}}", "driver", "rbd", "node-name", "image",
         "pool", pool, "image", image, "conf", config, "user", user, "key-secret",
@@ -237,16 +256,22 @@ gboolean attach_volume(const char *state, const VolumeLocator *raw, AttachedDevi
 {
     g_autofree char *link = g_strconcat(state, ".source", NULL),
                     *known = read_backing_path_symlink(state);
-    g_autofree char *source =
-        raw->network ? map_rbd_image(state, raw->network, error) : g_strdup(raw->path);
+
+    g_autofree char *source = NULL;
+    if (raw->network)
+        source = map_rbd_image(state, raw->network, error);
+    else
+        source = g_strdup(raw->path);
     if (!source || !storage_device_acquire(source, error))
         return FALSE;
+
     if (g_strcmp0(known, source) != 0)
         (void)unlink(link);
-    return ((symlink(source, link) == 0 || errno == EEXIST) &&
-            open_as_block_device(source, TRUE, device)) ||
-           wire_fail_errno(error, WIRE_ERROR_UNAVAILABLE, "cannot open %s as a block device",
-                           source);
+    if ((symlink(source, link) != 0 && errno != EEXIST) ||
+        !open_as_block_device(source, TRUE, device))
+        return wire_fail_errno(error, WIRE_ERROR_UNAVAILABLE,
+                               "cannot open %s as a block device", source);
+    return TRUE;
 }
 
 gboolean attached_device_open_if_mounted(const char *state, AttachedDevice *device)
@@ -264,12 +289,14 @@ gboolean attached_device_refresh_size(const char *state, const AttachedDevice *d
     Waiter waiter = waiter_with_retry_timeout(NULL, SECONDS, PAUSE);
     if (qemu_storage_daemon_pid(state))
         (void)!truncate(file, (off_t)size);
+
     do {
         /* Only loop devices need to be told the new size. */
         (void)ioctl(device->descriptor, LOOP_SET_CAPACITY, 0);
         if (lseek(device->descriptor, 0, SEEK_END) >= (off_t)size)
             return TRUE;
     } while (wait_before_retry(&waiter));
+
     return wait_fail(
         &waiter, error,
         "%s does not show the volume's new size: restart the container, and resize it again",
@@ -285,10 +312,14 @@ gboolean detach_volume(const char *state)
                    exists = device.path != NULL;
     const gboolean busy = mounted || (exists && !detach_loop_device_if_on_smb(source, &device));
     attached_device_clear(&device);
-    if (busy || !stop_storage_daemon(state) ||
-        (exists && is_krbd_device(source) &&
-         !RUN(NULL, NULL, "rbd", "device", "unmap", source)))
+
+    if (busy)
         return FALSE;
+    if (!stop_storage_daemon(state))
+        return FALSE;
+    if (exists && is_krbd_device(source) && !RUN(NULL, NULL, "rbd", "device", "unmap", source))
+        return FALSE;
+
     (void)unlink(link);
     return TRUE;
 }
@@ -312,7 +343,8 @@ static char *identify_source(const char *link)
 
 static void add_attached_volumes(json_t *volumes, const char *directory)
 {
-    DIR_EACH (name, directory) {
+    g_autoptr(GPtrArray) names = directory_list(directory, NULL);
+    PTR_EACH (const char, name, names) {
         if (!g_pattern_match_simple(".*.source", name))
             continue;
 
@@ -331,7 +363,8 @@ static void add_attached_volumes(json_t *volumes, const char *directory)
 json_t *attached_volumes_list(void)
 {
     json_t *volumes = json_object();
-    DIR_EACH (storage, FILESYSTEM_MOUNTS) {
+    g_autoptr(GPtrArray) storages = directory_list(FILESYSTEM_MOUNTS, NULL);
+    PTR_EACH (const char, storage, storages) {
         g_autofree char *directory = g_build_filename(FILESYSTEM_MOUNTS, storage, NULL);
         add_attached_volumes(volumes, directory);
     }

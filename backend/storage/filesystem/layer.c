@@ -1,5 +1,6 @@
 #include "backend/storage/filesystem/layer.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/base/text.h"
@@ -112,10 +113,12 @@ static void save_storage_config(const StorageConfig *storage)
         json_pack("{s:{s:s,s:O}}", storage->name, "kind", storage->base->kind, "parameters",
                   storage->parameters);
     g_autofree char *text = json_dumps(catalog, JSON_SORT_KEYS);
+
     (void)g_mkdir_with_parents(directory, 0700);
     (void)chmod(FILESYSTEM_MOUNTS, 0711);
     (void)chmod(directory, 0710);
     (void)mkdir(STORAGE_RECORDS, 0700);
+
     write_if_changed_or_unlink(shared,
                                storage_config_is_shared(storage->base, storage) ? "" : NULL);
     write_if_changed_or_unlink(file, text);
@@ -167,6 +170,7 @@ static gboolean mount_container_volume(const StorageConfig *storage, const char 
     g_autoptr(GError) failure = NULL;
     if (!is_container_volume_name(volume) || filesystem_is_held_by_this_process(path))
         return TRUE;
+
     if (!storage->base->activate(storage, &failure) ||
         !open_raw_volume(storage, volume, NULL, &raw, &failure))
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "cannot mount %s:%s: %s", storage->name,
@@ -179,10 +183,12 @@ static json_t *load_saved_storage_config(const char *path, StorageConfig *storag
 {
     if (!ext4_layer_is_container_mount(path))
         return NULL;
+
     g_autofree char *directory = g_path_get_dirname(path);
     g_autofree char *file =
         g_strconcat(STORAGE_RECORDS, directory + strlen(FILESYSTEM_MOUNTS), NULL);
     g_autoptr(json_t) catalog = json_load_file(file, 0, NULL);
+
     const char *name = json_object_iter_key(json_object_iter(catalog));
     return name && storage_config_find_even_if_down(catalog, name, storage, NULL)
                ? json_incref(catalog)
@@ -194,12 +200,13 @@ gboolean ext4_layer_acquire_volume_mount(const char *path, GError **error)
     StorageConfig storage;
     if (!ext4_layer_is_container_mount(path))
         return TRUE;
+
     g_autoptr(json_t) catalog = load_saved_storage_config(path, &storage);
     g_autofree char *name = g_path_get_basename(path);
-    return catalog ? mount_container_volume(&storage, name, error)
-                   : wire_fail(error, WIRE_ERROR_UNAVAILABLE,
-                               "cannot mount %s: its storage was never available on this node",
-                               path);
+    if (!catalog)
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                         "cannot mount %s: its storage was never available on this node", path);
+    return mount_container_volume(&storage, name, error);
 }
 
 gboolean ext4_layer_run_while_unmounted(const char *path, FilesystemUse use, gconstpointer user,
@@ -212,9 +219,12 @@ gboolean ext4_layer_run_while_unmounted(const char *path, FilesystemUse use, gco
     if (!catalog)
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
                          "cannot open %s: its storage was never available on this node", path);
-    return storage.base->activate(&storage, error) &&
-           open_raw_volume(&storage, name, NULL, &raw, error) &&
-           filesystem_run_while_unmounted(path, &raw.address, use, user, error);
+
+    if (!storage.base->activate(&storage, error))
+        return FALSE;
+    if (!open_raw_volume(&storage, name, NULL, &raw, error))
+        return FALSE;
+    return filesystem_run_while_unmounted(path, &raw.address, use, user, error);
 }
 
 gboolean ext4_layer_volume_exists(const char *path)
@@ -243,7 +253,8 @@ GPtrArray *ext4_layer_list_namesakes(const char *path)
     GPtrArray *paths = g_ptr_array_new_with_free_func(g_free);
     g_autofree char *name = g_path_get_basename(path);
 
-    DIR_EACH (storage, STORAGE_RECORDS) {
+    g_autoptr(GPtrArray) storages = directory_list(STORAGE_RECORDS, NULL);
+    PTR_EACH (const char, storage, storages) {
         g_autofree char *other = g_build_filename(FILESYSTEM_MOUNTS, storage, name, NULL);
         if (!g_str_equal(other, path))
             g_ptr_array_add(paths, g_steal_pointer(&other));
@@ -255,6 +266,7 @@ gboolean ext4_layer_open_raw_volume(VolumeHandle *handle, GError **error)
 {
     if (!ext4_layer_is_container_mount(handle->address.path))
         return TRUE;
+
     handle->driver = ext4_layer_pick_storage_driver(handle->driver, STORAGE_TREE, TRUE);
     handle->lower = g_new0(VolumeHandle, 1);
     gboolean found =
@@ -271,6 +283,7 @@ static gboolean get_ext4_backing_storage_usage(const StorageConfig *storage,
 {
     g_autofree char *directory = build_mount_point_path(storage, "", NULL),
                     *online = build_mount_point_path(storage, ".online", NULL);
+
     gboolean works = storage->base->get_usage(storage, usage, error);
     if (works) {
         save_storage_config(storage);
@@ -292,20 +305,24 @@ static gboolean list_volumes_including_ext4(const StorageConfig *storage,
 {
     if (!storage->base->list(storage, listing, error))
         return FALSE;
+
     for (guint i = listing->volumes->len; i-- > 0;) {
         StorageVolume *volume = listing->volumes->pdata[i];
         if (!is_raw_volume_name(volume->name))
             continue;
+
         g_autofree char *name = g_strdelimit(g_path_get_basename(volume->name), ".", '\0');
         g_autofree char *raw = ext4_image_volume_name(storage, name, NULL);
         if (!is_container_volume_name(name) || !g_str_equal(raw, volume->name)) {
             g_ptr_array_remove_index(listing->volumes, i);
             continue;
         }
+
         text_replace_with_copy(&volume->name, name);
         volume->format = "tree";
         volume->allocation = volume->file_size = 0;
     }
+
     g_ptr_array_sort(listing->volumes, storage_volume_compare);
     return TRUE;
 }
@@ -341,15 +358,17 @@ static gboolean locate_ext4_or_plain_volume(const StorageConfig *storage, const 
         return wire_fail(error, WIRE_ERROR_PARAMS,
                          "the name %s:%s is reserved for the file system of a container",
                          storage->name, volume);
+
     if (is_container_volume_name(volume) &&
         open_raw_volume(storage, volume, NULL, &raw, &failure)) {
         *address = (VolumeLocator){
             STORAGE_AT_FILE, build_mount_point_path(storage, volume, NULL), NULL, STORAGE_TREE};
         return TRUE;
     }
-    return failure && wire_error_code(failure) != WIRE_ERROR_NOT_FOUND
-               ? wire_pass(error, &failure)
-               : storage->base->locate(storage, volume, address, error);
+
+    if (failure && wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
+        return wire_pass(error, &failure);
+    return storage->base->locate(storage, volume, address, error);
 }
 
 static guint64 get_raw_or_base_volume_size(const StorageConfig *storage, const char *volume)
@@ -388,14 +407,21 @@ static gboolean remove_partial_ext4_or_plain_volume(const StorageConfig *storage
     const StorageDriver *base = storage->base;
     if (!is_container_volume_name(volume))
         return base->remove_partial(storage, volume, error);
+
     g_autofree char *part = build_mount_point_path(storage, volume, STORAGE_TOOL_PART),
                     *view = build_mount_point_path(storage, volume, VIEW);
     g_autofree char *raw = ext4_image_volume_name(storage, volume, NULL),
                     *raw_view = ext4_image_volume_name(storage, volume, VIEW);
-    return filesystem_unmount_when_unused(part, error) &&
-           filesystem_unmount_when_unused(view, error) &&
-           base->remove_partial(storage, raw, error) &&
-           (!can_snapshot_raw_volumes(base) || base->delete_volume(storage, raw_view, error));
+
+    if (!filesystem_unmount_when_unused(part, error))
+        return FALSE;
+    if (!filesystem_unmount_when_unused(view, error))
+        return FALSE;
+    if (!base->remove_partial(storage, raw, error))
+        return FALSE;
+    if (!can_snapshot_raw_volumes(base))
+        return TRUE;
+    return base->delete_volume(storage, raw_view, error);
 }
 
 static gboolean delete_ext4_or_plain_volume(const StorageConfig *storage, const char *volume,
@@ -403,11 +429,16 @@ static gboolean delete_ext4_or_plain_volume(const StorageConfig *storage, const 
 {
     g_autofree char *path = build_mount_point_path(storage, volume, NULL),
                     *raw = ext4_image_volume_name(storage, volume, NULL);
-    return (!is_container_volume_name(volume) ||
-            (filesystem_unmount_when_unused(path, error) &&
-             remove_partial_ext4_or_plain_volume(storage, volume, error) &&
-             storage->base->delete_volume(storage, raw, error))) &&
-           storage->base->delete_volume(storage, volume, error);
+
+    if (is_container_volume_name(volume)) {
+        if (!filesystem_unmount_when_unused(path, error))
+            return FALSE;
+        if (!remove_partial_ext4_or_plain_volume(storage, volume, error))
+            return FALSE;
+        if (!storage->base->delete_volume(storage, raw, error))
+            return FALSE;
+    }
+    return storage->base->delete_volume(storage, volume, error);
 }
 
 /* ---- creating a tree ---- */
@@ -439,17 +470,23 @@ static gboolean begin_create_ext4_volume(const StorageConfig *storage, const Vol
     guint64 size = spec->size ? spec->size : spec->capacity;
     const VolumeSpec raw = {name, STORAGE_RAW, size ? round_size(size) : SIZE_DEFAULT,
                             .reserve = MAX(spec->reserve, SIZE_MIN)};
-    VolumeHandle made = make_temporary_volume_handle(storage, spec->name, STORAGE_TOOL_PART);
-    if (check_name(storage, spec->name, error) &&
-        filesystem_unmount_when_unused(made.address.path, error) &&
-        storage->base->begin_create(storage, &raw, made.lower, error) &&
-        acquire_mount(made.address.path, made.lower, (FilesystemSource){.format = spec},
-                      error)) {
-        *part = made;
-        return TRUE;
-    }
-    volume_handle_clear(&made);
-    return FALSE;
+
+    g_auto(VolumeHandle) made =
+        make_temporary_volume_handle(storage, spec->name, STORAGE_TOOL_PART);
+    if (!check_name(storage, spec->name, error))
+        return FALSE;
+    if (!filesystem_unmount_when_unused(made.address.path, error))
+        return FALSE;
+
+    if (!storage->base->begin_create(storage, &raw, made.lower, error))
+        return FALSE;
+    if (!acquire_mount(made.address.path, made.lower, (FilesystemSource){.format = spec},
+                       error))
+        return FALSE;
+
+    *part = made;
+    memset(&made, 0, sizeof made); /* ownership has moved to *part */
+    return TRUE;
 }
 
 static gboolean flush_volume(const VolumeHandle *volume, GError **error)
@@ -465,11 +502,14 @@ static gboolean commit_new_ext4_volume(const VolumeHandle *part, const VolumeSpe
                                        GError **error)
 {
     g_autofree char *name = ext4_layer_backing_raw_volume_name(spec->name);
-    return flush_volume(part, error) &&
-           filesystem_unmount_when_unused(part->address.path, error) &&
-           part->lower->driver->commit_create(part->lower, &(VolumeSpec){name, STORAGE_RAW},
-                                              error) &&
-           mount_container_volume(&part->storage, spec->name, error);
+    if (!flush_volume(part, error))
+        return FALSE;
+    if (!filesystem_unmount_when_unused(part->address.path, error))
+        return FALSE;
+    if (!part->lower->driver->commit_create(part->lower, &(VolumeSpec){name, STORAGE_RAW},
+                                            error))
+        return FALSE;
+    return mount_container_volume(&part->storage, spec->name, error);
 }
 
 gboolean ext4_layer_copy_container_volume(const StorageConfig *storage, const VolumeSpec *spec,
@@ -481,21 +521,28 @@ gboolean ext4_layer_copy_container_volume(const StorageConfig *storage, const Vo
     g_auto(VolumeHandle) copy = {0};
     StorageOrigin blocks = *origin;
     blocks.volume = origin->volume->lower;
+
     /* If the source's storage is full, mounting it would fail, so leave it unmounted; the ext4
      * journal is replayed when the copy is mounted. This is impossible while other clones of
      * the same template keep the source mounted. */
     const gboolean unmountable = filesystem_image_storage_is_full(&blocks.volume->address) &&
                                  filesystem_release_mount(origin->volume->address.path);
-    if (!origin->snapshot && !unmountable &&
-        (!ext4_layer_acquire_volume_mount(origin->volume->address.path, error) ||
-         !flush_volume(origin->volume, error)))
-        return FALSE;
+    if (!origin->snapshot && !unmountable) {
+        if (!ext4_layer_acquire_volume_mount(origin->volume->address.path, error))
+            return FALSE;
+        if (!flush_volume(origin->volume, error))
+            return FALSE;
+    }
     (void)filesystem_release_mount(origin->volume->address.path);
-    return check_name(storage, spec->name, error) &&
-           storage_create_volume(storage->base, storage, &(VolumeSpec){name, STORAGE_RAW},
-                                 &blocks, job, error) &&
-           open_raw_volume(storage, spec->name, NULL, &copy, error) &&
-           acquire_mount(path, &copy, (FilesystemSource){.copied = TRUE}, error);
+
+    if (!check_name(storage, spec->name, error))
+        return FALSE;
+    if (!storage_create_volume(storage->base, storage, &(VolumeSpec){name, STORAGE_RAW},
+                               &blocks, job, error))
+        return FALSE;
+    if (!open_raw_volume(storage, spec->name, NULL, &copy, error))
+        return FALSE;
+    return acquire_mount(path, &copy, (FilesystemSource){.copied = TRUE}, error);
 }
 
 /* Mounts a temporary clone to read a snapshot. ext4_layer_copy_container_volume() makes guests'
@@ -507,21 +554,27 @@ static gboolean mount_snapshot_clone(const VolumeHandle *origin, const char *sna
     const StorageConfig *storage = &origin->storage;
     g_autofree char *name = g_strconcat(spec->name, RAW VIEW, NULL);
     const VolumeSpec raw = {name, STORAGE_RAW};
-    VolumeHandle made = make_temporary_volume_handle(storage, spec->name, VIEW);
-    gboolean linked =
-        storage->base->begin_linked_clone
-            ? storage->base->begin_linked_clone(origin->lower, snapshot, &raw, made.lower,
-                                                error)
-            : storage_create_volume(storage->base, storage, &raw,
-                                    &(StorageOrigin){origin->lower, snapshot}, NULL, error) &&
-                  open_raw_volume(storage, spec->name, VIEW, made.lower, error);
-    if (linked && acquire_mount(made.address.path, made.lower,
-                                (FilesystemSource){.copied = TRUE}, error)) {
-        *view = made;
-        return TRUE;
+
+    g_auto(VolumeHandle) made = make_temporary_volume_handle(storage, spec->name, VIEW);
+    if (storage->base->begin_linked_clone) {
+        if (!storage->base->begin_linked_clone(origin->lower, snapshot, &raw, made.lower,
+                                               error))
+            return FALSE;
+    } else {
+        if (!storage_create_volume(storage->base, storage, &raw,
+                                   &(StorageOrigin){origin->lower, snapshot}, NULL, error))
+            return FALSE;
+        if (!open_raw_volume(storage, spec->name, VIEW, made.lower, error))
+            return FALSE;
     }
-    volume_handle_clear(&made);
-    return FALSE;
+
+    if (!acquire_mount(made.address.path, made.lower, (FilesystemSource){.copied = TRUE},
+                       error))
+        return FALSE;
+
+    *view = made;
+    memset(&made, 0, sizeof made); /* ownership has moved to *view */
+    return TRUE;
 }
 
 /* ---- changing a tree ---- */
@@ -537,18 +590,21 @@ static gboolean resize_ext4_volume(const VolumeHandle *volume, guint64 wanted, G
                                "%s:%s is a file system, and cannot shrink; to add to its size, "
                                "put + before the number",
                                volume->storage.name, volume->volume);
+
     const char *path = volume->address.path;
     g_autoptr(GError) failure = NULL;
-    if (!acquire_mount(path, raw, (FilesystemSource){0}, error) ||
-        (size > now && !raw->driver->resize(raw, size, error)))
+    if (!acquire_mount(path, raw, (FilesystemSource){0}, error))
+        return FALSE;
+    if (size > now && !raw->driver->resize(raw, size, error))
         return FALSE;
     if (filesystem_grow(path, size, &failure))
         return TRUE;
+
     /* Online resizing fails without CAP_SYS_RESOURCE or if the file system has errors, so
      * unmount it and resize it offline. */
-    return filesystem_release_mount(path)
-               ? acquire_mount(path, raw, (FilesystemSource){.grow = TRUE}, error)
-               : wire_pass(error, &failure);
+    if (!filesystem_release_mount(path))
+        return wire_pass(error, &failure);
+    return acquire_mount(path, raw, (FilesystemSource){.grow = TRUE}, error);
 }
 
 static const char *explain_unsupported_ext4_volume_op(StorageOperation operation)
@@ -568,11 +624,14 @@ static GPtrArray *list_ext4_volume_snapshots(const VolumeHandle *volume, GError 
 static gboolean take_ext4_volume_snapshot(const VolumeHandle *volume, const char *name,
                                           const Job *job, GError **error)
 {
-    return storage_check_can_snapshot(volume, FALSE, error) &&
-           (filesystem_is_held_by_this_process(volume->address.path) ||
-            acquire_mount(volume->address.path, volume->lower, (FilesystemSource){0}, error)) &&
-           flush_volume(volume, error) &&
-           volume->lower->driver->snapshot(volume->lower, name, job, error);
+    if (!storage_check_can_snapshot(volume, FALSE, error))
+        return FALSE;
+    if (!filesystem_is_held_by_this_process(volume->address.path) &&
+        !acquire_mount(volume->address.path, volume->lower, (FilesystemSource){0}, error))
+        return FALSE;
+    if (!flush_volume(volume, error))
+        return FALSE;
+    return volume->lower->driver->snapshot(volume->lower, name, job, error);
 }
 
 static gboolean delete_ext4_volume_snapshot(const VolumeHandle *volume, const char *name,
@@ -586,9 +645,11 @@ static gboolean roll_back_ext4_volume(const VolumeHandle *volume, const char *na
                                       gint64 staged, GError **error)
 {
     const char *path = volume->address.path;
-    return filesystem_unmount_when_unused(path, error) &&
-           storage_roll_back(volume->lower, name, NULL, error) &&
-           acquire_mount(path, volume->lower, (FilesystemSource){.copied = TRUE}, error);
+    if (!filesystem_unmount_when_unused(path, error))
+        return FALSE;
+    if (!storage_roll_back(volume->lower, name, NULL, error))
+        return FALSE;
+    return acquire_mount(path, volume->lower, (FilesystemSource){.copied = TRUE}, error);
 }
 
 /* ---- building the layer's drivers ---- */
@@ -621,11 +682,13 @@ static Layer *ext4_volume_drivers_new(const StorageDriver *base)
     layer->has_directories = storage_driver_capability(base, STORAGE_TREE) != NULL;
     layer->tree = (StorageCapability){STORAGE_TREE, raw->stopped,
                                       raw->running & ~(unsigned)STORAGE_CAN_MOVE};
+
     layer->whole = *base;
     layer->whole.abilities =
         memcpy(layer->abilities, base->abilities, base->ability_count * sizeof *raw);
     if (!layer->has_directories)
         layer->abilities[layer->whole.ability_count++] = layer->tree;
+
     layer->trees = (StorageDriver){
         .kind = base->kind,
         .label = base->label,
@@ -644,6 +707,7 @@ static Layer *ext4_volume_drivers_new(const StorageDriver *base)
         .snapshot = take_ext4_volume_snapshot,
         .snapshot_delete = delete_ext4_volume_snapshot,
         .roll_back = roll_back_ext4_volume};
+
     override_driver_methods(&layer->whole, base);
     override_driver_methods(&layer->trees, base);
     return layer;

@@ -1,5 +1,6 @@
 #include "backend/storage/filesystem/mount.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/base/lock.h"
@@ -118,17 +119,25 @@ static gboolean remove_or_chown_lost_and_found(const char *device, gboolean is_n
     struct stat owner, status;
     if (superblock_has_errors(device))
         return TRUE;
+
     g_auto(Descriptor) top = create_detached_ext4_mount(device);
     if (top < 0) /* the real mount that follows reports the error */
         return TRUE;
-    if (fstat(top, &owner) < 0 || fstatat(top, name, &status, AT_SYMLINK_NOFOLLOW) < 0 ||
-        !S_ISDIR(status.st_mode) || status.st_uid != 0 || (!is_new && owner.st_uid == 0))
+
+    if (fstat(top, &owner) < 0 || fstatat(top, name, &status, AT_SYMLINK_NOFOLLOW) < 0)
         return TRUE;
-    return unlinkat(top, name, AT_REMOVEDIR) == 0 ||
-           fchownat(top, name, owner.st_uid, owner.st_gid, AT_SYMLINK_NOFOLLOW) == 0 ||
-           wire_fail_errno(error, WIRE_ERROR_STORAGE,
-                           "cannot chown lost+found on %s to the container's root user",
-                           device);
+    if (!S_ISDIR(status.st_mode) || status.st_uid != 0)
+        return TRUE;
+    if (!is_new && owner.st_uid == 0)
+        return TRUE;
+
+    if (unlinkat(top, name, AT_REMOVEDIR) == 0)
+        return TRUE;
+    if (fchownat(top, name, owner.st_uid, owner.st_gid, AT_SYMLINK_NOFOLLOW) != 0)
+        return wire_fail_errno(error, WIRE_ERROR_STORAGE,
+                               "cannot chown lost+found on %s to the container's root user",
+                               device);
+    return TRUE;
 }
 
 /* A full check creates lost+found. Without a free inode it gives up halfway, and leaves the
@@ -273,15 +282,18 @@ gboolean filesystem_acquire_mount(const char *path, const FilesystemSource *sour
     g_auto(VolumeLock) volume = lock_volume(path, 0);
     if (filesystem_is_held_by_this_process(path))
         return TRUE;
+
     int users = volume.lock < 0 ? -1 : lock_state_file(volume.state, ".users", LOCK_SH);
     if (users < 0)
         return wire_fail_errno(error, WIRE_ERROR_FAILED, "cannot lock %s", path);
+
     if (!mounts_is_mount_point(path) && !mount_volume(path, volume.state, source, error)) {
         (void)close(users);
         (void)detach_volume(volume.state);
         return FALSE;
     }
     set_parent_directory_group(path, source->format);
+
     G_LOCK(held);
     if (!held)
         held = json_object();
@@ -323,6 +335,7 @@ static gboolean unmount_if_unused(const char *path, int lock_flags)
         return errno == ENOENT;
     if (is_mount_in_use_or_guest_starting(volume.state))
         return FALSE;
+
     (void)umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW);
     (void)rmdir(path);
     return detach_volume(volume.state);
@@ -360,7 +373,8 @@ void filesystem_release_all_mounts(void)
 
 void filesystem_unmount_unused(const char *directory)
 {
-    DIR_EACH (name, directory) {
+    g_autoptr(GPtrArray) names = directory_list(directory, NULL);
+    PTR_EACH (const char, name, names) {
         if (!g_str_has_suffix(name, ".source"))
             continue;
         g_autofree char *path = g_build_filename(directory, name + 1, NULL);
@@ -379,13 +393,15 @@ gboolean filesystem_grow(const char *path, guint64 size, GError **error)
         return wire_fail(error, WIRE_ERROR_STATE, "cannot grow %s: it is not mounted", path);
     if (!attached_device_refresh_size(volume.state, &device, size, error))
         return FALSE;
+
     guint64 blocks = (guint64)lseek(device.descriptor, 0, SEEK_END) / BLOCK;
     g_auto(Descriptor) top = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    return (top >= 0 && ioctl(top, EXT4_RESIZE, &blocks) >= 0) ||
-           wire_fail(error, WIRE_ERROR_STORAGE,
-                     "the volume %s has grown, but its file system has not: %s. "
-                     "Stop the container, and resize it to the same size again",
-                     path, g_strerror(errno));
+    if (top < 0 || ioctl(top, EXT4_RESIZE, &blocks) < 0)
+        return wire_fail(error, WIRE_ERROR_STORAGE,
+                         "the volume %s has grown, but its file system has not: %s. "
+                         "Stop the container, and resize it to the same size again",
+                         path, g_strerror(errno));
+    return TRUE;
 }
 
 /* The superblock of a mounted file system is stale, so this queries a detached mount. */
@@ -414,13 +430,16 @@ gboolean filesystem_get_size_and_usage(const char *path, const char *raw_path, g
     g_auto(AttachedDevice) device = {0};
     const gboolean mounted =
         volume.lock >= 0 && attached_device_open_if_mounted(volume.state, &device);
+
     const char *source = mounted ? device.path : raw_path;
     const gint64 left =
         mounted ? get_free_bytes_via_mount(source) : free_space_from_superblock(source);
+
     g_auto(Descriptor) file = left < 0 ? -1 : open(source, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     const off_t end = file < 0 ? -1 : lseek(file, 0, SEEK_END);
     if (end < 0)
         return FALSE;
+
     *size = (guint64)end;
     *used = (guint64)(end - MIN(left, end));
     return TRUE;

@@ -74,6 +74,7 @@ static Line parse_checksum_line(List *list, const char *text)
     g_auto(GStrv) words = g_strsplit_set(text, " \t()=*:,;\"'|#", -1);
     Line line = {.names = field != NULL,
                  .fit = field ? name_match_score(list->path, field) : 0};
+
     gboolean foreign = list->foreign;
     for (char **word = words; *word; word++) {
         size_t fit = **word && !field ? name_match_score(list->path, *word) : 0;
@@ -88,6 +89,7 @@ static Line parse_checksum_line(List *list, const char *text)
             foreign = g_regex_match(list->lookalike, *word, 0, NULL);
         }
     }
+
     if (!line.sums)
         list->foreign = foreign;
     return line;
@@ -109,6 +111,7 @@ static void find_best_checksum(List *list, char **lines)
 {
     Line name = {0}, bare = {0};
     gboolean named = FALSE, sum_first = FALSE;
+
     for (; *lines; lines++) {
         Line line = strlen(*lines) < LINE_MAX_BYTES
                         ? parse_checksum_line(list, g_strstrip(*lines))
@@ -130,6 +133,7 @@ static void find_best_checksum(List *list, char **lines)
         named |= line.names;
         g_free(line.sum);
     }
+
     keep_best_checksum_match(list, &bare, bare.sums && !named);
     g_free(bare.sum);
 }
@@ -139,6 +143,7 @@ char *storage_checksum_find_in_sums_file(const char *bytes, gsize size, const ch
 {
     g_autofree char *text = wire_text_to_utf8(bytes, size), *name = g_path_get_basename(path);
     g_auto(GStrv) lines = g_strsplit_set(text ? text : "", "\r\n", -1);
+
     g_autoptr(GRegex) field =
         g_regex_new("^(?|[\\w/-]+ ?\\((.+)\\) ?= "
                     "?[[:xdigit:]]{32,}|[[:xdigit:]]{32,}\\s++\\*?+((?!-$).+))$",
@@ -147,11 +152,13 @@ char *storage_checksum_find_in_sums_file(const char *bytes, gsize size, const ch
         g_regex_new("^(" LOOKALIKES ")", G_REGEX_RAW | G_REGEX_CASELESS, 0, NULL);
     g_autoptr(GRegex) label =
         g_regex_new("^(SHA|" LOOKALIKES ")[\\w/-]*$", G_REGEX_RAW | G_REGEX_CASELESS, 0, NULL);
+
     g_autofree char *rooted = g_strconcat("/", path, NULL);
     List list = {rooted, field, lookalike, label};
     find_best_checksum(&list, lines);
     if (list.best.sum)
         return list.best.sum;
+
     return wire_fail_null(
         error, WIRE_ERROR_NOT_FOUND,
         list.best.fit

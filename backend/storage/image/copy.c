@@ -28,6 +28,7 @@ char *volume_locator_to_qemu_img_arg(const VolumeLocator *address)
     (void)storage_device_acquire(address->path, NULL);
     if (address->kind != STORAGE_AT_NETWORK)
         return g_strdup(address->path);
+
     const StorageNetwork network = storage_network(address->network);
     GString *name = g_string_new(NULL);
     g_string_append_printf(name, "%s:%s", WIRE_OR(network, protocol, "rbd"),
@@ -38,6 +39,7 @@ char *volume_locator_to_qemu_img_arg(const VolumeLocator *address)
         g_string_append_printf(name, ":id=%s", network.user);
     if (network.config)
         g_string_append_printf(name, ":conf=%s", network.config);
+
     g_autofree char *key = storage_credential_find_key_file(address->network);
     if (key)
         g_string_append_printf(name, ":keyfile=%s", key);
@@ -86,11 +88,13 @@ gboolean storage_copy_image(const StorageConfig *storage, const VolumeLocator *f
         return TRUE;
     if (snapshot && !qcow2_check_snapshot_fits(from->path, snapshot, error))
         return FALSE;
+
     g_autofree char *at = snapshot ? g_strdup_printf("snapshot.name=%s", snapshot) : NULL;
     g_autofree char *source = volume_locator_to_qemu_img_arg(from),
                     *target = volume_locator_to_qemu_img_arg(to);
     g_autofree char *limit =
         g_strdup_printf("%" G_GUINT64_FORMAT, storage_config_get_write_limit(storage));
+
     g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
     g_strv_builder_add_many(builder, "qemu-img", "convert", "-p", "-t", cache_mode(to), "-f",
                             storage_format_to_string(from->format), "-O",
@@ -108,6 +112,7 @@ gboolean storage_copy_image(const StorageConfig *storage, const VolumeLocator *f
     if (at) /* -U is safe: a running VM does not modify a snapshot */
         g_strv_builder_add_many(builder, "-U", "-l", at, NULL);
     g_strv_builder_add_many(builder, source, target, NULL);
+
     g_auto(GStrv) argv = g_strv_builder_end(builder);
     return program_run_with_progress((const char *const *)argv, job, "copying the disk", error);
 }
@@ -167,10 +172,14 @@ static gboolean copy_tree_with_metadata(const char *from, const char *to, const 
 {
     g_autofree char *content = g_build_filename(from, ".", NULL);
     const char *argv[] = {"cp", "--archive", "--reflink=auto", content, to, NULL};
-    return dir_tree_precreate_btrfs_inodes(to, extras, error) &&
-           program_run_with_progress(argv, job, "copying files", error) &&
-           dir_tree_copy_xattrs(from, to, error) &&
-           dir_tree_apply_inode_attrs(to, extras, job, error);
+
+    if (!dir_tree_precreate_btrfs_inodes(to, extras, error))
+        return FALSE;
+    if (!program_run_with_progress(argv, job, "copying files", error))
+        return FALSE;
+    if (!dir_tree_copy_xattrs(from, to, error))
+        return FALSE;
+    return dir_tree_apply_inode_attrs(to, extras, job, error);
 }
 
 gboolean storage_copy_tree(const char *from, const char *to, const Job *job, GError **error)
@@ -214,6 +223,7 @@ gboolean storage_copy_tree_as_replacement(const char *from, const char *to, cons
     g_autoptr(json_t) extras = dir_tree_read_inode_attrs(from, job, error);
     if (!extras)
         return FALSE;
+
     gboolean subvolume = is_subvolume(model) && subvolume_path_is_on_btrfs(above);
     /* Copy by btrfs snapshot only if the source is a subvolume without nested ones, which would
      * become empty directories. Given a plain directory, older kernels snapshot the enclosing
@@ -225,16 +235,20 @@ gboolean storage_copy_tree_as_replacement(const char *from, const char *to, cons
         int problem = subvolume             ? create_subvolume_or_snapshot(to, NULL)
                       : mkdir(to, 0700) < 0 ? errno
                                             : 0;
-        if (!check_write_result(to, problem, error) ||
-            !copy_tree_with_metadata(from, to, extras, job, error))
+        if (!check_write_result(to, problem, error))
+            return FALSE;
+        if (!copy_tree_with_metadata(from, to, extras, job, error))
             return FALSE;
     }
+
     guint64 limit = subvolume ? storage_subvolume_size_limit(model) : 0;
     /* btrfs has already synced the snapshot. A paused guest need not wait for other files to
      * sync. */
     if (at_once && !limit)
         return TRUE;
+
     g_auto(Descriptor) copy = limit ? open_directory(to) : -1;
-    return check_write_result(to, limit ? subvolume_set_limit(copy, limit) : 0, error) &&
-           check_write_result(to, storage_flush_path_to_disk(to), error);
+    if (limit && !check_write_result(to, subvolume_set_limit(copy, limit), error))
+        return FALSE;
+    return check_write_result(to, storage_flush_path_to_disk(to), error);
 }

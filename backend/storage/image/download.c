@@ -51,6 +51,7 @@ static CurlUrlConfig curl_url_config_new(const char *url)
             g_string_append_printf(config, "%%%02X", (unsigned char)*c);
         else
             g_string_append_c(config, *c);
+
     int file = io_create_memfd("url", g_string_append(config, "\"\n")->str);
     return (CurlUrlConfig){file, g_strdup_printf("/proc/%d/fd/%d", (int)getpid(), file)};
 }
@@ -82,10 +83,10 @@ static char *parse_checksum(const StorageDownload *download, GError **error)
 {
     const char *text = download->checksum;
     GChecksumType type;
-    return download->weak && !text[strspn(text, "0123456789abcdefABCDEF")] &&
-                   find_checksum_type(strlen(text), &type)
-               ? g_ascii_strdown(text, -1)
-               : storage_checksum_parse(text, error);
+    if (download->weak && !text[strspn(text, "0123456789abcdefABCDEF")] &&
+        find_checksum_type(strlen(text), &type))
+        return g_ascii_strdown(text, -1);
+    return storage_checksum_parse(text, error);
 }
 
 /* The list may be in UTF-16, so it is read from a file rather than from curl's stdout. */
@@ -97,14 +98,18 @@ static char *fetch_checksum(const StorageDownload *download, GError **error)
     g_autofree char *most = g_strdup_printf("%d", LIST_MAX),
                     *path = image_name_unescape_url(url);
     g_auto(CurlUrlConfig) source = curl_url_config_new(checksums);
+
     gboolean fetched = CURL(NULL, error, "--max-time", "50", "--max-filesize", most, "--proto",
                             "=http,https", "--output", output, "--globoff",
                             curl_insecure_option(download->insecure), "--config", source.path);
+
     g_autoptr(GString) list = fetched ? io_read_to_end(file, LIST_MAX) : NULL;
     if (fetched && !list)
         wire_error_set(error, WIRE_ERROR_LIMIT, "it is larger than 16 MiB");
-    char *sum =
-        list ? storage_checksum_find_in_sums_file(list->str, list->len, path, error) : NULL;
+
+    char *sum = NULL;
+    if (list)
+        sum = storage_checksum_find_in_sums_file(list->str, list->len, path, error);
     if (!sum)
         g_prefix_error(error, "the list of checksums %s: ", checksums);
     return sum;
@@ -118,6 +123,7 @@ char *storage_file_checksum(const char *path, const char *like, const Job *job, 
     GChecksumType type = G_CHECKSUM_SHA256;
     (void)find_checksum_type(strlen(like), &type);
     g_autoptr(GChecksum) sum = g_checksum_new(type);
+
     ssize_t got = file < 0 || fstat(file, &status) < 0 ? -1 : 1;
     for (gint64 done = 0; got > 0 && job_may_continue(job, error); done += got) {
         got = read(file, piece, PIECE);
@@ -126,6 +132,7 @@ char *storage_file_checksum(const char *path, const char *like, const Job *job, 
         job_report_progress(job, 100.0 * (double)done / (double)MAX(status.st_size, 1),
                             "checking it");
     }
+
     if (got < 0)
         wire_error_set_errno(error, WIRE_ERROR_STORAGE, "%s can't be read", path);
     return got == 0 ? g_strdup(g_checksum_get_string(sum)) : NULL;
@@ -140,6 +147,7 @@ gboolean storage_download_reject_html(const char *part, const char *name, GError
     ssize_t length = file < 0 ? 0 : io_pread_up_to(file, head, sizeof head, 0);
     const char *reason = length > 0 ? storage_image_detect_html(head, (size_t)length) : NULL;
     io_close(&file);
+
     if (!reason)
         return TRUE;
     (void)unlink(part);
@@ -195,15 +203,18 @@ static gboolean download_and_verify(const StorageConfig *storage,
                           "--config",
                           source.path,
                           NULL};
+
     g_autoptr(GError) failure = NULL;
     gboolean loaded = program_run_with_progress(argv, job, "downloading", &failure);
     if (!storage_download_reject_html(part, url, error))
         return FALSE;
-    g_autofree char *found = sum && (loaded || has_partial_download(part))
-                                 ? storage_file_checksum(part, sum, job, loaded ? error : NULL)
-                                 : NULL;
+
+    g_autofree char *found = NULL;
+    if (sum && (loaded || has_partial_download(part)))
+        found = storage_file_checksum(part, sum, job, loaded ? error : NULL);
     if (sum ? g_strcmp0(found, sum) == 0 : loaded)
         return TRUE;
+
     if (!loaded) {
         if (has_partial_download(part))
             return wire_pass_prefix(
@@ -214,6 +225,7 @@ static gboolean download_and_verify(const StorageConfig *storage,
         (void)unlink(part);
         return wire_pass(error, &failure);
     }
+
     if (!found)
         return FALSE;
     (void)unlink(part);
@@ -238,6 +250,7 @@ int storage_lock_partial_file(const char *part, const Job *job, GError **error)
                                             part);
         if (file >= 0 && storage_fd_matches_path(file, part))
             return g_steal_fd(&file);
+
         job_report_progress(job, -1, "waiting for another task that is downloading the file");
     }
     return -1;
@@ -247,13 +260,17 @@ int storage_lock_partial_file(const char *part, const Job *job, GError **error)
 static gboolean verify_concurrent_download(const char *path, const char *sum, const Job *job,
                                            GError **error)
 {
-    g_autofree char *found = sum ? storage_file_checksum(path, sum, job, error) : NULL;
-    if (!sum || !found)
-        return !sum;
-    return g_str_equal(found, sum) ||
-           wire_fail(error, WIRE_ERROR_STATE,
-                     "another task has downloaded a different file as %s: choose another name",
-                     path);
+    if (!sum)
+        return TRUE;
+
+    g_autofree char *found = storage_file_checksum(path, sum, job, error);
+    if (!found)
+        return FALSE;
+    if (!g_str_equal(found, sum))
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "another task has downloaded a different file as %s: choose another name", path);
+    return TRUE;
 }
 
 /* The Terraform provider matches the start of this message, then deletes the file if
@@ -284,21 +301,28 @@ gboolean storage_download(const StorageConfig *storage, const StorageDownload *d
                           const char *path, const Job *job, GError **error)
 {
     g_autofree char *part = storage_files_temporary_path(path);
-    g_autofree char *sum = download->checksum ? parse_checksum(download, error) : NULL;
+    g_autofree char *sum = NULL;
+    if (download->checksum) {
+        sum = parse_checksum(download, error);
+        if (!sum)
+            return FALSE;
+    }
+
     gboolean present = g_file_test(path, G_FILE_TEST_EXISTS);
-    if (download->checksum && !sum)
-        return FALSE;
     if (present && (!download->reuse || (!sum && !download->checksums)))
         return storage_download_fail_file_exists(path, error);
+
     if (!sum && download->checksums && !(sum = fetch_checksum(download, error)))
         return FALSE;
     if (present)
         return verify_existing_file(path, sum, job, error);
+
     g_auto(Descriptor) held = storage_lock_partial_file(part, job, error);
     if (held < 0)
         return FALSE;
     if (!sum) /* without a checksum, do not resume: the partial file may be another image's */
         (void)!ftruncate(held, 0);
+
     if (!g_file_test(path, G_FILE_TEST_EXISTS) &&
         !download_and_verify(storage, download, part, sum, job, error))
         return FALSE;
@@ -306,6 +330,7 @@ gboolean storage_download(const StorageConfig *storage, const StorageDownload *d
         (void)unlink(part);
         return verify_concurrent_download(path, sum, job, error);
     }
+
     (void)fchmod(held, 0644); /* readable by QEMU, which opens ISO images directly */
     return storage_files_rename_durably(part, path, error);
 }
@@ -315,11 +340,13 @@ json_t *storage_download_probe(const char *url, gboolean insecure, GError **erro
     g_auto(CurlUrlConfig) source = curl_url_config_new(url);
     g_autofree char *output = NULL, *path = image_name_unescape_url(url);
     g_autofree char *name = g_path_get_basename(path);
+
     if (!CURL(&output, error, "--head", "--globoff", "--max-time", "15", "--proto",
               "=http,https", "--output", "/dev/null", "--write-out",
               "%header{content-length} %{content_type}", curl_insecure_option(insecure),
               "--config", source.path))
         return wire_fail_prefix_null(error, "%s: ", url);
+
     char *type;
     gint64 size = g_ascii_strtoll(output, &type, 10);
     return json_pack("{s:o,s:o*,s:o*}", "name", wire_json_string_new(name), "size",

@@ -43,10 +43,12 @@ static gboolean check_not_truncated(const char *path, const char *format, GError
     const char *argv[] = {"qemu-img", "check", "-U", "-q", "-f", format, path, NULL};
     g_autoptr(GError) failure = NULL;
     int status = 0;
+
     if (g_str_equal(format, "raw") ||
         program_run_with_status(argv, NULL, CHECK_SECONDS, &status, &failure) ||
         status == CHECK_LEAKS || status == CHECK_UNSUPPORTED)
         return TRUE;
+
     if (status == CHECK_UNFINISHED || status == CHECK_CORRUPT)
         return wire_fail(
             error, WIRE_ERROR_PARAMS,
@@ -67,6 +69,7 @@ gboolean storage_foreign_image_check(const char *path, const char *format, guint
     const char *argv[] = {"qemu-img", "info", "-U",   "--output=json",
                           "-f",       format, source, NULL};
     g_autoptr(GError) failure = NULL;
+
     if (!program_run(argv, CHECK_SECONDS, &output, &failure)) {
         if (storage_foreign_image_has_dirty_log(failure->message))
             return wire_fail(error, WIRE_ERROR_FAILED, "it " STORAGE_FOREIGN_PENDING_LOG);
@@ -74,11 +77,13 @@ gboolean storage_foreign_image_check(const char *path, const char *format, guint
             g_prefix_error(&failure, "it is damaged or cut short: ");
         return wire_pass(error, &failure);
     }
+
     g_autoptr(json_t) info = json_loads(output, 0, NULL);
     if (!is_self_contained_image(info, path))
         return wire_fail(error, WIRE_ERROR_PARAMS, STORAGE_IMAGE_DEPENDENT);
     if (!check_not_truncated(path, format, error))
         return FALSE;
+
     *size = (guint64)wire_get_integer(info, "virtual-size", 0);
     return TRUE;
 }

@@ -57,6 +57,7 @@ static void read_backing_file_name(const guint8 *head, size_t length, StorageIma
     guint64 at = read_be(head, length, 8, 8), size = read_be(head, length, 16, 4);
     if (at == 0 || size == 0)
         return;
+
     image->dependent = TRUE;
     if (size > STORAGE_BACKING_MAX || !range_fits_in_buffer(first_cluster, at, size))
         image->damaged = TRUE;
@@ -73,6 +74,7 @@ static void read_backing_format(const guint8 *head, size_t length, StorageImage 
         guint64 type = read_be(head, length, at, 4), size = read_be(head, length, at + 4, 4);
         if (type == 0)
             return;
+
         at += 8;
         if (type == QCOW_BACKING_FORMAT) {
             if (size <= STORAGE_FORMAT_MAX && at + size <= length)
@@ -93,18 +95,23 @@ static void probe_qcow(const guint8 *head, size_t length, StorageImage *image)
         read_backing_file_name(head, length, image, STORAGE_IMAGE_HEAD);
         return;
     }
+
     guint64 cluster_bits = read_be(head, length, 20, 4);
-    if ((version != 2 && version != 3) || cluster_bits < QCOW_CLUSTER_BITS_MIN ||
-        cluster_bits > QCOW_CLUSTER_BITS_MAX ||
+    const gboolean known_version = version == 2 || version == 3;
+    const gboolean valid_clusters =
+        cluster_bits >= QCOW_CLUSTER_BITS_MIN && cluster_bits <= QCOW_CLUSTER_BITS_MAX;
+    if (!known_version || !valid_clusters ||
         length < (version == 2 ? QCOW2_HEADER : QCOW3_HEADER)) {
         image->damaged = TRUE;
         return;
     }
+
     guint64 incompatible = version == 3 ? read_be(head, length, 72, 8) : 0;
     image->dependent = image->data_file = (incompatible & QCOW_INCOMPATIBLE_DATA_FILE) != 0;
     image->damaged = (incompatible & QCOW_INCOMPATIBLE_CORRUPT) != 0;
     set_virtual_size(image, read_be(head, length, 24, 8));
     image->encrypted = read_be(head, length, 32, 4) != 0;
+
     read_backing_file_name(head, length, image, (guint64)1 << cluster_bits);
     read_backing_format(head, length, image,
                         version == 2 ? QCOW2_HEADER : read_be(head, length, 100, 4));
@@ -176,6 +183,7 @@ void storage_image_probe(const guint8 *head, size_t length, StorageImage *image)
     for (size_t i = 0; i < G_N_ELEMENTS(formats); i++) {
         if (!has_magic(head, length, formats[i].at, formats[i].magic, formats[i].length))
             continue;
+
         *image = (StorageImage){formats[i].format, .packed = formats[i].packed,
                                 .encrypted = formats[i].encrypted};
         if (formats[i].probe)
@@ -217,6 +225,7 @@ static guint64 last_partition_end_sector(const guint8 *head, size_t length)
         return read_le(head, length, SECTOR + 48, 8); /* the last usable sector */
     if (!has_magic(head, length, MBR_SIGNATURE, "\x55\xaa", 2))
         return 0;
+
     for (size_t at = MBR_ENTRIES; at < MBR_SIGNATURE; at += MBR_ENTRY) {
         if (head[at] & 0x7f) /* boot sector code, not a partition table */
             return 0;
@@ -235,6 +244,7 @@ static const char *validate_raw_image(const StorageImageFile *file, StorageImage
     const guint8 *head = file->head;
     if (file->size == 0)
         return "it is empty";
+
     if (has_magic(head, file->length, 257, "ustar", 5))
         return buffer_contains_text(head, TAR_NAME, ".ovf")
                    ? "it is an OVA archive, not a disk; unpack it with 'tar xf', and give the "
@@ -243,10 +253,12 @@ static const char *validate_raw_image(const StorageImageFile *file, StorageImage
     for (size_t i = 0; i < G_N_ELEMENTS(archives); i++)
         if (has_magic(head, file->length, 0, archives[i], 4))
             return ARCHIVE;
+
     if (storage_image_detect_html(head, file->length))
         return storage_image_detect_html(head, file->length);
     if (file->size % SECTOR && looks_like_text_file(head, file->length))
         return "it is a text file, not a disk";
+
     if (has_magic(file->tail, STORAGE_IMAGE_TAIL, 0, "conectix", 8) &&
         read_be(file->tail, STORAGE_IMAGE_TAIL, 60, 4) == VHD_FIXED)
         probe_vhd_image(file->tail, STORAGE_IMAGE_TAIL, image);
@@ -293,6 +305,7 @@ const char *storage_image_validate(const StorageImageFile *file, StorageImage *i
         {"iso", "it is a CD, not a disk; give it as --iso"},
         {"vma", "it is a backup of Proxmox VE, not a disk; see 'gantry backup restore'"},
     };
+
     storage_image_probe(file->head, file->length, image);
     if (image->damaged)
         return "its header is damaged";
@@ -302,6 +315,7 @@ const char *storage_image_validate(const StorageImageFile *file, StorageImage *i
         return "it is encrypted; decrypt it with 'qemu-img convert'";
     if (image->packed)
         return "it is compressed twice; decompress it once";
+
     for (size_t i = 0; i < G_N_ELEMENTS(known); i++)
         if (g_str_equal(image->format, known[i].format))
             return known[i].validate ? known[i].validate(file, image) : known[i].reason;

@@ -25,6 +25,7 @@ static char *find_option(const char *text, const char *long_option, const char *
 {
     static const char separators[] = " \t=:";
     char *value = NULL;
+
     SPLIT_EACH (line, text, "\n") {
         const size_t length = strcspn(g_strstrip(line), separators);
         g_autofree char *name = g_strndup(line, length);

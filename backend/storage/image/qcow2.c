@@ -27,9 +27,11 @@ static json_t *read_qemu_img_info(const char *path, GError **error)
     g_autofree char *output = NULL;
     if (access(path, F_OK) < 0 && errno == ENOENT)
         return json_object();
+
     if (!QEMU_IMG(QUERY_SECONDS, &output, error, "info", "-U", "--output=json", "-f", "qcow2",
                   path))
         return NULL;
+
     json_t *info = json_loads(output, 0, NULL);
     if (!info)
         wire_error_set(error, WIRE_ERROR_PARSE, "cannot parse the output of qemu-img for %s",
@@ -57,9 +59,11 @@ static gboolean parse_snapshot_table(int file, SnapshotTable *table)
     guint8 header[72], entry[40], extra[16];
     if (!read_at(file, header, sizeof header, 0) || memcmp(header, "QFI\xfb", 4) != 0)
         return FALSE;
+
     table->size = bytes_get_be(header + 24, 8);
     guint64 count = bytes_get_be(header + 60, 4), at = bytes_get_be(header + 64, 8),
             end = at + TABLE_MAX;
+
     while (table->names->len < count && count <= SNAPSHOTS_MAX && at < end &&
            read_at(file, entry, sizeof entry, at)) {
         const guint64 extra_at = at + sizeof entry, extra_length = bytes_get_be(entry + 36, 4);
@@ -68,11 +72,13 @@ static gboolean parse_snapshot_table(int file, SnapshotTable *table)
         at = extra_at + extra_length + bytes_get_be(entry + 12, 2);
         if (!read_at(file, name, length, at))
             return FALSE;
+
         if (g_strcmp0(name, table->wanted) == 0 && extra_length >= sizeof extra) {
             if (!read_at(file, extra, sizeof extra, extra_at))
                 return FALSE;
             table->wanted_size = bytes_get_be(extra + 8, 8);
         }
+
         g_ptr_array_add(table->names, g_steal_pointer(&name));
         at = (at + length + 7) / 8 * 8;
     }
@@ -162,11 +168,13 @@ gboolean qcow2_overlay_create(const char *path, const VolumeLocator *below, guin
 {
     g_autofree char *name = volume_locator_to_qemu_img_arg(below);
     g_autofree char *bytes = g_strdup_printf("%" G_GUINT64_FORMAT, size);
+
     int file = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     int problem = file < 0 || close(file) < 0 ? errno : storage_files_sync_parent(path);
     if (problem)
         return wire_fail(error, WIRE_ERROR_STORAGE, "cannot create %s: %s", path,
                          g_strerror(problem));
+
     return QEMU_IMG(SECONDS, NULL, error, "create", "-qu", "-f", "qcow2", "-b", name, "-F",
                     storage_format_to_string(below->format), path, bytes);
 }

@@ -67,10 +67,12 @@ static char *build_image_options(const VolumeLocator *image, const char *format,
     GString *options =
         g_string_new(mode != ACCESS_WRITE ? "force-share=on,read-only=on" : "discard=unmap");
     g_auto(GStrv) name = g_strsplit(WIRE_OR(network, name, ""), "/", 2);
+
     append_qemu_option(options, "driver", format);
     append_qemu_option(options, "file.filename", image->path);
     if (mode == ACCESS_READ_UNLOCKED && image->path)
         append_qemu_option(options, "file.locking", "off");
+
     if (name[0]) {
         append_qemu_option(options, "file.driver", network.protocol);
         append_qemu_option(options, "file.pool", name[0]);
@@ -100,6 +102,7 @@ static gboolean start_qemu_nbd(ImageNbdServer *server, const VolumeLocator *imag
 {
     if (!storage_device_acquire(image->path, error))
         return FALSE;
+
     server->directory = g_strdup("/run/gantry-backup-XXXXXX");
     if (!g_mkdtemp(server->directory)) {
         wire_error_set_errno(error, WIRE_ERROR_FAILED, "cannot create %s", server->directory);
@@ -107,6 +110,7 @@ static gboolean start_qemu_nbd(ImageNbdServer *server, const VolumeLocator *imag
         return FALSE;
     }
     server->socket = g_build_filename(server->directory, "nbd", NULL);
+
     g_autofree char *key = storage_credential_find_key_file(image->network);
     g_autofree char *options = build_image_options(image, format, mode, key != NULL);
     g_autofree char *secret =
@@ -120,11 +124,13 @@ static gboolean start_qemu_nbd(ImageNbdServer *server, const VolumeLocator *imag
         server->socket,       read_only ? "--read-only" : choose_qemu_cache_option(image),
         "--image-opts",       options,
         secret ? secret : at, NULL};
+
     /* Tune malloc, or qemu-nbd allocates fresh memory from the kernel for each large
      * request. */
     g_auto(GStrv) environment = g_environ_setenv(
         g_get_environ(), "GLIBC_TUNABLES",
         "glibc.malloc.mmap_threshold=8388608:glibc.malloc.trim_threshold=67108864", TRUE);
+
     /* Not SIGTERM: qemu-nbd forgets one that arrives while it opens the image, and would keep
      * the image locked forever. Writers flush whatever they rely on. */
     Subprocess child = {.errors = SUBPROCESS_ERRORS_INHERIT,
@@ -132,10 +138,11 @@ static gboolean start_qemu_nbd(ImageNbdServer *server, const VolumeLocator *imag
                         .death_signal = SIGKILL};
     if (subprocess_start(&child, argv, SUBPROCESS_NULL, SUBPROCESS_INHERIT, error)) {
         server->process = child.pid;
-        if (wait_until_listening(
-                server, WIRE_OR(storage_network(image->network), name, image->path), error))
+        const StorageNetwork network = storage_network(image->network);
+        if (wait_until_listening(server, WIRE_OR(network, name, image->path), error))
             return TRUE;
     }
+
     remove_socket_directory(server);
     return FALSE;
 }
@@ -167,10 +174,13 @@ gboolean image_nbd_server_stop(ImageNbdServer *server, GError **error)
     int status = 0;
     if (!server->directory)
         return TRUE;
+
     (void)kill(server->process, SIGTERM);
     while (waitpid(server->process, &status, 0) < 0 && errno == EINTR)
         ;
     remove_socket_directory(server);
-    return (WIFEXITED(status) && WEXITSTATUS(status) == 0) ||
-           wire_fail(error, WIRE_ERROR_FAILED, "qemu-nbd exited abnormally");
+
+    if (!WIFEXITED(status) || WEXITSTATUS(status) != 0)
+        return wire_fail(error, WIRE_ERROR_FAILED, "qemu-nbd exited abnormally");
+    return TRUE;
 }

@@ -79,12 +79,14 @@ static gboolean collect_inode_flags_and_subvolumes(const DirTreeEntry *entry, gp
                          "%s cannot be copied whole: another file system is mounted on %s%s. "
                          "Unmount it, or give it to the container as a mount point",
                          scan->top, scan->top, entry->path + 1);
+
     g_auto(Descriptor) file = dir_tree_open_entry(entry);
     /* EWOULDBLOCK: a program of a running container holds a lease on it. */
     if (file < 0)
         return errno == ENOTTY || errno == EWOULDBLOCK ||
                wire_fail_errno(error, WIRE_ERROR_STORAGE, "%s%s cannot be read", scan->top,
                                entry->path + 1);
+
     int flags = get_inode_flags(file) & (FLAGS | BTRFS_FLAGS),
         handed_down = flags & BTRFS_FLAGS;
     g_array_set_size(scan->inherited, entry->depth + 1);
@@ -92,6 +94,7 @@ static gboolean collect_inode_flags_and_subvolumes(const DirTreeEntry *entry, gp
         handed_down != g_array_index(scan->inherited, int, entry->depth))
         record_inode_flags_and_subvolume(scan, entry, file, flags);
     g_array_append_val(scan->inherited, handed_down);
+
     return job_may_continue(scan->job, error);
 }
 
@@ -135,6 +138,7 @@ static int open_path_component(int directory, const char *name, const json_t *ex
         (void)mkdirat(directory, name, 0700);
     else if (extra)
         (void)mknodat(directory, name, S_IFREG | 0600, 0);
+
     if (fstatat(directory, name, &status, AT_SYMLINK_NOFOLLOW) == 0) {
         errno = ENOTDIR;
         if (S_ISDIR(status.st_mode) || S_ISREG(status.st_mode))
@@ -151,9 +155,11 @@ static int open_or_create_path_in_tree(const char *top, const json_t *extra, gbo
     g_autofree char *path = g_uri_unescape_string(wire_get_string(extra, "path", ""), "/");
     g_auto(GStrv) names = g_strsplit(path ? path : "", "/", -1);
     g_autoptr(json_t) directory = json_object();
+
     errno = EINVAL;
     if (g_strcmp0(names[0], ".") != 0 || g_strv_contains((const char *const *)names, ".."))
         return -1;
+
     int file = open(top, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     for (char **name = names + 1; file >= 0 && *name; name++)
         file = open_path_component(file, *name, !make ? NULL : name[1] ? directory : extra);
@@ -171,6 +177,7 @@ gboolean dir_tree_precreate_btrfs_inodes(const char *top, const json_t *extras, 
 {
     if (!subvolume_path_is_on_btrfs(top))
         return TRUE;
+
     JSON_EACH (extra, extras) {
         g_auto(Descriptor) file = open_or_create_path_in_tree(top, extra, TRUE);
         int problem = errno;
@@ -182,6 +189,7 @@ gboolean dir_tree_precreate_btrfs_inodes(const char *top, const json_t *extras, 
         if (file < 0)
             return wire_fail(error, WIRE_ERROR_STORAGE, "%s cannot be created in %s: %s", name,
                              top, g_strerror(problem));
+
         /* dir_tree_apply_inode_attrs() reports any failure. */
         (void)set_inode_flags(file, BTRFS_FLAGS, (int)wire_get_integer(extra, "flags", 0));
     }
@@ -198,10 +206,12 @@ static int apply_subvolume_settings(int file, const json_t *extra, const char *n
                  name);
         return 0;
     }
+
     int problem = limit ? subvolume_set_limit(file, limit) : 0;
     if (problem)
         job_warn(job, "the subvolume %s has no size limit in the copy: %s", name,
                  problem == ENOTCONN ? "btrfs quotas are off there" : g_strerror(problem));
+
     return wire_get_boolean(extra, "read_only", FALSE) ? subvolume_set_read_only(file, TRUE)
                                                        : 0;
 }
@@ -258,14 +268,17 @@ static gboolean copy_tree_entry_xattrs(const DirTreeEntry *entry, gpointer user,
     Comparison *work = user;
     g_autofree char *from = g_strdup_printf("/proc/self/fd/%d/%s", entry->parent, entry->name);
     g_autofree char *to = g_strconcat(work->to, entry->path + 1, NULL);
+
     ssize_t length = llistxattr(from, work->names, sizeof work->names);
     if (length < 0 && errno != ENOTSUP)
         return wire_fail_errno(error, WIRE_ERROR_STORAGE, "the attributes of %s cannot be read",
                                entry->path + 1);
+
     for (const char *name = work->names; name < work->names + MAX(length, 0);
          name += strlen(name) + 1) {
         if (is_fs_specific_xattr(name))
             continue;
+
         ssize_t size = lgetxattr(from, name, work->value, sizeof work->value);
         if (size >= 0 && ((lgetxattr(to, name, work->copy, sizeof work->copy) == size &&
                            memcmp(work->value, work->copy, (size_t)size) == 0) ||

@@ -22,6 +22,7 @@ GPtrArray *dir_tree_list_snapshots(const char *path, char separator, GError **er
 {
     g_autofree char *above = g_path_get_dirname(path), *base = g_path_get_basename(path);
     g_autoptr(GPtrArray) siblings = directory_list(above, error);
+
     GPtrArray *names = siblings ? g_ptr_array_new_with_free_func(g_free) : NULL;
     PTR_EACH (const char, name, siblings)
         if (g_str_has_prefix(name, base) && name[strlen(base)] == separator)
@@ -46,9 +47,11 @@ gboolean dir_tree_supports_rename_exchange(const char *path)
     g_autofree char *above = g_path_get_dirname(path);
     g_autofree char *one = g_build_filename(above, ".gantry-probe-XXXXXX", NULL);
     g_autofree char *other = g_strdup(one);
+
     if (statx(AT_FDCWD, path, 0, STATX_TYPE, &status) == 0 &&
         (status.stx_attributes & STATX_ATTR_MOUNT_ROOT))
         return FALSE;
+
     /* If the test directories cannot be created, return TRUE: the copy fails and says why. */
     gboolean can = !g_mkdtemp(one) || !g_mkdtemp(other) ||
                    renameat2(AT_FDCWD, one, AT_FDCWD, other, RENAME_EXCHANGE) == 0;
@@ -79,6 +82,7 @@ static gint64 directory_inode_or_subvolume_id(const char *path)
     g_auto(Descriptor) directory = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (directory < 0)
         return -1;
+
     guint64 id = subvolume_id(directory);
     gint64 inode = fstat(directory, &status) == 0 ? (gint64)status.st_ino : -1;
     return id ? -(gint64)id : inode;

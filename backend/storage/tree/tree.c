@@ -74,11 +74,13 @@ static int read_directory_names(Level *level)
 {
     int directory = openat(level->entry.file, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *listing = directory < 0 ? NULL : fdopendir(directory);
+
     const struct dirent *entry;
     while (listing && (errno = 0, entry = readdir(listing)))
         if (!text_is_any(entry->d_name, ".", ".."))
             g_ptr_array_add(level->names, g_strdup(entry->d_name));
     int problem = errno == ENOENT ? 0 : errno;
+
     if (listing)
         (void)closedir(listing);
     else
@@ -92,20 +94,24 @@ static gboolean visit_next_directory_entry(Walk *walk, Level *parent, GError **e
     guint depth = walk->levels->len - 1;
     g_string_truncate(walk->path, parent->path_length);
     g_string_append_printf(walk->path, "%s%s", depth ? "/" : ".", depth ? name : "");
+
     int file = openat(parent->entry.file, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
     if (file < 0)
         return (errno == ENOENT && depth) || fail_read(walk, errno, error);
+
     Level *level = push_directory_level(
         walk, (DirTreeEntry){parent->entry.file, name, walk->path->str, file, depth});
     DirTreeEntry *entry = &level->entry;
     int problem = statx_fd(file, &level->status);
     if (problem)
         return fail_read(walk, problem, error);
+
     entry->mode = level->status.stx_mode;
     entry->mount = depth && (level->status.stx_attributes & STATX_ATTR_MOUNT_ROOT);
     entry->subvolume = S_ISDIR(entry->mode) && !entry->mount && subvolume_fd_is_root(file);
     if (!walk->enter(entry, walk->user, error))
         return FALSE;
+
     if (S_ISDIR(entry->mode) && !entry->mount && (problem = read_directory_names(level)))
         return fail_read(walk, problem, error);
     if (depth > OPEN_LEVELS && level->names->len)
@@ -134,10 +140,12 @@ static gboolean leave_directory(Walk *walk, Level *level, GError **error)
     int problem = parent->entry.file < 0 ? reopen_parent_directory(parent, level) : 0;
     if (problem)
         return fail_read(walk, problem, error);
+
     level->entry.parent = parent->entry.file;
     level->entry.path = walk->path->str;
     /* Close the file before it is removed, or NFS keeps it under a hidden name. */
     io_close(&level->entry.file);
+
     gboolean ok = !walk->leave || walk->leave(&level->entry, walk->user, error);
     g_ptr_array_remove_index(walk->levels, walk->levels->len - 1);
     return ok;
@@ -151,16 +159,20 @@ gboolean dir_tree_walk(const char *top, DirTreeVisit enter, DirTreeVisit leave, 
     g_autofree char *clean = g_canonicalize_filename(top, NULL);
     g_autofree char *folder = g_path_get_dirname(clean);
     Walk walk = {top, levels, path, enter, leave, user};
+
     int outside = open(folder, O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (outside < 0)
         return fail_read(&walk, errno, error);
     g_ptr_array_add(push_directory_level(&walk, (DirTreeEntry){.file = outside})->names,
                     g_path_get_basename(clean));
+
     gboolean ok = TRUE;
     do {
         Level *level = levels->pdata[levels->len - 1];
-        ok = level->next < level->names->len ? visit_next_directory_entry(&walk, level, error)
-                                             : leave_directory(&walk, level, error);
+        if (level->next < level->names->len)
+            ok = visit_next_directory_entry(&walk, level, error);
+        else
+            ok = leave_directory(&walk, level, error);
     } while (ok && levels->len > 1);
     return ok;
 }
@@ -194,12 +206,15 @@ static gboolean clear_immutable_and_read_only(const DirTreeEntry *entry, gpointe
     if (statx_fd(entry->file, &status) == 0 && (status.stx_attributes & STATX_ATTR_MOUNT_ROOT))
         return fail_cannot_remove(top, entry, "a file system is mounted there; unmount it",
                                   error);
+
     if (!entry->subvolume &&
         !(status.stx_attributes & (STATX_ATTR_IMMUTABLE | STATX_ATTR_APPEND)))
         return TRUE;
+
     g_auto(Descriptor) file = dir_tree_open_entry(entry);
     if (file < 0)
         return TRUE;
+
     if (entry->subvolume && subvolume_is_read_only(file))
         (void)subvolume_set_read_only(file, FALSE);
     if (ioctl(file, FS_IOC_GETFLAGS, &flags) == 0 &&
@@ -224,11 +239,12 @@ gboolean dir_tree_remove(const char *path, GError **error)
     g_autofree char *above = g_path_get_dirname(top), *name = g_path_get_basename(top);
     if (lstat(top, &status) < 0 && errno == ENOENT)
         return TRUE;
+
     /* A subvolume is deleted in one step, which needs no free space within its quota. */
     g_auto(Descriptor) folder = open(above, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    return (folder >= 0 && subvolume_fd_is_btrfs(folder) &&
-            subvolume_destroy(folder, name) == 0) ||
-           dir_tree_walk(top, clear_immutable_and_read_only, unlink_tree_entry, top, error);
+    if (folder >= 0 && subvolume_fd_is_btrfs(folder) && subvolume_destroy(folder, name) == 0)
+        return TRUE;
+    return dir_tree_walk(top, clear_immutable_and_read_only, unlink_tree_entry, top, error);
 }
 
 static gboolean run_du(const char *top, const char *option, guint64 *bytes, GError **error)
@@ -239,10 +255,12 @@ static gboolean run_du(const char *top, const char *option, guint64 *bytes, GErr
     /* The exit status is ignored: du also fails when a running container deletes a file. */
     if (!program_run_ignore_status(argv, seconds, &output, error))
         return wire_fail_prefix(error, "the size of %s cannot be measured: ", top);
+
     *bytes = g_ascii_strtoull(output, NULL, 10);
-    return g_ascii_isdigit(*output) ||
-           wire_fail(error, WIRE_ERROR_STORAGE,
-                     "the size of %s cannot be measured: it is missing or unreadable", top);
+    if (!g_ascii_isdigit(*output))
+        return wire_fail(error, WIRE_ERROR_STORAGE,
+                         "the size of %s cannot be measured: it is missing or unreadable", top);
+    return TRUE;
 }
 
 gboolean dir_tree_disk_usage(const char *top, guint64 *bytes, GError **error)
