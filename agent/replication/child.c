@@ -45,10 +45,12 @@ static gboolean on_child_exited(int process, GIOCondition condition, gpointer us
 {
     ReplicaSubprocess *child = user;
     child->source = 0;
+
     (void)lseek(child->helper->channel, 0, SEEK_SET);
     g_autoptr(json_t) said = json_loadfd(child->helper->channel, 0, NULL);
     const RunReport killed = {.error = "the replication process was killed", .busy = true};
     const RunReport outcome = said ? run_report(said) : killed;
+
     child->done(child, &outcome, child->user);
     replica_subprocess_detach(child);
     return G_SOURCE_REMOVE;
@@ -62,6 +64,7 @@ static void on_replication_process_launched(gpointer helper, const GError *error
         child->source = g_unix_fd_add(child->helper->process, G_IO_IN, on_child_exited, child);
         return;
     }
+
     child->done(
         child,
         &(RunReport){.error = error ? error->message : "the replication process did not start"},
@@ -74,9 +77,12 @@ ReplicaSubprocess *replica_subprocess_spawn(Agent *agent, ChildOrder order, cons
                                             GError **error)
 {
     (void)g_mkdir_with_parents(REPLICA_RUN, 0700);
-    int listening = socket ? peer_socket_listen(socket, 0, 0, error) : 0;
+    int listening = 0;
+    if (socket)
+        listening = peer_socket_listen(socket, 0, 0, error);
     if (listening < 0)
         return NULL;
+
     ReplicaSubprocess *child = g_new(ReplicaSubprocess, 1);
     *child = (ReplicaSubprocess){NULL, g_strdup(socket), 0, done, user};
     g_autoptr(json_t) settings =
@@ -84,6 +90,7 @@ ReplicaSubprocess *replica_subprocess_spawn(Agent *agent, ChildOrder order, cons
                   (int)agent->config->cluster_port);
     task_manager_get_hooks(agent->tasks)->add_settings(agent, settings);
     order.settings = settings;
+
     const HelperCall call = {"replica", NULL, child_order_json(&order), listening};
     helper_process_start_async(agent->workers, call, "replication", LAUNCH_MS,
                                on_replication_process_launched, child);
@@ -154,10 +161,16 @@ static gboolean run_replica_helper_command(const ChildOrder *order, ReplicaRun *
     static const JobEvents events = {.cancelled = job_is_cancelled};
     gboolean receives = g_strcmp0(order->act, "receive") == 0;
     gboolean releases = g_strcmp0(order->act, "release") == 0;
-    g_auto(Descriptor) connection = receives ? accept_source_connection(error) : -1;
-    if ((receives && connection < 0) ||
-        !replica_lock_for_replication_run((int)order->number, receives || releases, error))
+
+    g_auto(Descriptor) connection = -1;
+    if (receives) {
+        connection = accept_source_connection(error);
+        if (connection < 0)
+            return FALSE;
+    }
+    if (!replica_lock_for_replication_run((int)order->number, receives || releases, error))
         return FALSE;
+
     g_auto(ReplicaContext) site = replica_context_init((int)order->number, order->settings,
                                                        order->document, &(Job){&events});
     if (receives)
@@ -166,12 +179,14 @@ static gboolean run_replica_helper_command(const ChildOrder *order, ReplicaRun *
         return !replica_record(site.record).source || replica_demote(&site, error);
     if (g_strcmp0(order->act, "forget") == 0)
         return delete_obsolete_replica(&site, order->obsolete_id, error);
+
     site.native = order->native;
     if (!order->node || !order->native || !guest_kind_from_name(order->kind, &site.kind))
         return wire_fail(error, WIRE_ERROR_PARAMS,
                          "gantryd replica is for the agent's internal use");
     g_autofree char *guest = g_strdup_printf("%s/%d", guest_kind_name(site.kind), site.number);
     site.guest = guest;
+
     if (releases)
         return replica_release_source_role(&site, order->node,
                                            replica_release_params(order->params), error);
@@ -190,17 +205,20 @@ int replica_subprocess_main(int argc, char **argv)
     ReplicaRun run = {0};
     if (!order.act || !order.number)
         return 2;
+
     /* Keep subprocesses from writing into the outcome file. */
     int output = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, LISTENING + 1);
     (void)dup2(STDERR_FILENO, STDOUT_FILENO);
     (void)sigaction(SIGTERM, &terminate, NULL);
+
     (void)run_replica_helper_command(&order, &run, &error);
-    g_autoptr(json_t) outcome = run_report_json(&(RunReport){
-        .error = !error         ? NULL
-                 : is_cancelled ? "replication was interrupted by a task"
-                                : error->message,
-        .busy = error && (is_cancelled || wire_error_code(error) == WIRE_ERROR_BUSY),
-        .bytes = (gint64)run.bytes,
-        .ms = (g_get_monotonic_time() - began) / 1000});
+
+    RunReport report = {.bytes = (gint64)run.bytes,
+                        .ms = (g_get_monotonic_time() - began) / 1000};
+    if (error) {
+        report.error = is_cancelled ? "replication was interrupted by a task" : error->message;
+        report.busy = is_cancelled || wire_error_code(error) == WIRE_ERROR_BUSY;
+    }
+    g_autoptr(json_t) outcome = run_report_json(&report);
     return json_dumpfd(outcome, output, JSON_COMPACT) == 0 ? 0 : 1;
 }

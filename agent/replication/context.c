@@ -17,12 +17,12 @@
 ReplicaContext replica_context_init(int number, const json_t *settings, const json_t *document,
                                     const Job *job)
 {
+    const TaskConfig config = task_config(settings);
     return (ReplicaContext){.number = number,
-                            .own = task_config(settings).node,
-                            .port =
-                                (guint)WIRE_OR(task_config(settings), cluster_port, PEER_PORT),
-                            .link = (guint)task_config(settings).move_link,
-                            .network = task_config(settings).move_addresses,
+                            .own = config.node,
+                            .port = (guint)WIRE_OR(config, cluster_port, PEER_PORT),
+                            .link = (guint)config.move_link,
+                            .network = config.move_addresses,
                             .leaving = wire_get_integer(settings, "leaving", 0),
                             .person = "replication",
                             .document = document,
@@ -42,8 +42,10 @@ json_t *replica_record_read(int number)
 {
     g_autofree char *path = replica_state_file_path(REPLICA_DIRECTORY, number, "json");
     json_t *record = json_load_file(path, 0, NULL);
-    const char *renamed = replica_record(record).renamed;
-    const char *native = replica_sync_point(replica_record(record).moment).native;
+
+    const ReplicaRecord fields = replica_record(record);
+    const char *renamed = fields.renamed;
+    const char *native = replica_sync_point(fields.moment).native;
     if (renamed && native && access(native, F_OK) != 0 && access(renamed, F_OK) == 0)
         wire_set_nonempty_string(json_object_get(record, "moment"), "native", renamed);
     return record ? record : json_object();
@@ -54,20 +56,30 @@ ReplicaSyncPoint replica_recorded_sync_point(const ReplicaContext *site)
     return replica_sync_point(replica_record(site->record).moment);
 }
 
+/* Sets errno on failure. */
+static gboolean replace_state_file(const char *name, const char *text)
+{
+    const gboolean fresh = access(REPLICA_DIRECTORY, F_OK) != 0;
+    if (g_mkdir_with_parents(REPLICA_DIRECTORY, 0700) != 0)
+        return FALSE;
+    g_auto(Descriptor) directory = open(REPLICA_DIRECTORY, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (directory < 0)
+        return FALSE;
+    if (fresh && !io_sync_path(REPLICA_DIRECTORY "/.."))
+        return FALSE;
+
+    return io_replace_file(directory, name, text, strlen(text), 0600, TRUE);
+}
+
 static gboolean write_guest_json(int number, const char *ending, const json_t *content,
                                  GError **error)
 {
     g_autofree char *name = g_strdup_printf("%d.%s", number, ending);
     g_autofree char *text = json_dumps(content, JSON_COMPACT);
-    gboolean fresh = access(REPLICA_DIRECTORY, F_OK) != 0;
-    g_auto(Descriptor) directory =
-        g_mkdir_with_parents(REPLICA_DIRECTORY, 0700) == 0
-            ? open(REPLICA_DIRECTORY, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-            : -1;
-    return (directory >= 0 && text && (!fresh || io_sync_path(REPLICA_DIRECTORY "/..")) &&
-            io_replace_file(directory, name, text, strlen(text), 0600, TRUE)) ||
-           wire_fail_errno(error, WIRE_ERROR_STORAGE, REPLICA_DIRECTORY "/%s can't be written",
-                           name);
+    if (!text || !replace_state_file(name, text))
+        return wire_fail_errno(error, WIRE_ERROR_STORAGE,
+                               REPLICA_DIRECTORY "/%s can't be written", name);
+    return TRUE;
 }
 
 static gboolean write_replica_claim_file(int number, const ReplicaRecord *record,
@@ -80,6 +92,7 @@ static gboolean write_replica_claim_file(int number, const ReplicaRecord *record
     g_autoptr(json_t) claim = replica_claim_json(
         &(ReplicaClaim){number, moment.kind, moment.native, moment.name, record->source,
                         wire_strings_from_json(paths), moment.shared, record->renamed});
+
     g_autofree char *path = replica_state_file_path(REPLICA_DIRECTORY, number, "claim");
     g_autoptr(json_t) before = json_load_file(path, 0, NULL);
     return json_equal(before, claim) || write_guest_json(number, "claim", claim, error);
@@ -119,16 +132,21 @@ void replica_set_guest_start_allowed(int number, gboolean open)
 json_t *replica_list_on_this_node(GError **error)
 {
     g_autoptr(GPtrArray) names = directory_list(REPLICA_DIRECTORY, error);
-    json_t *holdings = names ? json_object() : NULL;
+    if (!names)
+        return NULL;
+
+    json_t *holdings = json_object();
     PTR_EACH (const char, name, names) {
         if (!g_str_has_suffix(name, ".claim"))
             continue;
+
         int number = (int)strtol(name, NULL, 10);
         g_autofree char *key = g_strdup_printf("%d", number);
         g_autoptr(json_t) stored = replica_record_read(number), volumes = json_array();
         const ReplicaRecord record = replica_record(stored);
         WIRE_EACH (replicated_disk, disk, record.volumes)
             wire_array_add_printf(volumes, "%s:%s", disk.storage, disk.volume);
+
         double age = (double)g_get_real_time() / G_USEC_PER_SEC - record.time;
         g_autofree char *final = io_read_text(REPLICA_DIRECTORY "/%d.final", number);
         const ReplicaSyncPoint moment = replica_sync_point(record.moment);
@@ -192,9 +210,10 @@ json_t *replica_call_node(const ReplicaContext *site, const char *node, const ch
 {
     g_autoptr(json_t) given = params;
     g_autoptr(PeerDirectory) peers = peer_directory_from_corosync(error);
-    return peers ? peer_call((PeerTarget){peers, site->own, node, site->port, site->person},
-                             method, json_incref(given), error)
-                 : NULL;
+    if (!peers)
+        return NULL;
+    return peer_call((PeerTarget){peers, site->own, node, site->port, site->person}, method,
+                     json_incref(given), error);
 }
 
 char *replica_socket_path(const char *id)

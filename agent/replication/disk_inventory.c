@@ -73,11 +73,15 @@ static gboolean add_disk(const ReplicaContext *site, ReplicaDiskInventory *surve
     const json_t *catalog = site->settings.storages;
     VolumeHandle volume = {0};
     gboolean network = disk->address.kind == STORAGE_AT_NETWORK;
-    if (!network &&
-        !(guest_driver_of(site->kind)->volume_format == STORAGE_TREE
-              ? volume_handle_find_and_mount_dir(catalog, disk->source, &volume, error)
-              : volume_handle_find_and_mount(catalog, &disk->address, &volume, error)))
-        return FALSE;
+    if (!network) {
+        if (guest_driver_of(site->kind)->volume_format == STORAGE_TREE) {
+            if (!volume_handle_find_and_mount_dir(catalog, disk->source, &volume, error))
+                return FALSE;
+        } else if (!volume_handle_find_and_mount(catalog, &disk->address, &volume, error)) {
+            return FALSE;
+        }
+    }
+
     if (network || storage_config_is_shared(volume.driver, &volume.storage)) {
         if (!disk->seed)
             wire_array_add_printf(survey->warnings,
@@ -90,6 +94,7 @@ static gboolean add_disk(const ReplicaContext *site, ReplicaDiskInventory *surve
         volume_handle_clear(&volume);
         return TRUE;
     }
+
     if (disk->no_replicate) {
         wire_array_add(survey->excluded, disk->source);
         wire_array_add_printf(survey->warnings,
@@ -97,12 +102,15 @@ static gboolean add_disk(const ReplicaContext *site, ReplicaDiskInventory *surve
                               "failover the guest runs without it",
                               disk->name);
         volume_handle_clear(&volume);
-        return g_strcmp0(disk->path, "/") != 0 ||
-               wire_fail(error, WIRE_ERROR_STATE, "its root file system is " EXCLUDED);
+        if (g_strcmp0(disk->path, "/") == 0)
+            return wire_fail(error, WIRE_ERROR_STATE, "its root file system is " EXCLUDED);
+        return TRUE;
     }
+
     g_array_append_val(survey->volumes, volume);
     if (!is_replicable(disk, &volume, error))
         return FALSE;
+
     survey->streams = survey->streams && (disk->seed || can_stream_snapshots(&volume));
     const ReplicatedDisk entry = {.name = disk->name,
                                   .storage = volume.storage.name,
@@ -127,12 +135,14 @@ static json_t *list_disks_to_replicate(const ReplicaContext *site, ReplicaDiskIn
                                   "%s belongs to the node, and is not replicated",
                                   disk->source);
     }
+
     const GuestDiskSpec *seed = guest_spec_find_cloud_init_disk(survey->spec);
     const guint seeds = seed && wire_array_find(disks, "name", seed->name);
     if (survey->volumes->len == seeds && json_array_size(survey->excluded))
         return wire_fail_null(error, WIRE_ERROR_STATE, "all its local disks are " EXCLUDED);
     if (!survey->volumes->len)
         return wire_fail_null(error, WIRE_ERROR_STATE, REPLICA_NEEDLESS);
+
     for (guint i = 0; survey->streams && i < survey->volumes->len; i++)
         if (can_stream_snapshots(&g_array_index(survey->volumes, VolumeHandle, i)))
             wire_set_boolean(json_array_get(disks, i), "stream", TRUE);
@@ -173,11 +183,13 @@ gboolean replica_disk_inventory_collect(const ReplicaContext *site,
                                      .excluded = json_array(),
                                      .warnings = json_array()};
     g_array_set_clear_func(survey->volumes, (GDestroyNotify)volume_handle_clear);
+
     if (!replicator->describe(&site->settings, native, TRUE, &description, error))
         return FALSE;
     survey->spec = guest_driver_of(site->kind)->read_spec(description.definition, error);
-    g_autoptr(json_t) disks =
-        survey->spec ? list_disks_to_replicate(site, survey, error) : NULL;
+    if (!survey->spec)
+        return FALSE;
+    g_autoptr(json_t) disks = list_disks_to_replicate(site, survey, error);
     if (!disks)
         return FALSE;
 
@@ -190,6 +202,7 @@ gboolean replica_disk_inventory_collect(const ReplicaContext *site,
         if (!replicator->describe(&site->settings, native, FALSE, &description, error))
             return FALSE;
     }
+
     g_autoptr(json_t) files = list_file_sizes_and_stamps(description.files);
     g_autofree char *name =
         g_path_is_absolute(native) ? g_path_get_basename(native) : g_strdup(survey->spec->name);

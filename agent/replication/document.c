@@ -53,6 +53,7 @@ char *replica_describe_retained_copy(const json_t *document, const char *node)
     const ReplicaCopy copy = replica_document_find_copy(document, node);
     if (!replica_copy_is_in_state(copy, REPLICA_KEPT))
         return NULL;
+
     if (copy.final && !copy.unsent && !copy.last_copy)
         return g_strdup_printf(
             "%s is not replicated to %s, which was shut down. Replication resumes when it is "
@@ -108,6 +109,7 @@ void replica_document_set_source_node(json_t *document, const char *node, const 
             document, source,
             (ReplicaCopy){.state = state, .moment = moment, .given.moment = true});
     }
+
     wire_set_string(document, "source", node);
 }
 
@@ -155,7 +157,8 @@ gboolean replica_document_has_active_copy(const json_t *document)
 
 gint64 replica_estimate_data_loss(const Agent *agent, const json_t *document, gint64 age)
 {
-    const char *source = WIRE_OR(replica_document(document), source, "");
+    const ReplicaDocument replicated = replica_document(document);
+    const char *source = WIRE_OR(replicated, source, "");
     const gint64 *since =
         g_hash_table_lookup(cluster_manager_lost_nodes(agent->cluster), source);
     gint64 silence = since ? MAX(wire_now_unix_seconds() - *since - 1, 0) : 0;
@@ -183,12 +186,14 @@ const char *replica_describe_disks_node_lacks(const Agent *agent, const json_t *
 {
     const ReplicaDocument replicated = replica_document(document);
     const ReplicaCopy copy = replica_document_find_copy(document, node);
+
     if (g_strcmp0(replicated.source, node) == 0)
         return NULL;
     if (!copy.state)
         return replica_document_has_active_copy(document) ? "a replica" : seen;
     if (replica_document_get_volume_fault(document, node))
         return "a readable replica";
+
     if (replica_copy_is_in_state(copy, REPLICA_READY))
         return shared;
     if (!replica_copy_is_in_state(copy, REPLICA_LATE))

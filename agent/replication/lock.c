@@ -21,6 +21,7 @@ static int open_lock_file_once(int number)
         files = g_hash_table_new(NULL, NULL);
     if (g_hash_table_lookup_extended(files, GINT_TO_POINTER(number), NULL, &known))
         return GPOINTER_TO_INT(known);
+
     g_autofree char *path = replica_state_file_path(REPLICA_RUN, number, "lock");
     (void)g_mkdir_with_parents(REPLICA_RUN, 0700);
     int file = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
@@ -43,6 +44,7 @@ static gboolean acquire_lock_or_kill_holder(int file, short type, guint timeout)
         gint64 waited = (g_get_monotonic_time() - began) / 1000;
         if (fcntl(file, F_SETLK, &lock) == 0)
             return TRUE;
+
         if (fcntl(file, F_GETLK, &lock) < 0 || lock.l_type == F_RDLCK ||
             waited > timeout + HANGS_MS)
             return FALSE;
@@ -58,10 +60,16 @@ gboolean replica_lock_for_replication_run(int number, gboolean preempt, GError *
     if (file < 0)
         return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot create a lock in %s",
                                REPLICA_RUN);
-    return (preempt ? acquire_lock_or_kill_holder(file, F_WRLCK, 0)
-                    : fcntl(file, F_SETLK, &lock) == 0) ||
-           wire_fail(error, WIRE_ERROR_BUSY,
-                     "the guest is busy with a task or another replication run");
+
+    gboolean locked;
+    if (preempt)
+        locked = acquire_lock_or_kill_holder(file, F_WRLCK, 0);
+    else
+        locked = fcntl(file, F_SETLK, &lock) == 0;
+    if (!locked)
+        return wire_fail(error, WIRE_ERROR_BUSY,
+                         "the guest is busy with a task or another replication run");
+    return TRUE;
 }
 
 /* Succeeds if the lock file cannot be created: no replication run can start then either. */

@@ -72,12 +72,14 @@ gboolean replica_check_lost_disks(ReplicaContext *site, gboolean replaces, char 
     g_autofree char *missing = NULL;
     if (!record.source)
         return TRUE;
+
     WIRE_EACH (replicated_disk, disk, replica_recorded_sync_point(site).disks) {
         const double since = wire_get_number(record.lost, disk.where, 0);
         g_autoptr(GError) failure = NULL;
         const gboolean is_here = is_disk_usable(site, disk, &failure);
         if (is_here && since == 0)
             continue;
+
         g_autoptr(GError) unread = NULL;
         if (!spec)
             spec = guest_driver_of(site->kind)
@@ -85,13 +87,17 @@ gboolean replica_check_lost_disks(ReplicaContext *site, gboolean replaces, char 
         /* A killed task may have deleted the guest. */
         if (!spec)
             return wire_error_code(unread) == WIRE_ERROR_NOT_FOUND || wire_pass(error, &unread);
+
         const gboolean attached = is_disk_attached_to_guest(spec, disk);
         if (!attached && since == 0)
             continue; /* the disk was deleted or moved on purpose since the last run */
-        if (is_here ? file_was_created_after(disk.where, since) : replaces || !attached)
+        const gboolean is_replaced =
+            is_here ? file_was_created_after(disk.where, since) : replaces || !attached;
+        if (is_replaced)
             return protect_replicas_of_lost_disk(site, disk, problem, error);
         if (is_here)
             continue;
+
         json_object_set_new(
             lost, disk.where,
             json_real(since > 0 ? since : (double)g_get_real_time() / G_USEC_PER_SEC));
@@ -99,6 +105,7 @@ gboolean replica_check_lost_disks(ReplicaContext *site, gboolean replaces, char 
             missing =
                 replica_describe_lost_disk(site->guest, disk.name, site->own, failure->message);
     }
+
     if (!record_lost_disks(site, lost, error))
         return FALSE;
     *problem = g_steal_pointer(&missing);
@@ -108,8 +115,11 @@ gboolean replica_check_lost_disks(ReplicaContext *site, gboolean replaces, char 
 gboolean replica_fail_if_disk_lost(ReplicaContext *site, GError **error)
 {
     g_autofree char *problem = NULL;
-    return replica_check_lost_disks(site, FALSE, &problem, error) &&
-           (!problem || wire_fail(error, WIRE_ERROR_STATE, "%s", problem));
+    if (!replica_check_lost_disks(site, FALSE, &problem, error))
+        return FALSE;
+    if (problem)
+        return wire_fail(error, WIRE_ERROR_STATE, "%s", problem);
+    return TRUE;
 }
 
 gboolean replica_check_disks_usable(const ReplicaContext *site, GError **error)
@@ -124,11 +134,14 @@ gboolean replica_release_source_role(ReplicaContext *site, const char *node,
                                      ReplicaReleaseParams params, GError **error)
 {
     g_autofree char *problem = NULL;
-    GuestPresence here = {0};
-    if (!replica_check_lost_disks(site, FALSE, &problem, error) ||
-        !guest_driver_of(site->kind)
-             ->mover->probe_presence(&site->settings, site->native, &here, error))
+    if (!replica_check_lost_disks(site, FALSE, &problem, error))
         return FALSE;
+
+    const GuestMigrationOps *mover = guest_driver_of(site->kind)->mover;
+    GuestPresence here = {0};
+    if (!mover->probe_presence(&site->settings, site->native, &here, error))
+        return FALSE;
+
     if (!problem &&
         !replica_copy_is_last_remaining(replica_document_find_copy(site->document, node)))
         return wire_fail(error, WIRE_ERROR_STATE,
@@ -139,6 +152,7 @@ gboolean replica_release_source_role(ReplicaContext *site, const char *node,
         return wire_fail(error, WIRE_ERROR_STATE,
                          "%s is still running on %s: stop it first with gantry guest stop %s",
                          site->guest, site->own, site->guest);
+
     g_autoptr(json_t) moment = replica_sync_point_json(
         &(ReplicaSyncPoint){.unsent = replica_recorded_sync_point(site).unsent});
     const ReplicaNoteParams taken = {

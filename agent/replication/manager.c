@@ -88,6 +88,7 @@ static Entry *ensure_replication_state_for_guest(ReplicaManager *manager, int nu
     Entry *entry = g_hash_table_lookup(manager->entries, GINT_TO_POINTER(number));
     if (entry)
         return entry;
+
     entry = g_new(Entry, 1);
     *entry = (Entry){
         manager, number, json_object(),
@@ -102,6 +103,7 @@ static RunState *get_or_create_replica_run_state(Entry *entry, const char *node)
     RunState *runs = g_hash_table_lookup(entry->runs, node);
     if (runs)
         return runs;
+
     const ReplicaCopy copy = replica_document_find_copy(entry->document, node);
     runs = g_new0(RunState, 1);
     runs->good = g_get_monotonic_time();
@@ -137,18 +139,26 @@ static gboolean apply_change_to_replica_document(json_t *document, gpointer user
     const DocumentWrite *write = user;
     const ReplicaCopy copy = replica_document_find_copy(document, write->node);
     const char *own = write->entry->manager->agent->node;
-    gboolean is_of_copy = write->what == SET_STATE || write->what == REMOVE;
-    if (g_strcmp0(replica_document(document).id, replica_document(write->evaluated).id) != 0 ||
-        (write->what == DISOWN && !is_complete_replica(copy)) ||
-        (write->what == VOUCH && !replica_copy_is_in_state(copy, REPLICA_NEW)) ||
-        (write->what == RESUME && !replica_copy_is_in_state(copy, REPLICA_KEPT)) ||
-        (is_of_copy && (!copy.state || replica_copy_is_in_state(copy, REPLICA_KEPT) ||
-                        !replica_document_source_is_node(document, own))))
+
+    gboolean still_applies = TRUE;
+    if (write->what == DISOWN)
+        still_applies = is_complete_replica(copy);
+    else if (write->what == VOUCH)
+        still_applies = replica_copy_is_in_state(copy, REPLICA_NEW);
+    else if (write->what == RESUME)
+        still_applies = replica_copy_is_in_state(copy, REPLICA_KEPT);
+    else if (write->what == SET_STATE || write->what == REMOVE)
+        still_applies = copy.state && !replica_copy_is_in_state(copy, REPLICA_KEPT) &&
+                        replica_document_source_is_node(document, own);
+
+    const ReplicaDocument evaluated = replica_document(write->evaluated);
+    if (g_strcmp0(replica_document(document).id, evaluated.id) != 0 || !still_applies)
         return wire_fail(
             error, WIRE_ERROR_CONFLICT,
             "cannot update the replication state of %s: its settings or replicas were changed "
             "at the same time. The agent checks them again; no action is needed",
-            replica_document(write->evaluated).guest);
+            evaluated.guest);
+
     if (write->copy.state)
         replica_document_update_node_copy(document, write->node, write->copy);
     else if (write->what == REMOVE || write->what == EVICT)
@@ -166,11 +176,13 @@ static void on_document_written(guint64 revision, const GError *error, gpointer 
     const char *guest = replica_document(write->evaluated).guest;
     if (!error || wire_error_code(error) != WIRE_ERROR_CANCELLED)
         write->entry->is_writing = FALSE;
+
     if (!error && (write->what == REMOVE || write->what == EVICT))
         event_log_add(write->entry->manager->agent->events, EVENT_WARNING, guest, "replication",
                       "the replica of %s on %s is removed: %s", guest, write->node,
                       write->what == EVICT ? "that node has left the cluster"
                                            : REPLICA_NEEDLESS);
+
     json_decref(write->evaluated);
     g_free(write->node);
 }
@@ -193,6 +205,7 @@ static const char *describe_lag_reason(const Entry *entry, const char *node,
 {
     const Agent *agent = entry->manager->agent;
     const char *error = run_report(runs->last).error;
+
     if (g_hash_table_contains(cluster_manager_lost_nodes(agent->cluster), node))
         return "that node is not seen";
     if (guest_table_guest_has_task(agent->guests, replica_document(entry->document).guest))
@@ -218,29 +231,34 @@ static void check_replication_lag(Entry *entry, const Guest *guest, const char *
            limit = replica_max_age(entry->document, copy);
     gint64 moment = (g_get_real_time() - age) / G_USEC_PER_SEC;
     gboolean is_new = replica_copy_is_in_state(copy, REPLICA_NEW);
-    gboolean has_run = runs->last && !run_report(runs->last).error;
+    const RunReport last = run_report(runs->last);
+    gboolean has_run = runs->last && !last.error;
     gboolean is_at_work =
         entry->child || guest_table_guest_has_task(entry->manager->agent->guests, guest->id);
+
     if (runs->every && runs->every != copy.every && !runs->alarm)
         runs->grace = g_get_monotonic_time() + seconds_to_us(limit);
     runs->every = copy.every;
     gboolean is_late = age > seconds_to_us(limit) && g_get_monotonic_time() > runs->grace &&
                        !(is_new && !runs->last && is_at_work);
+
     if (cluster_manager_node_has_left(entry->manager->agent->cluster, node) && !copy.last_copy)
         write_document(entry, EVICT, node, (ReplicaCopy){0});
     else if (replica_copy_is_in_state(copy, REPLICA_KEPT))
         runs->good = g_get_monotonic_time();
-    else if (g_strcmp0(run_report(runs->last).error, REPLICA_NEEDLESS) == 0)
+    else if (g_strcmp0(last.error, REPLICA_NEEDLESS) == 0)
         write_document(entry, REMOVE, node, (ReplicaCopy){0});
     else if (is_late && !is_new &&
              (replica_copy_is_in_state(copy, REPLICA_READY) || moment > copy.moment + 1))
         write_document(entry, SET_STATE, node, (ReplicaCopy){REPLICA_LATE, .moment = moment});
     else if (has_run && !replica_copy_is_in_state(copy, REPLICA_READY) && (is_new || !is_late))
         write_document(entry, SET_STATE, node, (ReplicaCopy){REPLICA_READY});
+
     if (!is_late && !replica_copy_is_in_state(copy, REPLICA_KEPT)) {
         clear_alarm(entry, runs);
         return;
     }
+
     if (!runs->alarm)
         runs->alarm = g_strdup_printf("replica/%d/%s", entry->number, node);
     g_autofree char *kept = replica_describe_retained_copy(entry->document, node);
@@ -261,6 +279,7 @@ static void record_replication_outcome(Entry *entry, const char *node, gint64 be
 {
     RunState *runs = get_or_create_replica_run_state(entry, node);
     gint64 every = replica_document_find_copy(entry->document, node).every;
+
     runs->began = began;
     runs->retry = 0;
     if (outcome->error)
@@ -297,16 +316,19 @@ static gint64 next_run_time(Entry *entry, const char *node)
     const ReplicaCopy copy = replica_document_find_copy(entry->document, node);
     if (replica_copy_is_in_state(copy, REPLICA_KEPT))
         return G_MAXINT64;
+
     /* If the replica lacks a disk, replicate at once, even if its node is offline: the attempt
      * may find that the guest no longer needs a replica. */
     if (runs->is_behind)
         return 0;
+
     /* Skip a lost target node, unless the last run was killed: the guest may then still be
      * paused, and the next run starts by repairing that. */
     if (g_hash_table_contains(cluster_manager_lost_nodes(entry->manager->agent->cluster),
                               node) &&
         !run_report(runs->last).busy)
         return G_MAXINT64;
+
     if (runs->retry || !runs->began)
         return runs->retry;
     return runs->began + seconds_to_us(copy.every) - TICK_MS * G_TIME_SPAN_MILLISECOND;
@@ -327,6 +349,7 @@ static void start_replication(const DueRun *due)
                               guest->native, due->node,     .document = entry->document};
     entry->child = replica_subprocess_spawn(entry->manager->agent, order, NULL, on_replica_sent,
                                             entry, NULL);
+
     entry->target = g_strdup(due->node);
     get_or_create_replica_run_state(entry, due->node)->began = g_get_monotonic_time();
     get_or_create_replica_run_state(entry, due->node)->is_behind = FALSE;
@@ -349,6 +372,7 @@ static void check_lag_and_list_due_replication(Entry *entry, const Guest *guest,
     g_autoptr(json_t) document = json_incref(entry->document);
     JSON_MEMBERS (node, copy, replica_document(document).copies)
         check_replication_lag(entry, guest, node);
+
     if (entry->child || guest_table_guest_has_task(entry->manager->agent->guests, guest->id))
         return;
     DueRun first = {entry, guest, NULL, g_get_monotonic_time()};
@@ -367,11 +391,13 @@ static void on_replica_cleanup_done(ReplicaSubprocess *child, const RunReport *o
     Entry *entry = user;
     Agent *agent = entry->manager->agent;
     g_autofree char *key = g_strdup_printf("replica/%d", entry->number);
+
     entry->child = NULL;
     entry->manager->changes++;
     entry->pause = g_get_monotonic_time();
     if (outcome->error)
         entry->pause += seconds_to_us(outcome->busy ? AGAIN : AGAIN_MAX);
+
     if (outcome->error && !outcome->busy)
         alarms_raise(agent->alarms, EVENT_WARNING, key, agent->node,
                      "%s cannot clean up its data of the replicated guest %d: %s", agent->node,
@@ -391,6 +417,7 @@ static void reset_replica_state_if_needed(Entry *entry)
     const ReplicaCopy copy = replica_document_find_copy(entry->document, own);
     const gboolean is_redundant = copy.final && !copy.unsent && !copy.last_copy &&
                                   g_strcmp0(copy.final, holding.final) == 0;
+
     if (is_complete_replica(copy) && !holding.source && !holding.given.age)
         write_document(entry, DISOWN, own, (ReplicaCopy){REPLICA_NEW});
     else if (replica_copy_is_in_state(copy, REPLICA_KEPT) && (is_redundant || !entry->holding))
@@ -411,10 +438,14 @@ static void clean_up_obsolete_replica(Entry *entry, gboolean owns_guest)
     gboolean has_copy = replica_document_find_copy(entry->document, agent->node).state != NULL;
     gboolean is_over =
         g_strcmp0(holding.id, document.id) != 0 || !(has_copy || is_source_node(entry));
-    if (!entry->holding || entry->child || g_get_monotonic_time() < entry->pause ||
-        !guest_table_is_complete(agent->guests) ||
-        (document.guest && guest_table_guest_has_task(agent->guests, document.guest)))
+
+    if (!entry->holding || entry->child || g_get_monotonic_time() < entry->pause)
         return;
+    if (!guest_table_is_complete(agent->guests))
+        return;
+    if (document.guest && guest_table_guest_has_task(agent->guests, document.guest))
+        return;
+
     const gboolean retires = !is_over && holding.source && has_copy && !owns_guest;
     if (retires && !entry->retired)
         entry->retired = g_strdup(holding.native);
@@ -437,6 +468,7 @@ static void on_replicas_scanned(gpointer result, const GError *error, gpointer u
     g_autoptr(json_t) holdings = result;
     manager->is_scanning = FALSE;
     manager->changes += !holdings;
+
     if (holdings)
         alarms_clear_by_key(manager->agent->alarms, "replica/scan");
     else if (g_error_matches(error, WIRE_ERROR, WIRE_ERROR_STORAGE))
@@ -444,6 +476,7 @@ static void on_replicas_scanned(gpointer result, const GError *error, gpointer u
             manager->agent->alarms, EVENT_WARNING, "replica/scan", manager->agent->node,
             "%s cannot list its replicas, so guests might fail to start on that node: %s",
             manager->agent->node, error->message);
+
     HASH_EACH (Entry, entry, holdings ? manager->entries : NULL)
         wire_json_unref_and_set(&entry->holding, NULL);
     JSON_MEMBERS (key, holding, holdings)
@@ -483,6 +516,7 @@ static void reconcile_replica(Entry *entry, gboolean knows_holding, GArray *due_
     g_hash_table_foreach_remove(entry->runs, prune_obsolete_replication_state, entry);
     g_autoptr(json_t) owner = document_read(agent->store, path, NULL);
     gboolean owns_guest = g_str_equal(wire_get_string(owner, "node", ""), agent->node);
+
     /* Release a retired guest's number only once the driver no longer lists the guest, which
      * would otherwise get a new number at once. */
     if (entry->retired &&
@@ -492,18 +526,23 @@ static void reconcile_replica(Entry *entry, gboolean knows_holding, GArray *due_
             guest_table_forget_departed_guest(agent->guests, entry->retired, entry->number);
         g_clear_pointer(&entry->retired, g_free);
     }
+
     if (knows_holding) {
         reset_replica_state_if_needed(entry);
         clean_up_obsolete_replica(entry, owns_guest);
     }
+
     if (!document.id)
         return;
-    if (entry->is_deleted || !store_get(agent->store, path) ||
-        (guest && guest->driver->native_is_unique && is_source_node(entry) &&
-         g_strcmp0(guest->summary->native, document.native) != 0)) {
+    const gboolean is_gone = entry->is_deleted || !store_get(agent->store, path);
+    const gboolean is_replaced = !is_gone && guest && guest->driver->native_is_unique &&
+                                 is_source_node(entry) &&
+                                 g_strcmp0(guest->summary->native, document.native) != 0;
+    if (is_gone || is_replaced) {
         write_document(entry, DELETE, "", (ReplicaCopy){0});
         return;
     }
+
     if (!guest || !owns_guest)
         return;
     if (is_source_node(entry)) {
@@ -538,6 +577,7 @@ static gboolean on_tick(gpointer user)
     g_autoptr(GArray) due_runs = g_array_new(FALSE, FALSE, sizeof(DueRun));
     if (!manager->is_scanning && manager->scanned != manager->changes)
         scan_replicas(manager);
+
     const StoreState state = store_state(manager->agent->store);
     for (const GList *item = entries; item; item = item->next) {
         Entry *entry = item->data;
@@ -546,10 +586,12 @@ static gboolean on_tick(gpointer user)
         else if (state == STORE_NO_MAJORITY && is_source_node(entry))
             replica_set_guest_start_allowed(entry->number, FALSE); /* the guest may fail over */
     }
+
     g_array_sort(due_runs, compare_due_times);
     ARRAY_EACH (const DueRun, due, due_runs)
         if (count_active_replications_to_node(manager, due->node) < RUNS_AT_ONCE)
             start_replication(due);
+
     HASH_EACH (const Entry, entry, manager->entries)
         if (!json_object_size(entry->document) && !entry->holding && !entry->child &&
             !entry->is_writing && !g_hash_table_size(entry->runs))
@@ -588,6 +630,7 @@ void replica_manager_record_task_results(ReplicaManager *manager, const TaskInfo
         guest ? g_hash_table_lookup(manager->entries, GINT_TO_POINTER(guest->number)) : NULL;
     manager->changes++;
     ensure_timer(manager);
+
     if (entry && is_source_node(entry) && info->state == TASK_FAILED && info->error)
         record_failed_task(entry, info);
     WIRE_EACH (run_report, outcome, entry ? json_object_get(info->result, "runs") : NULL) {
@@ -619,6 +662,7 @@ static gboolean check_receive_allowed(const Request *request, const Entry *entry
     const Agent *agent = request->agent;
     const json_t *document = entry ? entry->document : NULL;
     const ReplicaCopy copy = replica_document_find_copy(document, agent->node);
+
     if (!peer_random_id_is_valid(replica_receive_params(request->params).id))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "id",
                                "the replication run has no identifier");
@@ -641,15 +685,22 @@ void replica_serve_receive(Request *request)
     const ReplicaReceiveParams params = replica_receive_params(request->params);
     const Entry *entry = g_hash_table_lookup(manager->entries, GINT_TO_POINTER(params.number));
     GError *error = NULL;
-    if (check_receive_allowed(request, entry, &error)) {
-        g_autofree char *socket = replica_socket_path(params.id);
-        const ChildOrder order = {"receive", entry->number, .document = entry->document};
-        ReplicaSubprocess *child = replica_subprocess_spawn(
-            manager->agent, order, socket, on_replica_receiver_exited, manager, &error);
-        if (child)
-            g_ptr_array_add(manager->receivers, child);
+    if (!check_receive_allowed(request, entry, &error)) {
+        request_fail(request, error);
+        return;
     }
-    request_finish(request, error ? NULL : json_object(), error);
+
+    g_autofree char *socket = replica_socket_path(params.id);
+    const ChildOrder order = {"receive", entry->number, .document = entry->document};
+    ReplicaSubprocess *child = replica_subprocess_spawn(
+        manager->agent, order, socket, on_replica_receiver_exited, manager, &error);
+    if (!child) {
+        request_fail(request, error);
+        return;
+    }
+
+    g_ptr_array_add(manager->receivers, child);
+    request_reply_with_result(request, json_object());
 }
 
 static void on_replica_released(ReplicaSubprocess *child, const RunReport *outcome,
@@ -676,6 +727,7 @@ void replica_serve_guest_handover(Request *request)
                        manager->agent->node, number);
         return;
     }
+
     const ChildOrder order = {"release",     number,   guest_kind_name(kind),    native,
                               request->peer, document, .params = request->params};
     g_ptr_array_add(manager->receivers,
@@ -711,22 +763,26 @@ static void on_document_changed(const char *path, const StoreDocument *document,
     int number = replica_vmid_from_store_path(path);
     if (!number)
         return;
+
     Entry *entry = ensure_replication_state_for_guest(manager, number);
     g_autoptr(json_t) before = entry->document;
     entry->document = replica_document_read(manager->agent->store, number);
-    if (g_strcmp0(replica_document(before).id, replica_document(entry->document).id) != 0) {
+    const ReplicaDocument replicated = replica_document(entry->document);
+    if (g_strcmp0(replica_document(before).id, replicated.id) != 0) {
         entry->is_deleted = FALSE;
         HASH_EACH (RunState, runs, entry->runs)
             clear_alarm(entry, runs);
         g_hash_table_remove_all(entry->runs);
     }
+
     const char *own = manager->agent->node;
     if (replica_document_source_is_node(before, own) &&
         replica_copy_is_in_state(replica_document_find_copy(entry->document, own),
                                  REPLICA_KEPT))
         replica_set_guest_start_allowed(number, FALSE);
+
     g_hash_table_foreach_remove(entry->runs, prune_obsolete_replication_state, entry);
-    JSON_MEMBERS (node, copy, replica_document(entry->document).copies) {
+    JSON_MEMBERS (node, copy, replicated.copies) {
         RunState *runs = g_hash_table_lookup(entry->runs, node);
         if (!runs || !replica_copy_is_in_state(replica_copy(copy), REPLICA_NEW) ||
             !is_complete_replica(replica_document_find_copy(before, node)))
@@ -737,6 +793,7 @@ static void on_document_changed(const char *path, const StoreDocument *document,
             json_decref(g_steal_pointer(&runs->last));
         runs->is_behind = TRUE;
     }
+
     manager->changes++;
     ensure_timer(manager);
 }
@@ -751,6 +808,7 @@ static void on_guest_changed(const char *path, const StoreDocument *document, gu
     Entry *entry = g_hash_table_lookup(manager->entries, GINT_TO_POINTER(number));
     if (entry && !document && !*rest)
         entry->is_deleted = TRUE;
+
     const gboolean is_redefined = g_str_equal(rest, "/definition");
     if (!entry || !(is_redefined || g_str_equal(rest, "/files")))
         return;
@@ -766,12 +824,14 @@ ReplicaManager *replica_manager_new(Agent *agent)
     manager->agent = agent;
     manager->entries = g_hash_table_new_full(NULL, NULL, NULL, replication_entry_free);
     manager->receivers = g_ptr_array_new();
+
     DOCUMENT_EACH (document, agent->store, REPLICA_FOLDER)
         on_document_changed(document->path, document, document->revision, manager);
     manager->watches[0] =
         store_watch(agent->store, REPLICA_FOLDER, on_document_changed, manager, NULL);
     manager->watches[1] =
         store_watch(agent->store, GUEST_DOCUMENTS_FOLDER, on_guest_changed, manager, NULL);
+
     manager->probe = replica_probe_new(agent, on_source_volume_gone, manager);
     scan_replicas(manager);
     return manager;
@@ -781,12 +841,14 @@ void replica_manager_free(ReplicaManager *manager)
 {
     if (!manager)
         return;
+
     g_clear_handle_id(&manager->timer, g_source_remove);
     replica_probe_free(manager->probe);
     for (guint i = 0; i < G_N_ELEMENTS(manager->watches); i++)
         store_unwatch(manager->agent->store, manager->watches[i]);
     PTR_EACH (ReplicaSubprocess, child, manager->receivers)
         replica_subprocess_detach(child);
+
     g_ptr_array_unref(manager->receivers);
     g_hash_table_unref(manager->entries);
     g_free(manager);

@@ -34,9 +34,12 @@ static gpointer run_status_query(gpointer data, GError **error)
     if (query.runs)
         return json_pack("{s:o,s:o}", "runs", json_deep_copy(query.runs), "holdings",
                          replica_list_on_this_node(error));
+
     g_autoptr(PeerDirectory) peers = peer_directory_from_corosync(error);
+    if (!peers)
+        return NULL;
     const PeerTarget target = {peers, query.own, query.node, (guint)query.port, query.person};
-    return peers ? peer_call(target, "replica.status", json_object(), error) : NULL;
+    return peer_call(target, "replica.status", json_object(), error);
 }
 
 static void query_node_status(const Request *request, const char *node, WorkerDone done,
@@ -89,12 +92,14 @@ static char *explain_replica_state(const QueryRound *round, const json_t *docume
     if (guest_is_missing(round->request->agent, row->source, row->guest))
         return g_strdup_printf("the guest is missing on %s: see 'gantry guest take'",
                                row->source);
+
     const char *const nodes[] = {row->source, row->node};
     for (size_t i = 0; i < G_N_ELEMENTS(nodes); i++)
         if (!json_is_object(json_object_get(round->statuses, nodes[i])))
             return g_strdup_printf(g_hash_table_contains(lost, nodes[i]) ? "%s is not seen"
                                                                          : "%s does not answer",
                                    nodes[i]);
+
     const char *fault = replica_document_get_volume_fault(document, row->node);
     if (!fault)
         fault = replica_document_get_volume_fault(document, row->source);
@@ -123,17 +128,17 @@ static json_t *replica_row_json(const QueryRound *round, const char *number, con
         find_replica_status_from_node(round, document.source, "runs", number), node));
     g_autofree char *path = g_strconcat(GUEST_DOCUMENTS_FOLDER "/", number, NULL);
     g_autoptr(json_t) owner = document_read(round->request->agent->store, path, NULL);
+
     gboolean is_kept = replica_copy_is_in_state(copy, REPLICA_KEPT);
     gboolean is_whole = holding.given.age && g_strcmp0(holding.id, document.id) == 0 &&
                         !replica_document_get_volume_fault(stored, node);
     gboolean has_answered = json_is_object(json_object_get(round->statuses, node));
+    const gboolean is_new = has_answered && !is_whole && !is_kept;
     ReplicaItem row = {.guest = document.guest,
                        .name = wire_get_string(owner, "name", ""),
                        .source = document.source,
                        .node = node,
-                       .state = has_answered && !is_whole && !is_kept
-                                    ? REPLICA_NEW
-                                    : WIRE_OR(copy, state, "?"),
+                       .state = is_new ? REPLICA_NEW : WIRE_OR(copy, state, "?"),
                        .age = is_whole ? holding.age : 0,
                        .every = copy.every,
                        .max_loss = document.max_loss,
@@ -167,12 +172,14 @@ static void count_reply_and_answer_if_last(QueryRound *round)
 {
     if (--round->open > 0)
         return;
+
     json_t *rows = json_array();
     JSON_MEMBERS (number, document, round->documents)
         JSON_MEMBERS (node, copy, replica_document(document).copies)
             if (!round->here || g_str_equal(node, round->request->agent->node))
                 json_array_append_new(rows, replica_row_json(round, number, node));
     request_reply_with_result(round->request, json_pack("{s:o}", "replicas", rows));
+
     json_decref(round->documents);
     json_decref(round->statuses);
     g_free(round);
@@ -196,6 +203,7 @@ static void serve_replica_list(Request *request)
                           .statuses = json_object(),
                           .open = 1,
                           .here = replica_list_params(request->params).here};
+
     DOCUMENT_EACH (stored, request->agent->store, REPLICA_FOLDER) {
         int number = replica_vmid_from_store_path(stored->path);
         g_autoptr(json_t) document = number ? document_parse(stored->content) : NULL;
@@ -203,21 +211,25 @@ static void serve_replica_list(Request *request)
         const ReplicaDocument replicated = replica_document(document);
         if (!replicated.source || !replicated.guest)
             continue;
+
         json_object_set(round->documents, key, document);
         json_object_set_new(round->statuses, replicated.source, json_null());
         JSON_MEMBERS (node, copy, replicated.copies)
             json_object_set_new(round->statuses, node, json_null());
     }
+
     JSON_MEMBERS (node, status, round->statuses) {
         if (round->here && !g_str_equal(node, request->agent->node))
             continue;
         if (g_hash_table_contains(cluster_manager_lost_nodes(request->agent->cluster), node))
             continue;
+
         Reply *reply = g_new(Reply, 1);
         *reply = (Reply){round, node};
         round->open++;
         query_node_status(request, node, on_node_status, reply);
     }
+
     count_reply_and_answer_if_last(round);
 }
 
@@ -232,6 +244,7 @@ static int resolve_guest(Request *request, GError **error)
     g_autoptr(json_t) all =
         here ? NULL : guest_table_list_cluster_guests(request->agent->guests, NULL);
     const char *id = here ? here->id : NULL;
+
     WIRE_EACH (cluster_guest_item, guest, all) {
         const char *one = WIRE_OR(guest, id, "/");
         if (!g_str_equal(text, one) && !g_str_equal(text, strchr(one, '/') + 1) &&
@@ -242,6 +255,7 @@ static int resolve_guest(Request *request, GError **error)
                              "%s matches both %s and %s: use one of these IDs", text, id, one);
         id = one;
     }
+
     const int number = guest_number_in_id(id);
     if (!number)
         (void)guest_table_resolve(request->agent->guests, text, error);
@@ -280,14 +294,19 @@ static gboolean check_has_replica(const json_t *document, const Request *request
  * old. */
 static gboolean check_max_loss_above_sync_interval(json_t *document, GError **error)
 {
-    gint64 max_loss = replica_document(document).max_loss;
-    JSON_MEMBERS (node, copy, replica_document(document).copies)
-        if (max_loss && replica_copy(copy).every >= max_loss)
+    const ReplicaDocument replicated = replica_document(document);
+    if (!replicated.max_loss)
+        return TRUE;
+
+    JSON_MEMBERS (node, copy, replicated.copies) {
+        const gint64 every = replica_copy(copy).every;
+        if (every >= replicated.max_loss)
             return wire_fail_field(
                 error, WIRE_ERROR_PARAMS, "max_loss",
                 "the replica on %s is made every %d s, so more than %d s may "
                 "be lost: raise --max-loss, or lower --every",
-                node, (int)replica_copy(copy).every, (int)max_loss);
+                node, (int)every, (int)replicated.max_loss);
+    }
     return TRUE;
 }
 
@@ -304,6 +323,7 @@ static gboolean apply_replication_settings(json_t *document, ReplicaSetParams pa
     JSON_MEMBERS (node, copy, copies)
         if (!params.node || g_str_equal(params.node, node))
             replica_document_update_node_copy(document, node, settings);
+
     if (params.given.max_loss)
         wire_set_integer(document, "max_loss", params.max_loss);
     return check_max_loss_above_sync_interval(document, error);
@@ -328,6 +348,7 @@ static gboolean remove_replica_copy(json_t *document, gpointer user, GError **er
     const char *source = replica_document(document).source;
     if (!check_has_replica(document, request, node, error))
         return FALSE;
+
     g_autofree char *kept = replica_describe_retained_copy(document, node);
     if (kept)
         return wire_fail(error, WIRE_ERROR_STATE, "%s", kept);
@@ -344,6 +365,7 @@ static gboolean remove_replica_copy(json_t *document, gpointer user, GError **er
                          "node %s is not seen in the cluster, so the replica may be all that "
                          "is left of %s: recover the guest first, or wait for that node",
                          source, request->object);
+
     (void)json_object_del(json_object_get(document, "copies"), node);
     return TRUE;
 }
@@ -352,7 +374,8 @@ static gboolean discard_data_kept_on_replica_node(json_t *document, gpointer use
                                                   GError **error)
 {
     const Request *request = user;
-    const char *node = replica_drop_params(request->params).node;
+    const ReplicaDropParams params = replica_drop_params(request->params);
+    const char *node = params.node;
     if (!check_has_replica(document, request, node, error))
         return FALSE;
     if (!replica_copy_is_in_state(replica_document_find_copy(document, node), REPLICA_KEPT))
@@ -360,13 +383,15 @@ static gboolean discard_data_kept_on_replica_node(json_t *document, gpointer use
                          "%s holds no data of %s other than its replica: 'gantry replica rm' "
                          "removes the replica",
                          node, request->object);
+
     g_autofree char *path =
         g_strconcat(GUEST_DOCUMENTS_FOLDER, strchr(request->object, '/'), NULL);
     g_autoptr(json_t) owner = document_read(request->agent->store, path, NULL);
     const char *name = wire_get_string(owner, "name", "");
-    if (g_strcmp0(replica_drop_params(request->params).confirm, name) != 0)
+    if (g_strcmp0(params.confirm, name) != 0)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "confirm",
                                "to confirm, repeat the guest's name: --confirm %s", name);
+
     replica_document_update_node_copy(document, node,
                                       (ReplicaCopy){REPLICA_NEW, .given.last_copy = true});
     return TRUE;
@@ -389,6 +414,7 @@ static gboolean record_new_replica(json_t *document, const EventRequest *note, G
     if (!guest || !params->node)
         return wire_fail(error, WIRE_ERROR_NOT_FOUND, "guest %s is not on this node",
                          params->guest);
+
     if (!replica_document(document).id)
         json_object_update_new(document,
                                replica_document_json(&(ReplicaDocument){
@@ -396,6 +422,7 @@ static gboolean record_new_replica(json_t *document, const EventRequest *note, G
     if (!replica_document_source_is_node(document, agent->node))
         return wire_fail(error, WIRE_ERROR_BUSY,
                          "%s has only just moved to this node: try again", guest->id);
+
     replica_document_update_node_copy(document, params->node, (ReplicaCopy){REPLICA_NEW});
     return apply_replication_settings(document, replica_set_params(note->request->params),
                                       error);
@@ -410,6 +437,7 @@ static gboolean record_replica_takeover(json_t *document, const EventRequest *no
     const ReplicaDocument replicated = replica_document(document);
     const char *node = params->node ? params->node : agent->node;
     const ReplicaCopy copy = replica_document_find_copy(document, node);
+
     if (g_strcmp0(replicated.source, node) == 0 || (!replicated.id && params->source))
         return TRUE;
     if (params->node && g_strcmp0(replicated.source, agent->node) != 0)
@@ -422,6 +450,7 @@ static gboolean record_replica_takeover(json_t *document, const EventRequest *no
     if (!copy.state || !params->given.age || g_strcmp0(params->id, replicated.id) != 0)
         return wire_fail(error, WIRE_ERROR_STATE, "%s has no complete replica of the guest",
                          node);
+
     const ReplicaSyncPoint moment = replica_sync_point(params->moment);
     g_autofree char *source = g_strdup(WIRE_OR(replicated, source, ""));
     /* No data is lost if the replica is from the final replication run before the source node
@@ -435,6 +464,7 @@ static gboolean record_replica_takeover(json_t *document, const EventRequest *no
                          "lost. Bring %s back, or allow it: gantry replica set %s --max-loss 0",
                          node, (int)lost, (int)replicated.max_loss, replicated.source,
                          replicated.guest);
+
     wire_set_integer(note->answer, "lost", lost);
     wire_set_string(note->answer, "from", replicated.source);
     replica_document_set_source_node(document, node, REPLICA_KEPT,
@@ -475,6 +505,7 @@ static gboolean apply_replication_event(json_t *document, gpointer user, GError 
     const char *node = WIRE_OR(note->params, node, "");
     gboolean ok = TRUE;
     (void)json_object_clear(note->answer);
+
     if (g_str_equal(what, "add"))
         ok = record_new_replica(document, note, error);
     else if (g_str_equal(what, "take"))
@@ -486,6 +517,7 @@ static gboolean apply_replication_event(json_t *document, gpointer user, GError 
     else if (g_str_equal(what, "withdraw") &&
              replica_copy_is_in_state(replica_document_find_copy(document, node), REPLICA_NEW))
         (void)json_object_del(json_object_get(document, "copies"), node);
+
     json_object_set(note->answer, "document", document);
     return ok;
 }
@@ -507,6 +539,7 @@ static void serve_replica_event_record(Request *request)
                        request->agent->node);
         return;
     }
+
     EventRequest *note = g_new(EventRequest, 1);
     *note = (EventRequest){request, params, json_object()};
     replica_document_commit_edit(request->agent->store, number, apply_replication_event,

@@ -47,14 +47,15 @@ static json_t *list_storage_volumes(const json_t *catalog, const char *name)
 {
     StorageConfig storage;
     g_autoptr(GError) error = NULL;
-    json_t *listing = storage_config_find(catalog, name, &storage, &error)
-                          ? storage_run_query("list", name, catalog, LIST_SECONDS, &error)
-                          : NULL;
+    json_t *listing = NULL;
+    if (storage_config_find(catalog, name, &storage, &error))
+        listing = storage_run_query("list", name, catalog, LIST_SECONDS, &error);
     if (listing)
         return listing;
-    return wire_error_code(error) == WIRE_ERROR_TIMEOUT
-               ? json_object()
-               : json_pack("{s:o}", "error", wire_json_string_new(error->message));
+
+    if (wire_error_code(error) == WIRE_ERROR_TIMEOUT)
+        return json_object();
+    return json_pack("{s:o}", "error", wire_json_string_new(error->message));
 }
 
 /* Whether the replica's journal is not fully applied, and there is no space to finish it. */
@@ -72,14 +73,16 @@ static json_t *check_replicated_volumes_exist(const json_t *catalog, json_t *lis
     Finding found = {.source = record.source};
     g_autofree char *absent = NULL;
     const json_t *disks = replica_sync_point(record.moment).disks;
+
     WIRE_EACH (replicated_disk, disk, record.source || record.whole ? disks : NULL) {
         if (!json_object_get(listings, disk.storage))
             json_object_set_new(listings, disk.storage,
                                 list_storage_volumes(catalog, disk.storage));
         const json_t *listing = json_object_get(listings, disk.storage);
-        if (storage_show_result(listing).more ||
-            wire_array_find(storage_show_result(listing).volumes, "name", disk.volume))
+        const StorageShowResult listed = storage_show_result(listing);
+        if (listed.more || wire_array_find(listed.volumes, "name", disk.volume))
             continue;
+
         /* Replication may have replaced the volume since the replica record was read. */
         g_autoptr(json_t) current = replica_record_read(number);
         absent = g_strdup_printf("storage %s has no volume %s", disk.storage, disk.volume);
@@ -89,6 +92,7 @@ static json_t *check_replicated_volumes_exist(const json_t *catalog, json_t *lis
         found.unknown = json_object_size(listing) == 0 || !json_equal(current, stored);
         break;
     }
+
     if (!found.disk && lacks_space_for_replica_journal(record))
         found =
             (Finding){"", "its storage is too full to apply the last changes: free some space"};
@@ -102,6 +106,7 @@ static gpointer check_replica_volumes_in_worker(gpointer data, GError **error)
     json_t *findings = json_object();
     STRINGS_EACH (key, wire_strings_from_json(json_object_get(data, "numbers")))
         json_object_set_new(records, key, replica_record_read((int)strtol(key, NULL, 10)));
+
     JSON_MEMBERS (key, record, records)
         json_object_set_new(findings, key,
                             check_replicated_volumes_exist(json_object_get(data, "catalog"),
@@ -122,6 +127,7 @@ static gboolean set_replica_fault_for_node(json_t *document, gpointer user, GErr
                          "replication was removed or set up again during the check. The agent "
                          "repeats the check; no action is needed",
                          change.node);
+
     (void)json_object_update_missing_new(document, json_pack("{s:{}}", "faults"));
     json_t *faults = json_object_get(document, "faults");
     if (change.fault)
@@ -143,6 +149,7 @@ static char *describe_local_replica_fault(const ReplicaProbe *probe, const json_
 {
     const char *own = probe->agent->node, *guest = replica_document(document).guest;
     const ReplicaCopy copy = replica_document_find_copy(document, own);
+
     if (found.unknown)
         return g_strdup(replica_document_get_volume_fault(document, own));
     if (found.lost && replica_document_source_is_node(document, own))
@@ -161,6 +168,7 @@ static void publish_replica_fault(const ReplicaProbe *probe, int number, Finding
     const ReplicaDocument replicated = replica_document(document);
     g_autofree char *fault = describe_local_replica_fault(probe, document, found);
     g_autofree char *key = g_strdup_printf("replica-volumes/%d", number);
+
     if (found.disk && found.source && !found.lost && !found.unknown)
         probe->suspect(number, probe->user);
     if (fault) {
@@ -170,6 +178,7 @@ static void publish_replica_fault(const ReplicaProbe *probe, int number, Finding
                      replicated.guest, "%s%s%s", guest ? guest->summary->name : "",
                      guest ? ": " : "", fault);
     }
+
     if (g_strcmp0(fault, replica_document_get_volume_fault(document, agent->node)) != 0)
         replica_document_commit_edit(
             agent->store, number, set_replica_fault_for_node, on_replica_faults_stored,
@@ -183,10 +192,12 @@ static void on_replicas_probed(gpointer result, const GError *error, gpointer us
     probe->is_running = FALSE;
     if (!findings)
         return;
+
     g_autoptr(json_t) before = probe->alarms;
     probe->alarms = json_object();
     JSON_MEMBERS (key, found, findings)
         publish_replica_fault(probe, (int)strtol(key, NULL, 10), finding(found), probe->alarms);
+
     JSON_MEMBERS (key, raised, before)
         if (!json_object_get(probe->alarms, key))
             alarms_clear_by_key(probe->agent->alarms, key);
@@ -200,6 +211,7 @@ static gboolean on_timer(gpointer user)
         wire_array_add_printf(numbers, "%d", replica_vmid_from_store_path(document->path));
     if (probe->is_running || (!json_array_size(numbers) && !json_object_size(probe->alarms)))
         return G_SOURCE_CONTINUE;
+
     g_autoptr(json_t) catalog = storage_catalog_build(probe->agent);
     probe->is_running = TRUE;
     worker_submit_json_in_out(probe->agent->workers, "volumes of replicas", DEADLINE_MS,

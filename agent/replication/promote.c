@@ -32,6 +32,7 @@ static gboolean roll_back_disk(const ReplicaContext *site, ReplicatedDisk disk,
         return FALSE;
     if (!disk.stream)
         return TRUE;
+
     if (!storage_roll_back(&volume, snapshot, site->job, error))
         return FALSE;
     if (volume.address.format == STORAGE_TREE && disk.size &&
@@ -43,8 +44,11 @@ static gboolean roll_back_disk(const ReplicaContext *site, ReplicatedDisk disk,
 
 gboolean replica_roll_back(ReplicaContext *site, GError **error)
 {
-    if (!replica_replay_journal(site, error) || !replica_prune_obsolete_data(site, error))
+    if (!replica_replay_journal(site, error))
         return FALSE;
+    if (!replica_prune_obsolete_data(site, error))
+        return FALSE;
+
     const ReplicaSyncPoint moment = replica_recorded_sync_point(site);
     WIRE_EACH (replicated_disk, disk, moment.disks)
         if (!roll_back_disk(site, disk, moment.snapshot, error))
@@ -59,15 +63,37 @@ gboolean replica_rename(ReplicaContext *site, const char *native, const char *na
     ReplicaSyncPoint moment = replica_sync_point(record.moment);
     if (g_strcmp0(moment.name, name) == 0)
         return TRUE;
+
     g_autofree char *definition =
         guest_replicator_for_kind(replica_driver_for_sync_point(moment)->kind)
             ->rename(moment.definition, moment.native, name, error);
+    if (!definition)
+        return FALSE;
+
     moment.definition = definition;
     moment.native = native;
     moment.name = name;
     g_autoptr(json_t) renamed = replica_sync_point_json(&moment);
     record.moment = renamed;
-    return definition && replica_record_write_local(site, &record, error);
+    return replica_record_write_local(site, &record, error);
+}
+
+/* Sets errno on failure. */
+static gboolean move_staged_file(const char *copy, ReplicaFile file)
+{
+    g_autofree char *directory = g_path_get_dirname(file.path);
+    if (!guest_directories_make(directory))
+        return FALSE;
+    if (file.size > REPLICA_FILE_SMALL)
+        return rename(copy, file.path) == 0;
+
+    g_autofree char *content = NULL;
+    gsize length = 0;
+    if (!g_file_get_contents(copy, &content, &length, NULL))
+        return FALSE;
+    if (!io_replace_path(file.path, content, (gssize)length, 0600, NULL))
+        return FALSE;
+    return unlink(copy) == 0;
 }
 
 /* Checks that no other guest uses path: VMs of the same name share their UEFI variables'
@@ -93,20 +119,15 @@ static gboolean check_path_unused(const ReplicaContext *site, const char *path, 
 static gboolean install_replicated_file(const ReplicaContext *site, ReplicaFile file,
                                         GError **error)
 {
-    g_autofree char *copy = replica_staged_file_path(site->number, file), *content = NULL;
-    g_autofree char *directory = g_path_get_dirname(file.path);
-    gsize length = 0;
+    g_autofree char *copy = replica_staged_file_path(site->number, file);
     if (access(copy, F_OK) != 0)
         return TRUE;
     if (!check_path_unused(site, file.path, error))
         return FALSE;
-    gboolean ok = guest_directories_make(directory) &&
-                  (file.size > REPLICA_FILE_SMALL
-                       ? rename(copy, file.path) == 0
-                       : g_file_get_contents(copy, &content, &length, NULL) &&
-                             io_replace_path(file.path, content, (gssize)length, 0600, NULL) &&
-                             unlink(copy) == 0);
-    return ok || wire_fail_errno(error, WIRE_ERROR_STORAGE, "%s can't be written", file.path);
+
+    if (!move_staged_file(copy, file))
+        return wire_fail_errno(error, WIRE_ERROR_STORAGE, "%s can't be written", file.path);
+    return TRUE;
 }
 
 static gboolean define_guest(const ReplicaContext *site, ReplicaSyncPoint guest, GError **error)
@@ -119,14 +140,19 @@ static gboolean define_guest(const ReplicaContext *site, ReplicaSyncPoint guest,
         return FALSE;
     if (here.defined)
         return TRUE;
+
     WIRE_EACH (replica_file, file, guest.files)
         if (!install_replicated_file(site, file, error))
             return FALSE;
-    return (!mover->create_directory || access(guest.native, F_OK) == 0 ||
-            mover->create_directory(guest.native, error)) &&
-           (!replicator->write_snapshot_records ||
-            replicator->write_snapshot_records(guest.native, guest.records, error)) &&
-           mover->define(&site->settings, guest.native, guest.definition, guest.autostart,
+
+    const gboolean needs_directory = mover->create_directory && access(guest.native, F_OK) != 0;
+    if (needs_directory && !mover->create_directory(guest.native, error))
+        return FALSE;
+    if (replicator->write_snapshot_records &&
+        !replicator->write_snapshot_records(guest.native, guest.records, error))
+        return FALSE;
+
+    return mover->define(&site->settings, guest.native, guest.definition, guest.autostart,
                          error);
 }
 
@@ -215,6 +241,7 @@ static gboolean undefine_guest(const ReplicaContext *site, ReplicaSyncPoint gues
         return wire_fail(error, WIRE_ERROR_STATE,
                          "guest %s runs on %s, although it belongs to another node: stop it",
                          guest.name, site->own);
+
     if (here.defined && !mover->remove(&site->settings, guest.native, site->job, error))
         return FALSE;
     return !replicator->remove_leftovers || replicator->remove_leftovers(guest.native, error);
@@ -226,6 +253,7 @@ static gboolean path_may_be_on_shared_storage(const ReplicaContext *site, const 
     g_autofree char *volume = NULL;
     if (storage_is_shared_by_nodes(catalog, storage_name_for_location(catalog, path, &volume)))
         return TRUE;
+
     g_autoptr(GFile) file = g_file_new_for_path(path);
     g_autoptr(GFileInfo) info =
         g_file_query_filesystem_info(file, G_FILE_ATTRIBUTE_FILESYSTEM_REMOTE, NULL, NULL);
@@ -320,6 +348,7 @@ static void remove_former_uefi_and_tpm_files(const ReplicaContext *site)
     if (!retired.count || !mover->probe_presence(&site->settings, guest.native, &here, NULL) ||
         here.defined || here.active)
         return;
+
     STRINGS_EACH (path, retired)
         if (is_safe_to_delete(site, path))
             (void)unlink(path);
@@ -329,20 +358,26 @@ gboolean replica_delete_local(ReplicaContext *site, GError **error)
 {
     ReplicaRecord record = replica_record(site->record);
     record.whole = record.given.whole = false;
-    if (record.source ? !replica_stop_change_tracking(site, error)
-                      : record.id && !replica_record_write_local(site, &record, error))
+    if (record.source) {
+        if (!replica_stop_change_tracking(site, error))
+            return FALSE;
+    } else if (record.id && !replica_record_write_local(site, &record, error)) {
         return FALSE;
+    }
+
     record = replica_record(site->record);
     g_autofree char *journal = replica_journal_path(site->number, record.volumes);
     WIRE_EACH (replicated_disk, disk, record.volumes)
         if (!replica_delete_volume(site, disk, error))
             return FALSE;
+
     STRINGS_EACH (path, record.files)
         replica_unlink_file_unless_shared(site, path);
     STRINGS_EACH (path, record.undo)
         (void)unlink(path);
     remove_former_uefi_and_tpm_files(site);
     (void)unlink(record.journal ? record.journal : journal);
+
     replica_record_delete(site);
     replica_set_guest_start_allowed(site->number, FALSE);
     return TRUE;

@@ -45,6 +45,7 @@ static void replica_receiver_clear(Receiver *receiver)
 {
     if (receiver->journal_path)
         (void)unlink(receiver->journal_path);
+
     io_close(&receiver->spooled.descriptor);
     storage_stream_clear(&receiver->in);
     storage_stream_clear(&receiver->out);
@@ -89,14 +90,19 @@ static gboolean is_valid_replica_sync_point(const json_t *moment)
     const ReplicaSyncPoint offer = replica_sync_point(moment);
     GuestKind kind;
     StorageFormat format;
-    WIRE_EACH (replicated_disk, disk, offer.disks)
-        if (!disk.name || !disk.storage || !disk.volume || !disk.kind ||
-            !is_safe_absolute_path(disk.where) || !disk.format ||
-            !storage_format_from_name(disk.format, &format) || disk.size < 0)
+    WIRE_EACH (replicated_disk, disk, offer.disks) {
+        if (!disk.name || !disk.storage || !disk.volume || !disk.kind)
             return FALSE;
+        if (!is_safe_absolute_path(disk.where))
+            return FALSE;
+        if (!disk.format || !storage_format_from_name(disk.format, &format) || disk.size < 0)
+            return FALSE;
+    }
+
     WIRE_EACH (replica_file, file, offer.files)
         if (!is_safe_absolute_path(file.path) || !file.stamp)
             return FALSE;
+
     return offer.kind && guest_kind_from_name(offer.kind, &kind) && offer.name &&
            offer.native && offer.definition;
 }
@@ -121,17 +127,21 @@ static const StorageDriver *activate_and_check_disk_storage(const ReplicaContext
             "the target node has no storage %s, and a replica of disk %s needs one of that "
             "name and kind: add the node to it with 'gantry storage add'",
             disk.storage, disk.name);
+
     const StorageDriver *driver =
         storage_config_find(site->settings.storages, disk.storage, storage, error);
     if (!driver || !driver->activate(storage, error))
         return NULL;
+
     g_autofree char *stem = NULL;
     const VolumeSpec spec = volume_spec_for_disk(disk, &stem);
     g_autofree char *name = driver->new_volume_name(&spec),
                     *volume = driver->volume_for_location(storage, disk.where);
-    if (g_str_equal(driver->kind, disk.kind) && g_str_equal(name, disk.volume) &&
-        g_strcmp0(volume, disk.volume) == 0 && !storage_config_is_shared(driver, storage) &&
-        (!disk.stream || driver->stream))
+    const gboolean same_location = g_str_equal(driver->kind, disk.kind) &&
+                                   g_str_equal(name, disk.volume) &&
+                                   g_strcmp0(volume, disk.volume) == 0;
+    const gboolean can_receive = !disk.stream || driver->stream;
+    if (same_location && !storage_config_is_shared(driver, storage) && can_receive)
         return driver;
     return wire_fail_null(
         error, WIRE_ERROR_STATE,
@@ -197,7 +207,10 @@ static json_t *list_common_snapshots(const Receiver *receiver, const VolumeHandl
 {
     const json_t *had = replica_recorded_sync_point(receiver->site).snapshots;
     g_autoptr(GPtrArray) names = volume->driver->snapshots(volume, error);
-    json_t *same = names ? json_array() : NULL;
+    if (!names)
+        return NULL;
+
+    json_t *same = json_array();
     PTR_EACH (const char, name, names)
         if (g_str_has_prefix(name, STORAGE_REPLICA_SNAPSHOT) ||
             json_equal(json_object_get(had, name),
@@ -236,6 +249,7 @@ static gboolean ensure_block_replica_volume(ReplicaContext *site, ReplicatedDisk
     gboolean fits = volume->driver && held.volume && !held.stream && held.size <= disk.size &&
                     g_strcmp0(held.format, disk.format) == 0;
     have->known = fits && is_disk_unchanged_since_last_sync(site, disk);
+
     /* Keep the volume if only its modification stamp differs from the last run's, as after a
      * kill or power failure. Its content is then compared, and the replica stays complete. */
     if (have->known || (fits && storage_image_size(&volume->address, &size, NULL) &&
@@ -244,6 +258,7 @@ static gboolean ensure_block_replica_volume(ReplicaContext *site, ReplicatedDisk
         have->stamp = held.stamp;
         return TRUE;
     }
+
     if (!mark_replica_incomplete(site, disk, error))
         return FALSE;
     /* Reuse a volume left from when the guest ran on this node, but delete its snapshots: no
@@ -251,9 +266,11 @@ static gboolean ensure_block_replica_volume(ReplicaContext *site, ReplicatedDisk
     if (volume->driver && storage_image_size(&volume->address, &size, NULL) &&
         size == (guint64)disk.size)
         return replica_prune_snapshots(volume, (WireStrings){0}, error);
+
     have->empty = true;
-    return (!volume->driver || replica_delete_volume(site, disk, error)) &&
-           allocate_volume(site, disk, error);
+    if (volume->driver && !replica_delete_volume(site, disk, error))
+        return FALSE;
+    return allocate_volume(site, disk, error);
 }
 
 static gboolean prepare_disk_and_report_its_state(Receiver *receiver, ReplicatedDisk disk,
@@ -268,18 +285,23 @@ static gboolean prepare_disk_and_report_its_state(Receiver *receiver, Replicated
     if (!replica_disk_open(site, disk, &volume, &failure) &&
         wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
         return wire_pass(error, &failure);
+
     StorageConfig storage;
     const StorageDriver *driver =
         storage_config_find_even_if_down(site->settings.storages, disk.storage, &storage, NULL);
     have.plain = !volume.driver && driver && driver->is_encrypted &&
                  !driver->is_encrypted(&storage, NULL);
+
     if (disk.stream && volume.driver) {
-        snapshots =
-            receiver->last ? json_array() : list_common_snapshots(receiver, &volume, error);
-        have.snapshots = wire_strings_from_json(snapshots);
-        have.known = find_disk_in_replica(site, disk) != NULL;
+        if (receiver->last)
+            snapshots = json_array();
+        else
+            snapshots = list_common_snapshots(receiver, &volume, error);
         if (!snapshots)
             return FALSE;
+
+        have.snapshots = wire_strings_from_json(snapshots);
+        have.known = find_disk_in_replica(site, disk) != NULL;
         if (!have.known && volume.driver->resume_token)
             token = volume.driver->resume_token(&volume);
         have.token = token;
@@ -287,6 +309,7 @@ static gboolean prepare_disk_and_report_its_state(Receiver *receiver, Replicated
                !ensure_block_replica_volume(site, disk, &volume, &have, error)) {
         return FALSE;
     }
+
     json_array_append_new(receiver->haves, run_have_json(&have));
     return TRUE;
 }
@@ -298,18 +321,21 @@ static gboolean check_can_receive_replica(const Receiver *receiver, GError **err
     const GuestMigrationOps *mover = replica_driver_for_sync_point(receiver->offer)->mover;
     const char *native = receiver->offer.native;
     GuestPresence here = {0};
+
     if (record.source ||
         (record.id && g_strcmp0(record.id, replica_document(site->document).id) != 0))
         return wire_fail(
             error, WIRE_ERROR_BUSY,
             "the target node has not yet cleaned up its earlier data of the guest");
+
     if (!receiver->migrates && !mover->probe_presence(&site->settings, native, &here, error))
         return FALSE;
-    return !here.defined ||
-           wire_fail(
-               error, WIRE_ERROR_STATE,
-               "the target node has a guest %s of its own: rename or delete one of the two",
-               native);
+    if (here.defined)
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "the target node has a guest %s of its own: rename or delete one of the two",
+            native);
+    return TRUE;
 }
 
 static gboolean reply_to_sender_with_replica_state(Receiver *receiver, GError **error)
@@ -325,13 +351,18 @@ static gboolean reply_to_sender_with_replica_state(Receiver *receiver, GError **
         return FALSE;
     if (!is_valid_replica_sync_point(offer.moment))
         return storage_stream_fail_corrupt(&receiver->in, error);
-    if (!check_can_receive_replica(receiver, error) ||
-        (!receiver->last && !replica_replay_journal(site, error)) ||
-        !reserve_replica_volumes_and_files(receiver, error))
+
+    if (!check_can_receive_replica(receiver, error))
+        return FALSE;
+    if (!receiver->last && !replica_replay_journal(site, error))
+        return FALSE;
+
+    if (!reserve_replica_volumes_and_files(receiver, error))
         return FALSE;
     WIRE_EACH (replicated_disk, disk, receiver->offer.disks)
         if (!prepare_disk_and_report_its_state(receiver, disk, error))
             return FALSE;
+
     const ReplicaRecord record = replica_record(site->record);
     const RunAnswer answer = {.marks = record.whole ? record.marks : (WireStrings){0},
                               .disks = receiver->haves,
@@ -347,23 +378,40 @@ static gboolean fail_write(const char *path, GError **error)
     return wire_fail_errno(error, WIRE_ERROR_STORAGE, "%s can't be written", path);
 }
 
+static gboolean receive_file_by_way_of(Receiver *receiver, const char *part, const char *copy,
+                                       GError **error)
+{
+    g_autofree char *directory = g_path_get_dirname(copy);
+    if (!guest_directories_make(directory))
+        return fail_write(copy, error);
+    g_auto(Descriptor) descriptor = open(part, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (descriptor < 0)
+        return fail_write(copy, error);
+
+    for (size_t length = 1; length;) {
+        if (!storage_stream_read_frame(&receiver->in, &length, error))
+            return FALSE;
+        if (!io_write_all(descriptor, receiver->in.frame, length))
+            return fail_write(copy, error);
+    }
+
+    if (fsync(descriptor) != 0)
+        return fail_write(copy, error);
+    if (rename(part, copy) != 0)
+        return fail_write(copy, error);
+    if (!io_sync_path(directory))
+        return fail_write(copy, error);
+    return TRUE;
+}
+
 static gboolean receive_file(Receiver *receiver, ReplicaFile file, GError **error)
 {
     g_autofree char *copy = replica_staged_file_path(receiver->site->number, file);
     g_autofree char *directory = g_path_get_dirname(copy);
     g_autofree char *part =
         g_strdup_printf("%s/.replica-%d-part", directory, receiver->site->number);
-    int descriptor = guest_directories_make(directory)
-                         ? open(part, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600)
-                         : -1;
-    gboolean ok = descriptor >= 0 || fail_write(copy, error);
-    for (size_t length = 1; ok && length;)
-        ok = storage_stream_read_frame(&receiver->in, &length, error) &&
-             (io_write_all(descriptor, receiver->in.frame, length) || fail_write(copy, error));
-    ok =
-        ok && ((fsync(descriptor) == 0 && rename(part, copy) == 0 && io_sync_path(directory)) ||
-               fail_write(copy, error));
-    io_close(&descriptor);
+
+    const gboolean ok = receive_file_by_way_of(receiver, part, copy, error);
     (void)unlink(part);
     return ok;
 }
@@ -419,15 +467,22 @@ static gboolean spool_disk_changes_to_journal(Receiver *receiver, ReplicatedDisk
                                               GError **error)
 {
     disk.extent = replicated_disk(find_disk_in_replica(receiver->site, disk)).extent;
-    gboolean ok = open_replica_journal(receiver, error) &&
-                  replica_say(&receiver->journal, replicated_disk_json(&disk), error);
+    if (!open_replica_journal(receiver, error))
+        return FALSE;
+    if (!replica_say(&receiver->journal, replicated_disk_json(&disk), error))
+        return FALSE;
+
     guint64 bytes = 0;
-    for (size_t length = 1; ok && length; bytes += length)
-        ok = storage_stream_read_frame(&receiver->in, &length, error) &&
-             (replica_journal_has_free_space(receiver->spooled.descriptor) ||
-              fail_no_space(receiver->journal_path, error)) &&
-             storage_stream_write_frame(&receiver->journal, receiver->in.frame, length, error);
-    return ok && check_space_for_spooled_writes(receiver, disk, bytes, error);
+    for (size_t length = 1; length; bytes += length) {
+        if (!storage_stream_read_frame(&receiver->in, &length, error))
+            return FALSE;
+        if (!replica_journal_has_free_space(receiver->spooled.descriptor))
+            return fail_no_space(receiver->journal_path, error);
+        if (!storage_stream_write_frame(&receiver->journal, receiver->in.frame, length, error))
+            return FALSE;
+    }
+
+    return check_space_for_spooled_writes(receiver, disk, bytes, error);
 }
 
 /* Receives a disk block by block. If the disk is normally replicated by snapshot streams, its
@@ -438,6 +493,7 @@ static gboolean receive_blocks(Receiver *receiver, ReplicatedDisk disk, gboolean
     g_auto(VolumeHandle) volume = {0};
     if (disk.stream && !receiver->last)
         return storage_stream_fail_corrupt(&receiver->in, error);
+
     if (!replica_disk_open(receiver->site, disk, &volume, error)) {
         if (compares)
             (void)storage_stream_write_frame(&receiver->out, NULL, 0, NULL);
@@ -445,9 +501,10 @@ static gboolean receive_blocks(Receiver *receiver, ReplicatedDisk disk, gboolean
     }
     if (compares && !storage_digests_send(&volume.address, &receiver->out, error))
         return FALSE;
-    return find_disk_in_replica(receiver->site, disk) && !disk.stream
-               ? spool_disk_changes_to_journal(receiver, disk, error)
-               : replica_write_blocks(&volume, &receiver->in, error);
+
+    if (find_disk_in_replica(receiver->site, disk) && !disk.stream)
+        return spool_disk_changes_to_journal(receiver, disk, error);
+    return replica_write_blocks(&volume, &receiver->in, error);
 }
 
 /* ---- disks replicated by the storage driver's stream ---- */
@@ -463,31 +520,52 @@ static gboolean receive_snapshots(Receiver *receiver, const VolumeHandle *volume
     return TRUE;
 }
 
+static gboolean receive_new_volume(Receiver *receiver, const StorageDriver *driver,
+                                   const StorageConfig *storage, ReplicatedDisk disk,
+                                   RunStep step, GError **error)
+{
+    g_autofree char *stem = NULL;
+    VolumeSpec spec = volume_spec_for_disk(disk, &stem);
+    spec.size = spec.format == STORAGE_TREE ? 0 : MAX(spec.size, 1); /* tree limit comes last */
+
+    g_auto(VolumeHandle) part = {0};
+    if (!driver->begin_create(storage, &spec, &part, error))
+        return FALSE;
+    if (!receive_snapshots(receiver, &part, step, error))
+        return FALSE;
+    return driver->commit_create(&part, &spec, error);
+}
+
 static gboolean receive_full_disk_copy(Receiver *receiver, ReplicatedDisk disk, RunStep step,
                                        GError **error)
 {
     ReplicaContext *site = receiver->site;
     StorageConfig storage;
     const StorageDriver *driver = activate_and_check_disk_storage(site, disk, &storage, error);
-    g_autofree char *stem = NULL;
-    VolumeSpec spec = volume_spec_for_disk(disk, &stem);
-    g_auto(VolumeHandle) part = {0};
-    spec.size = spec.format == STORAGE_TREE ? 0 : MAX(spec.size, 1); /* tree limit comes last */
-    if (!driver || !mark_replica_incomplete(site, disk, error) ||
-        !replica_delete_volume(site, disk, error))
+    if (!driver)
         return FALSE;
+
+    if (!mark_replica_incomplete(site, disk, error))
+        return FALSE;
+    if (!replica_delete_volume(site, disk, error))
+        return FALSE;
+
     /* A resumable transfer uses the volume's final name, so that the next run finds it. */
     receiver->in.resumable = driver->resume_token != NULL;
-    if (receiver->in.resumable)
-        return allocate_volume(site, disk, error) &&
-               replica_disk_open(site, disk, &part, error) &&
-               receive_snapshots(receiver, &part, step, error);
-    if (driver->begin_create(&storage, &spec, &part, error) &&
-        receive_snapshots(receiver, &part, step, error) &&
-        driver->commit_create(&part, &spec, error))
-        return TRUE;
-    (void)driver->remove_partial(&storage, disk.volume, NULL);
-    return FALSE;
+    if (receiver->in.resumable) {
+        g_auto(VolumeHandle) part = {0};
+        if (!allocate_volume(site, disk, error))
+            return FALSE;
+        if (!replica_disk_open(site, disk, &part, error))
+            return FALSE;
+        return receive_snapshots(receiver, &part, step, error);
+    }
+
+    if (!receive_new_volume(receiver, driver, &storage, disk, step, error)) {
+        (void)driver->remove_partial(&storage, disk.volume, NULL);
+        return FALSE;
+    }
+    return TRUE;
 }
 
 /* Completes the snapshot whose stream broke off in an earlier run, if there is one. */
@@ -525,10 +603,12 @@ static gboolean receive_incremental_snapshots(Receiver *receiver, ReplicatedDisk
     g_autofree char *held = g_strdup(replica_recorded_sync_point(site).snapshot);
     g_autoptr(GError) failure = NULL;
     receiver->in.resumable = !have.known;
+
     if (!replica_disk_open(site, disk, &volume, error))
         return FALSE;
     if (!resume_partial_snapshot(receiver, &volume, step, have, &failure))
         return discard_partial_replica_and_fail(site, disk, &failure, error);
+
     if (!storage_list_newer_snapshots(&volume, step.base, conflicting, error))
         return FALSE;
     /* Skip the last snapshot: it was taken for this run, so the target cannot have it yet. */
@@ -537,12 +617,17 @@ static gboolean receive_incremental_snapshots(Receiver *receiver, ReplicatedDisk
     if (!replicated_disk(find_disk_in_replica(site, disk)).stream &&
         !mark_replica_incomplete(site, disk, error))
         return FALSE;
-    PTR_EACH (const char, name, conflicting)
-        if ((g_strcmp0(name, held) == 0 && !mark_replica_incomplete(site, disk, error)) ||
-            !volume.driver->snapshot_delete(&volume, name, error))
+
+    PTR_EACH (const char, name, conflicting) {
+        if (g_strcmp0(name, held) == 0 && !mark_replica_incomplete(site, disk, error))
             return FALSE;
-    return receive_snapshots(receiver, &volume, step, &failure) ||
-           discard_partial_replica_and_fail(site, disk, &failure, error);
+        if (!volume.driver->snapshot_delete(&volume, name, error))
+            return FALSE;
+    }
+
+    if (!receive_snapshots(receiver, &volume, step, &failure))
+        return discard_partial_replica_and_fail(site, disk, &failure, error);
+    return TRUE;
 }
 
 /* ---- a whole replication run ---- */
@@ -551,6 +636,7 @@ static gboolean receive_disk(Receiver *receiver, size_t index, GError **error)
 {
     const ReplicatedDisk disk = replicated_disk(json_array_get(receiver->offer.disks, index));
     receiver->heard.what = receiver->sent.what = disk.name;
+
     /* The guest is paused during a migration's last replication run, so do not throttle it. */
     const gboolean limited =
         (!receiver->last || receiver->mirror) &&
@@ -560,11 +646,13 @@ static gboolean receive_disk(Receiver *receiver, size_t index, GError **error)
         (void)storage_config_find_even_if_down(receiver->site->settings.storages, disk.storage,
                                                &storage, NULL);
     receiver->heard.throttle = storage_get_throttle(&storage);
+
     g_autoptr(json_t) message = storage_stream_read_json(&receiver->in, error);
     const RunStep step = run_step(message);
     const char *how = WIRE_OR(step, how, "");
     if (!message)
         return FALSE;
+
     const RunHave have = run_have(json_array_get(receiver->haves, index));
     if (g_str_equal(how, "same") && have.known)
         return TRUE;
@@ -572,8 +660,9 @@ static gboolean receive_disk(Receiver *receiver, size_t index, GError **error)
         return receive_blocks(receiver, disk, g_str_equal(how, "compare"), error);
     if (!g_str_equal(how, "stream") || !disk.stream || !step.snapshots.count)
         return storage_stream_fail_corrupt(&receiver->in, error);
-    return step.base ? receive_incremental_snapshots(receiver, disk, step, have, error)
-                     : receive_full_disk_copy(receiver, disk, step, error);
+    if (step.base)
+        return receive_incremental_snapshots(receiver, disk, step, have, error);
+    return receive_full_disk_copy(receiver, disk, step, error);
 }
 
 static gboolean close_journal(Receiver *receiver, GError **error)
@@ -590,10 +679,13 @@ static gboolean commit_received_replication_run(Receiver *receiver, GError **err
     g_autoptr(json_t) message = storage_stream_read_json(&receiver->in, error);
     const RunCommit done = run_commit(message);
     ReplicaRecord record = replica_record(site->record);
-    if (!message || (receiver->journal_path && !close_journal(receiver, error)))
+    if (!message)
+        return FALSE;
+    if (receiver->journal_path && !close_journal(receiver, error))
         return FALSE;
     if (!is_valid_replica_sync_point(done.moment))
         return storage_stream_fail_corrupt(&receiver->in, error);
+
     if (receiver->mirror)
         return replica_apply_journal_with_undo(site, receiver->journal_path, done.marks, error);
     record.mirrored = false;
@@ -605,24 +697,31 @@ static gboolean commit_received_replication_run(Receiver *receiver, GError **err
         record.time = receiver->began;
         record.marks = done.marks;
     }
+
     /* Keep the journal file: if writing the replica record fails midway, it may already name
      * it. */
     g_autofree char *journal = g_steal_pointer(&receiver->journal_path);
     record.journal = journal;
-    return replica_record_write_local(site, &record, error) &&
-           replica_replay_journal(site, error) && replica_prune_obsolete_data(site, error);
+    if (!replica_record_write_local(site, &record, error))
+        return FALSE;
+
+    if (!replica_replay_journal(site, error))
+        return FALSE;
+    return replica_prune_obsolete_data(site, error);
 }
 
 static gboolean receive_replica_data(Receiver *receiver, GError **error)
 {
     if (!reply_to_sender_with_replica_state(receiver, error))
         return FALSE;
+
     WIRE_EACH (replica_file, file, receiver->offer.files)
         if (wire_array_has(receiver->wanted, file.path) && !receive_file(receiver, file, error))
             return FALSE;
     for (size_t i = 0; i < json_array_size(receiver->offer.disks); i++)
         if (!receive_disk(receiver, i, error))
             return FALSE;
+
     return commit_received_replication_run(receiver, error);
 }
 
@@ -649,8 +748,10 @@ gboolean replica_receive(ReplicaContext *site, int connection, gboolean migrates
     receiver.sent = receiver.heard;
     receiver.in = storage_stream_open(&receiver.heard);
     receiver.out = storage_stream_open(&receiver.sent);
+
     if (receive_replica_data(&receiver, &failure))
         return replica_say(&receiver.out, json_object(), error);
+
     const RunAnswer answer = {failure->message, wire_error_name(wire_error_code(failure))};
     if (replica_say(&receiver.out, run_answer_json(&answer), NULL))
         drain_connection(&receiver);

@@ -50,13 +50,17 @@ static gboolean save_journal(const json_t *note, gpointer user, GError **error)
 {
     const Sender *sender = user;
     g_autofree char *path = replica_state_file_path(REPLICA_RUN, sender->site->number, "note");
+    if (!note) {
+        (void)unlink(path);
+        return TRUE;
+    }
+
     g_autoptr(json_t) all = run_note_json(
         &(RunNote){guest_kind_name(sender->site->kind), sender->site->native, note});
     g_autofree char *text = json_dumps(all, JSON_COMPACT);
-    if (!note)
-        (void)unlink(path);
-    return !note || io_replace_path(path, text, -1, 0600, NULL) ||
-           wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be written", path);
+    if (!io_replace_path(path, text, -1, 0600, NULL))
+        return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be written", path);
+    return TRUE;
 }
 
 static const JobEvents run_events = {.save_journal = save_journal};
@@ -69,12 +73,15 @@ gboolean replica_recover_interrupted_run(const ReplicaContext *site, GError **er
     GuestKind kind;
     if (!left.native || !guest_kind_from_name(left.kind, &kind))
         return TRUE;
+
     if (!guest_driver_of(kind)->saver->save_recover(&site->settings, left.native, left.note,
-                                                    site->job, error))
-        return error && *error
-                   ? FALSE
-                   : wire_fail(error, WIRE_ERROR_UNAVAILABLE,
-                               "cannot clean up after an earlier replication run of the guest");
+                                                    site->job, error)) {
+        if (error && *error)
+            return FALSE;
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                         "cannot clean up after an earlier replication run of the guest");
+    }
+
     (void)unlink(path);
     return TRUE;
 }
@@ -100,6 +107,7 @@ gboolean replica_stop_change_tracking(const ReplicaContext *site, GError **error
         guest_replicator_for_kind(replica_driver_for_sync_point(moment)->kind);
     if (!replica_recover_interrupted_run(site, error))
         return FALSE;
+
     if (replicator->add_bitmaps && moment.native)
         (void)replicator->add_bitmaps(&site->settings, moment.native, REPLICA_BITMAP, NULL,
                                       NULL);
@@ -126,6 +134,7 @@ static gboolean send_file(Sender *sender, ReplicaFile file, GError **error)
             return FALSE;
     if (got < 0)
         return wire_fail_errno(error, WIRE_ERROR_STORAGE, "%s can't be read", file.path);
+
     return storage_stream_write_frame(&sender->out, NULL, 0, error);
 }
 
@@ -135,6 +144,7 @@ static gboolean send_files(Sender *sender, GError **error)
         if (wire_strings_contain(run_answer(sender->answer).files, file.path) &&
             !send_file(sender, file, error))
             return FALSE;
+
         g_autofree char *stamp = replica_file_modification_stamp(file.path, NULL);
         if (g_strcmp0(stamp, file.stamp) != 0)
             return fail_changed_during_replication(file.path, error);
@@ -152,6 +162,7 @@ static char *ensure_guest_generation_id(const ReplicaContext *site)
     char *word = NULL;
     if (g_file_get_contents(path, &word, NULL, NULL))
         return word;
+
     word = g_uuid_string_random();
     if (!io_replace_path(path, word, -1, 0600, NULL))
         g_clear_pointer(&word, g_free);
@@ -183,13 +194,32 @@ static gboolean send_blocks(Sender *sender, guint index, StorageDelta delta, gui
                          : "all of it");
     if (!announce_disk_transfer_mode(sender, compares ? "compare" : "blocks", error))
         return FALSE;
+
     guint64 there = have.extent ? (guint64)have.extent : size;
-    g_autoptr(GByteArray) digests =
-        compares ? storage_digests_receive(MIN(size, there), &sender->in, error) : NULL;
+    g_autoptr(GByteArray) digests = NULL;
+    if (compares)
+        digests = storage_digests_receive(MIN(size, there), &sender->in, error);
+
     delta.digests = digests;
     delta.grows = there < size;
     sender_update_replicated_disk(sender, index, (ReplicatedDisk){.extent = (gint64)size});
-    return (!compares || digests) && storage_delta_send(&delta, &sender->out, error);
+    if (compares && !digests)
+        return FALSE;
+    return storage_delta_send(&delta, &sender->out, error);
+}
+
+/* The caller stops the server, even after a failure. */
+static gboolean export_and_send_blocks(Sender *sender, guint index, ImageNbdServer *server,
+                                       GError **error)
+{
+    const VolumeHandle *volume = sender_get_volume_by_index(sender, index);
+    guint64 size = 0;
+    if (!storage_image_size(&volume->address, &size, error))
+        return FALSE;
+    if (!image_nbd_server_export_snapshot(server, &volume->address, NULL, error))
+        return FALSE;
+
+    return send_blocks(sender, index, (StorageDelta){server->socket, ""}, size, error);
 }
 
 /* Sends a disk that no QEMU is writing to. */
@@ -198,19 +228,21 @@ static gboolean send_offline_disk(Sender *sender, guint index, GError **error)
     const VolumeHandle *volume = sender_get_volume_by_index(sender, index);
     const RunHave have = sender_get_replica_disk_state(sender, index);
     g_autofree char *stamp = read_volume_modification_stamp(sender, volume);
-    ImageNbdServer server = {0};
-    guint64 size = 0;
     sender_update_replicated_disk(sender, index,
                                   (ReplicatedDisk){.stamp = stamp, .extent = have.extent});
     if (have.known && stamp && g_strcmp0(have.stamp, stamp) == 0)
         return announce_disk_transfer_mode(sender, "same", error);
-    gboolean ok = storage_image_size(&volume->address, &size, error) &&
-                  image_nbd_server_export_snapshot(&server, &volume->address, NULL, error) &&
-                  send_blocks(sender, index, (StorageDelta){server.socket, ""}, size, error);
+
+    ImageNbdServer server = {0};
+    const gboolean sent = export_and_send_blocks(sender, index, &server, error);
     (void)image_nbd_server_stop(&server, NULL);
+
     g_autofree char *after = read_volume_modification_stamp(sender, volume);
-    return ok && (g_strcmp0(stamp, after) == 0 ||
-                  fail_changed_during_replication(sender->sent.what, error));
+    if (!sent)
+        return FALSE;
+    if (g_strcmp0(stamp, after) != 0)
+        return fail_changed_during_replication(sender->sent.what, error);
+    return TRUE;
 }
 
 /* ---- sending one point in time ---- */
@@ -222,6 +254,7 @@ static gboolean receive_target_reply(Sender *sender, json_t **answer, GError **e
     if (said.error)
         return wire_fail(error, wire_error_from_name(WIRE_OR(said, code, "failed")), "%s: %s",
                          sender->run->node, said.error);
+
     if (answer)
         *answer = json_incref(heard);
     return heard != NULL;
@@ -232,10 +265,12 @@ static gboolean send_disk(Sender *sender, guint index, const GuestTracking *trac
 {
     const GuestTrackedDisk *disk = tracking ? &tracking->disks[index] : NULL;
     guint count = sender->survey.volumes->len;
-    sender->sent.what = sender->heard.what = sender_get_replicated_disk(sender, index).name;
+    const ReplicatedDisk replicated = sender_get_replicated_disk(sender, index);
+    sender->sent.what = sender->heard.what = replicated.name;
     sender->sent.from = 98.0 * index / count;
     sender->sent.to = 98.0 * (index + 1) / count;
     sender->out.expected = sender_get_volume_by_index(sender, index)->size;
+
     if (disk && disk->open && !disk->clean)
         return send_blocks(
             sender, index,
@@ -244,7 +279,7 @@ static gboolean send_disk(Sender *sender, guint index, const GuestTracking *trac
     if (disk && disk->open)
         sender_update_replicated_disk(sender, index,
                                       (ReplicatedDisk){.extent = (gint64)disk->size});
-    else if (!sender_get_replicated_disk(sender, index).stream)
+    else if (!replicated.stream)
         return send_offline_disk(sender, index, error);
     else if (!tracking)
         return sender_stream_disk(sender, index, error);
@@ -273,6 +308,7 @@ static gboolean send_and_commit_replica_update(Sender *sender, const GuestTracki
     }
     if (rests && !check_stopped_guest_unchanged(sender, error))
         return FALSE;
+
     /* Also list the previous dirty bitmap, which stays in use if this process never receives
      * the target's acknowledgement. */
     g_autoptr(json_t) marks = json_array();
@@ -281,10 +317,12 @@ static gboolean send_and_commit_replica_update(Sender *sender, const GuestTracki
     if (tracking && tracking->before)
         json_array_append_new(marks, json_string(tracking->before));
     const RunCommit commit = {sender->survey.moment, wire_strings_from_json(marks)};
+
     job_report_progress(&sender->job, 99, "flushing the replica to disk");
     sender->sent.what = sender->heard.what = "the guest";
-    return replica_say(&sender->out, run_commit_json(&commit), error) &&
-           receive_target_reply(sender, NULL, error);
+    if (!replica_say(&sender->out, run_commit_json(&commit), error))
+        return FALSE;
+    return receive_target_reply(sender, NULL, error);
 }
 
 static gboolean send_tracked_changes(const GuestTracking *tracking, const char *socket,
@@ -310,6 +348,7 @@ static gboolean send_disks_using_dirty_bitmaps(Sender *sender, GError **error)
                                       .known = have.known,
                                       .size = disk.stream ? 0 : (guint64)have.extent};
     }
+
     GuestTracking tracking = {
         .family = sender->family,
         .marks = run_answer(sender->answer).marks,
@@ -333,6 +372,7 @@ static gboolean begin_dirty_tracking(const Sender *sender, GError **error)
     if (!guest_replicator_for_kind(site->kind)
              ->add_bitmaps(&site->settings, site->native, sender->family, sender->mark, error))
         return FALSE;
+
     for (guint i = 0; i < sender->survey.volumes->len; i++) {
         const char *path = sender_get_replicated_disk(sender, i).where;
         if (!io_sync_path(path))
@@ -343,10 +383,14 @@ static gboolean begin_dirty_tracking(const Sender *sender, GError **error)
 
 static gboolean take_and_send_snapshots(Sender *sender, GError **error)
 {
-    return (!sender->run->tracks || begin_dirty_tracking(sender, error)) &&
-           sender_take_snapshots(sender, error) &&
-           check_stopped_guest_unchanged(sender, error) &&
-           send_and_commit_replica_update(sender, NULL, NULL, error);
+    if (sender->run->tracks && !begin_dirty_tracking(sender, error))
+        return FALSE;
+    if (!sender_take_snapshots(sender, error))
+        return FALSE;
+    if (!check_stopped_guest_unchanged(sender, error))
+        return FALSE;
+
+    return send_and_commit_replica_update(sender, NULL, NULL, error);
 }
 
 /* ---- a whole replication run ---- */
@@ -386,8 +430,13 @@ static gboolean inspect_disks_and_check_none_lost(Sender *sender, GError **error
     g_autoptr(GError) failure = NULL;
     if (replica_record(site->record).lost && !replica_fail_if_disk_lost(site, error))
         return FALSE;
-    return replica_disk_inventory_collect(site, &sender->survey, &failure) ||
-           (replica_fail_if_disk_lost(site, error) && wire_pass(error, &failure));
+
+    if (replica_disk_inventory_collect(site, &sender->survey, &failure))
+        return TRUE;
+
+    if (!replica_fail_if_disk_lost(site, error))
+        return FALSE;
+    return wire_pass(error, &failure);
 }
 
 static gboolean is_guest_stopped(const ReplicaContext *site)
@@ -416,11 +465,15 @@ static gboolean prepare_replication_run(Sender *sender, GError **error)
     sender->family = g_strconcat(REPLICA_BITMAP, sender->run->node, ":", NULL);
     sender->mark = g_strconcat(sender->family, id, NULL);
     sender->idle_token = ensure_guest_generation_id(sender->site);
+
     if (!sender->run->last)
         replica_handover_void(sender->site);
-    return replica_recover_interrupted_run(sender->site, error) &&
-           inspect_disks_and_check_none_lost(sender, error) &&
-           write_source_record(sender, error);
+    if (!replica_recover_interrupted_run(sender->site, error))
+        return FALSE;
+
+    if (!inspect_disks_and_check_none_lost(sender, error))
+        return FALSE;
+    return write_source_record(sender, error);
 }
 
 /* If the connection broke, prefers an error that the target sent before that. */
@@ -449,29 +502,44 @@ static gboolean check_target_supports_excluded_disks(const Sender *sender, GErro
                      sender->run->node);
 }
 
-static gboolean run_sender_protocol(Sender *sender, int connection, GError **error)
+static gboolean offer_and_send_guest(Sender *sender, GError **error)
 {
     const ReplicaRun *run = sender->run;
     const RunOffer offer = {sender->survey.moment, run->last, run->mirror};
-    g_autoptr(GError) failure = NULL;
+    if (!replica_say(&sender->out, run_offer_json(&offer), error))
+        return FALSE;
+    if (!receive_target_reply(sender, &sender->answer, error))
+        return FALSE;
+    if (!check_target_supports_excluded_disks(sender, error))
+        return FALSE;
+
+    if (sender->survey.streams && !run->last)
+        return take_and_send_snapshots(sender, error);
+    return send_disks_using_dirty_bitmaps(sender, error);
+}
+
+static gboolean run_sender_protocol(Sender *sender, int connection, GError **error)
+{
+    const ReplicaRun *run = sender->run;
+
     sender->heard = (StorageChannel){connection, .what = "the guest", .job = &sender->job};
     sender->sent = sender->heard;
     sender->sent.limit = (guint64)run->bandwidth << 20;
     sender->out = storage_stream_open(&sender->sent);
     sender->in = storage_stream_open(&sender->heard);
-    gboolean streams = sender->survey.streams && !run->last;
-    gboolean ok =
-        replica_say(&sender->out, run_offer_json(&offer), &failure) &&
-        receive_target_reply(sender, &sender->answer, &failure) &&
-        check_target_supports_excluded_disks(sender, &failure) &&
-        (streams ? take_and_send_snapshots : send_disks_using_dirty_bitmaps)(sender, &failure);
+
+    g_autoptr(GError) failure = NULL;
+    const gboolean ok = offer_and_send_guest(sender, &failure);
     sender->run->bytes += sender->sent.bytes;
     sender->run->can_mirror = run_answer(sender->answer).can_mirror;
     if (!ok) {
         (void)replica_recover_interrupted_run(sender->site, NULL);
         return fail_preferring_receiver_error(sender, &failure, error);
     }
-    return run->last || sender_prune_snapshots(sender, error);
+
+    if (run->last)
+        return TRUE;
+    return sender_prune_snapshots(sender, error);
 }
 
 gboolean replica_send_on_socket(ReplicaContext *site, ReplicaRun *run, int connection,
@@ -512,6 +580,7 @@ static gpointer run_relay_thread(gpointer data)
     (void)close(pump->socket);
     peer_stream_free(pump->stream);
     OPENSSL_thread_stop();
+
     g_async_queue_push(pump->ended, GINT_TO_POINTER(TRUE));
     g_async_queue_unref(pump->ended);
     return NULL;
@@ -525,18 +594,23 @@ static int connect_to_replica_node(const ReplicaContext *site, const char *node,
     const PeerPurpose purpose = {.kind = PEER_PURPOSE_SOCKET, .id = id, .name = REPLICA_SOCKET};
     g_autoptr(json_t) agreed = replica_call_node(site, node, "replica.receive",
                                                  replica_receive_params_json(&params), error);
-    g_autoptr(PeerDirectory) peers = agreed ? peer_directory_from_corosync(error) : NULL;
+    if (!agreed)
+        return -1;
+
+    g_autoptr(PeerDirectory) peers = peer_directory_from_corosync(error);
     if (!peers)
         return -1;
     peers->link = site->link;
     peers->network = site->network;
     g_autoptr(PeerStream) stream = peer_directory_open_service_stream(
         peers, site->own, node, site->port, peer_purpose_to_json(&purpose), error);
-    int ends[2];
     if (!stream)
         return -1;
+
+    int ends[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0)
         return wire_fail_errno_negative(error, WIRE_ERROR_FAILED, "cannot create a socket");
+
     Pump *pump = g_new(Pump, 1);
     *pump = (Pump){g_steal_pointer(&stream), ends[1], g_async_queue_ref(ended)};
     g_thread_unref(g_thread_new("replica-pump", run_relay_thread, pump));
@@ -547,17 +621,19 @@ gboolean replica_send_run(ReplicaContext *site, ReplicaRun *run, GError **error)
 {
     g_auto(Sender) sender = {site, run};
     g_autoptr(GAsyncQueue) ended = g_async_queue_new();
-    int connection = prepare_replication_run(&sender, error)
-                         ? connect_to_replica_node(site, run->node, ended, error)
-                         : -1;
+    if (!prepare_replication_run(&sender, error))
+        return FALSE;
+    int connection = connect_to_replica_node(site, run->node, ended, error);
     if (connection < 0)
         return FALSE;
+
     if (site->leaving && sender.idle_token && is_guest_stopped(site))
         wire_set_string_printf(sender.survey.moment, "final", "%" G_GINT64_FORMAT ":%s",
                                site->leaving, sender.idle_token);
     gboolean ok = run_sender_protocol(&sender, connection, error);
     if (ok)
         mark_disks_as_fully_replicated(&sender);
+
     (void)close(connection);
     /* OpenSSL must not be in use when the process exits. */
     (void)g_async_queue_timeout_pop(ended, HANG_UP_US);

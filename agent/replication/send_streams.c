@@ -22,6 +22,7 @@ static gboolean is_snapshot_needed(const Sender *sender, const char *snapshot)
     g_autofree char *owner = g_strndup(label, strcspn(label, ":"));
     if (g_str_equal(owner, sender->run->node))
         return g_str_equal(snapshot, sender->mark);
+
     JSON_MEMBERS (node, copy, replica_document(sender->site->document).copies) {
         gboolean waits =
             text_is_any(replica_copy(copy).state, REPLICA_NEW, REPLICA_LATE, REPLICA_KEPT);
@@ -79,11 +80,12 @@ static void plan_snapshot_stream_resume(const Sender *sender, guint index)
 {
     const VolumeHandle *volume = sender_get_volume_by_index(sender, index);
     RunHave have = sender_get_replica_disk_state(sender, index);
-    g_autofree char *name = have.token && have.snapshots.items && volume->driver->send_rest
-                                ? volume->driver->snapshot_to_resume(volume, have.token)
-                                : NULL;
+    if (!have.token || !have.snapshots.items || !volume->driver->send_rest)
+        return;
+    g_autofree char *name = volume->driver->snapshot_to_resume(volume, have.token);
     if (!name)
         return;
+
     g_autoptr(json_t) snapshots = json_deep_copy(have.snapshots.items);
     wire_array_add(snapshots, name);
     have.snapshots = wire_strings_from_json(snapshots);
@@ -112,27 +114,31 @@ gboolean sender_take_snapshots(Sender *sender, GError **error)
         g_new0(const VolumeHandle *, survey->volumes->len);
     guint written = 0, count = 0;
     gboolean is_one_storage = TRUE;
+
     for (guint i = 0; i < survey->volumes->len; i++) {
         const ReplicatedDisk disk = sender_get_replicated_disk(sender, i);
         const GuestDiskSpec *spec = guest_spec_disk(survey->spec, disk.name);
         if (!disk.stream)
             continue;
+
         plan_snapshot_stream_resume(sender, i);
         if (!delete_replication_snapshots(sender_get_volume_by_index(sender, i), sender, i,
                                           is_snapshot_unowned_or_replicated, error))
             return FALSE;
+
         written += !(spec && spec->seed);
         streamed[count++] = sender_get_volume_by_index(sender, i);
         is_one_storage &= g_str_equal(disk.storage, streamed[0]->storage.name);
     }
+
     json_object_set_new(survey->moment, "snapshot", json_string(sender->mark));
     if (count && is_one_storage && streamed[0]->driver->snapshot_together)
         return streamed[0]->driver->snapshot_together(streamed, count, sender->mark, error);
-    return written < 2
-               ? snapshot_all_volumes(sender, error)
-               : guest_replicator_for_kind(sender->site->kind)
-                     ->run_while_paused(&sender->site->settings, sender->site->native,
-                                        &sender->job, snapshot_all_volumes, sender, error);
+    if (written < 2)
+        return snapshot_all_volumes(sender, error);
+    return guest_replicator_for_kind(sender->site->kind)
+        ->run_while_paused(&sender->site->settings, sender->site->native, &sender->job,
+                           snapshot_all_volumes, sender, error);
 }
 
 /* ---- sending ---- */
@@ -156,8 +162,11 @@ static GPtrArray *list_snapshots_in_send_order(const Sender *sender, guint index
     const WireStrings there = sender_get_replica_disk_state(sender, index).snapshots;
     const json_t *own = replica_sync_point(sender->survey.moment).snapshots; /* the guest's */
     g_autoptr(GPtrArray) all = volume->driver->snapshots(volume, error);
-    GPtrArray *names = all ? g_ptr_array_new_with_free_func(g_free) : NULL;
-    for (int rank = 0; all && rank <= (volume->driver->list_newer_snapshots ? 0 : 4); rank++)
+    if (!all)
+        return NULL;
+
+    GPtrArray *names = g_ptr_array_new_with_free_func(g_free);
+    for (int rank = 0; rank <= (volume->driver->list_newer_snapshots ? 0 : 4); rank++)
         PTR_EACH (const char, name, all) {
             gboolean matters =
                 is_replication_snapshot(name)
@@ -180,6 +189,7 @@ gboolean sender_stream_disk(Sender *sender, guint index, GError **error)
     gboolean lacks = FALSE; /* the target lacks a snapshot; no later one can be the base */
     if (!names)
         return FALSE;
+
     for (guint i = 0; i < names->len; i++) {
         name = names->pdata[i];
         gboolean has = wire_strings_contain(have.snapshots, name);
@@ -194,6 +204,7 @@ gboolean sender_stream_disk(Sender *sender, guint index, GError **error)
             wire_array_add(sent, name);
         }
     }
+
     const RunStep step = {"stream", base, wire_strings_from_json(sent),
                           base ? have.partial : NULL};
     if (have.plain && volume->driver->is_encrypted &&
@@ -202,14 +213,17 @@ gboolean sender_stream_disk(Sender *sender, guint index, GError **error)
             &sender->job,
             "disk %s is encrypted, but its replica is not: storage %s has no encryption on %s",
             sender->sent.what, volume->storage.name, sender->run->node);
+
     sender_update_replicated_disk(
         sender, index, (ReplicatedDisk){.snapshots = wire_strings_from_json(wanted)});
     job_log(&sender->job, "replicating %s: sending %s", sender->sent.what,
             base ? "what has changed" : "all of it");
     if (step.partial)
         job_log(&sender->job, "resuming the copy that was interrupted");
-    if (!replica_say(&sender->out, run_step_json(&step), error) ||
-        (step.partial && !volume->driver->send_rest(have.token, &sender->out, error)))
+
+    if (!replica_say(&sender->out, run_step_json(&step), error))
+        return FALSE;
+    if (step.partial && !volume->driver->send_rest(have.token, &sender->out, error))
         return FALSE;
     for (gsize i = 0; (name = wire_strings_get_nth(step.snapshots, i)); i++, base = name)
         if (!volume->driver->send(volume, name, base, &sender->out, error))

@@ -27,6 +27,7 @@ static gpointer read_replicated_state_files(gpointer data, GError **error)
             continue;
         if (file.size > PEER_LINE_MAX / 3)
             return wire_fail_null(error, WIRE_ERROR_LIMIT, "%s is too large to send", copy);
+
         if (!g_file_get_contents(copy, &content, &size, NULL))
             return wire_fail_null(error, WIRE_ERROR_STORAGE, "cannot read %s", copy);
         g_autofree char *text = g_base64_encode((const guchar *)content, size);
@@ -67,6 +68,7 @@ static gboolean fetch_efi_tpm_from_replica(const ReplicaContext *site, const cha
     g_autoptr(json_t) answer = replica_call_node(
         site, node, "replica.files",
         replica_files_params_json(&(ReplicaFilesParams){site->number}), error);
+
     JSON_MEMBERS (path, data, json_object_get(answer, "files")) {
         if (!json_is_string(data) || access(path, F_OK) == 0)
             continue;
@@ -77,6 +79,7 @@ static gboolean fetch_efi_tpm_from_replica(const ReplicaContext *site, const cha
                      path, node);
             continue;
         }
+
         job_log(site->job, "restoring %s from the replica on %s", path, node);
         if (!decode_base64_to_file(path, json_string_value(data), error))
             return FALSE;
@@ -92,6 +95,7 @@ static gboolean has_state_files(const GuestDriver *driver, const char *definitio
         driver->mover->state_files ? driver->read_spec(definition, NULL) : NULL;
     if (!spec)
         return TRUE;
+
     g_autoptr(GPtrArray) paths = g_ptr_array_new_with_free_func(g_free);
     int missing = (g_strcmp0(spec->bios, "ovmf") == 0) + spec->tpm;
     driver->mover->state_files(definition, paths);
@@ -106,26 +110,33 @@ gboolean replica_fetch_efi_tpm_files(const ReplicaContext *site, const char *def
     const GuestDriver *driver = guest_driver_of(site->kind);
     if (!definition || has_state_files(driver, definition))
         return TRUE;
+
     g_autoptr(GError) failure = NULL;
     g_autoptr(json_t) note =
         replica_task_update_document(site, (ReplicaNoteParams){.what = "read"}, error);
     const ReplicaDocument document = replica_document(json_object_get(note, "document"));
     if (!note)
         return FALSE;
-    JSON_MEMBERS (node, copy, g_strcmp0(document.source, site->own) ? NULL : document.copies)
-        if (!replica_copy_is_in_state(replica_copy(copy), REPLICA_KEPT) ||
-            replica_copy(copy).last_copy)
+
+    JSON_MEMBERS (node, stored,
+                  g_strcmp0(document.source, site->own) ? NULL : document.copies) {
+        const ReplicaCopy copy = replica_copy(stored);
+        if (!replica_copy_is_in_state(copy, REPLICA_KEPT) || copy.last_copy)
             (void)fetch_efi_tpm_from_replica(site, node, definition, failure ? NULL : &failure);
+    }
     if (has_state_files(driver, definition))
         return TRUE;
+
     job_warn(
         site->job,
         "%s will start with new UEFI variables or TPM state, as %s has no copy of them%s%s",
         site->guest, site->own,
         failure ? ". Replication is suspended to keep those of the replica: " : "",
         failure ? failure->message : "");
+    if (!failure)
+        return TRUE;
+
     g_autoptr(json_t) kept =
-        failure ? replica_task_update_document(site, (ReplicaNoteParams){.what = "keep"}, error)
-                : NULL;
-    return !failure || kept;
+        replica_task_update_document(site, (ReplicaNoteParams){.what = "keep"}, error);
+    return kept != NULL;
 }

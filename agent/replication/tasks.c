@@ -39,6 +39,7 @@ ReplicaContext replica_task_site(const TaskRequest *request, const json_t *docum
     GuestKind kind = GUEST_KIND_VM;
     int number = 0;
     (void)guest_id_parse(request->object, &kind, &number);
+
     ReplicaContext site = replica_context_init(number, request->settings, document, job);
     site.kind = kind;
     site.guest = request->object;
@@ -62,8 +63,10 @@ static void report_data_loss(const ReplicaContext *site, NoteAnswer taken)
     const ReplicaRecord record = replica_record(site->record);
     g_autoptr(GDateTime) moment = g_date_time_new_from_unix_local((gint64)record.time);
     g_autofree char *time = moment ? g_date_time_format(moment, "%F %T") : NULL;
-    const char *name = replica_recorded_sync_point(site).name;
-    const char *unsent = replica_recorded_sync_point(site).unsent;
+    const ReplicaSyncPoint recorded = replica_recorded_sync_point(site);
+    const char *name = recorded.name;
+    const char *unsent = recorded.unsent;
+
     if (taken.final)
         job_warn(site->job,
                  "%s starts from its replica of %s, made after it had shut down on %s: no work "
@@ -76,6 +79,7 @@ static void report_data_loss(const ReplicaContext *site, NoteAnswer taken)
     else
         job_warn(site->job, "%s starts from its replica of %s: its later work is lost", name,
                  time);
+
     if (unsent)
         job_warn(site->job,
                  "%s no longer has the snapshots %s, which were not replicated: they stay in "
@@ -95,6 +99,7 @@ static gboolean ask_owner_to_release_guest(const ReplicaContext *site, const cha
     if (!record.whole)
         return wire_fail(error, WIRE_ERROR_STATE, "%s has no complete replica of the guest",
                          site->own);
+
     g_autoptr(json_t) answer = replica_call_node(site, owner, "replica.release",
                                                  replica_release_params_json(&params), error);
     return answer != NULL;
@@ -107,34 +112,41 @@ static gboolean take_over_guest(const TaskRequest *request, const Job *job, GErr
     g_auto(ReplicaContext) site = replica_task_site(request, NULL, job);
     const ReplicaRecord record = replica_record(site.record);
     GuestPresence here = {0};
-    const char *owner = guest_left_params(request->params).owner;
+    const GuestLeftParams guest = guest_left_params(request->params);
+
     /* Without a local replica, a manual takeover fetches the state files from other nodes. High
      * availability has its own copy of them. */
-    if (!record.id && !owner)
-        return !guest_take_params(request->params).confirm ||
-               replica_fetch_efi_tpm_files(&site, guest_left_params(request->params).definition,
-                                           error);
+    if (!record.id && !guest.owner) {
+        if (!guest_take_params(request->params).confirm)
+            return TRUE;
+        return replica_fetch_efi_tpm_files(&site, guest.definition, error);
+    }
+
     double age = (double)g_get_real_time() / G_USEC_PER_SEC - record.time;
+    const ReplicaSyncPoint recorded = replica_sync_point(record.moment);
     g_autoptr(json_t) moment = replica_sync_point_json(
-        &(ReplicaSyncPoint){.unsent = replica_sync_point(record.moment).unsent,
-                            .final = replica_sync_point(record.moment).final});
+        &(ReplicaSyncPoint){.unsent = recorded.unsent, .final = recorded.final});
     const ReplicaNoteParams params = {.what = "take",
                                       .moment = moment,
                                       .id = record.id,
                                       .source = record.source,
                                       .age = record.whole ? (gint64)MAX(age, 0) + 1 : 0};
-    if ((record.whole && !replica_check_disks_usable(&site, error)) ||
-        (owner && !ask_owner_to_release_guest(&site, owner, params.age, error)))
+
+    if (record.whole && !replica_check_disks_usable(&site, error))
+        return FALSE;
+    if (guest.owner && !ask_owner_to_release_guest(&site, guest.owner, params.age, error))
         return FALSE;
     g_autoptr(json_t) answer = replica_task_update_document(&site, params, error);
     if (!answer)
         return FALSE;
+
     if (record.source && !record.arriving) {
         replica_set_guest_start_allowed(site.number, TRUE);
         return TRUE;
     }
     if (record.source)
         return replica_promote(&site, FALSE, error);
+
     if (!guest_driver_of(site.kind)->mover->probe_presence(&site.settings, request->native,
                                                            &here, error))
         return FALSE;
@@ -142,13 +154,17 @@ static gboolean take_over_guest(const TaskRequest *request, const Job *job, GErr
      * since, so this node's replication record is out of date. */
     if (here.defined)
         return replica_promote(&site, TRUE, error);
+
     if (!record.whole)
         return wire_fail(error, WIRE_ERROR_STATE, "%s has no complete replica of the guest",
                          site.own);
     if (!replica_rename(&site, request->native, request->name, error))
         return FALSE;
+
     report_data_loss(&site, note_answer(answer));
-    return replica_roll_back(&site, error) && replica_promote(&site, FALSE, error);
+    if (!replica_roll_back(&site, error))
+        return FALSE;
+    return replica_promote(&site, FALSE, error);
 }
 
 static gboolean save_journal_and_take_over_guest(const TaskKind *kind,
@@ -158,6 +174,7 @@ static gboolean save_journal_and_take_over_guest(const TaskKind *kind,
     g_autoptr(json_t) note = json_object();
     if (kind->recover && !job_save_journal(job, note, error))
         return FALSE;
+
     const gboolean done = take_over_guest(request, job, error);
     if (!done)
         (void)job_save_journal(job, NULL, NULL);
@@ -194,16 +211,19 @@ static gboolean take_replica_lock_for_task(const TaskKind *kind, const TaskReque
     const int number = guest_number_in_id(object);
     if (!number)
         return TRUE;
+
     /* Power operations and takeovers end a replication run at once: one that hangs must not
      * keep a guest from stopping. */
     if (!replica_lock_for_task(number, kind->power || kind->takes_over ? 0 : PATIENCE_MS, job,
                                kind->helps ? NULL : error))
         return kind->helps;
+
     g_autofree char *note = replica_state_file_path(REPLICA_RUN, number, "note");
     if (kind->ended != on_replication_task_ended)
         guest_replica_mark_outdated(number);
     if (access(note, F_OK) != 0 || !replica_take_or_release_send_lock(number, TRUE))
         return TRUE;
+
     g_auto(ReplicaContext) site = replica_context_init(number, request->settings, NULL, job);
     gboolean ok =
         replica_recover_interrupted_run(&site, kind->helps ? NULL : error) || kind->helps;
@@ -217,6 +237,7 @@ gboolean replica_task_check_lost_disks(const TaskRequest *request, gboolean repl
     const int number = guest_number_in_id(request->object);
     if (!number)
         return TRUE;
+
     g_auto(ReplicaContext) site = replica_task_site(request, NULL, job);
     g_autofree char *problem = NULL;
     if (!replica_check_lost_disks(&site, replaces, &problem, error))
@@ -236,6 +257,7 @@ static gboolean record_pending_rename(const TaskRequest *request, const Job *job
     ReplicaRecord record = replica_record(site.record);
     if (!record.source || !driver->renamed_native_id)
         return TRUE;
+
     g_autofree char *native =
         driver->renamed_native_id(request->native, guest_rename_params(request->params).name);
     record.renamed = native;
@@ -249,6 +271,7 @@ gboolean replica_pre_task_hook(const TaskKind *kind, const TaskRequest *request,
     g_autoptr(TaskInfo) info = task_info_new();
     if (kind->plans)
         return TRUE;
+
     json_object_update(info->params, (json_t *)(gintptr)request->params);
     g_ptr_array_add(objects, g_strdup(request->object));
     if (kind->list_locks)
@@ -256,15 +279,19 @@ gboolean replica_pre_task_hook(const TaskKind *kind, const TaskRequest *request,
     PTR_EACH (const char, object, objects)
         if (!take_replica_lock_for_task(kind, request, object, job, error))
             return FALSE;
+
+    if (kind->takes_over && recovers)
+        return recover_replica_takeover(request, job, error);
     if (kind->takes_over)
-        return recovers ? recover_replica_takeover(request, job, error)
-                        : save_journal_and_take_over_guest(kind, request, job, error);
+        return save_journal_and_take_over_guest(kind, request, job, error);
     if (kind->renames && !record_pending_rename(request, job, error))
         return FALSE;
+
     /* Check for lost disks now: afterwards a lost disk would be indistinguishable from one that
      * the task deleted. */
-    return kind->power || kind->lets_power ||
-           replica_task_check_lost_disks(request, FALSE, job, error);
+    if (kind->power || kind->lets_power)
+        return TRUE;
+    return replica_task_check_lost_disks(request, FALSE, job, error);
 }
 
 /* ---- replica.add and replica.run ---- */
@@ -275,6 +302,7 @@ static gboolean send_to_node(ReplicaContext *site, ReplicaRun *run, json_t *runs
     gint64 began = g_get_monotonic_time();
     Waiter waiter = waiter_with_retry_timeout(site->job, BUSY_SECONDS, BUSY_PAUSE_US);
     run->bandwidth = (guint)replica_document_find_copy(site->document, run->node).bandwidth;
+
     g_autoptr(GError) failure = NULL;
     while (!replica_send_run(site, run, &failure)) {
         if (wire_error_code(failure) != WIRE_ERROR_BUSY)
@@ -284,6 +312,7 @@ static gboolean send_to_node(ReplicaContext *site, ReplicaRun *run, json_t *runs
         g_clear_error(&failure);
         began = g_get_monotonic_time();
     }
+
     json_array_append_new(
         runs, run_report_json(&(RunReport){run->node, .bytes = (gint64)run->bytes,
                                            .ms = (g_get_monotonic_time() - began) / 1000}));
@@ -308,6 +337,7 @@ static gboolean check_replica_add(TaskStart *start, GError **error)
     const char *node = replica_add_params(start->params).node;
     g_autoptr(json_t) known = cluster_nodes_read_document(agent->store, node);
     g_autoptr(json_t) document = replica_document_read(agent->store, guest->number);
+
     if (g_str_equal(node, agent->node))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "node",
                                "%s %s is on %s: a replica belongs on another node", guest->id,
@@ -317,20 +347,23 @@ static gboolean check_replica_add(TaskStart *start, GError **error)
         return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "node",
                                "%s is not in a cluster with %s: see 'gantry cluster nodes'",
                                node, agent->node);
+
     g_autofree char *older = cluster_nodes_find_older_than_release(agent->store, "0.2.0", NULL);
     if (older)
         return wire_fail(
             error, WIRE_ERROR_STATE,
             "%s runs version 0.1.0, which does not support replicas: upgrade it first", older);
+
     if (replica_document_find_copy(document, node).state)
         return wire_fail(
             error, WIRE_ERROR_STATE,
             "%s %s has a replica on %s already: change it with 'gantry replica set'", guest->id,
             guest->summary->name, node);
-    return guest->summary->persistent ||
-           wire_fail(error, WIRE_ERROR_STATE,
-                     "%s %s has no saved definition, so no other node could start it",
-                     guest->id, guest->summary->name);
+    if (!guest->summary->persistent)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s %s has no saved definition, so no other node could start it",
+                         guest->id, guest->summary->name);
+    return TRUE;
 }
 
 /* Sends the first full copy. If it is killed or loses its connection, the replica stays and
@@ -344,6 +377,7 @@ static gboolean send_initial_replica(ReplicaContext *site, const char *node, jso
     if (job_save_journal(site->job, resumes, &failure) &&
         send_to_node(site, &run, runs, &failure))
         return TRUE;
+
     if (!run.bytes || wire_error_code(failure) != WIRE_ERROR_UNREACHABLE)
         (void)job_save_journal(site->job, withdraws, NULL);
     return wire_pass(error, &failure);
@@ -364,13 +398,19 @@ static gboolean run_replica_add(const TaskRequest *request, const Job *job, json
                                      .comment = params.comment,
                                      .job = params.job,
                                      .given.job = params.given.job};
-    if (!replica_disk_inventory_collect(&site, &survey, error) ||
-        !take_sender_lock_and_save_journal(&site, error))
+
+    if (!replica_disk_inventory_collect(&site, &survey, error))
         return FALSE;
+    if (!take_sender_lock_and_save_journal(&site, error))
+        return FALSE;
+
     g_autoptr(json_t) answer = replica_task_update_document(&site, added, error);
-    site.document = note_answer(answer).document;
-    if (!answer || !send_initial_replica(&site, params.node, runs, error))
+    if (!answer)
         return FALSE;
+    site.document = note_answer(answer).document;
+    if (!send_initial_replica(&site, params.node, runs, error))
+        return FALSE;
+
     JSON_EACH (warning, survey.warnings)
         job_warn(job, "%s", json_string_value(warning));
     *result = json_pack("{s:O}", "runs", runs);
@@ -385,6 +425,7 @@ static gboolean recover_interrupted_replica_add(const TaskRequest *request, cons
             g_strdup("the first copy continues in the background: see 'gantry replica ls'");
         return TRUE;
     }
+
     g_auto(ReplicaContext) site = replica_task_site(request, NULL, job);
     const ReplicaNoteParams withdrawn = {.what = "withdraw",
                                          .node = replica_add_params(request->params).node};
@@ -399,6 +440,7 @@ static gboolean check_replication_can_run(TaskStart *start, GError **error)
     const Guest *guest = guest_of_task(start);
     const char *node = replica_run_params(start->params).node;
     g_autoptr(json_t) document = replica_document_read(start->agent->store, guest->number);
+
     if (!replica_document(document).id ||
         (node && !replica_document_find_copy(document, node).state))
         return wire_fail_remedy(error, REMEDY("replica.add"), WIRE_ERROR_STATE, NULL,
@@ -408,6 +450,7 @@ static gboolean check_replication_can_run(TaskStart *start, GError **error)
     if (!replica_document_source_is_node(document, start->agent->node))
         return wire_fail(error, WIRE_ERROR_BUSY,
                          "%s has only just moved to this node: try again", guest->id);
+
     json_object_update_new(start->params, run_context_json(&(RunContext){document}));
     return TRUE;
 }
@@ -421,9 +464,12 @@ static gboolean run_replication(const TaskRequest *request, const Job *job, json
     g_auto(ReplicaContext) site = replica_task_site(request, document, job);
     g_autoptr(json_t) runs = json_array();
     gboolean ok = TRUE;
-    if (!take_sender_lock_and_save_journal(&site, error) ||
-        !replica_fail_if_disk_lost(&site, error))
+
+    if (!take_sender_lock_and_save_journal(&site, error))
         return FALSE;
+    if (!replica_fail_if_disk_lost(&site, error))
+        return FALSE;
+
     JSON_MEMBERS (node, copy, json_object_get(document, "copies")) {
         if (only && !g_str_equal(only, node))
             continue;
@@ -433,6 +479,7 @@ static gboolean run_replication(const TaskRequest *request, const Job *job, json
         else
             ok = send_to_node(&site, &(ReplicaRun){node}, runs, ok ? error : NULL) && ok;
     }
+
     if (ok)
         *result = json_pack("{s:O}", "runs", runs);
     return ok;

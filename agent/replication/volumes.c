@@ -52,19 +52,28 @@ static gboolean apply_replica_block_journal(const ReplicaContext *site, int file
     StorageChannel channel = {.descriptor = file, .what = "the journal", .job = site->job};
     g_auto(StorageStream) stream = storage_stream_open(&channel);
     (void)lseek(file, 0, SEEK_SET);
+
     for (;;) {
         g_autoptr(json_t) head = storage_stream_read_json(&stream, error);
-        g_auto(VolumeHandle) volume = {0};
-        if (head && undo && !storage_stream_write_json(undo, head, error))
+        if (!head)
+            return FALSE;
+        if (undo && !storage_stream_write_json(undo, head, error))
             return FALSE;
         if (json_object_size(head) == 0)
-            return head != NULL;
-        if (!replica_disk_open(site, replicated_disk(head), &volume, error))
+            return TRUE;
+
+        const ReplicatedDisk disk = replicated_disk(head);
+        g_auto(VolumeHandle) volume = {0};
+        if (!replica_disk_open(site, disk, &volume, error))
             return FALSE;
-        volume.size = (guint64)replicated_disk(head).extent;
-        if (!(undo ? storage_blocks_write_undo_stream(&volume.address, &stream, undo, error)
-                   : replica_write_blocks(&volume, &stream, error)))
+        volume.size = (guint64)disk.extent;
+
+        if (undo) {
+            if (!storage_blocks_write_undo_stream(&volume.address, &stream, undo, error))
+                return FALSE;
+        } else if (!replica_write_blocks(&volume, &stream, error)) {
             return FALSE;
+        }
     }
 }
 
@@ -84,6 +93,7 @@ static gboolean apply_journal_file(ReplicaContext *site, const char *path, GErro
                          "cannot read the replica's journal of disk writes %s: %s", path,
                          g_strerror(problem));
     }
+
     /* Retry, since a killed process's qemu-nbd keeps its image locked a little longer. */
     Waiter waiter = waiter_with_max_attempts(site->job, APPLY_TRIES, APPLY_PAUSE_US);
     g_autoptr(GError) failure = NULL;
@@ -99,17 +109,21 @@ gboolean replica_replay_journal(ReplicaContext *site, GError **error)
     const ReplicaRecord was = replica_record(before);
     if (!was.journal && !was.mirrored && !was.undo.count)
         return TRUE;
+
     for (gsize i = was.mirrored ? was.undo.count : 0; i-- > 0;)
         if (!apply_journal_file(site, wire_strings_get_nth(was.undo, i), error))
             return FALSE;
+
     ReplicaRecord record = was;
     record.journal = NULL;
     record.undo = (WireStrings){0};
     record.marks = was.mirrored ? (WireStrings){0} : was.marks;
     record.mirrored = record.given.undo = record.given.marks = false;
-    if ((was.journal && !apply_journal_file(site, was.journal, error)) ||
-        !replica_record_write_local(site, &record, error))
+    if (was.journal && !apply_journal_file(site, was.journal, error))
         return FALSE;
+    if (!replica_record_write_local(site, &record, error))
+        return FALSE;
+
     if (was.journal)
         (void)unlink(was.journal);
     STRINGS_EACH (path, was.undo)
@@ -133,12 +147,15 @@ static gboolean write_undo_journal(const ReplicaContext *site, const char *journ
     const Job until_full = {&events, &channel};
     channel.job = &until_full;
     g_auto(StorageStream) undo = storage_stream_open(&channel);
+
     g_autoptr(GError) failure = NULL;
-    if ((file < 0 || channel.descriptor < 0 ||
-         !apply_replica_block_journal(site, file, &undo, &failure) ||
-         fsync(channel.descriptor) != 0 || !io_sync_path(directory)) &&
-        !failure)
+    const gboolean opened = file >= 0 && channel.descriptor >= 0;
+    gboolean synced = FALSE;
+    if (opened && apply_replica_block_journal(site, file, &undo, &failure))
+        synced = fsync(channel.descriptor) == 0 && io_sync_path(directory);
+    if (!synced && !failure)
         wire_error_set_errno(&failure, WIRE_ERROR_STORAGE, "cannot write %s", path);
+
     if (failure && is_journal_full(&channel)) {
         g_clear_error(&failure);
         wire_error_set(&failure, WIRE_ERROR_STORAGE,
@@ -146,10 +163,13 @@ static gboolean write_undo_journal(const ReplicaContext *site, const char *journ
                        "while it migrates",
                        directory);
     }
+
     io_close(&channel.descriptor);
-    if (failure)
+    if (failure) {
         (void)unlink(path);
-    return !failure || wire_pass(error, &failure);
+        return wire_pass(error, &failure);
+    }
+    return TRUE;
 }
 
 gboolean replica_apply_journal_with_undo(ReplicaContext *site, const char *journal,
@@ -162,13 +182,22 @@ gboolean replica_apply_journal_with_undo(ReplicaContext *site, const char *journ
         journal ? g_strdup_printf("%s-undo-%zu", journal, record.undo.count) : NULL;
     if (path)
         wire_array_add(undo, path);
+
     record.mirrored = true;
     record.undo = wire_strings_from_json(undo);
     record.marks = marks;
-    return (!path || write_undo_journal(site, journal, path, error)) &&
-           replica_record_write_local(site, &record, error) &&
-           (!path || (apply_journal_file(site, journal, error) &&
-                      replica_prune_obsolete_data(site, error)));
+
+    if (!path)
+        return replica_record_write_local(site, &record, error);
+
+    if (!write_undo_journal(site, journal, path, error))
+        return FALSE;
+    if (!replica_record_write_local(site, &record, error))
+        return FALSE;
+
+    if (!apply_journal_file(site, journal, error))
+        return FALSE;
+    return replica_prune_obsolete_data(site, error);
 }
 
 gboolean replica_delete_volume(const ReplicaContext *site, ReplicatedDisk disk, GError **error)
@@ -180,6 +209,7 @@ gboolean replica_delete_volume(const ReplicaContext *site, ReplicatedDisk disk, 
         storage_config_find(site->settings.storages, disk.storage, &storage, error);
     if (!driver)
         return FALSE;
+
     /* Only a guest makes a volume busy. A mount does not, since ZFS mounts its volumes. */
     g_autoptr(GuestRefs) refs = guest_refs_new_path_index(NULL);
     for (size_t i = 0; guest_drivers[i]; i++)
@@ -190,8 +220,10 @@ gboolean replica_delete_volume(const ReplicaContext *site, ReplicatedDisk disk, 
         return wire_fail(error, WIRE_ERROR_BUSY,
                          "volume %s:%s of the replica of %s is used by %s", disk.storage,
                          disk.volume, replica_recorded_sync_point(site).name, whom);
-    return driver->activate(&storage, error) &&
-           driver->delete_volume(&storage, disk.volume, error);
+
+    if (!driver->activate(&storage, error))
+        return FALSE;
+    return driver->delete_volume(&storage, disk.volume, error);
 }
 
 gboolean replica_prune_snapshots(const VolumeHandle *volume, WireStrings keep, GError **error)
@@ -229,10 +261,15 @@ gboolean replica_prune_obsolete_data(ReplicaContext *site, GError **error)
             json_array_append(volumes, made.json);
         else if (!replica_delete_volume(site, made, error))
             return FALSE;
-        if (used.stream && (!replica_disk_open(site, used, &volume, error) ||
-                            !replica_prune_snapshots(&volume, used.snapshots, error)))
+
+        if (!used.stream)
+            continue;
+        if (!replica_disk_open(site, used, &volume, error))
+            return FALSE;
+        if (!replica_prune_snapshots(&volume, used.snapshots, error))
             return FALSE;
     }
+
     WIRE_EACH (replica_file, file, moment.files) {
         g_autofree char *copy = replica_staged_file_path(site->number, file);
         wire_array_add(files, copy);
@@ -240,6 +277,7 @@ gboolean replica_prune_obsolete_data(ReplicaContext *site, GError **error)
     STRINGS_EACH (path, record.files)
         if (!wire_array_has(files, path))
             replica_unlink_file_unless_shared(site, path);
+
     g_autoptr(json_t) stamps = read_disk_modification_stamps(moment.disks);
     record.stamps = stamps;
     record.volumes = volumes;
