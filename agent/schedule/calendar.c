@@ -24,6 +24,7 @@ static void append_systemd_value(GString *out, const char *value, Range range)
         g_string_append(out, value);
         return;
     }
+
     g_autofree char *head = g_str_has_prefix(value, "*/")
                                 ? g_strdup_printf("%u", range.first)
                                 : g_strndup(value, (gsize)(slash - value));
@@ -52,6 +53,7 @@ static void append_systemd_word(GString *out, const char *word)
     static const Range time[] = {{0, 23}, {0, 59}, {0, 59}};
     static const Range date[] = {{2000, 2199}, {1, 12}, {1, 31}};
     const char *dash = strchr(word, '-');
+
     if (g_ascii_isalpha(*word)) {
         g_autoptr(GRegex) from_sunday =
             g_regex_new("\\b(sun(?:day)?)\\.\\.(?!sun)", G_REGEX_CASELESS, 0, NULL);
@@ -88,6 +90,7 @@ static gboolean parse_systemd_next_elapse(const char *line, gint64 *next)
     date = date ? strchr(date + 2, ' ') : NULL;
     if (!date || !g_str_has_suffix(line, " UTC"))
         return FALSE;
+
     g_autofree char *iso = g_strndup(date + 1, strlen("2026-12-21 02:30:00"));
     g_strdelimit(iso, " ", 'T');
     g_autoptr(GTimeZone) utc = g_time_zone_new_utc();
@@ -104,6 +107,7 @@ static gboolean query_next_elapse(const char *event, gint64 after, gint64 *next,
     const char *const program[] = {"systemd-analyze", "calendar", base, "--", event, NULL};
     if (!program_run(program, SECONDS, &output, error))
         return FALSE;
+
     SPLIT_EACH (line, output, "\n") {
         if (strstr(line, "Next elapse: never")) {
             *next = CALENDAR_NEVER;
@@ -113,6 +117,7 @@ static gboolean query_next_elapse(const char *event, gint64 after, gint64 *next,
             parse_systemd_next_elapse(line, next))
             return TRUE;
     }
+
     return wire_fail(error, WIRE_ERROR_FAILED,
                      "systemd-analyze did not report when '%s' next elapses: %s", event,
                      output);
@@ -138,12 +143,14 @@ static gint64 next_time_in_dst_gap(const char *event, gint64 after)
     if (now < 0 ||
         now == g_time_zone_find_interval(zone, G_TIME_TYPE_UNIVERSAL, G_MAXINT64 / 2))
         return CALENDAR_NEVER; /* no more clock changes in this zone */
+
     g_autofree char *in_utc = g_strconcat(bare, " UTC", NULL);
     gint64 wall;
     if (!query_next_elapse(in_utc, after + g_time_zone_get_offset(zone, now), &wall, NULL) ||
         wall == CALENDAR_NEVER ||
         g_time_zone_find_interval(zone, G_TIME_TYPE_STANDARD, wall) >= 0)
         return CALENDAR_NEVER;
+
     int interval = g_time_zone_adjust_time(zone, G_TIME_TYPE_STANDARD, &wall);
     return wall - g_time_zone_get_offset(zone, interval);
 }
@@ -158,6 +165,7 @@ gboolean calendar_next_elapse(const char *event, gint64 after, gint64 *next, GEr
         *next = MIN(regular, skipped);
         return TRUE;
     }
+
     if (wire_error_code(failure) == WIRE_ERROR_FAILED)
         return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "when",

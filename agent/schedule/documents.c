@@ -26,12 +26,21 @@ static char *schedule_document_path(const Request *request, GError **error)
                                 "a schedule name may contain only letters, digits and -_.");
 }
 
+static gboolean is_empty_value(const json_t *value)
+{
+    if (json_is_string(value))
+        return json_string_length(value) == 0;
+    if (json_is_array(value))
+        return json_array_size(value) == 0;
+    if (json_is_integer(value))
+        return json_integer_value(value) == 0;
+    return json_is_null(value);
+}
+
 /* Steals the value. The integer 0 also counts as empty. */
 static void set_key_or_remove_if_empty(json_t *object, const char *key, json_t *value)
 {
-    if (json_is_null(value) || (json_is_string(value) && !json_string_length(value)) ||
-        (json_is_array(value) && !json_array_size(value)) ||
-        (json_is_integer(value) && !json_integer_value(value)))
+    if (is_empty_value(value))
         json_object_del(object, key);
     else
         json_object_set(object, key, value);
@@ -48,6 +57,7 @@ static void apply_common_schedule_params(json_t *schedule, const Request *reques
         wire_set_string(schedule, "when", spelled);
         wire_set_string(schedule, "typed", params.when);
     }
+
     if (params.notify)
         set_key_or_remove_if_empty(schedule, "notify", wire_json_string_new(params.notify));
     if (params.given.mailto)
@@ -56,6 +66,7 @@ static void apply_common_schedule_params(json_t *schedule, const Request *reques
         set_key_or_remove_if_empty(schedule, "ping", wire_json_string_new(params.ping));
     if (params.given.grace)
         set_key_or_remove_if_empty(schedule, "grace", json_integer(params.grace));
+
     if (params.given.enabled)
         wire_set_boolean(schedule, "off", !params.enabled);
     if (params.when || params.given.enabled || params.node)
@@ -79,16 +90,17 @@ static gboolean check_node_versions(const Store *store, ScheduleDocument schedul
                          "%s runs the preview of Gantry, which has no schedules: upgrade it "
                          "first, or name another node with --node",
                          preview);
+
     g_autofree char *too_old =
         schedule.mailto ? cluster_nodes_find_older_than_release(store, "0.3.0", only) : NULL;
     if (too_old)
         return wire_fail_field(error, WIRE_ERROR_STATE, "mailto",
                                "mailto needs Gantry 0.3.0: upgrade %s first", too_old);
+
     for (const WireParameter *p = method->parameters; p && p->name; p++) {
-        g_autofree char *old =
-            p->since && json_object_get(schedule.params, p->name)
-                ? cluster_nodes_find_older_than_release(store, p->since, only)
-                : NULL;
+        if (!p->since || !json_object_get(schedule.params, p->name))
+            continue;
+        g_autofree char *old = cluster_nodes_find_older_than_release(store, p->since, only);
         if (old)
             return wire_fail_field(error, WIRE_ERROR_STATE, p->name,
                                    "the parameter %s needs Gantry %s, and %s would refuse "
@@ -113,13 +125,16 @@ static StoreTransaction *build_transaction_if_schedule_valid(const Store *store,
             method ? "the method %s starts no task, so it can't be scheduled"
                    : "there is no method %s",
             schedule.method);
+
     for (const WireParameter *p = method->parameters; p && p->name; p++)
         if (p->secret && json_object_get(schedule.params, p->name))
             return wire_fail_field_null(error, WIRE_ERROR_PARAMS, p->name,
                                         "%s is secret, and schedules are visible to all users",
                                         p->name);
-    if (!wire_method_check_params(method, schedule.params, error) ||
-        !check_node_versions(store, schedule, method, error))
+
+    if (!wire_method_check_params(method, schedule.params, error))
+        return NULL;
+    if (!check_node_versions(store, schedule, method, error))
         return NULL;
     return document_replace(store, path, content);
 }
@@ -136,6 +151,7 @@ StoreTransaction *schedule_build_create_transaction(const Request *request, cons
             error, WIRE_ERROR_CONFLICT, "name",
             "there is a schedule %s already: change it or take another name",
             strchr(path, '/') + 1);
+
     g_autoptr(json_t) schedule = json_pack("{s:s,s:O,s:o,s:I}", "method", method, "params",
                                            params, "owner", wire_json_string_new(request->user),
                                            "since", (json_int_t)wire_now_unix_seconds());
@@ -186,6 +202,7 @@ static gpointer check_calendar_not_expired(gpointer data, GError **error)
     gint64 next;
     if (!calendar_next_elapse(when, wire_now_unix_seconds(), &next, error))
         return NULL;
+
     if (next != CALENDAR_NEVER)
         return json_true();
     return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "when",
@@ -212,6 +229,7 @@ void schedule_serve_change_request(Request *request)
     const ScheduleSetParams params = schedule_set_params(request->params);
     GError *error = NULL;
     request->object = g_strdup(params.name);
+
     if (params.ping && *params.ping && !notify_address_is_url(params.ping))
         request_refuse(
             request, WIRE_ERROR_PARAMS, "ping",
@@ -268,6 +286,7 @@ void schedule_reply_with_next_run_times(Request *request, json_t *answer, json_t
         request_reply_with_result(request, answer);
         return;
     }
+
     Listing *listing = g_new(Listing, 1);
     *listing = (Listing){request, answer, rows};
     worker_submit_json_in_out(request->agent->workers, "calendar for lists", LIST_DEADLINE,

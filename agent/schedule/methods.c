@@ -34,6 +34,7 @@ static json_t *parse_task_params(const char *name, WireStrings words, GError **e
             return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "with",
                                         "'%s' is not a parameter of %s: use NAME=VALUE", word,
                                         name);
+
         json_t *value = wire_parameter_from_text(p, halves[1], error);
         if (!value)
             return NULL;
@@ -50,6 +51,7 @@ static StoreTransaction *build_add_schedule_transaction(const Store *store, gpoi
     g_autoptr(json_t) params = parse_task_params(add.method, add.with, error);
     if (!params)
         return NULL;
+
     /* A schedule that names no node and no guest runs on this node, not on all nodes. */
     if (!add.node && !scheduled_params(params).guest)
         json_object_set_new(request->params, "node", json_string(request->agent->node));
@@ -63,13 +65,18 @@ static StoreTransaction *build_schedule_set_transaction(const Store *store, gpoi
     const ScheduleSetParams set = schedule_set_params(request->params);
     g_autofree char *path = g_strdup_printf(SCHEDULE_FOLDER "/%s", set.name);
     g_autoptr(json_t) schedule = document_read(store, path, NULL);
+
     /* A missing schedule has no method to parse; schedule_build_update_transaction() refuses
      * it. */
-    g_autoptr(json_t) params =
-        store_get(store, path)
-            ? parse_task_params(schedule_document(schedule).method, set.with, error)
-            : json_object();
-    return params ? schedule_build_update_transaction(request, NULL, params, error) : NULL;
+    g_autoptr(json_t) params = NULL;
+    if (store_get(store, path))
+        params = parse_task_params(schedule_document(schedule).method, set.with, error);
+    else
+        params = json_object();
+    if (!params)
+        return NULL;
+
+    return schedule_build_update_transaction(request, NULL, params, error);
 }
 
 /* ---- removing a schedule, and running it now ---- */
@@ -91,6 +98,7 @@ StoreTransaction *schedule_build_removal(const Store *store, gpointer user, GErr
     g_autofree char *path = find_schedule_document_path(store, user, error);
     if (!path)
         return NULL;
+
     StoreTransaction *transaction = store_transaction_new();
     document_require_unchanged(store, transaction, path);
     DOCUMENT_EACH (document, store, path)
@@ -112,14 +120,16 @@ StoreTransaction *schedule_build_run_request(const Store *store, gpointer user, 
 static void on_schedule_run_request_stored(guint64 revision, const GError *error, gpointer user)
 {
     Request *request = user;
-    g_autofree char *path =
-        error ? NULL : find_schedule_document_path(request->agent->store, request, NULL);
-    g_autoptr(json_t) schedule = path ? document_read(request->agent->store, path, NULL) : NULL;
-    json_t *answer = error ? NULL
-                           : schedule_item_json(&(ScheduleItem){
-                                 request->object,
-                                 .method = WIRE_OR(schedule_document(schedule), method, NULL)});
-    request_finish_with_worker_result(answer, error, request);
+    if (error) {
+        request_fail(request, g_error_copy(error));
+        return;
+    }
+
+    g_autofree char *path = find_schedule_document_path(request->agent->store, request, NULL);
+    g_autoptr(json_t) stored = path ? document_read(request->agent->store, path, NULL) : NULL;
+    const ScheduleDocument schedule = schedule_document(stored);
+    const ScheduleItem item = {request->object, .method = WIRE_OR(schedule, method, NULL)};
+    request_reply_with_result(request, schedule_item_json(&item));
 }
 
 const HandlerRow handlers_schedule[] = {

@@ -155,6 +155,7 @@ static void report_event(const Schedule *schedule, OutboxLevel level, const char
     g_autofree char *what = TEXT_FROM_ARGUMENTS(format);
     g_autofree char *text = g_strdup_printf("the schedule %s %s", schedule->name, what);
     g_autofree char *key = alarm ? alarm_key(schedule, alarm) : NULL;
+
     notifier_queue_unthrottled(agent->notifier, level, key, text);
     mail_report(schedule, level, text);
     if (key)
@@ -200,12 +201,14 @@ static GPtrArray *list_nodes_that_run_schedule(const Schedule *schedule)
     const CorosyncText *conf = cluster_manager_corosync_conf(agent->cluster);
     const char *node = schedule->document.node;
     GPtrArray *names = g_ptr_array_new_with_free_func(g_free);
+
     if (target_guest_of_schedule(schedule))
         return names;
     if (node || !conf) {
         g_ptr_array_add(names, g_strdup(node ? node : agent->node));
         return names;
     }
+
     g_autoptr(GPtrArray) nodes = corosync_conf_nodes(conf);
     PTR_EACH (const CorosyncNode, member, nodes)
         g_ptr_array_add(names, g_strdup(member->name));
@@ -225,6 +228,7 @@ static void ping_healthcheck_if_all_succeeded(const Schedule *schedule)
             run.asked < own.asked)
             return;
     }
+
     g_autofree char *who = g_strdup_printf("schedule %s", schedule->name);
     request_dispatch_as_agent(schedule->table->agent, who, "notify.ping",
                               json_pack("{s:s}", "schedule", schedule->name),
@@ -242,13 +246,16 @@ static char *last_scheduled_run_store_path(const Schedule *schedule)
 static void on_schedule_saved(guint64 revision, const GError *error, gpointer user)
 {
     g_autoptr(ScheduleCall) call = user;
-    Schedule *schedule = error && wire_error_code(error) == WIRE_ERROR_CANCELLED
-                             ? NULL
-                             : find_schedule(call->table, call->name);
-    if (schedule && error) {
+    if (error && wire_error_code(error) == WIRE_ERROR_CANCELLED)
+        return;
+    Schedule *schedule = find_schedule(call->table, call->name);
+    if (!schedule)
+        return;
+
+    if (error) {
         schedule->is_unsaved = TRUE;
         schedule->save_again = deadline_after(RETRY);
-    } else if (schedule && schedule->wants_ping) {
+    } else if (schedule->wants_ping) {
         schedule->wants_ping = FALSE;
         ping_healthcheck_if_all_succeeded(schedule);
     }
@@ -405,11 +412,13 @@ static gboolean poll_is_scheduled_task_running(Schedule *schedule)
     const TaskEngine *engine = task_manager_get_engine(schedule->table->agent->tasks);
     if (!engine)
         return TRUE;
+
     const TaskInfo *task = task_engine_find_task_info(engine, schedule_run(schedule->run).task);
     if (task && !task_info_has_ended(task)) {
         report_if_scheduled_task_stalled(schedule, task);
         return TRUE;
     }
+
     record_scheduled_run_result(schedule, task,
                                 task ? task->error : "its task is not on record any more");
     return FALSE;
@@ -423,6 +432,7 @@ static void on_scheduled_call_reply(const json_t *result, const GError *refusal,
     Schedule *schedule = find_schedule(call->table, call->name);
     if (!schedule)
         return;
+
     schedule->is_calling = FALSE;
     g_clear_pointer(&schedule->obstacle, g_free);
     if (refusal && (wire_error_code(refusal) == WIRE_ERROR_UNAVAILABLE ||
@@ -431,6 +441,7 @@ static void on_scheduled_call_reply(const json_t *result, const GError *refusal,
         schedule->not_before = deadline_after(RETRY);
         return;
     }
+
     gint64 due = schedule->own.due;
     if (due && !schedule->own.is_reported &&
         wire_now_unix_seconds() - due > MIN(overdue_run_grace_period(schedule), OVERDUE)) {
@@ -438,6 +449,7 @@ static void on_scheduled_call_reply(const json_t *result, const GError *refusal,
         report_event(schedule, OUTBOX_ERROR, NULL,
                      "missed its run of %s on this node, and makes up for it now", time);
     }
+
     schedule->own = (ExpectedRun){0};
     schedule->wants_ping = FALSE;
     clear_alarm(schedule, STUCK);
@@ -446,6 +458,7 @@ static void on_scheduled_call_reply(const json_t *result, const GError *refusal,
         schedule_run_json(&(ScheduleRun){wire_now_unix_seconds(), due, schedule->document.asked,
                                          "running", result ? task_reply(result).task : NULL,
                                          .given = {.due = true, .asked = true, .task = true}}));
+
     if (refusal)
         record_scheduled_run_result(schedule, NULL, refusal->message);
     else
@@ -458,6 +471,7 @@ static void call_scheduled_method(Schedule *schedule)
     g_autofree char *who = g_strdup_printf("schedule %s", schedule->name);
     ScheduleCall *call = schedule_callback_data_new(schedule);
     schedule->is_calling = TRUE;
+
     if (wire_method_find(method)) {
         g_autoptr(Caller) caller = caller_from_json(schedule->document.caller, who, 0);
         request_dispatch_as_caller(schedule->table->agent, caller, method,
@@ -465,6 +479,7 @@ static void call_scheduled_method(Schedule *schedule)
                                    on_scheduled_call_reply, call);
         return;
     }
+
     g_autoptr(GError) error = NULL;
     wire_error_set(&error, WIRE_ERROR_METHOD, "this version of gantryd has no method %s",
                    method);
@@ -584,10 +599,12 @@ static void on_next_run_computed(gpointer result, const GError *error, gpointer 
     Schedule *schedule = find_schedule(call->table, call->name);
     if (!schedule)
         return;
+
     schedule->is_computing = FALSE;
     if (strcmp(call->when, schedule->document.when) != 0 ||
         call->since != schedule->document.since)
         return;
+
     if (next) {
         if (schedule->is_next_unknown)
             clear_alarm(schedule, STUCK);
@@ -596,6 +613,7 @@ static void on_next_run_computed(gpointer result, const GError *error, gpointer 
         schedule->is_next_unknown = FALSE;
         return;
     }
+
     /* One failure may be transient; after two in a row, report that the schedule is stuck. */
     if (schedule->compute_again && !schedule->is_next_unknown && runs_on_this_node(schedule)) {
         schedule->is_next_unknown = TRUE;
@@ -640,12 +658,14 @@ static void queue_or_skip_due_run(Schedule *schedule, gboolean running)
     g_autofree char *time = format_time(schedule->next);
     const ExpectedRun run = {.due = schedule->next, .since = g_get_monotonic_time()};
     gboolean is_skipped = running || (schedule->own.due && schedule->obstacle);
+
     if (!schedule->others.due || schedule->others.is_reported)
         schedule->others = run;
     if (runs_on_this_node(schedule)) {
         schedule->own = run;
         schedule->own.is_reported = is_skipped;
     }
+
     if (running)
         report_event(
             schedule, OUTBOX_ERROR, STUCK,
@@ -654,6 +674,7 @@ static void queue_or_skip_due_run(Schedule *schedule, gboolean running)
     else if (is_skipped)
         report_event(schedule, OUTBOX_ERROR, STUCK, "skipped its run of %s: %s", time,
                      schedule->obstacle);
+
     schedule->after = wire_now_unix_seconds();
     schedule->next = 0;
 }
@@ -685,6 +706,7 @@ static char *describe_nodes_with_overdue_run(const Schedule *schedule)
         return names->len ? g_strdup_printf("on %s: check that the node and its agent are up",
                                             names->str)
                           : NULL;
+
     json_object_set(runs, schedule->table->agent->node, schedule->run);
     JSON_MEMBERS (node, run, runs)
         if (has_node_started_scheduled_run(schedule, node, run))
@@ -700,6 +722,7 @@ static void report_overdue_runs_on_other_nodes(Schedule *schedule)
     const ClusterStore *store = cluster_manager_get_store(schedule->table->agent->cluster);
     if (!others->due)
         return;
+
     g_autofree char *missing = describe_nodes_with_overdue_run(schedule);
     gboolean has_guest =
         missing && target_guest_of_schedule(schedule) && runs_on_this_node(schedule);
@@ -707,6 +730,7 @@ static void report_overdue_runs_on_other_nodes(Schedule *schedule)
     if (has_guest && !schedule->own.due &&
         get_guest_creation_time(schedule) <= (double)others->due)
         schedule->own = *others;
+
     if (!missing || has_guest) {
         *others = (ExpectedRun){0};
         clear_alarm(schedule, MISSED);
@@ -864,6 +888,7 @@ ScheduleTable *schedule_table_new(Agent *agent)
     table->schedules = g_tree_new_full(compare_names, NULL, NULL, schedule_free);
     table->watch = store_watch(agent->store, SCHEDULE_FOLDER, on_schedule_changed, table, NULL);
     table->timer = g_timeout_add_seconds(1, on_tick, table);
+
     DOCUMENT_EACH (document, agent->store, SCHEDULE_FOLDER)
         load_schedule(table, document);
     return table;
@@ -899,6 +924,7 @@ static json_t *schedule_to_json(const Schedule *schedule)
     const gboolean as_typed = *settings->typed && g_str_equal(spelled, settings->when);
     const gboolean has_next =
         schedule->next && schedule->next != CALENDAR_NEVER && !settings->off;
+
     json_t *row = json_pack("{s:s,s:s?,s:s,s:O?,s:s?,s:b,s:s?,s:o?,s:s,s:I,s:b,s:O*}", "name",
                             schedule->name, "when",
                             as_typed ? settings->typed : WIRE_OR(*settings, when, NULL),
@@ -908,6 +934,7 @@ static json_t *schedule_to_json(const Schedule *schedule)
                             WIRE_OR(*settings, notify, "failure"), "grace",
                             (json_int_t)overdue_run_grace_period(schedule), "pings",
                             settings->ping != NULL, "mailto", settings->mailto);
+
     const ScheduleFacts facts = {.agent = schedule->table->agent,
                                  .document = settings,
                                  .runs = runs,

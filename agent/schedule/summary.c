@@ -33,15 +33,15 @@ static void add_last_run_summary_to_row(json_t *row, const json_t *runs)
     gint64 last = 0;
     const char *state = NULL;
     g_autoptr(GString) errors = g_string_new(NULL);
-    JSON_MEMBERS (node, run, runs) {
-        const char *ended = schedule_run(run).state;
-        last = MAX(last, schedule_run(run).began);
-        if (!state || rank_run_state(ended) > rank_run_state(state))
-            state = ended;
-        if (strcmp(ended, "failed") == 0)
-            text_append_item(errors, "; ", "%s: %s", node,
-                             WIRE_OR(schedule_run(run), error, "see its task"));
+    JSON_MEMBERS (node, stored, runs) {
+        const ScheduleRun run = schedule_run(stored);
+        last = MAX(last, run.began);
+        if (!state || rank_run_state(run.state) > rank_run_state(state))
+            state = run.state;
+        if (strcmp(run.state, "failed") == 0)
+            text_append_item(errors, "; ", "%s: %s", node, WIRE_OR(run, error, "see its task"));
     }
+
     json_object_set_new(row, "last", last ? json_integer((json_int_t)last) : json_null());
     wire_set_string(row, "state", state);
     wire_set_string(row, "error", errors->len ? errors->str : NULL);
