@@ -39,6 +39,7 @@ gboolean snapshot_check_retention(const json_t *params, GError **error)
 {
     const PruneKeep keep = read_retention(params);
     const guint most = prune_count_most_kept(&keep);
+
     if (most == 0)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "keep_last",
                                "a snapshot job needs a retention rule, such as --keep-last 24");
