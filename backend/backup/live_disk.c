@@ -5,19 +5,34 @@
 #include "backend/base/wait.h"
 
 #include <string.h>
+#include <sys/resource.h>
+#include <unistd.h>
 
 enum { READ_AHEAD_CHUNKS = 8, READ_THREADS = 8, READ_ALIGNMENT = 4096 };
+enum { BOOT_US = 30000000, PAUSE_MAX_US = 1000000, COPY_NICENESS = 15 };
 enum { CHUNK_MISSING, CHUNK_CLAIMED, CHUNK_PRESENT };
+
+/* A read queues behind the volume's writes, and a boot loader makes a thousand in a row. So the
+ * copy pauses while the client reads, most of all while it boots, but never stands still. */
+typedef struct {
+    gint64 quiet; /* microseconds without a read, after which the copy runs at full speed */
+    gint64 pause; /* until then, as a multiple of the last write's time */
+} Courtesy;
+
+static const Courtesy while_booting = {.quiet = 5000000, .pause = 19};
+static const Courtesy while_running = {.quiet = 100000, .pause = 3};
 
 struct LiveDisk {
     LiveDiskSetup setup;
     DiskExport *export;
     GPtrArray *threads;
-    Job pacing;    /* has the limit of the setup's job, and is cancelled by `stopping` */
-    gint stopping; /* atomic */
+    gint64 started; /* monotonic */
+    Job pacing;     /* has the limit of the setup's job, and is cancelled by `stopping` */
+    gint stopping;  /* atomic */
 
     GMutex writing; /* one write at a time, since qemu-nbd takes few connections */
     DiskWriter *writer;
+    gint64 pause_end; /* monotonic; the next write gives way to the client until then */
 
     GMutex reading;        /* protects the next three */
     ImageNbdServer sealed; /* serves the reader once there is no writer */
@@ -30,6 +45,7 @@ struct LiveDisk {
     guint next;             /* no earlier chunk is missing */
     guint ahead, ahead_end; /* the chunks to copy first */
     guint waiting;          /* reads that wait for a chunk; the threads only read ahead then */
+    gint64 last_read;       /* monotonic */
     LiveDiskProgress progress;
     GError *failure; /* the first; final */
 };
@@ -60,6 +76,35 @@ static gboolean handle_unreadable_chunk(const LiveDiskSetup *setup, guint positi
     return TRUE;
 }
 
+static void give_way_to_client(LiveDisk *disk, const Courtesy *courtesy)
+{
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&disk->mutex);
+
+    while (disk->waiting == 0) {
+        const gint64 end = MIN(disk->pause_end, disk->last_read + courtesy->quiet);
+        if (g_get_monotonic_time() >= end)
+            return;
+        (void)g_cond_wait_until(&disk->changed, &disk->mutex, end);
+    }
+}
+
+static gboolean write_volume(LiveDisk *disk, guint64 offset, const guint8 *data, size_t length,
+                             GError **error)
+{
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&disk->writing);
+    const gboolean is_booting = g_get_monotonic_time() < disk->started + BOOT_US;
+    const Courtesy *courtesy = is_booting ? &while_booting : &while_running;
+    give_way_to_client(disk, courtesy);
+
+    const gint64 begin = g_get_monotonic_time();
+    if (!disk_writer_write(disk->writer, offset, data, length, error))
+        return FALSE;
+
+    const gint64 end = g_get_monotonic_time();
+    disk->pause_end = end + MIN((end - begin) * courtesy->pause, PAUSE_MAX_US);
+    return TRUE;
+}
+
 static gboolean copy_chunk(LiveDisk *disk, guint position, guint8 *buffer, GError **error)
 {
     const BackupIndex *index = disk->setup.index;
@@ -70,9 +115,8 @@ static gboolean copy_chunk(LiveDisk *disk, guint position, guint8 *buffer, GErro
                            length, &failure))
         return handle_unreadable_chunk(&disk->setup, position, &failure, error);
 
-    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&disk->writing);
-    return disk_writer_write(disk->writer, backup_index_chunk_offset(index, position), buffer,
-                             length, error);
+    return write_volume(disk, backup_index_chunk_offset(index, position), buffer, length,
+                        error);
 }
 
 /* Call with the mutex held, for a missing chunk. Releases the mutex during the copy. */
@@ -141,6 +185,7 @@ static gpointer run_copying_thread(gpointer data)
     LiveDisk *disk = data;
     g_autofree guint8 *buffer = g_malloc(disk->setup.index->chunk_size);
 
+    (void)setpriority(PRIO_PROCESS, (id_t)gettid(), COPY_NICENESS);
     while (wait_for_limits(disk))
         if (!copy_next_chunk(disk, buffer))
             break;
@@ -166,18 +211,23 @@ static gboolean require_chunk(LiveDisk *disk, guint position, GError **error)
 {
     const BackupIndex *index = disk->setup.index;
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&disk->mutex);
+    disk->last_read = g_get_monotonic_time();
     if (disk->states[position] == CHUNK_PRESENT)
         return TRUE;
 
     disk->waiting++;
     disk->ahead = position + 1;
     disk->ahead_end = MIN(disk->ahead + READ_AHEAD_CHUNKS, index->count);
+    g_cond_broadcast(&disk->changed);
+
     if (disk->states[position] == CHUNK_MISSING && !disk->failure) {
         g_autofree guint8 *buffer = g_malloc(index->chunk_size);
         claim_and_copy_chunk(disk, position, buffer);
     }
     while (disk->states[position] != CHUNK_PRESENT && !disk->failure)
         g_cond_wait(&disk->changed, &disk->mutex);
+
+    disk->last_read = g_get_monotonic_time();
     disk->waiting--;
     g_cond_broadcast(&disk->changed);
 
@@ -278,6 +328,7 @@ LiveDisk *live_disk_start(const LiveDiskSetup *setup, GError **error)
     static const JobEvents events = {.cancelled = is_stopping};
     g_autoptr(LiveDisk) disk = g_new0(LiveDisk, 1);
     disk->setup = *setup;
+    disk->started = g_get_monotonic_time();
     disk->threads = g_ptr_array_new();
     disk->pacing =
         (Job){.events = &events, .user = disk, .limit = setup->job ? setup->job->limit : NULL};

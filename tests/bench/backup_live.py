@@ -13,12 +13,12 @@ DOMAIN = """<domain type='qemu'><name>{name}</name><memory unit='MiB'>200</memor
     <os><type machine='q35'>hvm</type></os><features><acpi/></features><devices>
     <disk type='file'><driver type='raw' cache='none'/><source file='{image}'/><target dev='vda'/></disk>
     <serial type='pty'><log file='{console}' append='off'/></serial></devices></domain>"""
-# A restore fetches, hashes and writes each chunk whole, however little of it is not zeros.
+# No two chunks are equal and none has zeros, but they pack well: that keeps the backup small.
 FILL = """import os, sys
 with open(sys.argv[1], 'r+b') as image:
     for chunk in range(os.path.getsize(sys.argv[1]) // (4 << 20) + 1, int(sys.argv[2]) * 256):
         image.seek(chunk << 22)
-        image.write(os.urandom(128 << 10))
+        image.write(os.urandom(128 << 10) * 32)
 """
 PROMPT = f'timeout 300 sh -c "until grep -qs \'GUEST READY\' {CONSOLE}; do sleep 0.1; done"'
 
