@@ -114,9 +114,11 @@ S3Outcome s3_pin_certificate(const S3Context *context, CURL *curl, GError **erro
         return S3_DONE;
 
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&client->mutex);
-    const S3Outcome outcome = client->pin ? S3_DONE : learn_pin(context, error);
-    if (outcome != S3_DONE)
-        return outcome;
+    if (!client->pin) {
+        const S3Outcome outcome = learn_pin(context, error);
+        if (outcome != S3_DONE)
+            return outcome;
+    }
 
     const CURLcode code = curl_easy_setopt(curl, CURLOPT_PINNEDPUBLICKEY, client->pin);
     if (code != CURLE_OK)
