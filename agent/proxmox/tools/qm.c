@@ -246,7 +246,7 @@ static const char *choose_disk_format(Tool *tool)
         tool_get_command_line_option(tool, "format", WIRE_OR(defined, format, "raw"));
     if (g_str_equal(format, "raw") ||
         !proxmox_word_is_one_of(defined.type, "lvm|lvmthin|zfspool|rbd"))
-        return format;
+        return g_intern_string(format); /* it may be borrowed from `storage` */
 
     (void)printf("format '%s' is not supported by the target storage - using 'raw' instead\n",
                  format);
