@@ -169,12 +169,12 @@ static json_t *translate_proxmox_params_to_gantry(const ProxmoxCall *call)
 
     for (const ProxmoxParameter *p = call->row->parameters; p && p->name; p++) {
         json_t *value = json_object_get(call->params, p->name);
-        if (!value || !p->gives || (p->word && !json_is_true(value)))
+        if (!value || !p->maps_to || (p->word && !json_is_true(value)))
             continue;
         if (p->word)
-            json_object_set_new(params, p->gives, json_string(p->word));
+            json_object_set_new(params, p->maps_to, json_string(p->word));
         else
-            json_object_set(params, p->gives, value);
+            json_object_set(params, p->maps_to, value);
     }
     return params;
 }
@@ -336,7 +336,7 @@ static void set_error_answer(ProxmoxApiResponse *answer, const ProxmoxCall *call
     answer->message = g_strdup("Parameter verification failed.");
     answer->errors = json_object();
     for (const ProxmoxParameter *p = call->row->parameters; field && p && p->name; p++)
-        if (g_strcmp0(p->gives, field) == 0)
+        if (g_strcmp0(p->maps_to, field) == 0)
             field = p->name;
     wire_set_string(answer->errors, field && strcmp(field, "guest") != 0 ? field : "vmid",
                     error->message);

@@ -427,7 +427,7 @@ static json_t *prune_backups(const ProxmoxCall *call, GError **error)
     return made;
 }
 
-#define IDLE(name) PROXMOX_ONE(name, PROXMOX_STRING, .max = 1024, .idle = TRUE)
+#define IGNORED(name) PROXMOX_ONE(name, PROXMOX_STRING, .max = 1024, .ignored = TRUE)
 
 /* Chunks are compressed with zstd regardless of `compress`, as in Proxmox Backup Server.
  * Options that only tune vzdump's own operation have no effect on a backup. */
@@ -437,13 +437,14 @@ static json_t *prune_backups(const ProxmoxCall *call, GError **error)
         {"mode", PROXMOX_STRING, .choices = "snapshot|suspend|stop"},                          \
         {"stopwait", PROXMOX_INTEGER, .max = 1440},                                            \
         {"maxfiles", PROXMOX_INTEGER, .max = 1000},                                            \
-        {"dumpdir", PROXMOX_STRING, .min = 1, .max = 1024}, PROXMOX_IDLE("quiet", BOOLEAN),    \
-        PROXMOX_REFUSED("stop", BOOLEAN), IDLE("tmpdir"), IDLE("pigz"), IDLE("zstd"),          \
-        IDLE("ionice"), IDLE("lockwait"), IDLE("fleecing"), IDLE("performance"),               \
-        IDLE("pbs-change-detection-mode"), {"stdexcludes", PROXMOX_BOOLEAN, .idle = TRUE},     \
-        {"compress", PROXMOX_STRING, .choices = "0|1|gzip|lzo|zstd", .idle = TRUE},            \
+        {"dumpdir", PROXMOX_STRING, .min = 1, .max = 1024}, PROXMOX_IGNORED("quiet", BOOLEAN), \
+        PROXMOX_REFUSED("stop", BOOLEAN), IGNORED("tmpdir"), IGNORED("pigz"), IGNORED("zstd"), \
+        IGNORED("ionice"), IGNORED("lockwait"), IGNORED("fleecing"), IGNORED("performance"),   \
+        IGNORED("pbs-change-detection-mode"),                                                  \
+        {"stdexcludes", PROXMOX_BOOLEAN, .ignored = TRUE},                                     \
+        {"compress", PROXMOX_STRING, .choices = "0|1|gzip|lzo|zstd", .ignored = TRUE},         \
         {"notification-mode", PROXMOX_STRING, .choices = "auto|notification-system",           \
-         .idle = TRUE},                                                                        \
+         .ignored = TRUE},                                                                     \
         {"remove", PROXMOX_BOOLEAN}, {"prune-backups", PROXMOX_STRING, .max = 256},            \
         {"bwlimit", PROXMOX_INTEGER, .max = 1 << 30}, {"exclude-path", PROXMOX_TEXTS},         \
         {"script", PROXMOX_STRING, .min = 1, .max = 256},                                      \
@@ -451,9 +452,9 @@ static json_t *prune_backups(const ProxmoxCall *call, GError **error)
 
 static const ProxmoxParameter vzdump_parameters[] = {
     CHOICE,
-    IDLE("mailto"),
+    IGNORED("mailto"),
     {"format", PROXMOX_STRING, .choices = "datastore|vzdump"},
-    IDLE("mailnotification"),
+    IGNORED("mailnotification"),
     PROXMOX_REFUSED("job-id", STRING),
     {"protected", PROXMOX_BOOLEAN},
     {"stdout", PROXMOX_BOOLEAN, .refused = TRUE},
@@ -464,7 +465,7 @@ static const ProxmoxParameter vzdump_parameters[] = {
     CHOICE, {"id", PROXMOX_STRING, .min = 1, .max = 64},                                       \
         {"schedule", PROXMOX_STRING, is_new, .min = 1, .max = 256},                            \
         {"mailnotification", PROXMOX_STRING, .choices = "always|failure"},                     \
-        PROXMOX_IDLE("repeat-missed", BOOLEAN), PROXMOX_REFUSED("protected", BOOLEAN),         \
+        PROXMOX_IGNORED("repeat-missed", BOOLEAN), PROXMOX_REFUSED("protected", BOOLEAN),      \
         PROXMOX_REFUSED("comment", STRING), {"mailto", PROXMOX_LIST},                          \
         PROXMOX_REFUSED("dow", STRING), PROXMOX_REFUSED("starttime", STRING),                  \
         {"enabled", PROXMOX_BOOLEAN}, PROXMOX_ONE("node", PROXMOX_STRING, .min = 1, .max = 63)
@@ -478,8 +479,8 @@ static const ProxmoxParameter prune_parameters[] = {
     PROXMOX_REFUSED("type", STRING),
     PROXMOX_END};
 static const ProxmoxParameter extract_parameters[] = {
-    {"volume", PROXMOX_STRING, TRUE, .min = 1, .max = 1024, .gives = "backup"}, PROXMOX_END};
-static const ProxmoxParameter remove_parameters[] = {{"id", PROXMOX_STRING, .gives = "name"},
+    {"volume", PROXMOX_STRING, TRUE, .min = 1, .max = 1024, .maps_to = "backup"}, PROXMOX_END};
+static const ProxmoxParameter remove_parameters[] = {{"id", PROXMOX_STRING, .maps_to = "name"},
                                                      PROXMOX_END};
 
 const ProxmoxRoute proxmox_rows_backup[] = {

@@ -313,11 +313,13 @@ static json_t *show_ha_status(const ProxmoxCall *call, GError **error)
 static const ProxmoxParameter list_parameters[] = {TYPE, PROXMOX_END};
 static const ProxmoxParameter add_parameters[] = {
     {"sid", PROXMOX_STRING, TRUE, .min = 3, .max = 64}, TYPE, SETTINGS, PROXMOX_END};
-static const ProxmoxParameter set_parameters[] = {
-    SETTINGS, {"delete", PROXMOX_LIST}, {"digest", PROXMOX_STRING, .idle = TRUE}, PROXMOX_END};
+static const ProxmoxParameter set_parameters[] = {SETTINGS,
+                                                  {"delete", PROXMOX_LIST},
+                                                  {"digest", PROXMOX_STRING, .ignored = TRUE},
+                                                  PROXMOX_END};
 static const ProxmoxParameter move_parameters[] = {
     {"node", PROXMOX_STRING, TRUE, .min = 1, .max = 63}, PROXMOX_END};
-static const ProxmoxParameter remove_parameters[] = {PROXMOX_IDLE("purge", BOOLEAN),
+static const ProxmoxParameter remove_parameters[] = {PROXMOX_IGNORED("purge", BOOLEAN),
                                                      PROXMOX_END};
 
 const ProxmoxRoute proxmox_rows_ha[] = {

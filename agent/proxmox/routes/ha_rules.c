@@ -249,11 +249,13 @@ gboolean proxmox_ha_set_group(const ProxmoxCall *call, const char *guest, const 
 
 #define TYPE(needed)                                                                           \
     PROXMOX_ONE("type", PROXMOX_STRING, needed, .choices = "node-affinity|resource-affinity")
-#define NAME(name) PROXMOX_ONE(name, PROXMOX_STRING, TRUE, .min = 1, .max = 64, .gives = "name")
-#define COMMENT    PROXMOX_ONE("comment", PROXMOX_STRING, .max = 1024)
-#define CHANGING   {"delete", PROXMOX_LIST}, PROXMOX_ONE("digest", PROXMOX_STRING, .idle = TRUE)
+#define NAME(name)                                                                             \
+    PROXMOX_ONE(name, PROXMOX_STRING, TRUE, .min = 1, .max = 64, .maps_to = "name")
+#define COMMENT PROXMOX_ONE("comment", PROXMOX_STRING, .max = 1024)
+#define CHANGING                                                                               \
+    {"delete", PROXMOX_LIST}, PROXMOX_ONE("digest", PROXMOX_STRING, .ignored = TRUE)
 #define RULE(needed)                                                                           \
-    TYPE(needed), {"resources", PROXMOX_LIST, needed, .gives = "guests"},                      \
+    TYPE(needed), {"resources", PROXMOX_LIST, needed, .maps_to = "guests"},                    \
         {"nodes", PROXMOX_LIST}, {"strict", PROXMOX_BOOLEAN},                                  \
         {"affinity", PROXMOX_STRING, .choices = "positive|negative"},                          \
         {"disable", PROXMOX_BOOLEAN, .refused = TRUE}, COMMENT

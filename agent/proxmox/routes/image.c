@@ -199,7 +199,7 @@ static const ProxmoxParameter download_parameters[] = {
 static const ProxmoxParameter probe_parameters[] = {
     {"url", PROXMOX_STRING, TRUE}, {"verify-certificates", PROXMOX_BOOLEAN}, PROXMOX_END};
 static const ProxmoxParameter section_parameters[] = {
-    {"section", PROXMOX_STRING, .choices = "system", .idle = TRUE}, PROXMOX_END};
+    {"section", PROXMOX_STRING, .choices = "system", .ignored = TRUE}, PROXMOX_END};
 static const ProxmoxParameter template_parameters[] = {
     {"template", PROXMOX_STRING, TRUE, .min = 1},
     {"storage", PROXMOX_STRING, TRUE},

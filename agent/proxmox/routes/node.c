@@ -282,7 +282,7 @@ static const ProxmoxParameter network_parameters[] = {{"type", PROXMOX_STRING, .
                                                       PROXMOX_END};
 
 static const ProxmoxParameter time_parameters[] = {
-    {"timezone", PROXMOX_STRING, TRUE, .min = 1, .max = 64, .gives = "zone"}, PROXMOX_END};
+    {"timezone", PROXMOX_STRING, TRUE, .min = 1, .max = 64, .maps_to = "zone"}, PROXMOX_END};
 
 const ProxmoxRoute proxmox_rows_node[] = {
     {"GET", "/version", .answer = show_version, .help = "the API version"},

@@ -277,7 +277,7 @@ static json_t *list_zfs_pools(const ProxmoxCall *call, GError **error)
 
 static const ProxmoxParameter list_parameters[] = {
     {"include-partitions", PROXMOX_BOOLEAN},
-    {"skipsmart", PROXMOX_BOOLEAN, .idle = TRUE},
+    {"skipsmart", PROXMOX_BOOLEAN, .ignored = TRUE},
     {"type", PROXMOX_STRING, .choices = "unused"},
     PROXMOX_END};
 static const ProxmoxParameter smart_parameters[] = {
@@ -295,7 +295,7 @@ static const ProxmoxParameter zfs_parameters[] = {
     PROXMOX_REFUSED("draid-config", STRING),
     PROXMOX_END};
 static const ProxmoxParameter gpt_parameters[] = {
-    DISK, {"uuid", PROXMOX_STRING, .min = 1, .max = 36, .gives = "uuid"}, PROXMOX_END};
+    DISK, {"uuid", PROXMOX_STRING, .min = 1, .max = 36, .maps_to = "uuid"}, PROXMOX_END};
 
 #define CLEANUP                                                                                \
     PROXMOX_ONE("name", PROXMOX_STRING), PROXMOX_ONE("cleanup-config", PROXMOX_BOOLEAN),       \

@@ -201,7 +201,7 @@ static json_t *type_error_text(const ProxmoxParameter *parameter)
 static gboolean is_parameter_supported(const ProxmoxRoute *row,
                                        const ProxmoxParameter *parameter)
 {
-    return !parameter->refused && (!row->method || parameter->gives || parameter->idle);
+    return !parameter->refused && (!row->method || parameter->maps_to || parameter->ignored);
 }
 
 /* Clients send false or "" for options that their users have not set. */

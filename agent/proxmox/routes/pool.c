@@ -105,8 +105,8 @@ static json_t *update_resource_pool(const ProxmoxCall *call, GError **error)
     return proxmox_run_guest_action(call, "pool.add", error);
 }
 
-#define POOL    PROXMOX_ONE("poolid", PROXMOX_STRING, TRUE, .min = 1, .max = 64, .gives = "pool")
-#define COMMENT PROXMOX_ONE("comment", PROXMOX_STRING, .gives = "comment")
+#define POOL    PROXMOX_ONE("poolid", PROXMOX_STRING, TRUE, .min = 1, .max = 64, .maps_to = "pool")
+#define COMMENT PROXMOX_ONE("comment", PROXMOX_STRING, .maps_to = "comment")
 #define TYPE    PROXMOX_ONE("type", PROXMOX_STRING, .choices = "qemu|lxc|storage")
 static const ProxmoxParameter list_parameters[] = {
     {"poolid", PROXMOX_STRING}, TYPE, PROXMOX_END};

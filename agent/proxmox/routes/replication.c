@@ -292,21 +292,25 @@ static json_t *show_job_log(const ProxmoxCall *call, GError **error)
 /* The parameter `source` is ignored: replication is always from the guest's node. */
 #define SETTINGS                                                                               \
     {"schedule", PROXMOX_STRING, .max = 128}, {"rate", PROXMOX_STRING, .max = 32},             \
-        {"comment", PROXMOX_STRING, .max = 1024}, {"source", PROXMOX_STRING, .idle = TRUE},    \
+        {"comment", PROXMOX_STRING, .max = 1024}, {"source", PROXMOX_STRING, .ignored = TRUE}, \
         PROXMOX_REFUSED("remove_job", STRING),                                                 \
         PROXMOX_ONE("disable", PROXMOX_BOOLEAN, .refused = TRUE)
 
 static const ProxmoxParameter add_parameters[] = {
     {"id", PROXMOX_STRING, TRUE, .min = 1, .max = 64},
     {"type", PROXMOX_STRING, .choices = "local"},
-    {"target", PROXMOX_STRING, TRUE, .min = 1, .max = 63, .gives = "node"},
+    {"target", PROXMOX_STRING, TRUE, .min = 1, .max = 63, .maps_to = "node"},
     SETTINGS,
     PROXMOX_END};
 static const ProxmoxParameter change_parameters[] = {
-    SETTINGS, {"delete", PROXMOX_LIST}, {"digest", PROXMOX_STRING, .idle = TRUE}, PROXMOX_END};
-static const ProxmoxParameter remove_parameters[] = {{"force", PROXMOX_BOOLEAN, .idle = TRUE},
-                                                     {"keep", PROXMOX_BOOLEAN, .refused = TRUE},
-                                                     PROXMOX_END};
+    SETTINGS,
+    {"delete", PROXMOX_LIST},
+    {"digest", PROXMOX_STRING, .ignored = TRUE},
+    PROXMOX_END};
+static const ProxmoxParameter remove_parameters[] = {
+    {"force", PROXMOX_BOOLEAN, .ignored = TRUE},
+    {"keep", PROXMOX_BOOLEAN, .refused = TRUE},
+    PROXMOX_END};
 static const ProxmoxParameter list_parameters[] = {{"guest", PROXMOX_STRING},
                                                    PROXMOX_ONCE_TAKEN("poolid"),
                                                    PROXMOX_ONCE_TAKEN("type"),

@@ -1,8 +1,8 @@
 /* routes/route - helpers for defining API rows. Private to this folder.
  *
  * A row is one call of Proxmox's API. Most rows name a Gantry method: the path's guest becomes
- * its parameter "guest", the row's parameters map to those named in `gives`, and the resulting
- * task becomes a UPID. Rows that aggregate or convert data have a function instead.
+ * its parameter "guest", the row's parameters map to those named in `maps_to`, and the
+ * resulting task becomes a UPID. Rows that aggregate or convert data have a function instead.
  *
  * Tables of ProxmoxField convert object fields. */
 #pragma once
@@ -35,12 +35,12 @@ typedef struct {
     gint64 min, max;     /* if both are 0, the default limits of `type` apply */
     const char *choices; /* separated by | */
     /* In a route with a method: the method parameter that this API parameter maps to. An
-     * unmapped parameter is refused, unless it is a false boolean or `idle` (without effect in
-     * Gantry). A route with a handler function marks all parameters that it does not read; a
+     * unmapped parameter is refused, unless it is a false boolean or `ignored` (without effect
+     * in Gantry). A route with a handler function marks all parameters that it does not read; a
      * list in gantry-proxmox(7) is generated from these marks. */
-    const char *gives;
+    const char *maps_to;
     const char *word; /* for a boolean: the value to pass instead of true */
-    gboolean idle;
+    gboolean ignored;
     gboolean refused; /* unsupported parameter: only a false or empty value is accepted */
 } ProxmoxParameter;
 
@@ -101,11 +101,11 @@ typedef struct ProxmoxRoute {
 #define PROXMOX_VMID(name, required)                                                           \
     PROXMOX_ONE(name, PROXMOX_INTEGER, required, GUEST_NUMBER_MIN, GUEST_NUMBER_MAX)
 
-#define PROXMOX_IDLE(name, type)    PROXMOX_ONE(name, PROXMOX_##type, .idle = TRUE)
+#define PROXMOX_IGNORED(name, type) PROXMOX_ONE(name, PROXMOX_##type, .ignored = TRUE)
 #define PROXMOX_REFUSED(name, type) PROXMOX_ONE(name, PROXMOX_##type, .refused = TRUE)
 
 /* An ignored parameter, kept because 0.1.0 accepted it on lists that were always empty. */
-#define PROXMOX_ONCE_TAKEN(name) PROXMOX_ONE(name, PROXMOX_STRING, .idle = TRUE)
+#define PROXMOX_ONCE_TAKEN(name) PROXMOX_ONE(name, PROXMOX_STRING, .ignored = TRUE)
 
 #define GUEST_PATH "/nodes/{node}/{kind}/{vmid}"
 #define VM_PATH    "/nodes/{node}/{qemu}/{vmid}"

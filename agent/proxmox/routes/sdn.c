@@ -538,15 +538,16 @@ static json_t *list_ipam_addresses(const ProxmoxCall *call, GError **error)
 }
 
 #define STRING(name, ...) PROXMOX_ONE(name, PROXMOX_STRING, __VA_ARGS__)
-#define READING           PROXMOX_IDLE("pending", BOOLEAN), PROXMOX_IDLE("running", BOOLEAN)
-#define ZONE_READING      PROXMOX_ONE("pending", PROXMOX_BOOLEAN), PROXMOX_IDLE("running", BOOLEAN)
-#define CHANGING          PROXMOX_ONE("delete", PROXMOX_LIST), PROXMOX_IDLE("digest", STRING)
-#define REFUSED(name)     PROXMOX_REFUSED(name, BOOLEAN)
-#define LACKING(name)     PROXMOX_REFUSED(name, STRING)
-#define LOCK              LACKING("lock-token")
-#define ZONE              STRING("zone", TRUE, .min = 1, .max = 64, .gives = "zone")
-#define VNET              STRING("vnet", TRUE, .min = 1, .max = 64, .gives = "vnet")
-#define KINDS             "simple|vlan|qinq|vxlan"
+#define READING           PROXMOX_IGNORED("pending", BOOLEAN), PROXMOX_IGNORED("running", BOOLEAN)
+#define ZONE_READING                                                                           \
+    PROXMOX_ONE("pending", PROXMOX_BOOLEAN), PROXMOX_IGNORED("running", BOOLEAN)
+#define CHANGING      PROXMOX_ONE("delete", PROXMOX_LIST), PROXMOX_IGNORED("digest", STRING)
+#define REFUSED(name) PROXMOX_REFUSED(name, BOOLEAN)
+#define LACKING(name) PROXMOX_REFUSED(name, STRING)
+#define LOCK          LACKING("lock-token")
+#define ZONE          STRING("zone", TRUE, .min = 1, .max = 64, .maps_to = "zone")
+#define VNET          STRING("vnet", TRUE, .min = 1, .max = 64, .maps_to = "vnet")
+#define KINDS         "simple|vlan|qinq|vxlan"
 #define ZONE_SETTINGS                                                                          \
     STRING("bridge", FALSE), PROXMOX_ONE("tag", PROXMOX_INTEGER, FALSE, 1, 4094),              \
         STRING("vlan-protocol", .choices = "802.1q|802.1ad"),                                  \
@@ -562,20 +563,20 @@ static json_t *list_ipam_addresses(const ProxmoxCall *call, GError **error)
  * in a NIC's configuration is refused. */
 #define VNET_SETTINGS                                                                          \
     PROXMOX_ONE("tag", PROXMOX_INTEGER, FALSE, 1, 16777215), STRING("alias", FALSE),           \
-        PROXMOX_IDLE("vlanaware", BOOLEAN), PROXMOX_ONE("isolate-ports", PROXMOX_BOOLEAN),     \
+        PROXMOX_IGNORED("vlanaware", BOOLEAN), PROXMOX_ONE("isolate-ports", PROXMOX_BOOLEAN),  \
         LOCK
 /* dhcp-range is ignored: the whole subnet is leased, and only to known NICs.
  * dnszoneprefix applies to a zone's `dns` plugin, which is refused. */
 #define SUBNET_SETTINGS                                                                        \
     STRING("gateway", FALSE), PROXMOX_ONE("snat", PROXMOX_BOOLEAN),                            \
-        PROXMOX_IDLE("dhcp-range", TEXTS), STRING("dhcp-dns-server", FALSE),                   \
-        PROXMOX_IDLE("dnszoneprefix", STRING), LOCK
+        PROXMOX_IGNORED("dhcp-range", TEXTS), STRING("dhcp-dns-server", FALSE),                \
+        PROXMOX_IGNORED("dnszoneprefix", STRING), LOCK
 
 static const ProxmoxParameter reading[] = {READING, PROXMOX_END};
 static const ProxmoxParameter zone_reading[] = {ZONE_READING, PROXMOX_END};
 static const ProxmoxParameter zones_reading[] = {ZONE_READING, STRING("type", FALSE),
                                                  PROXMOX_END};
-static const ProxmoxParameter applying[] = {PROXMOX_IDLE("release-lock", BOOLEAN), LOCK,
+static const ProxmoxParameter applying[] = {PROXMOX_IGNORED("release-lock", BOOLEAN), LOCK,
                                             PROXMOX_END};
 static const ProxmoxParameter locking[] = {LOCK, PROXMOX_END};
 static const ProxmoxParameter ipams_reading[] = {STRING("type", FALSE), PROXMOX_END};

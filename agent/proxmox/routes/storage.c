@@ -435,11 +435,11 @@ static json_t *delete_volume(const ProxmoxCall *call, GError **error)
 static const ProxmoxParameter content_parameters[] = {
     {"content", PROXMOX_STRING, .max = 32}, PROXMOX_VMID("vmid", FALSE), PROXMOX_END};
 static const ProxmoxParameter delete_parameters[] = {
-    {"delay", PROXMOX_INTEGER, .min = 1, .max = 30, .idle = TRUE}, PROXMOX_END};
+    {"delay", PROXMOX_INTEGER, .min = 1, .max = 30, .ignored = TRUE}, PROXMOX_END};
 static const ProxmoxParameter list_parameters[] = {
     {"content", PROXMOX_LIST},
     {"enabled", PROXMOX_BOOLEAN},
-    {"format", PROXMOX_BOOLEAN, .idle = TRUE},
+    {"format", PROXMOX_BOOLEAN, .ignored = TRUE},
     {"storage", PROXMOX_STRING, .min = 1, .max = 256},
     {"target", PROXMOX_STRING, .min = 1, .max = 63},
     PROXMOX_END};

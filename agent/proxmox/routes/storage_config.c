@@ -47,8 +47,8 @@ static const char *to_gantry_parameter_name(const json_t *settings,
                                             const ProxmoxParameter *parameter)
 {
     return g_str_equal(settings_reply(settings).kind, "pbs")
-               ? TRANSLATE(of_backup_server, parameter->gives)
-               : parameter->gives;
+               ? TRANSLATE(of_backup_server, parameter->maps_to)
+               : parameter->maps_to;
 }
 
 /* Applies the call's parameters to settings, which must have a kind, and stores them. */
@@ -66,19 +66,19 @@ static json_t *save_definition(const ProxmoxCall *call, json_t *settings, GError
         if (!parameter)
             return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "delete",
                                         "a storage has no option '%s'", name);
-        if (parameter->gives)
+        if (parameter->maps_to)
             (void)json_object_del(settings, to_gantry_parameter_name(settings, parameter));
     }
 
     for (const ProxmoxParameter *p = call->row->parameters; p->name; p++) {
         json_t *value = json_object_get(call->params, p->name);
-        if (!value || !p->gives)
+        if (!value || !p->maps_to)
             continue;
         if (json_is_false(value) || (json_is_array(value) && !json_array_size(value)))
-            (void)json_object_del(settings, p->gives);
+            (void)json_object_del(settings, p->maps_to);
         else
             json_object_set_new(settings, to_gantry_parameter_name(settings, p),
-                                convert_proxmox_storage_value(p->gives, value));
+                                convert_proxmox_storage_value(p->maps_to, value));
     }
 
     const SettingsReply definition = settings_reply(settings);
@@ -137,12 +137,12 @@ static json_t *remove_storage(const ProxmoxCall *call, GError **error)
                                       error);
 }
 
-#define TEXT(theirs, ours) {theirs, PROXMOX_STRING, .min = 1, .gives = (ours)},
+#define TEXT(theirs, ours) {theirs, PROXMOX_STRING, .min = 1, .maps_to = (ours)},
 #define SAME(name)         TEXT(name, name)
-#define LIST(theirs, ours) {theirs, PROXMOX_LIST, .gives = (ours)},
-#define FLAG(theirs, ours) {theirs, PROXMOX_BOOLEAN, .gives = (ours)},
+#define LIST(theirs, ours) {theirs, PROXMOX_LIST, .maps_to = (ours)},
+#define FLAG(theirs, ours) {theirs, PROXMOX_BOOLEAN, .maps_to = (ours)},
 /* Ignored: directories are created on demand, and volumes are sparse wherever possible. */
-#define IDLE(name)    {name, PROXMOX_BOOLEAN, .idle = TRUE},
+#define IGNORED(name) {name, PROXMOX_BOOLEAN, .ignored = TRUE},
 #define REFUSED(name) {name, PROXMOX_BOOLEAN, .refused = TRUE},
 #define LACKING(name) {name, PROXMOX_STRING, .refused = TRUE},
 
@@ -155,7 +155,7 @@ static json_t *remove_storage(const ProxmoxCall *call, GError **error)
     TEXT("username", "user") TEXT("smbversion", "smb_version") TEXT("keyring", "key")          \
     LIST("content", "content") LIST("nodes", "nodes") LIST("portal", "portals")                \
     FLAG("shared", "shared") FLAG("is_mountpoint", "mountpoint")                               \
-    IDLE("mkdir") IDLE("create-base-path") IDLE("create-subdirs") IDLE("sparse")               \
+    IGNORED("mkdir") IGNORED("create-base-path") IGNORED("create-subdirs") IGNORED("sparse")               \
     REFUSED("disable") REFUSED("krbd") REFUSED("saferemove")                                   \
     REFUSED("fuse") REFUSED("nocow") REFUSED("nowritecache")                                   \
     REFUSED("skip-cert-verification") REFUSED("snapshot-as-volume-chain")                      \
@@ -176,7 +176,9 @@ static const ProxmoxParameter add_parameters[] = {
     {"type", PROXMOX_STRING, TRUE, .choices = types + 1},
     SETTINGS PROXMOX_END};
 static const ProxmoxParameter change_parameters[] = {
-    {"delete", PROXMOX_LIST}, {"digest", PROXMOX_STRING, .idle = TRUE}, SETTINGS PROXMOX_END};
+    {"delete", PROXMOX_LIST},
+    {"digest", PROXMOX_STRING, .ignored = TRUE},
+    SETTINGS PROXMOX_END};
 
 /* ---- reading ---- */
 
@@ -213,8 +215,9 @@ static json_t *storage_config_to_proxmox_json(const json_t *listed, const char *
     wire_set_nonempty_string(made, "path", measured.path);
 
     for (const ProxmoxParameter *p = change_parameters; p->name; p++) {
-        json_t *value =
-            p->gives ? json_object_get(settings, to_gantry_parameter_name(settings, p)) : NULL;
+        json_t *value = p->maps_to
+                            ? json_object_get(settings, to_gantry_parameter_name(settings, p))
+                            : NULL;
         if (!value ||
             proxmox_word_is_one_of(p->name, g_str_equal(kind, "lvmthin") ? "content|pool"
                                                                          : "content|thinpool"))

@@ -69,7 +69,9 @@ static const ProxmoxParameter power_parameters[] = {
     {"command", PROXMOX_STRING, TRUE, .choices = "reboot|shutdown"}, PROXMOX_END};
 
 static const ProxmoxParameter refresh_parameters[] = {
-    PROXMOX_REFUSED("notify", BOOLEAN), {"quiet", PROXMOX_BOOLEAN, .idle = TRUE}, PROXMOX_END};
+    PROXMOX_REFUSED("notify", BOOLEAN),
+    {"quiet", PROXMOX_BOOLEAN, .ignored = TRUE},
+    PROXMOX_END};
 
 const ProxmoxRoute proxmox_rows_updates[] = {
     {"POST", "/nodes/{node}/status", power_parameters, .answer = reboot_or_shutdown,

@@ -290,7 +290,7 @@ static void test_case(gconstpointer data)
 
 static gboolean is_refused(const ProxmoxRoute *row, const ProxmoxParameter *parameter)
 {
-    return parameter->refused || (row->method && !parameter->gives && !parameter->idle);
+    return parameter->refused || (row->method && !parameter->maps_to && !parameter->ignored);
 }
 
 static void append_marked(GString *text, const ProxmoxRoute *row, gboolean refused)
@@ -298,7 +298,7 @@ static void append_marked(GString *text, const ProxmoxRoute *row, gboolean refus
     const char *label = refused ? "Refused: " : "Without effect: ";
     const gsize before = text->len;
     for (const ProxmoxParameter *one = row->parameters; one && one->name; one++)
-        if (refused ? is_refused(row, one) : one->idle)
+        if (refused ? is_refused(row, one) : one->ignored)
             g_string_append_printf(text, "%s%s", text->len > before ? ", " : label, one->name);
     if (text->len > before)
         g_string_append(text, ".\n");

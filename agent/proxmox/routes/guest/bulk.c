@@ -120,7 +120,7 @@ static json_t *migrate_all(const ProxmoxCall *call, GError **error)
 
 #define GUESTS                                                                                 \
     {"vms", PROXMOX_LIST},                                                                     \
-        PROXMOX_ONE("max-workers", PROXMOX_INTEGER, .min = 1, .max = 64, .idle = TRUE)
+        PROXMOX_ONE("max-workers", PROXMOX_INTEGER, .min = 1, .max = 64, .ignored = TRUE)
 
 static const ProxmoxParameter start_parameters[] = {
     GUESTS, {"force", PROXMOX_BOOLEAN}, PROXMOX_END};
@@ -132,7 +132,7 @@ static const ProxmoxParameter migrate_parameters[] = {
     GUESTS,
     {"target", PROXMOX_STRING, TRUE, .min = 1, .max = 63},
     {"with-local-disks", PROXMOX_BOOLEAN},
-    {"maxworkers", PROXMOX_INTEGER, .min = 1, .max = 64, .idle = TRUE},
+    {"maxworkers", PROXMOX_INTEGER, .min = 1, .max = 64, .ignored = TRUE},
     PROXMOX_END};
 
 const ProxmoxRoute proxmox_rows_bulk[] = {

@@ -90,10 +90,10 @@ static const ProxmoxParameter terminal_parameters[] = {
 /* A password is always generated, and WebSocket is the only transport. The guest sets its own
  * screen size. */
 static const ProxmoxParameter screen_parameters[] = {
-    {"websocket", PROXMOX_BOOLEAN, .idle = TRUE},
-    {"generate-password", PROXMOX_BOOLEAN, .idle = TRUE},
-    {"width", PROXMOX_INTEGER, .idle = TRUE},
-    {"height", PROXMOX_INTEGER, .idle = TRUE},
+    {"websocket", PROXMOX_BOOLEAN, .ignored = TRUE},
+    {"generate-password", PROXMOX_BOOLEAN, .ignored = TRUE},
+    {"width", PROXMOX_INTEGER, .ignored = TRUE},
+    {"height", PROXMOX_INTEGER, .ignored = TRUE},
     PROXMOX_END};
 static const ProxmoxParameter socket_parameters[] = {
     {"vncticket", PROXMOX_STRING, TRUE, .min = 1, .max = 512},

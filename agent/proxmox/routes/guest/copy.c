@@ -106,7 +106,7 @@ static json_t *convert_to_template(const ProxmoxCall *call, GError **error)
     PROXMOX_VMID("newid", TRUE), {(name), PROXMOX_STRING, .min = 1, .max = 63},                \
         {"full", PROXMOX_BOOLEAN}, {"pool", PROXMOX_STRING}, {"description", PROXMOX_STRING},  \
         {"storage", PROXMOX_STRING, .min = 1, .max = 64},                                      \
-        {"bwlimit", PROXMOX_STRING, .idle = TRUE},                                             \
+        {"bwlimit", PROXMOX_STRING, .ignored = TRUE},                                          \
         {"snapname", PROXMOX_STRING, .min = 1, .max = 40},                                     \
         PROXMOX_ONE("target", PROXMOX_STRING, .min = 1, .max = 63)
 static const ProxmoxParameter vm_parameters[] = {

@@ -699,31 +699,31 @@ static json_t *create_or_restore_guest(const ProxmoxCall *call, GError **error)
 #define OPTION(...)
 #define TEXT(name)          {name, PROXMOX_STRING},
 #define SWITCH(name)        {name, PROXMOX_BOOLEAN},
-#define IDLE(name, type)    {name, PROXMOX_##type, .idle = TRUE},
+#define IGNORED(name, type) {name, PROXMOX_##type, .ignored = TRUE},
 #define REFUSED(name, type) {name, PROXMOX_##type, .refused = TRUE},
 #define CREATION                                                                               \
     PROXMOX_VMID("vmid", TRUE),                                                                \
         TEXT("storage") TEXT("pool") SWITCH("start") SWITCH("force") SWITCH("unique")          \
-            REFUSED("ha-managed", BOOLEAN) IDLE("bwlimit", INTEGER)
+            REFUSED("ha-managed", BOOLEAN) IGNORED("bwlimit", INTEGER)
 #define CHANGE                                                                                 \
     {"delete", PROXMOX_LIST}, {"revert", PROXMOX_LIST},                                        \
-        TEXT("digest") IDLE("background_delay", STRING) IDLE("skiplock", BOOLEAN)              \
+        TEXT("digest") IGNORED("background_delay", STRING) IGNORED("skiplock", BOOLEAN)        \
             SWITCH("force")
 
 /* clang-format off */
 static const ProxmoxParameter vm_parameters[] = {
     CREATION TEXT("archive") TEXT("cdrom")
-    IDLE("import-working-storage", STRING) SWITCH("live-restore")
+    IGNORED("import-working-storage", STRING) SWITCH("live-restore")
 #include "backend/formats/pveconf/schema_vm.inc"
     PROXMOX_END};
 static const ProxmoxParameter ct_parameters[] = {
     CREATION {"ostemplate", PROXMOX_STRING, TRUE, .min = 1},
     SWITCH("restore") TEXT("password") TEXT("ssh-public-keys")
-    IDLE("ignore-unpack-errors", BOOLEAN)
+    IGNORED("ignore-unpack-errors", BOOLEAN)
 #include "backend/formats/pveconf/schema_ct.inc"
     PROXMOX_END};
 static const ProxmoxParameter vm_change_parameters[] = {
-    CHANGE TEXT("cdrom") IDLE("import-working-storage", STRING)
+    CHANGE TEXT("cdrom") IGNORED("import-working-storage", STRING)
 #include "backend/formats/pveconf/schema_vm.inc"
     PROXMOX_END};
 static const ProxmoxParameter ct_change_parameters[] = {

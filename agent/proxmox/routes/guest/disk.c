@@ -183,12 +183,12 @@ static const ProxmoxParameter resize_parameters[] = {
     {"disk", PROXMOX_STRING, TRUE, .min = 1, .max = 32},
     {"size", PROXMOX_STRING, TRUE, .min = 1, .max = 32},
     {"digest", PROXMOX_STRING},
-    {"skiplock", PROXMOX_BOOLEAN, .idle = TRUE},
+    {"skiplock", PROXMOX_BOOLEAN, .ignored = TRUE},
     PROXMOX_END};
 #define MOVE(key)                                                                              \
     {(key), PROXMOX_STRING, TRUE, .min = 1, .max = 32},                                        \
         {"storage", PROXMOX_STRING, TRUE, .min = 1, .max = 64}, {"digest", PROXMOX_STRING},    \
-        {"bwlimit", PROXMOX_INTEGER, .idle = TRUE},                                            \
+        {"bwlimit", PROXMOX_INTEGER, .ignored = TRUE},                                         \
         {"target-vmid", PROXMOX_STRING, .refused = TRUE},                                      \
         {"target-" key, PROXMOX_STRING, .refused = TRUE},                                      \
         {"target-digest", PROXMOX_STRING, .refused = TRUE},                                    \

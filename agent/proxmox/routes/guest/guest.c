@@ -620,9 +620,9 @@ static json_t *list_container_interfaces(const ProxmoxCall *call, GError **error
 
 static const ProxmoxParameter list_parameters[] = {{"full", PROXMOX_BOOLEAN}, PROXMOX_END};
 
-#define SKIPLOCK PROXMOX_IDLE("skiplock", BOOLEAN)
+#define SKIPLOCK PROXMOX_IGNORED("skiplock", BOOLEAN)
 #define TIMEOUT_IDLE                                                                           \
-    PROXMOX_ONE("timeout", PROXMOX_INTEGER, .min = 0, .max = 86400, .idle = TRUE)
+    PROXMOX_ONE("timeout", PROXMOX_INTEGER, .min = 0, .max = 86400, .ignored = TRUE)
 
 static const ProxmoxParameter start_parameters[] = {
     SKIPLOCK,
@@ -635,31 +635,31 @@ static const ProxmoxParameter start_parameters[] = {
     PROXMOX_REFUSED("stateuri", STRING),
     PROXMOX_REFUSED("targetstorage", STRING),
     PROXMOX_REFUSED("with-conntrack-state", BOOLEAN),
-    {"debug", PROXMOX_BOOLEAN, .idle = TRUE},
+    {"debug", PROXMOX_BOOLEAN, .ignored = TRUE},
     TIMEOUT_IDLE,
     PROXMOX_END};
 static const ProxmoxParameter stop_parameters[] = {
     SKIPLOCK,
     TIMEOUT_IDLE,
-    PROXMOX_IDLE("keepActive", BOOLEAN),
+    PROXMOX_IGNORED("keepActive", BOOLEAN),
     PROXMOX_REFUSED("migratedfrom", STRING),
-    {"overrule-shutdown", PROXMOX_BOOLEAN, .idle = TRUE},
+    {"overrule-shutdown", PROXMOX_BOOLEAN, .ignored = TRUE},
     PROXMOX_END};
 static const ProxmoxParameter shutdown_parameters[] = {
     SKIPLOCK,
     {"timeout", PROXMOX_INTEGER, .min = 0, .max = 86400},
     {"forceStop", PROXMOX_BOOLEAN},
-    PROXMOX_IDLE("keepActive", BOOLEAN),
+    PROXMOX_IGNORED("keepActive", BOOLEAN),
     PROXMOX_END};
 static const ProxmoxParameter reboot_parameters[] = {
-    {"timeout", PROXMOX_INTEGER, .min = 0, .max = 86400, .gives = "timeout"}, PROXMOX_END};
+    {"timeout", PROXMOX_INTEGER, .min = 0, .max = 86400, .maps_to = "timeout"}, PROXMOX_END};
 static const ProxmoxParameter skip_parameters[] = {SKIPLOCK, PROXMOX_END};
 static const ProxmoxParameter suspend_parameters[] = {SKIPLOCK,
                                                       {"todisk", PROXMOX_BOOLEAN},
                                                       PROXMOX_REFUSED("statestorage", STRING),
                                                       PROXMOX_END};
-static const ProxmoxParameter resume_parameters[] = {SKIPLOCK, PROXMOX_IDLE("nocheck", BOOLEAN),
-                                                     PROXMOX_END};
+static const ProxmoxParameter resume_parameters[] = {
+    SKIPLOCK, PROXMOX_IGNORED("nocheck", BOOLEAN), PROXMOX_END};
 
 static const ProxmoxParameter destroy_parameters[] = {
     SKIPLOCK,
@@ -668,23 +668,23 @@ static const ProxmoxParameter destroy_parameters[] = {
     {"force", PROXMOX_BOOLEAN},
     PROXMOX_END};
 static const ProxmoxParameter migrate_parameters[] = {
-    {"target", PROXMOX_STRING, TRUE, .min = 1, .max = 63, .gives = "node"},
-    {"online", PROXMOX_BOOLEAN, .idle = TRUE},
-    {"force", PROXMOX_BOOLEAN, .idle = TRUE},
-    {"with-local-disks", PROXMOX_BOOLEAN, .gives = "with_disks"},
-    {"targetstorage", PROXMOX_STRING, .min = 1, .max = 64, .gives = "storage"},
+    {"target", PROXMOX_STRING, TRUE, .min = 1, .max = 63, .maps_to = "node"},
+    {"online", PROXMOX_BOOLEAN, .ignored = TRUE},
+    {"force", PROXMOX_BOOLEAN, .ignored = TRUE},
+    {"with-local-disks", PROXMOX_BOOLEAN, .maps_to = "with_disks"},
+    {"targetstorage", PROXMOX_STRING, .min = 1, .max = 64, .maps_to = "storage"},
     {"target-storage", PROXMOX_STRING, .min = 1, .max = 64},
-    {"bwlimit", PROXMOX_INTEGER, .max = 1 << 30, .gives = "bandwidth"},
+    {"bwlimit", PROXMOX_INTEGER, .max = 1 << 30, .maps_to = "bandwidth"},
     {"migration_type", PROXMOX_STRING, .choices = "secure|insecure",
-     .idle = TRUE}, /* always encrypted */
+     .ignored = TRUE}, /* always encrypted */
     {"with-conntrack-state", PROXMOX_BOOLEAN, .refused = TRUE},
     PROXMOX_REFUSED("migration_network", STRING),
-    {"restart", PROXMOX_BOOLEAN, .gives = "mode", .word = "restart"},
-    {"timeout", PROXMOX_INTEGER, .min = 0, .max = 86400, .idle = TRUE},
+    {"restart", PROXMOX_BOOLEAN, .maps_to = "mode", .word = "restart"},
+    {"timeout", PROXMOX_INTEGER, .min = 0, .max = 86400, .ignored = TRUE},
     PROXMOX_END};
 
 static const ProxmoxParameter migration_parameters[] = {
-    {"target", PROXMOX_STRING, .min = 1, .max = 63, .gives = "node"}, PROXMOX_END};
+    {"target", PROXMOX_STRING, .min = 1, .max = 63, .maps_to = "node"}, PROXMOX_END};
 
 const ProxmoxRoute proxmox_rows_guest[] = {
     {"GET", "/nodes/{node}/{kind}", list_parameters, .answer = list_guests,

@@ -61,7 +61,7 @@ static json_t *sendkey(const ProxmoxCall *call, GError **error)
 
 static const ProxmoxParameter parameters[] = {
     {"key", PROXMOX_STRING, TRUE, .min = 1, .max = 128},
-    {"skiplock", PROXMOX_BOOLEAN, .idle = TRUE},
+    {"skiplock", PROXMOX_BOOLEAN, .ignored = TRUE},
     PROXMOX_END};
 
 const ProxmoxRoute proxmox_rows_sendkey[] = {

@@ -58,17 +58,17 @@ static json_t *set_description(const ProxmoxCall *call, GError **error)
 static const ProxmoxParameter describe_parameters[] = {
     {"description", PROXMOX_STRING, .max = 1024}, PROXMOX_END};
 static const ProxmoxParameter take_parameters[] = {
-    {"snapname", PROXMOX_STRING, TRUE, .min = 1, .max = 40, .gives = "name"},
-    {"description", PROXMOX_STRING, .max = 1024, .gives = "description"},
-    {"vmstate", PROXMOX_BOOLEAN, .gives = "memory"},
+    {"snapname", PROXMOX_STRING, TRUE, .min = 1, .max = 40, .maps_to = "name"},
+    {"description", PROXMOX_STRING, .max = 1024, .maps_to = "description"},
+    {"vmstate", PROXMOX_BOOLEAN, .maps_to = "memory"},
     PROXMOX_END};
 static const ProxmoxParameter delete_parameters[] = {
-    {"snapname", PROXMOX_STRING, TRUE, .gives = "snapshot"},
-    {"force", PROXMOX_BOOLEAN, .idle = TRUE},
+    {"snapname", PROXMOX_STRING, TRUE, .maps_to = "snapshot"},
+    {"force", PROXMOX_BOOLEAN, .ignored = TRUE},
     PROXMOX_END};
 static const ProxmoxParameter rollback_parameters[] = {
-    {"snapname", PROXMOX_STRING, TRUE, .gives = "snapshot"},
-    {"start", PROXMOX_BOOLEAN, .gives = "start"},
+    {"snapname", PROXMOX_STRING, TRUE, .maps_to = "snapshot"},
+    {"start", PROXMOX_BOOLEAN, .maps_to = "start"},
     PROXMOX_END};
 
 #define SNAPSHOTS GUEST_PATH "/snapshot"
