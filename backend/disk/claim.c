@@ -1,5 +1,6 @@
 #include "backend/disk/claim.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/base/program.h"
@@ -22,9 +23,11 @@ DiskHandle *disk_handle_open_by_name(const char *name, GError **error)
     struct stat status;
     if (lstat(path, &status) < 0 || !S_ISBLK(status.st_mode))
         return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "%s is not a block device", path);
+
     int file = open(path, O_RDONLY | O_CLOEXEC);
     if (file < 0)
         return wire_fail_errno_null(error, WIRE_ERROR_UNAVAILABLE, "%s can't be opened", path);
+
     DiskHandle *pin = g_new(DiskHandle, 1);
     *pin = (DiskHandle){g_steal_pointer(&path), file};
     return pin;
@@ -41,19 +44,23 @@ void disk_handle_close(DiskHandle *pin)
 
 /* Compares the text of the fd symlinks: following them could block on a dead server. A link's
  * mode is the access mode of its open file. Readers are ignored, as they are transient: udev,
- * LVM, smartctl. */
-static gboolean process_has_disk_open_for_write(const char *process, const DiskHandle *pin,
+ * LVM, smartctl. directory is the process's /proc/PID/fd, and descriptors are the names in it.
+ */
+static gboolean process_has_disk_open_for_write(const char *directory,
+                                                const GPtrArray *descriptors,
+                                                const DiskHandle *pin,
                                                 const char *const *partitions)
 {
-    g_autofree char *directory = g_build_filename("/proc", process, "fd", NULL);
-    DIR_EACH (name, directory) {
+    PTR_EACH (const char, name, descriptors) {
         g_autofree char *link = g_build_filename(directory, name, NULL);
         g_autofree char *file = g_file_read_link(link, NULL);
+        if (!file)
+            continue;
+
+        const gboolean on_disk =
+            g_str_equal(file, pin->path) || (partitions && g_strv_contains(partitions, file));
         struct stat status;
-        if (file &&
-            (g_str_equal(file, pin->path) ||
-             (partitions && g_strv_contains(partitions, file))) &&
-            lstat(link, &status) == 0 && status.st_mode & S_IWUSR)
+        if (on_disk && lstat(link, &status) == 0 && status.st_mode & S_IWUSR)
             return TRUE;
     }
     return FALSE;
@@ -63,9 +70,23 @@ static gboolean process_has_disk_open_for_write(const char *process, const DiskH
 static gboolean check_disk_has_no_writers(const DiskHandle *pin, const char *const *partitions,
                                           GError **error)
 {
-    DIR_EACH (name, "/proc") {
-        if (!g_ascii_isdigit(*name) || !process_has_disk_open_for_write(name, pin, partitions))
+    g_autoptr(GPtrArray) processes = directory_list("/proc", error);
+    if (!processes)
+        return FALSE;
+
+    PTR_EACH (const char, name, processes) {
+        if (!g_ascii_isdigit(*name))
             continue;
+
+        g_autoptr(GError) failure = NULL;
+        g_autofree char *directory = g_build_filename("/proc", name, "fd", NULL);
+        g_autoptr(GPtrArray) descriptors = directory_list(directory, &failure);
+        /* A process that has just ended is no error. */
+        if (!descriptors && access(directory, R_OK) == 0)
+            return wire_pass(error, &failure);
+        if (!process_has_disk_open_for_write(directory, descriptors, pin, partitions))
+            continue;
+
         g_autofree char *program = io_read_text("/proc/%s/comm", name);
         return wire_fail(error, WIRE_ERROR_BUSY,
                          "process %s (%s) has %s open for writing: end it first", name,
@@ -81,6 +102,7 @@ static int open_exclusive(const DiskHandle *pin, const char *const *partitions, 
     struct stat pinned, claimed;
     if (!check_disk_has_no_writers(pin, partitions, error))
         return -1;
+
     int file = open(pin->path, O_RDONLY | O_EXCL | O_CLOEXEC);
     if (file < 0 && errno == EBUSY)
         return wire_fail_negative(error, WIRE_ERROR_BUSY,
@@ -90,6 +112,7 @@ static int open_exclusive(const DiskHandle *pin, const char *const *partitions, 
     if (file < 0)
         return wire_fail_errno_negative(error, WIRE_ERROR_UNAVAILABLE, "%s can't be opened",
                                         pin->path);
+
     if (fstat(pin->pin, &pinned) == 0 && fstat(file, &claimed) == 0 &&
         pinned.st_rdev == claimed.st_rdev)
         return file;
@@ -131,11 +154,15 @@ static gboolean erase_signatures(const char *path, const Job *job, GError **erro
 static gboolean check_no_signatures(const char *path, GError **error)
 {
     g_autoptr(json_t) signatures = disk_read_signatures(path, error);
-    return signatures &&
-           (json_array_size(signatures) == 0 ||
-            wire_fail(error, WIRE_ERROR_FAILED,
-                      "%s still holds %s after it was wiped: the disk may be failing", path,
-                      WIRE_OR(disk_signature(json_array_get(signatures, 0)), type, "data")));
+    if (!signatures)
+        return FALSE;
+    if (json_array_size(signatures) == 0)
+        return TRUE;
+
+    const DiskSignature first = disk_signature(json_array_get(signatures, 0));
+    return wire_fail(error, WIRE_ERROR_FAILED,
+                     "%s still holds %s after it was wiped: the disk may be failing", path,
+                     WIRE_OR(first, type, "data"));
 }
 
 void disk_await_udev(void)
@@ -150,18 +177,22 @@ gboolean disk_wipe(const DiskHandle *pin, const char *const *partitions, const J
 {
     const char *argv[] = {"partx", "--delete", pin->path, NULL};
     g_autoptr(GError) failure = NULL;
+
     int file = open_exclusive(pin, partitions, error);
     gboolean ok = file >= 0, divided = partitions && *partitions;
     for (size_t i = 0; ok && divided && partitions[i]; i++)
         ok = erase_signatures(partitions[i], job, error);
+
     /* udev opens the partitions briefly after each write. */
     disk_await_udev();
     ok = ok && erase_signatures(pin->path, job, error) && check_no_signatures(pin->path, error);
     disk_await_udev();
+
     if (ok && divided && ioctl(file, BLKRRPART) < 0 &&
         !program_run(argv, WIPE_SECONDS, NULL, &failure))
         job_warn(job, "the kernel shows the old partitions until the next boot: %s",
                  failure->message);
+
     io_close(&file);
     disk_await_udev();
     return ok;
@@ -190,8 +221,10 @@ gboolean disk_has_empty_gpt(const DiskHandle *pin)
     WIRE_EACH (disk_signature, signature, signatures)
         if (!text_is_any(signature.type, "gpt", "PMBR"))
             return FALSE;
+
     if (!signatures || !program_run(argv, WIPE_SECONDS, &output, NULL))
         return FALSE;
+
     g_autoptr(json_t) report = json_loads(output, 0, NULL);
     const json_t *table = json_object_get(report, "partitiontable");
     return g_str_equal(wire_get_string(table, "label", ""), "gpt") &&

@@ -78,6 +78,7 @@ json_t *disk_devices_parse(const char *text, GError **error)
     const json_t *all = json_object_get(answer, "blockdevices");
     if (!json_is_array(all))
         return wire_fail_null(error, WIRE_ERROR_PARSE, "lsblk printed no valid device list");
+
     json_t *disks = json_array();
     JSON_EACH (device, all) {
         if (!(disk_device_has_type(device, "disk") || disk_device_has_type(device, "loop")) ||
@@ -85,6 +86,7 @@ json_t *disk_devices_parse(const char *text, GError **error)
             g_regex_match_simple("^(z?ram|zd|rbd|nbd|fd|mmcblk\\d+boot)\\d",
                                  disk_device_name(device), 0, 0))
             continue;
+
         trim_device_string_padding(device, "vendor");
         trim_device_string_padding(device, "model");
         trim_device_string_padding(device, "serial");
@@ -102,6 +104,7 @@ json_t *disk_read_signatures(const char *path, GError **error)
     g_autofree char *output = NULL;
     if (!program_run(argv, PROBE_SECONDS, &output, error))
         return NULL;
+
     g_autoptr(json_t) answer = json_loads(*output ? output : "{\"signatures\":[]}", 0, NULL);
     json_t *signatures = json_object_get(answer, "signatures");
     if (!json_is_array(signatures))
@@ -120,8 +123,10 @@ static void probe_signatures(json_t *device)
         wire_set_nonempty_string(device, "unread", failure->message);
         return;
     }
+
     for (size_t i = 0; i < G_N_ELEMENTS(keys); i++)
         (void)json_object_del(device, keys[i]);
+
     WIRE_EACH (disk_signature, signature, signatures) {
         const char *type = WIRE_OR(signature, type, "data");
         gboolean table = g_str_equal(signature.usage, "partition-table");
@@ -130,6 +135,7 @@ static void probe_signatures(json_t *device)
         if ((table ? known.given.pttype : known.given.fstype) &&
             !g_str_has_suffix(type, "_member"))
             continue;
+
         wire_set_nonempty_string(device, table ? "pttype" : "fstype", type);
         if (!table)
             json_object_update_new(
@@ -178,6 +184,7 @@ static void add_disk_details(json_t *disk)
     g_autofree char *autoclear = read_attribute(entry, "loop/autoclear");
     g_autofree char *number = read_attribute(entry, "diskseq");
     g_autofree char *boot = proc_boot_id();
+
     /* With native NVMe multipath, a disk is below its subsystem, which links to the
      * controllers. */
     g_auto(GStrv) controllers = sysfs_glob("%s/device/nvme[0-9]*", entry);
@@ -186,6 +193,7 @@ static void add_disk_details(json_t *disk)
     for (char **controller = controllers; *controller; controller++)
         add_pci_and_usb_ancestors(hardware, *controller);
     json_object_set_new(disk, "hardware", hardware);
+
     wire_set_boolean(disk, "remote", lun_sysfs_entry_is_remote(entry));
     wire_set_boolean(disk, "hidden", g_strcmp0(autoclear, "1") == 0);
     wire_set_string_printf(disk, "sequence", "%.8s-%s", boot,
@@ -203,6 +211,7 @@ static json_t *index_paths_by_device(const char *pattern, gboolean read)
             read ? proc_read_attribute_file(AT_FDCWD, *path) : realpath(*path, NULL);
         if (!device || !g_str_has_prefix(device, "/dev/"))
             continue;
+
         const char *name = device + strlen("/dev/");
         if (!json_object_get(index, name))
             json_object_set_new(index, name, json_array());
@@ -233,6 +242,7 @@ const char *disk_device_stable_path(const json_t *devices, const json_t *disk,
                  {"/by-id/(" BY_WWN ")", "wwn"},
                  {"/by-partuuid/"},
                  {"/by-path/"}};
+
     for (size_t i = 0; i < G_N_ELEMENTS(ranks); i++) {
         if (ranks[i].number && has_duplicate_id(devices, disk, ranks[i].number))
             continue;
@@ -249,12 +259,14 @@ char *disk_stable_path(const json_t *devices, const char *path)
     g_autofree char *name = g_path_get_basename(real ? real : path);
     g_autoptr(json_t) links = index_paths_by_device("/dev/disk/by-*/*", FALSE);
     g_autoptr(json_t) device = json_pack("{s:O*}", "links", json_object_get(links, name));
+
     const json_t *disk = NULL; /* parent disk; NULL for an optical drive or multi-disk device */
     JSON_EACH (one, devices) {
         const json_t *part = wire_array_find(block_device(one).children, "kname", name);
         if (g_str_equal(disk_device_name(one), name) || disk_device_has_type(part, "part"))
             disk = one;
     }
+
     const char *stable = disk_device_stable_path(devices, disk, device);
     return g_strdup(stable ? stable : path);
 }
@@ -263,6 +275,7 @@ static void add_device_aliases(const GPtrArray *all)
 {
     g_autoptr(json_t) links = index_paths_by_device("/dev/disk/by-*/*", FALSE);
     g_autoptr(json_t) loops = index_paths_by_device(BLOCK "/loop*/loop/backing_file", TRUE);
+
     PTR_EACH (json_t, device, all) {
         const char *file = json_string_value(
             json_array_get(json_object_get(loops, disk_device_name(device)), 0));
@@ -287,13 +300,17 @@ json_t *disk_devices_read(const json_t *probe, gboolean passive, GError **error)
 {
     const char *argv[] = {"lsblk", "--json", "--bytes", "--output", columns, NULL};
     g_autofree char *output = NULL;
-    json_t *disks = program_run(argv, LIST_SECONDS, &output, error)
-                        ? disk_devices_parse(output, error)
-                        : NULL;
+    if (!program_run(argv, LIST_SECONDS, &output, error))
+        return NULL;
+    json_t *disks = disk_devices_parse(output, error);
+    if (!disks)
+        return NULL;
+
     JSON_EACH (disk, disks)
         add_disk_details(disk);
     g_autoptr(GPtrArray) all = disk_devices_flatten(disks);
     add_device_aliases(all);
+
     WIRE_EACH (block_device, disk, disks) {
         g_autoptr(json_t) one = json_pack("[O]", disk.json);
         g_autoptr(GPtrArray) family = disk_devices_flatten(one);

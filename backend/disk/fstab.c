@@ -158,6 +158,7 @@ char *disk_mount_find_problem(const GPtrArray *mounts, const char *place)
         return g_strdup("is not mounted");
     if (!g_str_equal(own->root, "/"))
         return g_strdup_printf("is only the part %s of a file system", own->root);
+
     PTR_EACH (const Mount, mount, mounts) {
         if (mount != own && disk_path_is_at_or_below(mount->path, place))
             return g_strdup_printf("has something else mounted at %s", mount->path);
@@ -173,12 +174,14 @@ static gboolean replace_fstab(const char *path, const char *text, GError **error
     g_autofree char *above = g_path_get_dirname(real ? real : path);
     g_autofree char *name = g_path_get_basename(real ? real : path);
     g_auto(Descriptor) directory = open(above, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
     mode_t mask = program_reset_umask();
-    gboolean ok =
-        (directory >= 0 && io_replace_file(directory, name, text, strlen(text), 0644, TRUE)) ||
-        wire_fail_errno(error, WIRE_ERROR_STORAGE, "%s can't be written", path);
+    const gboolean written =
+        directory >= 0 && io_replace_file(directory, name, text, strlen(text), 0644, TRUE);
     (void)umask(mask);
-    return ok;
+    if (!written)
+        return wire_fail_errno(error, WIRE_ERROR_STORAGE, "%s can't be written", path);
+    return TRUE;
 }
 
 gboolean disk_fstab_add(const char *path, const char *uuid, const char *place, const char *type,
@@ -200,11 +203,15 @@ gboolean disk_fstab_remove(const char *path, const char *uuid, const char *place
     g_autoptr(GString) after = g_string_new(NULL);
     if (!before)
         return FALSE;
+
     for (const char *line = before, *next; *line; line = next) {
         next = strchr(line, '\n') ? strchr(line, '\n') + 1 : strchr(line, '\0');
         g_autofree char *text = g_strndup(line, strcspn(line, "\n"));
         if (!is_line_of_mount(text, uuid, place))
             g_string_append_len(after, line, next - line);
     }
-    return g_str_equal(before, after->str) || replace_fstab(path, after->str, error);
+
+    if (g_str_equal(before, after->str))
+        return TRUE;
+    return replace_fstab(path, after->str, error);
 }

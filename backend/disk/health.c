@@ -44,10 +44,12 @@ json_t *disk_health_build_alarms(const json_t *survey, const char *node, const j
 {
     json_t *alarms = json_object();
     const DiskListResult all = disk_list_result(survey);
+
     WIRE_EACH (disk_item, disk, all.disks)
         add_disk_health_alarm(alarms, disk, node);
     WIRE_EACH (disk_pool_item, pool, all.pools)
         add_disk_pool_alarms(alarms, pool, node);
+
     JSON_MEMBERS (kind, why, all.unknown) {
         g_autofree char *prefix = g_strdup_printf(POOL_KEY, kind, "");
         JSON_MEMBERS (key, alarm, before)

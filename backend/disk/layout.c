@@ -64,8 +64,14 @@ static gboolean dir_check_can_create(const DiskLayout *layout, GError **error)
     g_autofree char *program = g_strconcat("mkfs.", layout->filesystem, NULL);
     if (!fstab || !check_program_installed(program, error))
         return FALSE;
-    g_autoptr(GDir) listing = g_dir_open(mount_point, 0, NULL);
-    const char *reason = listing && g_dir_read_name(listing) ? "is not empty:" : NULL;
+
+    g_autoptr(GPtrArray) names = directory_list(mount_point, NULL);
+    const char *reason = NULL;
+    if (!names)
+        reason = "cannot be read:";
+    else if (names->len > 0)
+        reason = "is not empty:";
+
     g_autoptr(json_t) managed = disk_fstab_list_managed(fstab);
     if (is_mount_point(mount_point))
         reason = "has something mounted on it. If that disk has failed, unmount it. Otherwise";
@@ -73,8 +79,11 @@ static gboolean dir_check_can_create(const DiskLayout *layout, GError **error)
              disk_fstab_has_mount_point(fstab, mount_point))
         reason =
             "is in " DISK_FSTAB " already. If that disk has failed, delete its line. Otherwise";
-    return !reason || wire_fail_field(error, WIRE_ERROR_STATE, "storage",
-                                      "%s %s choose another name", mount_point, reason);
+
+    if (reason)
+        return wire_fail_field(error, WIRE_ERROR_STATE, "storage", "%s %s choose another name",
+                               mount_point, reason);
+    return TRUE;
 }
 
 /* systemd generates its mount units from fstab. */
@@ -94,6 +103,7 @@ static gboolean remove_stale_fstab_entry(const char *mount_point, const Job *job
     const char *uuid = wire_get_string(managed, mount_point, NULL);
     if (!uuid)
         return fstab != NULL;
+
     job_warn(
         job,
         "the old file system %s is not mounted on %s: the new disk replaces it in /etc/fstab",
@@ -106,26 +116,38 @@ static gboolean format_and_mount_disk(const DiskLayout *layout, const Job *job, 
     const char *device = disk_item(json_array_get(layout->disks, 0)).path;
     g_autofree char *mount_point = disk_layout_mount_point(layout),
                     *uuid = g_strconcat("uuid=", layout->uuid, NULL);
+
     /* No blocks are reserved for root: QEMU, which writes the data, does not run as root. */
     const char *ext4[] = {"mkfs.ext4", "-q", "-m", "0", "-U", layout->uuid, device, NULL};
     const char *xfs[] = {"mkfs.xfs", "-q", "-m", uuid, device, NULL};
     const char *btrfs[] = {"mkfs.btrfs", "-q", "-U", layout->uuid, device, NULL};
     const char *mount[] = {"mount", "--types", layout->filesystem, device, mount_point, NULL};
-    if (!program_run_with_progress(g_str_equal(layout->filesystem, "xfs")     ? xfs
-                                   : g_str_equal(layout->filesystem, "btrfs") ? btrfs
-                                                                              : ext4,
-                                   job, "creating the file system", error) ||
-        !directory_make(mount_point, error) ||
-        !remove_stale_fstab_entry(mount_point, job, error) ||
-        !disk_fstab_add(DISK_FSTAB, layout->uuid, mount_point, layout->filesystem, error))
+    const char *const *mkfs = ext4;
+    if (g_str_equal(layout->filesystem, "xfs"))
+        mkfs = xfs;
+    else if (g_str_equal(layout->filesystem, "btrfs"))
+        mkfs = btrfs;
+
+    if (!program_run_with_progress(mkfs, job, "creating the file system", error))
         return FALSE;
+
+    if (!directory_make(mount_point, error))
+        return FALSE;
+    if (!remove_stale_fstab_entry(mount_point, job, error))
+        return FALSE;
+    if (!disk_fstab_add(DISK_FSTAB, layout->uuid, mount_point, layout->filesystem, error))
+        return FALSE;
+
     /* Wait for udev: systemd immediately unmounts a mount whose device it considers absent. */
     disk_await_udev();
     reload_fstab();
-    return (is_mount_point(mount_point) || program_run(mount, QUICK_SECONDS, NULL, error)) &&
-           (is_mount_point(mount_point) ||
-            wire_fail(error, WIRE_ERROR_FAILED, "%s did not stay mounted at %s", device,
-                      mount_point));
+
+    if (!is_mount_point(mount_point) && !program_run(mount, QUICK_SECONDS, NULL, error))
+        return FALSE;
+    if (!is_mount_point(mount_point))
+        return wire_fail(error, WIRE_ERROR_FAILED, "%s did not stay mounted at %s", device,
+                         mount_point);
+    return TRUE;
 }
 
 /* Creates the file system and enables quotas, which containers' size limits need. */
@@ -150,6 +172,7 @@ static gboolean run_retrying_busy(const char *const *argv, GError **error)
         g_autoptr(GError) failure = NULL;
         if (program_run(argv, QUICK_SECONDS, NULL, &failure))
             return TRUE;
+
         if (wire_error_code(failure) != WIRE_ERROR_FAILED || !wait_before_retry(&waiter))
             return wire_pass(error, &failure);
     }
@@ -160,10 +183,13 @@ static gboolean unmount_and_remove_fstab_entry(const DiskLayout *layout, GError 
     g_autofree char *mount_point = disk_layout_mount_point(layout);
     const DiskItem disk = disk_item(json_array_get(layout->disks, 0));
     const char *argv[] = {"umount", mount_point, NULL};
-    if ((g_str_equal(disk.uuid, layout->uuid) && g_str_equal(disk.mountpoint, mount_point) &&
-         !run_retrying_busy(argv, error)) ||
-        !disk_fstab_remove(DISK_FSTAB, layout->uuid, mount_point, error))
+
+    if (g_str_equal(disk.uuid, layout->uuid) && g_str_equal(disk.mountpoint, mount_point) &&
+        !run_retrying_busy(argv, error))
         return FALSE;
+    if (!disk_fstab_remove(DISK_FSTAB, layout->uuid, mount_point, error))
+        return FALSE;
+
     reload_fstab();
     (void)rmdir(mount_point);
     return TRUE;
@@ -181,16 +207,18 @@ static gboolean is_storage_metadata(const char *name, const struct stat *status)
  * or NULL. The caller frees it. */
 static char *find_non_metadata_file(const char *directory)
 {
-    g_autoptr(GDir) listing = g_dir_open(directory, 0, NULL);
-    if (!listing)
+    g_autoptr(GPtrArray) names = directory_list(directory, NULL);
+    if (!names || !g_file_test(directory, G_FILE_TEST_IS_DIR))
         return g_strdup(directory);
-    for (const char *name; (name = g_dir_read_name(listing));) {
+
+    PTR_EACH (const char, name, names) {
         g_autofree char *path = g_build_filename(directory, name, NULL);
         struct stat status = {0};
-        char *found = lstat(path, &status) == 0 && S_ISDIR(status.st_mode)
-                          ? find_non_metadata_file(path)
-                      : is_storage_metadata(name, &status) ? NULL
-                                                           : g_strdup(path);
+        char *found = NULL;
+        if (lstat(path, &status) == 0 && S_ISDIR(status.st_mode))
+            found = find_non_metadata_file(path);
+        else if (!is_storage_metadata(name, &status))
+            found = g_strdup(path);
         if (found)
             return found;
     }
@@ -210,9 +238,12 @@ static gboolean check_filesystem_unused(const DiskLayout *layout, const char *uu
                                         const char *mount_point, GError **error)
 {
     g_autofree char *fstab = disk_fstab_read(DISK_FSTAB, error);
-    g_autoptr(GPtrArray) mounts = fstab ? mounts_read(error) : NULL;
+    if (!fstab)
+        return FALSE;
+    g_autoptr(GPtrArray) mounts = mounts_read(error);
     if (!mounts)
         return FALSE;
+
     g_autofree char *problem = disk_mount_find_problem(mounts, mount_point);
     g_autofree char *user = disk_fstab_find_dependent_mount(fstab, uuid, mount_point);
     if (problem)
@@ -223,8 +254,11 @@ static gboolean check_filesystem_unused(const DiskLayout *layout, const char *uu
                          "cannot remove %s: the line for %s in " DISK_FSTAB
                          " needs it, and Gantry did not write that line. Remove the line first",
                          layout->name, user);
+
     g_autofree char *file = find_non_metadata_file(mount_point);
-    return !file || fail_not_empty(layout, file, error);
+    if (file)
+        return fail_not_empty(layout, file, error);
+    return TRUE;
 }
 
 static gboolean dir_check_empty(const DiskLayout *layout, GError **error)
@@ -256,6 +290,7 @@ static gboolean lvm_create_volume_group(const DiskLayout *layout, const Job *job
     WIRE_EACH (disk_item, disk, layout->disks)
         g_strv_builder_add(builder, disk.path);
     g_auto(GStrv) argv = g_strv_builder_end(builder);
+
     job_report_progress(job, -1, "creating the volume group");
     return lvm_run_metadata_change(&(StorageConfig){layout->name, NULL}, 0,
                                    (const char *const *)argv, error);
@@ -270,9 +305,11 @@ static gboolean lvm_thin_pool_create(const DiskLayout *layout, const Job *job, G
         mebibytes += disk.size >> 20;
     g_autofree char *metadata = g_strdup_printf(
         "%" G_GINT64_FORMAT "m", CLAMP(mebibytes / 100, METADATA_MIN, METADATA_MAX));
+
     const StorageConfig storage = {layout->name, NULL};
     if (!lvm_create_volume_group(layout, job, error))
         return FALSE;
+
     job_report_progress(job, -1, "creating the thin pool");
     return LVM_CHANGE(&storage, error, "lvcreate", "--yes", "--type", "thin-pool", "--extents",
                       "98%FREE", "--poolmetadatasize", metadata, "--name", layout->name,
@@ -309,6 +346,7 @@ static gboolean lvm_check_vg_or_pool_empty(const DiskLayout *layout, GError **er
             return fail_not_empty(layout, what, error);
         }
     }
+
     /* Refuse a pool that still holds data: Docker and containerd create thin devices in it that
      * LVM does not list. */
     if (layout->thin_pool &&
@@ -386,6 +424,7 @@ GStrv disk_layout_zpool_argv(const DiskLayout *layout)
     g_autofree char *ashift = g_strdup_printf("ashift=%d", layout->ashift);
     g_autofree char *compression = g_strconcat("compression=", layout->compression, NULL);
     g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
+
     /* Without -f: ZFS then refuses disks of different sizes, and any that it finds in use. */
     g_strv_builder_add_many(builder, "zpool", "create", "-o", ashift, "-O", compression,
                             layout->name, NULL);
@@ -407,6 +446,7 @@ static gboolean zfs_create_pool(const DiskLayout *layout, const Job *job, GError
                      "the disk %s has no persistent name in /dev/disk: if its device name "
                      "changes, run 'zpool import %s'",
                      disk.path, layout->name);
+
     /* Guests need search permission on the directory that zpool creates. */
     mode_t mask = program_reset_umask();
     gboolean made =
@@ -428,11 +468,15 @@ static gboolean zfs_check_empty(const DiskLayout *layout, GError **error)
     const char *get[] = {"zfs",        "get", "-H", "-o", "value", "mounted,mountpoint",
                          layout->name, NULL};
     g_autofree char *names = NULL, *mount = NULL;
-    if (!program_run(list, QUICK_SECONDS, &names, error) ||
-        !program_run(get, QUICK_SECONDS, &mount, error))
+
+    if (!program_run(list, QUICK_SECONDS, &names, error))
         return FALSE;
+    if (!program_run(get, QUICK_SECONDS, &mount, error))
+        return FALSE;
+
     if (strchr(names, '\n'))
         return fail_not_empty(layout, strrchr(names, '\n') + 1, error);
+
     /* Unless the pool is mounted at /NAME, its files cannot be checked, and it is unknown which
      * directory storages are on it. */
     if (!g_str_has_prefix(mount, "yes\n/") ||
@@ -502,6 +546,7 @@ json_t *disk_layout_to_storage_params(const DiskLayout *layout)
         return json_pack("{s:s,s:s}", "group", layout->name, "pool", layout->name);
     if (g_str_equal(layout->kind, "zfs"))
         return json_pack("{s:s}", "pool", layout->name);
+
     g_autofree char *mount_point = disk_layout_mount_point(layout);
     return json_pack("{s:s,s:b}", "path", mount_point, "mountpoint", TRUE);
 }
@@ -571,18 +616,20 @@ json_t *disk_layout_find_member_disks(const DiskLayout *layout, const json_t *su
                                       GError **error)
 {
     const char *kind = find_disk_layout_kind(layout)->pool;
-    const char *problem =
-        kind ? wire_get_string(disk_list_result(survey).unknown, kind, NULL) : NULL;
-    const json_t *members =
-        disk_pool_item(find_pool(layout, disk_list_result(survey).pools)).disks.items;
+    const DiskListResult all = disk_list_result(survey);
+    const char *problem = kind ? wire_get_string(all.unknown, kind, NULL) : NULL;
+    const json_t *members = disk_pool_item(find_pool(layout, all.pools)).disks.items;
     g_autofree char *mount_point = disk_layout_mount_point(layout);
     g_autoptr(json_t) rows = json_array();
+
     if (problem)
         return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE,
                               "cannot search for the disks of %s: %s", layout->name, problem);
-    WIRE_EACH (disk_item, row, disk_list_result(survey).disks)
+
+    WIRE_EACH (disk_item, row, all.disks)
         if (kind ? wire_array_has(members, row.disk) : g_str_equal(row.mountpoint, mount_point))
             json_array_append(rows, row.json);
+
     /* Refuse a member that is a mapped device: it is not known here who owns the disks below
      * it. */
     JSON_EACH (member, members)
@@ -593,14 +640,17 @@ json_t *disk_layout_find_member_disks(const DiskLayout *layout, const json_t *su
                                   layout->name, json_string_value(member),
                                   g_strcmp0(kind, "lvm") == 0 ? "vgremove" : "zpool destroy",
                                   layout->name);
+
     const char *in_pool =
         g_strcmp0(kind, "lvm") == 0 ? "in a volume group" : "in an imported ZFS pool";
     if (json_array_size(rows) == 0)
         return wire_fail_null(error, WIRE_ERROR_NOT_FOUND,
                               "no disk of this node is %s %s: see 'gantry disk ls'",
                               kind ? in_pool : "mounted at", kind ? layout->name : mount_point);
-    return !layout->thin_pool || check_thin_pool_exists(layout, error) ? g_steal_pointer(&rows)
-                                                                       : NULL;
+
+    if (layout->thin_pool && !check_thin_pool_exists(layout, error))
+        return NULL;
+    return g_steal_pointer(&rows);
 }
 
 char *disk_layout_get_mount_directory(const DiskLayout *layout)
@@ -616,6 +666,7 @@ gboolean disk_layout_contains_storage(const DiskLayout *layout, const json_t *st
     const StorageOptions own = storage_options_of(storage);
     const char *kind = find_disk_layout_kind(layout)->pool;
     g_autofree char *mount_point = disk_layout_get_mount_directory(layout);
+
     if (!mount_point)
         return g_str_equal(own.group, layout->name) &&
                (!layout->thin_pool || layout->whole ||

@@ -82,12 +82,15 @@ static gboolean ensure_mounted(const char *mount_point, const char *uuid, GError
                          "compare /etc/fstab with 'lsblk -f'",
                          mount_point, uuid);
     }
+
     g_autofree char *sequence = read_diskseq(device), *recorded = io_read_text("%s", seen);
     if (g_strcmp0(recorded, sequence) == 0)
         return TRUE;
+
     const gboolean was_mounted = is_mounted(mount_point);
     if (!was_mounted && !mount_fstab_entry(mount_point, error))
         return FALSE;
+
     if (is_mounted(mount_point) &&
         is_mount_on_device(mount_point, device, was_mounted && recorded) &&
         g_mkdir_with_parents(SEEN, 0700) == 0)

@@ -1,5 +1,6 @@
 #include "backend/disk/pools.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/proc.h"
 #include "backend/base/program.h"
 #include "backend/base/text.h"
@@ -24,11 +25,13 @@ char *disk_pool_format_kind_and_name(const json_t *pool)
                                             {"lvm", "volume group"},
                                             {"md", "RAID array"},
                                             {"btrfs", "btrfs file system"}};
-    const char *kind = disk_pool_item(pool).kind;
+
+    const DiskPoolItem item = disk_pool_item(pool);
+    const char *kind = item.kind;
     for (size_t i = 0; i < G_N_ELEMENTS(titles); i++)
         if (g_str_equal(titles[i][0], kind))
             kind = titles[i][1];
-    return g_strdup_printf("%s %s", kind, disk_pool_item(pool).pool);
+    return g_strdup_printf("%s %s", kind, item.pool);
 }
 
 /* Appends a new pool to pools and returns a borrowed reference. */
@@ -97,6 +100,7 @@ static void parse_vdev_line(json_t *pool, const GPtrArray *all, const char *line
     /* The pool's own line and the headings are not indented. */
     if (line[1] != ' ' || g_strv_length(fields) < 2)
         return;
+
     add_disk_to_pool(pool, all, fields[0]);
     const char *was = strstr(text, " was ");
     if (g_strv_contains(bad, fields[1]))
@@ -115,6 +119,7 @@ static void parse_zpool_status(json_t *pool, const GPtrArray *all, char **lines)
     g_autoptr(GString) lost = g_string_new(NULL), with_errors = g_string_new(NULL);
     Vdevs vdevs = {lost, with_errors};
     gboolean in_config = FALSE, resilvering = FALSE;
+
     for (; *lines && !value_after_key(*lines, "pool:"); lines++) {
         state = value_after_key(*lines, "state:") ? value_after_key(*lines, "state:") : state;
         errors =
@@ -124,6 +129,7 @@ static void parse_zpool_status(json_t *pool, const GPtrArray *all, char **lines)
         if (in_config && **lines == '\t')
             parse_vdev_line(pool, all, *lines, &vdevs);
     }
+
     if (resilvering)
         wire_set_boolean(pool, "rebuilding", TRUE);
     /* A pool stays ONLINE without its cache or its spares. */
@@ -166,6 +172,7 @@ static void read_zfs_pools(const json_t *devices, json_t *pools, json_t *unknown
     const char *argv[] = {"zpool", "status", NULL};
     g_autoptr(GError) failure = NULL;
     g_autofree char *program = g_find_program_in_path(argv[0]), *output = NULL;
+
     if (program && program_run(argv, QUERY_SECONDS, &output, &failure))
         disk_pools_parse_zfs(output, devices, pools);
     else if (access("/sys/module/zfs", F_OK) == 0) /* without the ZFS module, no pools exist */
@@ -187,6 +194,7 @@ static json_t *add_volume_group(json_t *pools, PvsRow row)
 {
     const char *locks = row.vg_lock_type;
     gint64 missing = g_ascii_strtoll(row.vg_missing_pv_count, NULL, 10);
+
     json_t *pool = append_disk_pool_json(pools, "lvm", row.vg_name);
     wire_set_nonempty_string(pool, "uuid", row.vg_uuid);
     wire_set_integer(pool, "size", g_ascii_strtoll(row.vg_size, NULL, 10));
@@ -194,6 +202,7 @@ static json_t *add_volume_group(json_t *pools, PvsRow row)
     wire_set_boolean(pool, "shared",
                      lvm_has_gantry_tag(row.json, "vg_tags") ||
                          (*locks && !g_str_equal(locks, "none")) || *row.vg_systemid);
+
     if (missing > 0)
         set_problem(pool, "degraded",
                     g_strdup_printf("%" G_GINT64_FORMAT " of its disks %s missing", missing,
@@ -210,6 +219,7 @@ gboolean disk_pools_parse_lvm(const char *text, const json_t *devices, json_t *p
     g_autoptr(json_t) report = json_loads(text, 0, NULL);
     const json_t *rows =
         json_object_get(json_array_get(json_object_get(report, "report"), 0), "pv");
+
     WIRE_EACH (pvs_row, row, rows) {
         json_t *pool = wire_array_find(pools, "uuid", row.vg_uuid);
         if (*row.vg_name)
@@ -227,6 +237,7 @@ static void add_physical_volumes(const json_t *devices, json_t *paths)
         g_autofree char *path = g_strconcat("/dev/", device.kname, NULL);
         if (disk_device_has_type(device.json, "lvm") || device.hidden)
             continue;
+
         if ((g_str_equal(device.fstype, "LVM2_member") ||
              wire_array_find(device.children, "type", "lvm")) &&
             !wire_array_find(device.children, "type", "mpath") && !wire_array_has(paths, path))
@@ -242,9 +253,11 @@ static void read_lvm_volume_groups(const json_t *devices, json_t *pools, json_t 
     g_autoptr(GString) list = g_string_new(NULL);
     g_autoptr(GError) failure = NULL;
     g_autofree char *output = NULL;
+
     add_physical_volumes(devices, paths);
     JSON_EACH (path, paths)
         text_append_item(list, ",", "%s", json_string_value(path));
+
     const char *argv[] = {
         "pvs",        "--readonly",     "--foreign", "--shared", "--devices",
         list->str,    "--reportformat", "json",      "--units",  "b",
@@ -252,6 +265,7 @@ static void read_lvm_volume_groups(const json_t *devices, json_t *pools, json_t 
         NULL};
     if (!list->len)
         return;
+
     if (!program_run(argv, QUERY_SECONDS, &output, &failure))
         wire_set_nonempty_string(unknown, "lvm", failure->message);
     else if (!disk_pools_parse_lvm(output, devices, pools))
@@ -277,9 +291,10 @@ static gint64 read_number(const char *directory, const char *name)
 static json_t *list_directory(const char *parent, const char *directory)
 {
     g_autofree char *path = g_build_filename(parent, directory, NULL);
-    g_autoptr(GPtrArray) names = g_ptr_array_new_with_free_func(g_free);
-    DIR_EACH (name, path)
-        g_ptr_array_add(names, g_strdup(name));
+    g_autoptr(GPtrArray) names = directory_list(path, NULL);
+    if (!names)
+        return json_array();
+
     g_ptr_array_sort(names, wire_compare_strings);
     return wire_array_from_ptr_array(names);
 }
@@ -292,6 +307,7 @@ static gboolean md_array_should_be_active(const char *entry, const GPtrArray *al
     g_autofree char *format = read_attribute(entry, "md/metadata_version");
     if (g_str_has_prefix(format, "external:") && !strchr(format, '/'))
         return FALSE;
+
     PTR_EACH (const json_t, device, all)
         if (wire_array_has(members, disk_device_name(device)) &&
             !g_str_has_prefix(disk_device_name(device), "dm-"))
@@ -312,11 +328,13 @@ static void read_md_array(const char *sysfs, const char *name, const GPtrArray *
     if (!*state || g_str_equal(state, "clear") ||
         (inactive && !md_array_should_be_active(entry, all, members)))
         return;
+
     json_t *pool = append_disk_pool_json(pools, "md", name);
     gboolean broken = g_str_equal(state, "broken");
     if (g_str_equal(action, "recover"))
         wire_set_boolean(pool, "rebuilding", TRUE);
     json_object_set(pool, "disks", members);
+
     if (inactive)
         set_problem(pool, "failed", g_strdup("it has not started, and may lack disks"),
                     "see 'mdadm --detail /dev/%s', then run 'mdadm --run "
@@ -354,6 +372,7 @@ static void read_btrfs_filesystem(const char *sysfs, const char *uuid, const GPt
     guint missing = 0, faulty = 0;
     if (!mount_point)
         return;
+
     JSON_EACH (id, ids) {
         g_autofree char *device =
             g_build_filename(entry, "devinfo", json_string_value(id), NULL);
@@ -362,6 +381,7 @@ static void read_btrfs_filesystem(const char *sysfs, const char *uuid, const GPt
         g_autofree char *counts = read_attribute(device, "error_stats");
         faulty += strpbrk(counts, "123456789") != NULL;
     }
+
     json_t *pool = append_disk_pool_json(pools, "btrfs", mount_point);
     json_object_set(pool, "disks", members);
     if (missing)
@@ -383,6 +403,7 @@ void disk_pools_read_md_and_btrfs(const char *sysfs, const json_t *devices, json
     g_autoptr(GPtrArray) all = disk_devices_flatten(devices);
     g_autoptr(json_t) blocks = list_directory(sysfs, "block"),
                       systems = list_directory(sysfs, "fs/btrfs");
+
     JSON_EACH (name, blocks)
         if (g_str_has_prefix(json_string_value(name), "md"))
             read_md_array(sysfs, json_string_value(name), all, pools);

@@ -111,9 +111,11 @@ static void check_smart_attribute(Verdict *verdict, AtaAttribute attribute)
     /* Some vendors store other counters in the upper bytes; the string form separates them. */
     const char *raw = wire_get_string(attribute.raw, "string", "");
     gint64 count = g_ascii_strtoll(raw, NULL, 10), value = WIRE_OR(attribute, value, -1);
+
     if (g_str_equal(attribute.when_failed, "now"))
         add_finding(verdict, flags.prefailure ? FAILING : WARNING, "%s is past its threshold",
                     attribute.name);
+
     for (size_t i = 0; i < G_N_ELEMENTS(known_attributes); i++) {
         if (known_attributes[i].id != attribute.id ||
             !g_str_equal(known_attributes[i].name, attribute.name))
@@ -125,6 +127,7 @@ static void check_smart_attribute(Verdict *verdict, AtaAttribute attribute)
             add_finding(verdict, WARNING, "%" G_GINT64_FORMAT " %s sector%s", count,
                         known_attributes[i].adjective, count == 1 ? "" : "s");
     }
+
     json_t *row =
         json_pack("{s:o*,s:s,s:o*,s:O*,s:O*,s:s}", "id",
                   attribute.given.id ? json_integer(attribute.id) : NULL, "name",
@@ -163,10 +166,12 @@ static void check_nvme(Verdict *verdict, NvmeLog log)
         "its spare blocks are running out", "its temperature is out of range",
         "its reliability is degraded",      "it has become read-only",
         "its power-loss protection failed", "its persistent memory is unreliable"};
+
     guint64 warnings = (guint64)log.critical_warning;
     for (size_t i = 0; i < G_N_ELEMENTS(bits); i++)
         if (warnings & (1u << i))
             add_finding(verdict, 1u << i == NVME_TOO_HOT ? WARNING : FAILING, "%s", bits[i]);
+
     set_if_unset(verdict, "wear", WIRE_OR(log, percentage_used, -1));
     JSON_MEMBERS (name, count, log.json)
         add_smart_counter(verdict, name, count);
@@ -203,6 +208,7 @@ static json_t *explain_missing_smart_data(Smartctl answer)
         if (!error_text && !strstr(text, "Unable to detect device type"))
             error_text = text;
     }
+
     if (!answer.json)
         return disk_smart_make_unknown_health("smartctl printed no valid JSON");
     if (support.available && !WIRE_OR(support, enabled, TRUE))
@@ -220,9 +226,11 @@ json_t *disk_smart_parse(const char *text)
     g_autoptr(json_t) reading = json_object(), attributes = json_array();
     g_autoptr(GString) findings = g_string_new(NULL);
     Verdict verdict = {reading, attributes, GOOD, findings};
+
     set_if_unset(&verdict, "wear",
                  wire_get_integer(report.endurance_used, "current_percent", -1));
-    check_nvme(&verdict, nvme_log(report.nvme_smart_health_information_log));
+    const NvmeLog nvme = nvme_log(report.nvme_smart_health_information_log);
+    check_nvme(&verdict, nvme);
     /* Report the overall failure only if there is no other finding: smartctl fails an NVMe disk
      * for any critical warning, and those were evaluated above. */
     if (!WIRE_OR(status, passed, TRUE) && !findings->len)
@@ -231,20 +239,22 @@ json_t *disk_smart_parse(const char *text)
             wire_get_string(status.scsi, "ie_string", "it reports that it is about to fail"));
     assess_ata_smart(&verdict, report);
     check_scsi_health_counters(&verdict, report);
-    check_uncorrected_errors(
-        &verdict, WIRE_OR(nvme_log(report.nvme_smart_health_information_log), media_errors, -1),
-        "media");
+    check_uncorrected_errors(&verdict, WIRE_OR(nvme, media_errors, -1), "media");
+
     /* Some USB bridges pass on the attributes, but not the overall health status. */
     if (!status.given.passed && json_array_size(attributes) == 0)
         return explain_missing_smart_data(report);
+
     gint64 wear = smart_reading(reading).wear;
     if (wear >= SMART_WEAR_WARNING)
         add_finding(&verdict, WARNING, "%" G_GINT64_FORMAT "%% of its rated life is used",
                     wear);
+
     gint64 temperature = wire_get_integer(report.temperature, "current", -1);
     if (temperature > 0)
         set_if_unset(&verdict, "temperature", temperature);
     set_if_unset(&verdict, "hours", wire_get_integer(report.power_on_time, "hours", -1));
+
     wire_set_nonempty_string(reading, "health", verdicts[verdict.health]);
     wire_set_nonempty_string(reading, "finding", findings->str);
     json_object_set(reading, "attributes", attributes);
@@ -285,10 +295,12 @@ json_t *disk_smart_read(const char *name)
 
 json_t *disk_smart_merge(const json_t *before, const json_t *fresh)
 {
-    const char *previous = WIRE_OR(smart_reading(before), health, "unknown");
-    gboolean asleep = smart_reading(fresh).asleep;
-    gboolean silent = g_str_equal(smart_reading(fresh).health, "unknown");
+    const SmartReading old = smart_reading(before), reading = smart_reading(fresh);
+    const char *previous = WIRE_OR(old, health, "unknown");
+    gboolean asleep = reading.asleep;
+    gboolean silent = g_str_equal(reading.health, "unknown");
     gboolean unhealthy = text_is_any(previous, "failing", "warning");
+
     json_t *now = json_deep_copy(before && (asleep || (silent && unhealthy)) ? before : fresh);
     wire_set_boolean(now, "asleep", asleep);
     return now;

@@ -89,6 +89,7 @@ static const char *find_guest_using_volume_group(DiskFacts facts, const char *gr
     (void)g_string_replace(mapped, "-", "--", 0);
     g_string_prepend(mapped, "/dev/mapper/");
     g_string_append_c(mapped, '-');
+
     const char *whom = find_guest_by_path_prefix(facts, directory);
     return whom ? whom : find_guest_by_path_prefix(facts, mapped->str);
 }
@@ -101,6 +102,7 @@ static char *format_storage_removal_command(DiskFacts facts, const char *name)
     JSON_EACH (node, storage.nodes.items)
         if (g_strcmp0(json_string_value(node), facts.node) != 0)
             g_string_append_printf(others, ",%s", json_string_value(node));
+
     if (!others->len || storage_options(storage.parameters).shared)
         return g_strconcat("gantry storage remove ", name, NULL);
     return g_strdup_printf("gantry storage set %s --nodes %s", name, others->str + 1);
@@ -121,9 +123,11 @@ static gboolean is_in_volume_group(DiskFacts facts, BlockDevice device, Usage *u
     const DiskPoolItem pool = find_pool(facts, device);
     if (!g_str_equal(pool.kind, "lvm"))
         return FALSE;
+
     const char *group = pool.pool, *whom = find_guest_using_volume_group(facts, group);
     const char *storage = find_storage_on_pool(facts, "lvm lvmthin", group);
     g_autofree char *title = disk_pool_format_kind_and_name(pool.json);
+
     if (storage && !storage_is_only_on_other_nodes(facts, storage))
         return mark_disk_used_by_storage(facts, usage, title, storage);
     if (whom)
@@ -135,6 +139,7 @@ static gboolean is_in_volume_group(DiskFacts facts, BlockDevice device, Usage *u
             "is in %s, which other machines may share: if none does, run 'vgremove "
             "%s' first",
             title, group);
+
     /* Check all disks of the volume group, since its active volumes may be on the others. */
     g_autoptr(GPtrArray) all = disk_devices_flatten(facts.devices);
     PTR_EACH (const json_t, other, all)
@@ -162,11 +167,13 @@ static gboolean is_in_zfs_pool(DiskFacts facts, BlockDevice device, Usage *usage
     gboolean imported = g_str_equal(pool.kind, "zfs");
     if (!imported && !g_str_equal(device.fstype, "zfs_member"))
         return FALSE;
+
     const char *name = imported ? pool.pool : device.label;
     const char *storage = find_storage_on_pool(facts, "zfs", name);
     g_autofree char *title = g_strconcat("ZFS pool ", name, NULL);
     g_autofree char *volumes = g_strdup_printf("/dev/zvol/%s/", name);
     const char *whom = find_guest_by_path_prefix(facts, volumes);
+
     /* A replaced disk keeps its ZFS label, but is free if the pool is imported without it. */
     const char *state = imported ? "" : zpool_state(facts, name);
     if (text_is_any(state, "online", "damaged"))
@@ -179,6 +186,7 @@ static gboolean is_in_zfs_pool(DiskFacts facts, BlockDevice device, Usage *usage
             "needed, run 'wipefs --all /dev/%s' first",
             title, storage, *state ? "lacks" : "has on another node", device.kname);
     }
+
     if (storage && !storage_is_only_on_other_nodes(facts, storage))
         return mark_disk_used_by_storage(facts, usage, title, storage);
     if (whom)
@@ -209,6 +217,7 @@ static gboolean is_mounted(DiskFacts facts, BlockDevice device, Usage *usage)
     if (g_str_equal(mount_point, "[SWAP]"))
         return set_in_use(usage, g_strdup("swap"), "is swap: run 'swapoff /dev/%s' first",
                           device.kname);
+
     g_autofree char *listed = disk_fstab_find_mount_point(facts.fstab, device.json);
     const char *line = listed ? " and remove its line from " DISK_FSTAB : "";
     JSON_MEMBERS (name, storage, facts.storages)
@@ -221,6 +230,7 @@ static gboolean is_mounted(DiskFacts facts, BlockDevice device, Usage *usage)
                 "is mounted at %s, which is storage %s: run '%s', then unmount it%s",
                 mount_point, name, command, line);
         }
+
     return set_in_use(usage, g_strconcat("mounted at ", mount_point, NULL),
                       "is mounted at %s: unmount it%s first", mount_point, line);
 }
@@ -358,6 +368,7 @@ static const char *explain_unknown_disk_usage(DiskFacts facts, BlockDevice devic
         uncertainty = unknown.lvm;
     if (!uncertainty && g_str_equal(device.fstype, "zfs_member"))
         uncertainty = unknown.zfs;
+
     WIRE_EACH (block_device, child, device.children)
         uncertainty = uncertainty ? uncertainty : explain_unknown_disk_usage(facts, child);
     return uncertainty ? uncertainty : unknown.guests;
@@ -369,6 +380,7 @@ static char *describe_unused_device_content(DiskFacts facts, BlockDevice device)
     size_t partitions = json_array_size(device.children);
     const DiskPoolItem pool = find_pool(facts, device);
     const char *type = device.fstype, *label = device.label;
+
     if (pool.json)
         return g_strdup_printf("volume group %s, inactive", pool.pool);
     if (*type)
@@ -378,6 +390,7 @@ static char *describe_unused_device_content(DiskFacts facts, BlockDevice device)
                                partitions == 1 ? "" : "s");
     if (!g_str_equal(device.type, "part"))
         return *device.pttype ? g_strdup("a partition table") : NULL;
+
     /* Partition types for Linux data, LVM and ZFS. Other types may hold data without a
      * signature, such as a boot loader. */
     gboolean plain = text_is_any(
@@ -389,13 +402,20 @@ static char *describe_unused_device_content(DiskFacts facts, BlockDevice device)
 static void determine_what_uses_device(DiskFacts facts, BlockDevice disk, BlockDevice device,
                                        Usage *usage)
 {
-    if (find_what_uses_device(facts, device, usage) ||
-        (device.json == disk.json
-             ? find_partition_usage(facts, disk, "has the partition", usage)
-             : find_indirect_device_usage(facts, disk, "is on", usage) ||
-                   is_boot_or_extended_partition(facts, disk, device, usage)) ||
-        find_usage_via_other_san_path(facts, disk, usage))
+    if (find_what_uses_device(facts, device, usage))
         return;
+    if (device.json == disk.json) {
+        if (find_partition_usage(facts, disk, "has the partition", usage))
+            return;
+    } else {
+        if (find_indirect_device_usage(facts, disk, "is on", usage))
+            return;
+        if (is_boot_or_extended_partition(facts, disk, device, usage))
+            return;
+    }
+    if (find_usage_via_other_san_path(facts, disk, usage))
+        return;
+
     const char *uncertainty = explain_unknown_disk_usage(facts, device);
     char *content = describe_unused_device_content(facts, device);
     if (uncertainty)
@@ -464,6 +484,7 @@ static json_t *make_disk_row(DiskFacts facts, BlockDevice disk, BlockDevice devi
     g_autofree char *id = device_fingerprint(facts, disk, device);
     g_autofree char *path = g_strconcat("/dev/", device.kname, NULL);
     determine_what_uses_device(facts, disk, device, &usage);
+
     json_t *row = json_pack("{s:s,s:s,s:s,s:s,s:I,s:o,s:b,s:O*}", "disk", device.kname, "path",
                             path, "id", id, "kind", device_kind_name(disk, device.json), "size",
                             (json_int_t)device.size, "use",
@@ -479,6 +500,7 @@ static json_t *make_disk_row(DiskFacts facts, BlockDevice disk, BlockDevice devi
     } else {
         wire_set_nonempty_string(row, "parent", disk.kname);
     }
+
     wire_set_nonempty_string(row, "stable_path",
                              disk_device_stable_path(facts.devices, disk.json, device.json));
     wire_set_nonempty_string(row, "content", device.fstype);
@@ -488,6 +510,7 @@ static json_t *make_disk_row(DiskFacts facts, BlockDevice disk, BlockDevice devi
     wire_set_nonempty_string(row, "mountpoint", disk_device_mount_point(device.json));
     wire_set_nonempty_string(row, "storage", usage.storage);
     wire_set_nonempty_string(row, "refusal", usage.refusal);
+
     g_autofree char *outsider = find_removal_obstacle(facts, disk, device);
     wire_set_nonempty_string(row, "outsider", outsider);
     return row;
@@ -500,6 +523,7 @@ json_t *disk_usage_build_rows(const json_t *object)
     WIRE_EACH (block_device, disk, facts.devices) {
         if (disk.hidden)
             continue;
+
         json_array_append_new(rows, make_disk_row(facts, disk, disk));
         WIRE_EACH (block_device, child, disk.children)
             if (g_str_equal(child.type, "part"))
@@ -525,11 +549,17 @@ json_t *disk_usage_find_row(const json_t *rows, const char *name, GError **error
 json_t *disk_scan_disks_and_pools(const json_t *known, GError **error)
 {
     g_autofree char *fstab = disk_fstab_read(DISK_FSTAB, error);
-    g_autofree char *crypttab = fstab ? disk_fstab_read(DISK_CRYPTTAB, error) : NULL;
+    if (!fstab)
+        return NULL;
+    g_autofree char *crypttab = disk_fstab_read(DISK_CRYPTTAB, error);
+    if (!crypttab)
+        return NULL;
+
     const DiskFacts input = disk_facts(known);
-    json_t *devices = crypttab ? disk_devices_read(input.probe, input.passive, error) : NULL;
+    json_t *devices = disk_devices_read(input.probe, input.passive, error);
     if (!devices)
         return NULL;
+
     g_autoptr(json_t) facts = json_deep_copy(known), pools = json_array(),
                       unknown = input.unknown ? json_deep_copy(input.unknown) : json_object();
     /* Without udev, and without probing the disks, it is unknown which belong to LVM. */
@@ -537,6 +567,7 @@ json_t *disk_scan_disks_and_pools(const json_t *known, GError **error)
         if (input.passive && device.unread)
             wire_set_nonempty_string(unknown, "lvm", "udev does not know all disks");
     disk_pools_read(devices, pools, unknown);
+
     json_object_set_new(facts, "devices", devices);
     wire_set_string(facts, "fstab", fstab);
     wire_set_string(facts, "crypttab", crypttab);
