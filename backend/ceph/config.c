@@ -58,11 +58,13 @@ char *ceph_config_format(const CephConfig *config, const char *before)
         g_autofree char *endpoints = ceph_format_monitor_endpoints(*address);
         text_append_item(hosts, " ", "%s", endpoints);
     }
+
     if (before) {
         g_autoptr(GRegex) regex = new_ceph_option_line_regex("mon_host");
         g_autofree char *valid = g_utf8_make_valid(before, -1);
         return g_regex_replace_literal(regex, valid, -1, 0, hosts->str, 0, NULL);
     }
+
     /* The Ceph manager's default modules include a REST server that nothing here uses. On
      * Debian 13 it cannot even be loaded, which would file a crash report at each start. */
     return g_strdup_printf(
@@ -95,10 +97,12 @@ gboolean ceph_config_write(const CephConfig *config, GError **error)
     if (foreign || (before && g_strcmp0(fsid, config->fsid) != 0))
         return wire_fail(error, WIRE_ERROR_CONFLICT, "%s belongs to another Ceph cluster",
                          foreign ? foreign : CEPH_CONFIG);
+
     g_autofree char *text = ceph_config_format(config, before);
     g_autofree char *keyring = g_strdup_printf(MARK "[client.admin]\nkey = %s\n", config->key);
     /* Write the keyring first, so that a node with ceph.conf always has both files to pass
      * on. */
-    return ceph_replace_file(CEPH_KEYRING, keyring, 0600, error) &&
-           ceph_replace_file(CEPH_CONFIG, text, 0644, error);
+    if (!ceph_replace_file(CEPH_KEYRING, keyring, 0600, error))
+        return FALSE;
+    return ceph_replace_file(CEPH_CONFIG, text, 0644, error);
 }

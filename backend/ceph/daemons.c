@@ -154,16 +154,19 @@ static gboolean stage_first_monitor_keyring_and_map(GError **error)
     if (!fsid || !admin)
         return wire_fail(error, WIRE_ERROR_CONFIG,
                          "cannot read " CEPH_CONFIG " and its keyring");
+
     g_autofree char *key = ceph_generate_key(error);
     if (!key)
         return FALSE;
+
     g_autofree char *keyring = g_strdup_printf(
         "[mon.]\nkey = %s\ncaps mon = \"allow *\"\n"
         "[client.admin]\nkey = %s\ncaps mon = \"allow *\"\ncaps osd = \"allow *\"\n"
         "caps mgr = \"allow *\"\ncaps mds = \"allow *\"\n",
         key, admin);
-    return ceph_replace_file(staged_keyring, keyring, 0600, error) &&
-           RUN(error, "monmaptool", "--create", "--fsid", fsid, staged_map);
+    if (!ceph_replace_file(staged_keyring, keyring, 0600, error))
+        return FALSE;
+    return RUN(error, "monmaptool", "--create", "--fsid", fsid, staged_map);
 }
 
 static gboolean fetch_mon_keyring_and_monmap(const char *node, GError **error)
@@ -183,18 +186,33 @@ gboolean ceph_monitor_create(const char *node, const char *address, gboolean fir
 {
     g_autofree char *directory = ceph_daemon_data_dir("mon", node);
     g_autofree char *endpoints = ceph_format_monitor_endpoints(address);
-    if (!dir_tree_remove(STAGING, error) ||
-        !(first ? stage_first_monitor_keyring_and_map(error)
-                : fetch_mon_keyring_and_monmap(node, error)) ||
-        !RUN(error, "monmaptool", "--addv", node, endpoints, staged_map) ||
-        !RUN(error, "chown", "-R", "ceph:ceph", STAGING) ||
-        !RUN(error, "ceph-mon", "--mkfs", "--id", node, "--setuser", "ceph", "--setgroup",
+
+    if (!dir_tree_remove(STAGING, error))
+        return FALSE;
+    if (first) {
+        if (!stage_first_monitor_keyring_and_map(error))
+            return FALSE;
+    } else {
+        if (!fetch_mon_keyring_and_monmap(node, error))
+            return FALSE;
+    }
+
+    if (!RUN(error, "monmaptool", "--addv", node, endpoints, staged_map))
+        return FALSE;
+    if (!RUN(error, "chown", "-R", "ceph:ceph", STAGING))
+        return FALSE;
+    if (!RUN(error, "ceph-mon", "--mkfs", "--id", node, "--setuser", "ceph", "--setgroup",
              "ceph", "--mon-data", staged_data, "--monmap", staged_map, "--keyring",
              staged_keyring))
         return FALSE;
-    if (ceph_monitor_exists(node) &&
-        (!stop_unit("mon", node, error) || !dir_tree_remove(directory, error)))
-        return FALSE;
+
+    if (ceph_monitor_exists(node)) {
+        if (!stop_unit("mon", node, error))
+            return FALSE;
+        if (!dir_tree_remove(directory, error))
+            return FALSE;
+    }
+
     if (rename(staged_data, directory) < 0 || !io_sync_path(DATA "/mon"))
         return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot create %s", directory);
     return dir_tree_remove(STAGING, error);
@@ -209,20 +227,31 @@ gboolean ceph_start_mgr_daemon(const char *node, GError **error)
 {
     g_autofree char *directory = ceph_daemon_data_dir("mgr", node);
     g_autofree char *user = g_strconcat("mgr.", node, NULL);
-    return write_daemon_keyring(CEPH_ARGUMENTS("auth", "get-or-create", user, "mon",
-                                               "allow profile mgr", "osd", "allow *", "mds",
-                                               "allow *"),
-                                directory, "keyring", error) &&
-           write_crash_keyring(error) && start_unit("mgr", node, error);
+
+    if (!write_daemon_keyring(CEPH_ARGUMENTS("auth", "get-or-create", user, "mon",
+                                             "allow profile mgr", "osd", "allow *", "mds",
+                                             "allow *"),
+                              directory, "keyring", error))
+        return FALSE;
+    if (!write_crash_keyring(error))
+        return FALSE;
+    return start_unit("mgr", node, error);
 }
 
 gboolean ceph_monitor_remove_local(const char *node, GError **error)
 {
     g_autofree char *monitor = ceph_daemon_data_dir("mon", node),
                     *manager = ceph_daemon_data_dir("mgr", node);
-    return !ceph_monitor_exists(node) ||
-           (stop_unit("mgr", node, error) && stop_unit("mon", node, error) &&
-            dir_tree_remove(manager, error) && dir_tree_remove(monitor, error));
+
+    if (!ceph_monitor_exists(node))
+        return TRUE;
+    if (!stop_unit("mgr", node, error))
+        return FALSE;
+    if (!stop_unit("mon", node, error))
+        return FALSE;
+    if (!dir_tree_remove(manager, error))
+        return FALSE;
+    return dir_tree_remove(monitor, error);
 }
 
 /* ---- OSDs ---- */
@@ -251,10 +280,12 @@ static json_t *list_lvm_osd_volumes(GError **error)
     g_autofree char *output = NULL;
     if (!program_run(argv, TOOL_SECONDS, &output, error))
         return NULL;
+
     json_t *listing = json_loads(output, 0, NULL);
-    return listing ? listing
-                   : wire_fail_null(error, WIRE_ERROR_PARSE,
-                                    "'ceph-volume lvm list' printed no valid JSON");
+    if (!listing)
+        return wire_fail_null(error, WIRE_ERROR_PARSE,
+                              "'ceph-volume lvm list' printed no valid JSON");
+    return listing;
 }
 
 json_t *ceph_osd_volumes_read(GError **error)
@@ -312,6 +343,7 @@ static gboolean await_osd_up(CephVolume volume, const Job *job, GError **error)
         if (ceph_osd_entry(entry).up)
             return TRUE;
     } while (wait_before_retry(&waiter));
+
     return wait_fail(&waiter, error,
                      "osd.%d is not up after %d s: see 'journalctl -u ceph-osd@%d' there",
                      (int)volume.osd, BOOT_SECONDS, (int)volume.osd);
@@ -321,23 +353,36 @@ gboolean ceph_osd_create(const char *path, const Job *job, GError **error)
 {
     const char *const argv[] = {"ceph-volume", "lvm", "create", "--bluestore",
                                 "--data",      path,  NULL};
+
     /* Check that the OSD map knows all local OSD volumes. The new OSD gets a number that is not
      * in the map, and after a failure ceph-volume destroys every volume with that number, of
      * any cluster. */
     g_autoptr(json_t) listing = list_lvm_osd_volumes(error);
-    g_autoptr(json_t) map = listing ? CEPH_QUERY(error, "osd", "dump") : NULL;
-    if (!map || !ceph_osd_volumes_check_none_foreign(listing, map, error) ||
-        !write_daemon_keyring(CEPH_ARGUMENTS("auth", "get", "client.bootstrap-osd"),
-                              DATA "/bootstrap-osd", "ceph.keyring", error) ||
-        !write_crash_keyring(error) || !run_ceph_tool(argv, error))
+    if (!listing)
         return FALSE;
+    g_autoptr(json_t) map = CEPH_QUERY(error, "osd", "dump");
+    if (!map)
+        return FALSE;
+    if (!ceph_osd_volumes_check_none_foreign(listing, map, error))
+        return FALSE;
+
+    if (!write_daemon_keyring(CEPH_ARGUMENTS("auth", "get", "client.bootstrap-osd"),
+                              DATA "/bootstrap-osd", "ceph.keyring", error))
+        return FALSE;
+    if (!write_crash_keyring(error))
+        return FALSE;
+    if (!run_ceph_tool(argv, error))
+        return FALSE;
+
     g_autoptr(json_t) volumes = ceph_osd_volumes_read(error);
+    if (!volumes)
+        return FALSE;
     const CephVolume volume = ceph_osd_volumes_find_by_device(volumes, path);
-    if (volumes && !volume.json)
+    if (!volume.json)
         return wire_fail(error, WIRE_ERROR_FAILED,
                          "ceph-volume created no OSD on %s: see /var/log/ceph/ceph-volume.log",
                          path);
-    return volumes && await_osd_up(volume, job, error);
+    return await_osd_up(volume, job, error);
 }
 
 gboolean ceph_osd_stop(gint64 osd, GError **error)
@@ -353,16 +398,24 @@ gboolean ceph_osd_erase(gint64 osd, const char *uuid, const Job *job, GError **e
     g_autofree char *number = g_strdup_printf("%d", (int)osd);
     g_autofree char *activation = g_strdup_printf("lvm-%s-%s", number, uuid);
     g_autofree char *directory = ceph_daemon_data_dir("osd", number);
+
     g_autoptr(json_t) entry = query_osd_map_for_uuid(uuid, error);
+    if (!entry)
+        return FALSE;
     if (json_is_object(entry))
         return wire_fail(error, WIRE_ERROR_STATE, "osd.%s is still in the cluster", number);
-    g_autoptr(json_t) volumes = entry ? ceph_osd_volumes_read(error) : NULL;
-    if (!volumes || !stop_unit("volume", activation, error))
+
+    g_autoptr(json_t) volumes = ceph_osd_volumes_read(error);
+    if (!volumes)
         return FALSE;
+    if (!stop_unit("volume", activation, error))
+        return FALSE;
+
     if (!wire_array_find(volumes, "uuid", uuid))
         job_warn(job, "the disk of osd.%s is missing, and was not erased", number);
     else if (!run_ceph_tool(zap, error))
         return FALSE;
+
     /* The directory is a tmpfs, which ceph-volume has unmounted unless the disk is missing. */
     (void)umount2(directory, UMOUNT_NOFOLLOW);
     return dir_tree_remove(directory, error);
@@ -399,23 +452,34 @@ gboolean ceph_osd_start_or_erase_unusable(CephVolume volume, gboolean wipe, gboo
                          "the disk has the data of osd.%s, which was removed from Ceph: to "
                          "erase it, repeat the command with the disk named again in --wipe",
                          number);
+
     if (entry && !ceph_osd_entry(entry).up_from) {
         /* The OSD has never been up. Stop it, so that it cannot come up and receive data, then
          * read its entry in the OSD map again. */
-        if (!check_osd_id_unique(volume, error) || !ceph_osd_stop(volume.osd, error))
+        if (!check_osd_id_unique(volume, error))
+            return FALSE;
+        if (!ceph_osd_stop(volume.osd, error))
             return FALSE;
         wire_json_unref_and_set(&entry, query_osd_map_for_uuid(volume.uuid, error));
     }
     if (!entry)
         return FALSE;
+
     reset_failed_unit("osd", number);
-    if (ceph_osd_entry(entry).up_from)
-        return ceph_osd_entry(entry).up ||
-               (RUN(error, "ceph-volume", "lvm", "activate", number, volume.uuid) &&
-                await_osd_up(volume, job, error));
+    const CephOsdEntry osd = ceph_osd_entry(entry);
+    if (osd.up_from) {
+        if (osd.up)
+            return TRUE;
+        if (!RUN(error, "ceph-volume", "lvm", "activate", number, volume.uuid))
+            return FALSE;
+        return await_osd_up(volume, job, error);
+    }
+
     job_log(job, "erasing osd.%s, which is incomplete or was removed", number);
-    *erased = (!json_is_object(entry) ||
-               CEPH_RUN(error, "osd", "purge-new", number, "--yes-i-really-mean-it")) &&
-              ceph_osd_erase(volume.osd, volume.uuid, job, error);
+    *erased = FALSE;
+    if (json_is_object(entry) &&
+        !CEPH_RUN(error, "osd", "purge-new", number, "--yes-i-really-mean-it"))
+        return FALSE;
+    *erased = ceph_osd_erase(volume.osd, volume.uuid, job, error);
     return *erased;
 }

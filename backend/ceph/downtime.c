@@ -50,18 +50,29 @@ static gboolean ceph_daemons_ok_to_stop(const char *kind, const char *names)
     return !*names || ceph_run(NULL, (const char *const *)arguments, NULL, NULL);
 }
 
+static gboolean fail_cannot_ask(const char *node, const GError *failure, GError **error)
+{
+    return wire_fail(error, WIRE_ERROR_STATE,
+                     "cannot ask Ceph whether it can spare node %s: %s", node,
+                     failure->message);
+}
+
 gboolean ceph_downtime_check_ok_to_stop(const char *node, GError **error)
 {
     if (!ceph_has_local_daemons_or_noout())
         return TRUE;
+
     g_autoptr(GError) failure = NULL;
     g_autoptr(json_t) map = CEPH_QUERY(&failure, "osd", "dump");
-    g_autoptr(json_t) monitor_map = map ? CEPH_QUERY(&failure, "mon", "dump") : NULL;
-    g_autoptr(json_t) osds = monitor_map ? read_osds(&failure) : NULL;
+    if (!map)
+        return fail_cannot_ask(node, failure, error);
+    g_autoptr(json_t) monitor_map = CEPH_QUERY(&failure, "mon", "dump");
+    if (!monitor_map)
+        return fail_cannot_ask(node, failure, error);
+    g_autoptr(json_t) osds = read_osds(&failure);
     if (!osds)
-        return wire_fail(error, WIRE_ERROR_STATE,
-                         "cannot ask Ceph whether it can spare node %s: %s", node,
-                         failure->message);
+        return fail_cannot_ask(node, failure, error);
+
     g_autoptr(GString) nodes = g_string_new(node), stopping = g_string_new(NULL);
     JSON_MEMBERS (other, flags, ceph_osd_map(map).crush_node_flags)
         if (has_noout_flag(map, other) && !g_str_equal(other, node))
@@ -70,6 +81,7 @@ gboolean ceph_downtime_check_ok_to_stop(const char *node, GError **error)
         if (g_str_equal(osd.state, "up") &&
             (g_str_equal(osd.node, node) || has_noout_flag(map, osd.node)))
             text_append_item(stopping, " ", "%d", (int)osd.number);
+
     /* Pass only monitor names: with any other name, Ceph 18 answers ok-to-stop without
      * checking. */
     g_autofree char *monitors = ceph_filter_nodes_with_monitor(monitor_map, nodes->str);
@@ -91,18 +103,24 @@ gboolean ceph_downtime_set_noout(const char *node, GError **error)
 {
     if (!ceph_has_local_daemons_or_noout())
         return TRUE;
+
     g_autofree char *boot = proc_boot_id();
     g_autoptr(json_t) map = CEPH_QUERY(error, "osd", "dump");
-    g_autoptr(json_t) tree = map ? CEPH_QUERY(error, "osd", "tree") : NULL;
+    if (!map)
+        return FALSE;
+    g_autoptr(json_t) tree = CEPH_QUERY(error, "osd", "tree");
     if (!tree)
         return FALSE;
+
     /* Set noout on any CRUSH host. A host outlives its last OSD, so this includes a node with
      * only a monitor. A flag that an administrator has set is left alone. */
     if (!wire_array_find(json_object_get(tree, "nodes"), "name", node) ||
         (has_noout_flag(map, node) && access(HOLD_FILE, F_OK) != 0))
         return TRUE;
-    return ceph_replace_file(HOLD_FILE, boot, 0644, error) &&
-           CEPH_RUN(error, "osd", "set-group", "noout", node);
+
+    if (!ceph_replace_file(HOLD_FILE, boot, 0644, error))
+        return FALSE;
+    return CEPH_RUN(error, "osd", "set-group", "noout", node);
 }
 
 gboolean ceph_downtime_unset_noout(const char *node, GError **error)
@@ -137,6 +155,7 @@ gboolean ceph_check_node_has_no_daemons(const char *node, GError **error)
 {
     if (!ceph_config_is_managed())
         return TRUE;
+
     g_autoptr(json_t) answer = ceph_status_read(NULL, FALSE, error);
     const CephStatusResult status = ceph_status_result(answer);
     if (wire_array_find(status.osds, "node", node) ||

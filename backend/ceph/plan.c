@@ -47,6 +47,7 @@ gint64 ceph_plan_usable_bytes(const json_t *sizes)
         second = MAX(second, MIN(size, largest));
         largest = MAX(largest, size);
     }
+
     const gint64 even = MIN(total / CEPH_COPIES, (total - largest) / 2);
     return MIN(even, total - largest - second);
 }
@@ -73,6 +74,7 @@ static char *find_address_in_network(CephSurvey node, const char *within, gboole
     if (!within || !firewall_range_parse(within, &range))
         return NULL;
     g_array_append_val(ranges, range);
+
     STRINGS_EACH (address, node.addresses) {
         g_autofree char *host = g_strndup(address, strcspn(address, "/"));
         if (firewall_range_parse(host, &range) && firewall_ranges_contain(ranges, &range))
@@ -92,16 +94,19 @@ static void choose_ceph_network(Plan *plan)
         if (!of_link && address)
             of_link = cidr_without_host_bits(address);
     }
+
     if (wanted && !given)
         add_text(plan->obstacles, "'%s' is not a network such as 10.1.0.0/24", wanted);
     else if (given && plan->network && !g_str_equal(given, plan->network))
         add_text(plan->obstacles, "Ceph already uses the network %s: omit --network",
                  plan->network);
+
     if (!plan->network)
         plan->network = g_strdup(wanted ? given : of_link);
     if (!plan->network && !wanted)
         add_text(plan->obstacles,
                  "cannot derive a network from the cluster's first link: give --network");
+
     if (plan->facts->creates && of_link && g_strcmp0(plan->network, of_link) == 0)
         add_text(plan->notices,
                  "Ceph shares %s with corosync, which its recovery can delay until nodes are "
@@ -143,11 +148,13 @@ static void plan_osd_on_disk(Plan *plan, CephSurvey node, CephCandidate candidat
     g_autofree char *osd =
         g_strdup_printf("%sosd.%d", candidate.removed ? "removed " : "", (int)candidate.osd);
     const char *use = candidate.given.osd ? osd : row.use;
+
     if (candidate.error || !row.json) {
         add_text(plan->obstacles, "cannot use %s: %s", name,
                  WIRE_OR(candidate, error, "its node does not answer"));
         return;
     }
+
     if (overlaps_earlier_osd_candidate(node, candidate))
         add_text(plan->obstacles, "%s is named twice, or overlaps another of the disks", name);
     else if (plan->facts->ids.count && !wire_strings_contain(plan->facts->ids, row.id))
@@ -161,6 +168,7 @@ static void plan_osd_on_disk(Plan *plan, CephSurvey node, CephCandidate candidat
                  name, use);
     if (g_str_equal(row.health, "failing"))
         add_text(plan->notices, "%s is failing: %s", name, row.finding);
+
     json_array_append_new(plan->disks, ceph_disk_item_json(&(CephDiskItem){
                                            .node = node.node,
                                            .disk = row.disk,
@@ -172,6 +180,7 @@ static void plan_osd_on_disk(Plan *plan, CephSurvey node, CephCandidate candidat
                                                      : has_data ? "wipe"
                                                                 : "create",
                                            .id = row.id}));
+
     if (!is_osd || !is_weighted_osd(plan, candidate.osd)) {
         add_to_per_node_sum(plan->sizes, node.node, row.size);
         add_to_per_node_sum(plan->counts, node.node, 1);
@@ -185,6 +194,7 @@ static void plan_osd_disks(Plan *plan)
             add_to_per_node_sum(plan->sizes, osd.node, (gint64)(osd.weight * WEIGHT));
             add_to_per_node_sum(plan->counts, osd.node, 1);
         }
+
     g_autoptr(json_t) nodes = json_object();
     WIRE_EACH (ceph_survey, node, plan->facts->nodes) {
         WIRE_EACH (ceph_candidate, candidate, node.disks) {
@@ -192,6 +202,7 @@ static void plan_osd_disks(Plan *plan)
             add_to_per_node_sum(nodes, node.node, 1);
         }
     }
+
     if (plan->facts->creates && json_object_size(nodes) < CEPH_COPIES)
         add_text(plan->obstacles,
                  "Ceph needs disks on at least three nodes, and these are on %zu. Two nodes "
@@ -209,6 +220,7 @@ static void check_nodes_for_ceph_obstacles(Plan *plan)
         fsid = fsid ? fsid : node.fsid;
         has_monitor |= node.monitor;
         has_osds |= node.osds;
+
         /* If Ceph is not running, a node that does not answer may be the one that has its
          * monitor. */
         if (node.error && !plan->status.json)
@@ -233,6 +245,7 @@ static void check_nodes_for_ceph_obstacles(Plan *plan)
                      "restore that file, or remove the monitor's directory",
                      node.node);
     }
+
     if (!plan->status.json && has_osds && !has_monitor)
         add_text(plan->obstacles, "there are OSDs but no monitor, and a new cluster would lose "
                                   "their data: see \"Recovery using OSDs\" in Ceph's manual");
@@ -326,6 +339,7 @@ static void add_node_to_plan(Plan *plan, CephSurvey node)
                          .given = {.monitor = true, .osds = true}};
     item.needs = item.osds * OSD_MEMORY + (item.monitor ? MONITOR_MEMORY : 0);
     json_array_append_new(plan->nodes, ceph_node_item_json(&item));
+
     if (!address && plan->network)
         add_text(item.needs ? plan->obstacles : plan->notices,
                  "%s has no address in Ceph's network %s, or its link is down: see 'gantry "
@@ -373,11 +387,13 @@ json_t *ceph_plan_deployment(const CephPlanFacts *facts)
                  disks,   monitors,
                  notices, obstacles,
                  sizes,   counts};
+
     check_nodes_for_ceph_obstacles(&plan);
     choose_ceph_network(&plan);
     g_autofree char *network = plan.network;
     plan_osd_disks(&plan);
     plan_monitors(&plan);
+
     g_autoptr(GError) damage = NULL;
     if (facts->replaced && !check_no_damaged_pgs(facts->status, &damage))
         add_text(obstacles, "%s", damage->message);
@@ -388,9 +404,11 @@ json_t *ceph_plan_deployment(const CephPlanFacts *facts)
                  "%s is removed, and its disk (last seen as %s:%s) erased, once the other "
                  "disks have its data",
                  facts->replaced, old.node, WIRE_OR(old, disk, "unknown"));
+
     WIRE_EACH (ceph_survey, node, facts->nodes)
         if (!node.error)
             add_node_to_plan(&plan, node);
+
     return ceph_init_result_json(
         &(CephInitResult){.network = network,
                           .usable = ceph_plan_usable_bytes(sizes),
@@ -411,7 +429,9 @@ gboolean ceph_plan_check_osd_removal(const json_t *status, const json_t *leaving
     g_autoptr(json_t) sizes = json_object();
     gboolean has_data = FALSE, is_running = FALSE;
     gint64 stored = 0;
-    WIRE_EACH (ceph_osd_item, osd, ceph_status_result(status).osds) {
+    const CephStatusResult cluster = ceph_status_result(status);
+
+    WIRE_EACH (ceph_osd_item, osd, cluster.osds) {
         const gboolean is_up = g_str_equal(osd.state, "up");
         if (wire_array_find(leaving, "osd", osd.osd)) {
             has_data |= osd.weight > 0;
@@ -420,8 +440,9 @@ gboolean ceph_plan_check_osd_removal(const json_t *status, const json_t *leaving
             add_to_per_node_sum(sizes, osd.node, (gint64)(osd.weight * WEIGHT));
         }
     }
-    WIRE_EACH (ceph_pool_item, pool, ceph_status_result(status).pools)
+    WIRE_EACH (ceph_pool_item, pool, cluster.pools)
         stored += pool.stored;
+
     const size_t nodes = json_object_size(sizes);
     if (!check_no_damaged_pgs(status, error))
         return FALSE;
@@ -434,9 +455,11 @@ gboolean ceph_plan_check_osd_removal(const json_t *status, const json_t *leaving
             "only %zu of the nodes would have running OSDs, and each of the three "
             "copies needs its own node: first add a disk with 'gantry ceph add'%s",
             nodes, is_running || degraded ? "" : ", or accept two copies with --degraded");
+
     const double room = (double)ceph_plan_usable_bytes(sizes) * NEARLY_FULL;
     if (!has_data || degraded || (double)stored <= room)
         return TRUE;
+
     g_autofree char *has = size_format((guint64)stored), *fits = size_format((guint64)room);
     return wire_fail_remedy(
         error, REMEDY("ceph.add"), WIRE_ERROR_STATE, NULL,

@@ -16,10 +16,12 @@ static json_t *make_unreachable_status(const GError *failure, gboolean is_own)
                            "nodes, and check the network and the firewall"
                          : "check Ceph's configuration and key on this node; a node that "
                            "joined after 'gantry ceph init' gets them by 'gantry ceph add'"};
+
     if (is_own && !g_file_test(CEPH_KEYRING, G_FILE_TEST_EXISTS)) {
         problem.text = "This node lacks " CEPH_KEYRING;
         problem.remedy = "run 'gantry ceph add' on another node";
     }
+
     g_autoptr(json_t) problems = json_pack("[o]", ceph_problem_item_json(&problem));
     return ceph_status_result_json(&(CephStatusResult){
         .state = "unreachable", .summary = "Ceph does not answer", .problems = problems});
@@ -31,10 +33,12 @@ json_t *ceph_probe_read_status(CephProbe probe, GError **error)
     g_autoptr(GError) failure = NULL;
     g_autofree char *key = NULL;
     CephAccess access = {0};
+
     if (!is_own && probe.storage) {
         StorageConfig storage = {0};
-        if (!storage_config_find(probe.catalog, probe.storage, &storage, error) ||
-            !storage_read_secret(&storage, "key", &key, error))
+        if (!storage_config_find(probe.catalog, probe.storage, &storage, error))
+            return NULL;
+        if (!storage_read_secret(&storage, "key", &key, error))
             return NULL;
         const StorageAddParams options = storage_add_params(storage.parameters);
         access = (CephAccess){options.config, options.user, key};
@@ -43,9 +47,11 @@ json_t *ceph_probe_read_status(CephProbe probe, GError **error)
             .state = "none",
             .summary = "There is no Ceph. 'gantry ceph init' creates one on three nodes"});
     }
+
     /* If this fails, the node keeps its noout flag and the caller tries again. */
     if (probe.release && (probe.overdue || ceph_node_osds_are_up(probe.node)))
         (void)ceph_downtime_unset_noout(probe.node, NULL);
+
     json_t *status = ceph_status_read(&access, probe.brief, &failure);
     if (!status)
         status = make_unreachable_status(failure, is_own);

@@ -113,6 +113,7 @@ static char *list_down_osds(const json_t *osds)
     WIRE_EACH (ceph_osd_item, osd, osds)
         if (g_str_equal(osd.state, "down") && count++ < NAMED)
             text_append_item(list, ", ", "%s%s%s", osd.osd, *osd.node ? " on " : "", osd.node);
+
     if (count > NAMED)
         g_string_append_printf(list, " and %d more", count - NAMED);
     return count ? g_strdup(list->str) : NULL;
@@ -132,6 +133,7 @@ static json_t *describe_health_check(const char *name, Check check, const json_t
                                                : "warning",
                                .text = message,
                                .remedy = "see 'ceph health detail'"};
+
     g_autofree char *text = NULL;
     for (size_t i = 0; !text && i < G_N_ELEMENTS(explanations); i++)
         if (g_str_equal(explanations[i].check, name) &&
@@ -152,6 +154,7 @@ static gboolean are_pgs_active_and_not_recovering(Groups groups, gboolean clean)
                                            "remapped", "snaptrim", "snaptrim_wait", NULL};
     static const char *const incomplete[] = {"undersized", "degraded", "inconsistent",
                                              "failed_repair", NULL};
+
     WIRE_EACH (groups_of, group, groups.pgs_by_state) {
         if (!g_str_has_prefix(group.state_name, "active"))
             return FALSE;
@@ -184,6 +187,7 @@ static char *describe_ceph_recovery(const CephStatusResult *result, gboolean deg
         return g_strdup_printf("%lld copies of objects are missing, and no running OSD can "
                                "take them yet",
                                objects);
+
     if (!result->given.recovery_seconds)
         return g_strdup_printf("objects to copy: %lld; time left: unknown", objects);
     return g_strdup_printf("objects to copy: %lld; time left: about %lld %s", objects,
@@ -206,6 +210,7 @@ static json_t *parse_monitors(const json_t *dump, WireStrings quorum)
         char *port = strrchr(address, ':');
         if (port)
             *port = '\0';
+
         json_array_append_new(rows, ceph_monitor_item_json(&(CephMonitorItem){
                                         .monitor = monitor.name,
                                         .address = g_strstrip(g_strdelimit(address, "[]", ' ')),
@@ -252,7 +257,8 @@ static void append_osd(json_t *rows, Tree osd, const char *host, const json_t *m
 json_t *ceph_status_parse_osds(const json_t *tree, const json_t *metadata)
 {
     json_t *rows = json_array();
-    const json_t *nodes = tree_of(tree).nodes;
+    const Tree top = tree_of(tree);
+    const json_t *nodes = top.nodes;
     WIRE_EACH (tree_of, bucket, nodes) {
         /* Ceph lists a CRUSH bucket's children in descending order. */
         for (size_t i = json_array_size(bucket.children); i-- > 0;)
@@ -261,7 +267,8 @@ json_t *ceph_status_parse_osds(const json_t *tree, const json_t *metadata)
                            nodes, json_integer_value(json_array_get(bucket.children, i))),
                        bucket.name, metadata);
     }
-    WIRE_EACH (tree_of, item, tree_of(tree).stray)
+
+    WIRE_EACH (tree_of, item, top.stray)
         append_osd(rows, item, "", metadata);
     return rows;
 }
@@ -274,6 +281,7 @@ static char *describe_pool_replication_risk(const char *name, Pool pool)
     const char *risk = NULL;
     if (pool.type != REPLICATED)
         return NULL;
+
     if (pool.min_size < 2)
         risk = "accepts writes with a single copy, so one more failure can lose them";
     else if (pool.min_size >= pool.size)
@@ -290,10 +298,11 @@ static json_t *parse_ceph_pools(const json_t *usage, const json_t *settings)
     WIRE_EACH (usage_of, pool, usage_of(usage).pools) {
         g_autofree char *risk = describe_pool_replication_risk(
             pool.name, pool_of(wire_array_find(settings, "pool_name", pool.name)));
+        const Usage stats = usage_of(pool.stats);
         json_array_append_new(rows, ceph_pool_item_json(&(CephPoolItem){
                                         .pool = pool.name,
-                                        .stored = usage_of(pool.stats).stored,
-                                        .available = usage_of(pool.stats).max_avail,
+                                        .stored = stats.stored,
+                                        .available = stats.max_avail,
                                         .risk = risk,
                                         .given = {.stored = true, .available = true}}));
     }
@@ -306,23 +315,28 @@ json_t *ceph_status_parse(const CephReports *reports)
     const Health health = health_of(status.health);
     const Groups groups = groups_of(status.pgmap);
     const Managers managers = managers_of(status.mgrmap);
-    const gboolean is_ok = g_str_equal(health.status, "HEALTH_OK"),
-                   is_warning = g_str_equal(health.status, "HEALTH_WARN");
+
+    const char *state = "error", *summary = "Ceph has a serious problem";
+    if (g_str_equal(health.status, "HEALTH_OK")) {
+        state = "ok";
+        summary = "Ceph is healthy";
+    } else if (g_str_equal(health.status, "HEALTH_WARN")) {
+        state = "warning";
+        summary = "Ceph needs attention";
+    }
+
     g_autoptr(json_t) problems = json_array(),
                       pools = parse_ceph_pools(reports->usage, reports->pools);
     g_autoptr(json_t) monitors = parse_monitors(reports->monitors, status.quorum_names);
     g_autoptr(json_t) osds = ceph_status_parse_osds(reports->tree, reports->metadata);
     JSON_MEMBERS (name, check, health.checks)
         json_array_append_new(problems, describe_health_check(name, check_of(check), osds));
+
     /* The placement groups' states come from the Ceph manager, and are stale while none
      * runs. */
     CephStatusResult result = {
-        .state = is_ok        ? "ok"
-                 : is_warning ? "warning"
-                              : "error",
-        .summary = is_ok        ? "Ceph is healthy"
-                   : is_warning ? "Ceph needs attention"
-                                : "Ceph has a serious problem",
+        .state = state,
+        .summary = summary,
         .fsid = status.fsid,
         .quorum = status.quorum_names,
         .managers = managers.available + managers.num_standbys,
@@ -336,12 +350,14 @@ json_t *ceph_status_parse(const CephReports *reports)
         .osds = osds,
         .pools = pools,
         .given = {.managers = true, .settled = true, .clean = true}};
+
     const double rate = recovered_objects_per_second(groups);
     if (result.recovery_objects > 0 && rate > 0) {
         result.settled = false;
         result.recovery_seconds = (gint64)((double)result.recovery_objects / rate);
         result.given.recovery_seconds = true;
     }
+
     g_autofree char *recovery =
         result.recovery_objects > 0
             ? describe_ceph_recovery(&result, groups.degraded_objects > 0)
@@ -355,27 +371,31 @@ json_t *ceph_status_read(const CephAccess *access, gboolean brief, GError **erro
     g_autoptr(json_t) status = ceph_query(access, CEPH_ARGUMENTS("status"), error);
     if (!status)
         return wire_fail_prefix_null(error, "Ceph does not answer: ");
+
+    const Status report = status_of(status);
     if (brief) {
-        g_autoptr(json_t) tree =
-            json_object_get(health_of(status_of(status).health).checks, "OSD_DOWN")
-                ? ceph_query(access, CEPH_ARGUMENTS("osd", "tree"), NULL)
-                : NULL;
+        g_autoptr(json_t) tree = NULL;
+        if (json_object_get(health_of(report.health).checks, "OSD_DOWN"))
+            tree = ceph_query(access, CEPH_ARGUMENTS("osd", "tree"), NULL);
         return ceph_status_parse(&(CephReports){status, .tree = tree});
     }
+
     /* `osd df` is answered by the Ceph manager, and blocks while none is running. The monitors
      * take half a minute to notice that the last one has died. */
     CephAccess optional = access ? *access : (CephAccess){0};
     optional.short_timeout = TRUE;
-    g_autoptr(json_t) tree =
-        managers_of(status_of(status).mgrmap).available
-            ? ceph_query(&optional, CEPH_ARGUMENTS("osd", "df", "tree"), NULL)
-            : NULL;
+    g_autoptr(json_t) tree = NULL;
+    if (managers_of(report.mgrmap).available)
+        tree = ceph_query(&optional, CEPH_ARGUMENTS("osd", "df", "tree"), NULL);
     if (!tree)
         tree = ceph_query(access, CEPH_ARGUMENTS("osd", "tree"), error);
-    g_autoptr(json_t) monitors =
-        tree ? ceph_query(access, CEPH_ARGUMENTS("mon", "dump"), error) : NULL;
+    if (!tree)
+        return NULL;
+
+    g_autoptr(json_t) monitors = ceph_query(access, CEPH_ARGUMENTS("mon", "dump"), error);
     if (!monitors)
         return NULL;
+
     g_autoptr(json_t) metadata = ceph_query(access, CEPH_ARGUMENTS("osd", "metadata"), NULL);
     g_autoptr(json_t) usage = ceph_query(access, CEPH_ARGUMENTS("df"), NULL);
     g_autoptr(json_t) pools =
