@@ -16,6 +16,7 @@ gboolean directory_make(const char *path, GError **error)
             return FALSE;
         made = mkdir(path, 0755);
     }
+
     if ((made == 0 && chmod(path, 0755) == 0) || errno == EEXIST)
         return TRUE;
     return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot create the directory %s", path);
@@ -26,6 +27,7 @@ GPtrArray *directory_list(const char *path, GError **error)
     g_autoptr(GPtrArray) names = g_ptr_array_new_with_free_func(g_free);
     DIR *directory = opendir(path);
     int problem = directory || errno == ENOENT || errno == ENOTDIR ? 0 : errno;
+
     while (directory) {
         errno = 0;
         const struct dirent *entry = readdir(directory);
@@ -37,6 +39,7 @@ GPtrArray *directory_list(const char *path, GError **error)
         if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
             g_ptr_array_add(names, g_strdup(entry->d_name));
     }
+
     if (problem)
         return wire_fail_null(error, WIRE_ERROR_STORAGE, "cannot read the directory %s: %s",
                               path, g_strerror(problem));

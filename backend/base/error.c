@@ -69,6 +69,7 @@ static void set_error(GError **error, WireErrorCode code, const char *field, con
 {
     if (!error)
         return;
+
     g_autofree char *message = g_strdup_vprintf(format, arguments);
     g_autofree char *clean = wire_text_sanitize(message, -1, TRUE);
     GError *made = g_error_new_literal(WIRE_ERROR, (int)code, clean);
@@ -103,7 +104,9 @@ void wire_error_set_errno(GError **error, WireErrorCode code, const char *format
 
 const char *wire_error_get_field_name(const GError *error)
 {
-    return error && error->domain == WIRE_ERROR ? wire_error_get_private(error)->field : NULL;
+    if (!error || error->domain != WIRE_ERROR)
+        return NULL;
+    return wire_error_get_private(error)->field;
 }
 
 void wire_error_take_remedy(GError **error, json_t *remedy)

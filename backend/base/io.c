@@ -40,10 +40,14 @@ static gboolean write_fully(int descriptor, const char *data, size_t length, off
     for (size_t done = 0; done < length;) {
         const char *rest = data + done;
         size_t left = length - done;
-        ssize_t moved = offset == SOCKET ? send(descriptor, rest, left, MSG_NOSIGNAL)
-                        : offset == STREAM
-                            ? write(descriptor, rest, left)
-                            : pwrite(descriptor, rest, left, offset + (off_t)done);
+        ssize_t moved;
+        if (offset == SOCKET)
+            moved = send(descriptor, rest, left, MSG_NOSIGNAL);
+        else if (offset == STREAM)
+            moved = write(descriptor, rest, left);
+        else
+            moved = pwrite(descriptor, rest, left, offset + (off_t)done);
+
         if (moved == 0)
             errno = EIO;
         if (moved > 0)
@@ -61,6 +65,7 @@ static ssize_t read_fully(int descriptor, char *data, size_t length, off_t offse
         ssize_t moved = offset == STREAM ? read(descriptor, data + done, length - done)
                                          : pread(descriptor, data + done, length - done,
                                                  offset + (off_t)done);
+
         if (moved == 0)
             break;
         if (moved > 0)
@@ -129,6 +134,7 @@ GString *io_read_to_end(int descriptor, size_t max)
             errno = EFBIG;
             break;
         }
+
         g_string_append_len(text, piece, got);
         if ((size_t)got < sizeof piece)
             return g_steal_pointer(&text);
@@ -147,6 +153,7 @@ char *io_read_line(int descriptor, size_t max)
         const size_t length = (size_t)(newline ? newline + 1 - piece : MAX(ready, 1));
         if (!io_read_all(descriptor, piece, length))
             return NULL;
+
         const gboolean complete = piece[length - 1] == '\n';
         if (g_string_append_len(line, piece, (gssize)length - complete)->len > max) {
             errno = EFBIG;
@@ -165,6 +172,7 @@ GString *io_read_file(int directory, const char *name, size_t max)
         openat(directory, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY);
     if (file < 0)
         return NULL;
+
     if (fstat(file, &status) == 0 && S_ISREG(status.st_mode))
         text = io_read_to_end(file, max);
     else
@@ -285,6 +293,7 @@ gboolean io_find_data_extent(int file, guint64 size, guint64 *begin, guint64 *en
         *begin = MIN((guint64)data, size);
     else if (errno == ENXIO && lseek(file, 0, SEEK_END) >= (off_t)size)
         *begin = size;
+
     const off_t hole = data < 0 ? -1 : lseek(file, data, SEEK_HOLE);
     *end = hole < 0 ? size : MIN((guint64)hole, size);
     return *begin < size;

@@ -40,9 +40,9 @@ void job_offer_remedy(const Job *job, json_t *remedy)
 
 gboolean job_save_journal(const Job *job, const json_t *journal, GError **error)
 {
-    return job && job->events->save_journal
-               ? job->events->save_journal(journal, job->user, error)
-               : TRUE;
+    if (!job || !job->events->save_journal)
+        return TRUE;
+    return job->events->save_journal(journal, job->user, error);
 }
 
 gboolean job_may_continue(const Job *job, GError **error)

@@ -15,6 +15,7 @@ static gpointer worker_thread_main(gpointer data)
     Run *run = data;
     g_autofree gpointer item = g_malloc0(run->work->item_size);
     g_autoptr(GError) error = NULL;
+
     for (gboolean more = TRUE; more;) {
         g_mutex_lock(&run->mutex);
         more = !run->ended && !error && run->work->next(run->user, item, &error);
@@ -22,9 +23,11 @@ static gpointer worker_thread_main(gpointer data)
         if (!run->failure)
             run->failure = g_steal_pointer(&error);
         g_mutex_unlock(&run->mutex);
+
         if (more)
             (void)run->work->process(run->user, item, &error);
     }
+
     if (run->work->clear)
         run->work->clear(item);
     return NULL;
@@ -34,11 +37,15 @@ gboolean parallel_run(const Parallel *work, gpointer user, GError **error)
 {
     Run run = {work, user};
     g_autofree GThread **threads = g_new0(GThread *, work->threads);
+
     g_mutex_init(&run.mutex);
     for (guint i = 0; i < work->threads; i++)
         threads[i] = g_thread_new("copy", worker_thread_main, &run);
     for (guint i = 0; i < work->threads; i++)
         (void)g_thread_join(threads[i]);
     g_mutex_clear(&run.mutex);
-    return !run.failure || wire_pass(error, &run.failure);
+
+    if (run.failure)
+        return wire_pass(error, &run.failure);
+    return TRUE;
 }

@@ -42,6 +42,7 @@ gboolean proc_file_read(ProcFile *file, GError **error)
     for (;;) {
         if (length + 1 >= file->capacity && !grow_buffer(file, error))
             return FALSE;
+
         ssize_t got = pread(file->descriptor, file->text + length, file->capacity - length - 1,
                             (off_t)length);
         if (got < 0 && errno == EINTR)
@@ -49,10 +50,12 @@ gboolean proc_file_read(ProcFile *file, GError **error)
         if (got < 0)
             return wire_fail_errno(error, WIRE_ERROR_UNAVAILABLE,
                                    "cannot read the kernel's statistics");
+
         length += (size_t)got;
         if (got < LAST_READ_BELOW && length + 1 < file->capacity)
             break;
     }
+
     file->text[length] = '\0';
     file->length = length;
     return TRUE;
@@ -71,6 +74,7 @@ char *proc_read_attribute_file(int directory, const char *path)
         openat(directory, path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
     if (descriptor < 0)
         return NULL;
+
     char text[ATTRIBUTE_MAX + 1];
     ssize_t got;
     do
@@ -78,6 +82,7 @@ char *proc_read_attribute_file(int directory, const char *path)
     while (got < 0 && errno == EINTR);
     if (got < 0)
         return NULL;
+
     text[got] = '\0';
     return g_strdup(g_strchomp(text));
 }
@@ -103,10 +108,12 @@ bool proc_scan_number(const char **cursor, guint64 *number)
     const char *at = skip_blanks(*cursor);
     if (*at < '0' || *at > '9')
         return false;
+
     const char *start = at;
     guint64 value = 0;
     for (; *at >= '0' && *at <= '9'; at++)
         value = value * 10 + (guint64)(*at - '0');
+
     /* Nineteen digits cannot overflow; the rare longer number takes the slow path. */
     *number = at - start <= SAFE_DIGITS ? value : g_ascii_strtoull(start, NULL, 10);
     *cursor = at;
@@ -121,6 +128,7 @@ bool proc_scan_word(const char **cursor, const char **word, size_t *length)
         at++;
     if (at == start)
         return false;
+
     *word = start;
     *length = (size_t)(at - start);
     *cursor = at;
@@ -150,6 +158,7 @@ static guint64 parse_named_proc_counter(const char *text, const char *name)
         if (!proc_scan_word(&text, &word, &length) || length != strlen(name) ||
             memcmp(word, name, length) != 0)
             continue;
+
         for (guint64 number; proc_scan_number(&text, &number);)
             value = number;
         break;

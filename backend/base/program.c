@@ -97,6 +97,7 @@ static void read_output(Program *program, int which)
     }
     if (got < 0 && (errno == EINTR || errno == EAGAIN))
         return;
+
     if (got > 0) {
         GString *text = program->texts[which];
         size_t room = which == 0 ? G_MAXSSIZE : STDERR_MAX - MIN(text->len, STDERR_MAX);
@@ -113,6 +114,7 @@ static gboolean capture_output(Program *program, GError **error)
                                  {.fd = program->pipes[1], .events = POLLIN}};
         if (poll_program(program, both, 2) <= 0)
             return fail_timeout_or_cancel(program, error);
+
         for (int i = 0; i < 2; i++)
             if (both[i].fd >= 0 && both[i].revents)
                 read_output(program, i);
@@ -143,6 +145,7 @@ static void set_exit_error(const Program *program, int status, GError **error)
     g_autofree char *text =
         g_utf8_make_valid(output->str, (gssize)MIN(output->len, STDERR_MAX));
     g_strdelimit(g_strchomp(text), "\n", ' ');
+
     (void)g_spawn_check_wait_status(status, &reason);
     wire_error_set(error, WIRE_ERROR_FAILED, "%s: %s%s%s", line, reason->message,
                    *text ? ": " : "", text);
@@ -152,12 +155,15 @@ static gboolean spawn_and_wait(Program *program, GError **error)
 {
     if (!start_program(program, error))
         return FALSE;
+
     gboolean whole = capture_output(program, error) && wait_for_program_exit(program, error);
     for (int i = 0; i < 2; i++)
         io_close(&program->pipes[i]);
+
     if (!whole)
         (void)kill(-program->child.pid, SIGKILL);
     int status = subprocess_wait(&program->child, NULL);
+
     if (whole && program->status && WIFEXITED(status))
         *program->status = WEXITSTATUS(status);
     if (whole && status != 0)
@@ -180,6 +186,7 @@ gboolean program_run_with_input(const char *const *argv, const char *input, guin
                        .input = input,
                        .seconds = seconds,
                        .end = g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC};
+
     if (!spawn_and_wait(&program, error))
         return FALSE;
     if (messages)
@@ -214,6 +221,7 @@ gboolean program_run_with_input_ignore_status(const char *const *argv, const cha
     g_autoptr(GString) output = g_string_new(NULL), complaint = g_string_new(NULL);
     g_autoptr(GError) failure = NULL;
     int status = -1;
+
     if (!spawn_and_wait(
             &(Program){.argv = argv,
                        .texts = {output, complaint},
@@ -224,6 +232,7 @@ gboolean program_run_with_input_ignore_status(const char *const *argv, const cha
             &failure) &&
         status < 0)
         return wire_pass(error, &failure);
+
     *messages = g_strchomp(g_utf8_make_valid(output->str, (gssize)output->len));
     return TRUE;
 }

@@ -47,6 +47,7 @@ static gboolean write_buffered_data(Direction *direction, GError **error)
             direction->begin = direction->end = 0;
         return TRUE;
     }
+
     if (errno == EAGAIN || errno == EINTR)
         return TRUE;
     if (!is_disconnect_errno(errno))
@@ -77,10 +78,12 @@ gboolean pump_copy_both_ways(PumpEnd left, PumpEnd right, GError **error)
     ways[0].to = right.output;
     ways[1].from = right.input;
     ways[1].to = left.output;
+
     for (size_t i = 0; i < 2; i++) {
         g_unix_set_fd_nonblocking(ways[i].from, TRUE, NULL);
         g_unix_set_fd_nonblocking(ways[i].to, TRUE, NULL);
     }
+
     g_autoptr(GError) problem = NULL;
     gboolean half = FALSE; /* `left` reached EOF, so `right` was shut down for writing */
     while (!is_at_eof_and_flushed(&ways[1])) {
@@ -89,6 +92,7 @@ gboolean pump_copy_both_ways(PumpEnd left, PumpEnd right, GError **error)
             if (!half)
                 return TRUE; /* cannot half-close: right.output is closed or not a socket */
         }
+
         struct pollfd polls[4];
         for (size_t i = 0; i < 2; i++) {
             compact_buffer(&ways[i]);
@@ -102,11 +106,13 @@ gboolean pump_copy_both_ways(PumpEnd left, PumpEnd right, GError **error)
             polls[3].fd = left.output;
         if (half && ways[1].end == ways[1].begin)
             polls[3].events = 0;
+
         if (poll(polls, 4, -1) < 0 && errno != EINTR)
             return wire_fail_errno(error, WIRE_ERROR_FAILED,
                                    "cannot poll the relayed connection");
         if (half && polls[3].revents & (POLLERR | POLLHUP | POLLNVAL))
             return TRUE;
+
         for (size_t i = 0; i < 2; i++) {
             if (polls[2 * i].revents && !read_into_buffer(&ways[i], error))
                 return FALSE;

@@ -13,8 +13,10 @@ guint64 size_unit_multiplier(const char *unit, SizeSyntax syntax)
     if (g_once_init_enter(&compiled[syntax]))
         g_once_init_leave(&compiled[syntax],
                           g_regex_new(patterns[syntax], G_REGEX_RAW, 0, NULL));
+
     if (*unit && !g_regex_match(compiled[syntax], unit, 0, NULL))
         return 0;
+
     unit += strspn(unit, " ");
     const char *prefix = *unit ? strchr(prefixes, g_ascii_toupper(*unit)) : NULL;
     guint64 bytes = 1;
@@ -28,9 +30,13 @@ gboolean size_parse(const char *text, SizeSyntax syntax, guint64 *bytes)
     char *end = NULL;
     const double number = g_ascii_strtod(text, &end),
                  unit = (double)size_unit_multiplier(end, syntax);
-    if (end == text || unit == 0 || !(number >= 0 && number * unit < 9e18) ||
-        (syntax == SIZE_KERNEL && end != text + strspn(text, "0123456789")))
+    if (end == text || unit == 0)
         return FALSE;
+    if (!(number >= 0 && number * unit < 9e18))
+        return FALSE;
+    if (syntax == SIZE_KERNEL && end != text + strspn(text, "0123456789"))
+        return FALSE;
+
     *bytes = (guint64)(number * unit);
     return TRUE;
 }

@@ -15,6 +15,7 @@ static int open_socket(const char *path, int type, struct sockaddr_un *address, 
         return -1;
     if (*path == '@')
         address->sun_path[0] = '\0';
+
     return socket(AF_UNIX, type | SOCK_CLOEXEC, 0);
 }
 

@@ -25,6 +25,7 @@ gboolean subprocess_fail_not_installed(const char *program, GError **error)
     } packages[] = {
 #include "backend/base/packages.inc"
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(packages); i++)
         if (g_str_equal(packages[i].program, program))
             return wire_fail(
@@ -45,6 +46,7 @@ static void set_up_process_before_exec(gpointer data)
         start->child->set_up();
     if (!start->child->death_signal)
         return;
+
     (void)prctl(PR_SET_PDEATHSIG, start->child->death_signal);
     if (getppid() != start->parent)
         _exit(1); /* the parent died before the signal was set */
@@ -96,15 +98,18 @@ gboolean subprocess_start(Subprocess *child, const char *const *argv, int input,
     g_autoptr(GError) failure = NULL;
     g_auto(GStrv) plain = child->interactive ? NULL : build_default_environment();
     ChildSetup start = {child, getpid()};
+
     child->pid = 0;
     child->pipes[0] = child->pipes[1] = child->pipes[2] = -1;
     child->captured = child->errors == SUBPROCESS_ERRORS_CAPTURE ? open_stderr_capture() : -1;
+
     const int errors = child->errors == SUBPROCESS_ERRORS_TO_OUTPUT ? output : child->captured;
     int *const input_pipe = input == SUBPROCESS_PIPE ? &child->pipes[0] : NULL;
     int *const output_pipe = output == SUBPROCESS_PIPE ? &child->pipes[1] : NULL;
     int *const errors_pipe = child->errors == SUBPROCESS_ERRORS_PIPE ? &child->pipes[2] : NULL;
     const char *const *environment =
         child->environment ? child->environment : (const char *const *)plain;
+
     GPid pid = 0;
     if (g_spawn_async_with_pipes_and_fds(
             child->interactive ? NULL : "/", argv, environment,
@@ -114,6 +119,7 @@ gboolean subprocess_start(Subprocess *child, const char *const *argv, int input,
         child->pid = child->detached ? 0 : pid;
         return TRUE;
     }
+
     io_close(&child->captured);
     if (g_error_matches(failure, G_SPAWN_ERROR, G_SPAWN_ERROR_NOENT) && argv[0][0] != '/')
         return subprocess_fail_not_installed(argv[0], error);
@@ -128,10 +134,12 @@ GPid subprocess_fork(int keep)
         (void)setsid();
     if (pid != 0 || keep == SUBPROCESS_INHERIT)
         return pid;
+
     const int null = open("/dev/null", O_RDWR);
     for (int standard = 0; null >= 0 && standard <= STDERR_FILENO; standard++)
         if (standard != keep)
             (void)dup2(null, standard);
+
     for (int other = STDERR_FILENO + 1; other < keep; other++)
         (void)close(other);
     closefrom(MAX(keep, STDERR_FILENO) + 1);
@@ -142,6 +150,7 @@ int subprocess_wait(Subprocess *child, char **messages)
 {
     char text[MESSAGES_MAX + 1] = "";
     int status = -1;
+
     if (child->pid) {
         while (waitpid(child->pid, &status, 0) < 0 && errno == EINTR)
             continue;
@@ -150,6 +159,7 @@ int subprocess_wait(Subprocess *child, char **messages)
         io_close(&child->captured);
         child->pid = 0;
     }
+
     if (messages)
         *messages = g_utf8_make_valid(g_strstrip(text), -1);
     return status;
@@ -158,6 +168,7 @@ int subprocess_wait(Subprocess *child, char **messages)
 gboolean subprocess_finish(Subprocess *child, char **line)
 {
     int status = subprocess_wait(child, line);
+
     if (g_utf8_strlen(*line, -1) > LINE_MAX_CHARS)
         *g_utf8_offset_to_pointer(*line, LINE_MAX_CHARS) = '\0';
     for (char *letter = *line; *letter; letter++)

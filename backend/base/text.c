@@ -10,6 +10,7 @@ char *wire_text_sanitize(const char *text, gssize length, gboolean lines)
 {
     g_autofree char *valid = g_utf8_make_valid(text, length);
     GString *clean = g_string_new(NULL);
+
     for (const char *next = valid; *next; next = g_utf8_next_char(next)) {
         gunichar character = g_utf8_get_char(next);
         if (character == '\n' || character == '\t')
@@ -26,6 +27,7 @@ char *wire_text_hide_url_secrets(const char *text)
     char *valid = g_utf8_make_valid(text, -1);
     if (!strstr(valid, "://"))
         return valid;
+
     static const char *const rules[][2] = {
         /* A query after a password goes first: the next rule would end at an @ in it. */
         {"(https?://[^/?#\\s]*@[^?\\s]*\\?)\\S*[^\\s:,]", "\\1" WIRE_REDACTED},
@@ -35,6 +37,7 @@ char *wire_text_hide_url_secrets(const char *text)
         {"(https?://)[^/?#\\s]*@", "\\1" WIRE_REDACTED "@"},
         {"(https?://[^?\\s]*\\?)\\S*[^\\s:,]", "\\1" WIRE_REDACTED},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(rules); i++) {
         g_autoptr(GRegex) secret = g_regex_new(rules[i][0], G_REGEX_CASELESS, 0, NULL);
         g_autofree char *before = valid;

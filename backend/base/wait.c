@@ -54,10 +54,12 @@ gboolean wait_for_rate_limit(const Job *job, JobLimit *limit, guint64 bytes, GEr
     static GMutex mutex;
     if (!limit || !limit->rate)
         return job_may_continue(job, error);
+
     g_mutex_lock(&mutex);
     const gint64 now = g_get_monotonic_time();
     const gint64 due = limit->due = (limit->due ? MAX(limit->due, now - CREDIT_US) : now) +
                                     (gint64)(bytes * G_USEC_PER_SEC / limit->rate);
     g_mutex_unlock(&mutex);
+
     return wait_sleep_cancellable(job, due - now, error);
 }
