@@ -5,8 +5,8 @@
 #include "agent/core/alarms.h"
 #include "agent/guest/inventory/guests.h"
 #include "agent/notify/notifier.h"
-#include "agent/rpc/roles.h"
 #include "agent/schedule/calendar.h"
+#include "agent/schedule/nodes.h"
 #include "agent/schedule/readiness.h"
 #include "agent/schedule/summary.h"
 #include "agent/store/document.h"
@@ -188,39 +188,13 @@ static json_t *read_last_runs_of_schedule(const Schedule *schedule)
     return schedule_table_read_runs(schedule->table, schedule->name);
 }
 
-/* Returns the guest on whose node the schedule runs; NULL if it runs on one node or on all. */
-static const char *target_guest_of_schedule(const Schedule *schedule)
-{
-    return schedule->document.node ? NULL : scheduled_params(schedule->document.params).guest;
-}
-
-/* Returns the schedule's nodes as new strings; none if it runs wherever its guest is. */
-static GPtrArray *list_nodes_that_run_schedule(const Schedule *schedule)
-{
-    const Agent *agent = schedule->table->agent;
-    const CorosyncText *conf = cluster_manager_corosync_conf(agent->cluster);
-    const char *node = schedule->document.node;
-    GPtrArray *names = g_ptr_array_new_with_free_func(g_free);
-
-    if (target_guest_of_schedule(schedule))
-        return names;
-    if (node || !conf) {
-        g_ptr_array_add(names, g_strdup(node ? node : agent->node));
-        return names;
-    }
-
-    g_autoptr(GPtrArray) nodes = corosync_conf_nodes(conf);
-    PTR_EACH (const CorosyncNode, member, nodes)
-        g_ptr_array_add(names, g_strdup(member->name));
-    return names;
-}
-
 /* Pings the schedule's monitoring URL only if its run succeeded on all nodes: one node's
  * success must not hide that another failed or is down. */
 static void ping_healthcheck_if_all_succeeded(const Schedule *schedule)
 {
     g_autoptr(json_t) runs = read_last_runs_of_schedule(schedule);
-    g_autoptr(GPtrArray) nodes = list_nodes_that_run_schedule(schedule);
+    g_autoptr(GPtrArray) nodes =
+        schedule_list_nodes(schedule->table->agent, &schedule->document);
     const ScheduleRun own = schedule_run(schedule->run);
     PTR_EACH (const char, node, nodes) {
         const ScheduleRun run = schedule_run(json_object_get(runs, node));
@@ -488,67 +462,9 @@ static void call_scheduled_method(Schedule *schedule)
 
 /* ---- timing ---- */
 
-/* The store also has the guests of a node whose driver is down. */
-static gboolean may_cluster_have_guest(const Agent *agent, const char *word)
-{
-    if (g_hash_table_size(cluster_manager_lost_nodes(agent->cluster)) > 0)
-        return TRUE;
-
-    g_autoptr(json_t) warnings = guest_table_warnings(agent->guests);
-    if (json_array_size(warnings) > 0)
-        return TRUE;
-
-    g_autofree char *folded = wire_normalize_and_casefold_name(word);
-    guint64 number = 0;
-    (void)g_ascii_string_to_unsigned(word, 10, 1, G_MAXINT, &number, NULL);
-
-    g_autoptr(json_t) guests = guest_table_list_cluster_guests(agent->guests, NULL);
-    WIRE_EACH (cluster_guest_item, guest, guests) {
-        if (g_str_equal(guest.id, word) || guest_number_in_id(guest.id) == (int)number)
-            return TRUE;
-
-        g_autofree char *name = wire_normalize_and_casefold_name(guest.name);
-        if (g_strcmp0(name, folded) == 0)
-            return TRUE;
-    }
-    return FALSE;
-}
-
 static gboolean runs_on_this_node(const Schedule *schedule)
 {
-    const Agent *agent = schedule->table->agent;
-    const char *node = schedule->document.node;
-    const char *guest = target_guest_of_schedule(schedule);
-    if (node)
-        return strcmp(node, agent->node) == 0;
-    if (!guest)
-        return TRUE;
-
-    g_autoptr(GError) error = NULL;
-    if (guest_table_resolve(agent->guests, guest, &error))
-        return TRUE;
-
-    /* If the name is ambiguous, or no node has the guest, run anyway: the failure is then
-     * reported, while a skipped run would go unnoticed. */
-    if (wire_error_code(error) == WIRE_ERROR_AMBIGUOUS)
-        return TRUE;
-    if (!cluster_store_is_leader(cluster_manager_get_store(agent->cluster)))
-        return FALSE;
-    return !may_cluster_have_guest(agent, guest);
-}
-
-/* Returns when the schedule's guest on this node was created, in seconds since 1970, or 0. What
- * was due or requested before that was meant for another guest. */
-static double get_guest_creation_time(const Schedule *schedule)
-{
-    const Agent *agent = schedule->table->agent;
-    const Guest *guest =
-        guest_table_resolve(agent->guests, target_guest_of_schedule(schedule), NULL);
-    if (!guest)
-        return 0;
-
-    g_autoptr(json_t) document = roles_read_guest_document(agent->store, guest->id);
-    return wire_get_number(document, "created", 0);
+    return schedule_runs_on_this_node(schedule->table->agent, &schedule->document);
 }
 
 static gboolean is_run_requested_here(const Schedule *schedule)
@@ -556,7 +472,7 @@ static gboolean is_run_requested_here(const Schedule *schedule)
     const gint64 asked = schedule->document.asked;
     if (asked <= schedule_run(schedule->run).asked)
         return FALSE;
-    if (!target_guest_of_schedule(schedule))
+    if (!schedule_followed_guest(&schedule->document))
         return runs_on_this_node(schedule);
 
     /* The guest's former node may have served the request. */
@@ -567,7 +483,9 @@ static gboolean is_run_requested_here(const Schedule *schedule)
 
     if (!runs_on_this_node(schedule))
         return FALSE;
-    return get_guest_creation_time(schedule) * G_USEC_PER_SEC <= (double)asked;
+    const double created =
+        schedule_guest_creation_time(schedule->table->agent, &schedule->document);
+    return created * G_USEC_PER_SEC <= (double)asked;
 }
 
 /* Returns the time from which to search for the schedule's next run. If the schedule's guest
@@ -696,7 +614,8 @@ static gboolean has_node_started_scheduled_run(const Schedule *schedule, const c
 static char *describe_nodes_with_overdue_run(const Schedule *schedule)
 {
     g_autoptr(json_t) runs = read_last_runs_of_schedule(schedule);
-    g_autoptr(GPtrArray) nodes = list_nodes_that_run_schedule(schedule);
+    g_autoptr(GPtrArray) nodes =
+        schedule_list_nodes(schedule->table->agent, &schedule->document);
     g_autoptr(GString) names = g_string_new(NULL);
     PTR_EACH (const char, node, nodes)
         if (strcmp(node, schedule->table->agent->node) != 0 &&
@@ -713,7 +632,7 @@ static char *describe_nodes_with_overdue_run(const Schedule *schedule)
             return NULL;
     return g_strdup_printf(
         "on any node: check that the guest %s exists and that its node is up",
-        target_guest_of_schedule(schedule));
+        schedule_followed_guest(&schedule->document));
 }
 
 static void report_overdue_runs_on_other_nodes(Schedule *schedule)
@@ -725,10 +644,11 @@ static void report_overdue_runs_on_other_nodes(Schedule *schedule)
 
     g_autofree char *missing = describe_nodes_with_overdue_run(schedule);
     gboolean has_guest =
-        missing && target_guest_of_schedule(schedule) && runs_on_this_node(schedule);
+        missing && schedule_followed_guest(&schedule->document) && runs_on_this_node(schedule);
     /* The guest migrated here after the run was due. */
     if (has_guest && !schedule->own.due &&
-        get_guest_creation_time(schedule) <= (double)others->due)
+        schedule_guest_creation_time(schedule->table->agent, &schedule->document) <=
+            (double)others->due)
         schedule->own = *others;
 
     if (!missing || has_guest) {
@@ -771,7 +691,7 @@ static gboolean has_later_run_succeeded(const Schedule *schedule)
 /* Once the guest is on another node, no run on this one would end the failure. */
 static void forget_outdated_failure(Schedule *schedule)
 {
-    const char *guest = target_guest_of_schedule(schedule);
+    const char *guest = schedule_followed_guest(&schedule->document);
     if (!guest || !g_str_equal(schedule_run(schedule->run).state, "failed"))
         return;
     if (guest_table_resolve(schedule->table->agent->guests, guest, NULL))

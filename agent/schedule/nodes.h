@@ -1,0 +1,16 @@
+/* schedule/nodes - where a schedule runs: on one node, on all, or wherever its guest is. */
+#pragma once
+
+#include "agent/schedule/schedules.h"
+
+/* Returns the guest on whose node the schedule runs; NULL if it runs on one node or on all. */
+const char *schedule_followed_guest(const ScheduleDocument *schedule);
+
+/* Returns the schedule's nodes as new strings; none if it runs wherever its guest is. */
+GPtrArray *schedule_list_nodes(const Agent *agent, const ScheduleDocument *schedule);
+
+gboolean schedule_runs_on_this_node(const Agent *agent, const ScheduleDocument *schedule);
+
+/* Returns when the schedule's guest on this node was created, in seconds since 1970, or 0. What
+ * was due or requested before that was meant for another guest. */
+double schedule_guest_creation_time(const Agent *agent, const ScheduleDocument *schedule);
