@@ -1,6 +1,7 @@
 /* Backup methods that finish quickly. Each runs in a worker, because it accesses a storage,
  * which may hang. */
 #include "agent/backup/dump.h"
+#include "agent/backup/live/protection.h"
 #include "agent/backup/owner.h"
 #include "agent/backup/prune.h"
 #include "agent/backup/restore.h"
@@ -271,10 +272,15 @@ static gpointer run_set_backup_properties(gpointer data, GError **error)
     BackupSetParams params = backup_set_params(work.params);
     g_autoptr(BackupStore) store =
         backup_storage_open(work.storages, params.storage, params.backup, error);
-    if (!store ||
-        (params.given.protected &&
-         !store->ops->protect(store, params.backup, params.protected, error)) ||
-        (params.notes && !backup_notes_change(store, params.backup, params.notes, NULL, error)))
+    if (!store)
+        return NULL;
+
+    if (params.protected && !live_restore_check_user_may_protect(store, params.backup, error))
+        return NULL;
+    if (params.given.protected &&
+        !store->ops->protect(store, params.backup, params.protected, error))
+        return NULL;
+    if (params.notes && !backup_notes_change(store, params.backup, params.notes, NULL, error))
         return NULL;
     return json_object();
 }

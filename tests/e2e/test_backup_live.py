@@ -132,6 +132,25 @@ def lost_backup(lab):
         rpc.call("storage.remove", storage=storage, confirm=storage)
 
 
+def late_release(lab):
+    rpc = lab.rpc()
+    vm = Vm(lab, rpc, "patient", sizes=(181,))
+    done("a live restore begins", rpc, "backup.restore", **vm.begin())
+    refused("a protection that it would clear is refused", "busy", "", rpc, "backup.set", backup=vm.backup,
+            protected=True)
+
+    flag = f"{IMAGES}/backup/{vm.backup}/.protected"
+    lab.run("mount", "--bind", flag, flag)
+    task = rpc.call(RESUME, guest="patient", bandwidth=0)["task"]
+    becomes("the task waits for a store that cannot release the backup", True,
+            lambda: "protection" in str(rpc.call("task.show", task=task)))
+
+    lab.run("umount", flag)
+    vm.await_end(rpc)
+    same("and releases it when it can", False, is_protected(rpc, vm.backup, "local"))
+    vm.verify(rpc)
+
+
 def swapped_chunk(lab):
     """Its blob is intact, so only its digest tells. An ordinary restore checks that after it has written the chunk."""
     rpc = lab.rpc()
@@ -202,5 +221,5 @@ def proxmox_option(lab):
     lab.gantry("guest", "stop", 301)
 
 
-lib.run_cases([stopped_meanwhile, refusals_meanwhile, lost_backup, swapped_chunk, unsuitable_backups,
+lib.run_cases([stopped_meanwhile, refusals_meanwhile, lost_backup, late_release, swapped_chunk, unsuitable_backups,
                automatic_snapshots, proxmox_option, booted_guest])

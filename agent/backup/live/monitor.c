@@ -210,7 +210,7 @@ static void on_listed(gpointer result, const GError *error, gpointer user)
 
 static gpointer list_records(gpointer data, GError **error)
 {
-    return live_record_list();
+    return live_record_list(error);
 }
 
 static gboolean on_tick(gpointer user)

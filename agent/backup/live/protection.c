@@ -8,11 +8,9 @@
 
 enum { BUSY_SECONDS = 5, BUSY_POLL_US = 250000 };
 
-static gboolean is_protected_for_other_vm(const char *native, const char *store,
-                                          const char *backup)
+static gboolean is_protected_for_other_vm(const json_t *natives, const char *native,
+                                          const char *store, const char *backup)
 {
-    g_autoptr(json_t) natives = live_record_list();
-
     STRINGS_EACH (other, wire_strings_from_json(natives)) {
         g_autoptr(json_t) json = live_record_read(other, NULL);
         const LiveRecord record = live_record(json);
@@ -62,12 +60,15 @@ gboolean live_restore_protect_backup(const TaskRequest *request, BackupStore *st
                                      json_t *record, const Job *job, GError **error)
 {
     const LiveRecord fields = live_record(record);
+    g_autoptr(json_t) natives = live_record_list(error);
+    if (!natives)
+        return FALSE;
 
     gboolean is_protected = FALSE;
     if (!read_flag(store, fields.backup, &is_protected, error))
         return FALSE;
     if (is_protected &&
-        !is_protected_for_other_vm(request->native, store->label, fields.backup))
+        !is_protected_for_other_vm(natives, request->native, store->label, fields.backup))
         return TRUE;
 
     wire_set_boolean(record, "protects", TRUE);
@@ -99,22 +100,56 @@ static gboolean clear_flag(const TaskRequest *request, const LiveRecord *record,
     return write_flag(store, record->backup, FALSE, error);
 }
 
-gboolean live_restore_release_backup(const TaskRequest *request, json_t *record, const Job *job,
-                                     GError **error)
+static gboolean forget_protection(const TaskRequest *request, json_t *record, GError **error)
+{
+    wire_set_boolean(record, "protects", FALSE);
+    return live_record_write(request->native, record, error);
+}
+
+gboolean live_restore_try_release_backup(const TaskRequest *request, json_t *record,
+                                         GError **error)
 {
     const LiveRecord fields = live_record(record);
     if (!fields.protects)
         return TRUE;
 
-    g_autoptr(GError) failure = NULL;
-    const gboolean is_last =
-        !is_protected_for_other_vm(request->native, fields.store, fields.backup);
-    if (is_last && !clear_flag(request, &fields, &failure))
-        job_warn(job,
-                 "%s may still be protected (%s): clear that with 'gantry backup set %s "
-                 "--protected=no'",
-                 fields.backup, failure->message, fields.backup);
+    g_autoptr(json_t) natives = live_record_list(error);
+    if (!natives)
+        return FALSE;
 
-    wire_set_boolean(record, "protects", FALSE);
-    return live_record_write(request->native, record, error);
+    const gboolean is_last =
+        !is_protected_for_other_vm(natives, request->native, fields.store, fields.backup);
+    if (is_last && !clear_flag(request, &fields, error))
+        return FALSE;
+    return forget_protection(request, record, error);
+}
+
+gboolean live_restore_release_backup(const TaskRequest *request, json_t *record, const Job *job,
+                                     GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    if (live_restore_try_release_backup(request, record, &failure))
+        return TRUE;
+
+    const char *backup = live_record(record).backup;
+    job_warn(job,
+             "%s may still be protected (%s): clear that with 'gantry backup set %s "
+             "--protected=no'",
+             backup, failure->message, backup);
+    return forget_protection(request, record, error);
+}
+
+gboolean live_restore_check_user_may_protect(const BackupStore *store, const char *backup,
+                                             GError **error)
+{
+    g_autoptr(json_t) natives = live_record_list(error);
+    if (!natives)
+        return FALSE;
+
+    if (is_protected_for_other_vm(natives, "", store->label, backup))
+        return wire_fail(error, WIRE_ERROR_BUSY,
+                         "a live restore protects %s, and clears the protection when it ends: "
+                         "protect the backup after that",
+                         backup);
+    return TRUE;
 }

@@ -17,6 +17,7 @@
 
 #include <unistd.h>
 
+enum { RELEASE_SECONDS = 120 };
 enum { POLL_US = 100000, RESUME_US = 1000000, SYNC_US = 5000000 };
 enum { THREADS = 8, THREADS_PER_DISK_MIN = 2, COPY_PERCENT = 98 };
 
@@ -376,6 +377,31 @@ static gboolean copy_backup(Restore *restore, GError **error)
     return save_record(restore, error);
 }
 
+/* A store that is restarting must not leave the backup protected for good. The VM runs and can
+ * be started meanwhile. If the store stays away, finish() warns. */
+static gboolean wait_for_release(Restore *restore, GError **error)
+{
+    if (!start_exports(restore, error))
+        return FALSE;
+
+    Waiter waiter = waiter_with_retry_timeout(restore->job, RELEASE_SECONDS, RESUME_US);
+    do {
+        if (!poll_disks(restore, &(LiveDiskProgress){0}, error))
+            return FALSE;
+
+        g_autoptr(GError) failure = NULL;
+        if (live_restore_try_release_backup(restore->request, restore->record, &failure))
+            return TRUE;
+
+        const WireErrorCode code = wire_error_code(failure);
+        if (code == WIRE_ERROR_NOT_FOUND || code == WIRE_ERROR_NOT_ALLOWED)
+            return TRUE;
+        job_report_progress(restore->job, COPY_PERCENT,
+                            "waiting to clear the backup's protection");
+    } while (wait_before_retry(&waiter));
+    return job_may_continue(restore->job, error);
+}
+
 /* ---- merging ---- */
 
 /* Fails with WIRE_ERROR_CONFLICT if it should be tried again. */
@@ -503,6 +529,8 @@ gboolean live_restore_run(const TaskRequest *request, const Job *job, json_t **r
     const LiveRecord record = live_record(restore.record);
     limited = job_copy_with_rate_limit(job, (guint64)record.bandwidth << 20, &limit);
     if (!record.copied && !copy_backup(&restore, error))
+        return FALSE;
+    if (!wait_for_release(&restore, error))
         return FALSE;
     if (!merge_and_finish(&restore, error))
         return FALSE;

@@ -86,9 +86,12 @@ gboolean live_record_remove(const char *native, GError **error)
     return TRUE;
 }
 
-json_t *live_record_list(void)
+json_t *live_record_list(GError **error)
 {
-    g_autoptr(GPtrArray) names = directory_list(RECORDS, NULL);
+    g_autoptr(GPtrArray) names = directory_list(RECORDS, error);
+    if (!names)
+        return NULL;
+
     json_t *natives = json_array();
     PTR_EACH (const char, name, names)
         if (g_uuid_string_is_valid(name))

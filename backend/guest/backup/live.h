@@ -48,7 +48,7 @@ json_t *live_record_read(const char *native, GError **error);
 gboolean live_record_write(const char *native, const json_t *record, GError **error);
 gboolean live_record_remove(const char *native, GError **error);
 /* Returns a new array with the UUIDs of the VMs that have a record. */
-json_t *live_record_list(void);
+json_t *live_record_list(GError **error);
 /* The caller clears the result. */
 VolumeLocator live_record_get_volume(const LiveRecordDisk *disk);
 
