@@ -64,14 +64,16 @@ static void collect_remote_guest_disks(const Agent *agent, const StoreDocument *
     g_autoptr(GMatchInfo) match = NULL;
     if (!text || !g_regex_match(names, text, 0, &match))
         return;
+
     g_autofree char *path = g_path_get_dirname(document->path);
     g_autoptr(json_t) guest = document_read(agent->store, path, NULL);
-    const char *node = guest_record(guest).node;
+    const GuestRecord record = guest_record(guest);
+    const char *node = record.node;
     for (; !g_str_equal(node, agent->node) && g_match_info_matches(match);
          (void)g_match_info_next(match, NULL)) {
         g_autofree char *name = g_match_info_fetch(match, 0);
         g_autofree char *whom =
-            g_strdup_printf("%s on %s", WIRE_OR(guest_record(guest), name, "a guest"), node);
+            g_strdup_printf("%s on %s", WIRE_OR(record, name, "a guest"), node);
         json_array_append_new(guests, disk_user_json(&(DiskUser){whom, name}));
     }
 }
@@ -95,9 +97,11 @@ static void add_block_device_user(json_t *guests, const GuestRefs *refs, const c
     struct stat status;
     if (*path != '/' || guest_refs_path_is_unresponsive(path))
         return;
+
     gboolean exists = stat(path, &status) == 0, block = exists && S_ISBLK(status.st_mode);
     if (!block && (exists || !g_str_has_prefix(path, "/dev/")))
         return;
+
     g_autofree char *whom = guest_refs_find_users_of_path(refs, path);
     g_autofree char *number =
         block ? g_strdup_printf("%u:%u", major(status.st_rdev), minor(status.st_rdev)) : NULL;
@@ -113,9 +117,11 @@ static gboolean add_devices_used_by_local_guests(const GuestSettings *settings, 
         guest_refs_collect_local_used_paths(settings, NULL, GUEST_KIND_VM, NULL, error);
     if (!refs)
         return FALSE;
+
     g_autofree char *text = guest_refs_serialize_used_paths(refs);
     SPLIT_EACH (path, text, "\n")
         add_block_device_user(guests, refs, path);
+
     /* A passed-through controller's disks reappear on the node while its VM is stopped. If
      * libvirt has guests and is unresponsive, guest_refs_collect_local_used_paths() has already
      * failed. */
@@ -177,6 +183,7 @@ static json_t *read_smart_of_due_disks(const SurveyJob *work, const json_t *rows
     const json_t *fresh = work->fresh ? disk_usage_find_row(rows, work->fresh, NULL) : NULL;
     gint64 end = g_get_monotonic_time() + (gint64)SMART_BUDGET * G_USEC_PER_SEC;
     json_t *readings = json_object();
+
     WIRE_EACH (disk_item, row, rows) {
         gboolean due = work->recent && !wire_array_has(work->recent, row.id) &&
                        g_get_monotonic_time() < end;
@@ -196,6 +203,7 @@ static gpointer scan_host_disks_and_smart(gpointer data, GError **error)
         json_object_set_new(
             work->known, "unknown",
             json_pack("{s:o}", "guests", wire_json_string_new(unknown->message)));
+
     json_t *survey = storage_run_query("disks", "/dev", work->known, SURVEY_SECONDS, &failure);
     if (!survey && wire_error_code(failure) == WIRE_ERROR_TIMEOUT)
         return wire_fail_null(
@@ -205,6 +213,7 @@ static gpointer scan_host_disks_and_smart(gpointer data, GError **error)
             g_get_host_name());
     if (!survey)
         return wire_pass_null(error, &failure);
+
     json_object_set_new(survey, "readings",
                         read_smart_of_due_disks(work, disk_list_result(survey).disks));
     return survey;
@@ -217,7 +226,8 @@ static gpointer scan_host_disks_and_smart(gpointer data, GError **error)
 static void store_smart_readings(DiskMonitor *monitor, json_t *survey, json_int_t number)
 {
     json_t *readings = json_object();
-    WIRE_EACH (disk_item, row, disk_list_result(survey).disks) {
+    const DiskListResult found = disk_list_result(survey);
+    WIRE_EACH (disk_item, row, found.disks) {
         const json_t *fresh = json_object_get(json_object_get(survey, "readings"), row.id);
         json_t *before = json_object_get(monitor->readings, row.id);
         if (number < smart_reading(before).survey)
@@ -227,6 +237,7 @@ static void store_smart_readings(DiskMonitor *monitor, json_t *survey, json_int_
             wire_set_integer(reading, "updated", wire_now_unix_seconds());
             wire_set_integer(reading, "survey", number);
         }
+
         (void)json_object_update(row.json, reading);
         (void)json_object_del(row.json, "survey");
         (void)json_object_set_new(readings, row.id, reading);
@@ -234,7 +245,8 @@ static void store_smart_readings(DiskMonitor *monitor, json_t *survey, json_int_
             wire_set_nonempty_string(row.json, "health", "unknown");
         wire_set_nonempty_string(row.json, "node", monitor->agent->node);
     }
-    JSON_EACH (pool, disk_list_result(survey).pools)
+
+    JSON_EACH (pool, found.pools)
         wire_set_nonempty_string(pool, "node", monitor->agent->node);
     (void)json_object_del(survey, "readings");
     wire_json_unref_and_set(&monitor->readings, readings);
@@ -247,9 +259,13 @@ static void update_alarms(DiskMonitor *monitor, const json_t *survey)
     JSON_MEMBERS (key, alarm, monitor->alarms)
         if (!json_object_get(alarms, key))
             alarms_clear_by_key(agent->alarms, key);
-    JSON_MEMBERS (key, alarm, alarms)
-        alarms_raise(agent->alarms, disk_alarm(alarm).error ? EVENT_ERROR : EVENT_WARNING, key,
-                     agent->node, "%s", disk_alarm(alarm).text);
+
+    JSON_MEMBERS (key, json, alarms) {
+        const DiskAlarm alarm = disk_alarm(json);
+        alarms_raise(agent->alarms, alarm.error ? EVENT_ERROR : EVENT_WARNING, key, agent->node,
+                     "%s", alarm.text);
+    }
+
     alarms_clear_by_key(agent->alarms, SILENT_KEY);
     wire_json_unref_and_set(&monitor->alarms, alarms);
 }
@@ -260,18 +276,23 @@ static void on_disks_surveyed(gpointer result, const GError *error, gpointer use
     g_autoptr(json_t) survey = result;
     DiskMonitor *monitor = work->monitor;
     const Agent *agent = monitor->agent;
+
     if (survey)
         store_smart_readings(monitor, survey, (json_int_t)work->number);
     if (survey && work->number > monitor->evaluated) {
         monitor->evaluated = work->number;
         update_alarms(monitor, survey);
     }
+
     if (work->request) {
         GError *failure = error ? g_error_copy(error) : NULL;
-        json_t *answer = survey ? work->answer(work->request, survey, &failure) : NULL;
+        json_t *answer = NULL;
+        if (survey)
+            answer = work->answer(work->request, survey, &failure);
         request_finish(work->request, answer, failure);
         return;
     }
+
     monitor->waiting = FALSE;
     if (error && wire_error_code(error) == WIRE_ERROR_TIMEOUT)
         alarms_raise(agent->alarms, EVENT_WARNING, SILENT_KEY, agent->node, "%s",
@@ -301,6 +322,7 @@ static void begin_disk_scan(DiskMonitor *monitor, Request *request, const DiskQu
                         .number = ++monitor->started,
                         .request = request,
                         .answer = query->answer};
+
     if (!query->no_smart)
         work->recent = query->all_fresh ? json_array() : list_disks_with_fresh_smart(monitor);
     if (request) {
@@ -310,6 +332,7 @@ static void begin_disk_scan(DiskMonitor *monitor, Request *request, const DiskQu
         json_object_set_new(work->known, "guests", list_disks_used_by_remote_guests(agent));
         work->settings = agent_get_guest_settings(agent);
     }
+
     worker_submit(agent->workers,
                   &(WorkerJob){.key = request ? "the node's disks" : "the health of the disks",
                                .deadline = DEADLINE,
@@ -377,6 +400,7 @@ static json_t *describe_disk_with_partitions(const Request *request, json_t *sur
     json_t *disk = disk_usage_find_row(rows, disk_show_params(request->params).disk, error);
     if (!disk)
         return NULL;
+
     json_t *partitions = json_array();
     WIRE_EACH (disk_item, row, rows)
         if (g_strcmp0(row.parent, disk_item(disk).disk) == 0)
@@ -406,6 +430,7 @@ static json_t *build_scan_result(const Request *request, json_t *survey, GError 
             json_array_append_new(offers, json_pack("{s:s,s:o}", "value", row.disk, "note",
                                                     wire_json_string_new(g_strchomp(note))));
     }
+
     json_object_set_new(survey, "offers", json_pack("{s:o}", "disks", offers));
     return json_incref(survey);
 }

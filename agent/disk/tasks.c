@@ -64,10 +64,12 @@ static gboolean rescan_and_check_disk_identities(const TaskRequest *request,
     g_autoptr(json_t) names = json_array();
     WIRE_EACH (disk_item, row, pinned->rows)
         json_array_append_new(names, json_string(row.disk));
+
     json_t *survey = scan_disks(request, names, error);
     if (!survey)
         return FALSE;
     wire_json_unref_and_set(&pinned->survey, survey);
+
     for (size_t i = 0; i < json_array_size(pinned->rows); i++) {
         const DiskItem before = disk_item(json_array_get(pinned->rows, i));
         json_t *now = wire_array_find(disk_list_result(survey).disks, "disk", before.disk);
@@ -93,6 +95,7 @@ static gboolean hold_disks_open_and_rescan(const TaskRequest *request, json_t *r
             return FALSE;
         g_ptr_array_add(pinned->pins, pin);
     }
+
     return rescan_and_check_disk_identities(request, pinned, error);
 }
 
@@ -107,20 +110,24 @@ static gboolean open_requested_disks_if_unused(const TaskRequest *request, const
     g_autoptr(json_t) survey = scan_disks(request, NULL, error), rows = json_array();
     if (!survey)
         return FALSE;
+
     JSON_EACH (name, names) {
         const DiskItem row = disk_item(disk_usage_find_row(disk_list_result(survey).disks,
                                                            json_string_value(name), error));
         if (!row.json)
             return FALSE;
+
         const DiskItem twin = disk_item(wire_array_find(rows, "wwn", row.wwn));
         if (wire_array_find(rows, "id", row.id) ||
             (twin.json && g_str_equal(twin.serial, row.serial)))
             return wire_fail(error, WIRE_ERROR_PARAMS, "the disk %s is named twice", row.disk);
+
         /* Check first, so that a disk in use is never opened. */
         if (!check_disk_unused(row, error))
             return FALSE;
         json_array_append(rows, row.json);
     }
+
     return hold_disks_open_and_rescan(request, g_steal_pointer(&rows), pinned, error);
 }
 
@@ -132,6 +139,7 @@ static gboolean wipe_disk_and_partitions(const HeldOpenDisks *pinned, size_t ind
     WIRE_EACH (disk_item, row, disk_list_result(pinned->survey).disks)
         if (g_strcmp0(row.parent, disk.disk) == 0)
             g_strv_builder_add(builder, row.path);
+
     g_auto(GStrv) partitions = g_strv_builder_end(builder);
     return disk_wipe(pinned->pins->pdata[index], (const char *const *)partitions, job, error);
 }
@@ -163,6 +171,7 @@ static gboolean run_wipe(const TaskRequest *request, const Job *job, json_t **re
     g_auto(HeldOpenDisks) pinned = {0};
     if (!lock || !open_requested_disks_if_unused(request, names, &pinned, error))
         return FALSE;
+
     const DiskItem disk = disk_item(json_array_get(pinned.rows, 0));
     if (!g_str_equal(disk.id, params.id))
         return wire_fail_remedy(
@@ -170,10 +179,14 @@ static gboolean run_wipe(const TaskRequest *request, const Job *job, json_t **re
             "%s is not the disk with the id %s, but %s, so nothing was wiped: "
             "'gantry disk ls' has the present names",
             params.disk, params.id, disk.id);
+
     job_log(job, "%s: %s, serial %s: %s", disk.path, WIRE_OR(disk, model, "no model"),
             WIRE_OR(disk, serial, "unknown"), disk.use);
-    return check_disk_unused(disk, error) && job_may_continue(job, error) &&
-           wipe_disk_and_partitions(&pinned, 0, job, error);
+    if (!check_disk_unused(disk, error))
+        return FALSE;
+    if (!job_may_continue(job, error))
+        return FALSE;
+    return wipe_disk_and_partitions(&pinned, 0, job, error);
 }
 
 /* ---- disk.create_storage ---- */
@@ -237,6 +250,7 @@ static json_t *build_storage_add_params(const TaskRequest *request, const DiskLa
     wire_set_nonempty_string(own, "kind", layout->kind);
     if (!read_storage_settings(request, layout->name, &stored, error))
         return NULL;
+
     gboolean fits = !storage_add_params(stored).shared;
     JSON_MEMBERS (name, value, own)
         fits = fits && json_equal(value, json_object_get(stored, name));
@@ -244,15 +258,17 @@ static json_t *build_storage_add_params(const TaskRequest *request, const DiskLa
         return wire_fail_field_null(error, WIRE_ERROR_STATE, "storage",
                                     "there is a storage %s already: choose another name",
                                     layout->name);
+
     g_autoptr(json_t) nodes = json_array();
     StorageAddParams params = storage_add_params(stored ? stored : own);
     (void)json_array_extend(nodes, json_object_get(stored, "nodes"));
     if (!storage_is_on_node(stored, local_node_name(request)))
         wire_array_add(nodes, local_node_name(request));
+
     params.storage = layout->name;
     params.nodes = wire_strings_from_json(nodes);
-    params.content =
-        WIRE_OR(disk_create_storage_params(request->params), content, params.content);
+    const DiskCreateStorageParams asked = disk_create_storage_params(request->params);
+    params.content = WIRE_OR(asked, content, params.content);
     params.given.nodes = params.nodes.count > 0;
     params.given.content = params.content.count > 0;
     return storage_add_params_json(&params);
@@ -264,9 +280,13 @@ static gboolean add_storage(const TaskRequest *request, const DiskLayout *layout
     /* Lock, so that two nodes adding themselves to the storage do not lose an update. */
     g_autofree char *name = g_strconcat("storage-", layout->name, NULL);
     g_autoptr(StorageLock) lock = storage_lock_acquire(name, TRUE, error);
-    json_t *params = lock ? build_storage_add_params(request, layout, error) : NULL;
-    g_autoptr(json_t) added =
-        params ? task_call_agent(request, "storage.add", params, error) : NULL;
+    if (!lock)
+        return FALSE;
+
+    json_t *params = build_storage_add_params(request, layout, error);
+    if (!params)
+        return FALSE;
+    g_autoptr(json_t) added = task_call_agent(request, "storage.add", params, error);
     return added != NULL;
 }
 
@@ -305,23 +325,40 @@ static gboolean run_create_storage(const TaskRequest *request, const Job *job, j
     g_autofree char *uuid = g_uuid_string_random();
     g_autoptr(StorageLock) lock = storage_lock_acquire(LOCK, FALSE, error);
     g_auto(HeldOpenDisks) pinned = {0};
-    if (!lock || !open_requested_disks_if_unused(request, params.disks.items, &pinned, error) ||
-        !check_disks_blank(&pinned, error))
+    if (!lock)
         return FALSE;
+    if (!open_requested_disks_if_unused(request, params.disks.items, &pinned, error))
+        return FALSE;
+    if (!check_disks_blank(&pinned, error))
+        return FALSE;
+
     const DiskLayout layout = disk_layout_from_params(request->params, uuid, pinned.rows);
-    g_autoptr(json_t) planned =
-        params.no_storage ? NULL : build_storage_add_params(request, &layout, error);
-    if ((!params.no_storage && !planned) ||
-        !disk_layout_check_can_create(&layout, disk_list_result(pinned.survey).pools, error) ||
-        !wipe_partition_tables(&pinned, job, error))
+    g_autoptr(json_t) planned = NULL;
+    if (!params.no_storage) {
+        planned = build_storage_add_params(request, &layout, error);
+        if (!planned)
+            return FALSE;
+    }
+    if (!disk_layout_check_can_create(&layout, disk_list_result(pinned.survey).pools, error))
         return FALSE;
+
+    if (!wipe_partition_tables(&pinned, job, error))
+        return FALSE;
+
     g_autoptr(json_t) journal = json_pack("{s:s,s:O}", "uuid", uuid, "disks", pinned.rows);
     WIRE_EACH (disk_item, row, pinned.rows)
         if (g_str_equal(row.health, "failing"))
             job_warn(job, "%s is failing: %s", row.disk, row.finding);
-    if (!job_save_journal(job, journal, error) || !disk_layout_create(&layout, job, error) ||
-        !job_may_continue(job, error) || (planned && !add_storage(request, &layout, error)))
+
+    if (!job_save_journal(job, journal, error))
         return FALSE;
+    if (!disk_layout_create(&layout, job, error))
+        return FALSE;
+    if (!job_may_continue(job, error))
+        return FALSE;
+    if (planned && !add_storage(request, &layout, error))
+        return FALSE;
+
     *result = disk_layout_to_storage_params(&layout);
     return TRUE;
 }
@@ -334,6 +371,7 @@ static gboolean hold_open_disks_listed_in_journal(const TaskRequest *request,
     g_autoptr(json_t) survey = scan_disks(request, NULL, error), rows = json_array();
     if (!survey)
         return FALSE;
+
     WIRE_EACH (disk_item, journaled, disk_journal(journal).disks) {
         json_t *row = wire_array_find(disk_list_result(survey).disks, "id", journaled.id);
         if (row)
@@ -344,6 +382,7 @@ static gboolean hold_open_disks_listed_in_journal(const TaskRequest *request,
                      "left unchanged",
                      journaled.disk);
     }
+
     return hold_disks_open_and_rescan(request, g_steal_pointer(&rows), pinned, error);
 }
 
@@ -384,9 +423,11 @@ static gboolean undo_interrupted_storage_create(const TaskRequest *request,
     g_autoptr(StorageLock) lock = storage_lock_acquire(LOCK, FALSE, error);
     g_autoptr(json_t) stored = NULL;
     g_auto(HeldOpenDisks) pinned = {0};
-    if (!lock ||
-        (!params.no_storage && !read_storage_settings(request, params.storage, &stored, error)))
+    if (!lock)
         return FALSE;
+    if (!params.no_storage && !read_storage_settings(request, params.storage, &stored, error))
+        return FALSE;
+
     const char *user =
         storage_is_on_node(stored, local_node_name(request)) ? params.storage : NULL;
     if (!user) {
@@ -399,11 +440,14 @@ static gboolean undo_interrupted_storage_create(const TaskRequest *request,
         *outcome = g_strdup_printf("storage %s exists, so its disks are kept", user);
         return TRUE;
     }
+
     const DiskLayout layout =
         disk_layout_from_params(request->params, disk_journal(journal).uuid, pinned.rows);
-    if (!disk_layout_undo_create(&layout, error) ||
-        !rescan_and_check_disk_identities(request, &pinned, error))
+    if (!disk_layout_undo_create(&layout, error))
         return FALSE;
+    if (!rescan_and_check_disk_identities(request, &pinned, error))
+        return FALSE;
+
     size_t blank = 0;
     WIRE_EACH (disk_item, row, pinned.rows) {
         g_autoptr(GError) failure = NULL;
@@ -415,6 +459,7 @@ static gboolean undo_interrupted_storage_create(const TaskRequest *request,
             job_warn(job, "disk %s is left unchanged: %s", row.disk,
                      failure ? failure->message : "the disk now holds other data");
     }
+
     *outcome =
         g_strdup(blank == params.disks.count ? "nothing was created, and the disks are unused"
                                              : "no storage was created");
@@ -441,12 +486,15 @@ static gboolean run_init_gpt(const TaskRequest *request, const Job *job, json_t 
     g_auto(HeldOpenDisks) pinned = {0};
     if (!lock || !open_requested_disks_if_unused(request, names, &pinned, error))
         return FALSE;
+
     if (disk_item(json_array_get(pinned.rows, 0)).parent)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "disk",
                                "%s is a partition: a partition table needs a whole disk",
                                params.disk);
-    return check_disks_blank(&pinned, error) &&
-           disk_write_gpt(pinned.pins->pdata[0], params.uuid, error);
+
+    if (!check_disks_blank(&pinned, error))
+        return FALSE;
+    return disk_write_gpt(pinned.pins->pdata[0], params.uuid, error);
 }
 
 /* ---- disk.remove_storage ---- */
@@ -470,14 +518,17 @@ static gboolean check_can_detach(const TaskStart *start, const char *name, GErro
     g_autofree char *busy = task ? task_info_busy_message(task, name) : NULL;
     if (busy)
         return wire_fail(error, WIRE_ERROR_BUSY, "the storage %s", busy);
+
     for (guint i = 0; i < start->agent->config->storage_count; i++)
         if (g_str_equal(start->agent->config->storages[i].name, name))
             return wire_fail(error, WIRE_ERROR_STATE,
                              "the storage %s is located on the disk: remove that storage from "
                              "gantryd.yaml first",
                              name);
-    return !cluster_get_corosync_conf(start->request) ||
-           cluster_require_quorum(start->request, error);
+
+    if (!cluster_get_corosync_conf(start->request))
+        return TRUE;
+    return cluster_require_quorum(start->request, error);
 }
 
 static gboolean check_remove_storage(TaskStart *start, GError **error)
@@ -485,6 +536,7 @@ static gboolean check_remove_storage(TaskStart *start, GError **error)
     g_autoptr(json_t) storages = storage_catalog_read_for_this_node(start->agent);
     const DiskLayout layout = parse_disk_layout_to_remove(start->params);
     task_start_set_object(start, "", layout.name, "");
+
     JSON_MEMBERS (name, storage, storages)
         if (disk_layout_contains_storage(&layout, storage) &&
             !check_can_detach(start, name, error))
@@ -499,6 +551,7 @@ static gboolean check_unused_by_guests(const TaskRequest *request, const DiskLay
     g_autofree char *place = disk_layout_get_mount_directory(layout);
     if (!place)
         return TRUE;
+
     const GuestSettings settings = guest_task_settings_read(request->settings);
     g_autoptr(GuestRefs) refs = guest_refs_new_path_index(NULL);
     /* Not guest_refs_collect_local_used_paths(), which counts the directory's own mount as a
@@ -506,11 +559,14 @@ static gboolean check_unused_by_guests(const TaskRequest *request, const DiskLay
     for (size_t i = 0; guest_drivers[i]; i++)
         if (!guest_drivers[i]->collect_paths_in_use(&settings, refs, error))
             return FALSE;
+
     g_autofree char *whom = guest_refs_find_users_of_path(refs, place);
-    return !whom || wire_fail(error, WIRE_ERROR_BUSY,
-                              "cannot remove %s: %s uses a volume or file in %s; remove it "
-                              "from the guest first",
-                              layout->name, whom, place);
+    if (whom)
+        return wire_fail(error, WIRE_ERROR_BUSY,
+                         "cannot remove %s: %s uses a volume or file in %s; remove it "
+                         "from the guest first",
+                         layout->name, whom, place);
+    return TRUE;
 }
 
 /* Returns a new array with the names of this node's storages that the removal destroys. */
@@ -522,6 +578,7 @@ static json_t *find_affected_storages(const TaskRequest *request, const DiskLayo
     JSON_MEMBERS (name, storage, task_config(request->settings).storages) {
         if (!disk_layout_contains_storage(layout, storage))
             continue;
+
         if (storage_options_of(storage).shared)
             return wire_fail_null(error, WIRE_ERROR_STATE,
                                   "%s is the shared storage %s: if no node needs that storage, "
@@ -551,6 +608,7 @@ static json_t *list_other_nodes_of_storage(const TaskRequest *request, const jso
         WIRE_EACH (member_item, node, cluster_status_result(cluster).nodes)
             json_array_append_new(nodes, json_string(node.name));
     }
+
     for (size_t i = json_array_size(nodes); i-- > 0;)
         if (g_strcmp0(json_string_value(json_array_get(nodes, i)), own) == 0)
             (void)json_array_remove(nodes, i);
@@ -568,20 +626,24 @@ static gboolean remove_node_from_storage(const TaskRequest *request, const char 
         return FALSE;
     if (!storage_is_on_node(settings, local_node_name(request)))
         return TRUE;
+
     g_autoptr(json_t) others = list_other_nodes_of_storage(request, settings, error);
     if (!others)
         return FALSE;
+
     job_log(job, "removing the storage %s from %s", name, local_node_name(request));
     wire_set_nonempty_string(settings, "storage", name);
     json_object_set(settings, "nodes", others);
     /* Force the change: the storage's data is destroyed, even if a stored guest definition
      * still refers to the storage. */
     wire_set_boolean(settings, "replace", TRUE);
-    g_autoptr(json_t) done =
-        json_array_size(others)
-            ? task_call_agent(request, "storage.add", json_incref(settings), error)
-            : task_call_agent(request, "storage.remove",
-                              json_pack("{s:s,s:s}", "storage", name, "confirm", name), error);
+
+    g_autoptr(json_t) done = NULL;
+    if (json_array_size(others))
+        done = task_call_agent(request, "storage.add", json_incref(settings), error);
+    else
+        done = task_call_agent(request, "storage.remove",
+                               json_pack("{s:s,s:s}", "storage", name, "confirm", name), error);
     return done != NULL;
 }
 
@@ -600,6 +662,7 @@ static gboolean wipe_freed_disks(const TaskRequest *request, const DiskLayout *l
 {
     if (!rescan_and_check_disk_identities(request, pinned, error))
         return FALSE;
+
     WIRE_EACH (disk_item, row, pinned->rows) {
         if (!disk_has_no_data_outside_layout(layout, pinned, row))
             job_warn(
@@ -620,21 +683,44 @@ static gboolean run_remove_storage(const TaskRequest *request, const Job *job, j
     const DiskRemoveStorageParams params = disk_remove_storage_params(request->params);
     DiskLayout layout = parse_disk_layout_to_remove(request->params);
     g_autoptr(StorageLock) lock = storage_lock_acquire(LOCK, FALSE, error);
-    g_autoptr(json_t) survey = lock ? scan_disks(request, NULL, error) : NULL;
-    json_t *rows = survey ? disk_layout_find_member_disks(&layout, survey, error) : NULL;
-    g_auto(HeldOpenDisks) pinned = {0};
-    if (!rows || !hold_disks_open_and_rescan(request, rows, &pinned, error))
+    if (!lock)
         return FALSE;
+
+    g_autoptr(json_t) survey = scan_disks(request, NULL, error);
+    if (!survey)
+        return FALSE;
+    json_t *rows = disk_layout_find_member_disks(&layout, survey, error);
+    if (!rows)
+        return FALSE;
+    g_auto(HeldOpenDisks) pinned = {0};
+    if (!hold_disks_open_and_rescan(request, rows, &pinned, error))
+        return FALSE;
+
     g_autofree char *uuid = g_strdup(disk_item(json_array_get(pinned.rows, 0)).uuid);
     layout.disks = pinned.rows;
     layout.uuid = uuid;
+
     g_autoptr(json_t) storages = find_affected_storages(request, &layout, error);
-    g_autoptr(json_t) journal = json_pack("{s:s,s:O?}", "uuid", uuid, "storages", storages);
-    return storages && disk_layout_check_empty(&layout, pinned.survey, error) &&
-           check_unused_by_guests(request, &layout, error) && job_may_continue(job, error) &&
-           job_save_journal(job, journal, error) && disk_layout_remove(&layout, error) &&
-           remove_node_from_storages(request, journal, job, error) &&
-           (!params.wipe || wipe_freed_disks(request, &layout, &pinned, job, error));
+    if (!storages)
+        return FALSE;
+    if (!disk_layout_check_empty(&layout, pinned.survey, error))
+        return FALSE;
+    if (!check_unused_by_guests(request, &layout, error))
+        return FALSE;
+    if (!job_may_continue(job, error))
+        return FALSE;
+
+    g_autoptr(json_t) journal = json_pack("{s:s,s:O}", "uuid", uuid, "storages", storages);
+    if (!job_save_journal(job, journal, error))
+        return FALSE;
+    if (!disk_layout_remove(&layout, error))
+        return FALSE;
+    if (!remove_node_from_storages(request, journal, job, error))
+        return FALSE;
+
+    if (!params.wipe)
+        return TRUE;
+    return wipe_freed_disks(request, &layout, &pinned, job, error);
 }
 
 /* Wipes no disks, since recovery may run long after the interrupted task. */
@@ -646,9 +732,13 @@ static gboolean recover_failed_storage_removal(const TaskRequest *request,
     g_autoptr(StorageLock) lock = storage_lock_acquire(LOCK, FALSE, error);
     g_autoptr(GError) failure = NULL;
     lvm_wait_for_changes_to_finish();
-    g_autoptr(json_t) survey = lock ? scan_disks(request, NULL, error) : NULL;
+    if (!lock)
+        return FALSE;
+
+    g_autoptr(json_t) survey = scan_disks(request, NULL, error);
     if (!survey)
         return FALSE;
+
     g_autoptr(json_t) rows = disk_layout_find_member_disks(&layout, survey, &failure);
     if (rows) {
         *outcome = g_strdup("nothing was removed");
@@ -656,11 +746,14 @@ static gboolean recover_failed_storage_removal(const TaskRequest *request,
     }
     if (wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
         return wire_pass(error, &failure);
+
     /* No disks are set in `layout`, so this only removes an fstab line and a mount point. */
     layout.uuid = disk_journal(journal).uuid;
-    if (!disk_layout_undo_create(&layout, error) ||
-        !remove_node_from_storages(request, journal, job, error))
+    if (!disk_layout_undo_create(&layout, error))
         return FALSE;
+    if (!remove_node_from_storages(request, journal, job, error))
+        return FALSE;
+
     *outcome = g_strdup_printf(
         "%s was removed; 'gantry disk ls' shows what is left on its disks", layout.name);
     return TRUE;
