@@ -48,6 +48,7 @@ static void add_volumes(json_t *all, const json_t *listing, const StorageDriver 
         StorageFormat format = STORAGE_RAW;
         (void)storage_format_from_name(volume.format, &format);
         g_autofree char *where = driver->volume_path(storage, volume.name, format);
+
         wire_set_string_printf(volume.json, "volume", "%s:%s", storage->name, volume.name);
         if (volume_name_owner_vmid(volume.name, NULL)) /* installation images have no owner */
             wire_set_string(volume.json, "where", where);
@@ -62,8 +63,10 @@ static void list_storage_volumes(const ListJob *work, const char *name, json_t *
     g_autoptr(GError) failure = NULL;
     StorageConfig storage = {0};
     const StorageDriver *driver = storage_config_find(work->catalog, name, &storage, &failure);
-    g_autoptr(json_t) listing =
-        driver ? storage_run_query("list", name, work->catalog, LIST_SECONDS, &failure) : NULL;
+    g_autoptr(json_t) listing = NULL;
+    if (driver)
+        listing = storage_run_query("list", name, work->catalog, LIST_SECONDS, &failure);
+
     if (listing)
         add_volumes(volumes, listing, driver, &storage);
     else
@@ -113,6 +116,7 @@ static gpointer run_volume_list(gpointer data, GError **error)
     JSON_MEMBERS (name, document, work->catalog)
         if (!work->storage || strcmp(work->storage, name) == 0)
             list_storage_volumes(work, name, volumes, silent);
+
     if (!add_guests_using_volumes(work, volumes, error))
         return NULL;
     if (work->unused)
@@ -131,6 +135,7 @@ static void on_volumes_listed(gpointer result, const GError *error, gpointer use
         (void)json_object_del(volume.json, "where");
         wire_set_string(volume.json, "node", request->agent->node);
     }
+
     request_finish_with_worker_result(result, error, request);
 }
 
@@ -160,6 +165,7 @@ static gboolean check_owner_transfer(const Agent *agent, VolumeAssignParams para
     g_autofree char *owner = volume_owner(catalog, params.volume);
     if (!owner || !params.owner || g_str_equal(owner, params.owner))
         return TRUE;
+
     if (!volume_owner_guest_exists(agent->store, owner))
         return wire_fail(error, WIRE_ERROR_STATE,
                          "it is named after %s, which is not a guest of this cluster", owner);

@@ -70,6 +70,7 @@ static void update_volume_full_alarm(const VolumeMonitor *survey, const char *na
         guest_table_find(survey->agent->guests, wire_get_string(survey->limited, name, ""));
     double percent =
         volume.size > 0 ? 100 * (double)volume.allocation / (double)volume.size : 0;
+
     g_autofree char *key = alarm_key(name);
     if (guest && percent >= FULL_RAISE)
         alarms_raise(survey->agent->alarms, EVENT_WARNING, key, guest->id,
@@ -90,6 +91,7 @@ static gboolean record_owner_of_orphaned_volume(const Agent *agent, const json_t
         return FALSE;
     if (volume_record_find(catalog, volume).volume)
         return FALSE;
+
     commit_volume_owner(agent, volume, owner);
     return TRUE;
 }
@@ -106,12 +108,14 @@ static void on_volumes_listed(gpointer result, const GError *error, gpointer use
     g_autoptr(json_t) answer = result, present = json_object();
     if (!answer)
         return;
+
     const VolumeMonitor *survey = listing->survey;
     const gboolean is_new = !json_object_get(survey->seen, listing->storage);
     g_autoptr(json_t) current = is_new ? storage_catalog_build(survey->agent) : NULL;
 
     gboolean is_recording = FALSE;
-    WIRE_EACH (volume_item, volume, storage_show_result(answer).volumes) {
+    const StorageShowResult shown = storage_show_result(answer);
+    WIRE_EACH (volume_item, volume, shown.volumes) {
         g_autofree char *name = g_strconcat(listing->storage, ":", volume.name, NULL);
         json_object_set(present, name, volume.json);
         update_volume_full_alarm(survey, name, volume);
@@ -120,7 +124,8 @@ static void on_volumes_listed(gpointer result, const GError *error, gpointer use
     }
     if (!is_recording)
         wire_set_boolean(survey->seen, listing->storage, TRUE);
-    if (storage_show_result(answer).more)
+
+    if (shown.more)
         return;
     WIRE_EACH (volume_record, known,
                storage_document(json_object_get(listing->catalog, listing->storage)).volumes) {
@@ -186,12 +191,14 @@ static void scan_guest_volumes(const VolumeMonitor *survey, Guest *guest, const 
     if (guest->former_number &&
         guest_is_replicated_under_number(guest->former_number, guest->summary->native))
         return;
+
     g_autofree char *files =
         has_trees || guest->former_number
             ? guest_table_get_guest_file_paths(survey->agent->guests, guest->number)
             : NULL;
     if (!files)
         return;
+
     SPLIT_EACH (path, files, "\n") {
         StorageConfig config;
         g_autofree char *volume = NULL;
@@ -200,6 +207,7 @@ static void scan_guest_volumes(const VolumeMonitor *survey, Guest *guest, const 
             storage ? storage_config_find_even_if_down(catalog, storage, &config, NULL) : NULL;
         if (!driver || !volume_name_owner_vmid(volume, NULL))
             continue;
+
         g_autofree char *name = g_strconcat(storage, ":", volume, NULL);
         /* Claim a volume named after the guest's former number, except on shared storage, where
          * the guest that now has that number may use it too. */
@@ -213,6 +221,7 @@ static void scan_guest_volumes(const VolumeMonitor *survey, Guest *guest, const 
             wire_set_boolean(due, storage, TRUE);
         }
     }
+
     if (!store_unwritable_reason(survey->agent->store))
         guest->former_number = 0;
 }
@@ -224,6 +233,7 @@ static void start_volume_listing_in_worker(VolumeMonitor *survey, const char *st
         storage_item(inventory_find(survey->agent->inventory, OBJECT_STORAGE, storage));
     if (g_strcmp0(shown.state, "available") != 0)
         return;
+
     Listing *listing = g_new(Listing, 1);
     *listing = (Listing){survey, g_strdup(storage), json_deep_copy(catalog)};
     g_autofree char *key = g_strconcat("survey of ", storage, NULL);
@@ -254,17 +264,20 @@ static gboolean on_volume_scan_timer(gpointer user)
     survey->limited = json_object();
     for (const GList *item = guests; item; item = item->next)
         scan_guest_volumes(survey, item->data, catalog, due);
+
     JSON_MEMBERS (volume, unused, before) {
         g_autofree char *key = alarm_key(volume);
         if (!json_object_get(survey->limited, volume))
             alarms_clear_by_key(agent->alarms, key);
     }
+
     JSON_MEMBERS (name, document, catalog) {
-        const StorageDriver *driver = storage_driver_find(storage_document(document).kind);
+        const StorageDocument storage = storage_document(document);
+        const StorageDriver *driver = storage_driver_find(storage.kind);
         gboolean is_new = driver && !json_object_get(survey->seen, name) &&
                           (storage_allows_content(document, driver, STORAGE_IMAGES) ||
                            storage_allows_content(document, driver, STORAGE_ROOTDIR));
-        if (is_new || json_object_get(due, name) || storage_document(document).volumes)
+        if (is_new || json_object_get(due, name) || storage.volumes)
             start_volume_listing_in_worker(survey, name, catalog);
     }
     return G_SOURCE_REMOVE;
@@ -308,11 +321,13 @@ void volume_monitor_free(VolumeMonitor *survey)
 {
     if (!survey)
         return;
+
     g_source_remove(survey->timer);
     volume_usage_free(survey->usage);
     store_unwatch(survey->agent->store, survey->records_watch);
     store_unwatch(survey->agent->store, survey->guests_watch);
     store_unwatch(survey->agent->store, survey->index_watch);
+
     g_clear_pointer(&survey->agent->volume_references, volume_references_free);
     json_decref(survey->seen);
     json_decref(survey->limited);

@@ -43,15 +43,18 @@ static gboolean open_volume(const TaskRequest *request, VolumeHandle *volume, GE
             error, WIRE_ERROR_PARAMS, "volume",
             "'%s' names no storage: use STORAGE:VOLUME, as 'gantry storage show' lists them",
             text);
+
     g_autofree char *storage = g_strndup(text, (gsize)(colon - text));
     if (!volume_handle_open(catalog_of(request), storage, colon + 1, volume, error))
         return FALSE;
+
     /* Refuse backup files, or even a protected backup could be deleted as a volume. */
     if (volume->driver->contents & STORAGE_BACKUP && storage_is_backup_path(volume->volume))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "volume",
                                "%s is not a volume, it belongs to the backups: see 'gantry "
                                "backup ls' and 'gantry backup delete'",
                                text);
+
     (void)guest_volumes_detect_format(&volume->address, NULL); /* deleting needs no format */
     return TRUE;
 }
@@ -68,6 +71,7 @@ static gboolean create_volume(const TaskRequest *request, const VolumeCreatePara
         storage_config_find(catalog_of(request), params->storage, &storage, error);
     if (!driver)
         return FALSE;
+
     gboolean tree = from && from->address.format == STORAGE_TREE;
     VolumeSpec spec = {
         .name = params->name,
@@ -83,15 +87,20 @@ static gboolean create_volume(const TaskRequest *request, const VolumeCreatePara
     if (from && tree != (spec.format == STORAGE_TREE))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "format",
                                "cannot convert between a disk image and a directory volume");
+
     driver = ext4_layer_pick_storage_driver(driver, spec.format, FALSE);
-    if (!storage_driver_check_support(driver, spec.format, STORAGE_CAN_CREATE, FALSE, error) ||
-        !driver->activate(&storage, error))
+    if (!storage_driver_check_support(driver, spec.format, STORAGE_CAN_CREATE, FALSE, error))
         return FALSE;
+    if (!driver->activate(&storage, error))
+        return FALSE;
+
     g_autofree char *name = driver->new_volume_name(&spec);
     g_autoptr(json_t) journal = volume_names_json(&(VolumeNames){.volume = name});
-    if (!storage_check_new_name_unused(driver, &storage, &spec, error) ||
-        !job_save_journal(job, journal, error))
+    if (!storage_check_new_name_unused(driver, &storage, &spec, error))
         return FALSE;
+    if (!job_save_journal(job, journal, error))
+        return FALSE;
+
     if (!storage_create_volume(driver, &storage, &spec, from ? &(StorageOrigin){from} : NULL,
                                job, error)) {
         /* Clear the journal: a failed creation leaves no partial volume, and a volume of that
@@ -99,6 +108,7 @@ static gboolean create_volume(const TaskRequest *request, const VolumeCreatePara
         (void)job_save_journal(job, NULL, NULL);
         return FALSE;
     }
+
     guest_volume_clear_owner(request, storage.name, name); /* an earlier volume's record */
     if (spec.format == STORAGE_TREE)
         guest_volumes_warn_if_size_unenforced(job, driver, &storage, name, spec.size);
@@ -120,13 +130,18 @@ static gboolean run_volume_copy_task(const TaskRequest *request, const Job *job,
     const VolumeCreateParams copy = {
         .storage = params.storage, .name = params.name, .format = params.format};
     g_auto(VolumeHandle) volume = {0};
-    return open_volume(request, &volume, error) &&
-           storage_driver_check_support(volume.driver, volume.address.format, STORAGE_CAN_CLONE,
-                                        FALSE, error) &&
-           guest_volumes_require_unused(request, &volume.address, error) &&
-           (volume.address.format != STORAGE_TREE ||
-            storage_ensure_mounted(catalog_of(request), volume.address.path, error)) &&
-           create_volume(request, &copy, &volume, job, result, error);
+
+    if (!open_volume(request, &volume, error))
+        return FALSE;
+    if (!storage_driver_check_support(volume.driver, volume.address.format, STORAGE_CAN_CLONE,
+                                      FALSE, error))
+        return FALSE;
+    if (!guest_volumes_require_unused(request, &volume.address, error))
+        return FALSE;
+    if (volume.address.format == STORAGE_TREE &&
+        !storage_ensure_mounted(catalog_of(request), volume.address.path, error))
+        return FALSE;
+    return create_volume(request, &copy, &volume, job, result, error);
 }
 
 /* Cleans up after a killed task. Volumes are created atomically, so only unfinished parts are
@@ -139,9 +154,13 @@ static gboolean remove_partial_volume(const TaskRequest *request, const char *st
     g_autoptr(GError) failure = NULL;
     const StorageDriver *driver =
         storage_config_find(catalog_of(request), storage, &config, error);
-    if (!driver || !driver->activate(&config, error) ||
-        !driver->remove_partial(&config, volume, error))
+    if (!driver)
         return FALSE;
+    if (!driver->activate(&config, error))
+        return FALSE;
+    if (!driver->remove_partial(&config, volume, error))
+        return FALSE;
+
     *exists = !storage_check_name_unused(driver, &config, volume, &failure);
     if (!*exists || g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_STATE))
         return TRUE;
@@ -158,9 +177,11 @@ static gboolean recover_interrupted_volume_create(const TaskRequest *request,
     if (origin[0] && origin[1])
         guest_volumes_remove_temp_snapshot(catalog_of(request), origin[0], origin[1],
                                            asked.name, job);
+
     if (!remove_partial_volume(request, asked.storage, WIRE_OR(made, volume, ""), &exists,
                                error))
         return FALSE;
+
     *outcome = g_strdup(exists ? "finished: the volume exists"
                                : "the volume was not created, and nothing is left of it");
     return job_save_journal(job, NULL, error);
@@ -199,14 +220,17 @@ static gboolean roll_back_volume_to_snapshot(const TaskRequest *request,
 {
     const VolumeRollbackParams params = volume_rollback_params(request->params);
     g_autoptr(GPtrArray) newer = g_ptr_array_new_with_free_func(g_free);
-    if (!storage_list_newer_snapshots(volume, params.snapshot, newer, error) ||
-        !storage_check_may_drop_snapshots(newer, params.discard_newer, error))
+    if (!storage_list_newer_snapshots(volume, params.snapshot, newer, error))
         return FALSE;
+    if (!storage_check_may_drop_snapshots(newer, params.discard_newer, error))
+        return FALSE;
+
     PTR_EACH (const char, snapshot, newer) {
         if (!volume->driver->snapshot_delete(volume, snapshot, error))
             return FALSE;
         job_warn(job, "the newer snapshot '%s' is deleted by the rollback", snapshot);
     }
+
     return storage_roll_back(volume, params.snapshot, job, error);
 }
 
@@ -239,19 +263,24 @@ static gboolean check_no_stale_path_to_volume(const TaskRequest *request, const 
 {
     if (!volume_name_owner_vmid(volume, NULL))
         return TRUE;
+
     GuestRefsResolver resolver = task_make_path_in_use_checker(request);
     GuestSettings settings = guest_task_settings_read(request->settings);
     g_autoptr(GPtrArray) keys = g_ptr_array_new_with_free_func(g_free);
     settings.needs = &resolver;
     g_ptr_array_add(keys, guest_refs_missing_volume_lookup_key(volume));
+
     g_autoptr(GPtrArray) users =
         guest_refs_query_who_uses_paths(&settings, &(GuestRefsQuery){.paths = keys}, error);
-    return users && (!users->pdata[0] ||
-                     wire_fail(error, WIRE_ERROR_BUSY,
-                               "%s may be the only copy of a disk of %s, whose definition has "
-                               "this volume name under a directory that no longer exists: "
-                               "restore that directory, or correct the guest's definition",
-                               volume, (const char *)users->pdata[0]));
+    if (!users)
+        return FALSE;
+    if (users->pdata[0])
+        return wire_fail(error, WIRE_ERROR_BUSY,
+                         "%s may be the only copy of a disk of %s, whose definition has "
+                         "this volume name under a directory that no longer exists: "
+                         "restore that directory, or correct the guest's definition",
+                         volume, (const char *)users->pdata[0]);
+    return TRUE;
 }
 
 /* Checks that no guest uses the volume. The parameter `inserted` allows deleting an ISO that is
@@ -262,6 +291,7 @@ static gboolean check_volume_unused(const TaskRequest *request, const VolumeHand
     g_autoptr(GError) used = NULL;
     if (guest_volumes_require_unused(request, &volume->address, &used))
         return check_no_stale_path_to_volume(request, volume->volume, error);
+
     if (wire_error_code(used) != WIRE_ERROR_BUSY ||
         !volume_delete_params(request->params).inserted ||
         !g_regex_match_simple("^template/iso/[^/]+\\.iso$", volume->volume, G_REGEX_CASELESS,
@@ -278,12 +308,17 @@ static gboolean run_task_on_unused_volume(const TaskRequest *request, const Job 
     const TaskVariant *variant = request->variant;
     g_auto(VolumeHandle) volume = {0};
     g_autoptr(json_t) journal = json_object();
-    if (!open_volume(request, &volume, error) ||
-        !storage_driver_check_support(volume.driver, volume.address.format, variant->operation,
-                                      FALSE, error) ||
-        !check_volume_unused(request, &volume, job, error) ||
-        !job_save_journal(job, journal, error))
+
+    if (!open_volume(request, &volume, error))
         return FALSE;
+    if (!storage_driver_check_support(volume.driver, volume.address.format, variant->operation,
+                                      FALSE, error))
+        return FALSE;
+    if (!check_volume_unused(request, &volume, job, error))
+        return FALSE;
+    if (!job_save_journal(job, journal, error))
+        return FALSE;
+
     if (variant->run(request, &volume, job, error))
         return TRUE;
     (void)job_save_journal(job, NULL, NULL);
@@ -328,11 +363,13 @@ static gboolean validate_volume_task_and_set_name(TaskStart *start, GError **err
             error, WIRE_ERROR_PARAMS, "confirm",
             "wrong confirmation: the volume is %s, not %s: nothing was deleted", volume,
             confirm);
+
     g_autoptr(json_t) catalog = storage_catalog_build(start->agent);
     g_autofree char *owner = confirm ? volume_owner(catalog, volume) : NULL;
     if (owner && !guest_check_unprotected(start->agent, owner,
                                           "owns this volume, which can't be deleted", error))
         return FALSE;
+
     text_replace_with_copy(&start->object, "");
     text_replace_owned(&start->name, volume
                                          ? g_strdup(volume)
