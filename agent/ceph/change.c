@@ -25,10 +25,13 @@ gboolean ceph_reach_nodes_and_lock_cluster(MigrationPeer *route, const TaskReque
                                            const Job *job, gboolean plans, GError **error)
 {
     ceph_use_long_command_timeout();
-    return migration_peer_init(route, request, job, task_config(request->settings).node,
-                               error) &&
-           (plans || storage_lock_hold_until_exit("ceph", error) ||
-            wire_fail_prefix(error, "another task may be changing Ceph: "));
+    if (!migration_peer_init(route, request, job, task_config(request->settings).node, error))
+        return FALSE;
+    if (plans)
+        return TRUE;
+    if (!storage_lock_hold_until_exit("ceph", error))
+        return wire_fail_prefix(error, "another task may be changing Ceph: ");
+    return TRUE;
 }
 
 json_t *ceph_read_status_of_managed_cluster(const MigrationPeer *route, GError **error)
@@ -48,6 +51,7 @@ static json_t *call_node_of_watched_task(const TaskWatch *watch, const char *met
     PeerTarget target = migration_peer_get_connect_params(watch->user);
     target.node = watch->node;
     g_autoptr(json_t) owned = params;
+
     /* A node that is busy starting daemons may miss a handshake. Repeating a call is safe,
      * since steps are idempotent and exclude each other. */
     for (int attempt = 1;; attempt++) {
@@ -68,9 +72,11 @@ json_t *ceph_change_run_task(const MigrationPeer *route, const char *node, const
     g_autoptr(json_t) reply = call_node_of_watched_task(&watch, method, params, error);
     if (!reply)
         return NULL;
+
     watch.id = task_reply(reply).task;
     if (!task_await(&watch, 0, route->job, error))
         return wire_fail_prefix_null(error, "%s: ", node);
+
     task_forward_warnings(&watch, route->job, node);
     return watch.result ? json_deep_copy(watch.result) : json_object();
 }
@@ -94,6 +100,7 @@ gboolean ceph_change_poll_status_until(const Job *job, const char *goal, gint64 
     Waiter waiter = waiter_with_retry_timeout(job, seconds, POLL_US);
     g_autofree char *state = NULL;
     gint64 most = 0;
+
     job_log(job, "waiting for %s", goal);
     do {
         g_autoptr(GError) failure = NULL;
@@ -101,6 +108,7 @@ gboolean ceph_change_poll_status_until(const Job *job, const char *goal, gint64 
         const CephStatusResult status = ceph_status_result(answer);
         if (answer && is_done(status, user))
             return TRUE;
+
         const CephProblemItem problem = ceph_problem_item(json_array_get(status.problems, 0));
         text_replace_with_copy(&state, failure ? failure->message
                                        : status.recovery
@@ -112,6 +120,7 @@ gboolean ceph_change_poll_status_until(const Job *job, const char *goal, gint64 
             job, most ? 100 * (double)(most - status.recovery_objects) / (double)most : -1,
             activity);
     } while (wait_before_retry(&waiter));
+
     return wait_fail(&waiter, error,
                      "gave up waiting for %s after %d s (last status: %s): check the daemon's "
                      "log with 'journalctl -u ceph-*' on its node, Ceph's network and the "

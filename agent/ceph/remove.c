@@ -43,12 +43,15 @@ static gboolean drain_osds(const Job *job, const json_t *leaving, GError **error
     g_autoptr(json_t) journal = ceph_status_result_json(&(CephStatusResult){.osds = leaving});
     if (!job_save_journal(job, journal, error))
         return FALSE;
+
     WIRE_EACH (ceph_osd_item, osd, leaving)
         if (osd.weight > 0 && !set_crush_weight(osd.osd, 0, error))
             return FALSE;
-    return ceph_change_poll_status_until(job, "the data to move", WAIT_FOREVER,
-                                         are_osds_safe_to_destroy, leaving, error) &&
-           job_save_journal(job, NULL, error);
+
+    if (!ceph_change_poll_status_until(job, "the data to move", WAIT_FOREVER,
+                                       are_osds_safe_to_destroy, leaving, error))
+        return FALSE;
+    return job_save_journal(job, NULL, error);
 }
 
 /* Stops and destroys the OSD. Once it is out of the cluster, an unreachable node or a dead disk
@@ -66,14 +69,20 @@ static gboolean destroy_osd(const MigrationPeer *route, CephOsdItem osd, GError 
         }
     if (!map || !step.id)
         return map != NULL;
+
     job_report_progress(route->job, -1, "removing the OSD");
     const gboolean stopped = *osd.node && ceph_change_run_step(route, osd.node, step, &failure);
     if (failure && is_up)
         return wire_pass(error, &failure);
-    if (!job_may_continue(route->job, error) || !CEPH_RUN(error, "osd", "down", osd.osd) ||
-        !CEPH_RUN(error, "osd", "purge", osd.osd, "--yes-i-really-mean-it"))
+
+    if (!job_may_continue(route->job, error))
+        return FALSE;
+    if (!CEPH_RUN(error, "osd", "down", osd.osd))
+        return FALSE;
+    if (!CEPH_RUN(error, "osd", "purge", osd.osd, "--yes-i-really-mean-it"))
         return FALSE;
     job_log(route->job, "%s is removed", osd.osd);
+
     step.step = "erase";
     if (!stopped || !ceph_change_run_step(route, osd.node, step, &failure))
         job_warn(route->job, "the disk of %s was not erased: %s", osd.osd,
@@ -89,18 +98,30 @@ static gboolean remove_osds(const MigrationPeer *route, const json_t *status,
 {
     if (json_array_size(leaving) == 0)
         return TRUE;
-    if (!ceph_plan_check_osd_removal(status, leaving, degraded, error) ||
-        !(degraded
-              ? ceph_change_await_data_recovery(route->job, "all data to be available", error)
-              : drain_osds(route->job, leaving, error)))
+
+    if (!ceph_plan_check_osd_removal(status, leaving, degraded, error))
         return FALSE;
-    /* Check again: the wait may have ended only because an OSD being removed came back up. */
-    g_autoptr(json_t) now = degraded ? ceph_read_status_of_managed_cluster(route, error) : NULL;
-    if (degraded && (!now || !ceph_plan_check_osd_removal(now, leaving, TRUE, error)))
-        return FALSE;
+
+    if (degraded) {
+        if (!ceph_change_await_data_recovery(route->job, "all data to be available", error))
+            return FALSE;
+
+        /* Check again: the wait may have ended only because an OSD being removed came back up.
+         */
+        g_autoptr(json_t) now = ceph_read_status_of_managed_cluster(route, error);
+        if (!now)
+            return FALSE;
+        if (!ceph_plan_check_osd_removal(now, leaving, TRUE, error))
+            return FALSE;
+    } else {
+        if (!drain_osds(route->job, leaving, error))
+            return FALSE;
+    }
+
     WIRE_EACH (ceph_osd_item, osd, leaving)
         if (!destroy_osd(route, osd, error))
             return FALSE;
+
     if (degraded) {
         job_warn(route->job, "Ceph might now hold only two copies of its data: add a disk with "
                              "'gantry ceph add'");
@@ -113,9 +134,14 @@ static gboolean remove_osd_by_name(const MigrationPeer *route, const char *name,
                                    gboolean degraded, GError **error)
 {
     g_autoptr(json_t) status = ceph_read_status_of_managed_cluster(route, error);
-    json_t *row = status ? find_osd(status, name, error).json : NULL;
-    g_autoptr(json_t) leaving = row ? json_pack("[O]", row) : NULL;
-    return leaving && remove_osds(route, status, leaving, degraded, error);
+    if (!status)
+        return FALSE;
+    json_t *row = find_osd(status, name, error).json;
+    if (!row)
+        return FALSE;
+
+    g_autoptr(json_t) leaving = json_pack("[O]", row);
+    return remove_osds(route, status, leaving, degraded, error);
 }
 
 static gboolean run_osd_removal(const TaskRequest *request, const Job *job, json_t **result,
@@ -133,13 +159,16 @@ static gboolean run_replace_osd(const TaskRequest *request, const Job *job, json
 {
     const CephReplaceParams params = ceph_replace_params(request->params);
     g_auto(MigrationPeer) route = {0};
-    g_autoptr(json_t) status =
-        ceph_reach_nodes_and_lock_cluster(&route, request, job, params.plan, error)
-            ? ceph_read_status_of_managed_cluster(&route, error)
-            : NULL;
-    const CephOsdItem old = status ? find_osd(status, params.osd, error) : ceph_osd_item(NULL);
+    if (!ceph_reach_nodes_and_lock_cluster(&route, request, job, params.plan, error))
+        return FALSE;
+
+    g_autoptr(json_t) status = ceph_read_status_of_managed_cluster(&route, error);
+    if (!status)
+        return FALSE;
+    const CephOsdItem old = find_osd(status, params.osd, error);
     if (!old.json)
         return FALSE;
+
     g_autoptr(json_t) disks = json_pack("[s++]", old.node, ":", params.disk);
     g_autoptr(json_t) wipe =
         params.wipe ? json_pack("[s++]", old.node, ":", params.wipe) : NULL;
@@ -147,9 +176,13 @@ static gboolean run_replace_osd(const TaskRequest *request, const Job *job, json
                                      .wipe = wire_strings_from_json(wipe),
                                      .ids = params.ids,
                                      .plan = params.plan};
+
     g_autoptr(json_t) plan = ceph_setup(&route, addition, old.osd, FALSE, error);
-    if (!plan || (!params.plan && !remove_osd_by_name(&route, old.osd, FALSE, error)))
+    if (!plan)
         return FALSE;
+    if (!params.plan && !remove_osd_by_name(&route, old.osd, FALSE, error))
+        return FALSE;
+
     *result = g_steal_pointer(&plan);
     return TRUE;
 }
@@ -159,12 +192,19 @@ static gboolean remove_ceph_monitor(const MigrationPeer *route, const char *node
 {
     g_autoptr(GError) failure = NULL;
     g_autofree char *manager = g_strconcat("mgr.", node, NULL);
+
     job_report_progress(route->job, -1, "removing the monitor");
-    if (!CEPH_RUN(error, "mon", "ok-to-rm", node) || !CEPH_RUN(error, "mon", "remove", node))
+    if (!CEPH_RUN(error, "mon", "ok-to-rm", node))
         return FALSE;
+    if (!CEPH_RUN(error, "mon", "remove", node))
+        return FALSE;
+
     if (!ceph_change_run_step(route, node, (CephStepParams){"retire"}, &failure))
         job_warn(route->job, "the monitor's files were not deleted: %s", failure->message);
-    return CEPH_RUN(error, "auth", "rm", manager) && CEPH_RUN(error, "mgr", "fail", node);
+
+    if (!CEPH_RUN(error, "auth", "rm", manager))
+        return FALSE;
+    return CEPH_RUN(error, "mgr", "fail", node);
 }
 
 static gboolean run_remove_node(const TaskRequest *request, const Job *job, json_t **result,
@@ -172,12 +212,13 @@ static gboolean run_remove_node(const TaskRequest *request, const Job *job, json
 {
     const CephRemoveNodeParams params = ceph_remove_node_params(request->params);
     g_auto(MigrationPeer) route = {0};
-    g_autoptr(json_t) answer =
-        ceph_reach_nodes_and_lock_cluster(&route, request, job, FALSE, error)
-            ? ceph_read_status_of_managed_cluster(&route, error)
-            : NULL;
+    if (!ceph_reach_nodes_and_lock_cluster(&route, request, job, FALSE, error))
+        return FALSE;
+
+    g_autoptr(json_t) answer = ceph_read_status_of_managed_cluster(&route, error);
     if (!answer)
         return FALSE;
+
     const CephStatusResult status = ceph_status_result(answer);
     const gboolean has_monitor =
         wire_array_find(status.monitors, "monitor", params.node) != NULL;
@@ -185,15 +226,20 @@ static gboolean run_remove_node(const TaskRequest *request, const Job *job, json
     WIRE_EACH (ceph_osd_item, osd, status.osds)
         if (g_str_equal(osd.node, params.node))
             json_array_append(leaving, osd.json);
+
     if (!has_monitor && json_array_size(leaving) == 0)
         return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "node",
                                "Ceph has no monitor and no OSD on %s", params.node);
     if (has_monitor && !CEPH_RUN(error, "mon", "ok-to-rm", params.node))
         return wire_fail_prefix(error, "the other monitors must keep a majority: ");
-    if (!remove_osds(&route, answer, leaving, params.degraded, error) ||
-        (has_monitor && !remove_ceph_monitor(&route, params.node, error)) ||
-        !CEPH_RUN(error, "osd", "crush", "remove", params.node))
+
+    if (!remove_osds(&route, answer, leaving, params.degraded, error))
         return FALSE;
+    if (has_monitor && !remove_ceph_monitor(&route, params.node, error))
+        return FALSE;
+    if (!CEPH_RUN(error, "osd", "crush", "remove", params.node))
+        return FALSE;
+
     g_autoptr(json_t) plan = ceph_setup(&route, (CephInitParams){0}, NULL, FALSE, error);
     if (!plan)
         return wire_fail_prefix(error,
@@ -214,12 +260,14 @@ static gboolean roll_back_osd_drain(const TaskRequest *request, const json_t *jo
     g_autoptr(json_t) answer = ceph_status_read(NULL, FALSE, error);
     if (!answer)
         return FALSE;
+
     WIRE_EACH (ceph_osd_item, osd, ceph_status_result(journal).osds) {
         const CephOsdItem now = find_osd(answer, osd.osd, NULL);
         if (g_str_equal(now.node, osd.node) && now.weight <= 0 && osd.weight > 0 &&
             !set_crush_weight(osd.osd, osd.weight, error))
             return FALSE;
     }
+
     *outcome = g_strdup("no OSD was removed, and Ceph moves their data back");
     return TRUE;
 }

@@ -43,6 +43,7 @@ static gboolean check_disk_names(const MigrationPeer *route, CephInitParams para
                                    "%s:sdb",
                                    name, route->local_node);
     }
+
     STRINGS_EACH (name, params.wipe)
         if (!wire_strings_contain(params.disks, name))
             return wire_fail_field(
@@ -62,6 +63,7 @@ static json_t *check_node_and_disks_for_ceph(const MigrationPeer *route, const c
             json_array_append_new(names, json_string(candidate.named));
             json_array_append_new(candidates, ceph_candidate_json(&candidate));
         }
+
     json_t *survey = ceph_change_run_task(route, node, "ceph.survey",
                                           json_pack("{s:O}", "disks", names), &failure);
     return survey ? survey
@@ -83,13 +85,15 @@ static gboolean check_storage_name_usable(const TaskRequest *request, const char
     g_autoptr(json_t) settings = task_call_agent(
         request, "storage.settings",
         storage_settings_params_json(&(StorageSettingsParams){.storage = name}), &failure);
+
     *exists = settings != NULL;
     if (!settings)
         return wire_error_code(failure) == WIRE_ERROR_NOT_FOUND || wire_pass(error, &failure);
-    return g_strcmp0(storage_add_params(settings).user, user) == 0 ||
-           wire_fail_field(error, WIRE_ERROR_STATE, "storage",
-                           "there is already a storage %s: choose another name with --storage",
-                           name);
+    if (g_strcmp0(storage_add_params(settings).user, user) != 0)
+        return wire_fail_field(
+            error, WIRE_ERROR_STATE, "storage",
+            "there is already a storage %s: choose another name with --storage", name);
+    return TRUE;
 }
 
 /* ---- the nodes and their daemons ---- */
@@ -110,21 +114,28 @@ static gboolean install_packages(const Setup *setup, GError **error)
 static gboolean configure_ceph_on_nodes(const Setup *setup, GError **error)
 {
     const MigrationPeer *route = setup->route;
-    const gboolean exists = ceph_config_is_managed();
-    g_autofree char *fsid =
-        exists ? ceph_config_get(CEPH_CONFIG, "fsid") : g_uuid_string_random();
-    g_autofree char *key =
-        exists ? ceph_config_get(CEPH_KEYRING, "key") : ceph_generate_key(error);
-    if (!key || !fsid)
-        return exists && wire_fail(error, WIRE_ERROR_CONFIG,
-                                   "node %s lacks the fsid or the key in /etc/ceph: run the "
-                                   "command on another node",
-                                   route->local_node);
+    g_autofree char *fsid = NULL, *key = NULL;
+    if (ceph_config_is_managed()) {
+        fsid = ceph_config_get(CEPH_CONFIG, "fsid");
+        key = ceph_config_get(CEPH_KEYRING, "key");
+        if (!key || !fsid)
+            return wire_fail(error, WIRE_ERROR_CONFIG,
+                             "node %s lacks the fsid or the key in /etc/ceph: run the "
+                             "command on another node",
+                             route->local_node);
+    } else {
+        fsid = g_uuid_string_random();
+        key = ceph_generate_key(error);
+        if (!key)
+            return FALSE;
+    }
+
     g_autoptr(json_t) addresses = json_array();
     WIRE_EACH (ceph_monitor_item, monitor, setup->plan.monitors)
         json_array_append_new(addresses, json_string(monitor.address));
     const CephStepParams step = {"configure", .fsid = fsid, .network = setup->plan.network,
                                  .monitors = wire_strings_from_json(addresses), .key = key};
+
     job_report_progress(route->job, -1, "configuring the nodes");
     if (!ceph_change_run_step(route, route->local_node, step, error))
         return FALSE;
@@ -169,6 +180,7 @@ static gboolean start_ceph_monitors(const Setup *setup, GError **error)
 {
     const MigrationPeer *route = setup->route;
     gboolean is_founded = setup->status.json != NULL;
+
     job_report_progress(route->job, -1, "starting the monitors");
     WIRE_EACH (ceph_monitor_item, monitor, setup->plan.monitors) {
         const CephStepParams step = {"monitor", .address = monitor.address, .mode = "start"};
@@ -178,10 +190,12 @@ static gboolean start_ceph_monitors(const Setup *setup, GError **error)
             !ceph_change_run_step(route, monitor.monitor, step, error))
             return FALSE;
     }
+
     if (is_founded && !setup->status.json &&
         !ceph_change_poll_status_until(route->job, "the monitors' quorum", MONITOR_SECONDS,
                                        accept_any_ceph_status, NULL, error))
         return FALSE;
+
     WIRE_EACH (ceph_monitor_item, monitor, setup->plan.monitors) {
         const char *node = monitor.monitor;
         const CephStepParams step = {"monitor", .address = monitor.address,
@@ -189,9 +203,11 @@ static gboolean start_ceph_monitors(const Setup *setup, GError **error)
         g_autofree char *goal = g_strconcat("the monitor of ", node, NULL);
         if (!is_online(setup, node) || is_in_quorum(setup->status, node))
             continue;
-        if ((!node_has_ceph_monitor(setup, node) &&
-             !ceph_change_run_step(route, node, step, error)) ||
-            !ceph_change_poll_status_until(route->job, goal, MONITOR_SECONDS, is_in_quorum,
+
+        if (!node_has_ceph_monitor(setup, node) &&
+            !ceph_change_run_step(route, node, step, error))
+            return FALSE;
+        if (!ceph_change_poll_status_until(route->job, goal, MONITOR_SECONDS, is_in_quorum,
                                            node, error))
             return FALSE;
         is_founded = TRUE;
@@ -203,6 +219,7 @@ static gboolean start_ceph_managers(const Setup *setup, GError **error)
 {
     if (setup->status.managers >= (gint64)json_array_size(setup->plan.monitors))
         return TRUE;
+
     job_report_progress(setup->route->job, -1, "starting the managers");
     WIRE_EACH (ceph_node_item, node, setup->plan.nodes)
         if (node.monitor &&
@@ -246,20 +263,26 @@ static gboolean create_storage(const MigrationPeer *route, const char *name, GEr
         return FALSE;
     if (exists)
         return TRUE;
+
     job_report_progress(route->job, -1, "creating the pool");
     /* Set the placement group count: by default a pool has only one until the autoscaler, a
      * manager module that may fail to load, adds more. With a target ratio, the autoscaler acts
      * before there is data to move. */
-    if (!CEPH_RUN(error, "osd", "pool", "create", name, POOL_GROUPS) ||
-        !CEPH_RUN(error, "osd", "pool", "application", "enable", name, "rbd") ||
-        !CEPH_RUN(error, "osd", "pool", "set", name, "target_size_ratio", "1") ||
-        !ceph_run(NULL,
+    if (!CEPH_RUN(error, "osd", "pool", "create", name, POOL_GROUPS))
+        return FALSE;
+    if (!CEPH_RUN(error, "osd", "pool", "application", "enable", name, "rbd"))
+        return FALSE;
+    if (!CEPH_RUN(error, "osd", "pool", "set", name, "target_size_ratio", "1"))
+        return FALSE;
+    if (!ceph_run(NULL,
                   CEPH_ARGUMENTS("auth", "get-or-create-key", entity, "mon", "profile rbd",
                                  "osd", profile, "mgr", profile),
-                  &key, error) ||
-        !ceph_change_poll_status_until(route->job, "the pool", POOL_SECONDS, is_pool_ready,
+                  &key, error))
+        return FALSE;
+    if (!ceph_change_poll_status_until(route->job, "the pool", POOL_SECONDS, is_pool_ready,
                                        name, error))
         return FALSE;
+
     const StorageAddParams params = {
         .storage = name, .kind = "rbd", .pool = name, .user = user, .key = key};
     g_autoptr(json_t) added =
@@ -274,6 +297,7 @@ static json_t *survey_nodes_for_ceph_setup(const MigrationPeer *route, CephInitP
 {
     if (!check_disk_names(route, params, error))
         return NULL;
+
     json_t *surveys = json_array();
     job_report_progress(route->job, -1, "examining the nodes");
     PTR_EACH (const CorosyncNode, node, route->peers->nodes)
@@ -288,6 +312,7 @@ static void warn_of_health_errors(const Job *job)
     g_autoptr(json_t) status = ceph_status_read(NULL, TRUE, &failure);
     if (failure)
         job_warn(job, "cannot check Ceph's health: %s", failure->message);
+
     WIRE_EACH (ceph_problem_item, problem, ceph_status_result(status).problems)
         if (g_str_equal(problem.severity, "error"))
             job_warn(job, "%s: %s", problem.text, problem.remedy);
@@ -308,30 +333,46 @@ json_t *ceph_setup(const MigrationPeer *route, CephInitParams params, const char
     gboolean exists = FALSE;
     if (creates && !check_storage_name_usable(route->request, storage, &exists, error))
         return NULL;
+
     g_autoptr(json_t) surveys = survey_nodes_for_ceph_setup(route, params, error);
     if (!surveys || !job_may_continue(route->job, error))
         return NULL;
-    g_autoptr(json_t) status =
-        !creates || any_node_has_ceph_monitor(surveys)
-            ? ceph_read_status_of_managed_cluster(route, creates ? NULL : error)
-            : NULL;
-    if (!status && !creates)
-        return NULL;
+
+    g_autoptr(json_t) status = NULL;
+    if (!creates) {
+        status = ceph_read_status_of_managed_cluster(route, error);
+        if (!status)
+            return NULL;
+    } else if (any_node_has_ceph_monitor(surveys)) {
+        status = ceph_read_status_of_managed_cluster(route, NULL);
+    }
+
     g_autoptr(json_t) plan = ceph_plan_deployment(&(CephPlanFacts){
         creates, surveys, status, params.network, params.wipe, params.ids, replaced});
     wire_set_nonempty_string(plan, "storage", storage);
     const Setup setup = {route, surveys, ceph_status_result(status), ceph_init_result(plan)};
     if (params.plan)
         return g_steal_pointer(&plan);
+
     if (setup.plan.obstacles.count)
         return wire_fail_null(error, WIRE_ERROR_STATE, "%s",
                               wire_strings_get_nth(setup.plan.obstacles, 0));
     STRINGS_EACH (notice, setup.plan.notices)
         job_log(route->job, "note: %s", notice);
-    if (!install_packages(&setup, error) || !configure_ceph_on_nodes(&setup, error) ||
-        !start_ceph_monitors(&setup, error) || !start_ceph_managers(&setup, error) ||
-        !create_osds(&setup, error) || (creates && !create_storage(route, storage, error)))
+
+    if (!install_packages(&setup, error))
         return NULL;
+    if (!configure_ceph_on_nodes(&setup, error))
+        return NULL;
+    if (!start_ceph_monitors(&setup, error))
+        return NULL;
+    if (!start_ceph_managers(&setup, error))
+        return NULL;
+    if (!create_osds(&setup, error))
+        return NULL;
+    if (creates && !create_storage(route, storage, error))
+        return NULL;
+
     if (creates)
         warn_of_health_errors(route->job);
     return g_steal_pointer(&plan);
@@ -344,6 +385,7 @@ static char *find_node_with_cluster_key(const TaskRequest *request, const Job *j
     if (ceph_config_is_managed() ||
         !ceph_reach_nodes_and_lock_cluster(&route, request, job, TRUE, NULL))
         return NULL;
+
     g_autoptr(json_t) surveys = survey_nodes_for_ceph_setup(&route, (CephInitParams){0}, NULL);
     WIRE_EACH (ceph_survey, node, surveys)
         if (node.fsid)
@@ -360,12 +402,16 @@ static json_t *delegate_task_to_node(const TaskRequest *request, const Job *job,
         task_call_node(request, node, request->method, json_deep_copy(request->params), error);
     if (!reply)
         return NULL;
+
     g_auto(TaskWatch) watch = task_watch_new(request, task_reply(reply).task);
     g_autofree char *activity = g_strdup_printf("running as task %s on %s", watch.id, node);
     watch.node = node;
     watch.owned = TRUE;
+
     job_report_progress(job, -1, activity);
-    return task_await(&watch, 0, job, error) ? json_deep_copy(watch.result) : NULL;
+    if (!task_await(&watch, 0, job, error))
+        return NULL;
+    return json_deep_copy(watch.result);
 }
 
 static gboolean run_ceph_setup(const TaskRequest *request, const Job *job, json_t **result,
@@ -375,15 +421,19 @@ static gboolean run_ceph_setup(const TaskRequest *request, const Job *job, json_
     const gboolean creates = *(const gboolean *)request->variant;
     g_autofree char *other = find_node_with_cluster_key(request, job);
     g_auto(MigrationPeer) route = {0};
-    g_autoptr(json_t) plan =
-        other ? delegate_task_to_node(request, job, other, error)
-        : ceph_reach_nodes_and_lock_cluster(&route, request, job, params.plan, error)
-            ? ceph_setup(&route, params, NULL, creates, error)
-            : NULL;
-    const gboolean moves_data = !other && !creates && !params.plan && params.disks.count;
-    if (!plan ||
-        (moves_data && !ceph_change_await_data_recovery(job, "the data to spread", error)))
+
+    g_autoptr(json_t) plan = NULL;
+    if (other)
+        plan = delegate_task_to_node(request, job, other, error);
+    else if (ceph_reach_nodes_and_lock_cluster(&route, request, job, params.plan, error))
+        plan = ceph_setup(&route, params, NULL, creates, error);
+    if (!plan)
         return FALSE;
+
+    const gboolean moves_data = !other && !creates && !params.plan && params.disks.count;
+    if (moves_data && !ceph_change_await_data_recovery(job, "the data to spread", error))
+        return FALSE;
+
     *result = g_steal_pointer(&plan);
     return TRUE;
 }

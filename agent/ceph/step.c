@@ -25,11 +25,11 @@
 static json_t *query_disk_info(const TaskRequest *request, const char *name, gboolean probe,
                                GError **error)
 {
-    g_autoptr(json_t) survey = task_call_agent(
-        request, "disk.scan", probe ? json_pack("{s:[s]}", "probe", name) : NULL, error);
-    return survey
-               ? json_incref(disk_usage_find_row(disk_list_result(survey).disks, name, error))
-               : NULL;
+    json_t *params = probe ? json_pack("{s:[s]}", "probe", name) : NULL;
+    g_autoptr(json_t) survey = task_call_agent(request, "disk.scan", params, error);
+    if (!survey)
+        return NULL;
+    return json_incref(disk_usage_find_row(disk_list_result(survey).disks, name, error));
 }
 
 /* Opens the disk that *row describes, so that the kernel cannot reuse its name. Then rescans it
@@ -40,18 +40,25 @@ static DiskHandle *hold_disk_open_and_check_unused(const TaskRequest *request, j
     const DiskItem before = disk_item(*row);
     if (before.refusal)
         return wire_fail_null(error, WIRE_ERROR_BUSY, "%s %s", before.disk, before.refusal);
+
     g_autoptr(DiskHandle) pin = disk_handle_open_by_name(before.disk, error);
-    g_autoptr(json_t) fresh = pin ? query_disk_info(request, before.disk, TRUE, error) : NULL;
-    const DiskItem now = disk_item(fresh);
+    if (!pin)
+        return NULL;
+
+    g_autoptr(json_t) fresh = query_disk_info(request, before.disk, TRUE, error);
     if (!fresh)
         return NULL;
+    const DiskItem now = disk_item(fresh);
     if (!g_str_equal(now.id, before.id))
         return wire_fail_null(error, WIRE_ERROR_CONFLICT,
                               "the device name %s now refers to a different disk", now.disk);
     if (now.refusal)
         return wire_fail_null(error, WIRE_ERROR_BUSY, "%s %s", now.disk, now.refusal);
+
     wire_json_unref_and_set(row, g_steal_pointer(&fresh));
-    return disk_check_not_busy(pin, NULL, error) ? g_steal_pointer(&pin) : NULL;
+    if (!disk_check_not_busy(pin, NULL, error))
+        return NULL;
+    return g_steal_pointer(&pin);
 }
 
 /* ---- ceph.survey ---- */
@@ -77,6 +84,7 @@ static json_t *list_addresses(json_t *mtus, GError **error)
 {
     g_autoptr(GPtrArray) links = net_links_read(error);
     json_t *addresses = links ? json_array() : NULL;
+
     PTR_EACH (const NetLink, link, links) {
         if (link->vnet || link->type == NET_LINK_LOOPBACK || link->state != NET_LINK_UP)
             continue;
@@ -94,18 +102,25 @@ static gboolean run_ceph_node_survey(const TaskRequest *request, const Job *job,
     const char *node = task_config(request->settings).node;
     const gboolean managed = ceph_config_is_managed();
     ceph_use_long_command_timeout();
+
     g_autoptr(PeerDirectory) peers = peer_directory_from_corosync(error);
+    if (!peers)
+        return FALSE;
     g_autoptr(json_t) mtus = json_object();
-    g_autoptr(json_t) addresses = peers ? list_addresses(mtus, error) : NULL;
-    g_autoptr(json_t) volumes = addresses ? ceph_osd_volumes_read(error) : NULL;
+    g_autoptr(json_t) addresses = list_addresses(mtus, error);
+    if (!addresses)
+        return FALSE;
+    g_autoptr(json_t) volumes = ceph_osd_volumes_read(error);
     if (!volumes)
         return FALSE;
+
     g_autoptr(json_t) firewall = task_call_agent(request, "firewall.status", NULL, NULL);
     g_autoptr(json_t) disks = json_array();
     g_autofree char *fsid = managed ? ceph_config_get(CEPH_CONFIG, "fsid") : NULL;
     g_autofree char *network = managed ? ceph_config_get(CEPH_CONFIG, "public_network") : NULL;
     STRINGS_EACH (name, ceph_survey_params(request->params).disks)
         json_array_append_new(disks, examine_disk(request, name, volumes));
+
     CephSurvey survey = {.node = node,
                          .memory = (gint64)sysconf(_SC_PHYS_PAGES) * sysconf(_SC_PAGESIZE),
                          .addresses = wire_strings_from_json(addresses),
@@ -177,26 +192,44 @@ static gboolean wipe_disk(const MaintenanceTask *task, CephStepParams params, GE
 static gboolean create_osd(const MaintenanceTask *task, CephStepParams params, GError **error)
 {
     g_autoptr(json_t) row = scan_disk_and_verify_id(task, params, error);
-    g_autoptr(json_t) volumes = row ? ceph_osd_volumes_read(error) : NULL;
-    const CephVolume volume = ceph_osd_volumes_find_by_device(volumes, disk_item(row).path);
-    gboolean erased = FALSE;
-    if (!volumes || (volume.json ? !ceph_osd_start_or_erase_unusable(volume, params.wipe,
-                                                                     &erased, task->job, error)
-                                 : params.wipe && !wipe_disk(task, params, error)))
+    if (!row)
         return FALSE;
-    if (volume.json && !erased)
-        return TRUE;
+    g_autoptr(json_t) volumes = ceph_osd_volumes_read(error);
+    if (!volumes)
+        return FALSE;
+
+    const CephVolume volume = ceph_osd_volumes_find_by_device(volumes, disk_item(row).path);
+    if (volume.json) {
+        gboolean erased = FALSE;
+        if (!ceph_osd_start_or_erase_unusable(volume, params.wipe, &erased, task->job, error))
+            return FALSE;
+        if (!erased)
+            return TRUE;
+    } else if (params.wipe) {
+        if (!wipe_disk(task, params, error))
+            return FALSE;
+    }
+
     /* Take the same lock as the node's other disk tasks. */
     g_autoptr(StorageLock) lock = storage_lock_acquire("disks", FALSE, error);
     disk_await_udev();
-    wire_json_unref_and_set(&row, lock ? scan_disk_and_verify_id(task, params, error) : NULL);
-    g_autoptr(DiskHandle) pin =
-        row ? hold_disk_open_and_check_unused(task->request, &row, error) : NULL;
-    if (pin && !disk_item(row).unused)
+    if (!lock)
+        return FALSE;
+
+    wire_json_unref_and_set(&row, scan_disk_and_verify_id(task, params, error));
+    if (!row)
+        return FALSE;
+    g_autoptr(DiskHandle) pin = hold_disk_open_and_check_unused(task->request, &row, error);
+    if (!pin)
+        return FALSE;
+    const DiskItem disk = disk_item(row);
+    if (!disk.unused)
         return wire_fail(error, WIRE_ERROR_STATE, "disk %s is not blank: %s", params.disk,
-                         disk_item(row).use);
-    return pin && job_may_continue(task->job, error) &&
-           ceph_osd_create(pin->path, task->job, error);
+                         disk.use);
+
+    if (!job_may_continue(task->job, error))
+        return FALSE;
+    return ceph_osd_create(pin->path, task->job, error);
 }
 
 static gboolean stop_osd(const MaintenanceTask *task, CephStepParams params, GError **error)
@@ -263,6 +296,7 @@ static gboolean run_ceph_step_task(const TaskRequest *request, const Job *job, j
             "node %s is not configured for the Ceph cluster that Gantry manages: "
             "run 'gantry ceph add'",
             task.node);
+
     (void)program_reset_umask();
     ceph_use_long_command_timeout();
     return step->run(&task, ceph_step_params(request->params), error);

@@ -45,6 +45,7 @@ static gpointer poll_ceph_status(gpointer data, GError **error)
     CephProbe probe = ceph_probe(data);
     if (ceph_config_is_managed() ? !ceph_has_local_daemons_or_noout() : !probe.storage)
         return json_object();
+
     probe.release = ceph_noout_predates_boot();
     g_autoptr(json_t) query = ceph_probe_json(&probe);
     json_t *status = query_ceph_status(query, error);
@@ -73,6 +74,7 @@ static gboolean is_first_online_node_with_rbd(const Agent *agent)
     const char *storage = find_first_rbd_storage(catalog);
     const MembershipView *view =
         membership_get_view(cluster_manager_membership(agent->cluster));
+
     PTR_EACH (const MembershipNode, node, view && storage ? view->nodes : NULL)
         if (node->member &&
             storage_catalog_is_enabled_on_node(json_object_get(catalog, storage), node->name))
@@ -102,6 +104,7 @@ static void update_alarms(CephWatcher *watcher, CephStatusResult status)
                      agent->node, "Ceph: %s: %s", problem.text, problem.remedy);
         json_object_set_new(raised, key, json_true());
     }
+
     JSON_MEMBERS (key, value, watcher->alarms)
         if (!json_object_get(raised, key))
             alarms_clear_by_key(agent->alarms, key);
@@ -116,6 +119,7 @@ static void submit_ceph_status_probe(Agent *agent, CephProbe probe, WorkerFuncti
     probe.catalog = catalog;
     if (!probe.storage && (run != poll_ceph_status || is_first_online_node_with_rbd(agent)))
         probe.storage = find_first_rbd_storage(catalog);
+
     g_autoptr(json_t) shared = ceph_probe_json(&probe);
     worker_submit(agent->workers, &(WorkerJob){.key = "Ceph",
                                                .deadline = DEADLINE,
@@ -137,6 +141,7 @@ static void on_status_polled(gpointer result, const GError *error, gpointer user
         update_alarms(watcher, ceph_status_result(status));
     else
         g_info("cannot read Ceph's status: %s", error->message);
+
     /* Ceph's tool is expensive, so poll less often on a node where it is slow. */
     const gint64 took = (g_get_monotonic_time() - watcher->poll_began) / G_USEC_PER_SEC;
     const guint pause = (guint)CLAMP(5 * took, POLL_SECONDS, SLOW_POLL_SECONDS);
@@ -162,6 +167,7 @@ static void on_ceph_status(gpointer result, const GError *error, gpointer user)
     g_autoptr(json_t) status = result;
     g_autoptr(GPtrArray) requests = watcher->waiting;
     watcher->waiting = g_ptr_array_new();
+
     if (status)
         update_alarms(watcher, ceph_status_result(status));
     PTR_EACH (Request, request, requests)
@@ -173,6 +179,7 @@ static void serve_ceph_status(Request *request)
     Agent *agent = request->agent;
     const char *storage = ceph_status_params(request->params).storage;
     g_autoptr(json_t) catalog = storage_catalog_read_for_this_node(agent);
+
     if (storage &&
         !g_str_equal(storage_document(json_object_get(catalog, storage)).kind, "rbd")) {
         request_refuse(request, WIRE_ERROR_NOT_FOUND, "storage", "%s has no rbd storage %s",
