@@ -28,10 +28,12 @@ json_t *storage_catalog_read_for_this_node(const Agent *agent)
                             json_pack("{s:s,s:{s:o}}", "kind", "dir", "parameters", "path",
                                       wire_json_string_new(storage->path)));
     }
+
     g_autoptr(json_t) stored = document_read_all_in_folder(agent->store, STORAGE_CATALOG_PATH);
     JSON_MEMBERS (name, document, stored)
         if (storage_catalog_is_enabled_on_node(document, agent->node))
             json_object_set(catalog, name, document);
+
     if (agent->storages)
         storage_table_add_removed_but_in_use(agent->storages, catalog);
     return catalog;
@@ -54,21 +56,26 @@ void storage_catalog_skip_unresponsive(const json_t *catalog)
 {
     g_autoptr(GPtrArray) directories = g_ptr_array_new_with_free_func(g_free);
     JSON_MEMBERS (name, document, catalog) {
-        StorageConfig storage = {name, storage_document(document).parameters};
-        if (!storage_document(document).trouble)
+        const StorageDocument entry = storage_document(document);
+        StorageConfig storage = {name, entry.parameters};
+        if (!entry.trouble)
             continue;
+
         g_ptr_array_add(directories, storage_files_root_path(&storage));
         g_ptr_array_add(directories, g_build_filename(FILESYSTEM_MOUNTS, name, NULL));
+
         const StorageDriver *driver =
             storage_config_find_even_if_down(catalog, name, &storage, NULL);
         if (!driver || (driver->contents & STORAGE_ISO) ||
             !storage_config_is_shared(driver, &storage))
             continue;
+
         /* For shared block storage, also treat its directory under /dev as unresponsive. */
         g_autofree char *any = driver->volume_path(&storage, "any", STORAGE_RAW);
         if (g_str_has_prefix(any, "/dev/"))
             g_ptr_array_add(directories, g_path_get_dirname(any));
     }
+
     g_ptr_array_add(directories, NULL);
     guest_refs_set_hung_dirs_to_skip((const char *const *)directories->pdata);
 }
@@ -86,6 +93,7 @@ json_t *storage_catalog_build(const Agent *agent)
                                   encryption_describe(agent->store, name));
         json_object_set_new(catalog, name, copy);
     }
+
     volume_add_owners_to_catalog(agent, catalog);
     volume_references_add_to_catalog(agent->volume_references, catalog);
     return catalog;
@@ -99,7 +107,8 @@ void storage_catalog_drop_deleted_entries(json_t *catalog, const char *task)
     void *next;
     json_object_foreach_safe(catalog, next, name, document)
     {
-        if (strcmp(task, WIRE_OR(storage_document(document), held_for, task)) > 0)
+        const StorageDocument entry = storage_document(document);
+        if (strcmp(task, WIRE_OR(entry, held_for, task)) > 0)
             (void)json_object_del(catalog, name);
     }
 }

@@ -27,15 +27,17 @@ static gboolean storage_location_differs(const json_t *old, const json_t *new)
 {
     static const char *const keys[] = {"path",   "server", "export", "share", "subdirectory",
                                        "target", "group",  "pool",   "config"};
+    const StorageDocument from = storage_document(old), to = storage_document(new);
+
     for (size_t i = 0; i < G_N_ELEMENTS(keys); i++) {
-        g_autofree char *before = g_canonicalize_filename(
-            wire_get_string(storage_document(old).parameters, keys[i], ""), "/");
-        g_autofree char *after = g_canonicalize_filename(
-            wire_get_string(storage_document(new).parameters, keys[i], ""), "/");
+        g_autofree char *before =
+            g_canonicalize_filename(wire_get_string(from.parameters, keys[i], ""), "/");
+        g_autofree char *after =
+            g_canonicalize_filename(wire_get_string(to.parameters, keys[i], ""), "/");
         if (!g_str_equal(before, after))
             return TRUE;
     }
-    return !g_str_equal(storage_document(old).kind, storage_document(new).kind);
+    return !g_str_equal(from.kind, to.kind);
 }
 
 /* Returns whether any value or word in a guest's definition, XML or not, names a volume of the
@@ -45,6 +47,7 @@ static gboolean definition_references_storage(const StorageChangeCheck *change,
 {
     static const char *const separators[] = {"'\"<>:\n", "'\"<>:\n= \t"};
     g_autofree char *text = document_dup_content_string(definition);
+
     for (size_t i = 0; text && i < G_N_ELEMENTS(separators); i++) {
         g_auto(GStrv) words = g_strsplit_set(text, separators[i], -1);
         for (char **word = words; *word; word++) {
@@ -62,14 +65,19 @@ static void collect_affected_guests(StorageChangeCheck *change)
     DOCUMENT_EACH (document, change->store, GUEST_DOCUMENTS_FOLDER) {
         if (!g_str_has_suffix(document->path, "/definition"))
             continue;
+
         g_autofree char *path = g_path_get_dirname(document->path);
         g_autoptr(json_t) guest = document_read(change->store, path, NULL);
-        const char *node = guest_record(guest).node;
-        if (storage_catalog_is_enabled_on_node(change->old, node) &&
-            (change->moves || !storage_catalog_is_enabled_on_node(change->new, node)) &&
-            definition_references_storage(change, document) && change->count++ < NAMED_MAX)
-            text_append_item(change->names, ", ", "%s",
-                             WIRE_OR(guest_record(guest), name, "?"));
+        const GuestRecord record = guest_record(guest);
+        if (!storage_catalog_is_enabled_on_node(change->old, record.node))
+            continue;
+        if (!change->moves && storage_catalog_is_enabled_on_node(change->new, record.node))
+            continue;
+        if (!definition_references_storage(change, document))
+            continue;
+
+        if (change->count++ < NAMED_MAX)
+            text_append_item(change->names, ", ", "%s", WIRE_OR(record, name, "?"));
     }
 }
 
@@ -85,6 +93,7 @@ char *storage_change_list_affected_guests(const Store *store, const char *name,
                                  .names = names};
     change.driver =
         storage_config_find_even_if_down(catalog, name, &change.storage_config, NULL);
+
     if (change.driver)
         collect_affected_guests(&change);
     return change.count
@@ -95,10 +104,12 @@ char *storage_change_list_affected_guests(const Store *store, const char *name,
 static gboolean check_base_lun_is_not_guest_disk(const Store *store, const json_t *document,
                                                  GError **error)
 {
-    const char *base = WIRE_OR(storage_options_of(document), base, "/");
+    const StorageOptions options = storage_options_of(document);
+    const char *base = WIRE_OR(options, base, "/");
     g_auto(GStrv) parts = g_strsplit(base, ":", 2);
     if (*base == '/' || g_strv_length(parts) != 2)
         return TRUE;
+
     g_autoptr(GString) names = g_string_new(NULL);
     StorageChangeCheck change = {.store = store,
                                  .driver = storage_driver_find("iscsi"),
@@ -107,9 +118,11 @@ static gboolean check_base_lun_is_not_guest_disk(const Store *store, const json_
                                  .moves = TRUE,
                                  .names = names};
     collect_affected_guests(&change);
-    return !change.count ||
-           wire_fail_field(error, WIRE_ERROR_BUSY, "base",
-                           "LUN %s is a disk of %s: choose another LUN", base, names->str);
+
+    if (change.count)
+        return wire_fail_field(error, WIRE_ERROR_BUSY, "base",
+                               "LUN %s is a disk of %s: choose another LUN", base, names->str);
+    return TRUE;
 }
 
 static gboolean is_thick_lvm(const json_t *document)
@@ -132,16 +145,22 @@ static gboolean check_volume_group(const Store *store, const char *name, const j
                                    GError **error)
 {
     const char *group = storage_options_of(document).group;
+    if (!*group)
+        return TRUE;
+
     g_autoptr(json_t) storages = document_read_all_in_folder(store, STORAGE_CATALOG_PATH);
-    JSON_MEMBERS (other_name, other, storages)
-        if (*group && !g_str_equal(other_name, name) &&
-            (is_thick_lvm(other) || is_thick_lvm(document)) &&
-            g_str_equal(storage_options_of(other).group, group) &&
+    JSON_MEMBERS (other_name, other, storages) {
+        if (g_str_equal(other_name, name))
+            continue;
+        if (!is_thick_lvm(other) && !is_thick_lvm(document))
+            continue;
+        if (g_str_equal(storage_options_of(other).group, group) &&
             storages_share_a_node(other, document))
             return wire_fail_field(error, WIRE_ERROR_BUSY, "group",
                                    "storage %s has the volume group %s already, and an lvm "
                                    "storage needs one to itself: choose another group",
                                    other_name, group);
+    }
     return TRUE;
 }
 

@@ -9,9 +9,11 @@ json_t *encryption_list_keys(const Store *store)
 {
     json_t *keys = json_array();
     g_autoptr(json_t) documents = document_read_all_in_folder(store, ENCRYPTION_KEYS);
-    JSON_MEMBERS (hex, key, documents)
-        if (encryption_key(key).name && encryption_key(key).fingerprint)
-            json_array_append(keys, key);
+    JSON_MEMBERS (hex, document, documents) {
+        const EncryptionKey key = encryption_key(document);
+        if (key.name && key.fingerprint)
+            json_array_append(keys, document);
+    }
     return keys;
 }
 
@@ -19,6 +21,7 @@ json_t *encryption_describe(const Store *store, const char *storage)
 {
     if (!store)
         return NULL;
+
     g_autofree char *path = g_strconcat(ENCRYPTION_STORAGES "/", storage, NULL);
     g_autoptr(json_t) chosen = document_read(store, path, NULL);
     g_autoptr(json_t) keys = encryption_list_keys(store);

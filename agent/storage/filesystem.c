@@ -67,22 +67,28 @@ static gboolean run_volume_command(const char *verb, const char *path, const cha
     if (geteuid() != 0)
         return wire_fail(error, WIRE_ERROR_NOT_ALLOWED, "only root can open the volume %s",
                          path);
+
     if (g_str_equal(verb, "check"))
         return ext4_layer_run_while_unmounted(
             path, run_fsck, &(FsckOptions){.path = path, .force = argument != NULL}, error);
     if (g_str_equal(verb, "unlock"))
         return ext4_layer_run_while_unmounted(path, break_lock, NULL, error);
-    if (g_str_equal(verb, "trim"))
-        return ext4_layer_acquire_volume_mount(path, error) &&
-               run_interactive_program((const char *[]){"fstrim", "--verbose", path, NULL}, 0,
+    if (g_str_equal(verb, "trim")) {
+        if (!ext4_layer_acquire_volume_mount(path, error))
+            return FALSE;
+        return run_interactive_program((const char *[]){"fstrim", "--verbose", path, NULL}, 0,
                                        error);
+    }
+
     if (!g_str_equal(verb, "bind") || !argument)
         return wire_fail(error, WIRE_ERROR_PARAMS,
                          "gantryd filesystem has no subcommand '%s' with these arguments",
                          verb);
-    return ext4_layer_acquire_volume_mount(path, error) &&
-           (mount(path, argument, NULL, MS_BIND, NULL) == 0 ||
-            wire_fail_errno(error, WIRE_ERROR_FAILED, "cannot mount %s", path));
+    if (!ext4_layer_acquire_volume_mount(path, error))
+        return FALSE;
+    if (mount(path, argument, NULL, MS_BIND, NULL) != 0)
+        return wire_fail_errno(error, WIRE_ERROR_FAILED, "cannot mount %s", path);
+    return TRUE;
 }
 
 int storage_filesystem_command_main(int argc, char **argv)
@@ -93,6 +99,7 @@ int storage_filesystem_command_main(int argc, char **argv)
                     stderr);
         return 2;
     }
+
     const gboolean done = run_volume_command(argv[1], argv[2], argv[3], &error);
     filesystem_release_all_mounts();
     if (!done)

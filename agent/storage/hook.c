@@ -19,6 +19,7 @@ int storage_hook_main(int argc, char **argv)
     g_autoptr(GString) xml = io_read_to_end(STDIN_FILENO, XML_MAX);
     g_autoptr(GuestSpec) spec =
         xml ? guest_driver_of(GUEST_KIND_VM)->read_spec(xml->str, NULL) : NULL;
+
     if (spec && prepares)
         host_lvm_deactivate_guest_vgs(spec, NULL, NULL);
     for (const GuestDiskSpec *disk = spec ? spec->disks : NULL; disk; disk = disk->next) {

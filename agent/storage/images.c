@@ -120,6 +120,7 @@ static gboolean read_image_list(const char *path, json_t *images, GError **error
     g_autoptr(ConfNode) root = conf_yaml_load(path, &failure);
     if (g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND))
         return TRUE;
+
     g_autoptr(GPtrArray) warnings = g_ptr_array_new_with_free_func(g_free);
     if (root)
         conf_schema_prune(root, list_entries, warnings);
@@ -127,6 +128,7 @@ static gboolean read_image_list(const char *path, json_t *images, GError **error
         g_warning("%s", warning);
     if (!root || !conf_schema_apply(root, list_entries, &failure))
         return wire_pass(error, &failure);
+
     const ConfNode *list = conf_member(root, "images");
     for (guint i = 0; i < conf_length(list); i++) {
         const ConfNode *node = conf_item(list, i);
@@ -143,12 +145,15 @@ json_t *images_read_catalog(GError **error)
 {
     g_autoptr(json_t) images = json_object();
     g_autoptr(GPtrArray) names = g_ptr_array_new();
-    if (!read_image_list(GANTRY_IMAGES, images, error) ||
-        !read_image_list(IMAGES_OWN, images, error))
+    if (!read_image_list(GANTRY_IMAGES, images, error))
         return NULL;
+    if (!read_image_list(IMAGES_OWN, images, error))
+        return NULL;
+
     JSON_MEMBERS (name, image, images)
         g_ptr_array_add(names, (gpointer)(gintptr)name);
     g_ptr_array_sort(names, wire_compare_strings);
+
     json_t *list = json_array();
     PTR_EACH (const char, name, names)
         json_array_append(list, json_object_get(images, name));
@@ -192,6 +197,7 @@ static json_t *find_image(const ImageGetParams *params, GError **error)
                          params->checksum && url_is_http(params->checksum) ? "checksums"
                                                                            : "checksum",
                          params->checksum);
+
     g_autoptr(json_t) images = images_read_catalog(error);
     json_t *image = wire_array_find(images, "name", name);
     if (images && !image)
@@ -239,20 +245,25 @@ gboolean images_resolve_destination(const json_t *catalog, const char *storage,
             error, WIRE_ERROR_PARAMS, "image",
             "'%s' has no Latin letter or digit before its extension: give it another name",
             given);
+
     size_t given_stem;
     if (keep_case && image_name_kind(given, &given_stem))
         (void)g_strlcpy(name + stem, given + given_stem, strlen(name + stem) + 1);
+
     const StorageDriver *driver =
         guest_volumes_find_storage(catalog, storage, media_kinds[kind].content, config, error);
     if (!driver || !driver->activate(config, error))
         return FALSE;
+
     g_autofree char *top = storage_files_root_path(config);
     g_autofree char *made = g_strdup_printf("%s/%s", media_kinds[kind].folder, name);
     g_autofree char *full = g_build_filename(top, made, NULL);
     g_autofree char *folder = g_path_get_dirname(full);
-    if (!storage_files_make_parent(folder, &spec, error) ||
-        !storage_files_make_parent(full, &spec, error))
+    if (!storage_files_make_parent(folder, &spec, error))
         return FALSE;
+    if (!storage_files_make_parent(full, &spec, error))
+        return FALSE;
+
     *volume = g_steal_pointer(&made);
     *path = g_steal_pointer(&full);
     return TRUE;
@@ -283,28 +294,52 @@ static gboolean decompress_image(const StorageConfig *storage, const char *packe
 {
     if (ftruncate(file, 0) < 0)
         return fail_write(path, error);
+
     int source = open(packed, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     if (source < 0)
         return wire_fail_errno(error, WIRE_ERROR_STORAGE, "%s can't be read", packed);
     g_autoptr(ImportInput) input = import_input_open(source, FALSE, error);
-    if (input)
-        import_input_allow_trailing_bytes(input, job);
+    if (!input)
+        return FALSE;
+    import_input_allow_trailing_bytes(input, job);
+
     g_autofree char *piece = g_malloc(PIECE);
-    for (off_t done = 0; input && job_may_continue(job, error);) {
+    for (off_t done = 0; job_may_continue(job, error);) {
         gssize got = read_decompressed(input, piece, error);
-        if (got <= 0)
-            return got == 0 && ((ftruncate(file, done) == 0 && fchmod(file, 0644) == 0) ||
-                                fail_write(path, error));
+        if (got < 0)
+            return FALSE;
+        if (got == 0) {
+            if (ftruncate(file, done) < 0 || fchmod(file, 0644) < 0)
+                return fail_write(path, error);
+            return TRUE;
+        }
+
         if (!bytes_are_zero((const guint8 *)piece, (size_t)got)) {
             if (!storage_files_check_free_space(storage, &(VolumeSpec){.size = SPARE}, error))
                 return FALSE;
             if (!io_write_all_at(file, piece, (size_t)got, done))
                 return fail_write(path, error);
         }
+
         done += got;
         job_report_progress(job, import_input_percent_read(input), "unpacking it");
     }
     return FALSE;
+}
+
+/* Downloads the image as packed, and decompresses it into file, which is to become path. */
+static gboolean download_into_file(const StorageConfig *storage,
+                                   const StorageDownload *download, const char *packed,
+                                   int file, const char *path, const Job *job, GError **error)
+{
+    if (g_file_test(path, G_FILE_TEST_EXISTS))
+        return storage_download_fail_file_exists(path, error);
+
+    if (!storage_download(storage, download, packed, job, error))
+        return FALSE;
+    if (!decompress_image(storage, packed, file, path, job, error))
+        return wire_fail_prefix(error, "the download can't be unpacked, and was removed: ");
+    return TRUE;
 }
 
 /* Both temporary files are hidden, and the lock on the unpacked one covers both: another node
@@ -318,17 +353,17 @@ static gboolean download_and_decompress(const StorageConfig *storage,
     g_auto(Descriptor) file = storage_lock_partial_file(part, job, error);
     if (file < 0)
         return FALSE;
+
     (void)unlink(packed);
-    gboolean ok = g_file_test(path, G_FILE_TEST_EXISTS)
-                      ? storage_download_fail_file_exists(path, error)
-                      : storage_download(storage, download, packed, job, error);
-    if (ok && !decompress_image(storage, packed, file, path, job, error))
-        ok = wire_fail_prefix(error, "the download can't be unpacked, and was removed: ");
+    const gboolean unpacked =
+        download_into_file(storage, download, packed, file, path, job, error);
     (void)unlink(packed);
-    ok = ok && storage_files_rename_durably(part, path, error);
-    if (!ok && storage_fd_matches_path(file, part))
+    if (unpacked && storage_files_rename_durably(part, path, error))
+        return TRUE;
+
+    if (storage_fd_matches_path(file, part))
         (void)unlink(part);
-    return ok;
+    return FALSE;
 }
 
 /* Checks the qcow2 header, the only proof of format for a download without a checksum. Proxmox
@@ -472,28 +507,33 @@ void images_apply_vm_requirements(json_t *params, const Job *job)
     const VmFields vm = vm_fields(params);
     if (!vm.image)
         return;
+
     g_autoptr(GError) failure = NULL;
     g_autofree char *name = image_file_stem(vm.image);
     g_autoptr(json_t) image = find_image(&(ImageGetParams){.image = name}, &failure);
     if (failure && wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
         job_warn(job, "cannot determine the default CPU type and shell for image %s: %s", name,
                  failure->message);
-    const char *needed = image_source(image).cpu, *given = WIRE_OR(vm, cpu, "");
+
+    const ImageSource source = image_source(image);
+    const char *needed = source.cpu, *given = WIRE_OR(vm, cpu, "");
     /* The x86-64-vN names sort in the order of their levels. */
     if (needed && is_x86_64_level_name(given) && strcmp(given, needed) < 0) {
         job_warn(job, "%s does not boot on %s, so the VM's CPU type is %s", name, given,
                  needed);
         json_object_set_new(params, "cpu", json_string(needed));
     }
-    if (image_source(image).shell && !vm.shell)
-        json_object_set_new(params, "shell", json_string(image_source(image).shell));
+
+    if (source.shell && !vm.shell)
+        json_object_set_new(params, "shell", json_string(source.shell));
 }
 
 /* ---- the tasks ---- */
 
 static const char *image_name_from_params(const json_t *json)
 {
-    return WIRE_OR(image_get_params(json), image, "");
+    const ImageGetParams params = image_get_params(json);
+    return WIRE_OR(params, image, "");
 }
 
 /* Two tasks writing the same file would corrupt it. */
@@ -527,6 +567,7 @@ static gboolean run_image_probe(const TaskRequest *request, const Job *job, json
     *result = storage_download_probe(params.url, params.insecure, error);
     if (!*result)
         return FALSE;
+
     guint64 bytes = (guint64)wire_get_integer(*result, "size", 0);
     g_autofree char *size = size_format(bytes);
     json_object_set_new(

@@ -28,12 +28,14 @@ StoreTransaction *storage_locks_build_lock_transaction(const Store *store, gpoin
     g_autofree char *path = lock_document_path(request);
     g_autoptr(json_t) present = document_read(store, path, NULL);
     const char *node = holder_of(present).node;
+
     if (store_state(store) == STORE_NO_MAJORITY)
         return wire_fail_remedy_null(error, REMEDY("cluster.status"), WIRE_ERROR_UNAVAILABLE,
                                      NULL, "%s has no quorum; see 'gantry cluster status'",
                                      request->agent->node);
     if (node && !g_str_equal(node, request->agent->node))
         return wire_fail_null(error, WIRE_ERROR_BUSY, "%s holds it", node);
+
     g_autoptr(json_t) own = holder_of_json(&(Holder){
         .node = request->agent->node, .token = storage_lock_params(request->params).token});
     return document_replace(store, path, own);
@@ -72,6 +74,7 @@ static gboolean on_timer(gpointer user)
 {
     StorageLocks *locks = user;
     json_t *seen = json_object();
+
     DOCUMENT_EACH (document, locks->store, FOLDER) {
         g_autofree char *key =
             g_strdup_printf("%s %" G_GUINT64_FORMAT, document->path, document->revision);
@@ -82,6 +85,7 @@ static gboolean on_timer(gpointer user)
             store_commit(locks->store, document_replace(locks->store, document->path, NULL),
                          NULL, NULL);
     }
+
     wire_json_unref_and_set(&locks->seen, seen);
     return G_SOURCE_CONTINUE;
 }

@@ -34,8 +34,11 @@ const StorageDriver *guest_volumes_find_storage(const json_t *catalog, const cha
 {
     if (name) {
         const StorageDriver *driver = storage_config_find(catalog, name, storage, error);
-        if (!driver || !storage_driver_check_content(driver, content, "storage", error) ||
-            !can_create_volumes(driver, error))
+        if (!driver)
+            return NULL;
+        if (!storage_driver_check_content(driver, content, "storage", error))
+            return NULL;
+        if (!can_create_volumes(driver, error))
             return NULL;
         if (storage_allows_content(json_object_get(catalog, name), driver, content))
             return driver;
@@ -44,18 +47,24 @@ const StorageDriver *guest_volumes_find_storage(const json_t *catalog, const cha
             "storage %s is not for %s: choose another, or allow that content with storage add",
             name, storage_content_name(content));
     }
+
     g_autoptr(GPtrArray) names = storage_list_storages_oldest_first(catalog);
     PTR_EACH (const char, candidate, names) {
         const StorageDriver *driver = storage_config_find(catalog, candidate, storage, NULL);
+        if (!driver || !can_create_volumes(driver, NULL))
+            continue;
+
         /* Choose block storage for a container only if its content types were set
          * explicitly. */
-        if (driver && can_create_volumes(driver, NULL) &&
-            (content != STORAGE_ROOTDIR || !ext4_layer_uses_raw_volumes(driver) ||
-             storage_document(json_object_get(catalog, candidate)).content.items) &&
-            storage_allows_content(json_object_get(catalog, candidate), driver, content) &&
+        const json_t *document = json_object_get(catalog, candidate);
+        if (content == STORAGE_ROOTDIR && ext4_layer_uses_raw_volumes(driver) &&
+            !storage_document(document).content.items)
+            continue;
+        if (storage_allows_content(document, driver, content) &&
             driver->activate(storage, NULL))
             return driver;
     }
+
     return wire_fail_remedy_null(
         error, REMEDY("storage.add"), WIRE_ERROR_NOT_FOUND, "storage",
         "this node has no available storage that may hold %s: add one with 'gantry storage "
@@ -90,6 +99,7 @@ static gboolean probe_image_file(const char *path, StorageImage *image, const ch
         return wire_fail(error, reason == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_PARAMS,
                          refusal, path,
                          descriptor < 0 ? g_strerror(reason) : "it is not a regular file");
+
     storage_image_probe(head, (size_t)length, image);
     if (page)
         *page = storage_image_detect_html(head, (size_t)length);
@@ -120,11 +130,14 @@ static gboolean check_medium_format(VolumeLocator *address, StorageContent conte
     const char *reason = NULL;
     if (!probe_image_file(address->path, &image, &reason, error))
         return FALSE;
+
     address->format = g_str_equal(image.format, "qcow2") ? STORAGE_QCOW2 : STORAGE_RAW;
     if (!reason && content != STORAGE_IMPORT)
         reason = content == STORAGE_ISO ? explain_unusable_cd_image(&image)
                                         : explain_why_not_template(&image);
-    return !reason || wire_fail(error, WIRE_ERROR_PARAMS, refusal, address->path, reason);
+    if (reason)
+        return wire_fail(error, WIRE_ERROR_PARAMS, refusal, address->path, reason);
+    return TRUE;
 }
 
 /* Returns whether text refers to the volume. "import/debian-13.qcow2" matches its full name and
@@ -135,12 +148,14 @@ static gboolean media_volume_matches_name(const char *volume, const char *text,
     const char *slash = strrchr(volume, '/'), *last = slash ? slash + 1 : volume;
     size_t stem;
     ImageKind kind = image_name_kind(last, &stem);
+
     /* Match only real ISO files: an operator may change CDs, and must not be able to read
      * another guest's disk as a CD. */
     if (content == STORAGE_ISO && (volume_name_owner_vmid(volume, NULL) ||
                                    !g_regex_match_simple("\\.iso$|^(template/)?iso/", volume,
                                                          G_REGEX_CASELESS | G_REGEX_RAW, 0)))
         return FALSE;
+
     if (volume_name_matches(text, volume) || strcmp(last, text) == 0)
         return TRUE;
     g_autofree char *clean = image_name_sanitize(text, last);
@@ -157,11 +172,13 @@ static void find_medium_in_storage(const StorageDriver *driver, const StorageCon
     g_auto(StorageListing) listing = {0};
     if (!driver->activate(storage, NULL) || !driver->list(storage, &listing, NULL))
         return;
+
     PTR_EACH (const StorageVolume, volume, listing.volumes) {
         g_auto(VolumeLocator) at = {0};
         if (!media_volume_matches_name(volume->name, text, content) ||
             !driver->locate(storage, volume->name, &at, NULL) || at.format == STORAGE_TREE)
             continue;
+
         text_array_add_printf(found, "%s:%s", storage->name, volume->name);
         volume_locator_clear(address);
         *address = at;
@@ -180,6 +197,7 @@ static gboolean find_medium_in_storages(const json_t *catalog, const char *given
     StorageConfig config;
     if (storage && !storage_config_find(catalog, storage, &config, error))
         return FALSE;
+
     PTR_EACH (const char, name, names) {
         const StorageDriver *driver = storage_config_find(catalog, name, &config, NULL);
         if (driver &&
@@ -187,16 +205,18 @@ static gboolean find_medium_in_storages(const json_t *catalog, const char *given
                      : storage_allows_content(json_object_get(catalog, name), driver, content)))
             find_medium_in_storage(driver, &config, text, content, found, address);
     }
+
     if (found->len > 1)
         return wire_fail(error, WIRE_ERROR_AMBIGUOUS,
                          "'%s' matches several volumes, such as %s: give the full name", text,
                          (char *)found->pdata[found->len - 1]);
-    return found->len ||
-           wire_fail(error, WIRE_ERROR_NOT_FOUND,
-                     "there is no volume '%s' in %s%s; 'gantry guest media' lists what guests "
-                     "can be made from, 'gantry image ls' what can be downloaded",
-                     text, storage ? "storage " : "any storage of this node",
-                     storage ? storage : "");
+    if (!found->len)
+        return wire_fail(
+            error, WIRE_ERROR_NOT_FOUND,
+            "there is no volume '%s' in %s%s; 'gantry guest media' lists what guests "
+            "can be made from, 'gantry image ls' what can be downloaded",
+            text, storage ? "storage " : "any storage of this node", storage ? storage : "");
+    return TRUE;
 }
 
 /* Returns path as a storage spells it if a symlink such as /var/lib/vz leads into one,
@@ -208,6 +228,7 @@ static char *resolve_symlink_to_storage_path(const json_t *catalog, const char *
     char real[PATH_MAX];
     if (storage_name_for_location(catalog, path, &volume) || !realpath(directory, real))
         return g_strdup(path);
+
     g_autofree char *whole = g_build_filename(real, base, NULL);
     return g_strdup(storage_name_for_location(catalog, whole, &volume) ? whole : path);
 }
@@ -223,6 +244,7 @@ gboolean guest_volumes_find_medium(const json_t *catalog, const char *text,
             "only root may name a file of the node: put %s into a storage, and name "
             "it as STORAGE:VOLUME",
             text);
+
     if (*text == '/')
         found.path = resolve_symlink_to_storage_path(catalog, text);
     else if (!find_medium_in_storages(catalog, text, content, &found, error))
@@ -230,6 +252,7 @@ gboolean guest_volumes_find_medium(const json_t *catalog, const char *text,
     if (found.kind == STORAGE_AT_FILE && found.path &&
         !check_medium_format(&found, content, error))
         return FALSE;
+
     *address = found;
     found = (VolumeLocator){0};
     return TRUE;
@@ -263,11 +286,13 @@ static gboolean check_backing_chain(const json_t *catalog, const StorageConfig *
         if (ok && image.data_file)
             return wire_fail(error, WIRE_ERROR_PARAMS, refusal, at,
                              "its data is in another file; merge them with 'qemu-img convert'");
+
         if (!ok || image.damaged || !*image.backing || strchr(image.backing, ':'))
             break;
         g_autofree char *directory = g_path_get_dirname(at);
         text_replace_owned(&at, g_canonicalize_filename(image.backing, directory));
     }
+
     if (error && !*error)
         wire_error_set(error, WIRE_ERROR_PARAMS, refusal, path,
                        "it is damaged, or has a backing file that is in no storage");
@@ -283,15 +308,20 @@ static gboolean locate_volume_by_short_name(const StorageDriver *driver,
     g_auto(StorageListing) listing = {0};
     if (driver->locate(storage, given, address, &failure))
         return TRUE;
+
     if (wire_error_code(failure) == WIRE_ERROR_UNAVAILABLE ||
         !driver->list(storage, &listing, NULL))
         return wire_pass(error, &failure);
+
     g_autoptr(GPtrArray) names = g_ptr_array_new();
     PTR_EACH (StorageVolume, volume, listing.volumes)
         g_ptr_array_add(names, volume->name);
     const char *name = volume_name_find_unique_match(given, names, TRUE, error);
-    return name == given ? wire_pass(error, &failure)
-                         : name && driver->locate(storage, name, address, error);
+    if (name == given)
+        return wire_pass(error, &failure);
+    if (!name)
+        return FALSE;
+    return driver->locate(storage, name, address, error);
 }
 
 /* Probes the content only if the name does not show the format, since a guest can write any
@@ -302,16 +332,20 @@ gboolean guest_volumes_detect_format(VolumeLocator *address, GError **error)
     if (address->format != STORAGE_RAW || !volume_name_get_vmid_from_dir(address->path) ||
         g_str_has_suffix(address->path, ".raw"))
         return TRUE;
+
     if (!probe_image_file(address->path, &image, NULL, error))
         return FALSE;
     if (image.dependent)
         return wire_fail(error, WIRE_ERROR_PARAMS, refusal, address->path,
                          STORAGE_IMAGE_DEPENDENT);
-    return g_str_equal(image.format, "iso") ||
-           storage_format_from_name(image.format, &address->format) ||
-           wire_fail(error, WIRE_ERROR_PARAMS,
-                     "%s is %s, and a disk is raw or qcow2: 'qm disk import' converts it",
-                     address->path, image.format);
+
+    if (g_str_equal(image.format, "iso"))
+        return TRUE;
+    if (!storage_format_from_name(image.format, &address->format))
+        return wire_fail(error, WIRE_ERROR_PARAMS,
+                         "%s is %s, and a disk is raw or qcow2: 'qm disk import' converts it",
+                         address->path, image.format);
+    return TRUE;
 }
 
 gboolean guest_volumes_find_disk(const json_t *catalog, const char *text,
@@ -320,6 +354,7 @@ gboolean guest_volumes_find_disk(const json_t *catalog, const char *text,
     g_autofree char *volume = NULL, *storage = NULL;
     g_auto(VolumeLocator) found = {0};
     StorageConfig config;
+
     if (*text == '/') {
         g_autofree char *path = resolve_symlink_to_storage_path(catalog, text);
         storage = g_strdup(storage_name_for_location(catalog, path, &volume));
@@ -332,14 +367,24 @@ gboolean guest_volumes_find_disk(const json_t *catalog, const char *text,
             error, WIRE_ERROR_PARAMS, "volume",
             "'%s' names no storage: use STORAGE:VOLUME, as 'gantry storage show' lists them",
             text);
+
     const StorageDriver *driver = storage_config_find(catalog, storage, &config, error);
-    if (!driver || !driver->activate(&config, error) ||
-        !locate_volume_by_short_name(driver, &config, volume, &found, error) ||
-        !storage_device_claim_for_guest(found.path, error) ||
-        (found.kind == STORAGE_AT_FILE && found.format != STORAGE_TREE &&
-         (!guest_volumes_detect_format(&found, error) ||
-          !check_backing_chain(catalog, &config, found.path, error))))
+    if (!driver)
         return FALSE;
+    if (!driver->activate(&config, error))
+        return FALSE;
+    if (!locate_volume_by_short_name(driver, &config, volume, &found, error))
+        return FALSE;
+
+    if (!storage_device_claim_for_guest(found.path, error))
+        return FALSE;
+    if (found.kind == STORAGE_AT_FILE && found.format != STORAGE_TREE) {
+        if (!guest_volumes_detect_format(&found, error))
+            return FALSE;
+        if (!check_backing_chain(catalog, &config, found.path, error))
+            return FALSE;
+    }
+
     if (found.kind == STORAGE_AT_FILE && volume_name_get_vmid_from_dir(found.path))
         storage_files_allow_qemu_access(found.path);
     *address = found;
@@ -356,6 +401,7 @@ static void collect_storage_install_images(json_t *media, const json_t *catalog,
     if (!driver || !(driver->contents & STORAGE_ISO) || !driver->activate(&config, NULL) ||
         !driver->list(&config, &listing, NULL))
         return;
+
     PTR_EACH (const StorageVolume, volume, listing.volumes) {
         const char *name = volume->name;
         const char *slash = strrchr(name, '/'), *last = slash ? slash + 1 : name;

@@ -53,6 +53,7 @@ static void serve_storage_list(Request *request)
                                              "domain",  "access_key", "proxy"};
     const Agent *agent = request->agent;
     g_autoptr(json_t) documents = storage_catalog_read_for_cluster(agent);
+
     json_t *definitions = json_object();
     JSON_MEMBERS (name, document, documents) {
         json_t *settings = storage_settings_without_secrets(document);
@@ -61,6 +62,7 @@ static void serve_storage_list(Request *request)
                 (void)json_object_del(settings, for_admins[i]);
         json_object_set_new(definitions, name, settings);
     }
+
     g_autoptr(GString) text =
         inventory_list_as_json(agent->inventory, OBJECT_STORAGE, NULL, FALSE);
     request_reply_with_result(request, json_pack("{s:o,s:o}", "storages",
@@ -207,6 +209,7 @@ static StoreTransaction *build_storage_add_transaction(const Store *store, gpoin
     if (!document || !storage_change_check_safe(store, requested_storage(request),
                                                 replaces ? NULL : old, document, error))
         return NULL;
+
     gint64 added = wire_now_unix_seconds();
     g_autoptr(json_t) storages = document_read_all_in_folder(store, STORAGE_CATALOG_PATH);
     JSON_MEMBERS (name, storage, storages)
@@ -216,6 +219,7 @@ static StoreTransaction *build_storage_add_transaction(const Store *store, gpoin
     if (added)
         json_object_update_new(document,
                                storage_document_json(&(StorageDocument){.added = added}));
+
     /* Drop the stored shared-storage marker, so that running storage.add again lets a recreated
      * storage register its new marker. */
     document_preserve_unknown_keys(store, path, document,
@@ -309,9 +313,9 @@ static gboolean is_storage_on_new_block_device(const Request *request, const jso
 {
     g_autofree char *path = storage_catalog_path(requested_storage(request));
     g_autoptr(json_t) stored = document_read(request->agent->store, path, NULL);
-    const StorageOptions options = storage_options_of(document);
-    return options.given.base &&
-           g_strcmp0(options.base, WIRE_OR(storage_options_of(stored), base, NULL)) != 0;
+    const StorageOptions options = storage_options_of(document),
+                         old = storage_options_of(stored);
+    return options.given.base && g_strcmp0(options.base, WIRE_OR(old, base, NULL)) != 0;
 }
 
 static void add_storage_with_sealed_secrets(Request *request)
@@ -325,6 +329,7 @@ static void add_storage_with_sealed_secrets(Request *request)
         return;
     }
     store_transaction_free(trial);
+
     g_autoptr(json_t) document = storage_config_from_request(request, NULL);
     if (storage_add_params(request->params).unchecked ||
         !storage_catalog_is_enabled_on_node(document, request->agent->node)) {
@@ -337,6 +342,7 @@ static void add_storage_with_sealed_secrets(Request *request)
             on_storage_set_up(NULL, NULL, request);
         return;
     }
+
     g_autofree char *key = g_strdup_printf("new storage %s", requested_storage(request));
     worker_submit_json_in_out(
         request->agent->workers, key, (timeout_for_adding_storage(document) + 5) * 1000,
@@ -388,6 +394,7 @@ static void serve_storage_remove(Request *request)
     const char *name = requested_storage(request);
     g_autofree char *path = storage_catalog_path(name);
     g_autoptr(json_t) old = document_read(store, path, NULL);
+
     Removal *removal = g_new(Removal, 1);
     *removal = (Removal){request, storage_change_list_affected_guests(store, name, old, NULL)};
     request->object = g_strdup(name);

@@ -30,9 +30,11 @@ json_t *volume_records_read_all(const Store *store)
 {
     json_t *records = json_array();
     g_autoptr(json_t) documents = document_read_all_in_folder(store, VOLUME_RECORDS_FOLDER);
-    JSON_MEMBERS (hash, record, documents)
-        if (volume_record(record).volume && volume_record(record).guest)
-            json_array_append(records, record);
+    JSON_MEMBERS (hash, document, documents) {
+        const VolumeRecord record = volume_record(document);
+        if (record.volume && record.guest)
+            json_array_append(records, document);
+    }
     return records;
 }
 
@@ -273,6 +275,7 @@ void volume_json_add_owner(const Agent *agent, const json_t *catalog, const char
     const VolumeRecord record = volume_record_find(catalog, name);
     if (!owner && !record.volume)
         return;
+
     wire_set_nonempty_string(volume, "owner", owner ? owner : record.guest);
     if (record.deleted)
         wire_set_nonempty_string(volume, "deleted_guest", record.name);

@@ -1,6 +1,7 @@
 #include "agent/storage/private_media.h"
 
 #include "agent/storage/media.h"
+#include "backend/base/directory.h"
 #include "backend/base/each.h"
 #include "backend/base/io.h"
 #include "backend/base/lock.h"
@@ -95,7 +96,8 @@ static void add_usage_of_folder(const StorageDriver *driver, const StorageConfig
     g_autofree char *root = storage_files_root_path(storage);
     g_autofree char *directory = g_build_filename(root, folder, NULL);
 
-    DIR_EACH (file, directory) {
+    g_autoptr(GPtrArray) files = directory_list(directory, NULL);
+    PTR_EACH (const char, file, files) {
         const char *pool = find_pool_of_file(prefixes, file);
         if (!pool)
             continue;

@@ -62,6 +62,7 @@ static void stuck_helper_free(gpointer data)
 static double storage_helper_stuck_seconds(const char *name)
 {
     double longest = 0;
+
     G_LOCK(stuck);
     for (guint i = stuck ? stuck->len : 0; i > 0; i--) {
         const StuckHelper *one = stuck->pdata[i - 1];
@@ -90,6 +91,7 @@ static void kill_and_abandon_storage_helper(Helper *helper, const char *name, gi
     helper_process_kill(helper);
     StuckHelper *one = g_new(StuckHelper, 1);
     *one = (StuckHelper){g_strdup(name), helper, since};
+
     G_LOCK(stuck);
     if (!stuck)
         stuck = g_ptr_array_new_with_free_func(stuck_helper_free);
@@ -123,6 +125,7 @@ static void return_helper_to_pool(Helper *helper)
         idle = g_steal_pointer(&helper);
     g_cond_signal(&returned);
     g_mutex_unlock(&lending);
+
     if (helper)
         stop_and_free_helper_process(helper);
 }
@@ -136,11 +139,13 @@ static char *send_query_and_read_reply(const Helper *helper, const json_t *query
     char *line = !query || io_send_line(helper->channel, json_dumps(query, WIRE_DUMP))
                      ? io_read_line(helper->channel, WIRE_MESSAGE_MAX)
                      : NULL;
+
     /* An empty line reports progress, and restarts the timeout. */
     while (query && line && !*line) {
         g_free(line);
         line = io_read_line(helper->channel, WIRE_MESSAGE_MAX);
     }
+
     *timed_out = !line && errno == EAGAIN;
     return line;
 }
@@ -153,9 +158,11 @@ static char *send_query_to_helper(Helper **helper, const json_t *query, guint se
         *helper ? send_query_and_read_reply(*helper, query, seconds, timed_out) : NULL;
     if (reply || *timed_out)
         return reply;
+
     g_clear_pointer(helper, stop_and_free_helper_process);
     if (!(*helper = helper_process_start((HelperCall){"storage"}, error)))
         return NULL;
+
     /* The storage timeout starts only after the helper's greeting. Otherwise a node slow to
      * start programs would kill helper after helper and report healthy storages as dead. */
     g_autofree char *greeting =
@@ -169,11 +176,13 @@ json_t *storage_run_query(const char *operation, const char *name, const json_t 
     double silent = storage_helper_stuck_seconds(name);
     if (silent > 0)
         return wire_fail_null(error, WIRE_ERROR_TIMEOUT, SILENCE, name, silent);
+
     g_autoptr(json_t) query = json_pack("{s:s,s:o,s:O?}", "act", operation, "name",
                                         wire_json_string_new(name), "catalog", catalog);
     g_autoptr(GError) failure = NULL;
     gboolean timed_out = FALSE;
     gint64 began = g_get_monotonic_time();
+
     Helper *helper = acquire_idle_helper_process();
     g_autofree char *reply =
         send_query_to_helper(&helper, query, seconds, &timed_out, &failure);
@@ -184,8 +193,10 @@ json_t *storage_run_query(const char *operation, const char *name, const json_t 
         g_clear_pointer(&helper, stop_and_free_helper_process);
     }
     return_helper_to_pool(helper);
-    return failure ? wire_pass_null(error, &failure)
-                   : helper_process_parse_reply(reply, "storage", error);
+
+    if (failure)
+        return wire_pass_null(error, &failure);
+    return helper_process_parse_reply(reply, "storage", error);
 }
 
 /* ---- in the helper process ---- */
@@ -274,6 +285,7 @@ static gboolean make_directories(const char *path, GPtrArray *created, GError **
     g_autofree char *above = g_path_get_dirname(path);
     if (access(path, F_OK) == 0 || errno != ENOENT)
         return TRUE;
+
     if (!make_directories(above, created, error))
         return FALSE;
     if (mkdir(path, 0755) < 0 || chmod(path, 0755) < 0)
@@ -290,9 +302,11 @@ static json_t *create_storage_dir_and_get_usage(const json_t *catalog, const cha
     const StorageOptions options = storage_options_of(json_object_get(catalog, name));
     g_autofree char *path = g_canonicalize_filename(WIRE_OR(options, path, "/"), "/");
     g_autoptr(GPtrArray) created = g_ptr_array_new_with_free_func(g_free);
-    json_t *answer = options.mountpoint || make_directories(path, created, error)
-                         ? query_storage_usage(catalog, name, error)
-                         : NULL;
+
+    json_t *answer = NULL;
+    if (options.mountpoint || make_directories(path, created, error))
+        answer = query_storage_usage(catalog, name, error);
+
     for (guint i = created->len; !answer && i-- > 0;)
         (void)rmdir(created->pdata[i]);
     return answer;
@@ -302,9 +316,11 @@ static json_t *set_up_storage(const json_t *catalog, const char *name, GError **
 {
     StorageConfig storage = {0};
     const StorageDriver *driver = storage_config_find(catalog, name, &storage, error);
-    return driver && (!driver->set_up || driver->set_up(&storage, error))
-               ? create_storage_dir_and_get_usage(catalog, name, error)
-               : NULL;
+    if (!driver)
+        return NULL;
+    if (driver->set_up && !driver->set_up(&storage, error))
+        return NULL;
+    return create_storage_dir_and_get_usage(catalog, name, error);
 }
 
 json_t *storage_listing_json(const StorageListing *listing)
@@ -331,6 +347,7 @@ static json_t *list_volumes(const json_t *catalog, const char *name, GError **er
     const StorageDriver *driver = storage_config_find(catalog, name, &storage, error);
     if (!driver || !driver->list(&storage, &listing, error))
         return NULL;
+
     ext4_layer_fill_allocated_sizes(&storage, &listing);
     return storage_listing_json(&listing);
 }

@@ -112,6 +112,7 @@ static void index_by_path(VolumeReferences *references)
 {
     references->local = json_object();
     references->all = json_object();
+
     JSON_MEMBERS (key, json, references->entries) {
         const Entry entry = entry_of(json);
         STRINGS_EACH (path, entry.paths) {

@@ -63,6 +63,7 @@ static void on_key_loaded_for_sealing(gpointer result, const GError *error, gpoi
         request_fail(request, g_error_copy(error));
         return;
     }
+
     json_t *params = request->params;
     g_autoptr(json_t) old = read_stored_document(request);
     for (const WireParameter *row = request->method->parameters;
@@ -71,6 +72,7 @@ static void on_key_loaded_for_sealing(gpointer result, const GError *error, gpoi
             params, row->name,
             secret_seal(key, request->agent->node, wire_get_string(params, row->name, ""),
                         json_object_get(storage_document(old).parameters, row->name)));
+
     sealing->next(request);
 }
 
@@ -91,11 +93,12 @@ void storage_secrets_seal(Request *request, RequestHandler next)
 void storage_secrets_keep_existing(const Request *request, json_t *parameters)
 {
     g_autoptr(json_t) old = read_stored_document(request);
-    gboolean same =
-        g_strcmp0(storage_document(old).kind, storage_add_params(request->params).kind) == 0;
+    const StorageDocument stored = storage_document(old);
+    gboolean same = g_strcmp0(stored.kind, storage_add_params(request->params).kind) == 0;
+
     for (const WireParameter *row = request->method->parameters; row->name; row++) {
         const json_t *given = json_object_get(parameters, row->name);
-        json_t *kept = json_object_get(storage_document(old).parameters, row->name);
+        json_t *kept = json_object_get(stored.parameters, row->name);
         if (row->secret && given && !secret_is_sealed(given))
             (void)json_object_del(parameters, row->name);
         else if (!given && same && secret_is_sealed(kept))
@@ -118,6 +121,7 @@ static json_t *read_documents_with_secrets(const Agent *agent)
 {
     static const char *const folders[] = {STORAGE_CATALOG_PATH, ENCRYPTION_KEYS};
     json_t *documents = json_object();
+
     for (size_t i = 0; i < G_N_ELEMENTS(folders); i++)
         DOCUMENT_EACH (document, agent->store, folders[i]) {
             g_autoptr(json_t) storage = document_parse(document->content);
@@ -135,6 +139,7 @@ static GStrv member_names(const Agent *agent)
         agent->cluster ? cluster_manager_corosync_conf(agent->cluster) : NULL;
     if (!conf)
         return NULL;
+
     g_autoptr(GPtrArray) nodes = corosync_conf_nodes(conf);
     GStrv names = g_new0(char *, nodes->len + 1);
     PTR_EACH (const CorosyncNode, node, nodes)
@@ -151,6 +156,7 @@ static void share_secrets_on_node_key_loaded(gpointer result, const GError *erro
     g_autoptr(SecretKey) key = result;
     g_autoptr(json_t) documents = key ? read_documents_with_secrets(agent) : NULL;
     g_auto(GStrv) members = member_names(agent);
+
     JSON_MEMBERS (path, document, documents) {
         g_autoptr(json_t) before = json_deep_copy(document);
         JSON_MEMBERS (name, value, storage_document(document).parameters)

@@ -119,6 +119,7 @@ static Entry *ensure_storage_entry(StorageTable *table, const char *name, json_t
         *entry = (Entry){g_strdup(name), .answered = wire_now_unix_seconds()};
         g_hash_table_insert(table->entries, entry->name, entry);
     }
+
     wire_json_unref_and_set(&entry->document, json_incref(document));
     return entry;
 }
@@ -143,6 +144,7 @@ static void publish_storage_to_inventory(StorageTable *table, Entry *entry,
 {
     entry->answered = wire_now_unix_seconds();
     entry->round = table->round;
+
     gboolean known = storage->total > 0;
     inventory_update(table->agent->inventory, OBJECT_STORAGE, entry->name,
                      json_pack("{s:s,s:o,s:o,s:o,s:s,s:o,s:o,s:o,s:n,s:b}", "node",
@@ -154,6 +156,7 @@ static void publish_storage_to_inventory(StorageTable *table, Entry *entry,
                                metric_nonzero_or_null((gint64)storage->total), "used",
                                known ? json_integer((json_int_t)storage->used) : json_null(),
                                "stale_since", "shared", is_storage_shared(entry->document)));
+
     clear_alarm(table, "silent", entry);
     g_autofree char *failed = g_strdup_printf("storage/%s", entry->name);
     g_autofree char *subject = g_strdup_printf("storage %s: ", entry->name);
@@ -170,13 +173,14 @@ static void publish_unresponsive_storage(StorageTable *table, const Entry *entry
                                          const GError *error)
 {
     g_autofree char *key = g_strdup_printf("silent/%s", entry->name);
+    const StorageDocument document = storage_document(entry->document);
     inventory_update(
         table->agent->inventory, OBJECT_STORAGE, entry->name,
         json_pack("{s:s,s:s,s:s,s:o,s:I}", "node", table->agent->node, "type",
-                  WIRE_OR(storage_document(entry->document), kind, "pool"), "state", "silent",
-                  "reason",
+                  WIRE_OR(document, kind, "pool"), "state", "silent", "reason",
                   wire_json_string_new(entry->trouble ? entry->trouble : error->message),
                   "stale_since", (json_int_t)entry->answered));
+
     clear_alarm(table, "storage", entry);
     if (!entry->document)
         return; /* see update_libvirt_pools_alarm() */
@@ -254,6 +258,7 @@ static void set_storage_error(StorageTable *table, Entry *entry, const char *pro
 {
     if (g_strcmp0(entry->trouble, problem) == 0)
         return;
+
     text_replace_with_copy(&entry->trouble, problem);
     g_autoptr(json_t) catalog = storage_catalog_build(table->agent);
     storage_catalog_skip_unresponsive(catalog);
@@ -346,13 +351,12 @@ static void publish_storage_usage(StorageTable *table, Entry *entry, const json_
         problem = mismatch;
     set_storage_error(table, entry, mismatch);
 
+    const StorageDocument document = storage_document(entry->document);
     publish_storage_to_inventory(
         table, entry,
         &(Storage){.name = entry->name,
-                   .type =
-                       (char *)(gintptr)WIRE_OR(storage_document(entry->document), kind, "dir"),
-                   .path = (char *)(gintptr)storage_display_location(
-                       storage_document(entry->document).parameters),
+                   .type = (char *)(gintptr)WIRE_OR(document, kind, "dir"),
+                   .path = (char *)(gintptr)storage_display_location(document.parameters),
                    .filesystem = (char *)(gintptr)measured.filesystem,
                    .state = problem ? STORAGE_FAILED : STORAGE_AVAILABLE,
                    .reason = (char *)(gintptr)problem,
@@ -377,12 +381,14 @@ static void on_storage_measured(gpointer result, const GError *error, gpointer u
     if (!entry)
         return;
     entry->waiting = FALSE;
+
     /* The storage was changed meanwhile, so this may be the marker of its former location. */
     if (!json_equal(storage_document(work->document).parameters,
                     storage_document(entry->document).parameters))
         (void)json_object_del(answer, "marker");
     if (answer && is_storage_shared(entry->document))
         storage_secrets_sync_to_libvirt(work->table->agent);
+
     if (answer || wire_error_code(error) != WIRE_ERROR_TIMEOUT) {
         publish_storage_usage(work->table, entry, answer, error ? error->message : NULL);
     } else {
@@ -416,6 +422,7 @@ static void submit_storage_usage_query(StorageTable *table, Entry *entry)
     if (entry->waiting || (storage_secrets_missing_on_node(table->agent, entry->document) &&
                            wire_now_unix_seconds() - entry->answered < MEASURE_SECONDS))
         return;
+
     entry->waiting = TRUE;
     g_autofree char *key = g_strdup_printf("storage %s", entry->name);
     /* Create the directory only once, right after the storage was added. Later, a missing
@@ -424,6 +431,7 @@ static void submit_storage_usage_query(StorageTable *table, Entry *entry)
         !entry->measured &&
         wire_now_unix_seconds() - storage_document(entry->document).added < NEW_SECONDS;
     entry->measured = TRUE;
+
     StorageJob *work = storage_job_new(entry, is_new ? "prepare" : "measure", MEASURE_SECONDS);
     submit_job(table, key, MEASURE_DEADLINE, work, run_storage_query_in_worker, wire_json_free,
                on_storage_measured);
@@ -485,6 +493,7 @@ static void on_pools_listed(gpointer result, const GError *error, gpointer user)
         update_libvirt_pools_alarm(table, any && wire_error_code(error) == WIRE_ERROR_TIMEOUT);
         return;
     }
+
     update_libvirt_pools_alarm(table, FALSE);
     PTR_EACH (const Storage, pool, pools) {
         const Entry *present = g_hash_table_lookup(table->entries, pool->name);
@@ -493,6 +502,7 @@ static void on_pools_listed(gpointer result, const GError *error, gpointer user)
             publish_storage_to_inventory(table, ensure_storage_entry(table, pool->name, NULL),
                                          pool);
     }
+
     remove_vanished_pools(table);
 }
 
@@ -501,9 +511,11 @@ static GStrv list_paths_of_defined_storages(const StorageTable *table)
 {
     g_autoptr(json_t) catalog = storage_catalog_read_for_this_node(table->agent);
     g_autoptr(GStrvBuilder) paths = g_strv_builder_new();
-    JSON_MEMBERS (name, storage, catalog)
-        if (storage_options_of(storage).given.path)
-            g_strv_builder_add(paths, storage_options_of(storage).path);
+    JSON_MEMBERS (name, storage, catalog) {
+        const StorageOptions options = storage_options_of(storage);
+        if (options.given.path)
+            g_strv_builder_add(paths, options.path);
+    }
     return g_strv_builder_end(paths);
 }
 
@@ -511,6 +523,7 @@ static void start_listing_libvirt_pools(StorageTable *table)
 {
     if (table->pools_waiting)
         return;
+
     table->pools_waiting = TRUE;
     StorageJob *work = g_new0(StorageJob, 1);
     work->uri = g_strdup(table->agent->config->libvirt_uri);
@@ -527,6 +540,7 @@ static gboolean parameter_refers_to_storage(const WireParameter *row, const json
     const char *text = wire_get_string(params, row->name, "");
     if (!g_str_has_prefix(text, storage))
         return FALSE;
+
     char next = text[strlen(storage)];
     if (row->names == WIRE_NAMES_STORAGE)
         return next == '\0';
@@ -537,6 +551,7 @@ const TaskInfo *storage_find_task_using(const Agent *agent, const char *storage)
 {
     const TaskEngine *engine = agent->tasks ? task_manager_get_engine(agent->tasks) : NULL;
     g_autoptr(GPtrArray) tasks = engine ? task_engine_list(engine, G_MAXUINT) : NULL;
+
     PTR_EACH (const TaskInfo, task, tasks) {
         const WireMethod *method =
             task_info_has_ended(task) ? NULL : wire_method_find(task->method);
@@ -556,6 +571,7 @@ void storage_table_add_removed_but_in_use(const StorageTable *table, json_t *cat
                                      : storage_find_task_using(table->agent, entry->name);
         if (!newest)
             continue;
+
         json_t *document = json_copy(entry->document);
         if (!storage_document(document).held_for)
             json_object_update_new(
@@ -574,11 +590,13 @@ static gboolean unregister_removed_storages(StorageTable *table)
     HASH_EACH (const Entry, entry, table->entries) {
         if (is_libvirt_pool(entry) || entry->round == table->round)
             continue;
+
         clear_alarm(table, "silent", entry);
         clear_alarm(table, "storage", entry);
         clear_alarm(table, "full", entry);
         clear_alarm(table, "unverified", entry);
         inventory_remove_object(table->agent->inventory, OBJECT_STORAGE, entry->name);
+
         StorageJob *work = storage_job_new(entry, "leave", LIST_SECONDS);
         submit_job(table, entry->name, VOLUMES_DEADLINE, work, run_storage_query_in_worker,
                    wire_json_free, NULL);
@@ -599,10 +617,12 @@ void storage_table_reload(StorageTable *table)
     if (table->round % POOLS_EVERY_ROUNDS == 0)
         start_listing_libvirt_pools(table);
     table->round++;
+
     storage_secrets_sync_with_members(table->agent);
     worker_submit_json_in_out(table->agent->workers, "volume groups", DEADLINE,
                               record_lvm_groups_of_storages, json_deep_copy(catalog), NULL,
                               NULL);
+
     JSON_MEMBERS (name, document, catalog)
         submit_storage_usage_query(table, ensure_storage_entry(table, name, document));
     if (unregister_removed_storages(table))
@@ -635,11 +655,13 @@ void storage_table_free(StorageTable *table)
 {
     if (!table)
         return;
+
     g_source_remove(table->timer);
     if (table->watch)
         store_unwatch(table->agent->store, table->watch);
     if (table->keys_watch)
         store_unwatch(table->agent->store, table->keys_watch);
+
     storage_locks_free(table->locks);
     g_hash_table_destroy(table->entries);
     g_free(table);
@@ -690,6 +712,7 @@ static gpointer run_list_volumes(gpointer data, GError **error)
     g_auto(StorageListing) listing = {0};
     if (work->document)
         return run_storage_query_in_worker(data, error);
+
     if (!storage_pool_volumes_read(work->uri, work->name, &listing, error))
         return NULL;
     return storage_listing_json(&listing);
@@ -725,6 +748,7 @@ void storage_table_reply_with_details(Request *request)
                        "there is no storage %s on %s: %s", name, table->agent->node, advice);
         return;
     }
+
     g_autofree char *key = g_strdup_printf("storage %s", name);
     StorageJob *work = storage_job_new(entry, "list", LIST_SECONDS);
     work->uri = g_strdup(table->agent->config->libvirt_uri);

@@ -1,5 +1,6 @@
 #include "agent/storage/survey.h"
 
+#include "backend/base/directory.h"
 #include "backend/storage/driver.h"
 #include "backend/storage/drivers/files.h"
 #include "backend/storage/filesystem/layer.h"
@@ -64,7 +65,8 @@ static gint64 estimate_chunks(const char *top, const char *chunks, void (*progre
     Tally tally = {.progress = progress};
     gint64 folders = 0, sampled = 0;
 
-    DIR_EACH (name, path) {
+    g_autoptr(GPtrArray) names = directory_list(path, NULL);
+    PTR_EACH (const char, name, names) {
         folders++;
         if (tally.entries >= SAMPLE_ENTRIES)
             continue;

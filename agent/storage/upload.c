@@ -100,11 +100,15 @@ static gboolean receive_upload_into_file(int data, int file, const char *part, g
             return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
                              "the connection was cut; the partial upload is kept, and the same "
                              "command resumes it");
+
         if (!io_write_all(file, piece, (size_t)got))
             return fail_write(error, part);
         remaining -= got;
     }
-    return fsync(file) == 0 || fail_write(error, part);
+
+    if (fsync(file) != 0)
+        return fail_write(error, part);
+    return TRUE;
 }
 
 static gboolean verify_checksum(const char *part, const char *expected, GError **error)
@@ -114,6 +118,7 @@ static gboolean verify_checksum(const char *part, const char *expected, GError *
         return FALSE;
     if (g_ascii_strcasecmp(sum, expected) == 0)
         return TRUE;
+
     (void)unlink(part);
     return wire_fail(
         error, WIRE_ERROR_FAILED,
@@ -143,18 +148,28 @@ static gboolean replace_file(const json_t *upload, const char *part, const char 
     g_autoptr(GError) refusal = NULL;
     if (!g_file_test(path, G_FILE_TEST_EXISTS))
         return storage_files_rename_durably(part, path, error);
+
     if (check_file_replaceable(upload, path, &refusal)) {
         errno = rename(part, path) == 0 ? storage_files_sync_parent(path) : errno;
-        return !errno || fail_write(error, path);
+        if (errno)
+            return fail_write(error, path);
+        return TRUE;
     }
+
     g_autofree char *sent = storage_file_checksum(part, "", NULL, error);
-    g_autofree char *present = sent ? storage_file_checksum(path, sent, NULL, error) : NULL;
+    g_autofree char *present = NULL;
+    if (sent)
+        present = storage_file_checksum(path, sent, NULL, error);
     (void)unlink(part);
-    return present && (g_str_equal(sent, present) ||
-                       wire_fail(error, wire_error_code(refusal),
-                                 "a file of that name exists with other content and cannot be "
-                                 "replaced, so choose another name: %s",
-                                 refusal->message));
+
+    if (!present)
+        return FALSE;
+    if (!g_str_equal(sent, present))
+        return wire_fail(error, wire_error_code(refusal),
+                         "a file of that name exists with other content and cannot be "
+                         "replaced, so choose another name: %s",
+                         refusal->message);
+    return TRUE;
 }
 
 /* An upload whose partial file is open. All members are borrowed. */
@@ -215,22 +230,26 @@ static gboolean receive_within_quota(const Reception *work, int data, UploadAdmi
 
 gboolean upload_receive(const json_t *upload, int data, UploadAdmission *admit, GError **error)
 {
-    const ImagePutParams params = image_put_params(upload_of(upload).params);
+    const Upload request = upload_of(upload);
+    const ImagePutParams params = image_put_params(request.params);
     gint64 size = params.size, offset = 0;
     g_autofree char *path = NULL, *volume = NULL;
     StorageConfig storage;
-    if (!images_resolve_destination(upload_of(upload).catalog, params.storage, params.image,
+    if (!images_resolve_destination(request.catalog, params.storage, params.image,
                                     params.keep_case, &storage, &volume, &path, error))
         return FALSE;
     if (!params.replace && g_file_test(path, G_FILE_TEST_EXISTS))
         return wire_fail(error, WIRE_ERROR_STATE,
                          "%s:%s already exists: delete that volume first to replace it",
                          storage.name, volume);
+
     g_autofree char *part = storage_files_temporary_path(path);
-    g_autofree char *sum =
-        params.checksum ? storage_checksum_parse(params.checksum, error) : NULL;
-    if (params.checksum && !sum)
-        return FALSE;
+    g_autofree char *sum = NULL;
+    if (params.checksum) {
+        sum = storage_checksum_parse(params.checksum, error);
+        if (!sum)
+            return FALSE;
+    }
 
     const gboolean resumes = sum && !is_by_tenant(params.json);
     g_auto(Descriptor) file = open_partial_upload(part, resumes ? size : 0, &offset, error);
