@@ -16,6 +16,7 @@ void connection_unref(Connection *connection)
 {
     if (--connection->references > 0)
         return;
+
     connect_target_free(connection->target);
     g_free(connection->ssh_config);
     if (connection->sudo_password)
@@ -48,6 +49,7 @@ static void close_rpc_client_and_tunnel(Connection *connection, const GError *re
 {
     stop_timer(connection);
     connection->lost = FALSE;
+
     RpcClient *rpc = g_steal_pointer(&connection->rpc);
     g_clear_pointer(&connection->tunnel, tunnel_close);
     if (rpc && reason)
@@ -105,6 +107,7 @@ static void handle_connection_failure(Connection *connection, GError *error)
     close_rpc_client_and_tunnel(connection, error);
     g_clear_error(&connection->error);
     connection->error = error;
+
     if (!connection->closed) {
         gboolean final = connection->once || is_permanent_error(error);
         if (!final)
@@ -122,6 +125,7 @@ static void on_rpc_ready(const RpcPeer *peer, gpointer user)
     json_decref(connection->peer.hello);
     connection->peer = *peer;
     json_incref(peer->hello);
+
     connection->attempt = 0;
     g_clear_error(&connection->error);
     set_connection_state(connection, CONNECTION_CONNECTED);
@@ -142,6 +146,7 @@ static void on_rpc_closed(const GError *error, gpointer user)
         connection->lost = TRUE;
         return;
     }
+
     GError *copy = g_error_copy(error);
     if (wire_error_code(copy) == WIRE_ERROR_UNREACHABLE)
         g_prefix_error(&copy, "%s: ", connection_name(connection));
@@ -183,6 +188,7 @@ static void on_tunnel_ready(gpointer user)
     const char *command = password           ? CONNECTION_SUDO_PASSWORD CONNECTION_BRIDGE
                           : connection->sudo ? CONNECTION_SUDO CONNECTION_BRIDGE
                                              : CONNECTION_BRIDGE;
+
     int descriptor =
         tunnel_open_exec_channel(connection->tunnel, command, &connection->rpc_channel);
     if (descriptor >= 0) {
@@ -191,6 +197,7 @@ static void on_tunnel_ready(gpointer user)
         open_rpc(connection, descriptor);
         return;
     }
+
     GError *error = NULL;
     wire_error_set(&error, WIRE_ERROR_FAILED, "%s: out of file descriptors",
                    connection_name(connection));
@@ -207,8 +214,10 @@ static GError *error_from_rpc_stdio_proxy_exit(Connection *connection, int exit_
     g_strchomp(text);
     static const char prefix[] = "gantryd bridge: ";
     const char *words = g_str_has_prefix(text, prefix) ? text + strlen(prefix) : text;
+
     const char *greeting = connection->rpc ? rpc_client_login_banner(connection->rpc) : NULL;
     g_autofree char *output = greeting ? g_utf8_make_valid(greeting, -1) : NULL;
+
     if (output && exit_status == 0)
         wire_error_set(&error, WIRE_ERROR_UNREACHABLE,
                        "%s: a program other than the agent answered \"%s\": check whether your "
@@ -260,6 +269,7 @@ static void start_connecting(Connection *connection)
     GError *error = NULL;
     connection->attempt++;
     connection->state = CONNECTION_CONNECTING;
+
     Connection *via = connection->via;
     const Target *target = connection->target;
     if (target->path) {
@@ -276,6 +286,7 @@ static void start_connecting(Connection *connection)
             tunnel_new(target, connection->ssh_config, -1, via ? via->tunnel : NULL,
                        connection->unattended, &events, connection);
     }
+
     if (error)
         handle_connection_failure(connection, error);
     else
@@ -298,6 +309,7 @@ Connection *connection_new(const Target *target, const ConnectionOptions *option
     connection->events = *events;
     connection->user = user;
     connection->context = g_main_context_ref_thread_default();
+
     schedule_connect(connection, 0); /* no events from inside connection_new() */
     return connection;
 }

@@ -26,6 +26,7 @@ int local_agent_connect(const char *path, const char *name, GError **error)
     const int descriptor = socket_connect(path, SOCK_STREAM | SOCK_NONBLOCK, 0), reason = errno;
     if (descriptor >= 0)
         return descriptor;
+
     if (reason == ENAMETOOLONG)
         wire_error_set(error, WIRE_ERROR_PARAMS, "%s: the path of the socket is too long",
                        name);
@@ -67,6 +68,7 @@ static gboolean await_hello_reply(int descriptor)
 {
     g_autoptr(GString) line = g_string_new(NULL);
     gint64 end = g_get_monotonic_time() + (gint64)LOCAL_STREAM_DEADLINE * G_USEC_PER_SEC;
+
     while (line->len < HELLO_MAX) {
         char byte;
         ssize_t got = recv(descriptor, &byte, 1, 0);
@@ -75,6 +77,7 @@ static gboolean await_hello_reply(int descriptor)
             g_autoptr(WireMessage) answer = wire_message_parse(begin, strlen(begin), NULL);
             return answer && answer->kind == WIRE_RESPONSE;
         }
+
         gint64 left = (end - g_get_monotonic_time()) / 1000;
         if (got == 1)
             g_string_append_c(line, byte);
@@ -92,6 +95,7 @@ static gpointer agent_stream_copy_thread(gpointer user)
     if (io_send_line(self->agent, self->hello) && await_hello_reply(self->agent))
         (void)pump_copy_both_ways((PumpEnd){self->pair, self->pair},
                                   (PumpEnd){self->agent, self->agent}, NULL);
+
     close(self->agent);
     close(self->pair);
     g_free(self);
@@ -107,6 +111,7 @@ int local_open_agent_stream_fd(int agent, const char *name, const char *relay,
         close(agent);
         return -1;
     }
+
     json_t *params = wire_hello_params_new(
         "gantry " GANTRY_VERSION, json_pack("{s:s*,s:s}", "node", relay, "stream", stream));
     Pump *self = g_new(Pump, 1);
@@ -126,6 +131,7 @@ int local_open_shell(const char *term, int rows, int columns, GPid *pid, GError 
         shell = *found->pw_shell ? found->pw_shell : shell;
         home = found->pw_dir;
     }
+
     /* A login shell's name begins with a dash. */
     g_autofree char *base = g_path_get_basename(shell);
     g_autofree char *name = g_strconcat("-", base, NULL);
@@ -139,10 +145,12 @@ int local_spawn_program_on_pty(const char *path, char *const *arguments, const c
 {
     g_auto(GStrv) environment = g_environ_setenv(g_get_environ(), "TERM", term, TRUE);
     struct winsize size = {.ws_row = (gushort)rows, .ws_col = (gushort)columns};
+
     int master;
     pid_t child = forkpty(&master, NULL, NULL, &size);
     if (child < 0)
         return wire_fail_errno_negative(error, WIRE_ERROR_FAILED, "%s can't be started", path);
+
     if (child == 0) {
         /* Only async-signal-safe calls here: the program has threads. */
         static const int signals[] = {SIGPIPE, SIGINT, SIGHUP, SIGTERM, SIGWINCH};
@@ -153,6 +161,7 @@ int local_spawn_program_on_pty(const char *path, char *const *arguments, const c
         execve(path, arguments, environment);
         _exit(127);
     }
+
     (void)fcntl(master, F_SETFD, FD_CLOEXEC);
     g_unix_set_fd_nonblocking(master, TRUE, NULL);
     *pid = child;

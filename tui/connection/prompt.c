@@ -33,6 +33,7 @@ void prompt_free(Prompt *prompt)
 {
     if (!prompt)
         return;
+
     for (guint i = 0; i < prompt->count; i++)
         g_free(prompt->fields[i].label);
     g_free(prompt->title);
@@ -59,6 +60,7 @@ void prompt_thread_handoff_free(PromptThreadHandoff *box)
 {
     if (!box)
         return;
+
     prompt_free(box->prompt);
     prompt_answers_free(box->answers);
     g_mutex_clear(&box->mutex);
@@ -97,10 +99,12 @@ void prompt_thread_handoff_answer(PromptThreadHandoff *box, const char *const *a
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&box->mutex);
     if (!box->prompt || box->done)
         return;
+
     /* If there are fewer answers than prompt fields, the rest get empty strings. */
     box->answers = answers ? g_new0(char *, box->prompt->count + 1) : NULL;
     for (guint i = 0; answers && i < box->prompt->count; i++)
         box->answers[i] = g_strdup(*answers ? *answers++ : "");
+
     box->done = TRUE;
     g_cond_signal(&box->answered);
 }

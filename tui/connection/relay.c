@@ -83,9 +83,11 @@ static void dispatch_relay_request(Stream *stream, const guint8 *lines, size_t l
     g_autoptr(GError) error = NULL;
     g_autofree char *text = g_strndup((const char *)lines, length);
     g_auto(GStrv) argv = g_strsplit(text, "\n", -1);
+
     if (stream->work)
         send_end_frame(stream, NULL);
     stream->taken = TRUE;
+
     if (g_str_equal(text, "about"))
         relay_frame_append(stream->out, RELAY_DATA, relay->about, strlen(relay->about));
     else if (relay->host)
@@ -97,6 +99,7 @@ static void dispatch_relay_request(Stream *stream, const guint8 *lines, size_t l
         wire_error_set(
             &error, WIRE_ERROR_NOT_ALLOWED,
             "the client relays only one local file, and runs no commands on a source host");
+
     if (!stream->work)
         send_end_frame(stream, error);
 }
@@ -115,6 +118,7 @@ static gboolean write_stdin_of_relayed_operation(Stream *stream, const guint8 *d
 {
     if (stream->work && length == 0)
         (void)shutdown(stream->work->descriptor, SHUT_WR);
+
     while (stream->work && stream->fed < length) {
         ssize_t put = send(stream->work->descriptor, data + stream->fed, length - stream->fed,
                            MSG_NOSIGNAL);
@@ -124,6 +128,7 @@ static gboolean write_stdin_of_relayed_operation(Stream *stream, const guint8 *d
             break;
         stream->fed += (size_t)put;
     }
+
     stream->fed = 0;
     return TRUE;
 }
@@ -135,12 +140,14 @@ static gboolean process_input_frames(Stream *stream, gboolean *held)
     RelayType type;
     size_t length;
     *held = FALSE;
+
     while (stream->in->len >= RELAY_HEAD) {
         if (!relay_parse_frame_header(stream->in->data, &type, &length) ||
             (type != RELAY_ASK && type != RELAY_DATA))
             return FALSE;
         if (stream->in->len < RELAY_HEAD + length)
             break;
+
         if (type == RELAY_ASK)
             dispatch_relay_request(stream, stream->in->data + RELAY_HEAD, length);
         else
@@ -171,6 +178,7 @@ static void read_operation_output(Stream *stream)
     ssize_t got = read(work->descriptor, data, RELAY_FRAME_MAX);
     stream->drained = got <= 0 && !would_block(got);
     size_t length = (size_t)MAX(got, 0);
+
     if (work->greets) {
         const guint8 *mark = memchr(data, RELAY_MARK, length);
         work->greets = mark == NULL;
@@ -178,6 +186,7 @@ static void read_operation_output(Stream *stream)
         if (mark)
             memmove(data, mark + 1, length);
     }
+
     relay_encode_frame_header(stream->out->data, RELAY_DATA, length);
     g_byte_array_set_size(stream->out, length ? (guint)(RELAY_HEAD + length) : 0);
 }
@@ -199,6 +208,7 @@ static gboolean flush_output(Stream *stream)
                                    : 0;
     if (put <= 0)
         return put == 0 || would_block(put);
+
     stream->quiet = 0;
     stream->sent += (size_t)put;
     if (stream->sent == stream->out->len) {
@@ -230,6 +240,7 @@ static gboolean pump_relay_stream(Stream *stream)
         (!held &&
          !(read_socket_into_input_buffer(stream) && process_input_frames(stream, &held))))
         return FALSE;
+
     if (stream->work && !stream->drained && stream->out->len == 0)
         read_operation_output(stream);
     if (stream->work && stream->drained && g_atomic_int_get(&stream->work->ended)) {
@@ -237,8 +248,10 @@ static gboolean pump_relay_stream(Stream *stream)
         if (!process_input_frames(stream, &held))
             return FALSE;
     }
+
     if (!flush_output(stream))
         return FALSE;
+
     const gboolean sending = stream->out->len > 0;
     update_fd_watch(stream, &stream->node_watch, stream->descriptor,
                     (held ? 0 : G_IO_IN) | (sending ? G_IO_OUT : 0));
@@ -274,9 +287,11 @@ static void on_relay_stream_reply(const json_t *result, const GError *error, gpo
     RelayServer *relay = user;
     g_autoptr(GError) failure = NULL;
     relay->call_client = NULL;
-    int descriptor = error ? -1
-                           : connection_open_stream(
-                                 relay->node, wire_get_string(result, "stream", ""), &failure);
+
+    int descriptor = -1;
+    if (!error)
+        descriptor = connection_open_stream(relay->node, wire_get_string(result, "stream", ""),
+                                            &failure);
     if (descriptor >= 0) {
         Stream *stream = g_new(Stream, 1);
         *stream =
@@ -288,6 +303,7 @@ static void on_relay_stream_reply(const json_t *result, const GError *error, gpo
                        "%s can't import guests: upgrade its agent",
                        connection_name(relay->node));
     }
+
     report_setup_result(relay, failure ? failure : error);
 }
 
@@ -297,6 +313,7 @@ static void ensure_idle_relay_stream(RelayServer *relay)
     PTR_EACH (const Stream, stream, relay->streams)
         if (!stream->taken)
             return;
+
     if (relay->call_client || relay->streams->len >= STREAMS_MAX)
         return;
     if ((relay->call_client = connection_get_rpc_client(relay->node)))
@@ -311,6 +328,7 @@ static gboolean on_stream_ready(int descriptor, GIOCondition condition, gpointer
     Stream *stream = user;
     RelayServer *relay = stream->relay;
     const gboolean was_taken = stream->taken;
+
     if (!pump_relay_stream(stream))
         g_ptr_array_remove(relay->streams, stream);
     else if (stream->taken && !was_taken)
@@ -330,6 +348,7 @@ static gboolean on_keepalive_timer(gpointer user)
     PTR_EACH (Stream, stream, relay->streams)
         if (++stream->quiet >= RELAY_PULSE && stream->out->len == 0)
             relay_frame_append(stream->out, RELAY_ALIVE, NULL, 0);
+
     relay_server_advance_streams(relay);
     ensure_idle_relay_stream(relay);
     return G_SOURCE_CONTINUE;
@@ -341,6 +360,7 @@ static gboolean on_relay_server_start(gpointer user)
     g_autoptr(GError) error = NULL;
     relay->start = 0;
     ensure_idle_relay_stream(relay);
+
     if (!relay->call_client) {
         wire_error_set(&error, WIRE_ERROR_UNREACHABLE, "%s is not connected",
                        connection_name(relay->node));
@@ -364,6 +384,7 @@ static char *compute_import_source_id(const RelayServer *relay, const RelaySourc
     struct stat status = {0};
     if (relay->path)
         (void)stat(relay->path, &status);
+
     g_autofree char *text =
         g_strdup_printf("%s\n%s\n%s\n%s\n%jd %jd", g_get_host_name(), g_get_user_name(),
                         relay->path ? relay->path : source->host->name,
@@ -380,6 +401,7 @@ RelayServer *relay_server_new(Connection *node, const RelaySource *source,
     RelayServer *relay = g_new(RelayServer, 1);
     *relay = (RelayServer){node, *events, user,
                            .streams = g_ptr_array_new_with_free_func(stream_free)};
+
     if (source->path) {
         g_autofree char *name = g_path_get_basename(source->path);
         relay->path = g_canonicalize_filename(source->path, NULL);
@@ -390,6 +412,7 @@ RelayServer *relay_server_new(Connection *node, const RelaySource *source,
         relay->host = relay_import_source_host_new(relay, source);
         relay->about = g_strdup_printf("host\n%s\n", source->host->name);
     }
+
     relay->id = compute_import_source_id(relay, source);
     relay->timer = g_timeout_add(1000, on_keepalive_timer, relay);
     relay->start = g_idle_add_full(G_PRIORITY_DEFAULT, on_relay_server_start, relay, NULL);
@@ -400,10 +423,12 @@ void relay_server_free(RelayServer *relay)
 {
     if (!relay)
         return;
+
     if (relay->call_client)
         rpc_cancel(relay->call_client, relay->call);
     g_source_remove(relay->timer);
     g_clear_handle_id(&relay->start, g_source_remove);
+
     g_ptr_array_unref(relay->streams);
     relay_import_source_host_free(relay->host);
     g_free(relay->id);

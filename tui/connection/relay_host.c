@@ -50,6 +50,7 @@ static char *cache_key_for_secret_prompt(const Prompt *prompt)
             return NULL;
         g_string_append_printf(text, "\n%s", prompt->fields[i].label);
     }
+
     g_string_append_printf(text, "\n%u", prompt->count);
     return g_string_free(g_steal_pointer(&text), FALSE);
 }
@@ -60,6 +61,7 @@ static void on_ssh_prompt(gpointer user)
     const Prompt *prompt = tunnel_pending_prompt(host->tunnel);
     if (!prompt)
         return;
+
     char *question = cache_key_for_secret_prompt(prompt);
     const char *const *secret = question ? g_hash_table_lookup(host->secrets, question) : NULL;
     if (question && g_hash_table_add(host->shown_prompts, question) && secret)
@@ -88,11 +90,13 @@ static void on_channel_ended(guint channel, int status, const char *reason, gpoi
     GError *error = NULL;
     if (!work)
         return;
+
     WireErrorCode code = status == EXIT_NOT_FOUND ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_FAILED;
     if (status != 0)
         wire_error_set(&error, status < 0 ? WIRE_ERROR_UNREACHABLE : code, "%s: %s",
                        host->target->name,
                        *output ? output : "the remote command failed without a message");
+
     relay_operation_mark_finished(work, error);
     g_hash_table_remove(host->works, GUINT_TO_POINTER(channel));
     relay_server_advance_streams(host->relay);
@@ -103,9 +107,11 @@ static void on_tunnel_ended(const GError *error, gpointer user)
     RelayImportSourceHost *host = user;
     g_clear_pointer(&host->tunnel, tunnel_close);
     g_hash_table_remove_all(host->shown_prompts);
+
     HASH_EACH (RelayOperation, work, host->works)
         relay_operation_mark_finished(work, g_error_copy(error));
     g_hash_table_remove_all(host->works);
+
     relay_server_set_login_result(host->relay, error);
     relay_server_advance_streams(host->relay);
 }
@@ -142,6 +148,7 @@ void relay_import_source_host_free(RelayImportSourceHost *host)
 {
     if (!host)
         return;
+
     tunnel_close(host->tunnel);
     g_hash_table_unref(host->works);
     g_hash_table_unref(host->secrets);
@@ -181,11 +188,13 @@ RelayOperation *relay_run_script_on_source_host(RelayImportSourceHost *host, cha
     if (i == G_N_ELEMENTS(systems) || !argv[1])
         return wire_fail_null(error, WIRE_ERROR_METHOD,
                               "the node requested an unknown operation");
+
     if (g_str_equal(argv[1], "shutdown")) {
         if (!authorize_guest_shutdown(host, argv[2], error))
             return NULL;
         host->start = systems[i].start;
     }
+
     g_autofree char *script = g_shell_quote(systems[i].script);
     g_autofree char *command = g_strjoin(" ", "exec", systems[i].interpreter, script, NULL);
     guint channel;
@@ -194,10 +203,12 @@ RelayOperation *relay_run_script_on_source_host(RelayImportSourceHost *host, cha
     if (descriptor < 0)
         return wire_fail_null(error, WIRE_ERROR_FAILED,
                               "the client is out of file descriptors");
+
     /* Sending cannot block: the argument lines fit into the socket's buffer. */
     g_autofree char *joined = g_strjoinv("\n", (char **)(gintptr)(argv + 1));
     g_autofree char *lines = g_strconcat(joined, "\n\n", NULL);
     (void)io_send_all(descriptor, lines, strlen(lines));
+
     RelayOperation *work = relay_operation_new(descriptor);
     work->greets = TRUE;
     g_hash_table_insert(host->works, GUINT_TO_POINTER(channel), g_atomic_rc_box_acquire(work));
@@ -210,6 +221,7 @@ void relay_server_answer_ssh_prompt(RelayServer *relay, const char *const *answe
     const Prompt *prompt = host->tunnel ? tunnel_pending_prompt(host->tunnel) : NULL;
     if (!prompt)
         return;
+
     char *question = answers ? cache_key_for_secret_prompt(prompt) : NULL;
     if (question)
         g_hash_table_insert(host->secrets, question, g_strdupv((char **)(gintptr)answers));
@@ -224,6 +236,7 @@ char *relay_server_format_guest_shutdowns(const RelayServer *relay)
     if (!host->shut_down->len || !host->start)
         return g_strdup_printf("this command did not shut down any guest on %s",
                                host->target->name);
+
     g_autofree char *guests = g_strjoinv(", ", (char **)host->shut_down->pdata);
     return g_strdup_printf("told to shut down on %s: %s. On that host, start the guests "
                            "that were not imported, with %s",

@@ -21,6 +21,7 @@ static void add_route(GArray *routes, const char *host, const Target *reporter,
     g_autoptr(Target) target = connect_target_parse(text, NULL);
     if (!target || routes->len >= ROUTES_MAX)
         return;
+
     text_replace_with_copy(&target->name, host);
     Route route = {g_steal_pointer(&target), through};
     g_array_append_val(routes, route);
@@ -31,6 +32,7 @@ GArray *routes_list_ways_to_reach_node(const json_t *peer, const Target *reporte
     GArray *routes = g_array_new(FALSE, FALSE, sizeof(Route));
     const json_t *addresses = json_object_get(peer, "addresses");
     g_array_set_clear_func(routes, connection_route_clear);
+
     add_route(routes, wire_get_string(peer, "name", ""), reporter, FALSE);
     JSON_EACH (address, addresses)
         if (json_is_string(address))

@@ -50,6 +50,7 @@ static void client_unref(RpcClient *client)
 {
     if (--client->references > 0)
         return;
+
     g_hash_table_unref(client->calls);
     g_queue_clear_full(&client->early, free);
     g_main_context_unref(client->context);
@@ -94,6 +95,7 @@ static void close_rpc_client_with_error(RpcClient *client, const GError *error)
 {
     if (!client->channel)
         return;
+
     g_clear_pointer(&client->channel, wire_channel_free);
     client->references++;
     if (client->events.closed)
@@ -146,6 +148,7 @@ static void handle_rpc_message_line(const char *text, size_t length, gpointer us
         length -= (size_t)(begin - text);
         text = begin;
     }
+
     g_autoptr(GError) error = NULL;
     g_autoptr(WireMessage) message = wire_message_parse(text, length, &error);
     if (!message || message->kind == WIRE_REQUEST) {
@@ -153,6 +156,7 @@ static void handle_rpc_message_line(const char *text, size_t length, gpointer us
                     client->name, error ? error->message : "it sent a request");
         return;
     }
+
     client->references++;
     if (message->kind == WIRE_NOTIFICATION) {
         if (client->events.notified && client->peer.hello)
@@ -181,6 +185,7 @@ static void on_hello(const json_t *result, const GError *error, gpointer user)
         close_rpc_client_with_error(client, error);
         return;
     }
+
     const RpcPeer peer = {
         .hello = (json_t *)(gintptr)result,
         .major = (int)wire_get_integer(result, "major", 0),
@@ -202,6 +207,7 @@ static void on_hello(const json_t *result, const GError *error, gpointer user)
                     peer.major < WIRE_PROTOCOL_MAJOR ? "the agent there" : "gantry here");
         return;
     }
+
     client->peer = peer;
     json_incref(peer.hello);
     for (char *line; (line = g_queue_pop_head(&client->early));)
@@ -217,12 +223,14 @@ static gboolean on_call_timeout(gpointer user)
     g_autoptr(GError) error = NULL;
     g_autofree char *title = task_text_format_title(&(TaskTextFacts){.method = call->method});
     g_autofree char *wanted = task_text_lowercase_first(title);
+
     if (client->channel)
         wire_error_set_field(&error, WIRE_ERROR_TIMEOUT, SILENCE_OF_AGENT,
                              "%s did not answer in time when asked to %s", client->name,
                              wanted);
     else
         wire_error_set(&error, WIRE_ERROR_UNREACHABLE, "not connected to %s", client->name);
+
     client->references++;
     complete_call(call, NULL, error);
     client_unref(client);
@@ -235,6 +243,7 @@ gint64 rpc_call(RpcClient *client, const char *method, json_t *params, guint dea
     Call *call = g_new(Call, 1);
     *call = (Call){client, ++client->last_id, reply, user, .method = g_strdup(method)};
     g_hash_table_insert(client->calls, &call->id, call);
+
     char *line = wire_message_format_request(call->id, method, params);
     if (!client->channel) {
         /* Fail the call in the next main loop iteration. */
@@ -243,6 +252,7 @@ gint64 rpc_call(RpcClient *client, const char *method, json_t *params, guint dea
         free(line);
         return call->id;
     }
+
     if (deadline)
         call->deadline = gsource_attach_with_callback(g_timeout_source_new(deadline),
                                                       client->context, on_call_timeout, call);
@@ -270,6 +280,7 @@ RpcClient *rpc_client_new(int descriptor, const char *name, const char *relay,
     client->user = user;
     client->name = g_strdup(name);
     client->calls = g_hash_table_new_full(g_int64_hash, g_int64_equal, NULL, call_free);
+
     client->channel = wire_channel_new(descriptor, &channel_events, client);
     rpc_call(client, "hello",
              json_pack("{s:s*,s:i,s:i,s:s}", "node", relay, "major", WIRE_PROTOCOL_MAJOR,
@@ -282,9 +293,11 @@ void rpc_client_free(RpcClient *client)
 {
     if (!client || client->freed)
         return;
+
     client->freed = TRUE;
     client->events = (RpcEvents){0};
     g_clear_pointer(&client->channel, wire_channel_free);
+
     g_autoptr(GError) error = NULL;
     wire_error_set(&error, WIRE_ERROR_CANCELLED, "the connection to %s was closed",
                    client->name);

@@ -24,6 +24,7 @@ static gboolean is_shell_safe(const char *word)
     size_t length = strlen(word);
     if (length == 0 || length > NAME_MAX_LENGTH || !wire_text_check_not_option(word, NULL))
         return FALSE;
+
     for (const char *c = word; *c; c++)
         if ((guchar)*c <= ' ' || *c == 0x7f || strchr("'\"`$\\;&|<>(){}*?!/@", *c))
             return FALSE;
@@ -47,12 +48,16 @@ static gboolean parse_host(Target *target, const char *text, const char *rest, G
             end = rest + strlen(rest);
         target->host = g_strndup(rest, (gsize)(end - rest));
     }
+
     guint64 port = 0;
     if (*end && !g_ascii_string_to_unsigned(end + 1, 10, 1, PORT_MAX, &port, NULL))
         return fail_invalid_target(error, text, "the port must be a number from 1 to 65535");
     target->port = (int)port;
-    return is_shell_safe(target->host) ||
-           fail_invalid_target(error, text, "the host name is empty or has invalid characters");
+
+    if (!is_shell_safe(target->host))
+        return fail_invalid_target(error, text,
+                                   "the host name is empty or has invalid characters");
+    return TRUE;
 }
 
 static gboolean parse_ssh_target(Target *target, const char *text, GError **error)
@@ -76,6 +81,7 @@ Target *connect_target_parse(const char *text, GError **error)
 {
     g_autoptr(Target) target = g_new0(Target, 1);
     target->name = g_strdup(text);
+
     if (g_str_equal(text, "local")) {
         target->path = g_strdup(TARGET_LOCAL_SOCKET);
     } else if (g_str_has_prefix(text, "unix:")) {
@@ -94,9 +100,11 @@ char *connect_target_to_string(const Target *target)
 {
     if (target->path)
         return g_strconcat("unix:", target->path, NULL);
+
     bool v6 = strchr(target->host, ':') != NULL;
     /* Add ssh:// where the text would be ambiguous. */
     bool plain = !v6 && !text_is_any(target->host, "local", "unix");
+
     GString *text = g_string_new(plain ? "" : "ssh://");
     if (target->user)
         g_string_append_printf(text, "%s@", target->user);
@@ -122,6 +130,7 @@ void connect_target_free(Target *target)
 {
     if (!target)
         return;
+
     g_free(target->name);
     g_free(target->path);
     g_free(target->host);

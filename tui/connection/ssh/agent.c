@@ -31,6 +31,7 @@ static gboolean answer_ssh_identities_request(Agent *agent)
 {
     static const guint8 head[] = {IDENTITIES_ANSWER, 0, 0, 0, 1}; /* the number of keys: 1 */
     g_autoptr(GByteArray) answer = g_byte_array_append(g_byte_array_new(), head, sizeof head);
+
     g_mutex_lock(&agent->mutex);
     append_ssh_string_from_base64(answer, agent->shown);
     g_mutex_unlock(&agent->mutex);
@@ -43,6 +44,7 @@ static gboolean forward_request(Agent *agent, Reader request)
 {
     const guint8 type = (guint8)read_uint(&request, 1);
     g_autoptr(GByteArray) message = g_byte_array_append(g_byte_array_new(), &type, 1);
+
     /* Put the plain key into a sign request, since that key also signs for its certificate. */
     Reader after_key = request, answer;
     if (type == SIGN_REQUEST && read_ssh_string(&after_key).at) {
@@ -52,6 +54,7 @@ static gboolean forward_request(Agent *agent, Reader request)
         request = after_key;
     }
     g_byte_array_append(message, request.at, (guint)request.left);
+
     if (!send_ssh_encoded_string(agent->real, message->data, message->len))
         return FALSE;
     g_autofree guint8 *buffer = receive_string(agent->real, MESSAGE_MAX, &answer);
@@ -67,6 +70,7 @@ static gpointer ssh_agent_proxy_thread(gpointer user)
         g_autofree guint8 *buffer = receive_string(agent->pair[1], MESSAGE_MAX, &request);
         if (!buffer || !request.left)
             return NULL;
+
         if (!(*buffer == REQUEST_IDENTITIES ? answer_ssh_identities_request(agent)
                                             : forward_request(agent, request)))
             return NULL;
@@ -80,6 +84,7 @@ void ssh_agent_select_key(Agent *agent, ssh_session session, const AgentKey *key
     agent->signer = key;
     text_replace_with_copy(&agent->shown, certificate ? certificate : key->text);
     g_mutex_unlock(&agent->mutex);
+
     if (agent->thread || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, agent->pair) != 0)
         return;
     agent->thread = g_thread_new("agent", ssh_agent_proxy_thread, agent);
@@ -101,9 +106,11 @@ static void fetch_ssh_agent_keys(Agent *agent)
     Reader answer;
     if (!send_ssh_encoded_string(agent->real, &(guint8){REQUEST_IDENTITIES}, 1))
         return;
+
     g_autofree guint8 *buffer = receive_string(agent->real, MESSAGE_MAX, &answer);
     if (!buffer || read_uint(&answer, 1) != IDENTITIES_ANSWER)
         return;
+
     (void)read_uint(&answer, 4); /* the number of keys */
     while (agent->keys->len < KEYS_MAX) {
         Reader blob = read_ssh_string(&answer), comment = read_ssh_string(&answer);
@@ -122,6 +129,7 @@ Agent *ssh_agent_new(const char *path)
     int real = socket_connect(path, SOCK_STREAM, 0);
     if (real < 0)
         return NULL;
+
     Agent *agent = g_new0(Agent, 1);
     agent->keys = g_ptr_array_new_with_free_func(ssh_agent_key_free);
     agent->real = real;
@@ -134,12 +142,14 @@ void ssh_agent_free(Agent *agent)
 {
     if (!agent)
         return;
+
     if (agent->thread) {
         (void)shutdown(agent->pair[1], SHUT_RDWR);
         (void)shutdown(agent->real, SHUT_RDWR);
         (void)g_thread_join(agent->thread);
         close(agent->pair[1]);
     }
+
     close(agent->real);
     g_ptr_array_unref(agent->keys);
     g_free(agent->shown);

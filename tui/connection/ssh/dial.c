@@ -30,9 +30,11 @@ static int bind_source_address(const Tunnel *tunnel, int fd, int family)
     const char *own = ssh_config_get(tunnel->config, "bindaddress");
     struct addrinfo hints = {.ai_family = family, .ai_socktype = SOCK_STREAM};
     struct addrinfo *address = NULL;
+
     if (interface && setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, interface,
                                 (socklen_t)strlen(interface) + 1) != 0)
         return errno;
+
     if (!own)
         return 0;
     if (getaddrinfo(own, NULL, &hints, &address) != 0)
@@ -49,6 +51,7 @@ static int connect_address(Tunnel *tunnel, const struct addrinfo *address, int *
         socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0)
         return errno;
+
     int result = bind_source_address(tunnel, fd, address->ai_family);
     gint64 deadline = g_get_monotonic_time() + (gint64)tunnel->timeout * G_USEC_PER_SEC;
     if (!tunnel_set_cancel_socket(tunnel, fd)) {
@@ -66,10 +69,12 @@ static int connect_address(Tunnel *tunnel, const struct addrinfo *address, int *
                 (void)getsockopt(fd, SOL_SOCKET, SO_ERROR, &result, &size);
         }
     }
+
     if (tunnel_is_stopping(tunnel))
         result = ECANCELED;
     if (result)
         return result;
+
     int on = 1;
     (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
     *descriptor = g_steal_fd(&fd);
@@ -117,6 +122,7 @@ static int dial_tcp(Tunnel *tunnel, GError **error)
             "%s: no address is known for the host %s (%s): check the name, or add a "
             "Host entry to ~/.ssh/config",
             tunnel->target->name, tunnel->host, gai_strerror(failure));
+
     int attempts = ssh_config_number(tunnel->config, "connectionattempts", 1);
     int descriptor = -1, reason = 0;
     for (int i = 0; i < attempts && descriptor < 0 && reason != ECANCELED; i++) {
@@ -127,6 +133,7 @@ static int dial_tcp(Tunnel *tunnel, GError **error)
             reason = connect_address(tunnel, a, &descriptor);
     }
     freeaddrinfo(addresses);
+
     if (descriptor < 0)
         set_unreachable_error(tunnel, reason, error);
     return descriptor;
@@ -146,11 +153,13 @@ static gboolean wait_for_turn_at_jump_hosts(Tunnel *tunnel, const char *jumps)
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&jumps_mutex);
     if (!busy_jumps)
         busy_jumps = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+
     while (g_hash_table_contains(busy_jumps, jumps) && !tunnel_is_stopping(tunnel))
         (void)g_cond_wait_until(&jumps_changed, &jumps_mutex,
                                 g_get_monotonic_time() + (gint64)LOCK_POLL_MS * 1000);
     if (tunnel_is_stopping(tunnel))
         return FALSE;
+
     g_hash_table_add(busy_jumps, g_strdup(jumps));
     return TRUE;
 }
@@ -193,6 +202,7 @@ static GStrv build_ssh_argv_for_jump_host(const char *config, const char *jumps,
     const char *last = strrchr(jumps, ','), *host = last ? last + 1 : jumps;
     g_autofree char *before = last ? g_strndup(jumps, (gsize)(last - jumps)) : NULL;
     g_autofree char *url = jump_host_url(host);
+
     g_strv_builder_add_many(argv, "ssh", option, value, NULL);
     g_strv_builder_add_many(argv, "-F", config, "-T", "-a", "-x", "-o",
                             "ClearAllForwardings=yes", "-o", "RemoteCommand=none", "-o",
@@ -216,16 +226,21 @@ static gboolean connect_jump_hosts(Tunnel *tunnel, const char *config, const cha
             error, WIRE_ERROR_CONFIG,
             "%s: more than %d jump hosts, or a loop: check the ProxyJump setting of %s",
             tunnel->target->name, JUMPS_MAX, jumps);
+
     if (!before) {
         g_autofree char *url = jump_host_url(jumps);
         g_autoptr(Target) target = connect_target_parse(url, error);
-        g_autoptr(SshConfig) own = target ? ssh_config_read(config, target, error) : NULL;
+        if (!target)
+            return FALSE;
+        g_autoptr(SshConfig) own = ssh_config_read(config, target, error);
         if (!own)
             return FALSE;
         before = ssh_config_expand(own, "proxyjump");
     }
+
     if (before && !connect_jump_hosts(tunnel, config, before, depth + 1, error))
         return FALSE;
+
     if (!wait_for_turn_at_jump_hosts(tunnel, jumps))
         return FALSE;
     g_auto(GStrv) check = build_ssh_argv_for_jump_host(config, jumps, "-O", "check");
@@ -244,6 +259,7 @@ static int dial_via_jump_hosts(Tunnel *tunnel, const char *jumps, GError **error
                                         tunnel->target->name, "/tmp");
     if (!connect_jump_hosts(tunnel, config, jumps, 1, error))
         return -1;
+
     g_autofree char *endpoint =
         g_strdup_printf(strchr(address_to_dial(tunnel), ':') ? "[%s]:%d" : "%s:%d",
                         address_to_dial(tunnel), tunnel->port);
@@ -268,10 +284,13 @@ int tunnel_dial(Tunnel *tunnel, GError **error)
     g_autofree char *jumps = ssh_config_expand(tunnel->config, "proxyjump");
     g_autofree char *command = ssh_config_expand(tunnel->config, "proxycommand");
     const Target *target = tunnel->target;
+
     if (tunnel->via)
         return tunnel_open_tcp_forward(tunnel->via, target->host,
                                        target->port ? target->port : 22);
     if (jumps)
         return dial_via_jump_hosts(tunnel, jumps, error);
-    return command ? dial_proxy_command(tunnel, command, error) : dial_tcp(tunnel, error);
+    if (command)
+        return dial_proxy_command(tunnel, command, error);
+    return dial_tcp(tunnel, error);
 }

@@ -1,6 +1,7 @@
 #include "tui/connection/ssh/helper.h"
 #include "tui/connection/connection.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/base/socket.h"
@@ -62,7 +63,9 @@ void ssh_remove_temp_directory(void)
 {
     if (!directory)
         return;
-    DIR_EACH (name, directory) {
+
+    g_autoptr(GPtrArray) names = directory_list(directory, NULL);
+    PTR_EACH (const char, name, names) {
         g_autofree char *path = g_build_filename(directory, name, NULL);
         const char *const end[] = {"ssh", "-F", "/dev/null", "-O", "exit",
                                    "-S",  path, "-",         NULL};
@@ -74,6 +77,7 @@ void ssh_remove_temp_directory(void)
                                NULL, NULL, NULL, NULL, NULL, NULL);
         (void)g_unlink(path);
     }
+
     (void)g_rmdir(directory);
     g_clear_pointer(&directory, g_free);
 }
@@ -86,11 +90,13 @@ gboolean connection_handle_askpass(int argc, char *const *argv, int *status)
     const char *path = g_getenv(SOCKET_VARIABLE);
     if (!path || argc != 2)
         return FALSE;
+
     *status = 1;
     int descriptor = socket_connect(path, SOCK_STREAM, 0);
     if (descriptor < 0 || write(descriptor, argv[1], strlen(argv[1])) < 0 ||
         shutdown(descriptor, SHUT_WR) != 0)
         return TRUE;
+
     char answer[QUESTION_MAX];
     ssize_t got = read(descriptor, answer, sizeof answer);
     if (got > 0 && fwrite(answer, 1, (size_t)got, stdout) == (size_t)got)
@@ -108,12 +114,14 @@ static Prompt *build_prompt_from_ssh_text(const Helper *helper, char *text)
     g_strchomp(text);
     char *last = strrchr(text, '\n');
     gboolean host_key = strstr(last ? last : text, "yes/no") != NULL;
+
     const char *label = host_key ? "yes, no or the fingerprint" : "Answer";
     if (strlen(last ? last + 1 : text) <= LABEL_MAX) {
         label = last ? last + 1 : text;
         if (last)
             *last = '\0';
     }
+
     const char *above = label == text ? "" : text;
     g_autofree char *title =
         g_strdup_printf("%s: %s from a jump host", helper->tunnel->target->name,
@@ -133,12 +141,14 @@ static void handle_askpass(Helper *helper)
     ssize_t got = descriptor >= 0 ? io_read_up_to(descriptor, text, sizeof text - 1) : 0;
     gsize length = (gsize)MAX(got, 0);
     text[length] = '\0';
+
     g_autofree char *question = g_strdup(text);
     char **answers =
         length ? tunnel_prompt_user(helper->tunnel, build_prompt_from_ssh_text(helper, text))
                : NULL;
     text_replace_owned(&helper->last_prompt, g_steal_pointer(&question));
     helper->cancelled |= !answers && !helper->tunnel->unattended;
+
     if (answers) {
         (void)!write(descriptor, answers[0], strlen(answers[0]));
         (void)!write(descriptor, "\n", 1);
@@ -156,13 +166,16 @@ static gboolean ssh_helper_process_spawn(Helper *helper, char **arguments, int s
     g_autoptr(GError) failure = NULL;
     g_autofree char *self = g_strdup_printf("/proc/%d/exe", getpid());
     helper->process = -1;
+
     if (ssh_get_temp_directory())
         helper->path = g_strdup_printf("%s/ask%d", directory, g_atomic_int_add(&count, 1));
     helper->listener = helper->path ? socket_listen(helper->path, SOCK_STREAM, 4) : -1;
+
     /* Seal the stderr memfd against growth, so that excess output is harmlessly dropped. */
     helper->stderr_file = memfd_create("words", MFD_CLOEXEC | MFD_ALLOW_SEALING);
     if (ftruncate(helper->stderr_file, HELPER_STDERR_MAX) == 0)
         (void)fcntl(helper->stderr_file, F_ADD_SEALS, F_SEAL_GROW);
+
     g_auto(GStrv) environment = g_get_environ();
     environment = g_environ_setenv(environment, "SSH_ASKPASS", self, TRUE);
     environment = g_environ_setenv(environment, "SSH_ASKPASS_REQUIRE", "force", TRUE);
@@ -175,6 +188,7 @@ static gboolean ssh_helper_process_spawn(Helper *helper, char **arguments, int s
                                 stream, stream, helper->stderr_file, &failure))
         return wire_fail(error, WIRE_ERROR_UNREACHABLE, "%s: %s can't be run: %s",
                          helper->tunnel->target->name, helper->what, failure->message);
+
     helper->process = pidfd_open(helper->pid, 0);
     return TRUE;
 }
@@ -196,6 +210,7 @@ static HelperEvent handle_askpass_until_output(Helper *helper, int limit)
             return HELPER_STOPPED;
         if (ready == 0)
             return HELPER_TIMED_OUT;
+
         if (set[0].revents && recv(helper->stream, &byte, 1, MSG_PEEK) > 0)
             return HELPER_HAS_OUTPUT;
         if (set[1].revents)
@@ -215,12 +230,14 @@ static void set_error_from_ssh_helper(const Helper *helper, int status, GError *
     char words[HELPER_STDERR_MAX + 1] = "";
     (void)!pread(helper->stderr_file, words, HELPER_STDERR_MAX, 0);
     g_autofree char *output = g_utf8_make_valid(g_strstrip(words), -1);
+
     WireErrorCode code = WIRE_ERROR_UNREACHABLE;
     for (const char *const *refusal = refusals; *refusal; refusal++)
         if (strstr(output, *refusal))
             code = WIRE_ERROR_AUTH;
     if (helper->cancelled)
         code = WIRE_ERROR_CANCELLED;
+
     if (*output)
         wire_error_set(error, code, "%s: %s: %s", helper->tunnel->target->name, helper->what,
                        output);
@@ -263,14 +280,17 @@ int ssh_spawn_proxy_command(Tunnel *tunnel, char **arguments, const char *what, 
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0)
         return wire_fail_errno_negative(
             error, WIRE_ERROR_FAILED, "%s: cannot create a socket pair", tunnel->target->name);
+
     g_auto(Helper) helper = {.tunnel = tunnel, .what = what, .stream = pair[0]};
     gboolean started = ssh_helper_process_spawn(&helper, arguments, pair[1], error);
     close(pair[1]);
+
     HelperEvent event = started ? handle_askpass_until_output(&helper, limit) : HELPER_STOPPED;
     if (event == HELPER_HAS_OUTPUT) {
         tunnel->proxy = helper.pid;
         return pair[0];
     }
+
     close(pair[0]);
     if (event == HELPER_ENDED)
         set_error_from_ssh_helper(&helper, reap_child(helper.pid), error);
@@ -289,10 +309,12 @@ gboolean ssh_helper_process_run(Tunnel *tunnel, char **arguments, const char *wh
     g_auto(Helper) helper = {.tunnel = tunnel, .what = what, .stream = -1};
     if (!ssh_helper_process_spawn(&helper, arguments, -1, error))
         return FALSE;
+
     if (handle_askpass_until_output(&helper, 0) != HELPER_ENDED) {
         ssh_helper_process_terminate(helper.pid);
         return FALSE;
     }
+
     int status = reap_child(helper.pid);
     if (status != 0)
         set_error_from_ssh_helper(&helper, status, error);

@@ -40,6 +40,7 @@ static char *read_public_key_from_certificate(const char *type, Reader *reader)
 {
     g_autoptr(GByteArray) key = g_byte_array_new();
     put_string(key, type, strlen(type));
+
     (void)read_ssh_string(reader); /* nonce */
     for (int i = g_str_equal(type, "ssh-ed25519") ? 1 : 2; i > 0; i--) {
         Reader field = read_ssh_string(reader);
@@ -56,6 +57,7 @@ char *host_certificate_extract_public_key(const char *type, const char *encoded)
     Reader reader = {blob, length};
     g_autofree char *own = read_c_string(&reader),
                     *certified = key_type_of_certificate_type(own);
+
     if (!reader.at || !g_str_equal(own, type))
         return NULL;
     return certified ? read_public_key_from_certificate(certified, &reader)
@@ -81,6 +83,7 @@ static HostCertificate *decode_certificate(Reader reader)
     certificate->type = key_type_of_certificate_type(type);
     if (!certificate->type)
         return NULL;
+
     certificate->text = g_strjoin(" ", type, encoded, NULL);
     certificate->key = read_public_key_from_certificate(certificate->type, &reader);
     (void)read_uint(&reader, 8); /* serial */
@@ -92,10 +95,12 @@ static HostCertificate *decode_certificate(Reader reader)
     certificate->has_critical_options = read_ssh_string(&reader).left > 0;
     (void)read_ssh_string(&reader); /* extensions */
     (void)read_ssh_string(&reader); /* reserved */
+
     Reader authority = read_ssh_string(&reader), signature = read_ssh_string(&reader);
     certificate->authority = g_base64_encode(authority.at, authority.left);
     certificate->authority_type = read_c_string(&authority);
     certificate->algorithm = read_c_string(&signature);
+
     /* ssh-keygen rejects a certificate with an invalid signature. */
     const char *const check[] = {"ssh-keygen", "-l", "-f", KEYGEN_INPUT, NULL};
     g_autofree char *fingerprint =
@@ -115,6 +120,7 @@ void host_certificate_free(HostCertificate *certificate)
 {
     if (!certificate)
         return;
+
     g_free(certificate->text);
     g_free(certificate->type);
     g_free(certificate->key);
@@ -133,6 +139,7 @@ char *host_certificate_explain_invalid(const HostCertificate *certificate, const
      * OpenSSH accepts. Older ones also treat an empty list as all hosts, and newer ones treat
      * principals as patterns. */
     gboolean listed = g_strv_contains((const char *const *)certificate->principals, host);
+
     if (!certificate->for_host)
         return g_strdup("it is not a host certificate");
     if ((guint64)now < certificate->valid_after)
@@ -166,6 +173,7 @@ static guint8 *receive_packet(int socket, guint message, Reader *payload)
         g_autofree guint8 *packet = receive_string(socket, PACKET_MAX, payload);
         if (!packet)
             return NULL;
+
         (void)read_uint(payload, 1); /* padding length */
         guint64 found = read_uint(payload, 1);
         if (found == message)
@@ -180,6 +188,7 @@ static gboolean exchange_version_banners(int socket)
 {
     static const char ours[] = "SSH-2.0-gantry\r\n";
     gboolean sent = io_send_all(socket, ours, strlen(ours));
+
     for (int i = 0; sent && i < GREETING_MAX; i++) {
         g_autofree char *line = io_read_line(socket, GREETING_MAX);
         if (!line || g_str_has_prefix(line, "SSH-"))
@@ -196,6 +205,7 @@ static gboolean send_kexinit(int socket, Reader theirs, const char *exchange,
     g_autoptr(GByteArray) offer = g_byte_array_append(g_byte_array_new(), head, sizeof head);
     put_string(offer, exchange, strlen(exchange));
     put_string(offer, algorithms, strlen(algorithms));
+
     for (int i = 0; i < 8; i++) { /* ciphers, MACs, compressions and languages, each way */
         Reader list = read_ssh_string(&theirs);
         if (!list.at)
@@ -222,10 +232,12 @@ static gboolean begin_key_exchange(int socket, const char *algorithms)
     g_autofree guint8 *packet = receive_packet(socket, MESSAGE_KEXINIT, &theirs);
     if (!packet)
         return FALSE;
+
     (void)read_bytes(&theirs, 16); /* cookie */
     g_autofree char *names = read_c_string(&theirs);
     g_auto(GStrv) offered = g_strsplit(names, ",", -1);
     (void)read_ssh_string(&theirs); /* host keys */
+
     for (size_t i = 0; i < G_N_ELEMENTS(exchanges); i++) {
         if (!g_strv_contains((const char *const *)offered, exchanges[i].name))
             continue;

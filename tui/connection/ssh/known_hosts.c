@@ -42,6 +42,7 @@ static void parse_known_hosts_line(GPtrArray *keys, const char *line, const char
     guint first = words[0] && words[0][0] == '@' ? 1 : 0;
     if (g_strv_length(words) < first + 3)
         return;
+
     KnownKey *known = g_new0(KnownKey, 1);
     known->marker = first ? g_strdup(words[0]) : NULL;
     known->type = g_strdup(words[first + 1]);
@@ -61,6 +62,7 @@ static void read_keys_without_keygen(GPtrArray *keys, const char *file, const ch
     gsize length;
     if (!g_file_get_contents(file, &text, &length, NULL) || length > FILE_MAX)
         return;
+
     g_auto(GStrv) lines = g_strsplit(text, "\n", -1);
     for (guint i = 0; lines[i]; i++) {
         struct ssh_knownhosts_entry *entry = NULL;
@@ -70,6 +72,7 @@ static void read_keys_without_keygen(GPtrArray *keys, const char *file, const ch
             names++;
         if (!names || !*names || ssh_known_hosts_parse_line(host, names, &entry) != SSH_OK)
             continue;
+
         ssh_knownhosts_entry_free(entry);
         parse_known_hosts_line(keys, lines[i], file, number);
     }
@@ -81,6 +84,7 @@ char *keygen_run(const char *const *argv, const char *text)
     int file = g_file_open_tmp("gantry-key-XXXXXX", &path, NULL), status = -1;
     if (file < 0)
         return NULL;
+
     g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
     for (; *argv; argv++)
         g_strv_builder_add(builder, g_str_equal(*argv, KEYGEN_INPUT) ? path : *argv);
@@ -115,6 +119,7 @@ static void load_file(GPtrArray *keys, const char *file, const char *host)
     g_autofree char *output = NULL;
     if (access(file, R_OK) != 0)
         return;
+
     if (g_spawn_sync(NULL, (char **)(gintptr)arguments, NULL,
                      G_SPAWN_SEARCH_PATH | G_SPAWN_STDERR_TO_DEV_NULL, NULL, NULL, &output,
                      NULL, NULL, NULL))
@@ -157,6 +162,7 @@ gboolean known_hosts_has_target(const char *ssh_config, const char *text)
         target && target->host ? ssh_config_read(ssh_config, target, NULL) : NULL;
     if (!config)
         return FALSE;
+
     g_autofree char *name = known_hosts_name(config);
     g_autoptr(GPtrArray) known = known_hosts_load_for_host(config, name);
     return known_hosts_find_entry(known, NULL, NULL, NULL) != NULL;
@@ -194,6 +200,7 @@ static gboolean is_revoked_by_list(const char *text, const char *line)
     SPLIT_EACH (entry, text, "\n") {
         if (!*g_strstrip(entry) || *entry == '#')
             continue;
+
         g_autofree char *revoked = parse_public_key(entry);
         if (!revoked || g_strcmp0(revoked, key) == 0)
             return TRUE;
@@ -207,6 +214,7 @@ gboolean known_hosts_file_revokes_key(const char *file, const char *line)
     g_autofree char *text = NULL;
     if (!g_file_get_contents(file, &text, NULL, NULL))
         return TRUE;
+
     if (!g_str_has_prefix(text, "SSHKRL\n"))
         return is_revoked_by_list(text, line);
     g_autofree char *good = keygen_run(query, line);
@@ -220,12 +228,27 @@ static char *hash_hostname(const char *host)
     gsize length = sizeof digest;
     for (size_t i = 0; i < sizeof salt; i++)
         salt[i] = (guchar)g_random_int_range(0, 256);
+
     g_autoptr(GHmac) hmac = g_hmac_new(G_CHECKSUM_SHA1, salt, sizeof salt);
     g_hmac_update(hmac, (const guchar *)host, -1);
     g_hmac_get_digest(hmac, digest, &length);
+
     g_autofree char *first = g_base64_encode(salt, sizeof salt);
     g_autofree char *second = g_base64_encode(digest, length);
     return g_strdup_printf("|1|%s|%s", first, second);
+}
+
+static gboolean append_line(int file, const char *line)
+{
+    /* An edited file may lack its final newline. */
+    char last = '\n';
+    const off_t end = lseek(file, 0, SEEK_END);
+    const gboolean unterminated =
+        end > 0 && pread(file, &last, 1, end - 1) == 1 && last != '\n';
+    if (unterminated && !io_write_text(file, "\n"))
+        return FALSE;
+
+    return io_write_text(file, line);
 }
 
 gboolean known_hosts_add(const char *file, const char *host, gboolean hashed, const char *type,
@@ -234,15 +257,11 @@ gboolean known_hosts_add(const char *file, const char *host, gboolean hashed, co
     g_autofree char *directory = g_path_get_dirname(file);
     g_autofree char *name = hashed ? hash_hostname(host) : g_strdup(host);
     g_autofree char *line = g_strdup_printf("%s %s %s\n", name, type, key);
+
     (void)g_mkdir_with_parents(directory, 0700);
     g_auto(Descriptor) descriptor = open(file, O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC, 0644);
-    /* An edited file may lack its final newline. */
-    char last = '\n';
-    gboolean ok = descriptor >= 0;
-    off_t end = ok ? lseek(descriptor, 0, SEEK_END) : 0;
-    if (end > 0 && pread(descriptor, &last, 1, end - 1) == 1 && last != '\n')
-        ok = write(descriptor, "\n", 1) == 1;
-    ok = ok && write(descriptor, line, strlen(line)) == (ssize_t)strlen(line);
-    return ok || wire_fail_errno(error, WIRE_ERROR_STORAGE,
-                                 "the host key can't be written to %s", file);
+    if (descriptor < 0 || !append_line(descriptor, line))
+        return wire_fail_errno(error, WIRE_ERROR_STORAGE, "the host key can't be written to %s",
+                               file);
+    return TRUE;
 }

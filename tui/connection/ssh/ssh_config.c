@@ -34,6 +34,7 @@ static void parse_config_lines(SshConfig *config, const char *text)
         if (!value)
             continue;
         *value++ = '\0';
+
         g_autofree char *keyword = g_ascii_strdown(line, -1);
         GPtrArray *values = g_hash_table_lookup(config->values, keyword);
         if (!values) {
@@ -63,6 +64,7 @@ SshConfig *ssh_config_read(const char *file, const Target *target, GError **erro
     g_autoptr(SshConfig) config = g_new0(SshConfig, 1);
     config->values = g_hash_table_new_full(g_str_hash, g_str_equal, g_free,
                                            (GDestroyNotify)g_ptr_array_unref);
+
     g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
     g_autofree char *port = g_strdup_printf("%d", target->port);
     g_strv_builder_add_many(builder, "ssh", "-TG", NULL);
@@ -76,6 +78,7 @@ SshConfig *ssh_config_read(const char *file, const Target *target, GError **erro
         g_strv_builder_add_many(builder, "-p", port, NULL);
     g_strv_builder_add_many(builder, "--", target->host, NULL);
     g_auto(GStrv) argv = g_strv_builder_end(builder);
+
     g_autofree char *output = NULL, *error_output = NULL;
     int status;
     config->real = g_spawn_sync(NULL, argv, NULL, G_SPAWN_SEARCH_PATH, NULL, NULL, &output,
@@ -89,8 +92,11 @@ SshConfig *ssh_config_read(const char *file, const Target *target, GError **erro
         return wire_fail_null(error, WIRE_ERROR_CONFIG, "%s: ssh refuses its configuration: %s",
                               target->name, messages);
     }
+
     parse_config_lines(config, output);
-    return validate_ssh_percent_tokens(config, target, error) ? g_steal_pointer(&config) : NULL;
+    if (!validate_ssh_percent_tokens(config, target, error))
+        return NULL;
+    return g_steal_pointer(&config);
 }
 
 void ssh_config_free(SshConfig *config)
@@ -185,9 +191,11 @@ static char *expand_ssh_config_token(const SshConfig *config, char token,
                   {'t', query->type},
                   {'K', query->key},
                   {'f', query->fingerprint}};
+
     for (size_t i = 0; i < G_N_ELEMENTS(values); i++)
         if (values[i].token == token)
             return g_strdup(values[i].value);
+
     switch (token) {
     case 'd':
         return home_directory("");
@@ -208,6 +216,7 @@ static char *expand_percent_tokens_and_env(const SshConfig *config, const char *
     static const SshHostQuery none;
     const char *tokens = ssh_option_percent_tokens(keyword);
     g_autoptr(GString) out = g_string_new(NULL);
+
     for (const char *c = text; *c; c++) {
         if (*c == '%' && *tokens) {
             if (!*++c || *c == '$' || !strchr(tokens, *c))
@@ -262,6 +271,7 @@ char **ssh_config_known_hosts_command(const SshConfig *config, const SshHostQuer
     char **argv = NULL;
     if (!text || !g_shell_parse_argv(text, NULL, &argv, NULL))
         return NULL;
+
     for (char **word = argv + 1; *word; word++) {
         char *value =
             expand_percent_tokens_and_env(config, "knownhostscommand", *word, query, NULL);

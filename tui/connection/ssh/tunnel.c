@@ -37,6 +37,7 @@ static void tunnel_unref(Tunnel *tunnel)
 {
     if (!g_atomic_int_dec_and_test(&tunnel->references))
         return;
+
     io_close(&tunnel->preopened);
     io_close(&tunnel->cancel);
     close(tunnel->wake);
@@ -85,6 +86,7 @@ static gboolean deliver_event(gpointer data)
     const TunnelEvents *events = &tunnel->events;
     if (tunnel->closed)
         return G_SOURCE_REMOVE;
+
     if (event->kind == EVENT_ASKED && events->asked)
         events->asked(tunnel->user);
     else if (event->kind == EVENT_READY && events->ready)
@@ -148,6 +150,7 @@ static gboolean read_config(Tunnel *tunnel, GError **error)
                     "%s: OpenSSH's client is not installed here, so ~/.ssh/config is ignored: "
                     "install openssh-client",
                     tunnel->target->name);
+
     tunnel->host = ssh_config_get(tunnel->config, "hostname");
     tunnel->login = ssh_config_get(tunnel->config, "user");
     tunnel->port = ssh_config_number(tunnel->config, "port", 22);
@@ -173,6 +176,7 @@ static void create_ssh_session(Tunnel *tunnel)
     };
     int no = 0, yes = 1, rsa_bits = ssh_config_number(tunnel->config, "requiredrsasize", 0);
     long timeout = tunnel->timeout;
+
     ssh_session session = tunnel->session = ssh_new();
     (void)ssh_options_set(session, SSH_OPTIONS_HOST, tunnel->host);
     (void)ssh_options_set(session, SSH_OPTIONS_USER, tunnel->login);
@@ -183,6 +187,7 @@ static void create_ssh_session(Tunnel *tunnel)
     /* Host keys are checked in tunnel_hostkey.c instead. */
     (void)ssh_options_set(session, SSH_OPTIONS_KNOWNHOSTS, "/dev/null");
     (void)ssh_options_set(session, SSH_OPTIONS_GLOBAL_KNOWNHOSTS, "/dev/null");
+
     for (size_t i = 0; i < G_N_ELEMENTS(lists); i++)
         for (int way = 0; way < 2 && ssh_config_get(tunnel->config, lists[i].keyword); way++)
             (void)ssh_options_set(session, lists[i].options[way],
@@ -192,14 +197,16 @@ static void create_ssh_session(Tunnel *tunnel)
 
 static gboolean connect_to_ssh_server(Tunnel *tunnel, GError **error)
 {
-    int descriptor =
-        tunnel->preopened >= 0 ? g_steal_fd(&tunnel->preopened) : tunnel_dial(tunnel, error);
+    int descriptor = g_steal_fd(&tunnel->preopened);
+    if (descriptor < 0)
+        descriptor = tunnel_dial(tunnel, error);
     if (descriptor < 0)
         return FALSE;
     if (!tunnel_set_cancel_socket(tunnel, descriptor)) {
         close(descriptor);
         return FALSE;
     }
+
     (void)ssh_options_set(tunnel->session, SSH_OPTIONS_FD, &descriptor);
     if (ssh_connect(tunnel->session) == SSH_OK)
         return TRUE;
@@ -241,13 +248,24 @@ static gboolean fetch_certificate(Tunnel *tunnel, GError **error)
     int descriptor = tunnel_dial(tunnel, error);
     if (descriptor < 0)
         return FALSE;
+
     gboolean goes_on = tunnel_set_cancel_socket(tunnel, descriptor);
     if (goes_on)
         tunnel_fetch_certificate(tunnel, descriptor);
+
     (void)shutdown(descriptor, SHUT_RDWR);
     close(descriptor);
     close_ssh_session(tunnel);
     return goes_on;
+}
+
+static gboolean try_sign_in(Tunnel *tunnel, gboolean *again, GError **error)
+{
+    if (!connect_to_ssh_server(tunnel, error))
+        return FALSE;
+    if (!tunnel_check_host_key(tunnel, error))
+        return FALSE;
+    return tunnel_authenticate(tunnel, again, error);
 }
 
 /* Connects and authenticates. If the server limits the keys per connection, reconnects to offer
@@ -260,15 +278,18 @@ static gboolean connect_and_authenticate_ssh(Tunnel *tunnel, GError **error)
         if (redial && tunnel->certificate_state == CERTIFICATE_WANTED &&
             !fetch_certificate(tunnel, error))
             return FALSE;
+
         create_ssh_session(tunnel);
-        if (connect_to_ssh_server(tunnel, &failure) &&
-            tunnel_check_host_key(tunnel, &failure) &&
-            tunnel_authenticate(tunnel, &again, &failure))
+        if (try_sign_in(tunnel, &again, &failure))
             return TRUE;
+
         again |= tunnel->certificate_state == CERTIFICATE_WANTED;
-        /* `failure` is NULL if the tunnel was closed while it was connecting. */
-        if (!again || !redial || tunnel_is_stopping(tunnel))
-            return failure ? wire_pass(error, &failure) : FALSE;
+        if (!again || !redial || tunnel_is_stopping(tunnel)) {
+            /* `failure` is NULL if the tunnel was closed while it was connecting. */
+            if (!failure)
+                return FALSE;
+            return wire_pass(error, &failure);
+        }
         close_ssh_session(tunnel);
     }
 }
@@ -334,9 +355,11 @@ Tunnel *tunnel_new(const Target *target, const char *ssh_config, int descriptor,
     tunnel->events = *events;
     tunnel->user = user;
     tunnel->box = prompt_thread_handoff_new();
+
     g_mutex_lock(&threads_mutex);
     thread_count++;
     g_mutex_unlock(&threads_mutex);
+
     join_finished_threads();
     (void)g_thread_new("ssh", tunnel_thread, tunnel); /* g_thread_join() unrefs the GThread */
     return tunnel;
@@ -346,13 +369,16 @@ void tunnel_close(Tunnel *tunnel)
 {
     if (!tunnel)
         return;
+
     tunnel->closed = TRUE;
     prompt_thread_handoff_cancel(tunnel->box);
+
     g_mutex_lock(&tunnel->mutex);
     g_atomic_int_set(&tunnel->stop, TRUE);
     if (tunnel->cancel >= 0 && !tunnel->ready)
         (void)shutdown(tunnel->cancel, SHUT_RDWR);
     g_mutex_unlock(&tunnel->mutex);
+
     (void)eventfd_write(tunnel->wake, 1);
     tunnel_unref(tunnel);
 }
@@ -371,12 +397,14 @@ void tunnel_answer_prompt(Tunnel *tunnel, const char *const *answers)
 static void queue_request(Tunnel *tunnel, const TunnelRequest *request)
 {
     TunnelRequest *copy = g_memdup2(request, sizeof *request);
+
     g_mutex_lock(&tunnel->mutex);
     if (tunnel->ended)
         tunnel_request_free(copy);
     else
         g_queue_push_tail(&tunnel->requests, copy);
     g_mutex_unlock(&tunnel->mutex);
+
     (void)eventfd_write(tunnel->wake, 1);
 }
 
@@ -386,6 +414,7 @@ static int queue_channel_open_request(Tunnel *tunnel, RequestKind kind, const ch
     int pair[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, pair) != 0)
         return -1;
+
     guint number = (guint)g_atomic_int_add(&tunnel->last_channel, 1) + 1;
     if (channel)
         *channel = number;
@@ -421,6 +450,7 @@ void tunnel_join_threads(guint milliseconds)
         ;
     gboolean alone = thread_count == 0;
     g_mutex_unlock(&threads_mutex);
+
     join_finished_threads();
     if (alone)
         ssh_remove_temp_directory();

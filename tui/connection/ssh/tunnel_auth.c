@@ -36,7 +36,7 @@ typedef struct {
     GPtrArray *identities; /* of Identity, in the order in which they are tried */
     GString *tried;
     gboolean cancelled;
-    gboolean left; /* the server disconnected before all keys were offered */
+    gboolean has_untried_keys; /* the server disconnected before all keys were offered */
     /* State for libssh's passphrase callback. */
     const char *file;
     guint asked;
@@ -93,6 +93,7 @@ static char *read_public_key(const char *file)
                       G_SPAWN_SEARCH_PATH | G_SPAWN_STDERR_TO_DEV_NULL, NULL, NULL, &output,
                       NULL, NULL, NULL))
         return NULL;
+
     GString *text = g_string_new(NULL);
     gboolean header = FALSE;
     SPLIT_EACH (line, output, "\n") {
@@ -151,6 +152,7 @@ static void collect_ssh_identities(Auth *auth)
     g_auto(GStrv) names = ssh_config_paths(config, "identityfile");
     auth->agent = open_ssh_agent(config);
     auth->identities = g_ptr_array_new_with_free_func(ssh_identity_free);
+
     /* IdentityFile entries come first. If the SSH agent has the key, its .pub file suffices. */
     for (char **name = names; *name; name++) {
         g_autofree char *beside = g_strconcat(*name, ".pub", NULL);
@@ -161,6 +163,7 @@ static void collect_ssh_identities(Auth *auth)
         if (file || in_agent)
             add_ssh_identity(in_agent ? auth->identities : files, *name, text, file, in_agent);
     }
+
     PTR_EACH (const AgentKey, key, ssh_agent_get_keys(auth->agent)) {
         gboolean named = FALSE;
         PTR_EACH (const Identity, identity, auth->identities)
@@ -168,6 +171,7 @@ static void collect_ssh_identities(Auth *auth)
         if (!named && !ssh_config_option_is_enabled(config, "identitiesonly"))
             add_ssh_identity(auth->identities, key->comment, key->text, NULL, key);
     }
+
     g_ptr_array_extend_and_steal(auth->identities, g_steal_pointer(&files));
 }
 
@@ -183,6 +187,7 @@ static int on_passphrase_needed(const char *prompt, char *buffer, size_t size, i
     Prompt *question = auth_prompt_new(auth, PROMPT_PASSPHRASE, "passphrase of a key", text);
     prompt_add_field(question, "Passphrase", FALSE);
     char **answers = tunnel_prompt_user(auth->tunnel, question);
+
     /* An empty passphrase skips this key, as in ssh. */
     gboolean given = answers && answers[0][0] && strlen(answers[0]) < size;
     auth->asked += given ? 1 : 0;
@@ -197,6 +202,7 @@ static ssh_key load_private_key(Auth *auth, const char *file)
 {
     auth->file = file;
     auth->asked = 0;
+
     for (int i = 0; i < auth->tries && !auth->cancelled; i++) {
         ssh_key key = NULL;
         guint before = auth->asked;
@@ -205,6 +211,7 @@ static ssh_key load_private_key(Auth *auth, const char *file)
         if (auth->asked == before)
             break; /* not a key, corrupt, or no passphrase: do not ask again */
     }
+
     g_string_append(auth->tried, " (it could not be unlocked)");
     return NULL;
 }
@@ -219,6 +226,7 @@ static AuthResult try_key_file(Auth *auth, const Identity *identity, ssh_key cer
                : AUTH_YES;
     if (result != AUTH_YES)
         return result;
+
     ssh_key private = load_private_key(auth, identity->file);
     result = auth->cancelled ? AUTH_STOP : AUTH_NO;
     if (private &&
@@ -235,6 +243,7 @@ static AuthResult try_ssh_identity(Auth *auth, const Identity *identity, const c
     GHashTable *offered = auth->tunnel->offered;
     if (!g_hash_table_add(offered, g_strdup(text)))
         return AUTH_NO;
+
     record_auth_attempt(auth, name);
     AuthResult result;
     if (identity->in_agent) {
@@ -245,6 +254,7 @@ static AuthResult try_ssh_identity(Auth *auth, const Identity *identity, const c
     } else {
         result = try_key_file(auth, identity, certificate);
     }
+
     if (result == AUTH_YES || result == AUTH_PARTIAL)
         g_hash_table_remove(offered, text);
     return result;
@@ -258,6 +268,7 @@ static gboolean is_certificate_for_key(const char *certificate, const char *key)
     g_autofree guchar *blob = g_base64_decode(certificate, &length);
     g_autofree guchar *key_blob = g_base64_decode(key, &key_length);
     Reader certified = {blob, length}, numbers = {key_blob, key_length};
+
     (void)read_ssh_string(&certified); /* type */
     (void)read_ssh_string(&certified); /* nonce */
     (void)read_ssh_string(&numbers);   /* type */
@@ -272,6 +283,7 @@ static AuthResult try_certificate_auth(Auth *auth, const char *file)
     AuthResult result = AUTH_NO;
     if (access(file, R_OK) != 0 || ssh_pki_import_cert_file(file, &certificate) != SSH_OK)
         return AUTH_NO;
+
     g_autofree char *text = read_public_key(file);
     PTR_EACH (const Identity, identity, text ? auth->identities : NULL)
         if (result == AUTH_NO && identity->text && is_certificate_for_key(text, identity->text))
@@ -285,6 +297,7 @@ static AuthResult try_public_key_auth(Auth *auth)
     AuthResult result = AUTH_NO;
     if (!auth->identities)
         collect_ssh_identities(auth);
+
     g_auto(GStrv) named = ssh_config_paths(auth->tunnel->config, "certificatefile");
     for (char **file = named; *file && result == AUTH_NO; file++)
         result = try_certificate_auth(auth, *file);
@@ -293,14 +306,16 @@ static AuthResult try_public_key_auth(Auth *auth)
             g_autofree char *beside = g_strconcat(identity->file, "-cert.pub", NULL);
             result = try_certificate_auth(auth, beside);
         }
+
     PTR_EACH (const Identity, identity, auth->identities)
         if (result == AUTH_NO)
             result = try_ssh_identity(auth, identity, identity->name,
                                       identity->text ? identity->text : identity->name, NULL);
+
     /* If the server disconnected after too many keys, a new connection can offer the rest. */
     if (!ssh_is_connected(auth->tunnel->session))
         PTR_EACH (const Identity, identity, auth->identities)
-            auth->left |= !g_hash_table_contains(
+            auth->has_untried_keys |= !g_hash_table_contains(
                 auth->tunnel->offered, identity->text ? identity->text : identity->name);
     return result;
 }
@@ -316,6 +331,7 @@ static AuthResult answer_interactive_prompts(Auth *auth, gboolean again)
         return AUTH_YES; /* a server request without prompts gets an empty reply */
     if (count > PROMPT_FIELDS_MAX)
         return AUTH_NO;
+
     const char *name = ssh_userauth_kbdint_getname(session);
     const char *instruction = ssh_userauth_kbdint_getinstruction(session);
     g_autoptr(GString) text = g_string_new(again ? "Incorrect, try again." : NULL);
@@ -323,12 +339,14 @@ static AuthResult answer_interactive_prompts(Auth *auth, gboolean again)
         text_append_item(text, "\n", "%s", name);
     if (instruction && *instruction)
         text_append_item(text, "\n", "%s", instruction);
+
     Prompt *prompt = auth_prompt_new(auth, PROMPT_QUESTIONS, "questions", text->str);
     for (int i = 0; i < count; i++) {
         char echo = 0;
         const char *label = ssh_userauth_kbdint_getprompt(session, (unsigned)i, &echo);
         prompt_add_field(prompt, label, echo != 0);
     }
+
     char **answers = tunnel_prompt_user(auth->tunnel, prompt);
     auth->cancelled = !answers && !auth->tunnel->unattended;
     for (int i = 0; answers && i < count; i++)
@@ -342,6 +360,7 @@ static AuthResult try_keyboard_interactive(Auth *auth)
 {
     ssh_session session = auth->tunnel->session;
     record_auth_attempt(auth, "keyboard-interactive");
+
     for (int i = 0; i < auth->tries; i++) {
         int result = ssh_userauth_kbdint(session, NULL, NULL);
         gboolean asked = FALSE;
@@ -352,6 +371,7 @@ static AuthResult try_keyboard_interactive(Auth *auth)
                 return answered;
             result = ssh_userauth_kbdint(session, NULL, NULL);
         }
+
         AuthResult end = to_auth_result(auth, result);
         if (end != AUTH_NO || !asked)
             return end;
@@ -363,6 +383,7 @@ static AuthResult try_password(Auth *auth)
 {
     if (auth->tunnel->unattended)
         return AUTH_NO;
+
     record_auth_attempt(auth, "password");
     for (int i = 0; i < auth->tries; i++) {
         Prompt *prompt = auth_prompt_new(auth, PROMPT_PASSWORD, "password",
@@ -373,6 +394,7 @@ static AuthResult try_password(Auth *auth)
             auth->cancelled = TRUE;
             return AUTH_STOP;
         }
+
         int result = ssh_userauth_password(auth->tunnel->session, NULL, answers[0]);
         prompt_answers_free(answers);
         AuthResult end = to_auth_result(auth, result);
@@ -410,6 +432,7 @@ static AuthResult try_accepted_auth_methods(Auth *auth, int accepted)
     g_auto(GStrv) names = g_strsplit(
         preferred ? preferred : "gssapi-with-mic,publickey,keyboard-interactive,password", ",",
         -1);
+
     AuthResult result = AUTH_NO;
     for (char **name = names; *name && result == AUTH_NO; name++)
         for (size_t i = 0; i < G_N_ELEMENTS(methods); i++)
@@ -423,6 +446,7 @@ static AuthResult try_auth_methods(Auth *auth)
 {
     ssh_session session = auth->tunnel->session;
     AuthResult result = to_auth_result(auth, ssh_userauth_none(session, NULL));
+
     /* Each partial success changes which methods the server accepts next. */
     for (int round = 0; round < ROUNDS_MAX && (result == AUTH_NO || result == AUTH_PARTIAL);
          round++) {
@@ -437,6 +461,7 @@ static char *format_accepted_auth_methods(ssh_session session)
 {
     int accepted = ssh_userauth_list(session, NULL);
     g_autoptr(GString) names = g_string_new(NULL);
+
     for (size_t i = 0; i < G_N_ELEMENTS(methods); i++)
         if (accepted & methods[i].flag)
             text_append_item(names, ", ", "%s", methods[i].name);
@@ -450,6 +475,7 @@ static void set_auth_error(const Auth *auth, GError **error)
     const Tunnel *tunnel = auth->tunnel;
     const char *name = tunnel->target->name;
     const char *tried = auth->tried->len ? auth->tried->str : "nothing";
+
     if (auth->cancelled) {
         wire_error_set(error, WIRE_ERROR_CANCELLED, "%s: signing in was cancelled", name);
     } else if (!ssh_is_connected(tunnel->session)) {
@@ -475,11 +501,13 @@ gboolean tunnel_authenticate(Tunnel *tunnel, gboolean *again, GError **error)
     Auth auth = {.tunnel = tunnel,
                  .tries = ssh_config_number(tunnel->config, "numberofpasswordprompts", 3),
                  .tried = g_string_new(NULL)};
+
     gboolean ok = try_auth_methods(&auth) == AUTH_YES;
     if (!ok) {
-        *again = auth.left && !auth.cancelled;
+        *again = auth.has_untried_keys && !auth.cancelled;
         set_auth_error(&auth, error);
     }
+
     g_string_free(auth.tried, TRUE);
     g_clear_pointer(&auth.identities, g_ptr_array_unref);
     ssh_agent_free(auth.agent);

@@ -30,6 +30,7 @@ static char *fingerprint(ssh_key key)
     size_t length = 0;
     if (ssh_get_publickey_hash(key, SSH_PUBLICKEY_HASH_SHA256, &hash, &length) != SSH_OK)
         return g_strdup("?");
+
     char *text = ssh_get_fingerprint_hash(SSH_PUBLICKEY_HASH_SHA256, hash, length);
     char *copy = g_strdup(text ? text : "?");
     ssh_string_free_char(text);
@@ -47,6 +48,7 @@ static gboolean read_server_key(Tunnel *tunnel, ServerKey *server_key, GError **
         return wire_fail(error, WIRE_ERROR_AUTH, "%s: the server sent no host key",
                          tunnel->target->name);
     }
+
     server_key->type = ssh_key_type_to_char(ssh_key_type(key));
     server_key->key = g_strdup(text);
     server_key->fingerprint = fingerprint(key);
@@ -66,17 +68,20 @@ static gboolean confirm_unknown_key(Tunnel *tunnel, const ServerKey *server_key,
             "fingerprint\n%s\nCompare it "
             "with what the machine's administrator says.%s",
             tunnel->host, tunnel->port, server_key->type, server_key->fingerprint, again);
+
         Prompt *prompt = prompt_new(PROMPT_HOST_KEY, title, text);
         prompt_add_field(prompt, "Trust this key (yes/no/fingerprint)", TRUE);
         char **answers = tunnel_prompt_user(tunnel, prompt);
         g_autofree char *answer = answers ? g_strstrip(g_strdup(answers[0])) : g_strdup("no");
         prompt_answers_free(answers);
+
         if (g_ascii_strcasecmp(answer, "yes") == 0 ||
             g_str_equal(answer, server_key->fingerprint))
             return TRUE;
         if (g_ascii_strcasecmp(answer, "no") == 0)
             break;
     }
+
     return wire_fail(error, WIRE_ERROR_AUTH, "%s: the unknown host key %s was not accepted",
                      name, server_key->fingerprint);
 }
@@ -106,6 +111,7 @@ static gboolean handle_unknown_host_key(Tunnel *tunnel, const ServerKey *server_
             tunnel->target->name, tunnel->known_name, server_key->type, server_key->fingerprint,
             refuses ? "StrictHostKeyChecking is yes: add it to known_hosts"
                     : "there is no terminal to ask on: it was not accepted");
+
     if (asks && !confirm_unknown_key(tunnel, server_key, error))
         return FALSE;
     save_host_key(tunnel, server_key);
@@ -132,11 +138,13 @@ static gboolean run_known_hosts_command(Tunnel *tunnel, const ServerKey *server_
                          "%s: the KnownHostsCommand cannot be split into words: check its "
                          "quotes and backslashes in the SSH configuration",
                          tunnel->target->name);
+
     if (!g_spawn_sync(NULL, argv, NULL, G_SPAWN_SEARCH_PATH | G_SPAWN_STDERR_TO_DEV_NULL, NULL,
                       NULL, &output, NULL, &status, NULL) ||
         status != 0)
         return wire_fail(error, WIRE_ERROR_AUTH, "%s: the KnownHostsCommand %s failed",
                          tunnel->target->name, argv[0]);
+
     known_hosts_load_from_text(tunnel->known, output, "KnownHostsCommand", tunnel->known_name);
     return TRUE;
 }
@@ -168,6 +176,7 @@ static void decide_host_certificate_fetch(Tunnel *tunnel, gboolean key_is_good)
     gboolean revokes = find_known_hosts_marker_line(tunnel, KNOWN_MARK_REVOKED, NULL) ||
                        ssh_config_get(tunnel->config, "revokedhostkeys");
     g_autofree char *algorithms = get_ssh_host_cert_algorithms(tunnel);
+
     if (tunnel->certificate_state != CERTIFICATE_UNASKED || !algorithms)
         return;
     if (key_is_good ? trusts && revokes && !tunnel->certificate : trusts || revokes)
@@ -183,6 +192,7 @@ gboolean tunnel_load_host_keys(Tunnel *tunnel, GError **error)
         tunnel->known_bare = known_hosts_load_for_host(tunnel->config, name);
     if (!run_known_hosts_command(tunnel, NULL, error))
         return FALSE;
+
     g_autofree char *algorithms = get_ssh_host_cert_algorithms(tunnel);
     if (algorithms)
         tunnel->certificate = host_certificate_load(tunnel->known_name);
@@ -227,6 +237,7 @@ void tunnel_order_host_key_algorithms(Tunnel *tunnel)
 {
     const char *algorithms = ssh_config_get(tunnel->config, "hostkeyalgorithms");
     g_autoptr(GString) list = g_string_new(NULL);
+
     for (int rank = 0; rank <= 2; rank++)
         SPLIT_EACH (algorithm, algorithms, ",") {
             g_autofree char *plain = strip_cert_suffix(algorithm);
@@ -234,6 +245,7 @@ void tunnel_order_host_key_algorithms(Tunnel *tunnel)
                 (g_str_equal(plain, algorithm) || rank == 0))
                 text_append_item(list, ",", "%s", plain);
         }
+
     if (list->len)
         (void)ssh_options_set(tunnel->session, SSH_OPTIONS_HOSTKEYS, list->str);
 }
@@ -265,6 +277,7 @@ static gboolean is_key_algorithm_allowed(const Tunnel *tunnel, const ServerKey *
     const char *algorithms = ssh_config_get(tunnel->config, "hostkeyalgorithms");
     gboolean certified =
         tunnel->certificate && g_str_equal(tunnel->certificate->key, server_key->key);
+
     SPLIT_EACH (one, algorithms, ",") {
         g_autofree char *plain = strip_cert_suffix(one);
         if (g_str_equal(algorithm_key_type(plain), server_key->type) &&
@@ -282,6 +295,7 @@ static KnownVerdict verify_host_key(const Tunnel *tunnel, const ServerKey *serve
     const HostCertificate *certificate = tunnel->certificate;
     if (certificate && !g_str_equal(certificate->key, server_key->key))
         certificate = NULL;
+
     const KnownKey *revoked =
         find_known_hosts_marker_line(tunnel, KNOWN_MARK_REVOKED, server_key->key);
     if (!revoked && certificate)
@@ -290,6 +304,7 @@ static KnownVerdict verify_host_key(const Tunnel *tunnel, const ServerKey *serve
     *location = revoked ? revoked->location : "RevokedHostKeys";
     if (revoked || is_revoked(tunnel, server_key, certificate))
         return KNOWN_REVOKED;
+
     if (certificate &&
         find_known_hosts_marker_line(tunnel, KNOWN_MARK_AUTHORITY, certificate->authority)) {
         g_autofree char *name = known_hosts_name_without_port(tunnel->config);
@@ -300,6 +315,7 @@ static KnownVerdict verify_host_key(const Tunnel *tunnel, const ServerKey *serve
         if (!*fault)
             return KNOWN_GOOD;
     }
+
     if (known_hosts_find_entry(tunnel->known, NULL, NULL, server_key->key))
         return KNOWN_GOOD;
     const KnownKey *other = known_hosts_find_entry(tunnel->known, NULL, server_key->type, NULL);
@@ -309,6 +325,7 @@ static KnownVerdict verify_host_key(const Tunnel *tunnel, const ServerKey *serve
         *location = other->location;
         return KNOWN_CHANGED;
     }
+
     /* A key known for port 22 is accepted on other ports. */
     return known_hosts_find_entry(tunnel->known_bare, NULL, NULL, server_key->key) ? KNOWN_GOOD
                                                                                    : KNOWN_NOT;
@@ -322,6 +339,7 @@ gboolean tunnel_check_host_key(Tunnel *tunnel, GError **error)
     if (!read_server_key(tunnel, &server_key, error) ||
         !run_known_hosts_command(tunnel, &server_key, error))
         return FALSE;
+
     KnownVerdict verdict = verify_host_key(tunnel, &server_key, &location, &fault);
     gboolean allowed = is_key_algorithm_allowed(tunnel, &server_key);
     if (verdict != KNOWN_GOOD || fault || !allowed)
@@ -329,6 +347,7 @@ gboolean tunnel_check_host_key(Tunnel *tunnel, GError **error)
     if (tunnel->certificate_state == CERTIFICATE_WANTED)
         return wire_fail(error, WIRE_ERROR_AUTH,
                          "%s: its host certificate could not be fetched", tunnel->target->name);
+
     if (fault)
         tunnel_warn(tunnel, "%s: its host certificate is not accepted: %s",
                     tunnel->target->name, fault);
@@ -337,6 +356,7 @@ gboolean tunnel_check_host_key(Tunnel *tunnel, GError **error)
                          "%s: HostKeyAlgorithms does not allow its %s key, and the host has no "
                          "certificate from a known authority for that key",
                          tunnel->target->name, server_key.type);
+
     switch (verdict) {
     case KNOWN_GOOD:
         return TRUE;

@@ -56,10 +56,12 @@ static void close_channel(gpointer data)
     if (!self->tunnel->lost && ssh_is_connected(self->tunnel->session))
         tunnel_post_channel_closed(self->tunnel, self->request->channel, self->exit_status,
                                    self->error_output->str);
+
     if (self->channel) {
         ssh_remove_channel_callbacks(self->channel, &self->callbacks);
         ssh_channel_free(self->channel);
     }
+
     tunnel_request_free(self->request);
     g_string_free(self->error_output, TRUE);
     g_free(self);
@@ -72,6 +74,7 @@ static void add_ssh_channel(Tunnel *tunnel, TunnelRequest *request)
     self->request = request;
     self->exit_status = -1;
     self->error_output = g_string_new(NULL);
+
     self->channel = ssh_channel_new(tunnel->session);
     self->callbacks.userdata = self;
     self->callbacks.channel_exit_status_function = on_exit_status;
@@ -114,6 +117,7 @@ static void advance_channel_open(TunnelChannel *self)
             self->ended = TRUE;
             return;
         }
+
         if (self->state == CHANNEL_OPENING && self->request->kind == REQUEST_HOST)
             self->state = CHANNEL_OPEN;
         else if (self->state == CHANNEL_OPENING && self->request->kind == REQUEST_COMMAND)
@@ -146,6 +150,7 @@ static void copy_socket_to_channel(TunnelChannel *self)
             }
             self->to_ssh_length = (size_t)got;
         }
+
         int put = ssh_channel_write(self->channel, self->to_ssh + self->to_ssh_sent,
                                     (uint32_t)(self->to_ssh_length - self->to_ssh_sent));
         if (put == SSH_ERROR) {
@@ -159,6 +164,7 @@ static void copy_socket_to_channel(TunnelChannel *self)
             break;
         self->to_ssh_sent += (size_t)put;
     }
+
     if (self->fd_ended && self->to_ssh_length == 0 && !self->eof_sent) {
         self->eof_sent = TRUE;
         self->ended = self->fd_hung;
@@ -185,6 +191,7 @@ static void copy_channel_to_socket(TunnelChannel *self)
             self->tunnel->more = TRUE;
             return;
         }
+
         if (self->to_fd_sent == self->to_fd_length) {
             self->to_fd_sent = self->to_fd_length = 0;
             int got = ssh_channel_read_nonblocking(self->channel, self->to_fd, CHUNK, 0);
@@ -194,6 +201,7 @@ static void copy_channel_to_socket(TunnelChannel *self)
                 break;
             self->to_fd_length = (size_t)got;
         }
+
         ssize_t put = send(self->request->descriptor, self->to_fd + self->to_fd_sent,
                            self->to_fd_length - self->to_fd_sent, MSG_NOSIGNAL);
         if (put < 0 && errno == EINTR)
@@ -213,10 +221,12 @@ static void open_and_pump_channel(TunnelChannel *self)
     advance_channel_open(self);
     if (self->state != CHANNEL_OPEN)
         return;
+
     copy_channel_to_socket(self);
     read_stderr(self);
     if (self->ended || self->to_fd_sent < self->to_fd_length)
         return;
+
     if (ssh_channel_is_eof(self->channel) && !self->eof_passed) {
         self->eof_passed = TRUE;
         /* A forwarded stream may continue in the other direction. For a program, wait for the
@@ -224,6 +234,7 @@ static void open_and_pump_channel(TunnelChannel *self)
         if (self->request->kind == REQUEST_HOST)
             (void)shutdown(self->request->descriptor, SHUT_WR);
     }
+
     if (ssh_channel_is_closed(self->channel))
         self->ended = TRUE;
     else
@@ -261,10 +272,12 @@ static void process_queued_requests(Tunnel *tunnel)
         g_mutex_unlock(&tunnel->mutex);
         if (!request)
             return;
+
         if (request->kind != REQUEST_RESIZE) {
             add_ssh_channel(tunnel, request);
             continue;
         }
+
         PTR_EACH (TunnelChannel, self, tunnel->channels) {
             if (self->request->channel != request->channel)
                 continue;
@@ -284,6 +297,7 @@ static gboolean send_keepalive(Tunnel *tunnel, guint64 *seen, guint *missed)
     *seen = tunnel->packets.in_packets;
     if (*missed >= TUNNEL_KEEPALIVE_MISSED)
         return FALSE;
+
     /* In non-blocking mode the first call collects the answer to the last
      * keepalive, if there was one, and the second sends. */
     (void)ssh_send_keepalive(tunnel->session);
@@ -315,8 +329,10 @@ static gboolean wait_for_work(Tunnel *tunnel, struct pollfd *set, int timeout)
         set[2 + EACH_INDEX(self)] =
             (struct pollfd){.fd = watch ? self->request->descriptor : -1, .events = events};
     }
+
     if (poll(set, 2 + tunnel->channels->len, timeout) < 0)
         return FALSE;
+
     if (set[1].revents)
         (void)eventfd_read(tunnel->wake, &(eventfd_t){0});
     PTR_EACH (TunnelChannel, self, tunnel->channels) {
