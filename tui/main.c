@@ -71,12 +71,14 @@ static gboolean parse_options(Options *options, int *argc, char ***argv, GError 
         {"help", 'h', 0, G_OPTION_ARG_NONE, &options->help, NULL, NULL},
         {"version", 0, 0, G_OPTION_ARG_NONE, &options->version, NULL, NULL},
         G_OPTION_ENTRY_NULL};
+
     g_autoptr(GOptionContext) context = g_option_context_new(NULL);
     GOptionGroup *group = g_option_group_new("gantry", "", "", options, NULL);
     g_option_group_add_entries(group, entries);
     g_option_context_set_main_group(context, group);
     g_option_context_set_help_enabled(context, FALSE);
     g_option_context_set_strict_posix(context, TRUE);
+
     gboolean ok = g_option_context_parse(context, argc, argv, error);
     if (options->wide)
         output_set_wide();
@@ -109,10 +111,12 @@ static int run_console(const Options *options, char *const *targets)
     for (; *targets; targets++)
         g_ptr_array_add(words, *targets);
     g_ptr_array_add(words, NULL);
+
     g_autoptr(ConsoleSetup) setup =
         console_setup_load((const char *const *)words->pdata, &error);
     if (!setup)
         return report_error(error);
+
     ConsoleOptions *console = console_setup_get_options(setup);
     console->ssh_config = options->command.ssh_config;
     console->view = options->view;
@@ -120,13 +124,17 @@ static int run_console(const Options *options, char *const *targets)
     console->readonly |= options->readonly;
     console->ascii |= options->ascii;
     console->mouse |= options->mouse;
+
     for (guint i = 0; options->plain && i < console->warnings->len; i++)
         fprintf(stderr, "gantry: %s\n", (const char *)console->warnings->pdata[i]);
     if (options->plain)
         return console_print_dashboard(console)
                    ? 0
                    : wire_error_exit_status(WIRE_ERROR_UNREACHABLE);
-    return console_run(console, &error) ? 0 : report_error(error);
+
+    if (!console_run(console, &error))
+        return report_error(error);
+    return 0;
 }
 
 /* Words that look like a mistyped command are targets if SSH knows them all, since a node may
@@ -137,6 +145,7 @@ static gboolean argv_is_command_not_ssh_targets(const Options *options, char *co
         return TRUE;
     if (!command_argv_looks_like_command(words))
         return FALSE;
+
     while (*words && known_hosts_has_target(options->command.ssh_config, *words))
         words++;
     return *words != NULL;
@@ -153,14 +162,19 @@ static int dispatch_command(Options *options, char *const *original, char **word
         const char *const help[] = {"help", words[0], words[1], NULL};
         return command_run(&options->command, (char *const *)(gintptr)help);
     }
+
     if (options->help || options->version) {
         const char *const only[] = {options->help ? "help" : "version", NULL};
         return command_run(&options->command, (char *const *)(gintptr)only);
     }
+
+    if (!options->own_screen)
+        return run_console(options, words);
+
     g_autoptr(GError) error = NULL;
-    if (options->own_screen)
-        return console_run_status_screen(options->ascii, &error) ? 0 : report_error(error);
-    return run_console(options, words);
+    if (!console_run_status_screen(options->ascii, &error))
+        return report_error(error);
+    return 0;
 }
 
 int main(int argc, char **argv)
@@ -172,9 +186,11 @@ int main(int argc, char **argv)
         (void)setlocale(LC_CTYPE, "C.UTF-8");
     signal(SIGPIPE, SIG_IGN);
     views_register();
+
     int status = EXIT_USAGE;
     if (connection_handle_askpass(argc, argv, &status))
         return status;
+
     Options options = {.command = {.targets = g_ptr_array_new_with_free_func(g_free)}};
     g_autofree char **original = g_memdup2(argv, sizeof *argv * ((size_t)argc + 1));
     g_autoptr(GError) error = NULL;
@@ -182,6 +198,7 @@ int main(int argc, char **argv)
         status = dispatch_command(&options, original, argv + 1);
     else
         fprintf(stderr, "gantry: %s; see gantry help options\n", error->message);
+
     connection_join_threads(JOIN_TIMEOUT);
     g_ptr_array_unref(options.command.targets);
     g_free(options.command.ssh_config);

@@ -77,6 +77,7 @@ Consoles *consoles_new(const ConsolesOpener *opener, gpointer opener_user,
         (ConsoleTabContext){*opener, opener_user, on_tab_changed, on_bell, consoles};
     consoles->tabs = g_ptr_array_new_with_free_func((GDestroyNotify)console_tab_free);
     consoles->view = terminal_view_new();
+
     /* Start with the size the pane will have, so that a program's first output fits it. */
     consoles->rows = (guint)MAX(screen_rows(host->screen) - AROUND_ROWS, 1);
     consoles->columns = (guint)MAX(screen_columns(host->screen) - AROUND_COLUMNS, 1);
@@ -87,6 +88,7 @@ void consoles_free(Consoles *consoles)
 {
     if (!consoles)
         return;
+
     g_ptr_array_unref(consoles->tabs);
     gsource_destroy_and_clear(&consoles->frame);
     console_scroll_clear_search(&consoles->scroll);
@@ -170,9 +172,11 @@ static gboolean open_tab(Consoles *consoles, const ConsoleTarget *target, GError
             consoles_show(consoles, EACH_INDEX(tab));
             return TRUE;
         }
+
     if (consoles->tabs->len >= CONSOLES_MAX)
         return wire_fail(error, WIRE_ERROR_LIMIT, "%d consoles are open, close one first",
                          CONSOLES_MAX);
+
     g_ptr_array_add(consoles->tabs, console_tab_new(&consoles->context, target, consoles->rows,
                                                     consoles->columns));
     consoles_show(consoles, consoles->tabs->len - 1);
@@ -210,6 +214,7 @@ static void close_tab(Consoles *consoles)
     if (consoles->current && consoles->current >= consoles->tabs->len)
         consoles->current--;
     set_console_panes_mode(consoles, CONSOLES_PROGRAM);
+
     if (!consoles->tabs->len) {
         consoles->fullscreen = FALSE;
         consoles->host.leave(consoles->host_user);
@@ -235,6 +240,7 @@ static void copy_selection(Consoles *consoles, ConsoleTab *tab)
         from = scroll->anchor;
         to = scroll->at;
     }
+
     g_autofree char *text = terminal_extract_text(tab->terminal, from, to);
     g_autofree char *bytes = terminal_clipboard_sequence(text);
     screen_write_raw_bytes(consoles->host.screen, bytes, strlen(bytes));
@@ -289,6 +295,7 @@ static void handle_scroll_key(Consoles *consoles, ConsoleTab *tab, Key key)
     TerminalKey terminal;
     if (!terminal_key_from_ui_keystroke(key, &terminal))
         return;
+
     ScrollResult result = console_scroll_handle_key(&consoles->scroll, tab->terminal, terminal);
     if (result == SCROLL_COPIES)
         copy_selection(consoles, tab);
@@ -328,6 +335,7 @@ void consoles_handle_key(Consoles *consoles, Key key)
 {
     ConsoleTab *tab = consoles_current(consoles);
     set_notice(consoles, NULL);
+
     ConsolesMode mode = consoles->mode;
     TerminalKey typed;
     if (!tab || key == CTRL_BRACKET) {
@@ -377,6 +385,7 @@ static void draw_title(const Consoles *consoles, Box box)
     Screen *screen = consoles->host.screen;
     const ConsoleTab *tab = consoles_current(consoles);
     const char *into = glyph_text(GLYPH_INTO, screen_glyphs(screen));
+
     char place[TEXT_MAX];
     const char *last = tab ? strrchr(tab->title, ' ') : NULL;
     const char *what = last ? last + 1 : "";
@@ -392,6 +401,7 @@ static void draw_title(const Consoles *consoles, Box box)
     else
         (void)g_snprintf(place, sizeof place, " %s %s %s %s %s", consoles->cluster, into,
                          tab->target.node, into, what);
+
     /* Show fewer key hints if the location text would not fit otherwise. */
     int room = box.columns - text_display_width(place, screen_is_utf8(screen)) - 3;
     const char *right = room < (int)strlen(keys) ? fewer : keys;
@@ -413,6 +423,7 @@ static void draw_tabs(const Consoles *consoles, Box frame)
         if (width > room / 2)
             break;
     }
+
     for (guint i = first; i < consoles->tabs->len && used < room; i++) {
         const ConsoleTab *tab = consoles->tabs->pdata[i];
         gboolean shown = i == consoles->current;
@@ -438,6 +449,7 @@ static void draw_scrollback_status_line(const Consoles *consoles, const ConsoleT
         draw_set_cursor_position(screen, line.row, line.column + used);
         return;
     }
+
     gint64 first = terminal_oldest_line_number(tab->terminal);
     gint64 lines =
         terminal_top_line_number(tab->terminal) + terminal_rows(tab->terminal) - first;
@@ -455,6 +467,7 @@ static void draw_status_line(const Consoles *consoles, Box line)
     Screen *screen = consoles->host.screen;
     const ConsoleTab *tab = consoles_current(consoles);
     gboolean ended = tab && console_tab_command_has_ended(tab);
+
     if (tab && consoles->mode == CONSOLES_SCROLL) {
         draw_scrollback_status_line(consoles, tab, line);
     } else if (consoles->notice) {
@@ -486,6 +499,7 @@ static void draw_message_box(const Consoles *consoles, Box pane, const char *tit
     Box box = {.rows = MIN((int)count + 2, pane.rows), .columns = MIN(width + 2, pane.columns)};
     box.row = pane.row + (pane.rows - box.rows) / 2;
     box.column = pane.column + (pane.columns - box.columns) / 2;
+
     Box inside = draw_titled_box(screen, box, ROLE_BORDER, title);
     for (int i = 0; i < MIN(inside.rows, (int)count); i++)
         draw_padded_text(screen, inside.row + i, inside.column + 1, inside.columns - 2,
@@ -499,12 +513,14 @@ static void draw_console_status_message(const Consoles *consoles, const ConsoleT
     char state_text[TEXT_MAX] = "";
     consoles->host.describe_state(&tab->target, state_text, sizeof state_text,
                                   consoles->host_user);
+
     g_autoptr(GString) text = g_string_new(NULL);
     if (tab->message)
         g_string_append_printf(text, "%s\n", tab->message);
     if (*state_text)
         g_string_append_printf(text, "%s\n", state_text);
     text_append_item(text, "\n", "%s", states[tab->state].keys);
+
     g_auto(GStrv) lines = text_wrap(text->str, pane.columns - 4);
     draw_message_box(consoles, pane, title, (const char *const *)lines, g_strv_length(lines));
 }
@@ -539,9 +555,11 @@ static void draw_pane(Consoles *consoles, ConsoleTab *tab, Box pane)
         column = scroll->at.column;
         visible = TRUE;
     }
+
     terminal_view_draw(consoles->view, screen, pane, tab->terminal, &frame, consoles->repaint);
     consoles->repaint = FALSE;
     tab->has_unseen_output = FALSE;
+
     if (visible && (int)row < pane.rows && (int)column < pane.columns)
         draw_set_cursor_position(screen, pane.row + (int)row, pane.column + (int)column);
     draw_menu_or_message(consoles, tab, pane);
@@ -557,6 +575,7 @@ static Box draw_title_frame_and_status(const Consoles *consoles, Box box)
     /* In full screen, the last line is taken from the program only to show a message. */
     if (consoles->fullscreen)
         return has_message ? (Box){box.row, box.column, box.rows - 1, box.columns} : box;
+
     draw_title(consoles, box);
     Box pane = {box.row + 1, box.column, box.rows - 2, box.columns};
     if (box.rows >= FRAMED_ROWS) {
@@ -564,6 +583,7 @@ static Box draw_title_frame_and_status(const Consoles *consoles, Box box)
         pane = draw_titled_box(consoles->host.screen, frame, ROLE_BORDER, NULL);
         draw_tabs(consoles, frame);
     }
+
     draw_status_line(consoles, last);
     return pane;
 }
@@ -577,11 +597,13 @@ void consoles_draw(Consoles *consoles, Box box)
                   "No console is open. Esc leaves.");
         return;
     }
+
     Box whole = consoles->fullscreen ? box : pane;
     consoles->rows = (guint)MAX(whole.rows, 1);
     consoles->columns = (guint)MAX(whole.columns, 1);
     PTR_EACH (ConsoleTab, each, consoles->tabs)
         console_tab_resize(each, consoles->rows, consoles->columns);
+
     draw_pane(consoles, tab, whole);
     if (pane.rows < whole.rows)
         draw_status_line(consoles, (Box){box.row + box.rows - 1, box.column, 1, box.columns});

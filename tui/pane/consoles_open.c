@@ -67,12 +67,19 @@ static void on_console_stream_reply(const json_t *result, const GError *failure,
         stream->opened(-1, failure, stream->tab);
         return;
     }
+
     stream->id = g_strdup(wire_get_string(result, "stream", NULL));
-    if (!stream->id)
+    if (!stream->id) {
         wire_error_set(&error, WIRE_ERROR_FAILED,
                        "node %s answered without a stream for the console", stream->node);
-    Connection *connection = stream->id ? find_connection(stream, &error) : NULL;
-    int descriptor = connection ? connection_open_stream(connection, stream->id, &error) : -1;
+        stream->opened(-1, error, stream->tab);
+        return;
+    }
+
+    int descriptor = -1;
+    Connection *connection = find_connection(stream, &error);
+    if (connection)
+        descriptor = connection_open_stream(connection, stream->id, &error);
     stream->opened(descriptor, descriptor < 0 ? error : NULL, stream->tab);
 }
 
@@ -125,6 +132,7 @@ static gboolean finish_deferred_terminal_open(gpointer user)
 {
     ConsoleStream *stream = user;
     g_clear_pointer(&stream->deferred_open, g_source_unref);
+
     int descriptor = -1;
     int pty = stream->shell ? connection_shell_get_fd(stream->shell) : stream->pty;
     if (pty >= 0) {
@@ -133,6 +141,7 @@ static gboolean finish_deferred_terminal_open(gpointer user)
         if (descriptor < 0)
             wire_error_set_errno(&stream->error, WIRE_ERROR_FAILED, "cannot open a terminal");
     }
+
     stream->opened(descriptor, stream->error, stream->tab);
     return G_SOURCE_REMOVE;
 }
@@ -147,11 +156,13 @@ static ConsoleStream *open_console_stream(const ConsoleTarget *target, guint row
     stream->opened = opened;
     stream->tab = tab;
     stream->pty = -1;
+
     Connection *connection = NULL;
     if (target->kind == CONSOLE_COMMAND)
         run_command(stream, target->argv, rows, columns);
     else
         connection = find_connection(stream, &stream->error);
+
     if (connection && target->kind != CONSOLE_NODE_SHELL) {
         gboolean is_shell = target->kind == CONSOLE_GUEST_SHELL;
         json_t *params = json_pack("{s:s, s:i, s:i}", "guest", target->guest, "rows", (int)rows,
@@ -163,6 +174,7 @@ static ConsoleStream *open_console_stream(const ConsoleTarget *target, guint row
                                 params, OPEN_DEADLINE, on_console_stream_reply, stream);
         return stream;
     }
+
     if (connection)
         stream->shell = connection_open_shell(connection, "xterm-256color", (int)rows,
                                               (int)columns, &stream->error);
@@ -183,6 +195,7 @@ static void resize_terminal_of_stream(ConsoleStream *stream, guint rows, guint c
         connection_shell_resize(stream->shell, (int)rows, (int)columns);
         return;
     }
+
     Connection *connection = find_connection(stream, NULL);
     /* The result is ignored: the size is sent again at the next change. */
     if (connection && stream->id)
@@ -196,6 +209,7 @@ static void on_console_exit_status(const json_t *result, const GError *failure, 
 {
     ConsoleStream *stream = user;
     stream->call_client = NULL;
+
     gint64 status = wire_get_integer(result, "exit", 0);
     g_autofree char *reason =
         g_strdup(failure ? failure->message : wire_get_string(result, "error", NULL));
@@ -214,11 +228,13 @@ static void query_console_exit_status(ConsoleStream *stream, ConsoleEnded ended,
             report_child_exit_to_tab(stream);
         return;
     }
+
     Connection *connection = find_connection(stream, &error);
     if (!connection || !stream->id) {
         ended(error ? error->message : NULL, tab);
         return;
     }
+
     stream->call_client = connection_get_rpc_client(connection);
     stream->call =
         rpc_call(stream->call_client, "stream.wait", json_pack("{s:s}", "stream", stream->id),
@@ -230,11 +246,13 @@ static void close_stream(ConsoleStream *stream, gpointer user)
     if (stream->call_client)
         rpc_cancel(stream->call_client, stream->call);
     gsource_destroy_and_clear(&stream->deferred_open);
+
     io_close(&stream->pty);
     g_clear_handle_id(&stream->reaping, g_source_remove);
     if (stream->pid)
         (void)g_child_watch_add(stream->pid, on_orphan_reaped, NULL);
     connection_shell_close(stream->shell);
+
     g_clear_error(&stream->error);
     g_free(stream->node);
     g_free(stream->id);

@@ -14,6 +14,7 @@ void console_scroll_mode_enter(ConsoleScroll *scroll, const Terminal *terminal)
 {
     guint row = 0, column = 0;
     (void)terminal_get_cursor(terminal, &row, &column);
+
     scroll->top = terminal_top_line_number(terminal);
     scroll->at = (TerminalPosition){scroll->top + row, column};
     scroll->selecting = scroll->typing = scroll->missed = FALSE;
@@ -35,6 +36,7 @@ void console_scroll_clamp(ConsoleScroll *scroll, const Terminal *terminal)
     gint64 rows = terminal_rows(terminal);
     scroll->at.line = CLAMP(scroll->at.line, first, screen + rows - 1);
     scroll->at.column = MIN(scroll->at.column, terminal_columns(terminal) - 1);
+
     if (scroll->at.line < scroll->top)
         scroll->top = scroll->at.line;
     if (scroll->at.line >= scroll->top + rows)
@@ -144,6 +146,7 @@ ScrollResult console_scroll_handle_key(ConsoleScroll *scroll, const Terminal *te
     } else {
         handle_movement_key(scroll, terminal, key.code);
     }
+
     console_scroll_clamp(scroll, terminal);
     return SCROLL_STAYS;
 }

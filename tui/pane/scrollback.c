@@ -57,6 +57,7 @@ void scrollback_free(Scrollback *lines)
 {
     if (!lines)
         return;
+
     while (lines->count)
         drop_oldest_line(lines);
     g_array_unref(lines->runs);
@@ -97,6 +98,7 @@ static void encode_line_as_text_and_styles(Scrollback *lines, const TerminalCell
 {
     g_array_set_size(lines->runs, 0);
     g_string_truncate(lines->text, 0);
+
     Run *run = NULL;
     for (guint i = 0; i < columns; i += MAX(cells[i].width, 1)) {
         const TerminalCell *cell = &cells[i];
@@ -106,6 +108,7 @@ static void encode_line_as_text_and_styles(Scrollback *lines, const TerminalCell
             g_array_append_val(lines->runs, fresh);
             run = &g_array_index(lines->runs, Run, lines->runs->len - 1);
         }
+
         run->cells++;
         for (guint j = 0; j < TERMINAL_CHARS_MAX && cell->chars[j]; j++)
             g_string_append_unichar(lines->text, cell->chars[j]);
@@ -122,10 +125,12 @@ void scrollback_push(Scrollback *lines, const TerminalCell *cells, guint columns
     if (runs_size)
         memcpy(line->data, lines->runs->data, runs_size);
     memcpy((char *)line->data + runs_size, lines->text->str, lines->text->len);
+
     if (lines->count == lines->limit)
         drop_oldest_line(lines);
     *ring_slot_for_line(lines, lines->count++) = line;
     lines->bytes += line_size_in_bytes(line);
+
     while (lines->bytes > TERMINAL_LINES_BYTES && lines->count > 1)
         drop_oldest_line(lines);
 }
@@ -152,6 +157,7 @@ static void decode_line(const Line *line, TerminalCell *cells, guint columns)
     guint column = 0;
     for (guint i = 0; i < columns; i++)
         terminal_cell_set_blank(&cells[i]);
+
     for (const Run *run = line->data; run < line->data + line->runs; run++) {
         for (guint j = 0; j < run->cells; j++) {
             if (column + run->width > columns)
@@ -169,6 +175,7 @@ gboolean scrollback_pop(Scrollback *lines, TerminalCell *cells, guint columns)
 {
     if (!lines->count)
         return FALSE;
+
     Line **newest = ring_slot_for_line(lines, lines->count - 1);
     decode_line(*newest, cells, columns);
     lines->bytes -= line_size_in_bytes(*newest);

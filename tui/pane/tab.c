@@ -68,6 +68,7 @@ static gboolean on_readable(int descriptor, GIOCondition condition, gpointer use
                                    tab->context->opener_user);
         return G_SOURCE_REMOVE;
     }
+
     gint64 begun = g_get_monotonic_time();
     terminal_feed(tab->terminal, buffer, (size_t)got, begun);
     gint64 took = g_get_monotonic_time() - begun;
@@ -75,6 +76,7 @@ static gboolean on_readable(int descriptor, GIOCondition condition, gpointer use
         tab->piece = MAX(tab->piece / 2, PIECE_MIN);
     else if (took < CONSOLE_TAB_SLICE / 4 && (size_t)got == tab->piece)
         tab->piece = MIN(tab->piece * 2, PIECE_MAX);
+
     tab->has_unseen_output = tab->has_output = TRUE;
     if (terminal_take_bell(tab->terminal))
         tab->context->bell(tab->context->user);
@@ -122,11 +124,13 @@ static void on_tab_stream_opened(int descriptor, const GError *error, gpointer u
         set_tab_state(tab, busy ? TAB_BUSY : TAB_FAILED, message);
         return;
     }
+
     tab->descriptor = descriptor;
     tab->piece = PIECE_MIN;
     tab->has_output = FALSE;
     tab->reader = watch_fd(tab, G_IO_IN, G_PRIORITY_DEFAULT_IDLE, on_readable);
     set_tab_state(tab, TAB_OPEN, NULL);
+
     /* The pane may have been resized meanwhile. */
     tab->context->opener.resize(tab->stream, terminal_rows(tab->terminal),
                                 terminal_columns(tab->terminal), tab->context->opener_user);
@@ -152,6 +156,7 @@ static char *format_tab_title(const ConsoleTarget *target)
 {
     if (target->kind == CONSOLE_COMMAND)
         return g_strdup(target->name);
+
     const char *word = target->kind == CONSOLE_GUEST_CONSOLE ? "console" : "shell";
     if (!target->guest)
         return g_strdup_printf("%s %s", target->node, word);
@@ -173,6 +178,7 @@ ConsoleTab *console_tab_new(const ConsoleTabContext *context, const ConsoleTarge
     tab->descriptor = -1;
     tab->queue = g_string_new(NULL);
     tab->state = TAB_ENDED;
+
     console_tab_reopen(tab, FALSE);
     return tab;
 }
@@ -181,6 +187,7 @@ void console_tab_free(ConsoleTab *tab)
 {
     if (!tab)
         return;
+
     close_stream(tab);
     terminal_free(tab->terminal);
     g_string_free(tab->queue, TRUE);

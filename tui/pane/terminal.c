@@ -77,6 +77,7 @@ static void convert_vterm_cell(const VTermScreenCell *from, TerminalCell *cell)
     *cell = (TerminalCell){.width = from->width == 2 ? 2 : 1,
                            .style = {convert_colour(&from->fg), convert_colour(&from->bg),
                                      text_attributes_from_vterm(&from->attrs)}};
+
     gunichar first = from->chars[0];
     if (first == 0 || first == G_MAXUINT32) /* G_MAXUINT32: the orphaned half of a wide cell */
         first = ' ';
@@ -84,6 +85,7 @@ static void convert_vterm_cell(const VTermScreenCell *from, TerminalCell *cell)
              terminal_is_combining(first))
         first = 0xfffd;
     cell->chars[0] = first;
+
     guint kept = 1;
     for (guint i = 1; i < VTERM_MAX_CHARS_PER_CELL && from->chars[i]; i++)
         if (kept < TERMINAL_CHARS_MAX && terminal_is_combining(from->chars[i]))
@@ -144,11 +146,13 @@ static int on_scrollback_push_line(int columns, const VTermScreenCell *cells, vo
     Terminal *terminal = user;
     guint count = (guint)MIN(columns, TERMINAL_COLUMNS_MAX);
     convert_vterm_line(cells, terminal->row, count);
+
     const WideLine *wide = g_hash_table_lookup(terminal->wide, &terminal->pushed);
     if (wide && screen_still_shows_line_start(wide, terminal->row, count))
         scrollback_push(terminal->history, wide->cells, wide->length);
     else
         scrollback_push(terminal->history, terminal->row, count);
+
     (void)g_hash_table_remove(terminal->wide, &terminal->pushed);
     terminal->pushed++;
     return 1;
@@ -175,6 +179,7 @@ static int on_scrollback_pop_line(int columns, VTermScreenCell *cells, void *use
         !scrollback_pop(terminal->history, terminal->row, TERMINAL_COLUMNS_MAX))
         return 0;
     terminal->pushed--;
+
     guint length = terminal_line_length(terminal->row, TERMINAL_COLUMNS_MAX);
     /* Drop a wide character in the last column: libvterm would write its second half past the
      * end of the row. */
@@ -188,6 +193,7 @@ static int on_scrollback_pop_line(int columns, VTermScreenCell *cells, void *use
         g_hash_table_replace(terminal->wide, g_memdup2(&terminal->pushed, sizeof(gint64)),
                              wide);
     }
+
     memset(cells, 0, (size_t)columns * sizeof *cells);
     for (int i = (int)count; i < columns; i++)
         cells[i].width = 1;
@@ -242,6 +248,7 @@ Terminal *terminal_new(guint rows, guint columns, guint history, TerminalOutput 
     terminal->row = g_new0(TerminalCell, TERMINAL_COLUMNS_MAX);
     terminal->floor = G_MININT64;
     terminal->wide = g_hash_table_new_full(g_int64_hash, g_int64_equal, g_free, g_free);
+
     terminal->vterm = vterm_new((int)terminal->rows, (int)terminal->columns);
     vterm_set_utf8(terminal->vterm, 1);
     vterm_output_set_callback(terminal->vterm, on_output, terminal);
@@ -258,6 +265,7 @@ void terminal_free(Terminal *terminal)
 {
     if (!terminal)
         return;
+
     vterm_free(terminal->vterm);
     scrollback_free(terminal->history);
     g_string_free(terminal->filtered, TRUE);
@@ -272,6 +280,7 @@ void terminal_feed(Terminal *terminal, const char *bytes, size_t length, gint64 
         terminal->answers_since = now;
         terminal->answers = 0;
     }
+
     terminal->feeding = TRUE;
     while (length) {
         size_t piece = MIN(length, PIECE);
@@ -293,6 +302,7 @@ static void resize_preserving_lines(Terminal *terminal, guint rows, guint column
     gint64 cursor = terminal->pushed + terminal->cursor.row;
     int column = terminal->cursor.col + 1;
     gboolean by_history = columns != columns_before && !terminal->alternate;
+
     if (by_history) {
         /* Restore no more history lines than a plain resize would. */
         terminal->floor = terminal->pushed - (rows > rows_before ? rows - rows_before : 0);
@@ -303,6 +313,7 @@ static void resize_preserving_lines(Terminal *terminal, guint rows, guint column
     terminal->floor = G_MININT64;
     if (!by_history)
         return;
+
     char text[64];
     int row = (int)CLAMP(cursor - terminal->pushed, 0, (gint64)rows - 1) + 1;
     int length = g_snprintf(text, sizeof text, "\033[%d;%dH", row, MIN(column, (int)columns));
@@ -315,15 +326,18 @@ void terminal_resize(Terminal *terminal, guint rows, guint columns)
     columns = CLAMP(columns, TERMINAL_COLUMNS_MIN, TERMINAL_COLUMNS_MAX);
     if (rows == terminal->rows && columns == terminal->columns)
         return;
+
     guint rows_before = terminal->rows, columns_before = terminal->columns;
     terminal->rows = rows;
     terminal->columns = columns;
+
     /* Reset the scrolling region, as xterm does. libvterm 0.1.4 would keep a region outside the
      * screen, and leave the cursor there until a sequence moves it back. */
     char text[64];
     int length = g_snprintf(text, sizeof text, "\033[r\033[%d;%dH", terminal->cursor.row + 1,
                             terminal->cursor.col + 1);
     vterm_input_write(terminal->vterm, text, (size_t)length);
+
     resize_preserving_lines(terminal, rows, columns, rows_before, columns_before);
     vterm_input_write(terminal->vterm, "\033[0n", 4);
     vterm_screen_flush_damage(terminal->screen);
@@ -350,6 +364,7 @@ void terminal_send_key(Terminal *terminal, TerminalKey key)
         (VTermModifier)((key.modifiers & TERMINAL_SHIFT ? VTERM_MOD_SHIFT : 0) |
                         (key.modifiers & TERMINAL_ALT ? VTERM_MOD_ALT : 0) |
                         (key.modifiers & TERMINAL_CTRL ? VTERM_MOD_CTRL : 0));
+
     if (key.code == '\r') {
         vterm_keyboard_key(terminal->vterm, VTERM_KEY_ENTER, modifiers);
     } else if (key.code == '\t' && key.modifiers & TERMINAL_SHIFT) {
@@ -386,6 +401,7 @@ void terminal_paste(Terminal *terminal, const char *text, size_t length)
             g_string_append_unichar(clean, c);
         }
     }
+
     vterm_keyboard_start_paste(terminal->vterm);
     terminal->output(clean->str, clean->len, terminal->user);
     vterm_keyboard_end_paste(terminal->vterm);
@@ -440,6 +456,7 @@ gboolean terminal_read_line(const Terminal *terminal, gint64 line, TerminalCell 
         scrollback_read(terminal->history, (guint)(line - first), cells, terminal->columns);
         return TRUE;
     }
+
     VTermScreenCell *screen = g_newa0(VTermScreenCell, terminal->columns);
     for (guint i = 0; i < terminal->columns; i++)
         (void)vterm_screen_get_cell(terminal->screen, (VTermPos){(int)row, (int)i}, &screen[i]);

@@ -21,6 +21,7 @@ static void emit_character(TerminalFilter *filter, gunichar c, GString *out)
     if ((c >= 0x80 && c < 0xa0) || is_unicode_bidi_control(c) || (c & 0xfffe) == 0xfffe ||
         !g_unichar_validate(c))
         c = REPLACEMENT;
+
     if (!terminal_is_combining(c)) {
         filter->combining = 0;
         filter->last = c;
@@ -66,6 +67,7 @@ static void handle_text_byte(TerminalFilter *filter, guchar byte, GString *out)
         filter->needed = 0;
         emit_character(filter, REPLACEMENT, out);
     }
+
     if (byte < 0x20 || byte == DEL) {
         handle_control_byte(filter, byte, out);
     } else if (byte < 0x80) {
@@ -105,6 +107,7 @@ static void finish_escape_sequence(TerminalFilter *filter, char final, GString *
     filter->pending[filter->pending_length] = '\0';
     if (is_blocked_escape_sequence(filter, final))
         return;
+
     g_string_append_len(out, filter->pending, filter->pending_length);
     g_string_append_c(out, final);
     if (filter->pending_length == 1 && final == '8')
@@ -138,6 +141,7 @@ static void append_parameter_digit(TerminalFilter *filter, guchar byte)
             filter->pending[i - 1] = '9';
         return;
     }
+
     filter->number = filter->number * 10 + (byte - '0');
     /* Drop leading zeros, so that any number of them collapses to one. */
     if (filter->number < 10 && filter->pending[filter->pending_length - 1] == '0')
@@ -188,6 +192,7 @@ static void filter_terminal_byte(TerminalFilter *filter, guchar byte, GString *o
     /* ESC \ ends a string; ESC and anything else is a sequence of its own. */
     if (filter->state == FILTER_STRING_ESCAPE && byte != '\\')
         begin_escape_sequence(filter);
+
     if (filter->state == FILTER_STRING_ESCAPE) {
         filter->state = FILTER_TEXT;
     } else if (filter->state == FILTER_STRING) {

@@ -31,6 +31,7 @@ static void terminal_line_buffer_read(TerminalLineBuffer *line, const Terminal *
     (void)terminal_read_line(terminal, number, line->cells);
     g_string_truncate(line->text, 0);
     g_array_set_size(line->columns, 0);
+
     for (guint i = from; i <= to && i < terminal_columns(terminal); i++)
         for (guint j = 0; j < TERMINAL_CHARS_MAX && line->cells[i].chars[j]; j++) {
             gunichar c = line->cells[i].chars[j];
@@ -39,6 +40,7 @@ static void terminal_line_buffer_read(TerminalLineBuffer *line, const Terminal *
             while (line->columns->len < line->text->len)
                 g_array_append_val(line->columns, column);
         }
+
     while (line->text->len && line->text->str[line->text->len - 1] == ' ')
         g_string_truncate(line->text, line->text->len - 1);
 }
@@ -64,10 +66,12 @@ gboolean terminal_search(const Terminal *terminal, const char *text, gboolean up
 {
     if (!*text)
         return FALSE;
+
     g_autoptr(GString) needle = g_string_new(NULL);
     g_autofree char *valid = g_utf8_make_valid(text, -1);
     for (const char *at = valid; *at; at = g_utf8_next_char(at))
         g_string_append_unichar(needle, g_unichar_tolower(g_utf8_get_char(at)));
+
     g_auto(TerminalLineBuffer) line = terminal_line_buffer_new(terminal);
     gint64 first = terminal_oldest_line_number(terminal);
     gint64 last = terminal_top_line_number(terminal) + terminal_rows(terminal) - 1;
@@ -98,11 +102,13 @@ char *terminal_extract_text(const Terminal *terminal, TerminalPosition from,
         from = to;
         to = other;
     }
+
     gint64 first = terminal_oldest_line_number(terminal);
     gint64 last = terminal_top_line_number(terminal) + terminal_rows(terminal) - 1;
     guint width = terminal_columns(terminal);
     GString *text = g_string_new(NULL);
     g_auto(TerminalLineBuffer) line = terminal_line_buffer_new(terminal);
+
     for (gint64 number = MAX(from.line, first); number <= MIN(to.line, last); number++) {
         terminal_line_buffer_read(&line, terminal, number,
                                   number == from.line ? from.column : 0,

@@ -30,6 +30,7 @@ static int rgb_to_256(int red, int green, int blue)
     int grey = (red + green + blue) / 3;
     int step = grey < 8 ? 0 : grey > 238 ? 23 : (grey - 3) / 10;
     int shade = 8 + step * 10;
+
     int cube_error = abs(levels[r] - red) + abs(levels[g] - green) + abs(levels[b] - blue);
     int grey_error = abs(shade - red) + abs(shade - green) + abs(shade - blue);
     return grey_error < cube_error ? 232 + step : 16 + 36 * r + 6 * g + b;
@@ -51,6 +52,7 @@ static int to_ncurses_colour(guint32 colour, int colours)
 {
     if (colour == TERMINAL_COLOUR_DEFAULT)
         return -1;
+
     int rgb = (int)(colour & 0xffffff);
     if (!(colour & TERMINAL_COLOUR_RGB)) {
         int index = rgb & 0xff;
@@ -60,6 +62,7 @@ static int to_ncurses_colour(guint32 colour, int colours)
             return index % 8;
         rgb = skin_palette_rgb(index);
     }
+
     int red = rgb >> 16, green = rgb >> 8 & 0xff, blue = rgb & 0xff;
     return colours >= 256 ? rgb_to_256(red, green, blue)
                           : rgb_to_ansi_colour(red, green, blue, colours);
@@ -74,10 +77,12 @@ static void style_to_curses(const TerminalStyle *style, int colours, attr_t *att
     } table[] = {{TERMINAL_BOLD, A_BOLD},       {TERMINAL_UNDERLINE, A_UNDERLINE},
                  {TERMINAL_ITALIC, A_ITALIC},   {TERMINAL_BLINK, A_BLINK},
                  {TERMINAL_REVERSE, A_REVERSE}, {TERMINAL_HIDDEN, A_INVIS}};
+
     *attributes = A_NORMAL;
     for (guint i = 0; i < G_N_ELEMENTS(table); i++)
         if (style->attributes & table[i].ours)
             *attributes |= table[i].theirs;
+
     *pair = 0;
     if (colours < 8 || (style->foreground == TERMINAL_COLOUR_DEFAULT &&
                         style->background == TERMINAL_COLOUR_DEFAULT))
@@ -109,6 +114,7 @@ static void cell_to_wide_chars(const TerminalCell *cell, const Screen *screen, w
     wchar_t fallback =
         screen_can_show_char(screen, cell->chars[0]) ? L'?' : ascii_fallback(cell->chars[0]);
     text[1] = 0;
+
     /* Use the ASCII fallback, unless it is only '?' and the terminal has UTF-8: that terminal
      * picks a better replacement itself. */
     if (first >= 0x7f && (ascii || fallback != L'?'))
@@ -130,12 +136,15 @@ static gboolean is_selected(const TerminalFrame *frame, gint64 line, guint colum
     TerminalPosition from = frame->from, to = frame->to;
     if (!frame->selecting)
         return FALSE;
+
     if (to.line < from.line || (to.line == from.line && to.column < from.column)) {
         from = frame->to;
         to = frame->from;
     }
-    return (line > from.line || (line == from.line && column >= from.column)) &&
-           (line < to.line || (line == to.line && column <= to.column));
+
+    const gboolean begun = line > from.line || (line == from.line && column >= from.column);
+    const gboolean ended = line > to.line || (line == to.line && column > to.column);
+    return begun && !ended;
 }
 
 static void draw_cell(const TerminalView *view, const TerminalCell *cell, int width,
@@ -144,9 +153,11 @@ static void draw_cell(const TerminalView *view, const TerminalCell *cell, int wi
     wchar_t text[CCHARW_MAX + 1] = L" ";
     if (cell->width == width)
         cell_to_wide_chars(cell, view->screen, text);
+
     cchar_t glyph;
     if (setcchar(&glyph, text, attributes, (short)MIN(pair, SHRT_MAX), &pair) == OK)
         (void)wadd_wch(view->window, &glyph);
+
     /* Pad a wide cell that is shown as a narrow character. */
     if (width == 2 && wcwidth(text[0]) != 2 &&
         setcchar(&glyph, L" ", attributes, (short)MIN(pair, SHRT_MAX), &pair) == OK)
@@ -160,6 +171,7 @@ static void draw_row(const TerminalView *view, const TerminalCell *cells, guint 
     TerminalStyle shown = blank.style;
     attr_t attributes = A_NORMAL;
     int pair = 0;
+
     (void)wmove(view->window, row, 0);
     for (int column = 0, width = 1; column < view->box.columns; column += width) {
         const TerminalCell *cell = column < (int)count ? &cells[column] : &blank;
@@ -192,6 +204,7 @@ static gboolean recreate_window_if_moved(TerminalView *view, Box box)
 {
     if (view->window && memcmp(&view->box, &box, sizeof box) == 0)
         return FALSE;
+
     if (view->window)
         (void)delwin(view->window);
     view->window = newwin(box.rows, box.columns, box.row, box.column);
@@ -201,10 +214,12 @@ static gboolean recreate_window_if_moved(TerminalView *view, Box box)
 
 static gboolean scroll_and_selection_equal(const TerminalFrame *a, const TerminalFrame *b)
 {
-    return a->top == b->top && a->selecting == b->selecting &&
-           (!a->selecting ||
-            (a->from.line == b->from.line && a->from.column == b->from.column &&
-             a->to.line == b->to.line && a->to.column == b->to.column));
+    if (a->top != b->top || a->selecting != b->selecting)
+        return FALSE;
+    if (!a->selecting)
+        return TRUE;
+    return a->from.line == b->from.line && a->from.column == b->from.column &&
+           a->to.line == b->to.line && a->to.column == b->to.column;
 }
 
 void terminal_view_draw(TerminalView *view, Screen *screen, Box box, Terminal *terminal,
@@ -212,16 +227,19 @@ void terminal_view_draw(TerminalView *view, Screen *screen, Box box, Terminal *t
 {
     if (box.rows < 1 || box.columns < 1)
         return;
+
     all |=
         recreate_window_if_moved(view, box) || !scroll_and_selection_equal(&view->frame, frame);
     if (!view->window)
         return; /* the pane's area does not fit on the screen */
+
     view->frame = *frame;
     view->colours = screen_colour_count(screen);
     view->screen = screen;
     guint count = terminal_columns(terminal);
     g_autofree TerminalCell *cells = g_new(TerminalCell, count);
     gint64 top = terminal_top_line_number(terminal);
+
     for (int row = 0; row < box.rows; row++) {
         gint64 line = frame->top + row, on_screen = line - top;
         gboolean damaged = on_screen >= 0 && on_screen < (gint64)terminal_rows(terminal) &&
@@ -231,6 +249,7 @@ void terminal_view_draw(TerminalView *view, Screen *screen, Box box, Terminal *t
         (void)terminal_read_line(terminal, line, cells);
         draw_row(view, cells, count, row);
     }
+
     draw_window(screen, view->window);
 }
 
@@ -243,10 +262,12 @@ gboolean terminal_key_from_ui_keystroke(Key key, TerminalKey *out)
     };
     if (key < 0)
         return FALSE;
+
     guint32 code = (guint32)(key & ~(KEY_ALT | KEY_SHIFT | KEY_CONTROL));
     guint modifiers = key & KEY_ALT ? TERMINAL_ALT : 0;
     modifiers |= key & KEY_SHIFT || code == K_BACK_TAB ? TERMINAL_SHIFT : 0;
     modifiers |= key & KEY_CONTROL ? TERMINAL_CTRL : 0;
+
     if (code >= K_UP && code - K_UP < G_N_ELEMENTS(named))
         code = named[code - K_UP];
     else if (code == K_SPACE && key & KEY_CONTROL)
@@ -257,6 +278,7 @@ gboolean terminal_key_from_ui_keystroke(Key key, TerminalKey *out)
         code = TERMINAL_KEY_F1 + (code - K_F1);
     else if (code >= KEY_FIRST)
         return FALSE;
+
     *out = (TerminalKey){code, (guint8)modifiers};
     return TRUE;
 }

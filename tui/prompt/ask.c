@@ -32,6 +32,7 @@ static char *prompt_line(int terminal, const char *question, gboolean echo)
     struct termios before, now;
     if (tcgetattr(terminal, &before) != 0)
         return NULL;
+
     now = before;
     now.c_lflag &= ~(tcflag_t)ISIG;
     now.c_lflag |= ICANON | IEXTEN;
@@ -39,6 +40,7 @@ static char *prompt_line(int terminal, const char *question, gboolean echo)
     now.c_cc[VEOL2] = SUSPEND;
     if (!echo)
         now.c_lflag &= ~(tcflag_t)(ECHO | ECHONL);
+
     char line[LINE_MAX_LENGTH];
     ssize_t got;
     for (;;) {
@@ -53,6 +55,7 @@ static char *prompt_line(int terminal, const char *question, gboolean echo)
     }
     if (!echo || got <= 0 || line[got - 1] != '\n')
         (void)!write(terminal, "\n", 1);
+
     char *answer = NULL;
     if (got > 0 && !memchr(line, INTERRUPT, (size_t)got)) {
         line[got] = '\0';
@@ -83,9 +86,11 @@ static json_t *send_question_to_console(json_t *question)
     g_autofree char *line = NULL;
     size_t capacity = 0;
     json_decref(question);
+
     /* Earlier output may have left a line unterminated. */
     (void)printf("\n%c%s\n", ASK_DIALOG_MARK, text);
     (void)fflush(stdout);
+
     if (getline(&line, &capacity, stdin) <= 0)
         return NULL;
     json_t *answers = json_loads(line, 0, NULL);
@@ -109,11 +114,13 @@ static char **prompt_in_console(const Prompt *prompt)
         json_array_append_new(fields, json_pack("{s:o,s:b}", "label",
                                                 wire_json_string_new(prompt->fields[i].label),
                                                 "echo", prompt->fields[i].echo));
+
     g_autoptr(json_t) given = send_question_to_console(
         json_pack("{s:o,s:o,s:o}", "title", wire_json_string_new(prompt->title), "text",
                   wire_json_string_new(prompt->instruction), "fields", fields));
     if (!given || json_array_size(given) != prompt->count)
         return NULL;
+
     char **answers = g_new0(char *, prompt->count + 1);
     for (guint i = 0; i < prompt->count; i++)
         answers[i] = g_strdup(json_string_value(json_array_get(given, i)));
@@ -124,10 +131,12 @@ char *ask_yes_or_no(const char *question, int seconds)
 {
     if (!prompts_are_shown_in_tui_dialog())
         return ask_line(question);
+
     g_autofree char *words = g_strdup(question);
     char *keys = strstr(words, "[y/N]");
     if (keys)
         *keys = '\0';
+
     g_autoptr(json_t) agreed = send_question_to_console(json_pack(
         "{s:o,s:i}", "text", wire_json_string_new(g_strstrip(words)), "seconds", seconds));
     return g_strdup(agreed ? "y" : "n");
@@ -141,6 +150,7 @@ AskAnswer ask_yes_no_or_change(const char *question, gboolean changeable)
             "change", changeable));
         return !answer ? ASK_NO : json_array_size(answer) ? ASK_CHANGE : ASK_YES;
     }
+
     g_autofree char *whole = g_strconcat(
         question, changeable ? " [y/N, or c to change the plan] " : " [y/N] ", NULL);
     g_autofree char *line = ask_line(whole);
@@ -158,14 +168,16 @@ char *ask_in_editor(const char *text, const char *name, gsize max, GError **erro
 {
     if (!prompts_are_shown_in_tui_dialog())
         return edit_text(text, name, max, error);
+
     g_autoptr(json_t) answer =
         send_question_to_console(json_pack("{s:o,s:s,s:I}", "edit", wire_json_string_new(text),
                                            "name", name, "max", (json_int_t)max));
     const char *edited = json_string_value(json_array_get(answer, 0));
     const char *reason = json_string_value(json_array_get(answer, 1));
-    return edited ? g_strdup(edited)
-                  : wire_fail_null(error, WIRE_ERROR_CANCELLED, "%s",
-                                   reason ? reason : "nothing was changed");
+    if (!edited)
+        return wire_fail_null(error, WIRE_ERROR_CANCELLED, "%s",
+                              reason ? reason : "nothing was changed");
+    return g_strdup(edited);
 }
 
 static int open_terminal(void)
@@ -193,12 +205,15 @@ AskAnswers ask_on_terminal(const Prompt *prompt)
 {
     if (prompts_are_shown_in_tui_dialog())
         return prompt_in_console(prompt);
+
     g_auto(Descriptor) terminal = open_terminal();
     if (terminal < 0)
         return NULL;
+
     g_autofree char *head = g_strconcat(prompt->title, "\n", prompt->instruction,
                                         *prompt->instruction ? "\n" : "", NULL);
     write_terminal(terminal, head);
+
     g_auto(AskAnswers) answers = g_new0(char *, prompt->count + 1);
     for (guint i = 0; i < prompt->count; i++) {
         g_autofree char *question = format_prompt_label(prompt->fields[i].label);
