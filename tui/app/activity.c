@@ -125,8 +125,10 @@ static void draw_node_chart(Console *console, guint index, Box box)
                 panel_draw(console->screen, box, &(Panel){.title = node->name}), "no data");
         return;
     }
+
     if (!*history && node->ready)
         *history = chart_history_new(console, inventory_ref_from_object(&node->base));
+
     Chart chart = panels[console->activity->section].chart(node);
     g_autofree char *label = g_strjoin(": ", node->name, chart.label, NULL);
     chart.label = label;
@@ -196,6 +198,7 @@ void activity_show_events_about_object(const Model *model, const char *name, Pag
              (strstr(event->text, name) && match_words(name, event->text) >= MATCH_WORDS)))
             g_ptr_array_add(related, event);
     g_ptr_array_sort(related, compare_newest_first);
+
     if (related->len)
         page_add_section_heading(out, "Latest events");
     else if (!*page_get_plain_text(out))

@@ -87,6 +87,7 @@ void console_show_message(Console *console, const Message *message)
             : g_strdup(message->text);
     console->message_role = message->role;
     console->message_answers_dialog = false;
+
     if (message->role != ROLE_TEXT)
         console_offer_remedy(
             console, message->remedy,
@@ -111,6 +112,7 @@ void console_remove_overlay(Console *console, const Overlay *overlay)
     guint at;
     if (!g_ptr_array_find(console->overlays, overlay, &at))
         return;
+
     Overlay *found = g_ptr_array_remove_index(console->overlays, at);
     HASH_EACH (const Overlay, prompt, console->prompts)
         if (prompt == overlay)
@@ -146,6 +148,7 @@ static bool steal_view_by_class(Console *console, const ViewClass *class, View *
             *out = pop_view(console, i);
             return true;
         }
+
     for (guint i = 0; i < console->left->len; i++)
         if (g_array_index(console->left, View, i).class == class) {
             *out = g_array_index(console->left, View, i);
@@ -160,6 +163,7 @@ void console_open_view(Console *console, const ViewClass *class, const Inventory
     View view = {class, NULL};
     if (!class->top || !steal_view_by_class(console, class, &view))
         view.self = class->open(console, subject);
+
     if (console->view_count == CONSOLE_VIEWS_MAX)
         close_or_cache_view(console, 0);
     if (view.self)
@@ -199,6 +203,7 @@ void console_open_tab(Console *console, const ModelObject *object, const char *t
         g_snprintf(subject.id, sizeof subject.id, "node/%s", ((const ModelNode *)object)->name);
         class = view_registry_get()->firewall_rules;
     }
+
     if (object->kind == OBJECT_NODE && !*tab &&
         model_find_node_lost_alarm(console_inventory(console), (const ModelNode *)object))
         console_open_view(console, view_registry_get()->recovery, &subject);
@@ -224,6 +229,7 @@ static void close_views(Console *console)
     ARRAY_EACH (const View, view, console->left)
         view->class->close(view->self);
     g_array_set_size(console->left, 0);
+
     g_clear_pointer(&console->activity, activity_panel_free);
     console->count.number = 0;
 }
@@ -234,6 +240,7 @@ void console_restore_views(Console *console, const View *views, guint count)
         View view = pop_view(console, console->view_count - 1);
         g_array_append_val(console->left, view);
     }
+
     for (guint i = 0; i < count; i++) {
         for (guint k = console->left->len; k-- > 0;)
             if (memcmp(&g_array_index(console->left, View, k), &views[i], sizeof(View)) == 0)
@@ -289,6 +296,7 @@ void console_go_to_cluster(Console *console, guint index)
     gboolean other = console->cluster != index;
     close_views(console);
     console->cluster = index;
+
     if (!console->clusters->pdata[index]) {
         Cluster *cluster = cluster_new(&console->options->clusters[index],
                                        console->options->ssh_config, FALSE, &events, console);
@@ -296,6 +304,7 @@ void console_go_to_cluster(Console *console, guint index)
         model_add_change_listener(cluster_get_inventory_model(cluster), on_inventory_changed,
                                   console);
     }
+
     issue_list_free(console->attention);
     console->attention = issue_list_new(console);
     if (other)
@@ -310,10 +319,12 @@ static gboolean on_tick(gpointer user)
     /* An unattended console exits, so that nobody else can use it to access the machine. */
     if (idle && g_get_monotonic_time() - console->last_key > idle)
         g_main_loop_quit(console->loop);
+
     const View *view = console_current_view(console);
     model_expire_node_and_guest_state(console_inventory(console), g_get_monotonic_time());
     if (view->class->tick)
         view->class->tick(view->self);
+
     action_resume_after_guest_shutdown(console);
     console_show_next_prompt(console);
     console_queue_redraw(console);
@@ -349,6 +360,7 @@ static void on_input(gpointer user)
     Key key;
     bool paused = g_get_monotonic_time() - console->last_key > G_USEC_PER_SEC;
     console->last_key = g_get_monotonic_time();
+
     /* Handle all pending keys, then draw one frame. */
     for (int i = 0;
          i < 256 && (key = read_key_skipping_unknown_escapes(console)) != KEY_NOTHING; i++) {
@@ -360,6 +372,7 @@ static void on_input(gpointer user)
         if (!(key & (KEY_SHIFT | KEY_CONTROL)) || is_pane_shown(console))
             console_handle_key(console, key);
     }
+
     console_show_next_prompt(console);
     console_draw(console);
 }
@@ -393,6 +406,7 @@ static bool open_screen(Console *console, GError **error)
                                         .resized = on_resized,
                                         .ready = on_output_drained,
                                         .lost = on_terminal_lost};
+
     const char *chosen = ui_state_get(console->state, "skin");
     g_autoptr(Skin) skin = chosen ? skin_load_builtin(chosen) : NULL;
     ScreenOptions options = {
@@ -404,6 +418,7 @@ static bool open_screen(Console *console, GError **error)
         .colours = console->options->colours,
         .skin = console->options->skin ? console->options->skin : skin,
     };
+
     console->skin = g_strdup(options.skin ? options.skin->name : "terminal");
     console->mouse = options.mouse;
     console->screen = screen_open(&options, &events, console, error);
@@ -427,11 +442,13 @@ static void run_main_loop(Console *console)
                        g_unix_signal_add(SIGHUP, on_signal, console),
                        g_unix_signal_add(SIGINT, on_signal, console),
                        g_timeout_add_seconds(1, on_tick, console)};
+
     console_go_to_cluster(console, 0);
     if (console->options->view)
         console_open_view(console, view_class_find(console->options->view), NULL);
     console_draw(console);
     g_main_loop_run(console->loop);
+
     for (size_t i = 0; i < G_N_ELEMENTS(sources); i++)
         (void)g_source_remove(sources[i]);
 }
@@ -445,9 +462,11 @@ static void console_free_resources(Console *console)
     PTR_EACH (Panes, panes, console->panes)
         panes_free(panes);
     g_clear_pointer(&console->panes, g_ptr_array_unref);
+
     g_clear_handle_id(&console->frame, g_source_remove);
     g_clear_handle_id(&console->waking, g_source_remove);
     g_clear_pointer(&console->screen, screen_close);
+
     background_sighup_all_commands(console);
     PTR_EACH (Cluster, cluster, console->clusters)
         if (cluster) {
@@ -459,6 +478,7 @@ static void console_free_resources(Console *console)
     g_clear_pointer(&console->shared, g_ptr_array_unref);
     for (int kind = 0; kind < OBJECT_KIND_COUNT; kind++)
         g_clear_pointer(&console->shared_columns[kind], g_free);
+
     g_clear_pointer(&console->overlays, g_ptr_array_unref);
     g_clear_pointer(&console->left, g_array_unref);
     g_clear_pointer(&console->prompts, g_hash_table_unref);
@@ -490,6 +510,7 @@ gboolean console_run(const ConsoleOptions *options, GError **error)
     console.keys = action_key_bindings_new(options->bindings, options->binding_count, error);
     if (!console.keys)
         return FALSE;
+
     console.state = ui_state_load(&problem);
     console.loop = g_main_loop_new(NULL, FALSE);
     console.overlays = g_ptr_array_new();
@@ -505,20 +526,25 @@ gboolean console_run(const ConsoleOptions *options, GError **error)
     console.panes = g_ptr_array_new();
     g_ptr_array_set_size(console.panes, (gint)options->cluster_count);
     text_input_init(&console.filter, "");
+
     shared_settings_apply_chart_style(&console);
     if (!open_screen(&console, error)) {
         console_free_resources(&console);
         return FALSE;
     }
+
     if (problem)
         console_notify(&console, ROLE_WARNING, "%s", problem);
     console_show_warnings(&console, options->warnings);
+
     g_autoptr(GAsyncQueue) warnings = g_async_queue_new_full(g_free);
     GLogFunc before = g_log_set_default_handler(on_warning, warnings);
     run_main_loop(&console);
+
     g_autofree char *unsaved = ui_state_save_changes(console.state);
     console_free_resources(&console);
     (void)g_log_set_default_handler(before, NULL);
+
     for (char *text; (text = g_async_queue_try_pop(warnings)); g_free(text))
         g_printerr("gantry: %s\n", text);
     if (unsaved)

@@ -35,6 +35,7 @@ static bool draw_key_hint(ScreenLine *bar, int end, const char *key, const char 
     int needed = (int)g_utf8_strlen(key, -1) + 1 + (int)g_utf8_strlen(label, -1) + 2;
     if (bar->column + needed > end)
         return false;
+
     screen_line_append_printf(bar, ROLE_ACCENT, "%s", key);
     screen_line_append_printf(bar, ROLE_KEYS, " %s", label);
     bar->column += 2;
@@ -193,6 +194,7 @@ static void draw_dialog_keys(Console *console, ScreenLine *bar, int columns)
     draw_blank_box(console->screen, (Box){bar->row, 0, 1, columns}, ROLE_KEYS);
     if (console->remedy_label)
         draw_key_hint(bar, columns + 1, "F2", console->remedy_label);
+
     const char *const *keys =
         overlay->class->key_hints ? overlay->class->key_hints(overlay) : usual;
     for (; keys && *keys; keys += 2)
@@ -221,9 +223,11 @@ static void draw_message(Console *console, int row)
     int count = (int)MIN(g_strv_length(lines), (guint)MESSAGE_LINES);
     if (!count)
         return;
+
     draw_blank_box(console->screen, (Box){row - count + 1, 0, count, columns}, ROLE_TEXT);
     (void)dialog_draw_error_text(console->screen, (Box){row - count + 1, 1, count, columns - 2},
                                  0, console->message_role, text);
+
     /* Show the key that opens earlier messages and their logs. */
     ScreenLine bar = {console->screen, row, columns - (int)strlen("M messages") - 2};
     const char *key = KEY_TEXT(console, action_find("view.messages"));
@@ -239,6 +243,7 @@ void footer_draw(Console *console)
     if (console->message && g_get_monotonic_time() > console->message_until &&
         !console->remedy_label)
         g_clear_pointer(&console->message, g_free);
+
     if (console->overlays->len)
         draw_dialog_keys(console, &bar, columns);
     else if (console->filtering)
@@ -248,6 +253,7 @@ void footer_draw(Console *console)
                     "Waiting for %s. Esc cancels.", console->opening->node);
     else if (!console->message)
         draw_key_bar(console, &bar, columns);
+
     if (console->message)
         draw_message(console, row - (console->overlays->len ? !console->message_answers_dialog
                                                             : console->filtering));

@@ -74,9 +74,11 @@ static void build_view_title_and_tabs(const Console *console, const View *view, 
     g_strlcpy(out->heading.title, view->class->title, sizeof out->heading.title);
     if (view->class->fill_heading)
         view->class->fill_heading(view->self, &out->heading);
+
     const SectionRow *row = section_find_by_view(view->class);
     if (out->heading.tabs || !row || !row->tab)
         return;
+
     guint count = 0;
     for (const SectionRow *tab = section_list_all_ui_views();
          tab->view && count < SECTION_TABS_MAX; tab++) {
@@ -192,6 +194,7 @@ static void draw_panel(const View *view, const ViewHeading *heading, Screen *scr
     g_autoptr(GString) note = g_string_new(heading->note);
     g_autoptr(GString) foot = g_string_new(NULL);
     g_autoptr(GString) words = g_string_new(NULL);
+
     Table *table = view->class->table ? view->class->table(view->self) : NULL;
     if (table) {
         table_append_status(table, words);
@@ -201,10 +204,12 @@ static void draw_panel(const View *view, const ViewHeading *heading, Screen *scr
         append_with_wide_gap(foot, words->str);
         g_string_truncate(words, 0);
     }
+
     if (view->class->append_status)
         view->class->append_status(view->self, words);
     append_with_wide_gap(*heading->note ? foot : note, words->str);
     append_with_wide_gap(foot, heading->foot);
+
     panel_draw(screen, box,
                &(Panel){heading->title, note->str, heading->note_role, foot->str, focused});
 }
@@ -323,6 +328,7 @@ void frame_cycle_tab(Console *console, int by)
     build_view_title_and_tabs(console, console_current_view(console), &heading);
     while (heading.heading.tabs && heading.heading.tabs[count])
         count++;
+
     if (count)
         open_tab(console, &heading, (guint)(((int)heading.heading.tab + by + count) % count));
 }
@@ -332,6 +338,7 @@ bool frame_handle_click(Console *console, int row, int column)
     const View *view = console_current_view(console);
     Box tabs = tab_bar_area(compute_main_panel_area(console, view));
     Heading heading;
+
     if (row == BAR_ROW) {
         SectionBar bar;
         fill_navigation_bar(console, &bar);
@@ -341,6 +348,7 @@ bool frame_handle_click(Console *console, int row, int column)
             console_open_view(console, section_first_view((Section)section), NULL);
         return section >= 0;
     }
+
     build_view_title_and_tabs(console, view, &heading);
     if (row != tabs.row || !heading.heading.tabs)
         return false;
@@ -368,8 +376,10 @@ void console_draw(Console *console)
 {
     if (!console->screen || !console->view_count || !screen_begin_frame(console->screen))
         return;
+
     g_clear_handle_id(&console->frame, g_source_remove);
     console->last_frame = g_get_monotonic_time();
+
     const View *view = console_current_view(console);
     int rows = screen_rows(console->screen), columns = screen_columns(console->screen);
     bool full = view->class->is_fullscreen && view->class->is_fullscreen(view->self);
@@ -389,6 +399,7 @@ void console_draw(Console *console)
             draw_set_box_style(console->screen, (Box){1, 0, rows - 2, columns}, ROLE_DIM);
         footer_draw(console);
     }
+
     for (guint i = 0; !too_small && i < console->overlays->len; i++) {
         Overlay *overlay = console->overlays->pdata[i];
         overlay->class->draw(overlay, console->screen);
@@ -396,5 +407,6 @@ void console_draw(Console *console)
     if (console->overlays->len && console->message && console->message_answers_dialog &&
         !too_small)
         footer_draw(console);
+
     screen_end_frame(console->screen);
 }

@@ -82,8 +82,10 @@ void issue_list_free(IssueList *self)
 {
     if (!self)
         return;
+
     if (action_choose_node_to_query(self->model, NULL))
         save_cluster_timestamp_in_ui_state(self, "visited");
+
     model_remove_change_listener(self->model, on_inventory_changed, self);
     cluster_call_cancel(&self->ask);
     json_t *owned[] = {self->issues,           self->answers,      self->context.findings,
@@ -102,6 +104,7 @@ static void run_doctor_on_next_node(const json_t *result, const GError *error, g
     IssueList *self = user;
     self->ask = NULL;
     json_array_append(self->answers, (json_t *)(gintptr)result);
+
     while (self->next_node < model_node_count(self->model)) {
         const ModelNode *node = model_node_at(self->model, self->next_node++);
         if (node && node->connection == MODEL_CONNECTION_UP) {
@@ -110,12 +113,14 @@ static void run_doctor_on_next_node(const json_t *result, const GError *error, g
             return;
         }
     }
+
     g_autoptr(json_t) answers = g_steal_pointer(&self->answers);
     g_autoptr(json_t) findings = findings_merge(answers);
     wire_json_unref_and_set(&self->context.findings, issues_group_doctor_warnings(findings));
     wire_json_unref_and_set(
         &self->context.accepted,
         json_incref(json_object_get(json_array_get(answers, 0), "accepted")));
+
     self->checked = monotonic_seconds();
     self->collected = 0;
     console_queue_redraw(self->console);
@@ -194,9 +199,11 @@ ModelObject *issue_list_find_affected_object(const IssueList *self, const json_t
     static const ObjectKind kinds[] = {OBJECT_GUEST, OBJECT_NODE, OBJECT_STORAGE, OBJECT_LINK};
     const char *id = wire_get_string(issue, "object", NULL);
     guint reporter = (guint)wire_get_integer(issue, "teller", 0);
+
     ModelObject *found = NULL;
     for (size_t i = 0; id && !found && i < G_N_ELEMENTS(kinds); i++)
         found = model_find_object(self->model, reporter, kinds[i], id);
+
     ModelNode *node =
         json_object_get(issue, "teller") ? model_node_at(self->model, reporter) : NULL;
     return found ? found : node ? &node->base : NULL;
@@ -279,6 +286,7 @@ void issue_list_describe_issue(const json_t *issue, Page *out)
 {
     static const char *const facts[][2] = {
         {"remedy", "Remedy"}, {"command", "Command"}, {"run_on", "As root on"}};
+
     for (size_t i = 0; i < G_N_ELEMENTS(facts); i++)
         if (wire_get_string(issue, facts[i][0], NULL))
             page_add_label_and_value(out, facts[i][1],
@@ -348,6 +356,7 @@ bool issue_list_handle_keypress(IssueList *self, const json_t *selected, Key key
     const ModelObject *log = find_task_with_log_of_issue(self, issue);
     if (!issue)
         return false;
+
     if (key == K_ENTER)
         run_issue_default_action(self, issue);
     else if (key == 'l' && log)

@@ -102,6 +102,7 @@ static void handle_filter_key(Console *console, Key key)
     Table *table = console_current_table(console);
     g_autoptr(GError) error = NULL;
     bool cancels = key == K_ESC || key == K_CTRL('c');
+
     if (table && cancels)
         (void)table_set_filter(table, console->filter_before, NULL);
     if (!table || cancels || key == K_ENTER) {
@@ -137,6 +138,7 @@ static void go_back_or_quit(Console *console)
         console_go_back(console);
         return;
     }
+
     guint open = 0;
     PTR_EACH (const Panes, panes, console->panes)
         open += panes_count_running(panes);
@@ -144,6 +146,7 @@ static void go_back_or_quit(Console *console)
         g_main_loop_quit(console->loop);
         return;
     }
+
     const char *plural = open == 1 ? "" : "s";
     g_autofree char *text =
         open
@@ -166,6 +169,7 @@ static void cycle_skin(Console *console)
     while (names[at] && g_strcmp0(names[at], console->skin) != 0)
         at++;
     const char *name = names[at] && names[at + 1] ? names[at + 1] : names[0];
+
     g_autoptr(Skin) skin = skin_load_builtin(name);
     screen_set_skin(console->screen, skin);
     text_replace_with_copy(&console->skin, name);
@@ -196,6 +200,7 @@ static void open_view_for_action(Console *console, const Action *action,
                              refusal);
         return;
     }
+
     switch (action->command) {
     case DO_OPEN:
         /* A view without a table may already show this object; do not open it a second time. */
@@ -253,6 +258,7 @@ static void copy_to_clipboard(Console *console)
     const View *view = console_current_view(console);
     Overlay *top = console_top_overlay(console);
     g_autoptr(GPtrArray) targets = console_selected_objects(console);
+
     g_autofree char *text =
         top && top->class->text_to_copy ? top->class->text_to_copy(top) : NULL;
     if (!text && console->message_role != ROLE_TEXT)
@@ -261,12 +267,14 @@ static void copy_to_clipboard(Console *console)
         text = view->class->text_to_copy(view->self);
     if (!text && !top && targets->len)
         text = console_text_to_copy(console_inventory(console), targets->pdata[0]);
+
     if (!text || g_strcmp0(g_getenv("TERM"), "linux") == 0) {
         console_notify(console, ROLE_TEXT,
                        text ? "The Linux console has no clipboard"
                             : "There is nothing to copy here");
         return;
     }
+
     g_autofree char *clean = text_sanitize(text),
                     *sequence = terminal_clipboard_sequence(clean);
     screen_write_raw_bytes(console->screen, sequence, strlen(sequence));
@@ -290,6 +298,7 @@ static void run_targetless_action(Console *console, const Action *action)
         [DO_OWN_SETTINGS] = console_edit_settings,
         [DO_SKIN] = cycle_skin,
     };
+
     Table *table = console_current_table(console);
     switch (action->command) {
     case DO_HELP:
@@ -339,6 +348,7 @@ static void run_on_guests_of_nodes(Console *console, const Action *action,
         PTR_EACH (const ModelObject, node, nodes)
             if (guest->base.node == node->node && guest->state != GUEST_STATE_TEMPLATE)
                 g_ptr_array_add(guests, guest);
+
     if (guests->len)
         console_run_action(console, action_find(action->params), guests);
     else
@@ -350,6 +360,7 @@ void console_dispatch_action(Console *console, const Action *action, GPtrArray *
     if (action_offer_shutdown_if_running(console, action, targets) ||
         list_page_dispatch_action(console, action, targets))
         return;
+
     if (action_operates_on_objects(action))
         console_run_action(console, action, targets);
     else if (action->command == DO_GUESTS)
@@ -384,6 +395,7 @@ static void handle_mouse_event(Console *console)
     const View *view = console_current_view(console);
     if (!screen_get_mouse_event(console->screen, &mouse))
         return;
+
     if (mouse.what == MOUSE_WHEEL_UP || mouse.what == MOUSE_WHEEL_DOWN) {
         bool up = mouse.what == MOUSE_WHEEL_UP;
         for (int i = 0; i < 3; i++)
@@ -392,6 +404,7 @@ static void handle_mouse_event(Console *console)
     }
     if (frame_handle_click(console, mouse.row, mouse.column))
         return;
+
     bool hit = view->class->handle_click &&
                view->class->handle_click(view->self, mouse.row, mouse.column);
     Table *table = console_current_table(console);
@@ -410,6 +423,7 @@ static bool handle_pasted_key(Console *console, const View *view, Key key)
     }
     if (!console->pasting)
         return false;
+
     Overlay *top = console_top_overlay(console);
     if (top && top->class->takes_lines && key == K_ENTER)
         return false;
@@ -419,6 +433,7 @@ static bool handle_pasted_key(Console *console, const View *view, Key key)
         if (separates)
             console_handle_key(console, K_SPACE);
     }
+
     if (top)
         return !top->class->takes_text || key < 32 || key >= KEY_FIRST;
     if (console->filtering || (view->class->takes_text && view->class->takes_text(view->self)))
@@ -443,6 +458,7 @@ static void explain_menu_only_key(Console *console, Key key)
                        key == 'e' ? "change" : "remove", menu);
         return;
     }
+
     for (const Action *action = actions(); *menu && targets->len && action->name; action++)
         if (action->menu && *action->menu == key &&
             action_applies_to(action, targets->pdata[0])) {
@@ -461,6 +477,7 @@ static void add_digit_to_repeat_count(Console *console, Key key)
     gint64 now = g_get_monotonic_time();
     if (!g_ascii_isdigit(key) || console->view_count == CONSOLE_VIEWS_MAX)
         return;
+
     if (!count->number || now > count->until) {
         count->number = 0;
         memcpy(count->views, console->views, sizeof count->views);
@@ -478,15 +495,26 @@ static bool repeat_motion_key(Console *console, Key key)
     if (!number || !action || action->command == DO_VIEW)
         return false;
     count->number = 0;
+
     /* Only letter keys such as j and k treat the preceding digit as a repeat count: a user who
      * continues with an arrow key has seen, or expects, the view that the digit opened. */
     bool moves = key < KEY_FIRST && (action->command == DO_UP || action->command == DO_DOWN);
     if (!moves || g_get_monotonic_time() > count->until)
         return false;
+
     console_restore_views(console, count->views, count->view_count);
     while (number-- > 0)
         console_handle_key(console, key);
     return true;
+}
+
+static bool is_copy_control_key(Console *console, const View *view, Key key)
+{
+    if (key >= K_SPACE || !console->keys || console->pasting || view->class->whole)
+        return false;
+    if (action_for_key(console->keys, key, IN_ANY) != action_find("copy"))
+        return false;
+    return console->overlays->len || !console_user_command_for_key(console, key);
 }
 
 void console_handle_key(Console *console, Key key)
@@ -494,13 +522,12 @@ void console_handle_key(Console *console, Key key)
     const View *view = console_current_view(console);
     /* If copy is bound to a control key, it also works in dialogs, and is handled before the
      * status message is cleared. */
-    if (key < K_SPACE && console->keys && !console->pasting && !view->class->whole &&
-        action_for_key(console->keys, key, IN_ANY) == action_find("copy") &&
-        (console->overlays->len || !console_user_command_for_key(console, key))) {
+    if (is_copy_control_key(console, view, key)) {
         copy_to_clipboard(console);
         console->message_answers_dialog = true;
         return;
     }
+
     g_clear_pointer(&console->message, g_free);
     if (console_handle_suggested_fix_key(console, key))
         return;
@@ -509,11 +536,13 @@ void console_handle_key(Console *console, Key key)
     if (console_buffer_key_while_form_opens(console, key) ||
         handle_pasted_key(console, view, key))
         return;
+
     g_clear_pointer(&console->sought, g_free);
     if (key == K_CTRL('z') && (console->overlays->len || !view->class->whole)) {
         job_control_suspend_own_group();
         return;
     }
+
     Overlay *overlay = console_top_overlay(console);
     if (overlay) {
         overlay->pasted = console->pasting;
@@ -526,6 +555,7 @@ void console_handle_key(Console *console, Key key)
         handle_filter_key(console, key);
         return;
     }
+
     if (repeat_motion_key(console, key) ||
         (view->class->handle_key && view->class->handle_key(view->self, key)))
         return;
@@ -533,12 +563,14 @@ void console_handle_key(Console *console, Key key)
         handle_mouse_event(console);
         return;
     }
+
     const ConsoleCommand *own = console_user_command_for_key(console, key);
     if (own) {
         g_autoptr(GPtrArray) targets = console_selected_objects(console);
         console_user_command_run(console, own, targets);
         return;
     }
+
     const Action *action =
         action_for_key(console->keys, key, console_get_keybinding_context(console));
     if (action && action->command == DO_VIEW)

@@ -61,6 +61,7 @@ static bool on_sort_picked(const PickerItem *item, gpointer user)
     int sort = table_get_sort(table, &descending);
     const bool is_number =
         item->id != USUAL_ORDER && table_get_fields(table)[item->id].is_number;
+
     /* Choosing the same column again reverses the order; numbers start in descending order. */
     table_set_sort(table, item->id,
                    item->id == sort && sort != USUAL_ORDER ? !descending : is_number);
@@ -84,6 +85,7 @@ static GPtrArray *list_column_picker_items(const char *typed, gpointer user)
     GPtrArray *items = picker_items_new();
     const Table *table = menu->table;
     const TableField *fields = table_get_fields(table);
+
     g_autofree char *names = table_format_column_names(table);
     SPLIT_EACH (word, names, " ") {
         int field = table_find_field(table, word);
@@ -91,6 +93,7 @@ static GPtrArray *list_column_picker_items(const char *typed, gpointer user)
             picker_add(items, field, get_label(&fields[field]), fields[field].name)->checked =
                 true;
     }
+
     for (int i = 0; fields[i].name; i++)
         if (!table_has_column(table, i))
             (void)picker_add(items, i, get_label(&fields[i]), fields[i].name);
@@ -103,6 +106,7 @@ static bool on_column_picked(PickerEvent what, const PickerItem *item, gpointer 
     const TableMenu *menu = user;
     Console *console = menu->console;
     Table *table = menu->table;
+
     if (item && item->id == USUAL_COLUMNS) {
         table_set_columns(table, shared_columns(console, table_object_kind(table)));
         console_save_table_columns(console, table, false);
@@ -110,12 +114,14 @@ static bool on_column_picked(PickerEvent what, const PickerItem *item, gpointer 
     }
     if (!item || what == PICKER_CHOSEN)
         return true;
+
     const char *name = table_get_fields(table)[item->id].name;
     g_autofree char *names = table_format_column_names(table);
     g_auto(GStrv) words = g_strsplit(names, " ", -1);
     guint count = g_strv_length(words), at = 0;
     while (at < count && strcmp(words[at], name) != 0)
         at++;
+
     guint other = what == PICKER_EARLIER ? at - 1 : at + 1;
     if (what == PICKER_TOGGLED && at < count) {
         *words[at] = '\0';
@@ -124,6 +130,7 @@ static bool on_column_picked(PickerEvent what, const PickerItem *item, gpointer 
         words[at] = words[other];
         words[other] = moved;
     }
+
     g_autofree char *joined = g_strjoinv(" ", words);
     if (what == PICKER_TOGGLED && at == count)
         text_set_printf(&joined, "%s %s", names, name);

@@ -39,6 +39,7 @@ bool console_view_object_kind(const char *view, ObjectKind *out)
         [OBJECT_NODE] = "nodes",  [OBJECT_GUEST] = "guests", [OBJECT_STORAGE] = "storage",
         [OBJECT_LINK] = "links",  [OBJECT_TASK] = "tasks",   [OBJECT_EVENT] = "events",
         [OBJECT_ALARM] = "alarms"};
+
     for (ObjectKind kind = 0; kind < OBJECT_KIND_COUNT; kind++)
         if (g_strcmp0(views[kind], view) == 0) {
             *out = kind;

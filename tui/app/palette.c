@@ -157,13 +157,18 @@ static bool must_prompt_for_guest_or_node(const Action *action, unsigned where)
 /* Cursor movement actions are available only as keys, not in the palette. */
 static bool is_action_in_palette(const Action *action, unsigned where, const char *typed)
 {
-    bool of_page = !(action->where &
-                     ~(unsigned)ON_STORAGE); /* list_page_dispatch_action() opens the page */
-    bool here = action->where & where || ((action->command == DO_RUN || of_page ||
-                                           must_prompt_for_guest_or_node(action, where)) &&
-                                          *typed);
-    return here && !action->retired && action->command != DO_PALETTE &&
-           action->command != DO_BACK && (action->command < DO_UP || action->command > DO_LAST);
+    const bool moves_cursor = action->command >= DO_UP && action->command <= DO_LAST;
+    if (action->retired || action->command == DO_PALETTE || action->command == DO_BACK ||
+        moves_cursor)
+        return false;
+    if (action->where & where)
+        return true;
+    if (!*typed)
+        return false;
+
+    /* list_page_dispatch_action() opens the page. */
+    const bool of_page = !(action->where & ~(unsigned)ON_STORAGE);
+    return action->command == DO_RUN || of_page || must_prompt_for_guest_or_node(action, where);
 }
 
 static void add_actions_matching_search(GArray *hits, Console *console, const char *typed)
@@ -173,6 +178,7 @@ static void add_actions_matching_search(GArray *hits, Console *console, const ch
         const Action *action = &actions()[i];
         if (!is_action_in_palette(action, where, typed))
             continue;
+
         Hit hit = {HIT_PLACE, match_words(typed, action->label), (int)i};
         g_autofree char *text = g_strconcat(action->label, " ", action->synonyms, NULL);
         if (hit.match == MATCH_WHOLE && !action_is_dangerous(action))
@@ -184,6 +190,7 @@ static void add_actions_matching_search(GArray *hits, Console *console, const ch
             hit.group = HIT_DANGER;
         else if (action_operates_on_objects(action))
             hit.group = HIT_ACT;
+
         hit.by_synonym = hit.match < MATCH_BEGINS;
         if (hit.by_synonym)
             hit.match = match_words(typed, text);
@@ -199,6 +206,7 @@ static void add_tabs_matching_search(GArray *hits, const char *typed)
         g_autofree char *action = g_strconcat("view.", row->view->name, NULL);
         if (!row->tab || action_find(action))
             continue;
+
         g_autofree char *text = g_strconcat(row->tab, " ", row->synonyms, NULL);
         Hit hit = {match_words(typed, row->tab) == MATCH_WHOLE ? HIT_EXACT : HIT_PLACE,
                    match_words(typed, text), ID_TAB + (int)(row - section_list_all_ui_views()),
@@ -266,6 +274,7 @@ static void offer_object_actions(GArray *hits, Palette *palette, const char *typ
     if (!space || !space[1] || space == typed ||
         parameter_name_in_list(space + 1, "node vm ct"))
         return;
+
     for (const Action *action = actions(); action->name; action++) {
         if (!(action_operates_on_objects(action) || action_opens_object(action)) ||
             g_ascii_strncasecmp(action->label, typed, (gsize)(space - typed)) != 0)
@@ -291,6 +300,7 @@ static void add_loosely_matching_actions(GArray *hits, Console *console, const c
     g_auto(GStrv) words = g_strsplit(typed, " ", -1);
     ModelObject *object = search_take_guest_or_node(console_inventory(console), words);
     unsigned where = console_get_keybinding_context(console);
+
     for (const Action *action = actions(); action->name; action++) {
         Hit hit = {.group = group, .id = (int)(action - actions()), .object = object};
         if (is_action_in_palette(action, where, typed) &&
@@ -299,6 +309,7 @@ static void add_loosely_matching_actions(GArray *hits, Console *console, const c
             hit.score = 2 * search_score_action(action, words);
         if (!hit.score || has_search_hit(hits, hit.id))
             continue;
+
         /* In a guest list, prefer actions on the selected guest, and those that create one. */
         const bool on_guests = where & ON_GUEST && (action->where & ON_GUEST || action->places);
         hit.score += 4 * on_guests - (action_is_dangerous(action) || action->places);
@@ -315,6 +326,7 @@ static void add_partial_match_hits(GArray *hits, Console *console, const char *t
     g_autoptr(GArray) all = g_array_new(FALSE, FALSE, sizeof(Hit));
     const unsigned where = console_get_keybinding_context(console);
     ModelObject *object = search_take_guest_or_node(console_inventory(console), words);
+
     for (const SectionRow *row = section_list_all_ui_views(); row->view; row++) {
         Hit hit = {HIT_PARTIAL, .id = ID_TAB + (int)(row - section_list_all_ui_views())};
         if (row->tab)
@@ -322,6 +334,7 @@ static void add_partial_match_hits(GArray *hits, Console *console, const char *t
                 &(Action){.label = row->tab, .synonyms = row->synonyms}, words);
         g_array_append_val(all, hit);
     }
+
     for (const Action *action = actions(); action->name; action++) {
         Hit hit = {HIT_PARTIAL, .id = (int)(action - actions())};
         if (is_action_in_palette(action, where, typed) &&
@@ -333,6 +346,7 @@ static void add_partial_match_hits(GArray *hits, Console *console, const char *t
         }
         g_array_append_val(all, hit);
     }
+
     g_array_sort(all, compare_hits);
     for (guint i = 0; i < FEW && g_array_index(all, Hit, i).score; i++)
         g_array_append_val(hits, g_array_index(all, Hit, i));
@@ -346,6 +360,7 @@ static void add_typed_command_to_results(GArray *hits, const CommandLine *senten
     Hit own = {HIT_SENTENCE, MATCH_WHOLE, ID_SENTENCE};
     const ModelObject *only =
         sentence->targets->len == 1 && !sentence->bare ? sentence->targets->pdata[0] : NULL;
+
     ARRAY_EACH (Hit, hit, hits) {
         if (hit->id >= ID_OWN || hit->asks)
             continue;
@@ -357,6 +372,7 @@ static void add_typed_command_to_results(GArray *hits, const CommandLine *senten
         if (!hit->object && !hit->by_synonym && !sentence->bare)
             own.group = HIT_ELSEWHERE;
     }
+
     g_array_append_val(hits, own);
 }
 
@@ -394,6 +410,7 @@ static void add_typed_command_to_palette(const Palette *palette, GPtrArray *item
         mark_unused_words(item, sentence->unused);
         return;
     }
+
     g_autoptr(GPtrArray) able = g_ptr_array_new();
     g_autoptr(GString) label = g_string_new(action->label);
     g_autofree char *names = action_describe_targets(action, model, sentence->targets, able);
@@ -411,6 +428,7 @@ static void add_typed_command_to_palette(const Palette *palette, GPtrArray *item
     else if (sentence->targets->len && !(action->where & IN_ANY))
         g_string_append_printf(label, ": %s",
                                model_object_display_name(model, sentence->targets->pdata[0]));
+
     PickerItem *item = picker_add(items, ID_SENTENCE, label->str,
                                   sentence->targets->len > 1 ? names : action->help);
     if (sentence->doubt)
@@ -452,6 +470,7 @@ static void add_picker_item_for_search_hit(const Palette *palette, GPtrArray *it
                                 hit->object->kind == OBJECT_GUEST
                                     ? model_object_display_name(model, hit->object)
                                     : "");
+
     PickerItem *item = NULL;
     if (hit->id == ID_SENTENCE) {
         add_typed_command_to_palette(palette, items);
@@ -491,6 +510,7 @@ static void add_picker_item_for_search_hit(const Palette *palette, GPtrArray *it
                                                 console_get_keybinding_context(console)))
             item->refusal = refusal_for_selection(palette, action);
     }
+
     if (item)
         item->data = GUINT_TO_POINTER(palette->subjects->len);
     if (item && hit->group == HIT_PARTIAL)
@@ -509,6 +529,7 @@ static void demote_synonym_hits(GArray *hits, unsigned kinds)
         named |= hit->id != ID_OBJECT && !hit->by_synonym;
         named_here |= hit->id < ID_OWN && !hit->by_synonym && actions()[hit->id].where & kinds;
     }
+
     ARRAY_EACH (Hit, hit, hits) {
         const bool here = hit->id < ID_OWN && actions()[hit->id].where & kinds;
         if (named && hit->by_synonym && (named_here || !here))
@@ -521,6 +542,7 @@ static void rank_keyword_action_higher(GArray *hits, const char *typed, unsigned
     const Action *action = search_find_action_by_keyword(typed, kinds);
     if (!action)
         return;
+
     const Hit usual = {HIT_USUAL, .id = (int)(action - actions())};
     for (guint i = hits->len; i-- > 0;) {
         const Hit *hit = &g_array_index(hits, Hit, i);
@@ -541,11 +563,13 @@ static void continue_guest_search_on_next_node(const json_t *result, const GErro
     const ModelNode *member = action_choose_node_to_query(palette->model, NULL);
     const json_t *rows = json_object_get(result, "guests");
     palette->ask = NULL;
+
     for (size_t i = 0; i < MIN(json_array_size(rows), SHOWN); i++) {
         json_t *row = json_copy(json_array_get(rows, i));
         wire_set_integer(row, "teller", palette->next_node - 1);
         json_array_append_new(palette->found, row);
     }
+
     while (!palette->ask && palette->next_node < model_node_count(palette->model)) {
         const ModelNode *node = model_node_at(palette->model, palette->next_node++);
         if (node && node->connection == MODEL_CONNECTION_UP &&
@@ -555,6 +579,7 @@ static void continue_guest_search_on_next_node(const json_t *result, const GErro
                 json_pack("{s:o}", "search", wire_json_string_new(palette->query)),
                 SEARCH_DEADLINE, continue_guest_search_on_next_node, palette);
     }
+
     if (json_array_size(rows)) {
         picker_reload(palette->picker);
         console_queue_redraw(palette->console);
@@ -589,6 +614,7 @@ static void append_remote_guest_search_hits(Palette *palette, GArray *hits, cons
             hits->len < SHOWN)
             palette->pause = g_timeout_add(SEARCH_PAUSE, on_typing_paused, palette);
     }
+
     JSON_EACH (row, palette->found) {
         Hit hit = {.id = ID_OBJECT,
                    .object = model_find_object(palette->model,
@@ -746,6 +772,7 @@ static bool on_command_palette_picked(const PickerItem *item, gpointer user)
                                                    : NULL;
     g_autoptr(GPtrArray) targets = get_objects_palette_item_acts_on(palette, item);
     remember_query(palette);
+
     if (item->refusal && action) {
         if (action_offer_shutdown_if_running(
                 console, action,
@@ -754,10 +781,12 @@ static bool on_command_palette_picked(const PickerItem *item, gpointer user)
         console_show_refusal(console, action, NULL, item->refusal);
         return false;
     }
+
     const ModelObject *first = targets->len ? targets->pdata[0] : NULL;
     if (action && item->id != ID_SENTENCE &&
         match_words(palette->query, action->label) < MATCH_BEGINS)
         text_replace_with_copy(&console->sought, palette->query);
+
     if (item->id == ID_SENTENCE)
         command_line_run(console, palette->sentence, true);
     else if (g_array_index(palette->subjects, Subject, GPOINTER_TO_UINT(item->data)).asks)
@@ -785,6 +814,7 @@ static char *get_palette_item_clipboard_text(const PickerItem *item, gpointer us
     const Model *model = palette->model;
     g_autoptr(GPtrArray) targets = get_objects_palette_item_acts_on(palette, item);
     g_autoptr(json_t) params = json_object();
+
     if (item->id == ID_SENTENCE)
         return command_line_format(palette->sentence, model);
     if (item->id == ID_OBJECT && targets->len)
@@ -815,6 +845,7 @@ static void open_palette(Console *console, const Action *action, const char *typ
 {
     static const char *const keys[] = {
         "Enter", "choose", "Up", "history", "Ctrl-Y", "copy the command", "Esc", "leave", NULL};
+
     Palette *palette = g_new0(Palette, 1);
     g_autoptr(GPtrArray) targets = console_selected_objects(console);
     palette->console = console;
@@ -824,6 +855,7 @@ static void open_palette(Console *console, const Action *action, const char *typ
     palette->action = action;
     palette->model = console_inventory(console);
     model_add_change_listener(palette->model, on_inventory_changed, palette);
+
     PickerSetup setup = {.title = !action                    ? "Command"
                                   : action->where & ON_GUEST ? "Which guest"
                                                              : "Which node",
@@ -836,6 +868,7 @@ static void open_palette(Console *console, const Action *action, const char *typ
                          .chosen = on_command_palette_picked,
                          .user = palette,
                          .free_user = palette_free};
+
     palette->picker = picker_new(&setup);
     palette->node_timer = g_timeout_add(NODE_CHECK_INTERVAL, reload_if_nodes_changed, palette);
     console_push_overlay(console, palette->picker);

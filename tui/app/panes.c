@@ -57,6 +57,7 @@ static void format_running_tasks(char *buffer, size_t size, gpointer user)
         char one[128];
         if (g_strcmp0(task->state, "running") != 0)
             continue;
+
         g_autofree char *title = task_title(task);
         g_snprintf(one, sizeof one, "%s%s %.0f%%", *buffer ? "   " : "", title,
                    task->progress >= 0 ? task->progress : 0);
@@ -73,6 +74,7 @@ static void explain_why_guest_has_no_console(const ConsoleTarget *target, char *
     *buffer = '\0';
     if (!node || node->connection != MODEL_CONNECTION_UP || !target->guest)
         return;
+
     const ModelGuest *guest = (const ModelGuest *)model_find_object(
         model, node->base.node, OBJECT_GUEST, target->guest);
     if (!guest)
@@ -86,6 +88,7 @@ static Panes *ensure_panes(Console *console)
 {
     if (console->panes->pdata[console->cluster])
         return console->panes->pdata[console->cluster];
+
     Panes *panes = g_new0(Panes, 1);
     panes->console = console;
     panes->cluster = console_current_cluster(console);
@@ -97,6 +100,7 @@ static Panes *ensure_panes(Console *console)
                          .screen = console->screen,
                          .cluster = cluster_name(panes->cluster)};
     panes->consoles = consoles_new(consoles_get_stream_ops(), panes->opener, &host, panes);
+
     console->panes->pdata[console->cluster] = panes;
     return panes;
 }
@@ -105,6 +109,7 @@ void panes_free(Panes *panes)
 {
     if (!panes)
         return;
+
     consoles_free(panes->consoles);
     console_stream_factory_free(panes->opener);
     if (panes->paste)
@@ -123,12 +128,14 @@ void console_open_terminal(Console *console, const ModelObject *object, bool is_
     g_autoptr(GError) error = NULL;
     Panes *panes = ensure_panes(console);
     const ModelNode *node = model_node_at(console_inventory(console), object->node);
+
     gboolean opened;
     if (object->kind == OBJECT_GUEST)
         opened = consoles_open_guest(panes->consoles, node->name, model_object_get_id(object),
                                      ((const ModelGuest *)object)->name, is_console, &error);
     else
         opened = consoles_open_node(panes->consoles, node->name, &error);
+
     if (opened)
         console_open_view(console, &view_pane, NULL);
     else
@@ -273,6 +280,7 @@ static bool panes_handle_key(gpointer data, Key key)
 {
     Panes *panes = data;
     g_clear_pointer(&panes->command, g_free);
+
     if (key == K_PASTE_BEGIN) {
         if (!panes->paste)
             panes->paste = g_string_new(NULL);

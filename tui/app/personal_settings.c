@@ -50,16 +50,33 @@ static void apply_personal_settings(Console *console, ConsoleSetup *setup)
     options.charts = loaded->charts;
     for (int kind = 0; kind < OBJECT_KIND_COUNT; kind++)
         options.columns[kind] = loaded->columns[kind];
+
     console->edited_options = options;
     console->options = &console->edited_options;
     console_setup_free(console->edited);
     console->edited = setup;
+
     shared_settings_apply_to_console(console);
+}
+
+/* Loads the settings, and checks that their keys can be bound. */
+static ConsoleSetup *load_valid_settings(GError **error)
+{
+    static const char *const no_words[] = {NULL};
+    g_autoptr(ConsoleSetup) setup = console_setup_load(no_words, error);
+    if (!setup)
+        return NULL;
+
+    const ConsoleOptions *loaded = console_setup_get_options(setup);
+    g_autoptr(ActionKeyBindings) keys =
+        action_key_bindings_new(loaded->bindings, loaded->binding_count, error);
+    if (!keys)
+        return NULL;
+    return g_steal_pointer(&setup);
 }
 
 void console_edit_settings(Console *console)
 {
-    static const char *const no_words[] = {NULL};
     g_autofree char *path =
         g_build_filename(g_get_user_config_dir(), "gantry", "config.yaml", NULL);
     g_autoptr(GError) error = NULL;
@@ -67,18 +84,15 @@ void console_edit_settings(Console *console)
         console_notify(console, ROLE_ERROR, "%s", error->message);
         return;
     }
-    ConsoleSetup *setup = console_setup_load(no_words, &error);
-    const ConsoleOptions *loaded = setup ? console_setup_get_options(setup) : NULL;
-    g_autoptr(ActionKeyBindings) keys =
-        loaded ? action_key_bindings_new(loaded->bindings, loaded->binding_count, &error)
-               : NULL;
-    if (keys) {
-        apply_personal_settings(console, setup);
-        console_notify(console, ROLE_TEXT, "Your settings are applied");
-        console_show_warnings(console, loaded->warnings);
+
+    ConsoleSetup *setup = load_valid_settings(&error);
+    if (!setup) {
+        console_notify(console, ROLE_ERROR,
+                       "Settings not applied; correct this error first: %s", error->message);
         return;
     }
-    console_setup_free(setup);
-    console_notify(console, ROLE_ERROR, "Settings not applied; correct this error first: %s",
-                   error->message);
+
+    apply_personal_settings(console, setup);
+    console_notify(console, ROLE_TEXT, "Your settings are applied");
+    console_show_warnings(console, console_setup_get_options(setup)->warnings);
 }

@@ -63,6 +63,7 @@ static void show_prompt(Console *console, Cluster *cluster, guint node, const Pr
     form.count = MIN(prompt->count, FORM_FIELDS_MAX);
     for (guint i = 0; i < form.count; i++)
         form.fields[i] = (FormField){prompt->fields[i].label, NULL, !prompt->fields[i].echo};
+
     Overlay *overlay = form_new(&form);
     console_push_overlay(console, overlay);
     g_hash_table_insert(console->prompts, hash_key_for_node_prompt(console, cluster, node),
@@ -102,6 +103,7 @@ void console_show_next_prompt(Console *console)
     if (console->overlays->len || console->filtering || console->pasting ||
         console_current_view(console)->class->whole)
         return;
+
     const Prompt *prompt = find_pending_prompt(console, &cluster, &node);
     if (prompt)
         show_prompt(console, cluster, node, prompt);

@@ -33,6 +33,7 @@ static void add_cluster(ConsoleSetup *setup, const char *name, const char *const
                 member.via = take_string_ownership(setup, g_strdup(one->words[0]));
         g_array_append_val(members, member);
     }
+
     ClusterSetup cluster = {take_string_ownership(setup, g_strdup(name)),
                             (const ClusterMember *)(gpointer)members->data, members->len,
                             FALSE};
@@ -60,11 +61,13 @@ static void add_clusters_from_arguments(ConsoleSetup *setup, const char *const *
         else
             g_ptr_array_add(targets, (gpointer)(gintptr)*word);
     }
+
     if (targets->len) {
         const char *name = targets->pdata[0];
         g_ptr_array_add(targets, NULL);
         add_cluster(setup, name, (const char *const *)targets->pdata, NULL);
     }
+
     for (const ConsoleCluster *cluster = setup->named; !*words && cluster && cluster->name;
          cluster++)
         add_cluster(setup, cluster->name, (const char *const *)cluster->nodes, cluster->via);
@@ -119,12 +122,14 @@ static void apply_appearance(ConsoleSetup *setup)
     static const int colours[] = {0, 8, 16, 256, SKIN_EXACT};
     const ConsoleConfig *config = setup->config;
     ConsoleOptions *options = &setup->options;
+
     options->own = config;
     options->readonly = config->readonly;
     options->ascii = config->ascii;
     options->mouse = config->mouse;
     options->colours = colours[config->colours];
     options->charts = config_chart_style(config);
+
     /* If the file sets no skin, the one last chosen in the console is used. */
     if (strcmp(config->skin, "terminal") == 0 && !config->styles->name)
         return;
@@ -142,6 +147,7 @@ static void apply_bindings_columns_and_commands(ConsoleSetup *setup)
             setup->options.columns[kind] =
                 take_string_ownership(setup, g_strjoinv(" ", columns->words));
     }
+
     setup->options.bindings = (const ActionBinding *)(gpointer)setup->bindings->data;
     setup->options.binding_count = setup->bindings->len;
     setup->options.commands = config->commands;
@@ -155,6 +161,7 @@ ConsoleSetup *console_setup_load(const char *const *words, GError **error)
     setup->clusters = g_array_new(FALSE, TRUE, sizeof(ClusterSetup));
     setup->bindings = g_array_new(FALSE, TRUE, sizeof(ActionBinding));
     setup->options.warnings = g_ptr_array_new_with_free_func(g_free);
+
     setup->config = conf_console_load(NULL, console_get_settings_validators(),
                                       setup->options.warnings, error);
     if (!setup->config)
@@ -162,6 +169,7 @@ ConsoleSetup *console_setup_load(const char *const *words, GError **error)
     setup->named = conf_clusters_load(NULL, setup->options.warnings, error);
     if (!setup->named)
         return NULL;
+
     add_clusters_from_arguments(setup, words);
     apply_appearance(setup);
     apply_bindings_columns_and_commands(setup);
@@ -174,6 +182,7 @@ void console_setup_free(ConsoleSetup *setup)
 {
     if (!setup)
         return;
+
     conf_console_free(setup->config);
     conf_clusters_free(setup->named);
     g_array_unref(setup->clusters);

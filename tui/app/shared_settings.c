@@ -17,10 +17,12 @@ static bool apply_key_bindings(Console *console, const ConsoleConfig *config, GE
     g_autoptr(GPtrArray) texts = g_ptr_array_new_with_free_func(g_free);
     config_add_bindings(bindings, texts, config ? config->keys : NULL);
     g_array_append_vals(bindings, console->options->bindings, console->options->binding_count);
+
     ActionKeyBindings *keys = action_key_bindings_new(
         (const ActionBinding *)(gpointer)bindings->data, bindings->len, error);
     if (!keys)
         return false;
+
     action_key_bindings_free(console->keys);
     console->keys = keys;
     return true;
@@ -38,6 +40,7 @@ static void apply_skin(Console *console, const ConsoleConfig *config)
     const char *name = config ? config->skin : NULL;
     if (is_own)
         name = own_skin ? own->skin : chosen;
+
     g_autoptr(Skin) skin = skin_from_config(
         name ? name : "terminal", is_own || !config ? NULL : config->styles, own_styles);
     screen_set_skin(console->screen, skin);
@@ -52,6 +55,7 @@ void shared_settings_apply_chart_style(Console *console)
         name = ui_state_get(console->state, "charts");
     if (!name && config)
         name = config_chart_style(config);
+
     if (!name || !chart_style_from_name(name, &console->charts))
         console->charts = CHART_BRAILLE;
 }
@@ -75,6 +79,7 @@ static void apply_shared_column_settings(Console *console, const ConsoleConfig *
         if (console_view_object_kind(one->name, &kind))
             console->shared_columns[kind] = g_strjoinv(" ", one->words);
     }
+
     for (guint i = 0; i < console->view_count; i++) {
         const View *view = &console->views[i];
         Table *table =
@@ -100,6 +105,7 @@ void shared_settings_apply_to_console(Console *console)
         warn_invalid_settings(console, console_current_cluster(console), error);
         return;
     }
+
     apply_shared_column_settings(console, config);
     shared_settings_apply_chart_style(console);
     apply_skin(console, config);
@@ -113,15 +119,18 @@ void shared_settings_load(Cluster *cluster, const char *text, gpointer user)
     guint index;
     if (!g_ptr_array_find(console->clusters, cluster, &index))
         return;
+
     g_autoptr(GPtrArray) warnings = g_ptr_array_new_with_free_func(g_free);
-    ConsoleConfig *config =
-        text ? conf_shared_parse("the cluster's settings", text, strlen(text),
-                                 console_get_settings_validators(), warnings, &error)
-             : NULL;
+    ConsoleConfig *config = NULL;
+    if (text)
+        config = conf_shared_parse("the cluster's settings", text, strlen(text),
+                                   console_get_settings_validators(), warnings, &error);
+
     conf_console_free(console->shared->pdata[index]);
     console->shared->pdata[index] = config;
     if (index == console->cluster)
         shared_settings_apply_to_console(console);
+
     console_show_warnings(console, warnings);
     if (error)
         warn_invalid_settings(console, cluster, error);

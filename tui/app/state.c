@@ -20,6 +20,7 @@ State *ui_state_load(char **problem)
     State *state = g_new0(State, 1);
     state->path = g_build_filename(g_get_user_state_dir(), "gantry", "state.json", NULL);
     state->changes = json_object();
+
     GStatBuf info;
     if (g_stat(state->path, &info) == 0) {
         if (info.st_size <= SIZE_MAX_STATE && S_ISREG(info.st_mode))
@@ -29,6 +30,7 @@ State *ui_state_load(char **problem)
             wire_json_unref_and_set(&state->values, NULL);
         }
     }
+
     if (!state->values)
         state->values = json_object();
     return state;
@@ -60,6 +62,7 @@ static char *write_file(const State *state)
     g_autofree char *directory = g_path_get_dirname(state->path);
     if (g_mkdir_with_parents(directory, 0700) != 0)
         return g_strdup_printf("%s: %s", directory, g_strerror(errno));
+
     g_autofree char *text = json_dumps(state->values, JSON_INDENT(2) | JSON_SORT_KEYS);
     g_autoptr(GError) error = NULL;
     gboolean written = io_replace_path(state->path, text, -1, 0644, &error);
@@ -70,10 +73,12 @@ char *ui_state_save_changes(State *state)
 {
     if (json_object_size(state->changes) == 0)
         return NULL;
+
     g_autofree char *unreadable = NULL;
     State *stored = ui_state_load(&unreadable);
     JSON_MEMBERS (key, value, state->changes)
         set_or_delete_state_key(stored, key, json_string_value(value));
+
     char *problem = write_file(unreadable ? state : stored);
     ui_state_free(stored);
     if (!problem)

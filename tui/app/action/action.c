@@ -712,6 +712,7 @@ void action_add_input_to_params(const Action *action, const char *typed, json_t 
         wire_set_string(params, action->field, typed);
         return;
     }
+
     g_auto(GStrv) words = g_strsplit_set(typed, " ,", -1);
     for (char **word = words; *word; word++) {
         const char *tag = *word + (**word == '-' || **word == '+');
@@ -748,6 +749,7 @@ static bool parse_key_bindings(const char *text, Key *keys, GError **error)
 {
     int count = 0;
     memset(keys, 0, ACTION_KEYS_MAX * sizeof *keys);
+
     SPLIT_EACH (word, text, " ") {
         if (!*word)
             continue;
@@ -769,6 +771,7 @@ ActionKeyBindings *action_key_bindings_new(const ActionBinding *bindings, guint 
     for (guint i = 0; i < action_count(); i++)
         if (!parse_key_bindings(table[i].keys, keys->keys[i], error))
             return NULL;
+
     for (guint i = 0; i < count; i++) {
         const Action *action = action_find(bindings[i].action);
         if (!action)
@@ -781,6 +784,7 @@ ActionKeyBindings *action_key_bindings_new(const ActionBinding *bindings, guint 
         if (!parse_key_bindings(bindings[i].keys, keys->keys[action - table], error))
             return NULL;
     }
+
     return g_steal_pointer(&keys);
 }
 

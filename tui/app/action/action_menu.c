@@ -94,8 +94,10 @@ static PickerItem *add_action_to_menu(Console *console, GPtrArray *items, const 
             ? console_action_refusal(console, action, targets)
             : action_refusal_if_no_target_allowed(action, console_inventory(console), targets,
                                                   console->options->readonly);
+
     const char *text = KEY_TEXT(console, action);
     (void)key_parse_keystroke_name(action->menu ? action->menu : text, &item->key);
+
     /* Also show how to run the action from the guest list, where the letter's meaning may
      * differ. */
     if (!item->key || !(action->where & ON_GUEST))
@@ -115,6 +117,7 @@ static const Action *find_opposite_action(const Menu *menu, const Action *action
     const ModelGuest *guest = targets->len == 1 ? targets->pdata[0] : NULL;
     if (!guest || guest->base.kind != OBJECT_GUEST)
         return NULL;
+
     const struct {
         const char *on, *off;
         bool in_effect;
@@ -149,6 +152,7 @@ static void add_user_defined_commands(const Console *console, GPtrArray *items,
     for (int i = 0; object && all && all[i].name; i++) {
         if (!console_user_command_applies(&all[i], 1u << object->kind))
             continue;
+
         g_autofree char *words = g_strjoinv(" ", all[i].command);
         PickerItem *item = picker_add(items, ID_OWN + i, all[i].name, words);
         item->refusal = console->options->readonly ? g_strdup(CONSOLE_READONLY) : NULL;
@@ -191,6 +195,7 @@ static GPtrArray *list_all_menu_actions(const char *typed, gpointer user)
     GPtrArray *items = picker_items_new();
     g_autoptr(GPtrArray) targets =
         inventory_refs_resolve(menu->subjects, console_inventory(console));
+
     for (const ActionGroup *group = groups; group->title; group++)
         for (guint i = 0; i < ACTION_GROUP_MAX && group->actions[i]; i++) {
             const Action *action = action_find(group->actions[i]);
@@ -203,11 +208,13 @@ static GPtrArray *list_all_menu_actions(const char *typed, gpointer user)
             if (action->needs & RUN_ALONE && item->refusal)
                 g_ptr_array_remove_index(items, items->len - 1);
         }
+
     if (targets->len == 1)
         add_row_actions(console, items, targets);
     for (guint i = 0; i < action_count(); i++)
         if (is_action_in_menu(&actions()[i], targets) && !menu_contains_action(items, i))
             (void)add_action_to_menu(console, items, &actions()[i], targets);
+
     add_user_defined_commands(console, items, targets);
     return items;
 }
@@ -218,6 +225,7 @@ static GPtrArray *list_menu_actions_with_more_row(const char *typed, gpointer us
     guint rare = 0;
     PTR_EACH (const PickerItem, item, items)
         rare += !item->group;
+
     g_autofree char *label = g_strdup_printf("%u more actions", rare);
     PickerItem *more = picker_add(items, ID_MORE, label, "list and search all actions");
     more->group = "More";
@@ -259,6 +267,14 @@ static void add_matching_help_topics(GPtrArray *items, char *const *words, int l
     }
 }
 
+/* `applies` says whether the action applies to the selected objects. */
+static bool is_action_searchable(const Action *action, bool applies)
+{
+    if (applies)
+        return action->params || action_operates_on_objects(action);
+    return action_operates_on_objects(action) && !(action->where & ~(unsigned)IN_ANY);
+}
+
 /* Appends further menu items that match the typed words: tabs and forms of the selected
  * objects, actions that need no selection or are on another page, and help topics. */
 static void add_matching_actions_and_topics(const Menu *menu, GPtrArray *items,
@@ -268,17 +284,18 @@ static void add_matching_actions_and_topics(const Menu *menu, GPtrArray *items,
     g_autoptr(GPtrArray) targets =
         inventory_refs_resolve(menu->subjects, console_inventory(menu->console)),
                          own = g_ptr_array_new(), others = g_ptr_array_new();
+
     for (const Action *action = actions(); action->name; action++) {
+        if (action->retired || menu_contains_action(items, (guint)(action - actions())))
+            continue;
+
         const bool applies = targets->len && action_applies_to(action, targets->pdata[0]);
-        if (!action->retired && !menu_contains_action(items, (guint)(action - actions())) &&
-            (applies ? action->params || action_operates_on_objects(action)
-                     : action_operates_on_objects(action) &&
-                           !(action->where & ~(unsigned)IN_ANY)) &&
-            search_score_action(action, words))
+        if (is_action_searchable(action, applies) && search_score_action(action, words))
             g_ptr_array_add(applies ? own : others, (gpointer)(gintptr)action);
     }
     g_ptr_array_sort_with_data(own, compare_scores, words);
     g_ptr_array_sort_with_data(others, compare_scores, words);
+
     PTR_EACH (const Action, action, own)
         (void)add_action_to_menu(menu->console, items, action, targets);
     const int best = others->len ? search_score_action(others->pdata[0], words) : 0;
@@ -293,6 +310,7 @@ static GPtrArray *list_menu_items_matching_text(const char *typed, gpointer user
     Menu *menu = user;
     GPtrArray *items = list_all_menu_actions(typed, menu);
     text_replace_with_copy(&menu->typed, typed);
+
     for (guint i = items->len; i-- > 0;) {
         const PickerItem *item = items->pdata[i];
         g_autofree char *text = g_strconcat(
@@ -300,6 +318,7 @@ static GPtrArray *list_menu_items_matching_text(const char *typed, gpointer user
         if (match_words(typed, text) < MATCH_BEGINS)
             g_ptr_array_remove_index(items, i);
     }
+
     g_ptr_array_sort_with_data(items, compare_menu_items, menu->typed);
     if (strlen(typed) >= SEARCH_FROM)
         add_matching_actions_and_topics(menu, items, typed);
@@ -334,6 +353,7 @@ static bool on_menu_picked(const PickerItem *item, gpointer user)
         console_push_overlay(console, picker_new(&setup));
         return true;
     }
+
     g_autoptr(GPtrArray) targets =
         inventory_refs_resolve(menu->subjects, console_inventory(console));
     const Action *action = item->id < ID_OWN ? &actions()[item->id] : NULL;
@@ -342,6 +362,7 @@ static bool on_menu_picked(const PickerItem *item, gpointer user)
                        menu->subjects->len - targets->len, menu->subjects->len);
         return true;
     }
+
     if (item->refusal && action) {
         if (action_offer_shutdown_if_running(console, action, targets))
             return true;
@@ -349,6 +370,7 @@ static bool on_menu_picked(const PickerItem *item, gpointer user)
         console->message_answers_dialog = true;
         return false;
     }
+
     if (action && menu->typed && match_words(menu->typed, action->label) < MATCH_BEGINS)
         text_replace_with_copy(&console->sought, menu->typed);
     if (action)
@@ -379,6 +401,7 @@ static void on_guest_details(const json_t *result, const GError *error, gpointer
     menu->is_protected = wire_get_boolean(result, "protection", FALSE);
     if (!menu->is_protected || !menu->console->screen)
         return;
+
     picker_reload(menu->overlay);
     console_queue_redraw(menu->console);
 }
@@ -390,9 +413,11 @@ void console_open_action_menu(Console *console)
     g_autoptr(GPtrArray) targets = console_selected_objects(console);
     if (targets->len == 0 && !(console_get_keybinding_context(console) & IN_CLUSTER))
         return;
+
     Menu *menu = g_rc_box_new(Menu);
     *menu = (Menu){console, inventory_refs_from_objects(targets),
                    format_menu_title(console, targets)};
+
     g_autoptr(GPtrArray) items = list_all_menu_actions("", menu);
     bool grouped = items->len > SHORT_LIST && ((const PickerItem *)items->pdata[0])->group &&
                    screen_rows(console->screen) >= 22 && screen_columns(console->screen) >= 72;
@@ -403,6 +428,7 @@ void console_open_action_menu(Console *console)
     setup.keys = grouped ? keys : NULL;
     menu->overlay = picker_new(&setup);
     console_push_overlay(console, menu->overlay);
+
     const ModelObject *only = targets->len == 1 ? targets->pdata[0] : NULL;
     if (only && only->kind == OBJECT_GUEST)
         menu->query = cluster_call(console_current_cluster(console), only->node, "guest.show",

@@ -59,6 +59,7 @@ guint console_describe_backups_to_prune(const json_t *preview, GString *text)
     WIRE_EACH (pruned_backup_item, backup, backups)
         if (!WIRE_OR(backup, kept, true) && count++ < shown)
             g_string_append_printf(lines, "  %s  %s\n", backup.id, WIRE_OR(backup, name, ""));
+
     g_string_append_printf(text, "This deletes %u of %zu backups on storage %s:\n%s", count,
                            json_array_size(backups),
                            wire_get_string(preview, "storage", "(default)"), lines->str);
@@ -112,5 +113,6 @@ void console_show_firewall_verdict(Console *console, const json_t *result)
         page_add_line(page, ROLE_TEXT, line);
     JSON_EACH (remark, json_object_get(result, "remarks"))
         page_add_line(page, ROLE_WARNING, json_string_value(remark));
+
     list_show_text_dialog(console, "The firewall's verdict", page);
 }

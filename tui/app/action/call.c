@@ -40,6 +40,7 @@ PendingAction *pending_action_new(Console *console, const Action *action, const 
                                .preset = json_object(),
                                .offers = json_object(),
                                .known = json_object()};
+
     if (action->command == DO_RUN && action->needs & RUN_ON_NODE)
         wire_set_string(pending->given, "node", node->name);
     else if (action->command != DO_RUN && action->params)
@@ -56,6 +57,7 @@ void pending_action_free(gpointer data)
     char *texts[] = {pending->node,   pending->about,  pending->name,
                      pending->notice, pending->loss,   pending->only,
                      pending->lacks,  pending->placed, pending->task};
+
     for (size_t i = 0; i < G_N_ELEMENTS(objects); i++)
         json_decref(objects[i]);
     for (size_t i = 0; i < G_N_ELEMENTS(texts); i++)
@@ -88,6 +90,7 @@ static const ModelNode *node_of_chosen_guest(const PendingAction *pending,
     const char *word = wire_get_string(pending->params, field, NULL);
     if (!word || !node || !node->cluster)
         return node;
+
     const ModelNode *found = NULL;
     PTR_EACH (const ModelObject, guest, model_get_objects_of_kind(model, OBJECT_GUEST)) {
         const ModelNode *owner =
@@ -150,6 +153,7 @@ bool console_buffer_key_while_form_opens(Console *console, Key key)
     PendingAction *pending = console->opening;
     if (!pending || console->overlays->len > 0 || key == K_CTRL('z'))
         return false;
+
     if (key == K_ESC || key == K_CTRL('c')) {
         console->opening = NULL;
         if (pending->problem)
@@ -159,6 +163,7 @@ bool console_buffer_key_while_form_opens(Console *console, Key key)
             console_notify(console, ROLE_TEXT, "%s: nothing was done", pending->action->label);
         return true;
     }
+
     /* Track the paste markers here too: if no form opens, the rest of a paste must still not
      * trigger key bindings. */
     if (key == K_PASTE_BEGIN || key == K_PASTE_END)
@@ -192,6 +197,7 @@ static void reopen_form(PendingAction *pending, GError *problem)
 {
     g_clear_error(&pending->problem);
     pending->problem = problem;
+
     if (!pending->typed)
         pending_action_free(pending);
     else if (!can_reopen_form(pending))
@@ -209,6 +215,7 @@ static void show_deferred_task_error(const PendingAction *pending)
     Console *console = pending->console;
     if (!console->screen || !g_str_equal(console->form_task, pending->task))
         return;
+
     *console->form_task = '\0';
     PTR_EACH (const Message, message, console->messages)
         if (message->role == ROLE_ERROR && g_str_equal(message->task.id, pending->task))
@@ -222,6 +229,7 @@ static void on_task_end(const json_t *task, const GError *error, gpointer user)
         pending->console->screen && !error && task_state_of(task) == TASK_FAILED;
     if (!failed || !can_reopen_form(pending))
         show_deferred_task_error(pending);
+
     if (pending->console->screen && error) { /* task may yet succeed: don't reopen the form */
         wire_error_set(
             &pending->problem, WIRE_ERROR_FAILED,
@@ -245,16 +253,19 @@ static void on_action_reply(const json_t *answer, const GError *error, gpointer 
     const Action *action = pending->action;
     const char *task = wire_get_string(answer, "task", NULL);
     bool keeps = json_object_size(pending->typed) > 0 && !(task && action->reports);
+
     pending_action_mark_rpc_done(pending);
     g_clear_error(&pending->problem);
     if (!console->screen) { /* the console is shutting down */
         pending_action_free(pending);
         return;
     }
+
     if (task && keeps) {
         text_replace_with_copy(&pending->task, task);
         g_strlcpy(console->form_task, task, sizeof console->form_task);
     }
+
     if (!error || !can_reopen_form(pending)) {
         Result *result =
             action_result_new(console, action->method, pending->params, 1, pending->name);
@@ -262,6 +273,7 @@ static void on_action_reply(const json_t *answer, const GError *error, gpointer 
         action_result_record_reply(result, choose_node_to_call(pending), pending->name, answer,
                                    error);
     }
+
     if (!error)
         follow_up_call_after_action(console, pending->cluster, choose_node_to_call(pending),
                                     action, pending->params, pending->name, answer);
@@ -272,6 +284,7 @@ static void on_action_reply(const json_t *answer, const GError *error, gpointer 
         (void)json_object_set(shown, "preview", json_object_get(pending->params, "preview"));
         action->shows(console, shown);
     }
+
     if (error)
         reopen_form(pending, g_error_copy(error));
     else if (task && keeps)
@@ -289,6 +302,7 @@ static void on_subcommand_ended(const char *outcome, const GError *error, bool w
     g_autofree char *title = action_title(pending->action);
     if (watched)
         pending->submitted = g_get_monotonic_time();
+
     if (!console->screen || (!outcome && !error)) {
         pending_action_free(pending);
     } else if (!error) {
@@ -365,6 +379,7 @@ void pending_action_submit(PendingAction *pending, json_t *params)
         pending_action_free(pending);
         return;
     }
+
     (void)json_object_update(params, pending->given);
     form_choices_add_implied_params(pending, params);
     if (pending->action->compose)
@@ -392,6 +407,7 @@ static void set_action_target(PendingAction *pending, const ModelObject *object)
     pending->about = guest ? g_strdup_printf("%s %s", id, pending->name)
                            : g_strdup_printf("%s of %s", id, pending->node);
     wire_set_string(pending->given, guest ? "guest" : "network", id);
+
     if (!guest)
         return;
     pending->facts = guest_type_and_state_to_json((const ModelGuest *)object);
@@ -431,6 +447,7 @@ static void begin_action(PendingAction *pending)
         pending->problem = g_steal_pointer(&draft->problem);
         console_discard_draft(pending->console);
     }
+
     if (action->recovery) {
         const ModelNode *node = pending_action_get_node(pending);
         if (node)
@@ -439,6 +456,7 @@ static void begin_action(PendingAction *pending)
         pending_action_free(pending);
         return;
     }
+
     if (pending->at_once && has_all_required_params(pending))
         pending_action_submit(pending, json_deep_copy(pending->preset));
     else if (action_has_form(action) &&
@@ -476,6 +494,7 @@ static const ModelNode *choose_node_for_action(Console *console, const Action *a
     const Model *model = console_inventory(console);
     const GPtrArray *nodes = model_get_objects_of_kind(model, OBJECT_NODE);
     const ModelObject *first = targets->len ? targets->pdata[0] : NULL;
+
     if (!(action->needs & RUN_ON_NODE) && !(action->where & ON_GUEST))
         return action_choose_node_to_query(model, NULL);
     if (first && (action->command != DO_RUN || first->kind == OBJECT_NODE ||
@@ -491,6 +510,7 @@ char *console_action_refusal(Console *console, const Action *action, const GPtrA
 {
     const ModelObject *object = find_action_object(action, targets);
     const ModelNode *node = choose_node_for_action(console, action, targets);
+
     if (!object && (action->where & ON_GUEST || action->needs & RUN_ON_LINK))
         return g_strdup(action->needs & RUN_ON_LINK
                             ? "select an interface in the Network section first"
@@ -498,6 +518,7 @@ char *console_action_refusal(Console *console, const Action *action, const GPtrA
     if (object && action_accepts_many_guests(action))
         return action_refusal_if_no_target_allowed(action, console_inventory(console), targets,
                                                    console->options->readonly);
+
     if (!object && node && action->needs & RUN_ON_NODE)
         object = &node->base;
     return action_refusal(action, console_inventory(console), object,
@@ -526,6 +547,7 @@ static GPtrArray *list_node_picker_items(const char *typed, gpointer user)
         item->refusal = action_refusal(choice->action, model, &node->base,
                                        choice->console->options->readonly);
     }
+
     g_ptr_array_sort(items, compare_disabled_choices_last); /* a stable sort */
     return items;
 }
@@ -535,6 +557,7 @@ static bool on_node_picked(const PickerItem *item, gpointer user)
     const NodeChoice *choice = user;
     if (show_refusal_if_any(choice->console, choice->action, item->refusal))
         return false;
+
     ModelObject *node =
         (ModelObject *)model_node_at(console_inventory(choice->console), (guint)item->id);
     g_autoptr(GPtrArray) targets = object_to_array(node);
@@ -563,24 +586,30 @@ static bool begin_action_with_auto_placement(Console *console, const Action *act
                                              const GPtrArray *targets, const json_t *preset)
 {
     const ModelNode *member = action_choose_node_to_query(console_inventory(console), NULL);
-    const PendingAction *draft = console->draft;
-    if (!action->places || !member || !member->cluster ||
-        get_first_object_if_kind_is(targets, OBJECT_NODE) ||
+    if (!action->places || !member || !member->cluster)
+        return false;
+    if (get_first_object_if_kind_is(targets, OBJECT_NODE) ||
         get_first_object_if_kind_is(targets, OBJECT_STORAGE) ||
         get_first_object_if_kind_is(targets, OBJECT_LINK))
         return false;
-    const ModelNode *drafted =
-        draft && draft->action == action && draft->cluster == console_current_cluster(console)
-            ? pending_action_get_node(draft)
-            : NULL;
-    g_autofree char *reason =
-        action_refusal(action, console_inventory(console), &(drafted ? drafted : member)->base,
-                       console->options->readonly);
+
+    const PendingAction *draft = console->draft;
+    const ModelNode *drafted = NULL;
+    if (draft && draft->action == action && draft->cluster == console_current_cluster(console))
+        drafted = pending_action_get_node(draft);
+    const ModelNode *node = drafted ? drafted : member;
+
+    g_autofree char *reason = action_refusal(action, console_inventory(console), &node->base,
+                                             console->options->readonly);
     if (show_refusal_if_any(console, action, reason))
         return true;
-    PendingAction *pending = pending_action_new(console, action, drafted ? drafted : member);
+
+    PendingAction *pending = pending_action_new(console, action, node);
     (void)json_object_update_new(pending->preset, json_deep_copy(preset));
-    (drafted ? begin_action : form_open_on_auto_chosen_node)(pending);
+    if (drafted)
+        begin_action(pending);
+    else
+        form_open_on_auto_chosen_node(pending);
     return true;
 }
 
@@ -618,6 +647,7 @@ static PendingAction *prepare_bulk_action(Console *console, const Action *action
     const Model *model = console_inventory(console);
     g_autoptr(GPtrArray) able = g_ptr_array_new();
     g_autofree char *notice = action_describe_targets(action, model, targets, able);
+
     const ModelGuest *first = able->pdata[0];
     PendingAction *pending =
         pending_action_new(console, action, model_node_at(model, first->base.node));
@@ -626,6 +656,7 @@ static PendingAction *prepare_bulk_action(Console *console, const Action *action
         if (guest->kind != first->kind)
             (void)json_object_update_new(pending->facts,
                                          json_pack("{s:s,s:s}", "type", "", "running", ""));
+
     pending->subjects = inventory_refs_from_objects(able);
     pending->notice = g_strdup(notice);
     pending->loss = g_steal_pointer(&notice);
@@ -639,6 +670,7 @@ void console_open_action_form(Console *console, const Action *action, const GPtr
 {
     if (begin_action_with_auto_placement(console, action, targets, preset))
         return;
+
     const ModelObject *object = find_action_object(action, targets);
     const ModelNode *node = choose_node_for_action(console, action, targets);
     bool several = targets->len > 1 &&
@@ -653,6 +685,7 @@ void console_open_action_form(Console *console, const Action *action, const GPtr
         console_choose_node(console, action);
         return;
     }
+
     PendingAction *pending = several ? prepare_bulk_action(console, action, targets)
                                      : pending_action_new(console, action, node);
     if (object && !several)
@@ -661,6 +694,7 @@ void console_open_action_form(Console *console, const Action *action, const GPtr
         prefill_from_selection(pending, targets->pdata[0]);
     (void)json_object_update_new(pending->preset, json_deep_copy(preset));
     pending->at_once = at_once;
+
     begin_action(pending);
 }
 
@@ -676,6 +710,7 @@ void console_begin_action(Console *console, const Action *action, const ActionCa
                             : call->node == CALL_ANY_NODE
                                 ? action_choose_node_to_query(model, NULL)
                                 : model_node_at(model, call->node);
+
     if (guest && json_object_get(given, "over") &&
         !is_owning_node_connected(model, &guest->base)) {
         console_show_refusal(console, action, NULL,
@@ -686,6 +721,7 @@ void console_begin_action(Console *console, const Action *action, const ActionCa
         action_refusal_on_node(action, model, node, guest, console->options->readonly);
     if (show_refusal_if_any(console, action, reason) || !node)
         return;
+
     PendingAction *pending = pending_action_new(console, action, node);
     (void)json_object_update(pending->given, given);
     (void)json_object_update(pending->preset, preset);
@@ -700,5 +736,6 @@ void console_begin_action(Console *console, const Action *action, const ActionCa
         pending->name = g_strdup(call->name);
         pending->about = g_strdup(call->name);
     }
+
     begin_action(pending);
 }

@@ -55,6 +55,7 @@ static void on_queued_call_reply(const json_t *answer, const GError *error, gpoi
         finish_call(call, answer, error);
         return;
     }
+
     g_clear_error(&call->refusal);
     call->refusal = g_error_copy(error);
     console_notify(call->console, ROLE_TEXT, "Waiting for your last task to end, at most %d s",

@@ -134,6 +134,7 @@ static guint count_words_matching_action_name(char *const *words, const Action *
         !(action_operates_on_objects(action) || action_opens_object(action)) ||
         action->where == ON_TASK)
         return 0;
+
     const char *phrases[] = {
         action->name, action->label,
         action->params && action->command != DO_RUN ? NULL : action->method,
@@ -143,6 +144,7 @@ static guint count_words_matching_action_name(char *const *words, const Action *
         if (!action->field ||
             phrases[i] != action->method) /* skip the method name: prompting actions share it */
             count = MAX(count, count_words_matching_phrase(words, phrases[i]));
+
     for (size_t i = 0; i < G_N_ELEMENTS(aliases); i++)
         if (g_str_equal(aliases[i][1], action->name))
             count = MAX(count, count_words_matching_phrase(words, aliases[i][0]));
@@ -180,6 +182,7 @@ static bool add_guests_matching_id_or_name(const Model *model, const char *word,
     ARRAY_EACH (const CatalogEntry, entry, catalog_list_guests(model)) {
         if (!catalog_entry_is_named(entry, word))
             continue;
+
         found = true;
         if (!g_ptr_array_find(targets, entry->guest, NULL))
             g_ptr_array_add(targets, entry->guest);
@@ -307,11 +310,16 @@ static const WireParameter *next_required_param(const CommandLine *self)
 /* Rejects a typed option that the action's dialog would not show, or would ignore. */
 static bool accepts_option(const Action *action, const WireParameter *row)
 {
-    return row && action->command != DO_MOVE && !action->removal && !action->recovery &&
-           !row->secret && row->names != WIRE_NAMES_FILE &&
-           !parameter_name_in_list(row->name, "guest confirm") &&
-           (action_has_form(action) || action->command == DO_NONE) &&
-           (!action->only || row->required || parameter_name_in_list(row->name, action->only));
+    if (!row || row->secret || row->names == WIRE_NAMES_FILE ||
+        parameter_name_in_list(row->name, "guest confirm"))
+        return false;
+
+    if (action->command == DO_MOVE || action->removal || action->recovery)
+        return false;
+    if (!action_has_form(action) && action->command != DO_NONE)
+        return false;
+
+    return !action->only || row->required || parameter_name_in_list(row->name, action->only);
 }
 
 /* Returns the parameter that --name, --name=value, name=value or name refers to, or NULL. */
@@ -589,6 +597,7 @@ static char *shell_to_palette_command(const Model *model, const char *command)
     g_autofree char *known = g_strndup(command, strcspn(command, G_CSET_A_2_Z));
     g_autoptr(CommandLine) sentence = command_line_parse(model, known, NULL);
     g_auto(GStrv) words = g_strsplit(command, " ", -1);
+
     if (sentence && sentence->view) {
         const SectionRow *row = section_find_by_view(sentence->view);
         return g_strdup(row && row->tab ? row->tab : sentence->view->name);
@@ -598,10 +607,12 @@ static char *shell_to_palette_command(const Model *model, const char *command)
             g_strjoinv(" ", words + count_words_matching_action_name(words, sentence->action));
         return g_strconcat(sentence->action->label, *rest ? " " : NULL, rest, NULL);
     }
+
     /* Do not translate a shell command with options into a palette command: the console's
      * action prompts for missing arguments, but may not support every option. */
     if (strstr(command, " -") || strchr(command, '='))
         return NULL;
+
     const Action *best = NULL;
     guint longest = 1; /* at least two words must match the action's noun and verb */
     for (const Action *action = actions(); action->name; action++)
@@ -616,6 +627,7 @@ char *command_line_reword_for_palette(const Model *model, const char *message)
 {
     g_auto(GStrv) parts = g_strsplit(message, "'gantry ", QUOTED_MAX + 1);
     GString *text = g_string_new(parts[0]);
+
     for (guint i = 1; parts[0] && parts[i]; i++) {
         g_autofree char *command = g_strndup(parts[i], strcspn(parts[i], "'"));
         g_autofree char *reworded = shell_to_palette_command(model, command);

@@ -13,6 +13,7 @@ static void append_equivalent_cli_command(GString *text, const CommandLine *self
     const Action *action = self->action;
     const WireMethod *method = wire_method_find(action->method);
     const ModelNode *node = target ? model_node_at(model, target->node) : NULL;
+
     g_autoptr(json_t) params = json_deep_copy(self->params);
     if (action->params && action->command != DO_RUN)
         (void)json_object_update_new(params, json_loads(action->params, 0, NULL));
@@ -24,6 +25,7 @@ static void append_equivalent_cli_command(GString *text, const CommandLine *self
                         target->kind == OBJECT_GUEST
                             ? model_object_get_id(target)
                             : model_object_display_name(model, target));
+
     if (!node || action->needs & RUN_BY_MEMBER)
         node = action_choose_node_to_query(model, node);
     g_autofree char *words = action_command_name(action);
@@ -41,6 +43,7 @@ char *command_line_format(const CommandLine *self, const Model *model)
     if (!self->action || !self->action->method || self->action->form ||
         action_runs_subcommand(self->action))
         return NULL;
+
     GString *text = g_string_new(NULL);
     if (self->targets->len == 0)
         append_equivalent_cli_command(text, self, model, NULL);
@@ -57,21 +60,23 @@ char *command_line_format(const CommandLine *self, const Model *model)
 static void run_list_page_action(Console *console, const CommandLine *self,
                                  const ModelObject *node)
 {
-    bool has_form = action_has_form(self->action);
-    console_begin_action(
-        console, self->action,
-        &(ActionCall){.node = node ? node->node : CALL_ANY_NODE,
-                      .name = has_form && node
-                                  ? model_object_display_name(console_inventory(console), node)
-                                  : NULL,
-                      .given = has_form ? NULL : json_deep_copy(self->params),
-                      .preset = has_form ? json_deep_copy(self->params) : NULL});
+    ActionCall call = {.node = node ? node->node : CALL_ANY_NODE};
+    if (action_has_form(self->action)) {
+        call.preset = json_deep_copy(self->params);
+        if (node)
+            call.name = model_object_display_name(console_inventory(console), node);
+    } else {
+        call.given = json_deep_copy(self->params);
+    }
+
+    console_begin_action(console, self->action, &call);
 }
 
 void command_line_run(Console *console, const CommandLine *self, bool at_once)
 {
     const Action *action = self->action;
     const ModelObject *first = self->targets->len ? self->targets->pdata[0] : NULL;
+
     if (!action) {
         console_open_view(console, self->view, NULL);
     } else if (first && first->kind == OBJECT_NODE && action->recovery &&

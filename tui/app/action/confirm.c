@@ -28,6 +28,7 @@ static const char *name_to_type_for_confirmation(const PendingAction *pending)
     const char *parameter = pending->action->confirms;
     const ModelGuest *guest = parameter ? find_guest_by_param(pending, parameter) : NULL;
     const char *word = parameter ? wire_get_string(pending->params, parameter, NULL) : NULL;
+
     /* If the form still names the guest that it was opened for, use the name recorded at that
      * time: another guest may have taken the number meanwhile. */
     if (guest && guest->name && g_strcmp0(word, pending->guest.id) != 0)
@@ -82,6 +83,7 @@ static void show_confirmation(PendingAction *pending, const char *before, const 
     g_autofree char *title = g_strconcat(phrase, "?", NULL),
                     *button = action_button_label(action);
     g_autofree char *consent = g_ascii_strdown(button, -1);
+
     g_autoptr(GString) text = g_string_new(before);
     if (pending->loss)
         g_string_append_printf(text, "%s\n", pending->loss);
@@ -90,6 +92,7 @@ static void show_confirmation(PendingAction *pending, const char *before, const 
     if (typed)
         g_string_append_printf(text, "\nType %s to %s.", name_to_type_for_confirmation(pending),
                                consent);
+
     FormSetup form = {.title = title,
                       .text = text->str,
                       .consent = consent,
@@ -106,6 +109,7 @@ static void show_confirmation(PendingAction *pending, const char *before, const 
         form.other.label = "new guest";
         form.other.chosen = on_clone_snapshot_chosen;
     }
+
     g_clear_pointer(&pending->console->message, g_free);
     console_push_overlay(pending->console, form_new(&form));
 }
@@ -119,6 +123,7 @@ static char *format_age(double created)
         const char *name;
         gint64 seconds;
     } units[] = {{"day", 86400}, {"hour", 3600}, {"minute", 60}};
+
     gint64 age = wire_now_unix_seconds() - (gint64)created;
     for (size_t i = 0; i < G_N_ELEMENTS(units); i++) {
         int count = (int)(age / units[i].seconds);
@@ -134,9 +139,11 @@ static void describe_rollback_plan(const PendingAction *pending, const json_t *p
     const ModelGuest *guest = find_guest_by_param(pending, "guest");
     const json_t *discards = json_object_get(plan, "discards");
     size_t count = json_array_size(discards);
+
     if (guest && (guest->state == GUEST_STATE_RUNNING || guest->state == GUEST_STATE_PAUSED))
         g_string_append_printf(text, "%s is running: it will be stopped and started again.\n",
                                pending->name);
+
     if (count)
         g_string_append_printf(
             text, "Its storage is ZFS, so %zu newer snapshot%s will be deleted:", count,
@@ -145,6 +152,7 @@ static void describe_rollback_plan(const PendingAction *pending, const json_t *p
         g_string_append_printf(text, " %s%s",
                                json_is_string(one) ? json_string_value(one) : "?",
                                EACH_INDEX(one) + 1 < count ? "," : ".\n");
+
     JSON_EACH (remark, json_object_get(plan, "remarks"))
         if (json_is_string(remark))
             g_string_append_printf(text, "- %s\n", json_string_value(remark));
@@ -161,6 +169,7 @@ static void on_rollback_plan_reply(const json_t *plan, const GError *error, gpoi
     PendingAction *pending = user;
     pending_action_mark_rpc_done(pending);
     g_autoptr(GArray) held = pending_action_steal_typeahead(pending);
+
     bool refused = error && wire_error_code(error) != WIRE_ERROR_METHOD;
     if (held && refused)
         console_show_refusal(pending->console, pending->action, pending->name, error->message);
@@ -168,6 +177,7 @@ static void on_rollback_plan_reply(const json_t *plan, const GError *error, gpoi
         pending_action_free(pending);
         return;
     }
+
     const char *name = wire_get_string(pending->params, "snapshot", NULL);
     const json_t *created =
         json_object_get(wire_array_find(pending->snapshots, "name", name), "created");
@@ -176,6 +186,7 @@ static void on_rollback_plan_reply(const json_t *plan, const GError *error, gpoi
     g_autofree char *before = age ? g_strdup_printf("The snapshot is %s old.\n", age) : NULL;
     g_autoptr(GString) after = g_string_new(NULL);
     describe_rollback_plan(pending, plan, after);
+
     if (json_array_size(json_object_get(plan, "discards")))
         wire_set_boolean(pending->params, "discard_newer", TRUE);
     show_confirmation(pending, before, after->str);
@@ -189,8 +200,10 @@ static void on_snapshots(const json_t *result, const GError *error, gpointer use
         pending_action_free(pending);
         return;
     }
+
     wire_json_unref_and_set(&pending->snapshots,
                             json_incref(json_object_get(result, "snapshots")));
+
     json_t *params =
         json_pack("{s:O*,s:O*}", "guest", json_object_get(pending->params, "guest"), "snapshot",
                   json_object_get(pending->params, "snapshot"));
@@ -212,12 +225,14 @@ static void on_preview_reply(const json_t *preview, const GError *error, gpointe
         pending_action_free(pending);
         return;
     }
+
     if (error) {
         g_clear_error(&pending->problem);
         pending->problem = g_error_copy(error);
         form_show(pending);
         return;
     }
+
     g_autoptr(GString) victims = g_string_new(NULL);
     const char *confirms = pending->action->confirms;
     /* Reuse the preview's value of the parameter to confirm: the agent may have chosen a
@@ -228,12 +243,14 @@ static void on_preview_reply(const json_t *preview, const GError *error, gpointe
      * showed. */
     if (json_object_get(preview, "only"))
         json_object_set(pending->params, "only", json_object_get(preview, "only"));
+
     if (pending->action->victims(preview, victims) == 0) {
         console_notify(pending->console, ROLE_TEXT, "%s: there is nothing to delete on %s",
                        pending->action->label, name_to_type_for_confirmation(pending));
         pending_action_free(pending);
         return;
     }
+
     show_confirmation(pending, victims->str, "");
 }
 
@@ -248,6 +265,7 @@ static char *format_remaining_guests_warning(const PendingAction *pending)
         if (node && guest->node == node->base.node && count++ < NAMED)
             g_string_append_printf(names, " %s",
                                    model_object_display_name(pending->model, guest));
+
     return count ? g_strdup_printf(
                        FORM_WARNING "it still has %d guest%s:%s%s. Recover them first: "
                                     "Enter on the node shows how.\n",

@@ -62,10 +62,12 @@ void follow_up_call_after_action(Console *console, Cluster *cluster, guint node,
     const char *task = wire_get_string(answer, "task", NULL);
     if (!method)
         return;
+
     const bool warned = wire_get_string(answer, "warning", NULL) != NULL;
     FollowUp *self = g_new(FollowUp, 1);
     *self = (FollowUp){console, cluster, node, method, next, g_strdup(name), warned};
     console->pending++;
+
     if (task)
         (void)cluster_call(cluster, node, "task.wait", json_pack("{s:s}", "task", task), 0,
                            on_task_end, self);

@@ -69,6 +69,7 @@ static char *target_node_refusal(const TargetChoice *choice, const ModelNode *no
         return g_strdup("current node");
     if (!source || !source->cluster)
         return g_strdup("guests can migrate only within one cluster");
+
     if (node->lost)
         return g_strdup("lost from cluster");
     if (node->connection != MODEL_CONNECTION_UP)
@@ -148,6 +149,7 @@ static bool on_node_picked(const PickerItem *item, gpointer user)
         console_notify(console, ROLE_WARNING, "not to %s: %s", item->label, item->refusal);
         return false;
     }
+
     console_open_migration_plan(console, choice->action, choice->subjects, item->label);
     return true;
 }
@@ -250,6 +252,7 @@ static void request_placement(TargetChoice *choice, const ModelNode *source, Rpc
         g_autofree char *refusal = target_node_refusal(choice, nodes->pdata[i]);
         asked = refusal ? asked : nodes->pdata[i];
     }
+
     g_autoptr(json_t) ids =
         json_pack("[s]", g_array_index(choice->subjects, InventoryRef, 0).id);
     const GuestPlaceParams params = {
@@ -293,6 +296,7 @@ void console_begin_migration(Console *console, const Action *action, GPtrArray *
         drain_node(console, action, targets);
         return;
     }
+
     Model *model = console_inventory(console);
     g_autofree char *refusal = NULL;
     g_autoptr(GPtrArray) movable = g_ptr_array_new();
@@ -307,6 +311,7 @@ void console_begin_migration(Console *console, const Action *action, GPtrArray *
         console_show_refusal(console, action, NULL, refusal ? refusal : "nothing is selected");
         return;
     }
+
     const ModelObject *first = movable->pdata[0];
     char *title = movable->len == 1
                       ? g_strdup_printf("Target node for %s %s", model_object_get_id(first),
@@ -318,6 +323,7 @@ void console_begin_migration(Console *console, const Action *action, GPtrArray *
         push_picker(choice, (PickerSetup){.title = "Asking the nodes",
                                           .items = list_suggested_node_as_only_choice,
                                           .chosen = on_suggested_node_picked});
+
     request_placement(choice, find_migration_source_node(choice), on_placement_reply);
     choice_unref(choice);
 }

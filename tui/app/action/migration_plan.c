@@ -186,6 +186,7 @@ static void show_memory_use_after_migrations(Page *page, const MovePlan *plan,
     }
     if (!named || isnan(node->mem_used) || !(node->mem_total > 0))
         return;
+
     double percent = ((double)node->mem_used + more) / (double)node->mem_total * 100;
     page_add_linef(page, percent > 90 ? ROLE_WARNING : ROLE_TEXT,
                    "%s uses %.0f%% of its memory now, and up to %.0f%% afterwards.", node->name,
@@ -275,6 +276,7 @@ static void on_migration_plan_reply(const json_t *result, const GError *error, g
         row->state = PLAN_READY;
         row->plan = json_incref(json_object_get(result, "result"));
     }
+
     if (row->plan && row == row->dialog->head)
         add_rows_for_guests_to_migrate(row->dialog);
     request_pending_migration_plans(row->dialog);
@@ -305,6 +307,7 @@ static json_t *migration_params(const MovePlan *plan, const char *node)
             parameter_add_choice(params, "places", place);
         }
     }
+
     if (plan->with_disks)
         wire_set_boolean(params, "with_disks", TRUE);
     if (plan->drop_snapshots)
@@ -323,6 +326,7 @@ static void request_pending_migration_plans(MovePlan *plan)
         head->ask = cluster_call(plan->cluster, head->subject.node, plan->action->method,
                                  params, BEGIN_DEADLINE, on_migration_planning_started, head);
     }
+
     guint asked = count_rows(plan, PLAN_ASKED);
     for (guint i = 0; i < plan->rows->len && asked < ASKED; i++) {
         Row *row = plan->rows->pdata[i];
@@ -334,6 +338,7 @@ static void request_pending_migration_plans(MovePlan *plan)
             mark_row_failed(row, INVENTORY_REF_GONE);
             continue;
         }
+
         row->state = PLAN_ASKED;
         row->subject.node = object->node;
         json_t *params = migration_params(plan, migration_target_of_row(row));
@@ -342,6 +347,7 @@ static void request_pending_migration_plans(MovePlan *plan)
                                 BEGIN_DEADLINE, on_migration_planning_started, row);
         asked++;
     }
+
     show_migration_plan(plan);
 }
 
@@ -377,6 +383,7 @@ static char *format_migration_plan_status(const MovePlan *plan)
     g_autoptr(GPtrArray) going = list_rows_to_migrate(plan);
     guint all = plan->rows->len, ready = going->len;
     guint open = count_rows_awaiting_plan(plan);
+
     if (open)
         return plan->head ? g_strdup("wait")
                           : g_strdup_printf("checked %u of %u", all - open, all);
@@ -432,6 +439,7 @@ static bool start_migrations(const MovePlan *plan)
                            : "no guest can migrate; see the obstacles");
         return false;
     }
+
     if (plan->head) {
         json_t *params = migration_params(plan, NULL);
         if (ready < plan->rows->len)
@@ -441,6 +449,7 @@ static bool start_migrations(const MovePlan *plan)
                                        params);
         return true;
     }
+
     PTR_EACH (const ModelNode, node, model_get_objects_of_kind(plan->model, OBJECT_NODE)) {
         GArray *subjects = guests_migratable_to_node(going, node->name);
         if (subjects->len)
@@ -564,6 +573,7 @@ static MovePlan *migration_plan_new(Console *console, const Action *action, cons
                                        .handle_key = migration_plan_handle_key,
                                        .key_hints = migration_plan_key_hints,
                                        .free = migration_plan_dialog_free};
+
     MovePlan *plan = g_new0(MovePlan, 1);
     plan->overlay.class = &class;
     plan->console = console;

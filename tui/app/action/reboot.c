@@ -68,6 +68,7 @@ static void on_guest_pending_changes_reply(const json_t *result, const GError *e
     g_autoptr(GString) changes = g_string_new(NULL);
     guint count = 0;
     self->query = NULL;
+
     WIRE_EACH (pending_item, change, guest_pending_result(result).pending)
         if (count++ < NAMED)
             g_string_append_printf(changes, "  %s: from %s to %s\n", change.item,
@@ -76,6 +77,7 @@ static void on_guest_pending_changes_reply(const json_t *result, const GError *e
         g_string_append_printf(changes, "  and %u more", count - NAMED);
     if (!count || !self->console->screen)
         return;
+
     g_autofree char *text = format_reboot_prompt(self, changes->str);
     form_set_text(self->dialog, text);
     console_queue_redraw(self->console);
@@ -85,15 +87,18 @@ void reboot_ask_confirmation(Console *console, const Action *action, const Model
                              const json_t *params)
 {
     const Model *model = console_inventory(console);
+    const GuestRebootParams requested = guest_reboot_params(params);
+    const bool applies = WIRE_OR(requested, apply, true) &&
+                         !wire_version_is_older(model_node_at(model, guest->base.node)->agent);
+
     Reboot *self = g_new(Reboot, 1);
     *self = (Reboot){.console = console,
                      .action = action,
                      .name = g_strdup(model_object_display_name(model, &guest->base)),
                      .params = json_deep_copy(params),
-                     .applies =
-                         WIRE_OR(guest_reboot_params(params), apply, true) &&
-                         !wire_version_is_older(model_node_at(model, guest->base.node)->agent)};
+                     .applies = applies};
     self->guest = inventory_ref_from_object(&guest->base);
+
     g_autofree char *title = g_strdup_printf("Reboot %s?", self->name);
     g_autofree char *text = guest->pending == TRUE
                                 ? format_reboot_prompt(self, "")
@@ -111,6 +116,7 @@ void reboot_ask_confirmation(Console *console, const Action *action, const Model
         .user = self,
         .free_user = reboot_action_free});
     console_push_overlay(console, self->dialog);
+
     self->query = cluster_call(console_current_cluster(console), guest->base.node,
                                "guest.pending", json_pack("{s:s}", "guest", self->guest.id),
                                DEADLINE, on_guest_pending_changes_reply, self);

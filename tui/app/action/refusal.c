@@ -25,6 +25,7 @@ static char *why_guest_cannot_run_action(const Action *action, const ModelGuest 
 {
     const char *reason = guest_action_refusal((GuestKind)guest->kind, (GuestState)guest->state,
                                               (GuestAction)action->act);
+
     if (is_blocked_by_ha(action, guest))
         return g_strdup("it is highly available; use 'end high availability' first");
     if (!reason && action->act == GUEST_ACTION_SNAPSHOT)
@@ -38,6 +39,7 @@ char *action_refusal_for_missing_role(const ModelNode *node, const WireMethod *m
 {
     if (!method)
         return NULL;
+
     if (node->role < (gint8)method->role)
         return g_strdup_printf("needs the role %s, your role is %s",
                                wire_role_name(method->role),
@@ -64,10 +66,13 @@ bool action_needs_shutdown(const Action *action, const Model *model, const Model
 {
     const WireMethod *method = action->method ? wire_method_find(action->method) : NULL;
     const ModelNode *node = model_node_at(model, guest->base.node);
-    g_autofree char *denied = node ? action_refusal_for_missing_role(node, method) : NULL;
-    if (!method || action->act < 0 || !node || denied || is_blocked_by_ha(action, guest) ||
-        !action_applies_to(action, &guest->base))
+    if (!method || action->act < 0 || !node)
         return false;
+
+    g_autofree char *denied = action_refusal_for_missing_role(node, method);
+    if (denied || is_blocked_by_ha(action, guest) || !action_applies_to(action, &guest->base))
+        return false;
+
     /* Offer a shutdown before a snapshot only if that would help: some storages cannot snapshot
      * a stopped container either. */
     return must_stop_guest_for_action(action, guest) ||
@@ -115,6 +120,7 @@ static char *why_node_cannot_run_action(const Action *action, const ModelNode *a
         return g_strdup("no node is reachable");
     if (asked->connection != MODEL_CONNECTION_UP)
         return g_strdup_printf("%s is unreachable", asked->name);
+
     if (action->needs & RUN_BY_MEMBER && !asked->cluster)
         return g_strdup("there is no cluster yet");
     if (action->needs & RUN_QUORATE && asked->quorate != TRUE)
@@ -127,6 +133,7 @@ static char *explain_node_refusal(const Action *action, const Model *model,
 {
     if (action->needs & RUN_ALONE && node->cluster)
         return g_strdup_printf("it is in the cluster %s already", node->cluster);
+
     char *reason = why_node_cannot_run_action(
         action, action->needs & RUN_AT_NODE ? node : action_choose_node_to_query(model, node));
     if (!reason && action->needs & RUN_CLUSTERED && !node->cluster)
@@ -145,6 +152,7 @@ static char *explain_why_no_node_can_run(const Action *action, const Model *mode
     g_autofree char *first = NULL;
     if (!(action->needs & RUN_ON_NODE))
         return why_node_cannot_run_action(action, action_choose_node_to_query(model, NULL));
+
     PTR_EACH (const ModelNode, node, model_get_objects_of_kind(model, OBJECT_NODE)) {
         g_autofree char *reason = explain_node_refusal(action, model, node);
         if (!reason)
@@ -178,11 +186,13 @@ bool action_applies_to(const Action *action, const ModelObject *object)
         return false;
     if (object->kind != OBJECT_GUEST)
         return true;
+
     GuestKind kind = (GuestKind)((const ModelGuest *)object)->kind;
     if (action->command == DO_SHELL || action->needs & RUN_ON_CT)
         return kind == GUEST_KIND_CT;
     if (action->needs & RUN_ON_VM && kind != GUEST_KIND_VM)
         return false;
+
     for (int state = 0; action->act >= 0 && state < GUEST_STATE_COUNT; state++)
         if (!guest_action_refusal(kind, (GuestState)state, (GuestAction)action->act))
             return true;
@@ -195,6 +205,7 @@ char *action_refusal(const Action *action, const Model *model, const ModelObject
     /* An action with no `where` belongs to a list page, which chooses the node to call. */
     if (object && action->where && !(action->where & (IN_ANY | 1u << object->kind)))
         return g_strdup("not applicable");
+
     const ModelNode *node = !object ? NULL
                             : object->kind == OBJECT_GUEST
                                 ? action_node_to_call_for_guest(action, model, object)
@@ -207,17 +218,20 @@ char *action_refusal(const Action *action, const Model *model, const ModelObject
     if (readonly &&
         (action->method || action->command == DO_CONSOLE || action->command == DO_SHELL))
         return g_strdup("the console was started with --readonly");
+
     if (!node)
         return g_strdup("nothing is selected");
     if (action->command == DO_SHELL && object->kind == OBJECT_NODE)
         return NULL; /* a node shell needs only SSH, which may work while the agent is down */
     if (node->connection != MODEL_CONNECTION_UP)
         return g_strdup_printf("%s is unreachable", node->name);
+
     const char *method_name = method_for_role_check(action, object);
     const WireMethod *method = method_name ? wire_method_find(method_name) : NULL;
     char *denied = action_refusal_for_missing_role(node, method);
     if (denied)
         return denied;
+
     if (object->kind == OBJECT_GUEST) {
         const ModelGuest *guest = (const ModelGuest *)object;
         if (action->needs & RUN_ON_VM && guest->kind != GUEST_KIND_VM)
@@ -234,6 +248,7 @@ char *action_refusal(const Action *action, const Model *model, const ModelObject
             return reason ? g_strdup_printf("it %s", reason) : NULL;
         }
     }
+
     if (object->kind == OBJECT_TASK && action->method &&
         !text_is_any(((const ModelTask *)object)->state, "running", "queued"))
         return g_strdup("it has ended");
@@ -259,6 +274,7 @@ char *action_refusal_on_node(const Action *action, const Model *model, const Mod
 {
     if (readonly)
         return g_strdup("the console was started with --readonly");
+
     if (guest && action->where & ON_GUEST)
         return action_refusal(action, model, &guest->base, false);
     if (node && action->needs & RUN_ON_NODE)
@@ -272,6 +288,7 @@ char *action_describe_targets(const Action *action, const Model *model,
     enum { NAMED = 8 };
     GString *text = g_string_new(NULL);
     g_autofree char *first = NULL;
+
     PTR_EACH (ModelObject, object, objects) {
         g_autofree char *reason = action_refusal(action, model, object, false);
         if (reason && !first)
@@ -279,11 +296,13 @@ char *action_describe_targets(const Action *action, const Model *model,
                 g_strdup_printf("%s (%s)", model_object_display_name(model, object), reason);
         if (reason)
             continue;
+
         if (able->len < NAMED)
             g_string_append_printf(text, "%s%s", able->len ? " " : "",
                                    model_object_display_name(model, object));
         g_ptr_array_add(able, object);
     }
+
     if (able->len > NAMED)
         g_string_append_printf(text, " and %u more", able->len - NAMED);
     if (first)

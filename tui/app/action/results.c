@@ -46,6 +46,7 @@ void message_show_and_record(Console *console, Role role, char *text, gconstpoin
             g_ptr_array_remove_index(all, i);
     if (all->len == MESSAGES_MAX)
         g_ptr_array_remove_index(all, 0);
+
     Message *message = g_new(Message, 1);
     *message = (Message){.when = wire_now_unix_seconds(),
                          .role = role,
@@ -54,6 +55,7 @@ void message_show_and_record(Console *console, Role role, char *text, gconstpoin
                          .task = task ? *task : (InventoryRef){0},
                          .remedy = json_deep_copy(remedy)};
     g_ptr_array_add(all, message);
+
     console_show_message(console, message);
 }
 
@@ -147,6 +149,7 @@ static void show_action_progress_or_result(Result *result)
     bool ended = result->done + result->failed == result->count;
     if (!console->screen) /* the console is shutting down */
         return;
+
     char *text = ended ? outcome_text(result) : progress_text(result);
     Role role = result->failed ? ROLE_ERROR : result->warned ? ROLE_WARNING : ROLE_TEXT;
     message_show_and_record(console, role, text, result, &result->task, result->remedy);
@@ -156,6 +159,7 @@ static void show_action_progress_or_result(Result *result)
         g_clear_pointer(&console->message, g_free);
     if (!ended)
         return;
+
     /* Clear the last status message's pointer to this Result, since a later Result may be
      * allocated at the same address. */
     Message *last = console->messages->pdata[console->messages->len - 1];
@@ -232,6 +236,7 @@ static void record_task_outcome_in_result(Result *result, const ModelTask *task)
     if (task->remedy && !result->failed)
         wire_json_unref_and_set(&result->remedy, json_loads(task->remedy, 0, NULL));
     add_warning(result, task->warning);
+
     if (!failed && g_str_equal(result->method, "guest.create"))
         text_replace_with_copy(&result->console->latest_guest, task->object);
     if (result->count == 1) {
@@ -240,6 +245,7 @@ static void record_task_outcome_in_result(Result *result, const ModelTask *task)
     }
     if (g_strcmp0(task->state, "failed") != 0)
         result->advice = NULL;
+
     const char *name =
         wire_get_string(result->names, task->base.id, task->name ? task->name : task->object);
     const char *error = task->error ? task->error : "it was cancelled";
@@ -251,11 +257,13 @@ static void track_task(Result *result, guint node, const char *task)
     Console *console = result->console;
     const ModelObject *object =
         model_find_object(console_inventory(console), node, OBJECT_TASK, task);
+
     if (!result->failed) {
         result->task = (InventoryRef){.node = node, .kind = OBJECT_TASK};
         g_strlcpy(result->task.id, task, sizeof result->task.id);
     }
     text_replace_with_copy(&console->latest_task, task);
+
     /* The task may have ended before the reply with its identifier arrived. */
     if (object && !isnan(((const ModelTask *)object)->ended))
         record_task_outcome_in_result(result, (const ModelTask *)object);
@@ -273,17 +281,20 @@ void action_result_record_reply(Result *result, guint node, const char *name,
         track_task(result, node, task);
         return;
     }
+
     /* Strip the method's name, with which a parameter error begins; only programmers need
      * it. */
     g_autofree char *prefix = g_strconcat(result->method, ": ", NULL);
     const char *reason = error ? error->message : NULL;
     if (reason && g_str_has_prefix(reason, prefix))
         reason += strlen(prefix);
+
     if (error && !result->failed)
         wire_json_unref_and_set(&result->remedy, json_incref(wire_error_get_remedy(error)));
     add_warning(result, wire_get_string(answer, "warning", NULL));
     JSON_EACH (warning, json_object_get(answer, "warnings"))
         add_warning(result, json_string_value(warning));
+
     if (result->count == 1 && !error)
         result->outcome = task_text_format_outcome(
             &(TaskTextFacts){result->method, result->name, result->params, answer});

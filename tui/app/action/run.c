@@ -122,6 +122,7 @@ static void add_failed_target_to_retry(ActionRequest *request, const Call *call,
         g_array_append_vals(request->retry->subjects, call->subject, 1);
         return;
     }
+
     ActionRequest *retry = action_request_new(request->console, request->action,
                                               inventory_ref_wrap_in_array(call->subject));
     retry->value = g_strdup(request->value);
@@ -148,6 +149,7 @@ static void on_action_call_reply(const json_t *result, const GError *error, gpoi
     ActionRequest *request = call->request;
     Console *console = request->console;
     console->pending -= console->pending > 0;
+
     /* Do not report results while the console is shutting down. */
     if (console->screen)
         action_result_record_reply(request->result, call->node, call->name, result, error);
@@ -156,6 +158,7 @@ static void on_action_call_reply(const json_t *result, const GError *error, gpoi
                                     call->params, call->name, result);
     if (console->screen && error && request->action->field)
         add_failed_target_to_retry(request, call, error->message);
+
     count_reply_and_finish_if_last(request);
     json_decref(call->params);
     g_free(call->name);
@@ -173,12 +176,14 @@ static json_t *build_action_params(const ActionRequest *request, const ModelObje
 {
     const Action *action = request->action;
     json_t *params = parse_preset_action_params(action);
+
     /* A call about a node goes to that node's agent, so it needs no node name. */
     if (object && object->kind != OBJECT_NODE)
         json_object_set_new(params, object->kind == OBJECT_TASK ? "task" : "guest",
                             json_string(model_object_get_id(object)));
     if (action->field)
         action_add_input_to_params(action, request->value, params);
+
     /* As in Proxmox VE's web interface, a reboot applies the pending changes. */
     const ModelNode *node =
         object ? model_node_at(console_inventory(request->console), object->node) : NULL;
@@ -186,6 +191,7 @@ static json_t *build_action_params(const ActionRequest *request, const ModelObje
         wire_set_boolean(params, "apply", TRUE);
     if (request->params)
         (void)json_object_update(params, request->params);
+
     /* An older agent reports no references, and would refuse the parameter. */
     if (object && request->unschedules &&
         wire_array_has(request->referenced, model_object_get_id(object)))
@@ -207,6 +213,7 @@ static void send_request(ActionRequest *request)
             ? inventory_ref_resolve_same_identity(
                   &g_array_index(request->subjects, InventoryRef, 0), model)
             : NULL;
+
     request->waiting = 1; /* an extra reference, released once all calls are sent */
     g_autoptr(json_t) params = build_action_params(request, only);
     request->result = action_result_new(
@@ -214,12 +221,14 @@ static void send_request(ActionRequest *request)
         only                          ? model_object_display_name(model, only)
         : request->subjects->len == 1 ? g_array_index(request->subjects, InventoryRef, 0).id
                                       : NULL);
+
     ARRAY_EACH (const InventoryRef, subject, request->subjects) {
         ModelObject *object = inventory_ref_resolve_same_identity(subject, model);
         if (!object) {
             action_result_record_ok_or_skip(request->result, subject->id, INVENTORY_REF_GONE);
             continue;
         }
+
         const ModelNode *callee =
             object->kind == OBJECT_GUEST
                 ? action_node_to_call_for_guest(request->action, model, object)
@@ -237,6 +246,7 @@ static void send_request(ActionRequest *request)
                                    action_copy_accepted_params(request->action, call->params),
                                    DEADLINE, on_action_call_reply, call);
     }
+
     count_reply_and_finish_if_last(request);
 }
 
@@ -249,6 +259,7 @@ static void on_confirmed(const char *const *answers, gpointer user)
         action_request_free(request);
         return;
     }
+
     if (request->action->field)
         text_replace_with_copy(&request->value, answers[0]);
     send_request(request);
@@ -422,14 +433,14 @@ static void on_removal_plan(const json_t *result, const GError *error, gpointer 
 
     const size_t place =
         (size_t)(call->subject - &g_array_index(request->subjects, InventoryRef, 0));
-    JSON_EACH (file, guest_removal_result(result).files)
+    const GuestRemovalResult plan = guest_removal_result(result);
+    JSON_EACH (file, plan.files)
         json_array_append(json_array_get(request->deleted, place), file);
     append_kept_files(request->kept, json_object_get(result, "kept"));
 
-    const json_t *references = guest_removal_result(result).references;
-    JSON_EACH (reference, references)
+    JSON_EACH (reference, plan.references)
         json_array_append(request->references, reference);
-    if (json_array_size(references))
+    if (json_array_size(plan.references))
         wire_array_add(request->referenced, call->subject->id);
     finish_deletion_preview_call(call);
 }
@@ -455,6 +466,7 @@ static void query_removal_plan_and_confirm(ActionRequest *request)
     request->waiting = 2 * request->subjects->len;
     console_notify(console, ROLE_TEXT, "%s: checking what would be deleted",
                    request->action->label);
+
     for (guint i = 0, count = request->subjects->len; i < count; i++) {
         const InventoryRef *subject = &g_array_index(request->subjects, InventoryRef, i);
         const ModelObject *object = inventory_ref_resolve_same_identity(subject, model);
@@ -466,8 +478,10 @@ static void query_removal_plan_and_confirm(ActionRequest *request)
                        .node = object->node,
                        .subject = subject};
         json_array_append_new(request->deleted, json_array());
+
         Call *check = g_new(Call, 1);
         *check = (Call){request, g_strdup(call->name), object->node};
+
         console->pending += 2;
         (void)cluster_call(console_current_cluster(console), object->node, "guest.show",
                            json_pack("{s:s}", "guest", model_object_get_id(object)), DEADLINE,
@@ -539,6 +553,7 @@ void console_run_action_with_params(Console *console, const Action *action,
         request->value = g_strdup(wire_get_string(params, action->field, NULL));
         json_object_del(request->params, action->field);
     }
+
     guint count = request->subjects->len;
     if (count == 0) {
         const ModelObject *only = targets->len == 1 ? targets->pdata[0] : NULL;
@@ -558,6 +573,7 @@ void console_run_action_with_params(Console *console, const Action *action,
         console_notify(console, ROLE_WARNING, "%s: select only one", action->label);
         return;
     }
+
     if (targets->len == 1 && action->act == GUEST_ACTION_REBOOT) {
         reboot_ask_confirmation(console, action, targets->pdata[0], params);
         return;
@@ -567,6 +583,7 @@ void console_run_action_with_params(Console *console, const Action *action,
         send_request(g_steal_pointer(&request));
         return;
     }
+
     if (action_needs_typed_name(action, NULL)) {
         const InventoryRef *first = &g_array_index(request->subjects, InventoryRef, 0);
         const ModelObject *object =
@@ -578,6 +595,7 @@ void console_run_action_with_params(Console *console, const Action *action,
                                   count);
     }
     request->hidden = count_filtered_out_action_targets(request);
+
     if (action->removal)
         query_removal_plan_and_confirm(g_steal_pointer(&request));
     else

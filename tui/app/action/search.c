@@ -57,6 +57,7 @@ const Action *search_find_action_by_keyword(const char *typed, unsigned where)
 {
     g_autofree char *lower = g_strstrip(g_ascii_strdown(typed, -1));
     g_autofree char *key = g_strconcat(",", lower, ",", NULL);
+
     const Action *action = NULL;
     for (size_t i = 0; i < G_N_ELEMENTS(usual) && !(action && action->where & where); i++)
         if (strstr(usual[i][0], key))
@@ -86,11 +87,13 @@ static int score_word(const Action *action, const char *word)
     const char *texts[] = {action->where & ON_GUEST ? "guest" : NULL, action->method,
                            action->help, action->synonyms, action->label};
     static const int scores[] = {1, 1, 1, 2, 3};
+
     g_auto(GStrv) words = NULL;
     int best = 0;
     for (size_t i = 0; !words && i < G_N_ELEMENTS(synonym_groups); i++)
         if (parameter_name_in_list(word, synonym_groups[i]))
             words = g_strsplit(synonym_groups[i], " ", -1);
+
     const char *const alone[] = {word, NULL};
     for (const char *const *one = words ? (const char *const *)words : alone; *one; one++)
         for (size_t i = 0; i < G_N_ELEMENTS(texts); i++)
@@ -106,6 +109,7 @@ static int score_search_words(const Action *action, char *const *words, bool par
         const size_t length = strlen(*words);
         if (!length || parameter_name_in_list(*words, SEARCH_FILLERS))
             continue;
+
         const bool plural = length > 3 && (*words)[length - 1] == 's';
         g_autofree char *word = g_ascii_strdown(*words, (gssize)(length - plural));
         const int score = score_word(action, g_strdelimit(word, "-_/", ' '));

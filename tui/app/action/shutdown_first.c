@@ -21,12 +21,14 @@ static bool confirm_guest_shutdown(Console *console, const Action *action,
                                               &guest->base, console->options->readonly);
     if (refusal)
         return false;
+
     const char *name = model_object_display_name(model, &guest->base);
     g_autofree char *title = g_strdup_printf("Shut down %s first?", name);
     g_autofree char *running = g_strdup_printf("%s is running", name);
     g_autofree char *text = g_strdup_printf("Can't %s now: %s.\n\nThe action goes on as soon "
                                             "as %s is off. Start it again afterwards.",
                                             action->label, reason ? reason : running, name);
+
     console->shutdown = (ShutdownFirst){.action = action, .has_draft = has_draft};
     console->shutdown.guest = inventory_ref_from_object(&guest->base);
     console_push_overlay(console, form_new(&(FormSetup){.title = title,
@@ -57,20 +59,31 @@ static const ModelGuest *find_guest_to_stop(const PendingAction *pending)
     const bool clones =
         g_str_equal(method, "guest.clone") && !json_object_get(pending->params, "snapshot");
     const bool moves = g_str_equal(method, "guest.disk_move");
-    const char *word = clones || moves ? wire_get_string(pending->params, "guest", NULL)
-                       : g_str_equal(method, "backup.restore")
-                           ? wire_get_string(pending->params, "over", NULL)
-                           : NULL;
+
+    const char *word = NULL;
+    if (clones || moves)
+        word = wire_get_string(pending->params, "guest", NULL);
+    else if (g_str_equal(method, "backup.restore"))
+        word = wire_get_string(pending->params, "over", NULL);
     const ModelNode *node = pending_action_get_node(pending);
-    PTR_EACH (const ModelGuest, guest, model_get_objects_of_kind(pending->model, OBJECT_GUEST))
-        if (word && node && model_guest_matches_id_or_name(&guest->base, word) &&
-            (guest->base.node == node->base.node ||
-             (node->cluster &&
-              model_node_at(pending->model, guest->base.node)->cluster == node->cluster)))
-            return (clones && !guest->snapshot_refusal) ||
-                           (moves && guest->kind == GUEST_KIND_VM)
-                       ? NULL
-                       : guest;
+    if (!word || !node)
+        return NULL;
+
+    PTR_EACH (const ModelGuest, guest,
+              model_get_objects_of_kind(pending->model, OBJECT_GUEST)) {
+        if (!model_guest_matches_id_or_name(&guest->base, word))
+            continue;
+        const bool in_reach =
+            guest->base.node == node->base.node ||
+            (node->cluster &&
+             model_node_at(pending->model, guest->base.node)->cluster == node->cluster);
+        if (!in_reach)
+            continue;
+
+        const bool may_keep_running =
+            (clones && !guest->snapshot_refusal) || (moves && guest->kind == GUEST_KIND_VM);
+        return may_keep_running ? NULL : guest;
+    }
     return NULL;
 }
 
@@ -89,10 +102,12 @@ void action_resume_after_guest_shutdown(Console *console)
     const ShutdownFirst waiting = console->shutdown;
     if (!waiting.agreed || console->last_key > waiting.agreed)
         return;
+
     ModelGuest *guest = (ModelGuest *)inventory_ref_resolve_same_identity(
         &waiting.guest, console_inventory(console));
     if (!guest || guest->state != GUEST_STATE_STOPPED || guest->task || console->overlays->len)
         return;
+
     console->shutdown = (ShutdownFirst){0};
     if (!waiting.has_draft) {
         g_autoptr(GPtrArray) targets = object_to_array(&guest->base);

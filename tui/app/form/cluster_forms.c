@@ -130,9 +130,11 @@ void cluster_form_fill_presets(const WireParameter *form, const Model *model, js
 {
     const ModelNode *member = action_choose_node_to_query(model, NULL);
     g_autoptr(GString) text = g_string_new(NULL);
+
     if (form == cluster_form_expected && member && member->members > 0 &&
         !json_object_get(preset, "votes"))
         wire_set_integer(preset, "votes", member->members);
+
     if (form != cluster_form_link_add || !member)
         return;
     PTR_EACH (const ModelNode, node, model_get_objects_of_kind(model, OBJECT_NODE))

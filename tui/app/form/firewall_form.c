@@ -75,10 +75,12 @@ void firewall_form_compose_rule(json_t *params)
 {
     const RuleFields fields = rule_fields(params);
     const char *macro = fields.macro, *comment = fields.comment, *group = fields.group;
+
     g_autoptr(GString) rule = g_string_new(group ? "GROUP" : WIRE_OR(fields, direction, "IN"));
     append_field_to_rule(g_string_append_c(rule, ' '), group ? group : macro ? macro : "");
     if (!group)
         g_string_append_printf(rule, macro ? "(%s)" : "%s", WIRE_OR(fields, action, "ACCEPT"));
+
     if (!macro && !json_object_get(params, "proto") &&
         (json_object_get(params, "dport") || json_object_get(params, "sport")))
         wire_set_string(params, "proto", "tcp");
@@ -91,6 +93,7 @@ void firewall_form_compose_rule(json_t *params)
     }
     if (comment)
         g_string_append_printf(rule, " # %s", comment);
+
     wire_set_string(params, "rule", rule->str);
     json_object_set(params, "to", json_object_get(params, "at"));
 }
@@ -100,11 +103,13 @@ json_t *firewall_form_parse_rule(const char *rule)
     if (!g_regex_match_simple("^(IN|OUT) ((ACCEPT|DROP|REJECT)|\\w+\\((?3)\\))( -\\w+ \\S+)*$",
                               rule, 0, 0))
         return NULL;
+
     g_auto(GStrv) words = g_strsplit(rule, " ", -1);
     g_auto(GStrv) verdict = g_strsplit_set(words[1], "()", -1);
     g_autoptr(json_t) fields =
         json_pack("{s:s,s:s,s:s*}", "direction", words[0], "action",
                   verdict[verdict[1] != NULL], "macro", verdict[1] ? verdict[0] : NULL);
+
     for (char **word = words + 2; word[0] && word[1]; word += 2) {
         size_t i = 0;
         while (i < G_N_ELEMENTS(options) && !g_str_equal(options[i][1], *word))

@@ -99,6 +99,7 @@ static const ModelNode *find_next_eligible_node(const PendingAction *pending)
         (action->needs & ~(unsigned)RUN_TAKES) != (RUN_ON_NODE | RUN_AT_NODE) ||
         (!action->any_node && (pending->name || json_object_size(pending->given) > 0)))
         return NULL;
+
     while (at < nodes->len && nodes->pdata[at] != pending_action_get_node(pending))
         at++;
     for (guint step = 1; step < nodes->len; step++) {
@@ -120,6 +121,7 @@ static void reopen_form_on_next_node(json_t *typed, gpointer user)
         form_show(previous);
         return;
     }
+
     PendingAction *pending = pending_action_new(previous->console, previous->action, node);
     pending->typed = json_incref(typed);
     (void)json_object_update(pending->preset, previous->preset);
@@ -128,6 +130,7 @@ static void reopen_form_on_next_node(json_t *typed, gpointer user)
     pending->about = g_strdup(previous->about);
     text_replace_with_copy(&pending->only, previous->only);
     pending->previous = previous;
+
     console_notify(pending->console, ROLE_TEXT, "Waiting for %s. Esc cancels.", node->name);
     form_open(pending);
 }
@@ -137,6 +140,7 @@ bool form_reopen_previous(PendingAction *pending, const char *reason)
     PendingAction *previous = g_steal_pointer(&pending->previous);
     if (!previous)
         return false;
+
     g_clear_error(&previous->problem);
     wire_error_set(&previous->problem, WIRE_ERROR_FAILED,
                    "Cannot switch the form to node %s: %s", pending->node, reason);
@@ -152,6 +156,7 @@ static char *format_form_title(const PendingAction *pending)
 {
     const Action *action = pending->action;
     g_autofree char *label = action_title(action);
+
     if (pending->about && action->any_node)
         return g_strdup_printf("%s on %s: %s", label, pending->node, pending->about);
     if (pending->about)
@@ -171,11 +176,13 @@ static char *format_command_line(json_t *params, gpointer user)
     if (pending->subjects ||
         (action->form && !action->compose && !is_network_add_or_edit_form(action->form)))
         return NULL;
+
     if (action->compose) {
         (void)json_object_update(params, pending->given);
         (void)json_object_del(params, "digest");
         action->compose(params);
     }
+
     g_autofree char *words = action_command_name(action);
     g_autofree char *command = g_strdup_printf("gantry -H %s %s", pending->node, words);
     const WireParameter *rows = action->compose ? wire_method_find(action->method)->parameters
@@ -195,6 +202,7 @@ void form_show(PendingAction *pending)
     if (problem)
         text_replace_owned(&problem->message,
                            command_line_reword_for_palette(pending->model, problem->message));
+
     MethodFormSetup setup = {
         .parameters = pending_action_parameters(pending),
         .sought = sought,
@@ -225,6 +233,7 @@ void form_show(PendingAction *pending)
         .user = pending_action_alloc_pointer(pending),
         .free_user = free_boxed_pending_action};
     form_apply_layout(pending, &setup);
+
     Overlay *form = method_form_new(&setup);
     g_clear_pointer(&pending->console->message, g_free);
     if (pending->problem)
@@ -249,6 +258,7 @@ static bool try_other_node_if_no_images(PendingAction *pending)
 {
     if (!pending->placed || !pending->console->screen || pending->console->opening != pending)
         return false;
+
     bool elsewhere = strcmp(pending->node, pending->placed) != 0;
     if (form_offers_stored_image(pending)) {
         if (elsewhere)
@@ -256,9 +266,11 @@ static bool try_other_node_if_no_images(PendingAction *pending)
                             pending->node, pending->placed);
         return false;
     }
+
     const ModelNode *next = pending->searches ? find_next_eligible_node(pending) : NULL;
     if (!next && !elsewhere)
         return false;
+
     pending->searches -= next != NULL;
     text_replace_owned(&pending->node,
                        next ? g_strdup(next->name) : g_steal_pointer(&pending->placed));
@@ -273,6 +285,7 @@ static void on_choices_loaded(PendingAction *pending)
         form_choices_fetch_from_node(pending, on_choices_loaded);
         return;
     }
+
     g_autoptr(GArray) held = pending_action_steal_typeahead(pending);
     if (held && !pending->lacks) {
         g_clear_pointer(&pending->previous, pending_action_free);
@@ -282,6 +295,7 @@ static void on_choices_loaded(PendingAction *pending)
             console_handle_key(console, g_array_index(held, Key, i));
         return;
     }
+
     if (held && !form_reopen_previous(pending, pending->lacks))
         console_show_refusal(console, pending->action, NULL, pending->lacks);
     if (!held && pending->problem && console->screen) /* Esc cancelled the form's reopening */
@@ -309,6 +323,7 @@ static void on_placement_reply(const json_t *result, const GError *error, gpoint
         pending_action_free(pending);
         return;
     }
+
     const Model *model = console_inventory(console);
     const ModelNode *node = placed.node ? model_node_by_name(model, placed.node) : NULL;
     g_autofree char *refusal =
@@ -317,11 +332,13 @@ static void on_placement_reply(const json_t *result, const GError *error, gpoint
         error     ? g_strconcat("Automatic placement found no node: ", error->message, NULL)
         : refusal ? g_strdup_printf("The cluster would choose %s: %s", placed.node, refusal)
                   : g_strdup(placed.reason);
+
     if (node && !refusal) {
         text_replace_with_copy(&pending->node, node->name);
         pending->placed = g_strdup(node->name);
         pending->searches = model_get_objects_of_kind(model, OBJECT_NODE)->len - 1;
     }
+
     form_open(pending);
 }
 

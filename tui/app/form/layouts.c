@@ -95,12 +95,14 @@ static void append_new_guest_summary(const PendingAction *pending, const json_t 
     const char *source = field_text_or(
         texts, "template", field_text_or(texts, "image", field_text_or(texts, "iso", NULL)));
     const ModelNode *node = pending_action_get_node(pending);
+
     g_string_append(out, vm ? "A VM" : "A container");
     if (!source) {
         g_string_append_printf(out, " with no system yet: choose %s on the page Disks.",
                                vm ? "an image" : "a template");
         return;
     }
+
     g_autofree char *file = g_path_get_basename(source);
     g_string_append_printf(out, " from %s with %s", file,
                            UNITS_BYTES(parse_size_field_as_bytes(pending, texts, "memory")));
@@ -116,6 +118,7 @@ static void append_hint_about_related_forms(const PendingAction *pending, const 
 {
     if (pending->only)
         return;
+
     if (field_text_equals(texts, METHOD_FORM_PAGE, "Disks"))
         g_string_append(out, "To enlarge a disk: Esc, a, z. To add one: Esc, a, A.");
     else if (field_text_equals(texts, METHOD_FORM_PAGE, "Boot"))
@@ -181,12 +184,14 @@ static void suggest_clone_defaults(const PendingAction *pending)
     for (int i = 2; !name || find_guest(pending, name); i++)
         text_set_printf(&name, "%s-%d", pending->name, i);
     json_object_set_new(pending->offers, "name", json_pack("[s]", name));
+
     JSON_EACH (disk, pending->disks) {
         g_autofree char *storage = storage_of_disk(disk);
         if (storage && field_text_equals(disk, "kind", "disk") &&
             !parameter_name_in_list(storage, storages->str))
             text_append_item(storages, " and ", "%s", storage);
     }
+
     form_choices_add_default(pending, "target", pending->node);
     form_choices_add_default(pending, "storage", storages->str);
 }
@@ -262,6 +267,7 @@ static void describe_resize(const PendingAction *pending, const json_t *texts, G
            typed = parse_size_field_as_bytes(pending, texts, "size"),
            size = field_text_equals(texts, "grow", "yes") ? now + typed : typed;
     const bool vm = field_text_equals(pending->facts, "type", "vm");
+
     if (now <= 0)
         g_string_append(out, "A disk cannot shrink again.");
     else if (size <= now)
@@ -301,6 +307,7 @@ static void describe_disk_move(const PendingAction *pending, const json_t *texts
 {
     const char *name = field_text_or(texts, "disk", "");
     g_autofree char *from = storage_of_disk(wire_array_find(pending->disks, "disk", name));
+
     if (!pending->subjects && field_text_equals(pending->facts, "running", "ct"))
         g_string_append_printf(out, "Asks to shut %s down first. ", pending->name);
     g_string_append_printf(out, "Copies %s%s%s to ", name, from ? " from " : "",
@@ -335,6 +342,7 @@ static bool append_retention(const json_t *texts, const char *prefix, GString *o
             text_append_item(rules, ", ", "%s %s", last ? "the last" : count,
                              last ? count : rule);
     }
+
     if (rules->len)
         text_append_item(out, " ", "Keeps %s per guest.", rules->str);
     return rules->len > 0;
@@ -382,11 +390,13 @@ static void describe_backup_job(const PendingAction *pending, const json_t *text
 {
     static const char *const filters[][2] = {
         {"tags", "tagged"}, {"pools", "in"}, {"node", "on"}, {"except", "but"}};
+
     g_string_append_printf(out, "Backs up %s", field_text_or(texts, "guests", "all guests"));
     for (size_t i = 0; i < G_N_ELEMENTS(filters); i++)
         if (!g_str_equal(field_text_or(texts, filters[i][0], "all"), "all"))
             g_string_append_printf(out, " %s %s", filters[i][1],
                                    field_text_or(texts, filters[i][0], ""));
+
     append_backup_target_storage(pending, texts, out);
     if (!append_retention(texts, "keep_", out))
         g_string_append(out, " Never deletes any.");
@@ -543,6 +553,7 @@ static void order_parameters_by_layout(const FormLayout *form, const WireParamet
         g_array_append_val(layout->rows, row);
         text_append_item(layout->usual, " ", "%s", field->name);
     }
+
     for (const WireParameter *row = rows; row->name; row++)
         if (!parameter_name_in_list(row->name, layout->usual->str))
             g_array_append_vals(layout->rows, row, 1);

@@ -18,6 +18,7 @@ void mount_form_apply_fields_to_spec(json_t *params)
     json_t *spec = json_deep_copy(fields.spec);
     json_t *disk = json_array_get(json_object_get(spec, "disks"), (size_t)fields.disk);
     const MountDisk old = mount_disk(disk);
+
     if (!g_str_equal(fields.source, WIRE_OR(old, mapping, old.volume))) {
         SPLIT_EACH (member, "volume mapping size format", " ")
             json_object_del(disk, member);
@@ -28,5 +29,6 @@ void mount_form_apply_fields_to_spec(json_t *params)
         wire_set_string(disk, "path", fields.target);
     }
     wire_set_boolean(disk, "readonly", fields.readonly);
+
     json_object_set_new(params, "spec", spec);
 }

@@ -118,6 +118,7 @@ json_t *network_form_current_values(const json_t *listed, const char *network)
     JSON_EACH (one, json_object_get(listed, "networks")) {
         if (strcmp(wire_get_string(one, "name", ""), network) != 0)
             continue;
+
         json_t *now = json_pack("{s:o}", "method",
                                 wire_json_string_new(wire_get_string(one, "method", "")));
         JSON_EACH (option, json_object_get(one, "options"))

@@ -100,11 +100,13 @@ static void add_choice_labels(const PendingAction *pending, const WireParameter 
 {
     g_auto(GStrv) words = g_strsplit(row->choices, "|", -1);
     const char *const *choices = (const char *const *)words;
+
     for (size_t i = 0; i < G_N_ELEMENTS(choice_labels); i++)
         if (strcmp(row->name, choice_labels[i][0]) == 0 &&
             g_strv_contains(choices, choice_labels[i][1]))
             (void)add_choice(pending, row->name, choice_labels[i][1], choice_labels[i][2],
                              NULL);
+
     for (size_t i = 0; strcmp(row->name, "kind") == 0 && i < G_N_ELEMENTS(storage_kinds); i++)
         if (g_strv_contains(choices, storage_kinds[i].name))
             (void)add_choice(pending, row->name, storage_kinds[i].name, NULL,
@@ -140,6 +142,7 @@ static void add_valid_guest_names(PendingAction *pending, const WireParameter *r
 {
     const char *id = model_object_get_id(&guest->base), *number = strchr(id, '/');
     g_auto(GStrv) tags = g_strsplit_set(guest->tags ? guest->tags : "", " ,", -1);
+
     if (row->names == WIRE_NAMES_POOL) {
         allow_parameter_value(pending, row, guest->pool, true);
     } else if (row->names == WIRE_NAMES_TAG) {
@@ -223,11 +226,13 @@ static void allow_inventory_names_for_param(PendingAction *pending, const WirePa
     WireNames names = wire_parameter_get_object_kind(row);
     if (names == WIRE_NAMES_NOTHING || names == WIRE_NAMES_TASK || names >= G_N_ELEMENTS(kinds))
         return;
+
     json_object_set_new(pending->known, row->name, json_object());
     g_autoptr(GPtrArray) objects = g_ptr_array_new();
     PTR_EACH (ModelObject, object, model_get_objects_of_kind(model, kinds[names]))
         g_ptr_array_add(objects, object);
     g_ptr_array_sort_with_data(objects, compare_names, (gpointer)(gintptr)model);
+
     PTR_EACH (const ModelAny, object, objects) {
         bool here = object->base.node == node;
         if (kinds[names] == OBJECT_GUEST)
@@ -241,6 +246,7 @@ static void allow_inventory_names_for_param(PendingAction *pending, const WirePa
         else if (here && g_strcmp0(object->link.type, "bridge") == 0)
             add_bridge_choice(pending, row, &object->link);
     }
+
     if (names == WIRE_NAMES_NODE &&
         wire_parameters_find(pending_action_parameters(pending), "when"))
         allow_parameter_value(pending, row, "all", true); /* for schedules */
@@ -256,10 +262,12 @@ void form_choices_fill_from_inventory(PendingAction *pending)
     const Model *model = pending->model;
     const ModelNode *node = pending_action_get_node(pending);
     guint index = node ? node->base.node : MODEL_NODES_MAX;
+
     json_object_clear(pending->offers);
     if (is_network_add_or_edit_form(pending->action->form))
         network_form_add_choices(pending->offers, model, index);
     cluster_form_fill_presets(pending->action->form, model, pending->preset);
+
     for (const WireParameter *row = pending_action_parameters(pending); row && row->name; row++)
         if (row->choices) {
             add_choice_labels(pending, row);
@@ -267,6 +275,7 @@ void form_choices_fill_from_inventory(PendingAction *pending)
         } else {
             allow_inventory_names_for_param(pending, row, model, index);
         }
+
     for (size_t i = 0; i < G_N_ELEMENTS(suggestions); i++)
         if (wire_parameters_find(pending_action_parameters(pending), suggestions[i][0]))
             (void)add_choice(pending, suggestions[i][0], suggestions[i][1], NULL,
@@ -283,6 +292,7 @@ static void load_guest_settings(PendingAction *pending, const WireParameter *row
     json_t *fields = json_object_get(result, "fields");
     if (!fields)
         return;
+
     json_object_set(fields, "type", json_object_get(result, "type"));
     json_object_del(pending->offers, "revert");
     wire_json_unref_and_set(&pending->now, json_incref(fields));
@@ -300,6 +310,7 @@ static void load_devices(PendingAction *pending, const WireParameter *row, const
     wire_json_unref_and_set(
         &pending->now,
         json_pack("{s:O?,s:O?}", "type", json_object_get(result, "type"), "net0", fields));
+
     bool nics = row->names == WIRE_NAMES_NIC;
     if (nics && strcmp(wire_get_string(fields, "bridge", ""), "none") != 0)
         parameter_add_choice(pending->offers, row->name, "net0");
@@ -307,6 +318,7 @@ static void load_devices(PendingAction *pending, const WireParameter *row, const
         g_auto(GStrv) halves = g_strsplit(name, ".", 2);
         if (g_strv_length(halves) != 2)
             continue;
+
         if (!json_object_get(pending->now, halves[0])) {
             json_object_set_new(pending->now, halves[0], json_object());
             if (g_str_has_prefix(name, "net") == nics)
@@ -359,6 +371,7 @@ static void load_disk_choices(PendingAction *pending, const WireParameter *row,
                 (void)add_choice(pending, row->name, disk.disk, NULL,
                                  g_strdup(wire_get_string(disk.json, "volume", disk.where)));
     }
+
     (void)json_object_update_missing(pending->offers, json_object_get(result, "offers"));
 }
 
@@ -372,6 +385,7 @@ static void load_guest_unused_volumes(PendingAction *pending, const WireParamete
     JSON_EACH (choice, json_object_get(pending->offers, row->name))
         if (!wire_array_has(own, wire_get_string(choice, "value", "")))
             json_array_append(all, choice);
+
     json_object_set_new(pending->offers, row->name, all);
 }
 
@@ -388,6 +402,7 @@ static void load_unattached_volumes(PendingAction *pending, const WireParameter 
         if (json_is_string(users) || strstr(id, ":template/") || strstr(id, ":import/") ||
             wire_array_has(json_object_get(pending->offers, row->name), id))
             continue;
+
         if (count++ == 0)
             (void)add_choice(pending, row->name, "", NULL, NULL);
         (void)add_choice(pending, row->name, id, NULL,
@@ -461,6 +476,7 @@ static const char *wanted_content_types(const PendingAction *pending, const Wire
 {
     const char *method = pending->action->method;
     const char *guest = pending->subjects ? "" : wire_get_string(pending->given, "guest", "");
+
     if (g_str_has_prefix(method, "image."))
         return "iso template import";
     if (g_str_has_prefix(method, "backup.") && g_str_equal(row->name, "storage"))
@@ -491,6 +507,7 @@ static void filter_storages_by_content(PendingAction *pending, const WireParamet
 {
     g_auto(GStrv) wanted = g_strsplit(wanted_content_types(pending, row), " ", -1);
     g_autoptr(json_t) all = json_array(), some = json_array();
+
     JSON_EACH (choice, json_object_get(pending->offers, row->name)) {
         const char *name = wire_get_string(choice, "value", "");
         const json_t *definition =
@@ -502,6 +519,7 @@ static void filter_storages_by_content(PendingAction *pending, const WireParamet
                 text_append_item(taken, ", ", "%s", *content);
                 count++;
             }
+
         if (count == g_strv_length(wanted)) {
             json_array_append(all, choice);
         } else if (count) {
@@ -514,6 +532,7 @@ static void filter_storages_by_content(PendingAction *pending, const WireParamet
             json_object_del(pending->preset, row->name);
         }
     }
+
     json_array_extend(all, some);
     if (json_object_get(pending->offers, row->name))
         json_object_set(pending->offers, row->name, all);
@@ -543,6 +562,7 @@ static void preselect_other_backup_storage(PendingAction *pending, const WirePar
             (!best || storage->shared > best->shared))
             best = storage;
     }
+
     if (best)
         propose_storage(pending, row, best->base.id, PROPOSAL_AVAILABLE);
 }
@@ -558,6 +578,7 @@ static void load_default_storage(PendingAction *pending, const WireParameter *ro
                *other = backups ? name : wire_get_string(result, "ct", name);
     if (!name || !pending_action_get_node(pending))
         return;
+
     const ModelStorage *storage = form_choices_find_node_storage(pending, name);
     g_autofree char *label = g_str_equal(name, other)
                                  ? g_strdup_printf("(%s)", name)
@@ -565,6 +586,7 @@ static void load_default_storage(PendingAction *pending, const WireParameter *ro
     bool absent = storage && g_strcmp0(storage->state, "available") != 0;
     if (absent && writes && !pending->now && !json_object_get(pending->preset, row->name))
         preselect_other_backup_storage(pending, row);
+
     json_t *entry = add_choice(pending, row->name, "", label,
                                g_strdup(absent ? "not available"
                                         : writes && storage && storage->shared != TRUE
@@ -724,6 +746,7 @@ static void on_field_choices_reply(const json_t *result, const GError *error, gp
     pending_action_mark_rpc_done(pending);
     if (result)
         source->take(pending, request->row, result);
+
     bool known =
         source->present
             ? pending->now != NULL
@@ -731,14 +754,32 @@ static void on_field_choices_reply(const json_t *result, const GError *error, gp
     if (!known && source->without && (request->row->required || source->present) &&
         !pending->lacks)
         pending->lacks = g_strdup(error ? error->message : source->without);
+
     /* In a form for several guests, drop the first guest's current values, which do not apply
      * to the others. */
     if (source->present && pending->subjects) {
         json_object_clear(pending->now);
         g_clear_pointer(&pending->running, json_decref);
     }
+
     if (--pending->waiting == 0)
         request->ready(pending);
+}
+
+static bool choice_source_feeds(const PendingAction *pending, const ChoiceSource *source,
+                                const WireParameter *row)
+{
+    if (!source->parameter)
+        return row->names == source->names;
+    return g_str_equal(row->name, source->parameter) &&
+           parameter_name_in_list(pending->action->method, source->forms);
+}
+
+static bool form_asks_for(const PendingAction *pending, const WireParameter *row)
+{
+    if (json_object_get(pending->given, row->name))
+        return false;
+    return row->required || !pending->only || parameter_name_in_list(row->name, pending->only);
 }
 
 /* Returns the first form parameter whose selectable values `source` supplies, or NULL. */
@@ -746,13 +787,8 @@ static const WireParameter *find_param_fed_by_choice_source(const PendingAction 
                                                             const ChoiceSource *source)
 {
     for (const WireParameter *row = pending_action_parameters(pending); row && row->name; row++)
-        if ((source->parameter
-                 ? g_str_equal(row->name, source->parameter) &&
-                       parameter_name_in_list(pending->action->method, source->forms)
-                 : row->names == source->names) &&
-            (source->present || (!json_object_get(pending->given, row->name) &&
-                                 (row->required || !pending->only ||
-                                  parameter_name_in_list(row->name, pending->only)))))
+        if (choice_source_feeds(pending, source, row) &&
+            (source->present || form_asks_for(pending, row)))
             return row;
     return NULL;
 }
@@ -764,6 +800,7 @@ void form_choices_fetch_from_node(PendingAction *pending, void (*ready)(PendingA
                                  find_param_fed_by_choice_source(pending, &sources[i]), ready};
         if (!request.row)
             continue;
+
         json_t *params = json_object();
         if (sources[i].guest)
             json_object_set(params, sources[i].guest, json_object_get(pending->given, "guest"));
@@ -771,6 +808,7 @@ void form_choices_fetch_from_node(PendingAction *pending, void (*ready)(PendingA
         pending_action_send_rpc(pending, sources[i].method, params, on_field_choices_reply,
                                 g_memdup2(&request, sizeof request));
     }
+
     if (pending->waiting == 0)
         ready(pending);
 }

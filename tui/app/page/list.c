@@ -34,6 +34,7 @@ bool list_handle_key(List *list, guint count, Key key)
         {'j', 1},    {K_DOWN, 1},        {'k', -1},      {K_UP, -1}, {K_PAGE_DOWN, PAGE},
         {'g', -FAR}, {K_PAGE_UP, -PAGE}, {K_HOME, -FAR}, {'G', FAR}, {K_END, FAR},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(steps); i++)
         if (steps[i].key == key) {
             move_cursor(list, count, steps[i].by);

@@ -54,6 +54,7 @@ json_t *list_action_build_params(const ListPage *page, const ListAction *entry,
     if (*page->subject.id && page->subject.kind == OBJECT_GUEST && method &&
         wire_parameter_find(method, "guest"))
         wire_set_string(given, "guest", page->subject.id);
+
     SPLIT_EACH (pair, entry->given, " ") {
         g_auto(GStrv) halves = g_strsplit(pair, "=", 2);
         json_t *value = json_object_get(row, halves[1] ? halves[1] : halves[0]);
@@ -72,11 +73,13 @@ static void begin_row_action(ListPage *page, const ListAction *entry, const json
     json_t *given = list_action_build_params(page, entry, action, row);
     JSON_MEMBERS (parameter, value, entry->whole ? given : NULL)
         json_object_del(now, parameter);
+
     g_autofree char *loss = entry->loss ? entry->loss(page, row) : NULL;
     g_autofree char *notice =
         page->setup->notice
             ? g_strconcat(name, ": ", wire_get_string(row, page->setup->notice, ""), NULL)
             : NULL;
+
     console_begin_action(page->console, action,
                          &(ActionCall){.node = list_page_get_node_for_row(page, row),
                                        .name = name,
@@ -127,8 +130,10 @@ static void on_current_values_reply(const json_t *result, const GError *error, g
     g_autoptr(json_t) row = json_incref(lookup->row);
     g_autoptr(GArray) held = g_array_ref(lookup->held);
     g_autofree char *name = list_row_format_name(page, row);
+
     lookup->ask = NULL;
     console_remove_overlay(console, &lookup->overlay);
+
     if (error)
         console_show_refusal(console, action_find(entry->action), name, error->message);
     else
@@ -136,6 +141,7 @@ static void on_current_values_reply(const json_t *result, const GError *error, g
                          json_deep_copy(entry->now && *entry->now
                                             ? json_object_get(result, entry->now)
                                             : result));
+
     for (guint i = 0; i < held->len && console->overlays->len; i++)
         console_handle_key(console, g_array_index(held, Key, i));
 }
@@ -149,6 +155,7 @@ static void fetch_form_prefill_values(ListPage *page, const ListAction *entry,
                                        .handle_key = buffer_key_while_form_loads,
                                        .free = form_prefill_query_free,
                                        .takes_text = true};
+
     const ModelNode *member =
         action_choose_node_to_query(console_inventory(page->console), NULL);
     guint node = list_page_get_node_for_row(page, row);
@@ -160,6 +167,7 @@ static void fetch_form_prefill_values(ListPage *page, const ListAction *entry,
                                  .held = g_array_new(FALSE, FALSE, sizeof(Key))};
     if (node == CALL_ANY_NODE)
         node = member ? member->base.node : 0;
+
     lookup->ask =
         cluster_call(console_current_cluster(page->console), node, entry->now_method,
                      list_action_build_params(page, entry, action_find(entry->action), row),
@@ -189,6 +197,7 @@ static void run_page_action(ListPage *page, const ListAction *entry, const json_
             console_show_refusal(page->console, action, NULL, reason);
             return;
         }
+
         if (node)
             g_ptr_array_add(targets, node);
         if (page->setup->table && row && action_opens_object(action)) { /* ignore marked rows */
@@ -354,6 +363,7 @@ bool list_page_dispatch_action(Console *console, const Action *action, const GPt
     if (view->class->handle_action && is_selection_of_page(console, targets) &&
         view->class->handle_action(view->self, action))
         return true;
+
     const ViewClass *page = find_page_with_action(action);
     if (!page || action->where & ~(unsigned)ON_STORAGE)
         return false;
@@ -362,6 +372,7 @@ bool list_page_dispatch_action(Console *console, const Action *action, const GPt
         console_show_refusal(console, action, NULL, "select only one");
         return true;
     }
+
     if (of_firewall) {
         console_open_tab(console, first, "Firewall");
         if (list_action_applies_to_row(of_firewall, NULL))
@@ -369,6 +380,7 @@ bool list_page_dispatch_action(Console *console, const Action *action, const GPt
                 console_current_view(console)->self, action);
         return true;
     }
+
     if (page->list->about_node) {
         if (!first &&
             model_get_objects_of_kind(console_inventory(console), OBJECT_NODE)->len > 1) {
@@ -382,12 +394,14 @@ bool list_page_dispatch_action(Console *console, const Action *action, const GPt
             list_page_set_filter(console_current_view(console)->self,
                                  model_object_get_id(first));
     }
+
     view = console_current_view(console);
     Table *table = view->class->table(view->self);
     if ((list_action_applies_to_row(find_page_action(view->class, action), NULL) ||
          (table && first && table_select(table, first))) &&
         view->class->handle_action(view->self, action))
         return true;
+
     char name[32];
     Key key = find_hotkey_of_list_action(find_page_action(view->class, action), 0);
     console_notify(console, ROLE_TEXT, "To %s, select its row and press %s.", action->label,
@@ -417,9 +431,11 @@ static char *explain_action_refusal(const ListPage *page, const Action *action)
     const WireMethod *method = action->method ? wire_method_find(action->method) : NULL;
     if (method && page->console->options->readonly)
         return g_strdup(CONSOLE_READONLY);
+
     char *denied = node ? action_refusal_for_missing_role(node, method) : NULL;
     if (denied)
         return denied;
+
     const Model *model = console_inventory(page->console);
     const ModelObject *guest = page->subject.kind == OBJECT_GUEST && action->where & ON_GUEST
                                    ? inventory_ref_resolve(&page->subject, model)
@@ -432,16 +448,19 @@ static GPtrArray *list_menu_items(const char *typed, gpointer user)
     const Menu *menu = user;
     const ListAction *all = menu->page->setup->actions;
     GPtrArray *items = picker_items_new();
+
     for (const ListAction *entry = all; is_page_action_defined(entry); entry++) {
         if (!applies_to_selection(menu->page, entry, menu->row, menu->key) ||
             (menu->key && !find_hotkey_of_list_action(entry, menu->key)))
             continue;
+
         const Action *action = entry->action ? action_find(entry->action) : NULL;
         /* An action with two keys has two entries. Keep only the last, which has the letter
          * key. */
         const PickerItem *last = items->len ? items->pdata[items->len - 1] : NULL;
         if (action && last && g_strcmp0(all[last->id].action, entry->action) == 0)
             g_ptr_array_remove_index(items, items->len - 1);
+
         PickerItem *item =
             picker_add(items, (int)(entry - all), action ? action->label : entry->label,
                        action ? action->help : NULL);
@@ -491,6 +510,7 @@ static bool list_page_has_own_menu(ListPage *page)
     const json_t *row = list_rows_get_at_cursor(page);
     if (console_get_keybinding_context(page->console) & ~(unsigned)(IN_ANY | IN_TABLE))
         return false;
+
     for (const ListAction *entry = page->setup->actions; is_page_action_defined(entry); entry++)
         if (entry->action && list_action_applies_to_row(entry, row))
             return true;
@@ -513,6 +533,7 @@ bool list_actions_handle_key(ListPage *page, Key key)
         if (applies_to_selection(page, entry, row, key) && count++ == 0)
             first = entry;
     }
+
     if (count == 1)
         run_on_selection(page, first, row, key);
     else if (count > 1)
@@ -541,11 +562,13 @@ const char *const *list_page_build_key_hints(gpointer data)
     bool enters = false;
     char name[32];
     g_ptr_array_set_size(page->keys, 0);
+
     for (const ListAction *entry = page->setup->actions; is_page_action_defined(entry); entry++)
         enters |= find_hotkey_of_list_action(entry, K_ENTER) &&
                   list_action_applies_to_row(entry, row);
     if (row && !enters && !page->setup->plain)
         add_key_hint(page, "Enter", "details");
+
     for (const ListAction *entry = page->setup->actions; is_page_action_defined(entry); entry++)
         if (entry->label && entry->keys &&
             applies_to_selection(page, entry, row, find_hotkey_of_list_action(entry, 0)))
@@ -553,6 +576,7 @@ const char *const *list_page_build_key_hints(gpointer data)
                          key_format_keystroke_name(find_hotkey_of_list_action(entry, 0), name,
                                                    sizeof name),
                          entry->label);
+
     if (list_page_has_own_menu(page) &&
         *action_key_text(page->console->keys, action_find("menu"), name, sizeof name))
         add_key_hint(page, name, "actions");

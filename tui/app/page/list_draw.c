@@ -24,14 +24,21 @@ static void show_selected_row_fields(const ListPage *page, bool beside, Page *ou
     const ModelObject *object = table_object_at_cursor(page->table);
     const ModelField *fields = model_fields_for_object_kind((ObjectKind)object->kind);
     for (const ModelField *field = fields; field->name; field++) {
+        if (field->meaning == MEANS_PLACE)
+            continue;
+        if (field->meaning == MEANS_ID && (beside || object->kind == OBJECT_EVENT))
+            continue;
+
         char value[2048];
+        model_field_format_value(model, field, object, value, sizeof value);
+        if (strcmp(value, "-") == 0)
+            continue;
+        if (beside && table_text_fits_column(page->table, (int)(field - fields), value))
+            continue;
+
         g_autofree char *title = g_strdup(field->title);
         *title = g_ascii_toupper(*title);
-        model_field_format_value(model, field, object, value, sizeof value);
-        if (strcmp(value, "-") != 0 && field->meaning != MEANS_PLACE &&
-            !(beside && table_text_fits_column(page->table, (int)(field - fields), value)) &&
-            !((beside || object->kind == OBJECT_EVENT) && field->meaning == MEANS_ID))
-            page_add_label_and_value(out, title, value);
+        page_add_label_and_value(out, title, value);
     }
 }
 
@@ -98,6 +105,7 @@ static Box draw_row_detail_below_list(ListPage *page, Screen *screen, Box box, i
     int rows = MIN(needed, MAX(box.rows - listed - 1, MIN(BELOW_MIN, box.rows / 3)));
     if (rows <= 0)
         return box;
+
     box.rows -= rows + 1;
     for (int i = 1; i < box.columns - 1; i++)
         draw_glyph(screen, box.row + box.rows, box.column + i, ROLE_BORDER, GLYPH_HORIZONTAL);
@@ -113,6 +121,7 @@ static Box draw_header(const ListPage *page, Screen *screen, Box box)
     if (page->setup->head)
         page->setup->head(
             page, page->setup->sources ? list_page_get_query_reply(page, 0) : NULL, text);
+
     int rows = MIN(count_text_rows(text, box.columns - 2), box.rows * 3 / 5);
     if (rows <= 0)
         return box;

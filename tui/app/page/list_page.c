@@ -45,6 +45,7 @@ void list_page_close(gpointer data)
     ListPage *page = data;
     if (!page)
         return;
+
     list_rows_release(page);
     guest_details_free(page->extras);
     if (page->objects)
@@ -84,6 +85,7 @@ void list_page_fill_heading(gpointer data, ViewHeading *out)
         g_strlcat(out->title, " ", sizeof out->title);
         g_strlcat(out->title, node->name, sizeof out->title);
     }
+
     if (list_rows_are_updating(page))
         g_strlcpy(out->foot, "updating", sizeof out->foot);
 }
@@ -133,6 +135,7 @@ char *list_page_get_text_to_copy(gpointer data)
                                          "address", "value", "id"};
     ListPage *page = data;
     const json_t *row = page->setup->table ? NULL : list_rows_get_at_cursor(page);
+
     for (size_t i = 0; i < G_N_ELEMENTS(wanted); i++)
         if (*wire_get_string(row, wanted[i], ""))
             return page_format_value(row, wanted[i]);

@@ -130,6 +130,7 @@ char *page_format_usage_bar(const Page *page, int columns, double percent)
 {
     if (isnan(percent))
         return NULL;
+
     GString *bar = g_string_new(NULL);
     int full = (int)lround(CLAMP(percent, 0, 100) / 100 * columns);
     for (int i = 0; i < columns; i++)

@@ -36,6 +36,7 @@ void tabbed_open_tab(gpointer data, guint tab)
     /* A guest may have migrated since the page was opened. */
     if (object)
         tabbed->subject.node = object->node;
+
     tabbed->at = tab;
     if (!view->self)
         view->self = view->class->open(tabbed->console, &tabbed->subject);
@@ -84,6 +85,7 @@ static char *explain_why_data_is_stale(const Model *model, const ModelObject *ob
         return node ? g_strdup(node->trouble) : NULL;
     if (!model_object_is_stale(model, object, &since))
         return NULL;
+
     if (since == 0)
         return g_strdup("the node is unreachable: showing the cluster's data");
     if (node && model_find_node_lost_alarm(model, node))
@@ -107,11 +109,13 @@ void tabbed_view_draw(gpointer data, Screen *screen, Box box)
         panel_draw_placeholder(screen, box, gone);
         return;
     }
+
     g_autofree char *doubt =
         explain_why_data_is_stale(console_inventory(tabbed->console), object);
     if (doubt)
         draw_text(screen, box.row, box.column + 2, box.columns - 3,
                   object->kind == OBJECT_NODE ? ROLE_ERROR : ROLE_WARNING, doubt);
+
     current_view(tabbed)->class->draw(
         current_view(tabbed)->self, screen,
         (Box){box.row + 1, box.column, box.rows - 1, box.columns});
@@ -123,6 +127,7 @@ bool tabbed_view_handle_key(gpointer data, Key key)
     const View *view = current_view(tabbed);
     if (view->class->handle_key && view->class->handle_key(view->self, key))
         return true;
+
     /* In a node's tables, Left and Right scroll the columns instead of switching tabs. */
     if ((key != K_LEFT && key != K_RIGHT) || (tabbed->subject.kind == OBJECT_NODE &&
                                               table_has_objects(tabbed_view_get_table(tabbed))))
@@ -146,6 +151,7 @@ void fill_guest_or_node_heading(const Console *console, const ModelObject *objec
     const ModelNode *node = model_node_at(model, object->node);
     const char *name = model_object_display_name(model, object);
     Glyph glyph;
+
     if (object->kind == OBJECT_GUEST) {
         const ModelGuest *guest = (const ModelGuest *)object;
         g_snprintf(out->title, sizeof out->title, "%s %s on %s", model_object_get_id(object),
@@ -161,6 +167,7 @@ void fill_guest_or_node_heading(const Console *console, const ModelObject *objec
         glyph = cell_node_status_glyph((const ModelNode *)object, &out->note_role);
         cell_format_node_state((const ModelNode *)object, state, sizeof state);
     }
+
     g_snprintf(out->note, sizeof out->note, "%s %s%s%s",
                glyph_text(glyph, screen_glyphs(console->screen)), state, *up ? " " : "", up);
 }
@@ -169,6 +176,7 @@ void tabbed_view_fill_heading(gpointer data, ViewHeading *out)
 {
     const TabbedPage *tabbed = data;
     const ModelObject *object = tabbed_view_get_guest_or_node(data);
+
     if (current_view(tabbed)->class->fill_heading)
         current_view(tabbed)->class->fill_heading(current_view(tabbed)->self, out);
     if (object)

@@ -79,6 +79,7 @@ static void handle_filter_key(TableDialog *dialog, Key key)
     } else {
         (void)text_input_handle_key(&dialog->filter, key);
     }
+
     (void)table_set_filter(dialog->table, dialog->filter.text->str, NULL);
 }
 

@@ -50,11 +50,13 @@ void table_view_draw_detail(gpointer data, Screen *screen, Box box)
         object_summary_draw_detail(view->summary, object, box, nothing_below);
         return;
     }
+
     box = panel_draw(screen, box, &(Panel){.title = object ? "Log" : "Details"});
     if (!object || object->kind != OBJECT_TASK) {
         panel_draw_placeholder(screen, box, "The selected row is shown here.");
         return;
     }
+
     if (!view->task || inventory_ref_resolve(&view->task_subject, model) != object) {
         if (view->task)
             get_task_view_class()->close(view->task);

@@ -28,6 +28,7 @@ int tabs_draw(Screen *screen, Box line, const char *const *names, guint chosen)
         column += draw_printf(screen, line.row, column, end - column,
                               i == chosen ? ROLE_SELECTED : ROLE_TEXT,
                               i == chosen ? "[%s]" : " %s ", names[i]);
+
     if (first > 0 && first != chosen)
         draw_glyph(screen, line.row, line.column, ROLE_DIM, GLYPH_MORE);
     if (names[i])
@@ -40,6 +41,7 @@ int tabs_hit_test(Box line, const char *const *names, guint chosen, int column)
     int end = line.column;
     if (column < line.column || column >= line.column + line.columns)
         return -1;
+
     for (guint i = first_visible_tab(line, names, chosen); names[i]; i++) {
         end += tab_width(names[i]);
         if (column < end)

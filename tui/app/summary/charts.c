@@ -23,6 +23,7 @@ static void format_short_bytes(double bytes, char *buffer, size_t size)
     size_t i = 0;
     for (; bytes >= 999.5 && i + 1 < G_N_ELEMENTS(units); i++)
         bytes /= 1024;
+
     bool tenth = i > 0 && bytes < 9.95 && fabs(bytes - round(bytes)) >= 0.05;
     if (isnan(bytes))
         g_strlcpy(buffer, "-", size);
@@ -36,6 +37,7 @@ static float round_up_axis_maximum(float greatest, ChartUnit unit)
     static const float steps[] = {1, 2, 5, 10, 20, 50, 100, 200, 500};
     bool binary = unit == CHART_IN_BYTES || unit == CHART_IN_RATE;
     float base = binary ? 1024 : 1;
+
     for (int power = 0; power < 5; power++) {
         for (size_t i = 0; i < G_N_ELEMENTS(steps); i++)
             if (steps[i] * base >= greatest)
@@ -56,6 +58,7 @@ static void draw_scale_label(Screen *screen, int row, int column, ChartUnit unit
         g_snprintf(text, sizeof text, "%.3g", (double)value);
     else
         format_short_bytes(value, text, sizeof text);
+
     draw_padded_text(screen, row, column, SCALE - 1, ROLE_DIM, ALIGN_RIGHT, text);
 }
 
@@ -82,6 +85,7 @@ static void draw_y_axis(Screen *screen, Box inside, const Chart *chart, float to
 {
     for (int i = 0; i < inside.rows; i++)
         draw_glyph(screen, inside.row + i, inside.column + SCALE - 1, ROLE_BORDER, GLYPH_AXIS);
+
     bool network = chart->first == CHART_NET_IN, mirrored = chart->first != chart->second;
     int middle = inside.row + (inside.rows - 1) / 2;
     draw_scale_label(screen, inside.row + inside.rows - 1, inside.column, chart->unit,
@@ -106,6 +110,7 @@ static void draw_chart_frame(Screen *screen, Box box, const Chart *chart, gint64
     size_t needed = strlen(chart->label) + 1 + strlen(chart->full) + strlen(note);
     bool fits = *chart->full && (int)needed + AROUND_TITLE <= box.columns;
     g_snprintf(title, sizeof title, "%s %s", chart->label, fits ? chart->full : chart->brief);
+
     panel_draw(screen, box, &(Panel){.title = title, .note = note, .note_role = ROLE_DIM});
     draw_set_box_style(screen, (Box){box.row, box.column + 3, 1, (int)strlen(chart->label)},
                        get_chart_colour(chart));
@@ -116,6 +121,7 @@ static void draw_time_axis(Screen *screen, Box plot, gint64 seconds)
 {
     enum { APART = 18 /* columns */, DAY = 86400, MINUTES = 240 /* s */ };
     int row = plot.row + plot.rows, steps = MAX(plot.columns / APART, 1);
+
     for (int i = 0; i < steps; i++) {
         char text[16];
         struct tm local;
@@ -142,10 +148,12 @@ static gint64 sum_series(ChartSeries series, const ChartSource *sources, guint c
         float *values;
         guint count;
     } sums[CHART_SERIES];
+
     guint64 key = 1;
     for (guint i = 0; i < count; i++)
         key = (key * 1000003 + chart_history_reload_if_new_span(sources[i].history)) * 1009 +
               (guint64)(sources[i].cpu_weight * 1000);
+
     if (sums[series].key != key || sums[series].count != wanted) {
         ChartCurve curve = {0};
         for (guint i = 0; i < count; i++)
@@ -157,6 +165,7 @@ static gint64 sum_series(ChartSeries series, const ChartSource *sources, guint c
         sums[series].values = g_renew(float, sums[series].values, wanted + 1);
         sums[series].seconds = chart_curve_resample(&curve, wanted, sums[series].values);
     }
+
     for (guint i = 0; i < wanted; i++)
         out[i] = sums[series].values[i];
     return sums[series].seconds;
@@ -168,6 +177,7 @@ static void draw_chart(const Console *console, Box box, const Chart *chart,
     Screen *screen = console->screen;
     Box inside = panel_inner_box(box);
     Box plot = {inside.row, inside.column + SCALE, inside.rows, inside.columns - SCALE};
+
     guint wanted = chart_points_for_width(
         chart_nearest_supported_style(screen, console->charts), plot.columns);
     g_autofree float *values = g_new0(float, (gsize)2 * wanted);
@@ -175,16 +185,19 @@ static void draw_chart(const Console *console, Box box, const Chart *chart,
     int lower = chart->second != chart->first ? plot.rows / 2 : 0;
     if (lower)
         (void)sum_series(chart->second, sources, source_count, wanted, values + wanted);
+
     float greatest = 0;
     for (guint i = 0; i < 2 * wanted; i++)
         greatest = fmaxf(greatest, values[i]);
     float top = chart->top > 0 ? chart->top : round_up_axis_maximum(greatest, chart->unit);
+
     draw_chart_frame(screen, box, chart, seconds);
     draw_y_axis(screen, inside, chart, top);
     if (seconds)
         draw_time_axis(screen, plot, seconds);
     else if (source_count)
         panel_draw_placeholder(screen, plot, "no data");
+
     plot.rows -= lower;
     chart_draw(screen, plot, chart->top > 0 ? CHART_LEVELS : CHART_RISING,
                get_chart_colour(chart), console->charts, values, wanted, top);
@@ -216,6 +229,7 @@ guint charts_draw(const Console *console, Box box, const Chart *charts, guint co
     int shown = MIN((int)count, most_across * most_down);
     if (box.rows < CHART_ROWS_MIN || shown <= 0)
         return 0;
+
     int across = MAX(choose_column_count(box, shown, most_across, most_down), 1);
     int down = (shown + across - 1) / across;
     for (int i = 0; i < shown; i++) {
@@ -255,6 +269,7 @@ static void set_chart_rate_labels(Chart *chart, const char *first, double a, con
     char x[16], y[16];
     format_short_bytes(a + b, x, sizeof x);
     g_snprintf(chart->brief, sizeof chart->brief, "%s%s", x, isnan(a + b) ? "" : "/s");
+
     format_short_bytes(a, x, sizeof x);
     format_short_bytes(b, y, sizeof y);
     if (!isnan(a + b))

@@ -32,6 +32,7 @@ static void add_guest_detail_table(Page *page, const json_t *detail, const Detai
     const json_t *items = json_object_get(detail, list->key);
     if (json_array_size(items) == 0 && !list->says_none)
         return;
+
     TextTable *table = text_table_new(list->titles);
     page_add_section_heading(page, list->title);
     if (json_array_size(items) == 0)
@@ -71,6 +72,7 @@ static char *describe_cpus(const json_t *detail)
     const json_t *topology = json_object_get(detail, "topology");
     double now = page_json_number_or_nan(detail, "vcpus"),
            most = page_json_number_or_nan(detail, "vcpus_max");
+
     GString *text = g_string_new(NULL);
     if (isnan(now))
         g_string_append(text, "-");
@@ -139,6 +141,7 @@ static void show_vm_memory_details(Page *page, const json_t *detail)
                  {"swap_out", "Swapped out"}};
     g_autofree char *now = page_format_bytes(detail, "memory");
     g_autofree char *most = page_format_bytes(detail, "memory_max");
+
     page_add_section_heading(page, "Memory");
     page_add_field_printf(page, "Now", "%s of at most %s", now ? now : "-", most ? most : "-");
     put_fact_if_known(page, "Balloon", page_format_value(balloon, "model"));
@@ -243,6 +246,7 @@ static void add_container_section_to_page(Page *page, const json_t *detail)
     g_autofree char *backing = page_format_value(detail, "rootfs_backing");
     double delay = page_json_number_or_nan(detail, "autostart_delay");
     double order = page_json_number_or_nan(detail, "autostart_order");
+
     page_add_section_heading(page, "Container");
     page_add_field_printf(page, "Root", "%s%s%s%s", path ? path : "-", backing ? " (" : "",
                           backing ? backing : "", backing ? ")" : "");
@@ -282,6 +286,7 @@ static void add_cgroup_limits_section(Page *page, const json_t *detail)
     g_autofree char *count = page_format_value(detail, "processes_count");
     g_autofree char *title =
         g_strdup_printf("Limits (cgroup %s)", wire_get_string(detail, "cgroup", "-"));
+
     page_add_section_heading(page, title);
     page_add_field_printf(page, "Memory", "%s, %s used, %s of it not cache",
                           memory ? memory : none, used ? used : "-", rss ? rss : "-");
@@ -302,6 +307,7 @@ static void add_network_cells(TextTable *table, const json_t *network)
     g_autofree char *out = page_format_bytes(network, "bytes_out");
     char *addresses = page_format_array_as_list(network, "addresses");
     g_autofree char *configured = page_format_array_as_list(network, "configured_addresses");
+
     text_table_add_cell(
         table, in || out ? g_strdup_printf("%s / %s", in ? in : "-", out ? out : "-") : NULL);
     /* Show the current addresses while it runs, otherwise the configured ones. */
@@ -356,6 +362,7 @@ void describe_hardware(Page *page, const json_t *guest)
         page_add_line(page, ROLE_WARNING, problem);
     if (!json_is_object(detail))
         return;
+
     if (g_strcmp0(wire_get_string(guest, "type", NULL), "ct") == 0)
         describe_container(page, detail);
     else
@@ -437,6 +444,7 @@ static void show_autostart_setting(Page *page, const ModelGuest *guest, const js
     g_autoptr(GString) text = g_string_new(guest->autostart == TRUE    ? "yes"
                                            : guest->autostart == FALSE ? "no"
                                                                        : NULL);
+
     if (guest->autostart == TRUE && delay > 0)
         g_string_append_printf(text, ", then waits %.0f s", delay);
     if (guest->autostart == TRUE && !isnan(order) && order != 0)

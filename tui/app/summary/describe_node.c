@@ -36,6 +36,7 @@ void describe_node_facts(Page *page, const ModelNode *node)
 {
     if (node->drivers)
         page_add_styled_field(page, ROLE_WARNING, "Drivers", node->drivers);
+
     if (node->connection == MODEL_CONNECTION_UP) {
         page_add_field_printf(page, "Guests", "%d, %d of them running", node->guests,
                               node->running);
@@ -52,6 +53,7 @@ void describe_node_facts(Page *page, const ModelNode *node)
         page_add_field_printf(page, "Guests", "%d in an unknown state; %d were running",
                               node->guests, node->running);
     }
+
     page_add_styled_field(page, node->kvm == FALSE ? ROLE_WARNING : ROLE_TEXT, "KVM",
                           node->kvm == TRUE    ? "available"
                           : node->kvm == FALSE ? node->kvm_reason
@@ -60,6 +62,7 @@ void describe_node_facts(Page *page, const ModelNode *node)
     page_add_field_printf(page, "Versions", "agent %s, libvirt %s, QEMU %s, LXC %s",
                           node->agent ? node->agent : "-", node->libvirt ? node->libvirt : "-",
                           node->qemu ? node->qemu : "-", node->lxc ? node->lxc : "-");
+
     if (node->updates > 0)
         page_add_field_printf(page, "Updates", "%d available", node->updates);
     else
@@ -79,6 +82,7 @@ static void show_node_cpu_details(Page *page, const json_t *node)
            real = page_json_number_or_nan(node, "physical_cores");
     double threads = page_json_number_or_nan(node, "cpus"),
            waits = page_json_number_or_nan(node, "iowait");
+
     page_add_section_heading(page, "Processor");
     page_add_label_and_value(page, "Model", model);
     if (!isnan(sockets) && !isnan(real) && !isnan(threads))
@@ -86,6 +90,7 @@ static void show_node_cpu_details(Page *page, const json_t *node)
                               sockets, real, threads);
     if (!isnan(waits))
         page_add_field_printf(page, "I/O wait", "%.1f%%", waits);
+
     g_autoptr(GString) line = g_string_new(NULL);
     JSON_EACH (core, cores) {
         size_t i = EACH_INDEX(core);
@@ -112,6 +117,7 @@ static void show_disk_table(Page *page, const json_t *node)
                                          ">Busy%", "Kind",  "Model",   "Serial",   NULL};
     TextTable *table = text_table_new(titles);
     page_add_section_heading(page, "Disks");
+
     JSON_EACH (disk, json_object_get(node, "disks")) {
         const json_t *rates = wire_array_find(json_object_get(node, "disk_rates"), "name",
                                               wire_get_string(disk, "name", NULL));
@@ -137,6 +143,7 @@ static void show_filesystem_table(Page *page, const json_t *node)
                                          "State", "Path",  "Source", NULL};
     TextTable *table = text_table_new(titles);
     page_add_section_heading(page, "File systems");
+
     JSON_EACH (one, json_object_get(node, "filesystems")) {
         double total = page_json_number_or_nan(one, "total"),
                used = page_json_number_or_nan(one, "used");
@@ -161,15 +168,18 @@ static void show_software_versions(Page *page, const json_t *node)
         const char *key, *label;
     } words[] = {{"system", "System"},   {"kernel", "Kernel"}, {"agent", "Agent"},
                  {"libvirt", "libvirt"}, {"qemu", "QEMU"},     {"lxc", "LXC"}};
+
     page_add_section_heading(page, "Programs");
     for (size_t w = 0; w < G_N_ELEMENTS(words); w++) {
         g_autofree char *word = page_format_value(node, words[w].key);
         page_add_label_and_value(page, words[w].label, word);
     }
+
     g_autofree char *reason = page_format_value(node, "kvm_reason");
     bool kvm = json_is_true(json_object_get(node, "kvm"));
     page_add_styled_field(page, kvm ? ROLE_TEXT : ROLE_WARNING, "KVM",
                           kvm ? "available" : reason);
+
     JSON_EACH (driver, json_object_get(node, "drivers")) {
         const char *state = wire_get_string(driver, "state", "-");
         const char *cause = wire_get_string(driver, "reason", NULL);
@@ -181,12 +191,14 @@ static void show_software_versions(Page *page, const json_t *node)
         page_add_styled_field(page, g_str_equal(state, "ok") ? ROLE_TEXT : ROLE_WARNING, label,
                               text);
     }
+
     g_autofree char *source = page_format_value(node, "time_source");
     page_add_field_printf(page, "Clock", "%s%s%s",
                           json_is_true(json_object_get(node, "time_synchronised"))
                               ? "synchronised"
                               : "not known to be synchronised",
                           source ? ", says " : "", source ? source : "");
+
     double updates = page_json_number_or_nan(node, "updates");
     if (!isnan(updates))
         page_add_field_printf(page, "Updates", "%.0f available", updates);

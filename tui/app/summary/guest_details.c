@@ -140,6 +140,7 @@ static void update_sparkline_from_history(const GuestDetails *self, const json_t
     const json_t *series = json_object_get(result, "series");
     const json_t *first = json_object_get(series, self->trend->first),
                  *second = json_object_get(series, self->trend->second);
+
     float values[TREND_POINTS], top = (float)self->trend->least_top;
     for (size_t i = 0; i < TREND_POINTS; i++) {
         double sum = 0, count = 0;
@@ -154,6 +155,7 @@ static void update_sparkline_from_history(const GuestDetails *self, const json_t
         values[i] = count > 0 ? (float)(sum / count) : NAN;
         top = fmaxf(top, values[i]);
     }
+
     g_autofree char *line = chart_sparkline(self->console->screen, values, TREND_POINTS, top);
     set_guest_fields(self, json_pack("{s:s}", "trend", line));
 }
@@ -191,12 +193,14 @@ static bool mark_query_started_if_due(GuestDetails *self, const ModelObject *obj
     gint64 now = g_get_monotonic_time();
     if (self->ask)
         return false;
+
     if (now - self->cleared > (gint64)AGAIN * G_USEC_PER_SEC ||
         self->message != self->console->message_until) {
         g_hash_table_remove_all(self->asked);
         self->cleared = now;
         self->message = self->console->message_until;
     }
+
     self->subject = inventory_ref_from_object(object);
     return g_hash_table_add(self->asked,
                             g_strdup_printf("%u %s %s", object->node, self->subject.id, what));
@@ -254,6 +258,7 @@ static void query_bridge_port_owners(GuestDetails *self, Table *table)
     bool wanted[MODEL_NODES_MAX] = {false};
     PTR_EACH (const ModelLink, link, visible)
         wanted[link->base.node] |= !link->guest && text_is_any(link->type, "tap", "veth");
+
     PTR_EACH (const ModelGuest, guest, model_get_objects_of_kind(model, OBJECT_GUEST))
         if (wanted[guest->base.node] &&
             guest_state_is_active(cell_get_shown_guest_state(model, guest)) &&
@@ -269,6 +274,7 @@ void guest_details_fetch_for_columns(GuestDetails *self, Table *table)
         query_bridge_port_owners(self, table);
     if (table_object_kind(table) != OBJECT_GUEST)
         return;
+
     const Model *model = console_inventory(self->console);
     const GPtrArray *nodes = model_get_objects_of_kind(model, OBJECT_NODE);
     bool backups = table_shows_or_sorts_column(table, "backup") ||
@@ -278,11 +284,14 @@ void guest_details_fetch_for_columns(GuestDetails *self, Table *table)
          trends = table_shows_or_sorts_column(table, "trend");
     if (self->ask || !(backups || snapshots || trends))
         return;
+
     if (self->trend != choose_sparkline_metric(table))
         g_hash_table_remove_all(self->asked);
     self->trend = choose_sparkline_metric(table);
+
     for (guint i = 0; backups && i < nodes->len; i++)
         guest_details_query_last_backup_and_sync(self, nodes->pdata[i]);
+
     g_autoptr(GPtrArray) visible = table_objects_on_screen(table);
     PTR_EACH (const ModelObject, guest, visible) {
         if (!is_owning_node_connected(model, guest))

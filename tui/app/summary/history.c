@@ -65,6 +65,7 @@ static void load_chart_points(ChartHistory *history, const json_t *result)
     gint64 step = wire_get_integer(result, "step", 0);
     if (step <= 0 || step > spans[history->span].seconds)
         return; /* invalid sample interval: leave the charts without history */
+
     /* The number of the agent's samples that make up one chart point. */
     size_t each = (size_t)MAX((seconds_per_point(history) + step - 1) / step, 1);
     const json_t *all = json_object_get(result, "series");
@@ -74,6 +75,7 @@ static void load_chart_points(ChartHistory *history, const json_t *result)
         history->step = step * (gint64)each;
         history->newest = wire_now_unix_seconds() / history->step;
     }
+
     /* If the agent's samples are further apart than the chart's points, repeat each one. */
     size_t repeat = history->span == 0 ? (size_t)MAX(step / STEP, 1) : 1;
     guint added = (guint)MIN(points / each * repeat, CHART_POINTS - history->count);
@@ -86,6 +88,7 @@ static void load_chart_points(ChartHistory *history, const json_t *result)
             ring[i] = mean_of_non_null_samples(values, from, from + each);
         }
     }
+
     history->count += added;
     bump_history_version(history);
     console_queue_redraw(history->console);
@@ -96,6 +99,7 @@ static void fill_history_gaps(const json_t *into, const json_t *from)
 {
     if (!json_equal(json_object_get(into, "step"), json_object_get(from, "step")))
         return;
+
     JSON_MEMBERS (name, values, json_object_get(into, "series")) {
         const json_t *others = json_object_get(json_object_get(from, "series"), name);
         for (size_t back = 1; back <= json_array_size(others); back++) {
@@ -138,10 +142,12 @@ static void on_metrics_history_reply(const json_t *result, const GError *error, 
     const Model *model = console_inventory(history->console);
     const ModelObject *object = inventory_ref_resolve(&history->subject, model);
     history->ask = NULL;
+
     if (history->fetched)
         fill_history_gaps(history->fetched, result);
     else
         history->fetched = json_incref((json_t *)(gintptr)result);
+
     while (object && object->kind == OBJECT_GUEST &&
            history->next_node < model_node_count(model)) {
         guint node = history->next_node++;
@@ -150,6 +156,7 @@ static void on_metrics_history_reply(const json_t *result, const GError *error, 
             return;
         }
     }
+
     load_chart_points(history, history->fetched);
     g_clear_pointer(&history->fetched, json_decref);
 }
@@ -195,6 +202,7 @@ static void append_current_metrics(ChartHistory *history)
 {
     const Model *model = console_inventory(history->console);
     const ModelObject *object = inventory_ref_resolve(&history->subject, model);
+
     bool full = history->count == CHART_POINTS;
     history->count -= full;
     for (int series = 0; series < CHART_SERIES; series++) {
@@ -203,6 +211,7 @@ static void append_current_metrics(ChartHistory *history)
             memmove(ring, ring + 1, history->count * sizeof *ring);
         ring[history->count] = read_metric(model, object, series);
     }
+
     history->count++;
     bump_history_version(history);
     history->newest = wire_now_unix_seconds() / STEP;
@@ -222,6 +231,7 @@ static gboolean on_tick(gpointer user)
 {
     ChartHistory *history = user;
     bool again = g_get_monotonic_time() - history->asked >= (gint64)AGAIN * G_USEC_PER_SEC;
+
     if (history->span != history->console->span)
         reset_and_query_chart_history(history);
     else if (history->span == 0 && history->newest != wire_now_unix_seconds() / STEP)
@@ -257,6 +267,7 @@ guint chart_history_downsample(const float *points, guint count, gint64 newest, 
     gint64 each = MAX((slots + wanted - 1) / wanted, 1);
     gint64 first = newest - (gint64)count + 1;
     guint groups = 0;
+
     for (guint i = 0; i < count;) {
         gint64 group = (first + i) / each;
         double sum = 0;
@@ -267,6 +278,7 @@ guint chart_history_downsample(const float *points, guint count, gint64 newest, 
                 known++;
             }
         }
+
         /* The points may span one averaging interval more than wanted: drop the oldest. */
         if (groups == wanted)
             memmove(out, out + 1, --groups * sizeof *out);
@@ -287,12 +299,14 @@ void chart_history_add_series_to_curve(const ChartHistory *history, ChartSeries 
 {
     for (; curve->count < history->count; curve->count++)
         curve->points[CHART_POINTS - 1 - curve->count] = NAN;
+
     float *sums = curve->points + CHART_POINTS - history->count;
     for (guint i = 0; i < history->count; i++) {
         float value = history->points[series][i] * weight;
         if (!isnan(value))
             sums[i] = isnan(sums[i]) ? value : sums[i] + value;
     }
+
     curve->newest = MAX(curve->newest, history->newest);
     curve->step = MAX(curve->step, history->step);
 }
@@ -303,6 +317,7 @@ gint64 chart_curve_resample(const ChartCurve *curve, guint wanted, float *out)
     guint known = curve->count;
     while (known > 0 && isnan(curve->points[CHART_POINTS - known]))
         known--;
+
     guint count =
         known && wanted
             ? chart_history_downsample(curve->points + CHART_POINTS - known, known,

@@ -53,6 +53,7 @@ static void on_details_reply(const json_t *result, const GError *error, gpointer
     /* Draw the first answer at once; later ones wait for the next one-second frame. */
     if (!summary->shown)
         console_queue_redraw(summary->console);
+
     summary->show = NULL;
     text_replace_with_copy(&summary->show_error, error ? error->message : NULL);
     if (!error)
@@ -67,6 +68,7 @@ static void refresh_details(gpointer data)
     gint64 now = g_get_monotonic_time();
     if (!object || object->kind != OBJECT_GUEST || summary->show || summary->resting)
         return;
+
     const ModelGuest *guest = (const ModelGuest *)object;
     const ModelNode *node = model_node_at(console_inventory(summary->console), object->node);
     bool due = object->node != summary->subject.node || guest->state != summary->shown_state ||
@@ -74,6 +76,7 @@ static void refresh_details(gpointer data)
     guest_details_query_last_backup_and_sync(summary->extras, object);
     if (!due || !node || node->connection != MODEL_CONNECTION_UP)
         return;
+
     summary->subject.node = object->node;
     summary->shown_state = guest->state;
     summary->shown_at = now;
@@ -243,6 +246,7 @@ static void fill_guest_or_node_summary(ObjectSummary *summary, const ModelObject
     const Model *model = console_inventory(summary->console);
     Chart charts[CHARTS_MAX];
     guint count = has_charts(summary, object) ? fill_object_charts(summary, object, charts) : 0;
+
     g_autoptr(Page) page = page_new(screen_glyphs(summary->console->screen));
     if (summary->show_error)
         page_add_line(page, ROLE_WARNING, summary->show_error);
@@ -257,6 +261,7 @@ static void fill_guest_or_node_summary(ObjectSummary *summary, const ModelObject
         page_add_label_and_value(page,
                                  charts[i].first == CHART_NET_IN ? "Traffic" : charts[i].label,
                                  *charts[i].full ? charts[i].full : charts[i].brief);
+
     page_load_into_pager(page, summary->facts);
 }
 
@@ -273,6 +278,7 @@ static void draw_facts_panel(ObjectSummary *summary, Box box, Panel panel)
     Box inside = panel_inner_box(box);
     inside.columns--;
     pager_draw(summary->facts, summary->console->screen, inside);
+
     format_hidden_line_count(summary, more, sizeof more);
     panel.foot = more;
     panel_draw(summary->console->screen, box, &panel);
@@ -301,6 +307,7 @@ static void draw_tasks(ObjectSummary *summary, Box box)
                                                  .scope = task_belongs_to_viewed_object,
                                                  .user = &summary->scope,
                                                  .empty = "No task yet."});
+
     table_draw_with_flags(summary->tasks, screen, panel_inner_box(box),
                           TABLE_NO_CURSOR | TABLE_BRIEF);
     table_append_overflow_note(summary->tasks, more);
@@ -326,12 +333,14 @@ void object_summary_draw_detail(ObjectSummary *summary, const ModelObject *objec
     guint drawn = USUAL_CHARTS;
     set_displayed_guest_or_node(summary, object);
     refresh_details(summary);
+
     if (with_charts && has_charts(summary, object)) {
         int rows = box.rows >= ROOMY_ROWS ? box.rows / 2 : box.rows >= 20 ? 10 : 5;
         box.rows -= rows;
         drawn = draw_charts(summary, object,
                             (Box){box.row + box.rows, box.column, rows, box.columns}, drawn);
     }
+
     fill_guest_or_node_summary(summary, object, drawn);
     fill_guest_or_node_heading(summary->console, object, &heading);
     draw_facts_panel(
