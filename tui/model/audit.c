@@ -33,6 +33,7 @@ json_t *audit_logs_merge(json_t *logs, size_t limit)
     json_t *merged = json_array();
     JSON_MEMBERS (owner, log, logs)
         json_object_set_new(rests, owner, drop_duplicates(log, owner, logs, seen));
+
     while (json_array_size(merged) < limit) {
         json_t *newest = NULL;
         JSON_MEMBERS (owner, log, rests)
@@ -42,6 +43,7 @@ json_t *audit_logs_merge(json_t *logs, size_t limit)
                 newest = log;
         if (!newest)
             break;
+
         json_array_append(merged, last_audit_entry(newest));
         json_array_remove(newest, json_array_size(newest) - 1);
     }

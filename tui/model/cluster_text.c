@@ -27,6 +27,7 @@ char *member_format_membership_state(const json_t *node, double now)
         return g_strdup("asked");
     if (wire_get_boolean(node, "member", FALSE))
         return g_strdup("member");
+
     gint64 since = wire_get_integer(node, "lost_since", 0);
     if (since <= 0)
         return g_strdup("NOT SEEN");

@@ -29,6 +29,7 @@ static ModelObject *find_same_object_on_node(const Model *model, guint node,
     key.base.node = (guint16)node;
     if (object->kind != OBJECT_GUEST)
         return g_hash_table_lookup(model->index[object->kind], &key);
+
     const ModelGuest *guest = (const ModelGuest *)object;
     key.kind = guest->kind;
     ModelGuest *found = g_hash_table_lookup(model->index[OBJECT_GUEST], &key);
@@ -43,6 +44,7 @@ static int rank_object_copy_for_display(const Model *model, const ModelObject *o
         return -1;
     if (object->kind != OBJECT_GUEST)
         return reached;
+
     switch ((GuestState)((const ModelGuest *)object)->state) {
     case GUEST_STATE_RUNNING:
         return reached + 3;
@@ -67,6 +69,7 @@ static ModelObject *find_preferred_object_duplicate(const Model *model,
     const char *cluster = may_be_reported_by_several_nodes(object)
                               ? node_cluster_name(model, object->node)
                               : NULL;
+
     ModelObject *best = NULL;
     for (guint node = 0; cluster && node < model->nodes->len; node++) {
         if (node == object->node || node_cluster_name(model, node) != cluster)
@@ -103,14 +106,17 @@ static void swap_shown_and_hidden_objects(Model *model, ModelObject *shown, Mode
     ModelAny kept;
     size_t size = model_struct_size_for_object_kind((ObjectKind)shown->kind);
     GHashTable *index = model->index[shown->kind];
+
     model_adjust_guest_counts_of_node(model, shown, -1);
     g_hash_table_steal(index, shown);
     g_hash_table_steal(index, hidden);
+
     memcpy(&kept, shown, size);
     memcpy(shown, hidden, size);
     memcpy(hidden, &kept, size);
     shown->hidden = FALSE;
     hidden->hidden = TRUE;
+
     g_hash_table_add(index, shown);
     g_hash_table_add(index, hidden);
     model_adjust_guest_counts_of_node(model, shown, 1);
@@ -122,6 +128,7 @@ gboolean inventory_dedup_new_object(Model *model, ModelObject *object)
     ModelObject *shown = find_preferred_object_duplicate(model, object, CLAIM_SHOWN);
     if (!shown)
         return TRUE;
+
     hide_duplicate_object(model, object);
     if (rank_object_copy_for_display(model, object) >
         rank_object_copy_for_display(model, shown)) {
@@ -184,6 +191,7 @@ void model_expire_node_and_guest_state(Model *model, gint64 now)
             model_notify_subscribers(model, MODEL_CHANGED, &node->base,
                                      model_get_field_change_mask(OBJECT_NODE, "state"));
         }
+
     if (model->leaving == 0 || now < model->leave_by)
         return;
     for (guint i = guests->len; i-- > 0;)
@@ -210,6 +218,7 @@ static void recheck_which_duplicate_to_show(Model *model, ModelObject *object)
         (void)inventory_dedup_reselect_shown_copy(model, object);
         return;
     }
+
     ModelObject *worse = rank_object_copy_for_display(model, other) >=
                                  rank_object_copy_for_display(model, object)
                              ? object
@@ -226,6 +235,7 @@ static void unhide_object_unless_duplicate(Model *model, ModelObject *object)
         (void)inventory_dedup_reselect_shown_copy(model, object);
         return;
     }
+
     object->hidden = FALSE;
     move_between_ptr_arrays(model->hidden[object->kind], model->objects[object->kind], object);
     model_adjust_guest_counts_of_node(model, object, 1);
@@ -241,6 +251,7 @@ void inventory_dedup_objects_of_node(Model *model, guint node)
         for (guint i = hidden->len; i-- > 0;)
             if (i < hidden->len)
                 unhide_object_unless_duplicate(model, hidden->pdata[i]);
+
         for (guint i = shown->len; i-- > 0;)
             if (i < shown->len && ((ModelObject *)shown->pdata[i])->node == node)
                 recheck_which_duplicate_to_show(model, shown->pdata[i]);
@@ -287,6 +298,7 @@ gboolean inventory_dedup_event_already_seen(const Model *model, ModelEvent *even
             other->base.touched = TRUE;
             return TRUE;
         }
+
     if (!node_cluster_name(model, event->base.node) || !is_cluster_or_node_event(model, event))
         return FALSE;
     PTR_EACH (ModelEvent, other, events) {

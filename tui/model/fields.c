@@ -107,6 +107,7 @@ static guint count_nodes_with_same_storage_state(const Model *model, const Model
     if (storage->shared != TRUE || !own || !own->cluster ||
         model_object_is_stale(model, object, NULL))
         return 0;
+
     for (guint i = 0; i < end; i++) {
         const ModelNode *node = model_node_at(model, i);
         const ModelObject *other = model_find_object(model, i, OBJECT_STORAGE, object->id);
@@ -428,6 +429,7 @@ const char *model_object_get_id(const ModelObject *object)
     static char id[24];
     if (object->kind != OBJECT_GUEST)
         return object->id ? object->id : "";
+
     /* Formatted by hand for speed: filters call this for every guest on each keystroke. */
     char *at = id + sizeof id - 1;
     guint32 number = object->number;
@@ -468,6 +470,7 @@ const char *model_field_get_text(const Model *model, const ModelField *field,
         return guest_state_name(lost ? GUEST_STATE_UNKNOWN
                                      : (GuestState)MEMBER(object, field, guint8));
     }
+
     if (!model_field_has_text_type(field))
         return "";
     const char *text = MEMBER(object, field, char *);

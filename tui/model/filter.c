@@ -74,6 +74,7 @@ static int find_field(ObjectKind kind, const char *name, size_t length)
         {"tag", "tags"},   {"address", "addresses"}, {"ip", "addresses"}, {"uptime", "started"},
         {"up", "started"}, {"up", "boot"},           {"vcpu", "vcpus"},   {"rss", "mem_rss"},
     };
+
     int found = model_find_field_index(kind, word);
     for (size_t i = 0; found < 0 && i < G_N_ELEMENTS(aliases); i++)
         if (strcmp(word, aliases[i][0]) == 0)
@@ -90,12 +91,14 @@ static double parse_number(const ModelField *field, const char *text)
     } sizes[] = {{'k', 0x1p10}, {'m', 0x1p20}, {'g', 0x1p30},
                  {'t', 0x1p40}, {'%', 1},      {'b', 1}},
       times[] = {{'s', 1}, {'m', 60}, {'h', 3600}, {'d', 86400}};
+
     char *end;
     double number = g_ascii_strtod(text, &end);
     if (end == text || !isfinite(number))
         return NAN;
     if (!*end)
         return number;
+
     bool is_time = field->meaning == MEANS_SINCE;
     for (size_t i = 0; i < (is_time ? G_N_ELEMENTS(times) : G_N_ELEMENTS(sizes)); i++)
         if (g_ascii_tolower(*end) == (is_time ? times[i].letter : sizes[i].letter))
@@ -113,6 +116,7 @@ static const char *parse_operator(const char *text, Term *term)
     } operators[] = {{"!=", OP_IS},  {"<=", OP_LESS_EQUAL}, {">=", OP_MORE_EQUAL},
                      {"<", OP_LESS}, {">", OP_MORE},        {":", OP_HAS},
                      {"=", OP_IS}};
+
     for (size_t i = 0; i < G_N_ELEMENTS(operators); i++)
         if (g_str_has_prefix(text, operators[i].text)) {
             term->op = operators[i].op;
@@ -150,6 +154,7 @@ static bool parse_filter_term(ObjectKind kind, const char *token, Term *term, GE
         term->negated = true;
         token++;
     }
+
     size_t name = strcspn(token, ":=<>!\"~");
     const char *value = name ? parse_operator(token + name, term) : NULL;
     if (value)
@@ -160,6 +165,7 @@ static bool parse_filter_term(ObjectKind kind, const char *token, Term *term, GE
                          (int)name, token);
     if (term->field < 0)
         value = token;
+
     GString *unquoted = g_string_new(value);
     (void)g_string_replace(unquoted, "\"", "", 0);
     term->text = g_string_free(unquoted, FALSE);
@@ -167,15 +173,18 @@ static bool parse_filter_term(ObjectKind kind, const char *token, Term *term, GE
     if (!term->folded)
         term->folded = g_strdup(term->text);
     term->unknown = strcmp(value, "-") == 0 && term->field >= 0;
+
     if (*term->text == '~' && term->text[1] && *value != '"')
         return compile_regex(term, token, error);
     if (term->field < 0 || term->unknown)
         return true;
+
     const ModelField *field = &model_fields_for_object_kind(kind)[term->field];
     if (field->meaning == MEANS_YES) {
         term->number = text_is_any(term->folded, "y", "ye", "yes", "1", "true", "on");
         return true;
     }
+
     bool numeric = model_field_is_number(field);
     if (numeric)
         term->number = parse_number(field, term->text);
@@ -203,6 +212,7 @@ static guint64 collect_text_fields(ObjectKind kind, const ModelField **texts)
         bits |= G_GUINT64_CONSTANT(1) << i;
         *texts++ = &fields[i];
     }
+
     *texts = NULL;
     return bits;
 }
@@ -224,10 +234,12 @@ Filter *filter_parse(ObjectKind kind, const char *text, GError **error)
     filter->terms = g_array_new(FALSE, TRUE, sizeof(Term));
     g_array_set_clear_func(filter->terms, filter_term_clear);
     guint64 all_texts = collect_text_fields(kind, filter->texts);
+
     if (strlen(text) > TEXT_MAX)
         return wire_fail_null(error, WIRE_ERROR_LIMIT, "the filter is too long");
     if (!g_utf8_validate(text, -1, NULL))
         return wire_fail_null(error, WIRE_ERROR_LIMIT, "the filter is not valid UTF-8");
+
     for (char *token; (token = next_token(&text));) {
         g_autofree char *owned = token;
         Term term;
@@ -242,6 +254,7 @@ Filter *filter_parse(ObjectKind kind, const char *text, GError **error)
             filter_term_clear(&term);
             continue;
         }
+
         g_array_append_val(filter->terms, term);
         filter->fields |= term.field < 0 ? all_texts : field_dependency_mask(kind, term.field);
         if (kind == OBJECT_GUEST) /* matching a guest's state also reads stale_since */
@@ -289,10 +302,12 @@ static bool text_matches(const Term *term, const ModelField *field, const char *
 {
     if (term->regex)
         return g_regex_match(term->regex, text, (GRegexMatchFlags)0, NULL);
+
     /* Nearly all text is ASCII, which needs only case folding. */
     g_autofree char *folded =
         g_str_is_ascii(text) ? NULL : wire_normalize_and_casefold_name(text);
     text = folded ? folded : text;
+
     if (term->op == OP_IS)
         return field->storage == STORE_WORDS ? has_word(text, term->folded)
                                              : g_ascii_strcasecmp(text, term->folded) == 0;
@@ -338,16 +353,19 @@ static bool term_matches(const Filter *filter, const Term *term, const Model *mo
 {
     if (term->field < 0)
         return any_text_matches(filter, term, model, object);
+
     const ModelField *field = &model_fields_for_object_kind(filter->kind)[term->field];
     bool known = model_field_has_value(model, field, object);
     if (term->unknown)
         return !known;
     if (!known)
         return false;
+
     if (field->meaning == MEANS_ID && term->op > OP_IS)
         return number_matches_comparison(term->op, object->number, term->number);
     if (!model_field_is_number(field))
         return text_matches(term, field, model_field_get_text(model, field, object));
+
     double value = model_field_get_numeric_value(model, field, object);
     if (field->meaning == MEANS_SINCE)
         value = wall_clock_seconds() - value;

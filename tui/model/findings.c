@@ -16,21 +16,24 @@ json_t *findings_from_node_error(const char *node, const GError *error)
         {WIRE_ERROR_NOT_ALLOWED, "ask an administrator for a role there"},
         {WIRE_ERROR_AUTH, "check that you can log in there by SSH"},
     };
+
     const char *remedy = NULL;
     for (size_t i = 0; i < G_N_ELEMENTS(unchecked); i++)
         if (unchecked[i].code == wire_error_code(error))
             remedy = unchecked[i].remedy;
-    json_t *finding = json_pack(
-        "{s:o,s:s,s:s,s:o,s:o,s:s,s:n,s:n,s:n,s:[]}", "id",
-        json_sprintf(remedy ? "unchecked@%s" : "node-down:%s", node), "check",
-        remedy ? "unchecked" : "node-down", "severity", remedy ? "warning" : "error", "node",
-        wire_json_string_new(node), "text",
-        json_sprintf("%s %s (%s)", node, remedy ? "was not checked" : "does not answer",
-                     error->message),
-        "remedy",
-        remedy ? remedy
-               : "check that the machine is on and reachable, and that gantryd is running",
-        "command", REMEDY_MEMBER, "run_on", "causes");
+
+    const bool is_down = !remedy;
+    if (is_down)
+        remedy = "check that the machine is on and reachable, and that gantryd is running";
+
+    json_t *id = json_sprintf(is_down ? "node-down:%s" : "unchecked@%s", node);
+    json_t *text = json_sprintf(
+        "%s %s (%s)", node, is_down ? "does not answer" : "was not checked", error->message);
+    json_t *finding =
+        json_pack("{s:o,s:s,s:s,s:o,s:o,s:s,s:n,s:n,s:n,s:[]}", "id", id, "check",
+                  is_down ? "node-down" : "unchecked", "severity",
+                  is_down ? "error" : "warning", "node", wire_json_string_new(node), "text",
+                  text, "remedy", remedy, "command", REMEDY_MEMBER, "run_on", "causes");
     return json_pack("{s:[o]}", "findings", finding);
 }
 
@@ -58,6 +61,7 @@ static void merge_node_findings(json_t *groups, const char *name, const json_t *
     json_t *group = json_object_get(groups, name), *known = json_object_get(group, "findings");
     (void)json_array_extend(json_object_get(group, "accepted"),
                             json_object_get(answer, "accepted"));
+
     JSON_EACH (finding, json_object_get(answer, "findings")) {
         const char *id = wire_get_string(finding, "id", NULL);
         const json_t *first = id ? json_object_get(known, id) : NULL;
@@ -81,6 +85,7 @@ json_t *findings_merge(const json_t *answers)
     g_autoptr(json_t) groups = json_object();
     g_autoptr(json_t) warnings = json_array();
     json_t *errors = json_array();
+
     const char *home = NULL; /* first cluster seen; unresponsive nodes are listed under it */
     JSON_EACH (answer, answers) {
         const char *name =
@@ -92,6 +97,7 @@ json_t *findings_merge(const json_t *answers)
     JSON_EACH (answer, answers)
         if (!wire_get_string(answer, "node", NULL))
             merge_node_findings(groups, home ? home : "", answer);
+
     JSON_MEMBERS (name, group, groups) {
         const json_t *known = json_object_get(group, "findings");
         JSON_MEMBERS (id, finding, known) {
@@ -103,6 +109,7 @@ json_t *findings_merge(const json_t *answers)
             if (!has_unacknowledged_doctor_cause(finding, known))
                 json_array_append(is_error(finding) ? errors : warnings, finding);
     }
+
     (void)json_array_extend(errors, warnings);
     return errors;
 }

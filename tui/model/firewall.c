@@ -8,6 +8,7 @@ void firewall_sum_hit_counts(json_t *listed, const json_t *other)
 {
     if (!json_equal(json_object_get(listed, "digest"), json_object_get(other, "digest")))
         return;
+
     for (size_t list = 0; list < G_N_ELEMENTS(lists); list++) {
         JSON_EACH (their, json_object_get(other, lists[list])) {
             json_t *rule =
@@ -36,6 +37,7 @@ void firewall_add_rule_rows(const json_t *listed, json_t *rows)
                             !wire_get_boolean(rule, "enabled", TRUE) ? "off"
                             : json_object_get(rule, "problem")       ? "broken"
                                                                      : "on");
+
             const char *note = wire_get_string(rule, "note", NULL);
             json_object_set_new(
                 row, "shown",
@@ -78,6 +80,7 @@ char *firewall_state_text(const json_t *listed)
     const char *trial = wire_get_boolean(listed, "on_trial", FALSE)
                             ? "; a change to these rules awaits its confirmation"
                             : "";
+
     if (g_str_has_prefix(target, "group/"))
         return g_strdup_printf("these rules apply wherever a rule says GROUP %s%s",
                                wire_get_string(listed, "name", ""), trial);
@@ -101,6 +104,7 @@ char *firewall_verdict_text(const json_t *checked)
     append_rule(g_string_append(text, " by "), checked);
     g_string_append_printf(text, "  from %s to %s\n", wire_get_string(checked, "source", ""),
                            wire_get_string(checked, "dest", ""));
+
     JSON_EACH (step, json_object_get(checked, "steps")) {
         g_string_append_printf(text, "  %s %s: %s, ", wire_get_string(step, "at", ""),
                                wire_get_string(step, "direction", ""),

@@ -168,6 +168,7 @@ static json_t *describe_lost_node(const Collector *self, const ModelNode *node)
             g_string_append_printf(names, " %s",
                                    model_object_display_name(self->model, &guest->base));
     }
+
     if (count)
         return json_sprintf("%s is lost, with %u guest%s:%s%s", node->name, count,
                             count == 1 ? "" : "s", names->str, count > NAMED ? " ..." : "");
@@ -185,6 +186,7 @@ static void add_duplicate_guest_issues(const Collector *self)
         if (!copy || guest->state != GUEST_STATE_RUNNING ||
             model_object_is_stale(self->model, &guest->base, NULL))
             continue;
+
         g_autofree char *key = g_strconcat("twin ", guest->name, NULL);
         json_t *issue = add_cluster_issue(
             self->issues, key, "warning", (double)MAX(guest->started, copy->started),
@@ -221,18 +223,23 @@ static void add_address_conflicts(const Collector *self)
         if (guest->state != GUEST_STATE_RUNNING || !guest->addresses || !*guest->addresses ||
             model_object_is_stale(self->model, &guest->base, NULL))
             continue;
+
         const ModelGuest *other = g_hash_table_lookup(holders, guest->addresses);
         g_hash_table_insert(holders, guest->addresses, guest);
         if (!other || other->pool != guest->pool ||
             find_restored_guest_copy(self, guest) == other ||
             find_restored_guest_copy(self, other) == guest)
             continue;
+
         const char *cluster = model_node_at(self->model, guest->base.node)->cluster;
-        const ModelGuest *later = other->started > guest->started ? other : guest;
-        if ((other->base.node != guest->base.node &&
-             (!cluster || cluster != model_node_at(self->model, other->base.node)->cluster)) ||
-            (double)later->started <= self->context->dismissed || count++ >= NEWS_MAX)
+        if (other->base.node != guest->base.node &&
+            (!cluster || cluster != model_node_at(self->model, other->base.node)->cluster))
             continue;
+
+        const ModelGuest *later = other->started > guest->started ? other : guest;
+        if ((double)later->started <= self->context->dismissed || count++ >= NEWS_MAX)
+            continue;
+
         const char *id = model_object_get_id(&later->base);
         g_autofree char *key = g_strconcat("address ", id, NULL);
         json_t *issue = add_cluster_issue(
@@ -257,13 +264,17 @@ static bool is_dry_run(const ModelNode *node, const ModelTask *task)
 /* Returns the running or recent task that explains the node's downtime as planned, or NULL. */
 static const ModelTask *find_planned_downtime_task(const Model *model, const ModelNode *node)
 {
-    PTR_EACH (const ModelTask, task, model_get_objects_of_kind(model, OBJECT_TASK))
-        if (task->base.node == node->base.node && task->method && task->title && !task->error &&
-            task->created > (double)node->boot &&
-            (isnan(task->ended) ||
-             (double)wire_now_unix_seconds() - task->ended < DOWNTIME_SECONDS) &&
-            parameter_name_in_list(task->method, DOWNTIME_METHODS) && !is_dry_run(node, task))
+    PTR_EACH (const ModelTask, task, model_get_objects_of_kind(model, OBJECT_TASK)) {
+        if (task->base.node != node->base.node || !task->method || !task->title || task->error)
+            continue;
+
+        const bool recent = task->created > (double)node->boot &&
+                            (isnan(task->ended) ||
+                             (double)wire_now_unix_seconds() - task->ended < DOWNTIME_SECONDS);
+        if (recent && parameter_name_in_list(task->method, DOWNTIME_METHODS) &&
+            !is_dry_run(node, task))
             return task;
+    }
     return NULL;
 }
 
@@ -287,12 +298,17 @@ static json_t *describe_isolated_node(const Model *model, const ModelNode *node,
 {
     g_autoptr(GString) done = g_string_new(NULL);
     int count = 0;
-    PTR_EACH (const ModelTask, task, model_get_objects_of_kind(model, OBJECT_TASK))
-        if (g_strcmp0(task->owner, "ha") == 0 && g_strcmp0(task->state, "done") == 0 &&
-            task->outcome && task->base.node != node->base.node &&
-            task->created >= (double)since && count++ < NAMED)
+    PTR_EACH (const ModelTask, task, model_get_objects_of_kind(model, OBJECT_TASK)) {
+        if (g_strcmp0(task->owner, "ha") != 0 || g_strcmp0(task->state, "done") != 0)
+            continue;
+        if (!task->outcome || task->base.node == node->base.node)
+            continue;
+
+        if (task->created >= (double)since && count++ < NAMED)
             g_string_append_printf(done, " %s: %s.",
                                    model_node_at(model, task->base.node)->name, task->outcome);
+    }
+
     return json_sprintf(
         "%s is cut off from the cluster's majority: check its cluster network.%s", node->name,
         done->str);
@@ -302,11 +318,12 @@ static json_t *describe_isolated_node(const Model *model, const ModelNode *node,
  * an alarm. */
 static bool is_node_seen_by_peers(const Model *model, const ModelNode *node)
 {
-    PTR_EACH (const ModelNode, other, model_get_objects_of_kind(model, OBJECT_NODE))
-        if (other != node && node->cluster && other->cluster == node->cluster &&
-            other->connection == MODEL_CONNECTION_UP && other->quorate == TRUE &&
+    PTR_EACH (const ModelNode, other, model_get_objects_of_kind(model, OBJECT_NODE)) {
+        const bool is_peer = other != node && node->cluster && other->cluster == node->cluster;
+        if (is_peer && other->connection == MODEL_CONNECTION_UP && other->quorate == TRUE &&
             !model_node_is_unresponsive(other))
             return !model_find_node_lost_alarm(model, node);
+    }
     return false;
 }
 
@@ -338,6 +355,7 @@ static void add_node_issue(const Collector *self, const ModelNode *node)
     const ModelTask *order = loss || node->connection == MODEL_CONNECTION_DOWN
                                  ? find_planned_downtime_task(self->model, node)
                                  : NULL;
+
     json_t *issue = NULL;
     if (isolation && corosync) {
         issue = add_cluster_issue(self->issues, key, "error", (double)corosync->since,
@@ -386,6 +404,7 @@ static void add_node_issue(const Collector *self, const ModelNode *node)
                                                                   : ""));
         advise_agent_restart(issue, node);
     }
+
     if (issue)
         set_issue_object(issue, &node->base, node->name);
 }
@@ -408,6 +427,7 @@ static json_t *find_node_down_issue(const Collector *self, const ModelAlarm *ala
             explained = own || (!g_str_equal(alarm->base.id, "cluster/quorum") &&
                                 mentions_name(alarm->text, node->name) &&
                                 model_find_node_lost_alarm(self->model, node));
+
         g_autofree char *key = explained ? g_strconcat("down ", node->name, NULL) : NULL;
         if (key)
             return json_object_get(self->issues, key);
@@ -454,6 +474,7 @@ static void describe_fenced_guests(const Model *model, json_t *issue)
                                    model_object_display_name(model, &guest->base));
     if (!count)
         return;
+
     add_issue_detail(issue, json_incref(json_object_get(issue, "text")));
     wire_set_string_printf(issue, "text",
                            "No quorum, so these HA guests are stopped:%s%s. Other "
@@ -559,10 +580,12 @@ static void add_alarm_issues(Collector *self)
     g_autoptr(json_t) by_finding = json_object();
     if (json_object_size(self->context->remedies) > (size_t)2 * alarms->len)
         json_object_clear(self->context->remedies);
+
     PTR_EACH (ModelAlarm, alarm, alarms)
         if (alarm->text)
             g_ptr_array_add(sorted, alarm);
     g_ptr_array_sort_with_data(sorted, compare_alarms, self);
+
     PTR_EACH (const ModelAlarm, alarm, sorted)
         add_alarm(self, alarm, by_finding);
 }
@@ -581,12 +604,16 @@ static void link_issue_to_task_log(json_t *issue, const ModelTask *task)
 static bool task_was_retried_later(const GPtrArray *tasks, const ModelTask *task)
 {
     const bool of_job = task->owner && g_str_has_prefix(task->owner, "schedule ");
-    PTR_EACH (const ModelTask, later, tasks)
-        if (later->method == task->method && later->created > task->created &&
-            ((task->name && later->name == task->name) ||
-             (later->base.node == task->base.node && later->title == task->title &&
-              (later->name == task->name || (of_job && later->owner == task->owner)))))
+    PTR_EACH (const ModelTask, later, tasks) {
+        if (later->method != task->method || !(later->created > task->created))
+            continue;
+        if (task->name && later->name == task->name)
             return true;
+
+        const bool repeats = later->base.node == task->base.node && later->title == task->title;
+        if (repeats && (later->name == task->name || (of_job && later->owner == task->owner)))
+            return true;
+    }
     return false;
 }
 
@@ -632,6 +659,7 @@ static json_t *find_alarm_issue_for_task(const Collector *self, const ModelTask 
 {
     if (!task->method || !task->name)
         return NULL;
+
     g_autofree char *id =
         g_strdup_printf(" %.*s/%s", (int)strcspn(task->method, "."), task->method, task->name);
     JSON_MEMBERS (key, issue, self->issues)
@@ -744,6 +772,7 @@ static void add_issue_for_guests_left_down(const Collector *self, const ModelNod
             find_restored_guest_copy(self, guest) ||
             model_object_is_stale(self->model, &guest->base, NULL))
             continue;
+
         g_string_append_printf(names, " %s",
                                model_object_display_name(self->model, &guest->base));
         g_string_append_printf(ids, " %s", model_object_get_id(&guest->base));
@@ -752,6 +781,7 @@ static void add_issue_for_guests_left_down(const Collector *self, const ModelNod
     }
     if (!ids->len)
         return;
+
     g_autofree char *key = g_strconcat("left ", node->name, NULL);
     json_t *issue = add_cluster_issue(
         self->issues, key, "warning", time,

@@ -54,10 +54,12 @@ static void apply_lost_guest_report(Model *model, ModelNode *node, guint reporte
         !model_init_inventory_lookup_key(&key, node->base.node, OBJECT_GUEST,
                                          wire_get_string(json, "id", NULL)))
         return;
+
     ModelObject *object = g_hash_table_lookup(model->index[OBJECT_GUEST], &key);
     gboolean fresh = !object;
     if (fresh ? model->objects[OBJECT_GUEST]->len >= MODEL_OBJECTS_MAX : !object->recalled)
         return;
+
     if (fresh)
         object = model_add_object(model, &key);
     else
@@ -65,6 +67,7 @@ static void apply_lost_guest_report(Model *model, ModelNode *node, guint reporte
     object->recalled = TRUE;
     guint64 fields = model_object_update_from_json(object, json, false);
     model_adjust_guest_counts_of_node(model, object, 1);
+
     if (fresh && inventory_dedup_new_object(model, object))
         model_notify_subscribers(model, MODEL_ADDED, object, ~G_GUINT64_CONSTANT(0));
     else if (!fresh && fields && inventory_dedup_reselect_shown_copy(model, object))
@@ -79,6 +82,7 @@ void model_add_guest_of_offline_node(Model *model, guint reporter, const json_t 
         apply_lost_guest_report(model, node, reporter, json);
         return;
     }
+
     if (!name || model->waiting->len >= MODEL_OBJECTS_MAX)
         return;
     json_t *queued = json_deep_copy(json);
@@ -105,6 +109,7 @@ void offline_node_add_queued_guests(Model *model, ModelNode *node)
             find_node(model, reporter, wire_get_string(report, "node", ""));
         if (!found || found != node)
             continue;
+
         apply_lost_guest_report(model, node, reporter, report);
         g_ptr_array_remove_index_fast(model->waiting, i);
     }

@@ -20,6 +20,7 @@ static Match rate_word_match_in_text(const char *word, size_t length, const char
         if ((text[i] | 0x20) != (*word | 0x20) ||
             g_ascii_strncasecmp(text + i, word, length) != 0)
             continue;
+
         bool begins = i == 0 || !is_letter(text[i - 1]) || !is_letter(text[i]);
         bool ends = !is_letter(text[i + length]);
         best = MAX(best, !begins ? MATCH_INSIDE : ends ? MATCH_WORDS : MATCH_BEGINS);
@@ -49,6 +50,7 @@ Match match_words_in_texts(const char *typed, const char *const *texts, size_t c
 {
     if (*typed && texts[0] && g_ascii_strcasecmp(typed, texts[0]) == 0)
         return MATCH_WHOLE;
+
     Match worst = MATCH_WORDS;
     bool any = false;
     for (typed += strspn(typed, " "); *typed && worst != MATCH_NONE;
@@ -59,6 +61,7 @@ Match match_words_in_texts(const char *typed, const char *const *texts, size_t c
             Match match = rate_word_match_in_text(typed, length, texts[i]);
             best = MAX(best, match);
         }
+
         worst = MIN(worst, best);
         typed += length;
         any = true;
@@ -72,6 +75,7 @@ static size_t edit_distance(const char *a, const char *b)
     size_t rows = strlen(a), columns = strlen(b), cost[WORD_MAX][WORD_MAX];
     if (rows >= WORD_MAX || columns >= WORD_MAX)
         return WORD_MAX;
+
     for (size_t i = 0; i <= rows; i++)
         for (size_t j = 0; j <= columns; j++) {
             cost[i][j] = i + j;

@@ -39,6 +39,7 @@ Model *model_inventory_new(void)
         model->index[kind] =
             g_hash_table_new(hash_model_object_key, objects_have_same_identity);
     }
+
     model->nodes = g_ptr_array_new();
     model->waiting = g_ptr_array_new_with_free_func(wire_json_free);
     model->subscribers = g_array_new(FALSE, FALSE, sizeof(ModelSubscriber));
@@ -50,6 +51,7 @@ void model_inventory_free(Model *model)
 {
     if (!model)
         return;
+
     for (int kind = 0; kind < OBJECT_KIND_COUNT; kind++) {
         g_hash_table_unref(model->index[kind]);
         g_ptr_array_unref(model->objects[kind]);
@@ -104,6 +106,7 @@ gboolean model_init_inventory_lookup_key(ModelGuest *key, guint node, ObjectKind
         key->base.id = (char *)(gintptr)id;
         return id && *id && strlen(id) < 512;
     }
+
     GuestKind guest_kind;
     int number;
     if (!guest_id_parse(id, &guest_kind, &number))
@@ -117,9 +120,11 @@ ModelObject *model_find_object(const Model *model, guint node, ObjectKind kind, 
 {
     if (kind == OBJECT_NODE)
         return (ModelObject *)model_node_by_name(model, id);
+
     ModelGuest key;
     if (!model_init_inventory_lookup_key(&key, node, kind, id))
         return NULL;
+
     ModelObject *found = g_hash_table_lookup(model->index[kind], &key);
     if (found)
         return inventory_dedup_get_shown_copy(model, found);
@@ -179,6 +184,7 @@ ModelObject *model_add_object(Model *model, const ModelGuest *key)
         ((ModelGuest *)object)->kind = key->kind;
     else
         object->id = g_ref_string_new(key->base.id);
+
     g_hash_table_add(model->index[kind], object);
     g_ptr_array_add(model->objects[kind], object);
     return object;
@@ -190,6 +196,7 @@ void model_remove_object(Model *model, ModelObject *object)
     object = inventory_dedup_show_next_copy(model, object);
     if (!object->hidden)
         model_notify_subscribers(model, MODEL_GONE, object, 0);
+
     model_adjust_guest_counts_of_node(model, object, -1);
     g_hash_table_remove(model->index[object->kind], object);
     g_ptr_array_remove_fast(
@@ -219,6 +226,7 @@ static void update_quorum_counts(const ModelNode *node, ModelCounts *out)
         return;
     if (out->cluster_size && (out->quorate || (!quorate && node->members <= out->members)))
         return;
+
     out->members = MAX(node->members, 0);
     out->cluster_size = node->cluster_size;
     out->quorate = quorate;
@@ -237,6 +245,7 @@ ModelCounts model_count_cluster_objects(const Model *model)
         update_quorum_counts(node, &counts);
     }
     counts.other = counts.guests - counts.running - counts.stopped;
+
     PTR_EACH (const ModelAlarm, alarm, model->objects[OBJECT_ALARM])
         counts.errors += g_strcmp0(alarm->severity, "error") == 0;
     PTR_EACH (const ModelTask, task, model->objects[OBJECT_TASK])
@@ -262,6 +271,7 @@ bool model_object_is_stale(const Model *model, const ModelObject *object, gint64
         silent = ((const ModelStorage *)object)->stale_since;
     if (silent < 0)
         return false;
+
     if (since)
         *since = silent;
     return true;

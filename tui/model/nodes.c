@@ -11,17 +11,20 @@ guint model_add_cluster_node(Model *model, const char *target, const char *name)
     if (index >= MODEL_NODES_MAX) /* reuse the index of a removed node */
         (void)g_ptr_array_find(model->nodes, NULL, &index);
     g_return_val_if_fail(index < MODEL_NODES_MAX, 0);
+
     ModelNode *node = g_new(ModelNode, 1);
     model_object_init(&node->base, OBJECT_NODE);
     node->base.node = (guint16)index;
     node->target = g_ref_string_new_intern(target);
     node->name = g_ref_string_new_intern(name ? name : target);
     node->base.id = g_ref_string_new_intern(target);
+
     if (index == model->nodes->len)
         g_ptr_array_add(model->nodes, node);
     else
         model->nodes->pdata[index] = node;
     g_ptr_array_add(model->objects[OBJECT_NODE], node);
+
     model_notify_subscribers(model, MODEL_ADDED, &node->base, ~G_GUINT64_CONSTANT(0));
     offline_node_add_queued_guests(model, node);
     return index;
@@ -32,9 +35,11 @@ void model_node_remove(Model *model, guint index)
     ModelNode *node = model_node_at(model, index);
     if (!node)
         return;
+
     model_remove_objects_of_node(model, index, FALSE);
     offline_node_drop_queued_guests(model, index, NULL);
     model_notify_subscribers(model, MODEL_GONE, &node->base, 0);
+
     model->nodes->pdata[index] = NULL;
     model->watches[index] = (NodeWatch){0};
     g_ptr_array_remove(model->objects[OBJECT_NODE], node);
@@ -63,6 +68,7 @@ guint model_choose_node_to_query(const Model *model, guint index)
     const ModelNode *node = model_node_at(model, index);
     if (!node || node->connection == MODEL_CONNECTION_UP || !node->cluster)
         return index;
+
     for (guint i = 0; i < model->nodes->len; i++) {
         const ModelNode *other = model_node_at(model, i);
         if (other && other->connection == MODEL_CONNECTION_UP &&
@@ -119,6 +125,7 @@ void model_node_set_connection_state(Model *model, guint index, ModelConnection 
     ModelNode *node = model_node_at(model, index);
     if (!node || (node->connection == state && g_strcmp0(node->trouble, problem) == 0))
         return;
+
     if (state == MODEL_CONNECTION_UP)
         node->heard = g_get_real_time() / G_USEC_PER_SEC;
     else
@@ -143,6 +150,7 @@ void model_node_mark_lost_by_peers(Model *model, guint index, const char *proble
     ModelNode *node = model_node_at(model, index);
     if (!node)
         return;
+
     /* Handle the case that the console is not connected to the lost node either. */
     if (node->connection != MODEL_CONNECTION_UP) {
         bool tries = node->connection == MODEL_CONNECTION_CONNECTING;
@@ -152,6 +160,7 @@ void model_node_mark_lost_by_peers(Model *model, guint index, const char *proble
             tries ? problem : node->trouble);
         return;
     }
+
     /* Stay subscribed to the node's updates: it may be healthy and only cut off from its
      * peers. */
     node->lost = TRUE;
@@ -164,10 +173,12 @@ void model_node_apply_hello(Model *model, guint index, const char *name, const c
     ModelNode *node = model_node_at(model, index);
     if (!node)
         return;
+
     if (name && *name)
         set_interned_string(&node->name, name);
     set_interned_string(&node->agent, agent);
     node->role = (gint8)role;
+
     model_notify_subscribers(model, MODEL_CHANGED, &node->base,
                              model_get_field_change_mask(OBJECT_NODE, "name") |
                                  model_get_field_change_mask(OBJECT_NODE, "agent"));

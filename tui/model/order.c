@@ -11,16 +11,19 @@ int order_compare_text(const char *a, const char *b)
                 a++;
             while (*b == '0' && g_ascii_isdigit(b[1]))
                 b++;
+
             size_t x = strspn(a, G_CSET_DIGITS), y = strspn(b, G_CSET_DIGITS);
             if (x != y)
                 return x < y ? -1 : 1;
             int order = memcmp(a, b, x);
             if (order)
                 return order;
+
             a += x;
             b += y;
             continue;
         }
+
         int difference = (guchar)g_ascii_tolower(*a) - (guchar)g_ascii_tolower(*b);
         if (difference)
             return difference;
@@ -74,11 +77,13 @@ static void append_natural_sort_key(GString *keys, const char *text)
             g_string_append_c(keys, g_ascii_tolower(*text++));
             continue;
         }
+
         while (*text == '0' && g_ascii_isdigit(text[1]))
             text++;
         size_t digits = 0;
         while (g_ascii_isdigit(text[digits]))
             digits++;
+
         g_string_append_c(keys, '0');
         size_t count = digits;
         for (; count > COUNT_MAX; count -= COUNT_MAX)
@@ -96,9 +101,11 @@ static void set_sort_key_from_text(SortKey *row, const char *text, GString *keys
     size_t start = keys->len, length;
     append_natural_sort_key(keys, text);
     length = keys->len - start;
+
     row->key = 0;
     for (size_t i = 0; i < BEGIN; i++)
         row->key = row->key << 8 | (i < length ? (guchar)keys->str[start + i] : 0);
+
     if (length > BEGIN) {
         row->rest = (guint)(start + BEGIN);
         g_string_append_c(keys, '\0');
@@ -139,6 +146,7 @@ static int compare_rows(gconstpointer left, gconstpointer right, gpointer data)
     const SortRule *rule = data;
     if (a->key != b->key)
         return a->key < b->key ? -1 : 1;
+
     if (a->rest != b->rest) {
         int order = strcmp(rule->keys + a->rest, rule->keys + b->rest);
         if (order)
@@ -164,6 +172,7 @@ static void set_sort_key(SortKey *row, const Model *model, const ModelField *fie
             return;
         set_sort_key_from_text(row, text, keys);
     }
+
     if (descending)
         row->key = ~row->key;
 }

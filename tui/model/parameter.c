@@ -70,6 +70,7 @@ char *parameters_to_cli_command(const char *command, const WireParameter *rows,
 {
     static const char plain[] = G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "-_=./:,@+";
     g_autoptr(GPtrArray) words = parameters_to_cli_argv(rows, params, assigns);
+
     GString *line = g_string_new(command);
     PTR_EACH (const char, word, words) {
         g_autofree char *quoted = g_shell_quote(word);
@@ -327,6 +328,7 @@ json_t *parameter_complete_path(const char *typed)
     g_autofree char *wanted = *typed ? g_strconcat(typed, "*", NULL) : g_strdup("~/.ssh/*.pub");
     g_autofree char *pattern = expand_home(wanted);
     size_t home = *wanted == '~' ? strlen(g_get_home_dir()) : 0;
+
     if (is_path(wanted) && glob(pattern, GLOB_MARK, NULL, &found) == 0)
         for (size_t i = 0; i < found.gl_pathc && i < FILES_MAX; i++)
             wire_array_add_printf(paths, "%s%s", home ? "~" : "", found.gl_pathv[i] + home);
@@ -368,6 +370,7 @@ json_t *parameter_list_public_key_files(void)
     json_t *paths = json_array();
     JSON_EACH (file, files)
         add_if_public_key_file(paths, json_string_value(file));
+
     if (json_array_size(paths) == 0 || g_getenv("SSH_CONNECTION"))
         add_if_public_key_file(paths, "~/.ssh/authorized_keys");
     return paths;

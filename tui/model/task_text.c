@@ -24,6 +24,7 @@ bool task_is_not_paired_migration_target(const ModelObject *object, gpointer mod
     const ModelTask *task = (const ModelTask *)object;
     if (!task_method_definition(task)->receives)
         return true;
+
     PTR_EACH (const ModelTask, other, model_get_objects_of_kind(model, OBJECT_TASK)) {
         bool ended = !isnan(other->ended) && other->ended < task->created;
         if (!ended && g_strcmp0(other->object, task->object) == 0 &&
@@ -55,10 +56,12 @@ GTree *last_tasks_of_backup_job(const Model *model, const char *job)
     const GPtrArray *tasks = model_get_objects_of_kind(model, OBJECT_TASK);
     g_autofree char *owner = g_strconcat("schedule ", job, NULL);
     GTree *last = g_tree_new((GCompareFunc)g_strcmp0);
+
     double began[MODEL_NODES_MAX] = {0};
     PTR_EACH (const ModelTask, task, tasks)
         if (is_backup_task_owned_by(task, owner) && !task_targets_guest(task))
             began[task->base.node] = MAX(began[task->base.node], task->created);
+
     PTR_EACH (ModelTask, task, tasks) {
         if (!task->name || !is_backup_task_owned_by(task, owner) || !task_targets_guest(task) ||
             task->created < began[task->base.node])

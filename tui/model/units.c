@@ -11,6 +11,7 @@ static void format_decimal_with_unit(double value, bool tenths, const char *unit
 {
     char digits[32], *at = digits + sizeof digits;
     guint64 rest = (guint64)rint(MIN(value, 1e18) * (tenths ? 10 : 1));
+
     *--at = '\0';
     if (*unit)
         *--at = ' ';
@@ -22,6 +23,7 @@ static void format_decimal_with_unit(double value, bool tenths, const char *unit
     do
         *--at = (char)('0' + rest % 10);
     while ((rest /= 10) > 0);
+
     g_strlcpy(buffer, at, size);
     g_strlcat(buffer, unit, size);
 }
@@ -41,11 +43,13 @@ void units_format_bytes(double bytes, char *buffer, size_t size)
         g_strlcpy(buffer, "-", size);
         return;
     }
+
     size_t i = 0;
     while (bytes >= 999.5 && i + 1 < G_N_ELEMENTS(units)) {
         bytes /= 1024;
         i++;
     }
+
     /* Larger units get one decimal (11.8 GiB), plain bytes none. */
     if (i == 0)
         bytes = floor(bytes);
@@ -123,6 +127,7 @@ void units_format_timestamp(double when, char *buffer, size_t size)
 {
     static const char *const months[] = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
                                          "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
+
     struct tm tm, today;
     if (!timestamp_to_local_time(when, &tm) ||
         !timestamp_to_local_time(wall_clock_seconds(), &today))

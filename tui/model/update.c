@@ -44,9 +44,10 @@ static const struct {
 
 static bool is_string(const ModelField *field)
 {
+    if (field->storage == STORE_NONE)
+        return field->meaning == MEANS_TEXT && !field->text;
     return field->storage == STORE_STRING || field->storage == STORE_WORDS ||
-           field->storage == STORE_DRIVERS || field->storage == STORE_OBJECT ||
-           (field->storage == STORE_NONE && field->meaning == MEANS_TEXT && !field->text);
+           field->storage == STORE_DRIVERS || field->storage == STORE_OBJECT;
 }
 
 void model_object_clear(ModelObject *object)
@@ -71,8 +72,10 @@ static bool update_interned_string(char **member, const char *text)
         cut = g_strndup(text, end ? (gsize)(end - text) : 0);
         text = cut;
     }
+
     if (g_strcmp0(*member, text) == 0)
         return false;
+
     g_clear_pointer(member, g_ref_string_release);
     *member = text ? g_ref_string_new_intern(text) : NULL;
     return true;
@@ -98,6 +101,7 @@ static bool set_driver_problems_text(char **member, const json_t *value)
         text_append_item(words, "; ", "%s %s: %s", wire_get_string(item, "name", "?"), state,
                          wire_get_string(item, "reason", "no reason given"));
     }
+
     return update_interned_string(member, words->str);
 }
 
@@ -135,6 +139,7 @@ static bool set_field(ModelObject *object, const ModelField *field, const json_t
     gint64 integer = json_is_integer(value) ? json_integer_value(value)
                      : json_is_real(value)  ? (gint64)CLAMP(json_real_value(value), -1, 9e15)
                                             : MODEL_UNKNOWN;
+
     switch (field->storage) {
     case STORE_FLOAT:
         return set_float_from_json(&MEMBER(object, field, float), value);

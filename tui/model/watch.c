@@ -17,8 +17,10 @@ void model_begin_node_inventory_sync(Model *model, guint index, gint64 watch)
 {
     if (!model_node_at(model, index))
         return;
+
     model->watches[index] = (NodeWatch){.watch = watch, .snapshot = TRUE};
     offline_node_drop_queued_guests(model, index, NULL);
+
     for (int kind = 0; kind < OBJECT_KIND_COUNT; kind++) {
         const GPtrArray *lists[] = {model->objects[kind], model->hidden[kind]};
         for (size_t i = 0; i < G_N_ELEMENTS(lists); i++)
@@ -48,6 +50,7 @@ static void apply_object_delta(Model *model, guint index, const json_t *json)
             return;
         kind = OBJECT_GUEST;
     }
+
     if (kind == OBJECT_NODE) {
         update_node_fields_from_json(model, model_node_at(model, index), json);
         return;
@@ -56,6 +59,7 @@ static void apply_object_delta(Model *model, guint index, const json_t *json)
         model_add_guest_of_offline_node(model, index, json);
         return;
     }
+
     ModelGuest key;
     if (!model_init_inventory_lookup_key(&key, index, kind, id))
         return;
@@ -68,6 +72,7 @@ static void apply_object_delta(Model *model, guint index, const json_t *json)
     } else {
         model_adjust_guest_counts_of_node(model, object, -1);
     }
+
     /* A new watch's initial snapshot omits fields that lost their value while no watch was
      * open. */
     gboolean whole = !fresh && !object->touched && model->watches[index].snapshot;
@@ -76,6 +81,7 @@ static void apply_object_delta(Model *model, guint index, const json_t *json)
     inventory_cancel_deferred_removal(model, object);
     guint64 fields = model_object_update_from_json(object, json, whole);
     model_adjust_guest_counts_of_node(model, object, 1);
+
     if (fresh && kind == OBJECT_EVENT &&
         inventory_dedup_event_already_seen(model, (ModelEvent *)object)) {
         g_hash_table_remove(model->index[kind], object);
@@ -96,6 +102,7 @@ static void apply_object_removal(Model *model, guint index, const json_t *json)
         offline_node_drop_queued_guests(model, index, wire_get_string(json, "id", ""));
         return;
     }
+
     ModelGuest key;
     ModelObject *object = NULL;
     if (model_init_inventory_lookup_key(&key, index, kind, wire_get_string(json, "id", NULL)))
