@@ -73,12 +73,14 @@ static void add_keys_of_help_section(Console *console, GArray *lines, HelpSectio
     unsigned where = console_get_keybinding_context(console);
     for (const Action *action = actions(); action->name; action++) {
         const char *key = KEY_TEXT(console, action);
-        if (*key && action->where & where && action_help_section(action) == part &&
-            !help_lines_contain_key(lines, key) && !is_in_section_bar(action) &&
-            action->command != DO_HELP)
-            add_line(lines, key, action->label,
-                     action->command == DO_FILTER ? "the next tab shows the syntax"
-                                                  : action->help);
+        if (!*key || !(action->where & where) || action_help_section(action) != part)
+            continue;
+        if (help_lines_contain_key(lines, key) || is_in_section_bar(action) ||
+            action->command == DO_HELP)
+            continue;
+
+        add_line(lines, key, action->label,
+                 action->command == DO_FILTER ? "the next tab shows the syntax" : action->help);
     }
 }
 
@@ -97,11 +99,14 @@ static GArray *build_key_help_lines(Console *console)
     for (const char *const *own = console_view_key_hints(console); own && *own; own += 2)
         add_line(lines, own[0], own[1], NULL);
     add_keys_of_help_section(console, lines, PART_HERE);
+
     add_heading(lines, "In lists");
     add_keys_of_help_section(console, lines, PART_LISTS);
+
     add_heading(lines, "Everywhere");
     add_line(lines, "Tab", "next tab", "or the next panel of Home; Shift-Tab goes back");
     add_keys_of_help_section(console, lines, PART_EVERYWHERE);
+
     add_heading(lines, "Go to");
     add_keys_of_help_section(console, lines, PART_PLACES);
     return lines;
@@ -114,6 +119,7 @@ static void draw_line(Screen *screen, Box place, const KeyLine *line)
         draw_text(screen, place.row, place.column, place.columns, ROLE_TITLE, line->label);
         return;
     }
+
     draw_text(screen, place.row, place.column, KEY_COLUMNS, ROLE_ACCENT, line->key);
     draw_text(screen, place.row, column, room, ROLE_TEXT, line->label);
     if (line->help && place.columns >= COLUMNS_EXPLAINED)
@@ -129,6 +135,7 @@ static void draw_key_help_columns(HelpView *view, Screen *screen, Box box)
     int across = CLAMP((wanted + box.rows - 1) / MAX(box.rows, 1), 1, most);
     across = MAX(across, box.columns / COLUMNS_EXPLAINED);
     int rows = MIN((wanted + across - 1) / across + 1, box.rows), row = 0, column = 0;
+
     guint i = 0;
     for (; i < view->lines->len; i++, row++) {
         const KeyLine *line = &g_array_index(view->lines, KeyLine, i);
@@ -139,6 +146,7 @@ static void draw_key_help_columns(HelpView *view, Screen *screen, Box box)
         }
         if (column == across)
             break;
+
         int width = (box.columns - WIDER) / across;
         draw_line(screen,
                   (Box){box.row + row, box.column + column * width + (column ? WIDER : 0), 1,
@@ -167,6 +175,7 @@ static void add_actions_to_help_page(const Console *console, Pager *pager, const
         char key[32];
         if (!(action->where & where) || action->where & but || action->retired)
             continue;
+
         action_key_text(console->keys, action, key, sizeof key);
         if ((*key != '\0') != (i < action_count()))
             continue;
@@ -174,6 +183,7 @@ static void add_actions_to_help_page(const Console *console, Pager *pager, const
             g_strlcpy(key, ":", sizeof key);
         else if (!*key)
             g_snprintf(key, sizeof key, "a %s", action->menu ? action->menu : "");
+
         if (!begun)
             add_title(pager, heading);
         begun = true;
@@ -206,15 +216,18 @@ static gpointer help_open(Console *console, const InventoryRef *subject)
     static const char *const texts[] = {
         "  j k PgUp PgDn g G h l   move    / n N  search    F  follow the end",
         "  w  wrap long lines, or cut them", NULL};
+
     HelpView *view = g_new0(HelpView, 1);
     unsigned where = console_get_keybinding_context(console);
     unsigned kinds = where & ((1u << OBJECT_KIND_COUNT) - 1);
     Pager *all = view->pagers[TAB_ACTIONS] = pager_new(false);
     view->lines = build_key_help_lines(console);
+
     view->pagers[TAB_FILTER] = pager_new(false);
     add_help_section(view->pagers[TAB_FILTER], "After / in a list of guests, nodes or tasks",
                      filter);
     add_help_section(view->pagers[TAB_FILTER], "In texts and logs", texts);
+
     add_actions_to_help_page(console, all, "Here",
                              kinds | (where & (IN_CHARTS | IN_CLUSTER | IN_GUESTS)),
                              IN_ANY | IN_TABLE);

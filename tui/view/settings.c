@@ -44,6 +44,7 @@ static void console_settings_to_rows(const ListPage *page, const json_t *answer,
                               json_pack("{s:s,s:o,s:i}", "setting", settings[i].label, "value",
                                         wire_json_string_new(value), "index", (int)i));
     }
+
     for (const ConsoleCommand *own = console->options->commands; own && own->name; own++) {
         g_autofree char *words = g_strjoinv(" ", own->command);
         json_array_append_new(rows,
@@ -59,6 +60,7 @@ static void edit_console_setting(ListPage *page, const json_t *row)
     const Setting *setting =
         &settings[wire_get_integer(row, "index", G_N_ELEMENTS(settings) - 1)];
     g_autoptr(GPtrArray) none = g_ptr_array_new();
+
     if (setting->view) {
         console_open_view(console, view_class_find(setting->view), NULL);
         console_open_columns_menu(console);

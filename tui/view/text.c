@@ -45,6 +45,7 @@ static void text_view_tick(gpointer data)
     const gint64 again = (view->trouble ? RETRY : view->kind->again) * G_USEC_PER_SEC;
     if (view->ask || (view->asked && (!again || now - view->asked < again)))
         return;
+
     /* If the guest's node is unreachable, ask another: all cluster nodes have the
      * definition. */
     guint node = view->subject.kind == OBJECT_GUEST

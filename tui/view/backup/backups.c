@@ -40,8 +40,10 @@ void backup_open_storage_form(ListPage *page, const json_t *row, const char *act
 
 void backup_open_prune_form(ListPage *page, const json_t *row)
 {
-    const char *storage = backup_item(row).storage;
-    bool is_archive = g_str_has_prefix(backup_item(row).id, "vzdump-");
+    const BackupItem backup = backup_item(row);
+    const char *storage = backup.storage;
+    bool is_archive = g_str_has_prefix(backup.id, "vzdump-");
+
     list_begin_action(
         page, "backup.prune",
         (ActionCall){.node = list_page_get_node_for_row(page, row),

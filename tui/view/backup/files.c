@@ -37,21 +37,23 @@ static void backup_files_to_rows(const ListPage *page, const json_t *answer, jso
     if (!g_str_equal(path, "/") && !wire_get_boolean(answer, "waiting", FALSE))
         json_array_append_new(
             rows, json_pack("{s:s,s:s,s:b}", "shown", "..", "path", parent, "opens", 1));
+
     JSON_EACH (file, json_object_get(answer, "files")) {
         const char *name = wire_get_string(file, "name", ""),
                    *type = wire_get_string(file, "type", "");
         const bool system = g_str_equal(type, "filesystem");
         const bool folder = system || g_str_equal(type, "directory");
-        const bool link = g_str_equal(type, "link"), regular = g_str_equal(type, "file");
+        const bool opens = folder || g_str_equal(type, "link");
+        const bool saves = opens || g_str_equal(type, "file");
         g_autofree char *whole = system      ? g_strdup(name)
                                  : directory ? g_build_filename(path, name, NULL)
                                              : g_strdup(path);
+
         json_t *row = list_add_row(rows, file);
+        json_t *shown = json_sprintf("%s%s", name, folder ? "/" : "");
         (void)json_object_update_new(
-            row, json_pack("{s:o,s:s,s:i,s:b,s:b,s:b}", "shown",
-                           json_sprintf("%s%s", name, folder ? "/" : ""), "path", whole,
-                           "order", folder ? 1 : 2, "folder", folder, "opens", folder || link,
-                           "saves", folder || link || regular));
+            row, json_pack("{s:o,s:s,s:i,s:b,s:b,s:b}", "shown", shown, "path", whole, "order",
+                           folder ? 1 : 2, "folder", folder, "opens", opens, "saves", saves));
     }
 }
 
@@ -61,6 +63,7 @@ static void show_backup_files_header(const ListPage *page, const json_t *answer,
     const size_t shown = json_array_size(json_object_get(answer, "files"));
     page_add_linef(out, ROLE_ACCENT, "%s  %s", get_list_view_string_param(page, "backup"),
                    get_list_view_string_param(page, "path"));
+
     if (is_vm_backup(page) && !answer)
         page_add_line(out, ROLE_DIM, "Opening a VM's disks takes a while at first.");
     if (wire_get_boolean(answer, "waiting", FALSE))

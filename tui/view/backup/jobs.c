@@ -78,6 +78,7 @@ static void open_failed_task_log(ListPage *page, const json_t *row)
             console_open_object(console, g_tree_node_value(at));
             return;
         }
+
     console_open_view(console, &view_tasks, NULL);
 }
 
@@ -251,6 +252,7 @@ static void schedules_to_rows(const ListPage *page, const json_t *answer, json_t
                                .params = params};
         if (wire_method_find(facts.method) == job)
             continue;
+
         json_t *row = list_add_row(rows, schedule);
         add_schedule_row_fields(row);
         g_autofree char *title = task_text_format_title(&facts);

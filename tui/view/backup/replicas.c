@@ -41,6 +41,7 @@ static void begin_replica_test_action(ListPage *page, const json_t *row)
     const char *name = wire_get_string(row, "name", "");
     const ModelNode *node =
         model_node_by_name(console_inventory(console), wire_get_string(row, "node", ""));
+
     if (node)
         console_begin_action(
             console, action,

@@ -15,6 +15,7 @@ static void settings_to_rows(const ListPage *page, const json_t *answer, json_t 
             text_replace_with_copy(&text, "not set");
         else if (text && one->unit)
             text_replace_owned(&text, g_strjoin(" ", text, one->unit, NULL));
+
         if (value)
             json_array_append_new(
                 rows, json_pack("{s:s,s:o,s:s,s:s,s:O}", "setting",

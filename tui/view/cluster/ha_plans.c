@@ -82,6 +82,7 @@ static void add_rebalanced_memory_table(const ListPage *page, const json_t *answ
                     : page_format_usage_bar(out, 10, page_json_number_or_nan(node, "after")));
     }
     page_add_table(out, table);
+
     if (json_is_false(json_object_get(answer, "even")))
         page_add_line(out, ROLE_WARNING,
                       "Rules, local disks or the guests' sizes allow no better balance.");

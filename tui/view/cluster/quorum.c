@@ -28,9 +28,12 @@ static json_t *summarize_corosync_links(const json_t *status, const json_t *node
         count++;
         down += !g_str_equal(wire_get_string(link, "state", ""), "connected");
     }
-    return !count || wire_get_boolean(node, "local", FALSE) ? json_null()
-           : down ? json_sprintf("down: %zu of %zu", down, count)
-                  : json_sprintf("up: %zu", count);
+
+    if (!count || wire_get_boolean(node, "local", FALSE))
+        return json_null();
+    if (down)
+        return json_sprintf("down: %zu of %zu", down, count);
+    return json_sprintf("up: %zu", count);
 }
 
 static void cluster_members_to_rows(const ListPage *page, const json_t *status, json_t *rows)
@@ -42,6 +45,7 @@ static void cluster_members_to_rows(const ListPage *page, const json_t *status, 
         json_object_set(row, "settings",
                         json_object_get(json_object_get(node, "store"), "state"));
     }
+
     PTR_EACH (const ModelNode, own,
               model_get_objects_of_kind(list_page_get_inventory_model(page), OBJECT_NODE))
         if (!own->cluster && own->connection == MODEL_CONNECTION_UP)
@@ -55,12 +59,14 @@ static void show_quorum_votes(Page *out, const json_t *status)
     bool quorate = wire_get_boolean(status, "quorate", FALSE);
     const json_t *device = json_object_get(status, "device");
     g_autofree char *words_of_device = qdevice_describe(device);
+
     page_add_styled_field(out, quorate ? ROLE_RUNNING : ROLE_ERROR, "Quorum",
                           quorate ? "yes" : "no: nothing can be changed");
     page_add_field_printf(out, "Votes", "%d of %d, %d are needed",
                           (int)wire_get_integer(status, "votes", 0),
                           (int)wire_get_integer(status, "expected", 0),
                           (int)wire_get_integer(status, "quorum", 0));
+
     if (words_of_device)
         page_add_styled_field(out, qdevice_is_voting(device) ? ROLE_TEXT : ROLE_ERROR,
                               "Quorum device", words_of_device);
@@ -77,6 +83,7 @@ static void show_quorum_status(const ListPage *page, const json_t *status, Page 
                       "These nodes are in no cluster. Press + to create one, or to join one.");
     if (g_str_equal(state, "none"))
         return;
+
     page_add_field_printf(out, "Cluster", "%s%s%s, as %s sees it",
                           wire_get_string(status, "cluster", ""), *about ? ": " : "", about,
                           wire_get_string(status, "node", "?"));
@@ -86,6 +93,7 @@ static void show_quorum_status(const ListPage *page, const json_t *status, Page 
                                                            : "does not run");
     if (json_object_get(status, "nodes"))
         show_quorum_votes(out, status);
+
     JSON_EACH (problem, json_object_get(status, "problems"))
         page_add_line(out,
                       g_str_equal(wire_get_string(problem, "severity", ""), "error")
@@ -106,6 +114,7 @@ static void add_corosync_links_table(const ListPage *page, const json_t *row, Pa
         if (!wire_get_boolean(row, "local", FALSE) &&
             !json_equal(json_object_get(link, "node"), json_object_get(row, "name")))
             continue;
+
         text_table_add_cells_from_json(table, link, "node link state");
         text_table_add_cell(table, isnan(latency) ? NULL : g_strdup_printf("%.2f", latency));
         text_table_add_cells_from_json(table, link, "lost address");

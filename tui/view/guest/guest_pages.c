@@ -20,6 +20,7 @@ static void guest_hardware_to_rows(const ListPage *page, const json_t *answer, j
 {
     const GlyphSet *glyphs = screen_glyphs(list_page_get_console(page)->screen);
     hardware_spec_to_rows(answer, glyph_text(GLYPH_BECOMES, glyphs), rows);
+
     const json_t *missing =
         json_object_get(list_page_get_query_reply(page, SOURCE_MISSING), "missing");
     JSON_EACH (row, rows) {
@@ -31,6 +32,7 @@ static void guest_hardware_to_rows(const ListPage *page, const json_t *answer, j
         wire_set_string_printf(row, "value", "missing on its node: %s",
                                wire_get_string(row, "value", ""));
     }
+
     const ModelGuest *guest = (const ModelGuest *)inventory_ref_resolve(
         list_page_get_inventory_ref(page), list_page_get_inventory_model(page));
     if (guest)
@@ -76,6 +78,7 @@ static void open_mount_point_form(ListPage *page, const json_t *row)
     const MountFields listed = mount_fields(list_page_get_query_reply(page, 0));
     const MountDisk disk = mount_disk(json_object_get(row, "now"));
     const json_t *disks = json_object_get(listed.spec, "disks");
+
     size_t index = 0;
     while (index < json_array_size(disks) &&
            !json_equal(json_array_get(disks, index), disk.json))
@@ -84,6 +87,7 @@ static void open_mount_point_form(ListPage *page, const json_t *row)
         console_show_refusal(list_page_get_console(page), action, NULL, INVENTORY_REF_GONE);
         return;
     }
+
     console_begin_action(
         list_page_get_console(page), action,
         &(ActionCall){
@@ -172,10 +176,12 @@ static void snapshots_to_rows(const ListPage *page, const json_t *answer, json_t
         const char *state = wire_get_string(row, "state", "");
         bool memory = wire_get_boolean(row, "memory", text_is_any(state, "running", "paused"));
         json_object_set_new(row, "holds", json_string(memory ? "disks, memory" : "disks"));
-        if (snapshot_item(row).protected)
+
+        const SnapshotItem snapshot = snapshot_item(row);
+        if (snapshot.protected)
             wire_set_string_printf(row, "holds", "%s (protected)",
                                    wire_get_string(row, "holds", ""));
-        if (snapshot_item(row).current)
+        if (snapshot.current)
             wire_set_string(row, "now", "runs on it");
     }
 }
@@ -234,6 +240,7 @@ static void add_guest_fields_to_backup_row(const ListPage *page, json_t *row)
                                                     list_page_get_inventory_ref(page)->id);
     const BackupItem backup = backup_item(row);
     const char *name = WIRE_OR(backup, current_name, backup.name);
+
     wire_set_string(row, "guest", list_page_get_inventory_ref(page)->id);
     if (backup.earlier_guest)
         json_object_set_new(row, "other", json_sprintf("%s (earlier guest)", name));

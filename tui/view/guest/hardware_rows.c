@@ -76,10 +76,15 @@ static char *lowercase_label(const WireParameter *row)
 /* Treats absent, false, 0 and empty values alike. */
 static bool is_empty_value(const json_t *value)
 {
-    return !value || json_is_null(value) || json_is_false(value) ||
-           (json_is_integer(value) && !json_integer_value(value)) ||
-           (json_is_string(value) && !json_string_length(value)) ||
-           (json_is_array(value) && !json_array_size(value));
+    if (!value)
+        return true;
+    if (json_is_integer(value))
+        return json_integer_value(value) == 0;
+    if (json_is_string(value))
+        return json_string_length(value) == 0;
+    if (json_is_array(value))
+        return json_array_size(value) == 0;
+    return json_is_null(value) || json_is_false(value);
 }
 
 static char *list_variable_names(const json_t *variables)
@@ -104,6 +109,7 @@ static char *describe_field(const WireParameter *row, const json_t *value, bool 
         (parameter_name_in_list(row->name, QUIET) ||
          (g_strcmp0(text, row->initial) == 0 && !parameter_name_in_list(row->name, ALWAYS))))
         return NULL;
+
     for (size_t i = 0; i < G_N_ELEMENTS(phrases); i++)
         if (strcmp(phrases[i].field, row->name) == 0 &&
             (!phrases[i].is || strcmp(phrases[i].is, text) == 0))
@@ -115,6 +121,7 @@ static char *describe_field(const WireParameter *row, const json_t *value, bool 
         return list_variable_names(value);
     if (row->type == WIRE_TYPE_BOOLEAN || row->secret || row->names == WIRE_NAMES_FILE)
         return g_steal_pointer(&label);
+
     const char *shown =
         row->type == WIRE_TYPE_BYTES ? UNITS_BYTES(json_number_value(value)) : text;
     return parameter_name_in_list(row->name, BARE) ? g_strdup(shown)
@@ -132,9 +139,11 @@ static void append_field(GString *text, const WireParameter *row, const json_t *
 
 static bool field_differs(const char *field, const json_t *now, const json_t *next)
 {
+    if (!now || !next || parameter_name_in_list(field, "size format managed"))
+        return false;
+
     const json_t *a = json_object_get(now, field), *b = json_object_get(next, field);
-    return now && next && !parameter_name_in_list(field, "size format managed") &&
-           !json_equal(a, b) && !(is_empty_value(a) && is_empty_value(b));
+    return !json_equal(a, b) && !(is_empty_value(a) && is_empty_value(b));
 }
 
 typedef struct {
@@ -164,12 +173,14 @@ static char *describe_hardware_item(const Hardware *hardware, const HardwareItem
             (item->fields && !parameter_name_in_list(row->name, item->fields)))
             continue;
         append_field(all, row, shown, false);
+
         if (!field_differs(row->name, item->now, item->next))
             continue;
         json_array_append_new(changed, json_string(row->name));
         append_field(old, row, item->now, true);
         append_field(new, row, item->next, true);
     }
+
     if (old->len && g_string_equal(old, new))
         return g_strdup_printf("%s changed" AT_NEXT_START, new->str);
     return old->len ? g_strdup_printf("%s %s %s" AT_NEXT_START, old->str, hardware->becomes,
@@ -214,6 +225,7 @@ static void add_setting_group_row(const Hardware *hardware, const char *what,
     bool waits = json_array_size(changed) > 0;
     if (!any_field_applies(hardware, fields) || (!none && !waits))
         return;
+
     json_t *row = add_row(hardware, "settings", what, *value ? value : none,
                           waits ? json_incref(changed) : NULL);
     json_object_set_new(row, "fields", json_string(fields));
@@ -229,6 +241,7 @@ static void add_ungrouped_settings_row(const Hardware *hardware)
         if (!grouped)
             g_string_append_printf(others, "%s ", row->name);
     }
+
     add_setting_group_row(hardware, "Other", others->str, NULL);
 }
 
@@ -263,12 +276,14 @@ static const char *device_row_kind(const SpecList *part, const json_t *item, con
         {"pci", "PCI"}, {"usb", "USB"}, {"directory", "Directory"}};
     bool seed = wire_get_boolean(item, "seed", FALSE),
          cd = wire_get_boolean(item, "cdrom", FALSE);
+
     if (part->parameters == wire_spec_disk) {
         *noun = seed ? "Cloud-init" : cd ? "CD" : "Disk";
         if (seed || cd)
             return seed ? "seed" : "cd";
         return wire_get_boolean(item, "passthrough", FALSE) ? "device" : "disk";
     }
+
     *noun = part->parameters == wire_spec_nic ? "Network" : "Device";
     for (size_t i = 0; i < G_N_ELEMENTS(devices); i++)
         if (strcmp(wire_get_string(item, "kind", ""), devices[i][0]) == 0)
@@ -282,6 +297,7 @@ static void add_device_row(const Hardware *hardware, const SpecList *part, const
     const json_t *next = find_device(hardware->next, part, name), *item = next ? next : now;
     const char *noun, *kind = device_row_kind(part, item, &noun);
     bool drive = text_is_any(kind, "cd", "seed");
+
     /* Omit a container disk's path, since the row is already named after its mount point. */
     const char *fields = drive ? "volume"
                          : hardware->vm || part->parameters != wire_spec_disk
@@ -290,11 +306,13 @@ static void add_device_row(const Hardware *hardware, const SpecList *part, const
     g_autoptr(json_t) changed = json_array();
     g_autofree char *summary = describe_hardware_item(
         hardware, &(HardwareItem){part->parameters, fields, now, next}, changed);
+
     const char *fate = !next                   ? "removed" AT_NEXT_START ": "
                        : hardware->now && !now ? "added" AT_NEXT_START ": "
                                                : "";
     g_autofree char *what = g_strconcat(noun, " ", name, NULL);
     g_autofree char *value = g_strconcat(fate, *summary ? summary : "empty", NULL);
+
     json_t *row =
         add_row(hardware, next ? kind : "leaving", what, value,
                 *fate || json_array_size(changed) ? json_pack("[o]", wire_json_string_new(name))
@@ -313,6 +331,7 @@ static void add_device_rows(const Hardware *hardware, const SpecList *part)
         g_autofree char *name = device_display_name(item);
         add_device_row(hardware, part, name);
     }
+
     JSON_EACH (item, json_object_get(hardware->now, part->member)) {
         g_autofree char *name = device_display_name(item);
         if (!find_device(hardware->next, part, name))
@@ -325,10 +344,12 @@ void hardware_spec_to_rows(const json_t *answer, const char *becomes, json_t *ro
     static const SpecList parts[] = {
         {"disks", wire_spec_disk}, {"nics", wire_spec_nic}, {"devices", wire_spec_device}};
     enum { BEFORE_DEVICES = 5 }; /* number of setting groups listed before the devices */
+
     const json_t *running = json_object_get(answer, "running");
     const Hardware hardware = {json_object_get(answer, "spec"),
                                json_is_object(running) ? running : NULL, becomes,
                                strcmp(wire_get_string(answer, "type", ""), "vm") == 0, rows};
+
     for (size_t i = 0; hardware.next && i < G_N_ELEMENTS(groups); i++) {
         for (size_t p = 0; i == BEFORE_DEVICES && p < G_N_ELEMENTS(parts); p++)
             add_device_rows(&hardware, &parts[p]);

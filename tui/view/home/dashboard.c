@@ -264,6 +264,7 @@ static gpointer dashboard_open(Console *console, const InventoryRef *subject)
                         task_is_not_paired_migration_target, model,
                         .empty = "No task has run yet."},
     };
+
     Dashboard *view = g_new0(Dashboard, 1);
     view->console = view->facts.console = view->issues.console = console;
     view->started.facts = &view->facts;
@@ -292,6 +293,7 @@ static void sync_node_metric_histories(const Dashboard *view)
     const Model *model = console_inventory(view->console);
     if (view->histories->len != model_node_count(model))
         g_ptr_array_set_size(view->histories, (gint)model_node_count(model));
+
     for (guint i = 0; i < view->histories->len; i++) {
         const ModelNode *node = model_node_at(model, i);
         if (!node)
@@ -315,6 +317,7 @@ static void draw_charts(const Dashboard *view, Box box)
             sources[count++] = (ChartSource){view->histories->pdata[i],
                                              (float)(MAX(node->cpus, 0) / MAX(totals.cpus, 1))};
     }
+
     Chart charts[] = {
         chart_for_percent_series(
             "CPU", CHART_CPU, totals.cpus > 0 ? 100 * totals.cpu_busy / totals.cpus : NAN, 100),
@@ -326,6 +329,7 @@ static void draw_charts(const Dashboard *view, Box box)
     if (totals.cpus > 0)
         g_snprintf(charts[0].full, sizeof charts[0].full, "%s of %.0f threads", charts[0].brief,
                    totals.cpus);
+
     (void)charts_draw(view->console, box, charts, G_N_ELEMENTS(charts), sources, count);
 }
 
@@ -357,6 +361,7 @@ static void draw_table(const Dashboard *view, Screen *screen, HomePanel panel)
     bool focused = view->focus == panel, alone = view->boxes[HOME_BACKUPS].rows == 0;
     g_autoptr(GString) note = g_string_new(NULL);
     g_autoptr(GString) foot = g_string_new(NULL);
+
     if (panel == HOME_STORAGE && alone) {
         inside.rows--;
         dashboard_draw_backup_coverage(
@@ -369,11 +374,13 @@ static void draw_table(const Dashboard *view, Screen *screen, HomePanel panel)
             &view->facts, screen,
             (Box){inside.row + inside.rows, inside.column + 2, 1, inside.columns - 3});
     }
-    bool brief = panel == HOME_TASKS || (panel == HOME_STORAGE && alone) ||
-                 (panel == HOME_GUESTS && inside.rows < HEADINGS_FROM &&
-                  inside.rows <= (int)table_filtered_count(table));
+
+    const bool crowded = panel == HOME_GUESTS && inside.rows < HEADINGS_FROM &&
+                         inside.rows <= (int)table_filtered_count(table);
+    const bool brief = panel == HOME_TASKS || (panel == HOME_STORAGE && alone) || crowded;
     table_draw_with_flags(table, screen, inside,
                           (focused ? 0 : TABLE_NO_CURSOR) | (brief ? TABLE_BRIEF : 0));
+
     table_append_status(table, note);
     table_append_overflow_note(table, foot);
     if (panel == HOME_NODES)
@@ -405,11 +412,13 @@ static void lay_out_panels(Dashboard *view, Box box)
                        .jobs = (int)json_array_size(view->facts.jobs),
                        .started_rows = wanted ? onboarding_panel_height() : 0};
     home_issues_count_needed_lines(&view->issues, box.columns, &needs);
+
     if (!view->chosen)
         view->focus = needs.trouble_lines       ? HOME_TROUBLES
                       : wanted && !needs.guests ? HOME_STARTED
                                                 : HOME_NODES;
     needs.started_first = view->focus == HOME_STARTED;
+
     home_lay_out(box, &needs, view->boxes);
     if (!view->boxes[view->focus].rows)
         view->focus = HOME_NODES;
@@ -423,6 +432,7 @@ static void dashboard_draw(gpointer data, Screen *screen, Box box)
     sync_node_metric_histories(view);
     dashboard_data_poll_if_due(&view->facts);
     lay_out_panels(view, box);
+
     if (boxes[HOME_TROUBLES].rows)
         home_issues_draw(&view->issues, screen, boxes[HOME_TROUBLES],
                          view->focus == HOME_TROUBLES);
@@ -455,6 +465,7 @@ static bool dashboard_handle_key(gpointer data, Key key)
         view->chosen |= taken || list_handle_key(&(List){0}, 0, key);
         return taken;
     }
+
     for (int i = 0; i < HOME_CURSORS; i++) {
         view->focus = (view->focus + (key == K_TAB ? 1 : HOME_CURSORS - 1)) % HOME_CURSORS;
         if (can_focus(view, view->focus))
@@ -475,6 +486,7 @@ static bool dashboard_handle_click(gpointer data, int row, int column)
                               panel == HOME_TROUBLES ? &view_alarms : &view_backups, NULL);
             return false;
         }
+
         view->focus = panel;
         view->chosen = true;
         return panel == HOME_STARTED ? onboarding_panel_handle_click(&view->started, row)

@@ -81,6 +81,7 @@ void dashboard_data_poll_if_due(DashboardData *facts)
     facts->looked = now;
     if (!due || !node || !node->ready)
         return;
+
     facts->asked = now;
     facts->message = facts->console->message_until;
     send_query(facts, HOME_JOBS, node->base.node, "backup.jobs", on_backup_jobs_loaded);
@@ -168,6 +169,7 @@ void dashboard_draw_failure_tolerance(const DashboardData *facts, Screen *screen
                             "Any single node failure is tolerated");
         return;
     }
+
     g_autoptr(GString) text = g_string_new("The loss of");
     JSON_EACH (node, facts->losses)
         if (json_equal(json_object_get(node, "borne"), json_object_get(worst, "borne")))
@@ -177,6 +179,7 @@ void dashboard_draw_failure_tolerance(const DashboardData *facts, Screen *screen
                            is_grave ? "isn't tolerated: " : "stops guests without HA");
     if (is_grave)
         g_string_append(text, wire_get_string(worst, "reason", ""));
+
     draw_glyph_and_text(screen, box, is_grave ? ROLE_WARNING : ROLE_DIM,
                         is_grave ? GLYPH_FAILED : GLYPH_STOPPED, text->str);
 }
@@ -191,6 +194,7 @@ static void draw_scheduled_job_line(Screen *screen, Box line, const json_t *job)
         item.last
             ? g_strdup_printf("%s %s ago", is_job_state_failed(job) ? "failed" : "ran", last)
             : g_strdup("has not run yet");
+
     draw_padded_text(screen, line.row, line.column + 2, JOB_NAME, ROLE_TEXT, ALIGN_LEFT,
                      WIRE_OR(item, name, ""));
     draw_printf(screen, line.row, line.column + JOB_NAME + 3, line.columns - JOB_NAME - 3,
@@ -220,6 +224,7 @@ Totals sum_node_totals(const Model *model)
     PTR_EACH (const ModelNode, node, model_get_objects_of_kind(model, OBJECT_NODE)) {
         if (node->connection != MODEL_CONNECTION_UP)
             continue;
+
         sum.cpus += MAX(node->cpus, 0);
         sum.cpu_busy += zero_if_nan(node->cpu) / 100 * MAX(node->cpus, 0);
         sum.memory += zero_if_nan(node->mem_total);

@@ -27,6 +27,7 @@ static void doctor_findings_to_rows(const ListPage *page, const json_t *unused, 
 {
     g_autoptr(json_t) answers = collect_node_replies(page);
     g_autoptr(json_t) findings = findings_merge(answers);
+
     JSON_EACH (finding, findings)
         if (json_is_null(json_object_get(finding, "accepted"))) {
             json_object_set(finding, "finding", json_object_get(finding, "id"));
@@ -74,6 +75,7 @@ static void show_details(ListPage *page, const json_t *row)
         if (value)
             page_add_label_and_value(text, column->title, value);
     }
+
     list_show_text_dialog(console, "Finding", text);
 }
 

@@ -108,13 +108,17 @@ bool onboarding_panel_is_shown(const OnboardingPanel *list)
     const DashboardData *facts = list->facts;
     const ModelNode *node =
         action_choose_node_to_query(console_inventory(facts->console), NULL);
-    guint next = 0;
+    if (!node || node->role != WIRE_ROLE_ADMIN || facts->console->options->readonly)
+        return false;
+    if (!facts->known[HOME_JOBS] || !facts->known[HOME_RECIPIENTS])
+        return false;
+
     const ModelCounts counts = model_count_cluster_objects(console_inventory(facts->console));
-    return node && node->role == WIRE_ROLE_ADMIN && counts.nodes_ready == counts.nodes &&
-           !facts->console->options->readonly && facts->known[HOME_JOBS] &&
-           facts->known[HOME_RECIPIENTS] &&
-           !ui_state_get(facts->console->state, HIDDEN_STATE) &&
-           count_completed_steps(facts, &next) < STEPS;
+    if (counts.nodes_ready != counts.nodes || ui_state_get(facts->console->state, HIDDEN_STATE))
+        return false;
+
+    guint next = 0;
+    return count_completed_steps(facts, &next) < STEPS;
 }
 
 int onboarding_panel_height(void)
@@ -140,12 +144,14 @@ void onboarding_panel_draw(OnboardingPanel *list, Screen *screen, Box box, bool 
     list->cursor = (List){list->moved && focused ? list->cursor.at : next, 0};
     list->rows = panel_inner_box(box);
     list_clamp_cursor(&list->cursor, STEPS, list->rows.rows);
+
     for (int i = 0; i < list->rows.rows && list->cursor.top + (guint)i < STEPS; i++) {
         Box line = {list->rows.row + i, list->rows.column, 1, list->rows.columns};
         draw_checklist_step(list, screen, line, list->cursor.top + (guint)i);
         if (focused && list->cursor.top + (guint)i == list->cursor.at)
             panel_highlight_row(screen, line);
     }
+
     g_snprintf(note, sizeof note, "%u of %u done", done, STEPS);
     if (list->rows.rows < (int)STEPS)
         g_snprintf(foot, sizeof foot, "%d more%s", (int)STEPS - list->rows.rows,
@@ -159,6 +165,7 @@ static void open_selected_onboarding_step(const OnboardingPanel *list)
     const char *action = steps[list->cursor.at].action;
     const ViewClass *view = action ? NULL : view_class_find(steps[list->cursor.at].view);
     g_autoptr(GPtrArray) none = g_ptr_array_new();
+
     if (action)
         console_dispatch_action(console, action_find(action), none);
     else if (view)

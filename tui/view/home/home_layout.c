@@ -73,6 +73,7 @@ static void lay_out_panels_vertically(Box box, const HomeSizes *needs, Box *out)
             : 0;
     if (needs->started_rows && !needs->started_first)
         started = claim_screen_rows(&left, ONE_LINE, ONE_LINE);
+
     /* Distribute the remaining rows in turn to the panels that have more to show. */
     for (int round = 0; left > 0; round++) {
         if (nodes && nodes < needs->nodes + TABLE)
@@ -86,6 +87,7 @@ static void lay_out_panels_vertically(Box box, const HomeSizes *needs, Box *out)
         if (charts && round % 2)
             charts += claim_screen_rows(&left, 1, 1);
     }
+
     out[HOME_TROUBLES] = take_top_rows_of_box(&box, troubles);
     out[HOME_STARTED] = take_top_rows_of_box(&box, started);
     out[HOME_CHARTS] = take_top_rows_of_box(&box, charts);
@@ -128,14 +130,17 @@ static void lay_out_wide_screen(Box box, const HomeSizes *needs, Box *out)
         needs->started_first ? needs->started_rows : MIN(needs->started_rows, ONE_LINE);
     out[HOME_TROUBLES] = take_top_rows_of_box(&box, allocate_issue_panel_rows(&left, needs));
     out[HOME_STARTED] = take_top_rows_of_box(&box, MIN(started, left / 3));
+
     /* With few guests, the charts get more rows. */
     int lists = MAX(needs->nodes + needs->guests + 2 * TABLE, box.rows / 2);
     int charts = MIN(MAX(box.rows - lists, box.rows / 4), box.rows - LISTS_MIN);
     out[HOME_CHARTS] = take_top_rows_of_box(&box, charts >= CHARTS_MIN ? charts : 0);
+
     Box first = take_left_columns_of_box(&box, MAX(box.columns / 2, NODES_COLUMNS));
     out[HOME_NODES] =
         take_top_rows_of_box(&first, MIN(MAX(needs->nodes, 1) + TABLE, first.rows / 2));
     out[HOME_GUESTS] = first;
+
     out[HOME_STORAGE] =
         take_top_rows_of_box(&box, MIN(MAX(needs->storages, 1) + TABLE, box.rows * 2 / 5));
     out[HOME_BACKUPS] =

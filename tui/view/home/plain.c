@@ -61,11 +61,13 @@ static void print_table(const Model *model, ObjectKind kind, const char *columns
 {
     const ModelField *fields = model_fields_for_object_kind(kind);
     g_auto(GStrv) names = g_strsplit(columns, " ", -1);
+
     printf("\n");
     for (int i = 0; names[i]; i++) {
         const ModelField *field = &fields[model_find_field_index(kind, names[i])];
         print_field(field->title, field, !names[i + 1]);
     }
+
     for (guint row = 0; row < MIN(objects->len, most); row++)
         for (int i = 0; names[i]; i++) {
             const ModelField *field = &fields[model_find_field_index(kind, names[i])];
@@ -99,6 +101,7 @@ static void add_node_problem(GPtrArray *problems, const Model *model, const Mode
     bool down = node->connection == MODEL_CONNECTION_DOWN ||
                 node->connection == MODEL_CONNECTION_FAILED;
     const char *age = UNITS_DURATION((double)(wire_now_unix_seconds() - node->heard));
+
     if (down && node->heard > 0)
         add_problem(problems, true, "node %s was lost %s ago: %s", node->name, age, reason);
     else if (down)
@@ -143,6 +146,7 @@ static void add_recent_error_events(GPtrArray *problems, const Model *model)
         if (g_strcmp0(event->severity, "error") != 0 || !(now - event->time < ERROR_AGE) ||
             is_alarm_event(model, event))
             continue;
+
         const char *age = UNITS_DURATION(MAX(now - event->time, 0));
         add_problem(problems, false, "%s: %s (%s ago)", node ? node->name : "?",
                     event->text ? event->text : "-", age);
@@ -166,6 +170,7 @@ static void print_problems(const Model *model)
                     alarm->text ? alarm->text : model_object_get_id(&alarm->base), age);
     }
     add_recent_error_events(problems, model);
+
     g_ptr_array_sort(problems, wire_compare_strings);
     PTR_EACH (const char, problem, problems) {
         g_autofree char *clean = text_sanitize(problem);
@@ -187,6 +192,7 @@ static int compare_newest_first(gconstpointer a, gconstpointer b)
     const ModelTask *x = *(ModelTask *const *)a, *y = *(ModelTask *const *)b;
     bool x_runs = isnan(x->ended), y_runs = isnan(y->ended);
     double later = x_runs ? x->created - y->created : x->ended - y->ended;
+
     if (x_runs != y_runs)
         return y_runs - x_runs;
     if (later != 0)
@@ -199,6 +205,7 @@ static void print_totals(const Cluster *cluster)
     const Model *model = cluster_get_inventory_model(cluster);
     const ModelCounts counts = model_count_cluster_objects(model);
     const Totals totals = sum_node_totals(model);
+
     printf("%s: ", cluster_name(cluster));
     if (counts.cluster_size)
         printf("%s %d/%d, ", counts.quorate ? "quorate" : "not quorate", counts.members,
@@ -247,12 +254,14 @@ gboolean console_print_dashboard(const ConsoleOptions *options)
         if (!cluster_inventory_is_loaded(plain.cluster))
             g_main_loop_run(plain.loop);
         (void)g_source_remove(timer);
+
         const ModelCounts counts =
             model_count_cluster_objects(cluster_get_inventory_model(plain.cluster));
         whole = whole && counts.nodes_ready == counts.nodes;
         if (i)
             printf("\n");
         print_dashboard(plain.cluster);
+
         cluster_free(g_steal_pointer(&plain.cluster));
         g_main_loop_unref(plain.loop);
     }

@@ -69,6 +69,7 @@ static void add_firewall_state_header(const ListPage *page, const json_t *answer
     g_autofree char *state = answer ? firewall_state_text(answer) : NULL;
     if (!state)
         return;
+
     *state = g_ascii_toupper(*state);
     page_add_line(out, wire_get_boolean(answer, "enabled", FALSE) ? ROLE_TEXT : ROLE_DIM,
                   state);
@@ -92,6 +93,7 @@ static void rules_to_rows(const ListPage *page, const json_t *answer, json_t *ro
 {
     if (answer != list_page_get_query_reply(page, 0))
         return;
+
     g_autoptr(json_t) listed = json_deep_copy(answer);
     PTR_EACH (const ModelObject, node,
               model_get_objects_of_kind(list_page_get_inventory_model(page), OBJECT_NODE)) {
@@ -99,11 +101,13 @@ static void rules_to_rows(const ListPage *page, const json_t *answer, json_t *ro
         if (other != answer)
             firewall_sum_hit_counts(listed, other);
     }
+
     firewall_add_rule_rows(listed, rows);
     JSON_EACH (row, rows) {
         const char *comment = wire_get_string(row, "comment", NULL);
         if (!json_object_get(row, "pos") || !wire_get_boolean(row, "enabled", TRUE))
             wire_set_nonempty_string(row, LIST_ROLE, "dim");
+
         json_t *fields = firewall_form_parse_rule(wire_get_string(row, "rule", ""));
         (void)json_object_update_new(fields, json_pack("{s:s*,s:O*}", "comment", comment, "at",
                                                        json_object_get(row, "pos")));
@@ -251,6 +255,7 @@ static void aliases_and_ipsets_to_rows(const ListPage *page, const json_t *answe
 {
     g_autoptr(json_t) all = json_array();
     firewall_add_alias_ipset_group_rows(answer, all);
+
     JSON_EACH (row, all) {
         if (g_str_equal(wire_get_string(row, "kind", ""), "entry"))
             json_object_set_new(row, "addresses",

@@ -23,6 +23,7 @@ static void add_table_of_attached_guests(const ListPage *page, const json_t *row
     const GPtrArray *links = model_get_objects_of_kind(model, OBJECT_LINK),
                     *guests = model_get_objects_of_kind(model, OBJECT_GUEST);
     const char *id = wire_get_string(row, "id", "");
+
     TextTable *table = text_table_new(titles);
     PTR_EACH (const ModelLink, link, links) {
         if (!link->guest || link->base.node != list_page_get_node_for_row(page, row) ||
@@ -35,6 +36,7 @@ static void add_table_of_attached_guests(const ListPage *page, const json_t *row
                 text_table_add_cell(table, g_strdup(guest->addresses));
             }
     }
+
     page_add_section_heading(out, NULL);
     page_add_table(out, table);
 }

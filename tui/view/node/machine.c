@@ -1,5 +1,6 @@
 #include "tui/view/node/machine.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/each.h"
 #include "backend/base/io.h"
 #include "backend/net/private_bridge.h"
@@ -48,6 +49,7 @@ static char *default_route_source_address(int family)
     (void)inet_pton(AF_INET6, "2001:db8::1", &v6.sin6_addr);
     const struct sockaddr *world =
         family == AF_INET ? (const struct sockaddr *)&v4 : (const struct sockaddr *)&v6;
+
     struct sockaddr_storage own = {0};
     socklen_t size = sizeof own;
     g_auto(Descriptor) probe = socket(family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
@@ -69,11 +71,13 @@ GArray *machine_list_own_ip_addresses(void)
     struct ifaddrs *all = NULL;
     if (getifaddrs(&all) != 0)
         return addresses;
+
     g_autofree char *v6 = default_route_source_address(AF_INET6);
     g_autofree char *v4 = default_route_source_address(AF_INET);
     for (const struct ifaddrs *one = all; one; one = one->ifa_next) {
         if (!is_external_address(one))
             continue;
+
         MachineAddress address;
         g_autofree char *text = address_text(one->ifa_addr);
         g_strlcpy(address.link, one->ifa_name, sizeof address.link);
@@ -82,6 +86,7 @@ GArray *machine_list_own_ip_addresses(void)
         g_array_insert_val(addresses, is_default ? 0 : addresses->len, address);
     }
     freeifaddrs(all);
+
     g_array_sort(addresses, compare_addresses); /* a stable sort */
     return addresses;
 }
@@ -100,14 +105,22 @@ GArray *machine_ssh_host_keys(const char *directory)
 {
     GArray *keys = g_array_new(FALSE, FALSE, sizeof(SshKey));
     g_array_set_clear_func(keys, (GDestroyNotify)ssh_key_clear);
-    DIR_EACH (name, directory) {
-        SshKey key;
+
+    g_autoptr(GPtrArray) names = directory_list(directory, NULL);
+    PTR_EACH (const char, name, names) {
+        if (!g_str_has_prefix(name, "ssh_host_") || !g_str_has_suffix(name, "_key.pub"))
+            continue;
+
         g_autofree char *path = g_build_filename(directory, name, NULL);
         g_autofree char *text = NULL;
-        if (g_str_has_prefix(name, "ssh_host_") && g_str_has_suffix(name, "_key.pub") &&
-            g_file_get_contents(path, &text, NULL, NULL) && ssh_key_parse(text, &key))
+        if (!g_file_get_contents(path, &text, NULL, NULL))
+            continue;
+
+        SshKey key;
+        if (ssh_key_parse(text, &key))
             g_array_append_val(keys, key);
     }
+
     g_array_sort(keys, compare_keys);
     return keys;
 }

@@ -10,6 +10,7 @@ static void format_disk_row(const ListPage *page, json_t *row)
                                (int)wire_get_integer(row, "temperature", 0));
     if (json_object_get(row, "refusal"))
         wire_set_string_printf(row, "refusal", "It %s", wire_get_string(row, "refusal", ""));
+
     if (g_str_equal(wire_get_string(row, "health", ""), "failing"))
         wire_set_nonempty_string(row, LIST_ROLE, "error");
     else if (json_object_get(row, "parent"))

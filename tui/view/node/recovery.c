@@ -111,6 +111,7 @@ static void add_own_and_failed_over_guests(const Recovery *self, const ModelNode
     PTR_EACH (const ModelGuest, guest, model_get_objects_of_kind(self->model, OBJECT_GUEST))
         if (guest->base.node == node->base.node && !self->planned)
             add_guest_recovery_row(self, guest);
+
     PTR_EACH (const ModelTask, task, model_get_objects_of_kind(self->model, OBJECT_TASK))
         if (loss && task->object && task->created >= (double)loss->since && task->method &&
             parameter_name_in_list(task->method, TAKEOVERS))
@@ -131,6 +132,7 @@ static void on_recovery_plan_reply(const json_t *task, const GError *error, gpoi
     Recovery *self = user;
     const json_t *rows = json_object_get(json_object_get(task, "result"), "guests");
     self->ask = NULL;
+
     JSON_EACH (row, rows) {
         const char *id = recovery_row(row).guest;
         json_t *known = id ? wire_array_find(self->rows, "guest", id) : NULL;
@@ -139,6 +141,7 @@ static void on_recovery_plan_reply(const json_t *task, const GError *error, gpoi
         else if (id)
             json_array_append_new(self->rows, json_copy(row));
     }
+
     finish_recovery_planning(self, rows != NULL,
                              error ? error->message
                                    : wire_get_string(task, rows ? "warning" : "error", NULL));
@@ -342,6 +345,7 @@ static char *explain_recovery_method(const Recovery *self, const RecoveryRow *ro
 {
     if (!row->way || !self->planned || is_guest_recovered(self, row))
         return NULL;
+
     if (recovery_replaces_original(row))
         return g_strdup_printf(
             "No other node has the disks of %s. Its backup %s on %s takes its name, number, "
@@ -398,12 +402,14 @@ static void recovery_fill_heading(gpointer data, ViewHeading *out)
     guint down = 0;
     if (!node)
         return;
+
     const ModelAlarm *loss = model_find_node_lost_alarm(self->model, node);
     g_snprintf(out->title, sizeof out->title, "%s %s%s", node->name,
                loss                                      ? "was lost at "
                : node->connection == MODEL_CONNECTION_UP ? "is back"
                                                          : "is unreachable",
                loss ? UNITS_TIMESTAMP((double)loss->since) : "");
+
     JSON_EACH (one, self->rows) {
         const RecoveryRow row = recovery_row(one);
         down +=
@@ -424,6 +430,7 @@ static json_t *build_params_to_recover_guests(const Recovery *self, GString *tex
         const RecoveryRow row = recovery_row(one);
         if (!is_selected_for_recovery(self, &row))
             continue;
+
         g_autofree char *loss = recovery_describe_data_loss(&row);
         wire_array_add(json_object_get(params, "guests"), row.guest);
         if (row.backup)
@@ -476,6 +483,7 @@ static bool recovery_handle_key(gpointer data, Key key)
     const ModelNode *node = find_lost_node(self);
     const RecoveryRow row = recovery_row(table_record_at_cursor(self->table));
     IssueList *attention = self->console->attention;
+
     if (key == K_ENTER && lacks_quorum(self))
         console_begin_action(self->console, action_find("cluster.expected"),
                              &(ActionCall){CALL_ANY_NODE});
@@ -510,6 +518,7 @@ static const char *const *recovery_view_get_key_hints(gpointer data)
     Recovery *self = data;
     if (lacks_quorum(self))
         return without_quorum;
+
     g_autoptr(json_t) params = build_params_to_recover_guests(self, NULL);
     size_t count = json_array_size(json_object_get(params, "guests"));
     g_snprintf(self->enter, sizeof self->enter, "recover %zu guest%s", count,

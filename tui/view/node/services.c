@@ -44,6 +44,7 @@ static void on_log_entries(const json_t *result, const GError *error, gpointer u
     view->ask = NULL;
     g_clear_pointer(&view->trouble, g_free);
     console_queue_redraw(view->console);
+
     if (error && wire_error_code(error) == WIRE_ERROR_METHOD && !view->is_old) {
         view->is_old = TRUE;
         return;
@@ -54,6 +55,7 @@ static void on_log_entries(const json_t *result, const GError *error, gpointer u
         view->trouble = g_strdup(error->message);
         return;
     }
+
     if (!view->cursor) {
         pager_set_text(view->pager, "");
         view->is_cut = wire_get_boolean(result, "more", FALSE);
@@ -71,6 +73,7 @@ static void poll_log_if_due(gpointer data)
     LogView *view = data;
     if (view->ask || g_get_monotonic_time() < view->due)
         return;
+
     json_t *params = json_copy(view->filter);
     wire_set_integer(params, "lines", LINES);
     wire_set_nonempty_string(params, "after", view->cursor);
@@ -110,6 +113,7 @@ static void on_log_filter_submitted(json_t *params, json_t *typed, gpointer user
     json_decref(typed);
     if (!params)
         return;
+
     wire_json_unref_and_set(&view->filter, params);
     view->due = 0;
     cluster_call_cancel(&view->ask);
@@ -178,6 +182,7 @@ static void log_view_append_status(gpointer data, GString *out)
             wire_parameter_find(wire_method_find("node.journal"), name), value);
         g_string_append_printf(out, "%s %s; ", name, text ? text : "");
     }
+
     if (view->is_cut && json_object_get(view->filter, "since"))
         g_string_append(out, "older entries left out; ");
     pager_append_status(view->pager, out);

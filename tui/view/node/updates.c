@@ -17,6 +17,7 @@ static void show_rolling_upgrade_status(const json_t *run, Page *out)
     const char *reason = wire_get_string(run, "error", wire_get_string(run, "overdue", NULL));
     if (!text_is_any(state, "running", "stopped"))
         return;
+
     page_add_styled_field(out, reason ? ROLE_ERROR : ROLE_WARNING, "Rolling upgrade", state);
     JSON_EACH (node, json_object_get(run, "nodes"))
         page_add_label_and_value(out, wire_get_string(node, "node", "?"),
@@ -38,6 +39,7 @@ static void show_package_update_summary(const ListPage *page, const json_t *answ
         page_add_field_printf(out, "Held back", "%zu", held);
     if (wire_get_boolean(answer, "interrupted", FALSE))
         page_add_styled_field(out, ROLE_ERROR, "dpkg", "was interrupted: upgrade with Repair");
+
     show_rolling_upgrade_status(list_page_get_query_reply(page, SOURCE_ROLLING), out);
 }
 

@@ -20,6 +20,7 @@ static void add_disk_details(const ListPage *page, CephOsdItem osd)
     /* Skip an unused disk: a stopped OSD's device name may belong to its replacement by now. */
     if (disk.unused)
         return;
+
     wire_set_nonempty_string(osd.json, "health", disk.health);
     wire_set_nonempty_string(osd.json, "finding", disk.finding);
     wire_set_nonempty_string(osd.json, "model", disk.model);
@@ -48,6 +49,7 @@ static void add_capacity_facts(CephStatusResult status, Page *out)
     g_autofree char *size = size_format((guint64)status.size);
     if (status.size)
         page_add_field_printf(out, "Disks", "%s of %s used, counting every copy", used, size);
+
     WIRE_EACH (ceph_pool_item, pool, status.pools) {
         g_autofree char *stored = size_format((guint64)pool.stored);
         g_autofree char *available = size_format((guint64)pool.available);
@@ -64,6 +66,7 @@ static void show_ceph_status(const ListPage *page, const json_t *answer, Page *o
     g_autoptr(GString) monitors = g_string_new(NULL);
     if (!answer || g_str_equal(status.state, "none"))
         return;
+
     g_autofree char *summary =
         g_strconcat(status.summary,
                     status.fsid && !status.managed ? " (Gantry only watches it)" : "", NULL);
@@ -75,11 +78,13 @@ static void show_ceph_status(const ListPage *page, const json_t *answer, Page *o
     if (status.recovery)
         page_add_label_and_value(out, "Recovery", status.recovery);
     add_capacity_facts(status, out);
+
     WIRE_EACH (ceph_monitor_item, monitor, status.monitors)
         text_append_item(monitors, ", ", "%s%s", monitor.monitor,
                          monitor.quorum ? "" : " (down)");
     if (monitors->len)
         page_add_label_and_value(out, "Monitors", monitors->str);
+
     WIRE_EACH (ceph_pool_item, pool, status.pools)
         if (pool.risk)
             page_add_line(out, ROLE_WARNING, pool.risk);

@@ -37,6 +37,7 @@ static void stored_images_to_rows(const ListPage *page, const json_t *answer, js
     JSON_EACH (volume, json_object_get(answer, "volumes")) {
         if (!volume_is_image(volume))
             continue;
+
         const struct Kind *kind = find_image_kind(wire_get_string(volume, "name", ""), NULL);
         json_t *row = list_add_row(rows, volume);
         volume_row_add_display_fields(page, row);
@@ -63,11 +64,13 @@ static void show_active_image_downloads(const ListPage *page, const json_t *answ
 {
     const WireMethod *download = wire_method_find("image.get");
     volumes_warn_of_unresponsive_storage(page, answer, out);
+
     PTR_EACH (const ModelTask, task,
               model_get_objects_of_kind(list_page_get_inventory_model(page), OBJECT_TASK)) {
         char what[128], how[128];
         if (!isnan(task->ended) || !task->method || wire_method_find(task->method) != download)
             continue;
+
         task_format_title(task, what, sizeof what);
         task_format_status(task, how, sizeof how);
         page_add_linef(out, ROLE_ACCENT, "%s   %s", what, how);

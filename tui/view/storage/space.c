@@ -63,12 +63,15 @@ static void add_sum_row(json_t *rows, const char *kind, const char *label, doubl
 static void build_rows(const ListPage *page, const ModelStorage *storage, const json_t *listing,
                        json_t *rows)
 {
-    if (!listing || json_object_get(volume_list_result(listing).silent, storage->base.id))
+    if (!listing)
+        return;
+    const VolumeListResult result = volume_list_result(listing);
+    if (json_object_get(result.silent, storage->base.id))
         return;
 
     g_autofree char *prefix = g_strconcat(storage->base.id, ":", NULL);
     double listed = 0;
-    WIRE_EACH (volume_item, volume, volume_list_result(listing).volumes) {
+    WIRE_EACH (volume_item, volume, result.volumes) {
         if (!g_str_has_prefix(volume.volume, prefix))
             continue;
 

@@ -15,6 +15,7 @@ static json_t *format_audit_entry_result(const Model *model, const json_t *entry
     char text[256];
     if (!task)
         return wire_json_string_new(task_id_is_valid(result) ? "began a task" : result);
+
     task_format_status((const ModelTask *)task, text, sizeof text);
     return wire_json_string_new(text);
 }
@@ -29,11 +30,13 @@ static void audit_entries_to_rows(const ListPage *page, const json_t *answer, js
         if (origin && origin->connection == MODEL_CONNECTION_UP &&
             origin->base.node != list_page_get_node_for_row(page, answer))
             continue;
+
         const char *id = wire_get_string(entry, "object", NULL);
         const ModelGuest *guest = id ? model_find_guest_by_id(model, id) : NULL;
         json_t *row = list_add_row(rows, entry);
         if (guest)
             wire_set_string(row, "name", guest->name);
+
         g_autofree char *title = task_text_title_from_json(row);
         if (wire_get_string(entry, "token", NULL)) /* a token's name includes the user name */
             json_object_set(row, "who", json_object_get(entry, "token"));
@@ -50,6 +53,7 @@ static void show_audited_call_parameters(const ListPage *page, const json_t *row
     const json_t *given = json_is_object(json_object_get(row, "params"))
                               ? json_object_get(row, "params")
                               : params;
+
     for (const WireParameter *one = method ? method->parameters : NULL; one && one->name;
          one++) {
         const json_t *value = json_object_get(given, one->name);

@@ -31,12 +31,14 @@ static void on_log(const json_t *result, const GError *error, gpointer user)
     console_queue_redraw(view->console);
     if (error)
         return;
+
     const json_t *text = json_object_get(result, "text");
     gint64 before = view->offset;
     if (json_is_string(text))
         pager_append(view->pager, json_string_value(text), json_string_length(text));
     view->offset = MAX(wire_get_integer(result, "offset", before), before);
     view->ended = wire_get_boolean(result, "end", FALSE);
+
     /* More than one chunk may be waiting. */
     if (!view->ended && view->offset > before)
         request_more_log(view);
@@ -85,15 +87,18 @@ static int draw_header(const TaskView *view, const ModelTask *task, Screen *scre
     g_autofree char *title = task_title(task);
     const char *from = UNITS_TIMESTAMP(isnan(task->started) ? task->created : task->started);
     task_format_status(task, how, sizeof how);
+
     int left = box.column + 2;
     draw_glyph(screen, box.row, box.column, role, glyph);
     draw_text(screen, box.row, left, box.columns - 4, ROLE_TITLE, title);
     draw_printf(screen, box.row + 1, left, box.columns - 4, ROLE_TEXT, "on %s, by %s, %s",
                 node ? node->name : "?", task->owner ? task->owner : "?", from);
+
     bool runs = isnan(task->ended) && task->progress >= 0;
     int column = runs ? 23 : 2, row = 2;
     if (runs)
         gauge_draw(screen, box.row + row, left, 20, task->progress);
+
     g_autofree char *outcome = g_strcmp0(task->state, "done") == 0 ? task_outcome(task) : NULL;
     g_autofree char *text = outcome ? g_strdup_printf("%s; %s", outcome, how) : g_strdup(how);
     Box result = {box.row, box.column + column, runs ? 3 : box.rows / 2,
@@ -110,6 +115,7 @@ static void task_draw(gpointer data, Screen *screen, Box box)
     if (!task)
         draw_text(screen, box.row, box.column + 2, box.columns - 4, ROLE_DIM,
                   "this task's record is gone");
+
     Box log = {box.row + head, box.column, box.rows - head, box.columns - 2};
     if (view->trouble)
         draw_text(screen, log.row, box.column + 2, box.columns - 4, ROLE_ERROR, view->trouble);
@@ -135,10 +141,12 @@ static const Action *find_retry_action(TaskView *view, ModelObject **guest)
     const ModelTask *task = (const ModelTask *)task_view_get_task(view);
     if (!task || !task->error || !task->object)
         return NULL;
+
     *guest = model_find_object(console_inventory(view->console), task->base.node, OBJECT_GUEST,
                                task->object);
     if (!*guest || ((const ModelGuest *)*guest)->name != task->name)
         return NULL;
+
     for (const Action *action = actions(); action->name; action++)
         if (g_strcmp0(action->method, task->method) == 0 && action_applies_to(action, *guest) &&
             (action->command != DO_NONE || g_str_equal(action->name, action->method)) &&
@@ -153,9 +161,11 @@ static bool task_handle_key(gpointer data, Key key)
     ModelObject *guest = NULL;
     if (pager_handle_key(view->pager, key))
         return true;
+
     const Action *retry = key == 'R' ? find_retry_action(view, &guest) : NULL;
     if (!retry)
         return false;
+
     g_autoptr(GPtrArray) targets = object_to_array(guest);
     console_dispatch_action(view->console, retry, targets);
     return true;

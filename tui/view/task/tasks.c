@@ -35,6 +35,7 @@ static void draw_tasks(gpointer data, Screen *screen, Box box)
              table_select(view->table, task)))
             g_clear_pointer(&console->latest_task, g_free);
     }
+
     table_view_draw(data, screen, box);
 }
 
