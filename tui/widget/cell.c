@@ -38,6 +38,7 @@ char *cell_format_json(const json_t *value)
         return g_strdup_printf("%" JSON_INTEGER_FORMAT, json_integer_value(value));
     if (!json_is_real(value))
         return NULL;
+
     units_format_number(json_real_value(value), text, sizeof text);
     return g_strdup(text);
 }
@@ -67,12 +68,14 @@ static Glyph glyph_of_state(const char *word, Role *role)
         {"|recovering|starting|", GLYPH_MOVING, ROLE_WARNING},
         {"|unknown|", GLYPH_UNKNOWN, ROLE_DIM},
     };
+
     g_autofree char *first = g_strdup_printf("|%.*s|", (int)strcspn(word, " ,:"), word);
     *role = ROLE_TEXT;
     if (strchr(word, '%')) {
         *role = ROLE_ACCENT;
         return GLYPH_TASK;
     }
+
     for (size_t i = 0; i < G_N_ELEMENTS(states); i++)
         if (strstr(states[i].words, first)) {
             *role = states[i].role;
@@ -243,6 +246,7 @@ static void fill_guest_state_cell(Cell *cell, const Model *model, const ModelGue
     cell->glyph = cell_guest_glyph(state, &cell->glyph_role);
     /* A template is never started, so it needs no "stopped" glyph. */
     cell->has_glyph = state != GUEST_STATE_TEMPLATE || guest->task;
+
     const ModelObject *found =
         guest->task ? model_find_object(model, guest->base.node, OBJECT_TASK, guest->task)
                     : NULL;
@@ -281,6 +285,7 @@ static void fill_state_cell(Cell *cell, const Model *model, const ModelObject *o
             *cell = (Cell){"unknown", ROLE_DIM, true, GLYPH_UNKNOWN, ROLE_WARNING};
             break;
         }
+
         cell->role = cell_style_for_state_name(cell->text);
         cell->has_glyph = cell->role != ROLE_TEXT;
         cell->glyph = cell->role == ROLE_ERROR ? GLYPH_FAILED : GLYPH_ATTENTION;
@@ -294,6 +299,7 @@ static void fill_task_cell(Cell *cell, const char *field, const ModelTask *task)
         task_format_title(task, cell->text, sizeof cell->text);
     if (strcmp(field, "how") != 0)
         return;
+
     task_format_status(task, cell->text, sizeof cell->text);
     cell->has_glyph = true;
     cell->glyph = cell_task_glyph(task, &cell->glyph_role);
@@ -322,6 +328,7 @@ void cell_fill_from_field(Cell *cell, const Model *model, const ModelField *fiel
         hide_link_local_addresses(cell);
     if (!is_owning_node_connected(model, object) && is_live_metric_field(field, object))
         g_strlcpy(cell->text, "-", sizeof cell->text);
+
     if (object->kind == OBJECT_GUEST && model_field_is_number(field) &&
         field->meaning != MEANS_SINCE)
         cell->role = strcmp(cell->text, "-") == 0 ? ROLE_DIM : ROLE_TEXT; /* the common case */
@@ -344,6 +351,7 @@ void cell_fill_from_field(Cell *cell, const Model *model, const ModelField *fiel
              (object->kind == OBJECT_NODE || strcmp(field->name, "full") == 0))
         cell->role =
             style_role_for_usage_percent(model_field_get_numeric_value(model, field, object));
+
     if (object->kind == OBJECT_TASK)
         fill_task_cell(cell, field->name, (const ModelTask *)object);
 }

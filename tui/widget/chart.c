@@ -107,6 +107,7 @@ void chart_draw(Screen *screen, Box box, ChartVariant look, Role role, ChartStyl
     }
     if (top <= 0)
         top = max_value(values, count);
+
     int height = style == CHART_BRAILLE  ? 4
                  : style == CHART_BLOCKS ? 8
                                          : 2,
@@ -117,6 +118,7 @@ void chart_draw(Screen *screen, Box box, ChartVariant look, Role role, ChartStyl
             filled[half] = at < wanted - count
                                ? 0
                                : scale_value_to_dots(values[at - (wanted - count)], top, all);
+
         int most = MAX(filled[0], filled[1]);
         for (int below = 0; below < most; below += height)
             draw_char(

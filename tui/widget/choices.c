@@ -33,6 +33,7 @@ void choices_set_labels(Choices *choices, const json_t *offers)
         if (!word ||
             !(wire_get_string(offer, "label", NULL) || wire_get_string(offer, "note", NULL)))
             continue;
+
         if (!choices->about)
             choices->about = json_object();
         json_object_set(choices->about, word, offer);

@@ -71,6 +71,7 @@ const char *const *dialog_drop_empty_key_hints(const char **out, const char *con
         out[count++] = keys[0];
         out[count++] = keys[1];
     }
+
     out[count] = NULL;
     return out;
 }
@@ -79,6 +80,7 @@ int dialog_draw_text(Screen *screen, Box box, int from, Role role, const char *t
 {
     if (!text || !*text)
         return 0;
+
     g_auto(GStrv) lines = text_wrap(text, MAX(box.columns, 1));
     int count = (int)g_strv_length(lines);
     for (int i = MAX(0, -from); screen && i < count && from + i < box.rows; i++)
@@ -91,6 +93,7 @@ int dialog_draw_error_text(Screen *screen, Box box, int from, Role role, const c
     int count = dialog_draw_text(screen, box, from, ROLE_TEXT, text);
     if (!screen || !count || from < 0 || from >= box.rows)
         return count;
+
     const char *colon = strstr(text, ": ");
     g_autofree char *subject =
         g_strndup(text, colon ? (gsize)(colon - text) : strcspn(text, ";\n"));
@@ -108,6 +111,7 @@ Box dialog_draw_field(Screen *screen, Box box, const Input *input, bool focused)
     Box inside = {box.row, box.column + 2, 1, box.columns - 4};
     draw_text(screen, box.row, box.column, 1, role, "[");
     draw_text(screen, box.row, box.column + box.columns - 1, 1, role, "]");
+
     if (input && focused) {
         text_input_draw(input, screen, inside.row, inside.column, inside.columns);
     } else if (input) {

@@ -170,12 +170,14 @@ static void form_draw(Overlay *overlay, Screen *screen)
                     MIN(table ? TABLE_COLUMNS : COLUMNS, screen_columns(screen) - 2) - 4};
     g_autoptr(GArray) lines = wrap_text(form, room.columns);
     int other = dialog_draw_text(NULL, room, 0, ROLE_DIM, form->other_text);
+
     /* Each section is followed by a blank row; the buttons come last. */
     int fields = form->count ? (int)form->count + 1 : 0;
     int closing = dialog_draw_text(NULL, room, 0, ROLE_TEXT, form->closing);
     closing += closing > 0;
     int body = (int)lines->len + (table ? 1 + table_preferred_height(table) : 0);
     int below = 1 + closing + fields + (other ? other + 1 : 0) + 1;
+
     bool ignoring = should_ignore_keystrokes(form);
     Box box = dialog_draw_frame(screen, body + below + 2, room.columns + 4,
                                 form->setup.danger ? ROLE_ERROR : ROLE_ACCENT,
@@ -186,6 +188,7 @@ static void form_draw(Overlay *overlay, Screen *screen)
             form->quiet_since = g_get_monotonic_time();
         return;
     }
+
     int row = MAX(box.rows - below, 0);
     draw_body(form, lines, screen, (Box){box.row, box.column, row, box.columns});
     (void)dialog_draw_text(screen, box, row + 1, ROLE_TEXT, form->closing);
@@ -229,6 +232,7 @@ static Key mouse_event_to_key(const Form *form)
     ScreenMouse mouse;
     if (!form->screen || !screen_get_mouse_event(form->screen, &mouse))
         return KEY_NOTHING;
+
     if (mouse.what == MOUSE_WHEEL_UP || mouse.what == MOUSE_WHEEL_DOWN)
         return mouse.what == MOUSE_WHEEL_UP ? K_PAGE_UP : K_PAGE_DOWN;
     if (box_contains(form->buttons.accept, mouse.row, mouse.column))
@@ -241,12 +245,26 @@ static Key mouse_event_to_key(const Form *form)
  * which helps on keyboards whose letter keys are unreliable. */
 static bool is_confirm_key(const Form *form, Key key)
 {
-    if (!form->count)
-        return !form->overlay.pasted &&
-               (key == 'y' || key == 'Y' ||
-                (key == K_ENTER && (!form->consent || form->buttons.focus == DIALOG_ACCEPT)));
-    return is_confirmation_typed(form) && (key == DIALOG_SUBMIT || key == DIALOG_SUBMIT_TOO ||
-                                           (key == K_ENTER && form->at + 1 == form->count));
+    if (form->count) {
+        const bool leaves_last_field = key == K_ENTER && form->at + 1 == form->count;
+        return is_confirmation_typed(form) &&
+               (key == DIALOG_SUBMIT || key == DIALOG_SUBMIT_TOO || leaves_last_field);
+    }
+
+    if (form->overlay.pasted)
+        return false;
+    if (key == K_ENTER)
+        return !form->consent || form->buttons.focus == DIALOG_ACCEPT;
+    return key == 'y' || key == 'Y';
+}
+
+static bool is_cancel_key(const Form *form, Key key)
+{
+    if (key == K_ENTER)
+        return form->buttons.focus == DIALOG_CANCEL;
+    if (key == 'n' || key == 'q')
+        return form->count == 0;
+    return key == K_ESC || key == K_CTRL('c');
 }
 
 static void scroll_table(Table *table, Key key)
@@ -264,16 +282,17 @@ static bool form_handle_key(Overlay *overlay, Key key)
         form->quiet_since = g_get_monotonic_time();
         return true;
     }
+
     if (key == K_MOUSE)
         key = mouse_event_to_key(form);
     if (form->setup.other.chosen && key == form->setup.other.key && !overlay->pasted) {
         form->setup.other.chosen(form->setup.user);
         return false;
     }
-    if (key == K_ESC || key == K_CTRL('c') || is_confirm_key(form, key) ||
-        (form->count == 0 && (key == 'n' || key == 'q')) ||
-        (key == K_ENTER && form->buttons.focus == DIALOG_CANCEL)) {
-        submit_form(form, is_confirm_key(form, key));
+
+    const bool confirms = is_confirm_key(form, key);
+    if (confirms || is_cancel_key(form, key)) {
+        submit_form(form, confirms);
         return false;
     }
 
@@ -333,6 +352,7 @@ Overlay *form_new(const FormSetup *setup)
                                        .takes_text = true,
                                        .key_hints = form_key_hints,
                                        .text_to_copy = form_text_to_copy};
+
     Form *form = g_new0(Form, 1);
     form->overlay.class = &class;
     form->setup = *setup;
@@ -348,6 +368,7 @@ Overlay *form_new(const FormSetup *setup)
         (void)key_format_keystroke_name(form->setup.other.key, form->other_name,
                                         sizeof form->other_name);
     form->uncalled = setup->uncalled;
+
     form->count = MIN(setup->count, FORM_FIELDS_MAX);
     for (guint i = 0; i < form->count; i++) {
         form->labels[i] = text_sanitize(setup->fields[i].label);

@@ -94,11 +94,13 @@ bool text_input_handle_key(Input *input, Key key)
         g_string_truncate(input->text, input->cursor);
         return true;
     }
-    if (key < 32 || key >= KEY_FIRST || key == 127 || (key >= 0x80 && key < 0xA0) ||
-        !g_unichar_validate((gunichar)key))
+
+    const bool is_control = key < 32 || key == 127 || (key >= 0x80 && key < 0xA0);
+    if (is_control || key >= KEY_FIRST || !g_unichar_validate((gunichar)key))
         return false;
     if (text_input_is_full(input))
         return true;
+
     char bytes[8];
     int length = g_unichar_to_utf8((gunichar)key, bytes);
     g_string_insert_len(input->text, (gssize)input->cursor, bytes, length);
@@ -120,12 +122,14 @@ void text_input_draw(const Input *input, Screen *screen, int row, int column, in
                                  : input->cursor;
     g_autofree char *before = g_strndup(text, cursor);
     int at = text_display_width(before, screen_is_utf8(screen));
+
     /* Scroll long text to keep the cursor visible. */
     while (at >= columns && *text) {
         int width = 0;
         (void)text_next_char(&text, screen_is_utf8(screen), &width);
         at -= width;
     }
+
     draw_padded_text(screen, row, column, columns, ROLE_INPUT, ALIGN_LEFT, text);
     draw_set_cursor_position(screen, row, column + at);
 }

@@ -27,6 +27,7 @@ static void go_to_page(MethodForm *form, int page, int step)
         page += step;
     if (page < 0 || page > (int)form->page_count)
         return;
+
     form->page = (guint)page;
     form->cancels = false;
     form->at = fields_next_index_on_page(form, form->page, 0);
@@ -50,6 +51,7 @@ static void focus_previous(MethodForm *form)
         form->at = previous;
         return;
     }
+
     go_to_page(form, (int)page - 1, -1);
     if (form->page != page)
         form->at = previous_field_on_page(form, form->fields->len);
@@ -129,6 +131,7 @@ static void load_file_choices(const MethodForm *form, Field *field)
         typed = *field_text(field) ? field_text(field) : "./";
     else if (field->row->names != WIRE_NAMES_FILE)
         return;
+
     g_autoptr(json_t) files = parameter_complete_path(typed);
     choices_set_from_json(&field->choices, files, !is_path_field(form, field));
 }
@@ -140,12 +143,14 @@ static bool complete_path(const MethodForm *form, Field *field)
     if (!is_path_field(form, field) || field->choices.open || !paths || !*field_text(field) ||
         g_str_has_suffix(field_text(field), "/"))
         return false;
+
     g_autofree char *common = g_strdup(paths->pdata[0]);
     PTR_EACH (const char, path, paths)
         while (!g_str_has_prefix(path, common))
             *g_utf8_prev_char(common + strlen(common)) = '\0';
     if (strlen(common) <= strlen(field_text(field)))
         return false;
+
     text_input_set_text(&field->input, common);
     text_replace_with_copy(&field->choices.typed, common);
     load_file_choices(form, field);
@@ -157,10 +162,12 @@ static void query_choices(MethodForm *form)
     Field *field = field_at(form, form->at);
     if (!field || !field->row)
         return;
+
     const WireMethod *method = field->row->offers ? wire_method_find(field->row->offers) : NULL;
     load_file_choices(form, field);
     if (!method || !form->setup.look_up)
         return;
+
     g_autoptr(json_t) values = fields_to_params(form, true);
     json_t *params = json_object();
     for (const WireParameter *row = method->parameters; row && row->name; row++)
@@ -276,10 +283,17 @@ static void handle_field_key(const MethodForm *form, Field *field, Key key)
     note_field_changed(form, field);
 }
 
+static bool is_focus_key(Key key)
+{
+    return key == K_PAGE_DOWN || key == K_PAGE_UP || key == K_TAB || key == K_BACK_TAB ||
+           key == K_DOWN || key == K_UP || key == K_ENTER;
+}
+
 static void move_focus(MethodForm *form, Key key)
 {
     Field *field = field_at(form, form->at);
     field_finish_input(form, field);
+
     if (key == K_PAGE_DOWN)
         go_to_page(form, (int)form->page + 1, 1);
     else if (key == K_PAGE_UP)
@@ -288,6 +302,7 @@ static void move_focus(MethodForm *form, Key key)
         focus_previous(form);
     else
         focus_next(form);
+
     if (field_at(form, form->at) != field)
         query_choices(form);
 }
@@ -348,6 +363,7 @@ static bool handle_button_key(MethodForm *form, Key key)
 {
     if (key == K_ENTER)
         return form->cancels ? leave_form(form, true) : !submit_form(form);
+
     if (key == K_LEFT || key == K_RIGHT)
         form->cancels = key == K_RIGHT;
     else if (key == K_PAGE_UP || key == K_BACK_TAB || key == K_UP)
@@ -387,9 +403,11 @@ static bool form_handle_key(Overlay *overlay, Key key)
         return true;
     if (key == K_ESC || key == K_CTRL('c'))
         return leave_form(form, form->leaving || key != K_ESC);
+
     form->leaving = false;
     g_clear_pointer(&form->problem, g_free);
     g_clear_pointer(&form->notice, g_free);
+
     if (key == K_ENTER && overlay->pasted) {
         handle_pasted_newline(form, field);
         return true;
@@ -406,10 +424,10 @@ static bool form_handle_key(Overlay *overlay, Key key)
         return handle_click(form);
     if (!field)
         return handle_button_key(form, key);
+
     if (!field->row && !overlay->pasted && (key == K_ENTER || key == K_SPACE || key == K_RIGHT))
         expand_advanced_fields(form);
-    else if (key == K_PAGE_DOWN || key == K_PAGE_UP || key == K_TAB || key == K_BACK_TAB ||
-             key == K_DOWN || key == K_UP || key == K_ENTER)
+    else if (is_focus_key(key))
         move_focus(form, key);
     else if (field->row)
         handle_field_key(form, field, key);
@@ -441,6 +459,7 @@ Overlay *method_form_new(const MethodFormSetup *setup)
     static const OverlayClass class = {
         rpc_form_draw, form_handle_key,           form_free,        true,
         true,          method_form_get_key_hints, form_text_to_copy};
+
     MethodForm *form = g_new0(MethodForm, 1);
     form->overlay.class = &class;
     form->setup = *setup;
@@ -453,6 +472,7 @@ Overlay *method_form_new(const MethodFormSetup *setup)
     form->chosen = setup->facts ? json_deep_copy(setup->facts) : json_object();
     (void)json_object_set(form->chosen, "type", json_object_get(form->now, "type"));
     fields_init_from_form_setup(form, setup);
+
     go_to_page(form, 0, 1);
     guint cursor = (guint)wire_get_integer(setup->typed, TYPED_CURSOR, form->at);
     if (field_at(form, cursor))
@@ -464,6 +484,7 @@ Overlay *method_form_new(const MethodFormSetup *setup)
         focus_next(form);
     if (form->now) /* focus the field that the user searched for, but only when editing */
         focus_field_by_label_search(form, setup->sought);
+
     if (setup->problem)
         show_form_error(form, setup->problem);
     query_choices(form);

@@ -65,6 +65,7 @@ static void draw_page_tabs(MethodForm *form, Screen *screen, Box box)
         if (width > box.columns)
             break;
     }
+
     int used = 0;
     for (guint i = first; i <= form->page_count && used < box.columns; i++) {
         Box place = {box.row, box.column + used, 1,
@@ -113,6 +114,7 @@ static char *describe_old_value(const MethodForm *form, const Field *field)
         return NULL;
     if (g_str_equal(field_text(field), field->before))
         return NULL;
+
     if (!*field->before)
         return field->row->required ? NULL : g_strdup("was not set");
     if (field_is_switch(field))
@@ -240,6 +242,7 @@ static int draw_fields(const MethodForm *form, guint page, Screen *screen, Box b
     for (guint i = first; i < end; i = fields_next_index_on_page(form, page, i + 1))
         label = MAX(label, text_display_width(field_at(form, i)->label, true));
     label = MIN(label, box.columns / 2);
+
     for (guint i = first; i < end; i = fields_next_index_on_page(form, page, i + 1)) {
         int begins = rows;
         rows += draw_field_row(form, field_at(form, i), NULL, box, 0, label);
@@ -248,6 +251,7 @@ static int draw_fields(const MethodForm *form, guint page, Screen *screen, Box b
     }
     if (!screen)
         return rows;
+
     int row = -top, right = box.column + box.columns - 1;
     for (guint i = first; i < end; i = fields_next_index_on_page(form, page, i + 1))
         row += draw_field_row(form, field_at(form, i), screen, box, row, label);
@@ -283,11 +287,14 @@ static char *summarize_form_page_values(const MethodForm *form, guint page)
 {
     GString *text = g_string_new(NULL);
     ARRAY_EACH (const Field, field, form->fields) {
-        bool off = field_is_switch(field) && strcmp(field_text(field), "yes") != 0;
-        if (field->page != page || !field_is_editable(form, field) ||
-            (!*field_text(field) && !default_value_label(field)) ||
-            ((field->rare || off) && !field_should_be_submitted(form, field)))
+        if (field->page != page || !field_is_editable(form, field))
             continue;
+        if (!*field_text(field) && !default_value_label(field))
+            continue;
+        bool off = field_is_switch(field) && strcmp(field_text(field), "yes") != 0;
+        if ((field->rare || off) && !field_should_be_submitted(form, field))
+            continue;
+
         text_append_item(text, ", ", "%s", field->label);
         if (off || (!field_is_switch(field) && !field->row->secret))
             g_string_append_printf(text, ": %s",
@@ -301,6 +308,7 @@ static int draw_form_page_summaries(const MethodForm *form, Screen *screen, Box 
     int rows = 0, name = 0;
     for (guint page = 0; page < form->page_count; page++)
         name = MAX(name, page_tab_width(form, page));
+
     for (guint page = 0; form_has_several_pages(form) && page < form->page_count; page++) {
         g_autofree char *values = summarize_form_page_values(form, page);
         if (*values)
@@ -333,6 +341,7 @@ static int draw_summary(const MethodForm *form, Screen *screen, Box box)
     g_autofree char *changes =
         form->now ? format_changes(form, glyph_text(GLYPH_BECOMES, screen_glyphs(form->screen)))
                   : NULL;
+
     int row = 0;
     ARRAY_EACH (const Field, field, form->fields) {
         if (!field->remark || !field_applies(form, field))
@@ -343,6 +352,7 @@ static int draw_summary(const MethodForm *form, Screen *screen, Box box)
                                       field->warns ? ROLE_WARNING : ROLE_ERROR, text);
     }
     row += row > 0;
+
     if (changes)
         row += 1 + dialog_draw_text(screen, box, row, ROLE_TEXT, changes);
     row += 1 + draw_equivalent_command(form, screen, box, row);
@@ -375,6 +385,7 @@ static char *format_field_help(const Field *field)
         return g_strdup("Space adds or removes a device; < moves it earlier, and > later.");
     if (!field->row->help || (field->choices.closed && field->choices.about))
         return NULL;
+
     const char *unit = size_text_get_bare_unit(field->row);
     GString *text = g_string_new(get_parameter_help(field));
     /* Capitalize "the guest's name", but not "cloud-init: ..." or "vm/100, ...". */
@@ -416,6 +427,7 @@ static int draw_footer(const MethodForm *form, Screen *screen, Box box)
             return rows;
         return rows + draw_help(form, field, rest.rows > 0 ? screen : NULL, rest);
     }
+
     if (field)
         return draw_help(form, field, screen, box);
     return visible_page(form) < form->page_count ? draw_equivalent_command(form, screen, box, 0)
@@ -427,6 +439,7 @@ static char *describe_what_form_will_do(const MethodForm *form)
 {
     if (!form->setup.outcome || form->problem || screen_rows(form->screen) < OUTCOME_FROM)
         return NULL;
+
     g_autoptr(json_t) texts = json_object();
     ARRAY_EACH (const Field, field, form->fields)
         if (field_applies(form, field) && !field->row->secret)
@@ -459,6 +472,7 @@ const char *const *method_form_get_key_hints(Overlay *overlay)
                                       NULL};
     if (!field)
         return dialog_drop_empty_key_hints(form->keys, on_buttons);
+
     bool chooses = has_choice_list(field), several = chooses && field->choices.several;
     const bool ordered = chooses && field->choices.ordered;
     /* clang-format off */
@@ -516,6 +530,7 @@ static void measure_rows(const MethodForm *form, int columns, int *body, int *fo
     Box room = {0, 0, G_MAXINT / 2, columns};
     *body = form_has_several_pages(form) ? SUMMARY_ROWS : 0;
     *foot = MAX(draw_footer(form, NULL, room), HELP_ROWS);
+
     for (guint page = 0; page < form->page_count; page++)
         *body = MAX(*body, draw_fields(form, page, NULL, room) + measure_lists(form, page));
     ARRAY_EACH (const Field, field, form->fields) {
@@ -535,6 +550,7 @@ void rpc_form_draw(Overlay *overlay, Screen *screen)
     form->screen = screen;
     form->list_rows = 0;
     measure_rows(form, columns - 4, &body, &foot);
+
     g_autofree char *note =
         g_strdup_printf("%u of %u", count_visible_form_pages_before(form, form->page) + 1,
                         count_visible_form_pages_before(form, form->page_count) + 1);
@@ -542,6 +558,7 @@ void rpc_form_draw(Overlay *overlay, Screen *screen)
     Box outcome_box = {.columns = columns - 4 - GUTTER};
     outcome_box.rows =
         MIN(dialog_draw_text(NULL, outcome_box, 0, ROLE_TEXT, outcome), OUTCOME_ROWS);
+
     /* A blank row below the fields, the buttons, and the frame. */
     Box box =
         dialog_draw_frame(screen, head + body + foot + outcome_box.rows + 4, columns,
@@ -552,12 +569,14 @@ void rpc_form_draw(Overlay *overlay, Screen *screen)
     outcome_box.column = box.column + GUTTER;
     if (dialog_draw_text(screen, outcome_box, 0, ROLE_ACCENT, outcome))
         draw_glyph(screen, outcome_box.row, box.column, ROLE_ACCENT, GLYPH_BECOMES);
+
     ARRAY_EACH (Field, field, form->fields)
         field->place = field->choices.list.place = (Box){0};
     for (guint page = 0; page <= form->page_count; page++)
         form->pages[page].place = (Box){0};
     if (form_has_several_pages(form))
         draw_page_tabs(form, screen, box);
+
     /* If the form is too tall, shrink the help first, but leave it a few rows. */
     guint page = visible_page(form);
     int needed = page < form->page_count ? draw_fields(form, page, NULL, room) : room.rows;
@@ -567,6 +586,7 @@ void rpc_form_draw(Overlay *overlay, Screen *screen)
     needed += form->list_rows;
     foot = MIN(MIN(foot, MAX(room.rows - needed, least)), room.rows - 2);
     room.rows -= foot;
+
     if (page < form->page_count)
         (void)draw_fields(form, page, screen, room);
     else

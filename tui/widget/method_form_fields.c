@@ -116,10 +116,14 @@ bool field_should_be_submitted(const MethodForm *form, const Field *field)
     if (!field_applies(form, field) ||
         (form->setup.assigns && g_strcmp0(field->row->name, form->setup.chooser) == 0))
         return false;
-    if (field->row->required || field->stated ||
-        (form->setup.several && field->edited && field_is_switch(field)) ||
-        should_default_ct_nesting_off(form, field->row))
+
+    if (field->row->required || field->stated)
         return true;
+    if (form->setup.several && field->edited && field_is_switch(field))
+        return true;
+    if (should_default_ct_nesting_off(form, field->row))
+        return true;
+
     if (form->setup.assigns)
         return !same || (!form->now && field->row->initial);
     /* Emptying the field of an existing setting removes the setting. */
@@ -174,12 +178,14 @@ json_t *fields_to_params(const MethodForm *form, bool with_digest)
         if (!field_should_be_submitted(form, field) ||
             (field->fixed && field->row->names == WIRE_NAMES_DIGEST && !with_digest))
             continue;
+
         json_t *value = parse_field_value(field, NULL);
         if (value)
             json_object_set_new(params, field->row->name, value);
         else if (should_send_field_as_unset(form, field))
             json_array_append_new(unset, json_string(field->row->name));
     }
+
     (void)json_array_extend(unset, json_object_get(params, "unset"));
     if (json_array_size(unset) > 0)
         json_object_set(params, "unset", unset);
@@ -193,6 +199,7 @@ static void prefill_ssh_keys(const MethodForm *form)
         Field *field = field_at(form, i);
         if (!field->row || field->edited || strcmp(field->row->name, "sshkeys") != 0)
             continue;
+
         text_input_set_text(&field->input, "");
         g_autoptr(json_t) params = fields_to_params(form, true);
         g_autoptr(json_t) files = parameters_give_guest_no_login(form->setup.parameters, params)
@@ -270,6 +277,7 @@ void fields_refresh_choices_and_defaults(const MethodForm *form)
         if (field_value_is_existing_device(form, field))
             json_object_set_new(form->chosen, CHOSEN_DEVICE, json_string(field_text(field)));
     }
+
     ARRAY_EACH (Field, field, form->fields) {
         if (!field->row)
             continue;
@@ -279,6 +287,7 @@ void fields_refresh_choices_and_defaults(const MethodForm *form)
             strcmp(old, field_text(field)) == 0)
             text_input_set_text(&field->input, field->before);
     }
+
     prefill_ssh_keys(form);
 }
 
@@ -288,6 +297,7 @@ static void clear_gateway_if_dhcp(const MethodForm *form, const Field *address)
     if (!parameter_name_in_list(address->row->name, "address address6") ||
         !parameter_name_in_list(field_text(address), "dhcp auto"))
         return;
+
     const char *name = g_str_has_suffix(address->row->name, "6") ? "gateway6" : "gateway";
     ARRAY_EACH (Field, field, form->fields)
         if (field->row && !field->fixed && !field->edited &&
@@ -427,6 +437,7 @@ static char *parameter_label(const WireParameter *row)
                                            {"who", "User or @group"},
                                            {"job", "Job number"},
                                            {"unset", "Reset to default"}};
+
     if (row->label)
         return g_strdup(row->label);
     for (size_t i = 0; i < G_N_ELEMENTS(terse); i++)
@@ -434,6 +445,7 @@ static char *parameter_label(const WireParameter *row)
             return g_strdup(terse[i][1]);
     if (parameter_name_in_list(row->name, "last hourly daily weekly monthly yearly"))
         return g_strconcat("Keep ", row->name, NULL);
+
     char *label = g_strdelimit(g_strdup(row->name), "_", ' ');
     *label = g_ascii_toupper(*label);
     return label;
@@ -442,10 +454,13 @@ static char *parameter_label(const WireParameter *row)
 /* A `confirm` parameter gets a form field only if it is a list; a dialog asks for a string. */
 static bool is_omitted_from_form(const WireParameter *row, const MethodFormSetup *setup)
 {
-    return (row->label && !*row->label) || row->type == WIRE_TYPE_OBJECT ||
-           parameter_name_in_list(row->name, "revision stated") ||
-           (strcmp(row->name, "confirm") == 0 && row->type == WIRE_TYPE_STRING) ||
-           (setup->only && !row->required && !parameter_name_in_list(row->name, setup->only));
+    if ((row->label && !*row->label) || row->type == WIRE_TYPE_OBJECT)
+        return true;
+    if (parameter_name_in_list(row->name, "revision stated"))
+        return true;
+    if (strcmp(row->name, "confirm") == 0 && row->type == WIRE_TYPE_STRING)
+        return true;
+    return setup->only && !row->required && !parameter_name_in_list(row->name, setup->only);
 }
 
 bool method_form_has_fields(const MethodFormSetup *setup)
@@ -467,16 +482,20 @@ static bool is_advanced_parameter(const WireParameter *row, const MethodFormSetu
 static bool defaults_to_first_choice(const Field *field, const MethodFormSetup *setup)
 {
     const GPtrArray *words = field->choices.words;
+    if (!words || !words->len || field->choices.several)
+        return false;
+    if (!field->row->required || *field_text(field))
+        return false;
+
+    const json_t *first = json_array_get(json_object_get(setup->offers, field->row->name), 0);
+    if (g_strcmp0(json_string_value(json_object_get(first, "value")), "") == 0)
+        return false;
+
     WireNames names = wire_parameter_get_object_kind(field->row);
     bool lacks_guest = wire_parameters_find(setup->parameters, "guest") &&
                        !json_object_get(setup->given, "guest") &&
                        !json_object_get(setup->preset, "guest");
-    const json_t *first = json_array_get(json_object_get(setup->offers, field->row->name), 0);
-    if (g_strcmp0(json_string_value(json_object_get(first, "value")), "") == 0)
-        return false;
-    return words && words->len && !field->choices.several && field->row->required &&
-           !*field_text(field) && names != WIRE_NAMES_GUEST &&
-           !(names == WIRE_NAMES_NODE && lacks_guest);
+    return names != WIRE_NAMES_GUEST && !(names == WIRE_NAMES_NODE && lacks_guest);
 }
 
 /* A webhook's URL and an application's settings are secret, but a typo must be visible. */
@@ -496,6 +515,7 @@ static void add_field(MethodForm *form, const WireParameter *row, guint page,
         wire_parameter_to_text(row, json_object_get(setup->preset, row->name));
     const json_t *running = json_object_get(setup->running, row->name);
     g_autofree char *old = json_is_null(running) ? NULL : wire_parameter_to_text(row, running);
+
     Field field = {.row = row,
                    .page = page,
                    .fixed = given != NULL,
@@ -507,11 +527,13 @@ static void add_field(MethodForm *form, const WireParameter *row, guint page,
                    .before = initial_field_text(form, row),
                    .waits = running ? g_strdup_printf("pending, now %s", old ? old : "unset")
                                     : NULL};
+
     field_set_choices(form, &field, setup->offers);
     text_input_init(&field.input, given ? given : preset ? preset : field.before);
     field.input.hidden = is_typed_blindly(row);
     if (field.choices.words && defaults_to_first_choice(&field, setup))
         text_input_set_text(&field.input, field.choices.words->pdata[0]);
+
     /* Unfold "More" if it would hide a value that is sent, or a pending change. */
     form->pages[page].unfolded |= field.rare && !given && !field.absent &&
                                   (field.waits || json_object_get(setup->typed, row->name) ||
@@ -564,6 +586,7 @@ void fields_init_from_form_setup(MethodForm *form, const MethodFormSetup *setup)
         add_fields_to_form_page(form, page, true, setup);
     }
     form->pages[form->page_count].name = "Summary";
+
     /* Restore the user's input twice: the first pass updates dependent defaults, overwriting
      * any input equal to the previous default. The second pass restores that input. */
     restore_edited_texts(form, setup->typed);

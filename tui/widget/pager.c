@@ -53,6 +53,7 @@ void pager_free(Pager *pager)
 {
     if (!pager)
         return;
+
     g_string_free(pager->text, TRUE);
     g_array_unref(pager->lines);
     text_input_clear(&pager->input);
@@ -73,6 +74,7 @@ static void index_lines_from_offset(Pager *pager, gsize from)
         if (pager->text->len)
             begin_line(pager, 0);
     }
+
     for (gsize i = from; i < pager->text->len; i++)
         if (pager->text->str[i] == '\n' && i + 1 < pager->text->len)
             begin_line(pager, i + 1);
@@ -91,6 +93,7 @@ static void drop_oldest_lines(Pager *pager)
 {
     if (pager->text->len <= PAGER_MAX)
         return;
+
     Line *lines = &g_array_index(pager->lines, Line, 0);
     gsize cut = pager->text->len - PAGER_MAX * 3 / 4;
     guint first = 0;
@@ -98,10 +101,12 @@ static void drop_oldest_lines(Pager *pager)
         first++;
     /* An overlong last line loses only its beginning. */
     cut = MAX(cut, lines[first].at);
+
     for (guint i = first; i < pager->lines->len; i++)
         lines[i].at -= MIN(cut, lines[i].at);
     g_array_remove_range(pager->lines, 0, first);
     g_string_erase(pager->text, 0, (gssize)cut);
+
     const RowPosition top = pager->top;
     pager->top =
         top.line > first ? (RowPosition){top.line - first, top.row} : (RowPosition){0, 0};
@@ -122,12 +127,14 @@ void pager_add_line(Pager *pager, const char *text, const PagerStyle *look)
 {
     if (pager->text->len && pager->text->str[pager->text->len - 1] != '\n')
         g_string_append_c(pager->text, '\n');
+
     Line line = {pager->text->len, *look};
     if (look->table)
         text_table_ref(look->table);
     g_array_append_val(pager->lines, line);
     g_string_append(pager->text, text);
     g_string_append_c(pager->text, '\n');
+
     drop_oldest_lines(pager);
 }
 
@@ -179,6 +186,7 @@ static gsize bytes_fitting_in_row(const char *text, int columns)
             return (gsize)(word - text);
         if (used + width > columns)
             return (gsize)((space ? space : here > text ? here : at) - text);
+
         used += width;
         if (*here == ' ')
             word = at;
@@ -210,6 +218,7 @@ static guint count_wrapped_rows(const Pager *pager, guint index)
 {
     if (pager->cut || line_at(pager, index)->look.table)
         return 1;
+
     g_autofree char *whole = copy_pager_line(pager, index);
     guint rows = 0;
     for (const char *text = whole; rows == 0 || *text; rows++)
@@ -271,6 +280,7 @@ static void draw_row(const Pager *pager, Screen *screen, int row, Box box, const
     } else {
         draw_text(screen, row, box.column, box.columns, role, text);
     }
+
     if (pager->wanted)
         draw_matches(pager, screen, row, box, text);
 }
@@ -312,6 +322,7 @@ void pager_draw(Pager *pager, Screen *screen, Box box)
     RowPosition last = max_scroll(pager);
     if (pager->follow || is_text_position_after(pager->top, last))
         pager->top = last;
+
     RowPosition at = pager->top;
     for (int row = 0; row < pager->rows && at.line < pager->lines->len;
          at = (RowPosition){at.line + 1, 0})
@@ -319,6 +330,7 @@ void pager_draw(Pager *pager, Screen *screen, Box box)
             MAX(draw_line(pager, screen,
                           (Box){box.row + row, box.column, pager->rows - row, box.columns}, at),
                 1);
+
     if (pager->asking) {
         draw_text(screen, box.row + box.rows - 1, box.column, 2, ROLE_ACCENT, "/");
         text_input_draw(&pager->input, screen, box.row + box.rows - 1, box.column + 1,
@@ -342,6 +354,7 @@ static void search_next(Pager *pager, bool backwards)
     pager->missed = false;
     if (!pager->wanted || pager->lines->len == 0)
         return;
+
     guint count = pager->lines->len;
     for (guint step = 1; step <= count; step++) {
         guint line = (pager->top.line + (backwards ? count - step : step)) % count;
@@ -373,6 +386,7 @@ static bool scroll_by(Pager *pager, int by)
 {
     RowPosition *top = &pager->top, last = max_scroll(pager);
     pager->follow = false;
+
     for (; by < 0 && (top->line || top->row); by++)
         *top = top->row
                    ? (RowPosition){top->line, top->row - 1}
@@ -397,6 +411,7 @@ bool pager_handle_key(Pager *pager, Key key)
         handle_search_key(pager, key);
         return true;
     }
+
     switch (key) {
     case 'j':
     case K_DOWN:

@@ -31,6 +31,7 @@ Box panel_draw(Screen *screen, Box box, const Panel *panel)
     int foot = MIN(padded_text_width(screen, panel->foot), room);
     if (box.rows < 2 || room < 0)
         return panel_inner_box(box);
+
     draw_border(screen, box, panel->focused ? ROLE_ACCENT : ROLE_BORDER);
     draw_label(screen, (Box){box.row, box.column + CORNER, 1, title}, ROLE_TITLE, panel->title);
     draw_label(screen, (Box){box.row, end - note, 1, note}, panel->note_role, panel->note);

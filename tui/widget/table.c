@@ -126,6 +126,7 @@ void table_free(Table *table)
 {
     if (!table)
         return;
+
     table->source->release(table);
     g_clear_pointer(&table->before, g_hash_table_unref);
     g_hash_table_unref(table->marks);
@@ -191,6 +192,7 @@ static void keep_cursor_on_row(Table *table)
         set_cursor(table, 0);
         return;
     }
+
     if (find_line(table, table->cursor, &found)) {
         /* Keep the cursor on the same screen row too, as far as possible. */
         guint line = table->at - MIN(table->top, table->at);
@@ -200,6 +202,7 @@ static void keep_cursor_on_row(Table *table)
             table->top = found > line ? found - line : 0;
         return;
     }
+
     set_cursor(table, table->at);
     if (!table->cursor.row)
         set_cursor(table, table->at + 1);
@@ -243,18 +246,23 @@ static void extend_marked_range(Table *table)
     guint from = 0;
     if (!table->ranging || !find_line(table, table->anchor, &from))
         return;
+
     g_hash_table_remove_all(table->marks);
     HASH_EACH (void, row, table->before)
         g_hash_table_add(table->marks, row);
-    for (guint i = MIN(from, table->at); i <= MAX(from, table->at); i++)
-        if (table_line_at(table, i).row)
-            g_hash_table_add(table->marks, table_line_at(table, i).row);
+
+    for (guint i = MIN(from, table->at); i <= MAX(from, table->at); i++) {
+        const TableLine line = table_line_at(table, i);
+        if (line.row)
+            g_hash_table_add(table->marks, line.row);
+    }
 }
 
 void table_move_cursor(Table *table, TableMove move)
 {
     table->moved = true;
     table_refresh(table);
+
     guint at = table->at, page = (guint)MAX(table->rows.rows - 1, 1);
     switch (move) {
     case TABLE_UP:
@@ -284,6 +292,7 @@ void table_move_cursor(Table *table, TableMove move)
         table->left += table->hidden > 0 && table->left + 3 < table->column_count;
         break;
     }
+
     set_cursor(table, at);
     extend_marked_range(table);
 }
@@ -295,6 +304,7 @@ bool table_handle_click(Table *table, int row, int column)
     guint at = table->top + (guint)MAX(row - box.row, 0);
     if (!box_contains(box, row, column) || at >= table->lines->len)
         return false;
+
     table->moved = true;
     set_cursor(table, at);
     extend_marked_range(table);
@@ -307,6 +317,7 @@ bool table_select_row(Table *table, gconstpointer row)
     table_refresh(table);
     if (!row || !find_line(table, (TableLine){.row = (gpointer)(gintptr)row}, &found))
         return false;
+
     table->moved = true;
     set_cursor(table, found);
     return true;
@@ -428,6 +439,7 @@ void table_set_columns(Table *table, const char *names)
             table->column_count < TABLE_COLUMNS_MAX)
             table->columns[table->column_count++] = field;
     }
+
     /* A table needs at least one column: keep the previous ones. */
     if (table->column_count == 0)
         table->column_count = before;
@@ -439,6 +451,7 @@ void table_append_status(Table *table, GString *out)
 {
     guint hidden = 0, marked = table_marked_count(table, &hidden);
     guint shown = table_filtered_count(table), total = table_total_count(table);
+
     if (*table->filter_text)
         g_string_append_printf(out, "filter: %s   %u of ", table->filter_text, shown);
     if (*table->filter_text || (total && table_has_headings(table)) || table_has_objects(table))
@@ -505,6 +518,7 @@ void table_toggle_mark(Table *table)
             toggle_marks(table, table->cursor.group->members);
         return;
     }
+
     if (!g_hash_table_remove(table->marks, table->cursor.row))
         g_hash_table_add(table->marks, table->cursor.row);
     table_move_cursor(table, TABLE_DOWN);
@@ -517,10 +531,12 @@ void table_toggle_range_marking(Table *table)
         table->ranging = false;
         return;
     }
+
     g_clear_pointer(&table->before, g_hash_table_unref);
     table->before = g_hash_table_new(NULL, NULL);
     HASH_EACH (void, row, table->marks)
         g_hash_table_add(table->before, row);
+
     table->anchor = table->cursor;
     table->ranging = true;
     extend_marked_range(table);
@@ -575,6 +591,7 @@ GPtrArray *table_selected_rows(Table *table)
         if (g_hash_table_contains(table->marks, row))
             g_ptr_array_add(targets, row);
     }
+
     if (targets->len == 0 && table->cursor.row)
         g_ptr_array_add(targets, table->cursor.row);
     return targets;

@@ -53,9 +53,11 @@ static void measure_visible_rows(Table *table)
         if (field != table->sort && !table_has_column(table, field))
             continue;
 
-        for (guint i = table->top; i < end; i++)
-            if (table_line_at(table, i).row)
-                table_measure_cell(table, table_line_at(table, i).row, field);
+        for (guint i = table->top; i < end; i++) {
+            const TableLine line = table_line_at(table, i);
+            if (line.row)
+                table_measure_cell(table, line.row, field);
+        }
     }
 }
 

@@ -222,10 +222,12 @@ static void draw_group_heading(const Table *table, Screen *screen, Box line,
     const ModelNode *node =
         strcmp(field, "node") == 0 ? model_node_by_name(self->model, group->name) : NULL;
     int column = line.column + GUTTER, end = line.column + line.columns - 1;
+
     guint running = 0, count = group->members->len;
     for (guint i = 0; self->kind == OBJECT_GUEST && i < count; i++)
         running += cell_get_shown_guest_state(self->model, group->members->pdata[i]) ==
                    GUEST_STATE_RUNNING;
+
     draw_glyph(screen, line.row, column - 1, ROLE_DIM,
                group->folded ? GLYPH_FOLDED : GLYPH_UNFOLDED);
     column++;
@@ -378,8 +380,10 @@ GPtrArray *table_objects_on_screen(Table *table)
 
     table_refresh(table);
     const guint end = MIN(table->top + (guint)table->rows.rows, table->lines->len);
-    for (guint i = table->top; i < end; i++)
-        if (table_line_at(table, i).row)
-            g_ptr_array_add(visible, table_line_at(table, i).row);
+    for (guint i = table->top; i < end; i++) {
+        const TableLine line = table_line_at(table, i);
+        if (line.row)
+            g_ptr_array_add(visible, line.row);
+    }
     return visible;
 }
