@@ -135,7 +135,7 @@ static void close_or_cache_view(Console *console, guint at)
 {
     View view = pop_view(console, at);
     if (view.class->top)
-        g_array_append_val(console->left, view);
+        g_array_append_val(console->cached_views, view);
     else
         view.class->close(view.self);
 }
@@ -149,10 +149,10 @@ static bool steal_view_by_class(Console *console, const ViewClass *class, View *
             return true;
         }
 
-    for (guint i = 0; i < console->left->len; i++)
-        if (g_array_index(console->left, View, i).class == class) {
-            *out = g_array_index(console->left, View, i);
-            g_array_remove_index(console->left, i);
+    for (guint i = 0; i < console->cached_views->len; i++)
+        if (g_array_index(console->cached_views, View, i).class == class) {
+            *out = g_array_index(console->cached_views, View, i);
+            g_array_remove_index(console->cached_views, i);
             return true;
         }
     return false;
@@ -226,9 +226,9 @@ static void close_views(Console *console)
 {
     while (console->view_count > 0)
         close_or_cache_view(console, console->view_count - 1);
-    ARRAY_EACH (const View, view, console->left)
+    ARRAY_EACH (const View, view, console->cached_views)
         view->class->close(view->self);
-    g_array_set_size(console->left, 0);
+    g_array_set_size(console->cached_views, 0);
 
     g_clear_pointer(&console->activity, activity_panel_free);
     console->count.number = 0;
@@ -238,13 +238,14 @@ void console_restore_views(Console *console, const View *views, guint count)
 {
     while (console->view_count > 0) {
         View view = pop_view(console, console->view_count - 1);
-        g_array_append_val(console->left, view);
+        g_array_append_val(console->cached_views, view);
     }
 
     for (guint i = 0; i < count; i++) {
-        for (guint k = console->left->len; k-- > 0;)
-            if (memcmp(&g_array_index(console->left, View, k), &views[i], sizeof(View)) == 0)
-                g_array_remove_index(console->left, k);
+        for (guint k = console->cached_views->len; k-- > 0;)
+            if (memcmp(&g_array_index(console->cached_views, View, k), &views[i],
+                       sizeof(View)) == 0)
+                g_array_remove_index(console->cached_views, k);
         console->views[console->view_count++] = views[i];
     }
     console_queue_redraw(console);
@@ -480,7 +481,7 @@ static void console_free_resources(Console *console)
         g_clear_pointer(&console->shared_columns[kind], g_free);
 
     g_clear_pointer(&console->overlays, g_ptr_array_unref);
-    g_clear_pointer(&console->left, g_array_unref);
+    g_clear_pointer(&console->cached_views, g_array_unref);
     g_clear_pointer(&console->prompts, g_hash_table_unref);
     console_clear_tasks_and_messages(console);
     console_discard_draft(console);
@@ -492,7 +493,7 @@ static void console_free_resources(Console *console)
     g_free(console->filter_error);
     g_free(console->message);
     json_decref(console->remedy);
-    g_free(console->sought);
+    g_free(console->field_search);
     g_free(console->skin);
     console_setup_free(console->edited);
 }
@@ -514,7 +515,7 @@ gboolean console_run(const ConsoleOptions *options, GError **error)
     console.state = ui_state_load(&problem);
     console.loop = g_main_loop_new(NULL, FALSE);
     console.overlays = g_ptr_array_new();
-    console.left = g_array_new(FALSE, FALSE, sizeof(View));
+    console.cached_views = g_array_new(FALSE, FALSE, sizeof(View));
     console.prompts = g_hash_table_new(NULL, NULL);
     console.own_tasks = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     console.messages = g_ptr_array_new_with_free_func(message_free);

@@ -51,7 +51,7 @@ struct Console {
     GPtrArray *panes;            /* Panes of each cluster, NULL until one is opened */
     View views[CONSOLE_VIEWS_MAX];
     guint view_count;
-    GArray *left;              /* of View: inactive top-level views, kept with their state */
+    GArray *cached_views;      /* of View: inactive top-level views, kept with their state */
     struct Activity *activity; /* activity.c: the panels below a short list, or NULL */
     CountPrefix count;
     ShutdownFirst shutdown;
@@ -67,7 +67,7 @@ struct Console {
     const char *remedy_label; /* what REMEDY_KEY opens; NULL: nothing */
     InventoryRef
         remedy_task;      /* the task that caused the error in `remedy`; its id may be empty */
-    char *sought;         /* the search text that opened the form; it may name a field */
+    char *field_search;   /* the search text that opened the form; it may name a field */
     gint64 message_until; /* monotonic */
     guint frame;          /* GSource ID of the next redraw, or 0 */
     guint waking;         /* timer after which a dialog accepts keys, or 0 */
@@ -128,7 +128,7 @@ void console_open_view_of_object(Console *console, const ViewClass *class,
 /* Opens a guest's or node's page at the tab with that title. */
 void console_open_tab(Console *console, const ModelObject *object, const char *tab);
 void console_go_back(Console *console);
-/* Restores an earlier view stack; all its views must still be open or in console->left. */
+/* Restores an earlier view stack; all its views must still be open or in cached_views. */
 void console_restore_views(Console *console, const View *views, guint count);
 void console_go_to_cluster(Console *console, guint cluster);
 

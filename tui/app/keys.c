@@ -537,7 +537,7 @@ void console_handle_key(Console *console, Key key)
         handle_pasted_key(console, view, key))
         return;
 
-    g_clear_pointer(&console->sought, g_free);
+    g_clear_pointer(&console->field_search, g_free);
     if (key == K_CTRL('z') && (console->overlays->len || !view->class->whole)) {
         job_control_suspend_own_group();
         return;

@@ -785,7 +785,7 @@ static bool on_command_palette_picked(const PickerItem *item, gpointer user)
     const ModelObject *first = targets->len ? targets->pdata[0] : NULL;
     if (action && item->id != ID_SENTENCE &&
         match_words(palette->query, action->label) < MATCH_BEGINS)
-        text_replace_with_copy(&console->sought, palette->query);
+        text_replace_with_copy(&console->field_search, palette->query);
 
     if (item->id == ID_SENTENCE)
         command_line_run(console, palette->sentence, true);

@@ -483,7 +483,7 @@ Overlay *method_form_new(const MethodFormSetup *setup)
         !field_is_on_page(form, field_at(form, form->at), form->page))
         focus_next(form);
     if (form->now) /* focus the field that the user searched for, but only when editing */
-        focus_field_by_label_search(form, setup->sought);
+        focus_field_by_label_search(form, setup->field_search);
 
     if (setup->problem)
         show_form_error(form, setup->problem);

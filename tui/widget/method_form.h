@@ -67,7 +67,7 @@ typedef struct {
     void (*next_node)(json_t *typed, gpointer user);
     gpointer user;
     GDestroyNotify free_user;
-    const char *sought; /* search words that select the initial field; may be NULL */
+    const char *field_search; /* search words that select the initial field; may be NULL */
 } MethodFormSetup;
 
 /* Returns whether the form would have fields. Reads only `parameters`, `given` and `only`. */

@@ -372,7 +372,7 @@ static bool on_menu_picked(const PickerItem *item, gpointer user)
     }
 
     if (action && menu->typed && match_words(menu->typed, action->label) < MATCH_BEGINS)
-        text_replace_with_copy(&console->sought, menu->typed);
+        text_replace_with_copy(&console->field_search, menu->typed);
     if (action)
         console_dispatch_action(console, action, targets);
     else if (item->id >= ID_TOPIC)

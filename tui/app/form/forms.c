@@ -197,7 +197,7 @@ void form_show(PendingAction *pending)
     const Action *action = pending->action;
     g_autofree char *title = format_form_title(pending);
     g_autofree char *button = action_button_label(action);
-    g_autofree char *sought = g_steal_pointer(&pending->console->sought);
+    g_autofree char *field_search = g_steal_pointer(&pending->console->field_search);
     g_autoptr(GError) problem = pending->problem ? g_error_copy(pending->problem) : NULL;
     if (problem)
         text_replace_owned(&problem->message,
@@ -205,7 +205,7 @@ void form_show(PendingAction *pending)
 
     MethodFormSetup setup = {
         .parameters = pending_action_parameters(pending),
-        .sought = sought,
+        .field_search = field_search,
         .title = title,
         .command = format_command_line,
         .several = pending->subjects != NULL,
