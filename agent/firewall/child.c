@@ -73,7 +73,7 @@ static json_t *read_dropped_packets(const json_t *params, GError **error)
 
 static json_t *list_active_ssh_logins(const json_t *params, GError **error)
 {
-    return firewall_ssh_logins_read();
+    return firewall_ssh_logins_read(error);
 }
 
 static json_t *trace_packet(const json_t *params, GError **error)

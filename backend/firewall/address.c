@@ -44,6 +44,7 @@ gboolean firewall_range_parse(const char *text, FirewallRange *range)
     guint64 bits = made.family == 4 ? 32 : 128, prefix = bits;
     if (!parse_address(text, length, made.family, &made.first))
         return FALSE;
+
     FirewallAddress last = made.first;
     const char *rest = text + length + 1;
     if (text[length] == '-' && (!parse_address(rest, strlen(rest), made.family, &last) ||
@@ -51,10 +52,12 @@ gboolean firewall_range_parse(const char *text, FirewallRange *range)
         return FALSE;
     if (text[length] == '/' && !g_ascii_string_to_unsigned(rest, 10, 0, bits, &prefix, NULL))
         return FALSE;
+
     for (guint64 bit = 0; bit < bits - prefix; bit++) {
         made.first.bytes[SIZE - 1 - bit / 8] &= (guint8) ~(1u << bit % 8);
         last.bytes[SIZE - 1 - bit / 8] |= (guint8)(1u << bit % 8);
     }
+
     made.end = adjacent_address(last, 1);
     *range = made;
     return TRUE;
@@ -71,8 +74,10 @@ char *firewall_range_print(const FirewallRange *range)
     char texts[2][INET6_ADDRSTRLEN] = {"", ""};
     int family = range->family == 4 ? AF_INET : AF_INET6;
     size_t offset = ip_buffer_padding_length(range->family);
+
     (void)inet_ntop(family, range->first.bytes + offset, texts[0], sizeof texts[0]);
     (void)inet_ntop(family, last.bytes + offset, texts[1], sizeof texts[1]);
+
     return compare_addresses(&range->first, &last) == 0
                ? g_strdup(texts[0])
                : g_strconcat(texts[0], "-", texts[1], NULL);
@@ -115,9 +120,11 @@ static void append_range_unless_excluded(GArray *flat, const FirewallRange *arou
     const FirewallRange piece = {around->family, *cursor, *end};
     if (compare_addresses(cursor, end) >= 0)
         return;
+
     *cursor = *end;
     if (around->excluded)
         return;
+
     if (last && last->family == piece.family &&
         compare_addresses(&last->end, &piece.first) == 0)
         last->end = piece.end;
@@ -130,6 +137,7 @@ void firewall_ranges_flatten(GArray *ranges)
     g_autoptr(GArray) flat = firewall_ip_ranges_new();
     g_autoptr(GPtrArray) open = g_ptr_array_new(); /* enclosing ranges, outermost first */
     FirewallAddress cursor = {{0}};
+
     g_array_sort(ranges, compare_ranges_outermost_first);
     for (guint i = 0; i <= ranges->len; i++) {
         FirewallRange *next = i < ranges->len ? &g_array_index(ranges, FirewallRange, i) : NULL;
@@ -143,11 +151,13 @@ void firewall_ranges_flatten(GArray *ranges)
                 break;
             (void)g_ptr_array_remove_index(open, open->len - 1);
         }
+
         if (next) {
             cursor = next->first;
             g_ptr_array_add(open, next);
         }
     }
+
     (void)g_array_append_vals(g_array_set_size(ranges, 0), flat->data, flat->len);
 }
 

@@ -64,16 +64,23 @@ static gboolean write_json(const char *path, const json_t *value, gboolean durab
                            GError **error)
 {
     g_autofree char *text = value ? json_dumps(value, JSON_COMPACT) : NULL;
-    g_autofree char *folder = g_path_get_dirname(path), *name = g_path_get_basename(path);
-    g_autoptr(GString) old = text ? io_read_file(AT_FDCWD, path, FILE_MAX) : NULL;
-    if (text ? old && g_str_equal(old->str, text) : unlink(path) == 0 || errno == ENOENT)
+    if (!text) {
+        if (unlink(path) < 0 && errno != ENOENT)
+            return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot write %s", path);
         return TRUE;
-    g_auto(Descriptor) directory = text && g_mkdir_with_parents(folder, 0700) == 0
-                                       ? open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-                                       : -1;
-    return (directory >= 0 &&
-            io_replace_file(directory, name, text, strlen(text), 0600, durable)) ||
-           wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot write %s", path);
+    }
+
+    g_autoptr(GString) old = io_read_file(AT_FDCWD, path, FILE_MAX);
+    if (old && g_str_equal(old->str, text))
+        return TRUE;
+
+    g_autofree char *folder = g_path_get_dirname(path), *name = g_path_get_basename(path);
+    g_auto(Descriptor) directory = -1;
+    if (g_mkdir_with_parents(folder, 0700) == 0)
+        directory = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (directory < 0 || !io_replace_file(directory, name, text, strlen(text), 0600, durable))
+        return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot write %s", path);
+    return TRUE;
 }
 
 static json_t *get_or_create_json_object(json_t *object, const char *name)
@@ -97,6 +104,7 @@ static gboolean lock_and_read_firewall_state(LockedState *work, GError **error)
     work->lock = lock_directory(FIREWALL_RUN, LOCK_EX);
     if (work->lock < 0)
         return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot lock " FIREWALL_RUN);
+
     work->state = net_state_file_read(STATE_FILE);
     if (!work->state)
         work->state = json_object();
@@ -129,8 +137,11 @@ static gboolean nft_supports_bridge_rule(const char *rule)
 /* Probes the kernel's connection tracking and caches the result, unless nft itself fails. */
 static FirewallTracking detect_conntrack_mode(LockedState *work)
 {
-    if (!state_of(work->state).given.by_bridge) {
-        gboolean by_bridge = probe_conntrack(NFT_BRIDGE, NULL);
+    const State cached = state_of(work->state);
+    gboolean by_bridge = cached.by_bridge;
+
+    if (!cached.given.by_bridge) {
+        by_bridge = probe_conntrack(NFT_BRIDGE, NULL);
         if (by_bridge || probe_conntrack(NFT_INET, NULL))
             wire_set_boolean(work->state, "by_bridge", by_bridge);
         wire_set_boolean(
@@ -139,7 +150,8 @@ static FirewallTracking detect_conntrack_mode(LockedState *work)
         wire_set_boolean(work->state, "labels",
                          by_bridge && nft_supports_bridge_rule("ct label set 1"));
     }
-    if (state_of(work->state).by_bridge)
+
+    if (by_bridge)
         return FIREWALL_BY_BRIDGE;
     return has_bridge_netfilter() ? FIREWALL_BY_NETFILTER : FIREWALL_UNTRACKED;
 }
@@ -168,6 +180,7 @@ static void set_conntrack_sysctls(const FirewallPolicy *policy)
                                 : NULL;
         if (!value || !policy->node[FIREWALL_IN])
             continue;
+
         g_autofree char *path = g_strconcat("/proc/sys/net/netfilter/", option->name, NULL);
         g_auto(Descriptor) file = open(path, O_WRONLY | O_CLOEXEC);
         if (file < 0 || !io_write_text(file, value))
@@ -210,8 +223,10 @@ static gboolean is_isolated_bridge(const NetLink *bridge)
     for (char **address = bridge->addresses; *address; address++)
         if (!g_str_has_prefix(*address, "fe80:"))
             return FALSE;
+
     if (bridge->name[strspn(bridge->name, G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "_-.")])
         return FALSE;
+
     g_autofree char *pattern = g_strconcat("/sys/class/net/", bridge->name, "/upper_*", NULL);
     g_auto(GStrv) uppers = net_file_list_matching_paths(pattern);
     return !*uppers;
@@ -223,6 +238,7 @@ static gboolean is_isolated_bridge(const NetLink *bridge)
 static GArray *list_bridges(const LockedState *work)
 {
     GArray *bridges = g_array_new(FALSE, FALSE, sizeof(FirewallBridge));
+
     PTR_EACH (const NetLink, link, work->links) {
         if (link->type != NET_LINK_BRIDGE)
             continue;
@@ -238,6 +254,7 @@ static GArray *find_unblocked_ports(const LockedState *work)
 {
     if (!json_object_size(work->holds))
         return NULL;
+
     GArray *open = g_array_new(FALSE, FALSE, sizeof(int));
     char key[16];
     PTR_EACH (const NetLink, link, work->links) {
@@ -259,9 +276,11 @@ static gboolean has_expired(const json_t *hold_or_trial)
 static void prune_gone_nics_and_expired_blocks(const LockedState *work, const json_t *present)
 {
     g_autoptr(json_t) nics = json_copy(work->nics), holds = json_copy(work->holds);
+
     JSON_MEMBERS (key, unused, nics)
         if (!json_object_get(present, key))
             (void)json_object_del(work->nics, key);
+
     JSON_MEMBERS (native, hold, holds)
         if (has_expired(hold))
             (void)json_object_del(work->holds, native);
@@ -275,9 +294,11 @@ void firewall_list_guest_nics(json_t *nics, const char *native, const GuestSpec 
         g_autoptr(json_t) addresses = json_array();
         for (GuestIpFamily family = 0; family < GUEST_IP_FAMILIES; family++) {
             const char *text = guest_nic_ip(nic, family).address;
+
             if (text)
                 json_array_append_new(addresses, json_stringn(text, strcspn(text, "/")));
         }
+
         const FirewallNic made = {.index = nic->index,
                                   .mac = nic->mac,
                                   .addresses = wire_strings_from_json(addresses),
@@ -294,9 +315,11 @@ json_t *firewall_nic_copy_with_leased_ips(const json_t *nic, const json_t *allot
 {
     FirewallNic made = firewall_nic(nic);
     g_autofree char *mac = g_ascii_strdown(made.mac ? made.mac : "", -1);
+
     g_autoptr(json_t) addresses = json_array();
     (void)json_array_extend(addresses, json_object_get(nic, "addresses"));
     (void)json_array_extend(addresses, json_object_get(allotted, mac));
+
     made.addresses = wire_strings_from_json(addresses);
     return firewall_nic_json(&made);
 }
@@ -321,11 +344,13 @@ static void build_firewall_policy(LockedState *work)
     const FirewallSite site = firewall_site(plan.site);
     const FirewallTrialRules trial = get_unexpired_trial_rules(work);
     g_autoptr(GHashTable) guests = g_hash_table_new(g_str_hash, g_str_equal);
+
     work->files = g_ptr_array_new_with_free_func((GDestroyNotify)firewall_file_free);
     const FirewallFile *cluster =
         parse_file(work, trial.id ? trial.cluster : plan.cluster, FIREWALL_CLUSTER);
     work->policy = firewall_policy_new(
         &site, cluster, parse_file(work, trial.id ? trial.host : plan.host, FIREWALL_NODE));
+
     JSON_MEMBERS (native, entry, plan.guests) {
         const FirewallPlanned planned = firewall_planned(entry);
         const FirewallFile *file = parse_file(work, planned.text, FIREWALL_GUEST);
@@ -333,11 +358,14 @@ static void build_firewall_policy(LockedState *work)
             g_hash_table_insert(guests, (gpointer)(gintptr)native,
                                 firewall_policy_add_guest(work->policy, planned.id, file));
     }
+
     JSON_MEMBERS (key, known, work->nics) {
-        const char *native = WIRE_OR(firewall_nic(known), native, "");
+        const FirewallNic stored = firewall_nic(known);
+        const char *native = WIRE_OR(stored, native, "");
         FirewallGuest *guest = g_hash_table_lookup(guests, native);
-        if (!guest || firewall_nic(known).exempt)
+        if (!guest || stored.exempt)
             continue;
+
         g_autoptr(json_t) whole = firewall_nic_copy_with_leased_ips(
             known, firewall_planned(json_object_get(plan.guests, native)).allotted);
         const FirewallNic nic = firewall_nic(whole);
@@ -352,17 +380,22 @@ static gboolean load_firewall_rules(LockedState *work, GError **error)
         return FALSE;
     g_autoptr(json_t) present = build_ifindex_set(work->links);
     prune_gone_nics_and_expired_blocks(work, present);
+
     build_firewall_policy(work);
     g_autoptr(GArray) bridges = list_bridges(work), open = find_unblocked_ports(work);
     if (work->policy->guests->len)
         work->tracking = detect_conntrack_mode(work);
+
+    const State state = state_of(work->state);
     FirewallKernel kernel = {work->tracking, has_bridge_netfilter(), bridges, open,
                              .links = work->links};
-    kernel.lean = state_of(work->state).lean;
-    kernel.labels = kernel.tracking == FIREWALL_BY_BRIDGE && state_of(work->state).labels;
+    kernel.lean = state.lean;
+    kernel.labels = kernel.tracking == FIREWALL_BY_BRIDGE && state.labels;
     g_autoptr(NftRules) rules = firewall_compile(work->policy, &kernel);
-    return write_json(STATE_FILE, work->plan ? work->state : NULL, FALSE, error) &&
-           nft_load(PART, rules, error);
+
+    if (!write_json(STATE_FILE, work->plan ? work->state : NULL, FALSE, error))
+        return FALSE;
+    return nft_load(PART, rules, error);
 }
 
 /* ---- public functions ---- */
@@ -375,8 +408,10 @@ static gint64 start_or_end_trial_rules(const LockedState *work, const json_t *wa
         (void)json_object_del(work->state, "trial");
         return 0;
     }
+
     if (g_strcmp0(trial.id, firewall_trial_rules(state_of(work->state).trial).id) == 0)
         return 0;
+
     trial.deadline = net_trial_system_uptime_seconds() + trial.seconds;
     json_object_set_new(work->state, "trial", firewall_trial_rules_json(&trial));
     return trial.seconds;
@@ -387,9 +422,12 @@ json_t *firewall_apply(const FirewallUpdate *update, GError **error)
     static const char *const modules[] = {NULL, "nf_conntrack_bridge", "br_netfilter"};
     g_auto(LockedState) work = {0};
     g_autoptr(GError) unsaved = NULL;
-    if (!lock_and_read_firewall_state(&work, error) ||
-        (!update && !read_stored_firewall_plan(&work, error)))
+
+    if (!lock_and_read_firewall_state(&work, error))
         return NULL;
+    if (!update && !read_stored_firewall_plan(&work, error))
+        return NULL;
+
     gint64 undo_in = update ? start_or_end_trial_rules(&work, update->trial) : 0;
     if (update) {
         work.plan = json_incref((json_t *)(gintptr)update->plan);
@@ -399,8 +437,10 @@ json_t *firewall_apply(const FirewallUpdate *update, GError **error)
         if (!write_json(FIREWALL_PLAN, work.plan, TRUE, &unsaved) && update->trial)
             return wire_pass_null(error, &unsaved);
     }
+
     if (!load_firewall_rules(&work, error))
         return NULL;
+
     GPtrArray *problems = work.policy->problems;
     set_conntrack_sysctls(work.policy);
     if (unsaved)
@@ -412,6 +452,7 @@ json_t *firewall_apply(const FirewallUpdate *update, GError **error)
                         g_strdup("this node's kernel lacks NFT_BRIDGE_REJECT, NFT_BRIDGE_META "
                                  "or NF_CONNTRACK_ZONES: a guest's OUT REJECT acts as DROP, "
                                  "and all bridges share one connection tracking table"));
+
     g_autoptr(json_t) messages = wire_array_from_ptr_array(problems);
     return firewall_report_json(&(FirewallReport){get_unexpired_trial_rules(&work).id, undo_in,
                                                   modules[work.tracking],
@@ -453,14 +494,21 @@ FirewallPlanState firewall_look_up_guest_in_plan(const char *native, const char 
 gboolean firewall_block_new_bridge_ports(const char *native, GError **error)
 {
     g_auto(LockedState) work = {0};
-    if (!lock_and_read_firewall_state(&work, error) || !read_stored_firewall_plan(&work, error))
+    if (!lock_and_read_firewall_state(&work, error))
         return FALSE;
-    if (detect_conntrack_mode(&work) == FIREWALL_UNTRACKED)
-        return firewall_check_kernel_support(FALSE, error) &&
-               wire_fail(error, WIRE_ERROR_UNAVAILABLE, UNTRACKED);
+    if (!read_stored_firewall_plan(&work, error))
+        return FALSE;
+
+    if (detect_conntrack_mode(&work) == FIREWALL_UNTRACKED) {
+        if (!firewall_check_kernel_support(FALSE, error))
+            return FALSE;
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, UNTRACKED);
+    }
+
     g_autoptr(GPtrArray) links = net_links_read(error);
     if (!links)
         return FALSE;
+
     g_autoptr(json_t) present = build_ifindex_set(links);
     json_object_set_new(
         work.holds, native,
@@ -468,6 +516,7 @@ gboolean firewall_block_new_bridge_ports(const char *native, GError **error)
             &(Hold){net_trial_system_uptime_seconds() + FIREWALL_HOLD_SECONDS, present}));
     if (load_firewall_rules(&work, error))
         return TRUE;
+
     (void)json_object_del(work.holds, native);
     (void)write_json(STATE_FILE, work.state, FALSE, NULL);
     return FALSE;
@@ -478,13 +527,20 @@ gboolean firewall_unblock_new_bridge_ports(const char *native, const GuestSpec *
 {
     g_auto(LockedState) work = {0};
     g_autoptr(json_t) nics = json_array();
-    if (!lock_and_read_firewall_state(&work, error) || !read_stored_firewall_plan(&work, error))
+
+    if (!lock_and_read_firewall_state(&work, error))
         return FALSE;
+    if (!read_stored_firewall_plan(&work, error))
+        return FALSE;
+
     gboolean held = json_object_del(work.holds, native) == 0;
     if (running && (held || json_object_get(firewall_plan(work.plan).guests, native)))
         firewall_list_guest_nics(nics, native, running);
     add_nics(&work, nics);
-    return (!held && !json_array_size(nics)) || load_firewall_rules(&work, error);
+
+    if (!held && !json_array_size(nics))
+        return TRUE;
+    return load_firewall_rules(&work, error);
 }
 
 json_t *firewall_list_drops(GError **error)
@@ -494,14 +550,17 @@ json_t *firewall_list_drops(GError **error)
     json_t *drops = firewall_drops_read(error);
     if (!json_array_size(drops))
         return drops;
+
     work.nics = json_object_get(work.state, "nics");
     build_firewall_policy(&work);
+
     JSON_EACH (drop, drops) {
         guint32 key = (guint32)g_ascii_strtoull(firewall_drop(drop).key, NULL, 16);
         const FirewallOrigin *origin =
             g_hash_table_lookup(work.policy->origins, GUINT_TO_POINTER(key));
         if (!origin)
             continue;
+
         wire_set_string(drop, "target", origin->target);
         wire_set_string(drop, "rule", origin->text);
         if (origin->position != FIREWALL_ANY)

@@ -79,12 +79,14 @@ static void accept_cluster_traffic(const Builder *builder)
     const FirewallSite *site = &policy->site;
     if (!site->members.count)
         return;
+
     g_autofree char *keyed = g_strdup_printf("udp/5405:5412,%d tcp/%d:%d", (int)site->port + 1,
                                              (int)site->port, (int)site->port + 1);
     GArray *members = firewall_ip_ranges_new();
     firewall_parse_ip_ranges(members, site->members);
     GArray *networks = g_array_copy(members);
     firewall_parse_ip_ranges(networks, site->links);
+
     add_accept_rule_per_protocol(
         builder, text, keyed, firewall_addresses_from_ranges(policy, "fw-cluster", networks));
     add_accept_rule_per_protocol(builder, text, "udp/4789",
@@ -101,6 +103,7 @@ static void add_drop_rules_if_enabled(const Builder *builder, const char *option
         level_option ? firewall_option_get(host, FIREWALL_NODE, level_option) : NULL;
     if (!firewall_option_is_on(host, FIREWALL_NODE, option))
         return;
+
     FirewallStep step = firewall_new_builtin_match_all_rule(builder, option, FIREWALL_DROP);
     step.log = g_strcmp0(level, "nolog") == 0 ? NULL : level;
     while ((step.special = *specials++))
@@ -120,6 +123,7 @@ static void add_smurf_tcpflags_synflood_filters(const Builder *builder)
     static const char *const sources[] = {"4 { ip saddr",
                                           "6 { ip6 saddr & ffff:ffff:ffff:ffff::"};
     FirewallPolicy *policy = builder->policy;
+
     const char *floods[G_N_ELEMENTS(sources) + 1] = {NULL};
     for (size_t i = 0; i < G_N_ELEMENTS(sources); i++)
         floods[i] = firewall_arena_printf(
@@ -129,6 +133,7 @@ static void add_smurf_tcpflags_synflood_filters(const Builder *builder)
             sources[i],
             firewall_option_get(policy->host, FIREWALL_NODE, "protection_synflood_rate"),
             firewall_option_get(policy->host, FIREWALL_NODE, "protection_synflood_burst"));
+
     add_drop_rules_if_enabled(builder, "nosmurfs", "smurf_log_level", smurfs);
     add_drop_rules_if_enabled(builder, "tcpflags", "tcp_flags_log_level", flags);
     add_drop_rules_if_enabled(builder, "protection_synflood", NULL, floods);
@@ -139,6 +144,7 @@ static void add_initial_builtin_node_rules(const Builder *builder)
     add_builtin_rule(builder, "the node itself", FIREWALL_ACCEPT)->iface = "lo";
     accept_cluster_traffic(builder);
     add_builtin_rule(builder, "a virtual network", FIREWALL_ACCEPT)->special = VNET_MARKED;
+
     add_drop_invalid_rule(builder);
     if (firewall_option_is_on(builder->policy->host, FIREWALL_NODE, "ndp"))
         add_accept_rule_per_protocol(builder, "option ndp", NDP " " ROUTERS, NULL);
@@ -172,14 +178,20 @@ void firewall_build_node_chains(FirewallPolicy *policy)
         const char *verdict =
             get_option_for_direction(policy->cluster, FIREWALL_CLUSTER, "policy", direction);
         gboolean routes = direction == FIREWALL_FORWARD;
+
         add_accept_established_rule(&builder);
-        (routes ? add_drop_blacklisted_rule : add_initial_builtin_node_rules)(&builder);
+        if (routes)
+            add_drop_blacklisted_rule(&builder);
+        else
+            add_initial_builtin_node_rules(&builder);
+
         firewall_append_rules_to_chain(
             &builder, firewall_section_find(policy->host, FIREWALL_RULES, NULL));
         firewall_append_rules_to_chain(
             &for_cluster, firewall_section_find(policy->cluster, FIREWALL_RULES, NULL));
         if (routes && builder.chain->steps->len == 1 && g_str_equal(verdict, "ACCEPT"))
             continue;
+
         if (!routes)
             add_node_trailing_rules(&builder);
         firewall_append_default_verdict(
@@ -201,6 +213,7 @@ FirewallGuest *firewall_policy_add_guest(FirewallPolicy *policy, const char *id,
                         firewall_arena_printf(policy, "fw-%s", slash ? slash + 1 : id), file,
                         .ports = firewall_arena_adopt_array(
                             policy, g_array_new(FALSE, FALSE, sizeof(FirewallPort)))};
+
     for (FirewallDirection direction = FIREWALL_IN; direction <= FIREWALL_OUT; direction++) {
         FirewallChain *chain = firewall_ensure_chain(policy, guest->prefix, direction, NULL);
         const Builder builder = {policy, chain, guest->id};
@@ -212,6 +225,7 @@ FirewallGuest *firewall_policy_add_guest(FirewallPolicy *policy, const char *id,
             get_option_for_direction(file, FIREWALL_GUEST, "log_level", direction));
         guest->chains[direction] = chain;
     }
+
     g_ptr_array_add(policy->guests, guest);
     return guest;
 }
@@ -230,6 +244,7 @@ static void accept_traffic_if_option_on(const Builder *builder, const char *opti
     gboolean is_new;
     if (!is_guest_option_on(builder, option))
         return;
+
     FirewallChain *chain =
         firewall_ensure_chain(builder->policy, stem, builder->chain->direction, &is_new);
     if (is_new)
@@ -244,6 +259,7 @@ static const char *add_mac_filter(const Builder *builder, const FirewallNic *nic
     FirewallRange unused;
     if (!is_guest_option_on(builder, "macfilter"))
         return NULL;
+
     /* Validate the MAC address: deriving a link-local address requires six pairs of hex
      * digits. */
     if (!firewall_link_local_from_mac(nic->mac, &unused) ||
@@ -254,6 +270,7 @@ static const char *add_mac_filter(const Builder *builder, const FirewallNic *nic
                               (int)nic->index, builder->target);
         return NULL;
     }
+
     add_drop_rule(builder, "option macfilter",
                   firewall_arena_printf(builder->policy, "ether saddr != %s", nic->mac));
     return firewall_arena_printf(builder->policy, "%s", nic->mac);
@@ -276,11 +293,13 @@ static void add_neighbor_advert_filter(const Builder *builder, const FirewallSte
         const FirewallAddress last = firewall_range_last_address(range);
         if (range->family != 6)
             continue;
+
         append_address_as_hex(own, &range->first);
         if (memcmp(&last, &range->first, sizeof last) != 0)
             append_address_as_hex(g_string_append_c(own, '-'), &last);
         g_string_append(own, ", ");
     }
+
     add_drop_rule(builder, filter->origin->text,
                   firewall_arena_printf(builder->policy, "icmpv6 type 136 @th,64,128 != { %s}",
                                         own->str));
@@ -296,6 +315,7 @@ static FirewallStep add_ip_filter(const Builder *builder, const FirewallNic *nic
     FirewallRange range;
     if (!set && !is_guest_option_on(builder, "ipfilter"))
         return (FirewallStep){0};
+
     GArray *ranges = firewall_ip_ranges_new();
     firewall_add_ipset_ranges(builder->policy, guest->file, set, ranges);
     firewall_parse_ip_ranges(ranges, nic->addresses);
@@ -304,6 +324,7 @@ static FirewallStep add_ip_filter(const Builder *builder, const FirewallNic *nic
             g_array_append_val(ranges, range);
     if (firewall_link_local_from_mac(nic->mac, &range))
         g_array_append_val(ranges, range);
+
     FirewallStep step = firewall_new_builtin_match_all_rule(
         builder, set ? name : "option ipfilter", FIREWALL_DROP);
     step.source = firewall_addresses_from_ranges(
@@ -311,6 +332,7 @@ static FirewallStep add_ip_filter(const Builder *builder, const FirewallNic *nic
         ranges);
     step.foreign = TRUE;
     g_array_append_val(builder->chain->steps, step);
+
     /* Drop packets from the unspecified address, except those that a guest sends to request an
      * address, to detect duplicates, or to join the multicast groups for the replies. */
     static const char *const unspecified[] = {
@@ -331,6 +353,7 @@ static const char *add_spoofing_filters(const Builder *builder, const FirewallNi
     const char *mac = add_mac_filter(builder, nic);
     FirewallStep filter = add_ip_filter(builder, nic);
     add_accept_established_rule(builder);
+
     if (mac)
         add_drop_rule(builder, "option macfilter",
                       firewall_arena_printf(builder->policy,
@@ -350,8 +373,10 @@ static void add_layer2_rules(const Builder *builder)
     const char *list =
         firewall_option_get(builder->chain->guest->file, FIREWALL_GUEST, "layer2_protocols");
     g_autofree char *all = g_strconcat("RARP,", list ? list : "ARP", NULL);
+
     add_drop_rule(builder, "two VLAN tags", "meta protocol 0x8100");
     add_drop_rule(builder, "two VLAN tags", "meta protocol 0x88a8");
+
     SPLIT_EACH (name, all, ",") {
         int type = firewall_ethertype_parse(name);
         if (type == ETHER_IP || type == ETHER_IP6)
@@ -360,6 +385,7 @@ static void add_layer2_rules(const Builder *builder)
         add_builtin_rule(builder, text, FIREWALL_ACCEPT)->special =
             firewall_arena_printf(builder->policy, "meta protocol 0x%04x", (guint)type);
     }
+
     if (list)
         add_drop_rule(builder, "option layer2_protocols",
                       "meta protocol != ip meta protocol != ip6");
@@ -373,10 +399,12 @@ static void add_dhcp_ndp_and_blacklist_rules(const Builder *builder)
         add_drop_blacklisted_rule(builder);
         return;
     }
+
     if (!is_guest_option_on(builder, "radv"))
         firewall_append_rule_per_protocol(
             builder, firewall_new_builtin_match_all_rule(builder, "option radv", FIREWALL_DROP),
             ROUTERS " icmpv6/137");
+
     accept_traffic_if_option_on(builder, "radv", ROUTERS);
     accept_traffic_if_option_on(builder, "dhcp", DHCP_ASK);
     accept_traffic_if_option_on(builder, "ndp", NDP " icmpv6/131 icmpv6/132 icmpv6/143");
@@ -387,10 +415,12 @@ FirewallPort firewall_policy_add_guest_nic(FirewallPolicy *policy, FirewallGuest
 {
     FirewallPort port = {(int)nic->index, (int)nic->ifindex};
     g_autofree char *stem = g_strdup_printf("%s-port%d", guest->prefix, port.ifindex);
+
     for (FirewallDirection direction = FIREWALL_IN; direction <= FIREWALL_OUT; direction++) {
         const Builder builder = {policy, firewall_ensure_chain(policy, stem, direction, NULL),
                                  guest->id};
         builder.chain->guest = guest;
+
         if (direction == FIREWALL_OUT)
             port.mac = add_spoofing_filters(&builder, nic);
         else
@@ -399,10 +429,12 @@ FirewallPort firewall_policy_add_guest_nic(FirewallPolicy *policy, FirewallGuest
         if (!firewall_option_is_on(policy->host, FIREWALL_NODE, "nf_conntrack_allow_invalid"))
             add_drop_invalid_rule(&builder);
         add_dhcp_ndp_and_blacklist_rules(&builder);
+
         const FirewallChain *rules = guest->chains[direction];
         add_builtin_rule(&builder, rules->name, FIREWALL_JUMP)->jump = rules;
         port.chains[direction] = builder.chain;
     }
+
     g_array_append_val(guest->ports, port);
     return port;
 }

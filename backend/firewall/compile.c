@@ -36,7 +36,7 @@ typedef struct {
     const FirewallKernel *kernel;
     NftRules *rules;
     NftFamily family;
-    gboolean marks; /* the bridge family reads the conntrack state from the packet mark */
+    gboolean state_in_mark; /* the bridge family reads conntrack state from the packet mark */
 } Compiler;
 
 /* ---- matches: each appends its expression and a space ---- */
@@ -57,6 +57,7 @@ static void append_set_match(const Compiler *compiler, GString *rule,
     g_string_append_printf(rule, "@%s ", name);
     if (nft_has_chain_or_set(compiler->rules, compiler->family, name))
         return;
+
     NftBlock *set = nft_ensure_set(compiler->rules, compiler->family, name,
                                    family == 4 ? "type ipv4_addr; flags interval"
                                                : "type ipv6_addr; flags interval");
@@ -75,6 +76,7 @@ static void append_address_match(const Compiler *compiler, GString *rule, const 
         append_set_match(compiler, rule, addresses, family);
         return;
     }
+
     g_autoptr(GString) list = g_string_new(NULL);
     ARRAY_EACH (const FirewallRange, range, addresses->ranges) {
         g_autofree char *text = firewall_range_print(range);
@@ -91,10 +93,12 @@ static void append_ip_matches(const Compiler *compiler, GString *rule, const Fir
     g_autofree char *source =
         g_strconcat(step->arp ? "arp saddr ip" : ip, step->arp ? " " : " saddr ",
                     step->foreign ? "!= " : "", NULL);
+
     if (compiler->family == NFT_BRIDGE)
         g_string_append_printf(rule, "meta protocol %s ", step->arp ? "arp" : ip);
     else
         g_string_append(rule, family == 4 ? "meta nfproto ipv4 " : "meta nfproto ipv6 ");
+
     if (step->source)
         append_address_match(compiler, rule, source, step->source, family);
     if (step->dest)
@@ -134,11 +138,12 @@ static void append_conntrack_state_match(const Compiler *compiler, GString *rule
                                          const FirewallStep *step)
 {
     if (step->state == FIREWALL_KNOWN)
-        g_string_append(rule, compiler->marks ? "meta mark & " MARK_KNOWN " != 0 " : KNOWN);
+        g_string_append(rule,
+                        compiler->state_in_mark ? "meta mark & " MARK_KNOWN " != 0 " : KNOWN);
     if (step->state == FIREWALL_INVALID)
         g_string_append_printf(rule, "%s meta l4proto != 1 meta l4proto != 58 ",
-                               compiler->marks ? "meta mark & " MARK_INVALID " != 0"
-                                               : "ct state invalid");
+                               compiler->state_in_mark ? "meta mark & " MARK_INVALID " != 0"
+                                                       : "ct state invalid");
     if (step->special)
         g_string_append_c(g_string_append(rule, step->special), ' ');
 }
@@ -153,6 +158,7 @@ static gboolean append_interface_match(const Compiler *compiler, GString *rule,
                                nft_format_interface(compiler->rules, iface));
         return TRUE;
     }
+
     gint64 index = g_ascii_strtoll(iface + strlen("net"), NULL, 10);
     const char *opening = in ? "oif { " : "iif { ";
     guint count = 0;
@@ -179,12 +185,14 @@ static const char *ensure_drop_or_reject_chain(const Compiler *compiler, gboolea
     const char *name = reject ? "fw-reject" : "fw-drop";
     if (nft_has_chain_or_set(compiler->rules, compiler->family, name))
         return name;
+
     NftBlock *chain = nft_ensure_chain(compiler->rules, compiler->family, name, NULL);
     nft_add_line(chain, "jump %s",
                  firewall_ensure_drop_record_chain(compiler->rules, compiler->family));
+
     if (!reject) {
         nft_add_line(chain, "drop");
-    } else if (compiler->marks) {
+    } else if (compiler->state_in_mark) {
         nft_add_line(chain, "meta protocol { ip, ip6 } meta mark set " MARK_REJECT " accept");
         nft_add_line(chain, "drop");
     } else {
@@ -203,6 +211,7 @@ static char *format_log_limit(const FirewallFile *cluster)
     g_auto(GStrv) parts = g_strsplit(text, ",", -1);
     const char *rate = "1/second";
     gint64 burst = 5;
+
     for (char **part = parts; *part; part++) {
         if (text_is_any(*part, "0", "enable=0"))
             return g_strdup("");
@@ -211,6 +220,7 @@ static char *format_log_limit(const FirewallFile *cluster)
         if (g_str_has_prefix(*part, "burst="))
             burst = g_ascii_strtoll(*part + strlen("burst="), NULL, 10);
     }
+
     return g_strdup_printf("limit rate %s burst %d packets ", rate, (int)MAX(burst, 1));
 }
 
@@ -223,6 +233,7 @@ static void add_rule(const Compiler *compiler, NftBlock *block, const FirewallCh
     gboolean reject = step->verdict == FIREWALL_REJECT &&
                       (compiler->family == NFT_INET ||
                        (chain->direction == FIREWALL_OUT && !compiler->kernel->lean));
+
     if (step->log) {
         g_autofree char *limit = format_log_limit(compiler->policy->cluster);
         g_autofree char *target =
@@ -233,6 +244,7 @@ static void add_rule(const Compiler *compiler, NftBlock *block, const FirewallCh
                      firewall_direction_name(chain->direction),
                      firewall_verdict_name(step->verdict));
     }
+
     if (step->jump) {
         compile_chain(compiler, step->jump);
         nft_add_line(block, "%sjump %s", match, step->jump->name);
@@ -273,6 +285,7 @@ static void add_conntrack_label_check(const Compiler *compiler, NftBlock *block,
                      chain->guest ? LABEL_OF_PORT : LABEL_BRIDGED);
         nft_add_line(unlabelled, "accept");
     }
+
     g_autofree char *labels = chain->guest ? format_conntrack_labels(chain->guest, "") : NULL;
     if (labels)
         nft_add_line(block, KNOWN "%s accept", labels);
@@ -293,6 +306,7 @@ static void compile_firewall_rule_to_nft(const Compiler *compiler, NftBlock *blo
     if (family)
         append_ip_matches(compiler, match, step, family);
     append_protocol_match(match, step);
+
     gsize shared = match->len;
     guint count = step->dport ? step->dport->len : 1, each = count > PORTS_APART ? count : 1;
     for (guint i = 0; i < count; i += each) {
@@ -307,6 +321,7 @@ static void compile_chain(const Compiler *compiler, const FirewallChain *chain)
 {
     if (nft_has_chain_or_set(compiler->rules, compiler->family, chain->name))
         return;
+
     NftBlock *block = nft_ensure_chain(compiler->rules, compiler->family, chain->name, NULL);
     ARRAY_EACH (const FirewallStep, step, chain->steps) {
         const gboolean by_label = step->state == FIREWALL_KNOWN && compiler->kernel->labels;
@@ -318,10 +333,12 @@ static void compile_chain(const Compiler *compiler, const FirewallChain *chain)
             g_autofree char *labels = format_conntrack_labels(chain->guest, "set ");
             nft_add_line(block, "%s", labels);
         }
+
         if (!step->source && !step->dest) {
             compile_firewall_rule_to_nft(compiler, block, chain, step, step->family);
             continue;
         }
+
         for (int family = 4; family <= (step->arp ? 4 : 6); family += 2)
             if ((!step->family || step->family == family) &&
                 (step->foreign || matches_address_family(step->source, family)) &&
@@ -344,19 +361,23 @@ static void add_node_chains(const Compiler *compiler)
     static const char *const hooks[] = {"input", "output", "forward"};
     const FirewallPolicy *policy = compiler->policy;
     const GArray *bridges = compiler->kernel->netfilter ? compiler->kernel->bridges : NULL;
+
     for (FirewallDirection direction = 0; direction < FIREWALL_DIRECTIONS; direction++) {
         g_autofree char *name = g_strconcat("fw-", hooks[direction], NULL);
         if (!policy->node[direction])
             continue;
+
         NftBlock *block = add_hook_chain(compiler, NFT_INET, name, hooks[direction], 0);
         /* Accept frames that merely cross a bridge; br_netfilter shows them to this hook
          * too. */
         if (direction == FIREWALL_FORWARD)
             ARRAY_EACH (const FirewallBridge, bridge, bridges)
                 nft_add_line(block, "iif %d oif %d accept", bridge->ifindex, bridge->ifindex);
+
         compile_chain(compiler, policy->node[direction]);
         nft_add_line(block, "goto %s", policy->node[direction]->name);
     }
+
     if (!policy->node[FIREWALL_IN] ||
         !firewall_option_is_on(policy->host, FIREWALL_NODE, "protection_synflood"))
         return;
@@ -376,10 +397,12 @@ static void add_node_address_sets(const Compiler *compiler)
     NftBlock *macs = nft_ensure_set(rules, NFT_BRIDGE, "fw-own-macs", "type ether_addr");
     NftBlock *ips[] = {nft_ensure_set(rules, NFT_BRIDGE, "fw-own-ip", "type ipv4_addr"),
                        nft_ensure_set(rules, NFT_BRIDGE, "fw-own-ip6", "type ipv6_addr")};
+
     PTR_EACH (const NetLink, link, compiler->kernel->links) {
         FirewallRange unused;
         if (link->vnet || link->master)
             continue;
+
         if (*link->addresses && firewall_link_local_from_mac(link->mac, &unused))
             nft_add_line(macs, "%s", nft_format_mac(rules, link->mac));
         for (char **own = link->addresses; *own; own++) {
@@ -397,6 +420,7 @@ static gboolean add_filtered_bridge_port_sets(const Compiler *compiler)
         nft_ensure_set(compiler->rules, NFT_BRIDGE, "fw-filtered", "type iface_index");
     NftBlock *macs =
         nft_ensure_set(compiler->rules, NFT_BRIDGE, "fw-filtered-macs", "type ether_addr");
+
     PTR_EACH (const FirewallGuest, guest, compiler->policy->guests)
         ARRAY_EACH (const FirewallPort, port, guest->ports) {
             if (!port->mac)
@@ -418,16 +442,20 @@ static void add_bridged_traffic_conntrack_zone(const Compiler *compiler)
 {
     static const char *const own[] = {"ip saddr @fw-own-ip", "ip daddr @fw-own-ip",
                                       "ip6 saddr @fw-own-ip6", "ip6 daddr @fw-own-ip6"};
+
     NftBlock *chain = add_hook_chain(compiler, NFT_BRIDGE, "fw-zones", "prerouting", -300);
     add_node_address_sets(compiler);
+
     nft_add_line(chain, "meta pkttype != other accept");
     if (!compiler->kernel->netfilter && add_filtered_bridge_port_sets(compiler))
         nft_add_line(chain,
                      "iif != @fw-filtered ether daddr != @fw-filtered-macs ether daddr != "
                      "@fw-own-macs notrack accept");
+
     for (size_t i = 0; i < G_N_ELEMENTS(own); i++)
         nft_add_line(chain, "%s ether daddr != @fw-own-macs ct zone set %d", own[i],
                      TRANSIT_ZONE);
+
     /* br_netfilter would apply port forwards to these transit frames. Prevent that with an
      * identity DNAT, since the first NAT rule wins. */
     for (size_t i = 0; compiler->kernel->netfilter && i < 2; i++)
@@ -447,11 +475,12 @@ static void add_conntrack_zones(const Compiler *compiler)
             g_string_append_printf(zones, "%s : %d, ",
                                    nft_format_interface(compiler->rules, bridge->name),
                                    FIRST_ZONE + bridge->ifindex % FIRST_ZONE);
+
     if (zones->len)
-        nft_add_line(add_hook_chain(compiler, compiler->marks ? NFT_INET : NFT_BRIDGE,
+        nft_add_line(add_hook_chain(compiler, compiler->state_in_mark ? NFT_INET : NFT_BRIDGE,
                                     "fw-zones", "prerouting", -300),
-                     "ct zone set %s map { %s}", compiler->marks ? "iifname" : "meta ibrname",
-                     zones->str);
+                     "ct zone set %s map { %s}",
+                     compiler->state_in_mark ? "iifname" : "meta ibrname", zones->str);
 }
 
 /* The inet family knows a packet's conntrack state and can reject it; the bridge family knows
@@ -504,24 +533,28 @@ static void add_guest_port_chains(const Compiler *compiler, FirewallDirection di
 {
     gboolean in = direction == FIREWALL_IN;
     const char *name = in ? "fw-ports-in" : "fw-ports-out", *port = in ? "oif" : "iif";
+
     /* If the conntrack state is passed in the packet mark, the chain must run after
      * br_netfilter's connection tracking, which has priority 0. */
     NftBlock *block =
         in ? add_hook_chain(compiler, NFT_BRIDGE, "fw-guests-in", "postrouting", 0)
            : add_hook_chain(compiler, NFT_BRIDGE, "fw-guests-out", "prerouting",
-                            compiler->marks ? 10 : -100);
+                            compiler->state_in_mark ? 10 : -100);
     NftBlock *map =
         nft_ensure_map(compiler->rules, NFT_BRIDGE, name, "type iface_index : verdict");
+
     if (compiler->kernel->labels)
         nft_add_line(in ? add_hook_chain(compiler, NFT_BRIDGE, "fw-bridged", "forward", 0)
                         : block,
                      "ct state new ct status & confirmed == 0 ct label set %d",
                      in ? LABEL_BRIDGED : LABEL_OF_PORT);
-    if (in && !compiler->marks && !compiler->kernel->lean)
+    if (in && !compiler->state_in_mark && !compiler->kernel->lean)
         add_rules_allowing_reject_replies(compiler, block);
+
     nft_add_line(block, "%s vmap @%s", port, name);
     if (compiler->kernel->open)
         nft_add_line(block, "%s != @fw-open drop", port);
+
     PTR_EACH (const FirewallGuest, guest, compiler->policy->guests) {
         compile_chain(compiler, guest->chains[direction]);
         ARRAY_EACH (const FirewallPort, one, guest->ports) {
@@ -539,19 +572,24 @@ static void add_guest_chains(const Compiler *compiler)
              : NULL;
     ARRAY_EACH (const int, ifindex, open)
         nft_add_line(set, "%d", *ifindex);
-    if (compiler->marks)
+
+    if (compiler->state_in_mark)
         add_conntrack_mark_chains(compiler);
     add_conntrack_zones(compiler);
-    if (!compiler->marks && !compiler->kernel->lean)
+    if (!compiler->state_in_mark && !compiler->kernel->lean)
         add_bridged_traffic_conntrack_zone(compiler);
+
     add_guest_port_chains(compiler, FIREWALL_OUT);
+
     /* Every port accepts packets of established connections, so they skip the per-port
      * lookup. */
-    if (compiler->marks && !open)
+    if (compiler->state_in_mark && !open)
         nft_add_line(add_hook_chain(compiler, NFT_BRIDGE, "fw-guests-in", "postrouting", 0),
                      "meta mark & " MARK_KNOWN " != 0 accept");
-    if (compiler->marks && nft_has_chain_or_set(compiler->rules, NFT_BRIDGE, "fw-reject"))
+    if (compiler->state_in_mark &&
+        nft_has_chain_or_set(compiler->rules, NFT_BRIDGE, "fw-reject"))
         add_reject_by_mark_chains(compiler);
+
     add_guest_port_chains(compiler, FIREWALL_IN);
 }
 
@@ -561,7 +599,7 @@ NftRules *firewall_compile(const FirewallPolicy *policy, const FirewallKernel *k
     add_node_chains(&(Compiler){policy, kernel, rules, NFT_INET});
     if (policy->guests->len)
         add_guest_chains(&(Compiler){policy, kernel, rules, NFT_BRIDGE,
-                                     .marks = kernel->tracking != FIREWALL_BY_BRIDGE});
+                                     .state_in_mark = kernel->tracking != FIREWALL_BY_BRIDGE});
     return rules;
 }
 
@@ -572,6 +610,7 @@ json_t *firewall_counters_read(const char *target, GError **error)
     const char *slash = strchr(target, '/');
     gboolean of_node = !slash || g_str_has_prefix(target, "node/");
     g_autoptr(json_t) sums = json_object();
+
     for (int i = 0; i < NFT_FAMILIES * FIREWALL_DIRECTIONS; i++) {
         g_autofree char *chain = g_strdup_printf(
             "fw-%s%s-%s", g_str_has_prefix(target, "group/") ? "group-" : "",
@@ -579,6 +618,7 @@ json_t *firewall_counters_read(const char *target, GError **error)
         g_autoptr(json_t) counts = nft_read_counters(i % NFT_FAMILIES, chain, error);
         if (!counts)
             return NULL;
+
         JSON_MEMBERS (key, count, counts)
             wire_set_integer(sums, key,
                              wire_get_integer(sums, key, 0) + json_integer_value(count));

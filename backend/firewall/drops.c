@@ -44,6 +44,7 @@ const char *firewall_ensure_drop_record_chain(NftRules *rules, NftFamily family)
 {
     if (nft_has_chain_or_set(rules, family, CHAIN))
         return CHAIN;
+
     NftBlock *chain = nft_ensure_chain(rules, family, CHAIN, NULL);
     for (size_t i = 0; i < G_N_ELEMENTS(sets); i++) {
         g_autofree char *type =
@@ -51,6 +52,7 @@ const char *firewall_ensure_drop_record_chain(NftRules *rules, NftFamily family)
                             sets[i].type, FIREWALL_DROPS_SECONDS);
         if (sets[i].family == AF_PACKET && family != NFT_BRIDGE)
             continue;
+
         (void)nft_ensure_set(rules, family, sets[i].name, type);
         nft_add_line(
             chain, "%s%s%s " LIMIT " update @%s { meta mark . %s counter }", sets[i].match,
@@ -71,11 +73,13 @@ static void add_dropped_packet_record(json_t *drops, const DropSet *set,
     if (element->key_size <
         WORD + 2 * size + (set->family == AF_PACKET ? 0 : WORD) + (set->ports ? WORD : 0))
         return;
+
     memcpy(&mark, element->key, sizeof mark);
     (void)g_snprintf(key, sizeof key, FIREWALL_KEY_FORMAT, mark);
     FirewallDrop drop = {key, source, .packets = (gint64)element->packets,
                          .time = wire_now_unix_seconds() - FIREWALL_DROPS_SECONDS +
                                  (gint64)(element->expires + 500) / 1000};
+
     if (set->family == AF_PACKET) {
         (void)g_snprintf(source, sizeof source, "%02x:%02x:%02x:%02x:%02x:%02x", at[0], at[1],
                          at[2], at[3], at[4], at[5]);
@@ -87,6 +91,7 @@ static void add_dropped_packet_record(json_t *drops, const DropSet *set,
         drop.proto = firewall_protocol_name(*at) ? firewall_protocol_name(*at) : number;
         drop.dport = set->ports ? at[WORD] << 8 | at[WORD + 1] : 0;
     }
+
     json_array_append_new(drops, firewall_drop_json(&drop));
 }
 

@@ -93,12 +93,14 @@ FirewallSection *firewall_section_ensure(FirewallFile *file, FirewallSectionKind
     FirewallSection *section = firewall_section_find(file, kind, name);
     if (section)
         return section;
+
     if (kinds[kind].noun && file->scope != FIREWALL_CLUSTER && file->scope != kinds[kind].only)
         return wire_fail_null(
             error, WIRE_ERROR_PARAMS, "a %s has no %s of its own: it uses those of the cluster",
             file->scope == FIREWALL_NODE ? "node" : "guest", kinds[kind].noun);
     if (kinds[kind].named && !check_name(name ? name : "", error))
         return NULL;
+
     g_autofree char *lower = kinds[kind].named ? g_ascii_strdown(name, -1) : NULL;
     section = g_new(FirewallSection, 1);
     *section = (FirewallSection){kind, firewall_file_intern_string(file, lower),
@@ -155,12 +157,14 @@ static gboolean parse_line_of_firewall_section(FirewallFile *file, FirewallSecti
         const char *value = split_at_first_delimiter(text, ":");
         return firewall_option_parse(file, text, value, line, error);
     }
+
     if (kind == FIREWALL_ALIASES) {
         const char *value = split_at_first_delimiter(text, FIREWALL_BLANKS);
         line->name = firewall_file_intern_string(file, text);
         line->value = firewall_file_intern_string(file, value);
         return check_name(text, error) && check_address_or_cidr(value, error);
     }
+
     line->off = *text == '!';
     text = g_strchug(text + line->off);
     line->name = firewall_file_intern_string(file, text);
@@ -174,10 +178,12 @@ gboolean firewall_line_parse(FirewallFile *file, FirewallSectionKind kind, const
     g_autofree char *copy = g_strstrip(g_strdup(text));
     if (strpbrk(copy, "\n\r"))
         return REFUSE("this must be a single line");
+
     const char *comment = split_at_first_delimiter(copy, "#");
     FirewallLine made = {.comment = firewall_file_intern_comment(file, comment)};
     if (!parse_line_of_firewall_section(file, kind, copy, &made, error))
         return FALSE;
+
     *line = made;
     return TRUE;
 }
@@ -202,17 +208,20 @@ static gboolean parse_section_header(Reader *reader, const char *text, GError **
     const char *comment = split_at_first_delimiter(word, "#");
     gboolean closed = g_str_has_suffix(word, "]") && !*split_at_first_delimiter(word, "]");
     const char *name = split_at_first_delimiter(g_strchug(word), FIREWALL_BLANKS);
+
     reader->section = NULL;
     for (FirewallSectionKind kind = 0; closed && kind < FIREWALL_SECTION_KINDS; kind++) {
         if (g_ascii_strcasecmp(word, kinds[kind].word) != 0 || kinds[kind].named != !!*name)
             continue;
         if (!(reader->section = firewall_section_ensure(reader->file, kind, name, error)))
             return FALSE;
+
         if (*comment)
             reader->section->comment = firewall_file_intern_comment(reader->file, comment);
         reader->section->above = consume_leading_comments(reader, reader->section->above);
         return TRUE;
     }
+
     return REFUSE(
         "a section must be [OPTIONS], [ALIASES], [IPSET name], [RULES] or [group name]");
 }
@@ -221,6 +230,7 @@ static gboolean read_line(Reader *reader, const char *text, GError **error)
 {
     FirewallSection *section = reader->section;
     FirewallLine line = {0};
+
     if (*text == '[')
         return parse_section_header(reader, text, error);
     if (*text == '#') {
@@ -228,10 +238,12 @@ static gboolean read_line(Reader *reader, const char *text, GError **error)
         g_string_append_printf(reader->above, "%s\n", g_strchomp(clean));
         return TRUE;
     }
+
     if (!section)
         return REFUSE("it is in no section, such as [RULES]");
     if (!firewall_line_parse(reader->file, section->kind, text, &line, error))
         return FALSE;
+
     /* Of two options or aliases with the same name, the later one wins. */
     FirewallLine *same = section->kind == FIREWALL_OPTIONS || section->kind == FIREWALL_ALIASES
                              ? firewall_line_find_by_name(section, line.name)
@@ -253,6 +265,7 @@ static void record_invalid_line(GPtrArray *problems, guint number, const char *l
     gunichar invisible = interfaces_find_invisible_char(line);
     g_autofree char *cause =
         invisible ? g_strdup_printf(INTERFACES_INVISIBLE, invisible) : g_strdup(why->message);
+
     if (problems->len < PROBLEMS_MAX)
         text_array_add_printf(problems, "line %u, '%s': %s", number, shown, cause);
     else if (problems->len == PROBLEMS_MAX)
@@ -267,6 +280,7 @@ FirewallFile *firewall_file_parse(const char *text, FirewallScope scope, GPtrArr
                            .texts = g_string_chunk_new(1024)};
     g_autoptr(GString) above = g_string_new(NULL);
     Reader reader = {file, NULL, above};
+
     if (text && g_str_has_prefix(text, BYTE_ORDER_MARK))
         text += strlen(BYTE_ORDER_MARK);
     for (guint number = 1; text && *text; number++) {
@@ -277,6 +291,7 @@ FirewallFile *firewall_file_parse(const char *text, FirewallScope scope, GPtrArr
             record_invalid_line(problems, number, line, error);
         text += length + (text[length] != '\0');
     }
+
     file->below = consume_leading_comments(&reader, NULL);
     return file;
 }
@@ -301,9 +316,11 @@ static void end_line(GString *text, const char *comment)
 static void print_line(GString *text, FirewallSectionKind kind, const FirewallLine *line)
 {
     g_autofree char *rule = line->type ? firewall_rule_print(line) : NULL;
+
     g_string_append(text, line->above ? line->above : "");
     if (line->off)
         g_string_append_c(text, rule ? '|' : '!');
+
     g_string_append(text, rule ? rule : line->name);
     if (kind == FIREWALL_OPTIONS)
         g_string_append_c(text, ':');
@@ -316,10 +333,12 @@ static void print_rules_file_section(GString *text, const FirewallSection *secti
 {
     if (!section->name && !section->lines->len && !section->above && !section->comment)
         return;
+
     g_string_append_printf(text, "%s%s[%s%s%s]", text->len ? "\n" : "",
                            section->above ? section->above : "", kinds[section->kind].word,
                            section->name ? " " : "", section->name ? section->name : "");
     end_line(text, section->comment);
+
     if (section->lines->len)
         g_string_append_c(text, '\n');
     FIREWALL_EACH_LINE (line, section)

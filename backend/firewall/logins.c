@@ -1,5 +1,6 @@
 #include "backend/firewall/logins.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/io.h"
 #include "backend/wire/message.h"
 
@@ -39,6 +40,7 @@ static void record_ssh_login_addresses(json_t *logins, const char *value)
         !g_hostname_is_ip_address(words[2]) ||
         !g_ascii_string_to_unsigned(words[3], 10, 1, G_MAXUINT16, &port, NULL))
         return;
+
     g_autoptr(json_t) login =
         firewall_login_json(&(FirewallLogin){words[0], words[2], (gint64)port});
     JSON_EACH (known, logins)
@@ -47,15 +49,20 @@ static void record_ssh_login_addresses(json_t *logins, const char *value)
     json_array_append(logins, login);
 }
 
-json_t *firewall_ssh_logins_read(void)
+json_t *firewall_ssh_logins_read(GError **error)
 {
+    g_autoptr(GPtrArray) processes = directory_list("/proc", error);
+    if (!processes)
+        return NULL;
+
     g_autofree char *netns = read_process_netns("self");
     json_t *logins = json_array();
-    DIR_EACH (pid, "/proc") {
+    PTR_EACH (const char, pid, processes) {
         if (json_array_size(logins) >= LOGINS_MAX)
             break;
         if (!g_ascii_isdigit(*pid) || !is_child_of_sshd(pid, netns))
             continue;
+
         g_autofree char *path = g_build_filename("/proc", pid, "environ", NULL);
         g_autoptr(GString) variables = io_read_file(AT_FDCWD, path, FILE_MAX);
         for (gsize at = 0; variables && at < variables->len;

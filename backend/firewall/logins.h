@@ -10,5 +10,5 @@
 WIRE_STRUCT(FirewallLogin, firewall_login, FIREWALL_LOGIN)
 
 /* Returns a new array of the distinct SSH logins (FirewallLogin), with `iface` unset. Blocks;
- * needs full root privileges. */
-json_t *firewall_ssh_logins_read(void);
+ * needs full root privileges. Fails if the processes cannot be listed. */
+json_t *firewall_ssh_logins_read(GError **error);

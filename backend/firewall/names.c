@@ -33,10 +33,12 @@ static gboolean resolve_alias_or_ipset(const FirewallFile *cluster, const Firewa
 {
     gboolean is_set = *text == '+';
     const char *scope = text + is_set, *name = firewall_name_without_scope(scope);
+
     if (file && file->scope == FIREWALL_GUEST &&
         (name == scope || g_str_has_prefix(scope, "guest/")) &&
         find_alias_or_ipset_in_file(file, is_set, name, found))
         return TRUE;
+
     if (name != scope && !g_str_has_prefix(scope, "dc/"))
         return FALSE;
     gboolean written = find_alias_or_ipset_in_file(cluster, is_set, name, found);
@@ -79,6 +81,7 @@ void firewall_find_undefined_names(const FirewallFile *cluster, const FirewallFi
         FIREWALL_EACH_LINE (line, section) {
             if (!line->type && section->kind != FIREWALL_IPSET)
                 continue;
+
             g_autofree char *problem =
                 line->type ? firewall_rule_find_undefined_name(cluster, file, line)
                            : describe_undefined_alias_or_ipset(cluster, file, line->name);
@@ -114,6 +117,7 @@ static void add_address_or_alias(const FirewallPolicy *policy, const FirewallFil
         append_parsed_range(ranges, word, excluded);
     else if (resolve_alias_or_ipset(policy->cluster, file, word, &found) && found.alias)
         append_parsed_range(ranges, found.alias->value, excluded);
+
     for (gsize i = 0; found.local && i < policy->site.local.count; i++)
         append_parsed_range(ranges, wire_strings_get_nth(policy->site.local, i), excluded);
 }
@@ -153,20 +157,24 @@ firewall_resolve_addresses(FirewallPolicy *policy, const FirewallGuest *guest, c
         return addresses_from_list(policy, text);
     if (!resolve_alias_or_ipset(policy->cluster, guest ? guest->file : NULL, text, &found))
         return NULL;
+
     gboolean own = guest && found.file == guest->file, is_set = *text == '+';
     if (own && found.alias)
         return addresses_from_list(policy, found.alias->value);
+
     g_autofree char *lower = g_ascii_strdown(firewall_name_without_scope(text + is_set), -1);
     const char *name = firewall_arena_printf(policy, "%s-%s-%s", own ? guest->prefix : "fw",
                                              is_set ? "set" : "alias", lower);
     const FirewallAddresses *addresses = g_hash_table_lookup(policy->addresses, name);
     if (addresses)
         return addresses;
+
     GArray *ranges = firewall_ip_ranges_new();
     firewall_add_ipset_ranges(policy, found.file, found.set, ranges);
     if (found.alias || found.local)
         add_address_or_alias(policy, NULL, found.alias ? found.alias->value : LOCAL_ALIAS,
                              FALSE, ranges);
+
     addresses = firewall_addresses_from_ranges(policy, name, ranges);
     g_hash_table_insert(policy->addresses, (gpointer)(gintptr)name,
                         (gpointer)(gintptr)addresses);

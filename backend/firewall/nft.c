@@ -45,6 +45,7 @@ void nft_rules_free(NftRules *rules)
 {
     if (!rules)
         return;
+
     g_ptr_array_unref(rules->blocks);
     g_hash_table_unref(rules->by_key);
     g_string_chunk_free(rules->texts);
@@ -93,8 +94,10 @@ static NftBlock *ensure_chain_or_set(NftRules *rules, NftFamily family, const ch
     NftBlock *block = g_hash_table_lookup(rules->by_key, key);
     if (block)
         return block;
+
     if (!is_valid_nft_name(name, NAME_MAX_BYTES) || !g_ascii_isalpha(*name))
         (void)record_invalid_value_error(rules, name, "a name");
+
     block = g_new(NftBlock, 1);
     *block = (NftBlock){rules, g_string_chunk_insert(rules->texts, key), kind,
                         g_string_chunk_insert_const(rules->texts, head ? head : ""),
@@ -146,6 +149,7 @@ const char *nft_format_address(NftRules *rules, const char *text)
     if (!text || !net_address_parse(text, &family, bytes, &prefix) ||
         !inet_ntop(family, bytes, plain, sizeof plain))
         return record_invalid_value_error(rules, text, "an address");
+
     g_autofree char *value =
         strchr(text, '/') ? g_strdup_printf("%s/%u", plain, prefix) : g_strdup(plain);
     return g_string_chunk_insert(rules->texts, value);
@@ -211,6 +215,7 @@ static void print_nft_rule(GString *out, char *rule, json_t *counts)
         (void)json_object_del(counts, key);
         rule = counter + strlen("counter");
     }
+
     g_string_append_c(g_string_append(out, rule), '\n');
 }
 
@@ -223,6 +228,7 @@ void nft_print_rules_or_elements(GString *out, const char *key, NftRecord record
         g_string_append_printf(out, "{ %s }\n", g_strdelimit(g_strchomp(body), "\n", ','));
         return;
     }
+
     for (char *rule = body, *end; (end = strchr(rule, '\n')); rule = end + 1) {
         *end = '\0';
         nft_print_command(out, "add", "rule", key, " ");
@@ -240,6 +246,7 @@ char *nft_chains_and_sets_to_script(const json_t *records)
 {
     GString *out = g_string_new(NULL);
     gboolean added[NFT_FAMILIES] = {FALSE};
+
     JSON_MEMBERS (key, value, records) {
         NftFamily family = nft_table_family_from_key(key);
         if (!added[family])
@@ -248,6 +255,7 @@ char *nft_chains_and_sets_to_script(const json_t *records)
         added[family] = TRUE;
         nft_print_declaration(out, key, nft_record(value));
     }
+
     JSON_MEMBERS (key, value, records)
         nft_print_rules_or_elements(out, key, nft_record(value), NULL);
     return g_string_free(out, FALSE);

@@ -57,13 +57,15 @@ static gboolean family_has_chains_or_sets(const json_t *blocks, NftFamily family
  * for each family that holds the record's random stamp. */
 static json_t *collect_all_chains_and_sets(const json_t *record)
 {
+    const Record saved = record_of(record);
     json_t *blocks = json_object();
-    JSON_MEMBERS (name, part, record_of(record).parts)
+    JSON_MEMBERS (name, part, saved.parts)
         (void)json_object_update(blocks, part);
+
     for (NftFamily family = 0; family < NFT_FAMILIES; family++) {
         g_autofree char *key = g_strconcat(nft_family_name(family), " " NFT_STAMP_CHAIN, NULL);
         g_autofree char *rule =
-            g_strdup_printf("counter comment \"%s\"\n", WIRE_OR(record_of(record), stamp, ""));
+            g_strdup_printf("counter comment \"%s\"\n", WIRE_OR(saved, stamp, ""));
         if (family_has_chains_or_sets(blocks, family))
             json_object_set_new(blocks, key, nft_record_json(&(NftRecord){"chain", "", rule}));
     }
@@ -72,11 +74,13 @@ static json_t *collect_all_chains_and_sets(const json_t *record)
 
 static gboolean is_saved_ruleset_still_loaded(const json_t *record, const json_t *blocks)
 {
+    const Record saved = record_of(record);
+
     for (NftFamily family = 0; family < NFT_FAMILIES; family++) {
         if (!family_has_chains_or_sets(blocks, family))
             continue;
         g_autoptr(json_t) stamps = nft_read_counters(family, NFT_STAMP_CHAIN, NULL);
-        if (!json_object_get(stamps, WIRE_OR(record_of(record), stamp, "")))
+        if (!json_object_get(stamps, WIRE_OR(saved, stamp, "")))
             return FALSE;
     }
     return TRUE;
@@ -108,6 +112,7 @@ static void print_changed_chain_and_set_bodies(GString *out, const json_t *chang
     for (NftFamily family = 0; json_object_size(changed) > FEW && family < NFT_FAMILIES;
          family++)
         all[family] = nft_read_counters(family, NULL, NULL);
+
     JSON_MEMBERS (key, block, changed) {
         const NftRecord record = nft_record(block);
         NftFamily family = nft_table_family_from_key(key);
@@ -116,6 +121,7 @@ static void print_changed_chain_and_set_bodies(GString *out, const json_t *chang
             counts = nft_read_counters(family, nft_object_name_from_key(key), NULL);
         nft_print_rules_or_elements(out, key, record, counts);
     }
+
     for (NftFamily family = 0; family < NFT_FAMILIES; family++)
         json_decref(all[family]);
 }
@@ -124,9 +130,11 @@ static void print_changed_chain_and_set_bodies(GString *out, const json_t *chang
 static void print_nft_update_commands(GString *out, const json_t *old, const json_t *blocks)
 {
     g_autoptr(json_t) changed = json_object();
+
     JSON_MEMBERS (key, block, old)
         if (!json_equal(block, json_object_get(blocks, key)))
             nft_print_command(out, "flush", nft_record(block).kind, key, "\n");
+
     JSON_MEMBERS (key, block, blocks) {
         if (!json_object_get(old, key))
             nft_print_declaration(out, key, nft_record(block));
@@ -134,6 +142,7 @@ static void print_nft_update_commands(GString *out, const json_t *old, const jso
             json_object_set(changed, key, block);
     }
     print_changed_chain_and_set_bodies(out, changed);
+
     JSON_MEMBERS (key, block, old)
         if (!json_object_get(blocks, key))
             nft_print_command(out, "delete", nft_record(block).kind, key, "\n");
@@ -152,7 +161,9 @@ static char *print_transaction(const json_t *old, const json_t *blocks, gboolean
         if (family_has_chains_or_sets(blocks, family))
             append_nft_command_for_table(out, "add", family);
     }
+
     print_nft_update_commands(out, whole ? NULL : old, blocks);
+
     for (NftFamily family = 0; !whole && family < NFT_FAMILIES; family++)
         if (family_has_chains_or_sets(old, family) &&
             !family_has_chains_or_sets(blocks, family))
@@ -167,9 +178,11 @@ static gboolean load_nft_ruleset(const char *part, json_t *records, GError **err
     if (json_object_size(records))
         (void)mkdir(NFT_DIRECTORY, 0700);
     g_auto(Descriptor) lock = lock_directory(NFT_DIRECTORY, LOCK_EX);
+    if (lock < 0 && errno == ENOENT && !json_object_size(records))
+        return TRUE;
     if (lock < 0)
-        return (errno == ENOENT && !json_object_size(records)) ||
-               wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot lock " NFT_DIRECTORY);
+        return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot lock " NFT_DIRECTORY);
+
     g_autoptr(json_t) before = net_state_file_read(RECORD_FILE),
                       old = collect_all_chains_and_sets(before);
     g_autoptr(json_t) parts = json_object();
@@ -178,24 +191,31 @@ static gboolean load_nft_ruleset(const char *part, json_t *records, GError **err
         json_object_set(parts, part, records);
     else if (part)
         (void)json_object_del(parts, part);
+
     gboolean intact = before && is_saved_ruleset_still_loaded(before, old);
-    if (before ? intact && json_equal(parts, record_of(before).parts)
-               : !json_object_size(parts))
+    if (intact && json_equal(parts, record_of(before).parts))
         return TRUE;
+    if (!before && !json_object_size(parts))
+        return TRUE;
+
     g_autofree char *stamp = g_uuid_string_random();
     g_autoptr(json_t) after = record_of_json(&(Record){stamp, parts});
     g_autoptr(json_t) blocks = collect_all_chains_and_sets(after);
     g_autofree char *commands =
         print_transaction(old, blocks, !intact || !can_update_ruleset_in_place(old, blocks));
+
     if (json_object_size(parts) && !net_state_file_write(RECORD_FILE, after, error))
         return FALSE;
     if (!run_nft("-f", commands, error)) {
         (void)net_state_file_write(RECORD_FILE, before, NULL);
         return FALSE;
     }
+
     if (before && !intact)
         (void)io_replace_file(AT_FDCWD, FLUSHED_FILE, "", 0, 0600, FALSE);
-    return json_object_size(parts) || net_state_file_write(RECORD_FILE, NULL, error);
+    if (json_object_size(parts))
+        return TRUE;
+    return net_state_file_write(RECORD_FILE, NULL, error);
 }
 
 gboolean nft_load(const char *part, const NftRules *rules, GError **error)

@@ -35,6 +35,7 @@ static int netlink_dump(NftFamily family, int type, const char *name, nl_recvmsg
     struct nl_msg *message = nlmsg_alloc_simple(NFNL_SUBSYS_NFTABLES << 8 | type, NLM_F_DUMP);
     struct nfgenmsg head = {.nfgen_family =
                                 family == NFT_BRIDGE ? NFPROTO_BRIDGE : NFPROTO_INET};
+
     int status = socket && message ? nl_connect(socket, NETLINK_NETFILTER) : -NLE_NOMEM;
     if (status == 0) {
         (void)nl_socket_set_msg_buf_size(socket, BUFFER);
@@ -47,6 +48,7 @@ static int netlink_dump(NftFamily family, int type, const char *name, nl_recvmsg
     }
     if (status > 0)
         status = nl_recvmsgs_default(socket);
+
     nlmsg_free(message);
     nl_socket_free(socket);
     return status == -NLE_OBJ_NOTFOUND ? 0 : status;
@@ -105,6 +107,7 @@ static int on_nft_rule(struct nl_msg *message, void *counts)
     int left;
     if (!comment || !expressions)
         return NL_OK;
+
     guint64 packets = (guint64)wire_get_integer(counts, comment, 0);
     nla_for_each_nested(expression, expressions, left) packets +=
         read_counter_packet_count(expression);
@@ -131,6 +134,7 @@ static int on_nft_set_elements(struct nl_msg *message, void *found)
     int left;
     if (!elements)
         return NL_OK;
+
     nla_for_each_nested(element, elements, left)
     {
         const struct nlattr *key =
@@ -208,12 +212,14 @@ gboolean nft_watch_detect_ruleset_flush(int watch)
 {
     g_autofree struct nlmsghdr *datagram = g_malloc(DATAGRAM_BYTES);
     gboolean lost[NFT_FAMILIES] = {FALSE}, overrun = FALSE;
+
     for (;;) {
         int size = (int)TEMP_FAILURE_RETRY(recv(watch, datagram, DATAGRAM_BYTES, 0));
         if (size < 0 && errno == ENOBUFS)
             overrun = TRUE;
         else if (size <= 0)
             return overrun || lost[NFT_INET] || lost[NFT_BRIDGE];
+
         for (struct nlmsghdr *one = datagram; nlmsg_ok(one, size); one = nlmsg_next(one, &size))
             track_loss_of_nft_sentinel_rule(one, lost);
     }

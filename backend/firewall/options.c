@@ -81,13 +81,15 @@ int firewall_ethertype_parse(const char *name)
                  {"IPv6", 0x86dd},   {"PPP_DISC", 0x8863}, {"PPP_SES", 0x8864},
                  {"802_1Q", 0x8100}, {"MPLS", 0x8847},     {"LLDP", 0x88cc}};
     guint64 number;
+
     for (size_t i = 0; i < G_N_ELEMENTS(types); i++)
         if (g_ascii_strcasecmp(name, types[i].name) == 0)
             return types[i].number;
-    return g_ascii_string_to_unsigned(name + (g_ascii_strncasecmp(name, "0x", 2) == 0 ? 2 : 0),
-                                      16, 0x600, 0xffff, &number, NULL)
-               ? (int)number
-               : -1;
+
+    const char *digits = g_ascii_strncasecmp(name, "0x", 2) == 0 ? name + 2 : name;
+    if (!g_ascii_string_to_unsigned(digits, 16, 0x600, 0xffff, &number, NULL))
+        return -1;
+    return (int)number;
 }
 
 /* Checks a value against a plain list of choices, without a regex: every guest's file has
@@ -104,6 +106,7 @@ static gboolean is_valid_option_value(const FirewallOption *option, const char *
 {
     if (matches_literal_choice(option, value))
         return TRUE;
+
     g_autofree char *pattern = g_strconcat("^(", option->values, ")$", NULL);
     SPLIT_EACH (type, g_str_equal(option->name, "layer2_protocols") ? value : "", ",")
         if (firewall_ethertype_parse(type) < 0)
@@ -122,6 +125,7 @@ gboolean firewall_option_parse(FirewallFile *file, const char *name, const char 
     if (*value && !is_valid_option_value(option, value))
         return wire_fail(error, WIRE_ERROR_PARAMS, "%s must be %s, not '%s'", option->name,
                          option->expected, value);
+
     g_autofree char *spelt = g_str_has_prefix(option->name, "policy") ? g_ascii_strup(value, -1)
                              : strstr(option->name, "log_") ? g_ascii_strdown(value, -1)
                                                             : g_strdup(value);
@@ -149,6 +153,7 @@ gboolean firewall_option_set(FirewallFile *file, const char *name, const char *v
     FirewallLine line = {0};
     if (!firewall_option_parse(file, name, value ? value : "", &line, error))
         return FALSE;
+
     FirewallSection *options = firewall_section_ensure(file, FIREWALL_OPTIONS, NULL, NULL);
     FirewallLine *old = firewall_line_find_by_name(options, line.name);
     if (old && line.value)

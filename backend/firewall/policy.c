@@ -86,6 +86,7 @@ void firewall_policy_free(FirewallPolicy *policy)
 {
     if (!policy)
         return;
+
     g_hash_table_unref(policy->chains);
     g_hash_table_unref(policy->addresses);
     g_ptr_array_unref(policy->arrays);
@@ -114,6 +115,7 @@ GArray *firewall_list_rule_keys(const char *target, const FirewallSection *secti
 {
     GArray *keys = g_array_new(FALSE, FALSE, sizeof(guint32));
     g_autoptr(GHashTable) taken = g_hash_table_new(NULL, NULL);
+
     FIREWALL_EACH_LINE (rule, section) {
         g_autofree char *text = firewall_rule_print(rule);
         guint32 key = hash_rule_key(target, text);
@@ -163,6 +165,7 @@ FirewallChain *firewall_ensure_chain(FirewallPolicy *policy, const char *stem,
         *is_new = !chain;
     if (chain)
         return chain;
+
     chain = firewall_arena_alloc(policy, sizeof *chain);
     *chain = (FirewallChain){g_string_chunk_insert(policy->texts, name), direction,
                              .steps = firewall_arena_adopt_array(
@@ -179,6 +182,7 @@ static FirewallStep set_protocol_and_port_match(FirewallPolicy *policy, Firewall
     step.protocol = protocol ? firewall_protocol_number(protocol) : FIREWALL_ANY;
     if (sport)
         step.sport = firewall_arena_adopt_array(policy, firewall_ports_parse(sport));
+
     if (firewall_protocol_is_icmp(step.protocol))
         step.family = step.protocol == IPPROTO_ICMP ? 4 : 6;
     if (dport && firewall_protocol_is_icmp(step.protocol))
@@ -226,6 +230,7 @@ static const FirewallChain *ensure_group_chain(FirewallPolicy *policy, const cha
     g_autofree char *stem = g_strconcat("fw-group-", group->name, NULL);
     gboolean is_new;
     FirewallChain *chain = firewall_ensure_chain(policy, stem, direction, &is_new);
+
     if (is_new)
         firewall_append_rules_to_chain(
             &(Builder){policy, chain, firewall_arena_printf(policy, "group/%s", group->name)},
@@ -237,6 +242,7 @@ static void append_rule(const Builder *builder, const FirewallLine *rule, Firewa
 {
     FirewallPolicy *policy = builder->policy;
     FirewallChain *chain = builder->chain;
+
     step.iface = rule->iface;
     if (step.verdict == FIREWALL_JUMP) {
         step.jump = ensure_group_chain(policy, rule->action, chain->direction);
@@ -244,6 +250,7 @@ static void append_rule(const Builder *builder, const FirewallLine *rule, Firewa
             g_array_append_val(chain->steps, step);
         return;
     }
+
     step.log = log_level_or_null(rule->log);
     step.source =
         rule->source ? firewall_resolve_addresses(policy, chain->guest, rule->source) : NULL;
@@ -252,6 +259,7 @@ static void append_rule(const Builder *builder, const FirewallLine *rule, Firewa
     step = set_protocol_and_port_match(policy, step, rule->proto,
                                        rule->icmp_type ? rule->icmp_type : rule->dport,
                                        rule->sport);
+
     if (rule->macro)
         firewall_append_rule_per_protocol(builder, step,
                                           firewall_macro_find(rule->macro)->traffic);
@@ -263,17 +271,20 @@ void firewall_append_rules_to_chain(const Builder *builder, const FirewallSectio
 {
     const FirewallChain *chain = builder->chain;
     g_autoptr(GArray) keys = firewall_list_rule_keys(builder->target, rules);
+
     FIREWALL_EACH_LINE (rule, rules) {
         gboolean group = g_str_equal(rule->type, "group");
         guint position = firewall_line_index_in_section(rules, rule);
         if (rule->off ||
             (!group && !g_str_equal(rule->type, firewall_direction_name(chain->direction))))
             continue;
+
         g_autofree char *text = firewall_rule_print(rule);
         g_autofree char *problem = firewall_rule_find_undefined_name(
             builder->policy->cluster, chain->guest ? chain->guest->file : NULL, rule);
         guint32 key = g_array_index(keys, guint32, position);
         FirewallVerdict verdict = group ? FIREWALL_JUMP : parse_firewall_verdict(rule->action);
+
         if (!problem)
             append_rule(builder, rule,
                         new_match_all_rule(builder, (int)position, text, key, verdict));
@@ -302,13 +313,20 @@ static gboolean packet_field_matches(int wanted, int value)
 static gboolean firewall_rule_matches_packet(const FirewallStep *step,
                                              const FirewallPacket *packet)
 {
-    return !step->state && !step->special && !step->arp &&
-           (!step->iface || g_strcmp0(step->iface, packet->iface) == 0) &&
-           (!step->family || step->family == packet->source.family) &&
-           (!step->source ||
-            firewall_ranges_contain(step->source->ranges, &packet->source) != step->foreign) &&
-           (!step->dest || firewall_ranges_contain(step->dest->ranges, &packet->dest)) &&
-           packet_field_matches(step->protocol, packet->protocol) &&
+    if (step->state || step->special || step->arp)
+        return FALSE;
+    if (step->iface && g_strcmp0(step->iface, packet->iface) != 0)
+        return FALSE;
+
+    if (step->family && step->family != packet->source.family)
+        return FALSE;
+    if (step->source &&
+        firewall_ranges_contain(step->source->ranges, &packet->source) == step->foreign)
+        return FALSE;
+    if (step->dest && !firewall_ranges_contain(step->dest->ranges, &packet->dest))
+        return FALSE;
+
+    return packet_field_matches(step->protocol, packet->protocol) &&
            packet_field_matches(step->icmp_type, packet->dport) &&
            packet_field_matches(step->icmp_code, packet->icmp_code) &&
            port_ranges_match(step->sport, packet->sport) &&
@@ -321,6 +339,7 @@ const FirewallStep *firewall_chain_evaluate(const FirewallChain *chain,
     ARRAY_EACH (const FirewallStep, step, chain ? chain->steps : NULL) {
         if (!firewall_rule_matches_packet(step, packet))
             continue;
+
         const FirewallStep *deciding =
             step->jump ? firewall_chain_evaluate(step->jump, packet) : step;
         if (deciding)
@@ -358,6 +377,7 @@ static gboolean chain_accepts_packet_matching_rule(const FirewallChain *root,
         packet.dest = pick_example_address(step->dest, packet.source.family);
         if (chain_accepts_packet(root, &packet))
             return TRUE;
+
         packet.source.first = firewall_range_last_address(&packet.source);
         if (chain_accepts_packet(root, &packet))
             return TRUE;

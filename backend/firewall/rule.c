@@ -48,6 +48,7 @@ static gboolean check_addresses(const char *text, int *family, GError **error)
 {
     if (!text || firewall_name_is_valid(firewall_name_without_scope(text + (*text == '+'))))
         return TRUE;
+
     SPLIT_EACH (item, text, ",") {
         FirewallRange range;
         if (!firewall_range_parse(item, &range))
@@ -77,15 +78,20 @@ static gboolean check_protocol_and_ports(const FirewallLine *rule, int *family, 
     int protocol = rule->proto ? firewall_protocol_number(rule->proto) : FIREWALL_ANY;
     const char *icmp = rule->icmp_type ? rule->icmp_type : rule->dport;
     int type, code;
+
     if (rule->proto && protocol == FIREWALL_ANY)
         return REFUSE("there is no protocol '%s'", rule->proto);
     if (rule->macro && (rule->dport || rule->icmp_type))
         return REFUSE("the macro %s has its own ports", rule->macro);
     if (!check_rule_port_list(rule, protocol, rule->sport, error))
         return FALSE;
-    if (!firewall_protocol_is_icmp(protocol))
-        return rule->icmp_type ? REFUSE("-icmp-type needs -p icmp or -p icmpv6")
-                               : check_rule_port_list(rule, protocol, rule->dport, error);
+
+    if (!firewall_protocol_is_icmp(protocol)) {
+        if (rule->icmp_type)
+            return REFUSE("-icmp-type needs -p icmp or -p icmpv6");
+        return check_rule_port_list(rule, protocol, rule->dport, error);
+    }
+
     if (rule->icmp_type && rule->dport)
         return REFUSE("-icmp-type and -dport are mutually exclusive");
     if (icmp && !firewall_icmp_parse(protocol, icmp, &type, &code))
@@ -98,6 +104,7 @@ static gboolean check_macro_protocol(const FirewallLine *rule, GError **error)
 {
     if (!rule->macro || !rule->proto)
         return TRUE;
+
     SPLIT_EACH (part, firewall_macro_find(rule->macro)->traffic, " ") {
         gboolean has_source = strchr(part, '/') != strrchr(part, '/');
         part[strcspn(part, "/")] = '\0';
@@ -119,6 +126,7 @@ static gboolean check_interface(FirewallFile *file, gboolean in_group, FirewallL
     if (in_group)
         return REFUSE(
             "a rule in a group cannot have -i: put it on the GROUP rule that uses the group");
+
     if (file->scope == FIREWALL_GUEST) {
         if (!g_str_has_prefix(name, "net") ||
             !g_ascii_string_to_unsigned(name + strlen("net"), 10, 0, 31, &index, NULL))
@@ -127,9 +135,10 @@ static gboolean check_interface(FirewallFile *file, gboolean in_group, FirewallL
         rule->iface = firewall_file_intern_string(file, plain);
         return TRUE;
     }
-    return (strlen(name) < 16 &&
-            !name[strspn(name, G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "_-.")]) ||
-           REFUSE("'%s' is not the name of an interface", name);
+
+    if (strlen(name) >= 16 || name[strspn(name, G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "_-.")])
+        return REFUSE("'%s' is not the name of an interface", name);
+    return TRUE;
 }
 
 /* ---- reading ---- */
@@ -141,8 +150,11 @@ static gboolean parse_rule_action(FirewallFile *file, char *word, FirewallLine *
     char *open = strchr(word, '(');
     if (g_str_equal(rule->type, "group")) {
         rule->action = firewall_file_intern_string(file, word);
-        return firewall_name_is_valid(word) || REFUSE("'%s' is not the name of a group", word);
+        if (!firewall_name_is_valid(word))
+            return REFUSE("'%s' is not the name of a group", word);
+        return TRUE;
     }
+
     if (open && g_str_has_suffix(open, ")")) {
         open[strlen(open) - 1] = '\0';
         *open = '\0';
@@ -152,12 +164,14 @@ static gboolean parse_rule_action(FirewallFile *file, char *word, FirewallLine *
         rule->macro = macro->name;
         word = open + 1;
     }
+
     if (!(rule->action = find_word_nocase(word, actions)))
         return REFUSE(
             "the action must be ACCEPT, DROP or REJECT, or a macro as in SSH(ACCEPT); not '%s'",
             word);
-    return !g_str_equal(rule->type, "forward") || !g_str_equal(rule->action, "REJECT") ||
-           REFUSE("a FORWARD rule can only ACCEPT or DROP");
+    if (g_str_equal(rule->type, "forward") && g_str_equal(rule->action, "REJECT"))
+        return REFUSE("a FORWARD rule can only ACCEPT or DROP");
+    return TRUE;
 }
 
 static gboolean read_parameter(FirewallFile *file, const char *word, const char *value,
@@ -167,6 +181,7 @@ static gboolean read_parameter(FirewallFile *file, const char *word, const char 
     for (size_t i = 0; name > word && i < G_N_ELEMENTS(parameters); i++) {
         if (!g_str_equal(name, parameters[i].name) && !g_str_equal(name, parameters[i].other))
             continue;
+
         const char **field = &G_STRUCT_MEMBER(const char *, rule, parameters[i].offset);
         if (!value || strlen(value) > WORD_MAX)
             return REFUSE("%s needs a value, of at most %d characters", word, WORD_MAX);
@@ -174,9 +189,11 @@ static gboolean read_parameter(FirewallFile *file, const char *word, const char 
             return REFUSE("%s is given twice", word);
         if (g_str_equal(rule->type, "group") && field != &rule->iface)
             return REFUSE("a GROUP rule takes only -i, not %s", word);
+
         *field = firewall_file_intern_string(file, value);
         return TRUE;
     }
+
     return REFUSE(
         "unknown option '%s': use -source, -dest, -p, -dport, -sport, -icmp-type, -i or -log",
         word);
@@ -190,6 +207,7 @@ gboolean firewall_rule_parse(FirewallFile *file, gboolean in_group, char *text,
                                          "notice", "info",  "debug", "nolog", NULL};
     char *rest = NULL;
     int family = 0;
+
     rule->off = *text == '|';
     const char *type = strtok_r(text + rule->off, FIREWALL_BLANKS, &rest);
     char *word = type ? strtok_r(NULL, FIREWALL_BLANKS, &rest) : NULL;
@@ -200,17 +218,24 @@ gboolean firewall_rule_parse(FirewallFile *file, gboolean in_group, char *text,
         return REFUSE("a group cannot contain another group");
     if (file->scope == FIREWALL_GUEST && g_str_equal(rule->type, "forward"))
         return REFUSE("FORWARD rules are allowed only for the cluster and for nodes");
+
     if (!parse_rule_action(file, word, rule, error))
         return FALSE;
     while ((word = strtok_r(NULL, FIREWALL_BLANKS, &rest)))
         if (!read_parameter(file, word, strtok_r(NULL, FIREWALL_BLANKS, &rest), rule, error))
             return FALSE;
+
     if (rule->log && !g_strv_contains(levels, rule->log))
         return REFUSE("-log must be nolog, or a level such as info; not '%s'", rule->log);
-    return check_interface(file, in_group, rule, error) &&
-           check_protocol_and_ports(rule, &family, error) &&
-           check_macro_protocol(rule, error) && check_addresses(rule->source, &family, error) &&
-           check_addresses(rule->dest, &family, error);
+    if (!check_interface(file, in_group, rule, error))
+        return FALSE;
+    if (!check_protocol_and_ports(rule, &family, error))
+        return FALSE;
+    if (!check_macro_protocol(rule, error))
+        return FALSE;
+    if (!check_addresses(rule->source, &family, error))
+        return FALSE;
+    return check_addresses(rule->dest, &family, error);
 }
 
 char *firewall_rule_print(const FirewallLine *rule)
@@ -220,6 +245,7 @@ char *firewall_rule_print(const FirewallLine *rule)
         g_string_append_printf(text, " %s(%s)", rule->macro, rule->action);
     else
         g_string_append(g_string_append_c(text, ' '), rule->action);
+
     for (size_t i = 0; i < G_N_ELEMENTS(parameters); i++) {
         const char *value = G_STRUCT_MEMBER(const char *, rule, parameters[i].offset);
         if (value)

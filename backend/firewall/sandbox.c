@@ -60,6 +60,7 @@ static void dump_third_party_table(json_t *foreign, const char *line)
     g_auto(GStrv) words = g_strsplit(line, " ", 3);
     if (!g_regex_match_simple("^table (ip6?|inet) (?!" NFT_TABLE "$)\\w[\\w./-]*$", line, 0, 0))
         return;
+
     g_autofree char *tool = g_strconcat(words[1], "tables-nft-restore", NULL);
     g_autofree char *heading = g_strconcat("\n*", words[2], "\n", NULL);
     if (!strstr(wire_get_string(foreign, tool, ""), heading))
@@ -75,6 +76,7 @@ json_t *firewall_third_party_read(void)
     if (!program_run((const char *[]){"nft", "list", "tables", NULL}, SANDBOX_SECONDS, &tables,
                      NULL))
         return foreign;
+
     for (size_t i = 0; tools[i].save[0]; i++) {
         g_autofree char *legacy =
             tools[i].tables ? proc_read_attribute_file(AT_FDCWD, tools[i].tables) : NULL;
@@ -82,6 +84,7 @@ json_t *firewall_third_party_read(void)
                             : !tools[i].family || strstr(tables, tools[i].family))
             append_ruleset_dump(foreign, tools[i].restore[0], tools[i].save);
     }
+
     SPLIT_EACH (line, tables, "\n")
         dump_third_party_table(foreign, line);
     return foreign;
@@ -123,16 +126,22 @@ static void append_ip_commands_for_link(GString *lines, const char *name, const 
                                         const json_t *foreign, json_t *uplinks)
 {
     g_auto(GStrv) addresses = net_kernel_addresses(link, NULL);
-    const char *group = WIRE_OR(ip_link(link), group, "default");
+    const IpLink info = ip_link(link);
+    const char *group = WIRE_OR(info, group, "default");
     gboolean is_loopback = g_str_equal(name, "lo");
-    if (!is_safe_name(name) || (ip_link(link).given.master && net_kernel_is_tap_or_veth(link) &&
-                                !strstr(wire_get_string(foreign, "nft", ""), name)))
+
+    if (!is_safe_name(name))
         return;
+    if (info.given.master && net_kernel_is_tap_or_veth(link) &&
+        !strstr(wire_get_string(foreign, "nft", ""), name))
+        return;
+
     if (!is_loopback)
         g_string_append_printf(
             lines, "link add name %s address " SANDBOX_MAC " group %s type bridge\n", name,
             group);
     g_string_append_printf(lines, "link set dev %s arp off up\n", name);
+
     for (char **address = addresses; *address; address++) {
         const char *family = net_address_family(*address);
         g_string_append_printf(lines, "address replace %s dev %s%s\n", *address, name,
@@ -153,16 +162,20 @@ static const char *default_route_cidr(const char *family)
  * the main one, except for their default routes. */
 static void append_route_command(GString *lines, const json_t *route, json_t *uplinks)
 {
-    const json_t *hop = json_array_get(ip_route(route).nexthops, 0);
-    const char *link = ip_route(hop ? hop : route).dev;
-    const char *target = ip_route(route).dst, *family = net_kernel_route_family(route);
+    const IpRoute info = ip_route(route);
+    const json_t *hop = json_array_get(info.nexthops, 0);
+    const char *link = hop ? ip_route(hop).dev : info.dev;
+    const char *target = info.dst, *family = net_kernel_route_family(route);
     gboolean is_default = g_str_equal(target, "default");
-    if (ip_route(route).given.type || !is_safe_name(link) ||
-        g_str_has_prefix(target, "fe80:") || (is_default && ip_route(route).given.table))
+
+    if (info.given.type || !is_safe_name(link) || g_str_has_prefix(target, "fe80:"))
         return;
+    if (is_default && info.given.table)
+        return;
+
     g_string_append_printf(lines, "route replace %s dev %s metric %u\n",
                            is_default ? default_route_cidr(family) : target, link,
-                           (guint)ip_route(route).metric);
+                           (guint)info.metric);
     if (is_default && !json_object_get(uplinks, family))
         wire_set_nonempty_string(uplinks, family, link);
 }
@@ -174,15 +187,19 @@ static char *build_network_commands(const FirewallSandbox *sandbox, const json_t
 {
     GString *lines = g_string_new(NULL);
     g_autoptr(json_t) guesses = json_object(), uplinks = json_object();
-    JSON_MEMBERS (name, link, net_kernel(kernel).links)
+    const NetKernel network = net_kernel(kernel);
+
+    JSON_MEMBERS (name, link, network.links)
         append_ip_commands_for_link(lines, name, link, sandbox->foreign, guesses);
-    JSON_EACH (route, net_kernel(kernel).routes)
+    JSON_EACH (route, network.routes)
         append_route_command(lines, route, uplinks);
+
     JSON_MEMBERS (family, link, sandbox->assume_uplink ? guesses : NULL)
         if (!json_object_get(uplinks, family))
             g_string_append_printf(lines, "route replace %s dev %s\n",
                                    default_route_cidr(family), json_string_value(link));
     (void)json_object_update_missing(uplinks, guesses);
+
     WIRE_EACH (firewall_probe_of, probe, probes)
         if (g_strcmp0(probe.in, FIREWALL_UPLINK) == 0)
             (void)json_object_set(probe.json, "in",
@@ -218,17 +235,21 @@ static gboolean copy_network_and_rules_to_netns(const Model *model, GError **err
         sandbox_sysctl(off[i], FALSE);
     sandbox_sysctl("ipv4/ip_forward", model->forwards);
     sandbox_sysctl("ipv6/conf/all/forwarding", model->forwards6);
+
     /* Ignore errors: a route that cannot be copied affects only the test packets using it. */
     (void)program_run_with_input((const char *[]){"ip", "-force", "-batch", "-", NULL},
                                  model->network, SANDBOX_SECONDS, NULL, NULL);
+
     for (size_t i = 0; i < G_N_ELEMENTS(tools); i++) {
         const char *rules = wire_get_string(model->foreign, tools[i].restore[0], NULL);
         if (rules &&
             !program_run_with_input(tools[i].restore, rules, SANDBOX_SECONDS, NULL, error))
             return FALSE;
     }
-    return !*model->own ||
-           program_run_with_input((const char *[]){"nft", "-f", "/dev/stdin", NULL}, model->own,
+
+    if (!*model->own)
+        return TRUE;
+    return program_run_with_input((const char *[]){"nft", "-f", "/dev/stdin", NULL}, model->own,
                                   SANDBOX_SECONDS, NULL, error);
 }
 
@@ -239,9 +260,10 @@ static json_t *trace_test_packets_in_new_netns(const Model *model, GError **erro
         return wire_fail_errno_null(error, WIRE_ERROR_UNAVAILABLE,
                                     "cannot create a network namespace");
 
-    json_t *paths = copy_network_and_rules_to_netns(model, error)
-                        ? sandbox_inject_and_trace_packets(model->foreign, model->probes, error)
-                        : NULL;
+    json_t *paths = NULL;
+    if (copy_network_and_rules_to_netns(model, error))
+        paths = sandbox_inject_and_trace_packets(model->foreign, model->probes, error);
+
     if (setns(home, CLONE_NEWNET) < 0)
         g_error("cannot return to the node's network namespace: %s", g_strerror(errno));
     return paths;
@@ -253,6 +275,7 @@ json_t *firewall_sandbox_trace(const FirewallSandbox *sandbox, const json_t *pro
     g_autoptr(json_t) kernel = net_kernel_read(error), placed = json_deep_copy(probes);
     if (!kernel)
         return NULL;
+
     g_autofree char *network = build_network_commands(sandbox, kernel, placed);
     g_autofree char *own = nft_print_loaded_rules(FIREWALL_VNET);
     const Model model = {
@@ -262,16 +285,19 @@ json_t *firewall_sandbox_trace(const FirewallSandbox *sandbox, const json_t *pro
         placed,
         proc_attribute_read_number(AT_FDCWD, SYSCTLS "ipv4/ip_forward", 0) != 0,
         proc_attribute_read_number(AT_FDCWD, SYSCTLS "ipv6/conf/all/forwarding", 0) != 0};
+
     g_autoptr(json_t) inputs = model_of_json(&model);
     g_autoptr(json_t) cached = sandbox->cache ? json_load_file(sandbox->cache, 0, NULL) : NULL;
     if (json_equal(inputs, json_array_get(cached, 0)))
         return json_incref(json_array_get(cached, 1));
+
     json_t *paths = trace_test_packets_in_new_netns(&model, error);
     gboolean has_policy_routing = FALSE;
     WIRE_EACH (ip_route, route, net_kernel(kernel).routes)
         has_policy_routing |= route.given.table && g_str_equal(route.dst, "default");
     JSON_EACH (path, has_policy_routing ? paths : NULL)
         wire_set_boolean(path, "policy_routing", TRUE);
+
     g_autoptr(json_t) both = paths ? json_pack("[O,O]", inputs, paths) : NULL;
     if (both && sandbox->cache)
         (void)net_state_file_write(sandbox->cache, both, NULL);

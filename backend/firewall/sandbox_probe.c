@@ -74,19 +74,21 @@ static int open_tap(const Tracer *tracer, const char *bridge, GError **error)
     int tap = (int)wire_get_integer(tracer->taps, bridge, -1);
     if (tap >= 0)
         return tap;
+
     tap = open("/dev/net/tun", O_RDWR | O_CLOEXEC);
     if (tap >= 0)
         wire_set_integer(tracer->taps, bridge, tap);
     if (tap < 0 || ioctl(tap, TUNSETIFF, &request) < 0)
         return wire_fail_errno_negative(error, WIRE_ERROR_UNAVAILABLE,
                                         "cannot create a tap device");
+
     g_autofree char *lines = g_strdup_printf(
         "link set dev %s master %s up\nlink set dev %s type bridge_slave hairpin on\n",
         request.ifr_name, bridge, request.ifr_name);
-    return program_run_with_input((const char *[]){"ip", "-batch", "-", NULL}, lines,
-                                  SANDBOX_SECONDS, NULL, error)
-               ? tap
-               : -1;
+    if (!program_run_with_input((const char *[]){"ip", "-batch", "-", NULL}, lines,
+                                SANDBOX_SECONDS, NULL, error))
+        return -1;
+    return tap;
 }
 
 typedef union {
@@ -108,6 +110,7 @@ static size_t build_ip_header(IpHeader *header, const Packet *packet, guint8 pro
         (void)inet_pton(AF_INET6, packet->dest, &header->v6.ip6_dst);
         return sizeof header->v6;
     }
+
     header->v4 = (struct ip){.ip_v = 4,
                              .ip_hl = sizeof(struct ip) / 4,
                              .ip_len = htons(sizeof(struct ip) + sizeof(struct tcphdr)),
@@ -115,6 +118,7 @@ static size_t build_ip_header(IpHeader *header, const Packet *packet, guint8 pro
                              .ip_p = protocol};
     (void)inet_pton(AF_INET, packet->source, &header->v4.ip_src);
     (void)inet_pton(AF_INET, packet->dest, &header->v4.ip_dst);
+
     for (size_t i = 0; i < G_N_ELEMENTS(header->words); i++)
         sum += header->words[i];
     header->v4.ip_sum = (guint16) ~(sum % G_MAXUINT16);
@@ -167,6 +171,7 @@ static gboolean inject_packet(const Tracer *tracer, const FirewallProbe *probe,
         {&payload, sizeof payload}};
     (void)ether_aton_r(probe->bridged ? "02:00:00:00:00:03" : SANDBOX_MAC,
                        (struct ether_addr *)frame.ether_dhost);
+
     sandbox_sysctl(is_ipv6 ? "bridge/bridge-nf-call-ip6tables"
                            : "bridge/bridge-nf-call-iptables",
                    probe->bridged);
@@ -174,10 +179,14 @@ static gboolean inject_packet(const Tracer *tracer, const FirewallProbe *probe,
         send_probe_packet_from_node(&header, parts + 1, is_ipv6);
     if (!if_nametoindex(packet->in))
         return TRUE;
+
     int tap = open_tap(tracer, packet->in, error);
-    return tap >= 0 && (writev(tap, parts, G_N_ELEMENTS(parts)) > 0 ||
-                        wire_fail_errno(error, WIRE_ERROR_FAILED,
-                                        "cannot inject a probe packet to test the firewall"));
+    if (tap < 0)
+        return FALSE;
+    if (writev(tap, parts, G_N_ELEMENTS(parts)) <= 0)
+        return wire_fail_errno(error, WIRE_ERROR_FAILED,
+                               "cannot inject a probe packet to test the firewall");
+    return TRUE;
 }
 
 /* ---- following a probe's trace events ---- */
@@ -187,6 +196,7 @@ static void read_headers(Packet *packet, struct nlattr *const *fields)
 {
     IpHeader header = {.v6.ip6_flow = 0};
     guint16 ports[2] = {0};
+
     (void)nla_memcpy(&header, fields[NFTA_TRACE_NETWORK_HEADER], sizeof header);
     gboolean is_ipv6 = header.v4.ip_v == 6;
     int family = is_ipv6 ? AF_INET6 : AF_INET;
@@ -194,10 +204,12 @@ static void read_headers(Packet *packet, struct nlattr *const *fields)
                     packet->source, sizeof packet->source);
     (void)inet_ntop(family, is_ipv6 ? (void *)&header.v6.ip6_dst : &header.v4.ip_dst,
                     packet->dest, sizeof packet->dest);
+
     if (nla_memcpy(ports, fields[NFTA_TRACE_TRANSPORT_HEADER], sizeof ports)) {
         packet->sport = ntohs(ports[0]);
         packet->dport = ntohs(ports[1]);
     }
+
     if (fields[NFTA_TRACE_OIF])
         (void)if_indextoname(ntohl(nla_get_u32(fields[NFTA_TRACE_OIF])), packet->out);
     (void)g_strlcpy(packet->base_chain, packet->chain, sizeof packet->base_chain);
@@ -211,10 +223,12 @@ static void read_trace_event(Packet *packet, struct nlmsghdr *event)
         head->nfgen_family == NFPROTO_BRIDGE || !fields[NFTA_TRACE_TABLE] ||
         !fields[NFTA_TRACE_CHAIN])
         return;
+
     const struct nlattr *verdict = fields[NFTA_TRACE_VERDICT];
     const struct nlattr *code =
         verdict ? nla_find(nla_data(verdict), nla_len(verdict), NFTA_VERDICT_CODE)
                 : fields[NFTA_TRACE_POLICY];
+
     packet->family = head->nfgen_family == NFPROTO_INET   ? "inet"
                      : head->nfgen_family == NFPROTO_IPV4 ? "ip"
                                                           : "ip6";
@@ -226,6 +240,7 @@ static void read_trace_event(Packet *packet, struct nlmsghdr *event)
     packet->mark = fields[NFTA_TRACE_MARK] ? ntohl(nla_get_u32(fields[NFTA_TRACE_MARK])) : 0;
     if (fields[NFTA_TRACE_NETWORK_HEADER])
         read_headers(packet, fields);
+
     if (code && (ntohl(nla_get_u32(code)) & NF_VERDICT_MASK) == NF_DROP)
         packet->stage = DROPPED;
     else if (g_str_equal(packet->table, OBSERVER) && !g_str_equal(packet->chain, "received"))
@@ -238,12 +253,14 @@ static gboolean inject_and_trace_packet(const Tracer *tracer, const FirewallProb
     struct nlmsghdr event[512];
     if (!inject_packet(tracer, probe, packet, error))
         return FALSE;
+
     while (recv(tracer->events, event, sizeof event, MSG_DONTWAIT) > 0)
         if (packet->stage < PASSED)
             read_trace_event(packet, event);
-    return errno == EAGAIN ||
-           wire_fail_errno(error, WIRE_ERROR_FAILED,
-                           "cannot read the trace of a firewall test packet");
+    if (errno != EAGAIN)
+        return wire_fail_errno(error, WIRE_ERROR_FAILED,
+                               "cannot read the trace of a firewall test packet");
+    return TRUE;
 }
 
 /* ---- explaining the result ---- */
@@ -255,6 +272,7 @@ static const char *identify_blocking_filter(const json_t *foreign, const Packet 
     gboolean has_legacy =
         json_object_get(foreign, strchr(packet->dest, ':') ? "ip6tables-legacy-restore"
                                                            : "iptables-legacy-restore") != NULL;
+
     if (packet->stage == PASSED)
         return NULL;
     if (packet->stage == RECEIVED || (packet->stage == ROUTED && !has_legacy))
@@ -265,9 +283,12 @@ static const char *identify_blocking_filter(const json_t *foreign, const Packet 
         (g_strcmp0(packet->family, "inet") == 0 || !g_str_equal(packet->table, "filter") ||
          !g_ascii_isupper(*packet->base_chain)))
         return g_str_equal(packet->table, "firewalld") ? "firewalld" : "nftables";
-    return firewall_grep_third_party_rules(foreign, "-j ufw6?-user-input")        ? "ufw"
-           : *packet->out && firewall_grep_third_party_rules(foreign, "^:DOCKER") ? "Docker"
-                                                                                  : "iptables";
+
+    if (firewall_grep_third_party_rules(foreign, "-j ufw6?-user-input"))
+        return "ufw";
+    if (*packet->out && firewall_grep_third_party_rules(foreign, "^:DOCKER"))
+        return "Docker";
+    return "iptables";
 }
 
 static char *describe_blocking_rule(const Packet *packet)
@@ -277,10 +298,12 @@ static char *describe_blocking_rule(const Packet *packet)
     g_autofree char *suffix =
                         g_strdup_printf(" # handle %" G_GUINT64_FORMAT "\n", packet->handle),
                     *listing = NULL;
+
     if (packet->stage != DROPPED)
         return g_strdup("a rule or policy of iptables-legacy");
     if (!packet->handle)
         return g_strdup_printf("the policy of chain %s", packet->chain);
+
     char *end =
         program_run(argv, SANDBOX_SECONDS, &listing, NULL) ? g_strrstr(listing, suffix) : NULL;
     const char *start = end ? g_strrstr_len(listing, end - listing, "\t") : NULL;
@@ -303,9 +326,10 @@ static Packet packet_new(const char *in, const char *source, int sport, const ch
 static gboolean is_dhcp_or_vxlan_packet(const FirewallProbe *probe)
 {
     const gint64 port = probe->port;
-    return probe->protocol == IPPROTO_UDP &&
-           (port == DHCP_SERVER || port == DHCP_CLIENT || port == DHCP6_SERVER ||
-            port == DHCP6_CLIENT || port == VXLAN_PORT);
+    if (probe->protocol != IPPROTO_UDP)
+        return FALSE;
+    return port == DHCP_SERVER || port == DHCP_CLIENT || port == DHCP6_SERVER ||
+           port == DHCP6_CLIENT || port == VXLAN_PORT;
 }
 
 static int choose_source_port(const FirewallProbe *probe, size_t index)
@@ -322,6 +346,7 @@ static json_t *trace_probe_packet_and_reply(const Tracer *tracer, const Firewall
     Packet packet = packet_new(probe->in, probe->source, sport, probe->dest, (int)probe->port);
     if (!inject_and_trace_packet(tracer, probe, &packet, error))
         return NULL;
+
     FirewallPath path = {probe->in,
                          *packet.out ? packet.out : NULL,
                          packet.source,
@@ -329,6 +354,7 @@ static json_t *trace_probe_packet_and_reply(const Tracer *tracer, const Firewall
                          has_ports ? packet.dport : probe->port,
                          packet.mark,
                          identify_blocking_filter(tracer->foreign, &packet)};
+
     /* Trace the reply too: another program's rules may let a connection through only one
      * way. */
     Packet reply =
@@ -344,6 +370,7 @@ static json_t *trace_probe_packet_and_reply(const Tracer *tracer, const Firewall
     }
     if (!firewall_is_blocked_by_third_party(&path))
         return firewall_path_json(&path);
+
     const Packet *blocked = reply.is_reply ? &reply : &packet;
     g_autofree char *chain =
         g_strjoin(" ", blocked->family, blocked->table, blocked->base_chain, NULL);
@@ -366,10 +393,12 @@ static json_t *trace_probe_packets(const Tracer *tracer, const json_t *probes, G
         return wire_fail_errno_null(error, WIRE_ERROR_UNAVAILABLE,
                                     "cannot subscribe to nftrace");
     (void)setsockopt(tracer->events, SOL_SOCKET, SO_RCVBUFFORCE, &(int){1 << 24}, sizeof(int));
+
     if (!program_run_with_input((const char *[]){"nft", "-f", "/dev/stdin", NULL}, observer,
                                 SANDBOX_SECONDS, NULL, error))
         return NULL;
     sandbox_sysctl("netfilter/nf_conntrack_checksum", FALSE);
+
     WIRE_EACH (firewall_probe_of, probe, probes) {
         json_t *path = trace_probe_packet_and_reply(
             tracer, &probe, choose_source_port(&probe, json_array_size(paths)), error);
@@ -388,6 +417,7 @@ json_t *sandbox_inject_and_trace_packets(const json_t *foreign, const json_t *pr
     if (events < 0)
         return wire_fail_errno_null(error, WIRE_ERROR_UNAVAILABLE,
                                     "cannot open a netfilter socket");
+
     json_t *paths = trace_probe_packets(&(Tracer){foreign, events, taps}, probes, error);
     JSON_MEMBERS (bridge, tap, taps)
         (void)close((int)json_integer_value(tap));

@@ -23,11 +23,13 @@ int firewall_protocol_number(const char *name)
     guint64 number;
     struct protoent entry, *found = NULL;
     char buffer[ENTRY_MAX];
+
     for (size_t i = 0; i < G_N_ELEMENTS(protocols); i++)
         if (g_ascii_strcasecmp(name, protocols[i].name) == 0)
             return protocols[i].number;
     if (g_ascii_string_to_unsigned(name, 10, 0, 255, &number, NULL))
         return (int)number;
+
     (void)getprotobyname_r(name, &entry, buffer, sizeof buffer, &found);
     return found && found->p_proto <= 255 ? found->p_proto : FIREWALL_ANY;
 }
@@ -62,6 +64,7 @@ static gboolean parse_port(const char *text, guint *port)
         *port = (guint)number;
         return TRUE;
     }
+
     (void)getservbyname_r(text, NULL, &entry, buffer, sizeof buffer, &found);
     if (found)
         *port = ntohs((guint16)found->s_port);
@@ -76,6 +79,7 @@ GArray *firewall_ports_parse(const char *text)
         FirewallPorts ports;
         if (colon)
             *colon = '\0';
+
         if (!parse_port(item, &ports.first) ||
             !parse_port(colon ? colon + 1 : item, &ports.last) || ports.first > ports.last)
             return NULL;
@@ -169,6 +173,7 @@ gboolean firewall_icmp_parse(int protocol, const char *text, int *type, int *cod
         row++;
     if (!row->name && !g_ascii_string_to_unsigned(text, 10, 0, 255, &number, NULL))
         return FALSE;
+
     *type = row->name ? row->type : (int)number;
     *code = row->name ? row->code : FIREWALL_ANY;
     return TRUE;
