@@ -1,5 +1,6 @@
 #include "backend/vnet/apply_private.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/error.h"
 #include "backend/base/proc.h"
 #include "backend/base/program.h"
@@ -20,17 +21,24 @@ gboolean vnet_routed_subnet6_is_within(const Vnet *vnet, const char *subnet)
            subnet_prefix_length(subnet) < subnet_prefix_length(vnet->subnet6);
 }
 
+static gboolean conflicts_with_node_address(const Vnet *vnet, const char *address)
+{
+    if (subnet_overlaps(address, vnet->subnet) || vnet_contains_address(vnet, address))
+        return TRUE;
+    if (!subnet_overlaps(address, vnet->subnet6))
+        return FALSE;
+    return !vnet_routed_subnet6_is_within(vnet, address) ||
+           net_address_in_subnet(address, vnet->subnet6);
+}
+
 char *vnet_find_subnet_conflict(const json_t *config, const Vnet *vnet, const GPtrArray *links)
 {
     if (!vnet_is_routed_by_node(config, vnet))
         return NULL;
+
     PTR_EACH (const NetLink, link, links)
         for (char **address = link->addresses; !link->vnet && *address; address++)
-            if (subnet_overlaps(*address, vnet->subnet) ||
-                vnet_contains_address(vnet, *address) ||
-                (subnet_overlaps(*address, vnet->subnet6) &&
-                 (!vnet_routed_subnet6_is_within(vnet, *address) ||
-                  net_address_in_subnet(*address, vnet->subnet6))))
+            if (conflicts_with_node_address(vnet, *address))
                 return g_strdup_printf("%s on %s", *address, link->name);
     return NULL;
 }
@@ -84,6 +92,7 @@ static gboolean install_neighbour_entries(const VnetApplyContext *work, const ch
     g_autoptr(json_t) missing = json_object(), networks = json_object();
     g_autoptr(GString) lines = g_string_new(NULL);
     g_autofree char *output = NULL;
+
     JSON_MEMBERS (name, json, vnet_get_definitions(work->plan->config)) {
         const Vnet vnet = vnet_of(json);
         if (vnet.tag && vnet_gateway_is_zone_router(&vnet, zone) &&
@@ -92,15 +101,19 @@ static gboolean install_neighbour_entries(const VnetApplyContext *work, const ch
     }
     if (json_object_size(networks) == 0)
         return TRUE;
+
     WIRE_EACH (vnet_host_of, host, work->plan->hosts) {
         g_autofree char *key = g_strdup_printf("%s dev %s", host.address, host.vnet);
         if (json_object_get(networks, host.vnet))
             wire_set_nonempty_string(missing, key, host.mac);
     }
+
     g_auto(VnetNamespaceGuard) home = -1;
-    if (!vnet_enter_namespace(zone, &home, error) ||
-        !program_run(argv, VNET_PROGRAM_SECONDS, &output, error))
+    if (!vnet_enter_namespace(zone, &home, error))
         return FALSE;
+    if (!program_run(argv, VNET_PROGRAM_SECONDS, &output, error))
+        return FALSE;
+
     g_autoptr(json_t) present = json_loads(output, 0, NULL);
     WIRE_EACH (ip_neighbour, entry, present) {
         g_autofree char *key = g_strdup_printf("%s dev %s", entry.dst, entry.dev);
@@ -113,6 +126,7 @@ static gboolean install_neighbour_entries(const VnetApplyContext *work, const ch
     JSON_MEMBERS (key, mac, missing)
         g_string_append_printf(lines, "neighbour replace %s lladdr %s nud permanent\n", key,
                                json_string_value(mac));
+
     return vnet_run_iproute2_batch("ip", lines, error);
 }
 
@@ -127,6 +141,7 @@ static json_t *ensure_netns_for_each_zone(VnetApplyContext *work)
         if (g_str_equal(zone, VNET_DEFAULT_ZONE) ||
             !vnet_zone_get_features_in_use(work->plan, zone).served)
             continue;
+
         if (vnet_namespace_ensure(zone, &identity, &error))
             wire_set_integer(identities, zone, identity);
         else
@@ -139,12 +154,15 @@ static json_t *ensure_netns_for_each_zone(VnetApplyContext *work)
  * with a matching name is left alone. */
 static void remove_obsolete_routers(const json_t *identities)
 {
-    DIR_EACH (file, VNET_RUN) {
+    /* If the directory cannot be read, the routers stay until the next run. */
+    g_autoptr(GPtrArray) files = directory_list(VNET_RUN, NULL);
+    PTR_EACH (const char, file, files) {
         g_autofree char *zone = g_str_has_suffix(file, ".conf")
                                     ? g_strndup(file, strlen(file) - strlen(".conf"))
                                     : NULL;
         if (!zone || g_str_equal(zone, VNET_DEFAULT_ZONE) || json_object_get(identities, zone))
             continue;
+
         g_autofree char *name = g_strconcat(VNET_NAMESPACE_PREFIX, zone, NULL);
         const char *argv[] = {"ip", "netns", "delete", name, NULL};
         int none;
@@ -161,6 +179,7 @@ static gboolean exclude_vnets_with_busy_dns_port(VnetApplyContext *work, GString
     const gsize before = config->len;
     g_autoptr(GArray) udp = vnet_list_host_listening_sockets(TRUE, NULL),
                       tcp = vnet_list_host_listening_sockets(FALSE, NULL);
+
     JSON_MEMBERS (name, json, vnet_get_definitions(work->plan->config))
         for (VnetFamily family = 0; family < VNET_FAMILIES; family++) {
             const Vnet vnet = vnet_of(json);
@@ -171,6 +190,7 @@ static gboolean exclude_vnets_with_busy_dns_port(VnetApplyContext *work, GString
                 !(vnet_find_forwarded_port_in_use(udp, &dns) ||
                   vnet_find_forwarded_port_in_use(tcp, &dns)))
                 continue;
+
             wire_error_set(
                 &error, WIRE_ERROR_BUSY,
                 "the network has no DHCP or DNS, because another program uses port 53 of %s: "
@@ -179,6 +199,7 @@ static gboolean exclude_vnets_with_busy_dns_port(VnetApplyContext *work, GString
             vnet_apply_save_first_error(work, name, error);
             g_string_append_printf(config, "except-interface=%s\n", name);
         }
+
     return config->len > before;
 }
 
@@ -190,22 +211,34 @@ static gboolean run_dnsmasq(VnetApplyContext *work, const char *zone, guint64 id
     g_autoptr(GError) failure = NULL;
     if (vnet_dnsmasq_reconcile(zone, config, identity, process, &failure))
         return TRUE;
+
     g_autoptr(GString) fewer = g_string_new(config);
-    return g_str_equal(zone, VNET_DEFAULT_ZONE) && exclude_vnets_with_busy_dns_port(work, fewer)
-               ? vnet_dnsmasq_reconcile(zone, fewer->str, identity, process, error)
-               : wire_pass(error, &failure);
+    if (!g_str_equal(zone, VNET_DEFAULT_ZONE) || !exclude_vnets_with_busy_dns_port(work, fewer))
+        return wire_pass(error, &failure);
+    return vnet_dnsmasq_reconcile(zone, fewer->str, identity, process, error);
+}
+
+static gboolean set_up_zone_routing(VnetApplyContext *work, const char *zone, GError **error)
+{
+    if (!install_neighbour_entries(work, zone, error))
+        return FALSE;
+    if (!vnet_apply_host_routes(work, zone, error))
+        return FALSE;
+
+    const VnetZoneUse use = vnet_zone_get_features_in_use(work->plan, zone);
+    for (VnetFamily family = 0; family < VNET_FAMILIES; family++)
+        if (use.exposed[family] && !vnet_forwarding_enable(family, error))
+            return FALSE;
+    return TRUE;
 }
 
 static void start_zone_services(VnetApplyContext *work, const char *zone, guint64 identity)
 {
-    const VnetZoneUse use = vnet_zone_get_features_in_use(work->plan, zone);
     g_autoptr(GError) error = NULL;
     int process = 0;
+
     if (!run_dnsmasq(work, zone, identity, &process, &error) ||
-        !install_neighbour_entries(work, zone, &error) ||
-        !vnet_apply_host_routes(work, zone, &error) ||
-        (use.exposed[VNET_IPV4] && !vnet_forwarding_enable(VNET_IPV4, &error)) ||
-        (use.exposed[VNET_IPV6] && !vnet_forwarding_enable(VNET_IPV6, &error)))
+        !set_up_zone_routing(work, zone, &error))
         vnet_apply_record_zone_error(work, zone, error);
     if (process)
         json_array_append_new(work->processes, json_integer(process));
@@ -247,7 +280,11 @@ gboolean vnet_has_new_docker_named_link(const VnetOutcome *outcome)
 {
     if (!outcome->lookalikes.items) /* applying the vnets failed, so a retry is due anyway */
         return FALSE;
-    DIR_EACH (name, "/sys/class/net")
+
+    g_autoptr(GPtrArray) names = directory_list("/sys/class/net", NULL);
+    if (!names)
+        return TRUE; /* there may be one */
+    PTR_EACH (const char, name, names)
         if (is_docker_lookalike_name(name) && !wire_strings_contain(outcome->lookalikes, name))
             return TRUE;
     return FALSE;
@@ -259,6 +296,7 @@ static void list_links_to_block_forwarding(VnetLocal *local, const GPtrArray *li
     local->guarded[family] = json_array();
     if (!vnet_manages_ip_forwarding(family))
         return;
+
     PTR_EACH (const NetLink, link, links) {
         if (link->vnet || link->type == NET_LINK_LOOPBACK || !has_global_address(link, family))
             continue;
@@ -295,8 +333,10 @@ static void split_range_by_used_ports(VnetForward forward, const GArray *listene
 {
     int used = vnet_find_forwarded_port_in_use(listeners, &forward),
         last = vnet_forward_last_port(&forward);
+
     const VnetForward part = used ? narrow_forward_to_ports(forward, used, used) : forward;
     json_array_append_new(used ? taken : free, vnet_forward_of_json(&part));
+
     if (used > forward.port)
         split_range_by_used_ports(narrow_forward_to_ports(forward, forward.port, used - 1),
                                   listeners, free, taken);
@@ -315,6 +355,7 @@ static void split_forwards_by_port_conflict(const VnetPlan *plan, const GPtrArra
         GArray **ports = is_udp ? &udp : &tcp;
         if (!is_port_forward_to_local_guest(plan, &forward))
             continue;
+
         if (!*ports)
             *ports = vnet_list_host_listening_sockets(is_udp, links);
         split_range_by_used_ports(forward, *ports, free, taken);
@@ -327,11 +368,13 @@ static VnetLocal probe_local_node(const VnetPlan *plan, const GPtrArray *links, 
 {
     VnetLocal local = {.forwards = json_array(), .lookalikes = json_array()};
     g_autoptr(json_t) doubtful = json_array();
+
     split_forwards_by_port_conflict(plan, links, vnet_get_port_forwards(plan->config),
                                     local.forwards, doubtful);
     if (json_array_size(doubtful))
         g_usleep(RECHECK_MS * 1000UL);
     split_forwards_by_port_conflict(plan, links, doubtful, local.forwards, taken);
+
     for (VnetFamily family = 0; family < VNET_FAMILIES; family++)
         list_links_to_block_forwarding(&local, links, family);
     PTR_EACH (const NetLink, link, links)
@@ -350,6 +393,7 @@ static void find_isolated_ports(const VnetPlan *plan, VnetLocal *local, const GP
         if (!local->isolated &&
             nft_check_kernel_accepts_rule(NFT_BRIDGE, NULL, "meta ibrname \"a\" drop", NULL))
             return;
+
         if (!local->isolated)
             local->isolated = json_array();
         json_t *ports = json_object();
@@ -408,6 +452,7 @@ static json_t *find_hairpin_ports(const VnetPlan *plan, VnetLocal *local,
         if (vnet_is_in_zone(&vnet, VNET_DEFAULT_ZONE))
             json_object_set_new(bridges, forward.vnet, json_object());
     }
+
     local->hairpins = json_array();
     PTR_EACH (const NetLink, port, links) {
         json_t *ports = json_object_get(bridges, port->master);
@@ -435,7 +480,11 @@ gboolean vnet_has_new_bridge_port(const VnetOutcome *outcome)
 {
     JSON_MEMBERS (bridge, known, outcome->ports) {
         g_autofree char *path = g_build_filename("/sys/class/net", bridge, "brif", NULL);
-        DIR_EACH (port, path)
+        g_autoptr(GPtrArray) ports = directory_list(path, NULL);
+        if (!ports)
+            return TRUE; /* there may be one */
+
+        PTR_EACH (const char, port, ports)
             if (g_utf8_validate(port, -1, NULL) && !json_object_get(known, port))
                 return TRUE;
     }
@@ -461,18 +510,21 @@ static void report_busy_ports_and_flush_conntrack(VnetApplyContext *work,
                                                   const VnetLocal *local, const json_t *taken)
 {
     g_autoptr(GError) failure = NULL;
+
     WIRE_EACH (vnet_forward_of, forward, taken) {
         g_autoptr(GError) error = NULL;
         const VnetForward whole =
             vnet_forward_of(vnet_find_forward(work->plan->config, &forward));
         if (vnet_is_ephemeral_udp_port(&whole, (int)forward.port))
             continue;
+
         wire_error_set(&error, WIRE_ERROR_BUSY,
                        "%s port %d is not forwarded, since the node listens on it itself: "
                        "forward another, or stop that service",
                        forward.protocol, (int)forward.port);
         vnet_apply_save_first_error(work, forward.vnet, error);
     }
+
     if (!vnet_flows_flush_stale(work, local, &failure))
         vnet_apply_record_zone_error(work, VNET_DEFAULT_ZONE, failure);
 }
@@ -486,28 +538,35 @@ json_t *vnet_apply(const VnetPlan *plan, GError **error)
     VnetApplyContext work = {plan, present, problems, links, processes};
     if (!present)
         return NULL;
+
     g_auto(VnetLocal) local = probe_local_node(plan, present, taken);
     g_autoptr(json_t) ports = find_hairpin_ports(plan, &local, present);
     find_isolated_ports(plan, &local, present, ports);
+
     /* Give up IP forwarding before removing the firewall rules that restrict it. */
     for (VnetFamily family = 0; family < VNET_FAMILIES; family++)
         if (!vnet_forwarding_is_needed(plan->config, family)) {
             vnet_forwarding_undo_enable(family, local.has_tools[family]);
             json_array_clear(local.guarded[family]);
         }
+
     if (has_any && !load_vnet_nft_rules(plan, &local, error))
         return NULL;
+
     g_autoptr(json_t) identities = ensure_netns_for_each_zone(&work);
     if (!vnet_links_apply(&work, identities, error))
         return NULL;
     remove_obsolete_routers(identities);
+
     start_zone_services(&work, VNET_DEFAULT_ZONE, 0);
     JSON_MEMBERS (zone, identity, identities)
         start_zone_services(&work, zone, (guint64)json_integer_value(identity));
+
     if (!has_any && !load_vnet_nft_rules(plan, &local, error))
         return NULL;
     enable_hairpin_ports(&local);
     report_busy_ports_and_flush_conntrack(&work, &local, taken);
+
     return vnet_outcome_of_json(
         &(VnetOutcome){.problems = problems,
                        .links = wire_strings_from_json(links),

@@ -19,6 +19,7 @@ static gboolean check_options_for_vnet_kind(const json_t *config, const Vnet *vn
     if (!kind)
         return wire_fail_field(error, WIRE_ERROR_VERSION, "kind",
                                "networks of the kind %s need a newer Gantry", vnet->kind);
+
     const struct {
         const char *name;
         gboolean given, belongs;
@@ -29,6 +30,7 @@ static gboolean check_options_for_vnet_kind(const json_t *config, const Vnet *vn
                    {"service_tag", vnet->service_tag != 0, kind->is_stacked, "the outer VLAN"},
                    {"service_protocol", vnet->service_protocol != NULL, kind->is_stacked},
                    {"link", vnet->link != 0, kind->is_tunneled}};
+
     for (size_t i = 0; i < G_N_ELEMENTS(options); i++) {
         g_autofree char *dashed = g_strdelimit(g_strdup(options[i].name), "_", '-');
         if (options[i].given && !options[i].belongs)
@@ -42,17 +44,21 @@ static gboolean check_options_for_vnet_kind(const json_t *config, const Vnet *vn
                                    "a network of the kind %s needs --%s: %s", vnet->kind,
                                    dashed, options[i].required);
     }
+
     if (vnet->tag > kind->tag_max)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "tag",
                                "the tag of a network of the kind %s must be from 1 to %d",
                                kind->name, (int)kind->tag_max);
-    return !vnet->parent ||
-           (g_regex_match_simple("^\\w[\\w.-]{0,14}$", vnet->parent,
-                                 G_REGEX_RAW | G_REGEX_DOLLAR_ENDONLY, 0) &&
-            !vnet_find(config, vnet->parent, NULL)) ||
-           wire_fail_field(error, WIRE_ERROR_PARAMS, "parent",
-                           "'%s' can't be a parent: name a bridge, bond or NIC of the nodes",
-                           vnet->parent);
+
+    if (!vnet->parent)
+        return TRUE;
+    const gboolean is_link_name = g_regex_match_simple("^\\w[\\w.-]{0,14}$", vnet->parent,
+                                                       G_REGEX_RAW | G_REGEX_DOLLAR_ENDONLY, 0);
+    if (!is_link_name || vnet_find(config, vnet->parent, NULL))
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, "parent",
+            "'%s' can't be a parent: name a bridge, bond or NIC of the nodes", vnet->parent);
+    return TRUE;
 }
 
 static const char *find_overlapping_reserved_subnet(const char *subnet)
@@ -71,9 +77,13 @@ static gboolean check_subnet(const Vnet *vnet, VnetFamily family, GError **error
     static const guint shortest[] = {8, 64}, longest[] = {30, 120};
     const char *subnet = vnet_subnet(vnet, family), *gateway = vnet_gateway(vnet, family);
     const char *field = subnet_fields[family];
+
+    if (!subnet && gateway)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, gateway_fields[family],
+                               "the gateway %s needs a --%s", gateway, field);
     if (!subnet)
-        return !gateway || wire_fail_field(error, WIRE_ERROR_PARAMS, gateway_fields[family],
-                                           "the gateway %s needs a --%s", gateway, field);
+        return TRUE;
+
     if (subnet_prefix_length(subnet) < shortest[family] ||
         subnet_prefix_length(subnet) > longest[family])
         return wire_fail_field(
@@ -84,10 +94,12 @@ static gboolean check_subnet(const Vnet *vnet, VnetFamily family, GError **error
         return wire_fail_field(error, WIRE_ERROR_PARAMS, field,
                                "%s can't be a subnet: %s is reserved", subnet,
                                find_overlapping_reserved_subnet(subnet));
-    return !gateway || subnet_contains_host_address(subnet, gateway) ||
-           wire_fail_field(error, WIRE_ERROR_PARAMS, gateway_fields[family],
-                           "the gateway %s is not a host address of the subnet %s", gateway,
-                           subnet);
+
+    if (gateway && !subnet_contains_host_address(subnet, gateway))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, gateway_fields[family],
+                               "the gateway %s is not a host address of the subnet %s", gateway,
+                               subnet);
+    return TRUE;
 }
 
 static gboolean check_nameserver(const char *field, const char *address, int family,
@@ -110,6 +122,7 @@ static gboolean check_routed_addresses(const Vnet *vnet, GError **error)
             return wire_fail_field(error, WIRE_ERROR_PARAMS, "routed_addresses",
                                    "'%s' is not a single host address, such as 203.0.113.50",
                                    text);
+
         if (!vnet_has_node_gateway(vnet) || !vnet_subnet(vnet, family) ||
             subnet_overlaps(vnet_subnet(vnet, family), host))
             return wire_fail_field(
@@ -145,9 +158,11 @@ static gboolean check_vnet_routing_options(const json_t *config, const char *nam
                                vnet->subnet || vnet->subnet6
                                    ? "the nodes to act as the router: add --router node"
                                    : "a --subnet");
+
     if (vnet->subnet6 && vnet->mtu && vnet->mtu < IPV6_MTU_MIN)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "mtu",
                                "IPv6 needs an MTU of at least %d", IPV6_MTU_MIN);
+
     WIRE_EACH (vnet_forward_of, forward, vnet_get_port_forwards(config))
         if (g_strcmp0(forward.vnet, name) == 0 && !vnet_is_routed_by_node(config, vnet))
             return wire_fail(error, WIRE_ERROR_STATE,
@@ -195,14 +210,17 @@ static gboolean check_no_vnet_conflict(const json_t *config, const char *name, c
                                "address %s would be routed to both %s and %s: remove it from "
                                "one of these networks",
                                shared, name, other_name);
+
     if (have_same_vlan_tag(vnet, other))
         return wire_fail_field(error, WIRE_ERROR_STATE, "tag",
                                "network %s would have the same tag as %s: choose another tag",
                                name, other_name);
+
     for (VnetFamily family = 0; family < VNET_FAMILIES; family++) {
         const char *own = vnet_subnet(vnet, family), *theirs = vnet_subnet(other, family);
         if (!subnet_overlaps(own, theirs))
             continue;
+
         if (vnet_is_in_zone(vnet, other->zone))
             return wire_fail_field(error, WIRE_ERROR_STATE, subnet_fields[family],
                                    "subnet %s of %s overlaps %s of %s in the zone %s: choose "
@@ -222,13 +240,26 @@ static gboolean check_no_vnet_conflict(const json_t *config, const char *name, c
 gboolean vnet_config_check(const json_t *config, const char *name, GError **error)
 {
     const Vnet vnet = vnet_of(vnet_find(config, name, NULL));
-    if (!check_options_for_vnet_kind(config, &vnet, error) ||
-        !check_subnet(&vnet, VNET_IPV4, error) || !check_subnet(&vnet, VNET_IPV6, error) ||
-        !check_vnet_routing_options(config, name, &vnet, error) ||
-        !check_routed_addresses(&vnet, error) || !check_allowed_sources(&vnet, error) ||
-        !check_nameserver("nameserver", vnet.nameserver, AF_INET, error) ||
-        !check_nameserver("nameserver6", vnet.nameserver6, AF_INET6, error))
+
+    if (!check_options_for_vnet_kind(config, &vnet, error))
         return FALSE;
+    if (!check_subnet(&vnet, VNET_IPV4, error))
+        return FALSE;
+    if (!check_subnet(&vnet, VNET_IPV6, error))
+        return FALSE;
+
+    if (!check_vnet_routing_options(config, name, &vnet, error))
+        return FALSE;
+    if (!check_routed_addresses(&vnet, error))
+        return FALSE;
+    if (!check_allowed_sources(&vnet, error))
+        return FALSE;
+
+    if (!check_nameserver("nameserver", vnet.nameserver, AF_INET, error))
+        return FALSE;
+    if (!check_nameserver("nameserver6", vnet.nameserver6, AF_INET6, error))
+        return FALSE;
+
     JSON_MEMBERS (other_name, json, vnet_get_definitions(config)) {
         const Vnet other = vnet_of(json);
         if (!g_str_equal(other_name, name) &&

@@ -72,11 +72,11 @@ json_t *vnet_get_port_forwards(const json_t *config)
 json_t *vnet_find(const json_t *config, const char *name, GError **error)
 {
     json_t *found = json_object_get(vnet_get_definitions(config), name);
-    return found
-               ? found
-               : wire_fail_remedy_null(
-                     error, REMEDY("vnet.list"), WIRE_ERROR_NOT_FOUND, "vnet",
-                     "virtual network '%s' does not exist: 'gantry vnet ls' lists them", name);
+    if (!found)
+        return wire_fail_remedy_null(
+            error, REMEDY("vnet.list"), WIRE_ERROR_NOT_FOUND, "vnet",
+            "virtual network '%s' does not exist: 'gantry vnet ls' lists them", name);
+    return found;
 }
 
 gboolean vnet_has_node_gateway(const Vnet *vnet)
@@ -107,22 +107,27 @@ static gboolean vnet_has_port_forward(const json_t *config, const Vnet *vnet)
 
 gboolean vnet_is_routed_by_node(const json_t *config, const Vnet *vnet)
 {
-    return vnet_has_node_gateway(vnet) &&
-           (vnet->nat || vnet->routed || vnet->routed_addresses.count ||
-            vnet->allow_from.count || vnet_is_in_zone(vnet, VNET_DEFAULT_ZONE) ||
-            vnet_zone_of(json_object_get(vnet_zones(config), vnet->zone)).allow.count > 0 ||
-            vnet_has_port_forward(config, vnet));
+    if (!vnet_has_node_gateway(vnet))
+        return FALSE;
+    if (vnet->nat || vnet->routed || vnet->routed_addresses.count || vnet->allow_from.count)
+        return TRUE;
+    if (vnet_is_in_zone(vnet, VNET_DEFAULT_ZONE))
+        return TRUE;
+
+    const VnetZone zone = vnet_zone_of(json_object_get(vnet_zones(config), vnet->zone));
+    return zone.allow.count > 0 || vnet_has_port_forward(config, vnet);
 }
 
 json_t *vnet_find_forward(const json_t *config, const VnetForward *wanted)
 {
-    WIRE_EACH (vnet_forward_of, one, vnet_get_port_forwards(config))
-        if ((vnet_forward_has_port(&one, wanted->port) ||
-             vnet_forward_has_port(wanted, one.port)) &&
-            g_strcmp0(one.protocol, wanted->protocol) == 0 &&
-            (!one.address || !wanted->address ||
-             net_address_equal(one.address, wanted->address)))
+    WIRE_EACH (vnet_forward_of, one, vnet_get_port_forwards(config)) {
+        const gboolean ports_overlap = vnet_forward_has_port(&one, wanted->port) ||
+                                       vnet_forward_has_port(wanted, one.port);
+        if (!ports_overlap || g_strcmp0(one.protocol, wanted->protocol) != 0)
+            continue;
+        if (!one.address || !wanted->address || net_address_equal(one.address, wanted->address))
             return one.json;
+    }
     return NULL;
 }
 

@@ -16,12 +16,14 @@ static void append_dnsmasq_host_lines(GString *out, const VnetPlan *plan, const 
     JSON_EACH (one, plan->hosts) {
         if (g_strcmp0(wire_get_string(one, "vnet", NULL), network) != 0)
             continue;
+
         const VnetHost host = vnet_host_of(one);
         const char *before = wire_get_string(by_mac, host.mac, "");
         if (strchr(host.address, ':'))
             wire_set_string_printf(by_mac, host.mac, "%s,[%s]", before, host.address);
         else if (!strchr(before, '.'))
             wire_set_string_printf(by_mac, host.mac, ",%s%s", host.address, before);
+
         /* Validate the name: other users' guests may have any. A name with dots is registered
          * only within the network's domain, so it cannot shadow an external one. */
         if (host.name &&
@@ -33,6 +35,7 @@ static void append_dnsmasq_host_lines(GString *out, const VnetPlan *plan, const 
                                    network, strchr(host.name, '.') ? "" : host.name,
                                    strchr(host.name, '.') ? "" : ",", host.address);
     }
+
     JSON_MEMBERS (mac, addresses, by_mac)
         g_string_append_printf(out, "dhcp-host=%s%s\n", mac, json_string_value(addresses));
 }
@@ -42,6 +45,7 @@ static void append_network_config(GString *out, const VnetPlan *plan, const char
 {
     int id = (int)vnet->id, mtu = vnet_get_planned_mtu(plan, name);
     g_string_append_printf(out, "\ninterface=%s\n", name);
+
     if (vnet->subnet) {
         g_autofree char *base = subnet_strip_prefix(vnet->subnet),
                         *mask = subnet_mask(vnet->subnet);
@@ -54,6 +58,7 @@ static void append_network_config(GString *out, const VnetPlan *plan, const char
             g_string_append_printf(out, "dhcp-option=tag:v%d,option:dns-server,%s\n", id,
                                    vnet->nameserver);
     }
+
     if (vnet->subnet6) {
         g_autofree char *base = subnet_strip_prefix(vnet->subnet6);
         g_string_append_printf(out,
@@ -65,6 +70,7 @@ static void append_network_config(GString *out, const VnetPlan *plan, const char
                                vnet->nameserver6 ? vnet->nameserver6 : vnet->gateway6, id,
                                name);
     }
+
     append_dnsmasq_host_lines(out, plan, name);
 }
 
@@ -93,6 +99,7 @@ char *vnet_dnsmasq_config(const VnetPlan *plan, const char *zone)
         "bind-dynamic\nexcept-interface=lo\nno-hosts\ndomain-needed\nlocalise-queries\n"
         "dhcp-authoritative\ndhcp-ignore-names\ndhcp-lease-max=1000000\n"
         "dhcp-duid=0,67:61:6e:74:72:79\nno-ping\nquiet-dhcp\nquiet-dhcp6\nquiet-ra\n");
+
     if (g_str_equal(zone, VNET_DEFAULT_ZONE))
         needed |= add_dns_listeners_for_zone_routers(out, plan);
     else if (use.outside)
@@ -100,6 +107,7 @@ char *vnet_dnsmasq_config(const VnetPlan *plan, const char *zone)
                                transit.node[VNET_IPV4]);
     else
         g_string_append(out, "no-resolv\nlocal=/#/\n");
+
     JSON_MEMBERS (name, json, vnet_get_definitions(plan->config)) {
         const Vnet vnet = vnet_of(json);
         gboolean own = vnet_gateway_is_zone_router(&vnet, zone);
@@ -109,5 +117,6 @@ char *vnet_dnsmasq_config(const VnetPlan *plan, const char *zone)
         if (own || (use.outside && vnet_is_in_zone(&vnet, VNET_DEFAULT_ZONE)))
             g_string_append_printf(out, "local=/%s" VNET_DOMAIN "/\n", name);
     }
+
     return needed ? g_string_free(g_steal_pointer(&out), FALSE) : NULL;
 }

@@ -44,6 +44,7 @@ static void merge_settings(json_t *object, const WireMember *members, const json
         json_t *value = json_object_get(settings, member->name);
         if (!value || g_str_equal(member->name, "id"))
             continue;
+
         if (json_is_true(value) || json_integer_value(value) || json_string_length(value) ||
             json_array_size(value))
             json_object_set(object, member->name, value);
@@ -65,6 +66,7 @@ static json_t *find_or_add_vnet_zone(json_t *config, const char *name, GError **
     json_t *zones = ensure_json_member(config, "zones", json_object);
     if (json_object_get(zones, name))
         return json_object_get(zones, name);
+
     if (!regex_matches("^\\w[\\w.-]{0,63}$", name))
         return wire_fail_field_null(
             error, WIRE_ERROR_PARAMS, "zone",
@@ -72,6 +74,7 @@ static json_t *find_or_add_vnet_zone(json_t *config, const char *name, GError **
     if (json_object_size(zones) >= VNET_MAX)
         return wire_fail_null(error, WIRE_ERROR_LIMIT, "a cluster can have at most %d zones",
                               VNET_MAX);
+
     json_t *zone =
         json_pack("{s:o,s:b}", "id", lowest_unused_number(zones, "id", 1), "implicit", 1);
     return json_object_set_new(zones, name, zone) == 0 ? zone : NULL;
@@ -79,11 +82,11 @@ static json_t *find_or_add_vnet_zone(json_t *config, const char *name, GError **
 
 static json_t *find_zone(json_t *config, const char *name, GError **error)
 {
-    return g_str_equal(name, VNET_DEFAULT_ZONE) || json_object_get(vnet_zones(config), name)
-               ? find_or_add_vnet_zone(config, name, error)
-               : wire_fail_remedy_null(error, REMEDY("zone.list"), WIRE_ERROR_NOT_FOUND, "zone",
-                                       "zone '%s' does not exist: 'gantry zone ls' lists them",
-                                       name);
+    if (!g_str_equal(name, VNET_DEFAULT_ZONE) && !json_object_get(vnet_zones(config), name))
+        return wire_fail_remedy_null(error, REMEDY("zone.list"), WIRE_ERROR_NOT_FOUND, "zone",
+                                     "zone '%s' does not exist: 'gantry zone ls' lists them",
+                                     name);
+    return find_or_add_vnet_zone(config, name, error);
 }
 
 static const char *first_network_in_zone(const json_t *config, const char *zone)
@@ -123,19 +126,24 @@ gboolean vnet_config_set_zone_peering(json_t *config, const char *zone, const ch
                                       gboolean allowed, GError **error)
 {
     json_t *one = find_zone(config, zone, error);
-    json_t *two = one ? find_zone(config, other, error) : NULL;
+    if (!one)
+        return FALSE;
+    json_t *two = find_zone(config, other, error);
     if (!two)
         return FALSE;
     if (one == two)
         return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "other",
             "the networks of one zone always reach each other: name two different zones");
+
     update_allow_list_of_zone(one, other, allowed);
     update_allow_list_of_zone(two, zone, allowed);
     remove_zone_if_unused(config, zone);
     remove_zone_if_unused(config, other);
-    return check_zone_networks(config, zone, error) &&
-           check_zone_networks(config, other, error);
+
+    if (!check_zone_networks(config, zone, error))
+        return FALSE;
+    return check_zone_networks(config, other, error);
 }
 
 static void inherit_zone_settings(json_t *network, const json_t *before, const json_t *zone)
@@ -146,6 +154,7 @@ static void inherit_zone_settings(json_t *network, const json_t *before, const j
         json_t *new = json_object_get(zone, inherited[i]);
         if (own != old && !json_equal(own, old))
             continue;
+
         if (new)
             json_object_set(network, inherited[i], new);
         else if (g_str_equal(inherited[i], "mtu"))
@@ -160,6 +169,7 @@ static gboolean check_zone_reachable_subnets(const char *zone, WireStrings open,
             error, WIRE_ERROR_PARAMS, "open",
             "guests in the network zone 'default' can already reach everything that the nodes "
             "can: leave --open out, and restrict the guests with the firewall");
+
     STRINGS_EACH (text, open) {
         g_autofree char *subnet = subnet_of(text);
         if (!subnet)
@@ -176,14 +186,18 @@ gboolean vnet_config_put_zone(json_t *config, const char *name, const json_t *se
     json_t *zone = find_or_add_vnet_zone(config, name, error);
     if (!zone)
         return FALSE;
+
     g_autoptr(json_t) before = json_copy(zone);
     merge_settings(zone, vnet_zone_of_members(), settings);
     (void)json_object_del(zone, "implicit");
+
     JSON_MEMBERS (unused, network, vnet_get_definitions(config))
         if (g_strcmp0(vnet_of(network).zone, name) == 0)
             inherit_zone_settings(network, before, zone);
-    return check_zone_reachable_subnets(name, vnet_zone_of(zone).open, error) &&
-           check_zone_networks(config, name, error);
+
+    if (!check_zone_reachable_subnets(name, vnet_zone_of(zone).open, error))
+        return FALSE;
+    return check_zone_networks(config, name, error);
 }
 
 gboolean vnet_config_remove_zone(json_t *config, const char *name, GError **error)
@@ -196,10 +210,12 @@ gboolean vnet_config_remove_zone(json_t *config, const char *name, GError **erro
             "zone %s has the network %s: remove that first, or move it with "
             "'gantry vnet set %s --zone ZONE'",
             name, network, network);
+
     g_auto(GStrv) others = wire_strings_dup(vnet_zone_of(zone).allow);
     for (char **other = others; *other; other++)
         if (!vnet_config_set_zone_peering(config, name, *other, FALSE, error))
             return FALSE;
+
     (void)json_object_del(vnet_zones(config), name);
     return zone != NULL;
 }
@@ -214,6 +230,7 @@ static json_t *move_ipv6_values_to_ipv6_keys(const json_t *settings)
 {
     json_t *sorted = json_deep_copy(settings);
     const char *const *pairs[] = {subnet_keys, gateway_keys};
+
     for (size_t i = 0; i < G_N_ELEMENTS(pairs); i++)
         if (strchr(wire_get_string(sorted, pairs[i][VNET_IPV4], ""), ':') &&
             !json_object_get(sorted, pairs[i][VNET_IPV6])) {
@@ -231,6 +248,7 @@ static gboolean normalize_subnet_and_gateway(json_t *network, VnetFamily family,
     const Vnet vnet = vnet_of(network);
     const char *given = vnet_subnet(&vnet, family), *router = vnet_gateway(&vnet, family);
     g_autofree char *subnet = subnet_of(given), *gateway = subnet_strip_prefix(router);
+
     if (given && (!subnet || !strchr(given, '/') || vnet_ip_family_of(given) != family))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, subnet_keys[family],
                                "%s must be like %s, not '%s'", subnet_keys[family],
@@ -239,6 +257,7 @@ static gboolean normalize_subnet_and_gateway(json_t *network, VnetFamily family,
         return wire_fail_field(error, WIRE_ERROR_PARAMS, gateway_keys[family],
                                "%s must be an IP address, not '%s'", gateway_keys[family],
                                router);
+
     if (!gateway && subnet_contains_host_address(subnet, given))
         gateway = subnet_strip_prefix(given);
     else if (!gateway && vnet_has_node_gateway(&vnet))
@@ -253,6 +272,7 @@ static gboolean fill_defaults(json_t *config, json_t *network, GError **error)
 {
     set_text_if_missing(network, "kind", "local");
     set_text_if_missing(network, "zone", VNET_DEFAULT_ZONE);
+
     const Vnet vnet = vnet_of(network);
     const VnetKind *kind = vnet_kind(&vnet);
     gboolean tagged = kind && kind->has_parent;
@@ -266,9 +286,12 @@ static gboolean fill_defaults(json_t *config, json_t *network, GError **error)
         json_object_set_new(
             network, "tag",
             lowest_unused_number(vnet_get_definitions(config), "tag", VNI_BASE + 1));
-    return find_or_add_vnet_zone(config, vnet.zone, error) &&
-           normalize_subnet_and_gateway(network, VNET_IPV4, error) &&
-           normalize_subnet_and_gateway(network, VNET_IPV6, error);
+
+    if (!find_or_add_vnet_zone(config, vnet.zone, error))
+        return FALSE;
+    if (!normalize_subnet_and_gateway(network, VNET_IPV4, error))
+        return FALSE;
+    return normalize_subnet_and_gateway(network, VNET_IPV6, error);
 }
 
 static gboolean check_new_name(const json_t *config, const char *name, GError **error)
@@ -298,19 +321,24 @@ gboolean vnet_config_add(json_t *config, const char *name, const json_t *setting
 {
     if (!check_new_name(config, name, error))
         return FALSE;
+
     g_autoptr(json_t) sorted = move_ipv6_values_to_ipv6_keys(settings);
     json_t *networks = ensure_json_member(config, "networks", json_object);
     g_autoptr(json_t) network =
         json_pack("{s:o}", "id", lowest_unused_number(networks, "id", 1));
     merge_settings(network, vnet_of_members(), sorted);
+
     const Vnet given = vnet_of(network);
     set_text_if_missing(network, "zone", given.pool ? given.pool : VNET_DEFAULT_ZONE);
     const json_t *zone = json_object_get(vnet_zones(config), vnet_of(network).zone);
-    if (!given.kind ||
-        g_strcmp0(given.kind, WIRE_OR(vnet_zone_of(zone), kind, given.kind)) == 0)
+    const VnetZone defaults = vnet_zone_of(zone);
+    if (!given.kind || g_strcmp0(given.kind, WIRE_OR(defaults, kind, given.kind)) == 0)
         inherit_zone_settings(network, NULL, zone);
+
     json_object_set(networks, name, network);
-    return fill_defaults(config, network, error) && vnet_config_check(config, name, error);
+    if (!fill_defaults(config, network, error))
+        return FALSE;
+    return vnet_config_check(config, name, error);
 }
 
 gboolean vnet_config_set(json_t *config, const char *name, const json_t *settings,
@@ -321,9 +349,11 @@ gboolean vnet_config_set(json_t *config, const char *name, const json_t *setting
     json_t *network = vnet_find(config, name, error);
     if (!network)
         return FALSE;
+
     g_autoptr(json_t) sorted = move_ipv6_values_to_ipv6_keys(settings),
                       before = json_copy(network);
     const Vnet old = vnet_of(before), asked = vnet_of(sorted);
+
     for (size_t i = 0; i < G_N_ELEMENTS(of_kind); i++)
         if (asked.kind && g_strcmp0(asked.kind, old.kind) != 0)
             (void)json_object_del(network, of_kind[i]);
@@ -331,12 +361,14 @@ gboolean vnet_config_set(json_t *config, const char *name, const json_t *setting
         if (vnet_subnet(&asked, family) &&
             g_strcmp0(vnet_subnet(&asked, family), vnet_subnet(&old, family)) != 0)
             (void)json_object_del(network, gateway_keys[family]);
+
     merge_settings(network, vnet_of_members(), sorted);
     /* Move a pool's network into a zone of its own: in the zone "default", a tenant could reach
      * the node and all other networks there. */
     if (asked.pool && *asked.pool && !asked.zone &&
         vnet_is_in_zone(&old, old.pool ? old.pool : VNET_DEFAULT_ZONE))
         wire_set_nonempty_string(network, "zone", asked.pool);
+
     if (!fill_defaults(config, network, error))
         return FALSE;
     remove_zone_if_unused(config, old.zone);
@@ -346,10 +378,12 @@ gboolean vnet_config_set(json_t *config, const char *name, const json_t *setting
 gboolean vnet_config_remove(json_t *config, const char *name, GError **error)
 {
     g_autoptr(json_t) network = json_incref(vnet_find(config, name, error));
+
     json_t *forwards = vnet_get_port_forwards(config);
     for (size_t i = json_array_size(forwards); i-- > 0;)
         if (g_strcmp0(vnet_forward_of(json_array_get(forwards, i)).vnet, name) == 0)
             json_array_remove(forwards, i);
+
     (void)json_object_del(vnet_get_definitions(config), name);
     remove_zone_if_unused(config, vnet_of(network).zone);
     return network != NULL;
@@ -370,6 +404,7 @@ gboolean vnet_config_add_forward(json_t *config, const VnetForward *forward, GEr
     const Vnet vnet = vnet_of(network);
     json_t *forwards = ensure_json_member(config, "forwards", json_array);
     const json_t *present = vnet_find_forward(config, forward);
+
     if (!network)
         return FALSE;
     if (!vnet_has_node_gateway(&vnet))
@@ -379,19 +414,24 @@ gboolean vnet_config_add_forward(json_t *config, const VnetForward *forward, GEr
             "the nodes are not the router of %s: forward the port on its router, "
             "or run 'gantry vnet set %s --router node'",
             forward->vnet, forward->vnet);
-    if (present)
-        return port_forwards_have_same_target(vnet_forward_of(present), *forward) ||
-               wire_fail_remedy(error, REMEDY("vnet.forwards"), WIRE_ERROR_STATE, "port",
+
+    if (present) {
+        const VnetForward existing = vnet_forward_of(present);
+        if (port_forwards_have_same_target(existing, *forward))
+            return TRUE;
+        return wire_fail_remedy(error, REMEDY("vnet.forwards"), WIRE_ERROR_STATE, "port",
                                 "%s port %d is already forwarded into %s: 'gantry vnet "
                                 "unforward' ends that",
-                                forward->protocol,
-                                (int)MAX(forward->port, vnet_forward_of(present).port),
-                                vnet_forward_of(present).vnet);
+                                forward->protocol, (int)MAX(forward->port, existing.port),
+                                existing.vnet);
+    }
+
     if (json_array_size(forwards) >= FORWARDS_MAX)
         return wire_fail(error, WIRE_ERROR_LIMIT,
                          "a cluster can have at most %d forwarded ports", FORWARDS_MAX);
-    return json_array_append_new(forwards, vnet_forward_of_json(forward)) == 0 &&
-           vnet_config_check(config, forward->vnet, error);
+    if (json_array_append_new(forwards, vnet_forward_of_json(forward)) != 0)
+        return FALSE;
+    return vnet_config_check(config, forward->vnet, error);
 }
 
 gboolean vnet_config_remove_forward(json_t *config, const VnetForward *forward, GError **error)
@@ -401,6 +441,7 @@ gboolean vnet_config_remove_forward(json_t *config, const VnetForward *forward, 
     const VnetForward present = vnet_forward_of(found);
     gboolean is_meant = g_strcmp0(present.vnet, forward->vnet) == 0 ||
                         g_strcmp0(present.asked, forward->vnet) == 0;
+
     if (is_meant &&
         (present.port != forward->port || !present.address != !forward->address ||
          (forward->last_port && forward->last_port != vnet_forward_last_port(&present))))
@@ -409,6 +450,7 @@ gboolean vnet_config_remove_forward(json_t *config, const VnetForward *forward, 
                                (int)present.port, vnet_forward_last_port(&present),
                                present.address ? " --address " : ", on all addresses",
                                present.address ? present.address : "");
+
     for (size_t i = 0; is_meant && i < json_array_size(forwards); i++)
         if (json_array_get(forwards, i) == found)
             return json_array_remove(forwards, i) == 0;

@@ -105,10 +105,12 @@ static void add_firewall_probe(const FilterScan *scan, Traffic traffic, Firewall
 {
     if (!probe.source || !probe.dest || !firewall_third_party_may_drop(scan->foreign, &probe))
         return;
+
     if (!probe.protocol) {
         probe.protocol = IPPROTO_TCP;
         probe.port = HTTPS_PORT;
     }
+
     json_t *json = firewall_probe_of_json(&probe);
     (void)json_object_update_new(
         json, purpose_of_json(&(Purpose){scan->bridge,
@@ -149,13 +151,17 @@ static const char *find_link_for_address(const FilterScan *scan, const char *add
 /* wanted: NULL for any. */
 static char *find_node_address(const FilterScan *scan, VnetFamily family, const char *wanted)
 {
-    PTR_EACH (const NetLink, link, scan->links)
-        for (char **own = link->addresses; *own; own++)
-            if (!link->vnet && link->type != NET_LINK_LOOPBACK &&
-                vnet_ip_family_of(*own) == family &&
-                (!wanted || net_address_equal(*own, wanted)) &&
-                !g_str_has_prefix(*own, "fe80:"))
+    PTR_EACH (const NetLink, link, scan->links) {
+        if (link->vnet || link->type == NET_LINK_LOOPBACK)
+            continue;
+
+        for (char **own = link->addresses; *own; own++) {
+            if (vnet_ip_family_of(*own) != family || g_str_has_prefix(*own, "fe80:"))
+                continue;
+            if (!wanted || net_address_equal(*own, wanted))
                 return subnet_strip_prefix(*own);
+        }
+    }
     return NULL;
 }
 
@@ -183,6 +189,7 @@ static void add_probes_for_routed_traffic(const FilterScan *scan, const Vnet *vn
     const char *far = outside[vnet_ip_family_of(guest)];
     add_firewall_probe(scan, OUTGOING, (FirewallProbe){scan->link, false, guest, far});
     add_inbound_test_packet(scan, guest, (FirewallProbe){FIREWALL_UPLINK, false, far, guest});
+
     STRINGS_EACH (text, vnet->allow_from) {
         g_autofree char *second = subnet_nth_host(text, 2), *base = subnet_strip_prefix(text);
         const char *client = second ? second : base ? base : far;
@@ -210,6 +217,7 @@ static void add_firewall_probes_for_subnet(const FilterScan *scan, const Vnet *v
     g_autofree char *guest = make_example_guest_address(vnet, family);
     if (!guest || !vnet_is_routed_by_node(scan->plan->config, vnet))
         return;
+
     if (vnet_is_in_zone(vnet, VNET_DEFAULT_ZONE)) {
         add_firewall_probe(
             scan, DHCP,
@@ -224,6 +232,7 @@ static void add_firewall_probes_for_subnet(const FilterScan *scan, const Vnet *v
                            (FirewallProbe){NULL, false, gateway, guest, IPPROTO_UDP,
                                            family == VNET_IPV4 ? DHCP_CLIENT : DHCP6_CLIENT});
     }
+
     add_probes_for_routed_traffic(scan, vnet, guest);
     add_firewall_probes_for_forwards(scan, family);
 }
@@ -236,6 +245,7 @@ static void add_firewall_probes_for_vnet(FilterScan scan, const char *name, cons
         vnet_node_address_on_link(json_object_get(plan->members, plan->node), vnet->link);
     scan.bridge = name;
     scan.link = vnet_is_in_zone(vnet, VNET_DEFAULT_ZONE) ? name : transit.link;
+
     /* Probe neighbour discovery first, because its remedy for ufw must precede the others. */
     if (vnet->subnet6 && vnet_is_routed_by_node(plan->config, vnet)) {
         g_autofree char *guest = make_example_guest_address(vnet, VNET_IPV6);
@@ -249,20 +259,24 @@ static void add_firewall_probes_for_vnet(FilterScan scan, const char *name, cons
             &scan, NEIGHBOURS,
             (FirewallProbe){NULL, false, node, other, IPPROTO_ICMPV6, ND_NEIGHBOR_ADVERT});
     }
+
     if (!vnet_is_in_zone(vnet, VNET_DEFAULT_ZONE))
         add_firewall_probe(&scan, DNS,
                            (FirewallProbe){transit.link, false, transit.router[VNET_IPV4],
                                            transit.node[VNET_IPV4], IPPROTO_UDP,
                                            VNET_DNS_PORT});
+
     add_firewall_probes_for_subnet(&scan, vnet, VNET_IPV4);
     add_firewall_probes_for_subnet(&scan, vnet, VNET_IPV6);
     STRINGS_EACH (text, vnet->routed_addresses) {
         g_autofree char *address = subnet_strip_prefix(text);
         add_probes_for_routed_traffic(&scan, vnet, address);
     }
+
     add_inter_guest_firewall_probe(&scan, BRIDGED,
                                    vnet->subnet ? vnet->subnet : "192.0.2.0/24");
     add_inter_guest_firewall_probe(&scan, BRIDGED, vnet->subnet6);
+
     JSON_MEMBERS (node, addresses,
                   vnet_kind(vnet) && vnet_kind(vnet)->is_tunneled ? plan->members : NULL)
         if (!g_str_equal(node, plan->node))
@@ -311,10 +325,12 @@ static void add_remedy_commands(json_t *commands, const Purpose *purpose,
     g_autofree char *iptables = g_strconcat(strchr(path->dest, ':') ? "ip6tables" : "iptables",
                                             path->chain ? "" : "-legacy", NULL);
     g_autofree char *nft = g_strconcat("nft insert rule ", path->chain, NULL);
+
     (void)g_string_replace(text, "{iptables}", iptables, 0);
     (void)g_string_replace(text, "{nft}", nft, 0);
     (void)g_string_replace(text, "{quoted}", "'\"{link}\"'", 0);
     (void)g_string_replace(text, "{link}", purpose->link, 0);
+
     SPLIT_EACH (command, text->str, ";")
         wire_set_boolean(commands, command, TRUE);
 }
@@ -327,13 +343,16 @@ static json_t *describe_traffic_blocked_by_filter(const char *bridge, const char
     g_autoptr(json_t) traffic = json_object(), commands = json_object();
     gboolean is_firewalld = g_str_equal(filter, "firewalld");
     gboolean is_opened[VNET_FAMILIES] = {FALSE}; /* a suggested command allows forwarding */
+
     WIRE_EACH (firewall_path, path, paths) {
         Purpose purpose = purpose_of(json_array_get(probes, EACH_INDEX(path)));
         if (!g_str_equal(purpose.bridge, bridge) || g_strcmp0(path.filter, filter) != 0)
             continue;
+
         if (path.reply && purpose.traffic == DNS)
             purpose.traffic = ANSWERS;
         wire_set_boolean(traffic, remedies[purpose.traffic].name, TRUE);
+
         VnetFamily family = vnet_ip_family_of(path.dest);
         if (purpose.traffic != BRIDGED || !is_opened[family])
             add_remedy_commands(commands, &purpose, &path);
@@ -341,6 +360,7 @@ static json_t *describe_traffic_blocked_by_filter(const char *bridge, const char
     }
     if (is_firewalld)
         wire_set_boolean(commands, "firewall-cmd --reload", TRUE);
+
     g_autofree char *names = join_object_keys(traffic, ", "),
                     *command = join_object_keys(commands, "; ");
     g_autofree char *problem = g_strdup_printf("%s blocks its %s", filter, names);
@@ -356,6 +376,7 @@ json_t *vnet_filters_find_blocked_traffic(const VnetPlan *plan, GError **error)
     int count = 0;
     if (!links)
         return NULL;
+
     PTR_EACH (const NetLink, link, json_object_size(foreign) ? links : NULL) {
         const Vnet vnet = vnet_of(vnet_find(plan->config, link->name, NULL));
         if (link->vnet && vnet.id && count++ < NETWORKS_MAX)
@@ -365,11 +386,15 @@ json_t *vnet_filters_find_blocked_traffic(const VnetPlan *plan, GError **error)
                  !vnet_is_third_party_bridge(link->name))
             add_firewall_probes_for_bridge(scan, link);
     }
+    if (!json_array_size(probes))
+        return json_object();
+
     const FirewallSandbox sandbox = {foreign, TRUE, VNET_RUN "-filters.json"};
-    g_autoptr(json_t) paths = json_array_size(probes)
-                                  ? firewall_sandbox_trace(&sandbox, probes, error)
-                                  : json_array();
-    json_t *blockages = paths ? json_object() : NULL;
+    g_autoptr(json_t) paths = firewall_sandbox_trace(&sandbox, probes, error);
+    if (!paths)
+        return NULL;
+
+    json_t *blockages = json_object();
     WIRE_EACH (firewall_path, path, paths) {
         const char *bridge = purpose_of(json_array_get(probes, EACH_INDEX(path))).bridge;
         if (firewall_is_blocked_by_third_party(&path) && !json_object_get(blockages, bridge))
@@ -391,6 +416,7 @@ static char *format_ip_rule_commands(const Vnet *vnet, const VnetTransit *transi
     STRINGS_EACH (address, vnet->routed_addresses)
         if (vnet_ip_family_of(address) == family)
             json_array_append_new(targets, json_string(address));
+
     JSON_EACH (target, targets)
         text_append_item(commands, "; ", "ip -%d rule add to %s lookup main priority 1",
                          family == VNET_IPV4 ? 4 : 6, json_string_value(target));
@@ -406,6 +432,7 @@ static void add_routing_problems(const VnetPlan *plan, json_t *problems)
     g_autoptr(GString) queries = g_string_new(NULL);
     g_autoptr(json_t) networks = json_object(); /* by address */
     g_autofree char *routes = NULL;
+
     JSON_MEMBERS (name, json, vnet_get_definitions(plan->config))
         for (VnetFamily family = 0; family < VNET_FAMILIES; family++) {
             const Vnet vnet = vnet_of(json);
@@ -416,9 +443,11 @@ static void add_routing_problems(const VnetPlan *plan, json_t *problems)
             g_string_append_printf(queries, "route get %s\n", guest);
             wire_set_nonempty_string(networks, guest, name);
         }
+
     if (!queries->len || !program_run_with_input_ignore_status(
                              argv, queries->str, VNET_PROGRAM_SECONDS, &routes, NULL))
         return;
+
     SPLIT_EACH (line, routes, "\n") {
         g_auto(GStrv) found =
             g_regex_split_simple("^(\\S+) .*dev (\\S+) table (\\S+)", line, G_REGEX_RAW, 0);
@@ -426,6 +455,7 @@ static void add_routing_problems(const VnetPlan *plan, json_t *problems)
             g_strv_length(found) > 3 ? wire_get_string(networks, found[1], NULL) : NULL;
         if (!name)
             continue;
+
         const Vnet vnet = vnet_of(vnet_find(plan->config, name, NULL));
         const VnetTransit transit = vnet_derive_node_to_router_link(plan, vnet.zone);
         g_autofree char *commands =

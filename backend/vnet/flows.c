@@ -71,6 +71,7 @@ static Tuple read_conntrack_tuple(const struct nlattr *nested)
     const struct nlattr *ip = find_nested_attr(nested, CTA_TUPLE_IP);
     const struct nlattr *ports = find_nested_attr(nested, CTA_TUPLE_PROTO);
     const struct nlattr *protocol = find_nested_attr(ports, CTA_PROTO_NUM);
+
     Tuple tuple = {.protocol = protocol ? nla_get_u8(protocol) : 0,
                    .source_port = read_port(find_nested_attr(ports, CTA_PROTO_SRC_PORT)),
                    .target_port = read_port(find_nested_attr(ports, CTA_PROTO_DST_PORT))};
@@ -93,10 +94,12 @@ static gboolean is_stale_flow(const StaleFlowScan *scan, struct nl_msg *entry)
     guint32 status = bits ? ntohl(nla_get_u32(bits)) : 0;
     const Tuple original = read_conntrack_tuple(find_attr(entry, CTA_TUPLE_ORIG));
     const Tuple reply = read_conntrack_tuple(find_attr(entry, CTA_TUPLE_REPLY));
+
     g_autofree char *port = g_strdup_printf("%d %d", original.protocol, original.target_port);
     g_autofree char *forward =
         g_strdup_printf("%s %s %d", port, reply.source, reply.source_port);
     g_autofree char *limited = g_strconcat(forward, " ", original.target, NULL);
+
     if ((status & IPS_SRC_NAT) && json_object_get(scan->gone, original.source))
         return TRUE;
     if (status & IPS_DST_NAT)
@@ -121,6 +124,7 @@ static int on_conntrack_entry(struct nl_msg *entry, void *user)
     struct nlattr *tuple = find_attr(entry, CTA_TUPLE_ORIG), *zone = find_attr(entry, CTA_ZONE);
     if (!tuple || !is_stale_flow(scan, entry))
         return NL_OK;
+
     const struct nfgenmsg *head = nlmsg_data(nlmsg_hdr(entry));
     struct nl_msg *removal = new_ctnetlink_message(IPCTNL_MSG_CT_DELETE, 0, head->nfgen_family);
     if (nla_put(removal, NLA_F_NESTED | CTA_TUPLE_ORIG, nla_len(tuple), nla_data(tuple)) == 0 &&
@@ -135,6 +139,7 @@ static gboolean remove_stale_conntrack_flows(StaleFlowScan *scan, GError **error
 {
     struct nl_sock *socket = nl_socket_alloc();
     struct nl_msg *dump = new_ctnetlink_message(IPCTNL_MSG_CT_GET, NLM_F_DUMP, AF_UNSPEC);
+
     int status = socket ? nl_connect(socket, NETLINK_NETFILTER) : -NLE_NOMEM;
     if (status == 0) {
         (void)nl_socket_set_msg_buf_size(socket, BUFFER);
@@ -143,16 +148,20 @@ static gboolean remove_stale_conntrack_flows(StaleFlowScan *scan, GError **error
     }
     if (status > 0)
         status = nl_recvmsgs_default(socket);
+
     PTR_EACH (struct nl_msg, removal, scan->removals) {
         int removed = nl_send_sync(socket, removal); /* frees the message */
         if (removed < 0 && removed != -NLE_OBJ_NOTFOUND)
             status = removed;
     }
+
     nlmsg_free(dump);
     nl_socket_free(socket);
-    return status >= 0 || wire_fail(error, WIRE_ERROR_UNAVAILABLE,
-                                    "cannot drop the connections that predate a NAT change: %s",
-                                    nl_geterror(status));
+    if (status < 0)
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                         "cannot drop the connections that predate a NAT change: %s",
+                         nl_geterror(status));
+    return TRUE;
 }
 
 /* ---- the record of translations ---- */
@@ -163,6 +172,7 @@ static json_t *collect_nat_mappings(const VnetPlan *plan, const VnetLocal *local
     WIRE_EACH (vnet_host_of, host, plan->hosts)
         if (host.here && vnet_of(vnet_find(plan->config, host.vnet, NULL)).nat)
             wire_set_integer(record, host.address, host.guest);
+
     WIRE_EACH (vnet_forward_of, forward, local->forwards)
         WIRE_EACH (vnet_host_of, host, plan->hosts) {
             if (!vnet_is_port_forward_to_host(&forward, &host))
@@ -188,6 +198,7 @@ gboolean vnet_flows_flush_stale(const VnetApplyContext *work, const VnetLocal *l
     g_autoptr(GPtrArray) removals = g_ptr_array_new();
     if (old ? json_equal(old, record) : !json_object_size(record))
         return TRUE;
+
     JSON_MEMBERS (key, guest, old)
         if (!json_equal(guest, json_object_get(record, key)))
             wire_set_boolean(gone, key, TRUE);
@@ -198,8 +209,11 @@ gboolean vnet_flows_flush_stale(const VnetApplyContext *work, const VnetLocal *l
         g_autofree char *port = g_strconcat(words[0], " ", words[1], NULL);
         wire_set_boolean(fresh, port, TRUE);
     }
-    return (!(json_object_size(gone) + json_object_size(fresh)) ||
-            remove_stale_conntrack_flows(&(StaleFlowScan){gone, fresh, work->present, removals},
-                                         error)) &&
-           net_state_file_write(RECORD_FILE, json_object_size(record) ? record : NULL, error);
+
+    if (json_object_size(gone) || json_object_size(fresh)) {
+        StaleFlowScan scan = {gone, fresh, work->present, removals};
+        if (!remove_stale_conntrack_flows(&scan, error))
+            return FALSE;
+    }
+    return net_state_file_write(RECORD_FILE, json_object_size(record) ? record : NULL, error);
 }

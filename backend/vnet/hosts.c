@@ -47,6 +47,7 @@ static void add_neighbour_proxies(const Entries *entries, const char *address)
             if (!net_address_in_subnet(address, *own) ||
                 !vnet_is_nft_safe_link_name(link->name))
                 continue;
+
             const gboolean is_ipv6 = vnet_ip_family_of(address) == VNET_IPV6;
             /* The kernel uses the link's proxy_ndp for multicast solicitations, and the
              * proxy_ndp of "all" for a router's unicast probes. */
@@ -55,6 +56,7 @@ static void add_neighbour_proxies(const Entries *entries, const char *address)
                                       all ? "all" : link->name);
             (void)vnet_set_sysctl("0", NULL, "ipv%d/neigh/%s/proxy_delay", is_ipv6 ? 6 : 4,
                                   link->name);
+
             add_route_or_neighbour(entries, "neighbour", "proxy %s dev %s", address,
                                    link->name);
         }
@@ -86,11 +88,13 @@ static void send_garp(const VnetHost *host)
                               .sll_protocol = htons(ETHERTYPE_ARP),
                               .sll_ifindex = (int)if_nametoindex(host->vnet),
                               .sll_halen = ETH_ALEN};
+
     if (inet_pton(AF_INET, host->address, arp.arp_spa) != 1 || !ether_aton_r(host->mac, &mac))
         return;
     memcpy(arp.arp_sha, &mac, ETH_ALEN);
     memcpy(arp.arp_tpa, arp.arp_spa, sizeof arp.arp_tpa);
     memset(all.sll_addr, 0xff, ETH_ALEN);
+
     g_auto(Descriptor) sender = socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (sender < 0)
         return;
@@ -117,6 +121,7 @@ static void remove_stale_routes_and_proxies(const json_t *old, const json_t *rec
     JSON_MEMBERS (entry, removal, old)
         if (!json_object_get(record, entry))
             g_string_append(lines, json_string_value(removal));
+
     if (lines->len)
         (void)program_run_with_input(argv, lines->str, VNET_PROGRAM_SECONDS, NULL, NULL);
 }
@@ -130,6 +135,7 @@ gboolean vnet_apply_host_routes(const VnetApplyContext *work, const char *zone, 
     const Entries entries = {work, record, lines};
     if (!vnet_enter_namespace(zone, &home, error))
         return FALSE;
+
     WIRE_EACH (vnet_host_of, host, work->plan->hosts) {
         const Vnet vnet = vnet_of(vnet_find(work->plan->config, host.vnet, NULL));
         if (!vnet_has_node_gateway(&vnet) || !(host.here || vnet.tag) ||
@@ -140,9 +146,11 @@ gboolean vnet_apply_host_routes(const VnetApplyContext *work, const char *zone, 
         if (g_str_equal(zone, VNET_DEFAULT_ZONE))
             add_host_route_and_neighbour_proxies(&entries, &vnet, &host);
     }
+
     remove_stale_routes_and_proxies(old, record);
-    return net_state_file_write(path, json_object_size(record) ? record : NULL, error) &&
-           vnet_run_iproute2_batch("ip", lines, error);
+    if (!net_state_file_write(path, json_object_size(record) ? record : NULL, error))
+        return FALSE;
+    return vnet_run_iproute2_batch("ip", lines, error);
 }
 
 void vnet_hosts_remove_record(const char *zone)
@@ -156,11 +164,13 @@ gboolean vnet_has_lost_neighbour_proxies(void)
     const char *const argv[] = {"ip", "neighbour", "show", "proxy", NULL};
     g_autofree char *path = g_strdup_printf(RECORD_FILE, VNET_DEFAULT_ZONE), *present = NULL;
     g_autoptr(json_t) record = json_load_file(path, 0, NULL);
+
     JSON_MEMBERS (entry, unused, record) {
         if (!g_pattern_match_simple("proxy * dev *", entry))
             continue;
         if (!present && !program_run(argv, VNET_PROGRAM_SECONDS, &present, NULL))
             return FALSE;
+
         g_autofree char *setting =
             g_strdup_printf("/proc/sys/net/ipv6/conf/%s/proxy_ndp", strrchr(entry, ' ') + 1);
         g_autofree char *quoted = g_regex_escape_string(entry + strlen("proxy "), -1);

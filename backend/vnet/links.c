@@ -85,10 +85,14 @@ static gboolean configure_veth_peer(const Link *link, GError **error)
     g_auto(VnetNamespaceGuard) home = -1;
     if (!vnet_enter_namespace(link->zone, &home, error))
         return FALSE;
+
     set_ipv6_sysctls(link->peer, link->has_ipv6);
-    return vnet_set_sysctl("1", error, "ipv4/ip_forward") &&
-           (!link->has_ipv6 || vnet_set_sysctl("1", error, "ipv6/conf/all/forwarding")) &&
-           vnet_run_iproute2_batch("ip", link->inside, error);
+    if (!vnet_set_sysctl("1", error, "ipv4/ip_forward"))
+        return FALSE;
+    if (link->has_ipv6 && !vnet_set_sysctl("1", error, "ipv6/conf/all/forwarding"))
+        return FALSE;
+
+    return vnet_run_iproute2_batch("ip", link->inside, error);
 }
 
 static char *link_config_fingerprint(const Links *links, const Link *link)
@@ -100,13 +104,16 @@ static char *link_config_fingerprint(const Links *links, const Link *link)
     return g_strdup_printf("gantry vnet %.12s", sum);
 }
 
-static gboolean link_matches_plan(const json_t *present, const Link *link,
+static gboolean link_matches_plan(const IpLink *present, const Link *link,
                                   const char *signature)
 {
-    return g_str_has_prefix(ip_link(present).ifalias, signature) &&
-           net_kernel_link_is_up(present) && if_nametoindex(link->name) &&
-           g_strcmp0(WIRE_OR(ip_link(present), master, NULL), link->master) == 0 &&
-           (!link->address || net_kernel_find_address(present, link->address));
+    if (!g_str_has_prefix(present->ifalias, signature))
+        return FALSE;
+    if (!net_kernel_link_is_up(present->json) || !if_nametoindex(link->name))
+        return FALSE;
+    if (g_strcmp0(WIRE_OR(*present, master, NULL), link->master) != 0)
+        return FALSE;
+    return !link->address || net_kernel_find_address(present->json, link->address);
 }
 
 /* Sets the tunnel's peers, and removes FDB entries learned from nodes that have left. */
@@ -117,6 +124,7 @@ static gboolean set_vxlan_peers(const Link *link, GError **error)
     g_autofree char *output = NULL;
     if (!program_run(argv, VNET_PROGRAM_SECONDS, &output, error))
         return FALSE;
+
     g_autoptr(json_t) entries = json_loads(output, 0, NULL);
     JSON_EACH (peer, link->peers) /* appending twice is harmless */
         PUT(lines, "fdb append " FLOOD " dev %s dst %s\n", link->name, json_string_value(peer));
@@ -126,6 +134,7 @@ static gboolean set_vxlan_peers(const Link *link, GError **error)
             PUT(lines, "fdb del %s dev %s dst %s\n", wire_get_string(entry, "mac", ""),
                 link->name, behind);
     }
+
     return vnet_run_iproute2_batch("bridge", lines, error);
 }
 
@@ -136,12 +145,16 @@ static gboolean ensure_vxlan_peers(const Link *link, const char *signature, cons
     g_autofree char *all = json_dumps(link->peers, JSON_COMPACT);
     g_autofree char *sum = g_compute_checksum_for_string(G_CHECKSUM_SHA256, all, -1);
     g_autofree char *whole = g_strdup_printf("%s %.12s", signature, sum);
+    if (g_str_equal(alias, whole))
+        return TRUE;
+
     /* Clear the old checksum first. Otherwise, if this is killed and the peers later change
      * back to the old set, it would wrongly match. */
-    return g_str_equal(alias, whole) ||
-           ((g_str_equal(alias, signature) ||
-             run_ip_link("set", link->name, signature, error)) &&
-            set_vxlan_peers(link, error) && run_ip_link("set", link->name, whole, error));
+    if (!g_str_equal(alias, signature) && !run_ip_link("set", link->name, signature, error))
+        return FALSE;
+    if (!set_vxlan_peers(link, error))
+        return FALSE;
+    return run_ip_link("set", link->name, whole, error);
 }
 
 static gboolean create_netdev(const Link *link, GError **error)
@@ -149,23 +162,53 @@ static gboolean create_netdev(const Link *link, GError **error)
     g_autoptr(GError) failure = NULL;
     if (vnet_run_iproute2_batch("ip", link->create, &failure))
         return TRUE;
+
     g_autofree char *module = g_strconcat("/sys/module/", link->module, NULL);
-    return !link->module || g_file_test(module, G_FILE_TEST_EXISTS)
-               ? wire_pass(error, &failure)
-               : wire_fail(
-                     error, WIRE_ERROR_UNAVAILABLE,
+    if (!link->module || g_file_test(module, G_FILE_TEST_EXISTS))
+        return wire_pass(error, &failure);
+    return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
                      "the kernel can't load its module %s: install that, or reboot if the "
                      "kernel was upgraded",
                      link->module);
+}
+
+/* Creates the link anew, except that an existing bridge is kept for the sake of its ports. */
+static gboolean recreate_netdev(const Link *link, gboolean exists, GError **error)
+{
+    if (exists && link->is_bridge)
+        return TRUE;
+    if (exists && !run_ip_link("del", link->name, NULL, error))
+        return FALSE;
+    return create_netdev(link, error);
+}
+
+static gboolean configure_netdev(const Link *link, const char *signature, GError **error)
+{
+    set_ipv6_sysctls(link->name, link->has_ipv6 && !link->master);
+    /* On a link without an address, rp_filter drops every IPv4 packet that has a source
+     * address. */
+    if (link->is_bridge && !link->address &&
+        !vnet_set_sysctl("2", error, "ipv4/conf/%s/rp_filter", link->name))
+        return FALSE;
+
+    if (!vnet_run_iproute2_batch("ip", link->set_up, error))
+        return FALSE;
+    if (!vnet_run_iproute2_batch("bridge", link->bridge, error))
+        return FALSE;
+    if (link->zone && !configure_veth_peer(link, error))
+        return FALSE;
+
+    return run_ip_link("set", link->name, signature, error);
 }
 
 static gboolean ensure_netdev(Links *links, const Link *link, GError **error)
 {
     g_autofree char *signature = link_config_fingerprint(links, link);
     gboolean exists = if_nametoindex(link->name) != 0;
-    const json_t *in_kernel = net_kernel_find_link(links->kernel, link->name);
-    const char *alias = ip_link(in_kernel).ifalias;
-    gint64 mtu = ip_link(in_kernel).mtu;
+    const IpLink in_kernel = ip_link(net_kernel_find_link(links->kernel, link->name));
+    const char *alias = in_kernel.ifalias;
+    gint64 mtu = in_kernel.mtu;
+
     if (!g_hash_table_add(links->wanted, g_strdup(link->name)) && exists)
         return TRUE; /* already set up: a QinQ service VLAN shared by several networks */
     const NetLink *present = net_links_find(links->links, link->name);
@@ -174,30 +217,25 @@ static gboolean ensure_netdev(Links *links, const Link *link, GError **error)
             error, WIRE_ERROR_STATE,
             "the node has a link %s of its own: rename that interface, or the virtual network",
             link->name);
-    if (!link_matches_plan(in_kernel, link, signature)) {
-        if ((exists && !link->is_bridge && !run_ip_link("del", link->name, NULL, error)) ||
-            (!(exists && link->is_bridge) && !create_netdev(link, error)))
+
+    if (!link_matches_plan(&in_kernel, link, signature)) {
+        if (!recreate_netdev(link, exists, error))
             return FALSE;
-        set_ipv6_sysctls(link->name, link->has_ipv6 && !link->master);
-        /* On a link without an address, rp_filter drops every IPv4 packet that has a source
-         * address. */
-        if (link->is_bridge && !link->address &&
-            !vnet_set_sysctl("2", error, "ipv4/conf/%s/rp_filter", link->name))
-            return FALSE;
-        if (!vnet_run_iproute2_batch("ip", link->set_up, error) ||
-            !vnet_run_iproute2_batch("bridge", link->bridge, error) ||
-            (link->zone && !configure_veth_peer(link, error)) ||
-            !run_ip_link("set", link->name, signature, error))
+        if (!configure_netdev(link, signature, error))
             return FALSE;
         alias = signature;
         mtu = 0;
     }
+
     g_autoptr(GString) resize = g_string_new(NULL);
     if (link->mtu && link->mtu != mtu)
         PUT(resize, "link set dev %s mtu %d\n", link->name, link->mtu);
-    return vnet_run_iproute2_batch("ip", resize, error) &&
-           (!link->peers || ensure_vxlan_peers(link, signature, alias, error)) &&
-           json_array_append_new(links->work->links, json_string(link->name)) == 0;
+    if (!vnet_run_iproute2_batch("ip", resize, error))
+        return FALSE;
+
+    if (link->peers && !ensure_vxlan_peers(link, signature, alias, error))
+        return FALSE;
+    return json_array_append_new(links->work->links, json_string(link->name)) == 0;
 }
 
 /* ---- a network's bridge and gateway ---- */
@@ -217,9 +255,11 @@ static gboolean ensure_bridge(Links *links, const char *name, const Vnet *vnet, 
     gboolean is_gateway = vnet_gateway_is_zone_router(vnet, VNET_DEFAULT_ZONE);
     g_autofree char *own = vnet_node_mac(links->plan);
     const char *mac = is_gateway ? VNET_GATEWAY_MAC : own;
+
     link.is_bridge = TRUE;
     link.has_ipv6 = is_gateway && vnet->subnet6;
     link.address = !is_gateway ? NULL : vnet->gateway ? vnet->gateway : vnet->gateway6;
+
     PUT(link.create,
         "link add name %s address %s group " GROUP
         " type bridge stp_state 0 forward_delay 0 mcast_snooping 0\n",
@@ -231,6 +271,7 @@ static gboolean ensure_bridge(Links *links, const char *name, const Vnet *vnet, 
     PUT(link.set_up, "address flush dev %s scope global\n", name);
     if (is_gateway)
         add_gateway_addresses(link.set_up, name, vnet);
+
     return ensure_netdev(links, &link, error);
 }
 
@@ -240,9 +281,11 @@ static gboolean ensure_gateway_veth(Links *links, const char *name, const Vnet *
     const VnetPorts ports = vnet_port_names(vnet);
     int mtu = vnet_get_planned_mtu(links->plan, name);
     g_auto(Link) link = link_spec_new(ports.gateway);
+
     link.master = link.peer = name;
     link.zone = vnet->zone;
     link.has_ipv6 = vnet->subnet6 != NULL;
+
     PUT(link.create,
         "link add name %s mtu %d group " GROUP " type veth peer name %s mtu %d "
         "address " VNET_GATEWAY_MAC " netns " VNET_NAMESPACE_PREFIX "%s\n",
@@ -252,6 +295,7 @@ static gboolean ensure_gateway_veth(Links *links, const char *name, const Vnet *
         link.name);
     PUT(link.inside, "link set dev lo up\nlink set dev %s up\n", name);
     add_gateway_addresses(link.inside, name, vnet);
+
     return ensure_netdev(links, &link, error);
 }
 
@@ -263,10 +307,12 @@ static gboolean plan_vxlan_link(const Links *links, const Vnet *vnet, Link *link
     const VnetPlan *plan = links->plan;
     const char *own =
         vnet_node_address_on_link(json_object_get(plan->members, plan->node), vnet->link);
+
     PUT(link->create, "link add name %s group " GROUP " type vxlan id %d dstport %d%s%s\n",
         link->name, (int)vnet->tag, VNET_VXLAN_PORT, own ? " local " : "", own ? own : "");
     link->module = "vxlan";
     link->peers = json_array();
+
     JSON_MEMBERS (node, addresses, plan->members) {
         const char *peer = vnet_node_address_on_link(addresses, vnet->link);
         if (!peer)
@@ -292,6 +338,7 @@ static gboolean check_not_native_vlan(const Links *links, const char *bridge, gi
             return FALSE;
         json_object_set_new(links->vlans, bridge, json_loads(output, 0, NULL));
     }
+
     const json_t *own = json_array_get(json_object_get(links->vlans, bridge), 0);
     JSON_EACH (vlan, json_object_get(own, "vlans"))
         if (wire_get_integer(vlan, "vlan", 0) == tag &&
@@ -312,6 +359,7 @@ static gboolean plan_vlan_link(const Links *links, Link *link, const char *paren
     PUT(link->create, "link add link %s name %s group " GROUP " type vlan protocol %s id %d\n",
         parent, link->name, protocol, (int)tag);
     link->module = "8021q";
+
     if (!wire_get_integer(settings, "vlan_filtering", 0) ||
         g_ascii_strcasecmp(wire_get_string(settings, "vlan_protocol", ""), protocol) != 0)
         return TRUE;
@@ -325,12 +373,16 @@ static gboolean plan_qinq_link(Links *links, const Vnet *vnet, Link *link, GErro
     g_autofree char *key = g_strconcat(vnet->parent, " ", protocol, NULL);
     g_autofree char *name =
         g_strdup_printf("gs%06u%04d", g_str_hash(key) % 1000000, (int)vnet->service_tag);
+
     g_auto(Link) service = link_spec_new(name);
     PUT(service.set_up, "link set dev %s mtu %d arp off up\n", name,
         (int)ip_link(net_kernel_find_link(links->kernel, vnet->parent)).mtu);
-    return plan_vlan_link(links, &service, vnet->parent, protocol, vnet->service_tag, error) &&
-           plan_vlan_link(links, link, name, "802.1q", vnet->tag, error) &&
-           ensure_netdev(links, &service, error);
+
+    if (!plan_vlan_link(links, &service, vnet->parent, protocol, vnet->service_tag, error))
+        return FALSE;
+    if (!plan_vlan_link(links, link, name, "802.1q", vnet->tag, error))
+        return FALSE;
+    return ensure_netdev(links, &service, error);
 }
 
 static gboolean ensure_uplink(Links *links, const char *name, const Vnet *vnet, GError **error)
@@ -341,12 +393,18 @@ static gboolean ensure_uplink(Links *links, const char *name, const Vnet *vnet, 
     link.master = name;
     link.mtu = vnet_get_planned_mtu(links->plan, name);
     PUT(link.set_up, "link set dev %s master %s up\n", link.name, name);
+
+    gboolean planned;
     if (kind->is_tunneled)
-        return plan_vxlan_link(links, vnet, &link, error) && ensure_netdev(links, &link, error);
-    if (kind->is_stacked)
-        return plan_qinq_link(links, vnet, &link, error) && ensure_netdev(links, &link, error);
-    return plan_vlan_link(links, &link, vnet->parent, "802.1q", vnet->tag, error) &&
-           ensure_netdev(links, &link, error);
+        planned = plan_vxlan_link(links, vnet, &link, error);
+    else if (kind->is_stacked)
+        planned = plan_qinq_link(links, vnet, &link, error);
+    else
+        planned = plan_vlan_link(links, &link, vnet->parent, "802.1q", vnet->tag, error);
+    if (!planned)
+        return FALSE;
+
+    return ensure_netdev(links, &link, error);
 }
 
 /* Checks that the network can exist here. Without its bridge, no guest can start on, migrate to
@@ -369,10 +427,16 @@ static gboolean ensure_network(Links *links, const char *name, const Vnet *vnet,
 {
     gboolean routed_apart =
         vnet_has_node_gateway(vnet) && !vnet_is_in_zone(vnet, VNET_DEFAULT_ZONE);
-    return check_vnet_fits_node(links, vnet, error) &&
-           ensure_bridge(links, name, vnet, error) &&
-           (!vnet->tag || ensure_uplink(links, name, vnet, error)) &&
-           (!routed_apart || ensure_gateway_veth(links, name, vnet, error));
+    if (!check_vnet_fits_node(links, vnet, error))
+        return FALSE;
+
+    if (!ensure_bridge(links, name, vnet, error))
+        return FALSE;
+    if (vnet->tag && !ensure_uplink(links, name, vnet, error))
+        return FALSE;
+    if (routed_apart && !ensure_gateway_veth(links, name, vnet, error))
+        return FALSE;
+    return TRUE;
 }
 
 /* ---- between a zone's router and the node ---- */
@@ -398,22 +462,26 @@ static gboolean ensure_veth_to_zone_router(Links *links, const char *zone, gbool
 {
     const VnetTransit transit = vnet_derive_node_to_router_link(links->plan, zone);
     g_auto(Link) link = link_spec_new(transit.link);
+
     link.zone = zone;
     link.peer = ROUTER_UP;
     link.has_ipv6 = has_ipv6;
     link.address = transit.node[VNET_IPV4];
+
     PUT(link.create,
         "link add name %s group " GROUP " type veth peer name " ROUTER_UP
         " netns " VNET_NAMESPACE_PREFIX "%s\n",
         link.name, zone);
     PUT(link.set_up, "link set dev %s up\n", link.name);
     PUT(link.inside, "link set dev " ROUTER_UP " up\n");
+
     for (VnetFamily family = 0; family <= (has_ipv6 ? VNET_IPV6 : VNET_IPV4); family++) {
         const char *rest = family == VNET_IPV4 ? "/31 scope link" : "/64 nodad";
         PUT(link.set_up, "address add %s%s dev %s\n", transit.node[family], rest, link.name);
         PUT(link.inside, "address add %s%s dev " ROUTER_UP "\nroute add default via %s\n",
             transit.router[family], rest, transit.node[family]);
     }
+
     add_routes_via_transit_link(links, &link, &transit);
     return ensure_netdev(links, &link, error);
 }
@@ -434,6 +502,7 @@ static void remove_unwanted_links(Links *links)
         if (!link->vnet || g_hash_table_contains(links->wanted, link->name) ||
             !if_nametoindex(link->name))
             continue;
+
         g_autoptr(GError) error = NULL;
         const char *port = find_guest_port(links, link->name);
         g_autoptr(GString) commands = g_string_new(NULL);
@@ -444,6 +513,7 @@ static void remove_unwanted_links(Links *links)
                 &error, WIRE_ERROR_BUSY,
                 "the network is gone, but its bridge stays while interface %s is plugged in",
                 port);
+
         if (port || !run_ip_link("del", link->name, NULL, &error))
             vnet_apply_save_first_error(links->work, link->name, error);
     }
@@ -463,12 +533,15 @@ static gboolean reconcile_vnet_links_once(VnetApplyContext *work, const json_t *
                                           GError **error)
 {
     g_autoptr(GPtrArray) present = net_links_read(error);
-    g_autoptr(json_t) kernel = present ? net_kernel_read(error) : NULL;
+    if (!present)
+        return FALSE;
+    g_autoptr(json_t) kernel = net_kernel_read(error);
+    if (!kernel)
+        return FALSE;
+
     g_autoptr(GHashTable) wanted = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     g_autoptr(json_t) vlans = json_object();
     Links links = {work, work->plan, identities, kernel, present, wanted, vlans};
-    if (!kernel)
-        return FALSE;
     JSON_MEMBERS (name, json, vnet_get_definitions(work->plan->config)) {
         const Vnet vnet = vnet_of(json);
         g_autoptr(GError) failure = NULL;
@@ -477,6 +550,7 @@ static gboolean reconcile_vnet_links_once(VnetApplyContext *work, const json_t *
         vnet_apply_save_first_error(work, name, failure);
         keep_links_of_failed_vnet(&links, name, &vnet);
     }
+
     JSON_MEMBERS (zone, unused, identities) {
         const VnetZoneUse use = vnet_zone_get_features_in_use(work->plan, zone);
         g_autoptr(GError) failure = NULL;
@@ -484,6 +558,7 @@ static gboolean reconcile_vnet_links_once(VnetApplyContext *work, const json_t *
             !ensure_veth_to_zone_router(&links, zone, use.exposed[VNET_IPV6], &failure))
             vnet_apply_record_zone_error(work, zone, failure);
     }
+
     remove_unwanted_links(&links);
     return TRUE;
 }

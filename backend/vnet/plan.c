@@ -27,6 +27,7 @@ VnetTransit vnet_derive_node_to_router_link(const VnetPlan *plan, const char *zo
     VnetTransit transit;
     int id = (int)vnet_zone_of(json_object_get(vnet_zones(plan->config), zone)).id;
     (void)g_snprintf(transit.link, sizeof transit.link, "gz%d", id);
+
     for (int end = 0; end < 2; end++) {
         char(*addresses)[48] = end ? transit.router : transit.node;
         (void)g_snprintf(addresses[VNET_IPV4], sizeof *addresses, "169.254.%d.%d",
@@ -43,6 +44,7 @@ VnetZoneUse vnet_zone_get_features_in_use(const VnetPlan *plan, const char *zone
     JSON_MEMBERS (name, json, vnet_get_definitions(plan->config)) {
         if (g_strcmp0(wire_get_string(json, "zone", NULL), zone) != 0)
             continue;
+
         const Vnet vnet = vnet_of(json);
         gboolean exposed = vnet_is_routed_by_node(plan->config, &vnet);
         use.served |= vnet_has_node_gateway(&vnet);

@@ -35,6 +35,7 @@ static void parse_proc_net_address(const char *printed, char text[INET6_ADDRSTRL
         g_autofree char *word = g_strndup(printed + i * 8, 8);
         words[i] = (guint32)g_ascii_strtoull(word, NULL, 16);
     }
+
     gboolean is_mapped = !words[0] && !words[1] && g_ntohl(words[2]) == G_MAXUINT16;
     (void)inet_ntop(count == 1 || is_mapped ? AF_INET : AF_INET6, words + (is_mapped ? 3 : 0),
                     text, INET6_ADDRSTRLEN);
@@ -53,6 +54,7 @@ static GArray *list_sockets_in_state(const char *protocol, const char *state)
                        found) != 4 ||
                 !g_str_equal(found, state))
                 continue;
+
             Socket one = {.port = (int)g_ascii_strtoll(port, NULL, 16)};
             parse_proc_net_address(own, one.own);
             parse_proc_net_address(peer, one.peer);
@@ -123,6 +125,7 @@ static void add_route_destination(json_t *routes, const struct nl_addr *target,
         !inet_ntop(nl_addr_get_family(target), nl_addr_get_binary_addr(target), address,
                    sizeof address))
         return;
+
     g_autofree char *subnet = g_strdup_printf("%s/%u", address, nl_addr_get_prefixlen(target));
     PTR_EACH (const NetLink, link, links)
         if (link->index == rtnl_route_nh_get_ifindex(hop) && !link->vnet)
@@ -135,6 +138,7 @@ json_t *vnet_read_node_routes(void)
     g_autoptr(GPtrArray) links = net_links_read(NULL);
     struct nl_sock *socket = nl_socket_alloc();
     struct nl_cache *all = NULL;
+
     if (links && socket && nl_connect(socket, NETLINK_ROUTE) == 0 &&
         rtnl_route_alloc_cache(socket, AF_UNSPEC, 0, &all) == 0)
         for (struct nl_object *one = nl_cache_get_first(all); one;
@@ -146,6 +150,7 @@ json_t *vnet_read_node_routes(void)
             add_route_destination(routes, rtnl_route_get_dst(route), hop, links);
             add_route_destination(routes, rtnl_route_nh_get_gateway(hop), hop, links);
         }
+
     nl_cache_free(all);
     nl_socket_free(socket);
     return routes;

@@ -108,6 +108,7 @@ static void add_vnet_to_nft_sets(Rules *rules, const char *name, const Vnet *vne
     const char *bridge = nft_format_interface(rules->nft, name);
     append_element(rules->ours, "%s", bridge);
     append_element(rules->bridged, "%s . %s", bridge, bridge);
+
     const gboolean is_gateway = vnet_gateway_is_zone_router(vnet, VNET_DEFAULT_ZONE);
     append_element(is_gateway ? rules->gateways : rules->closed, "%s", bridge);
     if (is_gateway)
@@ -116,6 +117,7 @@ static void add_vnet_to_nft_sets(Rules *rules, const char *name, const Vnet *vne
         append_element(rules->isolated, "%s", bridge);
     if (vnet_kind(vnet) && vnet_kind(vnet)->is_tunneled)
         append_element(rules->vnis, "%d", (int)vnet->tag);
+
     for (VnetFamily family = 0; family < VNET_FAMILIES; family++) {
         const char *subnet = vnet_subnet(vnet, family);
         gboolean masked = vnet->nat && !(vnet->routed && family == VNET_IPV6);
@@ -123,6 +125,7 @@ static void add_vnet_to_nft_sets(Rules *rules, const char *name, const Vnet *vne
                       subnet_strip_prefix);
         add_addresses(rules, rules->routed[family], vnet->routed_addresses, family,
                       subnet_strip_prefix);
+
         if (!subnet || !(vnet->nat || vnet->routed))
             continue;
         append_element(rules->outbound[family], "%s", nft_format_address(rules->nft, subnet));
@@ -142,10 +145,12 @@ static void build_nft_sets(Rules *rules)
         rules->masked[family] = new_string_owned_by_rules(rules);
         rules->routed[family] = new_string_owned_by_rules(rules);
     }
+
     JSON_MEMBERS (name, json, vnet_get_definitions(rules->plan->config)) {
         const Vnet vnet = vnet_of(json);
         add_vnet_to_nft_sets(rules, name, &vnet);
     }
+
     JSON_MEMBERS (zone, unused, vnet_zones(rules->plan->config)) {
         if (!vnet_zone_get_features_in_use(rules->plan, zone).linked)
             continue;
@@ -160,6 +165,7 @@ static const char *zone_interfaces(Rules *rules, const char *zone)
 {
     if (g_str_equal(zone, VNET_DEFAULT_ZONE))
         return rules->gateways->str;
+
     GString *list = new_string_owned_by_rules(rules);
     const VnetTransit transit = vnet_derive_node_to_router_link(rules->plan, zone);
     if (vnet_zone_get_features_in_use(rules->plan, zone).linked)
@@ -193,11 +199,13 @@ static void restrict_vxlan_senders(Rules *rules, NftBlock *out)
             if (vnet_kind(&vnet) && vnet_kind(&vnet)->is_tunneled && vnet.link == link)
                 append_element(vnis, "%d", (int)vnet.tag);
         }
+
         for (VnetFamily family = 0; vnis->len && family < VNET_FAMILIES; family++)
             add_rule(out, "udp dport %d @th,96,24 {%s} iifname != {%s} %s saddr {%s} " WANTED,
                      VNET_VXLAN_PORT, vnis->str, rules->ours->str, ip[family],
                      member_addresses(rules, family, link, link));
     }
+
     add_rule(out, "udp dport %d @th,96,24 {%s} " DROP_TUNNEL, VNET_VXLAN_PORT,
              rules->vnis->str);
 }
@@ -206,13 +214,16 @@ static void write_input_chain(Rules *rules)
 {
     NftBlock *out =
         CHAIN(rules->nft, NFT_INET, "input", "filter hook input priority filter - 10");
+
     /* Clear the mark: a decapsulated packet inherits that of the outer packet. */
     add_rule(out, "iifname {%s} " NOT_WANTED, rules->ours->str);
     add_rule(out, "iifname {%s} drop", rules->closed->str);
     restrict_vxlan_senders(rules, out);
+
     add_rule(out, "iifname {%s} " NEIGHBOURING " " WANTED, rules->doors->str);
     add_rule(out, "iifname {%s} udp dport { 53, 67, 547 } " WANTED, rules->gateways->str);
     add_rule(out, "iifname {%s} tcp dport 53 " WANTED, rules->gateways->str);
+
     add_rule(out, "iifname {%s} ct state established,related accept", rules->tenants->str);
     JSON_MEMBERS (zone, unused, vnet_zones(rules->plan->config)) {
         const VnetZoneUse use = vnet_zone_get_features_in_use(rules->plan, zone);
@@ -268,18 +279,21 @@ static void block_routing_between_node_links(const Rules *rules)
     if (!rules->doors->len || !(json_array_size(local->guarded[VNET_IPV4]) +
                                 json_array_size(local->guarded[VNET_IPV6])))
         return;
+
     NftBlock *out =
         CHAIN(rules->nft, NFT_INET, "transit", "filter hook forward priority filter - 9");
     add_rule(out, "iifname {%s} accept", rules->doors->str);
     add_rule(out, "ct status dnat accept");
     for (size_t i = 0; i < G_N_ELEMENTS(tools); i++)
         add_rule(out, "iifname \"%s*\" accept", tools[i]);
+
     for (VnetFamily family = 0; family < VNET_FAMILIES; family++)
         JSON_EACH (name, local->guarded[family]) {
             const char *link = nft_format_interface(rules->nft, json_string_value(name));
             add_rule(out, "meta nfproto %s oifname %s iifname != %s " DROP_TRANSIT,
                      nfproto[family], link, link);
         }
+
     if (json_array_size(local->guarded[VNET_IPV4]))
         block_routing_to_docker_bridges(rules, out);
 }
@@ -292,13 +306,16 @@ static void block_tenants_from_lan(Rules *rules, NftBlock *out, VnetFamily famil
         "10.0.0.0/8, 100.64.0.0/10, 169.254.0.0/16, 172.16.0.0/12, 192.168.0.0/16",
         "fc00::/7, fe80::/10"};
     const char *tenants = rules->tenants->str;
+
     GString *hosts = new_string_owned_by_rules(rules),
             *subnets = new_string_owned_by_rules(rules);
     add_addresses(rules, hosts, rules->plan->site, family, subnet_strip_prefix);
     add_addresses(rules, subnets, rules->plan->site, family, subnet_of);
+
     add_rule(out, "iifname {%s} %s daddr {%s} " DROP_NODE, tenants, ip[family], hosts->str);
     add_rule(out, "iifname {%s} %s daddr {%s} " DROP_NODE, tenants, ip[family],
              member_addresses(rules, family, 0, CLUSTER_LINKS - 1));
+
     JSON_MEMBERS (zone, json, vnet_zones(rules->plan->config)) {
         GString *open = new_string_owned_by_rules(rules);
         add_addresses(rules, open, vnet_zone_of(json).open, family, subnet_of);
@@ -307,6 +324,7 @@ static void block_tenants_from_lan(Rules *rules, NftBlock *out, VnetFamily famil
                      zone_interfaces(rules, zone), ip[family], rules->outbound[family]->str,
                      ip[family], open->str);
     }
+
     add_rule(out, "iifname {%s} %s daddr {%s} " DROP_SITE, tenants, ip[family],
              private[family]);
     add_rule(out, "iifname {%s} %s daddr {%s} " DROP_SITE, tenants, ip[family], subnets->str);
@@ -325,6 +343,7 @@ static void drop_spoofed_sources(Rules *rules, NftBlock *out, const char *ifname
                 vnet_is_routed_by_node(rules->plan->config, &vnet))
                 append_guest_address_ranges(rules, own, &vnet, family);
         }
+
         const char *door = nft_format_interface(rules->nft, ifname);
         if (own->len)
             add_rule(out, "iifname %s %s saddr != {%s} " DROP_SPOOFED, door, ip[family],
@@ -355,6 +374,7 @@ static void add_allow_from_rules(Rules *rules, NftBlock *out, const Vnet *vnet,
 {
     GString *guests = new_string_owned_by_rules(rules);
     append_guest_address_ranges(rules, guests, vnet, family);
+
     STRINGS_EACH (source, vnet->allow_from) {
         g_autofree char *subnet = subnet_of(source);
         if (!subnet)
@@ -365,6 +385,7 @@ static void add_allow_from_rules(Rules *rules, NftBlock *out, const Vnet *vnet,
                      ip[family], guests->str, ip[family],
                      nft_format_address(rules->nft, subnet));
     }
+
     add_rule(out, "iifname {%s} %s saddr {%s} ct direction reply accept", rules->doors->str,
              ip[family], guests->str);
 }
@@ -374,16 +395,19 @@ static void write_forward_chain(Rules *rules)
     const char *doors = rules->doors->str;
     NftBlock *out =
         CHAIN(rules->nft, NFT_INET, "forward", "filter hook forward priority filter - 10");
+
     /* Accept bridged frames, which also come here with br_netfilter (loaded by Docker). */
     add_rule(out, "iifname . oifname {%s} accept", rules->bridged->str);
     add_rule(out, "iifname {%s} drop", rules->closed->str);
     if (!*doors)
         return;
+
     add_rule(out, "iifname != {%s} oifname != {%s} accept", doors, doors);
     /* Clamp the TCP MSS: an uplink or VPN with a small MTU often drops larger packets without
      * an ICMP error. */
     add_rule(out, "tcp flags & (syn|rst) == syn tcp option maxseg size set rt mtu");
     add_rule(out, "ct state related meta l4proto { icmp, ipv6-icmp } accept");
+
     JSON_MEMBERS (name, json, vnet_get_definitions(rules->plan->config)) {
         const Vnet vnet = vnet_of(json);
         if (vnet_gateway_is_zone_router(&vnet, VNET_DEFAULT_ZONE))
@@ -394,33 +418,39 @@ static void write_forward_chain(Rules *rules)
         if (vnet_zone_get_features_in_use(rules->plan, zone).linked)
             drop_spoofed_sources(rules, out, transit.link, zone, NULL);
     }
+
     /* Accept DNAT only in these directions. Other programs use DNAT too, and a tenant must not
      * reach the ports that Docker publishes. */
     add_rule(out, "ct status dnat oifname {%s} accept", doors);
     add_rule(out, "ct status dnat iifname {%s} accept", rules->gateways->str);
     add_rule(out, "ct status dnat ct direction reply accept");
     add_inter_zone_rules(rules, out);
+
     /* Drop VXLAN packets sent by guests: behind NAT a guest has the node's address, which the
      * other nodes trust. */
     add_rule(out, "udp dport %d @th,96,24 {%s} " DROP_TUNNEL, VNET_VXLAN_PORT,
              rules->vnis->str);
+
     for (VnetFamily family = 0; family < VNET_FAMILIES; family++) {
         /* Drop packets in conntrack state invalid, which would leave the node without NAT. */
         add_rule(out, "iifname {%s} %s saddr {%s} ct state invalid drop", doors, ip[family],
                  rules->masked[family]->str);
         add_rule(out, "iifname {%s} %s saddr {%s} ct direction reply accept",
                  rules->tenants->str, ip[family], rules->routed[family]->str);
+
         JSON_MEMBERS (name, json, vnet_get_definitions(rules->plan->config)) {
             const Vnet vnet = vnet_of(json);
             if (vnet.allow_from.count)
                 add_allow_from_rules(rules, out, &vnet, family);
         }
+
         block_tenants_from_lan(rules, out, family);
         add_rule(out, "iifname {%s} %s saddr {%s} accept", doors, ip[family],
                  rules->outbound[family]->str);
         add_rule(out, "oifname {%s} %s daddr {%s} accept", doors, ip[family],
                  rules->routed[family]->str);
     }
+
     add_rule(out, "oifname {%s} ct state established,related accept", doors);
     add_rule(out, "oifname {%s} " DROP_INBOUND, doors);
     add_rule(out, DROP_OUTBOUND);
@@ -436,6 +466,7 @@ static char *format_dnat_ports(const VnetForward *forward)
         return g_strdup_printf(":%d", (int)forward->to);
     if (forward->to == forward->port)
         return g_strdup("");
+
     g_autoptr(GString) map = g_string_new(NULL);
     for (gint64 port = forward->port; port <= forward->last_port; port++)
         append_element(map, "%d : %d", (int)port, (int)(forward->to + port - forward->port));
@@ -449,12 +480,14 @@ static void add_dnat_rule(const Rules *rules, const VnetForward *forward, NftBlo
     WIRE_EACH (vnet_host_of, host, rules->plan->hosts) {
         if (!vnet_is_port_forward_to_host(forward, &host))
             continue;
+
         VnetFamily family = vnet_ip_family_of(host.address);
         g_autofree char *target = format_dnat_ports(forward);
         g_autofree char *ports =
             forward->last_port
                 ? g_strdup_printf("%d-%d", (int)forward->port, (int)forward->last_port)
                 : g_strdup_printf("%d", (int)forward->port);
+
         add_rule(out, "%s dport %s %s daddr %s fib daddr type local dnat %s to %s%s%s%s",
                  vnet_forward_is_udp(forward) ? "udp" : "tcp", ports, ip[family],
                  forward->address ? nft_format_address(rules->nft, forward->address)
@@ -494,6 +527,7 @@ static void masquerade_hairpin(Rules *rules, NftBlock *out)
         const char *address = nft_format_address(rules->nft, host.address);
         append_element(pairs[vnet_ip_family_of(address)], "%s . %s", address, address);
     }
+
     for (VnetFamily family = 0; family < VNET_FAMILIES; family++)
         add_rule(out, "ct status dnat %s saddr . %s daddr {%s} masquerade", ip[family],
                  ip[family], pairs[family]->str);
@@ -513,6 +547,7 @@ static void exempt_gateway_dns_from_forwards(Rules *rules, NftBlock *out)
                 append_element(gateways, "%s",
                                nft_format_address(rules->nft, vnet_gateway(&vnet, family)));
         }
+
         add_rule(out, "%s daddr {%s} meta l4proto { tcp, udp } th dport %d accept", ip[family],
                  gateways->str, VNET_DNS_PORT);
     }
@@ -533,9 +568,11 @@ static void write_nat_chains(Rules *rules)
             add_dnat_rule(rules, &forward, own);
         }
     }
+
     if (!json_array_size(forwards) && !rules->masked[VNET_IPV4]->len &&
         !rules->masked[VNET_IPV6]->len)
         return;
+
     NftBlock *out =
         CHAIN(rules->nft, NFT_INET, "postrouting", "nat hook postrouting priority 100");
     /* Masquerade to source ports from 1024 up: NFS and others trust a lower one as coming from
@@ -546,6 +583,7 @@ static void write_nat_chains(Rules *rules)
         for (size_t i = 0; i < G_N_ELEMENTS(ways); i++)
             add_rule(out, "iifname {%s} oifname != {%s} %s saddr {%s} %s", rules->doors->str,
                      rules->ours->str, ip[family], rules->masked[family]->str, ways[i]);
+
     /* Masquerade a forwarded connection from a guest on the same link, so that the reply also
      * passes through the node. */
     g_auto(GStrv) doors = g_strsplit(rules->doors->str, ", ", -1);
@@ -577,10 +615,12 @@ static void write_port_isolation_chain(Rules *rules)
     GString *ports = new_string_owned_by_rules(rules);
     if (!rules->isolated->len)
         return;
+
     NftBlock *out =
         CHAIN(rules->nft, NFT_BRIDGE, "isolation", "filter hook forward priority filter - 10");
     add_rule(out, "iifgroup %d accept", NET_VNET_GROUP);
     add_rule(out, "oifgroup %d accept", NET_VNET_GROUP);
+
     if (!rules->local->isolated)
         add_rule(out, "meta ibrname {%s} drop", rules->isolated->str);
     JSON_EACH (name, rules->local->isolated)
@@ -598,6 +638,7 @@ static void write_uplink_rules(const VnetPlan *plan, NftRules *nft)
 {
     g_autoptr(GString) uplinks = g_string_new(NULL);
     g_autofree char *mac = vnet_node_mac(plan);
+
     JSON_MEMBERS (name, json, vnet_get_definitions(plan->config)) {
         const Vnet vnet = vnet_of(json);
         const VnetPorts ports = vnet_port_names(&vnet);
@@ -606,9 +647,11 @@ static void write_uplink_rules(const VnetPlan *plan, NftRules *nft)
     }
     if (!uplinks->len)
         return;
+
     NftBlock *out =
         CHAIN(nft, NFT_BRIDGE, "arriving", "filter hook prerouting priority filter - 10");
     add_rule(out, "ether saddr " VNET_GATEWAY_MAC " iifname {%s} drop", uplinks->str);
+
     out = CHAIN(nft, NFT_BRIDGE, "leaving", "filter hook postrouting priority filter - 10");
     add_rule(out, "oifname != {%s} accept", uplinks->str);
     add_rule(out, "ether daddr " VNET_GATEWAY_MAC " drop");
@@ -625,10 +668,12 @@ NftRules *vnet_rules_build(const VnetPlan *plan, const VnetLocal *local)
     Rules rules = {.plan = plan, .local = local, .nft = nft_rules_new(), .lists = lists};
     if (json_object_size(vnet_get_definitions(plan->config)) == 0)
         return rules.nft;
+
     build_nft_sets(&rules);
     NftBlock *drop = nft_ensure_chain(rules.nft, NFT_INET, "vnet_drop", NULL);
     nft_add_line(drop, "jump %s", firewall_ensure_drop_record_chain(rules.nft, NFT_INET));
     nft_add_line(drop, "drop");
+
     write_input_chain(&rules);
     write_dhcp_neighbour_reply_rules(&rules);
     write_forward_chain(&rules);
@@ -646,9 +691,11 @@ NftRules *vnet_rules_build_without_nft_inet(const VnetPlan *plan)
     g_autoptr(GPtrArray) lists = g_ptr_array_new_with_free_func(free_gstring);
     g_autoptr(NftRules) nft = nft_rules_new();
     Rules rules = {.plan = plan, .nft = nft, .lists = lists};
+
     build_nft_sets(&rules);
     if (rules.doors->len || rules.vnis->len || rules.isolated->len)
         return NULL;
+
     write_uplink_rules(plan, nft);
     return g_steal_pointer(&nft);
 }

@@ -67,6 +67,7 @@ gboolean subnet_contains_host_address(const char *subnet, const char *address)
     if (!parse_address(subnet, &first) || !parse_address(address, &host) ||
         !net_address_in_subnet(address, subnet))
         return FALSE;
+
     Address last = first;
     set_host_bits(&first, FALSE);
     set_host_bits(&last, TRUE);
@@ -80,9 +81,11 @@ char *subnet_nth_host(const char *subnet, guint32 nth)
     if (!parse_address(subnet, &host) ||
         (host.bits - host.prefix < 32 && nth >> (host.bits - host.prefix)))
         return NULL;
+
     set_host_bits(&host, FALSE);
     for (guint i = 0; i < sizeof nth; i++)
         host.bytes[host.bits / 8 - 1 - i] |= (guint8)(nth >> 8 * i);
+
     g_autofree char *text = format_address(&host);
     return subnet_contains_host_address(subnet, text) ? g_steal_pointer(&text) : NULL;
 }

@@ -1,6 +1,7 @@
 /* Namespaces, sysctls and dnsmasq's processes. */
 #include "backend/vnet/apply_private.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/base/proc.h"
@@ -39,20 +40,27 @@ gboolean vnet_set_sysctl(const char *value, GError **error, const char *format, 
     g_autofree char *present = proc_read_attribute_file(AT_FDCWD, path);
     if (g_strcmp0(present, value) == 0)
         return TRUE;
+
     g_auto(Descriptor) file = open(path, O_WRONLY | O_CLOEXEC);
-    return (file >= 0 && io_write_text(file, value)) ||
-           wire_fail_errno(error, WIRE_ERROR_FAILED, "cannot set %s", path);
+    if (file < 0 || !io_write_text(file, value))
+        return wire_fail_errno(error, WIRE_ERROR_FAILED, "cannot set %s", path);
+    return TRUE;
 }
 
 /* Sets accept_ra to 2: with IP forwarding the node would otherwise ignore router
  * advertisements, and lose its default route. */
-static void force_accept_ra(void)
+static gboolean force_accept_ra(GError **error)
 {
-    DIR_EACH (name, SYSCTLS "ipv6/conf") {
+    g_autoptr(GPtrArray) names = directory_list(SYSCTLS "ipv6/conf", error);
+    if (!names)
+        return FALSE;
+
+    PTR_EACH (const char, name, names) {
         g_autofree char *path = g_strconcat(SYSCTLS "ipv6/conf/", name, "/accept_ra", NULL);
         if (proc_attribute_read_number(AT_FDCWD, path, 0) == 1 && !g_str_equal(name, "default"))
             (void)vnet_set_sysctl("2", NULL, "ipv6/conf/%s/accept_ra", name);
     }
+    return TRUE;
 }
 
 static const char *const forwarding[] = {"ipv4/ip_forward", "ipv6/conf/all/forwarding"};
@@ -71,7 +79,10 @@ static gboolean any_link_has_ip_forwarding(VnetFamily family)
 {
     if (family != VNET_IPV4)
         return FALSE;
-    DIR_EACH (name, SYSCTLS "ipv4/conf") {
+
+    /* If the links cannot be listed, FALSE is the safe answer: forwarding is then filtered. */
+    g_autoptr(GPtrArray) names = directory_list(SYSCTLS "ipv4/conf", NULL);
+    PTR_EACH (const char, name, names) {
         g_autofree char *path = g_strconcat(SYSCTLS "ipv4/conf/", name, "/forwarding", NULL);
         if (proc_attribute_read_number(AT_FDCWD, path, 0) != 0)
             return TRUE;
@@ -107,11 +118,13 @@ gboolean vnet_forwarding_enable(VnetFamily family, GError **error)
 {
     if (!is_forwarding_off(family))
         return TRUE;
+
     if (!any_link_has_ip_forwarding(family) &&
         !io_replace_file(AT_FDCWD, turned_on[family], "", 0, 0644, FALSE))
         return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot set %s", turned_on[family]);
-    if (family == VNET_IPV6)
-        force_accept_ra();
+
+    if (family == VNET_IPV6 && !force_accept_ra(error))
+        return FALSE;
     return vnet_set_sysctl("1", error, "%s", forwarding[family]);
 }
 
@@ -151,11 +164,13 @@ gboolean vnet_namespace_ensure(const char *zone, guint64 *identity, GError **err
     const char *argv[] = {"ip", "netns", "add", name, NULL};
     struct statfs system;
     struct stat status;
+
     if (statfs(path, &system) < 0 || system.f_type != NSFS_MAGIC) {
         (void)unlink(path); /* stale file left by an `ip netns add` that was killed */
         if (!program_run(argv, VNET_PROGRAM_SECONDS, NULL, error))
             return FALSE;
     }
+
     if (stat(path, &status) < 0)
         return wire_fail_errno(error, WIRE_ERROR_FAILED, "cannot stat %s", path);
     *identity = status.st_ino;
@@ -208,10 +223,12 @@ gboolean vnet_dnsmasq_reconcile(const char *zone, const char *config, guint64 id
                                                      "\npid-file=%s\ndhcp-leasefile=%s\n",
                                                      config, identity, pid_file, leases)
                                    : NULL;
+
     *process = read_pid_if_running(pid_file, option);
     if (*process && text && g_file_get_contents(path, &present, NULL, NULL) &&
         g_str_equal(present, text) && !has_ipv6_lease(leases))
         return TRUE;
+
     if (*process)
         stop_process(*process);
     *process = 0;
@@ -221,14 +238,20 @@ gboolean vnet_dnsmasq_reconcile(const char *zone, const char *config, guint64 id
         (void)unlink(path);
         return TRUE;
     }
+
     if (!io_replace_file(AT_FDCWD, path, text, strlen(text), 0600, FALSE))
         return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot write %s", path);
+
     const char *argv[] = {"dnsmasq", option, NULL};
     g_auto(VnetNamespaceGuard) home = -1;
-    if (!vnet_enter_namespace(zone, &home, error) ||
-        !program_run(argv, VNET_PROGRAM_SECONDS, NULL, error))
+    if (!vnet_enter_namespace(zone, &home, error))
         return FALSE;
+    if (!program_run(argv, VNET_PROGRAM_SECONDS, NULL, error))
+        return FALSE;
+
     *process = read_pid_if_running(pid_file, option);
-    return *process || wire_fail(error, WIRE_ERROR_FAILED,
-                                 "dnsmasq exited immediately: see the system's log");
+    if (!*process)
+        return wire_fail(error, WIRE_ERROR_FAILED,
+                         "dnsmasq exited immediately: see the system's log");
+    return TRUE;
 }
