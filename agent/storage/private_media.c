@@ -90,13 +90,17 @@ static gboolean remove_if_abandoned(const char *path, const struct stat *status)
     return unlink(path) == 0;
 }
 
-static void add_usage_of_folder(const StorageDriver *driver, const StorageConfig *storage,
-                                const char *folder, const json_t *prefixes, json_t *rows)
+static gboolean add_usage_of_folder(const StorageDriver *driver, const StorageConfig *storage,
+                                    const char *folder, const json_t *prefixes, json_t *rows,
+                                    GError **error)
 {
     g_autofree char *root = storage_files_root_path(storage);
     g_autofree char *directory = g_build_filename(root, folder, NULL);
 
-    g_autoptr(GPtrArray) files = directory_list(directory, NULL);
+    g_autoptr(GPtrArray) files = directory_list(directory, error);
+    if (!files)
+        return FALSE;
+
     PTR_EACH (const char, file, files) {
         const char *pool = find_pool_of_file(prefixes, file);
         if (!pool)
@@ -116,12 +120,14 @@ static void add_usage_of_folder(const StorageDriver *driver, const StorageConfig
         wire_set_boolean(row, "shared", storage_config_is_shared(driver, storage));
         json_array_append_new(rows, row);
     }
+    return TRUE;
 }
 
-void private_media_add_usage(const json_t *catalog, const json_t *prefixes, json_t *rows)
+gboolean private_media_add_usage(const json_t *catalog, const json_t *prefixes, json_t *rows,
+                                 GError **error)
 {
     if (json_object_size(prefixes) == 0)
-        return;
+        return TRUE;
 
     JSON_MEMBERS (name, document, catalog) {
         StorageConfig storage;
@@ -131,8 +137,12 @@ void private_media_add_usage(const json_t *catalog, const json_t *prefixes, json
         if (!driver->activate(&storage, NULL))
             continue;
 
-        add_usage_of_folder(driver, &storage, media_kinds[IMAGE_CD].folder, prefixes, rows);
-        add_usage_of_folder(driver, &storage, media_kinds[IMAGE_TEMPLATE].folder, prefixes,
-                            rows);
+        if (!add_usage_of_folder(driver, &storage, media_kinds[IMAGE_CD].folder, prefixes, rows,
+                                 error))
+            return FALSE;
+        if (!add_usage_of_folder(driver, &storage, media_kinds[IMAGE_TEMPLATE].folder, prefixes,
+                                 rows, error))
+            return FALSE;
     }
+    return TRUE;
 }

@@ -19,5 +19,7 @@ gboolean private_media_is_own(const char *volume, WireStrings prefixes);
 gboolean private_media_is_foreign(const char *volume, WireStrings prefixes);
 
 /* Appends a row of pool.usage for each upload, finished or not. prefixes: an object, by pool.
- * Removes those that were killed ten minutes ago. Skips unavailable storages. Blocks. */
-void private_media_add_usage(const json_t *catalog, const json_t *prefixes, json_t *rows);
+ * Removes those that were killed ten minutes ago. Skips unavailable storages, but fails if a
+ * folder of an available one cannot be read. Blocks. */
+gboolean private_media_add_usage(const json_t *catalog, const json_t *prefixes, json_t *rows,
+                                 GError **error);

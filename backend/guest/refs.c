@@ -379,7 +379,15 @@ static void collect_users_of_aliases(const GuestRefs *refs, const char *path, GP
     if (!ext4_layer_is_container_mount(path))
         return;
 
-    g_autoptr(GPtrArray) namesakes = ext4_layer_list_namesakes(path);
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(GPtrArray) namesakes = ext4_layer_list_namesakes(path, &failure);
+    if (!namesakes) {
+        /* The volume must not pass for unused. Interned, because found only borrows. */
+        g_autofree char *doubt = g_strdup_printf("possibly a guest (%s)", failure->message);
+        g_ptr_array_add(found, (gpointer)(guintptr)g_intern_string(doubt));
+        return;
+    }
+
     PTR_EACH (const char, namesake, namesakes) {
         const guint before = found->len;
         collect_users(refs, USE_NEEDED, namesake, found);

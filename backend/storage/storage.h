@@ -67,7 +67,7 @@ gboolean storage_is_backup_path(const char *name);
 /* Lists the volumes of a directory: every file in it and in snippets/, and files in other
  * subdirectories that are images by content or name. Does not follow symlinks or cross file
  * systems, and skips hidden names, backups and containers' root file systems.
- * WIRE_ERROR_NOT_FOUND or WIRE_ERROR_UNAVAILABLE if it cannot be opened. */
+ * WIRE_ERROR_NOT_FOUND or WIRE_ERROR_UNAVAILABLE if it cannot be read. */
 gboolean storage_volumes_read(const char *path, StorageListing *listing, GError **error);
 /* The same, with StorageConfig.only_guest. */
 gboolean storage_volumes_read_for_guest(const char *path, int guest, StorageListing *listing,

@@ -46,6 +46,7 @@ void storage_listing_clear(StorageListing *listing)
 
 typedef struct {
     StorageListing listing;
+    const char *path;
     dev_t device;
     int guest; /* StorageConfig.only_guest */
     size_t entries;
@@ -119,17 +120,41 @@ static gboolean belongs_to_other_guest(const Walk *walk, const char *prefix, con
            storage_is_name_of_other_guest(name, walk->guest);
 }
 
-/* Takes ownership of descriptor, which may be -1. An unreadable directory counts as empty. */
-static void walk_directory(Walk *walk, int descriptor, const char *prefix, int depth)
+/* problem: an errno, or 0. A subdirectory may vanish during the walk, and a share may have
+ * other people's private folders. */
+static gboolean check_directory_read(const Walk *walk, const char *prefix, int problem,
+                                     GError **error)
+{
+    const gboolean is_gone =
+        problem == ENOENT || problem == ENOTDIR || problem == ELOOP || problem == ESTALE;
+    const gboolean is_foreign =
+        (problem == EACCES || problem == EPERM) && !g_str_has_prefix(prefix, "images/");
+    if (!problem || (*prefix && (is_gone || is_foreign)))
+        return TRUE;
+
+    return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "can't list %s/%s: %s", walk->path, prefix,
+                     g_strerror(problem));
+}
+
+/* Takes ownership of descriptor, which may be -1 with errno set. */
+static gboolean walk_directory(Walk *walk, int descriptor, const char *prefix, int depth,
+                               GError **error)
 {
     DIR *directory = descriptor < 0 ? NULL : fdopendir(descriptor);
     if (!directory) {
         io_close(&descriptor);
-        return;
+        return check_directory_read(walk, prefix, errno, error);
     }
 
-    const struct dirent *entry;
-    while (!walk->listing.more && (entry = readdir(directory))) {
+    gboolean ok = TRUE;
+    while (ok && !walk->listing.more) {
+        errno = 0;
+        const struct dirent *entry = readdir(directory);
+        if (!entry) {
+            ok = check_directory_read(walk, prefix, errno, error);
+            break;
+        }
+
         const char *name = entry->d_name;
         struct stat status;
         if (is_name_skipped_in_volume_scan(name) || belongs_to_other_guest(walk, prefix, name))
@@ -147,10 +172,11 @@ static void walk_directory(Walk *walk, int descriptor, const char *prefix, int d
             g_autofree char *deeper = g_strconcat(prefix, name, "/", NULL);
             int below =
                 openat(descriptor, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-            walk_directory(walk, below, deeper, depth + 1);
+            ok = walk_directory(walk, below, deeper, depth + 1, error);
         }
     }
     (void)closedir(directory);
+    return ok;
 }
 
 gint storage_volume_compare(gconstpointer a, gconstpointer b)
@@ -173,8 +199,15 @@ gboolean storage_volumes_read_for_guest(const char *path, int guest, StorageList
                                errno == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_UNAVAILABLE,
                                "can't list %s", path);
 
-    Walk walk = {.listing = storage_listing_new(), .device = status.st_dev, .guest = guest};
-    walk_directory(&walk, g_steal_fd(&descriptor), "", 0);
+    Walk walk = {.listing = storage_listing_new(),
+                 .path = path,
+                 .device = status.st_dev,
+                 .guest = guest};
+    if (!walk_directory(&walk, g_steal_fd(&descriptor), "", 0, error)) {
+        storage_listing_clear(&walk.listing);
+        return FALSE;
+    }
+
     g_ptr_array_sort(walk.listing.volumes, storage_volume_compare);
     *listing = walk.listing;
     return TRUE;

@@ -91,7 +91,8 @@ static gpointer run_usage_survey(gpointer data, GError **error)
     WIRE_EACH (claim_of, claim, survey->claims)
         json_array_append_new(rows, make_claim_row(claim, rows));
 
-    private_media_add_usage(survey->catalog, survey->prefixes, rows);
+    if (!private_media_add_usage(survey->catalog, survey->prefixes, rows, error))
+        return NULL;
     return json_pack("{s:O}", "usage", rows);
 }
 

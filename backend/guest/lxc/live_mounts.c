@@ -134,7 +134,6 @@ static pid_t find_init(LxcLiveMounts *live, const char *native, GError **error)
 
 static void read_node_mounts(LxcLiveMounts *live)
 {
-    live->attached = attached_volumes_list();
     live->mounts = mounts_read(NULL);
     live->by_device =
         g_hash_table_new_full(g_str_hash, g_str_equal, NULL, (GDestroyNotify)g_ptr_array_unref);
@@ -196,6 +195,11 @@ GStrv lxc_live_mounts_list(LxcLiveMounts *live, const char *native, GError **err
     GPtrArray *paths = g_ptr_array_new();
     if (!init)
         return text_array_to_strv(paths);
+
+    if (!live->attached)
+        live->attached = attached_volumes_list(error);
+    if (!live->attached)
+        return NULL;
 
     if (!live->by_device)
         read_node_mounts(live);

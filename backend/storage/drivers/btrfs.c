@@ -157,8 +157,9 @@ static gboolean btrfs_list(const StorageConfig *storage, StorageListing *listing
         return FALSE;
     if (!storage_driver_dir.list(storage, listing, error))
         return FALSE;
+    if (!storage_files_list_directories(storage, "images", listing, error))
+        return FALSE;
 
-    storage_files_list_directories(storage, "images", listing);
     PTR_EACH (StorageVolume, volume, listing->volumes) {
         if (g_strcmp0(volume->format, "tree") != 0)
             continue;

@@ -57,8 +57,7 @@ static gboolean dir_storage_list_volumes(const StorageConfig *storage, StorageLi
     if (!storage_volumes_read_for_guest(path, storage->only_guest, listing, error))
         return FALSE;
 
-    storage_files_list_directories(storage, "rootdir", listing);
-    return TRUE;
+    return storage_files_list_directories(storage, "rootdir", listing, error);
 }
 
 static void dir_scan(const StorageConfig *storage, json_t *offers)

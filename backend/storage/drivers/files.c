@@ -1,5 +1,6 @@
 #include "backend/storage/drivers/files.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/base/mounts.h"
@@ -11,7 +12,6 @@
 #include "backend/wire/message.h"
 #include "backend/wire/values/volume_name.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -362,33 +362,38 @@ gboolean storage_files_rename_durably(const char *temporary, const char *path, G
                      g_strerror(problem));
 }
 
-void storage_files_list_directories(const StorageConfig *storage, const char *folder,
-                                    StorageListing *listing)
+gboolean storage_files_list_directories(const StorageConfig *storage, const char *folder,
+                                        StorageListing *listing, GError **error)
 {
     g_autofree char *path = storage_files_volume_path(storage, folder, STORAGE_TREE);
-    DIR *directory = opendir(path);
-    const struct dirent *entry;
-    struct stat status;
+    g_autoptr(GPtrArray) names = directory_list(path, error);
+    if (!names) {
+        storage_listing_clear(listing);
+        return FALSE;
+    }
 
-    while (directory && !listing->more && (entry = readdir(directory))) {
-        if (storage_is_name_of_other_guest(entry->d_name, storage->only_guest))
+    PTR_EACH (const char, name, names) {
+        if (listing->more)
+            break;
+        if (storage_is_name_of_other_guest(name, storage->only_guest))
             continue;
-        if (entry->d_name[0] == '.' || strchr(entry->d_name, '@'))
+        if (name[0] == '.' || strchr(name, '@'))
             continue;
-        const gboolean is_guest_id = !entry->d_name[strspn(entry->d_name, "0123456789")];
+        const gboolean is_guest_id = !name[strspn(name, "0123456789")];
         if (g_str_equal(folder, "images") && is_guest_id)
             continue;
-        if (fstatat(dirfd(directory), entry->d_name, &status, AT_SYMLINK_NOFOLLOW) < 0 ||
-            !S_ISDIR(status.st_mode))
+
+        struct stat status;
+        g_autofree char *inner = g_build_filename(path, name, NULL);
+        if (lstat(inner, &status) < 0 || !S_ISDIR(status.st_mode))
             continue;
 
-        const StorageVolume tree = {.name = g_strdup_printf("%s/%s", folder, entry->d_name),
+        const StorageVolume tree = {.name = g_strdup_printf("%s/%s", folder, name),
                                     .format = "tree",
                                     .modified = status.st_mtim.tv_sec};
         storage_listing_add(listing, tree);
     }
-    if (directory)
-        (void)closedir(directory);
 
     g_ptr_array_sort(listing->volumes, storage_volume_compare);
+    return TRUE;
 }

@@ -61,9 +61,10 @@ gboolean storage_files_rename_durably(const char *temporary, const char *path, G
 int storage_files_sync_parent(const char *path);
 
 /* Lists a storage folder's ("rootdir") subdirectories as volumes: container root file systems
- * of unknown size. Omits hidden names, snapshots (NAME@SNAPSHOT) and per-VM directories. */
-void storage_files_list_directories(const StorageConfig *storage, const char *folder,
-                                    StorageListing *listing);
+ * of unknown size. Omits hidden names, snapshots (NAME@SNAPSHOT) and per-VM directories.
+ * Fails, and clears the listing, if the folder exists but cannot be read. */
+gboolean storage_files_list_directories(const StorageConfig *storage, const char *folder,
+                                        StorageListing *listing, GError **error);
 
 /* ---- the kind dir ---- */
 

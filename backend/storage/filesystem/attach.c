@@ -341,9 +341,12 @@ static char *identify_source(const char *link)
     return g_strdup_printf("%u:%u", major(status.st_rdev), minor(status.st_rdev));
 }
 
-static void add_attached_volumes(json_t *volumes, const char *directory)
+static gboolean add_attached_volumes(json_t *volumes, const char *directory, GError **error)
 {
-    g_autoptr(GPtrArray) names = directory_list(directory, NULL);
+    g_autoptr(GPtrArray) names = directory_list(directory, error);
+    if (!names)
+        return FALSE;
+
     PTR_EACH (const char, name, names) {
         if (!g_pattern_match_simple(".*.source", name))
             continue;
@@ -358,17 +361,22 @@ static void add_attached_volumes(json_t *volumes, const char *directory)
             json_object_set_new(volumes, key, json_array());
         wire_array_add_printf(json_object_get(volumes, key), "%s/%s", directory, volume);
     }
+    return TRUE;
 }
 
-json_t *attached_volumes_list(void)
+json_t *attached_volumes_list(GError **error)
 {
-    json_t *volumes = json_object();
-    g_autoptr(GPtrArray) storages = directory_list(FILESYSTEM_MOUNTS, NULL);
+    g_autoptr(GPtrArray) storages = directory_list(FILESYSTEM_MOUNTS, error);
+    if (!storages)
+        return NULL;
+
+    g_autoptr(json_t) volumes = json_object();
     PTR_EACH (const char, storage, storages) {
         g_autofree char *directory = g_build_filename(FILESYSTEM_MOUNTS, storage, NULL);
-        add_attached_volumes(volumes, directory);
+        if (!add_attached_volumes(volumes, directory, error))
+            return NULL;
     }
-    return volumes;
+    return g_steal_pointer(&volumes);
 }
 
 const json_t *attached_volumes_find(const json_t *volumes, const char *device)

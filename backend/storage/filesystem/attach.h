@@ -30,8 +30,8 @@ gboolean attached_device_refresh_size(const char *state, const AttachedDevice *d
 gboolean detach_volume(const char *state);
 
 /* Returns a new table of this node's attached volumes. Needs no lock, and touches no storage.
- */
-json_t *attached_volumes_list(void);
+ * Returns NULL if a directory cannot be read. */
+json_t *attached_volumes_list(GError **error);
 /* Returns an array, borrowed or NULL, of the paths (mount.h) of the volumes in that table that
  * the device MAJOR:MINOR may have. Attached files of the same name are not told apart. */
 const json_t *attached_volumes_find(const json_t *volumes, const char *device);

@@ -248,12 +248,14 @@ char *ext4_layer_raw_volume_path(const char *path)
     return storage.base->volume_path(&storage, raw, STORAGE_RAW);
 }
 
-GPtrArray *ext4_layer_list_namesakes(const char *path)
+GPtrArray *ext4_layer_list_namesakes(const char *path, GError **error)
 {
+    g_autoptr(GPtrArray) storages = directory_list(STORAGE_RECORDS, error);
+    if (!storages)
+        return NULL;
+
     GPtrArray *paths = g_ptr_array_new_with_free_func(g_free);
     g_autofree char *name = g_path_get_basename(path);
-
-    g_autoptr(GPtrArray) storages = directory_list(STORAGE_RECORDS, NULL);
     PTR_EACH (const char, storage, storages) {
         g_autofree char *other = g_build_filename(FILESYSTEM_MOUNTS, storage, name, NULL);
         if (!g_str_equal(other, path))

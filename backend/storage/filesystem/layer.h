@@ -55,8 +55,9 @@ gboolean ext4_layer_volume_exists(const char *path);
 /* For the mount path of an ext4 container volume, returns the path (g_free) of its raw volume,
  * or /POOL/IMAGE; NULL if this node never had the storage. Does not touch the storage. */
 char *ext4_layer_raw_volume_path(const char *path);
-/* Returns a new array of the mount paths that the volume's name has in the other storages. */
-GPtrArray *ext4_layer_list_namesakes(const char *path);
+/* Returns a new array of the mount paths that the volume's name has in the other storages, or
+ * NULL if these cannot be listed. */
+GPtrArray *ext4_layer_list_namesakes(const char *path, GError **error);
 /* Like storage_create_volume(), as a block copy of one ext4 container volume to another. */
 gboolean ext4_layer_copy_container_volume(const StorageConfig *storage, const VolumeSpec *spec,
                                           const StorageOrigin *origin, const Job *job,
