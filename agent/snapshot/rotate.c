@@ -85,19 +85,28 @@ static json_t *list_expired(const Rotation *rotation, gint64 newest)
     return expired;
 }
 
-static void delete_expired(Rotation *rotation, gint64 newest)
+/* A snapshot that cannot be deleted does not stop the others. *error is the first failure. */
+static void delete_expired(Rotation *rotation, gint64 newest, GError **error)
 {
+    g_autoptr(GError) first = NULL;
     g_autoptr(json_t) expired = list_expired(rotation, newest);
     STRINGS_EACH (name, wire_strings_from_json(expired)) {
-        if (!job_may_continue(rotation->job, NULL))
+        if (!job_may_continue(rotation->job, error))
             return;
 
         g_autoptr(GError) failure = NULL;
-        if (task_snapshot_delete(rotation->request, name, rotation->job, &failure))
+        if (task_snapshot_delete(rotation->request, name, rotation->job, &failure)) {
             rotation->deleted++;
-        else
-            job_warn(rotation->job, "%s. The next run tries again", failure->message);
+            continue;
+        }
+
+        job_log(rotation->job, "%s. The next run tries again", failure->message);
+        if (!first)
+            first = g_steal_pointer(&failure);
     }
+
+    if (first)
+        g_propagate_error(error, g_steal_pointer(&first));
 }
 
 /* ---- checks ---- */
@@ -194,7 +203,7 @@ gboolean snapshot_rotate_run(const TaskRequest *request, const Job *job, json_t 
         return FALSE;
 
     if (!check_room(&rotation, error)) {
-        delete_expired(&rotation, 0); /* so that a stricter rule frees space */
+        delete_expired(&rotation, 0, NULL); /* so that a stricter rule frees space */
         return FALSE;
     }
 
@@ -206,15 +215,19 @@ gboolean snapshot_rotate_run(const TaskRequest *request, const Job *job, json_t 
 
     /* Old snapshots stay until the new one exists, unless that needs their place. */
     const gboolean is_at_limit = json_array_size(snapshots) >= GUEST_SNAPSHOTS_MAX;
+    g_autoptr(GError) unpruned = NULL;
     if (is_at_limit)
-        delete_expired(&rotation, item.created);
+        delete_expired(&rotation, item.created, &unpruned);
 
     if (!task_snapshot_take(request, &item, FALSE, job, error))
         return FALSE;
     job_log(job, "the snapshot '%s' is taken", name);
 
     if (!is_at_limit)
-        delete_expired(&rotation, item.created);
+        delete_expired(&rotation, item.created, &unpruned);
+    if (unpruned)
+        return wire_pass_prefix(error, &unpruned,
+                                "the snapshot '%s' is taken, but older ones remain: ", name);
 
     *result = snapshot_rotate_result_json(&(SnapshotRotateResult){
         .snapshot = name, .deleted = rotation.deleted, .given.deleted = true});

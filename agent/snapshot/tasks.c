@@ -38,6 +38,7 @@ static const BatchKind snapshot_batch = {.method = "snapshot.rotate",
                                          .noun = "snapshot job",
                                          .participle = "snapshotted",
                                          .skips_departed = TRUE,
+                                         .task_prunes = TRUE,
                                          .build_params = build_rotate_params,
                                          .succeeded = count_deleted};
 

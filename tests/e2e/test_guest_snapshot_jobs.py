@@ -168,7 +168,10 @@ def failed_deletion(lab):
     old = rotate(rpc, "stuck", keep_last=1)["snapshot"]
     copy = f"{first_disk(rpc, 'stuck')['where']}.{old}"
     lab.sh('mount -o bind,ro "$1/etc" "$1/etc"', copy)
-    holds("a failed deletion is a warning", old, " ".join(rotate(rpc, "stuck", keep_last=1)["warnings"]))
+    add_job(rpc, "j", guests=["stuck"], node="node1", keep_last=1)
+    holds("a failed deletion fails the run", old, run_job(rpc, "j")["error"])
+    same("which keeps its new snapshot", 1, len(set(snapshots(rpc, "stuck")) - {old}))
+    rpc.call("snapshot.job_remove", name="j")
     lab.sh('umount "$1/etc"', copy)
     newest = rotate(rpc, "stuck", keep_last=1)["snapshot"]
     same("the next run completes it", [newest], snapshots(rpc, "stuck"))

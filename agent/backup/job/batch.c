@@ -134,8 +134,12 @@ static void mark_failed(const GuestBatch *batch, BatchGuest *guest, const char *
 {
     guest->state = BATCH_FAILED;
     guest->error = g_strdup(reason);
-    job_log(batch->job, "%s %s was not %s: %s", guest->id, guest->name, batch->kind->participle,
-            reason);
+
+    if (batch->kind->task_prunes)
+        job_log(batch->job, "the run failed for %s %s: %s", guest->id, guest->name, reason);
+    else
+        job_log(batch->job, "%s %s was not %s: %s", guest->id, guest->name,
+                batch->kind->participle, reason);
 }
 
 static void handle_refusal(const GuestBatch *batch, BatchGuest *guest, const GError *refusal)
@@ -250,6 +254,10 @@ static gboolean check_none_failed(const GuestBatch *batch, GError **error)
         g_string_append(text, "; and more");
     if (batch->stale)
         g_string_append_printf(text, "; and %s", batch->stale);
+
+    if (batch->kind->task_prunes)
+        return wire_fail(error, WIRE_ERROR_FAILED, "the run failed for %u of %u guests%s",
+                         failed, batch->guests->len, text->str);
     return wire_fail(error, WIRE_ERROR_FAILED, "%u of %u guests were not %s%s", failed,
                      batch->guests->len, batch->kind->participle, text->str);
 }

@@ -32,6 +32,7 @@ typedef struct {
     const char *noun;        /* "backup" */
     const char *participle;  /* "backed up" */
     gboolean skips_departed; /* it is no failure if a guest migrates or is deleted meanwhile */
+    gboolean task_prunes;    /* so a task that fails may still have saved its guest */
 
     /* Returns the method's parameters as a new object. */
     json_t *(*build_params)(const BatchGuest *guest, gpointer user);
