@@ -351,7 +351,7 @@ static gboolean send_disks_using_dirty_bitmaps(Sender *sender, GError **error)
 
     GuestTracking tracking = {
         .family = sender->family,
-        .marks = run_answer(sender->answer).marks,
+        .base_bitmaps = run_answer(sender->answer).marks,
         .bitmap = sender->run->last && !sender->run->mirror ? NULL : sender->mark,
         .mirror = sender->run->mirror,
         .disks = disks,

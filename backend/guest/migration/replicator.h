@@ -35,8 +35,8 @@ typedef struct {
  * `family` belong to one replica; once read() has run, only `before` or `bitmap` remains. */
 typedef struct GuestTracking {
     const char *family;
-    WireStrings marks;  /* dirty bitmaps, each covering all writes that the replica lacks */
-    const char *before; /* output: first dirty bitmap in `marks` that QEMU has, or NULL */
+    WireStrings base_bitmaps; /* each covers all writes that the replica lacks */
+    const char *before;       /* output: the first of `base_bitmaps` that QEMU has, or NULL */
     const char *bitmap; /* dirty bitmap to create; NULL: the VM will never run here again */
     /* Read the disks while the VM writes; a later pass makes the copy consistent. */
     gboolean mirror;

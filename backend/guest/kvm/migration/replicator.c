@@ -307,7 +307,7 @@ static gboolean read_disks_with_change_tracking(const GuestSettings *settings,
         return FALSE;
     if (tracking->bitmap && virDomainIsActive(domain) == 0)
         return tracking->read(tracking, NULL, tracking->job, error);
-    tracking->before = find_first_existing_bitmap(domain, tracking->marks);
+    tracking->before = find_first_existing_bitmap(domain, tracking->base_bitmaps);
     g_autoptr(json_t) note = json_object();
     const GuestBackup backup = {.chunk_size = GRANULARITY,
                                 .scratch = tracking->scratch,
