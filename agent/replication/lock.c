@@ -25,7 +25,8 @@ static int open_lock_file_once(int number)
     g_autofree char *path = replica_state_file_path(REPLICA_RUN, number, "lock");
     (void)g_mkdir_with_parents(REPLICA_RUN, 0700);
     int file = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-    g_hash_table_insert(files, GINT_TO_POINTER(number), GINT_TO_POINTER(file));
+    if (file >= 0)
+        g_hash_table_insert(files, GINT_TO_POINTER(number), GINT_TO_POINTER(file));
     return file;
 }
 
