@@ -319,15 +319,20 @@ static gboolean recover_interrupted_restore(const GuestSettings *settings, const
         return TRUE;
 
     g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
-    g_autoptr(KvmDomain) domain = NULL;
-    if (!connection ||
-        !kvm_domain_find_optional(connection, WIRE_OR(journal, uuid, ""), &domain, error))
+    if (!connection)
         return FALSE;
 
-    g_autofree char *text =
-        domain ? virDomainGetXMLDesc(domain, VIR_DOMAIN_XML_INACTIVE) : NULL;
-    if (text && strstr(text, WIRE_OR(journal, mark, "")))
-        return install_nvram_and_tpm_files(journal.files, error);
+    g_autoptr(KvmDomain) domain = NULL;
+    if (!kvm_domain_find_optional(connection, WIRE_OR(journal, uuid, ""), &domain, error))
+        return FALSE;
+
+    if (domain) {
+        g_autofree char *text = kvm_domain_xml_text(domain, VIR_DOMAIN_XML_INACTIVE, error);
+        if (!text)
+            return FALSE;
+        if (strstr(text, WIRE_OR(journal, mark, "")))
+            return install_nvram_and_tpm_files(journal.files, error);
+    }
 
     WIRE_EACH (state_file, file, journal.files)
         if (file.from && strstr(file.from, "/.gantry-restore-") && g_unlink(file.from) == 0)
