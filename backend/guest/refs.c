@@ -637,9 +637,12 @@ gboolean guest_refs_record_overlays_of_paths(GuestRefs *refs, const GPtrArray *p
 /* Records the mount points, since removing a tree would also empty file systems mounted in it.
  * A ZFS dataset at its default mount point (tank/x at /tank/x) is itself removed by name, so
  * only its parent directory is recorded. */
-static void add_mounts(GuestRefs *refs)
+static gboolean add_mounts(GuestRefs *refs, GError **error)
 {
-    g_autoptr(GPtrArray) mounts = mounts_read(NULL);
+    g_autoptr(GPtrArray) mounts = mounts_read(error);
+    if (!mounts)
+        return FALSE;
+
     guest_refs_set_current_path_user(refs, "a file system mounted there");
 
     PTR_EACH (const Mount, mount, mounts) {
@@ -650,6 +653,7 @@ static void add_mounts(GuestRefs *refs)
         if (!ext4_layer_is_container_mount(mount->path))
             guest_refs_mark_path_in_use(refs, own ? above : mount->path);
     }
+    return TRUE;
 }
 
 GuestRefs *guest_refs_collect_local_used_paths(const GuestSettings *settings, const char *node,
@@ -666,7 +670,8 @@ GuestRefs *guest_refs_collect_local_used_paths(const GuestSettings *settings, co
     if (!native)
         guest_index_expire();
 
-    add_mounts(refs);
+    if (!add_mounts(refs, error))
+        return NULL;
     return g_steal_pointer(&refs);
 }
 

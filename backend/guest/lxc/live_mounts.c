@@ -132,9 +132,12 @@ static pid_t find_init(LxcLiveMounts *live, const char *native, GError **error)
 
 /* ---- from a container's mounts to the node's paths ---- */
 
-static void read_node_mounts(LxcLiveMounts *live)
+static gboolean read_node_mounts(LxcLiveMounts *live, GError **error)
 {
-    live->mounts = mounts_read(NULL);
+    live->mounts = mounts_read(error);
+    if (!live->mounts)
+        return FALSE;
+
     live->by_device =
         g_hash_table_new_full(g_str_hash, g_str_equal, NULL, (GDestroyNotify)g_ptr_array_unref);
 
@@ -147,6 +150,7 @@ static void read_node_mounts(LxcLiveMounts *live)
             g_hash_table_insert(live->by_device, mount->device, g_ptr_array_new());
         g_ptr_array_add(g_hash_table_lookup(live->by_device, mount->device), mount);
     }
+    return TRUE;
 }
 
 static void add_bound_paths(const LxcLiveMounts *live, const Mount *inner, GPtrArray *paths)
@@ -192,18 +196,18 @@ GStrv lxc_live_mounts_list(LxcLiveMounts *live, const char *native, GError **err
     if (init < 0)
         return NULL;
 
-    GPtrArray *paths = g_ptr_array_new();
     if (!init)
-        return text_array_to_strv(paths);
+        return g_new0(char *, 1);
 
     if (!live->attached)
         live->attached = attached_volumes_list(error);
     if (!live->attached)
         return NULL;
 
-    if (!live->by_device)
-        read_node_mounts(live);
+    if (!live->mounts && !read_node_mounts(live, error))
+        return NULL;
 
+    GPtrArray *paths = g_ptr_array_new();
     g_autofree char *table = io_read_text("/proc/%d/mountinfo", (int)init);
     g_autoptr(GPtrArray) mounts = mounts_parse(table ? table : "");
     if (has_root_of_node(live, mounts))

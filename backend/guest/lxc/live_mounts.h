@@ -15,5 +15,5 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(LxcLiveMounts, lxc_live_mounts_free)
 
 /* Returns the node's paths (g_strfreev) of what the container has mounted; none unless it runs.
  * The node's own mount points are left out. A path that another mount covers may be missing.
- * Returns NULL if the node's processes or attached volumes cannot be listed. */
+ * Returns NULL if the node's processes, mounts or attached volumes cannot be listed. */
 GStrv lxc_live_mounts_list(LxcLiveMounts *live, const char *native, GError **error);
