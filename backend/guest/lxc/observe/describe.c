@@ -86,7 +86,7 @@ static json_t *describe_mounts(LxcHandle *handle)
     json_t *array = json_array();
     g_autofree char *text = lxc_get_config_item(handle, "lxc.mount.entry");
     SPLIT_EACH (line, text, "\n") {
-        g_auto(GStrv) words = g_strsplit_set(g_strstrip(line), " \t", -1);
+        g_auto(GStrv) words = lxc_config_split_value(g_strstrip(line));
         if (g_strv_length(words) < 4)
             continue;
 
