@@ -73,16 +73,20 @@ static const struct dirent *read_entry(DIR *directory)
     return readdir(directory);
 }
 
-static gsize read_proc_file(pid_t pid, const char *name, char *text, gsize size)
+/* Returns the length, which is 0 if the process has ended, or -1 if the keeper lacks the
+ * descriptors or memory to tell. The text is always terminated. */
+static ssize_t read_proc_file(pid_t pid, const char *name, char *text, gsize size)
 {
     char path[96];
     (void)g_snprintf(path, sizeof path, "/proc/%d/%s", pid, name);
 
     g_auto(Descriptor) file = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t length = file < 0 ? 0 : read(file, text, size - 1);
-    length = MAX(length, 0);
-    text[length] = 0;
-    return (gsize)length;
+    const ssize_t length = file < 0 ? -1 : read(file, text, size - 1);
+    text[MAX(length, 0)] = 0;
+    if (length >= 0)
+        return length;
+
+    return errno == EMFILE || errno == ENFILE || errno == ENOMEM ? -1 : 0;
 }
 
 /* ---- cgroups: v2, or else the v1 freezer hierarchy ---- */
@@ -213,12 +217,11 @@ static void check_or_kill_guest_processes(const ProcessSearch *search, KeeperGue
 /* ---- VMs ---- */
 
 /* libvirt starts QEMU with the arguments -uuid UUID. */
-static KeeperGuest *find_vm_by_pid(const ProcessSearch *search, pid_t pid)
+static KeeperGuest *find_vm_by_arguments(const ProcessSearch *search, const char *arguments,
+                                         gsize length)
 {
-    static char arguments[ARGUMENTS_MAX];
     static const char option[] = "-uuid";
-    const char *at = arguments,
-               *end = at + read_proc_file(pid, "cmdline", arguments, ARGUMENTS_MAX);
+    const char *at = arguments, *end = arguments + length;
     while (at < end && strcmp(at, option) != 0)
         at += strlen(at) + 1;
 
@@ -230,11 +233,17 @@ static KeeperGuest *find_vm_by_pid(const ProcessSearch *search, pid_t pid)
     return NULL;
 }
 
-static void record_qemu_and_kill_if_fencing(const ProcessSearch *search, pid_t pid)
+/* Returns FALSE if it is unknown whether the process is a guest's QEMU. */
+static gboolean record_qemu_and_kill_if_fencing(const ProcessSearch *search, pid_t pid)
 {
-    KeeperGuest *guest = find_vm_by_pid(search, pid);
+    static char arguments[ARGUMENTS_MAX];
+    const ssize_t length = read_proc_file(pid, "cmdline", arguments, sizeof arguments);
+    if (length < 0)
+        return FALSE;
+
+    KeeperGuest *guest = find_vm_by_arguments(search, arguments, (gsize)length);
     if (!guest)
-        return;
+        return TRUE;
 
     guest->is_alive = TRUE;
     record_guest_cgroup(search, guest, pid);
@@ -243,6 +252,7 @@ static void record_qemu_and_kill_if_fencing(const ProcessSearch *search, pid_t p
 
     if (should_kill_guest(search, guest))
         (void)kill(pid, SIGKILL);
+    return TRUE;
 }
 
 /* ---- containers ---- */
@@ -344,7 +354,7 @@ static void detect_lxc_monitor_by_open_sockets(const ProcessSearch *search, pid_
 
 /* ---- scanning all guests ---- */
 
-/* Returns FALSE if the processes cannot be listed. */
+/* Returns FALSE if a VM may have been missed. */
 static gboolean scan_all_processes(const ProcessSearch *search, gboolean has_machines)
 {
     gboolean has_monitors = g_hash_table_size(search->sockets) > 0;
@@ -355,16 +365,17 @@ static gboolean scan_all_processes(const ProcessSearch *search, gboolean has_mac
     if (!processes)
         return !is_unreadable(errno);
 
+    gboolean is_complete = TRUE;
     const struct dirent *entry;
     while ((entry = read_entry(processes))) {
         pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
         if (pid > 0 && has_machines)
-            record_qemu_and_kill_if_fencing(search, pid);
+            is_complete &= record_qemu_and_kill_if_fencing(search, pid);
         if (pid > 0 && has_monitors)
             detect_lxc_monitor_by_open_sockets(search, pid);
     }
 
-    const gboolean is_complete = !is_unreadable(errno);
+    is_complete &= !is_unreadable(errno);
     (void)closedir(processes);
     return is_complete;
 }
