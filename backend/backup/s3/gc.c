@@ -93,7 +93,9 @@ static gboolean is_locked(const Collection *gc, const BucketFolder *folder)
     return FALSE;
 }
 
-/* Marks by every version of every index, whatever the manifest says. */
+/* Marks by every version of every index, whatever the manifest says. One that the server
+ * refuses to send may be a real backup's, under a policy or in an archive, so that stops the
+ * run. */
 static gboolean mark_remains(Collection *gc, const BucketFolder *folder, GError **error)
 {
     HASH_EACH (const S3Object, object, folder->files) {
@@ -101,10 +103,16 @@ static gboolean mark_remains(Collection *gc, const BucketFolder *folder, GError 
             continue;
 
         PTR_EACH (const S3Version, version, object->versions) {
+            if (version->size > INDEX_FILE_MAX)
+                continue; /* no restore would accept it */
+
             g_auto(S3Reply) reply = {0};
             if (!bucket_folder_read(&gc->context, folder, HASH_KEY(object), version,
                                     INDEX_FILE_MAX, &reply, error))
-                return FALSE;
+                return wire_fail_prefix(
+                    error,
+                    "nothing is cleaned up, since the locked backup %s may need any chunk: ",
+                    folder->name);
 
             g_autoptr(BackupIndex) index = backup_index_parse(
                 g_bytes_get_data(reply.body, NULL), g_bytes_get_size(reply.body), NULL);
