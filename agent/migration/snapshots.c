@@ -98,8 +98,10 @@ static void announce_drop(const Survey *survey, json_t *plan)
 {
     g_autofree char *count = task_snapshots_count_text(survey->allowed);
     wire_set_integer(plan, "drops", (json_int_t)json_array_size(survey->allowed));
-    json_object_set_new(plan, "warnings",
-                        json_pack("[o]", json_sprintf("the migration deletes %s", count)));
+    json_object_set_new(
+        plan, "warnings",
+        json_pack("[o]", json_sprintf("the migration deletes %s first, even if it then fails",
+                                      count)));
 }
 
 static void offer_drop(const Survey *survey, json_t *plan, const json_t *better)

@@ -241,6 +241,29 @@ def disk_move(lab):
     run(rpc, "guest.stop", guest="mover")
 
 
+def failed_disk_move(lab):
+    rpc = lab.rpc()
+    lab.sh("mkdir -p /srv/full && mount -t tmpfs -o size=4m tmpfs /srv/full")
+    rpc.call("storage.add", storage="full", kind="dir", path="/srv/full", nodes=["node1"])
+    lab.try_run("cp", "/dev/zero", "/srv/full/fill")
+    create(rpc, "stayer", storage="local")
+    disk = first_disk(rpc, "stayer")
+    lab.run("qemu-io", "-c", "write 0 1M", disk["where"])
+    name = rotate(rpc, "stayer")["snapshot"]
+
+    move = {"guest": "stayer", "disk": disk["disk"], "format": "raw", "drop_snapshots": True}
+    same("a move to a full storage fails", "failed", rpc.task("guest.disk_move", **move, storage="full")["state"])
+    rpc.await_tasks()
+    lab.run("qemu-img", "snapshot", "-c", "foreign", disk["where"])
+    refused("so does one that would lose another program's snapshot", "state", "foreign", rpc, "guest.disk_move",
+            **move, storage="local")
+    same("neither drops any", [name], snapshots(rpc, "stayer"))
+
+    lab.run("qemu-img", "snapshot", "-d", "foreign", disk["where"])
+    run(rpc, "guest.disk_move", **move, storage="local")
+    same("a finished copy does", [], snapshots(rpc, "stayer"))
+
+
 def migration(lab):
     rpc, other = lab.rpc(), lab.rpc("node2")
     create(rpc, "base")
@@ -334,5 +357,5 @@ def in_console(lab):
 
 
 lib.run_cases([rotation, refusals, host_named_snapshot, failing_guests, failed_deletion, retention, during_backup,
-               restore, disk_move, migration, expendable, container_downtime, tenants, in_console],
+               restore, disk_move, migration, expendable, container_downtime, tenants, in_console, failed_disk_move],
               nodes=2, cluster=True, prepare=media)

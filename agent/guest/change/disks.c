@@ -193,12 +193,35 @@ static gboolean decide_if_snapshots_move_with_disk(const GuestCreation *work,
                             : "Delete them first, or leave them in the old volume with --keep");
 }
 
-/* Like decide_if_snapshots_move_with_disk(), but drops automatic snapshots that cannot move, or
- * offers to. */
+/* Deleting the old volume would also delete snapshots that other programs took in it. */
+static gboolean check_no_other_snapshots(const GuestDisk *disk, const VolumeHandle *volume,
+                                         const json_t *automatic, GError **error)
+{
+    g_autoptr(GPtrArray) names = storage_list_user_snapshots(volume, error);
+    if (!names)
+        return FALSE;
+
+    PTR_EACH (const char, name, names) {
+        gboolean is_automatic = FALSE;
+        WIRE_EACH (snapshot_item, item, automatic)
+            is_automatic |= g_str_has_suffix(name, item.name); /* drivers add a prefix */
+
+        if (!is_automatic)
+            return wire_fail(
+                error, WIRE_ERROR_STATE,
+                "the disk %s can't move: its volume has the snapshot '%s', which no job took. "
+                "Delete it first, or leave it in the old volume with --keep",
+                disk->name, name);
+    }
+    return TRUE;
+}
+
+/* Like decide_if_snapshots_move_with_disk(), but offers to drop automatic snapshots that cannot
+ * move. If that is allowed, sets *to_drop to a new array of them. Deletes nothing. */
 static gboolean plan_snapshots(const GuestCreation *work, const GuestDiskMoveParams *params,
                                const GuestDisk *disk, const StorageDriver *target,
                                const StorageSendOptions *options, StorageOrigin *origin,
-                               GError **error)
+                               json_t **to_drop, GError **error)
 {
     const gboolean is_in_snapshots = origin->history;
     g_autoptr(GError) refusal = NULL;
@@ -217,12 +240,13 @@ static gboolean plan_snapshots(const GuestCreation *work, const GuestDiskMovePar
         return wire_fail_prefix(error, "%s. ", refusal->message);
     }
 
-    if (!task_snapshots_drop(work->request, automatic, work->job, error))
+    const gboolean may_lose_others = disk->address.format != STORAGE_TREE && !params->keep;
+    if (may_lose_others && !check_no_other_snapshots(disk, origin->volume, automatic, error))
         return FALSE;
 
     origin->history = FALSE;
-    return decide_if_snapshots_move_with_disk(work, params, disk, target, options, origin,
-                                              error);
+    *to_drop = g_steal_pointer(&automatic);
+    return TRUE;
 }
 
 /* Returns TRUE for thin devices, whose holes QEMU can neither detect nor skip when writing. */
@@ -280,10 +304,10 @@ static gboolean open_source_volume(const GuestCreation *work, const GuestDisk *d
 }
 
 /* Creates the target volume. For a running guest it is empty and of the same size, and the
- * driver copies the data; otherwise it is a full copy. */
+ * driver copies the data; otherwise it is a full copy. *to_drop: see plan_snapshots(). */
 static gboolean create_target_volume(GuestCreation *work, const GuestDiskMoveParams *params,
                                      GuestDisk *disk, gboolean history, VolumeLocator *to,
-                                     GError **error)
+                                     json_t **to_drop, GError **error)
 {
     const char *format = params->format;
     gboolean tree = disk->address.format == STORAGE_TREE;
@@ -311,7 +335,7 @@ static gboolean create_target_volume(GuestCreation *work, const GuestDiskMovePar
                                                       ? spec.format
                                                       : driver->abilities[0].format,
                                         .history = TRUE};
-    if (!plan_snapshots(work, params, disk, driver, &options, &origin, error))
+    if (!plan_snapshots(work, params, disk, driver, &options, &origin, to_drop, error))
         return FALSE;
 
     /* Unmount the volume completely first: a process that outlived the container could still
@@ -374,8 +398,11 @@ static gboolean run_disk_move(GuestCreation *work, json_t **result, GError **err
     g_autoptr(GuestSpec) spec = work->driver->get_spec(&work->settings, native, TRUE, NULL);
     work->volumes.in_folder = spec && spec->disks_in_folder;
     wire_set_string(work->volumes.note, "disk", disk.name);
-    if (!check_disk_move_or_resize_limits(work, disk.name, params.storage, 0, error) ||
-        !create_target_volume(work, &params, &disk, history, &to, error))
+    if (!check_disk_move_or_resize_limits(work, disk.name, params.storage, 0, error))
+        return FALSE;
+
+    g_autoptr(json_t) to_drop = NULL;
+    if (!create_target_volume(work, &params, &disk, history, &to, &to_drop, error))
         return FALSE;
     if (disk.overlay)
         wire_set_string(work->volumes.note, "overlay", disk.overlay);
@@ -386,8 +413,15 @@ static gboolean run_disk_move(GuestCreation *work, json_t **result, GError **err
     if (!guest_volume_inherit_owners(work->request, new, old, NULL, error))
         return FALSE;
 
-    if (!job_save_journal(work->job, work->volumes.note, error) ||
-        !disks->move(&work->settings, native, &disk, &to, work->job, error))
+    if (!job_save_journal(work->job, work->volumes.note, error))
+        return FALSE;
+
+    /* Snapshots must go while the guest has the old volume. A stopped guest's disk is copied by
+     * now; for a running VM, the driver copies and switches in one step. */
+    if (!task_snapshots_drop(work->request, to_drop, work->job, error))
+        return FALSE;
+
+    if (!disks->move(&work->settings, native, &disk, &to, work->job, error))
         return FALSE;
     json_array_remove(list, 0); /* drop the new volume from the cleanup list: it is in use */
     job_log(work->job, "the disk %s is now %s (previously %s)", disk.name, new, old);

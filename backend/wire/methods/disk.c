@@ -76,7 +76,8 @@ static const WireParameter move_parameters[] = {
          "VMs: qcow2 or raw; containers: raw (an image file) or tree" BY_DEFAULT("as it is")},
     {"keep", WIRE_TYPE_BOOLEAN, false, .label = "Keep the old one",
      .help = "keep the source volume unchanged"},
-    DROP_SNAPSHOTS("", .loses = LOSES_AUTOMATIC_SNAPSHOTS),
+    DROP_SNAPSHOTS("after the copy (running VM: before it), ",
+                   .loses = LOSES_AUTOMATIC_SNAPSHOTS),
     END_OF_PARAMETERS};
 
 FIELDS(guest_disk_fields, FIELD("disk", STRING, "its name", "DISK"),
