@@ -161,6 +161,8 @@ def identity(lab):
     lib.until(lambda: first.refusal("guest.history", guest="400"), "node1 learns of the deletion")
     create(lab, "ct", "old", "--number", "400")
     same("a namesake inherits nothing", ["guest.create"], [entry.get("method") for entry in history(first, "old")])
+    same("and has not come back", [], [one for one in first.call("event.list")["events"]
+                                       if one["text"].startswith("old is back")])
 
     same("it is complete", [], first.call("guest.history", guest="old")["gaps"])
     lab("fault", "off", "node2")

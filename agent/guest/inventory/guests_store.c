@@ -163,11 +163,16 @@ gboolean guest_table_claim_number(GuestTable *table, GuestKind kind, int number,
     if (!guest_table_check_name_and_number(table, kind, name, number, error))
         return FALSE;
 
-    if (guest_documents_claim_number(table->documents, kind, number, native, name, claimed,
-                                     user))
-        return TRUE;
-    return wire_fail_field(error, WIRE_ERROR_BUSY, "name",
-                           "another guest named %s is being created", name);
+    if (!guest_documents_claim_number(table->documents, kind, number, native, name, claimed,
+                                      user))
+        return wire_fail_field(error, WIRE_ERROR_BUSY, "name",
+                               "another guest named %s is being created", name);
+
+    /* The number may be that of a deleted guest, which is not coming back. */
+    const int given = guest_documents_get_vmid(table->documents, native);
+    g_autofree char *id = g_strdup_printf("%s/%d", guest_kind_name(kind), given);
+    g_hash_table_remove(table->departed, id);
+    return TRUE;
 }
 
 char *guest_table_get_snapshot_records(const GuestTable *table, int number)

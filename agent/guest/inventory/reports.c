@@ -179,7 +179,7 @@ static void log_guest_appeared(GuestTable *table, const Guest *guest)
     if (back || guest->fresh)
         event_log_add(table->agent->events, EVENT_INFO, guest->id,
                       guest_recent_task_owner(table, guest->id), "%s %s (%s)",
-                      guest->summary->name, back ? "is back" : "appeared",
+                      guest->summary->name, guest->fresh ? "appeared" : "is back",
                       guest_state_name(guest->summary->state));
 }
 
