@@ -5,9 +5,11 @@ import re
 
 import lib
 from access import refuse_lesser
+from console_steps import fill, form, select
 from lib import becomes, check, done, refused, same, until
 from live_restore import RESUME, Vm, alarm, copying_task, is_protected, leftovers
 from making import IMAGES, MIB, inside, media
+from terminal import Terminal
 
 ABANDON = "backup.restore_abandon"
 READ = "dd if=/dev/vdb bs=1M skip=$1 count=1 iflag=direct 2>/dev/null | md5sum"
@@ -75,7 +77,7 @@ def refusals_meanwhile(lab):
 
     for method, params in {"guest.snapshot": {"name": "s"}, "backup.run": {}, "guest.clone": {"name": "twin"},
                            "guest.save": {}, "guest.disk_resize": {"disk": "vda", "size": 200 * MIB},
-                           "guest.disk_detach": {"disk": "vda"}}.items():
+                           "guest.disk_detach": {"disk": "vda"}, "ha.add": {}}.items():
         refused(f"{method} is refused without the task too", "state", "restore-resume", rpc, method,
                 guest="held", **params)
     refused("the backup can't be deleted", "state", "", rpc, "backup.delete", backup=vm.backup)
@@ -221,5 +223,26 @@ def proxmox_option(lab):
     lab.gantry("guest", "stop", 301)
 
 
+def in_console(lab):
+    rpc = lab.rpc()
+    Vm(lab, rpc, "shown", sizes=(1,))
+    with Terminal("node1", size=(160, 45)) as console:
+        console.shows("node1")
+        console.go("b", r"\[Jobs\]")
+        console.go("Tab", r"\[Backups\]", "shown +vm/")
+        select(console, "shown ")
+        form(console, "Enter", "Restore a backup")
+        fill(console, "Name", "quick")
+        fill(console, "Start at once", "Space")
+        console.shows("Creates a running VM")
+        console.type("F10")
+        becomes("the form starts a live restore", True, lambda: (RESUME, "quick", "done") in
+                [(task["method"], task["name"], task["state"]) for task in rpc.call("task.list")["tasks"]])
+
+    rpc.await_tasks()
+    same("whose VM runs", "running", lab.domstate("quick"))
+    lab.gantry("guest", "stop", "quick")
+
+
 lib.run_cases([stopped_meanwhile, refusals_meanwhile, lost_backup, late_release, swapped_chunk, unsuitable_backups,
-               automatic_snapshots, proxmox_option, booted_guest])
+               automatic_snapshots, proxmox_option, in_console, booted_guest])

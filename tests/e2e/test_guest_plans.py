@@ -2,6 +2,7 @@
 """test_guest_plans.py - a plan refuses what its operation refuses, and placement knows what admission knows."""
 import lib
 from lib import same
+from live_restore import Vm, copying_task
 from making import MIB, media
 
 HARDWARE = {"vm": {"disk": 32 * MIB}, "ct": {"template": "busybox", "disk": 32 * MIB}}
@@ -143,5 +144,19 @@ def placement(lab):
          [rpc.call("guest.place_new", type="ct", bridge=bridge)["node"] for bridge in ("left", "right")])
 
 
-lib.run_cases([names_and_storages, addresses, quota, lost_disk, placement, running_containers],
+def unfinished_restore(lab):
+    rpc = lab.rpc()
+    vm = Vm(lab, rpc, "partial", sizes=(181,))
+    lib.done("a live restore begins", rpc, "backup.restore", **vm.begin())
+    rpc.call("task.cancel", task=lib.until(lambda: copying_task(rpc, "partial"), "the disks are being copied"))
+    rpc.await_tasks()
+
+    for method in ("guest.plan", "guest.migrate"):
+        lib.refused(f"{method} refuses the VM", "state", "restore-resume", rpc, method, guest="partial", node="node2",
+                    with_disks=True)
+    lib.done("the VM is stopped", rpc, "guest.stop", guest="partial")
+    lib.done("and its restore abandoned", rpc, "backup.restore_abandon", guest="partial")
+
+
+lib.run_cases([names_and_storages, addresses, quota, lost_disk, placement, running_containers, unfinished_restore],
               nodes=2, cluster=True, prepare=media)
