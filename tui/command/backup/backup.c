@@ -25,6 +25,7 @@ gboolean cmd_backup_prune(const CommandContext *cmd, GError **error)
     BackupPruneParams params = backup_prune_params(cmd->params);
     if (params.preview || !cmd_should_confirm(cmd))
         return cmd_list(cmd, error);
+
     params.preview = true;
     g_autoptr(json_t) previewed = backup_prune_params_json(&params), results = json_array();
     CommandOptions collecting = {cmd->options->targets, OUTPUT_JSON, cmd->options->ssh_config};
@@ -34,6 +35,7 @@ gboolean cmd_backup_prune(const CommandContext *cmd, GError **error)
     preview.results = results;
     if (!cmd_list(&preview, error))
         return FALSE;
+
     const json_t *rows = json_array_get(results, 0);
     g_autoptr(json_t) victims = json_array();
     WIRE_EACH (pruned_backup_item, row, rows)
@@ -42,11 +44,15 @@ gboolean cmd_backup_prune(const CommandContext *cmd, GError **error)
     const size_t count = json_array_size(victims);
     if (count == 0)
         return !rows || cmd_print_result(cmd, rows);
+
     g_autofree char *table = output_format_table(cmd->command->columns, rows);
     fprintf(stderr, "%s%zu of these backups will be deleted for good.\n", table, count);
     if (agents_support_prune_filter(cmd->client))
         json_object_set(cmd->params, "only", victims);
-    return cli_ask_to_continue(cmd, "deleted", error) && cmd_list(cmd, error);
+    if (!cli_ask_to_continue(cmd, "deleted", error))
+        return FALSE;
+
+    return cmd_list(cmd, error);
 }
 
 gboolean cmd_backup_all(const CommandContext *cmd, GError **error)
@@ -58,5 +64,8 @@ gboolean cmd_backup_all(const CommandContext *cmd, GError **error)
         params.keep_monthly || params.keep_yearly)
         pruning.loses = "older backups that the options do not keep are deleted for good";
     asking.command = &pruning;
-    return cmd_confirm_data_loss(&asking, "", error) && cmd_run_method(cmd, error);
+    if (!cmd_confirm_data_loss(&asking, "", error))
+        return FALSE;
+
+    return cmd_run_method(cmd, error);
 }

@@ -27,23 +27,28 @@ gboolean cmd_backup_files(const CommandContext *cmd, GError **error)
     BackupFilesParams params = backup_files_params(cmd->params);
     Connection *connection = cmd_find_connection(cmd, error);
     g_autoptr(json_t) rows = json_array();
+
     for (gboolean announced = FALSE;;) {
         params.from = (gint64)json_array_size(rows);
         g_autoptr(json_t) page = cmd_send_rpc(cmd, connection, cmd->method->name,
                                               backup_files_params_json(&params), error);
         if (!page)
             return FALSE;
-        if (backup_files_result(page).waiting) {
+
+        const BackupFilesResult result = backup_files_result(page);
+        if (result.waiting) {
             if (!announced)
                 cmd_print_notice("waiting for libguestfs to open the VM's disks");
             announced = TRUE;
             continue;
         }
-        JSON_EACH (file, backup_files_result(page).files)
+
+        JSON_EACH (file, result.files)
             json_array_append(rows, file);
-        if ((gint64)json_array_size(rows) > params.from &&
-            (gint64)json_array_size(rows) < backup_files_result(page).total)
+        const gint64 count = (gint64)json_array_size(rows);
+        if (count > params.from && count < result.total)
             continue;
+
         print_warnings(page);
         return cmd_print_result(cmd, rows);
     }
@@ -67,6 +72,7 @@ static gboolean receive_bytes(const Download *download, void *data, size_t lengt
     for (size_t done = 0; done < length;) {
         if (!client_wait_for_io(download->cmd->client, download->stream, G_IO_IN, error))
             return FALSE;
+
         const ssize_t got = read(download->stream, (char *)data + done, length - done);
         if (got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR))
             return wire_fail(error, WIRE_ERROR_UNREACHABLE,
@@ -81,11 +87,14 @@ static gboolean write_output(Download *download, const char *data, size_t length
 {
     if (download->output < 0) {
         g_string_append_len(download->shown, data, (gssize)length);
-        return (download->shown->len <= SHOWN_MAX && !memchr(data, 0, length)) ||
-               wire_fail(error, WIRE_ERROR_PARAMS,
-                         "the file is binary or too long for a terminal: redirect the output, "
-                         "or use --to FILE");
+        if (download->shown->len > SHOWN_MAX || memchr(data, 0, length))
+            return wire_fail(
+                error, WIRE_ERROR_PARAMS,
+                "the file is binary or too long for a terminal: redirect the output, "
+                "or use --to FILE");
+        return TRUE;
     }
+
     if (io_write_all(download->output, data, length))
         return TRUE;
     download->unread = errno == EPIPE;
@@ -99,12 +108,15 @@ static gboolean receive_final_status(const Download *download, GError **error)
          g_string_append_c(line, byte))
         if (!receive_bytes(download, &byte, 1, error))
             return FALSE;
+
     g_autoptr(WireMessage) end = wire_message_parse(line->str, line->len - 1, error);
-    if (end && end->error)
+    if (!end)
+        return FALSE;
+    if (end->error)
         return wire_pass(error, &end->error);
-    if (end)
-        print_warnings(end->result);
-    return end != NULL;
+
+    print_warnings(end->result);
+    return TRUE;
 }
 
 static gboolean receive_download(Download *download, GError **error)
@@ -113,6 +125,7 @@ static gboolean receive_download(Download *download, GError **error)
     for (guint32 head = 0; receive_bytes(download, &head, sizeof head, error);) {
         if (head == 0)
             return receive_final_status(download, error);
+
         for (size_t left = GUINT32_FROM_BE(head), length; left > 0; left -= length) {
             length = MIN(left, PIECE);
             if (!receive_bytes(download, piece, length, error) ||
@@ -128,9 +141,11 @@ static gboolean fetch_file(Download *download, GError **error)
     const CommandContext *cmd = download->cmd;
     BackupGetParams params = backup_get_params(cmd->params);
     params.no_tar = download->output < 0;
+
     Connection *connection = cmd_find_connection(cmd, error);
     g_autoptr(json_t) answer = cmd_send_rpc(cmd, connection, cmd->method->name,
                                             backup_get_params_json(&params), error);
+
     g_auto(Descriptor) stream = cmd_open_stream(connection, answer, error);
     download->stream = stream;
     return stream >= 0 && receive_download(download, error);
@@ -139,10 +154,13 @@ static gboolean fetch_file(Download *download, GError **error)
 static gboolean save_file(const CommandContext *cmd, const char *to, GError **error)
 {
     g_auto(AtomicFile) file = {0};
-    if (!atomic_file_create(&file, to, "to", error) ||
-        !fetch_file(&(Download){cmd, .output = file.descriptor, .to = to}, error) ||
-        !atomic_file_sync_and_rename(&file, error))
+    if (!atomic_file_create(&file, to, "to", error))
         return FALSE;
+    if (!fetch_file(&(Download){.cmd = cmd, .output = file.descriptor, .to = to}, error))
+        return FALSE;
+    if (!atomic_file_sync_and_rename(&file, error))
+        return FALSE;
+
     cmd_print_notice("saved as %s", to);
     return TRUE;
 }
@@ -152,12 +170,14 @@ gboolean cmd_backup_download_file(const CommandContext *cmd, GError **error)
     const char *to = download_arguments(cmd->params).to;
     if (to)
         return save_file(cmd, to, error);
+
     g_autoptr(GError) failure = NULL;
     g_autoptr(GString) shown = g_string_new(NULL);
     Download download = {cmd, .output = isatty(STDOUT_FILENO) ? -1 : STDOUT_FILENO,
                          .to = "standard output", .shown = shown};
     if (!fetch_file(&download, &failure))
         return download.unread || wire_pass(error, &failure);
+
     /* Sanitize the text: a terminal would interpret escape sequences in a guest's file. */
     (void)g_string_replace(shown, "\r\n", "\n", 0);
     g_autofree char *text = wire_text_sanitize(shown->str, (gssize)shown->len, TRUE);
