@@ -20,11 +20,13 @@ gboolean cmd_ceph_status(const CommandContext *cmd, GError **error)
     g_autoptr(json_t) answer = cmd_call_method(cmd, NULL, error);
     if (!answer || !cmd_is_human_output(cmd))
         return answer && cmd_print_result(cmd, answer);
+
     const CephStatusResult status = ceph_status_result(answer);
     g_autofree char *used = size_format((guint64)status.used);
     g_autofree char *size = size_format((guint64)status.size);
     cmd_print_line(cmd, "%s.%s", status.summary,
                    status.fsid && !status.managed ? " Gantry only watches this cluster." : "");
+
     WIRE_EACH (ceph_problem_item, problem, status.problems) {
         cmd_print_line(cmd, "  %s: %s", problem.severity, problem.text);
         cmd_print_line(cmd, "    remedy: %s", problem.remedy);
@@ -32,10 +34,12 @@ gboolean cmd_ceph_status(const CommandContext *cmd, GError **error)
     WIRE_EACH (ceph_pool_item, pool, status.pools)
         if (pool.risk)
             cmd_print_line(cmd, "  warning: %s", pool.risk);
+
     if (status.size)
         cmd_print_line(cmd, "Disks: %s of %s used, counting every copy", used, size);
     if (status.recovery)
         cmd_print_line(cmd, "Recovery: %s", status.recovery);
+
     print_list(cmd, "ceph.status", "pools", status.pools);
     print_list(cmd, "ceph.status", "monitors", status.monitors);
     print_list(cmd, "ceph.status", "osds", status.osds);
@@ -50,9 +54,11 @@ static void print_plan(const CommandContext *cmd, CephInitResult plan)
     cmd_print_line(cmd, "Usable:   %s; Ceph warns when it is 85%% full", usable);
     cmd_print_line(cmd, "May fail: %s", plan.tolerates);
     cmd_print_line(cmd, "Network:  %s", WIRE_OR(plan, network, "unknown"));
+
     print_list(cmd, "ceph.init", "nodes", plan.nodes);
     print_list(cmd, "ceph.init", "disks", plan.disks);
     cmd_print_text(cmd, "\n");
+
     WIRE_EACH (ceph_disk_item, disk, plan.disks)
         if (g_str_equal(disk.action, "wipe") && !plan.obstacles.count)
             cmd_print_line(cmd, "Danger: everything on %s:%s is lost for good", disk.node,
@@ -74,21 +80,25 @@ gboolean cmd_ceph_plan_and_apply(const CommandContext *cmd, GError **error)
     const CephInitResult plan = ceph_init_result(answer);
     if (!answer)
         return FALSE;
+
     if (cmd_is_human_output(cmd))
         print_plan(cmd, plan);
     else if (plan_only)
         cmd_print_result(cmd, answer);
+
     if (plan.obstacles.count)
         return wire_fail(error, WIRE_ERROR_STATE, "%s",
                          wire_strings_get_nth(plan.obstacles, 0));
     if (plan_only || !cli_ask_to_continue(cmd, "changed", error))
         return plan_only;
+
     /* Pass the disks' ids: if device names have changed meanwhile, the task uses these same
      * disks or none. */
     WIRE_EACH (ceph_disk_item, disk, plan.disks)
         json_array_append_new(ids, json_string(disk.id));
     if (json_array_size(ids))
         json_object_set(params, "ids", ids);
+
     g_autoptr(json_t) reply =
         cli_call_rpc(cmd, connection, cmd->method->name, json_incref(params), error);
     return cmd_await_and_print_result(cmd, connection, reply, error);

@@ -25,11 +25,13 @@ static void append_cluster_status_heading(GString *text, ClusterStatusResult sta
     const char *state = WIRE_OR(status, state, "?");
     const char *cluster = WIRE_OR(status, cluster, "?");
     const char *node = WIRE_OR(status, node, "?");
+
     if (g_str_equal(state, "none")) {
         g_string_append_printf(
             text, "%s is in no cluster. Make one with: gantry cluster create NAME\n", node);
         return;
     }
+
     g_string_append_printf(text, "cluster %s as %s sees it: ", cluster, node);
     if (!g_str_equal(state, "up")) {
         g_string_append(text, "not known");
@@ -38,6 +40,7 @@ static void append_cluster_status_heading(GString *text, ClusterStatusResult sta
         g_string_append_c(text, '\n');
         return;
     }
+
     g_string_append_printf(text, "%s %d/%zu", status.quorate ? "quorate" : "NOT QUORATE",
                            (int)status.members, json_array_size(status.nodes));
     g_string_append_printf(text, ", %d of %d votes (%d needed), config version %d, ring %s\n",
@@ -107,6 +110,7 @@ gboolean cmd_cluster_status(const CommandContext *cmd, GError **error)
     g_autoptr(json_t) reply = cmd_call_method(cmd, NULL, error);
     if (!reply)
         return FALSE;
+
     const ClusterStatusResult status = cluster_status_result(reply);
     const json_t *problems = status.problems;
     WIRE_EACH (cluster_problem_item, problem, problems)
@@ -114,6 +118,7 @@ gboolean cmd_cluster_status(const CommandContext *cmd, GError **error)
             *cmd->status = 1;
     if (!cmd_is_human_output(cmd))
         return cmd_print_result(cmd, status.json);
+
     g_autoptr(GString) text = g_string_new(NULL);
     g_autoptr(json_t) nodes = build_node_rows(status.nodes);
     append_cluster_status_heading(text, status);
@@ -124,12 +129,14 @@ gboolean cmd_cluster_status(const CommandContext *cmd, GError **error)
     if (device)
         g_string_append_printf(text, "quorum device %s\n", device);
     append_corosync_ring_stats(text, ring_statistics(status.ring_statistics));
+
     append_text_table(text, node_columns, nodes);
     append_text_table(text, link_columns, status.links);
     g_string_append(text, json_array_size(problems) ? "\n" : "");
     WIRE_EACH (cluster_problem_item, problem, problems)
         g_string_append_printf(text, "%s: %s\n", WIRE_OR(problem, severity, "error"),
                                problem.text);
+
     g_autofree char *clean = text_sanitize(text->str);
     return cmd_print_text(cmd, clean);
 }

@@ -54,6 +54,7 @@ void cmd_load_compat_setting(const CommandContext *cmd)
             cmd_call_node(cmd, i, "cluster.settings", json_object(), NULL);
         if (!answer)
             continue;
+
         const RpcPeer *peer = connection_peer(client_node_at(cmd->client, i)->connection);
         const char *setting =
             wire_get_string(cluster_settings_result(answer).settings, "compat", NULL);

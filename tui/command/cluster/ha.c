@@ -20,36 +20,51 @@ gboolean cmd_ha_preview(const CommandContext *cmd, GError **error)
     static const CommandColumn guest_columns[] = {{"id", "ID"},        {"name", "NAME"},
                                                   {"outcome", "WHAT"}, {"node", "ON"},
                                                   {"reason", "WHY"},   {NULL}};
+
     g_autoptr(json_t) answer = cmd_call_method(cmd, NULL, error);
-    const json_t *nodes = ha_preview_result(answer).nodes;
-    const NodeLossItem node = node_loss_item(json_array_get(nodes, 0));
-    const json_t *guests = ha_preview_result(answer).guests;
     if (!answer)
         return FALSE;
-    if (!guests || !cmd_is_human_output(cmd))
-        return cmd_print_result(cmd, guests ? answer : nodes);
-    return (json_array_size(guests) == 0 || cmd_print_table(cmd, guest_columns, guests)) &&
-           cmd_print_line(cmd, "The loss of %s %s: %s", WIRE_OR(node, node, "?"),
-                          g_str_equal(node.borne, "no")    ? "cannot be tolerated"
-                          : g_str_equal(node.borne, "yes") ? "can be tolerated"
-                                                           : "is only partly tolerated",
+
+    const HaPreviewResult preview = ha_preview_result(answer);
+    if (!preview.guests)
+        return cmd_print_result(cmd, preview.nodes);
+    if (!cmd_is_human_output(cmd))
+        return cmd_print_result(cmd, answer);
+
+    const NodeLossItem node = node_loss_item(json_array_get(preview.nodes, 0));
+    const char *verdict = "is only partly tolerated";
+    if (g_str_equal(node.borne, "no"))
+        verdict = "cannot be tolerated";
+    else if (g_str_equal(node.borne, "yes"))
+        verdict = "can be tolerated";
+
+    if (json_array_size(preview.guests) > 0)
+        cmd_print_table(cmd, guest_columns, preview.guests);
+    return cmd_print_line(cmd, "The loss of %s %s: %s", WIRE_OR(node, node, "?"), verdict,
                           node.reason);
 }
 
 /* Without --node, tests the first replica that is complete. */
 gboolean cmd_replica_test(const CommandContext *cmd, GError **error)
 {
-    const char *guest = WIRE_OR(replica_test_params(cmd->params), guest, "");
+    const ReplicaTestParams params = replica_test_params(cmd->params);
+    const char *guest = WIRE_OR(params, guest, "");
     if (node_arguments(cmd->params).node)
         return cmd_run_method(cmd, error);
+
     g_autoptr(json_t) list = cmd_call_node(cmd, 0, "replica.list", json_object(), error);
+    if (!list)
+        return FALSE;
+
     WIRE_EACH (replica_item, row, replica_list_result(list).replicas) {
         wire_set_nonempty_string(row.json, "id", row.guest);
-        if (cmd_id_or_name_matches(row.json, guest) && json_object_get(row.json, "age"))
-            return client_select_node(cmd->client, WIRE_OR(row, node, ""), error) &&
-                   cmd_run_method(cmd, error);
+        if (!cmd_id_or_name_matches(row.json, guest) || !json_object_get(row.json, "age"))
+            continue;
+
+        if (!client_select_node(cmd->client, WIRE_OR(row, node, ""), error))
+            return FALSE;
+        return cmd_run_method(cmd, error);
     }
-    return list &&
-           wire_fail(error, WIRE_ERROR_NOT_FOUND,
+    return wire_fail(error, WIRE_ERROR_NOT_FOUND,
                      "there is no complete replica of %s: see 'gantry replica ls'", guest);
 }

@@ -33,12 +33,19 @@ static gboolean withdraw_invitation(const CommandContext *cmd, Connection *membe
 {
     g_autoptr(json_t) cancelled =
         cli_call_rpc(cmd, member, "task.cancel", cmd_build_task_id_params(task), error);
-    g_autoptr(json_t) ended = cancelled ? cmd_wait_task(cmd, member, task, error) : NULL;
-    if (!ended || task_state_of(ended) != TASK_DONE)
-        return ended != NULL;
+    if (!cancelled)
+        return FALSE;
+
+    g_autoptr(json_t) ended = cmd_wait_task(cmd, member, task, error);
+    if (!ended)
+        return FALSE;
+    if (task_state_of(ended) != TASK_DONE)
+        return TRUE;
+
+    const Joined result = joined_of(task_result_of(ended));
     return wire_fail(error, WIRE_ERROR_STATE,
                      "too late to withdraw the invitation: %s has joined",
-                     WIRE_OR(joined_of(task_result_of(ended)), joined, "a machine"));
+                     WIRE_OR(result, joined, "a machine"));
 }
 
 static gboolean cancel_invitations(const CommandContext *cmd, Connection *member,
@@ -49,6 +56,7 @@ static gboolean cancel_invitations(const CommandContext *cmd, Connection *member
                      task_list_params_json(&(TaskListParams){.limit = TASKS_MAX}), error);
     if (!list)
         return FALSE;
+
     WIRE_EACH (task_item, task, task_list_result(list).tasks) {
         const char *id = WIRE_OR(task, id, "");
         if (g_str_equal(WIRE_OR(task, method, ""), cmd->method->name) && !task.given.ended)
@@ -57,6 +65,7 @@ static gboolean cancel_invitations(const CommandContext *cmd, Connection *member
                        cmd, json_pack("{s:s,s:s}", "node", connection_name(member), "task", id),
                        "The invitation is withdrawn: its code is no longer valid\n");
     }
+
     return wire_fail(
         error, WIRE_ERROR_NOT_FOUND,
         "%s has no open invitation; if another member issued it, name that member with --node",
@@ -72,9 +81,11 @@ static gboolean await_ready_for_join_code(const CommandContext *cmd, Connection 
             cli_call_rpc(cmd, member, "task.show", cmd_build_task_id_params(task), error);
         if (!seen)
             return FALSE;
-        if (task_item(seen).given.ended)
+
+        const TaskItem item = task_item(seen);
+        if (item.given.ended)
             return cli_await_node_task(cmd, member, task, error);
-        if (task_item(seen).given.progress)
+        if (item.given.progress)
             return TRUE;
     } while (client_sleep(cmd->client, POLL_INTERVAL, error));
     return FALSE;
@@ -110,10 +121,12 @@ static gboolean await_quorum(const CommandContext *cmd, Connection *member, GErr
     const gint64 end = g_get_monotonic_time() + (gint64)QUORATE_WITHIN * G_USEC_PER_SEC;
     do {
         g_autoptr(json_t) status = cli_call_rpc(cmd, member, "cluster.status", NULL, error);
-        if (!status || cluster_status_result(status).quorate ||
-            g_str_equal(cluster_status_result(status).state, "none") ||
-            g_get_monotonic_time() > end)
-            return status && cli_check_node_is_quorate(member, status, error);
+        if (!status)
+            return FALSE;
+
+        const ClusterStatusResult seen = cluster_status_result(status);
+        if (seen.quorate || g_str_equal(seen.state, "none") || g_get_monotonic_time() > end)
+            return cli_check_node_is_quorate(member, status, error);
     } while (client_sleep(cmd->client, POLL_INTERVAL, error));
     return FALSE;
 }
@@ -121,28 +134,36 @@ static gboolean await_quorum(const CommandContext *cmd, Connection *member, GErr
 gboolean cmd_cluster_invite(const CommandContext *cmd, GError **error)
 {
     Connection *member = cmd_find_connection(cmd, error);
-    g_autoptr(GError) failure = NULL;
-    if (invite_arguments(cmd->params).withdraw)
-        return member && cancel_invitations(cmd, member, error);
-    g_autoptr(json_t) invitation =
-        await_quorum(cmd, member, error) ? cmd_call_method(cmd, NULL, error) : NULL;
-    if (!invitation)
+    if (!member)
         return FALSE;
-    const char *task = invitation_of(invitation).task;
+    if (invite_arguments(cmd->params).withdraw)
+        return cancel_invitations(cmd, member, error);
+
+    if (!await_quorum(cmd, member, error))
+        return FALSE;
+    g_autoptr(json_t) reply = cmd_call_method(cmd, NULL, error);
+    if (!reply)
+        return FALSE;
+
+    const Invitation invitation = invitation_of(reply);
+    const char *task = invitation.task;
+    g_autoptr(GError) failure = NULL;
     if (await_ready_for_join_code(cmd, member, task, &failure)) {
         if (!cmd_is_human_output(cmd))
-            return cmd_print_result(cmd, invitation);
-        print_cluster_invitation(cmd, invitation_of(invitation));
+            return cmd_print_result(cmd, reply);
+        print_cluster_invitation(cmd, invitation);
         if (cmd->no_wait || await_joiner(cmd, member, task, &failure))
             return TRUE;
     }
+
     /* On Ctrl-C, withdraw the invitation: a user who cancels expects the code to stop
      * working. */
     if (wire_error_code(failure) != WIRE_ERROR_CANCELLED ||
         !client_clear_interrupt(cmd->client))
         return wire_pass(error, &failure);
-    return withdraw_invitation(cmd, member, task, error) &&
-           wire_fail(error, WIRE_ERROR_CANCELLED, "the invitation is withdrawn");
+    if (!withdraw_invitation(cmd, member, task, error))
+        return FALSE;
+    return wire_fail(error, WIRE_ERROR_CANCELLED, "the invitation is withdrawn");
 }
 
 /* ---- on the joining machine ---- */
@@ -168,6 +189,7 @@ static char *ask_join_code(const char *reason, GError **error)
     } else {
         code = ask_secret("Code");
     }
+
     if (!code)
         wire_error_set(error, WIRE_ERROR_CANCELLED,
                        "no code was given: gantry cluster invite on a member shows one");
@@ -179,7 +201,10 @@ static json_t *fetch_invitation(const CommandContext *cmd, Connection *joiner, c
                                 GError **error)
 {
     const EnterArguments given = enter_arguments(cmd->params);
-    *code = given.code ? g_strdup(given.code) : ask_join_code(NULL, error);
+    *code = g_strdup(given.code);
+    if (!*code)
+        *code = ask_join_code(NULL, error);
+
     while (*code) {
         g_autoptr(GError) failure = NULL;
         const ClusterInvitationParams params = {.member = given.member, .code = *code};
@@ -187,6 +212,7 @@ static json_t *fetch_invitation(const CommandContext *cmd, Connection *joiner, c
                                      cluster_invitation_params_json(&params), &failure);
         if (offer)
             return offer;
+
         if (given.code || !is_interactive() ||
             g_strcmp0(wire_error_get_field_name(failure), "code") != 0)
             return wire_pass_null(error, &failure);
@@ -203,12 +229,14 @@ static void test_firewall_after_join(const CommandContext *cmd, Connection *join
     const gint64 end = g_get_monotonic_time() + (gint64)RULES_WITHIN * G_USEC_PER_SEC;
     if (!filtered && !wire_get_boolean(rules, "enabled", FALSE))
         return;
+
     do {
         g_autoptr(json_t) own = cmd_send_rpc(cmd, joiner, "firewall.list", json_object(), NULL);
         if (own && json_equal(json_object_get(own, "digest"), json_object_get(rules, "digest")))
             break;
     } while (g_get_monotonic_time() < end &&
              client_sleep(cmd->client, 5 * POLL_INTERVAL, NULL));
+
     firewall_check_access_after_join(cmd, joiner, joiner, filtered);
 }
 
@@ -220,29 +248,38 @@ static gboolean looks_like_join_code(const char *member)
 
 gboolean cmd_cluster_join_with_code(const CommandContext *cmd, GError **error)
 {
-    char *addresses[2] = {NULL};
-    g_autofree char *code = NULL;
+    const char *member = enter_arguments(cmd->params).member;
     Connection *joiner = cmd_find_connection(cmd, error);
-    g_autoptr(json_t) offer = joiner ? fetch_invitation(cmd, joiner, &code, error) : NULL;
-    if (joiner && !offer && error && looks_like_join_code(enter_arguments(cmd->params).member))
+    if (!joiner)
+        return FALSE;
+
+    g_autofree char *code = NULL;
+    g_autoptr(json_t) offer = fetch_invitation(cmd, joiner, &code, error);
+    if (!offer && error && looks_like_join_code(member))
         text_set_printf(&(*error)->message,
                         "%s. MEMBER looks like a code, but the member's address comes first: "
                         "gantry cluster enter MEMBER [CODE]",
                         (*error)->message);
-    if (!offer || !join_show_plan_for_invitation(cmd, offer, joiner, addresses, error))
+    if (!offer)
+        return FALSE;
+
+    char *addresses[2] = {NULL};
+    if (!join_show_plan_for_invitation(cmd, offer, joiner, addresses, error))
         return FALSE;
     g_autofree char *link0 = addresses[0], *link1 = addresses[1];
-    const ClusterEnterParams params = {.member = enter_arguments(cmd->params).member,
-                                       .code = code,
-                                       .link0 = link0,
-                                       .link1 = link1};
     const gboolean filtered = firewall_is_enabled_on_node(cmd, joiner);
-    if (!cli_ask_to_continue(cmd, "changed", error) ||
-        !cli_run_task(cmd, joiner, "cluster.enter", cluster_enter_params_json(&params), error))
+    if (!cli_ask_to_continue(cmd, "changed", error))
+        return FALSE;
+
+    const ClusterEnterParams params = {
+        .member = member, .code = code, .link0 = link0, .link1 = link1};
+    if (!cli_run_task(cmd, joiner, "cluster.enter", cluster_enter_params_json(&params), error))
         return FALSE;
     test_firewall_after_join(cmd, joiner, json_object_get(offer, "firewall.list"), filtered);
-    const char *cluster =
-        WIRE_OR(cluster_status_result(json_object_get(offer, "cluster.status")), cluster, "");
+
+    const ClusterStatusResult status =
+        cluster_status_result(json_object_get(offer, "cluster.status"));
+    const char *cluster = WIRE_OR(status, cluster, "");
     return cli_print_text_or_data(
         cmd, json_pack("{s:s,s:s}", "node", connection_name(joiner), "cluster", cluster),
         "%s is a member of %s\n", connection_name(joiner), cluster);

@@ -86,9 +86,11 @@ static json_t *await_quorate_status(const Join *join, GError **error)
     for (;;) {
         g_autoptr(json_t) status =
             cli_call_rpc(join->cmd, join->member, "cluster.status", NULL, error);
-        if (!status || cluster_status_result(status).quorate ||
-            g_str_equal(cluster_status_result(status).state, "none") ||
-            !wait_before_retry(&waiter))
+        if (!status)
+            return NULL;
+
+        const ClusterStatusResult seen = cluster_status_result(status);
+        if (seen.quorate || g_str_equal(seen.state, "none") || !wait_before_retry(&waiter))
             return g_steal_pointer(&status);
     }
 }
@@ -120,6 +122,7 @@ static gboolean is_same_guest(const Join *join, Connection *connection, ClusterG
         return FALSE;
     if (g_str_has_prefix(id, "vm/"))
         return TRUE;
+
     g_autoptr(json_t) there = fetch_guest_definition(join, join->member, id);
     g_autoptr(json_t) here = fetch_guest_definition(join, connection, id);
     return here && there &&
@@ -156,9 +159,11 @@ static gboolean read_member_links(Join *join, GError **error)
                                                   NULL, error))
             return wire_fail_prefix(
                 error, "link %zu must be replaced first (gantry cluster link): ", link);
+
         join->links[count] = (int)link;
         join->addresses[count++] = json_string_value(address);
     }
+
     if (count < LINKS && join->given[1])
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "link1",
                                "cluster %s has only one link: give its address with --link0",
@@ -169,11 +174,14 @@ static gboolean read_member_links(Join *join, GError **error)
 static gboolean inspect_cluster_member(Join *join, GError **error)
 {
     join->status = cluster_status_result(await_quorate_status(join, error));
-    join->interfaces = join->status.json
-                           ? cli_call_rpc(join->cmd, join->member, "link.list", NULL, error)
-                           : NULL;
-    if (!join->interfaces || !cli_check_node_is_quorate(join->member, join->status.json, error))
+    if (!join->status.json)
         return FALSE;
+    join->interfaces = cli_call_rpc(join->cmd, join->member, "link.list", NULL, error);
+    if (!join->interfaces)
+        return FALSE;
+    if (!cli_check_node_is_quorate(join->member, join->status.json, error))
+        return FALSE;
+
     join->member_name = connection_name(join->member);
     join->cluster = WIRE_OR(join->status, cluster, "");
     if (json_is_object(join->status.device))
@@ -182,6 +190,7 @@ static gboolean inspect_cluster_member(Join *join, GError **error)
                          "whose certificates a new node lacks: remove it first (gantry cluster "
                          "device remove), and add it again for an even number of nodes",
                          join->cluster);
+
     join->guests = fetch_guests(join, join->member, NULL);
     guest_numbers_mark_listed_taken(join->taken, join->guests);
     return read_member_links(join, error);
@@ -198,8 +207,10 @@ static gboolean check_node_name_unused(const Join *join, const char *name, GErro
     for (guint i = 0; i + 1 < join->joiners->len; i++)
         if (g_ascii_strcasecmp(((const JoiningNode *)join->joiners->pdata[i])->name, name) == 0)
             whose = "would get two nodes of that name";
-    return !whose ||
-           wire_fail(error, WIRE_ERROR_STATE,
+
+    if (!whose)
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_STATE,
                      "machine %s cannot join, because the cluster %s %s: run gantry node "
                      "rename NAME on the machine first",
                      name, join->cluster, whose);
@@ -211,19 +222,24 @@ static gboolean inspect_joiner(Join *join, Connection *connection, GError **erro
     joiner->connection = connection;
     joiner->name = connection_name(connection);
     g_ptr_array_add(join->joiners, joiner);
+
     g_autoptr(json_t) status =
         cli_call_rpc(join->cmd, connection, "cluster.status", NULL, error);
+    if (!status)
+        return FALSE;
     g_autoptr(json_t) interfaces =
-        status ? cli_call_rpc(join->cmd, joiner->connection, "link.list", NULL, error) : NULL;
+        cli_call_rpc(join->cmd, connection, "link.list", NULL, error);
     if (!interfaces)
         return FALSE;
-    const char *present = cluster_status_result(status).cluster;
-    if (present &&
-        (strcmp(present, join->cluster) != 0 || cluster_status_result(status).quorate))
+
+    const ClusterStatusResult seen = cluster_status_result(status);
+    const char *present = seen.cluster;
+    if (present && (strcmp(present, join->cluster) != 0 || seen.quorate))
         return wire_fail(error, WIRE_ERROR_STATE, "%s is in the cluster %s already",
                          joiner->name, present);
     if (!present && !check_node_name_unused(join, joiner->name, error))
         return FALSE;
+
     joiner->guests = fetch_guests(join, connection, joiner->name);
     reserve_former_guest_ids(join, joiner);
     WIRE_EACH (cluster_guest_item, known, joiner->guests ? join->guests : NULL)
@@ -234,6 +250,7 @@ static gboolean inspect_joiner(Join *join, Connection *connection, GError **erro
                               "with 'gantry guest take'.",
                               WIRE_OR(known, id, ""), WIRE_OR(known, name, ""), joiner->name);
     joiner->changes = guest_numbers_plan_renumbering(join->taken, joiner->guests);
+
     if (!choose_link_addresses(join, joiner, interfaces, error))
         return FALSE;
     for (int i = 0; !present && i < LINKS && joiner->addresses[i]; i++)
@@ -249,6 +266,7 @@ static gboolean inspect_nodes(Join *join, GError **error)
     if (nodes.count > 1 && (join->given[0] || join->given[1]))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "link0",
                                "addresses can be given for one node at a time");
+
     if (!inspect_cluster_member(join, error))
         return FALSE;
     STRINGS_EACH (target, nodes) {
@@ -288,12 +306,14 @@ static void print_plan(const Join *join)
                                    i ? "" : joiner->name, join->links[i], joiner->addresses[i],
                                    join->addresses[i]);
     }
+
     g_string_append(text, "\nEach joining node gets the cluster's key and corosync.conf, and "
                           "restarts corosync; its guests keep running. The existing members "
                           "reload corosync.conf; nothing restarts there.\n");
     if (size == 1)
         g_string_append(text, "The single-node cluster loses quorum for a few seconds, until "
                               "the first node has joined.\n");
+
     gsize usual = text->len;
     append_renumbered_guests(text, join);
     cli_print_text(join->cmd, "%s", text->str);
@@ -321,7 +341,9 @@ static gboolean join_node_to_cluster(const Join *join, const JoiningNode *joiner
                                            cluster_add_params_json(&params), error);
     if (!added)
         return FALSE;
-    const char *task = WIRE_OR(task_reply(added), task, NULL);
+
+    const TaskReply reply = task_reply(added);
+    const char *task = WIRE_OR(reply, task, NULL);
     ClusterAcceptParams accept = cluster_accept_params(added);
     if (!cli_run_task(join->cmd, joiner->connection, "cluster.accept",
                       cluster_accept_params_json(&accept), error)) {
@@ -329,6 +351,7 @@ static gboolean join_node_to_cluster(const Join *join, const JoiningNode *joiner
             cancel_cluster_add_task(join, task);
         return FALSE;
     }
+
     if (!task || cli_await_node_task(join->cmd, join->member, task, error))
         return TRUE;
     return wire_fail_prefix(error,
@@ -345,10 +368,12 @@ static gboolean join_nodes_to_cluster(const Join *join, GError **error)
         if (!join_node_to_cluster(join, joiner, error))
             return FALSE;
         firewall_check_access_after_join(join->cmd, join->member, joiner->connection, filtered);
+
         cli_print_text(join->cmd, "%s is a member of %s\n", joiner->name, join->cluster);
         json_array_append_new(
             rows, json_pack("{s:s,s:s}", "node", joiner->name, "cluster", join->cluster));
     }
+
     return cmd_is_human_output(join->cmd) || cmd_print_result(join->cmd, rows);
 }
 
@@ -394,8 +419,10 @@ gboolean join_show_plan_for_invitation(const CommandContext *cmd, const json_t *
         json_deep_copy(cluster_guests_result(json_object_get(offer, "cluster.guests")).guests);
     join.cluster = WIRE_OR(join.status, cluster, "");
     guest_numbers_mark_listed_taken(join.taken, join.guests);
+
     if (!read_member_links(&join, error) || !inspect_joiner(&join, joiner, error))
         return FALSE;
+
     print_plan(&join);
     for (int i = 0; i < LINKS; i++)
         addresses[i] = g_strdup(((const JoiningNode *)join.joiners->pdata[0])->addresses[i]);

@@ -9,7 +9,8 @@ static int parse_guest_number(const json_t *guest)
 {
     GuestKind kind;
     int number = 0;
-    (void)guest_id_parse(WIRE_OR(cluster_guest_item(guest), id, ""), &kind, &number);
+    const ClusterGuestItem item = cluster_guest_item(guest);
+    (void)guest_id_parse(WIRE_OR(item, id, ""), &kind, &number);
     return number;
 }
 
@@ -50,6 +51,7 @@ GPtrArray *guest_numbers_plan_renumbering(GHashTable *taken, const json_t *guest
     JSON_EACH (guest, guests)
         g_ptr_array_add(list, guest);
     g_ptr_array_sort(list, compare_by_number);
+
     PTR_EACH (const json_t, guest, list) {
         gpointer number = GINT_TO_POINTER(parse_guest_number(guest)), owner;
         g_autofree char *identity = format_node_and_uuid_or_path(guest);
@@ -58,11 +60,14 @@ GPtrArray *guest_numbers_plan_renumbering(GHashTable *taken, const json_t *guest
             g_hash_table_insert(taken, number, g_steal_pointer(&identity));
         if (!number || !is_taken || (identity && g_strcmp0(identity, owner) == 0))
             continue;
+
+        const ClusterGuestItem item = cluster_guest_item(guest);
         NumberChange *change = g_new0(NumberChange, 1);
-        change->id = WIRE_OR(cluster_guest_item(guest), id, "");
-        change->name = WIRE_OR(cluster_guest_item(guest), name, "");
+        change->id = WIRE_OR(item, id, "");
+        change->name = WIRE_OR(item, name, "");
         g_ptr_array_add(changes, change);
     }
+
     /* Assign new numbers only after all unchanged numbers are reserved. */
     int next = GUEST_NUMBER_MIN;
     PTR_EACH (NumberChange, change, changes) {

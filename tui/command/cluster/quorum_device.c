@@ -61,12 +61,14 @@ static char *choose_qnetd_address(const Device *device, const char *line, GError
         cli_call_rpc(device->cmd, device->member, "link.list", NULL, error);
     if (!interfaces)
         return NULL;
+
     JSON_EACH (own, cli_get_node_corosync_addresses(device->status.json)) {
         for (char **address = known; json_is_string(own) && *address; address++)
             if (**address &&
                 network_is_in_same_subnet(interfaces, json_string_value(own), *address))
                 return g_strdup(*address);
     }
+
     if (known[0] && *known[0])
         return g_strdup(known[0]);
     return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "address",
@@ -78,19 +80,25 @@ static gboolean inspect_host(Device *device, GError **error)
 {
     device->remote =
         remote_shell_open(device->cmd->client, device->host, device->cmd->options, error);
+    if (!device->remote)
+        return FALSE;
     g_autofree char *output =
-        device->remote ? remote_shell_run_command(device->remote, inspect_command, NULL, error)
-                       : NULL;
+        remote_shell_run_command(device->remote, inspect_command, NULL, error);
     if (!output)
         return FALSE;
+
     char *end = strchr(output, '\n');
     if (!end || !strstr(end, "BEGIN CERTIFICATE"))
         return wire_fail(error, WIRE_ERROR_FAILED, "%s: its certificate can't be read",
                          device->host);
     *end++ = '\0';
     device->authority = g_base64_encode((const guchar *)end, strlen(end));
+
     const char *given = device_arguments(device->cmd->params).address;
-    device->address = given ? g_strdup(given) : choose_qnetd_address(device, output, error);
+    if (given)
+        device->address = g_strdup(given);
+    else
+        device->address = choose_qnetd_address(device, output, error);
     return device->address != NULL;
 }
 
@@ -120,38 +128,44 @@ static gboolean set_up_certificates(const Device *device, GError **error)
     g_autoptr(json_t) prepared =
         cli_call_rpc(device->cmd, device->member, "cluster.device_prepare",
                      cluster_device_prepare_params_json(&prepare), error);
+    if (!prepared)
+        return FALSE;
+
+    const char *request = cluster_device_prepare_result(prepared).request;
     g_autofree char *command = g_strdup_printf("%s sh %s", sign_command, device->cluster);
     g_autofree char *certificate =
-        prepared
-            ? remote_shell_run_command(device->remote, command,
-                                       cluster_device_prepare_result(prepared).request, error)
-            : NULL;
+        remote_shell_run_command(device->remote, command, request, error);
     if (!certificate)
         return FALSE;
+
     ClusterDeviceCertifyParams certified = {.certificate = certificate};
     g_autoptr(json_t) accepted =
         cli_call_rpc(device->cmd, device->member, "cluster.device_certify",
                      cluster_device_certify_params_json(&certified), error);
-    ClusterDeviceAcceptParams accept = {.authority = device->authority,
-                                        .bundle =
-                                            cluster_device_certify_result(accepted).bundle};
-    for (guint i = 0; accepted && i < device->others->len; i++) {
+    if (!accepted)
+        return FALSE;
+
+    const char *bundle = cluster_device_certify_result(accepted).bundle;
+    ClusterDeviceAcceptParams accept = {.authority = device->authority, .bundle = bundle};
+    for (guint i = 0; i < device->others->len; i++) {
         g_autoptr(json_t) done =
             cli_call_rpc(device->cmd, device->others->pdata[i], "cluster.device_accept",
                          cluster_device_accept_params_json(&accept), error);
         if (!done)
             return FALSE;
     }
-    return accepted != NULL;
+    return TRUE;
 }
 
 static gboolean add_quorum_device(Device *device, GError **error)
 {
-    if (json_is_object(device->status.device))
+    const QuorumDeviceStatus present = quorum_device_status(device->status.device);
+    if (json_is_object(present.json))
         return wire_fail(error, WIRE_ERROR_STATE,
                          "the cluster has the quorum device %s: remove it first, with gantry "
                          "cluster device remove",
-                         WIRE_OR(quorum_device_status(device->status.device), host, "?"));
+                         WIRE_OR(present, host, "?"));
+
     size_t size = json_array_size(device->status.nodes);
     if (size % 2 != 0 && g_str_equal(device->algorithm, "ffsplit"))
         return wire_fail_field(
@@ -159,15 +173,22 @@ static gboolean add_quorum_device(Device *device, GError **error)
             "a quorum device is for an even number of nodes, and the cluster has %zu, which "
             "form a majority without it. See gantry help cluster device for --algorithm lms",
             size);
+
     device->others = cli_connect_to_all_other_nodes(
         device->cmd, device->status.json, "all nodes need the device's certificates", error);
-    if (!device->others || !inspect_host(device, error))
+    if (!device->others)
         return FALSE;
+    if (!inspect_host(device, error))
+        return FALSE;
+
     print_plan(device);
+    if (!cli_ask_to_continue(device->cmd, "changed", error))
+        return FALSE;
+
+    if (!set_up_certificates(device, error))
+        return FALSE;
     ClusterDeviceAddParams params = {.host = device->address, .algorithm = device->algorithm};
-    return cli_ask_to_continue(device->cmd, "changed", error) &&
-           set_up_certificates(device, error) &&
-           cli_run_task(device->cmd, device->member, "cluster.device_add",
+    return cli_run_task(device->cmd, device->member, "cluster.device_add",
                         cluster_device_add_params_json(&params), error);
 }
 
@@ -239,16 +260,23 @@ static gboolean remove_device(Device *device, GError **error)
 gboolean cmd_cluster_quorum_device(const CommandContext *cmd, GError **error)
 {
     DeviceArguments given = device_arguments(cmd->params);
-    Device device = {.cmd = cmd,
-                     .host = given.host,
-                     .algorithm =
-                         WIRE_OR(cluster_device_add_params(cmd->params), algorithm, "ffsplit")};
+    const ClusterDeviceAddParams params = cluster_device_add_params(cmd->params);
+    Device device = {
+        .cmd = cmd, .host = given.host, .algorithm = WIRE_OR(params, algorithm, "ffsplit")};
     gboolean adding = g_str_equal(given.act, "add");
+
     g_autoptr(json_t) status = cli_get_quorate_cluster_status(cmd, &device.member, error);
+    if (!status)
+        return FALSE;
     device.status = cluster_status_result(status);
     device.cluster = WIRE_OR(device.status, cluster, "");
-    gboolean ok =
-        status && (adding ? add_quorum_device(&device, error) : remove_device(&device, error));
+
+    gboolean ok;
+    if (adding)
+        ok = add_quorum_device(&device, error);
+    else
+        ok = remove_device(&device, error);
+
     g_autoptr(json_t) done =
         json_pack("{s:s,s:s?}", "cluster", device.cluster, "device", device.address);
     if (ok && adding)
@@ -257,6 +285,7 @@ gboolean cmd_cluster_quorum_device(const CommandContext *cmd, GError **error)
     else if (ok)
         cli_print_text_or_data(cmd, json_incref(done), "%s has no quorum device\n",
                                device.cluster);
+
     remote_shell_close(device.remote);
     g_clear_pointer(&device.others, g_ptr_array_unref);
     g_free(device.address);

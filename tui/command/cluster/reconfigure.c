@@ -21,11 +21,16 @@ static gboolean check_node_has_address(const CommandContext *cmd, MemberItem nod
 {
     if (!node.member)
         return TRUE;
+
     Connection *connection = cli_connect_to_cluster_node(cmd, node.name, address, error);
     g_autoptr(json_t) interfaces = cli_call_rpc(cmd, connection, "link.list", NULL, error);
-    g_autoptr(json_t) status =
-        interfaces ? cli_call_rpc(cmd, connection, "cluster.status", NULL, error) : NULL;
-    if (!status || !cli_check_address_reachable(status, address, "address", error))
+    if (!interfaces)
+        return FALSE;
+    g_autoptr(json_t) status = cli_call_rpc(cmd, connection, "cluster.status", NULL, error);
+    if (!status)
+        return FALSE;
+
+    if (!cli_check_address_reachable(status, address, "address", error))
         return FALSE;
     if (network_has_address(interfaces, address) || !g_hostname_is_ip_address(address))
         return TRUE;
@@ -40,6 +45,7 @@ static gboolean check_cluster_can_spare_link(MemberItem node, int number, GError
     size_t count = 0;
     JSON_EACH (one, node.addresses)
         count += json_is_string(one) ? 1 : 0;
+
     if (!json_is_string(json_array_get(node.addresses, (size_t)number)))
         return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "link",
                                "the cluster has no link %d: see gantry cluster status", number);
@@ -81,6 +87,7 @@ static gboolean check_node_addresses(const CommandContext *cmd, const json_t *st
             return wire_fail_field(error, WIRE_ERROR_PARAMS, "also",
                                    "\"%s\" is not NODE=ADDRESS with a node of the cluster",
                                    word);
+
         if (!check_node_has_address(cmd, node, halves[1], error))
             return FALSE;
         cli_print_text(cmd, "%s: %s\n", halves[0], halves[1]);
@@ -94,6 +101,7 @@ gboolean cmd_cluster_set_link_address(const CommandContext *cmd, GError **error)
     ClusterAddressParams params = cluster_address_params(cmd->params);
     const char *name = params.node, *address = params.address;
     int number = (int)params.link;
+
     g_autoptr(json_t) status = cli_get_quorate_cluster_status(cmd, &connection, error);
     if (!status)
         return FALSE;
@@ -102,15 +110,21 @@ gboolean cmd_cluster_set_link_address(const CommandContext *cmd, GError **error)
         return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "node",
                                "the cluster has no node %s", name);
 
-    if (!check_cluster_can_spare_link(node, number, error) ||
-        !check_node_has_address(cmd, node, address, error) ||
-        !check_node_addresses(cmd, status, params.also, error))
+    if (!check_cluster_can_spare_link(node, number, error))
         return FALSE;
+    if (!check_node_has_address(cmd, node, address, error))
+        return FALSE;
+    if (!check_node_addresses(cmd, status, params.also, error))
+        return FALSE;
+
     print_plan_to_change_link_address(cmd, node, number, address);
-    return cli_ask_to_continue(cmd, "changed", error) &&
-           cli_run_task(cmd, connection, "cluster.address",
-                        cluster_address_params_json(&params), error) &&
-           cli_print_text_or_data(cmd, cluster_address_params_json(&params),
+    if (!cli_ask_to_continue(cmd, "changed", error))
+        return FALSE;
+
+    if (!cli_run_task(cmd, connection, "cluster.address", cluster_address_params_json(&params),
+                      error))
+        return FALSE;
+    return cli_print_text_or_data(cmd, cluster_address_params_json(&params),
                                   "%s has %s on link %d\n", name, address, number);
 }
 
@@ -141,22 +155,29 @@ static void print_corosync_link_plan(const CommandContext *cmd, WireStrings word
 gboolean cmd_cluster_link(const CommandContext *cmd, GError **error)
 {
     Connection *connection;
-    WireStrings words = link_arguments(cmd->params).what;
-    gboolean adding = g_str_equal(link_arguments(cmd->params).act, "add");
+    const LinkArguments given = link_arguments(cmd->params);
+    WireStrings words = given.what;
+    gboolean adding = g_str_equal(given.act, "add");
     guint64 number = 0;
+
     g_autoptr(json_t) status = cli_get_quorate_cluster_status(cmd, &connection, error);
-    if (!status || (!adding && !parse_link_number(words, &number, error)))
+    if (!status)
         return FALSE;
+    if (!adding && !parse_link_number(words, &number, error))
+        return FALSE;
+
     print_corosync_link_plan(cmd, words, adding);
     if (!cli_ask_to_continue(cmd, "changed", error))
         return FALSE;
+
     json_t *params =
         adding ? cluster_link_add_params_json(&(ClusterLinkAddParams){.addresses = words})
                : cluster_link_remove_params_json(
                      &(ClusterLinkRemoveParams){.link = (gint64)number, .given.link = true});
-    return cli_run_task(cmd, connection, adding ? "cluster.link_add" : "cluster.link_remove",
-                        params, error) &&
-           cli_print_text_or_data(cmd, json_object(), "the link is %s\n",
+    const char *method = adding ? "cluster.link_add" : "cluster.link_remove";
+    if (!cli_run_task(cmd, connection, method, params, error))
+        return FALSE;
+    return cli_print_text_or_data(cmd, json_object(), "the link is %s\n",
                                   adding ? "up" : "gone");
 }
 
@@ -183,20 +204,28 @@ gboolean cmd_cluster_rename(const CommandContext *cmd, GError **error)
     Connection *connection;
     const char *name = cluster_rename_params(cmd->params).name;
     g_autoptr(json_t) status = cli_get_quorate_cluster_status(cmd, &connection, error);
-    if (!status || !cli_check_all_nodes_online(status, "it would keep the old name", error))
+    if (!status)
         return FALSE;
-    size_t size = json_array_size(cluster_status_result(status).nodes);
+    if (!cli_check_all_nodes_online(status, "it would keep the old name", error))
+        return FALSE;
+
+    const ClusterStatusResult seen = cluster_status_result(status);
+    size_t size = json_array_size(seen.nodes);
     cli_print_text(
         cmd,
         "%s will be renamed to %s.\n\ncorosync.conf is changed on all nodes. Then "
         "corosync restarts on one node at a time, each after the previous one is back; "
         "guests keep running.%s\n",
-        WIRE_OR(cluster_status_result(status), cluster, ""), name,
+        WIRE_OR(seen, cluster, ""), name,
         size < 3 ? "\nThe cluster loses quorum for a few seconds during each restart." : "");
-    return cli_ask_to_continue(cmd, "changed", error) &&
-           cli_run_task(cmd, connection, "cluster.rename",
-                        cmd_params_for_method(cmd, cmd->method), error) &&
-           restart_corosync_on_all(cmd, status, name, error) &&
-           cli_print_text_or_data(cmd, json_pack("{s:s}", "cluster", name),
+    if (!cli_ask_to_continue(cmd, "changed", error))
+        return FALSE;
+
+    if (!cli_run_task(cmd, connection, "cluster.rename",
+                      cmd_params_for_method(cmd, cmd->method), error))
+        return FALSE;
+    if (!restart_corosync_on_all(cmd, status, name, error))
+        return FALSE;
+    return cli_print_text_or_data(cmd, json_pack("{s:s}", "cluster", name),
                                   "the cluster is called %s\n", name);
 }

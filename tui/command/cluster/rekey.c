@@ -36,6 +36,7 @@ static gboolean rotate_cluster_key(const CommandContext *cmd, Connection *member
     g_autofree char *key = generate_random_key(error);
     if (!key)
         return FALSE;
+
     g_autoptr(json_t) taken = send_cluster_key(cmd, member, key, error);
     gboolean ok = taken != NULL;
     for (guint i = 0; ok && i < others->len; i++) {
@@ -43,31 +44,40 @@ static gboolean rotate_cluster_key(const CommandContext *cmd, Connection *member
         ok = there != NULL;
     }
     explicit_bzero(key, strlen(key));
-    ClusterRekeyParams params = {.key = WIRE_OR(cluster_rekey_params(taken), key, "")};
-    return ok && cli_run_task(cmd, member, "cluster.rekey", cluster_rekey_params_json(&params),
-                              error);
+    if (!ok)
+        return FALSE;
+
+    const ClusterRekeyParams reply = cluster_rekey_params(taken);
+    ClusterRekeyParams params = {.key = WIRE_OR(reply, key, "")};
+    return cli_run_task(cmd, member, "cluster.rekey", cluster_rekey_params_json(&params),
+                        error);
 }
 
 gboolean cmd_cluster_rekey(const CommandContext *cmd, GError **error)
 {
     Connection *member;
     g_autoptr(json_t) status = cli_get_quorate_cluster_status(cmd, &member, error);
+    if (!status)
+        return FALSE;
     g_autoptr(GPtrArray) others =
-        status ? cli_connect_to_all_other_nodes(cmd, status, "its old key would lock it out",
-                                                error)
-               : NULL;
+        cli_connect_to_all_other_nodes(cmd, status, "its old key would lock it out", error);
     if (!others)
         return FALSE;
-    const char *cluster = WIRE_OR(cluster_status_result(status), cluster, "");
+
+    const ClusterStatusResult seen = cluster_status_result(status);
+    const char *cluster = WIRE_OR(seen, cluster, "");
     cli_print_text(
         cmd,
         "A new key for the cluster %s, of %u nodes.\n\nThe key is sent to each node over "
         "your own session, then all nodes switch to it at once. Nothing restarts and "
         "guests are not affected. Copies of the old key no longer give access.\n",
         cluster, others->len + 1);
-    return cli_ask_to_continue(cmd, "changed", error) &&
-           rotate_cluster_key(cmd, member, others, error) &&
-           cli_print_text_or_data(cmd, json_pack("{s:s}", "cluster", cluster),
+    if (!cli_ask_to_continue(cmd, "changed", error))
+        return FALSE;
+
+    if (!rotate_cluster_key(cmd, member, others, error))
+        return FALSE;
+    return cli_print_text_or_data(cmd, json_pack("{s:s}", "cluster", cluster),
                                   "the cluster has a new key\n");
 }
 
@@ -78,6 +88,7 @@ gboolean cmd_cluster_remove(const CommandContext *cmd, GError **error)
         return FALSE;
     if (cmd->no_wait || !cmd_is_human_output(cmd) || *cmd->status != 0)
         return TRUE;
+
     cli_print_text(
         cmd,
         "%s still has the cluster's key, and anyone with access to its disk can read it.\n",

@@ -41,10 +41,12 @@ gboolean cmd_cluster_settings(const CommandContext *cmd, GError **error)
 {
     if (json_object_size(cmd->params) > 0)
         return cmd_run_method(cmd, error);
+
     g_autoptr(json_t) answer = cmd_send_rpc(cmd, cmd_find_connection(cmd, error),
                                             "cluster.settings", json_object(), error);
     if (!answer)
         return FALSE;
+
     if (!cmd_is_human_output(cmd))
         return cmd_print_result(cmd, answer);
     g_autoptr(json_t) rows = build_setting_rows(cmd->method, cluster_settings_result(answer));
@@ -107,6 +109,7 @@ static char *edit_until_valid(const char *before, GError **error)
             save_unapplied_edits_to_file(text);
         if (!edited || validate_console_settings(FILE_NAME, edited, &wrong))
             return g_steal_pointer(&edited);
+
         (void)cmd_report_error(wrong);
         g_autofree char *answer = ask_line("Edit it again? [Y/n] ");
         if (!answer || g_ascii_strncasecmp(answer, "n", 1) == 0) {
@@ -124,6 +127,7 @@ static gboolean edit_settings(const CommandContext *cmd, Connection *connection,
     g_autofree char *text = edit_until_valid(before, error);
     if (!text || cmd_report_if_unchanged(before, text))
         return text != NULL;
+
     if (save_cluster_console_settings(cmd, connection, text, stored.revision, error))
         return TRUE;
     save_unapplied_edits_to_file(text);
@@ -139,19 +143,25 @@ gboolean cmd_console_settings(const CommandContext *cmd, GError **error)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "act",
                                sets ? "set needs a file, or - for standard input"
                                     : "only set takes a file argument");
+
     Connection *connection = cmd_find_connection(cmd, error);
     if (!connection)
         return FALSE;
+
     if (sets) {
         g_autofree char *text = text_file_read(file, CONF_SHARED_MAX, error);
-        return text && validate_console_settings(file, text, error) &&
-               save_cluster_console_settings(cmd, connection, text, -1, error);
+        if (!text)
+            return FALSE;
+        if (!validate_console_settings(file, text, error))
+            return FALSE;
+        return save_cluster_console_settings(cmd, connection, text, -1, error);
     }
     if (strcmp(verb, "remove") == 0)
         return save_cluster_console_settings(cmd, connection, "", -1, error);
     if (!text_is_any(verb, "show", "edit"))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "act",
                                "expected show, edit, set FILE or remove, not %s", verb);
+
     g_autoptr(json_t) answer = cmd_send_rpc(cmd, connection, "cluster.console", NULL, error);
     if (!answer)
         return FALSE;
