@@ -52,6 +52,7 @@ static void print_diff_of_edits(const char *before, const char *after)
     if (old && new &&g_spawn_sync(NULL, (char **)(gintptr)words, NULL, G_SPAWN_SEARCH_PATH,
                                   NULL, NULL, &text, NULL, NULL, NULL))
         (void)output_print(text);
+
     if (old)
         (void)g_unlink(old);
     if (new)
@@ -86,12 +87,15 @@ gboolean cmd_guest_edit(const CommandContext *cmd, GError **error)
                                            guest_definition_params_json(&params), error);
     if (!shown)
         return FALSE;
-    gboolean xml = strcmp(guest_definition_result(shown).format, "libvirt-xml") == 0;
-    const char *before = guest_definition_result(shown).text;
+
+    const GuestDefinitionResult definition = guest_definition_result(shown);
+    gboolean xml = strcmp(definition.format, "libvirt-xml") == 0;
+    const char *before = definition.text;
     g_autofree char *text =
         ask_in_editor(before, xml ? "domain.xml" : "lxc.conf", TEXT_MAX, error);
     if (!text || cmd_report_if_unchanged(before, text))
         return text != NULL;
+
     print_diff_of_edits(before, text);
     if (!cmd_ask_yes_no(cmd, "Apply these changes? [y/N] ", 0))
         wire_error_set(error, WIRE_ERROR_CANCELLED, "nothing was changed");
@@ -105,18 +109,25 @@ gboolean cmd_guest_notes(const CommandContext *cmd, GError **error)
     Connection *connection = cmd_find_connection(cmd, error);
     g_autoptr(json_t) shown = cmd_send_rpc(cmd, connection, "guest.show",
                                            cmd_params_for_method(cmd, cmd->method), error);
-    const char *before = guest_show_result(shown).notes;
-    g_autofree char *text = shown ? ask_in_editor(before, "notes.txt", NOTES_MAX, error) : NULL;
+    if (!shown)
+        return FALSE;
+
+    const GuestShowResult guest = guest_show_result(shown);
+    g_autofree char *text = ask_in_editor(guest.notes, "notes.txt", NOTES_MAX, error);
+    if (!text)
+        return FALSE;
+
     /* Strip the final newline that editors add. */
-    if (text && !g_str_has_suffix(before, "\n"))
+    if (!g_str_has_suffix(guest.notes, "\n"))
         g_strchomp(text);
-    if (!text || cmd_report_if_unchanged(before, text))
-        return text != NULL;
-    GuestSetParams params = {.guest = guest_show_result(shown).id,
-                             .notes = text,
-                             .revision = guest_show_result(shown).revision,
-                             .given.revision = true};
+    if (cmd_report_if_unchanged(guest.notes, text))
+        return TRUE;
+
+    GuestSetParams params = {
+        .guest = guest.id, .notes = text, .revision = guest.revision, .given.revision = true};
     g_autoptr(json_t) done =
         cmd_send_rpc(cmd, connection, cmd->method->name, guest_set_params_json(&params), error);
-    return done || save_edits_and_fail(text, "gantry-notes-XXXXXX.txt", error);
+    if (!done)
+        return save_edits_and_fail(text, "gantry-notes-XXXXXX.txt", error);
+    return TRUE;
 }

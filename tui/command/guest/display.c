@@ -40,6 +40,7 @@ static int listen_on_loopback(int *port, GError **error)
         getsockname(listener, (struct sockaddr *)&address, &length) != 0)
         return wire_fail_errno_negative(error, WIRE_ERROR_FAILED,
                                         "cannot open a port for the viewer");
+
     *port = ntohs(address.sin_port);
     return g_steal_fd(&listener);
 }
@@ -57,6 +58,7 @@ static void start_viewer(int port)
                                      NULL, NULL, NULL, NULL))
             return;
     }
+
     fprintf(stderr, "Point a VNC viewer at 127.0.0.1:%d of this machine. Ctrl-C ends.\n", port);
 }
 
@@ -76,6 +78,7 @@ static gpointer stream_copy_thread_func(gpointer data)
                                   (PumpEnd){copy->stream, copy->stream}, NULL);
     else if (!(copy->picture = io_read_to_end(copy->stream, PICTURE_MAX)))
         copy->failure = errno;
+
     g_atomic_int_set(&copy->ended, 1);
     g_main_context_wakeup(NULL);
     return NULL;
@@ -88,22 +91,29 @@ static gboolean copy_stream(const CommandContext *cmd, StreamCopy *copy, GError 
     gboolean ok = TRUE;
     while (ok && !g_atomic_int_get(&copy->ended))
         ok = client_iterate_main_loop(cmd->client, error);
+
     if (copy->viewer >= 0)
         (void)shutdown(copy->viewer, SHUT_RDWR);
     (void)shutdown(copy->stream, SHUT_RDWR);
     g_thread_join(thread);
-    return ok && (!copy->failure ||
-                  wire_fail(error, WIRE_ERROR_FAILED, "cannot receive the screenshot: %s",
-                            g_strerror(copy->failure)));
+
+    if (ok && copy->failure)
+        return wire_fail(error, WIRE_ERROR_FAILED, "cannot receive the screenshot: %s",
+                         g_strerror(copy->failure));
+    return ok;
 }
 
 gboolean cmd_guest_display(const CommandContext *cmd, GError **error)
 {
     Connection *connection = cmd_find_connection(cmd, error);
+    if (!connection)
+        return FALSE;
+
     int port = 0;
-    g_auto(Descriptor) listener = connection ? listen_on_loopback(&port, error) : -1;
+    g_auto(Descriptor) listener = listen_on_loopback(&port, error);
     if (listener < 0)
         return FALSE;
+
     start_viewer(port);
     if (!client_wait_for_io(cmd->client, listener, G_IO_IN, error))
         return FALSE;
@@ -112,10 +122,13 @@ gboolean cmd_guest_display(const CommandContext *cmd, GError **error)
     if (viewer < 0)
         return wire_fail_errno(error, WIRE_ERROR_FAILED,
                                "cannot accept the viewer's connection");
+
     g_autoptr(json_t) answer =
         cmd_call_with_command_params(cmd, connection, cmd->method->name, error);
     g_auto(Descriptor) stream = cmd_open_stream(connection, answer, error);
-    return stream >= 0 && copy_stream(cmd, &(StreamCopy){stream, viewer}, error);
+    if (stream < 0)
+        return FALSE;
+    return copy_stream(cmd, &(StreamCopy){.stream = stream, .viewer = viewer}, error);
 }
 
 /* Writes in place, since the path may be a device, a pipe or a symbolic link. After a failure,
@@ -130,6 +143,7 @@ static gboolean save_screenshot(const char *path, const GString *picture, GError
         file = open(path, flags | O_TRUNC, 0644);
     if (file < 0)
         return wire_fail_errno(error, WIRE_ERROR_FAILED, "cannot create %s", path);
+
     if (io_write_all(file, picture->str, picture->len))
         return TRUE;
     wire_error_set_errno(error, WIRE_ERROR_FAILED, "cannot write the screenshot to %s", path);
@@ -145,9 +159,15 @@ gboolean cmd_screenshot(const CommandContext *cmd, GError **error)
     g_auto(Descriptor) stream = cmd_open_stream(connection, answer, error);
     if (stream < 0)
         return FALSE;
+
     StreamCopy copy = {stream, .viewer = -1};
     gboolean ok = copy_stream(cmd, &copy, error);
     g_autoptr(GString) picture = copy.picture;
-    g_autoptr(json_t) ended = ok ? cmd_await_stream_end(cmd, connection, answer, error) : NULL;
-    return ended && save_screenshot(screenshot_arguments(cmd->params).file, picture, error);
+    if (!ok)
+        return FALSE;
+
+    g_autoptr(json_t) ended = cmd_await_stream_end(cmd, connection, answer, error);
+    if (!ended)
+        return FALSE;
+    return save_screenshot(screenshot_arguments(cmd->params).file, picture, error);
 }

@@ -17,14 +17,20 @@ static json_t *export_guest_to_local_file(const CommandContext *cmd, Connection 
         file_relay_serve_local_file(cmd, connection, part, TRUE, error);
     if (!relayed)
         return NULL;
+
     params.relay = file_relay_get_id(relayed);
     g_autoptr(json_t) reply = cmd_send_rpc(cmd, connection, cmd->method->name,
                                            export_guest_params_json(&params), error);
+    const TaskReply begun = task_reply(reply);
+    if (!begun.given.task)
+        return NULL;
+
+    const char *task = begun.task;
     g_autoptr(json_t) ended = NULL;
-    const char *task = WIRE_OR(task_reply(reply), task, NULL);
     g_autoptr(GError) failure = NULL;
-    if (!task || cmd_follow_task(cmd, connection, task, &ended, &failure))
+    if (cmd_follow_task(cmd, connection, task, &ended, &failure))
         return g_steal_pointer(&ended);
+
     if (!ended)
         json_decref(
             cmd_send_rpc(cmd, connection, "task.cancel", cmd_build_task_id_params(task), NULL));
@@ -65,10 +71,12 @@ gboolean cmd_export(const CommandContext *cmd, GError **error)
         return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "file",
             "an export is an OVA, so its name must end in .ova, and %s does not", file);
+
     const Target *target = connection_target(connection);
     g_autofree char *path = import_make_path_absolute(file);
     const gboolean on_node =
         export_arguments(cmd->params).on_node || g_regex_match_simple("^[\\w.-]+:", file, 0, 0);
+
     g_autoptr(json_t) ended = NULL;
     if (on_node || (target->path && !target->relay && geteuid() == 0))
         ended = export_guest_to_node_file(cmd, connection, on_node ? file : path, error);

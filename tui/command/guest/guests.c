@@ -108,6 +108,7 @@ void guests_suggest_name(const CommandContext *cmd, const char *word, GError **e
         if (matches_guest_type(cmd, guest))
             g_ptr_array_add(names, g_strdup(WIRE_OR(guest, name, "")));
     }
+
     const char *nearest = match_nearest_spelling(word, names);
     cli_add_did_you_mean_hint(error, g_strcmp0(nearest, word) != 0 ? nearest : NULL);
 }
@@ -118,6 +119,7 @@ static gboolean fail_no_unique_guest(const CommandContext *cmd, const char *word
     const char *type = cmd->command->type, *noun = !type                     ? "guest"
                                                    : g_str_equal(type, "vm") ? "VM"
                                                                              : "container";
+
     if (count > 1)
         return wire_fail(
             error, WIRE_ERROR_AMBIGUOUS,
@@ -129,6 +131,7 @@ static gboolean fail_no_unique_guest(const CommandContext *cmd, const char *word
     }
     if (is_tag_or_pool(word))
         return wire_fail(error, WIRE_ERROR_NOT_FOUND, "no %s has %s", noun, word);
+
     wire_error_set(error, WIRE_ERROR_NOT_FOUND, "there is no %s %s", noun, word);
     guests_suggest_name(cmd, word, error);
     return FALSE;
@@ -151,12 +154,14 @@ static void add_guest_to_selection(const CommandContext *cmd, GArray *selected,
     const char *id = WIRE_OR(item, id, "");
     Connection *connection =
         node < 0 ? NULL : client_node_at(cmd->client, (guint)node)->connection;
+
     ARRAY_EACH (SelectedGuest, there, selected) {
         if (there->connection == connection && g_str_equal(there->id, id)) {
             there->named |= named;
             return;
         }
     }
+
     SelectedGuest guest = {g_strdup(id),
                            wire_text_sanitize(WIRE_OR(item, name, id), -1, FALSE),
                            g_strdup(WIRE_OR(item, node, NULL)),
@@ -180,20 +185,24 @@ GArray *guests_resolve_selectors(const CommandContext *cmd, GError **error)
     guint given = client_node_count(cmd->client);
     gboolean groups = FALSE;
     g_array_set_clear_func(selected, selected_guest_clear);
+
     if (!command_targets_single_guest(cmd) && !cmd->command->several)
         return wire_fail_null(error, WIRE_ERROR_PARAMS,
                               "%s %s is for one guest, not for a tag or a pool",
                               cmd->command->noun, cmd->command->verb);
+
     /* The agent resolves a single guest's name. */
     if (command_targets_single_guest(cmd) && !cmd->command->type) {
         g_autoptr(json_t) word = json_pack("{s:s}", "id", (const char *)cmd->guests->pdata[0]);
         add_guest_to_selection(cmd, selected, word, TRUE);
         return g_steal_pointer(&selected);
     }
+
     collect_guests_from_nodes(cmd, 0, guests, failures);
     if (!all_named_guests_found(cmd, guests) && !client_connect_other_nodes(cmd->client, error))
         return NULL;
     collect_guests_from_nodes(cmd, given, guests, failures);
+
     PTR_EACH (const char, word, cmd->guests) {
         g_autoptr(json_t) listed = find_guests(cmd, guests, word);
         g_autoptr(json_t) recorded =
@@ -205,10 +214,12 @@ GArray *guests_resolve_selectors(const CommandContext *cmd, GError **error)
             fail_no_unique_guest(cmd, word, count, failures, error);
             return NULL;
         }
+
         JSON_EACH (guest, found)
             add_guest_to_selection(cmd, selected, guest, !is_tag_or_pool(word));
         groups |= is_tag_or_pool(word);
     }
+
     for (guint i = 0; groups && i < failures->len; i++) {
         g_prefix_error((GError **)&failures->pdata[i], "skipping the guests of a node: ");
         *cmd->status = cmd_report_error(failures->pdata[i]);
@@ -238,6 +249,7 @@ static gboolean report_error_and_check_cancel(const CommandContext *cmd, const G
     g_prefix_error(&error, "%s: ", g_array_index(guests, SelectedGuest, index).name);
     if (error)
         *cmd->status = cmd_report_error(error);
+
     gboolean going = !error || wire_error_code(error) != WIRE_ERROR_CANCELLED;
     for (guint i = untouched; !going && i < guests->len; i++)
         cmd_print_notice("gantry: %s: nothing was done",
@@ -254,6 +266,7 @@ static void run_per_guest_sequentially(const CommandContext *cmd, const GArray *
         GError *failure = NULL;
         if (cmd->command->run != cmd_run_method && cmd_is_human_output(cmd))
             cmd_print_line(cmd, "%s%s %s:", i ? "\n" : "", guest->id, guest->name);
+
         cmd->command->run(&one, &failure);
         going = report_error_and_check_cancel(cmd, guests, i, i + 1, failure);
         json_decref(one.params);
@@ -274,6 +287,7 @@ static void run_in_parallel(const CommandContext *cmd, GArray *guests)
         going = report_error_and_check_cancel(cmd, guests, i, i + 1, failure);
         json_decref(one.params);
     }
+
     for (guint i = 0; i < json_array_size(answers); i++) {
         const SelectedGuest *guest = &g_array_index(guests, SelectedGuest, i);
         GError *failure = NULL;
@@ -290,6 +304,7 @@ gboolean guests_run_command_on_each(const CommandContext *cmd, GError **error)
     g_autoptr(GString) names = g_string_new(NULL);
     if (!guests)
         return FALSE;
+
     for (guint i = 0; i < guests->len; i++) {
         const SelectedGuest *guest = &g_array_index(guests, SelectedGuest, i);
         if (!guest->named && cmd->command->needless &&
@@ -300,14 +315,17 @@ gboolean guests_run_command_on_each(const CommandContext *cmd, GError **error)
             text_append_item(names, ", ", "%s", guest->name);
         }
     }
+
     if (guests->len > 0 && !cmd_confirm_data_loss(cmd, names->str, error))
         return FALSE;
+
     if (command_targets_single_guest(cmd)) {
         CommandContext one =
             copy_command_context_for_guest(cmd, &g_array_index(guests, SelectedGuest, 0));
         g_autoptr(json_t) params = one.params;
         return cmd->command->run(&one, error);
     }
+
     g_autoptr(json_t) results = json_array();
     CommandContext all = *cmd;
     all.results = results;

@@ -46,10 +46,12 @@ static gboolean resolve_import_source(Import *import, GError **error)
     const CommandContext *cmd = import->cmd;
     const ImportPlanParams given = import_plan_params(cmd->params);
     g_autofree char *path = import_make_path_absolute(given.source);
-    const gboolean here = !import_arguments(cmd->params).on_node && access(path, F_OK) == 0;
+    const gboolean on_node = import_arguments(cmd->params).on_node;
+    const gboolean here = !on_node && access(path, F_OK) == 0;
     if (here && g_file_test(path, G_FILE_TEST_IS_DIR))
         return wire_fail(error, WIRE_ERROR_PARAMS,
                          "%s is a directory: name the .vmx or .ovf file in it", given.source);
+
     const Target *target = connection_target(import->connection);
     if (here && target->path && !target->relay && geteuid() == 0)
         return json_object_set_new(import->params, "source", wire_json_string_new(path)) == 0;
@@ -60,27 +62,32 @@ static gboolean resolve_import_source(Import *import, GError **error)
                          given.source, (int)strcspn(given.source, ":"), given.source);
     if (!here && (*given.source == '/' || matches_pattern(volume, given.source)))
         return TRUE;
-    if (!here && (matches_pattern(file, given.source) || import_arguments(cmd->params).on_node))
+    if (!here && (matches_pattern(file, given.source) || on_node))
         return wire_fail(error, WIRE_ERROR_NOT_FOUND,
                          "there is no file %s: name a file on this machine, or one on the node "
                          "by its absolute path",
                          given.source);
+
     /* Referenced files are next to the real file, not next to a symlink to it. */
     g_autofree char *real = here ? realpath(path, NULL) : NULL;
     import->is_host = !here;
-    import->relayed =
-        here ? file_relay_serve_local_file(cmd, import->connection, real ? real : path, FALSE,
-                                           error)
-             : file_relay_start_for_ssh_source(cmd, import->connection, given.source, error);
+    if (here)
+        import->relayed = file_relay_serve_local_file(cmd, import->connection,
+                                                      real ? real : path, FALSE, error);
+    else
+        import->relayed =
+            file_relay_start_for_ssh_source(cmd, import->connection, given.source, error);
     if (!import->relayed && !here && !strchr(given.source, '@') && error &&
         wire_error_code(*error) == WIRE_ERROR_UNREACHABLE)
         return wire_fail_prefix(error,
                                 "there is no file %s (a name with spaces needs quotes), so it "
                                 "was tried as a host name: ",
                                 given.source);
-    if (import->relayed)
-        wire_set_string(import->params, "relay", file_relay_get_id(import->relayed));
-    return import->relayed != NULL;
+    if (!import->relayed)
+        return FALSE;
+
+    wire_set_string(import->params, "relay", file_relay_get_id(import->relayed));
+    return TRUE;
 }
 
 /* Runs a read-only task and returns its result. Takes ownership of params. */
@@ -89,9 +96,11 @@ static json_t *run_read_only_task(const Import *import, const char *method, json
 {
     g_autoptr(json_t) reply =
         cmd_send_rpc(import->cmd, import->connection, method, params, error);
-    g_autoptr(json_t) ended = reply ? cli_await_task(import->cmd, import->connection,
-                                                     task_reply(reply).task, NULL, error)
-                                    : NULL;
+    if (!reply)
+        return NULL;
+
+    g_autoptr(json_t) ended =
+        cli_await_task(import->cmd, import->connection, task_reply(reply).task, NULL, error);
     return json_incref(task_result_of(ended));
 }
 
@@ -115,11 +124,13 @@ static gboolean select_guests(const Import *import, const json_t *entries, GErro
         g_strdup_printf("Guests of %s", import_plan_params(import->params).source);
     WIRE_EACH (import_entry_item, entry, entries)
         json_array_append_new(items, importable_guest_to_picker_item(entry));
+
     g_autoptr(json_t) marked = ask_select_items(title, items);
     JSON_EACH (index, marked) {
         const json_t *entry = json_array_get(entries, (size_t)json_integer_value(index));
         wire_array_add(ids, import_entry_item(entry).id);
     }
+
     if (json_array_size(ids) == 0)
         return wire_fail(error, WIRE_ERROR_CANCELLED, "nothing was imported");
     return json_object_set(import->params, "guests", ids) == 0;
@@ -135,17 +146,19 @@ static gboolean list_or_pick_guests(const Import *import, gboolean *chosen, GErr
     const json_t *entries = import_list_result(list).guests;
     if (!list)
         return FALSE;
+
     if (!cmd_is_human_output(cmd))
         return cmd_print_result(cmd, entries);
     if (json_array_size(entries) == 0)
         return cmd_print_line(cmd, "%s has no guests", params.source);
     if (prompts_are_shown_in_tui_dialog())
         return *chosen = select_guests(import, entries, error);
+
     g_autofree char *table = output_format_result_as_table("import.list", "guests", entries);
     (void)cmd_print_text(cmd, table);
+    const ImportEntryItem first = import_entry_item(json_array_get(entries, 0));
     cmd_print_notice("Name some of them, or give --all: gantry import %s %s --plan",
-                     params.source,
-                     WIRE_OR(import_entry_item(json_array_get(entries, 0)), id, "ID"));
+                     params.source, WIRE_OR(first, id, "ID"));
     return TRUE;
 }
 
@@ -192,6 +205,7 @@ static json_t *revise_plan_until_accepted(const Import *import, GError **error)
     const CommandContext *cmd = import->cmd;
     const gboolean asks = !confirm_arguments(cmd->params).yes && cmd_is_human_output(cmd) &&
                           ask_can_prompt_user();
+
     for (;;) {
         g_autoptr(json_t) result =
             run_read_only_task(import, "import.plan", json_incref(import->params), error);
@@ -199,6 +213,7 @@ static json_t *revise_plan_until_accepted(const Import *import, GError **error)
         import_plan_print(cmd, plans);
         if (!result || import_arguments(cmd->params).plan)
             return g_steal_pointer(&result);
+
         const gboolean possible = check_no_import_obstacles(import, plans, NULL);
         if (possible && !count_matching_import_plans(plans, is_ready_to_import))
             return g_steal_pointer(&result);
@@ -208,12 +223,14 @@ static json_t *revise_plan_until_accepted(const Import *import, GError **error)
             import_plan_ask_for_changes(plans, import->params);
             continue;
         }
-        if (!check_no_import_obstacles(import, plans, error) ||
-            (!asks && !cli_ask_to_continue(cmd, "imported", error)))
+
+        if (!check_no_import_obstacles(import, plans, error))
             return NULL;
-        return !asks || answer == ASK_YES
-                   ? g_steal_pointer(&result)
-                   : wire_fail_null(error, WIRE_ERROR_CANCELLED, "nothing was imported");
+        if (!asks && !cli_ask_to_continue(cmd, "imported", error))
+            return NULL;
+        if (asks && answer != ASK_YES)
+            return wire_fail_null(error, WIRE_ERROR_CANCELLED, "nothing was imported");
+        return g_steal_pointer(&result);
     }
 }
 
@@ -226,15 +243,25 @@ static gboolean import_guest(const Import *import, ImportGuestItem plan, GError 
     g_autoptr(json_t) ended = NULL;
     if (import_plan_params(import->params).shutdown)
         file_relay_allow_guest_shutdown(import->relayed, plan.entry);
-    g_autoptr(json_t) reply = plan.given.task
-                                  ? json_incref(plan.json)
-                                  : cmd_send_rpc(cmd, import->connection, "import.guest",
-                                                 json_deep_copy(plan.params), error);
-    const char *task = WIRE_OR(task_reply(reply), task, NULL);
-    if (!task || !(import->relayed
-                       ? file_relay_follow_task_with_retry(import->relayed, task, &ended, error)
-                       : cmd_follow_task(cmd, import->connection, task, &ended, error)))
+
+    g_autoptr(json_t) reply = NULL;
+    if (plan.given.task)
+        reply = json_incref(plan.json);
+    else
+        reply = cmd_send_rpc(cmd, import->connection, "import.guest",
+                             json_deep_copy(plan.params), error);
+    const TaskReply begun = task_reply(reply);
+    if (!begun.given.task)
         return FALSE;
+
+    gboolean ok;
+    if (import->relayed)
+        ok = file_relay_follow_task_with_retry(import->relayed, begun.task, &ended, error);
+    else
+        ok = cmd_follow_task(cmd, import->connection, begun.task, &ended, error);
+    if (!ok)
+        return FALSE;
+
     const json_t *result = task_result_of(ended);
     const char *guest = wire_get_string(result, "guest", "");
     wire_set_nonempty_string(plan.json, "guest", guest);
@@ -253,6 +280,7 @@ static gboolean import_guests(const Import *import, const json_t *plans, GError 
         g_autoptr(GError) failure = NULL;
         if (!is_ready_to_import(plan) || import_guest(import, plan, &failure))
             continue;
+
         wire_set_nonempty_string(plan.json, "error", failure->message);
         if (json_array_size(plans) == 1 || wire_error_code(failure) == WIRE_ERROR_CANCELLED ||
             wire_error_code(failure) == WIRE_ERROR_UNREACHABLE)
@@ -260,9 +288,11 @@ static gboolean import_guests(const Import *import, const json_t *plans, GError 
         (void)cmd_report_error(failure);
         failed++;
     }
-    return !failed ||
-           wire_fail(error, WIRE_ERROR_FAILED, "%u of the %zu guests %s not imported", failed,
-                     json_array_size(plans), failed == 1 ? "is" : "are");
+
+    if (failed)
+        return wire_fail(error, WIRE_ERROR_FAILED, "%u of the %zu guests %s not imported",
+                         failed, json_array_size(plans), failed == 1 ? "is" : "are");
+    return TRUE;
 }
 
 gboolean cmd_import(const CommandContext *cmd, GError **error)
@@ -272,14 +302,22 @@ gboolean cmd_import(const CommandContext *cmd, GError **error)
                              .params = cmd_params_for_method(cmd, cmd->method)};
     if (!import.connection || !resolve_import_source(&import, error))
         return FALSE;
+
     gboolean chosen = !import.is_host || given.all || given.guests.count;
     if (!chosen && !list_or_pick_guests(&import, &chosen, error))
         return FALSE;
     if (!chosen)
         return TRUE;
+
     g_autoptr(json_t) result = revise_plan_until_accepted(&import, error);
-    const gboolean ok =
-        result && (import_arguments(cmd->params).plan ||
-                   import_guests(&import, import_plan_result(result).guests, error));
-    return (!result || cmd_is_human_output(cmd) || cmd_print_result(cmd, result)) && ok;
+    if (!result)
+        return FALSE;
+
+    gboolean ok = TRUE;
+    if (!import_arguments(cmd->params).plan)
+        ok = import_guests(&import, import_plan_result(result).guests, error);
+
+    if (!cmd_is_human_output(cmd) && !cmd_print_result(cmd, result))
+        return FALSE;
+    return ok;
 }

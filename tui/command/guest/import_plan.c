@@ -50,6 +50,7 @@ static void append_settings(GString *text, const WireParameter *rows, const json
         if (!word || !*word || json_is_false(value) ||
             (json_is_integer(value) && !json_integer_value(value)))
             continue;
+
         text_append_item(text, ", ", "%s", row->name);
         if (!json_is_true(value))
             g_string_append_printf(text, "=%s", word);
@@ -61,6 +62,7 @@ static void print_disk(const CommandContext *cmd, ImportDiskItem disk)
     g_autoptr(GString) text = g_string_new(disk.device);
     g_autofree char *size = size_format((guint64)disk.size);
     const gboolean drive = g_str_equal(disk.kind, "cd");
+
     if (*disk.from)
         g_string_append_printf(text, " (%s)", disk.from);
     g_string_append_printf(text, " -> %s", WIRE_OR(disk, name, "a disk"));
@@ -73,6 +75,7 @@ static void print_disk(const CommandContext *cmd, ImportDiskItem disk)
     else
         g_string_append_printf(text, ", storage %s", WIRE_OR(disk, storage, "?"));
     append_settings(text, wire_spec_disk, disk.settings);
+
     print_labelled_text(cmd, drive ? "CD drive" : "Disk", text->str);
 }
 
@@ -82,12 +85,14 @@ static void print_nic(const CommandContext *cmd, ImportNicItem nic)
     g_string_append_printf(text, " (%s", WIRE_OR(nic, was, "no network"));
     if (nic.was_vlan)
         g_string_append_printf(text, ", VLAN %d", (int)nic.was_vlan);
+
     g_string_append_printf(text, ") -> %s", WIRE_OR(nic, bridge, "left out"));
     if (nic.vlan)
         g_string_append_printf(text, ", VLAN %d", (int)nic.vlan);
     if (*nic.bridge)
         g_string_append_printf(text, ", %s", WIRE_OR(nic, mac, "a new MAC address"));
     append_settings(text, wire_spec_nic, nic.settings);
+
     print_labelled_text(cmd, "Card", text->str);
 }
 
@@ -96,6 +101,7 @@ static void print_what_import_copies(const CommandContext *cmd, ImportGuestItem 
     g_autofree char *size = size_format((guint64)plan.size),
                     *copy = size_format((guint64)plan.copy);
     const char *notes = guest_set_params(import_guest_params(plan.params).document).notes;
+
     g_autoptr(GString) text = g_string_new(NULL);
     if (plan.copy)
         g_string_append_printf(text, "about %s, for disks of %s", copy, size);
@@ -109,6 +115,7 @@ static void print_what_import_copies(const CommandContext *cmd, ImportGuestItem 
         g_string_append(text, "; its firewall rules");
     if (notes && *notes)
         g_string_append(text, "; its notes");
+
     print_labelled_text(cmd, "Copies", text->str);
 }
 
@@ -119,6 +126,7 @@ static void print_guest(const CommandContext *cmd, ImportGuestItem plan)
         print_disk(cmd, disk);
     WIRE_EACH (import_nic_item, nic, plan.nics)
         print_nic(cmd, nic);
+
     append_settings(settings, wire_spec_guest, plan.settings);
     print_labelled_text(cmd, "Settings", settings->str);
     print_what_import_copies(cmd, plan);
@@ -141,6 +149,7 @@ static void print_plan(const CommandContext *cmd, ImportGuestItem plan)
         cmd_print_line(cmd, "%s -> %s %s", plan.was, plan.id, plan.name);
     else
         cmd_print_line(cmd, "%s", plan.was);
+
     /* Print the problems that block the import where the user looks first: at the top in a
      * dialog, at the bottom in a terminal. */
     if (prompts_are_shown_in_tui_dialog()) {
@@ -167,6 +176,7 @@ static void print_summary(const CommandContext *cmd, const json_t *plans)
         possible |= !own && plan.given.id;
         warnings += plan.omitted.count;
     }
+
     const char *advice = possible ? "Yes imports the guests without obstacles."
                                   : "Nothing can be imported: Yes changes the plan.";
     if (!obstacles)
@@ -210,6 +220,7 @@ static void add_prompt_field(Questions *questions, const char *what, const char 
             return;
     if (count == PROMPT_FIELDS_MAX)
         return;
+
     g_autofree char *label =
         g_strdup_printf("%s%s%s [%s]", what, old ? " for " : "", old ? old : "", now);
     questions->parameters[count] = parameter;
@@ -226,13 +237,15 @@ static void add_prompts_for_import_plans(Questions *questions, const json_t *pla
                                          const json_t *params)
 {
     static const char storages[] = "storages", bridges[] = "bridges";
-    const gboolean converts = import_plan_params(params).convert;
+    const ImportPlanParams given = import_plan_params(params);
+    const gboolean converts = given.convert;
     gboolean convertible = converts, running = FALSE;
     WIRE_EACH (import_guest_item, plan, plans)
         running |= plan.running;
     if (running)
         add_prompt_field(questions, "Source shutdown", "shutdown", NULL,
-                         import_plan_params(params).shutdown ? "yes" : "no");
+                         given.shutdown ? "yes" : "no");
+
     WIRE_EACH (import_guest_item, plan, plans) {
         convertible |= plan.convertible;
         WIRE_EACH (import_disk_item, disk, plan.disks)
@@ -243,11 +256,12 @@ static void add_prompts_for_import_plans(Questions *questions, const json_t *pla
             add_prompt_field(questions, "Bridge", bridges, WIRE_OR(nic, was, nic.device),
                              WIRE_OR(nic, bridge, "none"));
     }
+
     const ImportGuestItem only =
         import_guest_item(json_array_size(plans) == 1 ? json_array_get(plans, 0) : NULL);
     const char *slash = strchr(only.id, '/');
-    g_autofree char *set = wire_parameter_to_text(find_import_plan_parameter("set"),
-                                                  import_plan_params(params).set.items);
+    g_autofree char *set =
+        wire_parameter_to_text(find_import_plan_parameter("set"), given.set.items);
     if (only.json) {
         add_prompt_field(questions, "Name", "name", NULL, only.name);
         add_prompt_field(questions, "Number", "number", NULL, slash ? slash + 1 : "");
@@ -267,10 +281,14 @@ static void set_param_from_answer(json_t *params, const char *parameter, const c
     g_autoptr(GRegex) gap = g_regex_new("[, ]+(?=[\\w.-]+=)", G_REGEX_RAW, 0, NULL);
     g_autofree char *list =
         is_set ? g_regex_replace_literal(gap, text, -1, 0, ",", 0, NULL) : NULL;
-    g_autoptr(json_t) value =
-        old ? json_pack("[o]", json_sprintf("%s=%s", old, text))
-            : wire_parameter_from_text(find_import_plan_parameter(parameter),
-                                       list ? list : text, &failure);
+
+    g_autoptr(json_t) value = NULL;
+    if (old)
+        value = json_pack("[o]", json_sprintf("%s=%s", old, text));
+    else
+        value = wire_parameter_from_text(find_import_plan_parameter(parameter),
+                                         list ? list : text, &failure);
+
     json_t *earlier = json_object_get(params, parameter);
     if (is_set && g_str_equal(text, "-"))
         (void)json_object_del(params, parameter);
@@ -291,6 +309,7 @@ void import_plan_ask_for_changes(const json_t *plans, json_t *params)
                    "and replace those in brackets; '-' clears them.");
     Questions questions = {prompt};
     add_prompts_for_import_plans(&questions, plans, params);
+
     g_auto(AskAnswers) answers = ask_on_terminal(prompt);
     for (guint i = 0; answers && i < prompt->count; i++)
         if (*g_strstrip(answers[i]))

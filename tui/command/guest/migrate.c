@@ -22,9 +22,10 @@ static json_t *run_task(const CommandContext *cmd, const Migration *migration,
     g_autoptr(json_t) reply =
         cmd_send_rpc(cmd, migration->connection, method,
                      guest_migrate_params_json(&migration->params), error);
-    return reply ? cli_await_task(cmd, migration->connection, task_reply(reply).task,
-                                  migration->params.guest, error)
-                 : NULL;
+    if (!reply)
+        return NULL;
+    return cli_await_task(cmd, migration->connection, task_reply(reply).task,
+                          migration->params.guest, error);
 }
 
 /* Finds the guest's node, requests a migration plan there, and appends it to `plans`. */
@@ -36,6 +37,7 @@ static gboolean plan_guest_migration(const CommandContext *cmd, Migration *migra
     one.params = params;
     one.connection = migration->connection;
     migration->connection = cmd_find_connection(&one, error);
+
     g_autoptr(json_t) task = run_task(cmd, migration, "guest.plan", error);
     if (task)
         json_array_append(plans, task_result_of(task));
@@ -58,6 +60,7 @@ static void append_guest_migration_plan(GString *text, GuestPlanResult plan)
     append_size(text, "memory", plan.memory_bytes);
     append_size(text, "copies", plan.disk_bytes);
     g_string_append_printf(text, "about %d s\n", (int)plan.seconds);
+
     if (*plan.reason)
         g_string_append_printf(text, "      why: %s\n", plan.reason);
     /* Files that are copied but also remain on the source. */
@@ -81,6 +84,7 @@ guint migrate_print_plans(const CommandContext *cmd, const json_t *plans, gboole
         append_guest_migration_plan(text, plan);
         obstacles += (guint)json_array_size(plan.obstacles);
     }
+
     g_autofree char *clean = text_sanitize(text->str);
     if (cmd_is_human_output(cmd))
         cmd_print_text(cmd, clean);
@@ -108,6 +112,7 @@ static gboolean migrate_all(const CommandContext *cmd, const Migration *migratio
         json_t *ended = run_task(cmd, &migrations[i], cmd->method->name, error);
         if (!ended)
             return FALSE;
+
         if (cmd_is_human_output(cmd))
             cmd_print_line(cmd, "%s is on %s", WIRE_OR(plan, name, "?"),
                            WIRE_OR(plan, node, "?"));
@@ -128,9 +133,11 @@ gboolean cmd_guest_migrate(const CommandContext *cmd, GError **error)
     params.mode = given.live ? "live" : NULL;
     if (given.offline || given.restart)
         params.mode = given.offline ? "offline" : "restart";
+
     g_autoptr(GArray) guests = guests_resolve_selectors(cmd, error);
     if (!guests)
         return FALSE;
+
     g_autofree Migration *migrations = g_new0(Migration, guests->len);
     g_autoptr(json_t) plans = json_array();
     for (guint i = 0; i < guests->len; i++) {
@@ -143,10 +150,14 @@ gboolean cmd_guest_migrate(const CommandContext *cmd, GError **error)
         else if (!plan_guest_migration(cmd, migration, plans, error))
             return FALSE;
     }
+
     guint obstacles = migrate_print_plans(cmd, plans, given.plan);
     if (given.plan || json_array_size(plans) == 0)
         return TRUE;
-    return obstacles ? migrate_fail_with_obstacles(cmd, obstacles, error)
-                     : cli_ask_to_continue(cmd, "moved", error) &&
-                           migrate_all(cmd, migrations, plans, error);
+    if (obstacles)
+        return migrate_fail_with_obstacles(cmd, obstacles, error);
+    if (!cli_ask_to_continue(cmd, "moved", error))
+        return FALSE;
+
+    return migrate_all(cmd, migrations, plans, error);
 }

@@ -74,9 +74,11 @@ static int count_differing_glyph_pixels(const guint8 *lines, const guint8 *lette
  * or join other scripts, and mathematical symbols look like box drawing. */
 static gboolean is_supported_char(gunichar letter)
 {
-    return (letter < 0x530 || (letter >= 0x1e00 && letter < 0x2200) ||
-            (letter >= 0x2500 && letter < 0x2600)) &&
-           g_unichar_isgraph(letter) && !g_unichar_iszerowidth(letter) &&
+    const gboolean in_range = letter < 0x530 || (letter >= 0x1e00 && letter < 0x2200) ||
+                              (letter >= 0x2500 && letter < 0x2600);
+    if (!in_range)
+        return FALSE;
+    return g_unichar_isgraph(letter) && !g_unichar_iszerowidth(letter) &&
            !g_unichar_iswide(letter);
 }
 
@@ -88,6 +90,7 @@ static GHashTable *read_unifont(void)
     g_autofree char *text = NULL;
     if (!g_file_get_contents(PICTURE_UNIFONT, &text, NULL, NULL))
         return letters;
+
     for (char *rest = text, *line, *shape; (line = strsep(&rest, "\n"));) {
         gunichar letter = (gunichar)g_ascii_strtoull(line, &shape, 16);
         if (*shape++ == ':' && strlen(shape) == DIGITS && is_supported_char(letter) &&
@@ -104,6 +107,7 @@ static const char *find_in_unifont(const guint8 *lines, guint8 invert_mask)
     char shape[DIGITS + 1];
     if (!letters)
         letters = read_unifont();
+
     for (size_t i = 0; i < HIGH; i++)
         g_snprintf(shape + 2 * i, 3, "%02X", (unsigned)(lines[i] ^ invert_mask));
     return g_hash_table_lookup(letters, shape);
@@ -122,6 +126,7 @@ static gboolean recognize_glyph(const guint8 *lines, Cell *cell)
             *cell =
                 (Cell){font[i].letter, inverted ? first : second, inverted ? second : first};
         }
+
     for (int inverted = 0; inverted < 2 && best > 0; inverted++) {
         const char *letter = find_in_unifont(lines, inverted ? 0xff : 0);
         if (letter) {
@@ -148,6 +153,7 @@ static gboolean ocr_screenshot_cell(const Picture *picture, int x, int y, Cell *
             front = colour;
             lines[row] |= (guint8)(0x80 >> column);
         }
+
     *cell = (Cell){" ", front, back};
     return front == back || recognize_glyph(lines, cell);
 }
@@ -159,6 +165,7 @@ static Cell *recognize_screen_text(const Picture *picture, int wide, int *rows, 
     int strange = 0, letters = 0;
     *rows = picture->height / HIGH;
     *columns = picture->width / wide;
+
     g_autofree Cell *cells = g_new0(Cell, (size_t)*rows * (size_t)*columns + 1);
     for (int i = 0; i < *rows * *columns; i++) {
         Cell *cell = &cells[i];
@@ -170,6 +177,7 @@ static Cell *recognize_screen_text(const Picture *picture, int wide, int *rows, 
             letters++;
         }
     }
+
     return strange * 8 <= letters ? g_steal_pointer(&cells) : NULL;
 }
 
@@ -191,6 +199,7 @@ static void render_text(GPtrArray *lines, const Cell *cells, int count, int widt
     for (int row = count - 1; row >= 0 && (int)lines->len < rows; row--) {
         if ((int)lines->len + row >= rows && is_blank_row(cells, row, width))
             continue;
+
         GString *line = g_string_new(NULL);
         for (int i = 0; i < MIN(width, columns); i++)
             append_cell(line, &cells[row * width + i], i ? &cells[row * width + i - 1] : NULL,
@@ -212,6 +221,7 @@ static guint32 mean_colour(const Picture *picture, int x, int y, int to_x, int t
             green += colour >> 8 & 0xff;
             blue += colour & 0xff;
         }
+
     return (guint32)(red / count << 16 | green / count << 8 | blue / count);
 }
 
@@ -221,6 +231,7 @@ static void render_half_blocks(GPtrArray *lines, const Picture *picture, int row
 {
     int high = MIN(rows * 2, columns * picture->height / picture->width);
     int wide = MIN(columns, high * picture->width / picture->height);
+
     for (int row = 0; row + 1 < high; row += 2) {
         GString *line = g_string_new(NULL);
         Cell before = {0};
@@ -241,12 +252,14 @@ GStrv picture_render_lines(const Picture *picture, int rows, int columns, gboole
 {
     GPtrArray *lines = g_ptr_array_new();
     int count = 0, width = 0;
+
     /* VGA text mode has a pixel column between characters; framebuffer consoles do not. */
     static const int widths[] = {9, 8};
     g_autofree Cell *cells = NULL;
     for (size_t i = 0; i < G_N_ELEMENTS(widths) && !cells; i++)
         if (picture->width % widths[i] == 0)
             cells = recognize_screen_text(picture, widths[i], &count, &width);
+
     if (cells)
         render_text(lines, cells, count, width, rows, columns, true_colour);
     else if (picture->width > 0 && picture->height > 0)

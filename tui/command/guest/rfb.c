@@ -59,24 +59,40 @@ static gboolean resize_picture(Rfb *rfb, guint width, guint height)
 static gboolean do_handshake(Rfb *rfb)
 {
     static const guint8 without_password = 1, shared = 1;
-    guint8 version[12], count, kind, result[4], start[24];
-    gboolean offered = FALSE;
+
+    guint8 version[12];
     if (!io_read_all(rfb->screen, version, sizeof version) ||
-        memcmp(version, "RFB 003.", 8) != 0 ||
-        !io_write_all(rfb->screen, "RFB 003.008\n", sizeof version) ||
-        !io_read_all(rfb->screen, &count, 1))
+        memcmp(version, "RFB 003.", 8) != 0)
+        return FALSE;
+    if (!io_write_all(rfb->screen, "RFB 003.008\n", sizeof version))
+        return FALSE;
+
+    guint8 count, kind;
+    gboolean offered = FALSE;
+    if (!io_read_all(rfb->screen, &count, 1))
         return FALSE;
     for (guint i = 0; i < count; i++) {
         if (!io_read_all(rfb->screen, &kind, 1))
             return FALSE;
         offered |= kind == without_password;
     }
-    return offered && io_write_all(rfb->screen, &without_password, 1) &&
-           io_read_all(rfb->screen, result, sizeof result) && bytes_get_be(result, 4) == 0 &&
-           io_write_all(rfb->screen, &shared, 1) &&
-           io_read_all(rfb->screen, start, sizeof start) &&
-           skip_bytes(rfb, MIN(bytes_get_be(start + 20, 4), 65536)) &&
-           resize_picture(rfb, read_be16(start), read_be16(start + 2));
+    if (!offered)
+        return FALSE;
+
+    guint8 result[4];
+    if (!io_write_all(rfb->screen, &without_password, 1))
+        return FALSE;
+    if (!io_read_all(rfb->screen, result, sizeof result) || bytes_get_be(result, 4) != 0)
+        return FALSE;
+
+    guint8 start[24];
+    if (!io_write_all(rfb->screen, &shared, 1))
+        return FALSE;
+    if (!io_read_all(rfb->screen, start, sizeof start))
+        return FALSE;
+    if (!skip_bytes(rfb, MIN(bytes_get_be(start + 20, 4), 65536)))
+        return FALSE;
+    return resize_picture(rfb, read_be16(start), read_be16(start + 2));
 }
 
 /* Requests 32-bit pixels with blue in the first byte, and the encodings Raw and DesktopSize. */
@@ -104,6 +120,7 @@ static gboolean receive_pixels(const Rfb *rfb, guint x, guint y, guint width, gu
     const Picture *picture = &rfb->picture;
     if (x + width > (guint)picture->width || y + height > (guint)picture->height)
         return FALSE;
+
     for (guint row = y; row < y + height; row++) {
         guint32 *line = picture->pixels + (size_t)row * (size_t)picture->width + x;
         if (!io_read_all(rfb->screen, line, width * sizeof *line))
@@ -119,16 +136,21 @@ static gboolean receive_framebuffer_update(Rfb *rfb, gboolean *resized)
     guint8 head[3], part[12];
     if (!io_read_all(rfb->screen, head, sizeof head))
         return FALSE;
+
     for (guint i = read_be16(head + 1); i > 0; i--) {
         if (!io_read_all(rfb->screen, part, sizeof part))
             return FALSE;
+
         guint width = read_be16(part + 4), height = read_be16(part + 6);
         gint32 encoding = (gint32)bytes_get_be(part + 8, 4);
         *resized |= encoding == -223;
-        if (encoding == -223
-                ? !resize_picture(rfb, width, height)
-                : encoding != 0 ||
-                      !receive_pixels(rfb, read_be16(part), read_be16(part + 2), width, height))
+
+        gboolean ok = FALSE;
+        if (encoding == -223)
+            ok = resize_picture(rfb, width, height);
+        else if (encoding == 0)
+            ok = receive_pixels(rfb, read_be16(part), read_be16(part + 2), width, height);
+        if (!ok)
             return FALSE;
     }
     return TRUE;
@@ -147,12 +169,14 @@ static gboolean draw_framebuffer_to_terminal(Rfb *rfb)
     int rows = g_atomic_int_get(&rfb->size->rows);
     int columns = g_atomic_int_get(&rfb->size->columns);
     GStrv lines = picture_render_lines(&rfb->picture, rows, columns, rfb->true_colour);
+
     gboolean all =
         !rfb->shown || (int)g_strv_length(rfb->shown) != rows || rfb->columns != columns;
     g_autoptr(GString) text = g_string_new(all ? "\033[0m\033[?25l\033[2J" : NULL);
     for (int i = 0; lines[i]; i++)
         if (all || strcmp(lines[i], rfb->shown[i]) != 0)
             g_string_append_printf(text, "\033[%d;1H%s\033[0m\033[K", i + 1, lines[i]);
+
     g_strfreev(rfb->shown);
     rfb->shown = lines;
     rfb->columns = columns;
@@ -165,6 +189,7 @@ static gboolean handle_server_message(Rfb *rfb)
     gboolean resized = FALSE;
     if (!io_read_all(rfb->screen, &kind, 1))
         return FALSE;
+
     switch (kind) {
     case 0:
         if (!receive_framebuffer_update(rfb, &resized) || !draw_framebuffer_to_terminal(rfb))
@@ -192,8 +217,14 @@ static gboolean send_key_event(const Rfb *rfb, guint32 key, gboolean down)
 
 static gboolean send_key_press_and_release(const Rfb *rfb, guint32 with, guint32 key)
 {
-    return (!with || send_key_event(rfb, with, TRUE)) && send_key_event(rfb, key, TRUE) &&
-           send_key_event(rfb, key, FALSE) && (!with || send_key_event(rfb, with, FALSE));
+    if (with && !send_key_event(rfb, with, TRUE))
+        return FALSE;
+    if (!send_key_event(rfb, key, TRUE))
+        return FALSE;
+
+    if (!send_key_event(rfb, key, FALSE))
+        return FALSE;
+    return !with || send_key_event(rfb, with, FALSE);
 }
 
 static gboolean send_char_as_keystroke(const Rfb *rfb, gunichar letter)
@@ -207,6 +238,7 @@ static gboolean send_char_as_keystroke(const Rfb *rfb, gunichar letter)
         return send_key_press_and_release(rfb, 0, 0xff08);
     if (letter < ' ')
         return send_key_press_and_release(rfb, CONTROL, letter + 0x60);
+
     gboolean shift = letter < 0x7f &&
                      (g_ascii_isupper((char)letter) || strchr(shifted, (int)letter) != NULL);
     return send_key_press_and_release(rfb, shift ? SHIFT : 0,
@@ -248,6 +280,7 @@ static gboolean forward_typed_keys(const Rfb *rfb)
     ssize_t length = read(rfb->terminal, typed, sizeof typed - 1);
     if (length <= 0)
         return length < 0 && errno == EINTR;
+
     typed[length] = '\0';
     for (const char *at = typed; at && at < typed + length;) {
         gunichar letter = g_utf8_get_char_validated(at, typed + length - at);
@@ -256,6 +289,7 @@ static gboolean forward_typed_keys(const Rfb *rfb)
                 return FALSE;
             continue;
         }
+
         gboolean known = letter < 0x110000;
         if (known && *at && !send_char_as_keystroke(rfb, letter))
             return FALSE;
@@ -273,6 +307,7 @@ gboolean rfb_run(int screen, int terminal, const RfbSize *size, gboolean true_co
         .screen = screen, .terminal = terminal, .size = size, .true_colour = true_colour};
     gboolean begun =
         do_handshake(&rfb) && set_pixel_format(&rfb) && request_framebuffer_update(&rfb, FALSE);
+
     for (gboolean ok = begun; ok;) {
         struct pollfd ends[] = {{.fd = screen, .events = POLLIN},
                                 {.fd = terminal, .events = POLLIN}};
@@ -280,11 +315,16 @@ gboolean rfb_run(int screen, int terminal, const RfbSize *size, gboolean true_co
             continue;
         if (terminal_was_resized(&rfb))
             ok = draw_framebuffer_to_terminal(&rfb);
-        ok = ok && (!ends[1].revents || forward_typed_keys(&rfb)) &&
-             (!ends[0].revents || handle_server_message(&rfb));
+        if (ok && ends[1].revents)
+            ok = forward_typed_keys(&rfb);
+        if (ok && ends[0].revents)
+            ok = handle_server_message(&rfb);
     }
+
     g_strfreev(rfb.shown);
     g_free(rfb.picture.pixels);
-    return begun || wire_fail(error, WIRE_ERROR_FAILED,
-                              "the VM's display does not speak the VNC protocol");
+    if (!begun)
+        return wire_fail(error, WIRE_ERROR_FAILED,
+                         "the VM's display does not speak the VNC protocol");
+    return TRUE;
 }

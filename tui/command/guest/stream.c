@@ -47,24 +47,28 @@ gboolean cmd_console(const CommandContext *cmd, GError **error)
         return wire_fail(
             error, WIRE_ERROR_PARAMS,
             "guest console and guest shell need a terminal; in scripts, use guest exec");
+
     Connection *connection = cmd_find_connection(cmd, error);
     GuestConsoleParams params = guest_console_params(cmd->params);
     int rows, columns;
     terminal_size(&rows, &columns);
     params.rows = WIRE_OR(params, rows, rows);
     params.columns = WIRE_OR(params, columns, columns);
+
     g_autoptr(json_t) answer = cmd_send_rpc(cmd, connection, cmd->method->name,
                                             guest_console_params_json(&params), error);
     int descriptor = cmd_open_stream(connection, answer, error);
     if (descriptor < 0)
         return FALSE;
-    ResizeTarget sized = {.connection = connection,
-                          .stream = WIRE_OR(stream_wait_params(answer), stream, "")};
+
+    const StreamWaitParams opened = stream_wait_params(answer);
+    ResizeTarget sized = {.connection = connection, .stream = WIRE_OR(opened, stream, "")};
     TerminalOptions options = {.raw = TRUE, .resized = on_resized, .user = &sized};
     fprintf(stderr, "Connected to %s. Ctrl-] leaves.\r\n", params.guest);
     gboolean left = FALSE;
     if (!terminal_attach_stream(cmd->client, descriptor, &options, &left, error))
         return FALSE;
+
     fprintf(stderr, "\r\n%s\r\n", left ? "Left the console." : "The console has ended.");
     return left || collect_exit_status(cmd, connection, answer, FALSE, error);
 }
@@ -116,18 +120,22 @@ static gboolean show_vm_display_in_terminal(const CommandContext *cmd, int scree
                  .true_colour =
                      colours && (strstr(colours, "truecolor") || strstr(colours, "24bit"))};
     terminal_size(&view.size.rows, &view.size.columns);
+
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
         return wire_fail(error, WIRE_ERROR_FAILED,
                          "cannot connect the VM's display to the terminal");
     view.terminal = pair[1];
+
     /* vnc_viewer_thread() uses blocking I/O. */
     (void)g_unix_set_fd_nonblocking(screen, FALSE, NULL);
     GThread *thread = g_thread_new("view", vnc_viewer_thread, &view);
     const TerminalOptions options = {.raw = TRUE, .resized = on_view_resized, .user = &view};
     gboolean ok = terminal_attach_stream(cmd->client, pair[0], &options, &left, error);
+
     (void)shutdown(screen, SHUT_RDWR);
     g_thread_join(thread);
     (void)close(pair[1]);
+
     if (ok && view.failure && !left)
         return wire_pass(error, &view.failure);
     g_clear_error(&view.failure);
