@@ -40,6 +40,7 @@ Connection *firewall_get_node_rpc_connection(const CommandContext *cmd, const ch
     Connection *first = client_connection(cmd->client, 0, error);
     if (!first || !node)
         return first;
+
     if (!find_node(cmd->client, node) && !client_connect_other_nodes(cmd->client, error))
         return NULL;
     Connection *its = find_node(cmd->client, node);
@@ -73,11 +74,16 @@ static gboolean await_rules_applied(const CommandContext *cmd, Connection *conne
     const gint64 end = g_get_monotonic_time() + trial->left * G_USEC_PER_SEC;
     while (g_get_monotonic_time() < end) {
         g_autoptr(json_t) there = fetch_trial(cmd, connection, error);
-        if (trial_of(there).in_force && g_strcmp0(trial_of(there).id, trial->id) == 0)
+        if (!there)
+            return FALSE;
+
+        const Trial seen = trial_of(there);
+        if (seen.in_force && g_strcmp0(seen.id, trial->id) == 0)
             return TRUE;
-        if (!there || !client_sleep(cmd->client, POLL_INTERVAL, error))
+        if (!client_sleep(cmd->client, POLL_INTERVAL, error))
             return FALSE;
     }
+
     return wire_fail(error, WIRE_ERROR_TIMEOUT,
                      "the new rules did not take effect on %s: see 'gantry firewall status'",
                      connection_name(connection));
@@ -135,6 +141,7 @@ static gboolean confirm_firewall_over_new_connection(const CommandContext *cmd,
     g_autoptr(Client) fresh = client_new(cmd->options, error);
     if (!fresh)
         return FALSE;
+
     Connection *witness = NULL;
     STRINGS_EACH (name, trial->nodes) {
         if (!client_node_at(fresh, 0)->error && !find_node(fresh, name) &&
@@ -148,6 +155,7 @@ static gboolean confirm_firewall_over_new_connection(const CommandContext *cmd,
     if (!witness)
         return wire_fail(error, WIRE_ERROR_UNREACHABLE,
                          "none of the nodes whose firewall rules changed is reachable");
+
     FirewallConfirmParams params = {trial->id, connection_name(first)};
     g_autoptr(json_t) done =
         client_call(fresh, witness, "firewall.confirm", firewall_confirm_params_json(&params),
@@ -182,24 +190,32 @@ static gboolean confirm_firewall_change(const CommandContext *cmd, Connection *c
 {
     g_autoptr(GError) failure = NULL;
     g_autoptr(json_t) json = fetch_trial(cmd, connection, error);
+    if (!json)
+        return FALSE;
+
     const Trial trial = trial_of(json);
     const char *wanted = firewall_confirm_params(cmd->params).trial;
     if (!trial.id || (wanted && !g_str_equal(wanted, trial.id)))
-        return json && wire_fail(error, WIRE_ERROR_STATE,
-                                 "no %schange to the firewall awaits confirmation: it was "
-                                 "confirmed, or was undone",
-                                 trial.id ? "such " : "");
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "no %schange to the firewall awaits confirmation: it was "
+                         "confirmed, or was undone",
+                         trial.id ? "such " : "");
+
     STRINGS_EACH (name, trial.nodes) {
-        if (!firewall_get_node_rpc_connection(cmd, name, error) ||
-            (find_node(cmd->client, name) &&
-             !await_rules_applied(cmd, find_node(cmd->client, name), &trial, error)))
+        if (!firewall_get_node_rpc_connection(cmd, name, error))
+            return FALSE;
+        Connection *node = find_node(cmd->client, name);
+        if (node && !await_rules_applied(cmd, node, &trial, error))
             return FALSE;
     }
+
     Connection *first = firewall_get_node_rpc_connection(cmd, NULL, NULL);
-    return ((connection_target(first)->host ||
-             ask_whether_login_still_works(cmd, &trial, &failure)) &&
-            confirm_firewall_over_new_connection(cmd, first, &trial, &failure)) ||
-           revert_change(cmd, connection, &trial, &failure, error);
+    if (!connection_target(first)->host &&
+        !ask_whether_login_still_works(cmd, &trial, &failure))
+        return revert_change(cmd, connection, &trial, &failure, error);
+    if (!confirm_firewall_over_new_connection(cmd, first, &trial, &failure))
+        return revert_change(cmd, connection, &trial, &failure, error);
+    return TRUE;
 }
 
 gboolean cmd_firewall_confirm(const CommandContext *cmd, GError **error)
@@ -282,6 +298,7 @@ void firewall_check_access_after_join(const CommandContext *cmd, Connection *mem
     g_autoptr(json_t) cluster = fetch_rules(cmd, member, NULL, NULL);
     if (!filtered && !wire_get_boolean(cluster, "enabled", FALSE))
         return;
+
     g_autoptr(json_t) rules = await_firewall_rules_after_join(cmd, member, target, NULL);
     if (rules && !wire_get_boolean(rules, "enabled", FALSE)) {
         if (filtered)
@@ -291,12 +308,16 @@ void firewall_check_access_after_join(const CommandContext *cmd, Connection *mem
                 name);
         return;
     }
-    g_autoptr(json_t)
-        shared = rules ? await_firewall_rules_after_join(cmd, connection, NULL, cluster) : NULL,
-        own = shared ? await_firewall_rules_after_join(cmd, connection, target, rules) : NULL;
-    g_autoptr(json_t) applied = own ? client_call(cmd->client, connection, "firewall.prepare",
-                                                  json_object(), JOINER_DEADLINE, NULL)
-                                    : NULL;
+
+    g_autoptr(json_t) shared = NULL, own = NULL, applied = NULL;
+    if (rules)
+        shared = await_firewall_rules_after_join(cmd, connection, NULL, cluster);
+    if (shared)
+        own = await_firewall_rules_after_join(cmd, connection, target, rules);
+    if (own)
+        applied = client_call(cmd->client, connection, "firewall.prepare", json_object(),
+                              JOINER_DEADLINE, NULL);
+
     if (!node_accepts_new_connection(cmd, connection))
         disable_firewall_on_joined_node(cmd, member, name, target);
     else if (!applied)
@@ -316,15 +337,24 @@ static json_t *change(const CommandContext *cmd, const char *method, json_t *par
 {
     g_autoptr(json_t) given = params;
     const char *target = firewall_list_params(params).target;
-    g_autoptr(json_t) known = target ? firewall_fetch_rules(cmd, target, error) : json_object();
-    *connection =
-        known
-            ? firewall_get_node_rpc_connection(cmd, wire_get_string(known, "node", NULL), error)
-            : NULL;
-    /* Connect to all nodes first: a cluster-wide change may cut this command off from them. */
-    if (*connection && !json_is_string(json_object_get(known, "node")) &&
-        !client_connect_other_nodes(cmd->client, error))
+    *connection = NULL;
+
+    g_autoptr(json_t) known = NULL;
+    if (target) {
+        known = firewall_fetch_rules(cmd, target, error);
+        if (!known)
+            return NULL;
+    }
+
+    const char *node = wire_get_string(known, "node", NULL);
+    *connection = firewall_get_node_rpc_connection(cmd, node, error);
+    if (!*connection)
         return NULL;
+
+    /* Connect to all nodes first: a cluster-wide change may cut this command off from them. */
+    if (!node && !client_connect_other_nodes(cmd->client, error))
+        return NULL;
+
     json_t *answer = cmd_send_rpc(cmd, *connection, method, json_incref(given), error);
     STRINGS_EACH (warning, changed_of(answer).warnings)
         cmd_print_notice("warning: %s", warning);
@@ -343,6 +373,7 @@ static gboolean confirm_rules_unless_trial_option(const CommandContext *cmd,
             "on trial: undone within a minute, unless you run 'gantry firewall confirm'");
         return TRUE;
     }
+
     (void)json_object_del(answer, "trial");
     return confirm_firewall_change(cmd, connection, error);
 }
@@ -376,26 +407,35 @@ gboolean cmd_firewall_edit(const CommandContext *cmd, GError **error)
     g_autoptr(json_t) answer = NULL;
     g_autoptr(json_t) shown =
         firewall_fetch_rules(cmd, firewall_list_params(cmd->params).target, error);
+    if (!shown)
+        return FALSE;
+
     const char *before = wire_get_string(shown, "text", "");
     const char *offered = *before ? before : "[RULES]\n\n";
-    g_autofree char *text = shown ? ask_in_editor(offered, "rules.fw", FILE_MAX, error) : NULL;
-    if (!text || cmd_report_if_unchanged(*text ? offered : before, text))
-        return text != NULL;
+    g_autofree char *text = ask_in_editor(offered, "rules.fw", FILE_MAX, error);
+    if (!text)
+        return FALSE;
+    if (cmd_report_if_unchanged(*text ? offered : before, text))
+        return TRUE;
+
     FirewallImportParams params = {wire_get_string(shown, "target", ""), text,
                                    .digest = wire_get_string(shown, "digest", NULL)};
     for (;;) {
         answer = change(cmd, cmd->method->name, firewall_import_params_json(&params),
                         &connection, &failure);
-        char *mended = ask_edit_again(&failure)
-                           ? ask_in_editor(text, "rules.fw", FILE_MAX, &failure)
-                           : NULL;
+        if (!ask_edit_again(&failure))
+            break;
+
+        char *mended = ask_in_editor(text, "rules.fw", FILE_MAX, &failure);
         if (!mended)
             break;
         g_free(text);
         params.text = text = mended;
     }
+
     if (answer && confirm_rules_unless_trial_option(cmd, connection, answer, &failure))
         return cmd_is_human_output(cmd) || cmd_print_result(cmd, answer);
+
     g_autofree char *kept = edit_save_draft(text, "gantry-rules-XXXXXX.fw");
     if (kept)
         cmd_print_notice(
@@ -435,6 +475,7 @@ static GPtrArray *list_firewall_files(WireStrings words)
             if (g_str_has_suffix(name, SUFFIX))
                 g_ptr_array_add(paths, g_build_filename(word, name, NULL));
     }
+
     g_ptr_array_sort(paths, compare_by_file_kind);
     return paths;
 }
@@ -447,6 +488,7 @@ static char *firewall_target_from_fw_filename(const char *path, Connection *conn
     g_autofree char *name = g_path_get_basename(path), *folder = g_path_get_dirname(path);
     g_autofree char *node = g_path_get_basename(folder), *above = g_path_get_dirname(folder);
     size_t digits = strspn(name, G_CSET_DIGITS);
+
     if (firewall_file_kind(path) == OF_NODE)
         return g_strconcat(
             "node/", g_str_has_suffix(above, "nodes") ? node : connection_name(connection),
@@ -463,17 +505,26 @@ static json_t *import_file(const CommandContext *cmd, const char *path,
                            FirewallImportParams params, Connection **connection, GError **error)
 {
     Connection *first = firewall_get_node_rpc_connection(cmd, NULL, error);
-    g_autofree char *target = !first ? NULL
-                              : params.target
-                                  ? g_strdup(params.target)
-                                  : firewall_target_from_fw_filename(path, first, error);
-    g_autofree char *text = target ? text_file_read(path, FILE_MAX, error) : NULL;
+    if (!first)
+        return wire_fail_prefix_null(error, "%s: ", path);
+
+    g_autofree char *target = g_strdup(params.target);
+    if (!target)
+        target = firewall_target_from_fw_filename(path, first, error);
+    if (!target)
+        return wire_fail_prefix_null(error, "%s: ", path);
+
+    g_autofree char *text = text_file_read(path, FILE_MAX, error);
+    if (!text)
+        return wire_fail_prefix_null(error, "%s: ", path);
+
     params.target = target;
     params.text = text;
-    json_t *answer = text ? change(cmd, cmd->method->name, firewall_import_params_json(&params),
-                                   connection, error)
-                          : NULL;
-    return answer ? answer : wire_fail_prefix_null(error, "%s: ", path);
+    json_t *answer =
+        change(cmd, cmd->method->name, firewall_import_params_json(&params), connection, error);
+    if (!answer)
+        return wire_fail_prefix_null(error, "%s: ", path);
+    return answer;
 }
 
 /* Validates all files before the first is imported. With --partial, removes the files of
@@ -487,6 +538,7 @@ static gboolean validate_firewall_files(const CommandContext *cmd, GPtrArray *pa
                                    : NULL;
     params.check = true;
     params.cluster_text = cluster;
+
     for (guint i = 0; i < paths->len; i++) {
         Connection *connection = NULL;
         g_autoptr(GError) failure = NULL;
@@ -495,6 +547,7 @@ static gboolean validate_firewall_files(const CommandContext *cmd, GPtrArray *pa
         /* Go on if an older agent does not support the check. */
         if (answer || g_strcmp0(wire_error_get_field_name(failure), "check") == 0)
             continue;
+
         gboolean is_absent = firewall_file_kind(paths->pdata[i]) == OF_GUEST &&
                              wire_error_code(failure) == WIRE_ERROR_NOT_FOUND;
         if (!is_absent)
@@ -503,11 +556,15 @@ static gboolean validate_firewall_files(const CommandContext *cmd, GPtrArray *pa
             return wire_fail(error, WIRE_ERROR_NOT_FOUND,
                              "%s. Nothing is changed; --partial skips such files",
                              failure->message);
+
         cmd_print_notice("warning: skipped %s", failure->message);
         g_ptr_array_remove_index(paths, i--);
     }
-    return paths->len || wire_fail(error, WIRE_ERROR_NOT_FOUND,
-                                   "none of the given files matches an existing guest");
+
+    if (!paths->len)
+        return wire_fail(error, WIRE_ERROR_NOT_FOUND,
+                         "none of the given files matches an existing guest");
+    return TRUE;
 }
 
 /* The cluster and node files are confirmed as one change: each may depend on the others. */
@@ -517,11 +574,13 @@ gboolean cmd_firewall_import(const CommandContext *cmd, GError **error)
     g_autoptr(GPtrArray) paths = list_firewall_files(arguments.files);
     g_autoptr(json_t) answers = json_array();
     guint confirmed_count = 0;
+
     if (!paths->len || (arguments.target && paths->len > 1))
         return wire_fail(error, WIRE_ERROR_PARAMS,
                          paths->len ? "--target is for a single file" : "there is no .fw file");
     if (paths->len > 1 && !validate_firewall_files(cmd, paths, error))
         return FALSE;
+
     for (guint i = 0; i < paths->len; i++) {
         Connection *connection = NULL;
         g_autoptr(GError) failure = NULL;
@@ -535,6 +594,7 @@ gboolean cmd_firewall_import(const CommandContext *cmd, GError **error)
                              (const char *)paths->pdata[done]);
         if (!answer)
             return wire_pass(error, &failure);
+
         json_array_append_new(answers, answer);
         if (i + 1 < paths->len && firewall_file_kind(paths->pdata[i + 1]) != OF_GUEST)
             continue;
@@ -542,6 +602,7 @@ gboolean cmd_firewall_import(const CommandContext *cmd, GError **error)
             return FALSE;
         confirmed_count = i + 1;
     }
+
     if (!cmd_is_human_output(cmd))
         return cmd_print_result(cmd, answers);
     PTR_EACH (const char, path, paths)

@@ -22,10 +22,15 @@ static json_t *fetch_rules_with_hits(const CommandContext *cmd, GError **error)
 {
     FirewallListParams params = firewall_list_params(cmd->params);
     g_autoptr(json_t) listed = firewall_fetch_rules(cmd, params.target, error);
-    const char *node = wire_get_string(listed, "node", NULL);
-    if (!listed || (node ? !firewall_get_node_rpc_connection(cmd, node, error)
-                         : !client_connect_other_nodes(cmd->client, error)))
+    if (!listed)
         return NULL;
+
+    const char *node = wire_get_string(listed, "node", NULL);
+    if (node && !firewall_get_node_rpc_connection(cmd, node, error))
+        return NULL;
+    if (!node && !client_connect_other_nodes(cmd->client, error))
+        return NULL;
+
     params.hits = true;
     for (guint i = 0; i < client_node_count(cmd->client); i++) {
         const ClientNode *one = client_node_at(cmd->client, i);
@@ -33,6 +38,7 @@ static json_t *fetch_rules_with_hits(const CommandContext *cmd, GError **error)
         const char *name = one->error ? one->name : connection_name(one->connection);
         if (node && g_strcmp0(node, name) != 0)
             continue;
+
         g_autoptr(json_t) there = cmd_call_node(cmd, i, "firewall.list",
                                                 firewall_list_params_json(&params), &failure);
         if (!there)
@@ -52,6 +58,7 @@ static void print_rules(const CommandContext *cmd, const json_t *listed)
     g_autofree char *state = firewall_state_text(listed);
     firewall_add_rule_rows(listed, rows);
     cmd_print_table(cmd, columns, rows);
+
     cmd_print_notice("%s", state);
     print_firewall_remarks(listed);
     JSON_EACH (row, rows)
@@ -79,9 +86,11 @@ gboolean cmd_firewall_show(const CommandContext *cmd, GError **error)
                                           {"address", "ADDRESS"},
                                           {"comment", "COMMENT"},
                                           {NULL}};
+
     g_autoptr(json_t) listed = fetch_rules_with_hits(cmd, error), rows = json_array();
     if (!listed || !cmd_is_human_output(cmd))
         return listed && cmd_print_result(cmd, listed);
+
     cmd_print_table(cmd, options, json_object_get(listed, "options"));
     firewall_add_alias_ipset_group_rows(listed, rows);
     if (json_array_size(rows) && cmd_print_text(cmd, "\n"))
@@ -98,6 +107,7 @@ gboolean cmd_firewall_check(const CommandContext *cmd, GError **error)
     g_autoptr(json_t) answer = cmd_call_method(cmd, NULL, error);
     if (!answer || !cmd_is_human_output(cmd))
         return answer && cmd_print_result(cmd, answer);
+
     g_autofree char *text = firewall_verdict_text(answer);
     (void)cmd_print_text(cmd, text);
     print_firewall_remarks(answer);
@@ -143,6 +153,7 @@ static json_t *print_newly_dropped_packets(const CommandContext *cmd, const json
         (void)json_object_del(same, "time");
         (void)json_object_del(same, "packets");
         g_autofree char *key = json_dumps(same, JSON_SORT_KEYS);
+
         json_object_set(packets, key, json_object_get(drop, "packets"));
         if (!json_equal(json_object_get(before, key), json_object_get(packets, key)))
             print_dropped_packet(cmd, drop);
@@ -156,6 +167,7 @@ gboolean cmd_firewall_drops(const CommandContext *cmd, GError **error)
     g_autoptr(GError) failure = NULL;
     if (!client_connect_other_nodes(cmd->client, error))
         return FALSE;
+
     do {
         g_autoptr(json_t) drops = fetch_dropped_packets(cmd, &failure),
                           before = g_steal_pointer(&seen);
@@ -165,6 +177,8 @@ gboolean cmd_firewall_drops(const CommandContext *cmd, GError **error)
             return cmd_print_result(cmd, drops);
         seen = print_newly_dropped_packets(cmd, drops, before);
     } while (!output_is_closed() && client_sleep(cmd->client, FOLLOW_EVERY, &failure));
-    return !failure || wire_error_code(failure) == WIRE_ERROR_CANCELLED ||
-           wire_pass(error, &failure);
+
+    if (failure && wire_error_code(failure) != WIRE_ERROR_CANCELLED)
+        return wire_pass(error, &failure);
+    return TRUE;
 }

@@ -31,6 +31,7 @@ static gboolean network_contains(const Network *network, const char *address,
     if (!parse_cidr(address, &other) || other.family != network->family ||
         (same_length && other.prefix != network->prefix))
         return FALSE;
+
     for (guint i = 0; i < network->prefix; i++)
         if ((network->bytes[i / 8] ^ other.bytes[i / 8]) & (0x80u >> i % 8))
             return FALSE;
@@ -61,6 +62,7 @@ char *network_find_address_in_subnet(const json_t *links, const char *own, const
     Network network;
     if (!parse_cidr(find_cidr_of_address(links, own), &network))
         return NULL;
+
     JSON_EACH (link, json_object_get(theirs, "links")) {
         JSON_EACH (address, json_object_get(link, "addresses")) {
             const char *text = json_string_value(address);

@@ -22,7 +22,7 @@ typedef struct {
     const char *network, *task;
     GPtrArray *addresses; /* addresses (char *) to reconnect to; NULL means the original */
     guint next;
-    int left; /* seconds left to confirm, as of the last poll */
+    int seconds_left; /* to confirm, as of the last poll */
 } Trial;
 
 /* Takes the network's name from the network.plan reply, since the node names a new bridge. */
@@ -73,6 +73,7 @@ static GPtrArray *list_reconnect_addresses(const CommandContext *cmd, const json
     g_ptr_array_add(addresses, NULL);
     STRINGS_EACH (text, wire_strings_from_json(json_object_get(plan, "addresses")))
         g_ptr_array_add(addresses, g_strndup(text, strcspn(text, "/")));
+
     STRINGS_EACH (text, network_plan_params(cmd->params).options) {
         if (!g_str_has_prefix(text, "address="))
             continue;
@@ -104,9 +105,11 @@ static TrialState poll_network_trial_state(Trial *trial)
     const json_t *found = json_object_get(networks, "trial");
     if (!networks)
         return TRIAL_UNKNOWN;
-    trial->left = (int)wire_get_integer(found, "left", 0);
+
+    trial->seconds_left = (int)wire_get_integer(found, "left", 0);
     if (wire_get_boolean(found, "in_force", FALSE))
         return TRIAL_OPEN;
+
     g_autoptr(json_t) task =
         client_call(trial->cmd->client, trial->connection, "task.show",
                     cmd_build_task_id_params(trial->task), TRIAL_DEADLINE, NULL);
@@ -124,11 +127,13 @@ static gboolean await_network_change_applied(Trial *trial, gboolean *open, GErro
         *open = state == TRIAL_OPEN && fresh;
         if (*open || state == TRIAL_OVER)
             return TRUE;
+
         if (state == TRIAL_OPEN || state == TRIAL_UNKNOWN)
             fresh = reconnect_at_next_address(trial) && state == TRIAL_OPEN;
         if (!fresh && !client_sleep(trial->cmd->client, POLL_INTERVAL, error))
             return FALSE;
     }
+
     return wire_fail(error, WIRE_ERROR_UNREACHABLE,
                      "%s is unreachable over both the new network and the previous one, which "
                      "it should have restored by now: check it from another machine",
@@ -144,7 +149,7 @@ static void test_new_network(Trial *trial)
     cli_print_text(cmd, "\nTesting the gateway, DNS and time:\n");
     g_autoptr(json_t) result =
         client_call(cmd->client, trial->connection, "network.test", json_object(),
-                    (guint)MAX(trial->left, 1) * 500, &error);
+                    (guint)MAX(trial->seconds_left, 1) * 500, &error);
     if (!result)
         cli_print_text(cmd, "The test did not finish: %s\n", error->message);
 
@@ -155,7 +160,7 @@ static void test_new_network(Trial *trial)
     }
 
     (void)poll_network_trial_state(trial);
-    trial->left = MAX(trial->left, 1);
+    trial->seconds_left = MAX(trial->seconds_left, 1);
 }
 
 static gboolean is_setup(const CommandContext *cmd)
@@ -172,9 +177,9 @@ static gboolean ask_to_keep_network_change(const Trial *trial, GError **error)
     else if (is_setup(trial->cmd))
         state = "has the new network";
 
-    g_autofree char *question =
-        g_strdup_printf("\n%s %s.\nKeep it? [y/N] (undone in %d s) ", name, state, trial->left);
-    gboolean keep = cmd_ask_yes_no(trial->cmd, question, trial->left);
+    g_autofree char *question = g_strdup_printf("\n%s %s.\nKeep it? [y/N] (undone in %d s) ",
+                                                name, state, trial->seconds_left);
+    gboolean keep = cmd_ask_yes_no(trial->cmd, question, trial->seconds_left);
     g_autoptr(json_t) done =
         cli_call_rpc(trial->cmd, trial->connection, keep ? "network.confirm" : "task.cancel",
                      cmd_build_task_id_params(trial->task), error);
@@ -222,13 +227,16 @@ gboolean cmd_network_change(const CommandContext *cmd, GError **error)
     g_autoptr(json_t) plan = request_plan(cmd, connection, error);
     if (!plan)
         return FALSE;
+
     print_network_change_plan(cmd, connection, plan);
     if (!cli_ask_to_continue(cmd, "changed", error))
         return FALSE;
+
     g_autoptr(json_t) begun = cli_call_rpc(cmd, connection, cmd->method->name,
                                            cmd_params_for_method(cmd, cmd->method), error);
     if (!begun)
         return FALSE;
+
     g_autoptr(GPtrArray) addresses = list_reconnect_addresses(cmd, plan);
     Trial trial = {cmd, connection, network_name_from_change_plan(cmd, plan),
                    wire_get_string(begun, "task", ""), addresses};
