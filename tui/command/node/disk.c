@@ -25,6 +25,7 @@ gboolean cmd_disk_wipe(const CommandContext *cmd, GError **error)
         return FALSE;
     if (disk.refusal)
         return wire_fail(error, WIRE_ERROR_BUSY, "%s %s", disk.disk, disk.refusal);
+
     if (!params.confirm)
         print_disk_summary(disk);
     if (!params.id)

@@ -25,6 +25,7 @@ static json_t *collect_doctor_findings(const CommandContext *cmd, Report *report
 {
     if (!client_connect_other_nodes(cmd->client, error))
         return NULL;
+
     g_autoptr(json_t) answers = json_array();
     for (guint i = 0; i < client_node_count(cmd->client); i++) {
         const ClientNode *node = client_node_at(cmd->client, i);
@@ -32,6 +33,7 @@ static json_t *collect_doctor_findings(const CommandContext *cmd, Report *report
         json_t *answer = cmd_call_node(cmd, i, "doctor.check", json_object(), &failure);
         if (!answer && wire_error_code(failure) == WIRE_ERROR_CANCELLED)
             return wire_pass_null(error, &failure);
+
         if (answer) {
             report->nodes++;
             report->checks = MAX(report->checks, doctor_check_result(answer).checks);
@@ -85,6 +87,7 @@ static void print_finding(const CommandContext *cmd, FindingItem finding, const 
     if (is_doctor_finding_accepted(finding))
         cmd_print_line(cmd, "  Accepted by %s: %s", WIRE_OR(acceptance, by, "?"),
                        WIRE_OR(acceptance, reason, "no reason was given"));
+
     if (command && has_same_remedy(finding, finding_item(next)))
         return;
     if (finding.remedy)
@@ -202,10 +205,12 @@ gboolean cmd_doctor_accept(const CommandContext *cmd, GError **error)
 {
     DoctorAcceptParams params = doctor_accept_params(cmd->params);
     Connection *connection = cmd_find_connection(cmd, error);
-    g_autoptr(json_t) findings =
-        connection ? collect_doctor_findings(cmd, &(Report){0}, error) : NULL;
+    if (!connection)
+        return FALSE;
+    g_autoptr(json_t) findings = collect_doctor_findings(cmd, &(Report){0}, error);
     if (!findings)
         return FALSE;
+
     g_autoptr(GPtrArray) ids = g_ptr_array_new_with_free_func(g_free);
     g_autoptr(GPtrArray) checks = g_ptr_array_new_with_free_func(g_free);
     gboolean exists = FALSE;
@@ -218,12 +223,14 @@ gboolean cmd_doctor_accept(const CommandContext *cmd, GError **error)
         if (!params.given.severity && g_str_equal(finding.severity, "error"))
             params.severity = "error";
     }
+
     if (!exists && strpbrk(params.finding, ":@")) {
         wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "finding",
                              "there is no finding %s now: 'gantry doctor' lists them",
                              params.finding);
         return cli_add_did_you_mean_hint(error, suggest_doctor_finding_id(params.finding, ids));
     }
+
     g_autoptr(json_t) answer = cmd_send_rpc(cmd, connection, cmd->method->name,
                                             doctor_accept_params_json(&params), error);
     if (!answer && error && wire_error_code(*error) == WIRE_ERROR_NOT_FOUND)

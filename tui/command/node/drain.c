@@ -54,10 +54,12 @@ static gboolean follow_drain_task(const CommandContext *cmd, Connection *connect
 static void print_recovery_plan(const CommandContext *cmd, const json_t *rows)
 {
     int width = 0;
-    const char *node = WIRE_OR(guest_recover_params(cmd->params), node, "");
+    const GuestRecoverParams params = guest_recover_params(cmd->params);
+    const char *node = WIRE_OR(params, node, "");
     gboolean restores = FALSE, possible = FALSE;
     WIRE_EACH (recovery_row, row, rows)
         width = MAX(width, (int)g_utf8_strlen(WIRE_OR(row, name, ""), -1));
+
     WIRE_EACH (recovery_row, row, rows) {
         g_autofree char *way = recovery_describe_strategy(&row),
                         *loss = recovery_describe_data_loss(&row);
@@ -69,13 +71,12 @@ static void print_recovery_plan(const CommandContext *cmd, const json_t *rows)
         restores |= row.backup != NULL;
         possible |= recovery_is_possible(&row);
     }
+
     g_autofree char *selection =
-        wire_parameter_to_text(wire_parameter_find(cmd->method, "guests"),
-                               guest_recover_params(cmd->params).guests.items);
+        wire_parameter_to_text(wire_parameter_find(cmd->method, "guests"), params.guests.items);
     const char *restore = "";
     if (restores)
-        restore =
-            guest_recover_params(cmd->params).replace ? " --restore --replace" : " --restore";
+        restore = params.replace ? " --restore --replace" : " --restore";
 
     if (json_array_size(rows) == 0)
         cmd_print_line(cmd, "%s has no guests", node);
@@ -92,6 +93,7 @@ static gboolean plan_recovery(const CommandContext *cmd, GError **error)
     g_autoptr(json_t) ended = cmd_await_task_from_reply(cmd, connection, reply, error);
     if (!ended)
         return FALSE;
+
     const NodeDrainResult plan = node_drain_result(task_result_of(ended));
     if (plan.blocked > 0)
         *cmd->status = 1;
@@ -105,14 +107,17 @@ gboolean cmd_guest_recover(const CommandContext *cmd, GError **error)
 {
     if (node_drain_params(cmd->params).plan)
         return plan_recovery(cmd, error);
+    if (!cmd_confirm_by_typing_name(cmd, error))
+        return FALSE;
+
     guint remaining = 0;
     Connection *connection = NULL;
-    g_autoptr(json_t) reply = cmd_confirm_by_typing_name(cmd, error)
-                                  ? cmd_call_method(cmd, &connection, error)
-                                  : NULL;
+    g_autoptr(json_t) reply = cmd_call_method(cmd, &connection, error);
     if (!follow_drain_task(cmd, connection, reply, &remaining, error))
         return FALSE;
-    *cmd->status = remaining > 0 ? 1 : *cmd->status;
+
+    if (remaining > 0)
+        *cmd->status = 1;
     return TRUE;
 }
 
@@ -124,21 +129,27 @@ gboolean cmd_node_drain(const CommandContext *cmd, GError **error)
     g_autoptr(json_t) ended = cmd_await_task_from_reply(cmd, connection, reply, error);
     if (!ended)
         return FALSE;
+
     const json_t *plans = node_drain_result(task_result_of(ended)).guests;
     guint obstacles = migrate_print_plans(cmd, plans, given.plan);
     if (given.plan)
         return TRUE;
     if (obstacles && !given.skip)
         return migrate_fail_with_obstacles(cmd, obstacles, error);
+
     /* A node without guests still enters or leaves maintenance. */
     gboolean empty = json_array_size(plans) == 0;
     if (!empty && !cli_ask_to_continue(cmd, "moved", error))
         return FALSE;
+
     guint remaining = 0;
     g_autoptr(json_t) migrating = start_drain(cmd, connection, FALSE, error);
-    return follow_drain_task(cmd, connection, migrating, &remaining, error) &&
-           (!empty || !cmd_is_human_output(cmd) ||
-            cmd_print_line(cmd, "there is no guest to move"));
+    if (!follow_drain_task(cmd, connection, migrating, &remaining, error))
+        return FALSE;
+
+    if (empty && cmd_is_human_output(cmd))
+        cmd_print_line(cmd, "there is no guest to move");
+    return TRUE;
 }
 
 /* ---- cluster balance, rule mend and rule move ---- */
@@ -164,6 +175,7 @@ gboolean cmd_rebalance(const CommandContext *cmd, GError **error)
     g_autoptr(json_t) ended = cmd_await_task_from_reply(cmd, connection, reply, error);
     if (!ended)
         return FALSE;
+
     const NodeDrainResult plan = node_drain_result(task_result_of(ended));
     guint remaining = (guint)plan.blocked;
     gboolean is_idle = json_array_size(plan.guests) == remaining;
@@ -175,13 +187,15 @@ gboolean cmd_rebalance(const CommandContext *cmd, GError **error)
     } else if (plan_only || is_idle) {
         cmd_print_result(cmd, plan.json);
     }
+
     if (!plan_only && !is_idle) {
-        g_autoptr(json_t) migrating = cli_ask_to_continue(cmd, "moved", error)
-                                          ? start_drain(cmd, connection, FALSE, error)
-                                          : NULL;
+        if (!cli_ask_to_continue(cmd, "moved", error))
+            return FALSE;
+        g_autoptr(json_t) migrating = start_drain(cmd, connection, FALSE, error);
         if (!follow_drain_task(cmd, connection, migrating, &remaining, error))
             return FALSE;
     }
+
     /* Exit with 1 if guests remain on the node. A rebalance is exempt: its plan already allows
      * for guests that cannot migrate. */
     if (remaining > 0 && !plan.nodes)

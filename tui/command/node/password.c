@@ -11,11 +11,13 @@ gboolean cmd_node_password(const CommandContext *cmd, GError **error)
     Connection *connection = cmd_find_connection(cmd, error);
     if (!connection)
         return FALSE;
+
     const gboolean typed = isatty(STDIN_FILENO);
     g_autofree char *label =
         g_strconcat("New password of root on ", connection_name(connection), NULL);
     char *password = ask_secret(label),
          *again = password && typed ? ask_secret("Once more") : NULL;
+
     const NodePasswordParams params = {.password = password, .again = again};
     g_autoptr(json_t) answer = NULL;
     if (!password || (typed && !again))
@@ -28,6 +30,7 @@ gboolean cmd_node_password(const CommandContext *cmd, GError **error)
     else
         answer = cmd_send_rpc(cmd, connection, "node.password",
                               node_password_params_json(&params), error);
+
     secret_wipe_and_free(password);
     secret_wipe_and_free(again);
     return cmd_await_and_print_result(cmd, connection, answer, error);

@@ -52,9 +52,12 @@ static gboolean await_task_or_disconnect(const CommandContext *cmd, Connection *
 {
     g_autoptr(GError) failure = NULL;
     g_autoptr(json_t) ended = NULL;
-    return cmd_follow_task(cmd, connection, task, &ended, &failure) ||
-           (!ended && wire_error_code(failure) != WIRE_ERROR_CANCELLED) ||
-           wire_pass(error, &failure);
+    if (cmd_follow_task(cmd, connection, task, &ended, &failure))
+        return TRUE;
+
+    if (ended || wire_error_code(failure) == WIRE_ERROR_CANCELLED)
+        return wire_pass(error, &failure);
+    return TRUE;
 }
 
 /* Waits until the node replies with a new boot id or, for a shutdown, stops replying. */
@@ -64,19 +67,22 @@ static gboolean await_reboot_or_shutdown(const CommandContext *cmd, Connection *
 {
     const gint64 end = g_get_monotonic_time() + (gint64)TIMEOUT * G_USEC_PER_SEC;
     while (reboots || connection_get_rpc_client(connection)) {
-        g_autoptr(json_t) now = reboots
-                                    ? upgrade_call_rpc_with_retry(cmd, connection, "node.boot",
-                                                                  json_object(), TIMEOUT, error)
-                                    : json_object();
-        if (!now)
-            return FALSE;
-        if (!g_str_equal(WIRE_OR(node_boot_result(now), boot, boot), boot))
-            break;
+        if (reboots) {
+            g_autoptr(json_t) reply = upgrade_call_rpc_with_retry(
+                cmd, connection, "node.boot", json_object(), TIMEOUT, error);
+            if (!reply)
+                return FALSE;
+            const NodeBootResult now = node_boot_result(reply);
+            if (now.given.boot && !g_str_equal(now.boot, boot))
+                break;
+        }
+
         g_autoptr(json_t) seen =
             cmd_send_rpc(cmd, connection, "task.show", cmd_build_task_id_params(task), NULL);
         const char *failure = task_item(seen).error;
         if (failure)
             return wire_fail(error, WIRE_ERROR_FAILED, "%s", failure);
+
         if (g_get_monotonic_time() > end)
             return wire_fail(error, WIRE_ERROR_TIMEOUT, "the node is still up after %d s",
                              TIMEOUT);
@@ -93,13 +99,16 @@ static gboolean run_power_task(const CommandContext *cmd, Connection *connection
                                            cmd_params_for_method(cmd, cmd->method), error);
     if (!reply || cmd->no_wait)
         return cmd_await_and_print_result(cmd, connection, reply, error);
+
     const char *task = task_reply(reply).task, *node = WIRE_OR(plan, node, "?");
     if (!await_task_or_disconnect(cmd, connection, task, error))
         return FALSE;
+
     upgrade_print_progress(cmd, "%s is going down%s", node,
                            reboots ? "; waiting until it is back" : "");
     if (!await_reboot_or_shutdown(cmd, connection, task, plan.boot, reboots, error))
         return wire_fail_prefix(error, "no longer waiting for %s: ", node);
+
     gboolean returns = FALSE;
     WIRE_EACH (downtime_guest, guest, plan.guests)
         returns |= reboots && g_strcmp0(guest.after, "returns") == 0;
@@ -119,16 +128,20 @@ static gboolean reboot_or_shut_down(const CommandContext *cmd, gboolean reboots,
                                               node_reboot_params_json(&params), error);
     if (!plan)
         return FALSE;
-    const char *refusal = node_reboot_result(plan).refusal;
+
+    const NodeRebootResult downtime = node_reboot_result(plan);
     if (cmd_is_human_output(cmd))
-        print_plan(cmd, node_reboot_result(plan), reboots);
+        print_plan(cmd, downtime, reboots);
     else if (plan_only)
         cmd_print_result(cmd, plan);
-    if (refusal)
-        return wire_fail(error, WIRE_ERROR_STATE, "%s", refusal);
-    return plan_only ||
-           (cli_ask_to_continue(cmd, reboots ? "rebooted" : "shut down", error) &&
-            run_power_task(cmd, connection, node_reboot_result(plan), reboots, error));
+    if (downtime.refusal)
+        return wire_fail(error, WIRE_ERROR_STATE, "%s", downtime.refusal);
+    if (plan_only)
+        return TRUE;
+
+    if (!cli_ask_to_continue(cmd, reboots ? "rebooted" : "shut down", error))
+        return FALSE;
+    return run_power_task(cmd, connection, downtime, reboots, error);
 }
 
 gboolean cmd_node_reboot(const CommandContext *cmd, GError **error)
@@ -160,18 +173,24 @@ gboolean cmd_cluster_shutdown(const CommandContext *cmd, GError **error)
     Connection *connection = cmd_find_connection(cmd, error);
     g_autoptr(json_t) plan = upgrade_run_task(cmd, connection, "cluster.shutdown",
                                               json_pack("{s:b}", "plan", TRUE), error);
-    if (plan && cmd_is_human_output(cmd))
+    if (!plan)
+        return FALSE;
+
+    if (cmd_is_human_output(cmd))
         print_cluster_shutdown_plan(cmd, cluster_shutdown_result(plan));
-    else if (plan && plan_only)
+    else if (plan_only)
         cmd_print_result(cmd, plan);
-    if (!plan || plan_only)
-        return plan != NULL;
-    g_autoptr(json_t) reply = cli_ask_to_continue(cmd, "shut down", error)
-                                  ? cli_call_rpc(cmd, connection, "cluster.shutdown",
-                                                 cmd_params_for_method(cmd, cmd->method), error)
-                                  : NULL;
+    if (plan_only)
+        return TRUE;
+    if (!cli_ask_to_continue(cmd, "shut down", error))
+        return FALSE;
+
+    g_autoptr(json_t) reply = cli_call_rpc(cmd, connection, "cluster.shutdown",
+                                           cmd_params_for_method(cmd, cmd->method), error);
     if (!reply || cmd->no_wait)
         return cmd_await_and_print_result(cmd, connection, reply, error);
-    return await_task_or_disconnect(cmd, connection, task_reply(reply).task, error) &&
-           cli_print_text_or_data(cmd, json_deep_copy(plan), "The cluster is powering off.\n");
+
+    if (!await_task_or_disconnect(cmd, connection, task_reply(reply).task, error))
+        return FALSE;
+    return cli_print_text_or_data(cmd, json_deep_copy(plan), "The cluster is powering off.\n");
 }

@@ -49,6 +49,7 @@ static void add_reboot_impact_to_upgrade_plan(const CommandContext *cmd, json_t 
     const NodeUpgradeResult upgrade = node_upgrade_result(plan);
     g_autoptr(json_t) obstacles = json_deep_copy(upgrade.obstacles.items),
                       guests = json_deep_copy(downtime.guests);
+
     gboolean stays = FALSE;
     WIRE_EACH (downtime_guest, guest, guests) {
         if (!guest.obstacle)
@@ -61,6 +62,7 @@ static void add_reboot_impact_to_upgrade_plan(const CommandContext *cmd, json_t 
                                   "%s can't migrate: --skip shuts it down for the reboot",
                                   WIRE_OR(guest, name, "a guest"));
     }
+
     /* Omit the upgrade's notices if no guest stays on the node: they affect only such
      * guests. */
     g_autoptr(json_t) notices = stays ? json_deep_copy(upgrade.notices.items) : json_array();
@@ -73,6 +75,7 @@ static void add_reboot_impact_to_upgrade_plan(const CommandContext *cmd, json_t 
         wire_array_add(notices, "Ceph's health check is skipped");
     else if (upgrade.ceph_unread)
         json_array_append_new(obstacles, json_string(upgrade.ceph_unread));
+
     json_object_update_new(
         plan, node_plan_json(&(NodePlan){.guests = guests,
                                          .notices = wire_strings_from_json(notices),
@@ -93,6 +96,7 @@ static json_t *plan_node_upgrade(const CommandContext *cmd, Connection *connecti
                                               node_upgrade_params_json(&upgrade), error);
     if (!plan)
         return NULL;
+
     const NodeUpgradeResult pending = node_upgrade_result(plan);
     reboot.no_ceph = options.no_ceph && pending.own_ceph; /* older agents know neither field */
     const gboolean reboots = g_strcmp0(options.reboot, "always") == 0 ||
@@ -102,12 +106,16 @@ static json_t *plan_node_upgrade(const CommandContext *cmd, Connection *connecti
     json_object_update_new(plan, json_pack("{s:o,s:b,s:b}", "node",
                                            wire_json_string_new(connection_name(connection)),
                                            "reboots", reboots, "idle", idle));
-    g_autoptr(json_t) downtime =
-        idle ? json_object()
-             : upgrade_run_task(cmd, connection, "node.reboot",
-                                node_reboot_params_json(&reboot), error);
+
+    g_autoptr(json_t) downtime = NULL;
+    if (idle)
+        downtime = json_object();
+    else
+        downtime = upgrade_run_task(cmd, connection, "node.reboot",
+                                    node_reboot_params_json(&reboot), error);
     if (!downtime)
         return NULL;
+
     add_reboot_impact_to_upgrade_plan(cmd, plan, node_reboot_result(downtime), reboots);
     return g_steal_pointer(&plan);
 }
@@ -122,6 +130,7 @@ static void print_plan(const CommandContext *cmd, NodePlan plan)
         reboot = "; it reboots";
     else if (plan.idle)
         reboot = "";
+
     cmd_print_line(cmd, "%s: %s%s", WIRE_OR(plan, node, "?"), summary, reboot);
     WIRE_EACH (package_change, row, plan.packages)
         if (!row.new)
@@ -138,9 +147,13 @@ static json_t *plan_node_upgrades(const CommandContext *cmd, Connection *connect
 {
     g_autoptr(json_t) plans = json_array();
     g_autoptr(json_t) status = cli_call_rpc(cmd, connection, "cluster.status", NULL, error);
-    if (!status || !cli_check_all_nodes_online(status, "it could not be upgraded", error) ||
-        !client_connect_other_nodes(cmd->client, error))
+    if (!status)
         return NULL;
+    if (!cli_check_all_nodes_online(status, "it could not be upgraded", error))
+        return NULL;
+    if (!client_connect_other_nodes(cmd->client, error))
+        return NULL;
+
     const guint count = client_node_count(cmd->client);
     for (guint i = 1; i <= count; i++) {
         Connection *node = client_connection(cmd->client, i % count, error);
@@ -149,6 +162,7 @@ static json_t *plan_node_upgrades(const CommandContext *cmd, Connection *connect
         json_t *plan = plan_node_upgrade(cmd, node, error);
         if (!plan)
             return wire_fail_prefix_null(error, "nothing was changed: ");
+
         if (cmd_is_human_output(cmd))
             print_plan(cmd, node_plan(plan));
         json_array_append_new(plans, plan);
@@ -166,6 +180,7 @@ static void print_new_progress(const CommandContext *cmd, ClusterUpgradeStatusRe
         const char *name = WIRE_OR(node, node, "?");
         if (g_str_equal(node.step, "waiting"))
             continue;
+
         JSON_EACH (warning, node.warnings.items)
             if (g_hash_table_add(printed,
                                  g_strconcat(name, "!", json_string_value(warning), NULL)))
@@ -180,6 +195,7 @@ static gboolean report_rolling_upgrade_outcome(const CommandContext *cmd,
 {
     if (!cmd_is_human_output(cmd))
         cmd_print_result(cmd, run.json);
+
     if (run.overdue)
         return wire_fail(error, WIRE_ERROR_TIMEOUT,
                          "%s. The upgrade continues when the node is back", run.overdue);
@@ -201,6 +217,7 @@ static gboolean follow_upgrade(const CommandContext *cmd, Connection *connection
     if (cmd->no_wait)
         return cli_print_text_or_data(cmd, json_object(),
                                       "'" COMMAND " --status' shows the progress.\n");
+
     for (;;) {
         g_autoptr(json_t) status = upgrade_call_rpc_with_retry(
             cmd, connection, "cluster.upgrade_status", json_object(), TIMEOUT, error);
@@ -225,6 +242,7 @@ static gboolean show_status(const CommandContext *cmd, ClusterUpgradeStatusResul
         return cmd_print_result(cmd, run.json);
     if (!run.given.state)
         return cmd_print_line(cmd, "There has been no rolling upgrade.");
+
     g_autofree char *table =
         output_format_result_as_table("cluster.upgrade_status", "nodes", run.nodes);
     cmd_print_line(cmd, "The rolling upgrade by %s is %s%s%s", WIRE_OR(run, by, "?"), run.state,
@@ -261,17 +279,22 @@ static gboolean plan_and_start_upgrade(const CommandContext *cmd, Connection *co
     gboolean idle = TRUE;
     if (!plans)
         return FALSE;
+
     WIRE_EACH (node_plan, plan, plans)
         idle = idle && plan.idle;
     if (!cmd_is_human_output(cmd) && (plan_only || idle))
         cmd_print_result(cmd, plans);
+
     WIRE_EACH (node_plan, node, plans)
         if (node.obstacles.count)
             return wire_fail(error, WIRE_ERROR_STATE, "nothing was changed: %s: %s",
                              WIRE_OR(node, node, "?"), wire_strings_get_nth(node.obstacles, 0));
-    return plan_only || idle ||
-           (cli_ask_to_continue(cmd, "changed", error) &&
-            start_upgrade(cmd, connection, "cluster.upgrade", error));
+    if (plan_only || idle)
+        return TRUE;
+
+    if (!cli_ask_to_continue(cmd, "changed", error))
+        return FALSE;
+    return start_upgrade(cmd, connection, "cluster.upgrade", error);
 }
 
 gboolean cmd_node_upgrade_all(const CommandContext *cmd, GError **error)
@@ -284,20 +307,23 @@ gboolean cmd_node_upgrade_all(const CommandContext *cmd, GError **error)
     if (given.status + given.resume + given.abandon + params.plan > 1)
         return wire_fail(error, WIRE_ERROR_PARAMS,
                          "--plan, --status, --resume and --abandon exclude each other");
+
     Connection *connection = cmd_find_connection(cmd, error);
     g_autoptr(json_t) status =
         cli_call_rpc(cmd, connection, "cluster.upgrade_status", NULL, error);
     const ClusterUpgradeStatusResult run = cluster_upgrade_status_result(status);
     if (!status)
         return FALSE;
+
     if (given.status)
         return show_status(cmd, run);
     if (given.abandon)
         return abandon_upgrade(cmd, connection, run, error);
+    if (given.resume && g_str_equal(run.state, "running"))
+        return follow_upgrade(cmd, connection, error);
     if (given.resume)
-        return g_str_equal(run.state, "running")
-                   ? follow_upgrade(cmd, connection, error)
-                   : start_upgrade(cmd, connection, "cluster.upgrade_resume", error);
+        return start_upgrade(cmd, connection, "cluster.upgrade_resume", error);
+
     if (g_str_equal(run.state, "running") ||
         (g_str_equal(run.state, "stopped") && !params.plan))
         return wire_fail(error, WIRE_ERROR_BUSY,

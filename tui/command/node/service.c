@@ -26,19 +26,24 @@ static gboolean follow_log(const CommandContext *cmd, Connection *connection,
                            const json_t *first, GError **error)
 {
     g_autoptr(json_t) answer = json_deep_copy(first);
+    NodeJournalResult page = node_journal_result(answer);
     g_autoptr(GError) failure = NULL;
     gboolean behind = FALSE;
+
     while (!output_is_closed() && (behind || client_sleep(cmd->client, FOLLOW_PAUSE, NULL))) {
         json_t *params = cmd_params_for_method(cmd, cmd->method);
         json_object_del(params, "lines");
-        wire_set_string(params, "after", WIRE_OR(node_journal_result(answer), cursor, "start"));
+        wire_set_string(params, "after", WIRE_OR(page, cursor, "start"));
         wire_json_unref_and_set(
             &answer, cmd_send_rpc(cmd, connection, cmd->method->name, params, &failure));
+        if (!answer && wire_error_code(failure) == WIRE_ERROR_CANCELLED)
+            return TRUE;
         if (!answer)
-            return wire_error_code(failure) == WIRE_ERROR_CANCELLED ||
-                   wire_pass(error, &failure);
+            return wire_pass(error, &failure);
+
         print_journal_entries(cmd, answer);
-        behind = node_journal_result(answer).more;
+        page = node_journal_result(answer);
+        behind = page.more;
     }
     return TRUE;
 }
@@ -50,6 +55,7 @@ gboolean cmd_node_log(const CommandContext *cmd, GError **error)
     if (follows && params.until)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "until",
                                "give only one of --follow and --until");
+
     Connection *connection = NULL;
     g_autoptr(GError) failure = NULL;
     g_autoptr(json_t) answer = cmd_call_method(cmd, &connection, &failure);
@@ -60,13 +66,16 @@ gboolean cmd_node_log(const CommandContext *cmd, GError **error)
                          connection_name(connection));
     if (!answer)
         return wire_pass(error, &failure);
-    size_t count = json_array_size(node_journal_result(answer).entries);
+
+    const NodeJournalResult page = node_journal_result(answer);
+    size_t count = json_array_size(page.entries);
     gboolean wants_more =
         params.given.lines ? (gint64)count < params.lines : params.given.since;
-    if (wants_more && node_journal_result(answer).more)
+    if (wants_more && page.more)
         cmd_print_warning("only the newest %zu entries are shown: narrow it with --since, "
                           "--until or --unit",
                           count);
+
     if (!follows && !cmd_is_human_output(cmd))
         return cmd_print_result(cmd, answer);
     if (!follows && !count)
@@ -97,6 +106,7 @@ gboolean cmd_node_service(const CommandContext *cmd, GError **error)
         return FALSE;
     if (cmd_await_and_print_result(cmd, connection, answer, &failure))
         return TRUE;
+
     if (connection_get_rpc_client(connection) ||
         g_strcmp0(node_service_params(cmd->params).action, "stop") == 0)
         return wire_pass(error, &failure);

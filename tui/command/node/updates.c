@@ -29,11 +29,16 @@ json_t *upgrade_run_task(const CommandContext *cmd, Connection *connection, cons
                          json_t *params, GError **error)
 {
     g_autoptr(json_t) reply = cli_call_rpc(cmd, connection, method, params, error);
-    g_autoptr(json_t) ended = reply ? cli_await_task(cmd, connection, task_reply(reply).task,
-                                                     connection_name(connection), error)
-                                    : NULL;
+    if (!reply)
+        return NULL;
+
+    g_autoptr(json_t) ended = cli_await_task(cmd, connection, task_reply(reply).task,
+                                             connection_name(connection), error);
+    if (!ended)
+        return NULL;
+
     json_t *result = task_result_of(ended);
-    return !ended ? NULL : json_is_object(result) ? json_incref(result) : json_object();
+    return json_is_object(result) ? json_incref(result) : json_object();
 }
 
 json_t *upgrade_call_rpc_with_retry(const CommandContext *cmd, Connection *connection,
@@ -48,16 +53,19 @@ json_t *upgrade_call_rpc_with_retry(const CommandContext *cmd, Connection *conne
                                      SURVEY_DEADLINE, &failure);
         if (answer)
             return answer;
+
         WireErrorCode code = wire_error_code(failure);
         if (code == WIRE_ERROR_NOT_ALLOWED || code == WIRE_ERROR_METHOD ||
             code == WIRE_ERROR_NOT_FOUND || g_get_monotonic_time() > end)
             return wire_pass_null(error, &failure);
+
         /* Do not retry a permanent failure, such as a refused key. */
         ConnectionState state = connection_state(connection);
         if (state == CONNECTION_REFUSED && connection_get_error(connection) &&
             wire_error_code(connection_get_error(connection)) == WIRE_ERROR_AUTH)
             return wire_fail_null(error, WIRE_ERROR_AUTH, "%s",
                                   connection_get_error(connection)->message);
+
         if (state == CONNECTION_WAITING || state == CONNECTION_REFUSED)
             connection_retry(connection);
         if (!client_sleep(cmd->client, RETRY_INTERVAL, error))
@@ -72,6 +80,7 @@ void upgrade_print_progress(const CommandContext *cmd, const char *format, ...)
     g_autofree char *raw = TEXT_FROM_ARGUMENTS(format);
     g_autofree char *text = text_sanitize(g_strchomp(raw));
     const char *last = strrchr(text, '\n');
+
     const gboolean in_dialog = prompts_are_shown_in_tui_dialog();
     FILE *out = cmd_is_human_output(cmd) && !in_dialog ? stdout : stderr;
     if (in_dialog)
@@ -95,6 +104,7 @@ char *upgrade_format_summary(const json_t *object)
     int count = (int)survey.count;
     int security = (int)survey.security;
     int removals = (int)json_array_size(survey.packages) - count;
+
     if (count)
         g_string_append_printf(text, "%d update%s", count, count == 1 ? "" : "s");
     else
@@ -106,6 +116,7 @@ char *upgrade_format_summary(const json_t *object)
     if (survey.new_release)
         g_string_append_printf(text, "; they lead to another release, Debian %d",
                                (int)survey.new_release);
+
     STRINGS_EACH (reason, survey.reboot_reasons)
         g_string_append_printf(text, "%s%s",
                                EACH_INDEX(reason) ? "; " : "; a reboot is needed: ", reason);
@@ -126,6 +137,7 @@ static void print_updates(const CommandContext *cmd, const char *node, NodeUpdat
     JSON_EACH (row, rows)
         if (!package_change(row).new)
             wire_set_string(row, "new", "(is removed)");
+
     cmd_print_line(cmd, "%s: %s", node, summary);
     if (json_array_size(rows))
         cmd_print_table(cmd, columns, rows);
@@ -147,6 +159,7 @@ gboolean cmd_node_updates(const CommandContext *cmd, GError **error)
     g_autoptr(json_t) all = json_array();
     if (!node_arguments(cmd->params).node && !client_connect_other_nodes(cmd->client, error))
         return FALSE;
+
     for (guint i = 0; i < client_node_count(cmd->client); i++) {
         g_autoptr(GError) failure = NULL;
         json_t *survey = check_node_updates(cmd, i, &failure);
@@ -159,6 +172,7 @@ gboolean cmd_node_updates(const CommandContext *cmd, GError **error)
         json_array_append_new(all, survey);
         if (!cmd_is_human_output(cmd))
             continue;
+
         const NodeUpdatesResult updates = node_updates_result(survey);
         const char *node = WIRE_OR(updates, node, "?");
         print_updates(cmd, node, updates);
@@ -167,6 +181,7 @@ gboolean cmd_node_updates(const CommandContext *cmd, GError **error)
             cmd_print_line(cmd, "dpkg was interrupted: run 'gantry node upgrade %s --repair'",
                            node);
     }
+
     if (cmd_is_human_output(cmd) && json_array_size(all) &&
         !updates_arguments(cmd->params).refresh)
         cmd_print_line(cmd, "Based on the cached package lists; --refresh updates them.");
@@ -187,6 +202,7 @@ static gboolean follow_log(const CommandContext *cmd, Connection *connection, co
         if (*log.text)
             upgrade_print_progress(cmd, "%s", log.text);
         params.offset = WIRE_OR(log, offset, params.offset);
+
         if (log.end)
             return TRUE;
         if (!piece || (!*log.text && !client_sleep(cmd->client, LOG_INTERVAL, error)))
@@ -204,14 +220,18 @@ static gboolean install_updates(const CommandContext *cmd, Connection *connectio
         cli_call_rpc(cmd, connection, "node.upgrade", node_upgrade_params_json(&params), error);
     if (!reply || cmd->no_wait)
         return cmd_await_and_print_result(cmd, connection, reply, error);
+
     const char *task = task_reply(reply).task, *node = connection_name(connection);
+    if (!follow_log(cmd, connection, task, error))
+        return FALSE;
+
     g_autoptr(json_t) ended = NULL;
-    gboolean ok = follow_log(cmd, connection, task, error) &&
-                  cmd_follow_task(cmd, connection, task, &ended, error);
+    gboolean ok = cmd_follow_task(cmd, connection, task, &ended, error);
     if (ended && !cmd_is_human_output(cmd))
         return cmd_print_result(cmd, ended) && ok;
     if (!ok)
         return FALSE;
+
     const NodeUpgradeResult result = node_upgrade_result(task_result_of(ended));
     int count = (int)result.count;
     cmd_print_line(cmd, "%s: %d package%s upgraded", node, count, count == 1 ? "" : "s");
@@ -239,15 +259,18 @@ gboolean cmd_node_upgrade(const CommandContext *cmd, GError **error)
 {
     if (upgrade_arguments(cmd->params).all)
         return cmd_node_upgrade_all(cmd, error);
+    if (!reject_rolling_upgrade_options(cmd, error))
+        return FALSE;
+
     NodeUpgradeParams params = node_upgrade_params(cmd->params);
     const gboolean plan_only = params.plan;
     params.plan = true;
-    Connection *connection =
-        reject_rolling_upgrade_options(cmd, error) ? cmd_find_connection(cmd, error) : NULL;
+    Connection *connection = cmd_find_connection(cmd, error);
     g_autoptr(json_t) plan = upgrade_run_task(cmd, connection, "node.upgrade",
                                               node_upgrade_params_json(&params), error);
     if (!plan)
         return FALSE;
+
     const NodeUpgradeResult pending = node_upgrade_result(plan);
     const WireStrings obstacles = pending.obstacles;
     const gboolean idle = json_array_size(pending.packages) == 0 && !pending.interrupted;
@@ -261,9 +284,14 @@ gboolean cmd_node_upgrade(const CommandContext *cmd, GError **error)
         *cmd->status = obstacles.count ? 1 : *cmd->status;
         return TRUE;
     }
+
     if (obstacles.count)
         return wire_fail(error, WIRE_ERROR_STATE, "nothing was installed: %s",
                          wire_strings_get_nth(obstacles, 0));
-    return idle || (cli_ask_to_continue(cmd, "installed", error) &&
-                    install_updates(cmd, connection, error));
+    if (idle)
+        return TRUE;
+
+    if (!cli_ask_to_continue(cmd, "installed", error))
+        return FALSE;
+    return install_updates(cmd, connection, error);
 }
