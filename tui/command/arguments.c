@@ -115,6 +115,7 @@ static const WireParameter *find_synonym(const Parser *parser, const char *name)
     for (size_t i = 0; i < G_N_ELEMENTS(synonyms); i++)
         if (g_str_equal(name, synonyms[i][0]))
             ours = synonyms[i][1];
+
     return ours && g_str_equal(parser->command->noun, "backup") ? find_option(parser, ours)
                                                                 : NULL;
 }
@@ -133,6 +134,7 @@ static gboolean fail_unknown_option(const Parser *parser, const char *prefix, co
         g_ptr_array_add(names, g_strdup("json"));
     if (*prefix && command_can_detach(parser->command))
         g_ptr_array_add(names, g_strdup("no-wait"));
+
     const char *nearest = match_nearest_spelling(name, names);
     if (!nearest)
         return wire_fail(error, WIRE_ERROR_PARAMS,
@@ -149,17 +151,20 @@ static int parse_global_option(Parser *parser, const char *word, const char *equ
     static const struct {
         const char *brief, *full;
     } globals[] = {{"-H", "--host"}, {"-o", "--output"}, {"-F", "--ssh-config"}};
+
     for (int i = 0; i < 3; i++) {
         gboolean full =
             strlen(globals[i].full) == length && strncmp(word, globals[i].full, length) == 0;
         gboolean attached = g_str_has_prefix(word, globals[i].brief) && word[1] != '-';
         if (!full && !attached)
             continue;
-        const char *value = attached && word[2]
-                                ? word + 2
-                                : next_option_value(parser, full ? equals : NULL, word, error);
+
+        const char *value = word + 2;
+        if (!attached || !*value)
+            value = next_option_value(parser, full ? equals : NULL, word, error);
         if (!value)
             return -1;
+
         if (i == 0) {
             g_ptr_array_add(parser->options->targets, g_strdup(value));
         } else if (i == 2) {
@@ -195,6 +200,7 @@ static gboolean parse_option(Parser *parser, const char *word, GError **error)
 {
     const char *equals = g_str_has_prefix(word, "--") ? strchr(word, '=') : NULL;
     size_t length = equals ? (size_t)(equals - word) : strlen(word);
+
     if (text_is_any(word, "--help", "-h")) {
         parser->out->help = TRUE;
         return TRUE;
@@ -207,6 +213,7 @@ static gboolean parse_option(Parser *parser, const char *word, GError **error)
         parser->options->format = OUTPUT_JSON;
         return TRUE;
     }
+
     const WireMethod *method = command_find_rpc_method(parser->command);
     if (g_str_equal(word, "--no-wait") && method && method->task) {
         parser->out->no_wait = TRUE;
@@ -215,9 +222,11 @@ static gboolean parse_option(Parser *parser, const char *word, GError **error)
     for (const WireParameter *p = parser->command->parameters; p->name; p++)
         if (word[1] == arguments_get_short_option(p) && !word[2])
             return set_parameter(parser, p, "true", error);
+
     int global = parse_global_option(parser, word, equals, length, error);
     if (global)
         return global > 0;
+
     size_t dashes = strspn(word, "-");
     g_autofree char *name = g_strndup(word + dashes, length - dashes);
     const WireParameter *parameter = dashes == 2 ? find_option(parser, name) : NULL;
@@ -230,6 +239,7 @@ static gboolean parse_option(Parser *parser, const char *word, GError **error)
     }
     if (!parameter && !(parameter = find_synonym(parser, name)))
         return fail_unknown_option(parser, word[1] == '-' ? "--" : "-", name, "", error);
+
     if (parameter->type == WIRE_TYPE_BOOLEAN && !equals &&
         !next_word_is_flag_value(parser, parameter))
         return set_parameter(parser, parameter, "true", error);
@@ -250,9 +260,11 @@ static gboolean parse_assignment(Parser *parser, const char *word, GError **erro
     g_autofree char *stem =
         g_strndup(word, (size_t)(equals - word) - (adds || removes ? 1 : 0));
     g_autofree char *name = g_strconcat(adds ? "add_" : removes ? "remove_" : "", stem, NULL);
+
     const WireParameter *parameter = find_option(parser, name);
-    return parameter ? set_parameter(parser, parameter, equals + 1, error)
-                     : fail_unknown_option(parser, "", stem, word + strlen(stem), error);
+    if (!parameter)
+        return fail_unknown_option(parser, "", stem, word + strlen(stem), error);
+    return set_parameter(parser, parameter, equals + 1, error);
 }
 
 static gboolean parse_positional(Parser *parser, const char *word, GError **error)
@@ -263,6 +275,7 @@ static gboolean parse_positional(Parser *parser, const char *word, GError **erro
         group_arguments(parser->command->several ? parser->out->params : NULL);
     if ((!next || groups.given.tag || groups.given.pool) && is_assignment(word))
         return parse_assignment(parser, word, error);
+
     if (!g_utf8_validate(word, -1, NULL))
         return wire_fail(error, WIRE_ERROR_PARAMS, "an argument is not UTF-8");
     parser->plain |= next && next->verbatim;
@@ -284,6 +297,7 @@ static gboolean fail_argument_count(const Parser *parser, const WireParameter *m
                                "%s is missing (%s): gantry %s %s", upper,
                                choices ? choices : help, name, usage);
     }
+
     const WireParameter *node = wire_parameters_find(parser->command->parameters, "node");
     const gboolean by_option = node && !arguments_is_positional(node) &&
                                g_strcmp0(parser->command->optional, "node") != 0;
@@ -298,16 +312,19 @@ static void extract_guest_arguments(Parser *parser)
     const WireParameter *first = parser->required->len ? parser->required->pdata[0] : NULL;
     if (!first || first->type != WIRE_TYPE_GUEST)
         return;
+
     GroupArguments groups =
         group_arguments(parser->command->several ? parser->out->params : NULL);
     guint least = groups.tag.count || groups.pool.count ? 0 : 1;
     while (words->len > 0 && (guests->len < least || (parser->command->several &&
                                                       words->len >= parser->required->len)))
         g_ptr_array_add(guests, g_strdup(g_ptr_array_remove_index(words, 0)));
+
     STRINGS_EACH (tag, groups.tag)
         g_ptr_array_add(guests, g_strconcat(GUESTS_TAG, tag, NULL));
     STRINGS_EACH (pool, groups.pool)
         g_ptr_array_add(guests, g_strconcat(GUESTS_POOL, pool, NULL));
+
     if (guests->len > 0)
         g_ptr_array_insert(words, 0, guests->pdata[0]);
 }
@@ -318,6 +335,7 @@ static gboolean assign_positionals(Parser *parser, GError **error)
     const char *optional = parser->command->optional;
     guint at = 0;
     extract_guest_arguments(parser);
+
     PTR_EACH (const WireParameter, p, parser->required) {
         if (at == words->len)
             return fail_argument_count(parser, p, NULL, error);
@@ -329,18 +347,23 @@ static gboolean assign_positionals(Parser *parser, GError **error)
                     return FALSE;
             continue;
         }
+
         json_t *list = json_array();
         while (at < words->len)
             json_array_append_new(list, json_string(words->pdata[at++]));
         json_object_set_new(parser->out->params, p->name, list);
     }
+
     const WireParameter *more =
         optional ? wire_parameters_find(parser->command->parameters, optional) : NULL;
     while (at < words->len && more &&
            (more->type == WIRE_TYPE_STRINGS || !json_object_get(parser->out->params, optional)))
         if (!set_parameter(parser, more, words->pdata[at++], error))
             return FALSE;
-    return at == words->len || fail_argument_count(parser, NULL, words->pdata[at], error);
+
+    if (at != words->len)
+        return fail_argument_count(parser, NULL, words->pdata[at], error);
+    return TRUE;
 }
 
 static gboolean check_arguments(const Parser *parser, GError **error)
@@ -348,10 +371,12 @@ static gboolean check_arguments(const Parser *parser, GError **error)
     const Command *command = parser->command;
     g_autoptr(GError) failure = NULL;
     g_autofree char *name = command_name(command);
+
     if (!wire_parameters_validate_values(name, command->parameters, parser->out->params,
                                          &failure) &&
         g_strcmp0(wire_error_get_field_name(failure), "confirm") != 0)
         return wire_pass(error, &failure);
+
     if (command->type && wire_parameter_find(command_find_rpc_method(command), "type"))
         wire_set_string(parser->out->params, "type", command->type);
     return TRUE;
@@ -366,6 +391,7 @@ gboolean arguments_parse(const Command *command, char *const *words, CommandOpti
     for (const WireParameter *p = command->parameters; p->name; p++)
         if (arguments_is_positional(p))
             g_ptr_array_add(required, (gpointer)(gintptr)p);
+
     while (*parser.cursor) {
         const char *word = *parser.cursor++;
         gboolean ok = TRUE;
@@ -378,8 +404,10 @@ gboolean arguments_parse(const Command *command, char *const *words, CommandOpti
         if (!ok)
             return FALSE;
     }
+
     if (!made.help && !(assign_positionals(&parser, error) && check_arguments(&parser, error)))
         return FALSE;
+
     *out = made;
     made = (Arguments){0};
     return TRUE;

@@ -31,6 +31,7 @@ gboolean atomic_file_create(AtomicFile *file, const char *path, const char *fiel
     *file = (AtomicFile){path, field, .descriptor = -1};
     if (!check_file_does_not_exist(file, error))
         return FALSE;
+
     g_autofree char *part = g_strconcat(path, ".XXXXXX", NULL);
     file->descriptor = g_mkstemp_full(part, O_WRONLY | O_CLOEXEC, 0600);
     if (file->descriptor < 0)
@@ -43,6 +44,7 @@ gboolean atomic_file_sync_and_rename(AtomicFile *file, GError **error)
 {
     if (fsync(file->descriptor) != 0 || close(g_steal_fd(&file->descriptor)) != 0)
         return set_file_write_error(file, error);
+
     if (renameat2(AT_FDCWD, file->part, AT_FDCWD, file->path, RENAME_NOREPLACE) != 0) {
         int problem = errno;
         if (!check_file_does_not_exist(file, error))
@@ -52,6 +54,7 @@ gboolean atomic_file_sync_and_rename(AtomicFile *file, GError **error)
         if ((problem != EINVAL && problem != ENOSYS) || rename(file->part, file->path) != 0)
             return set_file_write_error(file, error);
     }
+
     g_clear_pointer(&file->part, g_free);
     return TRUE;
 }

@@ -85,12 +85,14 @@ static void on_connection_changed(Connection *connection, gpointer user)
     const Prompt *prompt = connection_pending_prompt(connection);
     if (!prompt)
         return;
+
     char *const *known = get_cache_slot_for_secret(
         client_get_login(user, connection_target(connection)->name), prompt);
     if (known && *known) {
         connection_answer_prompt(connection, (const char *const[]){*known, NULL});
         return;
     }
+
     g_auto(AskAnswers) answers = ask_on_terminal(prompt);
     connection_answer_prompt(connection, (const char *const *)answers);
 }
@@ -220,6 +222,7 @@ Client *client_new_empty(const CommandOptions *options)
     client->options = options;
     client->logins = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, login_free);
     client->nodes = g_ptr_array_new_with_free_func(node_free);
+
     client->sources[0] = g_unix_signal_add(SIGINT, on_signal, client);
     client->sources[1] = g_unix_signal_add(SIGTERM, on_exit_signal, client);
     client->sources[2] = g_unix_signal_add(SIGHUP, on_exit_signal, client);
@@ -241,6 +244,7 @@ Client *client_new(const CommandOptions *options, GError **error)
     PTR_EACH (const char, target, options->targets)
         if (!add_node(client, target, error))
             return NULL;
+
     PTR_EACH (ClientNode, node, client->nodes)
         if (!await_connection(client, node, error))
             return NULL;
@@ -262,7 +266,9 @@ static ClientNode *await_node_connected(Client *client, ClientNode *node, const 
 ClientNode *client_connect_node(Client *client, const char *target, GError **error)
 {
     ClientNode *node = add_node(client, target, error);
-    return node ? await_node_connected(client, node, target, error) : NULL;
+    if (!node)
+        return NULL;
+    return await_node_connected(client, node, target, error);
 }
 
 ClientNode *client_reconnect(Client *client, const Connection *connection, const char *address,
@@ -309,6 +315,7 @@ static void add_peers_reported_by_node(Client *client, const ClientNode *reporte
         const char *name = peer.name;
         if (!*name || has_node_named(client, name) || (only && !g_str_equal(name, only)))
             continue;
+
         ClientNode *node = g_new0(ClientNode, 1);
         node->name = g_strdup(name);
         g_ptr_array_add(client->nodes, node);
@@ -317,6 +324,7 @@ static void add_peers_reported_by_node(Client *client, const ClientNode *reporte
                            "%s: dropped out of the cluster: not seen by %s", name, hello->node);
             continue;
         }
+
         const Target *origin = connection_target(reporter->connection);
         Peer *wanted = g_new0(Peer, 1);
         wanted->routes = routes_list_ways_to_reach_node(peer.json, origin);
@@ -363,6 +371,7 @@ static gboolean record_peer_connection_result(const Peer *peer)
     } else {
         failure = g_error_copy(connection_get_error(node->connection));
     }
+
     gboolean refused = wire_error_code(failure) != WIRE_ERROR_UNREACHABLE;
     gboolean may_log_in = connection_target(node->connection)->relay &&
                           peer->next_route < peer->routes->len &&
@@ -371,6 +380,7 @@ static gboolean record_peer_connection_result(const Peer *peer)
         g_error_free(failure);
         return FALSE;
     }
+
     g_clear_error(&node->error);
     node->error = failure;
     return refused;
@@ -384,6 +394,7 @@ static gboolean connect_to_other_cluster_nodes(Client *client, const char *only,
         if (!client_node_at(client, i)->error)
             add_peers_reported_by_node(client, client_node_at(client, i), only, peers);
     client->has_peers = TRUE;
+
     /* Connect to all peers in parallel, trying each peer's routes in order. */
     while (peers->len) {
         for (guint i = peers->len; i-- > 0;)
@@ -410,11 +421,13 @@ static gboolean fail_unknown_node(Client *client, const char *name, GError **err
     const Connection *first = client_connection(client, 0, error);
     if (!first)
         return FALSE;
+
     const RpcPeer *asked = connection_peer(first);
     g_autoptr(GPtrArray) names = g_ptr_array_new_with_free_func(g_free);
     JSON_EACH (peer, asked->peers)
         g_ptr_array_add(names, g_strdup(wire_get_string(peer, "name", "")));
     g_ptr_array_add(names, g_strdup(asked->node));
+
     if (!asked->peers)
         wire_error_set(error, WIRE_ERROR_NOT_FOUND,
                        "%s is not in a cluster with %s: connect to that node with -H %s",
@@ -429,10 +442,12 @@ gboolean client_select_node(Client *client, const char *name, GError **error)
 {
     if (!connect_to_other_cluster_nodes(client, name, error))
         return FALSE;
+
     for (guint i = 0; i < client->nodes->len; i++) {
         const ClientNode *node = client_node_at(client, i);
         if (g_strcmp0(node->name ? node->name : connection_name(node->connection), name) != 0)
             continue;
+
         client->excluded = client->nodes;
         client->nodes = g_ptr_array_new_with_free_func(node_free);
         g_ptr_array_add(client->nodes, g_ptr_array_steal_index(client->excluded, i));
@@ -453,6 +468,7 @@ void client_free(Client *client)
 {
     if (!client)
         return;
+
     g_ptr_array_unref(client->nodes);
     g_hash_table_unref(client->logins);
     g_clear_pointer(&client->excluded, g_ptr_array_unref);
@@ -506,6 +522,7 @@ json_t *client_call(Client *client, Connection *connection, const char *method, 
     if (!rpc)
         return wire_fail_null(error, WIRE_ERROR_UNREACHABLE, "%s is not connected",
                               connection_name(connection));
+
     Answer answer = {0};
     gint64 call =
         rpc_call(rpc, method, g_steal_pointer(&given), deadline, on_call_reply, &answer);
@@ -516,6 +533,7 @@ json_t *client_call(Client *client, Connection *connection, const char *method, 
             return NULL;
         }
     }
+
     if (answer.error)
         g_propagate_error(error, answer.error);
     return answer.result;

@@ -74,6 +74,7 @@ static int print_help(char *const *words)
         return print_and_free(help_global_options_text());
     if (g_str_equal(words[0], "all"))
         return print_and_free(help_for_noun(NULL));
+
     const Command *command = cli_find_command_or_alias(words[0], words[1]);
     if (command)
         return print_and_free(help_for_command(command));
@@ -147,11 +148,13 @@ static gboolean offer_user_ssh_keys(const WireParameter *rows, const CommandOpti
     if (!parameters_give_guest_no_login(rows, params) || options->format != OUTPUT_TABLE ||
         !isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO) || !ask_can_prompt_user())
         return TRUE;
+
     g_autoptr(json_t) files = parameter_list_public_key_files();
     const WireParameter *keys = wire_parameters_find(rows, "sshkeys");
     g_autofree char *list = wire_parameter_to_text(keys, files);
     if (json_array_size(files) == 0)
         return TRUE;
+
     g_autofree char *question = g_strdup_printf("Let your SSH keys log in (%s)? [Y/n] ", list);
     g_autofree char *answer = ask_line(question);
     if (!answer)
@@ -166,6 +169,7 @@ static gboolean choose_node(const CommandContext *cmd, GError **error)
     const char *node = cmd->command->at_node ? node_arguments(cmd->params).node : NULL;
     if (!node || client_select_node(cmd->client, node, error))
         return TRUE;
+
     if (wire_error_code(*error) != WIRE_ERROR_NOT_FOUND)
         return FALSE;
     if (g_str_equal(node, "all") && cmd->command->run == cmd_node_upgrade)
@@ -209,9 +213,13 @@ static int run_command(const Command *command, CommandOptions *options, char *co
     if (warning->len)
         cmd_print_warning("%s", warning->str);
 
+    g_autoptr(Client) client = NULL;
+    if (command->unconnected)
+        client = client_new_empty(options);
+    else
+        client = client_new(options, &error);
+
     int status = 0;
-    g_autoptr(Client) client =
-        command->unconnected ? client_new_empty(options) : client_new(options, &error);
     CommandContext cmd = {.client = client,
                           .command = command,
                           .method = command_find_rpc_method(command),
@@ -250,13 +258,16 @@ int command_run(CommandOptions *options, char *const *words)
         return print_and_free(g_strdup("gantry " GANTRY_VERSION "\n"));
     if (g_str_equal(noun, "__complete"))
         return complete_command_line(words + 1);
+
     const Command *command = cli_find_command_for_argv(words);
     if (command)
         return run_command(command, options, words + (command->verb ? 2 : 1));
+
     if (!cli_is_command_noun(noun) || (verb && *verb != '-'))
         return report_unknown_command(words);
     if (text_is_any(verb, "--help", "-h"))
         return print_and_free(help_for_noun(noun));
+
     g_autofree char *verbs = help_for_noun(noun);
     fputs(verbs, stderr);
     return EXIT_USAGE;

@@ -17,6 +17,7 @@ static void print_completion_candidate(const char *prefix, const char *word)
 {
     if (!word || !g_str_has_prefix(word, prefix))
         return;
+
     static GHashTable *offered;
     if (!offered)
         offered = g_hash_table_new(g_str_hash, g_str_equal);
@@ -80,6 +81,7 @@ static void on_completion_query_reply(const json_t *result, const GError *error,
     const char *type =
         source == &sources[WIRE_NAMES_GUEST] ? query->command->type : source->type;
     query->done = TRUE;
+
     JSON_EACH (object, json_object_get(result, query->member)) {
         if (type && strcmp(wire_get_string(object, "type", ""), type) != 0)
             continue;
@@ -121,12 +123,14 @@ static void complete_object_names(CompletionQuery query, WireNames names, const 
     query.member = query.source->member ? query.source->member : parameter;
     if (!target || !query.source->method)
         return;
+
     guint timer = g_timeout_add(COMPLETE_DEADLINE, on_timeout, &query);
     const ConnectionOptions options = {
         .ssh_config = query.options->ssh_config, .once = TRUE, .unattended = TRUE};
     Connection *connection = connection_new(target, &options, &events, &query);
     while (!query.done)
         g_main_context_iteration(NULL, TRUE);
+
     g_source_remove(timer);
     connection_close(connection);
 }
@@ -159,6 +163,7 @@ static void complete_options(const char *prefix, const Command *command)
         g_autofree char *option = g_strconcat("--", p->name, NULL);
         print_completion_candidate(prefix, g_strdelimit(option, "_", '-'));
     }
+
     if (command_can_detach(command))
         print_completion_candidate(prefix, "--no-wait");
     print_completion_candidate(prefix, "--json");
@@ -171,10 +176,12 @@ static void print_value_completions(CompletionQuery query, const WireParameter *
 {
     SPLIT_EACH (choice, p->type == WIRE_TYPE_BOOLEAN ? "on|off" : p->choices, "|")
         print_completion_candidate(query.prefix, choice);
+
     g_autoptr(json_t) files =
         p->names == WIRE_NAMES_FILE ? parameter_complete_path(query.prefix) : NULL;
     JSON_EACH (file, files)
         print_if_shell_safe(&query, file);
+
     WireNames names = wire_parameter_get_object_kind(p);
     if (names == WIRE_NAMES_GUEST && query.command->several && strchr(query.prefix, ':')) {
         names = g_str_has_prefix(query.prefix, GUESTS_TAG) ? WIRE_NAMES_TAG : WIRE_NAMES_POOL;
@@ -200,6 +207,7 @@ static void complete_command_args(const CommandOptions *options, GPtrArray *word
     guint count = 0; /* number of arguments before the word being completed */
     if (!command)
         return;
+
     for (guint i = command->verb ? 2 : 1; i + 1 < words->len; i++) {
         const char *word = words->pdata[i];
         /* bash splits --option=value into three words, and --option= into two. */
@@ -209,12 +217,14 @@ static void complete_command_args(const CommandOptions *options, GPtrArray *word
             query.first = word;
         option = find_option(command, word);
     }
+
     if (g_str_equal(query.prefix, "="))
         query.prefix = "";
     if (*query.prefix == '-') {
         complete_options(query.prefix, command);
         return;
     }
+
     guint place = 0;
     for (const WireParameter *p = command->parameters; !option && p->name; p++) {
         gboolean repeats =
@@ -225,6 +235,7 @@ static void complete_command_args(const CommandOptions *options, GPtrArray *word
             (place++ == count || (place <= count && (repeats || command->several))))
             print_value_completions(query, p);
     }
+
     if (!option && command->optional && count == place)
         option = wire_parameters_find(command->parameters, command->optional);
     if (option)
@@ -236,6 +247,7 @@ int complete_command_line(char *const *words)
     g_autoptr(GPtrArray) targets = g_ptr_array_new();
     g_autoptr(GPtrArray) plain = g_ptr_array_new();
     CommandOptions options = {.targets = targets};
+
     for (; *words; words++) {
         char *equals = g_str_has_prefix(*words, "--") ? strchr(*words, '=') : NULL;
         g_autofree char *name = g_strndup(*words, strcspn(*words, equals ? "=" : ""));
@@ -247,6 +259,7 @@ int complete_command_line(char *const *words)
             g_ptr_array_add(plain, *words);
             continue;
         }
+
         /* bash splits --option=value into three words. */
         if (!equals && words[2] && g_str_equal(words[1], "="))
             words++;
@@ -258,6 +271,7 @@ int complete_command_line(char *const *words)
         if (config)
             options.ssh_config = value;
     }
+
     if (plain->len > 1 && g_str_equal(plain->pdata[0], "help"))
         g_ptr_array_remove_index(plain, 0);
     if (plain->len == 0)

@@ -93,6 +93,7 @@ gboolean cmd_print_result(const CommandContext *cmd, const json_t *value)
         return TRUE;
     if (!table && cmd->results)
         return json_array_append(cmd->results, (json_t *)(gintptr)value) == 0;
+
     if (cmd->options->format == OUTPUT_YAML)
         text = output_format_yaml(value);
     else if (table && json_is_array(value) && cmd->command->columns)
@@ -191,17 +192,21 @@ json_t *cmd_call_method(const CommandContext *cmd, Connection **connection, GErr
 
 int cmd_open_stream(Connection *connection, const json_t *answer, GError **error)
 {
-    return answer ? connection_open_stream(
-                        connection, WIRE_OR(stream_wait_params(answer), stream, ""), error)
-                  : -1;
+    if (!answer)
+        return -1;
+
+    const StreamWaitParams opened = stream_wait_params(answer);
+    return connection_open_stream(connection, WIRE_OR(opened, stream, ""), error);
 }
 
 json_t *cmd_await_stream_end(const CommandContext *cmd, Connection *connection,
                              const json_t *answer, GError **error)
 {
-    StreamWaitParams params = {.stream = WIRE_OR(stream_wait_params(answer), stream, "")};
+    const StreamWaitParams opened = stream_wait_params(answer);
+    StreamWaitParams params = {.stream = WIRE_OR(opened, stream, "")};
     g_autoptr(json_t) ended =
         cmd_send_rpc(cmd, connection, "stream.wait", stream_wait_params_json(&params), error);
+
     const StreamWaitResult end = stream_wait_result(ended);
     if (!end.error || end.given.exit)
         return g_steal_pointer(&ended);

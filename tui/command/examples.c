@@ -322,6 +322,7 @@ GStrv help_examples(const Command *command)
                     *arguments = help_positional_synopsis(command);
     g_autofree char *start = command->type ? g_strdup_printf("guest %s ", command->verb)
                                            : g_strconcat(name, " ", NULL);
+
     gboolean any = FALSE;
     for (size_t i = 0; i < G_N_ELEMENTS(examples); i++) {
         if (!g_str_has_prefix(examples[i], start))
@@ -334,11 +335,13 @@ GStrv help_examples(const Command *command)
             command->type && (g_str_has_prefix(rest, "vm ") || g_str_has_prefix(rest, "ct "));
         if (typed && !g_str_has_prefix(rest, command->type))
             continue;
+
         g_autofree char *line =
             g_strconcat(name, " ", rest + (typed ? strlen("vm ") : 0), NULL);
         g_strv_builder_add(found, line);
         any = TRUE;
     }
+
     if (!any && (!*arguments || *arguments == '['))
         g_strv_builder_add(found, name);
     return g_strv_builder_end(found);

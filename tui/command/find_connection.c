@@ -24,6 +24,7 @@ static Connection *find_node_owning_named_object(const CommandContext *cmd,
         look_up = "guest.show";
     else if (parameter->type == WIRE_TYPE_TASK)
         look_up = "task.show";
+
     const json_t *name = json_object_get(cmd->params, parameter->name);
     g_autoptr(GError) worst = NULL;
     Connection *found = NULL;
@@ -43,6 +44,7 @@ static Connection *find_node_owning_named_object(const CommandContext *cmd,
                 connection_name(node->connection), json_string_value(name));
         if (result)
             found = node->connection;
+
         /* Prefer any other error to "not found". */
         if (failure && (!worst || (wire_error_code(worst) == WIRE_ERROR_NOT_FOUND &&
                                    wire_error_code(failure) != WIRE_ERROR_NOT_FOUND))) {
@@ -50,7 +52,10 @@ static Connection *find_node_owning_named_object(const CommandContext *cmd,
             worst = g_steal_pointer(&failure);
         }
     }
-    return found ? found : wire_pass_null(error, &worst);
+
+    if (!found)
+        return wire_pass_null(error, &worst);
+    return found;
 }
 
 /* Returns whether connecting to the node failed. That error must then be reported, and no other
@@ -97,12 +102,15 @@ static Connection *find_owning_node_in_cluster(const CommandContext *cmd,
     }
     if (found)
         return found;
+
     WireErrorCode code = wire_error_code(failure);
     if (parameter->type == WIRE_TYPE_GUEST &&
         (code == WIRE_ERROR_NOT_FOUND || code == WIRE_ERROR_UNREACHABLE))
         found = find_node_with_guest_record(
             cmd, wire_get_string(cmd->params, parameter->name, NULL));
-    return found ? found : wire_pass_null(error, &failure);
+    if (!found)
+        return wire_pass_null(error, &failure);
+    return found;
 }
 
 static gboolean is_in_cluster(const CommandContext *cmd)
@@ -115,6 +123,7 @@ Connection *cmd_find_connection(const CommandContext *cmd, GError **error)
 {
     if (cmd->connection)
         return cmd->connection;
+
     const WireParameter *parameter = find_param_naming_target_object(cmd);
     gboolean named = parameter && json_object_get(cmd->params, parameter->name) &&
                      !(cmd->command->takes_over && client_node_count(cmd->client) == 1);
@@ -122,6 +131,7 @@ Connection *cmd_find_connection(const CommandContext *cmd, GError **error)
         return find_owning_node_in_cluster(cmd, parameter, error);
     if (named && client_node_count(cmd->client) > 1)
         return find_node_owning_named_object(cmd, parameter, error);
+
     if (client_node_count(cmd->client) > 1)
         return wire_fail_null(error, WIRE_ERROR_PARAMS,
                               "this command works on one node: use -H only once");

@@ -68,6 +68,7 @@ static void append_term_and_explanation(GString *text, const char *term, int col
         g_string_append_c(text, '\n');
         used = 0;
     }
+
     for (char **line = lines; *line; line++, used = 0)
         g_string_append_printf(text, "%*s%s\n", column - used, "", *line);
 }
@@ -115,6 +116,7 @@ static void append_command_group_usage(GString *text, const Command *first)
         append_term_and_explanation(text, "", 2, first->help);
         return;
     }
+
     g_string_append_printf(text, "usage: gantry %s VERB [ARGUMENTS]\n\n", noun);
     for (const char *const *verb = spelling_common_verbs; *verb; verb++) {
         const Command *command = cli_find_command_or_alias(noun, *verb);
@@ -129,6 +131,7 @@ static void append_command_group_usage(GString *text, const Command *first)
         else
             append_term_and_explanation(text, term, VERB_COLUMN, same);
     }
+
     for (size_t i = 0;
          (first->type || g_str_equal(noun, "guest")) && i < G_N_ELEMENTS(verb_groups); i++)
         append_help_for_matching_verbs(text, noun, verb_groups[i][0], verb_groups[i][1], shown);
@@ -136,6 +139,7 @@ static void append_command_group_usage(GString *text, const Command *first)
     const Command *alone = command_find(noun, NULL);
     if (alone)
         append_subcommand_help(text, "METHOD", alone, shown);
+
     if (g_str_equal(noun, "image"))
         g_string_append(text, "\nAn image is what a guest is made from: a VM's disk (--image), "
                               "an ISO (--iso) or\na container's template (--template). rm "
@@ -149,6 +153,7 @@ char *help_for_noun(const char *noun)
     for (const Command *c = command_table(); c->noun; last = c->noun, c++) {
         if (strcmp(c->noun, last) == 0 || (noun ? strcmp(c->noun, noun) != 0 : c->type != NULL))
             continue;
+
         g_string_append(text, text->len ? "\n" : "");
         append_command_group_usage(text, c);
     }
@@ -199,6 +204,7 @@ static char *value_placeholder(const WireParameter *p)
             return g_strdup(value_names[i][0]);
     if (p->type == WIRE_TYPE_INTEGER)
         return p->unit ? name_to_metavar(p->unit) : g_strdup("N");
+
     const char *word = strrchr(p->name, '_');
     return name_to_metavar(names != WIRE_NAMES_NOTHING && names <= WIRE_NAMES_FILE
                                ? wire_object_kind_display_name(names)
@@ -222,6 +228,7 @@ char *help_positional_synopsis(const Command *command)
         if (arguments_is_positional(p))
             text_append_item(text, " ", "%s%s", name, many ? "..." : "");
     }
+
     if (command->optional) {
         g_autofree char *name =
             value_placeholder(wire_parameters_find(command->parameters, command->optional));
@@ -259,6 +266,7 @@ char *help_for_parameter(const Command *command, const WireParameter *p)
     else if (p->when && g_str_has_prefix(p->when, "type=") && !command->type)
         g_string_append(text,
                         g_str_equal(p->when, "type=vm") ? "; VMs only" : "; containers only");
+
     /* A set command leaves omitted options unchanged, so it has no defaults. */
     gboolean fills = !p->required && !(command->verb && g_str_has_suffix(command->verb, "set"));
     if (stated)
@@ -281,6 +289,7 @@ static void append_parameter(GString *text, const Command *command, const WirePa
     g_autofree char *value = help_format_value_placeholder(p),
                     *argument = name_to_metavar(p->name);
     g_autofree char *option = g_strdelimit(g_strdup(p->name), "_", '-');
+
     g_autoptr(GString) term = g_string_new("  ");
     if (arguments_get_short_option(p))
         g_string_append_printf(term, "-%c, ", arguments_get_short_option(p));
@@ -291,6 +300,7 @@ static void append_parameter(GString *text, const Command *command, const WirePa
                                g_strcmp0(p->initial, "true") == 0 ? "[=no]" : "");
     else
         g_string_append_printf(term, "--%s %s", option, value);
+
     append_term_and_explanation(text, term->str, OPTION_COLUMN, explanation);
 }
 
@@ -299,6 +309,7 @@ static GPtrArray *get_help_heading_per_parameter(const Command *command)
 {
     GPtrArray *headings = g_ptr_array_new_with_free_func(g_free);
     const char *page = OPTIONS;
+
     for (const WireParameter *p = command->parameters; p->name; p++) {
         page = p->page ? p->page : page;
         const char *heading = p->label ? page : OPTIONS;
@@ -319,6 +330,7 @@ static void append_parameter_group(GString *text, const Command *command,
     for (guint i = 0; i < headings->len; i++) {
         if (!g_str_equal(headings->pdata[i], heading))
             continue;
+
         if (!begun)
             g_string_append_printf(text, "\n%s:\n", heading);
         begun = TRUE;
@@ -334,6 +346,7 @@ char *help_for_command(const Command *command)
     g_autofree char *summary = g_strconcat(command->help, ".", NULL);
     g_autoptr(GPtrArray) headings = get_help_heading_per_parameter(command);
     g_auto(GStrv) examples = help_examples(command);
+
     GString *text = g_string_new(NULL);
     g_string_append_printf(text, "usage: gantry %s %s%s[OPTIONS]\n\n", name, arguments,
                            *arguments ? " " : "");
@@ -341,6 +354,7 @@ char *help_for_command(const Command *command)
     append_term_and_explanation(text, "", 0, summary);
     if (method)
         g_string_append_printf(text, "Needs the role %s.\n", wire_role_name(method->role));
+
     append_parameter_group(text, command, headings, "Arguments");
     for (guint i = 0, first = 0; i < headings->len; i++)
         if (g_ptr_array_find_with_equal_func(headings, headings->pdata[i], g_str_equal,
@@ -348,12 +362,14 @@ char *help_for_command(const Command *command)
             first == i && !arguments_is_positional(&command->parameters[i]) &&
             !g_str_equal(headings->pdata[i], COMMON))
             append_parameter_group(text, command, headings, headings->pdata[i]);
+
     g_string_append(text, "\n" COMMON ":\n");
     append_parameter_group(text, command, headings, COMMON);
     if (command_can_detach(command))
         append_term_and_explanation(text, "  --no-wait", OPTION_COLUMN,
                                     "print the task's identifier, do not wait");
     append_term_and_explanation(text, "  --json", OPTION_COLUMN, "print the result as JSON");
+
     for (char **example = examples; *example; example++)
         g_string_append_printf(text, "%s  gantry %s\n",
                                example == examples ? "\nExample:\n" : "", *example);

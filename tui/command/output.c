@@ -80,6 +80,7 @@ static char *format_number(WireFormat as, const json_t *value)
         g_autoptr(GDateTime) when = g_date_time_new_from_unix_local((gint64)number);
         return when && number > 0 ? g_date_time_format(when, "%F %T") : g_strdup("-");
     }
+
     if (as == AS_SINCE)
         number = MAX((double)g_get_real_time() / G_USEC_PER_SEC - number, 0);
     if (as == AS_BYTES)
@@ -106,12 +107,14 @@ char *output_format_cell(const CommandColumn *column, const json_t *value)
         return format_number(column ? column->as : AS_TEXT, value);
     if (json_is_boolean(value))
         return g_strdup(json_is_true(value) ? "yes" : "no");
+
     if (json_is_string(value))
         raw = g_strdup(json_string_value(value));
     else if (json_is_array(value))
         raw = join_strings(value);
     else
         raw = json_dumps(value, JSON_COMPACT);
+
     g_strdelimit(raw, "\n\t", ' ');
     g_autofree char *clean = text_sanitize(raw);
     return g_strdup(*clean ? clean : "-");
@@ -122,6 +125,7 @@ static char *format_task_parameters(const json_t *row)
     g_autoptr(json_t) params = task_text_get_rpc_params(row);
     if (!json_is_object(params))
         return NULL;
+
     static const WireParameter plain = {.type = WIRE_TYPE_STRING};
     const WireMethod *method = wire_method_find(wire_get_string(row, "method", ""));
     GString *text = g_string_new(NULL);
@@ -146,6 +150,7 @@ static char *format_row_cell(const CommandColumn *column, const json_t *row,
     else if (column->as == AS_USE && content)
         text = g_strdup_printf("%s create --%s", g_str_equal(content, "template") ? "ct" : "vm",
                                g_str_equal(content, "import") ? "image" : content);
+
     g_autoptr(json_t) made = text ? wire_json_string_new(text) : NULL;
     return output_format_cell(column, made ? made : value);
 }
@@ -233,6 +238,7 @@ static void grid_shrink_to_width(Grid *grid, int max_width)
     size_t taken = 0, longer = 0;
     for (size_t c = 0; c < grid->columns; c++)
         total += grid->widths[c] + 2;
+
     while (total > max_width) {
         size_t best = grid->columns, best_longer = 0;
         int saved = 0;
@@ -248,6 +254,7 @@ static void grid_shrink_to_width(Grid *grid, int max_width)
         }
         if (!saved)
             return;
+
         grid->widths[best] -= saved;
         total -= saved;
         taken += best_longer;
@@ -264,6 +271,7 @@ char *output_format_table(const CommandColumn *columns, const json_t *rows)
 {
     Grid grid = grid_from_rows(columns, rows);
     grid_shrink_to_width(&grid, output_terminal_width(STDOUT_FILENO, G_MAXINT));
+
     GString *text = g_string_new(NULL);
     for (size_t r = 0; r < grid.rows; r++) {
         for (size_t c = 0; c < grid.columns; c++) {
@@ -275,6 +283,7 @@ char *output_format_table(const CommandColumn *columns, const json_t *rows)
         }
         g_string_append_c(text, '\n');
     }
+
     table_grid_clear(&grid);
     return g_string_free(text, FALSE);
 }
@@ -315,12 +324,14 @@ static CommandColumn column_format_for_field(ObjectKind kind, const char *key,
                  {"bytes/s", "/s", AS_RATE},
                  {"percent", "%", AS_PERCENT},
                  {"s since 1970", "", AS_WHEN}};
+
     CommandColumn column = {.key = key, .heading = key};
     g_autofree char *word = g_strdup_printf(" %s ", key);
     *suffix = "";
     for (size_t i = 0; i < G_N_ELEMENTS(detail_units); i++)
         if (strstr(detail_units[i].keys, word))
             column.as = detail_units[i].as;
+
     /* An MTU is shown as a plain number, such as 1500. */
     for (const ObjectField *f = object_kind_fields(kind); f && f->name; f++)
         for (size_t i = 0; g_str_equal(f->name, key) && i < G_N_ELEMENTS(units); i++)
@@ -364,9 +375,11 @@ static void append_rows_as_text_table(GString *text, ObjectKind kind, const char
     CommandColumn columns[COLUMNS_MAX + 1] = {0};
     g_autoptr(GPtrArray) headings = g_ptr_array_new_with_free_func(g_free);
     size_t count = 0;
+
     g_autoptr(json_t) keys = json_object();
     JSON_EACH (row, rows)
         (void)json_object_update_missing(keys, row);
+
     JSON_MEMBERS (key, value, keys) {
         if (count == COLUMNS_MAX)
             break;
@@ -377,6 +390,7 @@ static void append_rows_as_text_table(GString *text, ObjectKind kind, const char
         g_ptr_array_add(headings, g_strconcat(upper, suffix, NULL));
         columns[count++].heading = headings->pdata[headings->len - 1];
     }
+
     g_autofree char *table = output_format_table(columns, rows);
     g_string_append_printf(text, "\n%s\n%s", title, table);
 }
@@ -407,6 +421,7 @@ static void append_object_fields(Walk *self, const char *prefix,
         g_autofree char *name = text_sanitize(raw);
         if (is_omitted_from_text_output(self->kind, key, value))
             continue;
+
         if (json_is_object(value)) {
             g_autofree char *inner = g_strconcat(name, ".", NULL);
             append_object_fields(self, inner, value);
@@ -441,6 +456,7 @@ static json_t *tabulate_history(History history)
             json_object_set(json_array_get(rows, i), name, json_array_get(values, i));
         }
     }
+
     return json_pack("{s:O*,s:o}", "span", history.span, "history", rows);
 }
 
@@ -530,6 +546,7 @@ char *output_format_yaml(const json_t *value)
     yaml_emitter_set_output(&emitter, append_yaml, text);
     yaml_emitter_set_unicode(&emitter, 1);
     yaml_emitter_set_width(&emitter, -1);
+
     (void)yaml_stream_start_event_initialize(&event, YAML_UTF8_ENCODING);
     (void)yaml_emitter_emit(&emitter, &event);
     (void)yaml_document_start_event_initialize(&event, NULL, NULL, NULL, 1);
@@ -539,6 +556,7 @@ char *output_format_yaml(const json_t *value)
     (void)yaml_emitter_emit(&emitter, &event);
     (void)yaml_stream_end_event_initialize(&event);
     (void)yaml_emitter_emit(&emitter, &event);
+
     yaml_emitter_delete(&emitter);
     return g_string_free(text, FALSE);
 }

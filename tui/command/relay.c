@@ -41,11 +41,13 @@ static Relayed *start_file_relay_server(const CommandContext *cmd, Connection *c
     g_autoptr(Relayed) relayed = g_new(Relayed, 1);
     *relayed = (Relayed){cmd, connection};
     relayed->relay = relay_server_new(connection, source, &events, relayed);
+
     while (!relayed->setup_done)
         if (!client_iterate_main_loop(cmd->client, error))
             return NULL;
-    return relayed->failure ? wire_pass_null(error, &relayed->failure)
-                            : g_steal_pointer(&relayed);
+    if (relayed->failure)
+        return wire_pass_null(error, &relayed->failure);
+    return g_steal_pointer(&relayed);
 }
 
 Relayed *file_relay_serve_local_file(const CommandContext *cmd, Connection *connection,
@@ -63,6 +65,7 @@ Relayed *file_relay_start_for_ssh_source(const CommandContext *cmd, Connection *
         return NULL;
     if (!host->host)
         return wire_fail_null(error, WIRE_ERROR_PARAMS, "\"%s\" is not an SSH target", target);
+
     const RelaySource source = {NULL, host, cmd->options->ssh_config, !ask_can_prompt_user()};
     return start_file_relay_server(cmd, connection, &source, error);
 }
@@ -93,6 +96,7 @@ static gboolean reconnect_node(const Relayed *relayed)
     const gint64 end = g_get_monotonic_time() + (gint64)RECONNECT_TIMEOUT * G_USEC_PER_SEC;
     cmd_print_notice("the connection to %s is lost; the import resumes when it is back",
                      connection_name(connection));
+
     while (!connection_get_rpc_client(connection)) {
         if (connection_state(connection) == CONNECTION_REFUSED) {
             if (wire_error_code(connection_get_error(connection)) != WIRE_ERROR_UNREACHABLE)
@@ -114,6 +118,7 @@ gboolean file_relay_follow_task_with_retry(Relayed *relayed, const char *task, j
         if (cmd_follow_task(relayed->cmd, relayed->connection, task, ended, &failure))
             return TRUE;
     } while (wire_error_code(failure) == WIRE_ERROR_UNREACHABLE && reconnect_node(relayed));
+
     g_autofree char *aftermath = relay_server_format_guest_shutdowns(relayed->relay);
     if (!*ended)
         cmd_print_notice("the node cannot read the source data unless this command is running: "

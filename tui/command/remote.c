@@ -74,10 +74,12 @@ Remote *remote_shell_open(Client *client, const char *target, const CommandOptio
         return NULL;
     if (!parsed->host)
         return wire_fail_null(error, WIRE_ERROR_PARAMS, "\"%s\" is not an SSH target", target);
+
     g_autoptr(Remote) self = g_new0(Remote, 1);
     *self = (Remote){.client = client, .name = g_strdup(target), .output = g_string_new(NULL)};
     self->tunnel = tunnel_new(parsed, options->ssh_config, -1, NULL, !ask_can_prompt_user(),
                               &events, self);
+
     while (!self->ready && !self->failure)
         if (!client_iterate_main_loop(client, error))
             return NULL;
@@ -91,6 +93,7 @@ void remote_shell_close(Remote *self)
 {
     if (!self)
         return;
+
     tunnel_close(self->tunnel);
     g_clear_error(&self->failure);
     g_string_free(self->output, TRUE);
@@ -106,6 +109,7 @@ static gboolean on_output(int fd, GIOCondition condition, gpointer user)
     ssize_t size = read(fd, piece, sizeof piece);
     if (size < 0 && (errno == EAGAIN || errno == EINTR))
         return G_SOURCE_CONTINUE;
+
     if (size > 0)
         g_string_append_len(self->output, piece, size);
     self->closed = size <= 0 || self->output->len > REMOTE_OUTPUT_MAX;
@@ -138,17 +142,25 @@ char *remote_shell_run_command(Remote *self, const char *command, const char *in
     if (fd < 0)
         return wire_fail_null(error, WIRE_ERROR_FAILED, "%s: can't run a command", self->name);
     guint source = g_unix_fd_add(fd, G_IO_IN | G_IO_HUP | G_IO_ERR, on_output, self);
+
     /* Writing cannot block: the input is a certificate, which fits in the socket's buffer. */
-    gboolean ok = !input || io_write_text(fd, input) ||
-                  wire_fail_errno(error, WIRE_ERROR_FAILED,
-                                  "%s: cannot send the command's input", self->name);
-    if (ok)
-        (void)shutdown(fd, SHUT_WR);
+    if (input && !io_write_text(fd, input)) {
+        wire_error_set_errno(error, WIRE_ERROR_FAILED, "%s: cannot send the command's input",
+                             self->name);
+        g_source_remove(source);
+        return NULL;
+    }
+    (void)shutdown(fd, SHUT_WR);
+
     /* Stop waiting at the output limit: the rest is not read, so the command may never exit. */
+    gboolean ok = TRUE;
     while (ok && !self->failure && !(self->ended && self->closed) &&
            self->output->len <= REMOTE_OUTPUT_MAX)
         ok = client_iterate_main_loop(self->client, error);
     if (!self->closed)
         g_source_remove(source);
-    return ok ? get_remote_command_output(self, error) : NULL;
+    if (!ok)
+        return NULL;
+
+    return get_remote_command_output(self, error);
 }

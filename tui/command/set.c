@@ -36,12 +36,15 @@ static gboolean configure_guest(const CommandContext *cmd, Connection *connectio
         cmd_call_with_command_params(cmd, connection, "guest.fields", error);
     if (!shown)
         return FALSE;
-    print_changed_settings(method, guest_fields_result(shown).fields, params);
-    GuestConfigureParams seen = {.digest = guest_fields_result(shown).digest};
+
+    const GuestFieldsResult present = guest_fields_result(shown);
+    print_changed_settings(method, present.fields, params);
+    GuestConfigureParams seen = {.digest = present.digest};
     if (isatty(STDIN_FILENO))
         (void)json_object_update_missing_new(params, guest_configure_params_json(&seen));
     if (isatty(STDIN_FILENO) && !cmd_ask_yes_no(cmd, "Change it? [y/N] ", 0))
         return wire_fail(error, WIRE_ERROR_CANCELLED, "nothing was changed");
+
     g_autoptr(json_t) reply =
         cmd_send_rpc(cmd, connection, method->name, json_incref(params), error);
     return cmd_await_and_print_result(cmd, connection, reply, error);
@@ -53,12 +56,14 @@ gboolean cmd_guest_set(const CommandContext *cmd, GError **error)
     g_autoptr(json_t) metadata = cmd_params_for_method(cmd, cmd->method);
     g_autoptr(json_t) fields = cmd_params_for_method(cmd, hardware);
     gboolean configures = json_object_size(fields) > 1;
+
     Connection *connection = cmd_find_connection(cmd, error);
     if (!connection ||
         (configures && !configure_guest(cmd, connection, hardware, fields, error)))
         return FALSE;
     if (configures && json_object_size(metadata) == 1)
         return TRUE;
+
     g_autoptr(json_t) done =
         cmd_call_with_command_params(cmd, connection, cmd->method->name, error);
     return done && (configures || cmd_await_and_print_result(cmd, connection, done, error));
@@ -76,6 +81,7 @@ static gboolean call_method_with_merged_settings(const CommandContext *cmd,
         if (valid && !row->secret && !json_object_get(params, row->name))
             json_object_set(params, row->name, value);
     }
+
     CommandContext again = *cmd;
     again.params = params;
     return cmd_run_method(&again, error);
@@ -85,9 +91,12 @@ gboolean cmd_modify_object_settings(const CommandContext *cmd, GError **error)
 {
     const char *name = wire_get_string(cmd->params, cmd->command->parameters->name, NULL);
     g_autoptr(json_t) rows = cmd_find_rows_by_name(cmd, name, error);
-    return json_array_size(rows) > 0
-               ? call_method_with_merged_settings(cmd, json_array_get(rows, 0), error)
-               : rows != NULL;
+    if (!rows)
+        return FALSE;
+    if (json_array_size(rows) == 0)
+        return TRUE;
+
+    return call_method_with_merged_settings(cmd, json_array_get(rows, 0), error);
 }
 
 gboolean cmd_storage_set(const CommandContext *cmd, GError **error)
@@ -102,11 +111,16 @@ gboolean cmd_storage_set(const CommandContext *cmd, GError **error)
 /* The user names an image as STORAGE:FILE, so look up the volume: its name has a directory. */
 gboolean cmd_image_remove(const CommandContext *cmd, GError **error)
 {
-    Connection *connection =
-        cmd_confirm_by_typing_name(cmd, error) ? cmd_find_connection(cmd, error) : NULL;
-    VolumeDeleteParams params = volume_delete_params(cmd->params);
+    if (!cmd_confirm_by_typing_name(cmd, error))
+        return FALSE;
+
+    Connection *connection = cmd_find_connection(cmd, error);
     g_autoptr(json_t) listed =
         cmd_send_rpc(cmd, connection, "volume.list", json_object(), error);
+    if (!listed)
+        return FALSE;
+
+    VolumeDeleteParams params = volume_delete_params(cmd->params);
     WIRE_EACH (volume_item, volume, volume_list_result(listed).volumes) {
         const char *id = volume.volume, *file = strrchr(id, '/');
         g_autofree char *image =
@@ -115,8 +129,8 @@ gboolean cmd_image_remove(const CommandContext *cmd, GError **error)
             g_str_equal(image, params.confirm))
             params.volume = params.confirm = id;
     }
-    g_autoptr(json_t) reply = listed ? cmd_send_rpc(cmd, connection, cmd->method->name,
-                                                    volume_delete_params_json(&params), error)
-                                     : NULL;
+
+    g_autoptr(json_t) reply = cmd_send_rpc(cmd, connection, cmd->method->name,
+                                           volume_delete_params_json(&params), error);
     return cmd_await_and_print_result(cmd, connection, reply, error);
 }

@@ -155,7 +155,8 @@ static void print_list_notices(const CommandContext *cmd, const json_t *result,
 {
     json_t *rows = json_object_get(result, cmd->command->key);
     /* backup_list_result() also reads volume lists, which have the same members. */
-    g_autofree char *hint = wire_text_sanitize(backup_list_result(result).hint, -1, FALSE);
+    const BackupListResult list = backup_list_result(result);
+    g_autofree char *hint = wire_text_sanitize(list.hint, -1, FALSE);
     const char *filter = "";
     if (volume_list_params(cmd->params).unused)
         filter = "unused ";
@@ -165,7 +166,7 @@ static void print_list_notices(const CommandContext *cmd, const json_t *result,
     if (!json_array_size(rows) && cmd_is_human_output(cmd))
         cmd_print_notice("%s has no %s%s%s%s", node, filter, cmd->command->key,
                          *hint ? "; " : "", hint);
-    JSON_MEMBERS (storage, reason, backup_list_result(result).silent) {
+    JSON_MEMBERS (storage, reason, list.silent) {
         g_autofree char *cause = output_format_cell(NULL, reason);
         if (cmd_is_human_output(cmd))
             cmd_print_warning("%s could not list storage %s: %s", node, storage, cause);
@@ -221,9 +222,11 @@ static void request_only_displayed_fields(const CommandContext *cmd)
         !client_supports_protocol_minor(
             cmd->client, WIRE_PROTOCOL_MINOR)) /* older agents reject unknown columns */
         return;
+
     g_autoptr(json_t) keys = json_array();
     for (const CommandColumn *column = cmd->command->columns; column->key; column++)
         json_array_append_new(keys, json_string(column->key));
+
     /* Request rows as arrays only without --fields, since the user's field order may differ
      * from the order of the columns. */
     params.rows = !params.given.fields;
@@ -260,25 +263,27 @@ gboolean cmd_list_rows_from_given_nodes(const CommandContext *cmd, GError **erro
     GroupArguments groups = group_arguments(cmd->params);
     gboolean filters = cmd->command->object == OBJECT_GUEST &&
                        (cmd->command->type || groups.given.tag || groups.given.pool);
-    if (filters &&
-        (guest_list_params(cmd->params).given.fields || guest_list_params(cmd->params).rows))
+    const GuestListParams params = guest_list_params(cmd->params);
+    if (filters && (params.given.fields || params.rows))
         return wire_fail(error, WIRE_ERROR_PARAMS,
                          "--fields and --rows cannot be combined with a tag or a pool");
+
     if (!filters) /* must follow connecting, since it needs every node's protocol version */
         request_only_displayed_fields(cmd);
     g_autoptr(json_t) rows = cmd_query_all_nodes(cmd);
     for (size_t i = json_array_size(rows); filters && i-- > 0;)
         if (!guests_match_filter(cmd, json_array_get(rows, i)))
             json_array_remove(rows, i);
+
     return (json_array_size(rows) == 0 && *cmd->status != 0) || cmd_print_result(cmd, rows);
 }
 
 static void mark_backups_of_earlier_guests(json_t *rows)
 {
-    JSON_EACH (row, rows)
-        if (backup_item(row).earlier_guest)
-            json_object_set_new(row, "name",
-                                json_sprintf("%s (earlier guest)", backup_item(row).name));
+    WIRE_EACH (backup_item, backup, rows)
+        if (backup.earlier_guest)
+            json_object_set_new(backup.json, "name",
+                                json_sprintf("%s (earlier guest)", backup.name));
 }
 
 gboolean cmd_list_from_all_members(const CommandContext *cmd, GError **error)
@@ -302,6 +307,7 @@ json_t *cmd_find_rows_by_name(const CommandContext *cmd, const char *name, GErro
     CommandContext list = {cmd->client, command_find(cmd->command->noun, "ls"),
                            .options = &options, .params = none, .status = cmd->status};
     list.method = command_find_rpc_method(list.command);
+
     if (list.command->run == cmd_list_from_all_members &&
         !client_connect_other_nodes(cmd->client, error))
         return NULL;
@@ -314,6 +320,7 @@ json_t *cmd_find_rows_by_name(const CommandContext *cmd, const char *name, GErro
     }
     if (json_array_size(found) > 0 || *cmd->status != 0)
         return g_steal_pointer(&found);
+
     wire_error_set(error, WIRE_ERROR_NOT_FOUND,
                    "'%s' is not among the %s that gantry %s ls lists", name, list.command->key,
                    cmd->command->noun);
@@ -354,6 +361,7 @@ gboolean cmd_show(const CommandContext *cmd, GError **error)
         return cmd_is_human_output(cmd) ? print_each_json_object(cmd, all)
                                         : cmd_print_result(cmd, all);
     }
+
     g_autoptr(json_t) result = cmd_call_method(cmd, NULL, error);
     if (!result)
         return FALSE;
@@ -383,6 +391,7 @@ gboolean cmd_call_and_print_text(const CommandContext *cmd, GError **error)
         return FALSE;
     if (!cmd_is_human_output(cmd))
         return cmd_print_result(cmd, result);
+
     const json_t *value = json_object_get(result, cmd->command->key);
     g_autofree char *object = json_is_object(value) ? json_dumps(value, JSON_INDENT(2)) : NULL;
     g_autoptr(GString) text = g_string_new(object ? object : json_string_value(value));
@@ -400,6 +409,7 @@ gboolean cmd_audit(const CommandContext *cmd, GError **error)
 {
     if (!client_connect_other_nodes(cmd->client, error))
         return FALSE;
+
     g_autoptr(json_t) logs = json_object();
     g_autoptr(GPtrArray) failures =
         g_ptr_array_new_with_free_func((GDestroyNotify)g_error_free);
@@ -414,6 +424,7 @@ gboolean cmd_audit(const CommandContext *cmd, GError **error)
         else
             g_ptr_array_add(failures, failure);
     }
+
     if (json_object_size(logs) == 0 && failures->len > 0) {
         g_propagate_error(error, g_ptr_array_steal_index(failures, 0));
         return FALSE;
@@ -422,8 +433,10 @@ gboolean cmd_audit(const CommandContext *cmd, GError **error)
         cmd_print_notice(
             "gantry: %s; for that node, only entries in the cluster store are listed",
             failure->message);
-    g_autoptr(json_t) entries = audit_logs_merge(
-        logs, (size_t)WIRE_OR(audit_list_params(cmd->params), limit, AUDIT_ENTRIES_DEFAULT));
+
+    const AuditListParams params = audit_list_params(cmd->params);
+    g_autoptr(json_t) entries =
+        audit_logs_merge(logs, (size_t)WIRE_OR(params, limit, AUDIT_ENTRIES_DEFAULT));
     return cmd_print_result(cmd, entries);
 }
 
@@ -458,6 +471,7 @@ gboolean cmd_whoami(const CommandContext *cmd, GError **error)
             *cmd->status = cmd_report_error(node->error);
             continue;
         }
+
         const RpcPeer *peer = connection_peer(node->connection);
         g_autofree char *protocol = g_strdup_printf("%d.%d", peer->major, peer->minor);
         json_array_append_new(rows, json_pack("{s:s,s:s,s:s,s:s,s:s,s:s*}", "node", peer->node,

@@ -109,11 +109,13 @@ const Command *cli_find_command_or_alias(const char *noun, const char *verb)
     const Command *first = first_command_for_noun(noun), *found = command_find(noun, verb);
     if (found || !verb || !first->noun)
         return found;
+
     g_autofree char *form = canonical_verb(verb);
     for (size_t i = 0; i < G_N_ELEMENTS(aliases); i++)
         if (g_str_equal(aliases[i].noun, first->type ? "guest" : noun) &&
             g_str_equal(aliases[i].verb, form))
             return command_find(first->type ? noun : aliases[i].its_noun, aliases[i].its_verb);
+
     for (const Command *command = first; g_strcmp0(command->noun, noun) == 0; command++)
         if (cli_verbs_are_synonyms(command->verb, verb))
             return command;
@@ -124,9 +126,13 @@ const Command *cli_find_command_for_argv(char *const *words)
 {
     const Command *command = cli_find_command_or_alias(words[0], words[1]);
     const Command *list = cli_find_command_or_alias(words[0], "ls");
-    if (!command || !list || g_strcmp0(words[1], "status") != 0 ||
-        (words[2] && (words[3] || !g_str_equal(words[2], "--json"))))
+    if (!command || !list || g_strcmp0(words[1], "status") != 0)
         return command;
+
+    const gboolean has_arguments = words[2] && (words[3] || !g_str_equal(words[2], "--json"));
+    if (has_arguments)
+        return command;
+
     for (const WireParameter *row = command->parameters; row && row->name; row++)
         if (row->required)
             return list;
@@ -147,6 +153,7 @@ static const char *guess_command_noun(const char *word)
     for (size_t i = 0; i < G_N_ELEMENTS(foreign_nouns); i++)
         if (g_str_equal(word, foreign_nouns[i][0]))
             return foreign_nouns[i][1];
+
     for (const Command *command = command_table(); command->noun; command++)
         g_ptr_array_add(nouns, (gpointer)(gintptr)command->noun);
     return match_nearest_spelling(word, nouns);
@@ -167,6 +174,7 @@ static const Command *guess_mistyped_subcommand(const char *noun, const char *wo
     g_autoptr(GPtrArray) verbs = list_subcommand_names(noun);
     if (!word || cli_find_command_or_alias(noun, word))
         return cli_find_command_or_alias(noun, word);
+
     for (size_t i = 0; i < G_N_ELEMENTS(synonyms); i++) {
         g_auto(GStrv) words = g_strsplit(synonyms[i], "|", -1);
         for (char **synonym = words; *synonym && cli_find_command_or_alias(noun, *synonym);
@@ -188,10 +196,14 @@ gboolean cli_argv_looks_like_command(char *const *words)
     static const char verbs[] =
         "ls|list|show|add|create|set|rm|remove|delete|start|stop|shutdown|reboot|"
         "restart|destroy|migrate|clone|snapshot|rollback";
+
+    if (list_contains(verbs, words[0]) || list_contains(verbs, words[1]))
+        return TRUE;
+    if (argv_starts_with_bare_hostname(words))
+        return TRUE;
+
     const char *noun = guess_command_noun(words[0]);
-    return list_contains(verbs, words[0]) || list_contains(verbs, words[1]) ||
-           argv_starts_with_bare_hostname(words) ||
-           (noun && words[1] && command_find(noun, words[1]));
+    return noun && words[1] && command_find(noun, words[1]);
 }
 
 /* Guesses the command for arguments that do not begin with a noun: "iso ls", "nic ls",
@@ -217,6 +229,7 @@ char *cli_explain_unknown_command(char *const *words)
     if (argv_starts_with_bare_hostname(words))
         return g_strdup_printf("%s. Did you mean -H %s %s %s?", mistake, words[0], verb,
                                words[2]);
+
     const Command *meant = known ? NULL : guess_command(words[0], verb);
     const char *noun = known ? words[0] : guess_command_noun(words[0]);
     if (!meant && noun)
@@ -225,14 +238,16 @@ char *cli_explain_unknown_command(char *const *words)
         meant = cli_find_command_or_alias("guest", verb);
     if (!meant && known)
         meant = command_find("guest", noun); /* "snapshot web before" */
-    if (meant && !known && g_str_equal(meant->noun, "guest") &&
-        list_contains("reboot|shutdown", meant->verb) && !noun &&
-        !(verb && cli_is_command_noun(verb)))
+
+    const gboolean has_noun = noun || (verb && cli_is_command_noun(verb));
+    if (meant && !has_noun && g_str_equal(meant->noun, "guest") &&
+        list_contains("reboot|shutdown", meant->verb))
         return g_strdup_printf("%s. Did you mean guest %s or node %s?", mistake, meant->verb,
                                meant->verb);
     if (meant)
         return g_strdup_printf("%s. Did you mean %s%s%s?", mistake, meant->noun,
                                meant->verb ? " " : "", meant->verb ? meant->verb : "");
+
     g_autoptr(GPtrArray) verbs = list_subcommand_names(words[0]);
     if (!known || verbs->len > VERBS_LISTED)
         return g_strdup_printf("%s; see gantry help%s%s", mistake, noun ? " " : "",

@@ -54,11 +54,13 @@ void cli_print_text(const CommandContext *cmd, const char *format, ...)
 {
     if (cmd->quiet)
         return;
+
     g_autofree char *text = TEXT_FROM_ARGUMENTS(format);
     FILE *out = cmd_is_human_output(cmd) ? stdout : stderr;
     int columns = output_terminal_width(fileno(out), DEFAULT_WIDTH);
     /* A dialog wraps the text itself. */
     int width = prompts_are_shown_in_tui_dialog() ? G_MAXINT16 : MIN(columns, MAX_WIDTH);
+
     g_auto(GStrv) lines = text_wrap(text, width);
     for (char **line = lines; *line; line++)
         (void)fprintf(out, "%s%s", *line, line[1] ? "\n" : "");
@@ -97,6 +99,7 @@ Connection *cli_connect_to_cluster_node(const CommandContext *cmd, const char *n
             strcmp(connection_name(connection), name) == 0)
             return connection;
     }
+
     g_autoptr(GError) failure = NULL;
     ClientNode *node = client_connect_node(cmd->client, name, &failure);
     if (!node && address && g_hostname_is_ip_address(address) &&
@@ -107,6 +110,7 @@ Connection *cli_connect_to_cluster_node(const CommandContext *cmd, const char *n
     }
     if (!node)
         return wire_pass_null(error, &failure);
+
     if (strcmp(connection_name(node->connection), name) == 0)
         return node->connection;
     return wire_fail_null(
@@ -132,6 +136,7 @@ GPtrArray *cli_connect_to_all_other_nodes(const CommandContext *cmd, const json_
     g_autoptr(GPtrArray) others = g_ptr_array_new();
     if (!cli_check_all_nodes_online(status, reason, error))
         return NULL;
+
     WIRE_EACH (member_item, node, cluster_status_result(status).nodes) {
         if (node.local)
             continue;
@@ -168,6 +173,7 @@ gboolean cli_check_node_is_quorate(Connection *connection, const json_t *status,
     const char *name = connection_name(connection), *problem = find_queried_node_error(seen);
     if (seen.quorate && json_array_size(cli_get_node_corosync_addresses(status)))
         return TRUE;
+
     if (problem)
         return wire_fail(error, WIRE_ERROR_STATE, "%s", problem);
     if (!seen.cluster)

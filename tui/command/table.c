@@ -431,6 +431,7 @@ CommandColumn *command_columns_for_rpc_result(const WireMethod *method, const ch
         list++;
     if (!list || !list->key)
         return NULL;
+
     GArray *columns = g_array_new(TRUE, FALSE, sizeof(CommandColumn));
     for (const WireField *field = list->fields; field->name; field++)
         if (field->heading)
@@ -496,6 +497,7 @@ static void add_guest_type_commands(GArray *table, const char *type, const char 
         if (!g_str_equal(command.noun, "guest") ||
             g_strv_contains((const char *const *)left_out, command.verb))
             continue;
+
         GArray *all = g_array_sized_new(TRUE, FALSE, sizeof(WireParameter), 1);
         for (const WireParameter *p = command.parameters; p->name; p++)
             if (wire_parameter_condition_holds(p, facts) && !g_str_equal(p->name, "type"))
@@ -514,6 +516,7 @@ static gpointer build_command_table(gpointer unused)
         if (g_strcmp0(c[1].noun, c->noun) != 0)
             add_commands_for_rpc_methods(table, c->noun);
     }
+
     add_guest_type_commands(table, "vm", "recover shell");
     add_guest_type_commands(table, "ct",
                             "recover reset save discard nmi sendkey view display screenshot "

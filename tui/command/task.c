@@ -38,6 +38,7 @@ static void draw_progress(TaskItem task)
                                            WIRE_OR(task, doing, WIRE_OR(task, state, "")));
     g_strdelimit(raw, "\n\t", ' ');
     g_autofree char *line = text_sanitize(raw);
+
     int width = output_terminal_width(STDERR_FILENO, 0), columns = width > 1 ? width - 1 : 79;
     while (text_display_width(line, true) > columns)
         *g_utf8_find_prev_char(line, line + strlen(line)) = '\0';
@@ -94,6 +95,7 @@ json_t *cmd_wait_task(const CommandContext *cmd, Connection *connection, const c
     *progress = (Progress){connection, task};
     if (isatty(STDERR_FILENO) || (prompts_are_shown_in_tui_dialog() && cmd->command->lengthy))
         progress->timer = g_timeout_add(POLL_INTERVAL, on_timer, progress);
+
     json_t *ended = client_call(cmd->client, connection, "task.wait",
                                 cmd_build_task_id_params(task), 0, error);
     g_clear_handle_id(&progress->timer, g_source_remove);
@@ -102,9 +104,11 @@ json_t *cmd_wait_task(const CommandContext *cmd, Connection *connection, const c
                         "%s. The task continues unless its node went down; follow it with: "
                         "gantry task wait %s",
                         (*error)->message, task);
+
     if (progress->drawn && !prompts_are_shown_in_tui_dialog())
         fprintf(stderr, "\r\033[K");
     print_warnings(task_result_of(ended));
+
     /* A pending poll still refers to `progress`, so wait for its reply before freeing it. */
     while (progress->polling && connection_get_rpc_client(connection) && ended)
         if (!client_iterate_main_loop(cmd->client, NULL))
@@ -121,11 +125,13 @@ static gboolean ask_whether_to_keep_waiting(const CommandContext *cmd, Connectio
 {
     if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO) || !client_clear_interrupt(cmd->client))
         return FALSE;
+
     g_autofree char *answer =
         ask_line("The task is still running. Enter detaches, c cancels, w keeps waiting: ");
     (void)client_clear_interrupt(cmd->client);
     if (!answer || (*answer != 'c' && *answer != 'C'))
         return answer && (*answer == 'w' || *answer == 'W');
+
     g_autoptr(GError) failure = NULL;
     g_autoptr(json_t) done =
         cmd_send_rpc(cmd, connection, "task.cancel", cmd_build_task_id_params(task), &failure);
@@ -145,6 +151,7 @@ void cmd_print_task_result_notes(const json_t *result)
         cmd_print_notice("not deleted: %s, and the container's root file system (only its "
                          "definition was deleted; the task's log lists what was kept)",
                          json_string_value(notes.kept));
+
     if (!isatty(STDERR_FILENO)) /* on a terminal, the task's outcome already lists them */
         print_notices(notes.pending, "", " takes effect at the guest's next start");
     print_notices(notes.remarks, "", "");
@@ -166,12 +173,14 @@ gboolean cmd_follow_task(const CommandContext *cmd, Connection *connection, cons
             return wire_fail(error, WIRE_ERROR_CANCELLED,
                              "no longer waiting; the task goes on: gantry task wait %s", task);
     }
+
     TaskState state = task_state_of(end);
     *ended = json_incref(end);
     if (state == TASK_DONE) {
         cmd_print_task_result_notes(task_result_of(end));
         return TRUE;
     }
+
     WireErrorCode code = state == TASK_CANCELLED ? WIRE_ERROR_CANCELLED : WIRE_ERROR_FAILED;
     g_autofree char *title = task_text_title_from_json(end),
                     *wanted = task_text_lowercase_first(title);
@@ -191,7 +200,8 @@ json_t *cmd_await_task_from_reply(const CommandContext *cmd, Connection *connect
 
 const char *cmd_get_error_text_of_task(const json_t *task)
 {
-    return WIRE_OR(task_item(task), error, "see gantry task log");
+    const TaskItem item = task_item(task);
+    return WIRE_OR(item, error, "see gantry task log");
 }
 
 /* ---- changes ---- */
@@ -203,7 +213,11 @@ static gboolean print_removal_plan(const CommandContext *cmd, GError **error)
     json_t *params = cmd_params_for_method(cmd, wire_method_find("guest.removal"));
     g_autoptr(json_t) plan = client_call(cmd->client, cmd_find_connection(cmd, error),
                                          "guest.removal", params, REMOVAL_DEADLINE, error);
-    WIRE_EACH (removal_file_item, entry, guest_removal_result(plan).files) {
+    if (!plan)
+        return FALSE;
+
+    const GuestRemovalResult removal = guest_removal_result(plan);
+    WIRE_EACH (removal_file_item, entry, removal.files) {
         gint64 bytes = WIRE_OR(entry, bytes, -1);
         g_autofree char *size =
             bytes < 0 ? g_strdup("with its contents")
@@ -213,10 +227,10 @@ static gboolean print_removal_plan(const CommandContext *cmd, GError **error)
     cmd_print_task_result_notes(plan);
 
     const bool unschedules = guest_delete_params(cmd->params).unschedule;
-    WIRE_EACH (guest_reference_item, reference, guest_removal_result(plan).references)
+    WIRE_EACH (guest_reference_item, reference, removal.references)
         cmd_print_notice("%s: %s", unschedules ? "ends" : "stays without --unschedule",
                          reference.text);
-    return plan != NULL;
+    return TRUE;
 }
 
 gboolean cmd_confirm_by_typing_name(const CommandContext *cmd, GError **error)
@@ -243,28 +257,34 @@ gboolean cmd_confirm_by_typing_name(const CommandContext *cmd, GError **error)
 gboolean cmd_await_and_print_result(const CommandContext *cmd, Connection *connection,
                                     const json_t *answer, GError **error)
 {
-    const char *task = WIRE_OR(task_reply(answer), task, NULL);
+    const TaskReply reply = task_reply(answer);
+    const char *task = WIRE_OR(reply, task, NULL);
     if (!answer)
         return FALSE;
+
     g_autoptr(json_t) ended = NULL;
     gboolean waits = task && !cmd->no_wait;
     gboolean ok = !waits || cmd_follow_task(cmd, connection, task, &ended, error);
     print_warnings(answer);
+
     gboolean done = ok && (waits || !task);
     /* Print the outcome only on a terminal: scripts use the exit status instead. */
     if (done && cmd_is_human_output(cmd) && isatty(STDERR_FILENO)) {
         g_autofree char *own = task_text_format_outcome(
             &(TaskTextFacts){cmd->method->name, NULL, cmd->params, answer});
-        cmd_print_notice("%s", WIRE_OR(task_item(ended), outcome, own));
+        const TaskItem item = task_item(ended);
+        cmd_print_notice("%s", WIRE_OR(item, outcome, own));
     }
     if (!cmd_is_human_output(cmd) && (ended || !waits))
         return cmd_print_result(cmd, waits ? ended : answer) && ok;
+
     const char *key = done ? cmd->command->creates : NULL;
     const char *created = key ? wire_get_string(task_result_of(ended), key,
                                                 wire_get_string(cmd->params, key, NULL))
                               : NULL;
     if (created || waits)
         return ok && (!created || cmd_print_line(cmd, "%s", created));
+
     /* Print the id of a task that is still running, or the result's only value, such as a
      * token. */
     void *only =
@@ -275,10 +295,11 @@ gboolean cmd_await_and_print_result(const CommandContext *cmd, Connection *conne
 
 gboolean cmd_run_method(const CommandContext *cmd, GError **error)
 {
+    if (!cmd_confirm_by_typing_name(cmd, error))
+        return FALSE;
+
     Connection *connection = NULL;
-    g_autoptr(json_t) answer = cmd_confirm_by_typing_name(cmd, error)
-                                   ? cmd_call_method(cmd, &connection, error)
-                                   : NULL;
+    g_autoptr(json_t) answer = cmd_call_method(cmd, &connection, error);
     return cmd_await_and_print_result(cmd, connection, answer, error);
 }
 
@@ -302,16 +323,25 @@ gboolean cmd_run_method_or_print_plan(const CommandContext *cmd, GError **error)
 {
     if (!plan_arguments(cmd->params).plan)
         return cmd_run_method(cmd, error);
+
     g_autofree char *method = g_strconcat(cmd->method->name, "_plan", NULL);
     Connection *connection = cmd_find_connection(cmd, error);
     g_autoptr(json_t) answer = cmd_call_with_command_params(cmd, connection, method, error);
-    const char *task = WIRE_OR(task_reply(answer), task, NULL);
-    g_autoptr(json_t) ended = task ? cli_await_task(cmd, connection, task, NULL, error) : NULL;
-    if (task ? !ended : !answer)
+    if (!answer)
         return FALSE;
-    const json_t *plan = task ? task_result_of(ended) : answer;
+
+    const TaskReply reply = task_reply(answer);
+    const json_t *plan = answer;
+    g_autoptr(json_t) ended = NULL;
+    if (reply.given.task) {
+        ended = cli_await_task(cmd, connection, reply.task, NULL, error);
+        if (!ended)
+            return FALSE;
+        plan = task_result_of(ended);
+    }
     if (!cmd_is_human_output(cmd))
         return cmd_print_result(cmd, plan);
+
     if (backup_restore_params(cmd->params).backup)
         print_restore_summary(cmd, plan);
     JSON_EACH (remark, result_notes(plan).remarks.items)
@@ -324,6 +354,7 @@ gboolean cmd_run_method_or_print_plan(const CommandContext *cmd, GError **error)
         cmd_begin_warning(cmd);
         (void)cmd_print_line(cmd, "Warning: %s", json_string_value(warning));
     }
+
     return cmd_print_line(cmd, "This is the plan: nothing was changed.");
 }
 
@@ -340,11 +371,13 @@ gboolean cmd_log(const CommandContext *cmd, GError **error)
     Connection *connection = cmd_find_connection(cmd, error);
     gboolean follow = log_arguments(cmd->params).follow;
     TaskLogParams params = task_log_params(cmd->params);
+
     for (;;) {
         g_autoptr(json_t) piece =
             cmd_send_rpc(cmd, connection, "task.log", task_log_params_json(&params), error);
         if (!piece)
             return FALSE;
+
         const TaskLogResult log = task_log_result(piece);
         if (!cmd_is_human_output(cmd) && !follow)
             return cmd_print_result(cmd, piece);
@@ -352,6 +385,7 @@ gboolean cmd_log(const CommandContext *cmd, GError **error)
             *cmd->status = 1;
             return TRUE;
         }
+
         params.offset = WIRE_OR(log, offset, params.offset);
         if (log.end || (!*log.text && !follow) || output_is_closed())
             return TRUE;
@@ -383,10 +417,12 @@ static void on_notification(Connection *connection, const char *method, const js
     const EventWatch *watching = user;
     if (strcmp(method, "watch.delta") != 0)
         return;
-    JSON_EACH (event, watch_delta(params).objects)
+
+    const WatchDelta delta = watch_delta(params);
+    JSON_EACH (event, delta.objects)
         if (g_hash_table_contains(watching->ready, connection))
             print_event(watching->cmd, event);
-    if (watch_delta(params).ready)
+    if (delta.ready)
         g_hash_table_add(watching->ready, connection);
 }
 
@@ -397,6 +433,7 @@ gboolean cmd_events(const CommandContext *cmd, GError **error)
     const WatchOpenParams params = {.kinds = wire_strings_from_json(kinds)};
     EventWatch self = {.cmd = cmd, .ready = ready};
     client_set_notify_callback(cmd->client, on_notification, &self);
+
     guint watching = 0;
     for (guint i = 0; i < client_node_count(cmd->client); i++) {
         g_autoptr(GError) failure = NULL;
@@ -407,6 +444,7 @@ gboolean cmd_events(const CommandContext *cmd, GError **error)
         else
             *cmd->status = cmd_report_error(failure);
     }
+
     /* Run until a signal arrives, the output is closed or no node is connected. */
     while (watching > 0 && !output_is_closed() &&
            client_sleep(cmd->client, LOG_INTERVAL, NULL)) {
@@ -417,7 +455,9 @@ gboolean cmd_events(const CommandContext *cmd, GError **error)
         if (watching == 0)
             *cmd->status = wire_error_exit_status(WIRE_ERROR_UNREACHABLE);
     }
+
     client_set_notify_callback(cmd->client, NULL, NULL);
-    return *cmd->status == 0 || watching > 0 ||
-           wire_fail(error, WIRE_ERROR_UNREACHABLE, "lost the connection to all nodes");
+    if (*cmd->status != 0 && watching == 0)
+        return wire_fail(error, WIRE_ERROR_UNREACHABLE, "lost the connection to all nodes");
+    return TRUE;
 }

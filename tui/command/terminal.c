@@ -17,7 +17,7 @@ enum { CHUNK = 16 * 1024, LEAVE = 0x1d /* Ctrl-] */ };
 typedef struct {
     int stream;
     const TerminalOptions *options;
-    gboolean left, ended, broken;
+    gboolean detached, ended, broken;
     struct termios before;
     gboolean changed; /* the terminal is raw */
     guint input;  /* GSource for standard input or, while `unsent` waits, the stream; or 0 */
@@ -45,6 +45,7 @@ static gboolean send_keystrokes_to_stream(int stream, GIOCondition condition, gp
     session->input = 0;
     if (sent < 0 && errno != EINTR && errno != EAGAIN)
         return G_SOURCE_REMOVE; /* on_output() will notice that the stream has ended */
+
     if (sent > 0) {
         session->unsent_length -= (size_t)sent;
         memmove(session->unsent, session->unsent + sent, session->unsent_length);
@@ -63,15 +64,16 @@ static gboolean on_input(int descriptor, GIOCondition condition, gpointer user)
     if (got <= 0) {
         session->input = 0;
         if (session->options->raw)
-            session->left = TRUE; /* the terminal is gone */
+            session->detached = TRUE; /* the terminal is gone */
         else
             (void)shutdown(session->stream, SHUT_WR);
         return G_SOURCE_REMOVE;
     }
+
     const char *leave = session->options->raw ? memchr(bytes, LEAVE, (size_t)got) : NULL;
     session->unsent_length = leave ? (size_t)(leave - bytes) : (size_t)got;
     if (leave)
-        session->left = TRUE;
+        session->detached = TRUE;
     return send_keystrokes_to_stream(session->stream, G_IO_OUT, session);
 }
 
@@ -93,9 +95,10 @@ static gboolean on_output(int descriptor, GIOCondition condition, gpointer user)
         return G_SOURCE_CONTINUE;
     if (got > 0 && io_write_all(STDOUT_FILENO, bytes, (size_t)got))
         return G_SOURCE_CONTINUE;
+
     /* The reader may close the pipe, as in `... | head`. */
-    session->left = got > 0 && errno == EPIPE;
-    session->broken = got > 0 && !session->left;
+    session->detached = got > 0 && errno == EPIPE;
+    session->broken = got > 0 && !session->detached;
     session->ended = TRUE;
     session->output = 0;
     return G_SOURCE_REMOVE;
@@ -150,6 +153,7 @@ static void begin_terminal_session(TerminalSession *session)
         set_raw_mode(session);
         job_control_watch_signals(restore_terminal, restore_raw_mode_after_suspend, session);
     }
+
     if (session->options->no_input)
         (void)shutdown(session->stream, SHUT_WR);
     else
@@ -175,11 +179,13 @@ gboolean terminal_attach_stream(Client *client, int descriptor, const TerminalOp
 {
     TerminalSession session = {.stream = descriptor, .options = options};
     gboolean ok = TRUE;
+
     begin_terminal_session(&session);
-    while (ok && !session.left && !session.ended)
+    while (ok && !session.detached && !session.ended)
         ok = client_iterate_main_loop(client, error);
     end_terminal_session(&session);
-    *left = session.left;
+
+    *left = session.detached;
     if (ok && session.broken)
         return wire_fail(error, WIRE_ERROR_FAILED, "standard output can't be written");
     return ok;

@@ -47,6 +47,7 @@ static char *compute_sha256(Client *client, int file, const char *path, gint64 s
                               got < 0 ? g_strerror(errno) : "it shrank while being read");
             return NULL;
         }
+
         g_checksum_update(sum, piece, got);
         at += got;
         show_progress("reading", at, size);
@@ -63,6 +64,7 @@ static gboolean send_file(Client *client, int file, int stream, gint64 size, GEr
         return FALSE;
     g_autofree char *line = io_read_line(stream, LINE_MAX_LENGTH);
     gint64 at = line ? g_ascii_strtoll(line, NULL, 10) : -1;
+
     g_autofree char *piece = g_malloc(PIECE);
     while (at >= 0 && at < size) {
         if (!client_wait_for_io(client, stream, G_IO_OUT, error))
@@ -71,6 +73,7 @@ static gboolean send_file(Client *client, int file, int stream, gint64 size, GEr
         const ssize_t sent = got > 0 ? send(stream, piece, (size_t)got, MSG_DONTWAIT) : 0;
         if (sent == 0 || (sent < 0 && errno != EAGAIN && errno != EINTR))
             break;
+
         at += MAX(sent, 0);
         show_progress("sending", at, size);
     }
@@ -84,6 +87,7 @@ static gboolean print_uploaded_volume(const CommandContext *cmd, Connection *con
     g_autoptr(json_t) listed = cmd_send_rpc(
         cmd, connection, "volume.list",
         volume_list_params_json(&(VolumeListParams){.storage = image->storage}), NULL);
+
     WIRE_EACH (volume_item, volume, volume_list_result(listed).volumes) {
         g_autofree char *name = g_path_get_basename(volume.volume);
         g_autoptr(json_t) result = json_pack("{s:s}", "volume", volume.volume);
@@ -104,16 +108,23 @@ gboolean cmd_image_upload(const CommandContext *cmd, GError **error)
         return fail_upload(error, path, g_strerror(errno));
     if (!S_ISREG(status.st_mode) || status.st_size == 0)
         return fail_upload(error, path, "it is empty or not a regular file");
+
     g_autofree char *own = g_path_get_basename(path);
     g_autofree char *name = image_name_sanitize(WIRE_OR(arguments, name, own), own);
     g_autofree char *sum = compute_sha256(cmd->client, file, path, status.st_size, error);
-    Connection *connection = sum ? cmd_find_connection(cmd, error) : NULL;
+    if (!sum)
+        return FALSE;
+
+    Connection *connection = cmd_find_connection(cmd, error);
     ImagePutParams params = {
         .image = name, .storage = arguments.storage, .size = status.st_size, .checksum = sum};
     g_autoptr(json_t) answer =
         cmd_send_rpc(cmd, connection, cmd->method->name, image_put_params_json(&params), error);
     g_auto(Descriptor) descriptor = cmd_open_stream(connection, answer, error);
-    if (descriptor < 0 || !send_file(cmd->client, file, descriptor, status.st_size, error))
+    if (descriptor < 0)
+        return FALSE;
+
+    if (!send_file(cmd->client, file, descriptor, status.st_size, error))
         return FALSE;
     g_autoptr(json_t) ended = cmd_await_stream_end(cmd, connection, answer, error);
     if (!ended)
