@@ -182,22 +182,35 @@ gboolean kvm_read_running_disks(const GuestSettings *settings, const char *nativ
 
 /* ---- the clone's definition ---- */
 
+/* Uses no temporary file, since the recovery of a killed task removes only `to`. */
+static gboolean copy_file_in_place(const char *from, const char *to, GError **error)
+{
+    g_autofree char *content = NULL;
+    gsize length = 0;
+    if (!g_file_get_contents(from, &content, &length, error))
+        return FALSE;
+
+    if (!io_write_path(to, content, (gssize)length, 0600, error))
+        return FALSE;
+    if (!io_sync_path(to))
+        return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot write %s", to);
+    return TRUE;
+}
+
 /* Copies the NVRAM, whose boot entries belong to the disks, from the snapshot `entry` or else
  * from the original VM. The copy has a new path: another VM may have the usual one. */
 static gboolean copy_nvram(KvmXml *xml, const char *before, const GuestSpec *clone,
                            const xmlNode *entry, GError **error)
 {
-    g_autofree char *path = kvm_xml_nvram_path(xml, before), *content = NULL;
+    g_autofree char *path = kvm_xml_nvram_path(xml, before);
     g_autofree char *copy = kvm_firmware_renew_nvram_path(xml, clone->name);
     const char *from = entry ? kvm_xml_attribute(entry, "nvram") : path;
-    gsize length = 0;
     g_autoptr(GError) failure = NULL;
     if (!copy || !from || (!entry && !g_file_test(from, G_FILE_TEST_EXISTS)))
         return TRUE;
 
     kvm_mark_file_to_delete_if_no_vm(clone->uuid, copy);
-    if (g_file_get_contents(from, &content, &length, &failure) &&
-        io_replace_path(copy, content, (gssize)length, 0600, &failure))
+    if (copy_file_in_place(from, copy, &failure))
         return TRUE;
 
     kvm_keep_or_delete_marked_file(clone->uuid, FALSE);

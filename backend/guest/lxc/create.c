@@ -79,8 +79,11 @@ gboolean lxc_config_create(const char *native, const char *text, GError **error)
     g_autofree char *uuid = g_uuid_string_random();
     g_autofree char *own = lxc_config_set_uuid(config->str, uuid);
     g_autofree char *draft = g_build_filename(native, DRAFT, NULL);
-    if (!io_replace_path(draft, own, -1, 0640, &failure))
+    if (!io_write_path(draft, own, -1, 0640, &failure))
         return wire_fail(error, WIRE_ERROR_STORAGE, "%s", failure->message);
+    if (!io_sync_path(draft))
+        return fail_cannot_create_path(draft, error);
+
     g_auto(Descriptor) directory = open(native, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (directory < 0 || renameat(directory, DRAFT, directory, "config") < 0 ||
         fsync(directory) < 0)
