@@ -5,6 +5,7 @@
 
 #include "backend/base/each.h"
 #include "backend/base/io.h"
+#include "backend/base/subprocess.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -94,11 +95,25 @@ static void on_command_exited(GPid pid, gint status, gpointer user)
 }
 
 /* Runs in the child. Creates a process group, so the command's descendants can be ended too. */
-static void set_up_process_for_user_command(gpointer user)
+static void set_up_process_for_user_command(void)
 {
     (void)setpgid(0, 0);
     (void)dup2(STDOUT_FILENO, STDERR_FILENO);
     (void)signal(SIGPIPE, SIG_DFL);
+}
+
+/* A name that is not found may be mistyped in the configuration, rather than not installed. */
+static void report_start_failure(UserCommandRun *run, const char *program, const GError *error)
+{
+    g_autofree char *path = g_find_program_in_path(program);
+    if (path || strchr(program, '/')) {
+        add_output_line(run, ROLE_ERROR, error->message);
+        return;
+    }
+
+    g_autofree char *text =
+        g_strdup_printf("%s: No such file in PATH, or it is not executable", program);
+    add_output_line(run, ROLE_ERROR, text);
 }
 
 static void spawn_next_command(UserCommandRun *run)
@@ -110,17 +125,21 @@ static void spawn_next_command(UserCommandRun *run)
         if (run->next > 1)
             add_output_line(run, ROLE_TEXT, "");
         add_output_line(run, ROLE_TITLE, words);
-        if (!g_spawn_async_with_pipes(NULL, argv, NULL,
-                                      G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD,
-                                      set_up_process_for_user_command, NULL, &run->pid, NULL,
-                                      &run->output, NULL, &error)) {
-            add_output_line(run, ROLE_ERROR, error->message);
+
+        Subprocess child = {.interactive = TRUE,
+                            .errors = SUBPROCESS_ERRORS_INHERIT,
+                            .set_up = set_up_process_for_user_command};
+        if (!subprocess_start(&child, (const char *const *)argv, SUBPROCESS_NULL,
+                              SUBPROCESS_PIPE, &error)) {
+            report_start_failure(run, argv[0], error);
             run->pid = 0;
             run->output = -1;
             continue;
         }
+
+        run->pid = child.pid;
+        run->output = child.pipes[STDOUT_FILENO];
         (void)fcntl(run->output, F_SETFL, O_NONBLOCK);
-        (void)fcntl(run->output, F_SETFD, FD_CLOEXEC);
         run->reading = g_unix_fd_add_full(G_PRIORITY_LOW, run->output,
                                           G_IO_IN | G_IO_HUP | G_IO_ERR, on_output, run, NULL);
         run->waiting = g_child_watch_add(run->pid, on_command_exited, run);

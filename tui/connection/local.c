@@ -4,6 +4,7 @@
 #include "backend/base/io.h"
 #include "backend/base/pump.h"
 #include "backend/base/socket.h"
+#include "backend/base/subprocess.h"
 #include "backend/wire/message.h"
 #include "config.h"
 #include "tui/connection/rpc.h"
@@ -17,9 +18,10 @@
 #include <signal.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/pidfd.h>
 #include <unistd.h>
 
-enum { HELLO_MAX = 65536 };
+enum { HELLO_MAX = 65536, MESSAGES_MAX = 16384 };
 
 int local_agent_connect(const char *path, const char *name, GError **error)
 {
@@ -176,11 +178,90 @@ void local_shell_resize(int descriptor, int rows, int columns)
 
 static void on_local_shell_exited(GPid pid, int status, gpointer user)
 {
-    g_spawn_close_pid(pid);
+    /* The watch has reaped it. */
 }
 
 void local_shell_close(int descriptor, GPid pid)
 {
     close(descriptor);
     g_child_watch_add(pid, on_local_shell_exited, NULL);
+}
+
+/* ---- programs that run to their end ---- */
+
+/* Returns FALSE at `end`, in monotonic time. */
+static gboolean wait_until_readable(int descriptor, gint64 end)
+{
+    for (;;) {
+        const gint64 milliseconds = (end - g_get_monotonic_time()) / 1000;
+        if (milliseconds <= 0)
+            return FALSE;
+
+        struct pollfd wanted = {.fd = descriptor, .events = POLLIN};
+        if (poll(&wanted, 1, (int)milliseconds) > 0)
+            return TRUE;
+    }
+}
+
+static gboolean read_until_closed(int descriptor, GString *text, gint64 end)
+{
+    while (wait_until_readable(descriptor, end)) {
+        char piece[4096];
+        const ssize_t got = read(descriptor, piece, sizeof piece);
+        if (got == 0)
+            return TRUE;
+        if (got > 0)
+            g_string_append_len(text, piece, got);
+    }
+    return FALSE;
+}
+
+static gboolean wait_until_exited(const Subprocess *child, gint64 end)
+{
+    g_auto(Descriptor) process = pidfd_open(child->pid, 0);
+    if (process < 0)
+        return TRUE; /* no pidfd: leave the waiting to waitpid() */
+    return wait_until_readable(process, end);
+}
+
+static char *read_messages(int file)
+{
+    char text[MESSAGES_MAX + 1] = "";
+    (void)io_pread_up_to(file, text, MESSAGES_MAX, 0);
+    return g_utf8_make_valid(g_strstrip(text), -1);
+}
+
+char *local_run_program(const char *const *argv, guint seconds, int *status, char **messages,
+                        GError **error)
+{
+    /* Not a pipe: a daemon that the program leaves behind may keep its stderr. */
+    g_auto(Descriptor) errors =
+        messages ? io_create_memfd("messages", "") : open("/dev/null", O_WRONLY | O_CLOEXEC);
+    if (errors < 0)
+        return wire_fail_errno_null(error, WIRE_ERROR_UNAVAILABLE, "cannot run %s", argv[0]);
+
+    g_auto(Subprocess) child = {.interactive = TRUE,
+                                .errors = SUBPROCESS_ERRORS_INHERIT,
+                                .extra = errors,
+                                .extra_as = STDERR_FILENO};
+    if (!subprocess_start(&child, argv, SUBPROCESS_NULL, SUBPROCESS_PIPE, error))
+        return NULL;
+
+    const gint64 end = g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC;
+    g_auto(Descriptor) output = child.pipes[STDOUT_FILENO];
+    g_autoptr(GString) text = g_string_new(NULL);
+    if (!read_until_closed(output, text, end) || !wait_until_exited(&child, end)) {
+        /* Let a program that prompts restore the terminal before it is killed. */
+        (void)kill(child.pid, SIGTERM);
+        (void)wait_until_exited(&child, g_get_monotonic_time() + G_USEC_PER_SEC);
+        return wire_fail_null(error, WIRE_ERROR_TIMEOUT, "%s did not finish within %u s",
+                              argv[0], seconds);
+    }
+
+    const int ended = subprocess_wait(&child, NULL);
+    if (status)
+        *status = ended;
+    if (messages)
+        *messages = read_messages(errors);
+    return g_string_free(g_steal_pointer(&text), FALSE);
 }

@@ -1,5 +1,6 @@
 /* connection/local - connections without SSH, on the node itself: the agent's Unix socket, a
- * shell or program on a pty, and a stream over a second connection. */
+ * shell or program on a pty, and a stream over a second connection. Also runs the user's local
+ * tools. */
 #pragma once
 
 #include <glib.h>
@@ -15,6 +16,17 @@ int local_agent_connect(const char *path, const char *name, GError **error);
  * closes. The descriptor is usable immediately. */
 int local_open_agent_stream_fd(int agent, const char *name, const char *relay,
                                const char *stream, GError **error);
+
+/* Long, because ssh's tools and the commands in its configuration may wait for the user. */
+#define LOCAL_PROGRAM_SECONDS 600
+
+/* Runs a program with empty stdin, and returns its stdout unchanged, whatever its exit status.
+ * Unlike program_run(), it keeps the user's directory, locale and process group: relative paths
+ * work, the program can prompt on /dev/tty, and Ctrl-C reaches it. *status is as in waitpid(2)
+ * and *messages is the start of its stderr; both may be NULL. The caller frees the texts. Fails
+ * with WIRE_ERROR_UNAVAILABLE if it cannot be started, or WIRE_ERROR_TIMEOUT. Blocks. */
+char *local_run_program(const char *const *argv, guint seconds, int *status, char **messages,
+                        GError **error);
 
 /* Starts the user's login shell on a new pty. Reap *pid with local_shell_close(). */
 int local_open_shell(const char *term, int rows, int columns, GPid *pid, GError **error);

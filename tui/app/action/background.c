@@ -2,6 +2,7 @@
 
 #include "backend/base/error.h"
 #include "backend/base/io.h"
+#include "backend/base/subprocess.h"
 #include "backend/base/text.h"
 #include "backend/wire/message.h"
 #include "backend/wire/remedy.h"
@@ -474,7 +475,7 @@ void background_sighup_all_commands(Console *console)
 }
 
 /* Detaches the child from the terminal, so nothing it starts can write over the console. */
-static void detach_terminal(gpointer unused)
+static void detach_terminal(void)
 {
     (void)setsid();
 }
@@ -488,9 +489,17 @@ static bool spawn_child(char **argv, int socket, GPid *pid, GError **error)
     g_auto(GStrv) words = g_strv_builder_end(builder);
     g_auto(GStrv) environment =
         g_environ_setenv(g_get_environ(), ASK_DIALOG_VARIABLE, "1", TRUE);
-    return g_spawn_async_with_fds(NULL, words, environment,
-                                  G_SPAWN_DO_NOT_REAP_CHILD | G_SPAWN_FILE_AND_ARGV_ZERO,
-                                  detach_terminal, NULL, pid, socket, socket, socket, error);
+
+    Subprocess child = {.interactive = TRUE,
+                        .has_argv0 = TRUE,
+                        .environment = (const char *const *)environment,
+                        .errors = SUBPROCESS_ERRORS_TO_OUTPUT,
+                        .set_up = detach_terminal};
+    if (!subprocess_start(&child, (const char *const *)words, socket, socket, error))
+        return false;
+
+    *pid = child.pid;
+    return true;
 }
 
 bool background_command_start(Console *console, const BackgroundRun *run, GError **error)

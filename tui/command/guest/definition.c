@@ -7,13 +7,14 @@
 #include "tui/command/context.h"
 #include "tui/command/extra_parameters.h"
 #include "tui/command/output.h"
+#include "tui/connection/local.h"
 #include "tui/prompt/ask.h"
 #include "tui/screen/edit.h"
 
 #include <glib/gstdio.h>
 #include <string.h>
 
-enum { TEXT_MAX = 1 << 20, NOTES_MAX = 65536 /* bytes */ };
+enum { TEXT_MAX = 1 << 20, NOTES_MAX = 65536 /* bytes */, DIFF_SECONDS = 60 };
 
 /* Creates the guest on the named node, or on the one that the cluster chooses. */
 gboolean cmd_guest_create(const CommandContext *cmd, GError **error)
@@ -46,11 +47,15 @@ static void print_diff_of_edits(const char *before, const char *after)
 {
     g_autofree char *old = edit_save_draft(before, "gantry-before-XXXXXX");
     g_autofree char *new = edit_save_draft(after, "gantry-after-XXXXXX");
-    g_autofree char *text = NULL;
     const char *words[] = {"diff",   "-u", "--label", "current", "--label",
                            "edited", old,  new,       NULL};
-    if (old && new &&g_spawn_sync(NULL, (char **)(gintptr)words, NULL, G_SPAWN_SEARCH_PATH,
-                                  NULL, NULL, &text, NULL, NULL, NULL))
+
+    g_autofree char *text = NULL, *messages = NULL;
+    if (old && new)
+        text = local_run_program(words, DIFF_SECONDS, NULL, &messages, NULL);
+    if (messages && *messages)
+        cmd_print_notice("%s", messages);
+    if (text)
         (void)output_print(text);
 
     if (old)

@@ -6,6 +6,7 @@
  */
 #include "backend/base/io.h"
 #include "backend/base/pump.h"
+#include "backend/base/subprocess.h"
 #include "tui/command/context.h"
 #include "tui/command/extra_parameters.h"
 #include "tui/prompt/ask.h"
@@ -45,6 +46,19 @@ static int listen_on_loopback(int *port, GError **error)
     return g_steal_fd(&listener);
 }
 
+/* The viewer prints nothing, and may outlive the command. */
+static gboolean start_viewer_program(const char *program, const char *address)
+{
+    g_auto(Descriptor) null = open("/dev/null", O_WRONLY | O_CLOEXEC);
+    if (null < 0)
+        return FALSE;
+
+    const char *const words[] = {program, address, NULL};
+    Subprocess viewer = {
+        .interactive = TRUE, .detached = TRUE, .errors = SUBPROCESS_ERRORS_TO_OUTPUT};
+    return subprocess_start(&viewer, words, SUBPROCESS_NULL, null, NULL);
+}
+
 /* Without a graphical session, the user must start a viewer elsewhere, e.g. through ssh -L. */
 static void start_viewer(int port)
 {
@@ -52,10 +66,7 @@ static void start_viewer(int port)
     for (size_t i = 0; i < G_N_ELEMENTS(viewers) && graphical; i++) {
         g_autofree char *program = g_find_program_in_path(viewers[i].program);
         g_autofree char *address = g_strdup_printf("%s%d", viewers[i].address, port);
-        char *words[] = {program, address, NULL};
-        if (program && g_spawn_async(NULL, words, NULL,
-                                     G_SPAWN_STDOUT_TO_DEV_NULL | G_SPAWN_STDERR_TO_DEV_NULL,
-                                     NULL, NULL, NULL, NULL))
+        if (program && start_viewer_program(program, address))
             return;
     }
 

@@ -5,7 +5,9 @@
 #include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/base/socket.h"
+#include "backend/base/subprocess.h"
 #include "backend/base/text.h"
+#include "tui/connection/local.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -24,6 +26,7 @@
 enum {
     QUESTION_MAX = 8192,
     LABEL_MAX = 40,
+    EXIT_SECONDS = 10, /* for ssh to tell a jump host connection to exit */
     DIRECTORY_MAX = 40 /* a control socket's path is limited to 107 bytes */
 };
 
@@ -71,10 +74,7 @@ void ssh_remove_temp_directory(void)
                                    "-S",  path, "-",         NULL};
         struct stat status;
         if (lstat(path, &status) == 0 && S_ISSOCK(status.st_mode))
-            (void)g_spawn_sync(NULL, (char **)(gintptr)end, NULL,
-                               G_SPAWN_SEARCH_PATH | G_SPAWN_STDOUT_TO_DEV_NULL |
-                                   G_SPAWN_STDERR_TO_DEV_NULL,
-                               NULL, NULL, NULL, NULL, NULL, NULL);
+            g_free(local_run_program(end, EXIT_SECONDS, NULL, NULL, NULL));
         (void)g_unlink(path);
     }
 
@@ -181,14 +181,17 @@ static gboolean ssh_helper_process_spawn(Helper *helper, char **arguments, int s
     environment = g_environ_setenv(environment, "SSH_ASKPASS_REQUIRE", "force", TRUE);
     environment =
         g_environ_setenv(environment, SOCKET_VARIABLE, helper->path ? helper->path : "", TRUE);
-    GSpawnFlags flags = G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD;
-    if (stream < 0)
-        flags |= G_SPAWN_STDOUT_TO_DEV_NULL;
-    if (!g_spawn_async_with_fds(NULL, arguments, environment, flags, NULL, NULL, &helper->pid,
-                                stream, stream, helper->stderr_file, &failure))
+
+    Subprocess child = {.interactive = TRUE,
+                        .environment = (const char *const *)environment,
+                        .errors = SUBPROCESS_ERRORS_INHERIT,
+                        .extra = helper->stderr_file,
+                        .extra_as = helper->stderr_file >= 0 ? STDERR_FILENO : 0};
+    if (!subprocess_start(&child, (const char *const *)arguments, stream, stream, &failure))
         return wire_fail(error, WIRE_ERROR_UNREACHABLE, "%s: %s can't be run: %s",
                          helper->tunnel->target->name, helper->what, failure->message);
 
+    helper->pid = child.pid;
     helper->process = pidfd_open(helper->pid, 0);
     return TRUE;
 }
@@ -307,7 +310,7 @@ gboolean ssh_helper_process_run(Tunnel *tunnel, char **arguments, const char *wh
                                 GError **error)
 {
     g_auto(Helper) helper = {.tunnel = tunnel, .what = what, .stream = -1};
-    if (!ssh_helper_process_spawn(&helper, arguments, -1, error))
+    if (!ssh_helper_process_spawn(&helper, arguments, SUBPROCESS_NULL, error))
         return FALSE;
 
     if (handle_askpass_until_output(&helper, 0) != HELPER_ENDED) {

@@ -4,6 +4,7 @@
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/base/text.h"
+#include "tui/connection/local.h"
 #include "tui/connection/ssh/host_certificate.h"
 
 #include <fcntl.h>
@@ -89,13 +90,14 @@ char *keygen_run(const char *const *argv, const char *text)
     for (; *argv; argv++)
         g_strv_builder_add(builder, g_str_equal(*argv, KEYGEN_INPUT) ? path : *argv);
     g_auto(GStrv) command = g_strv_builder_end(builder);
-    gboolean ran =
-        io_write_text(file, text) && io_write_text(file, "\n") &&
-        g_spawn_sync(NULL, command, NULL, G_SPAWN_SEARCH_PATH | G_SPAWN_STDERR_TO_DEV_NULL,
-                     NULL, NULL, &output, NULL, &status, NULL);
+
+    if (io_write_text(file, text) && io_write_text(file, "\n"))
+        output = local_run_program((const char *const *)command, LOCAL_PROGRAM_SECONDS, &status,
+                                   NULL, NULL);
+
     close(file);
     (void)g_unlink(path);
-    return ran && status == 0 ? g_steal_pointer(&output) : NULL;
+    return status == 0 ? g_steal_pointer(&output) : NULL;
 }
 
 static void parse_keygen_output(GPtrArray *keys, const char *output, const char *file)
@@ -116,13 +118,12 @@ static void parse_keygen_output(GPtrArray *keys, const char *output, const char 
 static void load_file(GPtrArray *keys, const char *file, const char *host)
 {
     const char *arguments[] = {"ssh-keygen", "-F", host, "-f", file, NULL};
-    g_autofree char *output = NULL;
     if (access(file, R_OK) != 0)
         return;
 
-    if (g_spawn_sync(NULL, (char **)(gintptr)arguments, NULL,
-                     G_SPAWN_SEARCH_PATH | G_SPAWN_STDERR_TO_DEV_NULL, NULL, NULL, &output,
-                     NULL, NULL, NULL))
+    g_autofree char *output =
+        local_run_program(arguments, LOCAL_PROGRAM_SECONDS, NULL, NULL, NULL);
+    if (output)
         parse_keygen_output(keys, output, file);
     else
         read_keys_without_keygen(keys, file, host);

@@ -3,6 +3,7 @@
 #include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/base/text.h"
+#include "tui/connection/local.h"
 
 #include <pwd.h>
 #include <string.h>
@@ -79,19 +80,24 @@ SshConfig *ssh_config_read(const char *file, const Target *target, GError **erro
     g_strv_builder_add_many(builder, "--", target->host, NULL);
     g_auto(GStrv) argv = g_strv_builder_end(builder);
 
-    g_autofree char *output = NULL, *error_output = NULL;
-    int status;
-    config->real = g_spawn_sync(NULL, argv, NULL, G_SPAWN_SEARCH_PATH, NULL, NULL, &output,
-                                &error_output, &status, NULL);
+    g_autoptr(GError) failure = NULL;
+    g_autofree char *messages = NULL;
+    int status = -1;
+    g_autofree char *output = local_run_program(
+        (const char *const *)argv, LOCAL_PROGRAM_SECONDS, &status, &messages, &failure);
+    if (!output && wire_error_code(failure) == WIRE_ERROR_TIMEOUT)
+        return wire_fail_null(error, WIRE_ERROR_CONFIG,
+                              "%s: %s: check the Match exec commands in its configuration",
+                              target->name, failure->message);
+
+    config->real = output != NULL;
     if (!config->real) {
         apply_ssh_config_defaults(config, target);
         return g_steal_pointer(&config);
     }
-    if (status != 0) {
-        g_autofree char *messages = g_utf8_make_valid(g_strstrip(error_output), -1);
+    if (status != 0)
         return wire_fail_null(error, WIRE_ERROR_CONFIG, "%s: ssh refuses its configuration: %s",
                               target->name, messages);
-    }
 
     parse_config_lines(config, output);
     if (!validate_ssh_percent_tokens(config, target, error))

@@ -13,7 +13,7 @@ typedef struct SshConfig SshConfig;
 
 /* file: read instead of ~/.ssh/config and /etc/ssh/ssh_config, or NULL. Fails with
  * WIRE_ERROR_CONFIG and ssh's message if ssh rejects the configuration, and for a token or
- * variable that ssh would reject. May block for as long as a `Match exec` runs. */
+ * variable that ssh would reject. A `Match exec` may block it for LOCAL_PROGRAM_SECONDS. */
 SshConfig *ssh_config_read(const char *file, const Target *target, GError **error);
 void ssh_config_free(SshConfig *config);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(SshConfig, ssh_config_free)

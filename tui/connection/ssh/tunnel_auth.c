@@ -8,6 +8,7 @@
 #include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/base/text.h"
+#include "tui/connection/local.h"
 
 #include <string.h>
 #include <unistd.h>
@@ -88,10 +89,9 @@ static void ssh_identity_free(gpointer data)
 static char *read_public_key(const char *file)
 {
     const char *const arguments[] = {"ssh-keygen", "-e", "-m", "RFC4716", "-f", file, NULL};
-    g_autofree char *output = NULL;
-    if (!g_spawn_sync(NULL, (char **)(gintptr)arguments, NULL,
-                      G_SPAWN_SEARCH_PATH | G_SPAWN_STDERR_TO_DEV_NULL, NULL, NULL, &output,
-                      NULL, NULL, NULL))
+    g_autofree char *output =
+        local_run_program(arguments, LOCAL_PROGRAM_SECONDS, NULL, NULL, NULL);
+    if (!output)
         return NULL;
 
     GString *text = g_string_new(NULL);

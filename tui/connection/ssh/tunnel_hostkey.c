@@ -6,6 +6,7 @@
 #include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/base/text.h"
+#include "tui/connection/local.h"
 
 #include <string.h>
 
@@ -130,18 +131,18 @@ static gboolean run_known_hosts_command(Tunnel *tunnel, const ServerKey *server_
                                     server_key->key, server_key->fingerprint}
                    : (SshHostQuery){tunnel->known_name, "ORDER", "NONE", "NONE", "NONE"};
     g_auto(GStrv) argv = ssh_config_known_hosts_command(tunnel->config, &query);
-    g_autofree char *output = NULL;
-    int status = -1;
+    if (!ssh_config_get(tunnel->config, "knownhostscommand"))
+        return TRUE;
     if (!argv)
-        return !ssh_config_get(tunnel->config, "knownhostscommand") ||
-               wire_fail(error, WIRE_ERROR_CONFIG,
+        return wire_fail(error, WIRE_ERROR_CONFIG,
                          "%s: the KnownHostsCommand cannot be split into words: check its "
                          "quotes and backslashes in the SSH configuration",
                          tunnel->target->name);
 
-    if (!g_spawn_sync(NULL, argv, NULL, G_SPAWN_SEARCH_PATH | G_SPAWN_STDERR_TO_DEV_NULL, NULL,
-                      NULL, &output, NULL, &status, NULL) ||
-        status != 0)
+    int status = -1;
+    g_autofree char *output = local_run_program((const char *const *)argv,
+                                                LOCAL_PROGRAM_SECONDS, &status, NULL, NULL);
+    if (!output || status != 0)
         return wire_fail(error, WIRE_ERROR_AUTH, "%s: the KnownHostsCommand %s failed",
                          tunnel->target->name, argv[0]);
 
