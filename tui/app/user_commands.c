@@ -76,6 +76,7 @@ static void on_command_exited(GPid pid, gint status, gpointer user)
 {
     UserCommandRun *run = user;
     g_autofree char *text = NULL;
+
     /* Read only what is in the pipe now: a child of the command may keep it open. */
     struct pollfd output = {.fd = run->output, .events = POLLIN};
     for (int i = 0; run->reading && i < PIECES && poll(&output, 1, 0) > 0; i++)
@@ -84,12 +85,14 @@ static void on_command_exited(GPid pid, gint status, gpointer user)
     close_output_pipe(run);
     run->pid = 0;
     run->waiting = 0;
+
     if (WIFSIGNALED(status))
         text = g_strdup_printf("ended by signal %d", WTERMSIG(status));
     else if (WEXITSTATUS(status) != 0)
         text = g_strdup_printf("exit status %d", WEXITSTATUS(status));
     if (text)
         add_output_line(run, ROLE_ERROR, text);
+
     spawn_next_command(run);
     console_queue_redraw(run->console);
 }
@@ -169,6 +172,7 @@ static void output_view_close(gpointer data)
         (void)kill(-run->pid, SIGTERM);
         (void)g_child_watch_add(run->pid, on_reaped, NULL);
     }
+
     pager_free(run->pager);
     user_command_run_free(run);
 }
@@ -257,6 +261,7 @@ static void ask_confirmation(UserCommandRun *run)
     }
     if (run->argvs->len > LISTED)
         g_string_append_printf(text, "\n  and %u more", run->argvs->len - LISTED);
+
     g_autofree char *consent = g_strdup_printf("run it %u times", run->argvs->len);
     FormSetup form = {.title = run->name,
                       .text = text->str,
@@ -277,6 +282,7 @@ void console_user_command_run(Console *console, const ConsoleCommand *command,
                        CONSOLE_READONLY);
         return;
     }
+
     UserCommandRun *run = g_new(UserCommandRun, 1);
     *run = (UserCommandRun){console, g_strdup(command->name),
                             g_ptr_array_new_with_free_func((GDestroyNotify)g_strfreev)};
@@ -284,6 +290,7 @@ void console_user_command_run(Console *console, const ConsoleCommand *command,
         const ModelNode *node = model_node_at(model, object->node);
         if (object->kind != command_object_kind(command))
             continue;
+
         g_autoptr(GError) error = NULL;
         char **argv = conf_command_expand(command, model_object_get_id(object),
                                           model_object_display_name(model, object),
@@ -296,6 +303,7 @@ void console_user_command_run(Console *console, const ConsoleCommand *command,
         }
         g_ptr_array_add(run->argvs, argv);
     }
+
     if (run->argvs->len == 0)
         user_command_run_free(run);
     else if (command->dangerous || run->argvs->len > 1)

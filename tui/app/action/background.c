@@ -32,15 +32,15 @@ typedef struct {
     guint reading, reaping, ticking; /* GSource IDs, or 0 */
     GString *line;                   /* the incomplete next line */
     GString *output;                 /* output since the last question */
-    char *progress;   /* the last output line that began with a carriage return, or NULL */
-    char *error_text; /* the child's error message, or NULL */
-    json_t *remedy;   /* that error's remedy, or NULL */
-    Overlay *dialog;  /* NULL: hidden */
-    char *question;   /* the pending question; NULL if the dialog only shows the output */
-    gint64 deadline;  /* monotonic time at which the answer defaults to no; 0: never */
-    json_t *marks;    /* items of a checkbox dialog, which shows no text; otherwise NULL */
-    json_t *guests;   /* those that the plan in `output` affects */
-    bool declined;    /* the user answered no to the last question */
+    char *progress;     /* the last output line that began with a carriage return, or NULL */
+    char *error_text;   /* the child's error message, or NULL */
+    json_t *remedy;     /* that error's remedy, or NULL */
+    Overlay *dialog;    /* NULL: hidden */
+    char *question;     /* the pending question; NULL if the dialog only shows the output */
+    gint64 deadline;    /* monotonic time at which the answer defaults to no; 0: never */
+    json_t *checkboxes; /* items of a checkbox dialog, which shows no text; otherwise NULL */
+    json_t *guests;     /* those that the plan in `output` affects */
+    bool declined;      /* the user answered no to the last question */
 } BackgroundCommand;
 
 /* ---- arguments ---- */
@@ -55,6 +55,7 @@ static bool expand_placeholder_into_argv(GPtrArray *argv, const char *word,
         g_ptr_array_add(argv, g_strdup(word));
         return true;
     }
+
     g_autofree char *name = g_strndup(brace + 1, strcspn(brace + 1, "}"));
     const json_t *value = json_object_get(values, name);
     g_autofree char *text = wire_parameter_to_text(&(WireParameter){0}, value);
@@ -62,11 +63,13 @@ static bool expand_placeholder_into_argv(GPtrArray *argv, const char *word,
         return wire_fail(error, WIRE_ERROR_UNREACHABLE,
                          "the node is reachable only through another node: run gantry on the "
                          "target node itself, or connect directly with 'gantry -H NODE'");
+
     /* Expand ~/ here, because the command does not run through a shell. */
     if (g_str_equal(name, "file") && text && g_str_has_prefix(text, "~/")) {
         g_ptr_array_add(argv, g_build_filename(g_get_home_dir(), text + 2, NULL));
         return true;
     }
+
     if (text && *text && brace > word)
         text_array_add_printf(argv, "%.*s%s", (int)(brace - word), word, text);
     g_auto(GStrv) parts = !text || brace > word  ? NULL
@@ -87,14 +90,17 @@ char **background_command_build_argv(const Action *action, const json_t *params,
     g_autoptr(GPtrArray) argv = g_ptr_array_new_with_free_func(g_free);
     g_autoptr(json_t) values = json_pack("{s:s?,s:s?}", "at", at, "member", member);
     (void)json_object_update_missing(values, (json_t *)(gintptr)params);
+
     g_ptr_array_add(argv, g_strdup("gantry"));
     if (ssh_config) {
         g_ptr_array_add(argv, g_strdup("-F"));
         g_ptr_array_add(argv, g_strdup(ssh_config));
     }
+
     SPLIT_EACH (word, action->params, " ")
         if (!expand_placeholder_into_argv(argv, word, values, error))
             return NULL;
+
     g_autoptr(GPtrArray) more = is_network_add_or_edit_form(action->form)
                                     ? parameters_to_cli_argv(action->form, params, true)
                                     : NULL;
@@ -116,6 +122,7 @@ static char *progress_text(const BackgroundCommand *self)
     int left = (int)MAX((self->deadline - g_get_monotonic_time()) / G_USEC_PER_SEC, 0);
     g_autofree char *until =
         self->deadline ? g_strdup_printf(" Otherwise it is undone in %d s.", left) : NULL;
+
     if (!self->question && *output && self->progress)
         return g_strconcat(self->progress, "\n\n", output, NULL);
     if (!self->question)
@@ -127,7 +134,7 @@ static char *progress_text(const BackgroundCommand *self)
 static void refresh_dialog(const BackgroundCommand *self)
 {
     g_autofree char *text = progress_text(self);
-    if (self->dialog && !self->marks)
+    if (self->dialog && !self->checkboxes)
         form_set_text(self->dialog, text);
     console_queue_redraw(self->console);
 }
@@ -153,11 +160,12 @@ static void send_prompt_answers_to_command(BackgroundCommand *self, json_t *answ
         explicit_bzero(line, strlen(line));
     free(line);
     json_decref(answers);
+
     g_clear_handle_id(&self->ticking, g_source_remove);
     g_clear_pointer(&self->question, g_free);
     g_clear_pointer(&self->progress, g_free);
     g_string_truncate(self->output, 0);
-    g_clear_pointer(&self->marks, json_decref);
+    g_clear_pointer(&self->checkboxes, json_decref);
     self->deadline = 0;
     show_progress(self);
 }
@@ -215,7 +223,7 @@ static GPtrArray *list_checkbox_items(const char *typed, gpointer user)
     const BackgroundCommand *self = user;
     GPtrArray *items = picker_items_new();
     bool all_marked = true, singly = false;
-    JSON_EACH (one, self->marks) {
+    JSON_EACH (one, self->checkboxes) {
         PickerItem *item = picker_add(items, (int)items->len, wire_get_string(one, "label", ""),
                                       wire_get_string(one, "note", NULL));
         item->refusal = g_strdup(wire_get_string(one, "refusal", NULL));
@@ -223,24 +231,25 @@ static GPtrArray *list_checkbox_items(const char *typed, gpointer user)
         all_marked &= item->checked || json_object_get(one, "refusal");
         singly |= wire_get_boolean(one, "singly", FALSE);
     }
+
     if (items->len > 1 && !singly)
         picker_add(items, MARK_ALL, "all", NULL)->checked = all_marked;
     return items;
 }
 
-static void toggle_checkboxes(const json_t *marks, const PickerItem *item)
+static void toggle_checkboxes(const json_t *checkboxes, const PickerItem *item)
 {
-    JSON_EACH (one, marks)
+    JSON_EACH (one, checkboxes)
         if ((item->id == MARK_ALL || (size_t)item->id == EACH_INDEX(one)) &&
             !json_object_get(one, "refusal"))
             wire_set_boolean(one, "marked", !item->checked);
 }
 
 /* Returns a new array, or NULL if nothing is marked. */
-static json_t *list_marked_indexes(const json_t *marks)
+static json_t *list_marked_indexes(const json_t *checkboxes)
 {
     g_autoptr(json_t) indexes = json_array();
-    JSON_EACH (one, marks)
+    JSON_EACH (one, checkboxes)
         if (wire_get_boolean(one, "marked", FALSE))
             json_array_append_new(indexes, json_integer((json_int_t)EACH_INDEX(one)));
     return json_array_size(indexes) ? g_steal_pointer(&indexes) : NULL;
@@ -249,13 +258,14 @@ static json_t *list_marked_indexes(const json_t *marks)
 static bool on_checkbox_picker_event(PickerEvent what, const PickerItem *item, gpointer user)
 {
     BackgroundCommand *self = user;
-    g_autoptr(json_t) before = list_marked_indexes(self->marks);
+    g_autoptr(json_t) before = list_marked_indexes(self->checkboxes);
     /* If nothing is marked, Enter selects the item at the cursor. */
     if (what == PICKER_TOGGLED || (what == PICKER_CHOSEN && !before))
-        toggle_checkboxes(self->marks, item);
+        toggle_checkboxes(self->checkboxes, item);
     if (what != PICKER_CHOSEN && what != PICKER_LEFT)
         return true;
-    json_t *answer = what == PICKER_LEFT ? json_null() : list_marked_indexes(self->marks);
+
+    json_t *answer = what == PICKER_LEFT ? json_null() : list_marked_indexes(self->checkboxes);
     if (!answer)
         return false;
     self->dialog = NULL;
@@ -282,6 +292,7 @@ static gboolean on_tick(gpointer user)
     refresh_dialog(self);
     if (g_get_monotonic_time() < self->deadline)
         return G_SOURCE_CONTINUE;
+
     self->ticking = 0;
     (void)close_dialog(self);
     send_prompt_answers_to_command(self, json_null());
@@ -329,8 +340,9 @@ static void show_prompt(BackgroundCommand *self, const json_t *question)
             send_prompt_answers_to_command(self, json_pack("[n,s]", "nothing was changed"));
         return;
     }
-    wire_json_unref_and_set(&self->marks, json_deep_copy(json_object_get(question, "marks")));
-    if (self->marks) {
+    wire_json_unref_and_set(&self->checkboxes,
+                            json_deep_copy(json_object_get(question, "marks")));
+    if (self->checkboxes) {
         show_checkbox_picker(self, wire_get_string(question, "title", self->title));
         return;
     }
@@ -391,6 +403,7 @@ static void handle_command_output_line(BackgroundCommand *self, const char *line
         refresh_dialog(self);
         return;
     }
+
     if (g_str_has_prefix(line, "gantry: ")) {
         line += strlen("gantry: ");
         text_replace_with_copy(&self->error_text, line);
@@ -408,6 +421,7 @@ static bool read_lines(BackgroundCommand *self)
     while ((size = recv(self->socket, piece, sizeof piece, MSG_DONTWAIT)) > 0) {
         if (self->line->len < LINE_MAX_BYTES)
             g_string_append_len(self->line, piece, size);
+
         for (const char *end; (end = memchr(self->line->str, '\n', self->line->len));) {
             g_autofree char *line = g_strndup(self->line->str, (gsize)(end - self->line->str));
             g_string_erase(self->line, 0, end - self->line->str + 1);
@@ -432,11 +446,14 @@ static void finish_background_command(BackgroundCommand *self, const GError *err
     bool watched = close_dialog(self);
     console->pending -= console->pending > 0;
     console->background = g_slist_remove(console->background, self);
+
     g_clear_handle_id(&self->reading, g_source_remove);
     g_clear_handle_id(&self->reaping, g_source_remove);
     g_clear_handle_id(&self->ticking, g_source_remove);
     (void)close(self->socket);
+
     self->end(g_strchomp(self->output->str), error, watched, self->user);
+
     g_string_free(self->line, TRUE);
     g_string_free(self->output, TRUE);
     g_free(self->title);
@@ -444,7 +461,7 @@ static void finish_background_command(BackgroundCommand *self, const GError *err
     g_free(self->error_text);
     json_decref(self->remedy);
     g_free(self->question);
-    json_decref(self->marks);
+    json_decref(self->checkboxes);
     json_decref(self->guests);
     g_free(self);
 }
@@ -456,6 +473,7 @@ static void on_reaped(GPid pid, int status, gpointer user)
     self->pid = 0;
     self->reaping = 0;
     (void)read_lines(self);
+
     if (status != 0)
         wire_error_set(&error, self->declined ? WIRE_ERROR_CANCELLED : WIRE_ERROR_FAILED, "%s",
                        self->error_text ? self->error_text
@@ -514,6 +532,7 @@ bool background_command_start(Console *console, const BackgroundRun *run, GError
                                                        console->options->ssh_config, error);
     if (!argv)
         return false;
+
     if (run->action->needs & RUN_IN_PANE) {
         const char *shown = run->action->needs & RUN_ON_VM ? "screen" : "output";
         g_autofree char *title = g_strdup_printf("%s of %s", shown, run->name);
@@ -521,6 +540,7 @@ bool background_command_start(Console *console, const BackgroundRun *run, GError
         run->end(NULL, NULL, false, run->user);
         return true;
     }
+
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
         return wire_fail_errno(error, WIRE_ERROR_FAILED, "cannot start the command");
     g_auto(Descriptor) ours = pair[0];
@@ -528,6 +548,7 @@ bool background_command_start(Console *console, const BackgroundRun *run, GError
     (void)close(pair[1]);
     if (!started)
         return false;
+
     BackgroundCommand *self = g_new(BackgroundCommand, 1);
     *self = (BackgroundCommand){
         .console = console,
@@ -539,6 +560,7 @@ bool background_command_start(Console *console, const BackgroundRun *run, GError
         .guests = json_array(),
         .line = g_string_new(NULL),
         .output = g_string_new(NULL)};
+
     self->reading =
         g_unix_fd_add(self->socket, G_IO_IN | G_IO_HUP | G_IO_ERR, on_readable, self);
     self->reaping = g_child_watch_add(pid, on_reaped, self);
