@@ -26,10 +26,12 @@ gboolean node_clock_parse_chrony(const char *text, NodeClock *clock)
     g_auto(GStrv) fields = g_strsplit(line, ",", CHRONY_FIELDS + 1);
     if (g_strv_length(fields) < CHRONY_FIELDS)
         return FALSE;
+
     char *end;
     double slow = g_ascii_strtod(fields[CHRONY_OFFSET], &end);
     if (end == fields[CHRONY_OFFSET] || *end || !isfinite(slow))
         return FALSE;
+
     gboolean synchronised = strcmp(fields[CHRONY_LEAP], "Not synchronised") != 0;
     *clock = (NodeClock){
         .synchronised = synchronised,
@@ -46,6 +48,7 @@ gboolean node_clock_read_timesyncd(const char *directory, gint64 now, NodeClock 
     struct stat status;
     if (access(directory, F_OK) != 0)
         return FALSE;
+
     *clock = (NodeClock){
         .synchronised =
             stat(path, &status) == 0 && now - status.st_mtime < SYNCHRONISATION_LASTS,
@@ -62,14 +65,17 @@ gboolean node_clock_read(guint seconds, NodeClock *clock, GError **error)
     if (access(CHRONY_SOCKET, F_OK) == 0 && program_run(command, seconds, &answer, NULL) &&
         node_clock_parse_chrony(answer, clock))
         return TRUE;
+
     struct timex state = {0};
     if (adjtimex(&state) < 0) {
         int reason = errno;
-        return node_clock_read_timesyncd(TIMESYNCD_DIRECTORY,
-                                         g_get_real_time() / G_USEC_PER_SEC, clock) ||
-               wire_fail(error, WIRE_ERROR_UNAVAILABLE, "can't read the state of the clock: %s",
+        if (node_clock_read_timesyncd(TIMESYNCD_DIRECTORY, g_get_real_time() / G_USEC_PER_SEC,
+                                      clock))
+            return TRUE;
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "can't read the state of the clock: %s",
                          g_strerror(reason));
     }
+
     gboolean synchronised = !(state.status & STA_UNSYNC);
     double unit = state.status & STA_NANO ? 1e9 : 1e6;
     *clock = (NodeClock){

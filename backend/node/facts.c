@@ -1,5 +1,6 @@
 #include "backend/node/facts.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
@@ -37,10 +38,12 @@ void node_facts_parse_processors(const char *text, NodeFacts *facts)
     g_autoptr(GHashTable) cores = g_hash_table_new(NULL, NULL);
     guint64 socket = 0, core;
     const char *line = text;
+
     do {
         const char *model = line_value_for_key(line, "model name");
         const char *socket_id = line_value_for_key(line, "physical id");
         const char *core_id = line_value_for_key(line, "core id");
+
         if (model && !facts->cpu_model)
             facts->cpu_model = untrusted_text_sanitize(model, (gssize)strcspn(model, "\n"));
         if (socket_id && proc_scan_number(&socket_id, &socket) && socket < G_MAXUINT16)
@@ -49,6 +52,7 @@ void node_facts_parse_processors(const char *text, NodeFacts *facts)
             socket < G_MAXUINT16)
             (void)g_hash_table_add(cores, GSIZE_TO_POINTER((socket << 16 | core) + 1));
     } while (proc_scan_to_next_line(&line));
+
     facts->sockets = (int)g_hash_table_size(sockets);
     facts->cores = (int)g_hash_table_size(cores);
 }
@@ -56,12 +60,15 @@ void node_facts_parse_processors(const char *text, NodeFacts *facts)
 void node_facts_read(NodeFacts *facts)
 {
     *facts = (NodeFacts){.threads = (int)sysconf(_SC_NPROCESSORS_ONLN)};
+
     struct utsname name;
     if (uname(&name) == 0)
         facts->kernel = untrusted_text_sanitize(name.release, -1);
+
     g_autofree char *system = g_get_os_info(G_OS_INFO_KEY_PRETTY_NAME);
     if (system)
         facts->system = untrusted_text_sanitize(system, -1);
+
     g_autofree char *processors = io_read_text("/proc/cpuinfo");
     if (processors)
         node_facts_parse_processors(processors, facts);
@@ -90,6 +97,7 @@ static NodeDisk *read_disk_from_sysfs(const char *name)
     if (directory < 0 || faccessat(directory, "device", F_OK, 0) != 0 ||
         proc_attribute_read_number(directory, "hidden", 0) != 0)
         return NULL;
+
     NodeDisk *disk = g_new(NodeDisk, 1);
     *disk = (NodeDisk){
         .name = untrusted_text_sanitize(name, -1),
@@ -113,11 +121,13 @@ static gint compare_disks(gconstpointer a, gconstpointer b)
 GPtrArray *node_disks_read(void)
 {
     GPtrArray *disks = g_ptr_array_new_with_free_func((GDestroyNotify)free_node_disk_info);
-    DIR_EACH (name, "/sys/block") {
+    g_autoptr(GPtrArray) names = directory_list("/sys/block", NULL);
+    PTR_EACH (const char, name, names) {
         NodeDisk *disk = disks->len < DISKS_MAX ? read_disk_from_sysfs(name) : NULL;
         if (disk)
             g_ptr_array_add(disks, disk);
     }
+
     g_ptr_array_sort(disks, compare_disks);
     return disks;
 }
@@ -128,6 +138,7 @@ gboolean node_mount_read_usage(const char *path, NodeMountUsage *use, GError **e
     if (TEMP_FAILURE_RETRY(statvfs(path, &status)) < 0)
         return wire_fail_errno(error, WIRE_ERROR_UNAVAILABLE, "cannot read the usage of %s",
                                path);
+
     guint64 block = status.f_frsize ? status.f_frsize : status.f_bsize;
     guint64 blocks = status.f_blocks, unused = MIN((guint64)status.f_bfree, blocks);
     *use = (NodeMountUsage){

@@ -122,10 +122,12 @@ HistoryMetricRings *history_metric_rings_new(HistoryKind kind, gint64 time)
     HistoryMetricRings *object = g_new0(HistoryMetricRings, 1);
     object->kind = kind;
     object->added = time;
+
     for (int span = 0; span < HISTORY_SPAN_COUNT; span++) {
         HistoryShape shape = history_shapes[kind][span];
         HistoryRing *ring = &object->rings[span];
         size_t count = history_series_count(kind) * (size_t)shape.length;
+
         ring->current = history_slot_at_time(shape, time);
         ring->values = g_new(float, count);
         for (size_t i = 0; i < count; i++)
@@ -150,9 +152,11 @@ static void ring_advance_to_slot(HistoryRing *ring, HistoryShape shape, size_t s
         gint64 first = MAX(ring->current + 1, slot - shape.length);
         for (gint64 skipped = first; skipped < slot; skipped++)
             values[skipped % shape.length] = cover ? (float)cover[series] : NAN;
+
         ring->sums[series] = 0;
         ring->counts[series] = 0;
     }
+
     ring->current = slot;
 }
 
@@ -167,6 +171,7 @@ static void history_metric_rings_add_sample(HistoryMetricRings *object, gint64 t
         gboolean late = time - object->added >= (gint64)2 * MS * shape.step;
         if (slot > ring->current)
             ring_advance_to_slot(ring, shape, series_count, slot, late ? NULL : values);
+
         for (size_t series = 0; series < series_count; series++) {
             if (!isfinite(values[series]))
                 continue;
@@ -174,6 +179,7 @@ static void history_metric_rings_add_sample(HistoryMetricRings *object, gint64 t
             ring->counts[series]++;
         }
     }
+
     object->added = time;
 }
 
@@ -189,6 +195,7 @@ gboolean history_add_metrics(History *history, HistoryKind kind, const char *nam
         return wire_fail(error, WIRE_ERROR_CONFLICT,
                          "a node and a guest cannot share the name %s in the metrics history",
                          name);
+
     if (!object) {
         size_t length = strlen(name);
         if (length == 0 || length > HISTORY_NAME_MAX ||
@@ -200,6 +207,7 @@ gboolean history_add_metrics(History *history, HistoryKind kind, const char *nam
         object = history_metric_rings_new(kind, time);
         g_hash_table_insert(history->objects, g_strdup(name), object);
     }
+
     if (cursor)
         *cursor = (HistoryCursor){object, history->removals};
     history_metric_rings_add_sample(object, MAX(time, object->added), values);
@@ -284,6 +292,7 @@ static float mean_ignoring_nan(const float *values, size_t count)
         sum += values[i];
         known++;
     }
+
     return known ? (float)(sum / (double)known) : NAN;
 }
 
@@ -291,6 +300,7 @@ void history_downsample(HistoryResult *result, int step)
 {
     if (step <= result->step)
         return;
+
     size_t each = ((size_t)step - 1) / (size_t)result->step + 1;
     size_t points = result->points / each, rest = result->points % each;
     /* Works in place: the write position never passes the data still to be read. */
@@ -298,6 +308,7 @@ void history_downsample(HistoryResult *result, int step)
         for (size_t i = 0; i < points; i++)
             result->values[series * points + i] = mean_ignoring_nan(
                 &result->values[series * result->points + rest + i * each], each);
+
     result->start += (gint64)rest * result->step;
     result->step *= (int)each;
     result->points = points;

@@ -37,6 +37,7 @@ enum {
 guint64 history_metrics_file_checksum(const guint8 *data, size_t length)
 {
     guint64 hash = G_GUINT64_CONSTANT(0xcbf29ce484222325);
+
     for (size_t i = 0; i < length; i += 8) {
         guint64 word = 0;
         if (i != CHECKSUM_AT)
@@ -72,6 +73,7 @@ static void write_history_ring(GByteArray *bytes, const HistoryRing *ring, Histo
     write_le(bytes, (guint64)shape.step, 4);
     write_le(bytes, (guint64)shape.length, 4);
     write_le(bytes, (guint64)ring->current, 8);
+
     for (size_t series = 0; series < series_count; series++) {
         guint64 sum_bits;
         memcpy(&sum_bits, &ring->sums[series], sizeof sum_bits);
@@ -90,11 +92,13 @@ static void serialize_metrics_of_object(GByteArray *bytes, const char *name,
     write_le(bytes, length, 2);
     g_byte_array_append(bytes, (const guint8 *)name, (guint)length);
     write_le(bytes, (guint64)object->added, 8);
+
     for (size_t series = 0; series < series_count; series++) {
         const char *series_name = history_series_name(object->kind, series);
         write_le(bytes, strlen(series_name), 1);
         g_byte_array_append(bytes, (const guint8 *)series_name, (guint)strlen(series_name));
     }
+
     for (int span = 0; span < HISTORY_SPAN_COUNT; span++)
         write_history_ring(bytes, &object->rings[span], history_shapes[object->kind][span],
                            series_count);
@@ -158,6 +162,7 @@ static const guint8 *consume_bytes(Reader *reader, size_t size)
         reader->broken = TRUE;
         return NULL;
     }
+
     const guint8 *bytes = reader->at;
     reader->at += size;
     reader->left -= size;
@@ -183,12 +188,14 @@ static void parse_series(Reader *reader, HistoryRing *ring, HistoryShape shape, 
     const guint8 *points = consume_bytes(reader, (size_t)shape.length * 4);
     if (!points || series < 0)
         return;
+
     double sum;
     memcpy(&sum, &sum_bits, sizeof sum);
     if (isfinite(sum)) {
         ring->sums[series] = sum;
         ring->counts[series] = count;
     }
+
     float *values = ring->values + (size_t)series * (size_t)shape.length;
     for (int i = 0; i < shape.length; i++) {
         guint32 bits = (guint32)bytes_get_le(points + (size_t)i * 4, 4);
@@ -207,15 +214,20 @@ static gboolean parse_history_rings(Reader *reader, HistoryMetricRings *object,
         guint64 step = read_le(reader, 4), length = read_le(reader, 4);
         if (step != (guint64)shape.step || length != (guint64)shape.length)
             return fail_history_file_damaged(error, "a ring buffer has the wrong size");
+
         /* The current slot is that of the last sample. */
         ring->current = history_slot_at_time(shape, object->added);
         if ((gint64)read_le(reader, 8) != ring->current)
             return fail_history_file_damaged(error,
                                              "a ring's position does not match its time");
+
         for (size_t i = 0; i < series_count; i++)
             parse_series(reader, ring, shape, series[i]);
     }
-    return !reader->broken || fail_history_file_damaged(error, "it is truncated");
+
+    if (reader->broken)
+        return fail_history_file_damaged(error, "it is truncated");
+    return TRUE;
 }
 
 static int series_from_name(HistoryKind kind, const guint8 *name, size_t length)
@@ -235,11 +247,14 @@ static gboolean parse_node_or_guest_history(Reader *reader, History *history, gi
     size_t series_count = read_le(reader, 1), length = read_le(reader, 2);
     const guint8 *name = consume_bytes(reader, length);
     gint64 added = (gint64)read_le(reader, 8);
-    if (!name || kind >= HISTORY_KIND_COUNT || series_count > SERIES_IN_FILE_MAX ||
-        length == 0 || length > HISTORY_NAME_MAX || memchr(name, 0, length))
+
+    const gboolean has_valid_name =
+        name && length > 0 && length <= HISTORY_NAME_MAX && !memchr(name, 0, length);
+    if (!has_valid_name || kind >= HISTORY_KIND_COUNT || series_count > SERIES_IN_FILE_MAX)
         return fail_history_file_damaged(error, "a record's header is invalid");
     if (added < HISTORY_TIME_MIN || added > time)
         return fail_history_file_damaged(error, "a record is from the future");
+
     int series[SERIES_IN_FILE_MAX];
     for (size_t i = 0; i < series_count; i++) {
         size_t name_length = read_le(reader, 1);
@@ -248,9 +263,11 @@ static gboolean parse_node_or_guest_history(Reader *reader, History *history, gi
             return fail_history_file_damaged(error, "it is truncated");
         series[i] = series_from_name((HistoryKind)kind, series_name, name_length);
     }
+
     g_autofree char *key = g_strndup((const char *)name, length);
     if (g_hash_table_contains(history->objects, key))
         return fail_history_file_damaged(error, "an object occurs twice");
+
     HistoryMetricRings *object = history_metric_rings_new((HistoryKind)kind, added);
     g_hash_table_insert(history->objects, g_steal_pointer(&key), object);
     return parse_history_rings(reader, object, series, series_count, error);
@@ -269,6 +286,7 @@ static gboolean check_history_file_header(const guint8 *data, size_t length, GEr
 {
     if (length < HEADER_SIZE || memcmp(data, magic, sizeof magic) != 0)
         return fail_history_file_damaged(error, "it has no valid header");
+
     Reader reader = {.at = data + sizeof magic, .left = length - sizeof magic};
     guint64 version = read_le(&reader, 4);
     if (version != VERSION)
@@ -276,12 +294,14 @@ static gboolean check_history_file_header(const guint8 *data, size_t length, GEr
                          "the metrics history file has format version %" G_GUINT64_FORMAT
                          ", but this program reads %d",
                          version, VERSION);
+
     if (read_le(&reader, 4) > HISTORY_OBJECTS_MAX)
         return fail_history_file_damaged(error, "it has too many records");
     if (read_le(&reader, 8) != length || length > HISTORY_FILE_MAX)
         return fail_history_file_damaged(error, "it is truncated or too long");
-    return read_le(&reader, 8) == history_metrics_file_checksum(data, length) ||
-           fail_history_file_damaged(error, "its checksum is wrong");
+    if (read_le(&reader, 8) != history_metrics_file_checksum(data, length))
+        return fail_history_file_damaged(error, "its checksum is wrong");
+    return TRUE;
 }
 
 History *history_deserialize_metrics(const guint8 *data, size_t length, HistoryTime now,
@@ -289,6 +309,7 @@ History *history_deserialize_metrics(const guint8 *data, size_t length, HistoryT
 {
     if (!check_history_file_header(data, length, error))
         return NULL;
+
     Reader reader = {.at = data + 12, .left = length - 12};
     guint64 records = read_le(&reader, 4);
     (void)consume_bytes(&reader, 16);
@@ -297,9 +318,11 @@ History *history_deserialize_metrics(const guint8 *data, size_t length, HistoryT
     const guint8 *id = consume_bytes(&reader, BOOT_ID_SIZE);
     if (!id || time < HISTORY_TIME_MIN || time > HISTORY_TIME_MAX / 2)
         return wire_fail_null(error, WIRE_ERROR_STORAGE, DAMAGED "its timestamp is invalid");
+
     size_t id_length = strnlen((const char *)id, BOOT_ID_SIZE);
     gboolean same_boot = id_length && id_length == strlen(boot_id) &&
                          memcmp(id, boot_id, id_length) == 0 && now.up >= saved_up;
+
     g_autoptr(History) history = history_new_for_metrics(now);
     for (guint64 i = 0; i < records; i++)
         if (!parse_node_or_guest_history(&reader, history, time, error))
@@ -307,6 +330,7 @@ History *history_deserialize_metrics(const guint8 *data, size_t length, HistoryT
     if (reader.left)
         return wire_fail_null(error, WIRE_ERROR_STORAGE,
                               DAMAGED "it has data after its last record");
+
     history->base =
         time + ms_since_history_saved(saved_up, saved_wall, same_boot, now) - now.up;
     return g_steal_pointer(&history);
@@ -331,6 +355,7 @@ GBytes *history_file_read(int directory, const char *name, GError **error)
     GString *data = io_read_file(directory, name, HISTORY_FILE_MAX);
     if (data)
         return g_string_free_to_bytes(data);
+
     if (errno == EINVAL || errno == EFBIG)
         return wire_fail_null(error, WIRE_ERROR_STORAGE,
                               "%s is not a regular file, or is larger than %u bytes", name,

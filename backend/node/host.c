@@ -86,6 +86,7 @@ static gboolean is_set_on_command_line(const char *root, const Setting *setting)
 {
     g_autofree char *text = io_read_text("%s/proc/cmdline", root);
     g_autofree char *name = g_strconcat("sysctl.", setting->name, NULL);
+
     SPLIT_EACH (word, text, " ") {
         g_autofree char *value = parse_assignment(word, name);
         if (value)

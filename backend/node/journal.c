@@ -44,6 +44,7 @@ static gint64 seconds_per_unit(const char *word, size_t length)
                  {"|h|hr|hrs|hour|hours|", HOUR},
                  {"|d|day|days|", DAY},
                  {"|w|week|weeks|", 7 * DAY}};
+
     g_autofree char *name = g_strdup_printf("|%.*s|", (int)length, word);
     for (size_t i = 0; i < G_N_ELEMENTS(units); i++)
         if (strstr(units[i].names, name))
@@ -63,9 +64,11 @@ static gboolean parse_time_span(const char *text, gint64 *span)
         gint64 unit = seconds_per_unit(word, letters);
         if (!digits || digits > 9 || !unit)
             return FALSE;
+
         sum += g_ascii_strtoll(at, NULL, 10) * unit;
         at = word + letters + strspn(word + letters, " ");
     } while (*at && !g_str_equal(at, "ago") && sum < G_MAXINT32);
+
     *span = sum;
     return TRUE;
 }
@@ -80,12 +83,14 @@ static GDateTime *parse_date(const char *text, GDateTime *now)
     g_autoptr(GMatchInfo) match = NULL;
     if (!g_regex_match(regex, text, 0, &match))
         return NULL;
+
     g_auto(GStrv) found = g_match_info_fetch_all(match);
     const char *part[] = {"", "", "", "", "", ""};
     for (guint i = 0; i < G_N_ELEMENTS(part) && found[i]; i++)
         part[i] = found[i];
     if (!*part[1] && !*part[2])
         return NULL;
+
     g_autoptr(GDateTime) day = g_date_time_add_days(now, *part[1] == 'y' ? -1 : 0);
     g_autofree char *date =
         g_ascii_isdigit(*part[1]) ? g_strdup(part[1]) : g_date_time_format(day, "%F");
@@ -102,15 +107,18 @@ gboolean journal_parse_time(const char *text, GDateTime *now, gint64 *seconds)
     gint64 span = 0;
     if (!g_str_is_ascii(word))
         return FALSE;
+
     /* Only a long number is a Unix time; a short one is likely a year, or a span without a
      * unit. */
     if (*word == '@' || (strlen(word) >= 9 && !word[strspn(word, "0123456789")]))
         return g_ascii_string_to_signed(word + (*word == '@'), 10, 0, G_MAXUINT32, seconds,
                                         NULL);
+
     if (g_str_equal(word, "now") || parse_time_span(word, &span)) {
         *seconds = MAX(g_date_time_to_unix(now) - span, 0);
         return TRUE;
     }
+
     g_autoptr(GDateTime) date = parse_date(word, now);
     if (date)
         *seconds = MAX(g_date_time_to_unix(date), 0);
@@ -131,15 +139,18 @@ static char *journal_field_text(const json_t *entry, const char *name, size_t li
         return NULL;
     if (json_is_null(value))
         return g_strdup("[too long to show: journalctl --all has it]");
+
     g_autoptr(GString) raw = g_string_new(json_string_value(value));
     JSON_EACH (byte, value)
         g_string_append_c(raw, (char)json_integer_value(byte));
     while (raw->len && strchr("\r\n", raw->str[raw->len - 1]))
         g_string_truncate(raw, raw->len - 1);
+
     /* Keep each entry on one line, so that a message cannot forge another program's entry. */
     for (gsize i = 0; i < raw->len; i++)
         if (raw->str[i] == '\n')
             raw->str[i] = ' ';
+
     g_autofree char *text = untrusted_text_sanitize(raw->str, (gssize)MIN(raw->len, limit));
     return raw->len > limit
                ? g_strdup_printf("%s [%" G_GSIZE_FORMAT " more bytes]", text, raw->len - limit)
@@ -167,16 +178,19 @@ json_t *journal_parse_entry(const char *text, size_t length)
                                            (gint64)G_MAXUINT32 * G_USEC_PER_SEC, 0);
     if (!is_journal_cursor(cursor))
         return NULL;
+
     g_autofree char *message = journal_field_text(entry, "MESSAGE", JOURNAL_MESSAGE_MAX);
     g_autofree char *unit = journal_field_text(entry, "_SYSTEMD_UNIT", WORD_MAX);
     g_autofree char *program = journal_field_text(entry, "SYSLOG_IDENTIFIER", WORD_MAX);
     if (!program)
         program = journal_field_text(entry, "_COMM", WORD_MAX);
     gint64 pid = journal_field_as_integer(entry, "_PID", G_MAXINT32, 0);
+
     g_autoptr(GDateTime) date = g_date_time_new_from_unix_local(time / G_USEC_PER_SEC);
     g_autofree char *when = g_date_time_format(date, "%FT%T%z");
     g_autofree char *process = pid ? g_strdup_printf("[%d]", (int)pid) : g_strdup("");
     const char *shown = message ? message : "";
+
     return json_pack(
         "{s:f,s:s,s:s?,s:s?,s:o?,s:s,s:s,s:o}", "time", (double)time / G_USEC_PER_SEC,
         "priority", priorities[journal_field_as_integer(entry, "PRIORITY", 7, PRIORITY_INFO)],
@@ -207,9 +221,11 @@ static gboolean add_since_until_options(GPtrArray *options, const JournalQuery *
                                         GError **error)
 {
     gint64 since = 0, until = G_MAXINT64;
-    if (!parse_time_parameter("since", query->since, &since, error) ||
-        !parse_time_parameter("until", query->until, &until, error))
+    if (!parse_time_parameter("since", query->since, &since, error))
         return FALSE;
+    if (!parse_time_parameter("until", query->until, &until, error))
+        return FALSE;
+
     if (since > until)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "until",
                                "until (%s) is before since (%s)", query->until, query->since);
@@ -217,6 +233,7 @@ static gboolean add_since_until_options(GPtrArray *options, const JournalQuery *
     if (since && is_nonempty(query->before))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "before",
                                "give only one of since and before");
+
     if (since && (!is_nonempty(query->after) || g_str_equal(query->after, START)))
         text_array_add_printf(options, "--since=@%" G_GINT64_FORMAT, since);
     /* Include all of the second named by `until`, as times are shown in whole seconds. */
@@ -238,6 +255,7 @@ static gboolean add_systemd_unit_filters(GPtrArray *options, const char *const *
             return wire_fail_field(error, WIRE_ERROR_PARAMS, "unit",
                                    "the kernel is not a unit, and cannot be combined with "
                                    "units: query its log separately");
+
         g_ptr_array_add(options, kernel ? g_strdup("_TRANSPORT=kernel")
                                         : g_strconcat("--unit=", *unit, NULL));
         /* journalctl fails if its patterns match no unit at all, so add a dummy unit. */
@@ -250,9 +268,11 @@ static gboolean add_systemd_unit_filters(GPtrArray *options, const char *const *
 static GPtrArray *build_journalctl_options(const JournalQuery *query, GError **error)
 {
     g_autoptr(GPtrArray) options = g_ptr_array_new_with_free_func(g_free);
-    if (!add_systemd_unit_filters(options, query->units, error) ||
-        !add_since_until_options(options, query, error))
+    if (!add_systemd_unit_filters(options, query->units, error))
         return NULL;
+    if (!add_since_until_options(options, query, error))
+        return NULL;
+
     if (is_nonempty(query->priority)) {
         int priority = journal_parse_priority(query->priority);
         if (priority < 0)
@@ -262,6 +282,7 @@ static GPtrArray *build_journalctl_options(const JournalQuery *query, GError **e
                                         query->priority);
         text_array_add_printf(options, "--priority=%d", priority);
     }
+
     if (is_nonempty(query->after) && is_nonempty(query->before))
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "before",
                                     "give only one of after and before");
@@ -272,6 +293,7 @@ static GPtrArray *build_journalctl_options(const JournalQuery *query, GError **e
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS,
                                     is_nonempty(query->after) ? "after" : "before",
                                     "'%s' is not a journal cursor", cursor);
+
     /* Not --after-cursor: it skips a matching entry if the cursor's own entry does not
      * match. */
     g_ptr_array_add(options, g_strconcat("--cursor=", cursor, NULL));
@@ -293,9 +315,10 @@ static char *run_journalctl(const GPtrArray *options, guint lines, gboolean back
     PTR_EACH (const char, option, options)
         g_strv_builder_add(builder, option);
     g_auto(GStrv) argv = g_strv_builder_end(builder);
-    return program_run((const char *const *)argv, JOURNAL_SECONDS, &output, error)
-               ? g_steal_pointer(&output)
-               : NULL;
+
+    if (!program_run((const char *const *)argv, JOURNAL_SECONDS, &output, error))
+        return NULL;
+    return g_steal_pointer(&output);
 }
 
 static char *read_newest_journal_cursor(GError **error)
@@ -312,6 +335,7 @@ static json_t *parse_journalctl_output(const char *output, const JournalQuery *q
     json_t *entries = json_array();
     size_t bytes = 0;
     *more = FALSE;
+
     for (const char *line = output; *line && !*more;) {
         size_t length = strcspn(line, "\n");
         g_autoptr(json_t) entry = journal_parse_entry(line, length);
@@ -320,6 +344,7 @@ static json_t *parse_journalctl_output(const char *output, const JournalQuery *q
         if (!cursor || g_strcmp0(cursor, query->after) == 0 ||
             g_strcmp0(cursor, query->before) == 0)
             continue;
+
         bytes += 2 * strlen(wire_get_string(entry, "line", ""));
         *more = json_array_size(entries) == query->lines || bytes > JOURNAL_ANSWER_MAX;
         if (!*more)
@@ -336,10 +361,12 @@ static json_t *read_log_without_journald(const JournalQuery *query, const GPtrAr
                               "journald does not run on %s, so its log cannot be filtered or "
                               "followed: 'gantry node syslog' shows its end",
                               g_get_host_name());
+
     const char *source = NULL;
     g_autoptr(GPtrArray) lines = node_log_read(query->lines, JOURNAL_SECONDS, &source, error);
     if (!lines)
         return NULL;
+
     json_t *entries = json_array();
     PTR_EACH (const char, line, lines)
         json_array_append_new(entries, json_pack("{s:o}", "line", wire_json_string_new(line)));
@@ -354,12 +381,17 @@ json_t *journal_read(const JournalQuery *query, GError **error)
         return NULL;
     if (access(JOURNAL_SOCKET, F_OK) != 0)
         return read_log_without_journald(query, options, error);
+
     /* Read the newest cursor first, so a follower misses nothing even if no entry matches
      * yet. */
-    g_autofree char *end =
-        is_nonempty(query->after) ? g_strdup(query->after) : read_newest_journal_cursor(error);
+    g_autofree char *end = NULL;
+    if (is_nonempty(query->after))
+        end = g_strdup(query->after);
+    else
+        end = read_newest_journal_cursor(error);
     if (!end)
         return NULL;
+
     gboolean backwards = !is_nonempty(query->after) || g_str_equal(query->after, START), more;
     guint lines = query->lines + 2; /* the entry at the cursor, and one to detect more */
     g_autoptr(GError) failure = NULL;
@@ -370,6 +402,7 @@ json_t *journal_read(const JournalQuery *query, GError **error)
         output = run_journalctl(options, lines, backwards, FALSE, error);
     if (!output)
         return NULL;
+
     json_t *entries = parse_journalctl_output(output, query, backwards, &more);
     const json_t *last = json_array_get(entries, json_array_size(entries) - 1);
     return json_pack("{s:s,s:s,s:b,s:o}", "source", "journal", "cursor",

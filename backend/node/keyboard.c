@@ -23,10 +23,11 @@ enum { SECONDS = 120, LATIN_LETTERS = 20 };
 char *keyboard_read_xkb_list(GError **error)
 {
     char *list = net_file_read(LIST, NULL);
-    return list ? list
-                : wire_fail_null(error, WIRE_ERROR_UNAVAILABLE,
-                                 "this machine has no keyboard layouts: install them with apt "
-                                 "install console-setup");
+    if (!list)
+        return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE,
+                              "this machine has no keyboard layouts: install them with apt "
+                              "install console-setup");
+    return list;
 }
 
 /* Below "! layout" a line is "de  German", below "! variant" "nodeadkeys  de: German (...)". */
@@ -35,16 +36,19 @@ GStrv keyboard_list_choices(const char *list, const char *layout)
     g_autoptr(GStrvBuilder) choices = g_strv_builder_new();
     g_autofree char *owner = g_strconcat(layout ? layout : "", layout ? ": " : "", NULL);
     gboolean inside = FALSE;
+
     SPLIT_EACH (line, list, "\n") {
         g_strstrip(line);
         const gsize length = strcspn(line, " \t");
         const char *name = line + length + strspn(line + length, " \t");
         if (*line == '!')
             inside = g_str_equal(name, layout ? "variant" : "layout");
+
         /* "custom" is a placeholder for a user-written layout. */
         if (*line == '!' || !inside || !*name || !g_str_has_prefix(name, owner) ||
             g_str_has_prefix(line, "custom "))
             continue;
+
         g_autofree char *choice =
             g_strdup_printf("%.*s %s", (int)length, line, name + strlen(owner));
         g_strv_builder_add(choices, choice);
@@ -56,6 +60,7 @@ char *keyboard_find_layout_or_variant(const char *list, const char *layout, cons
 {
     g_auto(GStrv) choices = keyboard_list_choices(list, layout);
     g_autofree char *wanted = g_strstrip(g_strdup(typed));
+
     for (char **choice = choices; *choice; choice++) {
         g_autofree char *code = g_strndup(*choice, strcspn(*choice, " "));
         if (g_ascii_strcasecmp(wanted, code) == 0 || g_ascii_strcasecmp(wanted, *choice) == 0 ||
@@ -105,6 +110,7 @@ static char *set_shell_variable(char *text, const char *variable, const char *va
     GString *out = g_string_new(NULL);
     gboolean written = FALSE;
     g_free(text);
+
     for (char **line = lines; *line && (**line || line[1]); line++) {
         if (!variable_value_in_line(*line, variable))
             g_string_append_printf(out, "%s\n", *line);
@@ -112,6 +118,7 @@ static char *set_shell_variable(char *text, const char *variable, const char *va
             g_string_append_printf(out, "%s=\"%s\"\n", variable, value);
         written |= variable_value_in_line(*line, variable) != NULL;
     }
+
     if (!written)
         g_string_append_printf(out, "%s=\"%s\"\n", variable, value);
     return g_string_free(out, FALSE);
@@ -148,18 +155,23 @@ static gboolean load_keymap(const Job *job, GError **error)
     static const char *const cache[] = {"setupcon", "--save-only", NULL};
     g_autoptr(GError) failure = NULL;
     const gboolean has_console = access(CONSOLE, F_OK) == 0;
-    gboolean ok = program_run(compile, SECONDS, NULL, error) &&
-                  (!has_console || program_run(load, SECONDS, NULL, error));
+
+    gboolean ok = program_run(compile, SECONDS, NULL, error);
+    if (ok && has_console)
+        ok = program_run(load, SECONDS, NULL, error);
     (void)unlink(KEYMAP);
-    if (ok && !has_console)
+    if (!ok)
+        return FALSE;
+
+    if (!has_console)
         job_warn(job, "the keyboard layout was saved but not loaded: this machine has no "
                       "screen of its own (" CONSOLE ")");
-    if (ok && !program_run(cache, SECONDS, NULL, &failure))
+    if (!program_run(cache, SECONDS, NULL, &failure))
         job_warn(
             job,
             "cannot update the cached keymap, so the next boot may use the previous layout: %s",
             failure->message);
-    return ok;
+    return TRUE;
 }
 
 static gboolean write_and_load_keyboard_layout(const char *layout, const char *variant,
@@ -170,22 +182,28 @@ static gboolean write_and_load_keyboard_layout(const char *layout, const char *v
     if (!before && wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
         return wire_pass(error, &failure);
     g_clear_error(&failure);
+
     g_autofree char *own = keyboard_config_get(before, "KMAP");
     if (own)
         return wire_fail(error, WIRE_ERROR_STATE,
                          KEYBOARD_FILE " names the keymap %s, which overrides every layout: "
                                        "remove its line KMAP first",
                          own);
+
     const char *const argv[] = {"ckbcomp", "-model", "pc105", layout, variant, NULL};
     g_autofree char *keymap = NULL;
     if (!program_run(argv, SECONDS, &keymap, error))
         return FALSE;
+
     const gboolean latin = keyboard_is_latin(keymap);
-    g_autofree char *after =
-        (latin ? keyboard_config_set_layout
-               : keyboard_config_set_non_latin_layout)(before ? before : "", layout, variant);
+    g_autofree char *after = NULL;
+    if (latin)
+        after = keyboard_config_set_layout(before ? before : "", layout, variant);
+    else
+        after = keyboard_config_set_non_latin_layout(before ? before : "", layout, variant);
     if (!net_file_write(KEYBOARD_FILE, after, error))
         return FALSE;
+
     if (load_keymap(job, error)) {
         if (!latin)
             job_warn(job,
@@ -197,6 +215,7 @@ static gboolean write_and_load_keyboard_layout(const char *layout, const char *v
                                              " has the keys that switch layouts");
         return TRUE;
     }
+
     if (!net_file_write(KEYBOARD_FILE, before, &failure))
         job_warn(job, "cannot restore the previous keyboard layout: %s", failure->message);
     return FALSE;
@@ -208,6 +227,7 @@ gboolean keyboard_set_layout(const char *layout, const char *variant, const Job 
     g_autofree char *list = keyboard_read_xkb_list(error);
     if (!list)
         return FALSE;
+
     g_autofree char *code = keyboard_find_layout_or_variant(list, NULL, layout);
     if (!code)
         return wire_fail_field(
@@ -215,6 +235,7 @@ gboolean keyboard_set_layout(const char *layout, const char *variant, const Job 
             "this machine has no keyboard layout '%s': they have names such as us, "
             "gb or de; gantry node keyboards lists them",
             layout);
+
     g_autofree char *variant_code = variant && *variant
                                         ? keyboard_find_layout_or_variant(list, code, variant)
                                         : g_strdup("");
@@ -223,5 +244,6 @@ gboolean keyboard_set_layout(const char *layout, const char *variant, const Job 
                                "the layout %s has no variant '%s': gantry node keyboards "
                                "--layout %s lists them",
                                code, variant, code);
+
     return write_and_load_keyboard_layout(code, variant_code, job, error);
 }

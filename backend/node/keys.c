@@ -42,7 +42,9 @@ static char *read_file(const char *path, GError **error)
     char *text = net_file_read(path, &failure);
     if (!text && wire_error_code(failure) == WIRE_ERROR_NOT_FOUND)
         return g_strdup("");
-    return text ? text : wire_pass_null(error, &failure);
+    if (!text)
+        return wire_pass_null(error, &failure);
+    return text;
 }
 
 static gboolean has_ssh_key(const GPtrArray *keys, const char *fingerprint)
@@ -142,6 +144,7 @@ gboolean node_ssh_keys_remove(const char *path, const char *fingerprint, GError 
     g_autofree char *present = read_file(path, error);
     if (!present)
         return FALSE;
+
     g_autofree char *wanted = g_strndup(fingerprint, strcspn(fingerprint, " "));
     g_auto(GStrv) lines = g_strsplit(present, "\n", -1);
     g_autoptr(GString) text = g_string_new(NULL);
@@ -154,6 +157,7 @@ gboolean node_ssh_keys_remove(const char *path, const char *fingerprint, GError 
         if (!matches)
             g_string_append_printf(text, "%s%s", *line, line[1] ? "\n" : "");
     }
+
     if (found)
         return net_file_write(path, text->str, error);
     return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "key",

@@ -74,12 +74,14 @@ gboolean node_kvm_probe(char **reason)
         *reason = explain_open_failure(errno);
         return FALSE;
     }
+
     int version = ioctl(device, KVM_GET_API_VERSION, 0);
     if (version != KVM_API_VERSION) {
         *reason =
             g_strdup_printf("/dev/kvm has API version %d, not %d", version, KVM_API_VERSION);
         return FALSE;
     }
+
     g_auto(Descriptor) machine = ioctl(device, KVM_CREATE_VM, 0);
     if (machine < 0 && errno == EBUSY)
         *reason = g_strdup("another hypervisor is using the processor's virtualisation");

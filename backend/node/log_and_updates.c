@@ -35,6 +35,7 @@ static GPtrArray *read_file_tail(const char *path, guint lines)
     struct stat status;
     if (descriptor < 0 || fstat(descriptor, &status) < 0 || !S_ISREG(status.st_mode))
         return NULL;
+
     off_t start = MAX(status.st_size - TAIL_MAX, 0);
     g_autofree char *text = g_malloc(TAIL_MAX);
     ssize_t length = io_pread_up_to(descriptor, text, TAIL_MAX, start);
@@ -52,6 +53,7 @@ static GPtrArray *read_kernel_log(guint lines, GError **error)
             error, WIRE_ERROR_UNAVAILABLE,
             "there is no system log: journald does not run, /var/log/syslog and "
             "/var/log/messages are missing, and the kernel log cannot be read");
+
     GPtrArray *tail =
         untrusted_text_get_last_lines(text, (size_t)length, lines, NODE_LOG_LINE_MAX);
     /* Strip the priority from "<6>[ 12.3] ...". */
@@ -67,10 +69,12 @@ GPtrArray *node_log_read(guint lines, guint seconds, const char **source, GError
 {
     static const char *const files[] = {"/var/log/syslog", "/var/log/messages"};
     lines = MIN(lines, NODE_LOG_LINES_MAX);
+
     if (access(JOURNAL_SOCKET, F_OK) == 0) {
         *source = "journal";
         return read_journal(lines, seconds, error);
     }
+
     for (size_t i = 0; i < G_N_ELEMENTS(files); i++) {
         GPtrArray *tail = read_file_tail(files[i], lines);
         if (tail) {
@@ -78,6 +82,7 @@ GPtrArray *node_log_read(guint lines, guint seconds, const char **source, GError
             return tail;
         }
     }
+
     *source = "kernel";
     return read_kernel_log(lines, error);
 }
@@ -88,6 +93,7 @@ guint64 node_package_db_mtime_hash(void)
                                         "/etc/apt/sources.list", "/etc/apt/sources.list.d",
                                         "/etc/apt/preferences.d"};
     guint64 stamp = 0;
+
     for (size_t i = 0; i < G_N_ELEMENTS(paths); i++) {
         struct stat status;
         if (stat(paths[i], &status) < 0)

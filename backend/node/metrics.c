@@ -48,11 +48,13 @@ NodeMetricsReader *node_metrics_reader_new(GError **error)
     };
     for (int i = 0; i < FILE_COUNT; i++)
         reader->files[i] = (ProcFile)PROC_FILE_CLOSED;
+
     for (int i = 0; i < FILE_COUNT; i++)
         if (i > MEMINFO)
             (void)proc_file_open(&reader->files[i], paths[i], NULL);
         else if (!proc_file_open(&reader->files[i], paths[i], error))
             return NULL;
+
     reader->links = net_rates_new(NULL);
     return g_steal_pointer(&reader);
 }
@@ -61,6 +63,7 @@ void node_metrics_reader_free(NodeMetricsReader *reader)
 {
     if (!reader)
         return;
+
     for (int i = 0; i < FILE_COUNT; i++)
         proc_file_close(&reader->files[i]);
     io_close(&reader->blocks);
@@ -108,6 +111,7 @@ static gboolean read_cpu_usage(NodeMetricsReader *reader, NodeMetrics *metrics, 
 {
     if (!proc_file_read(&reader->files[STAT], error))
         return FALSE;
+
     NodeTicks total;
     /* An offline core has no line, and stays all zero. */
     if (reader->core_capacity)
@@ -116,11 +120,13 @@ static gboolean read_cpu_usage(NodeMetricsReader *reader, NodeMetrics *metrics, 
                                    reader->core_capacity, &metrics->cpus);
     if (!count)
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "/proc/stat has no processors");
+
     if (count > reader->core_capacity) { /* first sample, or CPUs were added since the last */
         grow_per_cpu_arrays(reader, count);
         (void)node_parse_stat(reader->files[STAT].text, &total, reader->cores_now, count,
                               &metrics->cpus);
     }
+
     for (size_t i = 0; i < count; i++) {
         const NodeTicks *old = &reader->cores[i], *now = &reader->cores_now[i];
         gboolean known = reader->time && old->idle + old->busy && now->idle + now->busy;
@@ -130,6 +136,7 @@ static gboolean read_cpu_usage(NodeMetricsReader *reader, NodeMetrics *metrics, 
     metrics->iowait = reader->time ? percent_iowait(&reader->total, &total) : NAN;
     metrics->core = reader->core;
     metrics->core_count = count;
+
     NodeTicks *spare = reader->cores;
     reader->cores = reader->cores_now;
     reader->cores_now = spare;
@@ -144,6 +151,7 @@ static gboolean read_memory(NodeMetricsReader *reader, NodeMetrics *metrics, GEr
         return FALSE;
     if (!node_parse_memory(reader->files[MEMINFO].text, &memory))
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "/proc/meminfo has no MemTotal");
+
     metrics->mem_total = memory.total;
     metrics->mem_used =
         memory.total - MIN(memory.total, memory.available + proc_reclaimable_zfs_arc(NULL));
@@ -157,6 +165,7 @@ static double read_pressure(ProcFile *file)
     double some, full;
     if (file->descriptor < 0)
         return NAN;
+
     if (!proc_file_read(file, NULL)) {
         proc_file_close(file); /* PSI was disabled at boot (psi=0), so do not retry */
         return NAN;
@@ -189,6 +198,7 @@ static const Disk *find_previous_disk_sample(const NodeMetricsReader *reader, si
     if (position < disks->len &&
         is_same_disk(&g_array_index(disks, Disk, position).counters, counters))
         return &g_array_index(disks, Disk, position);
+
     ARRAY_EACH (const Disk, disk, disks)
         if (is_same_disk(&disk->counters, counters))
             return disk;
@@ -214,20 +224,24 @@ static void sample_disks(NodeMetricsReader *reader, double seconds)
     const char *cursor = reader->files[DISKSTATS].text;
     g_array_set_size(reader->disks_now, 0);
     g_array_set_size(reader->rates, 0);
+
     while (*cursor) {
         Disk disk;
         if (!node_parse_diskstats_line(&cursor, &disk.counters))
             continue;
+
         const Disk *old =
             find_previous_disk_sample(reader, reader->disks_now->len, &disk.counters);
         disk.physical = old ? old->physical : disk_is_physical(reader, disk.counters.name);
         g_array_append_val(reader->disks_now, disk);
+
         if (!disk.physical)
             continue;
         NodeDiskRate rate = compute_disk_io_rates(old ? &old->counters : &disk.counters,
                                                   &disk.counters, old ? seconds : 0);
         g_array_append_val(reader->rates, rate);
     }
+
     GArray *last = reader->disks;
     reader->disks = reader->disks_now;
     reader->disks_now = last;
@@ -238,6 +252,7 @@ static void read_disk_rates(NodeMetricsReader *reader, double seconds, NodeMetri
     if (reader->files[DISKSTATS].descriptor < 0 ||
         !proc_file_read(&reader->files[DISKSTATS], NULL))
         return;
+
     sample_disks(reader, seconds);
     NodeDiskRate all = {0}, *rates = (NodeDiskRate *)(void *)reader->rates->data;
     size_t next = 0;
@@ -250,6 +265,7 @@ static void read_disk_rates(NodeMetricsReader *reader, double seconds, NodeMetri
         all.write += rates[next].write;
         next++;
     }
+
     metrics->disks = rates;
     metrics->disk_count = next;
     if (next) {
@@ -265,9 +281,11 @@ static void read_boot_time(NodeMetricsReader *reader, NodeMetrics *metrics)
     struct timespec up, now;
     (void)clock_gettime(CLOCK_BOOTTIME, &up);
     (void)clock_gettime(CLOCK_REALTIME, &now);
+
     gint64 boot = (gint64)now.tv_sec - (gint64)up.tv_sec;
     if (llabs(boot - reader->boot) > 1)
         reader->boot = boot;
+
     metrics->boot = reader->boot;
     metrics->uptime = (double)up.tv_sec + (double)up.tv_nsec / 1e9;
 }
@@ -284,8 +302,12 @@ gboolean node_metrics_reader_sample(NodeMetricsReader *reader, NodeMetrics *metr
     };
     gint64 now = g_get_monotonic_time();
     double seconds = reader->time ? (double)(now - reader->time) / G_USEC_PER_SEC : 0;
-    if (!read_cpu_usage(reader, &read, error) || !read_memory(reader, &read, error))
+
+    if (!read_cpu_usage(reader, &read, error))
         return FALSE;
+    if (!read_memory(reader, &read, error))
+        return FALSE;
+
     if (reader->files[LOADAVG].descriptor >= 0 && proc_file_read(&reader->files[LOADAVG], NULL))
         (void)node_parse_load(reader->files[LOADAVG].text, read.load);
     read.psi_cpu = read_pressure(&reader->files[PSI_CPU]);
@@ -295,6 +317,7 @@ gboolean node_metrics_reader_sample(NodeMetricsReader *reader, NodeMetrics *metr
     if (reader->links && net_rates_read(reader->links, now, FALSE, NULL))
         net_rates_total(reader->links, &read.net_in, &read.net_out);
     read_boot_time(reader, &read);
+
     reader->time = now;
     *metrics = read;
     return TRUE;

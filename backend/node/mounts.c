@@ -82,6 +82,7 @@ GPtrArray *node_mounts_filter_for_report(const GPtrArray *mounts)
 {
     GPtrArray *selected = g_ptr_array_new_with_free_func((GDestroyNotify)node_mount_free);
     g_autoptr(GHashTable) best = g_hash_table_new(g_str_hash, g_str_equal); /* by device */
+
     PTR_EACH (Mount, mount, mounts) {
         const Mount *other = g_hash_table_lookup(best, mount->device);
         /* Skip container volumes: they are mounted on the node only briefly and have their own
@@ -90,6 +91,7 @@ GPtrArray *node_mounts_filter_for_report(const GPtrArray *mounts)
             !node_mounts_omit_type(mount->type) && (!other || is_preferred_mount(mount, other)))
             g_hash_table_insert(best, mount->device, mount);
     }
+
     PTR_EACH (const Mount, mount, mounts) {
         gpointer chosen;
         if (selected->len < NODE_MOUNTS_MAX &&

@@ -16,6 +16,7 @@ static gboolean parse_cpu_ticks(const char *at, NodeTicks *ticks)
         count++;
     if (count < 4)
         return FALSE;
+
     *ticks = (NodeTicks){
         .busy = fields[0] + fields[1] + fields[2] + fields[5] + fields[6] + fields[7],
         .idle = fields[3] + fields[4],
@@ -29,9 +30,11 @@ size_t node_parse_stat(const char *text, NodeTicks *total, NodeTicks *cores, siz
 {
     size_t highest = 0, seen = 0;
     const char *line = text;
+
     do {
         if (strncmp(line, "cpu", 3) != 0)
             break; /* the cpu lines come first */
+
         const char *at = line + 3;
         guint64 core;
         NodeTicks ticks;
@@ -46,6 +49,7 @@ size_t node_parse_stat(const char *text, NodeTicks *total, NodeTicks *cores, siz
             highest = MAX(highest, (size_t)core + 1);
         }
     } while (proc_scan_to_next_line(&line));
+
     *online = seen;
     return highest;
 }
@@ -62,12 +66,14 @@ gboolean node_parse_memory(const char *text, NodeMemory *memory)
                   {"Cached:", &read.cached},          {"SwapTotal:", &read.swap_total},
                   {"SwapFree:", &read.swap_free},     {"Shmem:", &read.shared}};
     gboolean available = FALSE;
+
     const char *line = text;
     do {
         const char *at = line, *key;
         size_t length;
         if (!proc_scan_word(&at, &key, &length) || !proc_scan_number(&at, &number))
             continue;
+
         for (size_t i = 0; i < G_N_ELEMENTS(fields); i++)
             if (strlen(fields[i].key) == length && memcmp(fields[i].key, key, length) == 0) {
                 *fields[i].value = number > G_MAXUINT64 / 1024 ? G_MAXUINT64 : number * 1024;
@@ -78,6 +84,7 @@ gboolean node_parse_memory(const char *text, NodeMemory *memory)
     } while (proc_scan_to_next_line(&line));
     if (read.total == 0)
         return FALSE;
+
     if (!available)
         read.available = free_bytes + read.buffers + read.cached;
     read.available = MIN(read.available, read.total);
@@ -92,6 +99,7 @@ static gboolean scan_decimal(const char **cursor, double *value)
     guint64 whole, part = 0;
     if (!proc_scan_number(cursor, &whole))
         return FALSE;
+
     double scale = 1;
     if (**cursor == '.') {
         const char *start = ++*cursor;
@@ -100,6 +108,7 @@ static gboolean scan_decimal(const char **cursor, double *value)
         for (const char *at = start; at < *cursor; at++)
             scale *= 10;
     }
+
     *value = (double)whole + (double)part / scale;
     return TRUE;
 }
@@ -132,6 +141,7 @@ gboolean node_parse_pressure(const char *text, double *some, double *full)
     } while (proc_scan_to_next_line(&line));
     if (isnan(some_read))
         return FALSE;
+
     *some = some_read;
     *full = full_read;
     return TRUE;
@@ -143,6 +153,7 @@ gboolean node_parse_diskstats_line(const char **cursor, NodeDiskCounters *counte
 {
     const char *at = *cursor, *name;
     (void)proc_scan_to_next_line(cursor);
+
     guint64 major, minor, fields[DISK_FIELDS];
     size_t length;
     if (!proc_scan_number(&at, &major) || !proc_scan_number(&at, &minor) ||
@@ -151,6 +162,7 @@ gboolean node_parse_diskstats_line(const char **cursor, NodeDiskCounters *counte
     for (int i = 0; i < DISK_FIELDS; i++)
         if (!proc_scan_number(&at, &fields[i]))
             return FALSE;
+
     *counters = (NodeDiskCounters){
         .major = (unsigned)major,
         .minor = (unsigned)minor,

@@ -54,6 +54,7 @@ char *node_rename_in_etc_hosts_text(const char *text, const char *old, const cha
                    ? g_strdup(text)
                    : g_strdup_printf("%s%s127.0.1.1\t%s\n", text, newline, name);
     }
+
     GString *out = g_string_new(NULL);
     const char *rest = text;
     for (const char *at; (at = find_hostname_in_text(text, rest, old));
@@ -79,8 +80,10 @@ gboolean node_hostname_set(const char *name, GError **error)
     char old[256] = "";
     (void)gethostname(old, sizeof old - 1);
     old[strcspn(old, ".")] = '\0';
+
     if (!check_hostname(name, error))
         return FALSE;
+
     if (node_has_systemd()) {
         if (!program_run(argv, SECONDS, NULL, error))
             return FALSE;
@@ -92,6 +95,7 @@ gboolean node_hostname_set(const char *name, GError **error)
             return wire_fail_errno(error, WIRE_ERROR_STORAGE,
                                    "cannot set the host name from /etc/hostname");
     }
+
     return rename_in_hosts(old, name, error);
 }
 
@@ -117,6 +121,7 @@ GStrv node_timezones_list(void)
         if (*line != '#' && g_strv_length(cells) >= 3)
             g_ptr_array_add(zones, g_strdup(cells[2]));
     }
+
     g_ptr_array_add(zones, g_strdup("UTC"));
     g_ptr_array_sort(zones, wire_compare_strings);
     return text_array_to_strv(zones);
@@ -144,8 +149,10 @@ gboolean node_timezone_set(const char *zone, GError **error)
             "there is no time zone %s here: they have names such as Europe/Berlin "
             "or UTC; gantry node zones lists them",
             zone);
-    return node_has_systemd() ? program_run(argv, SECONDS, NULL, error)
-                              : link_localtime(zone, path, error);
+
+    if (node_has_systemd())
+        return program_run(argv, SECONDS, NULL, error);
+    return link_localtime(zone, path, error);
 }
 
 static gboolean check_server_names(const char *const *servers, GError **error)
@@ -182,8 +189,12 @@ static gboolean configure_timesyncd(const char *const *servers, GError **error)
                                           "systemd-timesyncd.service", NULL};
     g_autofree char *words = g_strjoinv(" ", (char **)(gintptr)servers);
     g_autofree char *text = *words ? g_strdup_printf("[Time]\nNTP=%s\n", words) : g_strdup("");
-    return write_or_remove_file(TIMESYNCD, "gantry.conf", text, error) &&
-           program_run(on, SECONDS, NULL, error) && program_run(restart, SECONDS, NULL, error);
+
+    if (!write_or_remove_file(TIMESYNCD, "gantry.conf", text, error))
+        return FALSE;
+    if (!program_run(on, SECONDS, NULL, error))
+        return FALSE;
+    return program_run(restart, SECONDS, NULL, error);
 }
 
 gboolean node_time_servers_set(const char *const *servers, GError **error)
@@ -191,6 +202,7 @@ gboolean node_time_servers_set(const char *const *servers, GError **error)
     g_autofree char *chrony = g_find_program_in_path("chronyd");
     if (!check_server_names(servers, error))
         return FALSE;
+
     if (chrony)
         return configure_chrony(servers, error);
     if (node_has_systemd() && access("/usr/lib/systemd/systemd-timesyncd", X_OK) == 0)

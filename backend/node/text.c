@@ -4,9 +4,13 @@
 
 static gboolean is_unsafe_char(gunichar c)
 {
-    return c < 0x20 || (c >= 0x7f && c < 0xa0) || c == 0x2028 || c == 0x2029 ||
-           (c >= 0x200e && c <= 0x200f) || (c >= 0x202a && c <= 0x202e) ||
-           (c >= 0x2066 && c <= 0x2069);
+    const gboolean is_control = c < 0x20 || (c >= 0x7f && c < 0xa0);
+    const gboolean breaks_line = c == 0x2028 || c == 0x2029;
+    const gboolean is_bidi_mark = c == 0x200e || c == 0x200f;
+    const gboolean is_bidi_format =
+        (c >= 0x202a && c <= 0x202e) || (c >= 0x2066 && c <= 0x2069);
+
+    return is_control || breaks_line || is_bidi_mark || is_bidi_format;
 }
 
 char *untrusted_text_sanitize(const char *text, gssize length)
@@ -25,6 +29,7 @@ GPtrArray *untrusted_text_get_last_lines(const char *text, size_t length, guint 
 {
     GPtrArray *lines = g_ptr_array_new_with_free_func(g_free);
     size_t end = length;
+
     while (end > 0 && lines->len < count) {
         const char *newline = memrchr(text, '\n', end);
         size_t start = newline ? (size_t)(newline - text) + 1 : 0;

@@ -50,11 +50,13 @@ static const char *unit_state_name(UnitProperties properties)
         {"active", "running"},        {"reloading", "running"}, {"activating", "starting"},
         {"deactivating", "stopping"}, {"inactive", "stopped"},
     };
+
     const char *active = WIRE_OR(properties, active, "unknown");
     if (g_str_equal(active, "active") && g_str_equal(properties.sub, "exited"))
         return "done";
     if (g_str_equal(active, "inactive") && g_str_equal(properties.load, "masked"))
         return "masked";
+
     for (size_t i = 0; i < G_N_ELEMENTS(states); i++)
         if (g_str_equal(states[i][0], active))
             return states[i][1];
@@ -66,11 +68,13 @@ static void add_systemd_unit_row(json_t *units, const json_t *shown, gint64 boot
     const UnitProperties properties = unit_properties(shown);
     const char *unit = properties.id, *state = unit_state_name(properties);
     gboolean failed = g_str_equal(state, "failed");
+
     /* List a unit whose file is gone only if it has failed: it stays failed until it is
      * reset. */
     if (!unit || wire_array_find(units, "unit", unit) ||
         (g_str_equal(properties.load, "not-found") && !failed))
         return;
+
     g_autofree char *service = g_strndup(
         unit, strlen(unit) - (g_str_has_suffix(unit, ".service") ? strlen(".service") : 0));
     gint64 changed = g_ascii_strtoll(properties.changed, NULL, 10);
@@ -90,6 +94,7 @@ json_t *node_units_parse_systemctl(const char *text, gint64 boot)
     json_t *units = json_array();
     g_autoptr(json_t) properties = json_object();
     g_auto(GStrv) lines = g_strsplit(text, "\n", -1);
+
     for (char **raw = lines; *raw; raw++) {
         g_autofree char *line = untrusted_text_sanitize(*raw, -1);
         char *equals = strchr(line, '=');
@@ -97,6 +102,7 @@ json_t *node_units_parse_systemctl(const char *text, gint64 boot)
             *equals = '\0';
             wire_set_string(properties, line, equals + 1);
         }
+
         if (!**raw || !raw[1]) {
             add_systemd_unit_row(units, properties, boot);
             json_object_clear(properties);
@@ -113,10 +119,13 @@ json_t *node_units_query_systemd(const char *const *units, GError **error)
     g_strv_builder_add_many(builder, "systemctl", "show", properties, "--", NULL);
     g_strv_builder_addv(builder, (const char **)(gintptr)units);
     g_auto(GStrv) argv = g_strv_builder_end(builder);
+
     g_autofree char *output = NULL;
-    if (!require_systemd(error) ||
-        !program_run((const char *const *)argv, SECONDS, &output, error))
+    if (!require_systemd(error))
         return NULL;
+    if (!program_run((const char *const *)argv, SECONDS, &output, error))
+        return NULL;
+
     return node_units_parse_systemctl(output, (g_get_real_time() - g_get_monotonic_time()) /
                                                   G_USEC_PER_SEC);
 }
@@ -126,8 +135,12 @@ json_t *node_units_list_failed(GError **error)
     static const char *const command[] = {
         "systemctl", "list-units", "--state=failed", "--no-legend", "--plain", "--full", NULL};
     g_autofree char *output = NULL;
-    if (!require_systemd(error) || !program_run(command, SECONDS, &output, error))
+
+    if (!require_systemd(error))
         return NULL;
+    if (!program_run(command, SECONDS, &output, error))
+        return NULL;
+
     json_t *names = json_array();
     SPLIT_EACH (line, output, "\n") {
         char *name = g_strchug(line);
