@@ -192,6 +192,7 @@ static void suggest_mounting_storage_disk(const DoctorCheckup *checkup, json_t *
         g_autofree char *top = g_strconcat(json_string_value(mount_point), "/", NULL);
         if (!top || !g_str_has_prefix(path, top))
             continue;
+
         wire_set_string(finding, "remedy", "its disk is connected: mount it");
         wire_set_string(finding, "run_on", checkup->node);
         doctor_set_remedy_command(checkup, finding, "mount {object}",
@@ -205,6 +206,7 @@ static void add_alarm_causes_and_remedy(const DoctorCheckup *checkup, json_t *fi
     const StorageItem storage = find_storage(checkup, object);
     const char *package =
         doctor_missing_package_for_storage(checkup, WIRE_OR(storage, type, ""));
+
     WIRE_EACH (member_item, node, doctor_get_collected_data(checkup, "cluster", "nodes"))
         if (g_str_equal(key, "cluster/quorum") && !WIRE_OR(node, member, TRUE))
             doctor_add_finding_causes(checkup, finding, "corosync@{object}", node.name);

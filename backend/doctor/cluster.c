@@ -19,6 +19,7 @@ static void check_agent_versions_match(DoctorCheckup *checkup)
         if (node.agent && (!newest.agent || strverscmp(node.agent, newest.agent) > 0))
             newest = node;
     }
+
     const char *behind = WIRE_OR(oldest, name, "?");
     if (oldest.json != newest.json)
         doctor_set_remedy_command(
@@ -47,6 +48,7 @@ static void check_link_redundancy(DoctorCheckup *checkup)
             links += json_is_string(address);
         most = MAX(most, links);
     }
+
     if (json_array_size(get_collected_cluster_nodes(checkup)) > 1 && most == 1)
         doctor_add_finding(
             checkup, WARNING, NULL,

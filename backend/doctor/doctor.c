@@ -55,11 +55,13 @@ static json_t *expand_template(const DoctorCheckup *checkup, const char *form,
 {
     if (!form)
         return json_null();
+
     g_autoptr(GString) text = g_string_new(NULL);
     for (const char *at = form; *at; at++) {
         const char *value = g_str_has_prefix(at, "{node}") ? checkup->node : NULL;
         if (g_str_has_prefix(at, "{object}"))
             value = object ? object : "";
+
         g_autofree char *escaped = value ? escape(value) : g_strndup(at, 1);
         g_string_append(text, escaped);
         if (value)
@@ -163,6 +165,7 @@ static void run_doctor_check_if_inputs_known(DoctorCheckup *checkup, const Check
         is_ready = is_ready && doctor_get_collected_data(checkup, source, NULL);
         json_array_append_new(json_object_get(skipped, source), json_string(check->name));
     }
+
     checkup->check = check;
     if (is_ready)
         check->judge(checkup);
@@ -174,6 +177,7 @@ static void report_skipped_checks(DoctorCheckup *checkup, const char *source,
     g_autoptr(GString) list = g_string_new(NULL);
     JSON_EACH (name, names)
         text_append_item(list, ", ", "%s", json_string_value(name));
+
     checkup->check = checks_own;
     json_t *finding = doctor_add_finding(
         checkup, WARNING, source, "%s could not check %s: %s", checkup->node,
@@ -181,6 +185,7 @@ static void report_skipped_checks(DoctorCheckup *checkup, const char *source,
         wire_get_string(doctor_get_collected_data(checkup, "failed", NULL), source, "?"));
     wire_set_boolean(finding, "advice", !checkup->periodic); /* one failure may not last */
     doctor_add_finding_causes(checkup, finding, "database@{node}", NULL);
+
     if (!g_str_equal(source, "backups"))
         return;
     WIRE_EACH (storage_item, storage, doctor_get_collected_data(checkup, "storages", NULL))

@@ -14,6 +14,7 @@ static json_t *add_guest_finding(DoctorCheckup *checkup, Severity severity, Gues
 {
     const char *id = WIRE_OR(guest, id, "?"), *name = WIRE_OR(guest, name, "");
     g_autofree char *object = g_strconcat(id, "/", name, NULL);
+
     json_t *finding = doctor_add_finding(checkup, severity, object, "%s %s %s", id, name, what);
     json_object_set_new(finding, "node", json_string(checkup->node));
     wire_set_string(finding, "object", id);
@@ -34,6 +35,7 @@ static void check_backup_coverage(DoctorCheckup *checkup)
     WIRE_EACH (guest_item, guest, doctor_get_collected_data(checkup, "guests", NULL)) {
         if (!lacks_backup_job(checkup, guest) || g_strcmp0(guest.state, "template") == 0)
             continue;
+
         /* If there is no backup job yet, suggest one for all guests. Otherwise suggest one for
          * this guest: only the user knows which existing job to extend. */
         g_autofree char *name =
@@ -41,6 +43,7 @@ static void check_backup_coverage(DoctorCheckup *checkup)
         g_autofree char *command =
             g_strdup_printf("gantry backup job-add %s 02:30 --keep-daily 7%s",
                             has_jobs ? name : "nightly", has_jobs ? " --guests {object}" : "");
+
         json_t *finding =
             add_guest_finding(checkup, WARNING, guest, "is in no backup job", command);
         if (has_jobs)
@@ -134,6 +137,7 @@ static void check_memory_overcommit(DoctorCheckup *checkup)
     double total = json_number_value(doctor_get_collected_data(checkup, "node", "mem_total")),
            assigned = 0;
     GuestItem largest = {0};
+
     WIRE_EACH (guest_item, guest, doctor_get_collected_data(checkup, "guests", NULL)) {
         if (g_strcmp0(guest.type, "vm") != 0 ||
             !(text_is_any(guest.state, "running", "paused") || guest.autostart))
@@ -144,6 +148,7 @@ static void check_memory_overcommit(DoctorCheckup *checkup)
     }
     if (total <= 0 || assigned <= total)
         return;
+
     g_autofree char *assigned_text = size_format((guint64)assigned);
     g_autofree char *total_text = size_format((guint64)total);
     doctor_add_finding(

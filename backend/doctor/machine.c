@@ -116,12 +116,14 @@ static void check_missing_programs(DoctorCheckup *checkup)
         {"xz", "unpacks templates"},
         {"xorriso", "makes cloud-init drives"},
     };
+
     WIRE_EACH (storage_item, storage, doctor_get_collected_data(checkup, "storages", NULL)) {
         g_autofree char *use =
             g_strdup_printf("the storage %s needs", WIRE_OR(storage, id, "?"));
         report_if_program_missing(checkup, ERROR,
                                   program_for_storage_kind(WIRE_OR(storage, type, "")), use);
     }
+
     if (doctor_node_is_in_cluster(checkup))
         report_if_program_missing(checkup, ERROR, "corosync", "the cluster needs");
     if (json_is_true(doctor_get_collected_data(checkup, "firewall", "enabled")) ||
@@ -160,6 +162,7 @@ static void check_failed_units(DoctorCheckup *checkup)
         {"libvirtd.service", "libvirt@{node}"},
         {"gantry-firewall.service", "firewall@{node}"},
     };
+
     JSON_EACH (name, doctor_get_collected_data(checkup, "units", NULL)) {
         const char *unit = json_is_string(name) ? json_string_value(name) : "?";
         json_t *finding = doctor_add_finding(
@@ -195,9 +198,11 @@ static void check_hung_mounts(DoctorCheckup *checkup)
         const char *path = WIRE_OR(mount, path, "?");
         if (mount.silent <= 0)
             continue;
+
         json_t *finding =
             doctor_add_finding(checkup, ERROR, path, "%s on %s (%s) does not answer", path,
                                checkup->node, WIRE_OR(mount, source, "?"));
+
         g_autofree char *below = g_strconcat(path, "/", NULL);
         WIRE_EACH (storage_item, storage, doctor_get_collected_data(checkup, "storages", NULL))
             if (g_strcmp0(storage.path, path) == 0 ||
@@ -215,6 +220,7 @@ static void check_certificate(DoctorCheckup *checkup)
     const char *path = WIRE_OR(certificate, path, "?");
     if (remaining >= (gint64)CERTIFICATE_DAYS * DAY)
         return;
+
     g_autofree char *when =
         remaining < 2 * (gint64)DAY
             ? g_strdup(remaining <= 0 ? "has expired" : "expires within two days")
@@ -250,11 +256,13 @@ static void check_loopback_host_name(DoctorCheckup *checkup)
     const char *name = json_string_value(doctor_get_collected_data(checkup, "address", "name"));
     if (!address || !name || !is_corosync_link_address(checkup, name))
         return;
+
     json_t *finding =
         doctor_add_finding(checkup, WARNING, NULL,
                            "corosync.conf names %s, which resolves to %s on that node: "
                            "other nodes cannot reach this address",
                            name, address);
+
     /* Pick the first address that is not loopback or link-local, preferring that of vmbr0. */
     const char *best = NULL;
     WIRE_EACH (link_item, link, doctor_get_collected_data(checkup, "links", NULL)) {
@@ -263,6 +271,7 @@ static void check_loopback_host_name(DoctorCheckup *checkup)
             !g_str_has_prefix(first, "fe80:") && (!best || g_strcmp0(link.id, "vmbr0") == 0))
             best = first;
     }
+
     /* Suggest a command to fix /etc/hosts only for the 127.0.1.1 line that Debian's installer
      * writes; any other line is the admin's own. */
     g_autofree char *script =
@@ -312,6 +321,7 @@ static void check_bridge_ports(DoctorCheckup *checkup)
     /* While a network change is unconfirmed, configured and actual links may differ. */
     if (json_is_object(doctor_get_collected_data(checkup, "networks", "trial")))
         return;
+
     JSON_MEMBERS (master, ports, doctor_get_collected_data(checkup, "ports", NULL)) {
         if (!wire_array_find(doctor_get_collected_data(checkup, "links", NULL), "id", master)) {
             /* Without --force, ifup does nothing if its state says that the link is up. */
@@ -323,6 +333,7 @@ static void check_bridge_ports(DoctorCheckup *checkup)
                 "ifup --force {object}", master);
             continue;
         }
+
         JSON_EACH (port, ports)
             if (json_is_string(port))
                 check_bridge_port(checkup, master, json_string_value(port));
@@ -331,15 +342,17 @@ static void check_bridge_ports(DoctorCheckup *checkup)
 
 static void check_bridges_blocked_by_filters(DoctorCheckup *checkup)
 {
-    JSON_MEMBERS (bridge, blockage, doctor_get_collected_data(checkup, "filters", NULL)) {
+    JSON_MEMBERS (bridge, json, doctor_get_collected_data(checkup, "filters", NULL)) {
+        const Blockage blockage = blockage_of(json);
         /* Use the same object ID as the virtual network's alarm, so that this finding is listed
          * as that alarm's cause. */
         g_autofree char *object = g_strconcat("network/", bridge, NULL);
         json_t *finding =
             doctor_add_finding(checkup, ERROR, object, "network %s does not work on %s: %s",
-                               bridge, checkup->node, blockage_of(blockage).problem);
-        json_object_set_new(finding, "command", json_deep_copy(blockage_of(blockage).command));
-        if (blockage_of(blockage).temporary)
+                               bridge, checkup->node, blockage.problem);
+
+        json_object_set_new(finding, "command", json_deep_copy(blockage.command));
+        if (blockage.temporary)
             wire_set_nonempty_string(finding, "remedy",
                                      "allow the traffic in that filter, now and at each boot");
     }
