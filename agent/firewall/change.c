@@ -60,6 +60,7 @@ static void find_broken_references(const FirewallFile *old_cluster, const Firewa
     firewall_find_undefined_names(cluster, file, after);
     if (after->len)
         firewall_find_undefined_names(old_cluster, old, before);
+
     PTR_EACH (const char, problem, after)
         if (!g_ptr_array_find_with_equal_func(before, problem, g_str_equal, NULL))
             g_ptr_array_add(broken, g_strconcat(prefix, problem, NULL));
@@ -71,6 +72,7 @@ static gboolean removes_alias_ipset_or_group(const FirewallFile *old, const Fire
     PTR_EACH (const FirewallSection, section, old->sections)
         if (section->name && !firewall_section_find(file, section->kind, section->name))
             return TRUE;
+
     FIREWALL_EACH_LINE (alias, firewall_section_find(old, FIREWALL_ALIASES, NULL))
         if (!firewall_line_find_by_name(aliases, alias->name))
             return TRUE;
@@ -94,6 +96,7 @@ static void find_broken_cluster_firewall_refs(const Agent *agent, const Firewall
 {
     g_autoptr(json_t) nodes = list_node_names(agent);
     g_autoptr(json_t) guests = firewall_rule_texts_by_guest(agent->firewall);
+
     JSON_EACH (name, nodes) {
         g_autoptr(FirewallFile) host =
             firewall_read_host_file(agent->store, firewall_unconfirmed_change(agent->firewall),
@@ -102,6 +105,7 @@ static void find_broken_cluster_firewall_refs(const Agent *agent, const Firewall
             g_strdup_printf("%s would be left with the ", json_string_value(name));
         find_broken_references(old, host, cluster, host, prefix, broken);
     }
+
     JSON_MEMBERS (number, text, guests) {
         g_autoptr(FirewallFile) file =
             firewall_file_parse(json_string_value(text), FIREWALL_GUEST, NULL);
@@ -119,11 +123,13 @@ static gboolean check_firewall_refs_intact(const Agent *agent, const FirewallEdi
         g_strdup_printf(edit->lenient ? "not in force for %s until that is added: "
                                       : "%s would be left with the ",
                         edit->target->id);
+
     gboolean of_cluster = edit->target->scope == FIREWALL_CLUSTER;
     find_broken_references(of_cluster ? old : cluster, old, cluster, edit->file, prefix,
                            broken);
     if (of_cluster && removes_alias_ipset_or_group(old, edit->file))
         find_broken_cluster_firewall_refs(agent, old, cluster, broken);
+
     PTR_EACH (const char, reference, broken)
         if (!refuse_edit_or_warn_if_lenient(edit, WIRE_ERROR_STATE, reference, error))
             return FALSE;
@@ -139,6 +145,7 @@ static gboolean check_can_enable_firewall(const Change *change, const FirewallEd
     if (firewall_option_is_on(old, scope, "enable") ||
         !firewall_option_is_on(edit->file, scope, "enable"))
         return TRUE;
+
     g_autofree char *older =
         cluster_nodes_find_older_than_release(change->request->agent->store, "0.2.0", NULL);
     g_autofree char *reason = NULL;
@@ -150,9 +157,11 @@ static gboolean check_can_enable_firewall(const Change *change, const FirewallEd
     else if (change->probe_error)
         reason = g_strdup_printf("%s cannot be filtered: %s", change->target.id,
                                  change->probe_error->message);
-    return !reason ||
-           refuse_edit_or_warn_if_lenient(
-               edit, older ? WIRE_ERROR_VERSION : WIRE_ERROR_UNAVAILABLE, reason, error);
+    if (!reason)
+        return TRUE;
+
+    const WireErrorCode code = older ? WIRE_ERROR_VERSION : WIRE_ERROR_UNAVAILABLE;
+    return refuse_edit_or_warn_if_lenient(edit, code, reason, error);
 }
 
 /* ---- trials: rules that await confirmation ---- */
@@ -176,6 +185,7 @@ static json_t *nodes_with_changed_ruleset(const Agent *agent, const json_t *tria
 {
     g_autoptr(json_t) nodes = list_node_names(agent);
     json_t *at_risk = json_array();
+
     JSON_EACH (name, nodes) {
         g_autofree char *after =
             compile_node_ruleset(agent->store, trial, json_string_value(name));
@@ -196,10 +206,13 @@ static gboolean check_no_lockout_for_api_change(Change *change, const json_t *tr
     if (firewall_unconfirmed_change(agent->firewall))
         return wire_fail(error, WIRE_ERROR_BUSY,
                          "an earlier change to the firewall of nodes awaits its confirmation");
-    if (change->reports)
-        return firewall_check_lockout_for_script(agent, change->reports, trial, client,
-                                                 error) ||
-               wire_fail_prefix(error, "nothing is changed: ");
+
+    if (change->reports) {
+        if (!firewall_check_lockout_for_script(agent, change->reports, trial, client, error))
+            return wire_fail_prefix(error, "nothing is changed: ");
+        return TRUE;
+    }
+
     change->to_query = json_incref(json_object_get(trial, "nodes"));
     return wire_fail(error, WIRE_ERROR_BUSY,
                      "the nodes have not been queried yet for SSH logins that this firewall "
@@ -223,6 +236,7 @@ static gboolean commit_rules_or_start_trial(Change *change, StoreTransaction *tr
     const Request *request = change->request;
     const Agent *agent = request->agent;
     const char *client = change_params(request->params).client;
+
     g_autofree char *id = g_uuid_string_random();
     g_autoptr(json_t) texts = json_object();
     (void)json_object_update(
@@ -232,15 +246,18 @@ static gboolean commit_rules_or_start_trial(Change *change, StoreTransaction *tr
         id, request->user, wire_now_unix_seconds() + FIREWALL_TRIAL_SECONDS, texts});
     json_t *nodes = nodes_with_changed_ruleset(agent, trial);
     json_object_set_new(trial, "nodes", nodes);
+
     document_require_unchanged(agent->store, transaction, FIREWALL_TRIAL_PATH);
     change->on_trial = json_array_size(nodes) && !client;
     if (json_array_size(nodes) && client &&
         !check_no_lockout_for_api_change(change, trial, client, error))
         return FALSE;
+
     if (!change->on_trial) {
         commit_trial_rules(agent->store, transaction, trial);
         return TRUE;
     }
+
     g_autofree char *content = json_dumps(trial, JSON_COMPACT);
     document_require_unchanged(agent->store, transaction, change->target.path);
     store_transaction_put(transaction, FIREWALL_TRIAL_PATH, content, strlen(content));
@@ -263,23 +280,33 @@ static char *apply_edit_to_rules(Change *change, const char *wanted, GError **er
                                     "somebody has changed the firewall of %s since you read "
                                     "it: your change was not applied; reload and try again",
                                     target->id);
+
     json_array_clear(change->warnings);
     g_autoptr(FirewallFile) old = firewall_file_parse(before, target->scope, NULL);
     FirewallEdit edit = {change->request->params, target,
                          firewall_file_parse(before, target->scope, NULL), change->warnings};
     gboolean edited = change->kind->edit(&edit, error);
     g_autoptr(FirewallFile) file = edit.file;
-    const FirewallImportParams import = firewall_import_params(change->request->params);
-    g_autoptr(FirewallFile) other =
-        target->scope == FIREWALL_CLUSTER ? NULL
-        : import.check && import.cluster_text
-            ? firewall_file_parse(import.cluster_text, FIREWALL_CLUSTER, NULL)
-            : firewall_read_file(agent->store, firewall_unconfirmed_change(agent->firewall),
-                                 FIREWALL_CLUSTER_PATH, FIREWALL_CLUSTER);
-    const FirewallFile *cluster = other ? other : file;
-    if (!edited || !check_firewall_refs_intact(agent, &edit, old, cluster, error) ||
-        !check_can_enable_firewall(change, &edit, old, error))
+    if (!edited)
         return NULL;
+
+    const FirewallImportParams import = firewall_import_params(change->request->params);
+    g_autoptr(FirewallFile) other = NULL;
+    if (target->scope != FIREWALL_CLUSTER) {
+        if (import.check && import.cluster_text)
+            other = firewall_file_parse(import.cluster_text, FIREWALL_CLUSTER, NULL);
+        else
+            other =
+                firewall_read_file(agent->store, firewall_unconfirmed_change(agent->firewall),
+                                   FIREWALL_CLUSTER_PATH, FIREWALL_CLUSTER);
+    }
+    const FirewallFile *cluster = other ? other : file;
+
+    if (!check_firewall_refs_intact(agent, &edit, old, cluster, error))
+        return NULL;
+    if (!check_can_enable_firewall(change, &edit, old, error))
+        return NULL;
+
     firewall_collect_config_warnings(agent, target, cluster, file, change->warnings);
     g_autofree char *text = firewall_file_print(file);
     if (strlen(text) > FIREWALL_FILE_MAX)
@@ -298,6 +325,7 @@ static StoreTransaction *build_firewall_edit_transaction(const Store *store, gpo
         apply_edit_to_rules(change, change_params(change->request->params).digest, error);
     if (!text)
         return NULL;
+
     g_autoptr(StoreTransaction) transaction = store_transaction_new();
     if (target->scope == FIREWALL_GUEST)
         firewall_put_rules_in_transaction(store, transaction, target->path, text);
@@ -314,6 +342,7 @@ static void on_change_applied(const GError *error, gpointer user)
     gboolean concerned = !target->node || g_str_equal(target->node, request->agent->node);
     const char *trial =
         firewall_trial(firewall_unconfirmed_change(request->agent->firewall)).id;
+
     if (error && concerned)
         request_refuse(request, wire_error_code(error), NULL,
                        "the change is %s, but is not in force on %s: %s",
@@ -323,6 +352,7 @@ static void on_change_applied(const GError *error, gpointer user)
         request_reply_with_result(request, json_pack("{s:s,s:O,s:s*}", "target", target->id,
                                                      "warnings", change->warnings, "trial",
                                                      change->on_trial ? trial : NULL));
+
     firewall_change_free(change);
 }
 
@@ -341,6 +371,7 @@ static void on_change_stored(guint64 revision, const GError *error, gpointer use
 {
     Change *change = user;
     Agent *agent = change->request->agent;
+
     if (change->to_query && !change->reports) {
         firewall_query_ssh_logins(agent, NULL, change->to_query,
                                   on_ssh_logins_commit_firewall_edit, change);
@@ -356,8 +387,9 @@ static void answer_dry_run(Change *change)
 {
     GError *error = NULL;
     g_autofree char *text = apply_edit_to_rules(change, NULL, &error);
-    request_finish(change->request,
-                   text ? json_pack("{s:s}", "target", change->target.id) : NULL, error);
+    json_t *result = text ? json_pack("{s:s}", "target", change->target.id) : NULL;
+
+    request_finish(change->request, result, error);
     firewall_change_free(change);
 }
 
@@ -366,6 +398,7 @@ static void on_kernel_probed(gpointer result, const GError *error, gpointer user
     Change *change = user;
     json_decref(result);
     change->probe_error = error ? g_error_copy(error) : NULL;
+
     if (firewall_import_params(change->request->params).check)
         answer_dry_run(change);
     else
@@ -380,11 +413,12 @@ void firewall_serve_change(Request *request)
     GError *error = NULL;
     Change *change = g_new(Change, 1);
     *change = (Change){request, kind, .warnings = json_array()};
+
+    const ChangeParams params = change_params(request->params);
     const FirewallTarget *target = &change->target;
-    if (firewall_target_find(
-            agent, WIRE_OR(change_params(request->params), target, FIREWALL_CLUSTER_TARGET),
-            &change->target, &error) &&
-        target->is_group && !kind->of_groups)
+    const gboolean found = firewall_target_find(
+        agent, WIRE_OR(params, target, FIREWALL_CLUSTER_TARGET), &change->target, &error);
+    if (found && target->is_group && !kind->of_groups)
         wire_error_set_field(&error, WIRE_ERROR_PARAMS, "target",
                              "a security group has only rules: this operation applies to the "
                              "cluster, a node or a guest");
@@ -393,6 +427,7 @@ void firewall_serve_change(Request *request)
         firewall_change_free(change);
         return;
     }
+
     request->object = g_strdup(target->scope == FIREWALL_NODE ? target->name : target->id);
     if (kind->switches_on && (!target->node || g_str_equal(target->node, agent->node)))
         firewall_call_helper_async(
@@ -414,12 +449,14 @@ static const json_t *find_unconfirmed_firewall_change(const Request *request, GE
             "no change to the firewall awaits confirmation: it was confirmed, or "
             "was undone after %d s",
             FIREWALL_TRIAL_SECONDS);
-    if (id && !g_str_equal(id, firewall_trial(trial).id))
+
+    const FirewallTrial pending = firewall_trial(trial);
+    if (id && !g_str_equal(id, pending.id))
         return wire_fail_field_null(
             error, WIRE_ERROR_CONFLICT, "trial",
             "%s has made a further change to the firewall meanwhile, which "
             "is confirmed or undone together with this one",
-            WIRE_OR(firewall_trial(trial), who, "somebody"));
+            WIRE_OR(pending, who, "somebody"));
     return trial;
 }
 
@@ -430,11 +467,13 @@ static const json_t *find_confirmable_firewall_change(const Request *request, GE
     gint64 since = firewall_trial_applied_at(agent->firewall);
     if (!trial)
         return NULL;
-    if (!wire_strings_contain(firewall_trial(trial).nodes, agent->node))
+
+    const WireStrings nodes = firewall_trial(trial).nodes;
+    if (!wire_strings_contain(nodes, agent->node))
         return wire_fail_null(
             error, WIRE_ERROR_STATE,
             "the unconfirmed firewall change is to the rules of %s: confirm it on that node",
-            wire_strings_get_nth(firewall_trial(trial).nodes, 0));
+            wire_strings_get_nth(nodes, 0));
     if (!since || !request->client || request->client->began < since)
         return wire_fail_null(error, WIRE_ERROR_STATE,
                               "this connection is older than the new rules of %s, so it does "
@@ -449,6 +488,7 @@ static StoreTransaction *build_trial_rules_confirmation(const Store *store, gpoi
     const json_t *trial = find_confirmable_firewall_change(user, error);
     if (!trial)
         return NULL;
+
     StoreTransaction *transaction = store_transaction_new();
     document_require_unchanged(store, transaction, FIREWALL_TRIAL_PATH);
     commit_trial_rules(store, transaction, trial);
@@ -477,6 +517,7 @@ static void on_ssh_logins_confirm_firewall_edit(gpointer result, const GError *u
     Request *request = user;
     g_autoptr(json_t) access_paths = result;
     GError *error = NULL;
+
     const json_t *trial = find_confirmable_firewall_change(request, &error);
     if (trial && firewall_check_lockout_for_human(request->agent, access_paths, trial, &error))
         audit_and_commit_document_change(request, build_trial_rules_confirmation,

@@ -72,15 +72,19 @@ static gboolean resolve_packet_endpoint_nic(const Agent *agent, Endpoint *end,
         firewall_list_guest_nics(nics, "", spec);
     else /* a new guest has no stored definition yet, so assume one NIC */
         json_array_append_new(nics, json_object());
-    JSON_EACH (nic, nics) {
-        if ((end->iface && guest_nic_index(end->iface) != firewall_nic(nic).index) ||
-            (end->mac &&
-             g_ascii_strcasecmp(end->mac, WIRE_OR(firewall_nic(nic), mac, end->mac)) != 0))
+
+    WIRE_EACH (firewall_nic, nic, nics) {
+        if (end->iface && guest_nic_index(end->iface) != nic.index)
             continue;
-        text_set_printf(&end->iface, "net%d", (int)firewall_nic(nic).index);
-        end->nic = firewall_nic_copy_with_leased_ips(nic, json_object_get(allotted, number));
+        if (end->mac && g_ascii_strcasecmp(end->mac, WIRE_OR(nic, mac, end->mac)) != 0)
+            continue;
+
+        text_set_printf(&end->iface, "net%d", (int)nic.index);
+        end->nic =
+            firewall_nic_copy_with_leased_ips(nic.json, json_object_get(allotted, number));
         return TRUE;
     }
+
     return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, field, "%s has no %s", end->target.id,
                            end->iface ? end->iface : "network card");
 }
@@ -95,6 +99,7 @@ static gboolean resolve_packet_endpoint(const Agent *agent, const char *field, c
         return wire_fail(error, WIRE_ERROR_PARAMS, "'%s' is not an IP address", address);
     if (address_family(text))
         return TRUE;
+
     if (!firewall_target_find(agent, halves[0], &end->target, error))
         return FALSE;
     end->iface = g_strdup(halves[1]);
@@ -102,7 +107,10 @@ static gboolean resolve_packet_endpoint(const Agent *agent, const char *field, c
     if (end->target.scope == FIREWALL_CLUSTER)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, field,
                                "'%s' is not an address, a guest or a node", text);
-    return is_node(end) || resolve_packet_endpoint_nic(agent, end, field, error);
+
+    if (is_node(end))
+        return TRUE;
+    return resolve_packet_endpoint_nic(agent, end, field, error);
 }
 
 static void pick_address(Endpoint *end, const json_t *texts, int family)
@@ -127,12 +135,15 @@ static void resolve_node_address(const Agent *agent, Endpoint *end, const Endpoi
     g_autofree char *iface = NULL, *own = NULL;
     if (!is_node(end))
         return;
+
     g_autoptr(json_t) node = cluster_nodes_read_document(agent->store, end->target.name);
     const char *bridge = firewall_nic(other->nic).bridge;
     firewall_find_route_source_address(agent, other->address, family, &iface, &own);
+
     if (!end->address && g_str_equal(end->target.name, agent->node))
         end->address = g_steal_pointer(&own);
     pick_address(end, json_object_get(node, "addresses"), family);
+
     if (!end->iface)
         end->iface = g_strdup(
             bridge && g_str_equal(other->target.node, end->target.name) ? bridge : iface);
@@ -165,6 +176,7 @@ static gboolean parse_protocol_and_port(const char *text, FirewallPacket *packet
                                   : NULL;
     packet->sport = FIREWALL_CLIENT_PORT;
     packet->dport = ports ? (int)g_array_index(ports, FirewallPorts, 0).first : FIREWALL_ANY;
+
     gboolean ok;
     if (firewall_protocol_is_icmp(protocol))
         ok = firewall_icmp_parse(protocol, halves[1] ? halves[1] : "echo-request",
@@ -174,10 +186,13 @@ static gboolean parse_protocol_and_port(const char *text, FirewallPacket *packet
     else
         ok = protocol != FIREWALL_ANY && !halves[1];
     packet->icmp_code = MAX(packet->icmp_code, 0);
-    return ok || wire_fail_field(error, WIRE_ERROR_PARAMS, "service",
-                                 "'%s' is not a service such as tcp/22, udp/domain or "
-                                 "icmp/echo-request",
-                                 text);
+
+    if (!ok)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "service",
+                               "'%s' is not a service such as tcp/22, udp/domain or "
+                               "icmp/echo-request",
+                               text);
+    return TRUE;
 }
 
 /* ---- recording the packet's path ---- */
@@ -213,17 +228,19 @@ static gboolean record_trace_step(PacketTrace *trace, const char *at,
                                   const char *reason)
 {
     const FirewallOrigin *origin = step ? step->origin : NULL;
-    json_array_append_new(
-        trace->steps,
-        json_pack("{s:s,s:s,s:s,s:s,s:o?,s:s}", "at", at, "direction",
-                  firewall_direction_name(direction), "verdict",
-                  firewall_verdict_name(step ? step->verdict : FIREWALL_ACCEPT), "target",
-                  origin && *origin->target ? origin->target : at, "pos",
-                  origin && origin->position >= 0 ? json_integer(origin->position) : NULL,
-                  "rule", origin ? origin->text : reason));
+    const FirewallVerdict verdict = step ? step->verdict : FIREWALL_ACCEPT;
+    const char *target = origin && *origin->target ? origin->target : at;
+    json_t *position = origin && origin->position >= 0 ? json_integer(origin->position) : NULL;
+
+    json_array_append_new(trace->steps,
+                          json_pack("{s:s,s:s,s:s,s:s,s:o?,s:s}", "at", at, "direction",
+                                    firewall_direction_name(direction), "verdict",
+                                    firewall_verdict_name(verdict), "target", target, "pos",
+                                    position, "rule", origin ? origin->text : reason));
+
     if (step || !trace->deciding)
         trace->deciding = json_array_get(trace->steps, json_array_size(trace->steps) - 1);
-    return !step || step->verdict == FIREWALL_ACCEPT;
+    return verdict == FIREWALL_ACCEPT;
 }
 
 static gboolean trace_node_firewall(PacketTrace *trace, const char *node, const char *iface,
@@ -246,6 +263,7 @@ static gboolean trace_endpoint_firewall(PacketTrace *trace, const Endpoint *end,
     if (!end->nic)
         return !is_node(end) ||
                trace_node_firewall(trace, end->target.name, end->iface, direction);
+
     g_autoptr(FirewallFile) file =
         firewall_read_file(trace->agent->store, NULL, end->target.path, FIREWALL_GUEST);
     const FirewallNic nic = firewall_nic(end->nic);
@@ -253,11 +271,13 @@ static gboolean trace_endpoint_firewall(PacketTrace *trace, const Endpoint *end,
         return record_trace_step(trace, end->target.id, direction, NULL,
                                  nic.exempt ? "its NIC has no_firewall"
                                             : "its firewall is off");
+
     g_autoptr(FirewallPolicy) policy = firewall_policy_new(&trace->site, trace->cluster, NULL);
     const FirewallPort port = firewall_policy_add_guest_nic(
         policy, firewall_policy_add_guest(policy, end->target.id, file), &nic);
     trace->packet.iface = end->iface;
     const FirewallStep *step = firewall_chain_evaluate(port.chains[direction], &trace->packet);
+
     if (direction == FIREWALL_IN && step && step->verdict == FIREWALL_REJECT)
         json_array_append_new(trace->remarks, json_string(FIREWALL_NO_ANSWER));
     return record_trace_step(trace, end->target.id, direction, step, "");
@@ -304,10 +324,12 @@ static FirewallPath simulate_routing(const PacketTrace *trace, const char *node,
     g_autoptr(json_t) query =
         query_of_json(&(Query){trace->agent->config->socket,
                                g_str_equal(node, trace->agent->node) ? NULL : node, probe});
+
     g_autofree char *key = json_dumps(query, JSON_COMPACT);
     const json_t *answer = json_object_get(trace->check->paths, key);
     if (!answer && !trace->check->query)
         trace->check->query = g_steal_pointer(&key);
+
     const FirewallPath path = firewall_path(json_is_string(answer) ? NULL : answer);
     g_autofree char *remark = NULL;
     if (json_is_string(answer))
@@ -341,6 +363,7 @@ static gboolean trace_packet_through_node(PacketTrace *trace, const char *node,
                                   : path->out ? FIREWALL_FORWARD
                                               : FIREWALL_IN;
     g_autofree char *at = g_strconcat("node/", node, NULL);
+
     if (!net_address_equal(path->dest, trace->dest)) {
         g_autofree char *text =
             g_strdup_printf("forwarded to %s port %d", path->dest, (int)path->port);
@@ -349,18 +372,20 @@ static gboolean trace_packet_through_node(PacketTrace *trace, const char *node,
         trace->packet.dport = (int)path->port;
         (void)firewall_range_parse(trace->dest, &trace->packet.dest);
     }
+
     if (path->filter && !firewall_is_blocked_by_third_party(path))
         return trace_record_non_firewall_drop(trace, node, direction, path);
+
+    const char *iface = path->in;
+    if (!iface)
+        iface = trace->from->names_iface ? trace->from->iface : path->out;
     if (path->mark & VNET_WANTED_MARK)
         (void)record_trace_step(trace, at, direction, NULL, "a service of a virtual network");
-    else if (!trace_node_firewall(trace, node,
-                                  path->in                   ? path->in
-                                  : trace->from->names_iface ? trace->from->iface
-                                                             : path->out,
-                                  direction))
+    else if (!trace_node_firewall(trace, node, iface, direction))
         return FALSE;
     if (path->filter)
         return trace_record_non_firewall_drop(trace, node, direction, path);
+
     if (!net_address_equal(path->source, trace->source)) {
         g_autofree char *text = g_strdup_printf("masqueraded as %s", path->source);
         (void)record_trace_step(trace, at, direction, NULL, text);
@@ -413,8 +438,10 @@ static gboolean trace_packet_to_vnet_guest(PacketTrace *trace, const char *node,
         !(host && resolve_packet_endpoint(trace->agent, "to", wire_get_string(host, "id", ""),
                                           NULL, &found, NULL)))
         return TRUE;
+
     gboolean is_here = g_strcmp0(to->target.node, node) == 0;
-    if (g_strcmp0(WIRE_OR(firewall_nic(to->nic), bridge, network), network) != 0)
+    const FirewallNic nic = firewall_nic(to->nic);
+    if (g_strcmp0(WIRE_OR(nic, bridge, network), network) != 0)
         return trace_record_vnet_isolation_drop(trace, node,
                                                 "that address leads into another network");
     if (!is_here &&
@@ -424,9 +451,11 @@ static gboolean trace_packet_to_vnet_guest(PacketTrace *trace, const char *node,
             trace, node,
             "the guest is on another node, and only networks that span the "
             "cluster reach each other there");
-    return ((is_here && vnet_is_in_zone(&vnet, VNET_DEFAULT_ZONE)) ||
-            trace_bridge_filters(trace, to)) &&
-           trace_endpoint_firewall(trace, to, FIREWALL_IN);
+
+    const gboolean is_direct = is_here && vnet_is_in_zone(&vnet, VNET_DEFAULT_ZONE);
+    if (!is_direct && !trace_bridge_filters(trace, to))
+        return FALSE;
+    return trace_endpoint_firewall(trace, to, FIREWALL_IN);
 }
 
 /* ---- following the packet ---- */
@@ -436,11 +465,13 @@ static gboolean trace_packet_to_vnet_guest(PacketTrace *trace, const char *node,
 static char *find_receiving_node(const PacketTrace *trace)
 {
     const Endpoint *to = trace->to;
-    if (to->target.id)
-        return g_strdup(is_node(to) ? to->target.name
-                        : find_vnet_with_node_gateway(trace, firewall_nic(to->nic).bridge).id
-                            ? to->target.node
-                            : NULL);
+    if (to->target.id) {
+        if (is_node(to))
+            return g_strdup(to->target.name);
+        const Vnet vnet = find_vnet_with_node_gateway(trace, firewall_nic(to->nic).bridge);
+        return vnet.id ? g_strdup(to->target.node) : NULL;
+    }
+
     g_autoptr(json_t) reports = vnet_read_reports_of_all_nodes(trace->agent);
     json_object_set_new(reports, trace->agent->node,
                         json_pack("{s:o}", "addresses", vnet_local_addresses()));
@@ -448,6 +479,7 @@ static char *find_receiving_node(const PacketTrace *trace)
         JSON_EACH (address, json_object_get(report, "addresses"))
             if (net_address_equal(json_string_value(address), trace->dest))
                 return g_strdup(node);
+
     return g_strdup(
         wire_get_string(find_dest_host(trace, find_dest_network(trace, NULL)), "node", NULL));
 }
@@ -458,26 +490,33 @@ static gboolean trace_routed_packet(PacketTrace *trace, const char *node, const 
     const Endpoint *to = trace->to;
     const FirewallPath path =
         to->is_guessed ? firewall_path(NULL) : simulate_routing(trace, node, in, FALSE);
-    if (!path.dest || !path.source)
-        return (in || trace_endpoint_firewall(trace, trace->from, FIREWALL_OUT)) &&
-               trace_endpoint_firewall(trace, to, FIREWALL_IN);
+    if (!path.dest || !path.source) {
+        if (!in && !trace_endpoint_firewall(trace, trace->from, FIREWALL_OUT))
+            return FALSE;
+        return trace_endpoint_firewall(trace, to, FIREWALL_IN);
+    }
+
     if (!trace_packet_through_node(trace, node, &path))
         return FALSE;
     if (!path.out || g_str_equal(path.out, "lo"))
         return TRUE;
+
     const char *network = find_dest_network(trace, NULL);
     if (network)
         return trace_packet_to_vnet_guest(trace, node, network);
+
     g_autofree char *next = find_receiving_node(trace);
     if (g_strcmp0(next, node) == 0 && is_node(to))
         return TRUE; /* a port forward by another program leads to this node */
     if (next && !g_str_equal(next, node) && json_array_size(trace->steps) < STEPS_MAX)
         return trace_routed_packet(
             trace, next, to->names_iface && is_node(to) ? to->iface : FIREWALL_UPLINK);
+
     gboolean is_direct = g_strcmp0(to->target.node, node) == 0 &&
                          g_strcmp0(firewall_nic(to->nic).bridge, path.out) == 0;
-    return (is_direct || trace_bridge_filters(trace, to)) &&
-           trace_endpoint_firewall(trace, to, FIREWALL_IN);
+    if (!is_direct && !trace_bridge_filters(trace, to))
+        return FALSE;
+    return trace_endpoint_firewall(trace, to, FIREWALL_IN);
 }
 
 static gboolean trace_vnet_egress(PacketTrace *trace, const char *name, const Vnet *vnet)
@@ -491,17 +530,18 @@ static gboolean trace_vnet_egress(PacketTrace *trace, const char *name, const Vn
     gboolean is_neighbour = subnet_contains_host_address(subnet, trace->dest) &&
                             !vnet_is_routed_address(vnet, trace->source) &&
                             !net_address_equal(trace->dest, vnet_gateway(vnet, family));
+
     if (!is_neighbour && vnet_is_in_zone(vnet, VNET_DEFAULT_ZONE))
         return trace_routed_packet(trace, node, name);
+
     if (!trace_bridge_filters(trace, trace->from))
         return FALSE;
     if (network)
         return trace_packet_to_vnet_guest(trace, node, network);
-    return vnet_is_routed_by_node(trace->config, vnet)
-               ? trace_routed_packet(trace, node, transit.link)
-               : trace_record_vnet_isolation_drop(
-                     trace, node,
-                     "the network reaches only its own zone (see vnet set --nat, zone allow)");
+    if (vnet_is_routed_by_node(trace->config, vnet))
+        return trace_routed_packet(trace, node, transit.link);
+    return trace_record_vnet_isolation_drop(
+        trace, node, "the network reaches only its own zone (see vnet set --nat, zone allow)");
 }
 
 /* Follows a packet out of its sending guest. If the kernel tracks bridged connections only
@@ -518,10 +558,12 @@ static gboolean trace_guest_egress(PacketTrace *trace)
     const FirewallPath path = may_forward
                                   ? simulate_routing(trace, from->target.node, bridge, FALSE)
                                   : firewall_path(NULL);
+
     if (path.dest && g_strcmp0(path.tracking, "br_netfilter") == 0) {
         trace->packet.dport = (int)path.port;
         (void)firewall_range_parse(path.dest, &trace->packet.dest);
     }
+
     const gboolean passes = trace_endpoint_firewall(trace, from, FIREWALL_OUT);
     trace->packet = sent;
     return passes;
@@ -534,6 +576,7 @@ static gboolean follow_packet_path(PacketTrace *trace, gboolean routed)
     const char *bridge = firewall_nic(from->nic).bridge;
     const Vnet first = find_vnet_with_node_gateway(trace, bridge),
                last = find_vnet_with_node_gateway(trace, firewall_nic(to->nic).bridge);
+
     if (from->nic && !trace_guest_egress(trace))
         return FALSE;
     if (last.id && !vnet_is_routed_by_node(trace->config, &last) &&
@@ -541,22 +584,29 @@ static gboolean follow_packet_path(PacketTrace *trace, gboolean routed)
         return trace_record_vnet_isolation_drop(
             trace, to->target.node,
             "the receiver's network is reachable only from its own zone (see zone allow)");
+
     if (is_node(from))
         return trace_routed_packet(trace, from->target.name, NULL);
     if (first.id)
         return trace_vnet_egress(trace, bridge, &first);
+
     g_autofree char *node = find_receiving_node(trace);
-    if (!node)
-        return (routed
-                    ? trace_node_firewall(trace, trace->agent->node, bridge, FIREWALL_FORWARD)
-                    : trace_bridge_filters(trace, from) && trace_bridge_filters(trace, to)) &&
-               trace_endpoint_firewall(trace, to, FIREWALL_IN);
+    if (!node) {
+        if (routed) {
+            if (!trace_node_firewall(trace, trace->agent->node, bridge, FIREWALL_FORWARD))
+                return FALSE;
+        } else if (!trace_bridge_filters(trace, from) || !trace_bridge_filters(trace, to)) {
+            return FALSE;
+        }
+        return trace_endpoint_firewall(trace, to, FIREWALL_IN);
+    }
+
     gboolean is_direct = bridge && g_strcmp0(from->target.node, node) == 0;
-    return (is_direct || trace_bridge_filters(trace, from)) &&
-           trace_routed_packet(trace, node,
-                               to->names_iface && is_node(to) ? to->iface
-                               : is_direct                    ? bridge
-                                                              : FIREWALL_UPLINK);
+    if (!is_direct && !trace_bridge_filters(trace, from))
+        return FALSE;
+    if (to->names_iface && is_node(to))
+        return trace_routed_packet(trace, node, to->iface);
+    return trace_routed_packet(trace, node, is_direct ? bridge : FIREWALL_UPLINK);
 }
 
 static json_t *trace_requested_packet(Check *check, GError **error)
@@ -581,10 +631,14 @@ static json_t *trace_requested_packet(Check *check, GError **error)
                          .hosts = hosts,
                          .from = &from,
                          .to = &to};
-    if (!parse_protocol_and_port(params.service, &trace.packet, error) ||
-        !resolve_packet_endpoint(agent, "from", params.from, params.source, &from, error) ||
-        !resolve_packet_endpoint(agent, "to", params.to, params.dest, &to, error))
+
+    if (!parse_protocol_and_port(params.service, &trace.packet, error))
         return NULL;
+    if (!resolve_packet_endpoint(agent, "from", params.from, params.source, &from, error))
+        return NULL;
+    if (!resolve_packet_endpoint(agent, "to", params.to, params.dest, &to, error))
+        return NULL;
+
     int family = address_family(from.address ? from.address : to.address);
     if (!family || firewall_protocol_is_icmp(trace.packet.protocol))
         family = trace.packet.protocol == IPPROTO_ICMPV6 ? 6 : 4;
@@ -592,10 +646,12 @@ static json_t *trace_requested_packet(Check *check, GError **error)
     resolve_guest_address(agent, &to, family);
     resolve_node_address(agent, &from, &to, family);
     resolve_node_address(agent, &to, &from, family);
-    if (!resolve_packet_address(&from, family, "source", &trace.packet.source, remarks,
-                                error) ||
-        !resolve_packet_address(&to, family, "dest", &trace.packet.dest, remarks, error))
+
+    if (!resolve_packet_address(&from, family, "source", &trace.packet.source, remarks, error))
         return NULL;
+    if (!resolve_packet_address(&to, family, "dest", &trace.packet.dest, remarks, error))
+        return NULL;
+
     trace.source = from.address;
     trace.dest = to.address;
     (void)follow_packet_path(&trace, params.routed);
@@ -603,6 +659,7 @@ static json_t *trace_requested_packet(Check *check, GError **error)
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "to",
                                     "the source or destination must be a guest or a node; "
                                     "--source and --dest give its address");
+
     json_t *answer =
         json_pack("{s:s,s:s,s:O}", "source", from.address, "dest", to.address, "steps", steps);
     (void)json_object_update(answer, trace.deciding);
@@ -641,6 +698,7 @@ static void advance_packet_trace(Check *check)
                                   check);
         return;
     }
+
     request_finish(check->request, g_steal_pointer(&answer), g_steal_pointer(&error));
     json_decref(check->paths);
     g_free(check);
@@ -669,10 +727,12 @@ void firewall_serve_trace(Request *request)
                        "source and dest must be IP addresses of the same family");
         return;
     }
+
     if (g_strcmp0(probe.in, FIREWALL_UPLINK) == 0)
         firewall_find_route_source_address(request->agent, probe.source, family, &iface, &own);
     if (iface)
         probe.in = iface;
+
     if (probe.in && *probe.in && (strchr(probe.in, ':') || !if_nametoindex(probe.in)))
         request_refuse(request, WIRE_ERROR_NOT_FOUND, "in", "the node has no interface %s",
                        probe.in);

@@ -33,6 +33,7 @@ static void fork_delayed_firewall_revert(gint64 seconds)
 {
     if (subprocess_fork(SUBPROCESS_NULL) != 0)
         return;
+
     g_usleep((gulong)seconds * G_USEC_PER_SEC);
     Waiter waiter = waiter_with_max_attempts(NULL, UNDO_TRIES + 1, G_USEC_PER_SEC);
     while (wait_before_retry(&waiter))
@@ -45,8 +46,10 @@ static json_t *apply_ruleset(const json_t *params, GError **error)
 {
     const FirewallUpdate update = firewall_update(params);
     json_t *report = firewall_apply(&update, error);
-    if (firewall_report(report).undo_in)
-        fork_delayed_firewall_revert(firewall_report(report).undo_in);
+
+    const gint64 undo_in = firewall_report(report).undo_in;
+    if (undo_in)
+        fork_delayed_firewall_revert(undo_in);
     return report;
 }
 
@@ -63,7 +66,8 @@ static json_t *probe_kernel_firewall_support(const json_t *params, GError **erro
 
 static json_t *read_firewall_counters(const json_t *params, GError **error)
 {
-    return firewall_counters_read(WIRE_OR(firewall_ask(params), target, ""), error);
+    const FirewallAsk ask = firewall_ask(params);
+    return firewall_counters_read(WIRE_OR(ask, target, ""), error);
 }
 
 static json_t *read_dropped_packets(const json_t *params, GError **error)
@@ -80,12 +84,14 @@ static json_t *trace_packet(const json_t *params, GError **error)
 {
     const FirewallProbe probe = firewall_probe_of(params);
     g_autoptr(json_t) foreign = firewall_third_party_read();
+
     /* The trace assumes that Gantry's rules are loaded, so repair them now instead of waiting
      * for the periodic check. */
     if (!nft_repair(error))
         return NULL;
     if (probe.bridged && !firewall_third_party_may_drop(foreign, &probe))
         return json_object();
+
     g_autoptr(json_t) probes = json_pack("[o]", firewall_probe_of_json(&probe));
     g_autoptr(json_t) paths =
         firewall_sandbox_trace(&(FirewallSandbox){foreign}, probes, error);
@@ -132,10 +138,12 @@ int firewall_main(int argc, char **argv)
                     {"logins", list_active_ssh_logins},
                     {"trace", trace_packet},
                     {"filters", check_vnet_filters}};
+
     /* The hooks of libvirt and LXC run with a minimal PATH. */
     g_autofree char *path = g_strconcat(g_getenv("PATH") ? g_getenv("PATH") : "/usr/bin:/bin",
                                         ":/usr/sbin:/sbin", NULL);
     (void)g_setenv("PATH", path, TRUE);
+
     for (size_t i = 0; argc == 2 && i < G_N_ELEMENTS(requests); i++)
         if (g_str_equal(argv[1], requests[i].name))
             return helper_process_answer_stdin_request(requests[i].answer);
@@ -145,6 +153,7 @@ int firewall_main(int argc, char **argv)
         return unload_rules();
     if (argc == 3)
         return firewall_hook_main(argv[1], argv[2]);
+
     (void)fprintf(stderr, "usage: gantryd firewall load|unload\n");
     return 2;
 }

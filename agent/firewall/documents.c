@@ -57,6 +57,7 @@ static gboolean find_stored_guest(const Agent *agent, const char *text, Firewall
     ClusterGuestItem found = cluster_guest_item(NULL);
     GuestKind kind;
     int number;
+
     WIRE_EACH (cluster_guest_item, guest, all) {
         const char *id = WIRE_OR(guest, id, "/");
         if (!g_str_equal(id, text) && !g_str_equal(strchr(id, '/') + 1, text) &&
@@ -68,6 +69,7 @@ static gboolean find_stored_guest(const Agent *agent, const char *text, Firewall
                                    id, text);
         found = guest;
     }
+
     if (!guest_id_parse(found.id, &kind, &number))
         return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "target",
                                "there is no guest or node '%s'", text);
@@ -96,11 +98,13 @@ static gboolean find_ruleset_by_guest_number(const Agent *agent, const char *tex
                                     NULL))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "target",
                                "'%s' is not a guest's number", digits);
+
     /* Look up vm/N and ct/N, because the bare number could be another guest's name. */
     g_autofree char *vm = g_strdup_printf("vm/%d", (int)number);
     g_autofree char *container = g_strdup_printf("ct/%d", (int)number);
     if (find_guest(agent, vm, target, NULL) || find_guest(agent, container, target, NULL))
         return TRUE;
+
     *target = firewall_target_for_guest(GUEST_KIND_VM, (int)number, NULL, NULL);
     text_replace_with_copy(&target->id, text);
     return TRUE;
@@ -170,6 +174,7 @@ void firewall_put_rules_in_transaction(const Store *store, StoreTransaction *tra
         wire_set_string(document, json_key_holding_firewall_rules(path), text);
     else
         (void)json_object_del(document, json_key_holding_firewall_rules(path));
+
     if (!g_str_has_prefix(path, FIREWALL_FOLDER "/")) {
         g_autofree char *claim = g_path_get_dirname(path); /* the guest may be mid-deletion */
         document_require_unchanged(store, transaction, claim);
@@ -177,6 +182,7 @@ void firewall_put_rules_in_transaction(const Store *store, StoreTransaction *tra
         if (!*text && !store_get(store, claim)) /* frees the number */
             (void)json_object_clear(document);
     }
+
     g_autofree char *content = json_dumps(document, JSON_COMPACT | JSON_SORT_KEYS);
     document_require_unchanged(store, transaction, path);
     if (json_object_size(document))

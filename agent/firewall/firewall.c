@@ -90,9 +90,11 @@ static gboolean on_confirm_timeout(gpointer user)
             "nobody confirmed the change to the firewall of %s within %d s: the earlier "
             "rules are back",
             agent->node, FIREWALL_TRIAL_SECONDS);
+
     if (firewall->trial_in_force || firewall->runs.running)
         reconciler_schedule(&firewall->runs);
     firewall->trial_in_force = firewall->trial_end = 0;
+
     store_commit(agent->store, document_replace(agent->store, FIREWALL_TRIAL_PATH, NULL), NULL,
                  NULL);
     /* Retry until the store has accepted the deletion. */
@@ -105,15 +107,17 @@ static gboolean on_confirm_timeout(gpointer user)
 static void load_pending_firewall_trial(Firewall *firewall)
 {
     g_autoptr(json_t) trial = document_read(firewall->agent->store, FIREWALL_TRIAL_PATH, NULL);
-    const char *id = firewall_trial(trial).id;
+    const FirewallTrial stored = firewall_trial(trial);
+    const char *id = stored.id;
     if (g_strcmp0(id, firewall_trial(firewall->trial).id) == 0)
         return;
-    gint64 left =
-        CLAMP(firewall_trial(trial).until - wire_now_unix_seconds(), 0, FIREWALL_TRIAL_SECONDS);
+
+    gint64 left = CLAMP(stored.until - wire_now_unix_seconds(), 0, FIREWALL_TRIAL_SECONDS);
     wire_json_unref_and_set(&firewall->trial, id ? g_steal_pointer(&trial) : NULL);
     firewall->trial_seen = g_get_monotonic_time();
     firewall->trial_end = firewall->trial_seen + left * G_USEC_PER_SEC;
     firewall->trial_in_force = 0;
+
     g_clear_handle_id(&firewall->trial_timer, g_source_remove);
     if (id)
         firewall->trial_timer = g_timeout_add((guint)left * 1000, on_confirm_timeout, firewall);
@@ -133,8 +137,11 @@ static gboolean cache_guest_firewall_rules(Firewall *firewall, int number,
     g_autoptr(json_t) metadata = document ? document_parse(document->content) : NULL;
     const char *text = wire_get_string(metadata, FIREWALL_GUEST_MEMBER, NULL);
     GuestFirewallRules *old = g_tree_lookup(firewall->guests, GINT_TO_POINTER(number));
-    if (!text || (old && g_str_equal(old->text, text)))
-        return !text && g_tree_remove(firewall->guests, GINT_TO_POINTER(number));
+    if (!text)
+        return g_tree_remove(firewall->guests, GINT_TO_POINTER(number));
+    if (old && g_str_equal(old->text, text))
+        return FALSE;
+
     g_autoptr(FirewallFile) file = firewall_file_parse(text, FIREWALL_GUEST, NULL);
     GuestFirewallRules *rules = g_new(GuestFirewallRules, 1);
     *rules = (GuestFirewallRules){g_strdup(text), firewall_guest_is_on(NULL, file),
@@ -206,6 +213,7 @@ static RuleTexts read_rule_texts(const Agent *agent, const json_t *trial)
     RuleTexts texts = {
         firewall_read_stored_rules_text(agent->store, trial, FIREWALL_CLUSTER_PATH),
         firewall_read_stored_rules_text(agent->store, trial, path)};
+
     g_autoptr(FirewallFile) cluster =
         firewall_file_parse(texts.cluster, FIREWALL_CLUSTER, NULL),
                             host = firewall_file_parse(texts.host, FIREWALL_NODE, NULL);
@@ -227,6 +235,7 @@ static void add_guest_to_firewall_plan(const Agent *agent, int number, const cha
                                 &(FirewallPlanned){id, text, json_object_get(allocated, key)}));
         return;
     }
+
     g_autofree char *path = g_strconcat(GUEST_DOCUMENTS_FOLDER "/", key, NULL);
     g_autoptr(json_t) claim = document_read(agent->store, path, NULL);
     if (guest_kind_from_name(wire_get_string(claim, "kind", ""), &kind))
@@ -242,6 +251,7 @@ static json_t *build_ruleset_update(Firewall *firewall)
     const json_t *open = firewall_unconfirmed_change(firewall);
     g_auto(RuleTexts) stored = read_rule_texts(agent, NULL),
                       tried = read_rule_texts(agent, open);
+
     g_autoptr(json_t) guests = json_object(), others = json_array();
     g_autoptr(json_t) allocated =
         g_tree_nnodes(firewall->guests) ? firewall_vnet_addresses_by_guest(agent->store) : NULL;
@@ -254,9 +264,11 @@ static json_t *build_ruleset_update(Firewall *firewall)
         else
             g_clear_pointer(&rules->asked, g_free);
     }
+
     firewall->filtered = (guint)json_object_size(guests);
     if (!open && !stored.node && !firewall->filtered && !json_array_size(others))
         return json_object();
+
     if (!firewall->site)
         firewall->site = firewall_read_node_networks(agent);
     g_autoptr(json_t) plan = firewall_plan_json(&(FirewallPlan){
@@ -278,6 +290,7 @@ static void report_problems(Firewall *firewall, const GError *error)
         wire_array_add(firewall->problems, error->message);
     (void)json_array_extend(firewall->problems, json_object_get(firewall->report, "problems"));
     firewall->failed = error != NULL;
+
     if (json_array_size(firewall->problems))
         alarms_raise(agent->alarms, error ? EVENT_ERROR : EVENT_WARNING, ALARM, agent->node,
                      "the firewall of %s does not match its rules: %s%s", agent->node,
@@ -304,8 +317,10 @@ static void on_rule_repair_done(gpointer result, const GError *error, gpointer u
     Firewall *firewall = user;
     json_decref(result);
     nft_warn_if_rules_were_flushed(firewall->agent);
+
     firewall->verifying = FALSE;
     firewall->suspect = error || firewall->flushed;
+
     if (error)
         reconciler_schedule(&firewall->runs);
     if (firewall->flushed)
@@ -361,6 +376,7 @@ static void set_link_and_nft_monitoring(Firewall *firewall, gboolean active)
         g_clear_pointer(&firewall->links, g_ptr_array_unref);
         g_clear_pointer(&firewall->site, wire_json_free);
     }
+
     firewall->active = active;
 }
 
@@ -368,15 +384,18 @@ static void on_ruleset_applied(gpointer result, const GError *error, gpointer us
 {
     Firewall *firewall = user;
     const char *in_force = firewall_report(result).trial;
+
     if (result) {
         wire_json_unref_and_set(&firewall->report, result);
         json_array_clear(firewall->nics);
         set_link_and_nft_monitoring(firewall, !firewall->switches_off);
     }
+
     if (in_force && !firewall->trial_in_force &&
         g_strcmp0(in_force, firewall_trial(firewall->trial).id) == 0)
         firewall->trial_in_force = g_get_monotonic_time();
     firewall->suspect &= firewall->verifying;
+
     nft_warn_if_rules_were_flushed(firewall->agent);
     report_problems(firewall, error);
     reconciler_end_pass(&firewall->runs, error);
@@ -391,6 +410,7 @@ static void apply_firewall_rules(Firewall *firewall)
         reconciler_end_pass(&firewall->runs, NULL);
         return;
     }
+
     set_link_and_nft_monitoring(firewall, TRUE);
     firewall_call_helper_async(firewall->agent, "apply", update, on_ruleset_applied, firewall);
 }
@@ -434,16 +454,19 @@ static gboolean collect_guest_tap_veth_queries(Firewall *firewall, GPtrArray *qu
         const Guest *guest = native ? guest_table_find_by_uuid_or_path(table, native) : NULL;
         if (!guest || guest->stale_since || !guest_state_is_active(guest->summary->state))
             continue;
+
         /* A task that changes a container's NICs reports them itself. Do not query meanwhile: a
          * stale answer could arrive later and overwrite that report. */
         if (rules->asked && guest->driver->set_ports &&
             guest_table_guest_has_task(table, guest->id))
             continue;
+
         g_autofree char *stamp = guest_nic_ports_cache_key(guest->summary);
         if (g_strcmp0(stamp, rules->asked) == 0)
             continue;
         if (!queries)
             return TRUE;
+
         PortQuery *query = g_new(PortQuery, 1);
         *query = (PortQuery){guest->driver, g_strdup(native), g_steal_pointer(&stamp), number,
                              agent_get_guest_settings(firewall->agent)};
@@ -464,6 +487,7 @@ static gpointer query_ports(gpointer data, GError **error)
     const gint64 end = g_get_monotonic_time() + QUERY_BATCH_MS * G_TIME_SPAN_MILLISECOND;
     g_autoptr(json_t) nics = json_array(), stamps = json_object();
     guint i = 0;
+
     for (; i < queries->len && g_get_monotonic_time() < end; i++) {
         const PortQuery *query = queries->pdata[i];
         g_autoptr(GuestSpec) spec =
@@ -471,27 +495,32 @@ static gpointer query_ports(gpointer data, GError **error)
         g_autofree char *number = g_strdup_printf("%d", query->number);
         if (!spec)
             continue;
+
         firewall_list_guest_nics(nics, query->native, spec);
         json_object_set_new(stamps, number, json_string(query->stamp));
     }
+
     return ports_of_json(&(Ports){nics, stamps, i < queries->len && json_object_size(stamps)});
 }
 
 static void on_ports_queried(gpointer result, const GError *error, gpointer user)
 {
     Firewall *firewall = user;
-    g_autoptr(json_t) ports = result;
-    (void)json_array_extend(firewall->nics, json_object_get(ports, "nics"));
-    JSON_MEMBERS (number, stamp, ports_of(ports).stamps) {
+    g_autoptr(json_t) answer = result;
+    const Ports ports = ports_of(answer);
+
+    (void)json_array_extend(firewall->nics, json_object_get(answer, "nics"));
+    JSON_MEMBERS (number, stamp, ports.stamps) {
         GuestFirewallRules *rules = g_tree_lookup(
             firewall->guests, GINT_TO_POINTER((int)g_ascii_strtoll(number, NULL, 10)));
         if (rules)
             text_replace_with_copy(&rules->asked, json_string_value(stamp));
     }
+
     if (error)
         g_warning("firewall: cannot determine the bridge ports of running guests: %s",
                   error->message);
-    if (ports_of(ports).more)
+    if (ports.more)
         reconciler_request_another_pass(&firewall->runs);
     apply_firewall_rules(firewall);
 }
@@ -509,12 +538,14 @@ static void reconcile_firewall_rules(gpointer user)
         reconciler_end_pass(&firewall->runs, error);
         return;
     }
+
     g_autoptr(GPtrArray) queries = g_ptr_array_new_with_free_func(guest_nic_query_free);
     g_auto(RuleTexts) texts = read_rule_texts(agent, firewall_unconfirmed_change(firewall));
     if (!texts.guests || !collect_guest_tap_veth_queries(firewall, queries)) {
         apply_firewall_rules(firewall);
         return;
     }
+
     worker_submit(agent->workers, &(WorkerJob){.key = "the ports of guests",
                                                .deadline = QUERY_DEADLINE,
                                                .run = query_ports,
@@ -583,12 +614,14 @@ Firewall *firewall_new(Agent *agent)
         .guests = g_tree_new_full(compare_guest_numbers, NULL, NULL, guest_firewall_rules_free),
         .nics = json_array(),
         .problems = json_array()};
+
     reconciler_watch_store_path(&firewall->runs, FIREWALL_FOLDER, on_firewall_rules_changed);
     reconciler_watch_store_path(&firewall->runs, GUEST_DOCUMENTS_FOLDER,
                                 on_guest_document_changed);
     reconciler_watch_store_path(&firewall->runs, FIREWALL_ALLOTTED_FOLDER,
                                 on_addresses_changed);
     set_link_and_nft_monitoring(firewall, access(FIREWALL_PLAN, F_OK) == 0);
+
     DOCUMENT_EACH (document, agent->store, GUEST_DOCUMENTS_FOLDER)
         on_guest_document_changed(document->path, document, 0, firewall);
     on_firewall_rules_changed(NULL, NULL, 0, firewall);
@@ -599,9 +632,11 @@ void firewall_free(Firewall *firewall)
 {
     if (!firewall)
         return;
+
     reconciler_stop_and_clear(&firewall->runs);
     set_link_and_nft_monitoring(firewall, FALSE);
     g_clear_handle_id(&firewall->trial_timer, g_source_remove);
+
     g_tree_unref(firewall->guests);
     json_decref(firewall->trial);
     json_decref(firewall->nics);

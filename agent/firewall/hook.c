@@ -50,6 +50,7 @@ static gboolean run_vm_hook(const GuestDriver *driver, const char *what, GError 
     gboolean held;
     if (!spec || !spec->uuid)
         return spec != NULL;
+
     if (g_str_equal(what, "hold"))
         return !spec->nics || block_guest_traffic(spec->uuid, NULL, &held, error);
     return firewall_unblock_new_bridge_ports(spec->uuid,
@@ -62,11 +63,13 @@ static gboolean run_container_hook(const GuestDriver *driver, GError **error)
     g_autofree char *native = g_path_get_dirname(config ? config : "");
     g_autofree char *name = g_path_get_basename(native), *path = g_path_get_dirname(native);
     const GuestSettings settings = {.lxc_paths = (const char *const[]){path, NULL}};
+
     gboolean held;
     if (!block_guest_traffic(native, name, &held, error))
         return FALSE;
     if (!held || subprocess_fork(SUBPROCESS_NULL) != 0)
         return TRUE;
+
     (void)alarm(FIREWALL_HOLD_SECONDS);
     const GuestSpec *running = driver->get_spec(&settings, native, FALSE, NULL);
     _exit(running && firewall_unblock_new_bridge_ports(native, running, NULL) ? 0 : 1);
@@ -78,10 +81,16 @@ int firewall_hook_main(const char *what, const char *kind)
     GuestKind which;
     if (!guest_kind_from_name(kind, &which))
         return 2;
+
     const GuestDriver *driver = guest_driver_of(which);
-    if (driver->native_is_unique ? run_vm_hook(driver, what, &error)
-                                 : run_container_hook(driver, &error))
+    gboolean ok;
+    if (driver->native_is_unique)
+        ok = run_vm_hook(driver, what, &error);
+    else
+        ok = run_container_hook(driver, &error);
+    if (ok)
         return 0;
+
     (void)fprintf(stderr, "gantry: cannot apply the guest's firewall rules: %s\n",
                   error->message);
     return 1;

@@ -38,6 +38,7 @@ static void add_nic_remarks(const GuestSpec *spec, const FirewallTarget *target,
                                   "port of a bridge",
                                   (int)nic->index, target->id);
     }
+
     if (!guest_driver_of(spec->kind)->native_is_unique && spec->definition &&
         !strstr(spec->definition, "lxc.include"))
         wire_array_add_printf(remarks,
@@ -72,6 +73,7 @@ void firewall_collect_config_warnings(const Agent *agent, const FirewallTarget *
     if (target->scope == FIREWALL_CLUSTER ||
         !firewall_option_is_on(file, target->scope, "enable"))
         return;
+
     if (firewall_is_switched_off(cluster))
         wire_array_add_printf(remarks,
                               "%s is not filtered while the cluster's firewall is "
@@ -80,6 +82,7 @@ void firewall_collect_config_warnings(const Agent *agent, const FirewallTarget *
                               target->id);
     if (target->scope != FIREWALL_GUEST)
         return;
+
     g_autoptr(GuestSpec) spec = firewall_load_spec_of_guest(agent->store, target);
     if (spec)
         add_nic_remarks(spec, target, remarks);
@@ -108,10 +111,12 @@ static json_t *firewall_rules_to_json(const FirewallTarget *target, const Firewa
 {
     g_autoptr(GArray) keys = firewall_list_rule_keys(target->id, rules);
     json_t *list = json_array();
+
     FIREWALL_EACH_LINE (rule, rules) {
         guint pos = firewall_line_index_in_section(rules, rule);
         g_autofree char *text = firewall_rule_print(rule);
         g_autofree char *problem = firewall_rule_find_undefined_name(cluster, file, rule);
+
         json_array_append_new(
             list,
             json_pack("{s:i,s:s,s:b,s:s,s:s,s:s*,s:s*,s:s*,s:s*,s:s*,s:s*,s:s*,s:s*,s:s*,s:s*,"
@@ -156,6 +161,7 @@ static json_t *firewall_options_to_json(const FirewallFile *file)
 {
     const FirewallSection *given = firewall_section_find(file, FIREWALL_OPTIONS, NULL);
     json_t *list = json_array();
+
     for (const FirewallOption *option = firewall_options; option->name; option++) {
         const FirewallLine *line = firewall_line_find_by_name(given, option->name);
         if (option->scopes & 1u << file->scope)
@@ -206,12 +212,14 @@ static json_t *describe_firewall(const Agent *agent, const FirewallTarget *targe
     const FirewallSection *rules = firewall_rules_section(file, target, error);
     if (!rules)
         return NULL;
+
     gboolean enabled =
         target->scope == FIREWALL_GUEST
             ? firewall_guest_is_on(cluster, file)
             : firewall_node_is_on(cluster, target->scope == FIREWALL_NODE ? file : NULL);
     json_t *remarks = json_array();
     firewall_collect_config_warnings(agent, target, cluster, file, remarks);
+
     return json_pack(
         "{s:s,s:o,s:s?,s:b,s:b,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:s}", "target", target->id,
         "name", wire_json_string_new(target->name), "node", target->node, "enabled", enabled,
@@ -231,15 +239,18 @@ static void reply_with_firewall_rules(Request *request, const json_t *counts)
     static const char *const lists[] = {"rules", "policies"};
     GError *error = NULL;
     g_auto(FirewallTarget) target = {0};
-    json_t *answer = firewall_target_find(request->agent, request->object, &target, &error)
-                         ? describe_firewall(request->agent, &target, &error)
-                         : NULL;
+
+    json_t *answer = NULL;
+    if (firewall_target_find(request->agent, request->object, &target, &error))
+        answer = describe_firewall(request->agent, &target, &error);
+
     for (size_t i = 0; i < G_N_ELEMENTS(lists); i++)
         JSON_EACH (rule, json_object_get(answer, lists[i])) {
             (void)json_object_set(rule, "hits",
                                   json_object_get(counts, wire_get_string(rule, "key", "")));
             (void)json_object_del(rule, "key");
         }
+
     request_finish(request, answer, error);
 }
 
@@ -261,6 +272,7 @@ static gboolean resolve_firewall_named_in_request(Request *request, const char *
         request_fail(request, error);
         return FALSE;
     }
+
     request->object = g_steal_pointer(&target.id);
     return TRUE;
 }
@@ -307,8 +319,10 @@ static gboolean explain_vnet_drop(const Request *request, const json_t *hosts, j
         vnet_explain_dropped_packet((guint32)g_ascii_strtoull(drop.key, NULL, 16));
     if (!reason)
         return FALSE;
+
     wire_set_nonempty_string(json, "target", FIREWALL_VNET);
     wire_set_nonempty_string(json, "rule", reason);
+
     JSON_EACH (host, hosts) {
         const char *address = wire_get_string(host, "address", "");
         if (is_requested_firewall_target(request, wire_get_string(host, "id", "")) &&
@@ -327,6 +341,7 @@ static void on_dropped_packets_read(gpointer result, const GError *error, gpoint
         request_fail(request, g_error_copy(error));
         return;
     }
+
     g_autoptr(json_t) config = vnet_config_read(request->agent->store);
     g_autoptr(json_t) hosts = vnet_list_guest_addresses(request->agent, config);
     /* Keep only the guests on networks that the node routes to; elsewhere an address does not
@@ -337,11 +352,13 @@ static void on_dropped_packets_read(gpointer result, const GError *error, gpoint
         if (!vnet_is_routed_by_node(config, &vnet))
             json_array_remove(hosts, i);
     }
+
     JSON_EACH (drop, all)
         if (explain_vnet_drop(request, hosts, drop) ||
             is_requested_firewall_target(request, wire_get_string(drop, "target", "")))
             g_ptr_array_add(chosen, drop);
     g_ptr_array_sort(chosen, compare_newest_first);
+
     json_t *drops = json_array();
     for (guint i = 0; i < MIN(chosen->len, DROPS_MAX); i++) {
         json_object_set_new(chosen->pdata[i], "node", json_string(request->agent->node));

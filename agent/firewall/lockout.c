@@ -63,6 +63,7 @@ static gpointer query_access_paths(gpointer data, GError **error)
 {
     const AccessQuery query = access_query(data);
     json_t *access_paths = json_object();
+
     STRINGS_EACH (node, query.nodes) {
         const char *other = g_str_equal(node, query.own) ? NULL : node;
         g_autoptr(json_t) status =
@@ -70,6 +71,7 @@ static gpointer query_access_paths(gpointer data, GError **error)
                             firewall_status_params_json(&(FirewallStatusParams){true}), NULL);
         (void)json_object_set(access_paths, node, json_object_get(status, "ways"));
     }
+
     (void)json_object_set(access_paths, ORIGIN, json_object_get(access_paths, query.origin));
     return access_paths;
 }
@@ -85,6 +87,7 @@ void firewall_query_ssh_logins(const Agent *agent, const char *origin, const jso
         if (node.member && wire_array_has(nodes, name) && !wire_array_has(asked, name))
             wire_array_add(asked, name);
     }
+
     g_autoptr(json_t) query = access_query_json(&(AccessQuery){
         agent->config->socket, agent->node, origin, wire_strings_from_json(asked)});
     worker_submit_json_in_out(agent->workers, "the logins of nodes", ASK_DEADLINE,
@@ -126,6 +129,7 @@ static json_t *translate_login_to_node(const Node *node, const json_t *here)
         if (!strchr(network, ':') == !strchr(login.source, ':'))
             dest = g_strndup(network, strcspn(network, "/"));
     }
+
     login.dest = dest ? dest : login.dest;
     return firewall_login_json(&login);
 }
@@ -138,10 +142,12 @@ static Node load_node_firewall_policies(const Agent *agent, const json_t *access
                  report ? json_deep_copy(node_access(report).site)
                         : firewall_read_node_networks(agent),
                  json_array()};
+
     (void)json_array_extend(node.logins, json_object_get(report, "logins"));
     if (!json_array_size(node.logins))
         JSON_EACH (login, node_access(json_object_get(access_paths, ORIGIN)).logins)
             json_array_append_new(node.logins, translate_login_to_node(&node, login));
+
     const FirewallSite site = firewall_site(node.site);
     for (int time = 0; time < TIMES; time++) {
         const json_t *texts = time == AFTER ? trial : NULL;
@@ -166,6 +172,7 @@ static const FirewallStep *find_rule_that_blocks_login(const Node *node, int tim
         return NULL;
     packet.dest = packet.source;
     (void)firewall_range_parse(login.dest ? login.dest : login.source, &packet.dest);
+
     const FirewallStep *step =
         firewall_chain_evaluate(node->policy[time]->node[FIREWALL_IN], &packet);
     return step && step->verdict != FIREWALL_ACCEPT ? step : NULL;
@@ -211,11 +218,14 @@ gboolean firewall_check_lockout_for_human(const Agent *agent, const json_t *acce
 static gboolean check_login_allowed(const Node *node, const json_t *login, const char *who,
                                     GError **error)
 {
-    return !is_login_blocked_by_change(node, login) ||
-           wire_fail(error, WIRE_ERROR_STATE,
+    if (!is_login_blocked_by_change(node, login))
+        return TRUE;
+
+    const FirewallLogin blocked = firewall_login(login);
+    const FirewallStep *rule = find_rule_that_blocks_login(node, AFTER, login);
+    return wire_fail(error, WIRE_ERROR_STATE,
                      "%s%s would no longer reach port %d of %s, because of '%s'. " ADVICE,
-                     firewall_login(login).source, who, (int)firewall_login(login).port,
-                     node->name, find_rule_that_blocks_login(node, AFTER, login)->origin->text);
+                     blocked.source, who, (int)blocked.port, node->name, rule->origin->text);
 }
 
 static gboolean check_ssh_logins_allowed(const Node *node, GError **error)
@@ -244,15 +254,19 @@ gboolean firewall_check_lockout_for_script(const Agent *agent, const json_t *acc
         g_strv_length(words) == 2
             ? describe_local_login(agent, words[0], NULL, g_ascii_strtoll(words[1], NULL, 10))
             : NULL;
+
     JSON_EACH (name, json_object_get(trial, "nodes")) {
         g_auto(Node) node =
             load_node_firewall_policies(agent, access_paths, trial, json_string_value(name));
-        g_autoptr(json_t) own = !here || is_loopback(here) ? NULL
-                                : g_str_equal(node.name, agent->node)
-                                    ? json_incref(here)
-                                    : translate_login_to_node(&node, here);
-        if ((own && !check_login_allowed(&node, own, "", error)) ||
-            !check_ssh_logins_allowed(&node, error))
+
+        if (here && !is_loopback(here)) {
+            g_autoptr(json_t) own = g_str_equal(node.name, agent->node)
+                                        ? json_incref(here)
+                                        : translate_login_to_node(&node, here);
+            if (!check_login_allowed(&node, own, "", error))
+                return FALSE;
+        }
+        if (!check_ssh_logins_allowed(&node, error))
             return FALSE;
     }
     return TRUE;

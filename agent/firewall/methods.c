@@ -32,23 +32,26 @@ FirewallSection *firewall_rules_section(FirewallFile *file, const FirewallTarget
 {
     if (!target->is_group)
         return firewall_section_ensure(file, FIREWALL_RULES, NULL, error);
+
     FirewallSection *group = firewall_section_find(file, FIREWALL_GROUP, target->name);
-    return group ? group
-                 : wire_fail_remedy_null(error, REMEDY("firewall.group_add"),
-                                         WIRE_ERROR_NOT_FOUND, "target",
-                                         "there is no security group '%s': 'gantry firewall "
-                                         "group-add' makes one",
-                                         target->name);
+    if (!group)
+        return wire_fail_remedy_null(error, REMEDY("firewall.group_add"), WIRE_ERROR_NOT_FOUND,
+                                     "target",
+                                     "there is no security group '%s': 'gantry firewall "
+                                     "group-add' makes one",
+                                     target->name);
+    return group;
 }
 
 static FirewallLine *find_rule(const FirewallEdit *edit, const FirewallSection *rules,
                                gint64 pos, GError **error)
 {
     FirewallLine *rule = firewall_line_at(rules, pos);
-    return rule || !rules ? rule
-                          : wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "pos",
-                                                 "%s has no rule at position %d",
-                                                 edit->target->id, (int)pos);
+    if (rules && !rule)
+        return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "pos",
+                                    "%s has no rule at position %d", edit->target->id,
+                                    (int)pos);
+    return rule;
 }
 
 static void insert_rule(FirewallSection *rules, gint64 pos, FirewallLine rule)
@@ -63,6 +66,7 @@ static gboolean add_rule(FirewallEdit *edit, GError **error)
     FirewallLine rule;
     if (!rules || !parse_line(edit, rules->kind, "rule", params.rule, &rule, error))
         return FALSE;
+
     insert_rule(rules, WIRE_OR(params, at, G_MAXINT), rule);
     return TRUE;
 }
@@ -74,6 +78,7 @@ static gboolean edit_firewall_rule(FirewallEdit *edit, GError **error)
     const FirewallLine *old = find_rule(edit, rules, params.pos, error);
     if (!old)
         return FALSE;
+
     FirewallLine rule = *old;
     if (!params.rule && !params.given.enabled && !params.given.to)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "rule",
@@ -82,6 +87,7 @@ static gboolean edit_firewall_rule(FirewallEdit *edit, GError **error)
         return FALSE;
     rule.above = old->above;
     rule.off = params.given.enabled ? !params.enabled : rule.off || old->off;
+
     (void)g_array_remove_index(rules->lines, (guint)params.pos);
     insert_rule(rules, WIRE_OR(params, to, params.pos), rule);
     return TRUE;
@@ -160,13 +166,20 @@ static gboolean add_or_update_alias(FirewallEdit *edit, GError **error)
     const FirewallAliasAddParams params = firewall_alias_add_params(edit->params);
     FirewallSection *aliases =
         firewall_section_ensure(edit->file, FIREWALL_ALIASES, NULL, error);
+    if (!aliases)
+        return FALSE;
+
     const char *name = WIRE_OR(params, rename, params.name);
+    if (!check_single_word("name", name, error))
+        return FALSE;
+    if (!check_single_word("address", params.address, error))
+        return FALSE;
+
     g_autofree char *text = g_strconcat(name, " ", params.address, NULL);
     FirewallLine line;
-    if (!aliases || !check_single_word("name", name, error) ||
-        !check_single_word("address", params.address, error) ||
-        !parse_line(edit, FIREWALL_ALIASES, "address", text, &line, error))
+    if (!parse_line(edit, FIREWALL_ALIASES, "address", text, &line, error))
         return FALSE;
+
     if (g_ascii_strcasecmp(name, params.name) != 0 && firewall_line_find_by_name(aliases, name))
         return fail_name_already_exists(name, error);
     replace_or_append_named_line(edit, aliases, params.name, line, params.comment);
@@ -196,11 +209,15 @@ static FirewallSection *create_or_rename_firewall_section(FirewallEdit *edit,
     FirewallSection *section = firewall_section_ensure(edit->file, kind, name, error);
     if (!section || !rename || g_ascii_strcasecmp(name, rename) == 0)
         return section;
-    if (firewall_section_find(edit->file, kind, rename))
-        return fail_name_already_exists(rename, error) ? section : NULL;
+
+    if (firewall_section_find(edit->file, kind, rename)) {
+        (void)fail_name_already_exists(rename, error);
+        return NULL;
+    }
     FirewallSection *checked = firewall_section_ensure(edit->file, kind, rename, error);
     if (!checked)
         return NULL;
+
     section->name = checked->name;
     (void)g_ptr_array_remove(edit->file->sections, checked);
     return section;
@@ -213,12 +230,15 @@ static gboolean add_or_update_ipset(FirewallEdit *edit, GError **error)
         edit, FIREWALL_IPSET, params.name, params.rename, error);
     if (!ipset)
         return FALSE;
+
     if (params.comment && !params.addresses.count)
         ipset->comment = firewall_file_intern_comment(edit->file, params.comment);
+
     STRINGS_EACH (text, params.addresses) {
         FirewallLine line;
-        if (!check_single_word("addresses", text, error) ||
-            !parse_line(edit, FIREWALL_IPSET, "addresses", text, &line, error))
+        if (!check_single_word("addresses", text, error))
+            return FALSE;
+        if (!parse_line(edit, FIREWALL_IPSET, "addresses", text, &line, error))
             return FALSE;
         replace_or_append_named_line(edit, ipset, line.name, line, params.comment);
     }
@@ -231,11 +251,15 @@ static gboolean remove_ipset_or_entries(FirewallEdit *edit, GError **error)
     FirewallSection *ipset = firewall_section_find(edit->file, FIREWALL_IPSET, params.name);
     if (!ipset)
         return fail_not_found(edit, "IP set", params.name, error);
+
+    if (!params.addresses.count)
+        return g_ptr_array_remove(edit->file->sections, ipset);
+
     STRINGS_EACH (text, params.addresses)
         if (!remove_line(ipset, text + (*text == '!')))
             return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "addresses",
                                    "the IP set %s has no entry '%s'", ipset->name, text);
-    return params.addresses.count || g_ptr_array_remove(edit->file->sections, ipset);
+    return TRUE;
 }
 
 static gboolean add_or_update_security_group(FirewallEdit *edit, GError **error)
@@ -252,8 +276,9 @@ static gboolean remove_security_group(FirewallEdit *edit, GError **error)
 {
     const char *name = firewall_group_remove_params(edit->params).name;
     FirewallSection *group = firewall_section_find(edit->file, FIREWALL_GROUP, name);
-    return group ? g_ptr_array_remove(edit->file->sections, group)
-                 : fail_not_found(edit, "security group", name, error);
+    if (!group)
+        return fail_not_found(edit, "security group", name, error);
+    return g_ptr_array_remove(edit->file->sections, group);
 }
 
 /* ---- replacing a whole file ---- */
@@ -263,17 +288,21 @@ static gboolean import_firewall_rules(FirewallEdit *edit, GError **error)
     const FirewallImportParams params = firewall_import_params(edit->params);
     g_autoptr(GPtrArray) problems = g_ptr_array_new_with_free_func(g_free);
     g_autoptr(GString) shown = g_string_new(NULL);
+
     firewall_file_free(edit->file);
     edit->file = firewall_file_parse(params.text, edit->target->scope, problems);
     edit->lenient = params.partial;
+
     PTR_EACH (const char, problem, problems) {
         wire_array_add_printf(edit->warnings, "left out of the firewall of %s: %s",
                               edit->target->id, problem);
         if (EACH_INDEX(problem) < PROBLEMS_SHOWN)
             g_string_append_printf(shown, "\n  %s", problem);
     }
-    return !problems->len || params.partial ||
-           wire_fail_field(error, WIRE_ERROR_PARAMS, "text",
+
+    if (!problems->len || params.partial)
+        return TRUE;
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, "text",
                            "nothing is changed, as %u %s cannot be imported (import --partial "
                            "leaves %s out):%s",
                            problems->len, problems->len == 1 ? "line" : "lines",

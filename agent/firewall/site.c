@@ -20,10 +20,12 @@ static json_t *member_addresses(const Agent *agent)
     const CorosyncText *conf = cluster_manager_corosync_conf(agent->cluster);
     g_autoptr(GPtrArray) nodes = conf ? corosync_conf_nodes(conf) : NULL;
     json_t *members = json_array();
+
     PTR_EACH (const CorosyncNode, node, nodes)
         for (guint link = 0; link < COROSYNC_LINKS_MAX; link++)
             if (node->addresses[link])
                 wire_array_add(members, node->addresses[link]);
+
     g_autoptr(json_t) extra = cluster_nodes_migration_addresses(conf ? agent->store : NULL);
     JSON_MEMBERS (node, address, extra)
         if (!wire_array_has(members, json_string_value(address)))
@@ -50,12 +52,14 @@ static const NetLink *find_main_network_interface(const Agent *agent, const GPtr
 {
     if (!links)
         return NULL;
+
     g_autofree char *routes = io_read_text("/proc/net/route");
     PTR_EACH (const NetLink, link, links) {
         g_autofree char *line = g_strconcat("\n", link->name, "\t00000000\t", NULL);
         if (routes && strstr(routes, line))
             return link;
     }
+
     g_auto(GStrv) usable = cluster_addresses_choose(links, CANDIDATES);
     for (char **address = usable; *address; address++) {
         const char *unused;
@@ -95,6 +99,7 @@ static json_t *list_node_subnets(const Agent *agent, const GPtrArray *links)
     const CorosyncText *conf = cluster_manager_corosync_conf(agent->cluster);
     g_autoptr(CorosyncNode) own = conf ? corosync_conf_find_node(conf, agent->node) : NULL;
     json_t *local = json_array();
+
     add_subnets_of_link(local, find_main_network_interface(agent, links));
     for (guint i = 0; own && i < COROSYNC_LINKS_MAX; i++) {
         const char *network = NULL;
@@ -114,6 +119,7 @@ json_t *firewall_find_node_networks(const Agent *agent, const GPtrArray *links)
 {
     g_autoptr(json_t) members = member_addresses(agent),
                       local = list_node_subnets(agent, links), networks = json_array();
+
     JSON_EACH (member, members) {
         const char *network = NULL;
         FirewallRange unused;
@@ -125,6 +131,7 @@ json_t *firewall_find_node_networks(const Agent *agent, const GPtrArray *links)
             add_network_if_absent(networks, network);
         }
     }
+
     return firewall_site_json(&(FirewallSite){
         agent->node, wire_strings_from_json(local), wire_strings_from_json(members),
         wire_strings_from_json(networks), agent->config->cluster_port});
@@ -157,6 +164,7 @@ void firewall_find_route_source_address(const Agent *agent, const char *near, in
         link = find_main_network_interface(agent, links);
         network = first_global_address(link, family);
     }
+
     *interface = link ? g_strdup(link->name) : NULL;
     *address = network ? g_strndup(network, strcspn(network, "/")) : NULL;
 }
