@@ -1,5 +1,6 @@
 #include "backend/updates/apt.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/base/proc.h"
@@ -98,6 +99,7 @@ static void read_output(Output *output)
 {
     char piece[PIECE];
     ssize_t got;
+
     while ((got = io_pread_up_to(output->file, piece, sizeof piece, output->offset)) > 0) {
         output->offset += got;
         for (ssize_t i = 0; i < got; i++)
@@ -119,11 +121,13 @@ static GStrv make_environment(void)
         {"APT_LISTCHANGES_FRONTEND", "none"},
         {"UCF_FORCE_CONFFOLD", "1"},
         {"NEEDRESTART_MODE", "l"}};
+
     g_auto(GStrv) names = g_listenv();
     GStrv environment = g_get_environ();
     for (char **name = names; *name; name++)
         if (g_str_has_prefix(*name, "GANTRY_"))
             environment = g_environ_unsetenv(environment, *name);
+
     for (size_t i = 0; i < G_N_ELEMENTS(fixed); i++)
         environment = g_environ_setenv(environment, fixed[i][0], fixed[i][1], TRUE);
     return environment;
@@ -144,6 +148,7 @@ static int wait_for_apt(const AptCall *call, GPid process, Output *output)
 {
     int status = -1;
     gboolean asked = FALSE;
+
     while (waitpid(process, &status, WNOHANG) == 0) {
         read_output(output);
         if (!job_may_continue(output->job, NULL) && !asked) {
@@ -155,6 +160,7 @@ static int wait_for_apt(const AptCall *call, GPid process, Output *output)
         }
         g_usleep(POLL_US);
     }
+
     read_output(output);
     process_output_line(output);
     return status;
@@ -172,14 +178,17 @@ gboolean apt_run(const AptCall *call, const Job *job, AptReport *report, GError 
         return wire_fail(error, WIRE_ERROR_FAILED, "out of memory for the output of %s",
                          call->words[0]);
     (void)fcntl(file, F_SETFL, O_APPEND);
+
     g_string_truncate(report->errors, 0);
     job_report_progress(job, -1, call->doing);
     if (!subprocess_start(&child, call->words, SUBPROCESS_NULL, file, error))
         return FALSE;
+
     int status = wait_for_apt(
         call, child.pid, &(Output){.file = file, .line = line, .job = job, .report = report});
     if (status == 0)
         return TRUE;
+
     if (call->harmless && !job_may_continue(job, error))
         return FALSE;
     if (report->errors->len)
@@ -195,11 +204,13 @@ gboolean apt_check_unlocked(GError **error)
     static const char *const paths[] = {"/var/lib/dpkg/lock-frontend", "/var/lib/dpkg/lock",
                                         "/var/lib/apt/lists/lock",
                                         "/var/cache/apt/archives/lock"};
+
     for (size_t i = 0; i < G_N_ELEMENTS(paths); i++) {
         struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
         g_auto(Descriptor) file = open(paths[i], O_RDONLY | O_CLOEXEC);
         if (file < 0 || fcntl(file, F_GETLK, &lock) != 0 || lock.l_type == F_UNLCK)
             continue;
+
         g_autofree char *path = g_strdup_printf("/proc/%d/comm", (int)lock.l_pid);
         g_autofree char *name = proc_read_attribute_file(AT_FDCWD, path);
         return wire_fail(error, WIRE_ERROR_BUSY,
@@ -212,7 +223,11 @@ gboolean apt_check_unlocked(GError **error)
 
 gboolean apt_has_dpkg_journal(void)
 {
-    DIR_EACH (name, "/var/lib/dpkg/updates")
+    g_autoptr(GPtrArray) names = directory_list("/var/lib/dpkg/updates", NULL);
+    if (!names)
+        return TRUE; /* an unreadable journal may have entries */
+
+    PTR_EACH (const char, name, names)
         if (strspn(name, "0123456789") == strlen(name))
             return TRUE;
     return FALSE;

@@ -29,6 +29,7 @@ json_t *downtime_guests_to_migrate(const DowntimeFacts *facts)
     json_t *ids = json_array();
     if (json_array_size(cluster_status_result(facts->cluster).nodes) < 2)
         return ids;
+
     WIRE_EACH (guest_item, guest, facts->guests)
         if (is_running(guest) &&
             (facts->migrates ||
@@ -60,6 +61,7 @@ static void describe_guest_shutdown_outcome(const DowntimeFacts *facts, GuestIte
 {
     gboolean waits = has_ha_shutdown_policy(facts, "freeze") ||
                      (facts->reboots && !has_ha_shutdown_policy(facts, "failover"));
+
     row->action = "shutdown";
     if (row->ha) {
         row->after = waits ? "starts" : "fails-over";
@@ -79,15 +81,18 @@ static json_t *predict_guest_downtime(const DowntimeFacts *facts, GuestItem gues
                          .name = WIRE_OR(guest, name, ""),
                          .ha = is_ha_managed(facts, guest),
                          .given.ha = true};
+
     const GuestPlanResult migration =
         guest_plan_result(wire_array_find(facts->moves, "guest", row.guest));
     row.obstacle = obstacle_item(json_array_get(migration.obstacles, 0)).text;
     if (!migration.json && facts->migrates)
         row.obstacle = "there is no other node";
+
     if (!migration.json || row.obstacle) {
         describe_guest_shutdown_outcome(facts, guest, &row);
         return downtime_guest_json(&row);
     }
+
     row.action = "migrate";
     row.after = "returns";
     row.to = WIRE_OR(migration, node, "?");
@@ -110,6 +115,7 @@ static gboolean would_shutdown_lose_quorum(ClusterStatusResult cluster)
             remaining -= WIRE_OR(node, votes, 1);
         else
             others += node.member ? 1 : 0;
+
     return cluster.quorate && others > 0 && remaining < cluster.quorum;
 }
 
@@ -128,6 +134,7 @@ json_t *downtime_predict(const DowntimeFacts *facts)
 {
     g_autoptr(json_t) rows = json_array(), notices = json_array(), obstacles = json_array();
     g_autoptr(json_t) tasks = downtime_tasks_to_interrupt(facts->tasks, facts->task);
+
     WIRE_EACH (guest_item, guest, facts->guests)
         if (is_running(guest))
             json_array_append_new(rows, predict_guest_downtime(facts, guest));
@@ -136,6 +143,7 @@ json_t *downtime_predict(const DowntimeFacts *facts)
             wire_array_add_printf(
                 notices, "%s %s is not running, but has autostart and starts with %s",
                 WIRE_OR(guest, id, ""), WIRE_OR(guest, name, ""), facts->node);
+
     gboolean lost = would_shutdown_lose_quorum(cluster_status_result(facts->cluster));
     guint endangered = lost ? count_ha_guests_on_other_nodes(facts, rows) : 0;
     if (endangered)
@@ -150,6 +158,7 @@ json_t *downtime_predict(const DowntimeFacts *facts)
             "without %s the cluster loses its quorum: guests on the other nodes "
             "keep running, but nothing can be changed until it is back",
             facts->node);
+
     return downtime_plan_json(&(DowntimePlan){facts->node, rows, tasks, lost, notices,
                                               obstacles, .given.quorum_lost = true});
 }

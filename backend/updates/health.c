@@ -95,11 +95,13 @@ static char *find_cluster_problem(ClusterStatusResult cluster, gboolean strict)
         return g_strdup("the cluster has no quorum");
     if (!g_str_equal(store.state, "working"))
         return g_strdup_printf("the store is %s", WIRE_OR(store, state, "unknown"));
+
     WIRE_EACH (member_item, node, strict ? cluster.nodes : NULL) {
         const char *name = WIRE_OR(node, name, "a node");
         const StoreReport peer_store = store_report(node.store);
         if (node.local || g_str_equal(peer_store.state, "working"))
             continue;
+
         if (!node.member)
             return g_strdup_printf("%s is not seen in the cluster", name);
         if (!json_is_object(peer_store.json))
@@ -107,6 +109,7 @@ static char *find_cluster_problem(ClusterStatusResult cluster, gboolean strict)
         return g_strdup_printf("the store of %s is %s", name,
                                WIRE_OR(peer_store, state, "unknown"));
     }
+
     const QuorumDeviceStatus device = quorum_device_status(cluster.device);
     if (strict && json_is_object(device.json) && !device.voting)
         return g_strdup("the quorum device does not vote");
@@ -115,15 +118,18 @@ static char *find_cluster_problem(ClusterStatusResult cluster, gboolean strict)
 
 char *health_find_problem(const HealthFacts *facts, const json_t *baseline, gboolean strict)
 {
+    const HealthBaseline before = health_baseline_of(baseline);
+
     char *problem = find_cluster_problem(cluster_status_result(facts->cluster), strict);
     if (!problem)
-        problem = describe_unhealthy_component("the guest driver",
-                                               health_baseline_of(baseline).drivers,
+        problem = describe_unhealthy_component("the guest driver", before.drivers,
                                                node_item(facts->node).drivers, "name", "ok");
     if (!problem)
-        problem = describe_unhealthy_component("storage", health_baseline_of(baseline).storages,
-                                               facts->storages, "id", "available");
-    return problem ? problem : find_pool_problem(facts->pools, baseline, strict);
+        problem = describe_unhealthy_component("storage", before.storages, facts->storages,
+                                               "id", "available");
+    if (!problem)
+        problem = find_pool_problem(facts->pools, baseline, strict);
+    return problem;
 }
 
 /* ---- Ceph ---- */
@@ -133,14 +139,19 @@ char *health_parse_ceph_problem(const char *text)
     /* Ceph health checks that make losing a node riskier; others, such as set flags, do not. */
     static const char *const serious[] = {"MON_DOWN",        "OSD_DOWN",    "OSD_HOST_DOWN",
                                           "PG_AVAILABILITY", "PG_DEGRADED", NULL};
-    g_autoptr(json_t) health = json_loads(text, 0, NULL);
-    if (!ceph_health(health).status)
+
+    g_autoptr(json_t) answer = json_loads(text, 0, NULL);
+    const CephHealth health = ceph_health(answer);
+    if (!health.status)
         return g_strdup("the answer of 'ceph health' can't be read");
-    JSON_MEMBERS (name, check, ceph_health(health).checks)
-        if (!ceph_check(check).muted && (g_strv_contains(serious, name) ||
-                                         g_str_equal(ceph_check(check).severity, "HEALTH_ERR")))
-            return g_strdup_printf("Ceph: %s",
-                                   wire_get_string(ceph_check(check).summary, "message", name));
+
+    JSON_MEMBERS (name, json, health.checks) {
+        const CephCheck check = ceph_check(json);
+        if (check.muted)
+            continue;
+        if (g_strv_contains(serious, name) || g_str_equal(check.severity, "HEALTH_ERR"))
+            return g_strdup_printf("Ceph: %s", wire_get_string(check.summary, "message", name));
+    }
     return NULL;
 }
 
@@ -161,8 +172,10 @@ char *health_find_ceph_problem(gboolean *unread)
     static const char *const command[] = {"ceph", "health", "--format", "json", NULL};
     g_autoptr(GError) error = NULL;
     g_autofree char *output = NULL;
+
     if (program_run(command, CEPH_SECONDS, &output, &error))
         return health_parse_ceph_problem(output);
+
     if (unread)
         *unread = TRUE;
     return g_strdup_printf("this node has Ceph daemons, and Ceph's health can't be read (%s): "

@@ -58,12 +58,14 @@ static json_t *parse_package_change(const GRegex *pattern, const char *line)
     g_autoptr(GMatchInfo) match = NULL;
     if (!g_regex_match(pattern, line, 0, &match))
         return NULL;
+
     gboolean installs = *line == 'I';
     g_autofree char *name = fetch_regex_group(match, 2), *old = fetch_regex_group(match, 3),
                     *new = fetch_regex_group(match, 4), *origin = fetch_regex_group(match, 5),
                     *arch = fetch_regex_group(match, 6);
     if (installs && !new)
         return NULL;
+
     g_autofree char *lower = g_ascii_strdown(origin ? origin : "", -1);
     return package_change_json(
         &(PackageChange){.package = name,
@@ -81,6 +83,7 @@ json_t *packages_parse_pending(const char *text)
     json_t *packages = json_array(), *held = json_array();
     int count = 0, security = 0;
     gboolean in_held = FALSE;
+
     SPLIT_EACH (line, text, "\n") {
         if (in_held && *line == ' ') {
             SPLIT_EACH (word, line, " ")
@@ -89,13 +92,16 @@ json_t *packages_parse_pending(const char *text)
             continue;
         }
         in_held = g_str_equal(line, "The following packages have been kept back:");
+
         json_t *row = parse_package_change(pattern, line);
         if (!row)
             continue;
-        count += package_change(row).new != NULL;
-        security += package_change(row).security;
+        const PackageChange change = package_change(row);
+        count += change.new != NULL;
+        security += change.security;
         json_array_append_new(packages, row);
     }
+
     return json_pack("{s:o,s:i,s:i,s:o}", "packages", packages, "count", count, "security",
                      security, "held", held);
 }
@@ -120,6 +126,7 @@ json_t *packages_parse_installed(const char *text)
         g_auto(GStrv) fields = g_strsplit(line, "\t", 4);
         if (g_strv_length(fields) < 4 || strlen(fields[0]) < 2)
             continue;
+
         /* As in dpkg -l: desired action, current status, and R if reinstallation is
          * required. */
         const char *status = fields[0], *name = fields[1];
@@ -132,6 +139,7 @@ json_t *packages_parse_installed(const char *text)
                                                       wire_json_string_new(fields[2]), "arch",
                                                       wire_json_string_new(fields[3])));
     }
+
     return json_pack("{s:o,s:o}", "versions", versions, "unfinished", unfinished);
 }
 
@@ -151,6 +159,7 @@ char *packages_join_names(const json_t *names)
 {
     GString *text = g_string_new(NULL);
     const WireStrings all = wire_strings_from_json(names);
+
     for (gsize i = 0; i < MIN(all.count, NAMED_MAX); i++)
         g_string_append_printf(text, "%s%s", i ? ", " : "", wire_strings_get_nth(all, i));
     if (all.count > NAMED_MAX)
@@ -171,8 +180,8 @@ char *packages_format_vital_removals(const json_t *pending, const char *release)
 
 gboolean packages_has_removals(const json_t *pending)
 {
-    return (gint64)json_array_size(node_updates_result(pending).packages) >
-           node_updates_result(pending).count;
+    const NodeUpdatesResult updates = node_updates_result(pending);
+    return (gint64)json_array_size(updates.packages) > updates.count;
 }
 
 const char *packages_find_pending(const json_t *pending, const char *pattern)

@@ -1,5 +1,6 @@
 #include "backend/updates/reboot.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/base/proc.h"
@@ -56,10 +57,10 @@ static gboolean is_newer_kernel_release(const char *release, const char *than)
 }
 
 /* Returns the newest installed kernel release if it is newer than the running one, or NULL. */
-static char *find_newer_kernel(const RebootPaths *paths)
+static char *find_newer_kernel(const RebootPaths *paths, const GPtrArray *boot_files)
 {
     char *newest = NULL;
-    DIR_EACH (name, paths->boot) {
+    PTR_EACH (const char, name, boot_files) {
         if (!g_str_has_prefix(name, IMAGE) || strstr(name, ".dpkg-"))
             continue;
         const char *release = name + strlen(IMAGE);
@@ -80,11 +81,13 @@ static gboolean was_running_kernel_updated(const RebootPaths *paths)
     g_auto(Descriptor) image = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     if (image < 0)
         return FALSE;
+
     if (io_pread_up_to(image, head, sizeof head, 0) == (ssize_t)sizeof head &&
         memcmp(head + HEADER_MAGIC, "HdrS", 4) == 0)
         (void)io_pread_up_to(image, text, sizeof text - 1,
                              HEADER_BASE + head[HEADER_VERSION] +
                                  (head[HEADER_VERSION + 1] << 8));
+
     /* Use a substring search, since uname truncates its version string to 64 bytes. */
     return g_str_has_prefix(text, paths->release) && !strstr(text, paths->build);
 }
@@ -95,11 +98,13 @@ static void add_reboot_required_file_reason(json_t *reasons, const char *run)
     g_autofree char *path = g_strconcat(mark, ".pkgs", NULL);
     if (access(mark, F_OK) != 0)
         return;
+
     g_autoptr(GString) list = io_read_file(AT_FDCWD, path, LIST_MAX);
     g_autoptr(json_t) names = json_array();
     SPLIT_EACH (line, list ? list->str : "", "\n")
         if (*g_strstrip(line) && !wire_array_has(names, line))
             wire_array_add(names, line);
+
     g_autofree char *joined = packages_join_names(names);
     wire_array_add_printf(reasons, "requested by %s", *joined ? joined : mark);
 }
@@ -107,13 +112,17 @@ static void add_reboot_required_file_reason(json_t *reasons, const char *run)
 json_t *reboot_list_reasons_from_dirs(const RebootPaths *paths)
 {
     json_t *reasons = json_array();
-    g_autofree char *newer = find_newer_kernel(paths);
+
+    /* An unreadable directory is no reason to reboot; reboot_check_next_kernel() reports it. */
+    g_autoptr(GPtrArray) boot_files = directory_list(paths->boot, NULL);
+    g_autofree char *newer = find_newer_kernel(paths, boot_files);
     if (newer)
         wire_array_add_printf(reasons, "kernel %s is installed, %s runs", newer,
                               paths->release);
     else if (was_running_kernel_updated(paths))
         wire_array_add_printf(reasons, "kernel %s was updated since it started",
                               paths->release);
+
     add_reboot_required_file_reason(reasons, paths->run);
     return reasons;
 }
@@ -134,9 +143,13 @@ static gboolean has_initrd(const RebootPaths *paths, const char *release)
     return stat(path, &status) == 0 && status.st_size > 0;
 }
 
-static gboolean has_zfs_pools(const RebootPaths *paths)
+static gboolean may_have_zfs_pools(const RebootPaths *paths)
 {
-    DIR_EACH (name, paths->zfs) {
+    g_autoptr(GPtrArray) names = directory_list(paths->zfs, NULL);
+    if (!names)
+        return TRUE;
+
+    PTR_EACH (const char, name, names) {
         g_autofree char *path = g_build_filename(paths->zfs, name, NULL);
         if (g_file_test(path, G_FILE_TEST_IS_DIR))
             return TRUE;
@@ -155,7 +168,11 @@ static gboolean lacks_zfs(const RebootPaths *paths, const char *release)
 
 gboolean reboot_check_next_kernel_in_dirs(const RebootPaths *paths, GError **error)
 {
-    g_autofree char *newer = find_newer_kernel(paths);
+    g_autoptr(GPtrArray) boot_files = directory_list(paths->boot, error);
+    if (!boot_files)
+        return FALSE;
+
+    g_autofree char *newer = find_newer_kernel(paths, boot_files);
     const char *next = newer ? newer : paths->release;
     if (has_initrd(paths, paths->release) && !has_initrd(paths, next))
         return wire_fail(
@@ -164,7 +181,8 @@ gboolean reboot_check_next_kernel_in_dirs(const RebootPaths *paths, GError **err
             "interrupted upgrade with --repair, or run 'update-initramfs -c -k %s' "
             "and 'update-grub'",
             next, next);
-    if (has_zfs_pools(paths) && lacks_zfs(paths, next))
+
+    if (may_have_zfs_pools(paths) && lacks_zfs(paths, next))
         return wire_fail(error, WIRE_ERROR_STATE,
                          "kernel %s has no ZFS module, so the pools would be missing: install "
                          "linux-headers-%s, and run 'dkms autoinstall -k %s'",
@@ -192,7 +210,10 @@ void reboot_set_requested(gboolean requested)
 {
     g_autofree char *boot = proc_boot_id();
     /* Errors are ignored: a full /run must not prevent a reboot. */
-    (void)(requested ? io_replace_path(GOING_FILE, boot, -1, 0644, NULL) : unlink(GOING_FILE));
+    if (requested)
+        (void)io_replace_path(GOING_FILE, boot, -1, 0644, NULL);
+    else
+        (void)unlink(GOING_FILE);
 }
 
 static gboolean is_reboot_requested(void)
@@ -214,18 +235,20 @@ static gboolean is_system_stopping(void)
 
 gboolean reboot_check_not_in_progress(GError **error)
 {
-    return (!is_reboot_requested() && !is_system_stopping()) ||
-           wire_fail(error, WIRE_ERROR_STATE,
-                     "the machine is shutting down, which would interrupt dpkg: try again "
-                     "after its next boot");
+    if (is_reboot_requested() || is_system_stopping())
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "the machine is shutting down, which would interrupt dpkg: try again "
+                         "after its next boot");
+    return TRUE;
 }
 
 /* ---- free space ---- */
 
-static guint64 largest_file_size(const char *directory, const char *prefix)
+static guint64 largest_file_size(const char *directory, const GPtrArray *names,
+                                 const char *prefix)
 {
     guint64 largest = 0;
-    DIR_EACH (name, directory) {
+    PTR_EACH (const char, name, names) {
         g_autofree char *path = g_build_filename(directory, name, NULL);
         struct stat status;
         if (g_str_has_prefix(name, prefix) && stat(path, &status) == 0)
@@ -239,12 +262,19 @@ gboolean reboot_check_space_for_kernel(const char *boot, GError **error)
     struct statvfs space;
     if (statvfs(boot, &space) != 0)
         return TRUE;
+
+    g_autoptr(GPtrArray) names = directory_list(boot, error);
+    if (!names)
+        return FALSE;
+
     /* A dpkg trigger may build the new initrd a second time, next to the first. */
-    guint64 needed = largest_file_size(boot, IMAGE) + 2 * largest_file_size(boot, INITRD);
+    guint64 needed =
+        largest_file_size(boot, names, IMAGE) + 2 * largest_file_size(boot, names, INITRD);
     guint64 available = (guint64)space.f_bfree * space.f_frsize;
     needed = MAX(needed, ROOM_LEAST);
     if (available >= needed)
         return TRUE;
+
     g_autofree char *has = size_format(available);
     g_autofree char *wants = size_format(needed);
     return wire_fail(error, WIRE_ERROR_STORAGE,

@@ -10,15 +10,16 @@ gboolean rolling_upgrade_is_in_state(const json_t *run, const char *state)
 
 json_t *rolling_upgrade_current_node(const json_t *run)
 {
-    JSON_EACH (node, rolling_of(run).nodes)
-        if (rolling_node(node).node && g_strcmp0(rolling_node(node).step, "done") != 0)
-            return node;
+    WIRE_EACH (rolling_node, entry, rolling_of(run).nodes)
+        if (entry.node && g_strcmp0(entry.step, "done") != 0)
+            return entry.json;
     return NULL;
 }
 
 gint64 rolling_upgrade_get_timeout(const json_t *run)
 {
-    return WIRE_OR(cluster_upgrade_params(rolling_of(run).options), timeout, ROLLING_TIMEOUT);
+    const ClusterUpgradeParams options = cluster_upgrade_params(rolling_of(run).options);
+    return WIRE_OR(options, timeout, ROLLING_TIMEOUT);
 }
 
 const char *rolling_upgrade_step_label(const char *step)
@@ -53,7 +54,8 @@ void rolling_upgrade_add_display_fields(json_t *run)
 
 static const char *current_node_name(const json_t *run)
 {
-    return WIRE_OR(rolling_node(rolling_upgrade_current_node(run)), node, "its end");
+    const RollingNode current = rolling_node(rolling_upgrade_current_node(run));
+    return WIRE_OR(current, node, "its end");
 }
 
 json_t *rolling_begin_upgrade(const json_t *before, const Rolling *head, const json_t *names,
@@ -69,12 +71,14 @@ json_t *rolling_begin_upgrade(const json_t *before, const Rolling *head, const j
                               "a rolling upgrade has stopped at %s: go on with 'gantry node "
                               "upgrade --all --resume', or end it with --abandon",
                               current_node_name(before));
+
     g_autoptr(json_t) nodes = json_array();
     JSON_EACH (name, names)
         json_array_append_new(nodes,
                               rolling_node_json(&(RollingNode){.node = json_string_value(name),
                                                                .step = "waiting",
                                                                .since = head->began}));
+
     Rolling run = *head;
     run.state = "running";
     run.nodes = nodes;
@@ -103,8 +107,10 @@ gboolean rolling_upgrade_record_progress(json_t *run, const char *id, const json
         return wire_fail(error, WIRE_ERROR_STATE,
                          "a node reported progress out of turn: the rolling upgrade is at %s",
                          current_node_name(run));
+
     json_object_update_new(current, json_deep_copy(node));
     wire_set_integer(current, "since", now);
+
     /* If this node's upgrade is done, it is the next node's turn; its timeout starts now. */
     current = rolling_upgrade_current_node(run);
     if (current)
@@ -130,10 +136,12 @@ gboolean rolling_resume_upgrade(json_t *run, const json_t *options, gint64 now, 
     if (!rolling_upgrade_is_in_state(run, "stopped") || !current)
         return wire_fail(error, WIRE_ERROR_STATE,
                          "there is no stopped rolling upgrade to resume");
+
     wire_set_string(run, "state", "running");
     json_object_del(run, "error");
     json_object_del(run, "ended");
     json_object_update_new(json_object_get(run, "options"), json_deep_copy(options));
+
     json_object_del(current, "task");
     wire_set_integer(current, "since", now);
     return TRUE;
@@ -155,6 +163,7 @@ char *rolling_upgrade_explain_timeout(const json_t *run, gint64 lost, gint64 now
     if (!rolling_upgrade_is_in_state(run, "running") || !current.node ||
         now - current.since <= timeout)
         return NULL;
+
     const char *what = NULL;
     if (g_strcmp0(current.step, "boot") == 0)
         what = "is not back from its reboot";
@@ -162,6 +171,7 @@ char *rolling_upgrade_explain_timeout(const json_t *run, gint64 lost, gint64 now
         what = "has not begun its turn";
     else if (lost && now - lost > timeout)
         what = "is still not seen in the cluster";
+
     return what ? g_strdup_printf("%s %s after %d s: look at the machine, and at gantryd there",
                                   current.node, what, (int)timeout)
                 : NULL;

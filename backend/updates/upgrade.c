@@ -31,11 +31,13 @@ json_t *upgrade_query_packages(gboolean idle, GError **error)
     g_autoptr(json_t) installed = packages_list_installed(error);
     if (!installed)
         return NULL;
+
     json_t *survey = packages_list_pending(idle, &failure);
     if (!survey && !is_dpkg_interrupted(installed))
         return wire_pass_null(error, &failure);
     if (!survey)
         survey = packages_parse_pending("");
+
     json_object_update(survey, installed);
     return survey;
 }
@@ -53,6 +55,7 @@ void upgrade_add_system_status(json_t *survey)
     const int next = packages_next_debian_release(survey);
     if (next)
         wire_set_integer(survey, "new_release", next);
+
     add_reboot_status(survey);
     wire_set_string(survey, "kernel", release);
     wire_set_boolean(survey, "interrupted",
@@ -68,8 +71,10 @@ gboolean upgrade_refresh_lists(const Job *job, GError **error)
     g_autoptr(GError) failure = NULL;
     g_auto(AptReport) report;
     apt_report_init(&report);
+
     if (!apt_check_unlocked(error))
         return FALSE;
+
     if (apt_run(&(AptCall){words, "fetching the package lists", TRUE}, job, &report, &failure))
         return TRUE;
     if (wire_error_code(failure) != WIRE_ERROR_FAILED)
@@ -101,12 +106,18 @@ gboolean upgrade_install_missing_packages(const char *const *packages, const Job
             g_strv_builder_add(builder, *packages);
             is_complete = FALSE;
         }
+    if (is_complete)
+        return TRUE;
+
+    if (!upgrade_refresh_lists(job, error))
+        return FALSE;
+    if (!reboot_check_not_in_progress(error))
+        return FALSE;
+
     g_auto(GStrv) words = g_strv_builder_end(builder);
     g_auto(AptReport) report;
     apt_report_init(&report);
-    return is_complete ||
-           (upgrade_refresh_lists(job, error) && reboot_check_not_in_progress(error) &&
-            apt_run(&(AptCall){(const char *const *)words, "installing"}, job, &report, error));
+    return apt_run(&(AptCall){(const char *const *)words, "installing"}, job, &report, error);
 }
 
 /* ---- the plan ---- */
@@ -117,24 +128,28 @@ static json_t *find_upgrade_obstacles(const UpgradeOptions *options, NodeUpdates
     g_autoptr(GError) full = NULL;
     g_autofree char *names = packages_join_names(survey.unfinished.items);
     g_autofree char *vital = packages_format_vital_removals(survey.json, survey.kernel);
+
     if (survey.interrupted && !options->repair)
         wire_array_add_printf(
             obstacles,
             "an earlier run of dpkg was interrupted%s%s: 'gantry node upgrade %s --repair' "
             "finishes it first",
             *names ? " at " : "", names, options->node);
+
     if (packages_next_debian_release(survey.json) && !options->force)
         wire_array_add_printf(
             obstacles,
             "the package sources lead to another release, Debian %d: correct them in "
             "/etc/apt, or read its release notes and add --force",
             packages_next_debian_release(survey.json));
+
     if (vital && !options->remove)
         wire_array_add_printf(
             obstacles,
             "the upgrade would remove %s, which the node needs: check the package "
             "sources, or add --allow-removal",
             vital);
+
     if (packages_has_kernel(survey.json) && !reboot_check_space_for_kernel("/boot", &full))
         wire_array_add(obstacles, full->message);
     return obstacles;
@@ -165,6 +180,7 @@ static json_t *list_upgrade_side_effects(NodeUpdatesResult survey)
         {"qemu-system-*", "running VMs keep the old QEMU until they migrate or are stopped"}};
     json_t *notices = json_array();
     g_autofree char *held = packages_join_names(survey.held.items);
+
     for (size_t i = 0; i < G_N_ELEMENTS(effects); i++)
         if (packages_find_pending(survey.json, effects[i].package))
             wire_array_add(notices, effects[i].text);
@@ -277,15 +293,19 @@ static gboolean verify_packages_upgraded(const json_t *plan, GError **error)
     g_autoptr(json_t) now = upgrade_query_packages(FALSE, error);
     if (!now)
         return FALSE;
-    g_autoptr(json_t) left = json_deep_copy(node_updates_result(now).unfinished.items);
-    WIRE_EACH (package_change, row, node_updates_result(now).packages)
-        if (json_equal(row.json, wire_array_find(node_upgrade_result(plan).packages, "package",
-                                                 row.package)))
+
+    const NodeUpdatesResult updates = node_updates_result(now);
+    const json_t *planned = node_upgrade_result(plan).packages;
+    g_autoptr(json_t) left = json_deep_copy(updates.unfinished.items);
+    WIRE_EACH (package_change, row, updates.packages)
+        if (json_equal(row.json, wire_array_find(planned, "package", row.package)))
             wire_array_add(left, row.package);
+
     g_autofree char *names = packages_join_names(left);
-    return !*names ||
-           wire_fail(error, WIRE_ERROR_FAILED,
-                     "apt has ended without upgrading %s: see the task's log", names);
+    if (*names)
+        return wire_fail(error, WIRE_ERROR_FAILED,
+                         "apt has ended without upgrading %s: see the task's log", names);
+    return TRUE;
 }
 
 static void warn_of_kept_conffiles(const AptReport *report, const Job *job)
@@ -299,35 +319,54 @@ static json_t *repair_dpkg_and_plan_upgrade(const UpgradeOptions *options, const
                                             AptReport *report, GError **error)
 {
     g_autoptr(json_t) plan = upgrade_build_plan(options, job, error);
-    if (plan && options->repair && node_upgrade_result(plan).interrupted) {
+    if (!plan)
+        return NULL;
+
+    if (options->repair && node_upgrade_result(plan).interrupted) {
+        if (!reboot_check_not_in_progress(error))
+            return NULL;
+        if (!repair_dpkg(job, report, error))
+            return NULL;
+
         const UpgradeOptions then = {
             .node = options->node, .remove = options->remove, .force = options->force};
         g_clear_pointer(&plan, json_decref);
-        plan = reboot_check_not_in_progress(error) && repair_dpkg(job, report, error)
-                   ? upgrade_build_plan(&then, job, error)
-                   : NULL;
+        plan = upgrade_build_plan(&then, job, error);
+        if (!plan)
+            return NULL;
     }
+
     const char *obstacle = wire_strings_get_nth(node_upgrade_result(plan).obstacles, 0);
     if (obstacle)
         return wire_fail_null(error, WIRE_ERROR_STATE, "nothing was installed: %s", obstacle);
     return g_steal_pointer(&plan);
 }
 
+static gboolean install_and_verify_packages(const NodeUpgradeResult *plan, const char *node,
+                                            const Job *job, AptReport *report, GError **error)
+{
+    if (json_array_size(plan->packages) == 0)
+        return TRUE;
+    if (!install_packages(plan->json, node, job, report, error))
+        return FALSE;
+    return verify_packages_upgraded(plan->json, error);
+}
+
 json_t *upgrade_run(const UpgradeOptions *options, const Job *job, GError **error)
 {
     g_auto(AptReport) report;
     apt_report_init(&report);
-    g_autoptr(json_t) plan = repair_dpkg_and_plan_upgrade(options, job, &report, error);
-    const json_t *packages = node_upgrade_result(plan).packages;
-    gboolean ok = plan && (json_array_size(packages) == 0 ||
-                           (install_packages(plan, options->node, job, &report, error) &&
-                            verify_packages_upgraded(plan, error)));
+
+    g_autoptr(json_t) json = repair_dpkg_and_plan_upgrade(options, job, &report, error);
+    const NodeUpgradeResult plan = node_upgrade_result(json);
+    gboolean ok =
+        json && install_and_verify_packages(&plan, options->node, job, &report, error);
     warn_of_kept_conffiles(&report, job);
     if (!ok)
         return NULL;
-    json_t *result =
-        json_pack("{s:O,s:I,s:O}", "packages", packages, "count",
-                  (json_int_t)node_upgrade_result(plan).count, "kept_files", report.kept);
+
+    json_t *result = json_pack("{s:O,s:I,s:O}", "packages", plan.packages, "count",
+                               (json_int_t)plan.count, "kept_files", report.kept);
     add_reboot_status(result);
     return result;
 }
@@ -338,14 +377,17 @@ gboolean upgrade_recover_interrupted(const char *node, const Job *job, char **ou
     g_autoptr(GError) failure = NULL;
     g_auto(AptReport) report;
     apt_report_init(&report);
+
     while (!apt_check_unlocked(NULL)) {
         job_report_progress(job, -1, "waiting for apt, which is still running");
         if (!wait_sleep_cancellable(job, POLL_US, error))
             return FALSE;
     }
+
     g_autoptr(json_t) installed = packages_list_installed(error);
     if (!installed)
         return FALSE;
+
     /* Try the repair only once: a package that fails again would do so at every agent start. */
     if (is_dpkg_interrupted(installed) && !repair_dpkg(job, &report, &failure))
         *outcome = g_strdup_printf("%s. Remove the cause, which the task's log shows, and run "
@@ -355,6 +397,7 @@ gboolean upgrade_recover_interrupted(const char *node, const Job *job, char **ou
         *outcome = g_strdup_printf("no package is left half installed; 'gantry node updates "
                                    "%s' shows the remaining updates",
                                    node);
+
     warn_of_kept_conffiles(&report, job);
     return TRUE;
 }
