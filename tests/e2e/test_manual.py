@@ -52,6 +52,7 @@ OURS = [
     ("migration", r"migrate(?!.*--plan)", "migrate --yes"),
     ("guests", r"guest delete desk", r"\g<0> --confirm desk"),
     ("backup", r"((vm|ct)/\d+)/2026\S+", r"$(newest \1)"),
+    ("containers", r"pct set 100", "pct set $(number web)"),  # an earlier page may leave 100 reserved
     ("troubleshooting", r"TASK", "$(gantry task ls --json | jq -r '.[0].id')"),
     (None, r"(\d)0G\b", r"\1G"),  # a node's disk has 16 GiB
     (None, r"\b0\d:[03]0\b", f"{(time.localtime().tm_hour + 12) % 24}:00"),  # so that no schedule fires meanwhile
@@ -65,6 +66,7 @@ available() {{
 }}
 store() {{ gantry storage add "$1" dir --path "/srv/local/$1"; }}
 booted() {{ until lxc-attach -n "$1" -- test -e /run/ready; do sleep 0.2; done; }}
+number() {{ gantry guest ls --json | jq -er --arg name "$1" '.[] | select(.name == $name) | .number'; }}
 newest() {{ gantry backup ls --json | jq -r --arg guest "$1/" 'map(.id | select(startswith($guest))) | max'; }}
 remove_guests() {{
     gantry guest ls --json | jq -r '.[] | "\\(.id) \\(.name)"' | while read -r id name; do
@@ -98,8 +100,9 @@ SCENES = {
     "firewall": {"firewall add": "vm web"},
     "guests": {
         "image ls": "store fast; echo '#cloud-config' >web.yaml; ip link show vmbr1 || ip link add vmbr1 type bridge",
-        "guest fields": "gantry guest stop desk",  # its firmware keeps an emulated CPU busy
-        "--spec": f"test -z \"$(find {IMAGES}/images -name 'vm-101-disk-*')\"",  # app gets the deleted desk's number
+        "guest fields": "number desk >desk.number; gantry guest stop desk",  # its firmware keeps an emulated CPU busy
+        # app gets the deleted desk's number
+        "--spec": f'test -z "$(find {IMAGES}/images -name "vm-$(cat desk.number)-disk-*")"',
     },
     "high-availability": {"ha add": "vm db --storage nas"},
     "migration": {"guest migrate": "available nas; available tank; vm web --storage nas; vm db --storage local"},
@@ -115,7 +118,7 @@ SCENES = {
 # What must be true at the end of a page.
 OUTCOMES = {
     "getting-started": "virsh list --autostart --name | grep -x web; lxc-info -sHn box | grep RUNNING; "
-                       f"ls {IMAGES}/backup/{{vm/100,ct/101}}/*/index.json.blob",
+                       f"ls {IMAGES}/backup/{{vm/$(number web),ct/$(number box)}}/*/index.json.blob",
     "backup": "virsh domstate web; lxc-info -n box; gantry schedule show nightly",
     "backup-server": "grep -c Scrypt main.key; gantry backup ls --storage offsite --json | jq -e '.[0].key'",
     "clusters": "grep 'ring0_addr: 10.9.0.3' /etc/corosync/corosync.conf",
