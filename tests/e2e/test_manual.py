@@ -66,7 +66,7 @@ available() {{
 }}
 store() {{ gantry storage add "$1" dir --path "/srv/local/$1"; }}
 booted() {{ until lxc-attach -n "$1" -- test -e /run/ready; do sleep 0.2; done; }}
-number() {{ gantry guest ls --json | jq -er --arg name "$1" '.[] | select(.name == $name) | .number'; }}
+number() {{ gantry guest ls --json | jq -er --arg name "$1" '.[] | select(.name == $name) | .id[3:]'; }}
 newest() {{ gantry backup ls --json | jq -r --arg guest "$1/" 'map(.id | select(startswith($guest))) | max'; }}
 remove_guests() {{
     gantry guest ls --json | jq -r '.[] | "\\(.id) \\(.name)"' | while read -r id name; do
