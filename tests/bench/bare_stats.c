@@ -29,10 +29,12 @@ int main(int argc, char **argv)
         fprintf(stderr, "usage: bare_stats agent|all SECONDS\n");
         return 2;
     }
+
     unsigned statistics = strcmp(argv[1], "agent") == 0 ? KVM_METRICS_STATS : 0;
     virConnectPtr connection = virConnectOpen("qemu:///system");
     if (!connection)
         return 1;
+
     struct timespec next;
     clock_gettime(CLOCK_MONOTONIC, &next);
     double begin = 0;
@@ -41,14 +43,17 @@ int main(int argc, char **argv)
         virDomainStatsRecordPtr *records = NULL;
         if (turn == FIRST_TURNS)
             begin = processor_seconds();
+
         count = virConnectGetAllDomainStats(connection, statistics, &records,
                                             VIR_CONNECT_GET_ALL_DOMAINS_STATS_ACTIVE |
                                                 VIR_CONNECT_GET_ALL_DOMAINS_STATS_NOWAIT);
         if (count >= 0)
             virDomainStatsRecordListFree(records);
+
         next.tv_sec++;
         clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &next, NULL);
     }
+
     printf("%d %.6f\n", count, processor_seconds() - begin);
     virConnectClose(connection);
     return count < 0;

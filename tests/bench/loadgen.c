@@ -116,6 +116,7 @@ static json_t *guest_figures(const Guest *guest)
     char id[24];
     g_snprintf(id, sizeof id, "%s/%d", guest->container ? "ct" : "vm", guest->number);
     json_t *object = json_pack("{s:s,s:s}", "kind", "guest", "id", id);
+
     if (guest->state == GUEST_STATE_RUNNING) {
         json_object_set_new(object, "cpu", tenths(guest->cpu));
         json_object_set_new(object, "mem_used", whole(guest->memory));
@@ -136,6 +137,7 @@ static json_t *guest_whole(const Node *node, const Guest *guest)
     json_t *object = guest_figures(guest);
     g_snprintf(address, sizeof address, "192.0.2.%d", guest->number % 254 + 1);
     g_snprintf(native, sizeof native, "00000000-0000-4000-8000-%012d", guest->number);
+
     json_object_set_new(object, "name", json_string(guest->name));
     json_object_set_new(object, "native", json_string(native));
     json_object_set_new(object, "node", json_string(node->name));
@@ -153,6 +155,7 @@ static json_t *guest_whole(const Node *node, const Guest *guest)
     json_object_set_new(object, "backup_storage", json_string("shared"));
     json_object_set_new(object, "backup_days",
                         json_string(guest->number % 5 ? "ssssssssssssss" : "--------ssfsss"));
+
     if (guest->started)
         json_object_set_new(object, "started", json_integer(guest->started));
     return object;
@@ -196,6 +199,7 @@ static json_t *task_object(const Task *task)
                   g_get_user_name(), "state", ended ? "done" : "running", "created",
                   task->created, "started", task->created, "progress", MIN(done, 1) * 100,
                   "log_size", task->log * 20, "doing", ended ? "finished" : "pretending");
+
     if (ended)
         json_object_set_new(object, "ended", json_real(now));
     return object;
@@ -207,6 +211,7 @@ static void send_snapshot(Session *session)
     json_t *objects = json_pack("[o]", node_object(node));
     if (cluster)
         add_cluster(json_array_get(objects, 0));
+
     json_array_append_new(
         objects, json_pack("{s:s,s:s,s:s,s:s,s:s,s:I,s:I}", "kind", "storage", "id", "local",
                            "type", "dir", "state", "available", "path", "/var/lib/vz", "total",
@@ -222,6 +227,7 @@ static void send_snapshot(Session *session)
                            (json_int_t)(g_get_real_time() / G_USEC_PER_SEC - 4000)));
     for (guint i = 0; i < node->count; i++)
         json_array_append_new(objects, guest_whole(node, &node->guests[i]));
+
     send_pieces(session, objects, PIECE_WHOLE, TRUE);
 }
 
@@ -239,6 +245,7 @@ static json_t *history(int step)
                                                                                : 1e6)));
         json_object_set_new(series, names[i], points);
     }
+
     return json_pack("{s:s,s:I,s:i,s:o}", "span", "hour", "start",
                      (json_int_t)(g_get_real_time() / G_USEC_PER_SEC - 3600), "step", step,
                      "series", series);
@@ -248,11 +255,13 @@ static json_t *begin_task(Session *session, const char *method, const json_t *pa
 {
     Task *task = g_new0(Task, 1);
     static int number;
+
     task->id = g_strdup_printf("20261123T101500.%06d-%s", ++number, session->node->name);
     task->method = g_strdup(method);
     task->guest = g_strdup(wire_get_string(params, "guest", ""));
     task->begun = g_get_monotonic_time();
     task->created = (double)g_get_real_time() / G_USEC_PER_SEC;
+
     g_ptr_array_add(session->node->tasks, task);
     return json_pack("{s:s}", "task", task->id);
 }
@@ -265,6 +274,7 @@ static json_t *task_log(const Node *node, const json_t *params)
         const Task *task = node->tasks->pdata[i];
         if (!g_str_equal(task->id, id))
             continue;
+
         GString *text = g_string_new(NULL);
         for (int line = (int)(offset / 20); line < task->log; line++)
             g_string_append_printf(text, "line %06d of it\n   ", line);
@@ -309,13 +319,16 @@ static void on_line(const char *line, size_t length, gpointer user)
     g_autoptr(WireMessage) request = wire_message_parse(line, length, NULL);
     if (!request || request->kind != WIRE_REQUEST)
         return;
+
     json_t *result = answer(session, request);
     wire_channel_send_steal(session->channel,
                             wire_message_format_response(request->id, result));
+
     if (trace) {
         printf("%s %.6f\n", request->method, (double)g_get_monotonic_time() / G_USEC_PER_SEC);
         (void)fflush(stdout);
     }
+
     if (g_str_equal(request->method, "watch.open"))
         send_snapshot(session);
 }
@@ -334,6 +347,7 @@ static gboolean on_connection(gint listener, GIOCondition condition, gpointer us
     int descriptor = accept4(listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (descriptor < 0)
         return G_SOURCE_CONTINUE;
+
     Session *session = g_new0(Session, 1);
     session->node = user;
     session->channel = wire_channel_new(descriptor, &events, session);
@@ -356,6 +370,7 @@ static gboolean on_tick(gpointer user)
     Node *node = user;
     guint changes = MAX(node->count * (guint)share / 100, 1);
     g_autoptr(json_t) objects = json_array();
+
     node->cpu = wander(node->cpu, 3, 0, 100);
     json_array_append_new(objects, node_object(node));
     for (guint i = 0; i < changes && node->count; i++) {
@@ -363,6 +378,7 @@ static gboolean on_tick(gpointer user)
         change_guest(guest);
         json_array_append_new(objects, guest_figures(guest));
     }
+
     for (guint i = 0; i < node->tasks->len; i++) {
         Task *task = node->tasks->pdata[i];
         if (task->log <= TASK_SECONDS) {
@@ -370,6 +386,7 @@ static gboolean on_tick(gpointer user)
             json_array_append_new(objects, task_object(task));
         }
     }
+
     for (guint i = 0; i < node->sessions->len; i++) {
         Session *session = node->sessions->pdata[i];
         if (session->watch)
@@ -383,6 +400,7 @@ static Node *make_node(int index)
     static const char *const words[] = {"web", "db", "cache", "mail", "build", "proxy"};
     Node *node = g_new0(Node, 1);
     gint64 now = g_get_real_time() / G_USEC_PER_SEC;
+
     g_snprintf(node->name, sizeof node->name, "node%d", index + 1);
     node->index = index;
     node->count = (guint)(guest_count / node_count + (index < guest_count % node_count));
@@ -390,6 +408,7 @@ static Node *make_node(int index)
     node->sessions = g_ptr_array_new();
     node->tasks = g_ptr_array_new();
     node->cpu = 20 + index * 10;
+
     for (guint i = 0; i < node->count; i++) {
         Guest *guest = &node->guests[i];
         guest->number = 100 + index + (int)i * node_count;
@@ -412,6 +431,7 @@ static gboolean listen_on(const char *path, Node *node)
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     if (g_strlcpy(address.sun_path, path, sizeof address.sun_path) >= sizeof address.sun_path)
         return FALSE;
+
     (void)unlink(path);
     int listener = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (listener < 0 || bind(listener, (struct sockaddr *)&address, sizeof address) != 0 ||
@@ -419,6 +439,7 @@ static gboolean listen_on(const char *path, Node *node)
         g_printerr("loadgen: %s: %s\n", path, g_strerror(errno));
         return FALSE;
     }
+
     g_unix_fd_add(listener, G_IO_IN, on_connection, node);
     return TRUE;
 }
@@ -440,14 +461,18 @@ int main(int argc, char **argv)
         {"cluster", 'c', 0, G_OPTION_ARG_NONE, &cluster, "the nodes are a cluster", NULL},
         {"trace", 't', 0, G_OPTION_ARG_NONE, &trace, "print when what was answered", NULL},
         G_OPTION_ENTRY_NULL};
+
     g_autoptr(GError) error = NULL;
     g_autoptr(GOptionContext) context = g_option_context_new("- a load generator, no agent");
     g_option_context_add_main_entries(context, entries, NULL);
-    if (!g_option_context_parse(context, &argc, &argv, &error) || !socket_path ||
-        node_count < 1 || node_count > 256 || guest_count < 0 || guest_count > 1000000) {
+    const gboolean parsed = g_option_context_parse(context, &argc, &argv, &error);
+    const gboolean counts_valid =
+        node_count >= 1 && node_count <= 256 && guest_count >= 0 && guest_count <= 1000000;
+    if (!parsed || !socket_path || !counts_valid) {
         g_printerr("loadgen: %s\n", error ? error->message : "--socket PATH is needed");
         return 2;
     }
+
     (void)signal(SIGPIPE, SIG_IGN);
     dice = g_rand_new_with_seed(1);
     g_autoptr(GMainLoop) loop = g_main_loop_new(NULL, FALSE);
@@ -460,9 +485,11 @@ int main(int argc, char **argv)
         if (rate > 0)
             g_timeout_add((guint)(1000 / rate), on_tick, node);
     }
+
     g_unix_signal_add(SIGTERM, on_signal, loop);
     g_unix_signal_add(SIGINT, on_signal, loop);
     g_main_loop_run(loop);
+
     for (int i = 0; i < node_count; i++) {
         g_autofree char *path = node_count == 1 ? g_strdup(socket_path)
                                                 : g_strdup_printf("%s.%d", socket_path, i + 1);

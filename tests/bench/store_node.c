@@ -80,11 +80,13 @@ static void finish(Bench *bench)
         say("filled %" G_GUINT64_FORMAT, store_get_current_revision(bench->agent.store));
         return;
     }
+
     g_array_sort(bench->times, compare);
     guint count = bench->times->len;
     double sum = 0;
     for (guint i = 0; i < count; i++)
         sum += g_array_index(bench->times, double, i);
+
     say("wrote %u %.3f %.3f", count, sum / count,
         g_array_index(bench->times, double, count * 99 / 100));
     g_array_set_size(bench->times, 0);
@@ -105,14 +107,17 @@ static void on_done(guint64 revision, const GError *error, gpointer user)
         g_printerr("store_node: %s\n", error->message);
         exit(1);
     }
+
     if (bench->end) {
         double taken = since(writer->since);
         g_array_append_val(bench->times, taken);
     }
+
     if (has_more(bench)) {
         commit(writer);
         return;
     }
+
     g_free(writer);
     if (--bench->running == 0)
         finish(bench);
@@ -151,6 +156,7 @@ static StoreTransaction *make_guest(Bench *bench)
         "{\"kind\":\"vm\",\"native\":\"00000000-0000-4000-8000-%012u\",\"name\":\"v%u\","
         "\"node\":\"node%u\",\"state\":\"running\"}",
         number, number, 2 + number % (bench->nodes - 1));
+
     StoreTransaction *transaction = store_transaction_new();
     put(transaction, number, "", claim);
     put(transaction, number, "/gantry",
@@ -226,9 +232,11 @@ static gboolean on_look(gpointer user)
     Bench *bench = user;
     StoreStatus status;
     store_get_status(bench->agent.store, &status);
+
     if (status.state != bench->state)
         say("state %s", store_state_to_string(status.state));
     bench->state = status.state;
+
     if (bench->reach && status.revision >= bench->reach) {
         say("reached %.1f", since(bench->started));
         bench->reach = 0;
@@ -250,16 +258,19 @@ static void on_loaded(gpointer user)
     Bench *bench = user;
     g_autoptr(GError) error = NULL;
     int directory = corosync_directory_open(COROSYNC_DIRECTORY, &error);
-    g_autoptr(CorosyncText) conf =
-        directory >= 0 ? corosync_file_load(directory, COROSYNC_CONF, &error) : NULL;
+    g_autoptr(CorosyncText) conf = NULL;
+    if (directory >= 0)
+        conf = corosync_file_load(directory, COROSYNC_CONF, &error);
     if (!conf) {
         g_printerr("store_node: %s\n", error->message);
         exit(1);
     }
     (void)close(directory);
+
     if (!bench->number)
         bench->number = store_get_cluster_id(bench->agent.store);
     say("number %" G_GUINT64_FORMAT, bench->number);
+
     corosync_conf_set_store_id(conf, bench->number);
     cluster_store_set_corosync_conf(bench->part, conf, 0);
     cluster_store_on_state_changed(bench->part);
@@ -296,8 +307,10 @@ int main(int argc, char **argv)
     static const MembershipEvents membership_events = {on_view, on_members, on_message};
     static const StoreEvents store_events = {.loaded = on_loaded, .group = on_changed};
     Bench bench = {.started = g_get_monotonic_time(), .state = (StoreState)-1};
+
     if (argc < 3)
         return 2;
+
     g_autofree char *path = g_build_filename(argv[1], "store.db", NULL);
     bench.agent.node = argv[2];
     bench.number = argc > 3 ? g_ascii_strtoull(argv[3], NULL, 10) : 0;
@@ -307,12 +320,14 @@ int main(int argc, char **argv)
     bench.agent.config = &config;
     bench.agent.workers = worker_pool_new();
     bench.times = g_array_new(FALSE, FALSE, sizeof(double));
+
     Membership *membership =
         membership_new(is_agent ? agents : alone, &membership_events, &bench);
     if (is_agent)
         bench.clocks = cluster_clocks_new(membership, on_told, &bench);
     bench.part = cluster_store_new(&bench.agent, membership, 0, on_told, &bench);
     bench.agent.store = store_open(&(StoreSettings){.path = path}, &store_events, &bench);
+
     (void)g_unix_fd_add(STDIN_FILENO, G_IO_IN | G_IO_HUP, on_input, &bench);
     (void)g_timeout_add(is_agent ? 200 : 5, on_look, &bench);
     g_main_loop_run(g_main_loop_new(NULL, FALSE));
