@@ -15,6 +15,7 @@ int main(int argc, char **argv)
     HistoryResult result;
     if (argc != 3)
         return 2;
+
     HistoryTime then = history_time_now();
     then.wall = g_ascii_strtoll(argv[2], NULL, 10) * 1000;
     if (g_file_get_contents("/dev/stdin", &file, &size, &error))
@@ -25,6 +26,7 @@ int main(int argc, char **argv)
         fprintf(stderr, "%s\n", error->message);
         return 1;
     }
+
     for (size_t i = 0; i < result.points; i++)
         if (!isnan(result.values[HISTORY_NODE_LOAD * result.points + i]))
             printf("%.2f\n", result.values[HISTORY_NODE_LOAD * result.points + i]);

@@ -37,6 +37,7 @@ static void print_methods(void)
     for (const WireMethod *method = wire_method_get_all(); method->name; method++) {
         printf("method %s %s\n", method->name, method->task ? "starts a task" : "answers");
         printf("method %s for %s\n", method->name, wire_role_name(method->role));
+
         for (const WireParameter *p = method->parameters; p && p->name; p++) {
             g_autofree char *subject = g_strdup_printf("method %s %s", method->name, p->name);
             print_parameter(subject, p);
@@ -52,6 +53,7 @@ static void print_commands(void)
         g_autofree char *name = g_strjoin(" ", "command", command->noun, command->verb, NULL);
         int position = 0;
         puts(name);
+
         for (const WireParameter *p = command->parameters; p->name; p++) {
             g_autofree char *subject = arguments_is_positional(p)
                                            ? g_strdup_printf("%s #%d", name, ++position)
@@ -102,6 +104,7 @@ static void print_routes(void)
     for (const ProxmoxRoute *row = proxmox_route_iter_next(NULL, &table); row;
          row = proxmox_route_iter_next(row, &table)) {
         printf("route %s %s\n", row->verb, row->path);
+
         for (const ProxmoxParameter *p = row->parameters; p && p->name; p++) {
             g_autofree char *subject =
                 g_strdup_printf("route %s %s %s", row->verb, row->path, p->name);
@@ -121,6 +124,7 @@ static void print_keys(const char *above, const ConfEntry *entries)
         print_values(subject, entry->choices, entry->min, entry->max);
         if (entry->required)
             printf("%s requires %s\n", above, entry->name);
+
         print_keys(subject, entry->item ? entry->item->members : entry->members);
     }
 }
@@ -135,6 +139,7 @@ static void print_objects(void)
              f++)
             printf("column %s %s\n", name, f->name);
     }
+
     if (model_find_field_index(OBJECT_NODE, "link") >= 0)
         puts("column node link");
 }
