@@ -43,11 +43,13 @@ static void on_reply(const json_t *result, const GError *error, gpointer user)
         printf("%s: %s\n", probe->method, error->message);
         return;
     }
+
     probe->times[probe->count++] = g_get_monotonic_time() - probe->began;
     if (--probe->left > 0) {
         call(probe);
         return;
     }
+
     qsort(probe->times, (size_t)probe->count, sizeof *probe->times, compare);
     printf("%s %" G_GINT64_FORMAT " %" G_GINT64_FORMAT "\n", probe->method,
            probe->times[probe->count / 2], probe->times[0]);
@@ -101,6 +103,7 @@ static gboolean on_line(int descriptor, GIOCondition condition, gpointer user)
         g_main_loop_quit(probe->loop);
         return G_SOURCE_REMOVE;
     }
+
     g_auto(GStrv) words = g_strsplit(g_strchomp(line), " ", 3);
     probe->count = 0;
     guint64 calls = 1;
@@ -110,6 +113,7 @@ static gboolean on_line(int descriptor, GIOCondition condition, gpointer user)
     json_decref(probe->params);
     probe->params = g_strv_length(words) == 3 ? json_loads(words[2], 0, NULL) : NULL;
     g_strlcpy(probe->method, words[0] ? words[0] : "", sizeof probe->method);
+
     if (probe->connection)
         call(probe);
     return G_SOURCE_CONTINUE;
@@ -122,17 +126,21 @@ int main(int argc, char **argv)
     int first = argc > 2 && g_str_equal(argv[1], "-F") ? 3 : 1;
     if (argc <= first)
         return 2;
+
     signal(SIGPIPE, SIG_IGN);
     setvbuf(stdout, NULL, _IOLBF, 0);
+
     probe->file = first == 3 ? argv[2] : NULL;
     probe->target = argv[first];
     probe->loop = g_main_loop_new(NULL, FALSE);
     g_unix_fd_add(STDIN_FILENO, G_IO_IN | G_IO_HUP, on_line, probe);
+
     if (argv[first + 1])
         probe->via = open_connection(probe, argv[first + 1], NULL, &via_events);
     else
         probe->connection = open_connection(probe, probe->target, NULL, &target_events);
     g_main_loop_run(probe->loop);
+
     connection_close(probe->connection);
     connection_close(probe->via);
     connection_join_threads(FINISH);

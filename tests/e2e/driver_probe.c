@@ -84,12 +84,14 @@ static void on_figures(const GuestMetrics *metrics, size_t count, gpointer user)
     const Probe *probe = user;
     if (probe->no_figures)
         return;
+
     json_t *all = json_array();
     for (size_t i = 0; i < count; i++) {
         const GuestMetrics *f = &metrics[i];
         json_t *vcpu = json_array();
         for (int n = 0; f->vcpu && n < f->vcpu_count; n++)
             json_array_append_new(vcpu, number(f->vcpu[n]));
+
         json_array_append_new(
             all,
             json_pack("{s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "native", f->native,
@@ -98,6 +100,7 @@ static void on_figures(const GuestMetrics *metrics, size_t count, gpointer user)
                       number(f->disk_write), "disk_ops", number(f->disk_operations), "net_in",
                       number(f->net_in), "net_out", number(f->net_out), "vcpu", vcpu));
     }
+
     print_line(probe, json_pack("{s:s, s:o}", "event", "figures", "guests", all));
 }
 
@@ -160,14 +163,18 @@ static int observe(const GuestDriver *driver, const GuestSettings *settings, Pro
     guint interrupt = g_unix_signal_add(SIGINT, on_end, loop);
     guint terminate = g_unix_signal_add(SIGTERM, on_end, loop);
     guint timer = seconds ? g_timeout_add_seconds(seconds, on_end, loop) : 0;
+
     g_main_loop_run(loop);
+
     g_source_remove(interrupt);
     g_source_remove(terminate);
     if (timer)
         g_source_remove(timer);
+
     driver->observe_stop(observer);
     while (g_main_context_iteration(NULL, FALSE))
         ;
+
     print_line(probe, json_pack("{s:s}", "event", "stopped"));
     return 0;
 }
@@ -183,12 +190,14 @@ static int act(const GuestDriver *driver, const GuestSettings *settings, Probe *
     GuestAction which;
     if (!guest_action_from_name(name, &which) || !json_is_object(given))
         return 2;
+
     if (recover) {
         if (!driver->recover(settings, native, which, given, &job, &outcome, &error))
             return report(probe, error);
     } else if (!driver->run_action(settings, native, which, given, &job, &result, &error)) {
         return report(probe, error);
     }
+
     print_line(probe, json_pack("{s:s, s:O?, s:s?}", "event", "done", "result", result,
                                 "outcome", outcome));
     return 0;
@@ -204,6 +213,7 @@ static gpointer copy_in(gpointer pointer)
         for (ssize_t sent = 0, n; sent < length; sent += n)
             if ((n = write(descriptor, buffer + sent, (size_t)(length - sent))) <= 0)
                 return NULL;
+
     shutdown(descriptor, SHUT_WR);
     return NULL;
 }
@@ -227,13 +237,16 @@ static int stream(const GuestDriver *driver, const GuestSettings *settings, Prob
     g_autoptr(GError) error = NULL;
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
         return 1;
+
     request.data = pair[0];
     request.control = -1;
     g_thread_unref(g_thread_new("in", copy_in, GINT_TO_POINTER(pair[1])));
     GThread *out = g_thread_new("out", copy_out, GINT_TO_POINTER(pair[1]));
+
     gboolean ok = driver->stream(settings, native, &request, &status, &error);
     shutdown(pair[0], SHUT_RDWR);
     g_thread_join(out);
+
     if (!ok)
         return report(probe, error);
     print_line(probe, json_pack("{s:s, s:i}", "event", "done", "exit", status));
@@ -269,6 +282,7 @@ static int read_and_print(const GuestDriver *driver, const GuestSettings *settin
         fputc('\n', stdout);
         return 0;
     }
+
     g_autofree char *text =
         driver->get_definition(settings, native, strcmp(what, "saved") == 0, &error);
     if (!text)
@@ -284,17 +298,20 @@ int main(int argc, char **argv)
     const char *lxc_paths[] = {path ? path : "/var/lib/lxc", NULL};
     GuestSettings settings = {uri ? uri : "qemu:///system", lxc_paths};
     Probe probe = {.begin = g_get_monotonic_time(), .die_at = whole(die)};
+
     const GuestDriver *driver = NULL;
     for (size_t i = 0; argc > 1 && i < G_N_ELEMENTS(drivers); i++)
         if (strcmp(drivers[i]->name, argv[1]) == 0)
             driver = drivers[i];
     if (!driver || argc < 3)
         return usage();
+
     const char *what = argv[2];
     if (strcmp(what, "observe") == 0) {
         probe.no_figures = argc > 4;
         return observe(driver, &settings, &probe, argc > 3 ? (guint)whole(argv[3]) : 0);
     }
+
     if (argc < 4)
         return usage();
     const char *native = argv[3];
@@ -304,6 +321,7 @@ int main(int argc, char **argv)
     if (argc > 4 && (strcmp(what, "act") == 0 || strcmp(what, "recover") == 0))
         return act(driver, &settings, &probe, native, argv[4], argc > 5 ? argv[5] : NULL,
                    strcmp(what, "recover") == 0);
+
     GuestStreamRequest request = {.kind = GUEST_STREAM_CONSOLE, .rows = 24, .columns = 80};
     if (strcmp(what, "take") == 0) {
         request.take = TRUE;

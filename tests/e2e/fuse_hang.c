@@ -38,6 +38,7 @@ static void serve(int fuse)
     const struct fuse_attr_out attributes = {
         .attr_valid = 1000, .attr = {.ino = 1, .size = 4096, .mode = type | 0755, .nlink = 1}};
     const struct fuse_open_out opened = {.fh = 1};
+
     while (read(fuse, request, sizeof request) > 0) {
         if (asked->opcode == FUSE_INIT)
             answer(fuse, &begun, sizeof begun);
@@ -56,8 +57,10 @@ static void __attribute__((noinline)) hang(int file, const char *words)
     char *page = (char *)((uintptr_t)words & ~(uintptr_t)4095);
     room[0] = 0;
     (void)room[0];
+
     if (mmap(page, 4096, PROT_READ, MAP_PRIVATE | MAP_FIXED, file, 0) == MAP_FAILED)
         _exit(1);
+
     (void)!write(1, "hangs\n", 6);
     for (;;)
         pause();
@@ -68,6 +71,7 @@ int main(int argc, char **argv)
     char options[64];
     const char *where = argc > 1 ? argv[1] : PLACE;
     type = argc > 1 ? S_IFDIR : S_IFREG;
+
     (void)mknod("/run/fuse", S_IFCHR | 0600, makedev(10, 229));
     int fuse = open("/run/fuse", O_RDWR);
     int place = argc > 1 ? 0 : open(PLACE, O_CREAT | O_RDWR, 0600);
@@ -77,11 +81,13 @@ int main(int argc, char **argv)
         perror("fuse");
         return 1;
     }
+
     if (argc > 1 || fork() == 0) {
         (void)close(STDOUT_FILENO);
         serve(fuse);
         return 0;
     }
+
     /* The server alone has it: once that is killed, so can be who waits. */
     int file = open(PLACE, O_RDONLY);
     (void)close(fuse);

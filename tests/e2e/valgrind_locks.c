@@ -16,8 +16,10 @@ int fcntl(int fd, int cmd, ...)
     va_start(rest, cmd);
     void *argument = va_arg(rest, void *);
     va_end(rest);
+
     if (cmd != F_OFD_SETLKW)
         return (int)syscall(SYS_fcntl, fd, cmd, argument);
+
     while (syscall(SYS_fcntl, fd, F_OFD_SETLK, argument) < 0) {
         if (errno != EAGAIN)
             return -1;

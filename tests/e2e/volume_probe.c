@@ -18,26 +18,34 @@ static gboolean run(const json_t *catalog, int argc, char **argv, GError **error
 {
     StorageChannel channel = {.descriptor = STDIN_FILENO, .what = argv[2]};
     g_auto(VolumeHandle) volume = {0};
+
     if (g_str_equal(argv[0], "receive")) {
         StorageConfig storage;
         VolumeSpec spec = {.name = argv[2]};
         const StorageDriver *driver = storage_config_find(catalog, argv[1], &storage, error);
-        return driver && argc == 4 && storage_format_from_name(argv[3], &spec.format) &&
-               storage_receive(driver, &storage, &spec, &channel, error);
+        if (!driver || argc != 4)
+            return FALSE;
+        if (!storage_format_from_name(argv[3], &spec.format))
+            return FALSE;
+        return storage_receive(driver, &storage, &spec, &channel, error);
     }
+
     if (!volume_handle_open(catalog, argv[1], argv[2], &volume, error))
         return FALSE;
     if (g_str_equal(argv[0], "increment"))
         return storage_receive_increment(&volume, &channel, error);
+
     if (argc < 5)
         return FALSE;
     StorageSendOptions options = {.kind = argv[3],
                                   .history = g_strcmp0(argv[5], "history") == 0};
     options.snapshot = options.history ? NULL : argv[5];
     options.base = argc > 6 ? argv[6] : NULL;
+    if (!storage_format_from_name(argv[4], &options.format))
+        return FALSE;
+
     channel.descriptor = STDOUT_FILENO;
-    return storage_format_from_name(argv[4], &options.format) &&
-           storage_send_volume(&volume, &options, &channel, error);
+    return storage_send_volume(&volume, &options, &channel, error);
 }
 
 int main(int argc, char **argv)
@@ -47,6 +55,7 @@ int main(int argc, char **argv)
     (void)signal(SIGPIPE, SIG_IGN);
     if (catalog && run(catalog, argc - 2, argv + 2, &error))
         return 0;
+
     (void)fprintf(stderr, "%s\n", error ? error->message : "see the head of volume_probe.c");
     return 1;
 }
