@@ -25,9 +25,11 @@ static void read_archive(ArchiveReader *reader)
     ArchiveEvent event = ARCHIVE_ENTRY;
     const ArchiveEntry *entry;
     guint8 content[64];
+
     while (event != ARCHIVE_END && archive_reader_next(reader, &event, &entry, NULL)) {
         if (event != ARCHIVE_ENTRY)
             continue;
+
         g_assert_null(strchr(entry->name, '/'));
         g_assert_true(entry->depth == 0 || *entry->name);
         g_assert_cmpuint(archive_reader_extent_length(reader, 0, entry->size, FALSE), <=,
@@ -45,8 +47,10 @@ static void find_files(ArchiveReader *reader, ChunkReader *metadata, ArchiveSpan
     const ArchiveEntry *entry = archive_reader_entry_at(reader, span.start, NULL);
     if (!entry || !S_ISDIR(entry->mode))
         return;
+
     archive_reader_set_root_directory(reader, span.start, "a");
     read_archive(reader);
+
     g_autoptr(GArray) spans = archive_find_entries(metadata, span, NULL, NULL);
     for (guint i = 0; spans && i < spans->len && ++*steps < 100; i++) {
         const ArchiveSpan child = g_array_index(spans, ArchiveSpan, i);
@@ -62,12 +66,14 @@ static void try_archive(const guint8 *data, size_t size)
     BackupStore store = {&operations, label};
     if (size == 0)
         return;
+
     g_autoptr(BackupIndex) index = backup_index_new_dynamic();
     (void)backup_index_append(index, size);
     chunk_digest_compute(data, size, backup_index_digest_at(index, 0));
     guint8 *wrapped = g_malloc(blob_max_size(size));
     g_autoptr(GBytes) blob = g_bytes_new_take(wrapped, blob_write(wrapped, data, size));
     Session session = {{&store, NULL}, blob};
+
     for (gboolean split = FALSE; split <= TRUE; split++) {
         g_autoptr(ChunkReader) metadata = chunk_reader_new(&session.base, index);
         g_autoptr(ChunkReader) payload = split ? chunk_reader_new(&session.base, index) : NULL;
@@ -93,6 +99,7 @@ int LLVMFuzzerTestOneInput(const guint8 *data, size_t size)
     size_t length;
     if (size == 0)
         return 0;
+
     /* A buffer of just that size, so that a read past it is seen. */
     guint8 *copy = g_memdup2(data + 1, size - 1);
     switch (*data % 3) {

@@ -22,6 +22,7 @@ static gssize read_input(PbsLink *link, void *data, size_t length, GError **erro
     const guint8 *pause = memmem(unread, left, PAUSE, strlen(PAUSE));
     if (left == 0)
         return wire_fail_negative(error, WIRE_ERROR_UNAVAILABLE, "the end");
+
     length = MIN(length, pause ? (size_t)(pause - unread) : left);
     memcpy(data, unread, length);
     unread += length ? length : strlen(PAUSE);
@@ -78,6 +79,7 @@ static void try_writer(BackupStore *store)
     g_autoptr(BackupWriter) writer = backup_writer_new(store, "vm/100", NULL, NULL);
     if (!writer)
         return;
+
     backup_writer_begin_index(writer, "a.fidx");
     if (store->ops->put_chunk(writer->session, &chunk, &put, NULL) &&
         backup_writer_add_index(writer, "a.fidx", index, NULL))
@@ -116,6 +118,7 @@ int LLVMFuzzerTestOneInput(const guint8 *data, size_t size)
     static void (*const uses[])(BackupStore * store) = {try_list, try_reader, try_writer};
     if (size == 0)
         return 0;
+
     unread = data + 1;
     left = size - 1;
     if (*data % 5 < G_N_ELEMENTS(uses))

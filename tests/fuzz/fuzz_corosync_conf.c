@@ -17,9 +17,11 @@ static void change(CorosyncText *conf)
     g_autofree char *before = corosync_text_serialize(conf);
     if (!corosync_conf_add_node(conf, &node, NULL))
         return;
+
     g_autofree char *text = corosync_text_serialize(conf);
     g_autoptr(CorosyncText) again = corosync_conf_parse(text, strlen(text), NULL);
     g_assert_true(again || strlen(text) > COROSYNC_TEXT_MAX);
+
     g_assert_true(corosync_conf_remove_node(conf, "fuzzed", NULL));
     g_autofree char *after = corosync_text_serialize(conf);
     g_assert_cmpstr(after, ==, before);
@@ -34,9 +36,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         g_assert_true(g_utf8_validate(error->message, -1, NULL));
         return 0;
     }
+
     g_autofree char *text = corosync_text_serialize(conf);
     g_autoptr(CorosyncText) again = corosync_text_parse(text, strlen(text), NULL);
     g_assert_true(again || strlen(text) > COROSYNC_TEXT_MAX);
+
     gboolean ok = corosync_conf_check(conf, &error);
     g_assert_true(ok == (error == NULL));
     if (ok)

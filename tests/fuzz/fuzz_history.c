@@ -21,6 +21,7 @@ static GBytes *sound_file(void)
         g_assert_true(
             history_add_metrics(history, HISTORY_GUEST, "vm/100", NULL, time, values, NULL));
     }
+
     GBytes *bytes = history_serialize_metrics(history, now, "boot");
     history_free(history);
     return bytes;
@@ -40,6 +41,7 @@ static void use(History *history)
 {
     double values[HISTORY_GUEST_COUNT] = {0};
     (void)history_add_metrics(history, HISTORY_GUEST, "vm/100", NULL, now, values, NULL);
+
     for (int span = 0; span < HISTORY_SPAN_COUNT; span++) {
         HistoryResult result;
         if (!history_query_metrics(history, "vm/100", (HistorySpan)span, 0, now, &result, NULL))
@@ -47,6 +49,7 @@ static void use(History *history)
         g_assert_cmpuint(result.points, <=, 372);
         history_result_clear(&result);
     }
+
     GBytes *bytes = history_serialize_metrics(history, now, "boot");
     size_t length;
     const guint8 *data = g_bytes_get_data(bytes, &length);
@@ -63,6 +66,7 @@ static void load(const guint8 *data, size_t size)
     g_assert_true(history != NULL || error != NULL);
     if (history)
         use(history);
+
     history_free(history);
     g_clear_error(&error);
 }
@@ -76,11 +80,13 @@ int LLVMFuzzerTestOneInput(const guint8 *data, size_t size)
         load(data + 1, size - 1);
         return 0;
     }
+
     if (!sound)
         sound = sound_file();
     size_t length;
     const guint8 *file = g_bytes_get_data(sound, &length);
     guint8 *copy = g_memdup2(file, length);
+
     /* The first change is where to cut it off; most changes hit the head. */
     size_t cut = (size_t)(data[1] | data[2] << 8);
     for (size_t at = 3; at + PATCH <= size; at += PATCH) {
@@ -89,6 +95,7 @@ int LLVMFuzzerTestOneInput(const guint8 *data, size_t size)
     }
     length = cut && cut < length ? cut : length;
     put_right(copy, length);
+
     load(copy, length);
     g_free(copy);
     return 0;

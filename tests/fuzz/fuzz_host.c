@@ -26,6 +26,7 @@ static void write_answers(int client, const guint8 *data, size_t size)
     }
     if (raw)
         g_byte_array_append(frames, raw + 1, (guint)(data + size - raw - 1));
+
     (void)send(client, frames->data, frames->len, MSG_DONTWAIT);
     (void)shutdown(client, SHUT_WR);
 }
@@ -57,6 +58,7 @@ static void try_file(ImportRelay *relay)
     g_autoptr(ImportFile) file = import_origin_open_file(origin, "a.vmdk", NULL);
     guint64 begin, end;
     guint8 bytes[DISK];
+
     if (file && import_file_find_data_extent(file, 1, &begin, &end, NULL)) {
         g_assert_true(begin <= end && end <= file->size);
         (void)import_file_read(file, begin, bytes, MIN(end - begin, sizeof bytes), NULL);
@@ -68,9 +70,11 @@ int LLVMFuzzerTestOneInput(const guint8 *data, size_t size)
     int ends[2];
     if (size < 1 || size > INPUT_MAX || socketpair(AF_UNIX, SOCK_STREAM, 0, ends) != 0)
         return 0;
+
     write_answers(ends[1], data + 1, size - 1);
     GThread *client = g_thread_new("client", drain, GINT_TO_POINTER(ends[1]));
     const ImportSourceRef from = {.relay = import_relay_new(ends[0], "host")};
+
     const guint what = data[0] % 6;
     const ImportFormat *format =
         what % 2 ? &import_format_esxi_host : &import_format_proxmox_host;
@@ -78,9 +82,12 @@ int LLVMFuzzerTestOneInput(const guint8 *data, size_t size)
         g_autoptr(GPtrArray) entries = import_list_source_guests(format, &from, NULL, NULL);
     } else if (what < 4) {
         restore_source_free(format->open(&from, "7", NULL, NULL));
+    } else if (what == 4) {
+        try_blocks(from.relay);
     } else {
-        (what == 4 ? try_blocks : try_file)(from.relay);
+        try_file(from.relay);
     }
+
     import_relay_close(from.relay);
     (void)g_thread_join(client);
     (void)close(ends[1]);

@@ -21,6 +21,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             __builtin_trap();
         return 0;
     }
+
     g_autoptr(GError) error = NULL;
     g_auto(ApiCredentials) shown = {0};
     const char *body = end ? end + 4 : "", *mark = strchr(head.target, '?');
@@ -29,11 +30,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         strlen(body), &error);
     api_http_parse_credentials(api_http_headers_lookup(&head, "authorization"),
                                api_http_headers_lookup(&head, "cookie"), &shown);
+
     g_autofree char *boundary =
         api_upload_get_multipart_boundary(api_http_headers_lookup(&head, "content-type"));
     g_autoptr(json_t) fields = json_object();
     if (boundary)
         (void)api_upload_parse(body, boundary, fields);
+
     if (shown.ticket)
         g_free(api_http_csrf_token(shown.ticket));
     if ((params == NULL) == (error == NULL))

@@ -14,6 +14,7 @@ int LLVMFuzzerTestOneInput(const guint8 *data, size_t size)
     g_assert_nonnull(image.format);
     g_assert_cmpuint(image.size, <=, G_MAXINT64);
     g_assert_cmpuint(strnlen(image.backing, sizeof image.backing), <, sizeof image.backing);
+
     guint8 tail[STORAGE_IMAGE_TAIL] = {0};
     if (size >= sizeof tail)
         memcpy(tail, data + size - sizeof tail, sizeof tail);
@@ -21,6 +22,7 @@ int LLVMFuzzerTestOneInput(const guint8 *data, size_t size)
         !storage_image_validate(
             &(StorageImageFile){head, MIN(size, STORAGE_IMAGE_HEAD), tail, size}, &image))
         g_assert_false(image.dependent || image.packed);
+
     g_free(head);
     return 0;
 }

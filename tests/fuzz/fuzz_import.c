@@ -20,10 +20,12 @@ static gssize read_input(gpointer user, void *data, size_t length, GError **erro
     Input *input = user;
     guint8 *from = input->bytes->data + input->at;
     length = MIN(length, input->bytes->len - input->at);
+
     /* No other read has this length: an extent's head gets the checksum that chance would miss.
      */
     if (length == EXTENT_HEAD && input->at > HEADER_FIXED)
         (void)vma_update_checksum(from, EXTENT_HEAD, EXTENT_MD5);
+
     memcpy(data, from, length);
     input->at += length;
     return (gssize)length;
@@ -39,6 +41,7 @@ static GByteArray *expand(const guint8 *data, size_t size)
                                       {HEADER_CONFIG_DATA, 8},
                                       {HEADER_DEVICES + DEVICE_ROW, (size_t)2 * DEVICE_ROW},
                                       {HEADER_FIXED, BLOBS}};
+
     GByteArray *bytes =
         g_byte_array_new_take(g_malloc0(HEADER_FIXED + BLOBS), HEADER_FIXED + BLOBS);
     for (size_t i = 0; i < G_N_ELEMENTS(parts); i++) {
@@ -47,6 +50,7 @@ static GByteArray *expand(const guint8 *data, size_t size)
         data += length;
         size -= length;
     }
+
     (void)vma_update_checksum(bytes->data, bytes->len, HEADER_MD5);
     g_byte_array_append(bytes, data, (guint)size);
     return bytes;
@@ -60,6 +64,7 @@ static void try_vma(const guint8 *data, size_t size)
     Input input = {bytes, 0};
     g_autoptr(VmaReader) reader = vma_reader_new(read_input, &input, NULL);
     g_free(reader ? vma_reader_config(reader, "qemu-server.conf") : NULL);
+
     while (reader && vma_reader_next(reader, &extent, NULL) && !extent.end)
         for (const VmaRun *run = extent.runs; run < extent.runs + extent.count; run++) {
             g_assert_cmpuint(run->offset + run->length, <=,
@@ -74,12 +79,15 @@ static void try_source(GuestKind kind, const guint8 *data, size_t size)
     static const ProxmoxDrive drives[] = {{"drive-scsi0", 1 << 20}, {PROXMOX_EFI_DRIVE, 4096}};
     g_autoptr(RestoreSource) source = restore_source_new(sizeof *source, &none, "fuzz");
     g_autofree char *config = g_strndup((const char *)data, size);
+
     if (proxmox_source_load_config(source, kind, "vm/100", config, drives, G_N_ELEMENTS(drives),
                                    NULL))
         g_assert_cmpuint(g_hash_table_size(source->contents), >, 0);
+
     g_autofree char *device = fstab_device_for_mount_point(config, "/srv");
     if (device)
         (void)fstab_find_disk(source->spec, device);
+
     proxmox_load_efi_or_tpm_drive(source, PROXMOX_EFI_DRIVE, data, size);
     proxmox_load_efi_or_tpm_drive(source, PROXMOX_TPM_DRIVE, data, size);
 }
@@ -91,11 +99,13 @@ static void try_acls(guint8 *data, size_t size)
     g_autoptr(TarAcls) plain = tar_acls_new(NULL), extended = tar_acls_new(NULL);
     g_autofree guint8 *member = g_malloc(OVA_BLOCK + size);
     char *sum = (char *)member + SUM_AT;
+
     ova_write_tar_header(member, "header", size, 0);
     (void)g_snprintf(sum, TYPE_AT - SUM_AT, "%06o",
                      (guint)g_ascii_strtoull(sum, NULL, 8) + 'x' - member[TYPE_AT]);
     member[TYPE_AT] = 'x';
     memcpy(member + OVA_BLOCK, data, size);
+
     g_assert_cmpuint(tar_acls_rewrite(extended, member, OVA_BLOCK + size), ==,
                      OVA_BLOCK + size);
     g_assert_cmpuint(size - tar_acls_rewrite(plain, data, size), <=, TAR_ACLS_KEPT_MAX);
@@ -115,6 +125,7 @@ int LLVMFuzzerTestOneInput(const guint8 *data, size_t size)
 {
     if (size < 2)
         return 0;
+
     /* A buffer of just that size, so that a read past it is seen. */
     g_autofree guint8 *copy = g_memdup2(data + 1, size - 1);
     switch (*data % 5) {

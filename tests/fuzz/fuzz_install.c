@@ -10,6 +10,7 @@ int LLVMFuzzerTestOneInput(const guint8 *data, size_t size)
     g_auto(GStrv) lines = g_strsplit(text, "\n", -1);
     g_autoptr(Plan) plan = plan_new_installation();
     HostInstallPlan *machine = plan_add_install_target_host(plan, "first");
+
     for (char **line = lines; *line; line++) {
         if (!**line && plan->machines->len < 4)
             machine = plan_add_install_target_host(plan, "other");
@@ -17,6 +18,7 @@ int LLVMFuzzerTestOneInput(const guint8 *data, size_t size)
         host_facts_parse_key_value_line(machine->facts, *line);
         g_free(host_facts_parse_apt_progress(*line));
     }
+
     plan_compute_install_steps(plan);
     g_autofree char *shown = plan_format_install_steps(plan);
     g_assert_true(g_utf8_validate(shown, -1, NULL));

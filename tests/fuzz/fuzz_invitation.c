@@ -26,6 +26,7 @@ static void try_stream(InvitationSide side, gboolean greets, const uint8_t *data
         !io_send_all(sockets[1], data, MIN(size, FITS_SOCKET)) ||
         shutdown(sockets[1], SHUT_WR) < 0)
         __builtin_trap();
+
     g_autoptr(GError) error = NULL;
     g_autoptr(InvitationChannel) channel =
         invitation_channel_new(sockets[0], side, &code, SECONDS, &error);
@@ -41,6 +42,7 @@ static void try_code(const uint8_t *data, size_t size)
     g_autofree char *typed = g_strndup(size ? (const char *)data : "", size);
     if (!invitation_code_parse(typed, &code, NULL))
         return;
+
     g_autofree char *shown = invitation_code_text(&code);
     if (!invitation_code_parse(shown, &again, NULL) || memcmp(&code, &again, sizeof code) != 0)
         __builtin_trap();
@@ -50,6 +52,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     try_stream(size % 2 ? INVITATION_JOINER : INVITATION_MEMBER, size % 4 < 2, data, size);
     try_code(data, size);
+
     g_autoptr(GError) refusal = NULL;
     g_autoptr(json_t) message = peer_parse_json_line((const char *)data, size, NULL);
     const InvitationRequest request = invitation_request(message);

@@ -14,6 +14,7 @@ static void mend_sums(guint8 *bytes, size_t size)
         guint sum = 0;
         if (head[MAGIC_AT] != 'u')
             continue;
+
         memset(head + SUM_AT, ' ', SUM_SIZE);
         for (size_t i = 0; i < OVA_BLOCK; i++)
             sum += head[i];
@@ -26,6 +27,7 @@ int LLVMFuzzerTestOneInput(const guint8 *data, size_t size)
     g_autofree guint8 *bytes = g_memdup2(data, size);
     if (size < OVA_BLOCK)
         return 0;
+
     mend_sums(bytes, size);
     g_autoptr(ImportFile) archive = fuzz_input(bytes, size);
     g_autoptr(ImportOrigin) ova = ova_open(archive, NULL);
@@ -36,6 +38,7 @@ int LLVMFuzzerTestOneInput(const guint8 *data, size_t size)
         package ? import_origin_open_file(package, "d/disk", NULL) : NULL;
     if (!disk)
         return 0;
+
     g_autoptr(GBytes) content = import_file_load(disk, size, NULL);
     g_assert_nonnull(content);
     (void)ovf_package_verify(package, NULL, NULL);

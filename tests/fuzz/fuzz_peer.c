@@ -49,11 +49,14 @@ static void try_seal(const uint8_t *data, size_t size)
         __builtin_trap();
     if (length == 0)
         return;
+
     if (!peer_decrypt(ends()->opener, sealed, length, payload, &opened) || opened != size ||
         (size > 0 && memcmp(payload, data, size) != 0))
         __builtin_trap();
+
     if (peer_decrypt(ends()->opener, sealed, length - 1, payload, &opened))
         __builtin_trap();
+
     sealed[size > 0 ? (gsize)data[0] * 7 % length : 0] ^= 1;
     if (peer_decrypt(ends()->opener, sealed, length, payload, &opened))
         __builtin_trap();
@@ -64,11 +67,16 @@ static void try_purpose(const json_t *line)
     PeerPurpose purpose, same;
     if (!peer_purpose_parse(line, &purpose, NULL))
         return;
+
     g_autoptr(json_t) written = peer_purpose_to_json(&purpose);
-    if (!peer_purpose_parse(written, &same, NULL) || same.kind != purpose.kind ||
-        same.fresh != purpose.fresh || g_strcmp0(same.user, purpose.user) != 0 ||
-        g_strcmp0(same.id, purpose.id) != 0 || g_strcmp0(same.name, purpose.name) != 0)
+    if (!peer_purpose_parse(written, &same, NULL))
         __builtin_trap();
+
+    g_assert_cmpint(same.kind, ==, purpose.kind);
+    g_assert_cmpint(same.fresh, ==, purpose.fresh);
+    g_assert_cmpstr(same.user, ==, purpose.user);
+    g_assert_cmpstr(same.id, ==, purpose.id);
+    g_assert_cmpstr(same.name, ==, purpose.name);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -78,9 +86,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     g_free(peer_identity_extract_client_name(text, size, "node2"));
     try_datagram(data, size);
     try_seal(data, size);
+
     g_autoptr(json_t) line = peer_parse_json_line(text, size, NULL);
     if (!line)
         return 0;
+
     try_purpose(line);
     if (peer_reply_check_not_refused(line, "node1", &refusal) != (refusal == NULL))
         __builtin_trap();

@@ -36,6 +36,7 @@ static void try_property(const char *text)
     g_autoptr(json_t) parts = proxmox_property_parse(text, "file", NULL);
     if (!parts)
         return;
+
     g_autofree char *written = proxmox_property_print(parts, "file");
     g_autoptr(json_t) again = proxmox_property_parse(written, "file", NULL);
     if (!json_equal(parts, again))
@@ -51,6 +52,7 @@ static void try_raw(const char *text)
     if (words &&
         !(again && g_strv_equal((const char *const *)words, (const char *const *)again)))
         __builtin_trap();
+
     g_autoptr(GuestSpec) spec = guest_spec_new(GUEST_KIND_CT);
     g_autoptr(json_t) keys = json_pack("{s:s}", "lxc", text);
     if (proxmox_config_apply_to_spec(spec, keys, NULL, NULL))
@@ -82,6 +84,7 @@ static void try_request(const char *text)
     g_auto(ProxmoxApiResponse) answer = {0};
     if (g_strv_length(words) < 3)
         return;
+
     g_autoptr(json_t) params = json_loads(words[2], 0, NULL);
     proxmox_api_handle_request(&(ProxmoxRequest){words[0], words[1], params, FALSE}, &agents,
                                &answer);
@@ -95,6 +98,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                                       try_upid, try_request, try_raw};
     if (size < 1)
         return 0;
+
     g_autofree char *text = g_strndup((const char *)data + 1, size - 1);
     if (g_utf8_validate(text, -1, NULL))
         tries[data[0] % G_N_ELEMENTS(tries)](text);

@@ -59,8 +59,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     g_autoptr(ConsensusMessage) message = consensus_message_decode(bytes, NULL);
     if (!message)
         return 0;
+
     g_autoptr(GBytes) again = consensus_message_encode(message);
     g_assert_true(g_bytes_equal(bytes, again));
+
     feed(message, bytes);
     return 0;
 }

@@ -14,6 +14,7 @@ static void decode_transaction(const uint8_t *data, size_t size)
     StoreDocuments documents;
     if (!transaction)
         return;
+
     store_documents_init(&documents);
     g_autoptr(GArray) writes = store_write_records_new();
     (void)store_documents_apply_transaction(&documents, transaction, writes, NULL);
@@ -29,6 +30,7 @@ static void parse_pieces(const uint8_t *data, size_t size)
     StoreDocuments documents, others;
     if (!read)
         return;
+
     store_documents_init(&documents);
     store_documents_init(&others);
     documents.revision = revision;
@@ -36,6 +38,7 @@ static void parse_pieces(const uint8_t *data, size_t size)
         const StoreWrite *write = &g_array_index(read, StoreWrite, i);
         store_documents_put(&documents, write->path, write->content, write->revision);
     }
+
     g_autoptr(StoreSerializer) pieces = store_serializer_new(&documents);
     gboolean last;
     g_autoptr(GBytes) whole = store_serializer_read_range(pieces, 0, STORE_PIECES_MAX, &last);
@@ -45,9 +48,11 @@ static void parse_pieces(const uint8_t *data, size_t size)
         const StoreWrite *write = &g_array_index(again, StoreWrite, i);
         store_documents_put(&others, write->path, write->content, write->revision);
     }
+
     ConsensusHash one = store_documents_digest(&documents);
     ConsensusHash other = store_documents_digest(&others);
     g_assert_true(consensus_hash_equal(&one, &other));
+
     store_documents_clear(&documents);
     store_documents_clear(&others);
 }
@@ -62,6 +67,7 @@ static void unpack(const uint8_t *data, size_t size)
 {
     StoreMessageUnpacker *unpacker = store_message_unpacker_new();
     gsize count = 0;
+
     while (size > 0) {
         size_t length = MIN(data[0], size - 1);
         StoreHello hello;
@@ -71,6 +77,7 @@ static void unpack(const uint8_t *data, size_t size)
         data += 1 + length;
         size -= 1 + length;
     }
+
     store_message_unpacker_free(unpacker);
 }
 

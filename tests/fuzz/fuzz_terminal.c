@@ -17,6 +17,7 @@ static void check_lines(Terminal *terminal)
     guint columns = terminal_columns(terminal);
     g_autofree TerminalCell *cells = g_new(TerminalCell, columns);
     gint64 end = terminal_top_line_number(terminal) + terminal_rows(terminal);
+
     for (gint64 line = terminal_oldest_line_number(terminal); line < end; line++) {
         g_assert(terminal_read_line(terminal, line, cells));
         for (guint i = 0; i < columns; i += cells[i].width) {
@@ -52,19 +53,24 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     size_t sent = 0, answers = 0;
     g_autoptr(Terminal) terminal = terminal_new(6, 12, 20, count, &sent);
+
     for (size_t i = 0; i < size;) {
         size_t begin = i;
         while (i < size && data[i] < 0xf8)
             i++;
+
         size_t before = sent;
         terminal_feed(terminal, (const char *)data + begin, i - begin, 1);
         answers += sent - before;
+
         if (i + 3 <= size)
             act(terminal, data + i);
         i += 3;
     }
+
     g_assert(answers <= TERMINAL_ANSWERS_MAX);
     check_lines(terminal);
+
     TerminalPosition position = {0, 0};
     (void)terminal_search(terminal, "a", FALSE, &position);
     g_free(

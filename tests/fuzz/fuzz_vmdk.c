@@ -18,6 +18,7 @@ static void try_disk(ImportFile *file)
     if (view && view->size <= WALKED_MAX &&
         import_file_find_data_extent(view, 0, &begin, &end, NULL))
         (void)import_file_read(view, begin, piece, MIN(end - begin, LOOKED_AT), NULL);
+
     import_file_unref(view);
     vmdk_free(vmdk);
 }
@@ -57,6 +58,7 @@ static void try_stream(const guint8 *data, size_t length)
     guint64 size;
     if (!vmdk_stream_check_header("input", data, length, &size, NULL))
         return;
+
     g_autoptr(VmdkStream) stream = vmdk_stream_new("input", read_input, &input, NULL);
     while (stream && vmdk_stream_next(stream, &batch, NULL) && batch.length &&
            vmdk_stream_inflate(stream, &batch, piece, NULL))

@@ -16,6 +16,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         if (method)
             (void)wire_method_check_params(method, message->params, &error);
     }
+
     if (message && message->kind == WIRE_FAILURE)
         free(wire_message_serialize_error(1, message->error));
     return 0;
