@@ -70,6 +70,7 @@ int main(int argc, char **argv)
         {"fault", 0, 0, G_OPTION_ARG_STRING, &fault, "to be found out", "NAME"},
         {"trace", 0, 0, G_OPTION_ARG_NONE, &is_traced, "tell what happens", NULL},
         {0}};
+
     g_autoptr(GOptionContext) context = g_option_context_new(NULL);
     g_option_context_add_main_entries(context, entries, NULL);
     if (!g_option_context_parse(context, &argc, &argv, &error) || nodes < 2 ||
@@ -79,6 +80,7 @@ int main(int argc, char **argv)
     }
     if (fault && !set_fault(fault))
         return 2;
+
     gint64 began = g_get_monotonic_time();
     for (; ok && done < runs && events < limit; done++) {
         HaWorld *world = ha_world_new((guint64)(seed + done), (guint)nodes, is_traced);
@@ -90,6 +92,7 @@ int main(int argc, char **argv)
                    world->seed, world->node_count, (double)world->lease / 1e6, world->failure);
         ha_world_free(world);
     }
+
     double seconds = (double)(g_get_monotonic_time() - began) / 1e6;
     printf("%" G_GINT64_FORMAT " runs, %" G_GINT64_FORMAT
            " events in %.1f s; after the loss of one node all guests ran again within the "

@@ -27,6 +27,7 @@ static void decide(HaWorld *world)
 {
     guint first = (guint)g_bit_nth_lsf(world->members, -1) % LEASE_NODES_MAX;
     guint second = (guint)g_bit_nth_msf(world->members, -1) % LEASE_NODES_MAX;
+
     if (ha_world_count(world->members) != 2 ||
         (is_on(world, first) && is_on(world, second) && ha_world_hears(world, first, second) &&
          ha_world_hears(world, second, first))) {
@@ -59,6 +60,7 @@ void ha_alone_read(HaWorld *world, guint node, gint64 now)
     Machine *machine = &world->nodes[node];
     if (world->lagging & 1U << node || (!world->is_calm && random_once_in(&world->random, 4)))
         return;
+
     machine->pair = world->pair;
     machine->frozen = world->frozen;
     for (guint other = 0; other < world->node_count; other++) {
@@ -98,6 +100,7 @@ void ha_alone_write(HaWorld *world, Event *event)
                                                   : "is not the sole voter",
                       event->node, HA_GUESTS);
     }
+
     if (!world->is_calm && random_once_in(&world->random, 20))
         event->good = FALSE;
     event->kind = HAPPENS_NOTED;
@@ -128,12 +131,15 @@ void ha_alone_act(HaWorld *world, guint node, gint64 now)
     const LeaseEvent none = {.kind = LEASE_TICK};
     if (machine->is_old || machine->is_noting || !machine->keeper_runs)
         return;
+
     if (machine->grant.kind == LEASE_HOLD ||
         (machine->grant.kind == LEASE_SOLE && machine->granted == machine->version))
         ha_node_step(world, node, machine->grant);
     machine->grant = none;
+
     if (!ha_world_is_quorate(world, node))
         return;
+
     const HaAloneView view = fill_view(world, node, now);
     Note pair = machine->pair,
          hold = {.revision = machine->holds[node].revision, .until = machine->frozen};
@@ -209,6 +215,7 @@ gboolean ha_alone_is_undisturbed(HaWorld *world, const char *when)
         guint node = world->watched[guest].node;
         if (node == LEASE_NODES_MAX)
             continue;
+
         const Place *place = &world->nodes[node].guests[guest];
         if (!place->runs || place->serial != world->watched[guest].serial ||
             world->nodes[node].boot != world->watched[guest].boot)
@@ -223,14 +230,18 @@ static gboolean prove_freeze(HaWorld *world)
     gint64 outage = 2 * world->lease;
     if (!ha_alone_freeze(world, outage + LEASE_S(5 + random_below(&world->random, 30))))
         return TRUE;
+
     ha_alone_watch(world, LEASE_NODES_MAX);
     ha_world_pass_time(world, LEASE_S(1));
+
     memset(world->cut, 0xff, sizeof world->cut);
     world->device.cut = G_MAXUINT32;
     ha_world_pass_time(world, outage);
+
     memset(world->cut, 0, sizeof world->cut);
     world->device.cut = 0;
     ha_world_pass_time(world, LEASE_S(5));
+
     (void)ha_alone_freeze(world, 0);
     ha_world_pass_time(world, LEASE_S(5));
     return ha_alone_is_undisturbed(world, "the network was down during a freeze");
@@ -242,6 +253,7 @@ gboolean ha_alone_prove(HaWorld *world)
         return FALSE;
     if (!world->device.exists)
         return TRUE;
+
     ha_alone_watch(world, LEASE_NODES_MAX);
     world->device.cut = G_MAXUINT32;
     ha_world_pass_time(world, world->lease + LEASE_S(2));

@@ -50,6 +50,7 @@ void ha_away_handle(HaWorld *world, const Event *event)
         ha_world_add(world, LEASE_S(1), again);
         return;
     }
+
     if (event->kind == HAPPENS_DOWN) {
         /* Somebody may have thought better of it. */
         if (!world->is_calm && random_once_in(&world->random, 8))
@@ -58,6 +59,7 @@ void ha_away_handle(HaWorld *world, const Event *event)
             ha_node_lose_power(world, event->node);
         return;
     }
+
     if (ha_world_is_quorate(world, event->node))
         world->away[event->node] = machine->away[event->node] = event->away;
     shut_down_guests(world, event->node);
@@ -100,14 +102,17 @@ gboolean ha_away_prove(HaWorld *world)
     guint32 before = 0;
     if (!(world->members & 1U << node))
         return TRUE;
+
     for (guint guest = 0; guest < HA_GUESTS; guest++)
         before |= world->claims[guest].node == node ? 1U << guest : 0;
+
     guint boot = world->nodes[node].boot;
     ha_away_begin(world, node, away);
     while (world->nodes[node].boot == boot && !world->failure)
         ha_world_pass_time(world, LEASE_MS(100));
     if (away == HA_LEAVES && !world->failure && !has_left(world, node))
         world->failure = g_strdup_printf("node%u was shut down with its guests", node + 1);
+
     /* It starts, and nobody says that others are out for as long as a lease. */
     ha_world_pass_time(world, LEASE_S(45) + 2 * world->lease);
     for (guint guest = 0; guest < HA_GUESTS && !world->failure; guest++) {
@@ -117,6 +122,7 @@ gboolean ha_away_prove(HaWorld *world)
         world->failure =
             g_strdup_printf("guest %u was taken from node%u, which restarted", guest, node + 1);
     }
+
     return !world->failure &&
            ha_world_wait_for_guests(world, LEASE_NODES_MAX, LEASE_S(10),
                                     away == HA_RETURNS ? "a node has restarted"

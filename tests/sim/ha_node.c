@@ -54,6 +54,7 @@ static void send_message(HaWorld *world, guint from, guint to, const LeaseMessag
     if (random_once_in(&world->random, world->lossy) || !ha_world_hears(world, to, from) ||
         world->walled & (1U << from | 1U << to))
         return;
+
     while (copies-- > 0) {
         guint late = world->is_calm ? 0 : world->is_slow ? 2 : 40;
         gint64 delay = random_once_in(&world->random, late)
@@ -98,6 +99,7 @@ void ha_node_step(HaWorld *world, guint node, LeaseEvent event)
     LeaseActions actions;
     event.now = clock_of(world, machine);
     lease_handle_event(&machine->lease, &event, &actions);
+
     for (guint place = 0; actions.ask && place < machine->lease.voters.count; place++)
         if (place != machine->lease.voters.own)
             send_message(world, node, node_at(machine->members, place), &actions.question);
@@ -108,10 +110,12 @@ void ha_node_step(HaWorld *world, guint node, LeaseEvent event)
     }
     if (actions.reply)
         send_message(world, node, node_at(machine->members, actions.to), &actions.answer);
+
     if (actions.feed)
         feed(world, node, actions.feed);
     if (actions.end)
         end_guests(world, node);
+
     if (machine->lease.phase == LEASE_REST)
         machine->is_armed = FALSE;
     machine->record.is_held =
@@ -121,12 +125,14 @@ void ha_node_step(HaWorld *world, guint node, LeaseEvent event)
     machine->record.time = machine->lease.time;
     machine->record.session = machine->lease.session;
     machine->record.begin = machine->lease.begin;
+
     gint64 next = lease_next_wakeup(&machine->lease);
     if (next == G_MAXINT64)
         return;
     gint64 wait = MAX(real_time(machine, next - event.now), 100);
     if (machine->due > world->now && machine->due <= world->now + wait)
         return;
+
     machine->due = world->now + wait;
     ha_world_add(world, wait,
                  (Event){.kind = HAPPENS_KEEPER, .node = node, .boot = machine->boot});
@@ -137,9 +143,11 @@ void ha_node_start_keeper(HaWorld *world, guint node)
     Machine *machine = &world->nodes[node];
     LeaseVoters voters = {machine->version, ha_world_count(machine->members),
                           place_of(machine->members, node), machine->is_pair};
+
     machine->keeper_runs = TRUE;
     machine->due = 0;
     machine->is_old = machine->is_old && !random_once_in(&world->random, 4);
+
     lease_init(&machine->lease, &voters, random_next(&world->random), &machine->times,
                machine->stored, clock_of(world, machine));
     machine->lease.is_pinned = machine->is_old;
@@ -152,6 +160,7 @@ void ha_node_start_keeper(HaWorld *world, guint node)
     if (machine->record.is_held)
         lease_resume_on_keeper_restart(&machine->lease, machine->record.session,
                                        machine->record.begin, machine->record.time);
+
     ha_node_step(world, node, (LeaseEvent){.kind = LEASE_TICK});
 }
 
@@ -180,12 +189,14 @@ static void follow_members(HaWorld *world, guint node)
     int places[LEASE_NODES_MAX];
     if (machine->version == world->version || !(world->members & 1U << node))
         return;
+
     LeaseVoters voters = {world->version, ha_world_count(world->members),
                           place_of(world->members, node), world->device.exists};
     for (guint i = 0; i < voters.count; i++) {
         guint before = place_of(machine->members, node_at(world->members, i));
         places[i] = before < LEASE_NODES_MAX ? (int)before : -1;
     }
+
     machine->version = world->version;
     machine->members = world->members;
     machine->is_pair = voters.is_pair;
@@ -202,6 +213,7 @@ static void follow_setting(HaWorld *world, guint node)
     gint64 allowed = MAX(wanted, world->usual);
     if (machine->is_old || !machine->keeper_runs)
         return;
+
     machine->times = (LeaseTimes){wanted, world->usual, MIN(allowed, machine->stored)};
     lease_set_durations(&machine->lease, &machine->times, now);
     machine->stored = MAX(allowed, lease_max_duration(&machine->lease, now));
@@ -226,11 +238,13 @@ static void read_store(HaWorld *world, guint node)
     follow_setting(world, node);
     ha_away_read(world, node);
     ha_alone_read(world, node, clock_of(world, machine));
+
     for (guint guest = 0; guest < HA_GUESTS; guest++) {
         Place *place = &machine->guests[guest];
         if (place->claim.revision == world->claims[guest].revision ||
             (!world->is_calm && random_once_in(&world->random, 4)))
             continue;
+
         if (place->claim.node != world->claims[guest].node)
             place->failures = 0;
         know(world, node, guest, &world->claims[guest]);
@@ -262,6 +276,7 @@ static Claim claim_for(const Machine *machine, guint node, const HaAction *actio
         *(claim.node == node ? &claim.session : &claim.arrival) = machine->lease.session;
         return claim;
     }
+
     claim.session = action->kind == HA_PLACE ? 0
                     : claim.node == at       ? claim.session
                                              : claim.arrival;
@@ -281,6 +296,7 @@ static void do_act(HaWorld *world, guint node, const HaAction *action)
         if (!world->is_calm && random_once_in(&world->random, 8))
             most = 60000;
         gboolean claimed = !ha_has_fault(HA_FAULT_NO_CLAIM);
+
         place->busy = TRUE;
         ha_world_add(world, random_below(&world->random, (guint)LEASE_MS(most)),
                      (Event){.kind = HAPPENS_LAUNCH,
@@ -290,6 +306,7 @@ static void do_act(HaWorld *world, guint node, const HaAction *action)
                              .session = claimed ? place->session : machine->lease.session});
         return;
     }
+
     write_claim(world, node, action->guest, claim_for(machine, node, action));
 }
 
@@ -303,6 +320,7 @@ static gboolean fill_view(HaWorld *world, guint node, HaView *view, HaGuest *gue
     const Machine *machine = &world->nodes[node];
     gint64 now = clock_of(world, machine);
     gboolean needs = FALSE;
+
     *view = (HaView){.own = machine->lease.voters.own,
                      .manages = ha_world_is_quorate(world, node),
                      .leased = machine->keeper_runs && lease_is_held(&machine->lease, now),
@@ -310,6 +328,7 @@ static gboolean fill_view(HaWorld *world, guint node, HaView *view, HaGuest *gue
                      .cluster.count = machine->lease.voters.count,
                      .guest_count = HA_GUESTS,
                      .guests = guests};
+
     for (guint place = 0; place < view->cluster.count; place++) {
         guint other = node_at(machine->members, place);
         view->nodes[place].away = machine->away[other];
@@ -323,6 +342,7 @@ static gboolean fill_view(HaWorld *world, guint node, HaView *view, HaGuest *gue
             .ha_only_running = world->nodes[other].is_old,
             .memory = 1 + random_below(&world->random, 1000)};
     }
+
     for (guint guest = 0; guest < HA_GUESTS; guest++) {
         const Place *place = &machine->guests[guest];
         guests[guest] =
@@ -356,6 +376,7 @@ static void tell_keeper(HaWorld *world, guint node, gboolean needs, const HaGues
     const Machine *machine = &world->nodes[node];
     for (guint guest = 0; guest < HA_GUESTS; guest++)
         nodes |= guests[guest].needs.here;
+
     if (!machine->keeper_runs)
         return;
     ha_node_step(world, node, (LeaseEvent){.kind = LEASE_NEED, .need = needs});
@@ -381,16 +402,20 @@ static void run_agent(HaWorld *world, guint node)
     HaView view;
     HaGuest guests[HA_GUESTS];
     HaAction acts[HA_GUESTS];
+
     ha_world_add(world, 1000 + random_below(&world->random, (guint)LEASE_MS(AGENT_EVERY)),
                  (Event){.kind = HAPPENS_AGENT, .node = node, .boot = machine->boot});
     if (machine->agent_hangs)
         return;
+
     if (ha_world_is_quorate(world, node))
         read_store(world, node);
     obey_people(world, node);
+
     gboolean needs = fill_view(world, node, &view, guests);
     tell_keeper(world, node, needs, guests);
     ha_alone_act(world, node, clock_of(world, machine));
+
     guint count = ha_plan_actions(&view, acts);
     for (guint i = 0; i < count; i++)
         do_act(world, node, &acts[i]);
@@ -402,12 +427,14 @@ static void take_answer(HaWorld *world, const Event *event)
     const Claim *claim = &event->claim;
     Place *place = &world->nodes[event->node].guests[event->guest];
     gboolean moves = event->asked && claim->node == event->node && claim->to < LEASE_NODES_MAX;
+
     place->busy = place->busy && event->asked;
     if (event->good)
         know(world, event->node, event->guest, claim);
     else
         place->session = 0;
     place->moving = place->moving && (event->good || !moves);
+
     if (!place->moving || !moves)
         return;
     ha_world_add(world, random_below(&world->random, (guint)LEASE_S(3)),
@@ -439,9 +466,11 @@ static void give_up(HaWorld *world, const Event *event)
     end_task(world, event);
     if (!goes || random_once_in(&world->random, 4))
         return;
+
     ha_world_note(world, "gives up", event->node, event->guest);
     place->runs = FALSE;
     place->gone = TRUE;
+
     if (target->state != MACHINE_ON)
         return;
     target->guests[event->guest].moving = TRUE;
@@ -450,6 +479,7 @@ static void give_up(HaWorld *world, const Event *event)
                          .node = event->from,
                          .boot = target->boot,
                          .guest = event->guest});
+
     /* This node is lost just now, and the other one's agent waits for it. */
     if (!world->is_calm && random_once_in(&world->random, 16)) {
         target->agent_hangs = TRUE;
@@ -472,11 +502,13 @@ static void launch(HaWorld *world, const Event *event, guint session)
         place->failures++;
         return;
     }
+
     place->failures = place->moved = 0;
     place->runs = TRUE;
     place->gone = FALSE;
     place->stuck = !world->is_calm && random_once_in(&world->random, 10);
     place->serial++;
+
     ha_world_begin_process(world, event->node, event->guest);
 }
 
@@ -485,9 +517,11 @@ static void end_process(HaWorld *world, const Event *event)
     Place *place = &world->nodes[event->node].guests[event->guest];
     if (place->serial != event->serial || !place->runs)
         return;
+
     place->runs = FALSE;
     if (world->nodes[event->node].lease.phase != LEASE_ENDING)
         return;
+
     /* The storage may be cut off, too. */
     guint most = !world->is_calm && random_once_in(&world->random, 8) ? 30000 : 100;
     Event flush = *event;
@@ -503,6 +537,7 @@ void ha_node_lose_power(HaWorld *world, guint node)
     Machine *machine = &world->nodes[node];
     if (machine->state == MACHINE_OFF)
         return;
+
     ha_world_note(world, "is off", node, HA_GUESTS);
     machine->state = MACHINE_OFF;
     machine->boot++;
@@ -513,11 +548,13 @@ void ha_node_lose_power(HaWorld *world, guint node)
     memset(machine->hold_ends, 0, sizeof machine->hold_ends);
     machine->is_noting = FALSE;
     machine->grant.kind = LEASE_TICK;
+
     /* Only the disk remembers: what was given up here is not defined any more. */
     for (guint guest = 0; guest < HA_GUESTS; guest++)
         machine->guests[guest] =
             (Place){.gone = machine->guests[guest].gone,
                     .claim = {.node = LEASE_NODES_MAX, .to = LEASE_NODES_MAX}};
+
     ha_world_add(world, LEASE_S(4) + random_below(&world->random, (guint)LEASE_S(40)),
                  (Event){.kind = HAPPENS_POWER, .node = node, .boot = machine->boot});
 }
@@ -531,6 +568,7 @@ void ha_node_boot(HaWorld *world, guint node)
     machine->times =
         (LeaseTimes){world->usual, world->usual, MIN(world->usual, machine->stored)};
     machine->offset = random_below(&world->random, 1000) * LEASE_S(1);
+
     ha_node_start_keeper(world, node);
     ha_world_add(world, random_below(&world->random, (guint)LEASE_MS(AGENT_EVERY)),
                  (Event){.kind = HAPPENS_AGENT, .node = node, .boot = machine->boot});

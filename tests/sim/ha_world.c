@@ -31,6 +31,7 @@ void ha_world_add(HaWorld *world, gint64 delay, Event event)
     event.at = world->now + delay;
     event.order = world->order++;
     g_array_append_val(world->heap, event);
+
     Event *events = (Event *)(void *)world->heap->data;
     guint at = world->heap->len - 1;
     for (; at > 0 && is_before(&event, &events[(at - 1) / 2]); at = (at - 1) / 2)
@@ -44,6 +45,7 @@ static Event take_first(HaWorld *world)
     Event first = events[0], last = events[world->heap->len - 1];
     guint count = world->heap->len - 1, at = 0;
     g_array_set_size(world->heap, count);
+
     for (guint child = 1; child < count; child = 2 * at + 1) {
         if (child + 1 < count && is_before(&events[child + 1], &events[child]))
             child++;
@@ -52,6 +54,7 @@ static Event take_first(HaWorld *world)
         events[at] = events[child];
         at = child;
     }
+
     if (count > 0)
         events[at] = last;
     return first;
@@ -69,6 +72,7 @@ gboolean ha_world_is_quorate(const HaWorld *world, guint node)
     guint count = 0;
     if (node == world->device.survivor)
         return TRUE;
+
     for (guint other = 0; other < world->node_count; other++)
         if (world->members & 1U << other && world->nodes[other].state == MACHINE_ON &&
             ha_world_hears(world, node, other) && ha_world_hears(world, other, node))
@@ -76,23 +80,31 @@ gboolean ha_world_is_quorate(const HaWorld *world, guint node)
     return world->members & 1U << node && count > ha_world_count(world->members) / 2;
 }
 
+static gboolean is_accepted(const HaWorld *world, const Event *event, const Claim *stored)
+{
+    if (!ha_world_is_quorate(world, event->node))
+        return FALSE;
+    if (event->claim.revision != stored->revision + 1)
+        return FALSE;
+    if (!event->asked && event->holds != ha_alone_revisions(world->holds, stored, event->node))
+        return FALSE;
+
+    return world->members & 1U << event->claim.node &&
+           (event->claim.to == LEASE_NODES_MAX || world->members & 1U << event->claim.to);
+}
+
 /* On the disks of a majority, or not; and who wrote hears of it, or not. */
 static void write_store(HaWorld *world, Event *event)
 {
     Claim *claim = &world->claims[event->guest];
-    event->good =
-        ha_world_is_quorate(world, event->node) &&
-        event->claim.revision == claim->revision + 1 &&
-        (event->asked ||
-         event->holds == ha_alone_revisions(world->holds, claim, event->node)) &&
-        world->members & 1U << event->claim.node &&
-        (event->claim.to == LEASE_NODES_MAX || world->members & 1U << event->claim.to);
+    event->good = is_accepted(world, event, claim);
     if (event->good)
         *claim = event->claim;
     if (event->good && claim->node != event->node)
         ha_world_note(world, "gives away", event->node, event->guest);
     if (event->good && claim->to < LEASE_NODES_MAX)
         ha_world_note(world, "moves", event->node, event->guest);
+
     if (!world->is_calm && random_once_in(&world->random, 20))
         event->good = FALSE;
     event->kind = HAPPENS_WRITTEN;
@@ -102,10 +114,12 @@ static void write_store(HaWorld *world, Event *event)
 void ha_world_begin_process(HaWorld *world, guint node, guint guest)
 {
     ha_world_note(world, "starts", node, guest);
+
     for (guint other = 0; other < world->node_count; other++) {
         const Place *place = &world->nodes[other].guests[guest];
         if (other == node || !(place->runs || place->dirty) || world->failure)
             continue;
+
         world->is_wrong = TRUE;
         world->failure = g_strdup_printf("guest %u %s on node%u and runs on node%u", guest,
                                          place->runs ? "runs" : "has writes in the cache",
@@ -120,6 +134,7 @@ static void cut_some(HaWorld *world)
     guint node = random_below(&world->random, world->node_count);
     guint other_node = random_below(&world->random, world->node_count);
     guint32 side = (guint32)random_next(&world->random);
+
     switch (random_below(&world->random, 8)) {
     case 0: /* one is not heard */
         world->cut[node] = G_MAXUINT32;
@@ -158,8 +173,10 @@ static void stop_keeper(HaWorld *world, guint node)
     Machine *machine = &world->nodes[node];
     if (!machine->keeper_runs)
         return;
+
     ha_world_note(world, "has no keeper", node, HA_GUESTS);
     machine->keeper_runs = FALSE;
+
     guint most = random_once_in(&world->random, 3) ? (guint)LEASE_S(12) : (guint)LEASE_S(1);
     ha_world_add(world, 1 + random_below(&world->random, most),
                  (Event){.kind = HAPPENS_REVIVE,
@@ -175,16 +192,20 @@ static void ask_for_guest(HaWorld *world)
     guint node = random_below(&world->random, world->node_count);
     Claim claim = world->claims[guest];
     Place *place = &world->nodes[claim.node].guests[guest];
-    gboolean moves = claim.to == LEASE_NODES_MAX && place->runs && !place->busy &&
-                     !place->moving && node != claim.node && world->members & 1U << node &&
-                     random_once_in(&world->random, 2);
+
+    const gboolean can_move =
+        claim.to == LEASE_NODES_MAX && place->runs && !place->busy && !place->moving;
+    const gboolean is_other_member = node != claim.node && world->members & 1U << node;
+    const gboolean moves = can_move && is_other_member && random_once_in(&world->random, 2);
     if (moves) {
         claim.arrival = 0;
         claim.to = node;
         node = claim.node;
     }
+
     if (world->nodes[node].state != MACHINE_ON || !ha_world_is_quorate(world, node))
         return;
+
     place->moving = place->moving || moves;
     claim.revision++;
     claim.wanted = moves || !claim.wanted || random_once_in(&world->random, 2);
@@ -218,18 +239,22 @@ static void change_members(HaWorld *world)
             known++;
     if (known <= ha_world_count(world->members) / 2)
         return;
+
     if (ha_world_count(world->members) == 2 &&
         (world->device.exists || random_once_in(&world->random, 2))) {
         if (world->device.exists && !random_once_in(&world->random, 8))
             return;
+
         ha_world_note(world, "adds or removes the quorum device", node, HA_GUESTS);
         world->device.exists = !world->device.exists;
         world->version++;
         return;
     }
+
     if (ha_world_count(members) < world->fewest || has_guests(world, node) ||
         world->nodes[node].state != MACHINE_ON)
         return;
+
     ha_world_note(world, "joins or leaves", node, HA_GUESTS);
     world->members = members;
     world->device.exists = ha_world_count(members) == 2;
@@ -284,6 +309,7 @@ static void go_wrong(HaWorld *world)
     guint node = random_below(&world->random, world->node_count);
     guint kind = random_once_in(&world->random, 2) ? world->favourite
                                                    : random_below(&world->random, FAULT_KINDS);
+
     switch (kind) {
     case 0:
     case 1:
@@ -359,12 +385,14 @@ static void revive(HaWorld *world, const Event *event)
     Machine *machine = &world->nodes[event->node];
     if (machine->keeper_runs)
         return;
+
     ha_world_note(world, event->good ? "has its keeper again" : "has a new keeper", event->node,
                   HA_GUESTS);
     if (!event->good) {
         ha_node_start_keeper(world, event->node);
         return;
     }
+
     machine->keeper_runs = TRUE;
     machine->due = 0;
     ha_world_add(world, 0,
@@ -385,13 +413,16 @@ static void handle(HaWorld *world, Event *event)
         ha_alone_run_device(world);
         return;
     }
+
     /* These may reach the store after their node has lost its power. */
     if (event->kind == HAPPENS_PAIR || event->kind == HAPPENS_HOLD) {
         ha_alone_write(world, event);
         return;
     }
+
     if (event->boot != machine->boot)
         return;
+
     if (event->kind == HAPPENS_WATCHDOG) {
         if (machine->is_armed && world->now >= machine->deadline)
             ha_node_lose_power(world, event->node);
@@ -431,6 +462,7 @@ static void heal_pair(HaWorld *world)
     world->device.exists = TRUE;
     world->device.cut = 0;
     world->lease = MAX(world->lease, HA_PAIR_LEASE);
+
     for (guint node = 0; node < world->node_count; node++) {
         Machine *machine = &world->nodes[node];
         machine->is_old = machine->lacks_watchdog = machine->lease.is_pinned = FALSE;
@@ -445,8 +477,10 @@ static void heal(HaWorld *world)
     world->lease = MAX(world->setting, world->usual);
     world->frozen = 0;
     world->walled = world->lagging = 0;
+
     if (ha_world_count(world->members) == 2)
         heal_pair(world);
+
     memset(world->cut, 0, sizeof world->cut);
     for (guint node = 0; node < world->node_count; node++) {
         world->nodes[node].agent_hangs = FALSE;
@@ -486,6 +520,7 @@ gboolean ha_world_wait_for_guests(HaWorld *world, guint lost, gint64 span, const
     while ((missing = find_missing(world, lost)) < HA_GUESTS && world->now < end &&
            !world->failure)
         pass(world);
+
     if (missing < HA_GUESTS && !world->failure)
         world->failure = g_strdup_printf("guest %u does not run %.1f s after %s", missing,
                                          (double)span / 1e6, when);
@@ -506,6 +541,7 @@ static gboolean lose_one(HaWorld *world)
     gboolean is_cut = random_once_in(&world->random, 2);
     if (!(world->members & 1U << node))
         return TRUE;
+
     ha_world_note(world, is_cut ? "is cut off, alone" : "dies, alone", node, HA_GUESTS);
     ha_alone_watch(world, node);
     if (is_cut) {
@@ -517,9 +553,11 @@ static gboolean lose_one(HaWorld *world)
         ha_node_lose_power(world, node);
         world->nodes[node].boot++; /* it stays off */
     }
+
     if (!ha_world_wait_for_guests(world, node, world->lease + HA_WORLD_BOUND,
                                   is_cut ? "one node was cut off" : "one node died"))
         return FALSE;
+
     world->worst = MAX(world->worst, world->now - began);
     if (world->device.exists)
         ha_world_pass_time(world, world->lease);
@@ -532,12 +570,14 @@ gboolean ha_world_run(HaWorld *world, guint events)
         pass(world);
     if (world->failure)
         return FALSE;
+
     heal(world);
     /* Machines boot, old leases and what follows a start run out. */
     ha_world_pass_time(world, LEASE_S(60));
     if (!ha_world_wait_for_guests(world, LEASE_NODES_MAX, 2 * world->lease + LEASE_S(20),
                                   "everything works again"))
         return FALSE;
+
     ha_world_pass_time(world, world->lease + LEASE_S(10));
     return !world->failure && ha_away_prove(world) && ha_alone_prove(world) && lose_one(world);
 }
@@ -550,15 +590,18 @@ HaWorld *ha_world_new(guint64 seed, guint nodes, gboolean is_traced)
     random_seed(&world->random, seed);
     world->heap = g_array_new(FALSE, FALSE, sizeof(Event));
     world->now = LEASE_S(100);
+
     world->node_count = nodes > 3 ? 3 + random_below(&world->random, nodes - 2) : nodes;
     world->fewest =
         world->node_count <= 3 && (nodes <= 3 || random_once_in(&world->random, 2)) ? 2 : 3;
     world->device.survivor = world->pair.sole = LEASE_NODES_MAX;
+
     world->lease = LEASE_SHORTEST + random_below(&world->random, 6) * LEASE_S(1);
     world->usual = world->setting = world->lease;
     gboolean is_mixed = random_once_in(&world->random, 3);
     world->nodes[0].lacks_watchdog = random_once_in(&world->random, 6);
     guint homes = 1 + random_below(&world->random, world->node_count); /* of guests, at first */
+
     world->members = world->node_count == 32 ? G_MAXUINT32 : (1U << world->node_count) - 1;
     if (world->fewest == 2 && world->node_count == 3 && random_once_in(&world->random, 3)) {
         world->members = 3;
@@ -566,11 +609,13 @@ HaWorld *ha_world_new(guint64 seed, guint nodes, gboolean is_traced)
     }
     world->device.exists = world->members == 3;
     world->version = 2;
+
     for (guint guest = 0; guest < HA_GUESTS; guest++)
         world->claims[guest] = (Claim){.revision = 1,
                                        .node = random_below(&world->random, homes),
                                        .wanted = TRUE,
                                        .to = LEASE_NODES_MAX};
+
     for (guint node = 0; node < world->node_count; node++) {
         Machine *machine = &world->nodes[node];
         /* Clocks are wrong by up to one second in a thousand. */
@@ -587,6 +632,7 @@ HaWorld *ha_world_new(guint64 seed, guint nodes, gboolean is_traced)
                 LEASE_NODES_MAX;
         ha_node_boot(world, node);
     }
+
     world->favourite = random_below(&world->random, FAULT_KINDS);
     ha_world_add(world, LEASE_S(20), (Event){.kind = HAPPENS_FAULT});
     if (world->fewest == 2)

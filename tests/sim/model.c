@@ -57,6 +57,7 @@ void model_inventory_free(Model *model)
 {
     if (!model)
         return;
+
     g_array_unref(model->facts);
     g_array_unref(model->tickets);
     g_array_unref(model->answered);
@@ -129,13 +130,16 @@ static void learn(World *world, const Node *node, const ConsensusEntry *entry)
     consensus_status(node->replica, &status);
     Fact fact = {entry->hash, node->documents.digest, status.epoch, ticket_of(entry)};
     g_array_append_val(model->facts, fact);
+
     if (entry->kind == CONSENSUS_CHANGE) {
         ConsensusMembers members = *model_members(model);
         (void)consensus_members_apply_entry(&members, entry);
         add_version(model->versions, entry->index, &members);
     }
+
     if (fact.ticket == 0)
         return;
+
     Ticket *ticket = ticket_at(model, fact.ticket);
     if (ticket->index > 0)
         world_fail(world,
@@ -150,6 +154,7 @@ static void learn(World *world, const Node *node, const ConsensusEntry *entry)
                    "transaction %" G_GUINT64_FORMAT " got the place %" G_GUINT64_FORMAT
                    " before what had been acknowledged",
                    fact.ticket, entry->index);
+
     ticket->index = entry->index;
 }
 
@@ -195,6 +200,7 @@ static gboolean is_safe(const World *world, guint64 index)
     const ConsensusHash *hash = &g_array_index(model->facts, Fact, index - 1).hash;
     if (is_on_majority(world, members_at(model, index), index, hash))
         return TRUE;
+
     for (guint i = 0; i < model->counted->len; i++) {
         const Version *version = g_ptr_array_index(model->counted, i);
         if (version->index > index && is_on_majority(world, &version->members, index, hash))
@@ -222,11 +228,13 @@ void model_answered(World *world, const Node *node, const ConsensusAction *answe
     Model *model = world->model;
     if (answer->ticket == 0)
         return;
+
     Ticket *ticket = ticket_at(model, answer->ticket);
     if (ticket->fate != PENDING || ticket->node != node->id) {
         world_fail(world, "ticket %" G_GUINT64_FORMAT " is answered twice", answer->ticket);
         return;
     }
+
     model->pending--;
     ticket->fate = IN_DOUBT;
     if (answer->outcome == CONSENSUS_REFUSED) {
@@ -252,6 +260,7 @@ void model_forgotten(World *world, guint32 node)
 {
     Model *model = world->model;
     g_array_set_size(model->answered, 0);
+
     for (guint i = model->tickets->len; model->pending > 0 && i-- > 0;) {
         Ticket *ticket = &g_array_index(model->tickets, Ticket, i);
         if (ticket->node != node || ticket->fate != PENDING)
@@ -284,13 +293,16 @@ void model_stepped(World *world, Node *node)
                    node->id, node->documents.applied, status.applied);
     if (status.health == CONSENSUS_DIVERGED)
         world_fail(world, "node %u says that it differs", node->id);
+
     if (status.leader != node->id)
         return;
+
     const ConsensusLog *log = consensus_get_log(node->replica);
     if (log->changed != node->counted) {
         node->counted = log->changed;
         add_version(world->model->counted, log->changed, &log->members);
     }
+
     if (status.epoch == node->led)
         return;
     node->led = status.epoch;

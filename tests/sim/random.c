@@ -24,6 +24,7 @@ guint64 random_next(Random *random)
     guint64 *s = random->state;
     guint64 result = rotate_left(s[1] * 5, 7) * 9;
     guint64 t = s[1] << 17;
+
     s[2] ^= s[0];
     s[3] ^= s[1];
     s[1] ^= s[2];

@@ -81,10 +81,13 @@ static double number_of(const Command *command, const char *text, double usual)
     char *end = NULL;
     if (!text)
         return usual;
+
     double value = g_ascii_strtod(text, &end);
-    if (end == text || !(value >= 0 && value < 1e15) ||
-        (*end && (!strchr("MG", *end) || end[1] || value > 1e6)))
+    const gboolean is_number = end != text && value >= 0 && value < 1e15;
+    const gboolean bad_unit = *end && (!strchr("MG", *end) || end[1] || value > 1e6);
+    if (!is_number || bad_unit)
         reject(command, "no number", text);
+
     return value * (double)(*end == 'G' ? 1024 * MIB : *end == 'M' ? MIB : 1);
 }
 
@@ -127,6 +130,7 @@ static guint32 nodes_of(const Command *command, const char *text, int *prioritie
 {
     g_auto(GStrv) items = g_strsplit(text ? text : "", ",", -1);
     guint32 nodes = 0;
+
     for (char **item = items; *item; item++) {
         int priority = 0;
         g_autofree char *name = placement_rule_parse_node(*item, &priority);
@@ -169,6 +173,7 @@ static void read_settings(const Command *command, ScenarioGuest *guest)
 {
     const char *lacks = option_of(command, "not-on");
     gboolean was_ha = guest->ha;
+
     guest->memory =
         (gint64)number_of(command, option_of(command, "memory"), (double)guest->memory);
     guest->cpu = number_of(command, option_of(command, "cpu"), guest->cpu);
@@ -179,6 +184,7 @@ static void read_settings(const Command *command, ScenarioGuest *guest)
     guest->restarts = count_of(command, option_of(command, "restarts"), guest->restarts);
     guest->moves = count_of(command, option_of(command, "moves"), guest->moves);
     guest->lacks = lacks ? nodes_of(command, lacks, NULL) : guest->lacks;
+
     read_fault(command, "bad-starts", &guest->bad_starts);
     read_fault(command, "bad-migrations", &guest->bad_migrations);
 }
@@ -188,6 +194,7 @@ static void do_guest(Command *command)
     const char *name = word_of(command, "a name");
     if (scenario_guest(command->scenario, name))
         reject(command, "there is such a guest already", name);
+
     ScenarioGuest *guest = g_new(ScenarioGuest, 1);
     *guest = (ScenarioGuest){.name = g_strdup(name),
                              .number = command->scenario->next_number++,
@@ -197,6 +204,7 @@ static void do_guest(Command *command)
                              .restarts = 1,
                              .moves = 1};
     g_ptr_array_add(command->scenario->guests, guest);
+
     guest->node = node_of(command);
     read_settings(command, guest);
     guest->wanted = flag_of(command, "running", TRUE);
@@ -219,9 +227,11 @@ static void do_rule(Command *command)
     ScenarioRule *rule = g_new0(ScenarioRule, 1);
     g_ptr_array_add(rules, rule);
     rule->rule.name = g_strdup(word_of(command, "a name"));
+
     const char *kind = word_of(command, "a kind");
     if (!placement_rule_kind_from_name(kind, &rule->rule.kind))
         reject(command, "no such kind of rule", kind);
+
     rule->guests = g_strsplit(word_of(command, "guests"), ",", -1);
     for (char **name = rule->guests; *name; name++)
         (void)guest_named(command, *name);
@@ -229,6 +239,7 @@ static void do_rule(Command *command)
         rule->rule.nodes = nodes_of(command, word_of(command, "nodes"), rule->rule.priorities);
         rule->rule.failback = flag_of(command, "failback", TRUE);
     }
+
     command->refusal = scenario_check_rule(command->scenario, rule->rule.name);
     if (command->refusal)
         g_ptr_array_remove(rules, rule);
@@ -243,6 +254,7 @@ static void do_unrule(Command *command)
             g_ptr_array_remove_index(rules, i);
             return;
         }
+
     reject(command, "no such rule", name);
 }
 
@@ -356,6 +368,7 @@ static void do_freeze(Command *command)
             return;
         }
     }
+
     scenario->frozen_until = scenario->now + minutes;
     scenario_settle(scenario); /* the command returns when all nodes have confirmed */
 }
@@ -422,15 +435,18 @@ static void run_command(Command *command, char *text)
     g_auto(GStrv) words = command->words = g_strsplit_set(text, " \t", -1);
     const char *name = word_of(command, "a command"),
                *expected = mark ? g_strstrip(mark + 1) : NULL;
+
     gsize index = 0;
     while (index < G_N_ELEMENTS(commands) && !g_str_equal(commands[index].name, name))
         index++;
     if (index == G_N_ELEMENTS(commands))
         reject(command, "no such command", name);
+
     commands[index].run(command);
     for (char **word = words; *word; word++)
         if (**word)
             reject(command, "not understood", *word);
+
     g_autofree char *refusal = g_steal_pointer(&command->refusal);
     if (refusal)
         printf("  refused: %s\n", refusal);
@@ -459,17 +475,20 @@ static gboolean run_file(const char *file, const char *text)
     g_auto(GStrv) lines = g_strsplit(text, "\n", -1);
     Scenario scenario = {.guests = guests, .rules = rules, .next_number = 100};
     Command command = {&scenario, file};
+
     for (char **line = lines; *line; line++) {
         command.line++;
         (*line)[strcspn(*line, "#")] = '\0';
         if (!*g_strstrip(*line))
             continue;
+
         g_auto(GStrv) parts = g_strsplit(*line, ";", -1);
         puts(*line);
         for (char **part = parts; *part; part++)
             run_command(&command, *part);
         scenario_settle(&scenario);
     }
+
     if (scenario.ran_twice)
         complain(&command, "a guest was given away while it ran");
     for (guint i = 0; i < guests->len; i++) {
@@ -477,6 +496,7 @@ static gboolean run_file(const char *file, const char *text)
         printf("= %s %s %s\n", guest->name, scenario.nodes[guest->node].name,
                scenario_state(&scenario, guest));
     }
+
     for (guint i = 0; i < scenario.count; i++)
         g_free(scenario.nodes[i].name);
     placement_rules_free(scenario.built);
@@ -488,6 +508,7 @@ int main(int argc, char **argv)
     int status = argc > 1 ? 0 : 2;
     if (status)
         fprintf(stderr, "usage: scenario FILE...\n");
+
     for (int i = 1; i < argc; i++) {
         g_autofree char *text = NULL;
         g_autoptr(GError) error = NULL;

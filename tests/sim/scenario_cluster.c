@@ -60,6 +60,7 @@ static void gather_rules(Scenario *scenario, PlacementCluster *cluster)
 {
     placement_rules_free(scenario->built);
     cluster->rules = scenario->built = placement_rules_new();
+
     for (guint i = 0; i < scenario->rules->len; i++) {
         const ScenarioRule *given = scenario->rules->pdata[i];
         PlacementRule *rule =
@@ -68,6 +69,7 @@ static void gather_rules(Scenario *scenario, PlacementCluster *cluster)
         rule->failback = given->rule.failback;
         for (guint node = 0; node < scenario->count; node++)
             rule->priorities[node] = given->rule.priorities[node];
+
         for (char **name = given->guests; *name; name++) {
             const ScenarioGuest *guest = scenario_guest(scenario, *name);
             PlacementMember *member =
@@ -80,6 +82,7 @@ static void gather_rules(Scenario *scenario, PlacementCluster *cluster)
                 (guint8)guest->node;
         }
     }
+
     placement_rules_build_groups(scenario->built);
 }
 
@@ -94,11 +97,13 @@ static void gather(Scenario *scenario, PlacementCluster *cluster)
                                             .maintenance = node->maintenance,
                                             .memory = node->memory};
     }
+
     for (guint i = 0; i < scenario->guests->len; i++) {
         const ScenarioGuest *guest = guest_at(scenario, i);
         PlacementNode *node = &cluster->nodes[guest->node];
         *(is_to_run(guest) ? &node->running : &node->stopped) += guest->memory;
     }
+
     gather_rules(scenario, cluster);
 }
 
@@ -152,6 +157,7 @@ static void end_guests(const Scenario *scenario, guint node, gboolean all, const
         ScenarioGuest *guest = guest_at(scenario, i);
         if (guest->node != node || !(all || guest->ha))
             continue;
+
         if (guest->runs)
             printf("  %s %s on %s\n", guest->name, how, scenario->nodes[node].name);
         guest->runs = guest->claimed = FALSE;
@@ -166,6 +172,7 @@ static gboolean migrate(Scenario *scenario, ScenarioGuest *guest, guint node,
            scenario->nodes[guest->node].name, scenario->nodes[node].name, reason);
     if (fails)
         return FALSE;
+
     guest->node = node;
     guest->failures = 0;
     scenario->migrations++;
@@ -179,11 +186,13 @@ static void hand_over(Scenario *scenario, const HaView *view, const HaAction *ac
         &view->cluster, &view->guests[action->guest].needs, &action->placement);
     printf("  %s is given to %s: %s\n", guest->name, scenario->nodes[action->node].name,
            reason);
+
     scenario->ran_twice |= guest->runs;
     if (guest->node == view->own && guest->failures > guest->restarts) {
         guest->tried |= 1U << guest->node;
         guest->moved++;
     }
+
     guest->node = action->node;
     guest->claimed = FALSE;
     guest->failures = 0;
@@ -200,12 +209,14 @@ static gboolean manage(Scenario *scenario, guint own, gboolean leads)
                    .frozen = is_frozen(scenario),
                    .guest_count = scenario->guests->len,
                    .guests = guests};
+
     gather(scenario, &view.cluster);
     for (guint i = 0; i < scenario->count; i++)
         view.nodes[i] =
             (HaNode){scenario->nodes[i].away, may_hold_lease(scenario, i) ? 0 : LEASE_LONGEST};
     for (guint i = 0; i < scenario->guests->len; i++)
         guests[i] = view_of(guest_at(scenario, i));
+
     guint count = ha_plan_actions(&view, acts);
     for (guint i = 0; i < count; i++) {
         if (acts[i].kind == HA_CLAIM)
@@ -263,6 +274,7 @@ static void review_node(Scenario *scenario, guint index)
         node->away = HA_STAYS;
     if (!may_hold_lease(scenario, index))
         end_guests(scenario, index, FALSE, "is killed");
+
     if (!scenario_is_member(scenario, index))
         return;
     node->held_until = scenario->frozen_until;
@@ -278,6 +290,7 @@ void scenario_settle(Scenario *scenario)
     gboolean acts = TRUE;
     for (guint i = 0; i < scenario->count; i++)
         review_node(scenario, i);
+
     for (guint round = 0; acts; round++) {
         gboolean leads = TRUE;
         g_assert_cmpuint(round, <, ROUNDS_MAX);
@@ -288,6 +301,7 @@ void scenario_settle(Scenario *scenario)
             acts |= manage(scenario, i, leads);
             leads = FALSE;
         }
+
         if (!acts && !is_frozen(scenario) && mended++ < MEND_TRIES)
             acts = mend(scenario);
     }
@@ -309,10 +323,12 @@ static char *migrate_as(Scenario *scenario, ScenarioGuest *guest, guint node,
     PlacementCluster cluster;
     PlacementGuest needs = needs_of(guest, PLACEMENT_MIGRATION);
     needs.group_policy = company;
+
     if (node == guest->node)
         return g_strdup("it is there already");
     if (!scenario_is_member(scenario, node) || !scenario_is_member(scenario, guest->node))
         return g_strdup("a node is not seen");
+
     gather(scenario, &cluster);
     char *reason = placement_explain_forbidden_move(&cluster, &needs, node);
     if (!reason)
@@ -351,12 +367,14 @@ char *scenario_drain(Scenario *scenario, guint node, gboolean skips)
     g_autofree guint *targets = g_new(guint, scenario->guests->len + 1);
     if (!scenario_is_member(scenario, node))
         return g_strdup("the node is not seen");
+
     for (guint i = 0; i < scenario->guests->len; i++) {
         ScenarioGuest *guest = guest_at(scenario, i);
         if (guest->node == node && (!skips || (guest->ha && guest->runs)))
             g_ptr_array_add(guests, guest);
     }
     g_ptr_array_sort(guests, compare_guests);
+
     gather(scenario, &cluster);
     for (guint i = 0; i < guests->len; i++) {
         const PlacementGuest needs = needs_of(guests->pdata[i], PLACEMENT_MIGRATION);
@@ -367,6 +385,7 @@ char *scenario_drain(Scenario *scenario, guint node, gboolean skips)
         else if (!skips)
             return placement_explain_choice(&cluster, &needs, &placement);
     }
+
     scenario->nodes[node].maintenance = TRUE;
     for (guint i = 0; i < guests->len; i++) {
         ScenarioGuest *guest = guests->pdata[i];
@@ -381,6 +400,7 @@ char *scenario_undrain(Scenario *scenario, guint node)
 {
     if (!scenario_is_member(scenario, node))
         return g_strdup("the node is not seen");
+
     scenario->nodes[node].maintenance = FALSE;
     for (guint i = 0; i < scenario->guests->len; i++) {
         ScenarioGuest *guest = guest_at(scenario, i);
@@ -399,12 +419,14 @@ char *scenario_balance(Scenario *scenario, gboolean by_cpu, double tolerance)
     g_autofree PlacementMovable *movers = movers_of(scenario, by_cpu);
     if (is_frozen(scenario))
         return g_strdup("high availability is frozen");
+
     gather(scenario, &cluster);
     for (guint i = 0; i < scenario->count; i++)
         balance.capacity[i] =
             by_cpu ? scenario->nodes[i].cpus : (double)scenario->nodes[i].memory;
     for (guint i = 0; i < scenario->guests->len; i++)
         balance.load[guest_at(scenario, i)->node] += movers[i].load;
+
     g_autoptr(GArray) moves =
         placement_plan_balancing(&cluster, movers, scenario->guests->len, &balance);
     (void)run_moves(scenario, moves);
@@ -427,13 +449,16 @@ void scenario_shut_down(Scenario *scenario, guint index, gboolean reboots)
         g_free(scenario_drain(scenario, index, TRUE));
         node->refills = TRUE;
     }
+
     node->away =
         scenario->policy == POLICY_FREEZE || (reboots && scenario->policy != POLICY_FAILOVER)
             ? HA_RETURNS
             : HA_LEAVES;
     node->away_until = scenario->now + AWAY_MINUTES;
+
     end_guests(scenario, index, TRUE, "is shut down");
     scenario_settle(scenario);
+
     node->on = FALSE;
     scenario_settle(scenario);
     if (reboots)

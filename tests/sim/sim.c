@@ -51,6 +51,7 @@ static const Mutant *find_mutant(const char *name)
     static const Mutant none = {"none"};
     if (!name)
         return &none;
+
     for (size_t i = 0; i < G_N_ELEMENTS(mutants); i++)
         if (g_str_equal(mutants[i].name, name))
             return &mutants[i];
@@ -67,6 +68,7 @@ static gboolean parse(int argc, char **argv, Options *options)
         {"mutant", 0, 0, G_OPTION_ARG_STRING, &options->mutant, "to be found out", "NAME"},
         {"verbose", 0, 0, G_OPTION_ARG_NONE, &options->verbose, "each run", NULL},
         {0}};
+
     g_autoptr(GOptionContext) context = g_option_context_new(NULL);
     g_autoptr(GError) error = NULL;
     g_option_context_add_main_entries(context, entries, NULL);
@@ -74,6 +76,7 @@ static gboolean parse(int argc, char **argv, Options *options)
         fprintf(stderr, "sim: %s\n", error->message);
         return FALSE;
     }
+
     const Mutant *mutant = find_mutant(options->mutant);
     if (!mutant || options->nodes < 1 || options->nodes > WORLD_NODES_MAX) {
         fprintf(stderr, "sim: no such mutant, or not 1 to %d nodes\n", WORLD_NODES_MAX);
@@ -100,8 +103,10 @@ int main(int argc, char **argv)
     Options options = {.seed = 1, .runs = G_MAXINT64, .events = 100000, .nodes = 32};
     if (!parse(argc, argv, &options))
         return 2;
+
     const Mutant *mutant = find_mutant(options.mutant);
     (void)setvbuf(stdout, NULL, _IOLBF, 0);
+
     gint64 events = 0, runs = 0, began = g_get_monotonic_time();
     gboolean ok = TRUE;
     while (ok && runs < options.runs && events < options.events) {
@@ -110,6 +115,7 @@ int main(int argc, char **argv)
         ok = world_run(world, RUN_EVENTS);
         events += (gint64)world->events;
         runs++;
+
         if (options.verbose)
             printf("seed %" G_GUINT64_FORMAT ": %u nodes, %" G_GUINT64_FORMAT " events\n",
                    world->seed, world->node_count, world->events);
@@ -121,6 +127,7 @@ int main(int argc, char **argv)
         }
         world_free(world);
     }
+
     double seconds = (double)(g_get_monotonic_time() - began) / 1e6;
     printf("%" G_GINT64_FORMAT " runs, %" G_GINT64_FORMAT " events, %.1f s, %.0f a second\n",
            runs, events, seconds, (double)events / seconds);

@@ -40,6 +40,7 @@ static void print_node(const Node *node)
         printf("  node %u is down\n", node->id);
         return;
     }
+
     ConsensusStatus status;
     consensus_status(node->replica, &status);
     printf("  node %u health %d epoch %" G_GUINT64_FORMAT "/%u promised %" G_GUINT64_FORMAT
@@ -49,6 +50,7 @@ static void print_node(const Node *node)
            node->id, status.health, status.epoch >> 32, status.leader, status.promised >> 32,
            status.adopted >> 32, status.base, status.applied, status.committed, status.end,
            status.pending);
+
     const ConsensusMembers *members = &consensus_get_log(node->replica)->members;
     printf("    born %" G_GUINT64_FORMAT "; members:", node->disk.birth);
     for (guint i = 0; i < members->count; i++)
@@ -101,6 +103,7 @@ static void pick_rates(World *world)
     };
     world->lossy_rings = random_once_in(&world->random, 4);
     world->garbled = random_once_in(&world->random, 8);
+
     gsize size_max = 1u << (12 + random_below(&world->random, 8));
     world->settings = (ConsensusSettings){
         .keep = 4 + random_below(&world->random, 60),
@@ -129,9 +132,11 @@ World *world_new(guint64 seed, guint nodes_max, guint faults, gboolean torn, gbo
     world->faults = faults;
     world->torn_disk = torn;
     world->lying_disk = lying;
+
     random_seed(&world->random, seed);
     world->node_count = pick_size(world, nodes_max);
     pick_rates(world);
+
     ConsensusMembers members = {0};
     guint voters = 1 + random_below(&world->random, world->node_count);
     if (random_once_in(&world->random, 2))
@@ -141,6 +146,7 @@ World *world_new(guint64 seed, guint nodes_max, guint faults, gboolean torn, gbo
             (ConsensusMember){.node = id, .votes = 1, .birth = ++world->last_birth};
     ConsensusBase founded = consensus_initial_log_base(WORLD_CLUSTER, &members), empty = {0};
     world->model = model_inventory_new(&members);
+
     for (guint32 id = 1; id <= world->node_count; id++) {
         Node *node = &world->nodes[id];
         node->id = id;
@@ -156,6 +162,7 @@ void world_free(World *world)
 {
     if (!world)
         return;
+
     for (guint32 id = 1; id <= world->node_count; id++) {
         Node *node = &world->nodes[id];
         network_leave(node);
@@ -164,6 +171,7 @@ void world_free(World *world)
         if (node->pieces)
             g_byte_array_unref(node->pieces);
     }
+
     model_inventory_free(world->model);
     g_free(world->failure);
     g_free(world);
@@ -191,6 +199,7 @@ static void deliver(World *world, Node *node, Delivery *delivery)
                 nodes[event.node_count++] = id;
         world_note(world, "view", node->id, delivery->view, delivery->members);
     }
+
     node_step(world, node, &event);
     network_delivery_free(delivery);
 }
@@ -208,6 +217,7 @@ static gboolean go_on(World *world, Node *node)
     Random *random = &world->random;
     if (!node->replica)
         return FALSE;
+
     guint first = random_below(random, 3);
     for (guint i = 0; i < 3; i++) {
         switch ((first + i) % 3) {
@@ -238,6 +248,7 @@ static void run_wild(World *world, guint64 events)
         (void)go_on(world, node);
         if (!node->replica || world->failure)
             continue;
+
         if (random_once_in(random, world->rates.submit) && model_pending(world->model) < 200)
             node_submit(world, node);
         if (random_once_in(random, world->rates.tick))
@@ -252,6 +263,7 @@ static void settle(World *world)
     for (gboolean busy = TRUE; busy && !world->failure;) {
         if (world->events > limit)
             world_fail(world, "the nodes never come to rest");
+
         busy = network_reform(world);
         for (guint i = 0; i < 4 * world->node_count; i++)
             busy |= go_on(world, world_pick(world));
@@ -264,6 +276,7 @@ static gboolean agree(const World *world)
 {
     if (model_pending(world->model) > 0)
         return FALSE;
+
     for (guint32 id = 1; id <= world->node_count; id++) {
         ConsensusStatus status;
         consensus_status(world->nodes[id].replica, &status);
@@ -310,6 +323,7 @@ static void run_calm(World *world)
         if (!node->replica)
             node_start(world, node);
     }
+
     gboolean last = FALSE;
     for (guint i = 0; i < CALM_TICKS && !world->failure; i++) {
         settle(world);
@@ -320,12 +334,14 @@ static void run_calm(World *world)
             node_submit(world, world_pick(world));
             continue;
         }
+
         for (guint32 id = 1; id <= world->node_count; id++)
             world_tick(world, &world->nodes[id]);
         if (i % CALM_CHANGES == 0)
             for (guint32 id = 0; id < world->node_count; id++)
                 fault_change_members(world, FALSE);
     }
+
     if (can_recover(world))
         world_fail(world, "the nodes do not agree, long after all faults are gone");
 }

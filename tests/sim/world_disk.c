@@ -41,23 +41,28 @@ static void carry_out(World *world, Node *node, const ConsensusBatch *batch,
                       const Documents *documents, guint parts)
 {
     Disk *disk = &node->disk;
-    if (batch->same_state &&
-        (disk->incarnation != batch->incarnation || disk->promised != batch->promised ||
-         disk->adopted != batch->adopted || disk->diverged != batch->diverged ||
-         disk->documents.applied != batch->applied || disk->base.index != batch->base.index))
+    const gboolean state_changed =
+        disk->incarnation != batch->incarnation || disk->promised != batch->promised ||
+        disk->adopted != batch->adopted || disk->diverged != batch->diverged;
+    const gboolean log_moved =
+        disk->documents.applied != batch->applied || disk->base.index != batch->base.index;
+    if (batch->same_state && (state_changed || log_moved))
         world_fail(world, "node %u does not write a state that changed", node->id);
+
     if (parts & STATE) {
         disk->incarnation = batch->incarnation;
         disk->promised = batch->promised;
         disk->adopted = batch->adopted;
         disk->diverged = batch->diverged;
     }
+
     if (parts & ENTRIES) {
         if (batch->install) {
             g_ptr_array_set_size(disk->entries, 0);
             disk->base = batch->base;
             disk->documents = *documents;
         }
+
         if (batch->first <= disk->base.index || batch->first > disk_end(disk) + 1) {
             world_fail(world, "node %u writes from %" G_GUINT64_FORMAT " where the disk ends",
                        node->id, batch->first);
@@ -67,13 +72,16 @@ static void carry_out(World *world, Node *node, const ConsensusBatch *batch,
         for (guint i = 0; i < batch->entries->len; i++)
             g_ptr_array_add(disk->entries,
                             consensus_entry_ref(g_ptr_array_index(batch->entries, i)));
+
         if (parts & DOCUMENTS)
             apply_up_to(disk, batch->applied);
+
         guint gone = (guint)(batch->base.index - disk->base.index);
         if (gone > 0 && gone <= disk->entries->len)
             g_ptr_array_remove_range(disk->entries, 0, gone);
         disk->base = batch->base;
     }
+
     if (parts == WHOLE &&
         (disk->documents.applied != batch->applied || batch->applied < disk->base.index))
         world_fail(world, "the disk of node %u has documents beside its log", node->id);
@@ -84,6 +92,7 @@ void disk_write(World *world, Node *node, ConsensusBatch *batch)
     Disk *disk = &node->disk;
     if (disk->batch)
         world_fail(world, "node %u writes while it writes", node->id);
+
     disk->batch = batch;
     disk->batch_documents = node->loaded;
     if (node->documents.applied < batch->applied)
@@ -95,6 +104,7 @@ gboolean disk_finish(World *world, Node *node)
     Disk *disk = &node->disk;
     if (!disk->batch)
         return FALSE;
+
     g_autoptr(ConsensusBatch) batch = g_steal_pointer(&disk->batch);
     ConsensusEvent event = {.kind = CONSENSUS_WRITTEN, .token = batch->token};
     if (disk->failing) {
@@ -116,6 +126,7 @@ gboolean disk_finish(World *world, Node *node)
         drop_ghost(disk);
         carry_out(world, node, batch, &disk->batch_documents, WHOLE);
     }
+
     world_note(world, event.kind == CONSENSUS_WRITTEN ? "written" : "failed", node->id,
                event.token, 0);
     node_step(world, node, &event);
@@ -133,6 +144,7 @@ void disk_crash(World *world, Node *node)
                   1u << random_below(&world->random, 2));
     else if (disk->batch && !disk->ghost && random_once_in(&world->random, 2))
         carry_out(world, node, disk->batch, &disk->batch_documents, WHOLE);
+
     drop_ghost(disk);
     g_clear_pointer(&disk->batch, consensus_batch_free);
 }

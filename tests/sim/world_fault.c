@@ -19,12 +19,14 @@ void fault_change_members(World *world, gboolean willing)
     Node *at = world_pick(world), *subject = world_pick(world);
     if (!at->replica)
         return;
+
     ConsensusMembers members = consensus_get_log(at->replica)->members;
     guint32 lost = find_lost(&members, world);
     if (!lost)
         lost = find_lost(model_members(world->model), world);
     if (lost)
         subject = &world->nodes[lost];
+
     const ConsensusMember *member = consensus_members_find(&members, subject->id);
     ConsensusChange change = {.node = subject->id, .birth = subject->disk.birth};
     if (member && member->birth != subject->disk.birth) {
@@ -41,6 +43,7 @@ void fault_change_members(World *world, gboolean willing)
         change.remove = member->votes == 1 && random_once_in(&world->random, 2);
         change.votes = member->votes + (random_once_in(&world->random, 2) ? 1 : -1);
     }
+
     node_submit_change(world, at, &change);
 }
 
@@ -61,6 +64,7 @@ static void lose_disk(World *world, Node *node)
     if (!consensus_members_is_majority(members, good) ||
         node->disk.base.index + node->disk.entries->len == 0)
         return;
+
     node_crash(world, node);
     world_note(world, "lose disk", node->id, 0, 0);
     disk_clear(&node->disk);
@@ -87,10 +91,12 @@ static void flap(World *world)
 {
     Node *node = world_pick(world);
     guint component = node->component;
+
     node->component = 100 + node->id;
     (void)network_reform(world);
     if (random_once_in(&world->random, 2))
         (void)network_reform(world);
+
     node->component = component;
     (void)network_reform(world);
 }
@@ -106,6 +112,7 @@ static void turn_hinge(World *world)
         world->hinge = world_pick(world)->id;
     Node *hinge = &world->nodes[world->hinge];
     guint half = random_below(random, 2);
+
     switch (world->hinge_stage++) {
     case 0:
         fault_heal(world);
@@ -128,6 +135,7 @@ static void turn_hinge(World *world)
             node_start(world, hinge);
         world->hinge = world->hinge_stage = 0;
     }
+
     while (random_below(random, 4) > 0 && network_reform(world))
         continue;
 }
@@ -145,6 +153,7 @@ void fault_some(World *world)
     Random *random = &world->random;
     const Rates *rates = &world->rates;
     Node *node = world_pick(world);
+
     if (random_once_in(random, rates->crash))
         node_crash(world, node);
     if (!node->replica && random_once_in(random, rates->restart))

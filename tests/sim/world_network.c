@@ -60,6 +60,7 @@ gboolean network_take(World *world, Node *node)
     Ring *ring = node->ring;
     if (!ring || ring->broken || node->outbox.length == 0)
         return FALSE;
+
     Packet *packet = g_queue_pop_head(&node->outbox);
     for (guint32 id = 1; id <= world->node_count; id++) {
         Node *to = &world->nodes[id];
@@ -70,6 +71,7 @@ gboolean network_take(World *world, Node *node)
         *delivery = (Delivery){ring_ref(ring), packet, ring->length, 0, 0};
         g_queue_push_tail(&to->inbox, delivery);
     }
+
     ring->length++;
     packet_unref(packet);
     return TRUE;
@@ -83,6 +85,7 @@ static void garble(World *world, Node *node)
     const Delivery *second = head->next ? head->next->data : NULL;
     if (!first->packet)
         return;
+
     if (random_once_in(&world->random, 50)) {
         first->packet->references++;
         Delivery *again = g_memdup2(first, sizeof *first);
@@ -158,10 +161,12 @@ static void leave_together(World *world, Ring *old, guint64 members, Ring *ring)
         together |= bit(id);
         most = MAX(most, told(node, old));
     }
+
     guint whole = most + random_below(&world->random, old->length - most + 1);
     guint end = old->length;
     if (world->lossy_rings)
         end = whole + random_below(&world->random, old->length - whole + 1);
+
     gboolean shown = random_once_in(&world->random, 4);
     guint64 view = shown ? ++world->last_view : 0;
     old->broken = TRUE;
@@ -173,6 +178,7 @@ static void leave_together(World *world, Ring *old, guint64 members, Ring *ring)
         if (shown)
             push_view(node, old, view, together);
     }
+
     for (guint32 id = 1; id <= world->node_count; id++) {
         Node *node = &world->nodes[id];
         if (!(together & bit(id)))
@@ -188,6 +194,7 @@ static void form_ring(World *world, guint64 members)
     Ring *ring = g_new0(Ring, 1);
     *ring = (Ring){.view = ++world->last_view, .members = members, .references = 1};
     world_note(world, "ring", 0, ring->view, members);
+
     for (guint32 id = 1; id <= world->node_count; id++) {
         Node *node = &world->nodes[id];
         if (!(members & bit(id)) || node->ring == ring)
@@ -201,6 +208,7 @@ static void form_ring(World *world, guint64 members)
             push_view(node, ring, ring->view, members);
         }
     }
+
     ring_unref(ring);
 }
 
@@ -211,6 +219,7 @@ gboolean network_reform(World *world)
         const Node *node = &world->nodes[1 + (first + i) % world->node_count];
         if (!node->replica)
             continue;
+
         guint64 members = 0;
         gboolean together = TRUE;
         for (guint32 id = 1; id <= world->node_count; id++) {
@@ -222,6 +231,7 @@ gboolean network_reform(World *world)
         }
         if (together && node->ring->members == members && !node->ring->broken)
             continue;
+
         form_ring(world, members);
         return TRUE;
     }

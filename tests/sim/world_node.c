@@ -21,15 +21,18 @@ void documents_apply(Documents *documents, const ConsensusEntry *entry)
     gsize size;
     const void *data = g_bytes_get_data(entry->bytes, &size);
     Transaction transaction = {0};
+
     documents->applied++;
     documents->digest = random_mix(documents->digest, entry->index);
     if (entry->kind != CONSENSUS_TRANSACTION || size != sizeof transaction)
         return;
+
     memcpy(&transaction, data, size);
     gboolean ok = transaction.key < WORLD_KEYS && holds(documents, &transaction);
     documents->digest = random_mix(documents->digest, transaction.id ^ (ok ? 1 : 0));
     if (!ok)
         return;
+
     documents->keys[transaction.key].revision = ++documents->revision;
     documents->keys[transaction.key].value = transaction.value;
     documents->digest = random_mix(documents->digest, transaction.value);
@@ -47,6 +50,7 @@ void node_start(World *world, Node *node)
                                   .base = disk->base,
                                   .applied = disk->documents.applied,
                                   .entries = disk->entries};
+
     ConsensusSettings settings = world->settings;
     settings.node = node->id;
     node->replica = consensus_replica_new(&settings, &durable);
@@ -63,6 +67,7 @@ void node_crash(World *world, Node *node)
 {
     if (!node->replica)
         return;
+
     world_note(world, "crash", node->id, 0, 0);
     disk_crash(world, node);
     network_leave(node);
@@ -93,6 +98,7 @@ static void read_piece(World *world, Node *node, const ConsensusAction *action)
         *base = *action->base;
         offset = 0;
     }
+
     gsize size = MIN(sizeof *held - offset, world->settings.piece_size);
     g_autoptr(GBytes) bytes = g_bytes_new((const guint8 *)held + offset, size);
     ConsensusEvent event = {.kind = CONSENSUS_PIECE_READ,
@@ -122,8 +128,10 @@ static void load(World *world, Node *node, const ConsensusAction *action)
         world_fail(world, "node %u loads documents that are not whole", node->id);
         return;
     }
+
     memcpy(&node->documents, node->pieces->data, sizeof node->documents);
     node->loaded = node->documents;
+
     ConsensusHash digest = digest_of(&node->documents);
     if (node->documents.applied != action->index ||
         !consensus_hash_equal(&digest, &action->digest))
@@ -172,10 +180,12 @@ void node_step(World *world, Node *node, const ConsensusEvent *event)
 {
     if (!node->replica || world->failure)
         return;
+
     world->events++;
     g_autoptr(GArray) actions = consensus_actions_new();
     consensus_process_event(node->replica, event, actions);
     model_stepped(world, node);
+
     guint64 checked = 0;
     ConsensusHash digest;
     for (guint i = 0; i < actions->len && !world->failure; i++) {
@@ -183,16 +193,19 @@ void node_step(World *world, Node *node, const ConsensusEvent *event)
             node_crash(world, node);
             return;
         }
+
         ConsensusAction *action = &g_array_index(actions, ConsensusAction, i);
         carry_out(world, node, action);
         if (!node->replica)
             return;
+
         if (action->kind == CONSENSUS_APPLY &&
             action->entry->index % CONSENSUS_CHECK_INTERVAL == 0) {
             checked = action->entry->index;
             digest = digest_of(&node->documents);
         }
     }
+
     model_checked(world, node);
     if (checked > 0 && !world->failure)
         tell_digest(world, node, checked, &digest);
@@ -209,6 +222,7 @@ void node_submit(World *world, Node *node)
         transaction.revision = random_once_in(random, 8)
                                    ? random_below(random, 5)
                                    : node->documents.keys[transaction.key].revision;
+
     g_autoptr(GBytes) bytes = g_bytes_new(&transaction, sizeof transaction);
     model_submitted(world, transaction.id, node->id);
     world_note(world, "submit", node->id, transaction.id, 0);
