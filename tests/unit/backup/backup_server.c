@@ -74,8 +74,9 @@ static void add_chunks_of_all(GHashTable *set, const Snapshot *snapshot)
 static Snapshot *find(BackupStore *store, const char *name, GError **error)
 {
     Snapshot *snapshot = g_tree_lookup(((Server *)store)->snapshots, name);
-    return snapshot ? snapshot
-                    : wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "no backup %s", name);
+    if (!snapshot)
+        return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "no backup %s", name);
+    return snapshot;
 }
 
 /* ---- backups ---- */
@@ -102,6 +103,7 @@ static gboolean server_list(BackupStore *store, const char *wanted, GPtrArray *b
         if (!backup_name_split(g_tree_node_key(node), &group, &time, NULL) ||
             !g_str_equal(group, wanted))
             continue;
+
         Backup *backup =
             backup_new(group, time, g_hash_table_lookup(snapshot->files, BACKUP_MANIFEST));
         backup->is_protected = snapshot->is_protected;
@@ -159,10 +161,12 @@ static gboolean server_collect(BackupStore *store, CollectOptions options, const
     g_autoptr(GHashTable) needed = set_new();
     if (server->sessions)
         return wire_fail(error, WIRE_ERROR_BUSY, "sessions are open");
+
     EACH_SNAPSHOT(node, store)
     {
         add_chunks_of_all(needed, g_tree_node_value(node));
     }
+
     *stats = (CollectStats){
         .removed = g_hash_table_foreach_remove(server->chunks, is_unneeded, needed)};
     return TRUE;
@@ -184,11 +188,13 @@ static gboolean pbs_store_verify(BackupStore *store, const char *name, const Job
     GHashTable *chunks = ((Server *)store)->chunks;
     *stats =
         (VerifyStats){.damaged_chunks = g_hash_table_foreach_remove(chunks, is_damaged, NULL)};
+
     EACH_SNAPSHOT(node, store)
     {
         g_autoptr(GHashTable) missing = set_new();
         add_chunks_of_all(missing, g_tree_node_value(node));
         (void)g_hash_table_foreach_remove(missing, is_present, chunks);
+
         gboolean hurt = g_hash_table_size(missing) > 0;
         stats->damaged_backups += hurt;
         annotate(g_tree_node_value(node), g_tree_node_key(node), "verify_state",
@@ -221,10 +227,12 @@ static BackupSession *pbs_store_open_writer(BackupStore *store, const char *grou
     g_autoptr(Backup) last = backup_find_last(store, group);
     char *name = backup_name_from_group_and_time(
         group, MAX(earliest, g_get_real_time() / G_USEC_PER_SEC));
+
     Snapshot *snapshot = g_new(Snapshot, 1);
     *snapshot = (Snapshot){table_new(), FALSE};
     g_assert_null(find(store, name, NULL));
     g_tree_insert(((Server *)store)->snapshots, name, snapshot);
+
     Session *session = session_new(store, name, snapshot, TRUE);
     if (last)
         add_chunks_of_all(session->nameable, find(store, last->name, NULL));
@@ -236,6 +244,7 @@ static void pbs_store_close_session(BackupSession *base)
     Session *session = (Session *)base;
     if (session->writes)
         g_assert_true(pbs_store_remove(base->store, base->name, NULL));
+
     server_of(base)->sessions--;
     g_hash_table_unref(session->nameable);
     g_hash_table_unref(session->readable);
@@ -251,6 +260,7 @@ static GBytes *pbs_store_get_file(BackupSession *base, const char *name, size_t 
     g_assert_false(session->writes);
     if (!file)
         return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "no file %s", name);
+
     add_chunks_of(session->readable, file);
     return g_bytes_ref(file);
 }
@@ -262,8 +272,10 @@ static GBytes *pbs_store_get_chunk(BackupSession *session, const ChunkDigest *di
     g_autofree char *key = key_of(digest);
     GBytes *blob = g_hash_table_lookup(server_of(session)->chunks, key);
     g_assert_true(g_hash_table_contains(((Session *)session)->readable, key));
-    return blob ? g_bytes_ref(blob)
-                : wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "no such chunk");
+
+    if (!blob)
+        return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "no such chunk");
+    return g_bytes_ref(blob);
 }
 
 static gboolean pbs_store_has_chunk(BackupSession *session, const ChunkDigest *digest)
@@ -281,12 +293,14 @@ static gboolean pbs_store_put_chunk(BackupSession *base, const BackupChunk *chun
     const Session *session = (Session *)base;
     GBytes *old = backup_server_chunk(base->store, digest);
     g_assert_true(session->writes);
+
     *put = (ChunkPut){.repaired = old && is_damaged(NULL, old, NULL)};
     if (!old || put->repaired) {
         GBytes *blob = backup_chunk_to_blob(base, chunk, error);
         put->stored = g_bytes_get_size(blob);
         backup_server_replace_chunk(base->store, digest, blob);
     }
+
     g_hash_table_add(session->nameable, key_of(digest));
     if (chunk->reread)
         g_hash_table_add(session->readable, key_of(digest));
@@ -329,6 +343,7 @@ static void pbs_store_close(BackupStore *store)
 {
     Server *server = (Server *)store;
     g_assert_cmpuint(server->sessions, ==, 0);
+
     g_tree_unref(server->snapshots);
     g_hash_table_unref(server->chunks);
     g_mutex_clear(&server->mutex);
@@ -361,6 +376,7 @@ BackupStore *backup_server_new(void)
                                               .put_blob = pbs_store_put_blob,
                                               .put_index = pbs_store_put_index,
                                               .finish = pbs_store_finish};
+
     Server *server = g_new0(Server, 1);
     server->base = (BackupStore){&operations, g_strdup("the server")};
     server->snapshots = g_tree_new_full(compare_names, NULL, g_free, snapshot_free);

@@ -65,6 +65,7 @@ static void test_index(void)
     (void)backup_index_append(dynamic, 3);
     g_assert_cmpuint(fixed->count, ==, 2);
     g_assert_cmpuint(backup_index_chunk_length(fixed, 1), ==, 3);
+
     BackupIndex *both[] = {fixed, dynamic};
     for (size_t i = 0; i < G_N_ELEMENTS(both); i++) {
         chunk_digest_compute(zeros, CHUNK_SIZE, backup_index_digest_at(both[i], 0));
@@ -73,6 +74,7 @@ static void test_index(void)
         assert_digest(
             &sum, i == 0 ? "3fa6db8310a97daafad66b46d1d89070c4fe821f88b40cb9a06fa9aca84e30ce"
                          : "02b99e9bb873bc892fd0dcdc36e4e82331de03bc3799a7919a19a8ed38145ffa");
+
         g_autoptr(GBytes) file = backup_index_serialize(both[i]);
         gsize length;
         const guint8 *data = g_bytes_get_data(file, &length);
@@ -81,11 +83,13 @@ static void test_index(void)
         g_assert_cmpuint(again->size, ==, CHUNK_SIZE + 3);
         g_assert_cmpuint(backup_index_find_chunk(again, CHUNK_SIZE - 1), ==, 0);
         g_assert_cmpuint(backup_index_find_chunk(again, CHUNK_SIZE), ==, 1);
+
         g_assert_null(backup_index_parse(data, length - 1, NULL));
         g_autofree guint8 *wrong = g_memdup2(data, length);
         wrong[length - 1] ^= 1;
         g_assert_null(backup_index_parse(wrong, length, NULL));
     }
+
     assert_digest(backup_index_digest_at(fixed, 0),
                   "bb9f8df61474d25e71fa00722318cd387396ca1736605e1248821cc0de3d3af8");
 }
@@ -101,16 +105,19 @@ static void test_names(void)
                                       "/vm/1/2026-12-17T20:00:00Z",
                                       "vm/.1/2026-12-17T20:00:00Z",
                                       "vm/1/2026-12-17T20:00:00Z/"};
+
     g_autofree char *group = NULL;
     gint64 time;
     g_assert_true(
         backup_name_split("ns/a/ns/b/ct/web-1/2026-12-17T20:00:00Z", &group, &time, NULL));
     g_assert_cmpstr(group, ==, "ns/a/ns/b/ct/web-1");
     g_assert_cmpint(time, ==, 1797537600);
+
     for (size_t i = 0; i < G_N_ELEMENTS(bad); i++) {
         g_autofree char *none = NULL;
         g_assert_false(backup_name_split(bad[i], &none, &time, NULL));
     }
+
     g_assert_cmphex(archive_name_hash("etc"), ==, 0xd0c229edbd411e9a);
     g_assert_cmphex(archive_name_hash("passwd"), ==, 0x5c270b5c54db0265);
 }
@@ -121,6 +128,7 @@ static void test_goodbye(void)
     g_autoptr(GArray) rows = g_array_new(FALSE, FALSE, sizeof(GoodbyeRow));
     for (guint64 i = 5; i-- > 0;)
         g_array_append_val(rows, ((GoodbyeRow){.hash = i}));
+
     archive_goodbye_build_tree(rows);
     for (guint i = 0; i < rows->len; i++)
         g_assert_cmpuint(g_array_index(rows, GoodbyeRow, i).hash, ==, expected[i]);
@@ -162,11 +170,13 @@ static char *look(const char *what, const Fixture *fixture, const char *backup,
                           backup,    name,    NULL};
     char *output = NULL;
     int status;
+
     if (!fixture->path)
         backup_server_export(fixture->store, copy);
     g_assert_true(g_spawn_sync(NULL, (char **)(gintptr)argv, NULL, G_SPAWN_SEARCH_PATH, NULL,
                                NULL, &output, NULL, &status, NULL));
     g_assert_cmpint(status, ==, 0);
+
     g_assert_true(dir_tree_remove(copy, NULL));
     return output;
 }
@@ -195,6 +205,7 @@ static GByteArray *stored_chunk(const Fixture *fixture, const ChunkDigest *diges
         GBytes *blob = backup_server_chunk(fixture->store, digest);
         return blob ? g_bytes_unref_to_array(g_bytes_ref(blob)) : NULL;
     }
+
     g_autofree char *path = chunk_path(fixture, digest);
     return g_file_get_contents(path, &content, &length, NULL)
                ? g_byte_array_new_take((guint8 *)content, length)
@@ -230,6 +241,7 @@ static char *save_image(BackupStore *store, const char *group, guint chunks, gui
     g_autoptr(GError) error = NULL;
     g_autoptr(BackupWriter) writer = backup_writer_new(store, group, NULL, &error);
     g_assert_no_error(error);
+
     g_autoptr(ChunkWriter) packer = chunk_writer_new(writer->session, 2);
     g_autoptr(BackupIndex) index =
         backup_index_new_fixed((guint64)chunks * CHUNK_SIZE + 5, CHUNK_SIZE);
@@ -239,12 +251,15 @@ static char *save_image(BackupStore *store, const char *group, guint chunks, gui
             g_assert_true(chunk_writer_put_zero_chunk(packer, index, i, &error));
             continue;
         }
+
         guint8 *buffer = chunk_writer_acquire_buffer(packer, &error);
         fill(buffer, length, i + (i >= changed ? 1000 * round : 0));
         chunk_writer_put_chunk(packer, index, i, buffer, length, NULL);
     }
+
     g_assert_true(chunk_writer_flush(packer, &error));
     *stats = chunk_writer_get_stats(packer);
+
     g_assert_true(backup_writer_add_index(writer, "drive-scsi0.img.fidx", index, &error));
     g_assert_true(backup_writer_add_blob(writer, "domain.xml.blob", "<domain/>", 9, &error));
     g_assert_true(backup_writer_finish(writer, NULL, &error));
@@ -307,6 +322,7 @@ static void test_torn_chunk(Fixture *fixture, gconstpointer data)
     const ChunkDigest chunk = chunk_of(store, first, 0);
     g_autoptr(GByteArray) blob = stored_chunk(fixture, &chunk);
     replace_chunk(fixture, &chunk, blob->data, 100);
+
     g_autofree char *second = save_image(store, "vm/200", 2, 9, 0, &stats);
     g_assert_cmpuint(stats.repaired, ==, 1);
     g_free(look("check", fixture, NULL, NULL));
@@ -320,6 +336,7 @@ static void test_unfinished(Fixture *fixture, gconstpointer data)
     g_assert_true(backup_writer_add_blob(writer, "a.blob", "x", 1, NULL));
     g_assert_null(backup_reader_open(store, name, NULL, NULL));
     g_assert_null(backup_find_last(store, "ct/7"));
+
     backup_writer_free(writer);
     g_autoptr(GPtrArray) all = backup_list(store, NULL, NULL);
     g_assert_cmpuint(all->len, ==, 0);
@@ -335,14 +352,17 @@ static void test_sessions(Fixture *fixture, gconstpointer data)
     g_autoptr(GError) error = NULL;
     BackupWriter *writer = backup_writer_new(store, "ct/7", NULL, NULL);
     g_autofree char *name = save_image(store, "vm/8", 0, 0, 0, &stats);
+
     g_assert_false(store->ops->gc(store, at_once, NULL, &collected, &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_BUSY);
     backup_writer_free(writer);
+
     BackupReader *reader = backup_reader_open(store, name, NULL, NULL);
     g_autoptr(BackupIndex) index =
         backup_reader_read_index(reader, "drive-scsi0.img.fidx", NULL);
     g_assert_false(store->ops->gc(store, at_once, NULL, &collected, NULL));
     backup_reader_close(reader);
+
     g_assert_true(store->ops->gc(store, at_once, NULL, &collected, NULL));
 }
 
@@ -356,8 +376,10 @@ static void test_collect(Fixture *fixture, gconstpointer data)
     g_autofree char *first = save_image(store, "vm/300", 3, 2, 31, &stats);
     g_autofree char *second = save_image(store, "vm/300", 3, 2, 32, &stats);
     const ChunkDigest common = chunk_of(store, first, 0), own = chunk_of(store, first, 2);
+
     g_assert_true(store->ops->remove(store, first, NULL));
     g_assert_true(has_chunk(fixture, &own));
+
     g_assert_true(store->ops->gc(store, (CollectOptions){0}, NULL, &collected, &error));
     g_assert_no_error(error);
     g_assert_cmpuint(collected.removed, >=, 2);
@@ -375,14 +397,17 @@ static void test_verify(Fixture *fixture, gconstpointer data)
     g_autofree char *name = save_image(store, "vm/400", 2, 0, 41, &stats);
     const ChunkDigest chunk = chunk_of(store, name, 0);
     g_autoptr(GByteArray) blob = stored_chunk(fixture, &chunk);
+
     g_assert_true(store->ops->verify(store, "node1", NULL, &verified, NULL));
     g_assert_cmpuint(verified.damaged_chunks + verified.damaged_backups, ==, 0);
+
     blob->data[blob->len / 2] ^= 1;
     replace_chunk(fixture, &chunk, blob->data, blob->len);
     g_assert_true(store->ops->verify(store, "node1", NULL, &verified, NULL));
     g_assert_cmpuint(verified.damaged_chunks, ==, 1);
     g_assert_cmpuint(verified.damaged_backups, ==, 1);
     g_assert_null(backup_find_last(store, "vm/400"));
+
     g_autofree char *again = save_image(store, "vm/400", 2, 0, 41, &stats);
     g_assert_true(store->ops->verify(store, "node1", NULL, &verified, NULL));
     g_assert_cmpuint(verified.damaged_chunks + verified.damaged_backups, ==, 0);
@@ -426,6 +451,7 @@ static void test_verify_starved(Fixture *fixture, gconstpointer data)
     g_autofree char *name = save_image(store, "vm/400", 0, 0, 41, &stats);
     const ChunkDigest chunk = chunk_of(store, name, 0);
     g_assert_cmpint(getrlimit(RLIMIT_NOFILE, &usual), ==, 0);
+
     guint failures = 0;
     for (gboolean done = FALSE; !done; failures += !done) {
         g_autoptr(GError) error = NULL, unlisted = NULL;
@@ -434,6 +460,7 @@ static void test_verify_starved(Fixture *fixture, gconstpointer data)
         done = store->ops->verify(store, "node1", NULL, &verified, &error);
         g_autoptr(GPtrArray) all = backup_list(store, NULL, &unlisted);
         g_assert_cmpint(setrlimit(RLIMIT_NOFILE, &usual), ==, 0);
+
         g_assert_true(done || !backup_error_is_damage(error));
         g_assert_true(all ? all->len == 1 && ((Backup *)all->pdata[0])->manifest
                           : !backup_error_is_damage(unlisted));
@@ -441,6 +468,7 @@ static void test_verify_starved(Fixture *fixture, gconstpointer data)
         g_autoptr(Backup) last = backup_find_last(store, "vm/400");
         g_assert_nonnull(last);
     }
+
     g_assert_cmpuint(failures, >, 0);
     g_assert_cmpuint(verified.backups, ==, 1);
     g_assert_cmpuint(verified.chunks, ==, 1);
@@ -456,12 +484,14 @@ static void test_prune_tested(void)
     static const char *const notes[] = {failed, failed, failed, passed, failed, "", passed};
     static const char *const expected[] = {"last", "last", NULL, "last", NULL, "last", NULL};
     const char *reason[G_N_ELEMENTS(notes)];
+
     g_autoptr(GPtrArray) backups = g_ptr_array_new_with_free_func((GDestroyNotify)backup_free);
     for (size_t i = 0; i < G_N_ELEMENTS(notes); i++) {
         Backup *backup = backup_new("vm/100", 1797537600 - (gint64)i * 86400, NULL);
         backup->manifest = json_pack("{s:{s:s}}", "unprotected", "notes", notes[i]);
         g_ptr_array_add(backups, backup);
     }
+
     prune_select_kept(&(PruneKeep){.last = 2}, backups, reason);
     for (size_t i = 0; i < G_N_ELEMENTS(notes); i++)
         g_assert_cmpstr(reason[i], ==, expected[i]);
@@ -480,6 +510,7 @@ static void test_prune(void)
         backup->is_protected = i == 4;
         g_ptr_array_add(backups, backup);
     }
+
     prune_select_kept(&(PruneKeep){.last = 2, .daily = 2}, backups, reason);
     /* The day of the last two is covered by them: the days before it count. */
     g_assert_cmpstr(reason[0], ==, "last");
@@ -487,6 +518,7 @@ static void test_prune(void)
     g_assert_null(reason[2]);
     g_assert_cmpstr(reason[4], ==, "protected");
     g_assert_cmpstr(reason[7], ==, "daily");
+
     prune_select_kept(&(PruneKeep){0}, backups, reason);
     for (size_t i = 0; i < G_N_ELEMENTS(hours); i++)
         g_assert_nonnull(reason[i]);
@@ -516,6 +548,26 @@ static Archive open_archive(const BackupReader *reader)
                      reader->session};
 }
 
+static void write_archive(const ArchiveSource *source, Archive *archive, ArchiveStats *stats)
+{
+    g_autoptr(GError) error = NULL;
+    const gboolean written = archive_write(source, archive, stats, &error);
+    g_assert_no_error(error);
+    g_assert_true(written);
+
+    const gboolean flushed = chunk_writer_flush(source->packer, &error);
+    g_assert_no_error(error);
+    g_assert_true(flushed);
+}
+
+static void add_index(BackupWriter *writer, const char *name, const BackupIndex *index)
+{
+    g_autoptr(GError) error = NULL;
+    const gboolean added = backup_writer_add_index(writer, name, index, &error);
+    g_assert_no_error(error);
+    g_assert_true(added);
+}
+
 /* With a second pass as for a container that runs, which must read what the first has stored.
  */
 static char *save_tree(BackupStore *store, const char *root, const char *last, Saved *saved)
@@ -528,6 +580,7 @@ static char *save_tree(BackupStore *store, const char *root, const char *last, S
     g_auto(Archive) previous = last ? open_archive(reader) : (Archive){0}, first = {0},
                     second = {0};
     ArchiveStats again = {0};
+
     const ArchiveVolume volume = {"", open(root, O_RDONLY | O_DIRECTORY),
                                   .flushed_at = G_MAXINT64};
     ArchiveSource source = {.volumes = &volume,
@@ -536,20 +589,22 @@ static char *save_tree(BackupStore *store, const char *root, const char *last, S
                             .session = writer->session,
                             .packer = packer,
                             .omitted = omitted};
-    gboolean ok = archive_write(&source, &first, &saved->stats, &error) &&
-                  chunk_writer_flush(packer, &error);
+
+    write_archive(&source, &first, &saved->stats);
     saved->omitted = omitted->len;
+
     source.previous = &first;
     source.use_all = TRUE;
-    ok = ok && archive_write(&source, &second, &again, &error) &&
-         chunk_writer_flush(packer, &error) &&
-         backup_writer_add_index(writer, "root.mpxar.didx", first.metadata, &error) &&
-         backup_writer_add_index(writer, "root.ppxar.didx", first.payload, &error) &&
-         backup_writer_add_index(writer, "root.stamps.didx", first.stamps, &error) &&
-         backup_writer_finish(writer, NULL, &error);
-    g_assert_no_error(error);
-    g_assert_true(ok);
+    write_archive(&source, &second, &again);
     g_assert_cmpuint(again.read, ==, 0);
+
+    add_index(writer, "root.mpxar.didx", first.metadata);
+    add_index(writer, "root.ppxar.didx", first.payload);
+    add_index(writer, "root.stamps.didx", first.stamps);
+    const gboolean finished = backup_writer_finish(writer, NULL, &error);
+    g_assert_no_error(error);
+    g_assert_true(finished);
+
     saved->packed = chunk_writer_get_stats(packer);
     (void)close(volume.directory);
     return g_strdup(backup_writer_get_backup_name(writer));
@@ -563,6 +618,7 @@ static void unpack_tree(BackupStore *store, const char *name, const char *to)
     g_autoptr(ChunkReader) metadata = chunk_reader_new(backup->session, archive.metadata);
     g_autoptr(ChunkReader) payload = chunk_reader_new(backup->session, archive.payload);
     g_autoptr(ArchiveReader) reader = archive_reader_new(metadata, payload);
+
     g_assert_cmpint(g_mkdir(to, 0700), ==, 0);
     int directory = open(to, O_RDONLY | O_DIRECTORY);
     (void)archive_unpack(reader, &(ArchiveTarget){.directory = directory}, &error);
@@ -591,6 +647,7 @@ static void make_tree(const char *root)
     g_autofree char *hard = g_build_filename(root, "z-hard", NULL);
     g_autofree char *first = g_build_filename(root, "etc/small", NULL);
     g_autofree char *fifo = g_build_filename(root, "fifo", NULL);
+
     g_assert_cmpint(g_mkdir_with_parents(deep, 0750), ==, 0);
     put_file(root, "etc/small", 100, 1);
     put_file(root, "etc/a/empty", 0, 1);
@@ -600,6 +657,7 @@ static void make_tree(const char *root)
         g_autofree char *name = g_strdup_printf("etc/a/b/f%u", i);
         put_file(root, name, (size_t)1000 * i, i);
     }
+
     g_assert_cmpint(symlink("/nowhere", link), ==, 0);
     g_assert_cmpint(g_chmod(first, 04711), ==, 0);
     g_assert_cmpint(linkat(AT_FDCWD, first, AT_FDCWD, hard, 0), ==, 0);
@@ -642,19 +700,23 @@ static void test_empty_files(Fixture *fixture, gconstpointer data)
     g_autofree char *copy = g_build_filename(fixture->directory, "copy", NULL);
     BackupStore *store = fixture->store;
     Saved saved;
+
     g_assert_cmpint(g_mkdir(root, 0700), ==, 0);
     for (guint i = 0; i < 41; i++) {
         g_autofree char *name = g_strdup_printf("f%02u", i);
         put_file(root, name, i % 2 ? 1000 : 0, i);
     }
     g_autofree char *first = save_tree(store, root, NULL, &saved);
+
     put_file(root, "f10", 10, 1);
     g_autofree char *second = save_tree(store, root, first, &saved);
     g_assert_cmpuint(saved.stats.read, ==, 10);
+
     g_autoptr(BackupReader) reader = backup_reader_open(store, second, NULL, NULL);
     g_auto(Archive) archive = open_archive(reader);
     /* The head, the old chunk, the changed file, the old chunk again, the tail. */
     g_assert_cmpuint(archive.payload->count, ==, 5);
+
     unpack_tree(store, second, copy);
     g_autofree char *was = describe(root), *is = describe(copy);
     g_assert_cmpstr(was, ==, is);
@@ -667,28 +729,34 @@ static void test_lost_metadata(Fixture *fixture, gconstpointer data)
     g_autofree char *root = g_build_filename(fixture->directory, "tree", NULL);
     BackupStore *store = fixture->store;
     Saved saved;
+
     g_assert_cmpint(g_mkdir(root, 0700), ==, 0);
     put_file(root, "file", 10, 1);
     g_autofree char *name = save_tree(store, root, NULL, &saved);
+
     g_autoptr(BackupReader) backup = backup_reader_open(store, name, NULL, NULL);
     g_auto(Archive) archive = open_archive(backup);
     g_autoptr(ChunkReader) whole = chunk_reader_new(backup->session, archive.metadata);
     g_autoptr(ChunkReader) payload = chunk_reader_new(backup->session, archive.payload);
+
     g_autoptr(BackupWriter) writer = backup_writer_new(store, "ct/102", NULL, NULL);
     g_autofree guint8 *bytes = g_malloc(archive.metadata->size);
     g_assert_true(chunk_reader_read(whole, 0, bytes, archive.metadata->size, NULL));
+
     for (size_t cut = 1; cut + sizeof(GoodbyeRow) * 2 < archive.metadata->size; cut++) {
         g_autoptr(GError) error = NULL;
         g_autoptr(BackupIndex) index = backup_index_new_dynamic();
         BackupChunk chunk = {.length = cut, .data = bytes};
         ArchiveEvent event = ARCHIVE_ENTRY;
         const ArchiveEntry *entry;
+
         chunk_digest_compute(bytes, cut, &chunk.digest);
         g_assert_true(store->ops->put_chunk(writer->session, &chunk, &(ChunkPut){0}, NULL));
         (void)backup_index_append(index, cut);
         (void)backup_index_append(index, archive.metadata->size - cut);
         *backup_index_digest_at(index, 0) = chunk.digest;
         *backup_index_digest_at(index, 1) = (ChunkDigest){{1}};
+
         g_autoptr(ChunkReader) metadata = chunk_reader_new(backup->session, index);
         g_autoptr(ArchiveReader) reader = archive_reader_new(metadata, payload);
         while (event != ARCHIVE_END && archive_reader_next(reader, &event, &entry, &error))
@@ -707,6 +775,7 @@ static void test_holes(Fixture *fixture, gconstpointer data)
     const off_t size = (off_t)8 << 30, places[] = {5, 3 << 20, size / 2 + 4094};
     Saved first, second;
     struct stat status;
+
     g_assert_cmpint(g_mkdir(root, 0700), ==, 0);
     put_file(root, "zz", 100, 1);
     int file = open(path, O_WRONLY | O_CREAT, 0600);
@@ -714,20 +783,24 @@ static void test_holes(Fixture *fixture, gconstpointer data)
     for (size_t i = 0; i < G_N_ELEMENTS(places); i++)
         g_assert_cmpint(pwrite(file, "data", 4, places[i]), ==, 4);
     (void)close(file);
+
     g_autofree char *name = save_tree(fixture->store, root, NULL, &first);
     g_assert_cmpuint(first.packed.read, <, 32 << 20);
+
     g_autofree char *again = save_tree(fixture->store, root, name, &second);
     unpack_tree(fixture->store, again, copy);
     file = open(back, O_RDONLY);
     g_assert_cmpint(fstat(file, &status), ==, 0);
     g_assert_cmpint(status.st_size, ==, size);
     g_assert_cmpint(status.st_blocks, <, 32 << 10);
+
     for (size_t i = 0; i < G_N_ELEMENTS(places); i++) {
         char found[6];
         g_assert_cmpint(pread(file, found, sizeof found, places[i] - 1), ==, sizeof found);
         g_assert_cmpmem(found, sizeof found, "\0data", sizeof found);
     }
     (void)close(file);
+
     g_free(look("check", fixture, NULL, NULL));
 }
 
@@ -744,6 +817,7 @@ static void test_ids(void)
     static const char seen[] = ACL_ACCESS "\0\2\0\0\0"
                                           "\2\0\6\0\xe8\3\0\0"
                                           "\x08\0\4\0\x2c\0\0\0";
+
     gboolean whole = TRUE;
     guint32 id = 101000;
     g_autoptr(GBytes) node = g_bytes_new_static(acl, sizeof acl - 1);
@@ -751,6 +825,7 @@ static void test_ids(void)
     g_assert_false(whole);
     g_assert_cmpmem(g_bytes_get_data(inside, NULL), g_bytes_get_size(inside), seen,
                     sizeof seen - 1);
+
     g_assert_false(archive_idmap_translate(&ids, ARCHIVE_TO_INSIDE, FALSE, &id));
     id = 33;
     g_assert_true(archive_idmap_translate(&ids, ARCHIVE_TO_NODE, TRUE, &id));
@@ -764,6 +839,7 @@ static void test_deep_tree(Fixture *fixture, gconstpointer data)
     g_autofree char *copy = g_build_filename(fixture->directory, "deep-copy", NULL);
     BackupStore *store = fixture->store;
     Saved saved;
+
     g_assert_cmpint(g_mkdir(root, 0700), ==, 0);
     int directory = open(root, O_RDONLY | O_DIRECTORY), inner;
     for (int i = 0; i < ARCHIVE_DEPTH_MAX + 5; i++, directory = inner) {
@@ -772,8 +848,10 @@ static void test_deep_tree(Fixture *fixture, gconstpointer data)
         (void)close(directory);
     }
     (void)close(directory);
+
     g_autofree char *name = save_tree(store, root, NULL, &saved);
     g_assert_cmpuint(saved.omitted, ==, 1);
+
     unpack_tree(store, name, copy);
     int depth = 0;
     for (directory = open(copy, O_RDONLY | O_DIRECTORY); directory >= 0; directory = inner) {
@@ -798,6 +876,7 @@ int main(int argc, char **argv)
     /* Others may keep the disk busy, and a backup waits until all of it is written. */
     if (g_file_test("/dev/shm", G_FILE_TEST_IS_DIR))
         (void)g_setenv("TMPDIR", "/dev/shm", TRUE);
+
     g_test_add_func("/backup/blob", test_blob);
     g_test_add_func("/backup/index", test_index);
     g_test_add_func("/backup/names", test_names);

@@ -25,15 +25,18 @@ static void test_values(void)
     char text[CHUNK_DIGEST_TEXT];
     ChunkDigest digest;
     size_t size;
+
     g_autoptr(BackupKey) key = counting_key();
     g_autoptr(BackupKey) other = backup_key_new(NULL);
     g_assert_cmpstr(key->fingerprint, ==,
                     "0e:ab:d4:46:0b:6e:b9:ca:34:50:23:de:e2:b7:78:c7:"
                     "90:e5:4a:16:83:b9:65:9c:0a:57:ae:19:90:90:15:9b");
+
     backup_key_hash_chunk(key, "abc", 3, &digest);
     chunk_digest_to_hex(&digest, text);
     g_assert_cmpstr(text, ==,
                     "ae52f0812a2f1ac3f368d9295cf6419bdff5fe1fe197e48052dd2f7e6d00a6fd");
+
     for (size_t i = 0; i < sizeof blob; i++)
         blob[i] = (guint8)(g_ascii_xdigit_value(hex[2 * i]) * 16 +
                            g_ascii_xdigit_value(hex[2 * i + 1]));
@@ -41,6 +44,7 @@ static void test_values(void)
     g_assert_cmpmem(data, size, "abc", 3);
     g_assert_false(blob_decode(other, blob, sizeof blob, data, sizeof data, &size, NULL));
     g_assert_false(blob_read(blob, sizeof blob, data, sizeof data, &size, NULL));
+
     for (size_t i = 0; i < sizeof blob; i++) {
         g_assert_false(blob_decode(key, blob, i, data, sizeof data, &size, NULL));
         blob[i] ^= 1;
@@ -65,10 +69,12 @@ static void test_signature(void)
     g_assert_true(
         EVP_PBE_scrypt("test", 4, NULL, 0, 65536, 8, 1, 1 << 27, bytes, sizeof bytes));
     g_autoptr(BackupKey) key = backup_key_new(bytes);
+
     g_autoptr(json_t) manifest = json_pack(
         "{s:s,s:s,s:i,s:[o,o],s:{s:s},s:n}", "backup-type", "host", "backup-id", "elsa",
         "backup-time", 1593179765, "files", file_json("test1.img.fidx", "encrypt", "01"),
         file_json("abc.blob", "none", "02"), "unprotected", "note", "any", "signature");
+
     backup_key_sign(key, manifest, signature);
     g_assert_cmpstr(signature, ==,
                     "d7b446fb7db081662081d4b40fedd858a1d6307a5aff4ecff7d5bf4fd35679e9");
@@ -116,6 +122,7 @@ static void assert_forged(BackupStore *store, const char *name, const json_t *ma
     g_autofree char *path = g_build_filename(store->label, name, BACKUP_MANIFEST, NULL);
     g_assert_true(g_file_set_contents(path, g_bytes_get_data(blob, NULL),
                                       (gssize)g_bytes_get_size(blob), NULL));
+
     g_assert_null(backup_reader_open(store, name, NULL, &error));
     g_assert_nonnull(strstr(error->message, "signature"));
 }

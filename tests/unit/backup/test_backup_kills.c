@@ -52,6 +52,7 @@ static void save(const Worker *worker, const char *group)
     g_autoptr(BackupStore) store = open_store(worker);
     g_autoptr(BackupWriter) writer = backup_writer_new(store, group, NULL, NULL);
     g_assert_nonnull(writer);
+
     g_autoptr(ChunkWriter) packer = chunk_writer_new(writer->session, 2);
     g_autoptr(BackupIndex) index = backup_index_new_dynamic();
     for (guint i = 0; i < CHUNKS; i++) {
@@ -60,9 +61,11 @@ static void save(const Worker *worker, const char *group)
         memset(buffer, g_rand_int_range(worker->random, 0, 40), LENGTH);
         chunk_writer_append_chunk(packer, index, buffer, LENGTH, FALSE);
     }
+
     g_assert_true(chunk_writer_flush(packer, NULL));
     g_assert_true(backup_writer_add_index(writer, "root.ppxar.didx", index, NULL));
     g_assert_true(backup_writer_finish(writer, NULL, NULL));
+
     tell(worker, '+', backup_writer_get_backup_name(writer));
 }
 
@@ -81,6 +84,7 @@ static void prune_group(const Worker *worker, BackupStore *store, const char *gr
     g_autoptr(GPtrArray) all = backup_list(store, group, NULL);
     g_autofree const char **reason = g_new0(const char *, all->len + 1);
     prune_select_kept(&(PruneKeep){.last = KEPT}, all, reason);
+
     for (guint i = 0; i < all->len; i++) {
         const Backup *backup = all->pdata[i];
         if (reason[i])
@@ -114,6 +118,7 @@ static pid_t start(void (*act)(const Worker *worker), const char *path, int told
     g_assert_cmpint(process, >=, 0);
     if (process)
         return process;
+
     const Worker worker = {path, g_rand_new_with_seed(seed), told};
     for (int i = 0; i < ACTS; i++)
         act(&worker);
@@ -128,9 +133,11 @@ static void run_round(const char *path, int told, GRand *random)
     pid_t processes[WORKERS];
     for (int i = 0; i < WORKERS; i++)
         processes[i] = start(acts[i], path, told, g_rand_int(random));
+
     int victim = g_rand_int_range(random, 0, WORKERS);
     g_usleep((gulong)g_rand_int_range(random, 0, MOMENT_US));
     (void)kill(processes[victim], SIGKILL);
+
     for (int i = 0; i < WORKERS; i++) {
         int status;
         g_assert_cmpint(waitpid(processes[i], &status, 0), ==, processes[i]);
@@ -144,6 +151,7 @@ static void take_told(int told, GHashTable *good)
     char piece[65536];
     ssize_t got = read(told, piece, sizeof piece - 1);
     piece[MAX(got, 0)] = '\0';
+
     g_auto(GStrv) lines = g_strsplit(piece, "\n", 0);
     for (char **line = lines; *line; line++) {
         if (**line == '+')
@@ -163,6 +171,7 @@ static void check(const char *path, GHashTable *good)
     g_assert_true(g_spawn_sync(NULL, (char **)(gintptr)words, NULL, G_SPAWN_SEARCH_PATH, NULL,
                                NULL, &output, NULL, &status, NULL));
     g_assert_cmpint(status, ==, 0);
+
     GHashTableIter iterator;
     gpointer name;
     g_hash_table_iter_init(&iterator, good);
@@ -187,6 +196,7 @@ static void test_kills(void)
     g_assert_true(g_unix_open_pipe(told, FD_CLOEXEC, NULL));
     g_assert_true(g_unix_set_fd_nonblocking(told[0], TRUE, NULL));
     backup_store_close(datastore_open(path, TRUE, NULL));
+
     guint kills = number_of("KILLS", KILLS);
     for (guint i = 1; i <= kills; i++) {
         run_round(path, told[1], random);
@@ -195,6 +205,7 @@ static void test_kills(void)
             check(path, good);
     }
     g_assert_cmpuint(g_hash_table_size(good), >, 0);
+
     g_rand_free(random);
     const char *words[] = {"rm", "-rf", path, NULL};
     g_assert_true(g_spawn_sync(NULL, (char **)(gintptr)words, NULL, G_SPAWN_SEARCH_PATH, NULL,

@@ -24,6 +24,7 @@ static void test_lengths(void)
         g_test_skip("this processor has no AVX2");
         return;
     }
+
     g_autoptr(BackupKey) key = backup_key_new(NULL);
     const BackupKey *keys[] = {NULL, key};
     for (size_t length = 0; length < 300; length++) {
@@ -32,6 +33,7 @@ static void test_lengths(void)
         fill(data, 1 + SHA256_LANES * length);
         for (size_t lane = 0; lane < SHA256_LANES; lane++)
             chunks[lane] = data + 1 + lane * length;
+
         for (size_t k = 0; k < G_N_ELEMENTS(keys); k++) {
             ChunkDigest together[SHA256_LANES], alone;
             backup_key_hash_chunks_multibuffer(keys[k], chunks, length, together);
@@ -51,6 +53,7 @@ static void test_without_avx512(void)
             test_lengths();
         return;
     }
+
     g_setenv("GLIBC_TUNABLES", "glibc.cpu.hwcaps=-AVX512F", TRUE);
     g_test_trap_subprocess(NULL, 0, 0);
     g_test_trap_assert_passed();
@@ -64,10 +67,12 @@ static void test_packer(void)
     g_autoptr(BackupStore) store = datastore_open(directory, TRUE, NULL);
     g_autoptr(BackupWriter) writer = backup_writer_new(store, "vm/100", NULL, &error);
     g_assert_no_error(error);
+
     g_autoptr(BackupIndex) index = backup_index_new_fixed(
         (guint64)(2 * SHA256_LANES + 3) * CHUNK_SIZE_SMALL + 5, CHUNK_SIZE_SMALL);
     g_autofree ChunkDigest *expected = g_new(ChunkDigest, index->count);
     g_autoptr(ChunkWriter) packer = chunk_writer_new(writer->session, 1);
+
     for (guint i = 0; i < index->count; i++) {
         const size_t length = backup_index_chunk_length(index, i);
         guint8 *buffer = chunk_writer_acquire_buffer(packer, NULL);
@@ -78,12 +83,14 @@ static void test_packer(void)
     }
     g_assert_true(chunk_writer_flush(packer, NULL));
     g_assert_cmpuint(chunk_writer_get_stats(packer).new_bytes, ==, index->size);
+
     g_autofree guint8 *back = g_malloc(CHUNK_SIZE_SMALL);
     for (guint i = 0; i < index->count; i++) {
         g_assert_true(chunk_digest_equal(backup_index_digest_at(index, i), &expected[i]));
         g_assert_true(backup_chunk_read(writer->session, &expected[i], back,
                                         backup_index_chunk_length(index, i), NULL));
     }
+
     g_clear_pointer(&packer, chunk_writer_free);
     g_clear_pointer(&writer, backup_writer_free);
     g_assert_true(dir_tree_remove(directory, NULL));
