@@ -44,6 +44,7 @@ static void test_fstab(void)
         {"/dev/sdb /a xfs defaults # data", "/dev/sdb|/a|xfs|defaults;"},
         {"1 2 3\n/dev/sdb none swap", "1|2|3|;/dev/sdb|none|swap|;"},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(GPtrArray) entries = mounts_parse_fstab(cases[i][0]);
         g_autoptr(GString) found = g_string_new(NULL);

@@ -31,10 +31,12 @@ static void test_sustained(void)
     RateLimiter *table = rate_limiter_new();
     gint64 wait;
     guint taken = 0;
+
     for (gint64 now = 0; now < 100 * SECOND; now += SECOND / 1000)
         taken += rate_limiter_consume_token(table, 1, &limit, now, &wait) ? 1 : 0;
     g_assert_cmpuint(taken, >=, 1000);
     g_assert_cmpuint(taken, <=, 1005);
+
     rate_limiter_free(table);
 }
 
@@ -44,14 +46,17 @@ static void test_wait(void)
     RateLimiter *table = rate_limiter_new();
     gint64 now = 7 * SECOND, wait = 0, again = 0;
     (void)take_all(table, 1, now);
+
     for (int i = 0; i < 20; i++) {
         g_assert_false(rate_limiter_consume_token(table, 1, &limit, now, &wait));
         g_assert_cmpint(wait, >, 0);
         g_assert_cmpint(wait, <=, SECOND / 10 + 1);
         g_assert_false(rate_limiter_consume_token(table, 1, &limit, now + wait / 2, &again));
+
         now += wait;
         g_assert_true(rate_limiter_consume_token(table, 1, &limit, now, &wait));
     }
+
     rate_limiter_free(table);
 }
 
@@ -84,11 +89,13 @@ static void test_other_limit(void)
     static const RateLimit lower = {.rate = 1, .burst = 2};
     RateLimiter *table = rate_limiter_new();
     gint64 wait;
+
     g_assert_true(rate_limiter_consume_token(table, 1, &limit, 0, &wait));
     g_assert_true(rate_limiter_consume_token(table, 1, &lower, 0, &wait));
     g_assert_true(rate_limiter_consume_token(table, 1, &lower, 0, &wait));
     g_assert_false(rate_limiter_consume_token(table, 1, &lower, 0, &wait));
     g_assert_cmpint(wait, ==, SECOND);
+
     rate_limiter_free(table);
 }
 

@@ -41,6 +41,7 @@ static void test_cancel(void)
     const Job job = {&events, &polls_left, NULL};
     g_autoptr(GError) error = NULL;
     Waiter waiter = waiter_with_retry_timeout(&job, G_MAXINT64, G_TIME_SPAN_HOUR);
+
     g_assert_false(wait_before_retry(&waiter));
     wait_set_timeout_or_cancel_error(&waiter, &error, "late");
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_CANCELLED);

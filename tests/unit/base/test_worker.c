@@ -47,6 +47,7 @@ static void note(gpointer result, const GError *error, gpointer user)
 {
     Seen *seen = user;
     g_assert_true(g_thread_self() == main_thread);
+
     seen->answers++;
     seen->results += result != NULL;
     if (error && error->code == WIRE_ERROR_TIMEOUT)
@@ -86,6 +87,7 @@ static void test_result_and_error(void)
 {
     WorkerPool *pool = worker_pool_new();
     Seen good = {0}, bad = {0};
+
     submit(pool, "a", 10000, answer_at_once, NULL, &good);
     submit(pool, "a", 10000, fail, NULL, &bad);
     run_until(&good.answers, 1);
@@ -93,6 +95,7 @@ static void test_result_and_error(void)
     g_assert_cmpint(good.results, ==, 1);
     g_assert_cmpint(bad.results, ==, 0);
     g_assert_cmpint(bad.timeouts, ==, 0);
+
     worker_pool_free(pool);
 }
 
@@ -134,12 +137,15 @@ static void test_waiting_jobs_keep_their_deadline(void)
     Seen running = {0}, waiting = {0};
     for (int i = 0; i < WORKER_PER_KEY; i++)
         submit(pool, "k", 30000, wait_at_gate, &gate, &running);
+
     submit(pool, "k", 20, answer_at_once, NULL, &waiting);
     run_until(&waiting.answers, 1);
     g_assert_cmpint(waiting.timeouts, ==, 1);
+
     open_gate(&gate);
     run_until(&running.answers, WORKER_PER_KEY);
     g_assert_cmpint(running.results, ==, WORKER_PER_KEY);
+
     worker_pool_free(pool);
 }
 
@@ -150,13 +156,16 @@ static void test_pool_gone_before_its_job(void)
     WorkerPool *pool = worker_pool_new();
     for (int i = 0; i < WORKER_PER_KEY + 1; i++)
         submit(pool, "k", 30000, wait_at_gate, &gate, &seen);
+
     worker_pool_free(pool);
     open_gate(&gate);
+
     Seen probe = {0};
     WorkerPool *next = worker_pool_new();
     submit(next, "k", 30000, answer_at_once, NULL, &probe);
     run_until(&probe.answers, 1);
     g_assert_cmpint(seen.answers, ==, 0);
+
     worker_pool_free(next);
 }
 
@@ -167,6 +176,7 @@ static void test_answers_in_the_loop(void)
     WorkerPool *pool = worker_pool_new();
     Seen seen = {0};
     gint ran = 0;
+
     for (int i = 0; i < JOBS; i++) {
         g_autofree char *key = g_strdup_printf("k%d", i);
         submit(pool, key, 30000, count_run, &ran, &seen);
@@ -174,8 +184,10 @@ static void test_answers_in_the_loop(void)
     while (g_atomic_int_get(&ran) < JOBS)
         g_thread_yield();
     g_assert_cmpint(seen.answers, ==, 0);
+
     run_until(&seen.answers, JOBS);
     g_assert_cmpint(seen.results, ==, JOBS);
+
     worker_pool_free(pool);
 }
 
@@ -183,6 +195,7 @@ int main(int argc, char **argv)
 {
     g_test_init(&argc, &argv, NULL);
     main_thread = g_thread_self();
+
     g_test_add_func("/worker/result-and-error", test_result_and_error);
     g_test_add_func("/worker/hung", test_hung_thing_costs_nobody_else);
     g_test_add_func("/worker/waiting", test_waiting_jobs_keep_their_deadline);
