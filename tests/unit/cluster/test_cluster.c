@@ -29,12 +29,14 @@ static MembershipNode *add_node(MembershipView *view, guint id, gboolean member)
     node->votes = 1;
     node->member = member;
     node->config_version = member ? 1 : 0;
+
     node->links = g_array_new(FALSE, TRUE, sizeof(MembershipLink));
     for (guint i = 0; i < 2 && id != 1; i++) {
         MembershipLink link = {.link = i, .enabled = TRUE, .connected = member};
         g_snprintf(link.address, sizeof link.address, "10.%u.0.%u", i, id);
         g_array_append_val(node->links, link);
     }
+
     g_ptr_array_add(view->nodes, node);
     return node;
 }
@@ -51,6 +53,7 @@ static MembershipView *view_of(guint nodes, guint members)
     view->quorum = nodes / 2 + 1;
     view->quorate = members >= view->quorum;
     view->config_version = 1;
+
     for (guint i = 1; i <= nodes; i++)
         add_node(view, i, i <= members);
     return view;
@@ -65,6 +68,7 @@ static CorosyncText *conf_of(guint nodes)
         CorosyncNode node = {.id = i, .name = name, .votes = 1, .addresses = {address}};
         g_assert_true(corosync_conf_add_node(conf, &node, NULL));
     }
+
     corosync_conf_set_store_id(conf, 4711);
     return conf;
 }
@@ -102,12 +106,15 @@ static void test_lost(void)
     g_autoptr(MembershipView) one = view_of(3, 1);
     ClusterFacts facts = {.node = "n1", .state = MEMBERSHIP_UP, .view = two, .conf = conf};
     check_keys(&facts, "cluster/node/n3");
+
     facts.view = one;
     check_keys(&facts, "cluster/quorum,cluster/node/n2,cluster/node/n3");
+
     g_autoptr(GPtrArray) problems = cluster_find_problems(&facts);
     const ClusterProblem *quorum = problems->pdata[0];
     g_assert_cmpint(quorum->severity, ==, EVENT_ERROR);
     g_assert_nonnull(strstr(quorum->text, "gantry cluster expected 1 --confirm n2,n3"));
+
     const ClusterProblem *node = problems->pdata[1];
     g_assert_nonnull(strstr(node->text, "reached at 10.0.0.2?"));
     g_assert_nonnull(strstr(node->text, "has quorum again, 'gantry guest recover n2'"));
@@ -134,13 +141,16 @@ static void check_recalled(Local *local, const ClusterFacts *facts, gboolean cor
         g_assert_true(cluster_lost_nodes_update(lost, facts));
         g_assert_cmpint(cluster_lost_node_since(lost, "n3"), >, 1000);
     }
+
     WAIT_FOR(recalled == 1);
     g_assert_cmpint(cluster_lost_node_since(lost, "n3"), ==, 1000);
+
     /* The other was back when corosync spoke. */
     (void)cluster_lost_nodes_update(lost, facts);
     g_assert_cmpint(cluster_lost_node_since(lost, "n2"), ==, 0);
     g_assert_cmpint(cluster_lost_node_since(lost, "n3"), ==, 1000);
     g_assert_cmpuint(g_hash_table_size(cluster_lost_nodes(lost)), ==, 1);
+
     cluster_lost_nodes_free(lost);
 }
 
@@ -153,14 +163,17 @@ static void test_since(void)
     g_autoptr(MembershipView) all = view_of(3, 3);
     ClusterFacts without = facts_of(two, conf), with = facts_of(all, conf);
     Local *local = local_database_open(path, NULL, NULL);
+
     for (guint i = 0; i < 2; i++) {
         local_db_save_lost_nodes(local, json_pack("{s:i,s:i}", "n2", 500, "n3", 1000));
         check_recalled(local, &without, i == 1);
     }
+
     ClusterLostNodes *lost = cluster_lost_nodes_new(local, on_recalled, &(guint){0});
     (void)cluster_lost_nodes_update(lost, &with);
     g_assert_cmpint(cluster_lost_node_since(lost, "n3"), ==, 0);
     cluster_lost_nodes_free(lost);
+
     g_assert_true(local_database_close(local));
     (void)g_unlink(path);
     g_assert_cmpint(g_rmdir(directory), ==, 0);
@@ -177,8 +190,10 @@ static void test_store_fails(void)
                           .store.state = STORE_FAILING,
                           .store_error = "store.db can't be written: free some space"};
     check_keys(&facts, "");
+
     facts.store_stable = TRUE;
     check_keys(&facts, "cluster/store");
+
     g_autoptr(GPtrArray) problems = cluster_find_problems(&facts);
     const ClusterProblem *problem = problems->pdata[0];
     g_assert_nonnull(strstr(problem->text, "n1 cannot save changes"));
@@ -190,8 +205,10 @@ static void test_engine(void)
     g_autoptr(CorosyncText) conf = conf_of(1);
     ClusterFacts facts = {.node = "n1", .state = MEMBERSHIP_ABSENT, .conf = conf};
     check_keys(&facts, "cluster/corosync");
+
     facts.state = MEMBERSHIP_SILENT;
     check_keys(&facts, "cluster/corosync");
+
     facts = (ClusterFacts){.node = "n1", .conf_error = "corosync.conf:3: wrong"};
     check_keys(&facts, "cluster/conf");
 }
@@ -208,10 +225,13 @@ static void test_standing(void)
                           .conf = conf,
                           .peer_verdict = &verdict};
     check_keys(&facts, "cluster/quorum,cluster/node/n2,cluster/node/n3");
+
     verdict.version = 2;
     check_keys(&facts, "cluster/standing");
+
     verdict.removed = TRUE;
     check_keys(&facts, "cluster/standing");
+
     g_autoptr(GPtrArray) problems = cluster_find_problems(&facts);
     const char *text = ((const ClusterProblem *)problems->pdata[0])->text;
     g_assert_nonnull(strstr(text, "gantry -H n2 cluster join n1"));
@@ -224,17 +244,22 @@ static void test_details(void)
     g_autoptr(MembershipView) view = view_of(2, 2);
     ClusterFacts facts = {.node = "n1", .state = MEMBERSHIP_UP, .view = view, .conf = conf};
     MembershipNode *second = view->nodes->pdata[1];
+
     g_array_index(second->links, MembershipLink, 1).connected = FALSE;
     check_keys(&facts, "cluster/link/n2/1");
+
     g_array_index(second->links, MembershipLink, 0).connected = FALSE;
     check_keys(&facts, ""); /* then it is about to be lost, which is said then */
+
     g_array_index(second->links, MembershipLink, 0).connected = TRUE;
     g_array_index(second->links, MembershipLink, 1).connected = TRUE;
     second->config_version = 2;
     check_keys(&facts, "cluster/version/n2");
+
     second->config_version = 1;
     corosync_conf_set_version(conf, 2);
     check_keys(&facts, "cluster/loaded");
+
     corosync_conf_set_version(conf, 1);
     corosync_text_set_key(conf, "quorum", 0, "two_node", "1");
     corosync_text_set_key(conf, "totem", 0, "crypto_cipher", "none");
@@ -252,10 +277,13 @@ static void test_clock(void)
         .node = "n1", .state = MEMBERSHIP_UP, .view = view, .conf = conf, .clocks = clocks};
     g_hash_table_insert(clocks, GUINT_TO_POINTER(2), &sample);
     check_keys(&facts, ""); /* not measured yet */
+
     sample = (ClusterClockSample){.sampled_at = 1, .offset = 1500000, .uncertainty = 600000};
     check_keys(&facts, "");
+
     sample.uncertainty = 100000;
     check_keys(&facts, "cluster/clock/n2");
+
     sample.offset = -1500000;
     g_autoptr(GPtrArray) problems = cluster_find_problems(&facts);
     g_assert_nonnull(strstr(((const ClusterProblem *)problems->pdata[0])->text,
@@ -281,16 +309,22 @@ static void test_device(void)
     ClusterFacts facts = {.node = "n1", .state = MEMBERSHIP_UP, .view = view, .conf = conf};
     MembershipNode *own = view->nodes->pdata[0];
     check_device(&facts, NULL);
+
     g_assert_true(corosync_quorum_device_add(conf, "10.0.0.9", "ffsplit", NULL));
     check_device(&facts, "corosync-qdevice does not run on n1");
+
     facts.qdevice_error = "no such program";
     check_device(&facts, "no such program; start it");
+
     own->qdevice_alive = TRUE;
     check_device(&facts, "10.0.0.9 gives no vote on n1:");
+
     facts.qdevice_report = report;
     check_device(&facts, "state: Connect failed");
+
     json_object_set_new(report, "state", json_string("Connected"));
     check_device(&facts, "has not decided yet");
+
     own->qdevice_votes = TRUE;
     check_device(&facts, NULL);
 }
@@ -320,6 +354,7 @@ static void test_addresses(void)
 {
     g_autoptr(GPtrArray) links = g_ptr_array_new_with_free_func((GDestroyNotify)net_link_free);
     check_chosen(links, 2, "");
+
     add_link(links, "lo", NET_LINK_LOOPBACK, NET_LINK_UP, NULL, "127.0.0.1/8 ::1/128");
     add_link(links, "eth0", NET_LINK_PHYSICAL, NET_LINK_UP, "vmbr0", "");
     add_link(links, "eth1", NET_LINK_PHYSICAL, NET_LINK_UP, NULL,
@@ -328,10 +363,12 @@ static void test_addresses(void)
     add_link(links, "vmbr0", NET_LINK_BRIDGE, NET_LINK_UP, NULL, "fe80::1/64 192.0.2.5/24");
     add_link(links, "virbr0", NET_LINK_BRIDGE, NET_LINK_UP, NULL, "192.168.122.1/24");
     add_link(links, "vnet0", NET_LINK_TAP, NET_LINK_UP, NULL, "10.9.0.1/24");
+
     check_chosen(links, 2, "192.0.2.5 10.1.0.5");
     check_chosen(links, 1, "192.0.2.5");
     g_assert_true(cluster_addresses_contain(links, "10.2.0.5"));
     g_assert_false(cluster_addresses_contain(links, "10.2.0.50"));
+
     g_autoptr(GPtrArray) six = g_ptr_array_new_with_free_func((GDestroyNotify)net_link_free);
     add_link(six, "eth0", NET_LINK_PHYSICAL, NET_LINK_UP, NULL, "fe80::5/64 2001:db8::5/64");
     check_chosen(six, 2, "2001:db8::5");
@@ -369,6 +406,7 @@ static void test_unreachable_addresses(void)
         {"10.8.0.1", NULL},
         {"localhosting.example.org", NULL},
     };
+
     g_autoptr(GPtrArray) links = g_ptr_array_new_with_free_func((GDestroyNotify)net_link_free);
     add_link(links, "lo", NET_LINK_LOOPBACK, NET_LINK_UP, NULL, "127.0.0.1/8 10.255.0.1/32");
     add_link(links, "nat", NET_LINK_BRIDGE, NET_LINK_UP, NULL, "10.5.0.1/24");
@@ -384,6 +422,7 @@ static void test_unreachable_addresses(void)
     add_link(links, "eth2", NET_LINK_PHYSICAL, NET_LINK_NO_CARRIER, NULL, "10.8.0.1/24");
     add_link(links, "eth3", NET_LINK_PHYSICAL, NET_LINK_DOWN, NULL, "10.6.0.1/24");
     add_link(links, "tailscale0", NET_LINK_TAP, NET_LINK_UP, NULL, "100.64.0.1/32");
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(GError) error = NULL;
         gboolean ok =
@@ -391,6 +430,7 @@ static void test_unreachable_addresses(void)
         if (cases[i].reason ? ok || !strstr(error->message, cases[i].reason) : !ok)
             g_error("%s: %s", cases[i].address, ok ? "accepted" : error->message);
     }
+
     check_chosen(links, 2, "192.0.2.5 10.7.0.1");
 }
 
@@ -401,18 +441,21 @@ static void test_place(void)
     const char *const second[] = {"10.0.1.1", "10.0.1.2"}, *const one[] = {"10.0.1.3", NULL},
                       *const two[] = {"10.0.1.4", "10.0.2.4"};
     g_autoptr(GError) error = NULL;
+
     g_assert_true(corosync_conf_set_link(conf, 1, second, NULL));
     corosync_conf_remove_link(conf, 0);
     g_assert_true(corosync_conf_check(conf, &error));
     g_assert_no_error(error);
     g_assert_cmpuint(corosync_conf_nth_link(conf, 0), ==, 1);
     g_assert_cmpuint(corosync_conf_nth_link(conf, 1), ==, COROSYNC_LINKS_MAX);
+
     g_assert_true(cluster_task_add_node_to_conf(conf, "n3", one, &error));
     g_assert_no_error(error);
     g_autoptr(CorosyncNode) node = corosync_conf_find_node(conf, "n3");
     g_assert_cmpuint(node->id, ==, 3);
     g_assert_null(node->addresses[0]);
     g_assert_cmpstr(node->addresses[1], ==, "10.0.1.3");
+
     g_assert_false(cluster_task_add_node_to_conf(conf, "n4", two, &error));
     g_assert_nonnull(strstr(error->message, "one link only"));
 }

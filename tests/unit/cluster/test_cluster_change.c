@@ -18,6 +18,7 @@ static void test_messages(void)
                                .text = (char *)"totem {\n}\n",
                                .version = G_MAXINT64,
                                .without = 3};
+
         char *line = corosync_conf_message_serialize(&message);
         g_autoptr(ConfMessage) back = corosync_conf_message_parse(line, strlen(line), NULL);
         g_assert_nonnull(back);
@@ -50,6 +51,7 @@ static void test_messages_refused(void)
         "\"version\":1,\"without\":0}",
         long_name,
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(wrong); i++) {
         g_autoptr(GError) error = NULL;
         g_assert_null(corosync_conf_message_parse(wrong[i], strlen(wrong[i]), &error));
@@ -98,6 +100,7 @@ static void tear_down(Fixture *f, gconstpointer data)
         (void)corosync_file_remove(f->directory, names[i], NULL);
     close(f->directory);
     g_assert_cmpint(g_rmdir(f->path), ==, 0);
+
     g_free(f->path);
     g_free(f->base);
     g_free(f->next);
@@ -118,8 +121,10 @@ static void test_kept(Fixture *f, gconstpointer data)
 {
     g_assert_true(corosync_conf_stage_change(f->directory, "n1", f->next, f->hash, NULL));
     check_disk(f, f->base, TRUE, FALSE);
+
     g_assert_true(corosync_conf_activate_staged_file(f->directory, NULL));
     check_disk(f, f->next, FALSE, TRUE);
+
     g_assert_true(corosync_conf_remove_leftover_files(f->directory, NULL));
     check_disk(f, f->next, FALSE, FALSE);
     g_assert_true(corosync_conf_remove_leftover_files(f->directory, NULL)); /* again */
@@ -142,9 +147,11 @@ static void test_undone_late(Fixture *f, gconstpointer data)
     g_autofree char *expected = text_of("lab", 6, "n1");
     g_assert_true(corosync_conf_stage_change(f->directory, "n1", f->next, f->hash, NULL));
     g_assert_true(corosync_conf_activate_staged_file(f->directory, NULL));
+
     g_assert_true(corosync_conf_undo_change(f->directory, 6, &undone, NULL));
     g_assert_true(undone);
     check_disk(f, expected, FALSE, FALSE);
+
     g_assert_true(corosync_conf_undo_change(f->directory, 6, &undone, NULL)); /* again */
     g_assert_false(undone);
     check_disk(f, expected, FALSE, FALSE);
@@ -167,10 +174,12 @@ static void test_refused(Fixture *f, gconstpointer data)
     refuse(f, WIRE_ERROR_CONFLICT, "n2", f->next, f->hash);
     refuse(f, WIRE_ERROR_CONFIG, "n1", "totem {\n}\n", f->hash);
     refuse(f, WIRE_ERROR_CONFIG, "n1", "totem {", f->hash);
+
     g_autoptr(GError) error = NULL;
     g_assert_false(
         corosync_conf_activate_staged_file(f->directory, &error)); /* nothing was prepared */
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_NOT_FOUND);
+
     g_assert_true(corosync_file_remove(f->directory, COROSYNC_CONF_OLD, NULL));
     check_disk(f, f->base, FALSE, FALSE);
 }
@@ -189,12 +198,15 @@ static void test_adopted(Fixture *f, gconstpointer data)
     g_autoptr(GError) error = NULL;
     g_autofree char *same = text_of("lab", 4, "n1");
     g_autofree char *far = text_of("lab", 9, "n1");
+
     g_assert_false(corosync_conf_install_newer(f->directory, "n1", same, &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_STATE);
     g_clear_error(&error);
+
     g_assert_false(corosync_conf_install_newer(f->directory, "n2", far, &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_CONFLICT);
     check_disk(f, f->base, FALSE, FALSE);
+
     /* In the middle of a change that this node missed the end of. */
     g_assert_true(corosync_conf_stage_change(f->directory, "n1", f->next, f->hash, NULL));
     g_assert_true(corosync_conf_activate_staged_file(f->directory, NULL));

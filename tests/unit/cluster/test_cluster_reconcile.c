@@ -40,9 +40,11 @@ static void test_join(void)
     g_autoptr(GPtrArray) nodes = make_nodes((const guint[]){1, 2, 3}, 3);
     ClusterCandidate there[] = {{1, 11, TRUE}, {2, 22, FALSE}};
     g_assert_cmpuint(settle(&members, nodes, there, 1), ==, 0);
+
     g_assert_cmpuint(settle(&members, nodes, there, 2), ==, 1);
     g_assert_cmpuint(consensus_members_vote_weight(&members, 2, 22), ==, 0);
     g_assert_nonnull(consensus_members_find(&members, 2));
+
     there[1].working = TRUE;
     g_assert_cmpuint(settle(&members, nodes, there, 2), ==, 1);
     g_assert_cmpuint(consensus_members_vote_weight(&members, 2, 22), ==, 1);
@@ -55,9 +57,11 @@ static void test_votes(void)
     ConsensusMembers members = founder();
     g_autoptr(GPtrArray) nodes = make_nodes((const guint[]){1, 2}, 2);
     const ClusterCandidate there[] = {{1, 11, TRUE}, {2, 22, TRUE}};
+
     ((CorosyncNode *)nodes->pdata[1])->votes = 3;
     g_assert_cmpuint(settle(&members, nodes, there, 2), ==, 4);
     g_assert_cmpuint(consensus_members_vote_weight(&members, 2, 22), ==, 3);
+
     ((CorosyncNode *)nodes->pdata[1])->votes = 1;
     g_assert_cmpuint(settle(&members, nodes, there, 2), ==, 2);
     g_assert_cmpuint(consensus_members_vote_weight(&members, 2, 22), ==, 1);
@@ -70,11 +74,14 @@ static void test_gone(void)
     g_autoptr(GPtrArray) one = make_nodes((const guint[]){1}, 1);
     const ClusterCandidate there[] = {{1, 11, TRUE}, {2, 22, TRUE}};
     (void)settle(&members, both, there, 2);
+
     /* Being off is no reason. */
     g_assert_cmpuint(settle(&members, both, there, 1), ==, 0);
+
     g_assert_cmpuint(settle(&members, one, there, 1), ==, 1);
     g_assert_cmpuint(consensus_members_vote_weight(&members, 2, 22), ==, 0);
     g_assert_cmpuint(settle(&members, one, there, 2), ==, 0);
+
     /* Let in again, as the same. */
     g_assert_cmpuint(settle(&members, both, there, 2), ==, 2);
     g_assert_cmpuint(consensus_members_vote_weight(&members, 2, 22), ==, 1);
@@ -87,10 +94,12 @@ static void test_reborn(void)
     g_autoptr(GPtrArray) nodes = make_nodes((const guint[]){1, 2}, 2);
     ClusterCandidate there[] = {{1, 11, TRUE}, {2, 22, TRUE}};
     (void)settle(&members, nodes, there, 2);
+
     there[1] = (ClusterCandidate){2, 23, FALSE};
     g_assert_cmpuint(settle(&members, nodes, there, 2), ==, 2);
     g_assert_cmpuint(consensus_members_vote_weight(&members, 2, 22), ==, 0);
     g_assert_cmpuint(consensus_members_find(&members, 2)->birth, ==, 23);
+
     there[1].working = TRUE;
     g_assert_cmpuint(settle(&members, nodes, there, 2), ==, 1);
     g_assert_cmpuint(consensus_members_vote_weight(&members, 2, 23), ==, 1);
@@ -105,14 +114,18 @@ static void test_outlive(void)
         {1, 11, TRUE}, {2, 22, TRUE}, {3, 33, TRUE}, {4, 44, TRUE}};
     ConsensusChange change;
     (void)settle(&members, nodes, there, 4);
+
     g_assert_false(
         cluster_reconcile_plan_member_change(&members, nodes, there, 2, FALSE, &change));
+
     g_assert_true(
         cluster_reconcile_plan_member_change(&members, nodes, there, 2, TRUE, &change));
     g_assert_true(consensus_members_apply_change(&members, &change));
     g_assert_true(consensus_members_is_majority(&members, 2));
+
     g_assert_false(
         cluster_reconcile_plan_member_change(&members, nodes, there, 2, TRUE, &change));
+
     g_assert_cmpuint(settle(&members, nodes, there, 4), ==, 1);
     g_assert_cmpuint(consensus_members_total_votes(&members), ==, 4);
 }

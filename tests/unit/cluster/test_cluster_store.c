@@ -66,11 +66,13 @@ static gboolean deliver(gpointer user)
         world->delivery = 0;
         return G_SOURCE_REMOVE;
     }
+
     gsize size;
     const void *data = g_bytes_get_data(packet->bytes, &size);
     for (guint i = 1; i <= NODES; i++)
         if (world->nodes[i].part && world->nodes[i].side == packet->side)
             cluster_store_on_message(world->nodes[i].part, &packet->from, data, size);
+
     g_bytes_unref(packet->bytes);
     g_free(packet);
     return G_SOURCE_CONTINUE;
@@ -84,6 +86,7 @@ gboolean __wrap_membership_send_cpg_message(Membership *membership, guint group,
     Packet *packet = g_new(Packet, 1);
     *packet = (Packet){node->side, {node->id, node->process}, g_bytes_new(data, size)};
     g_queue_push_tail(&world->packets, packet);
+
     if (!world->delivery)
         world->delivery = g_idle_add(deliver, world);
     return TRUE;
@@ -97,6 +100,7 @@ static void look(Node *node)
     view->own = node->id;
     view->qdevice_votes = world->device > 0 && world->device == node->side;
     view->nodes = g_ptr_array_new_with_free_func(g_free);
+
     for (guint i = 1; i <= NODES; i++) {
         MembershipNode *one = g_new0(MembershipNode, 1);
         one->id = i;
@@ -105,11 +109,13 @@ static void look(Node *node)
         view->total += one->member ? 1 : 0;
         g_ptr_array_add(view->nodes, one);
     }
+
     view->total += view->qdevice_votes ? 1 : 0;
     view->expected = NODES + (world->device ? 1 : 0);
     view->quorate = 2 * view->total > view->expected;
     node->losses += view->quorate ? 0 : 1;
     view->losses = node->losses;
+
     if (node->view)
         g_ptr_array_unref(node->view->nodes);
     g_free(node->view);
@@ -125,6 +131,7 @@ static void tell_members(Node *node)
         if (other->part && node->side > 0 && other->side == node->side)
             peers[count++] = (MembershipPeer){i, other->process};
     }
+
     cluster_store_on_membership_change(node->part, peers, count);
 }
 
@@ -134,9 +141,11 @@ static void set_ring(World *world, const char *sides, guint device)
     guint before[NODES + 1];
     for (guint i = 1; i <= NODES; i++)
         before[i] = world->nodes[i].side;
+
     for (guint i = 1; i <= NODES; i++)
         world->nodes[i].side = (guint)(sides[i - 1] - '0');
     world->device = device;
+
     for (guint i = 1; i <= NODES; i++) {
         Node *node = &world->nodes[i];
         for (guint other = 1; other <= NODES; other++)
@@ -144,6 +153,7 @@ static void set_ring(World *world, const char *sides, guint device)
                                   world->nodes[other].side != node->side
                               ? 1
                               : 0;
+
         if (node->part)
             tell_members(node);
         look(node);
@@ -183,10 +193,12 @@ static void begin_agent(World *world, guint id)
 {
     static const StoreEvents events = {.loaded = on_loaded, .group = on_changed};
     Node *node = &world->nodes[id];
+
     node->process = ++world->processes;
     node->lost = 0;
     node->losses = 0;
     look(node);
+
     node->part = cluster_store_new(&node->agent, (Membership *)(void *)node, 0, on_told, node);
     node->agent.store = store_open(&(StoreSettings){.path = node->path}, &events, node);
     tell_side(world, node->side);
@@ -256,17 +268,20 @@ static void set_up(World *world, gconstpointer data)
                             .votes = 1,
                             .addresses = {(char *)(gintptr)addresses[i]}};
         g_assert_true(corosync_conf_add_node(world->conf, &one, NULL));
+
         node->world = world;
         node->id = i;
         node->agent.node = names[i];
         node->path = g_strdup_printf("%s/%u.db", world->directory, i);
     }
+
     /* The founder's number is the cluster's. */
     static const StoreEvents none = {0};
     Store *founder = store_open(&(StoreSettings){.path = world->nodes[1].path}, &none, NULL);
     WAIT_FOR(store_is_loaded(founder));
     corosync_conf_set_store_id(world->conf, store_get_cluster_id(founder));
     store_close(founder);
+
     set_ring(world, "11", GPOINTER_TO_UINT(data));
     begin_agent(world, 1);
     begin_agent(world, 2);
@@ -281,6 +296,7 @@ static void tear_down(World *world, gconstpointer data)
         Node *node = &world->nodes[i];
         if (node->part)
             end_agent(world, i);
+
         g_autofree char *log = g_strconcat(node->path, "-wal", NULL);
         g_autofree char *shared = g_strconcat(node->path, "-shm", NULL);
         (void)g_unlink(node->path);
@@ -290,8 +306,10 @@ static void tear_down(World *world, gconstpointer data)
         g_ptr_array_unref(node->view->nodes);
         g_free(node->view);
     }
+
     while (world->delivery)
         (void)g_main_context_iteration(NULL, TRUE);
+
     g_assert_cmpint(g_rmdir(world->directory), ==, 0);
     g_free(world->directory);
     corosync_text_free(world->conf);
@@ -303,9 +321,11 @@ static void test_agent_ends(World *world, gconstpointer data)
     end_agent(world, 2);
     WAIT_FOR(votes(world, 1) == 1 && state_of(world, 1) == STORE_WORKING);
     g_assert_true(put(world, 1, "alone"));
+
     begin_anew(world, 1);
     WAIT_FOR(state_of(world, 1) == STORE_WORKING);
     g_assert_true(put(world, 1, "anew"));
+
     begin_agent(world, 2);
     WAIT_FOR(votes(world, 1) == 2 && has(world, 2, "anew"));
 }
@@ -315,10 +335,12 @@ static void test_later_protocol(World *world, gconstpointer data)
     static const guint8 hello[] = {99, 1, 0, 0};
     const ClusterStore *self = world->nodes[1].part;
     g_assert_cmpuint(cluster_store_get_mismatched_version(self, 2), ==, 0);
+
     cluster_store_on_message(world->nodes[1].part,
                              &(MembershipPeer){2, world->nodes[2].process}, hello,
                              sizeof hello);
     g_assert_cmpuint(cluster_store_get_mismatched_version(self, 2), ==, 99);
+
     end_agent(world, 2);
     begin_agent(world, 2);
     WAIT_FOR(votes(world, 1) == 2 && cluster_store_get_mismatched_version(self, 2) == 0);
@@ -334,6 +356,7 @@ static void test_apart(World *world, gconstpointer data)
     g_assert_false(put(world, 2, "no"));
     g_assert_cmpuint(votes(world, 1), ==, 2);
     g_assert_cmpuint(votes(world, 2), ==, 2);
+
     set_ring(world, "11", 0);
     WAIT_FOR(state_of(world, 1) == STORE_WORKING);
     g_assert_true(put(world, 2, "yes"));
@@ -346,16 +369,20 @@ static void test_device(World *world, gconstpointer data)
     set_ring(world, "12", 1);
     WAIT_FOR(votes(world, 1) == 1 && state_of(world, 1) == STORE_WORKING);
     g_assert_true(put(world, 1, "half"));
+
     begin_anew(world, 1);
     WAIT_FOR(state_of(world, 1) == STORE_WORKING);
     g_assert_true(put(world, 1, "anew"));
     g_assert_false(put(world, 2, "no"));
+
     set_ring(world, "02", 2);
     WAIT_FOR(state_of(world, 2) == STORE_NO_MAJORITY);
     g_assert_false(put(world, 2, "no"));
+
     begin_anew(world, 2);
     WAIT_FOR(state_of(world, 2) == STORE_NO_MAJORITY);
     g_assert_false(put(world, 2, "no"));
+
     set_ring(world, "11", 1);
     WAIT_FOR(votes(world, 2) == 2 && has(world, 2, "anew"));
     g_assert_false(has(world, 2, "no"));
@@ -378,16 +405,21 @@ static void test_recover(World *world, gconstpointer data)
     WAIT_FOR(votes(world, 1) == 1 && state_of(world, 1) == STORE_WORKING);
     for (guint i = 0; i < 20; i++)
         g_assert_true(put(world, 1, "given-up"));
+
     set_ring(world, "02", 2);
     begin_anew(world, 2);
     WAIT_FOR(state_of(world, 2) == STORE_NO_MAJORITY);
+
     recover(world, 2, "node1");
     g_assert_true(put(world, 2, "kept"));
+
     begin_anew(world, 2);
     WAIT_FOR(state_of(world, 2) == STORE_WORKING);
+
     set_ring(world, "11", 1);
     WAIT_FOR(state_of(world, 1) == STORE_DIVERGED);
     g_assert_true(put(world, 2, "later"));
+
     g_assert_true(store_resync(world->nodes[1].agent.store, NULL));
     WAIT_FOR(votes(world, 1) == 2 && state_of(world, 1) == STORE_WORKING);
     g_assert_true(has(world, 1, "kept") && has(world, 1, "later") &&
@@ -401,11 +433,13 @@ static void test_file_lost(World *world, gconstpointer data)
     end_agent(world, 2);
     end_agent(world, 1);
     g_assert_cmpint(g_unlink(world->nodes[2].path), ==, 0);
+
     begin_agent(world, 1);
     begin_agent(world, 2);
     WAIT_FOR(state_of(world, 1) == STORE_NO_MAJORITY && world->nodes[1].part->has_view_number &&
              cluster_store_peer_status(world->nodes[1].part, 2));
     g_assert_false(put(world, 1, "no"));
+
     recover(world, 1, "node2");
     WAIT_FOR(votes(world, 1) == 2 && state_of(world, 2) == STORE_WORKING &&
              has(world, 2, "first"));
@@ -426,6 +460,7 @@ int main(int argc, char **argv)
         {"/cluster-store/recover", 1, test_recover},
         {"/cluster-store/file-lost", 0, test_file_lost},
     };
+
     g_test_init(&argc, &argv, NULL);
     for (size_t i = 0; i < G_N_ELEMENTS(scenarios); i++)
         g_test_add(scenarios[i].name, World, GUINT_TO_POINTER(scenarios[i].device), set_up,

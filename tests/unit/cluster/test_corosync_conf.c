@@ -65,10 +65,12 @@ static void test_kept(void)
     g_autoptr(CorosyncText) conf = parse(by_hand);
     g_autofree char *text = corosync_text_serialize(conf);
     g_assert_cmpstr(text, ==, by_hand);
+
     g_assert_cmpstr(corosync_conf_cluster_name(conf), ==, "lab");
     g_assert_cmpuint(corosync_conf_version(conf), ==, 7);
     g_assert_cmpuint(corosync_conf_unused_node_id(conf), ==, 1);
     g_assert_false(corosync_conf_is_encrypted(conf));
+
     g_autoptr(GPtrArray) nodes = corosync_conf_nodes(conf);
     g_assert_cmpuint(nodes->len, ==, 2);
     const CorosyncNode *node = nodes->pdata[0];
@@ -86,6 +88,7 @@ static void test_only_what_was_asked(void)
         .id = 1, .name = (char *)"c", .votes = 2, .addresses = {(char *)"192.0.2.3"}};
     g_assert_true(corosync_conf_add_node(conf, &added, NULL));
     corosync_conf_set_version(conf, 8);
+
     g_autofree char *text = corosync_text_serialize(conf);
     g_autofree char *version = replace(by_hand, "config_version: 7", "config_version: 8");
     g_autofree char *expected = replace(version, "192.0.2.2\n  }\n",
@@ -97,6 +100,7 @@ static void test_only_what_was_asked(void)
                                         "      quorum_votes: 2\n"
                                         "  }\n");
     g_assert_cmpstr(text, ==, expected);
+
     g_assert_true(corosync_conf_remove_node(conf, "c", NULL));
     corosync_conf_set_version(conf, 7);
     g_autofree char *again = corosync_text_serialize(conf);
@@ -110,15 +114,18 @@ static void test_votes(void)
         replace(by_hand, "  device {", "  expected_votes: 2\n  two_node: 1\n  device {");
     g_autoptr(CorosyncText) conf = parse(text);
     g_assert_true(corosync_conf_is_two_node(conf));
+
     CorosyncNode node = {
         .id = 1, .name = (char *)"c", .votes = 2, .addresses = {(char *)"192.0.2.3"}};
     g_assert_true(corosync_conf_add_node(conf, &node, NULL));
     g_assert_cmpstr(corosync_text_get_value(conf, "quorum", 0, "expected_votes", NULL), ==,
                     "4");
     g_assert_false(corosync_conf_is_two_node(conf));
+
     g_assert_true(corosync_conf_remove_node(conf, "c", NULL));
     g_assert_cmpstr(corosync_text_get_value(conf, "quorum", 0, "expected_votes", NULL), ==,
                     "2");
+
     g_assert_true(corosync_conf_remove_node(conf, "a", NULL));
     g_assert_cmpstr(corosync_text_get_value(conf, "quorum", 0, "expected_votes", NULL), ==,
                     "1");
@@ -133,6 +140,7 @@ static void test_made(void)
                          .addresses = {(char *)"10.0.0.1", (char *)"fd00::1"}};
     g_assert_false(corosync_conf_check(conf, NULL)); /* no node yet */
     g_assert_true(corosync_conf_is_package_default(conf));
+
     g_assert_true(corosync_conf_add_node(conf, &node, NULL));
     g_autofree char *text = corosync_text_serialize(conf);
     g_autoptr(CorosyncText) again = parse(text);
@@ -153,8 +161,10 @@ static void refuse_node(WireErrorCode code, guint id, const char *name, const ch
                          .name = (char *)name,
                          .votes = 1,
                          .addresses = {(char *)link0, (char *)link1}};
+
     g_assert_false(corosync_conf_add_node(conf, &node, &error));
     g_assert_error(error, WIRE_ERROR, (gint)code);
+
     g_autofree char *text = corosync_text_serialize(conf);
     g_assert_cmpstr(text, ==, by_hand); /* untouched on failure */
 }
@@ -168,10 +178,12 @@ static void test_nodes_refused(void)
     refuse_node(WIRE_ERROR_CONFIG, 1, "c", "192.0.2.9", "192.0.2.10");
     refuse_node(WIRE_ERROR_CONFIG, 1, "a b", "192.0.2.9", NULL);
     refuse_node(WIRE_ERROR_CONFIG, 70000, "c", "192.0.2.9", NULL);
+
     g_autoptr(CorosyncText) conf = parse(by_hand);
     g_autoptr(GError) error = NULL;
     g_assert_false(corosync_conf_remove_node(conf, "z", &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_NOT_FOUND);
+
     g_assert_true(corosync_conf_remove_node(conf, "a", NULL));
     g_assert_false(corosync_conf_remove_node(conf, "b", NULL));
 }
@@ -183,6 +195,7 @@ static void test_limit_of_nodes(void)
         g_autofree char *name = g_strdup_printf("n%u", i);
         g_autofree char *address = g_strdup_printf("10.0.0.%u", i);
         CorosyncNode node = {.id = i, .name = name, .votes = 1, .addresses = {address}};
+
         g_autoptr(GError) error = NULL;
         gboolean ok = corosync_conf_add_node(conf, &node, &error);
         g_assert_cmpint(ok, ==, i <= COROSYNC_NODES_MAX);
@@ -195,6 +208,7 @@ static void refuse(const char *what, const char *with, const char *words)
 {
     g_autofree char *text = replace(by_hand, what, with);
     g_autoptr(GError) error = NULL;
+
     g_autoptr(CorosyncText) conf = corosync_conf_parse(text, strlen(text), &error);
     g_assert_null(conf);
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_CONFIG);
@@ -266,39 +280,48 @@ static void test_files(void)
     g_autofree char *path = g_dir_make_tmp("gantry-corosync-XXXXXX", NULL);
     int directory = corosync_directory_open(path, &error);
     g_assert_no_error(error);
+
     g_assert_null(corosync_file_load(directory, COROSYNC_CONF, &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_NOT_FOUND);
     g_clear_error(&error);
+
     g_autoptr(CorosyncText) conf = parse(by_hand);
     g_assert_true(corosync_file_save(directory, COROSYNC_CONF_NEW, conf, NULL));
     g_assert_true(corosync_file_rename(directory, COROSYNC_CONF_NEW, COROSYNC_CONF, NULL));
     g_assert_false(corosync_file_exists(directory, COROSYNC_CONF_NEW));
     g_assert_cmpint(mode_of(directory, COROSYNC_CONF), ==, 0644);
+
     g_autoptr(CorosyncText) back = corosync_file_load(directory, COROSYNC_CONF, NULL);
     g_autofree char *text = corosync_text_serialize(back);
     g_assert_cmpstr(text, ==, by_hand);
+
     g_assert_true(corosync_key_generate(directory, NULL));
     g_assert_cmpint(mode_of(directory, COROSYNC_KEY), ==, 0400);
     g_autoptr(GBytes) key = corosync_key_load(directory, NULL);
     g_assert_cmpuint(g_bytes_get_size(key), ==, COROSYNC_KEY_BYTES);
+
     g_assert_true(corosync_key_generate(directory, NULL));
     g_autoptr(GBytes) other = corosync_key_load(directory, NULL);
     g_assert_false(g_bytes_equal(key, other));
+
     g_assert_false(corosync_key_save(directory, "short", 5, &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_CONFIG);
     g_clear_error(&error);
+
     /* A link is not followed, neither for reading nor for writing. */
     g_assert_cmpint(symlinkat("/etc/passwd", directory, "corosync.conf.link"), ==, 0);
     g_assert_null(corosync_file_load(directory, "corosync.conf.link", &error));
     g_clear_error(&error);
     g_assert_true(corosync_file_save(directory, "corosync.conf.link", conf, NULL));
     g_assert_cmpint(mode_of(directory, "corosync.conf.link"), ==, 0644);
+
     static const char *const names[] = {COROSYNC_CONF, COROSYNC_KEY, "corosync.conf.link",
                                         "not there"};
     for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
         g_assert_true(corosync_file_remove(directory, names[i], NULL));
     close(directory);
     g_assert_cmpint(g_rmdir(path), ==, 0); /* nothing beside is left */
+
     g_assert_cmpint(corosync_directory_open(path, &error), <, 0);
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_UNAVAILABLE);
 }
@@ -311,8 +334,10 @@ static void check_refused_device(const CorosyncText *conf, const char *host,
     g_autoptr(GError) error = NULL;
     g_autoptr(CorosyncText) copy = corosync_text_copy(conf);
     g_autofree char *before = corosync_text_serialize(conf);
+
     g_assert_false(corosync_quorum_device_add(copy, host, algorithm, &error));
     g_assert_error(error, WIRE_ERROR, (gint)code);
+
     g_autofree char *after = corosync_text_serialize(copy);
     g_assert_cmpstr(before, ==, after);
 }
@@ -336,10 +361,12 @@ static void test_device(void)
     g_autoptr(CorosyncText) two = conf_of(2);
     g_autoptr(CorosyncText) three = conf_of(3);
     g_autofree char *before = corosync_text_serialize(two);
+
     check_refused_device(one, "10.0.0.9", "ffsplit", WIRE_ERROR_STATE);
     check_refused_device(three, "10.0.0.9", "ffsplit", WIRE_ERROR_STATE);
     check_refused_device(two, "no host", "ffsplit", WIRE_ERROR_PARAMS);
     g_assert_null(corosync_quorum_device_read(two));
+
     g_assert_true(corosync_quorum_device_add(two, "10.0.0.9", "ffsplit", NULL));
     g_autoptr(CorosyncQuorumDevice) device = corosync_quorum_device_read(two);
     g_assert_cmpstr(device->host, ==, "10.0.0.9");
@@ -347,10 +374,12 @@ static void test_device(void)
     g_assert_cmpuint(device->votes, ==, 1);
     g_assert_true(corosync_conf_check(two, NULL));
     check_refused_device(two, "10.0.0.8", "ffsplit", WIRE_ERROR_STATE);
+
     g_assert_true(corosync_quorum_device_remove(two, NULL));
     g_autofree char *after = corosync_text_serialize(two);
     g_assert_cmpstr(before, ==, after);
     g_assert_false(corosync_quorum_device_remove(two, NULL));
+
     g_assert_true(corosync_quorum_device_add(three, "10.0.0.9", "lms", NULL));
     g_autoptr(CorosyncQuorumDevice) last = corosync_quorum_device_read(three);
     g_assert_cmpuint(last->votes, ==, 2);
@@ -380,12 +409,14 @@ static void test_links(void)
     g_autofree char *before = corosync_text_serialize(conf);
     g_assert_cmpuint(corosync_conf_count_links(conf), ==, 2);
     g_assert_cmpuint(corosync_conf_unused_link(conf), ==, 2);
+
     g_autoptr(GError) error = NULL;
     g_assert_false(corosync_conf_set_link(conf, 2, taken, &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_CONFIG);
     g_assert_false(corosync_conf_set_link(conf, 2, wrong, NULL));
     g_autofree char *same = corosync_text_serialize(conf);
     g_assert_cmpstr(before, ==, same);
+
     /* The first may be missing for a while, but must come back at all nodes. */
     corosync_conf_remove_link(conf, 0);
     g_assert_true(corosync_conf_check(conf, NULL));
@@ -394,8 +425,10 @@ static void test_links(void)
     g_autoptr(CorosyncNode) node = corosync_conf_find_node(conf, "n1");
     g_assert_null(node->addresses[0]);
     g_assert_cmpuint(corosync_node_link_count(node), ==, 2);
+
     g_assert_true(corosync_conf_set_link(conf, 0, other, NULL));
     g_assert_cmpuint(corosync_conf_count_links(conf), ==, 2);
+
     corosync_conf_remove_link(conf, 0);
     corosync_conf_remove_link(conf, 1);
     g_assert_false(corosync_conf_check(conf, NULL));

@@ -22,6 +22,7 @@ static void test_name(void)
     g_autoptr(GError) error = NULL;
     g_autoptr(CorosyncText) conf = corosync_conf_parse(text, strlen(text), &error);
     g_assert_no_error(error);
+
     check(conf, "one", "one", "192.0.2.1", "one");
     /* Another host name, with and without a state that remembers. */
     check(conf, "tower", "one", "192.0.2.1", "one");

@@ -38,6 +38,7 @@ static gpointer serve(gpointer data)
 {
     Server *server = data;
     g_autoptr(GError) error = NULL;
+
     server->stream = peer_stream_new_server(server->socket, "node2", find_key, server,
                                             &server->client, &error);
     if (server->stream)
@@ -60,14 +61,17 @@ static GError *shake(Server *server, const char *own, const char *name, GBytes *
     int pair[2];
     GError *error = NULL;
     PeerKey derived;
+
     g_assert_cmpint(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair), ==, 0);
     server->socket = pair[1];
     GThread *thread = g_thread_new("server", serve, server);
+
     g_assert_true(peer_key_derive(key, own, name, &derived, NULL));
     PeerStream *stream = peer_stream_new_client(pair[0], own, name, &derived, &error);
     g_autoptr(json_t) line = json_pack("{s:s}", "want", "rpc");
     if (stream)
         (void)peer_stream_send(stream, line, 5, NULL);
+
     g_thread_join(thread);
     peer_stream_free(stream);
     return error;
@@ -77,11 +81,13 @@ static void test_handshake(void)
 {
     Server server = {.knows = "node1"};
     g_autoptr(GBytes) key = authkey();
+
     GError *error = shake(&server, "node1", "node2", key);
     g_assert_no_error(error);
     g_assert_cmpstr(server.problem, ==, NULL);
     g_assert_cmpstr(server.client, ==, "node1");
     g_assert_cmpstr(wire_get_string(server.heard, "want", ""), ==, "rpc");
+
     server_clear(&server);
 }
 
@@ -92,6 +98,7 @@ static void refuse(const char *knows, const char *own, const char *name, GBytes 
     g_assert_null(server.stream);
     g_assert_nonnull(server.problem);
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_AUTH);
+
     g_clear_error(&error);
     server_clear(&server);
 }
@@ -114,12 +121,15 @@ static void test_hang_up(void)
         g_autofree char *client = NULL;
         g_assert_cmpint(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair), ==, 0);
         g_assert_cmpint(shutdown(pair[1], SHUT_WR), ==, 0);
-        g_autoptr(PeerStream) stream =
-            is_server
-                ? peer_stream_new_server(pair[0], "node2", find_key, NULL, &client, &error)
-                : peer_stream_new_client(pair[0], "node1", "node2", &(PeerKey){0}, &error);
+
+        g_autoptr(PeerStream) stream = NULL;
+        if (is_server)
+            stream = peer_stream_new_server(pair[0], "node2", find_key, NULL, &client, &error);
+        else
+            stream = peer_stream_new_client(pair[0], "node1", "node2", &(PeerKey){0}, &error);
         g_assert_null(stream);
         g_assert_error(error, WIRE_ERROR, WIRE_ERROR_UNREACHABLE);
+
         close(pair[1]);
     }
 }
@@ -171,6 +181,7 @@ static void test_datagram(void)
 {
     Pair pair;
     pair_begin(&pair, "node2");
+
     for (guint i = 0; i < 3; i++) {
         seal(&pair, "hello");
         g_assert_cmpuint(peer_datagram_sender_id(pair.datagram, pair.size), ==, 1);
@@ -178,6 +189,7 @@ static void test_datagram(void)
         g_assert_true(open_sealed(&pair));
         g_assert_cmpmem(pair.data, pair.data_size, "hello", 5);
     }
+
     /* The sender begins anew: another salt. */
     peer_encryptor_free(pair.sealer);
     g_autoptr(GBytes) key = authkey();
@@ -185,6 +197,7 @@ static void test_datagram(void)
     seal(&pair, "");
     g_assert_true(open_sealed(&pair));
     g_assert_cmpuint(pair.data_size, ==, 0);
+
     pair_end(&pair);
 }
 
@@ -203,18 +216,22 @@ static void test_datagram_once(void)
     seal(&pair, "first");
     gsize size = pair.size;
     memcpy(first, pair.datagram, size);
+
     seal(&pair, "second");
     g_assert_true(open_once(&pair, pair.datagram, pair.size));
     g_assert_false(open_once(&pair, pair.datagram, pair.size));
     g_assert_false(open_once(&pair, first, size));
+
     peer_encryptor_free(pair.sealer);
     g_autoptr(GBytes) key = authkey();
     pair.sealer = peer_encryptor_new(key, 1, "node1", "node2", NULL);
     seal(&pair, "third");
     g_assert_true(open_once(&pair, pair.datagram, pair.size));
     g_assert_false(open_once(&pair, first, size));
+
     seal(&pair, "fourth");
     g_assert_true(open_once(&pair, pair.datagram, pair.size));
+
     pair_end(&pair);
 }
 
@@ -223,12 +240,15 @@ static void test_datagram_size(void)
     static const guint8 large[PEER_DATAGRAM_PAYLOAD + 1];
     Pair pair;
     pair_begin(&pair, "node2");
+
     g_assert_cmpuint(peer_encrypt_datagram(pair.sealer, large, sizeof large, pair.datagram), ==,
                      0);
+
     pair.size = peer_encrypt_datagram(pair.sealer, large, sizeof large - 1, pair.datagram);
     g_assert_cmpuint(pair.size, ==, PEER_DATAGRAM_MAX);
     g_assert_true(open_sealed(&pair));
     g_assert_cmpmem(pair.data, pair.data_size, large, sizeof large - 1);
+
     pair_end(&pair);
 }
 
@@ -238,15 +258,18 @@ static void test_datagram_forged(void)
     Pair pair;
     pair_begin(&pair, "node2");
     seal(&pair, "hello");
+
     gsize size = pair.size;
     for (gsize i = 0; i < size; i++) {
         pair.datagram[i] ^= 0x10;
         g_assert_false(open_sealed(&pair));
         pair.datagram[i] ^= 0x10;
+
         pair.size = i;
         g_assert_false(open_sealed(&pair));
         pair.size = size;
     }
+
     g_assert_true(open_sealed(&pair));
     pair_end(&pair);
 }
@@ -259,10 +282,12 @@ static void test_datagram_strange(void)
     pair_begin(&pair, "node3");
     seal(&pair, "hello");
     g_assert_false(open_sealed(&pair));
+
     g_autoptr(GBytes) key = g_bytes_new_static(other, sizeof other);
     peer_decryptor_free(pair.opener);
     pair.opener = peer_decryptor_new(key, 1, "node1", "node2");
     g_assert_false(open_sealed(&pair));
+
     pair_end(&pair);
 }
 
@@ -272,8 +297,10 @@ static void test_answer(void)
     g_autoptr(json_t) refused =
         json_pack("{s:{s:s,s:s}}", "error", "code", "busy", "message", "not now");
     g_autoptr(GError) error = NULL;
+
     g_assert_true(peer_reply_check_not_refused(granted, "node2", &error));
     g_assert_no_error(error);
+
     g_assert_false(peer_reply_check_not_refused(refused, "node2", &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_BUSY);
     g_assert_cmpstr(error->message, ==, "node2: not now");
@@ -298,6 +325,7 @@ static void test_ring(void)
     g_autoptr(GPtrArray) nodes = g_ptr_array_new();
     g_ptr_array_add(nodes, &list[0]);
     g_ptr_array_add(nodes, &list[1]);
+
     g_autoptr(GPtrArray) ring = peer_members_resolve_addresses(nodes, 5440);
     g_assert_cmpuint(ring->len, ==, 2);
     const PeerMember *first = ring->pdata[0], *second = ring->pdata[1];
@@ -305,6 +333,7 @@ static void test_ring(void)
     g_assert_null(peer_members_find(ring, "node2"));
     g_assert_cmpuint(second->id, ==, 7);
     g_assert_cmpstr(second->name, ==, "");
+
     assert_address(first, 0, "192.0.2.1");
     assert_address(first, 1, NULL);
     assert_address(second, 0, NULL);
@@ -320,6 +349,7 @@ static void test_ring_unresolved(void)
     g_autoptr(GPtrArray) nodes = g_ptr_array_new();
     g_ptr_array_add(nodes, &list[0]);
     g_ptr_array_add(nodes, &list[1]);
+
     g_autoptr(GPtrArray) ring = peer_members_resolve_addresses(nodes, 5440);
     const PeerMember *first = ring->pdata[0], *second = ring->pdata[1];
     g_assert_true(g_str_has_prefix(first->error, "cannot resolve '': "));
@@ -334,6 +364,7 @@ static void test_address_port(void)
     g_autoptr(GArray) other = peer_address_resolve("192.0.2.1", 5441);
     const PeerAddress *address = &g_array_index(one, PeerAddress, 0);
     const struct sockaddr_in *bytes = (const struct sockaddr_in *)&address->bytes;
+
     g_assert_cmpuint(ntohs(bytes->sin_port), ==, 5440);
     g_assert_true(peer_address_equal(address, &g_array_index(again, PeerAddress, 0)));
     g_assert_false(peer_address_equal(address, &g_array_index(other, PeerAddress, 0)));
@@ -355,6 +386,7 @@ static gpointer open_door(gpointer data)
     door->server.socket = accept(door->listening, NULL, NULL);
     g_assert_cmpint(getsockname(door->server.socket, (struct sockaddr *)&own, &size), ==, 0);
     door->reached = ntohl(own.sin_addr.s_addr);
+
     return serve(&door->server);
 }
 
@@ -368,6 +400,7 @@ static guint dial_over(guint link)
     g_assert_cmpint(bind(door.listening, (struct sockaddr *)&any, sizeof any), ==, 0);
     g_assert_cmpint(listen(door.listening, 1), ==, 0);
     g_assert_cmpint(getsockname(door.listening, (struct sockaddr *)&any, &size), ==, 0);
+
     char name[] = "node2", first[] = "127.0.0.11", second[] = "127.0.0.12";
     CorosyncNode node = {.id = 2, .name = name, .addresses = {NULL, first, second}};
     g_autoptr(GPtrArray) nodes = g_ptr_array_new();
@@ -375,10 +408,12 @@ static guint dial_over(guint link)
     g_autoptr(GError) error = NULL;
     g_ptr_array_add(nodes, &node);
     const PeerDirectory peers = {.authkey = key, .nodes = nodes, .link = link};
+
     GThread *thread = g_thread_new("door", open_door, &door);
     PeerStream *stream =
         peer_directory_connect_to_node(&peers, "node1", "node2", ntohs(any.sin_port), &error);
     g_assert_no_error(error);
+
     peer_stream_free(stream);
     (void)g_thread_join(thread);
     server_clear(&door.server);
@@ -399,6 +434,7 @@ int main(int argc, char **argv)
 {
     (void)signal(SIGPIPE, SIG_IGN);
     g_test_init(&argc, &argv, NULL);
+
     g_test_add_func("/peer/handshake", test_handshake);
     g_test_add_func("/peer/refusals", test_refusals);
     g_test_add_func("/peer/hang-up", test_hang_up);
