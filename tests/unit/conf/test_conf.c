@@ -126,10 +126,12 @@ static void test_limits(void)
 {
     g_autofree char *big = g_strnfill(CONF_SIZE_MAX + 1, '#');
     check_limit(big, CONF_SIZE_MAX + 1, "f: larger than 1048576 bytes");
+
     g_autoptr(GString) many = g_string_new("storages:\n");
     for (guint i = 0; i < CONF_NODES_MAX; i++)
         g_string_append(many, "- a\n");
     check_limit(many->str, many->len, "f:20000:3: more than 20000 values");
+
     g_autoptr(GString) list = g_string_new("storages:\n");
     for (guint i = 0; i < 257; i++)
         g_string_append(list, "- a\n");
@@ -159,6 +161,7 @@ static void test_defaults(void)
     static const char *const empties[] = {
         "",   "# nothing\n",      "---\n",
         "{}", "roles:\ntasks:\n", "\xef\xbb\xbf# with a byte order mark\n"};
+
     for (size_t i = 0; i < G_N_ELEMENTS(empties); i++) {
         g_autoptr(GError) error = NULL;
         g_autoptr(AgentConfig) config =
@@ -178,6 +181,7 @@ static void test_full_file(void)
         "lxc: {paths: [/a, /b]}\n"
         "storages:\n- name: local\n  path: /var/lib/x\n- {path: /y, name: y}\n"
         "sessions: {max: 8}\nlog: {level: debug}\n";
+
     g_autoptr(GError) error = NULL;
     g_autoptr(AgentConfig) config = conf_agent_parse("f", text, strlen(text), &error);
     g_assert_no_error(error);
@@ -255,6 +259,7 @@ static void test_unknown_keys_are_warnings(void)
     g_autoptr(GError) error = NULL;
     g_assert_true(g_close(g_file_open_tmp("gantryd-XXXXXX.yaml", &path, NULL), NULL));
     g_assert_true(g_file_set_contents(path, text, -1, NULL));
+
     g_autoptr(AgentConfig) config = conf_agent_load(path, &error);
     g_assert_cmpint(g_unlink(path), ==, 0);
     g_assert_no_error(error);

@@ -93,6 +93,7 @@ static void test_console(void)
         "columns: {guests: [id, name]}\n"
         "commands:\n- {name: Ping, key: Alt-p, command: [ping, 'x{name}-{id}{id}', '{node}'],"
         " applies: node, dangerous: true}\n";
+
     g_autoptr(GError) error = NULL;
     g_autoptr(ConsoleConfig) config =
         conf_console_parse("f", text, strlen(text), &names, &error);
@@ -107,15 +108,18 @@ static void test_console(void)
     g_assert_cmpstr(config->keys[0].words[1], ==, "o");
     g_assert_cmpuint(g_strv_length(config->keys[1].words), ==, 0);
     g_assert_cmpstr(config->columns[0].words[1], ==, "name");
+
     const ConsoleCommand *command = &config->commands[0];
     g_assert_cmpstr(command->key, ==, "Alt-p");
     g_assert_true(command->dangerous);
     g_assert_cmpint(command->applies, ==, CONSOLE_APPLIES_NODE);
+
     /* What the object is called is never looked at for placeholders again. */
     g_auto(GStrv) words = conf_command_expand(command, "vm/100", "{id}; rm", "node1", &error);
     g_assert_cmpstr(words[1], ==, "x{id}; rm-vm/100vm/100");
     g_assert_cmpstr(words[2], ==, "node1");
     g_assert_null(words[3]);
+
     /* Nor does it become an option of the program. */
     g_assert_null(conf_command_expand(command, "vm/100", "web", "-oProxyCommand=id", &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_PARAMS);
@@ -134,6 +138,7 @@ static void test_shared(void)
          "f:1:1: unknown key \"mouse\", expected one of charts, skin, styles, keys, columns"},
         {"keys: {no-way: [a]}\n", "f:1:8: keys: \"no-way\" is not an action"},
     };
+
     g_autoptr(GError) error = NULL;
     g_autoptr(ConsoleConfig) config =
         conf_shared_parse("f", text, strlen(text), &names, NULL, &error);
@@ -142,6 +147,7 @@ static void test_shared(void)
     g_assert_cmpstr(config->keys[0].words[0], ==, "o");
     g_assert_cmpstr(config->columns[0].words[0], ==, "id");
     g_assert_null(config->commands[0].name);
+
     for (gsize i = 0; i < G_N_ELEMENTS(refused); i++) {
         g_autoptr(GError) wrong = NULL;
         g_assert_null(conf_shared_parse("f", refused[i].text, strlen(refused[i].text), &names,
@@ -159,12 +165,14 @@ static char *shipped(const char *name)
 static void test_via(void)
 {
     static const char text[] = "clusters:\n- {name: a, nodes: [b, c], via: {c: b}}\n";
+
     g_autoptr(GError) error = NULL;
     ConsoleCluster *list = conf_clusters_parse("f", text, strlen(text), &error);
     g_assert_no_error(error);
     g_assert_cmpstr(list[0].via[0].name, ==, "c");
     g_assert_cmpstr(list[0].via[0].words[0], ==, "b");
     g_assert_null(list[0].via[1].name);
+
     conf_clusters_free(list);
 }
 
@@ -198,10 +206,12 @@ static void test_absent_files(void)
     g_autoptr(ConsoleConfig) config = conf_console_load(NULL, &names, NULL, &error);
     g_assert_no_error(error);
     g_assert_false(config->mouse);
+
     ConsoleCluster *clusters = conf_clusters_load(NULL, NULL, &error);
     g_assert_no_error(error);
     g_assert_null(clusters[0].name);
     conf_clusters_free(clusters);
+
     g_assert_null(conf_console_load("/nonexistent/config.yaml", NULL, NULL, &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_NOT_FOUND);
 }
@@ -213,6 +223,7 @@ static void test_unknown_names_are_warnings(void)
         "styles: {no-role: bold, title: bold}\n"
         "keys: {no-way: [a], no-more: [b], sort: [s]}\n"
         "columns: {no-view: [id], guests: [no-a, id, no-b], nodes: [no-c]}\n";
+
     g_autoptr(GError) error = NULL;
     g_autoptr(GPtrArray) warnings = g_ptr_array_new_with_free_func(g_free);
     g_autoptr(ConsoleConfig) config =
@@ -251,6 +262,7 @@ int main(int argc, char **argv)
 {
     g_setenv("XDG_CONFIG_HOME", "/nonexistent", TRUE);
     g_test_init(&argc, &argv, NULL);
+
     g_test_add_func("/conf/console/bad", test_bad_console);
     g_test_add_func("/conf/console/full", test_console);
     g_test_add_func("/conf/console/shared", test_shared);
