@@ -30,6 +30,7 @@ static void shell(const char *script)
         script, NULL);
     const char *argv[] = {"sh", "-ec", all, program, NULL};
     int status;
+
     g_assert_true(g_spawn_sync(NULL, (char **)(gintptr)argv, NULL, G_SPAWN_SEARCH_PATH, NULL,
                                NULL, NULL, NULL, &status, NULL));
     g_assert_cmpint(status, ==, 0);
@@ -44,6 +45,7 @@ static void make_image(void)
 {
     static const size_t runs[][2] = {
         {0, 3000}, {MIB - 512, 2 * MIB + 70000}, {32 * MIB - 9000, 20000}, {SIZE - 5000, 5000}};
+
     int file = open("image", O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     for (size_t i = 0; i < G_N_ELEMENTS(runs); i++) {
         g_autofree guint8 *data = g_malloc(runs[i][1]);
@@ -53,6 +55,7 @@ static void make_image(void)
         g_assert_true(io_write_all_at(file, data, runs[i][1], (off_t)runs[i][0]));
     }
     (void)close(file);
+
     shell("to vmdk subformat=streamOptimized stream.vmdk; ln image image.img; ln image "
           "image-flat.vmdk");
 }
@@ -82,8 +85,13 @@ static gboolean copy_part(ForeignDisk *disk, ForeignLayers part, GError **error)
 static RestoreSource *open_source(const char *name, const char *id, GError **error)
 {
     g_autoptr(ImportFile) file = import_file_new_for_path(name, error);
-    const ImportFormat *format = file ? import_format_detect(file, error) : NULL;
-    return format ? format->open(&(ImportSourceRef){file}, id, NULL, error) : NULL;
+    if (!file)
+        return NULL;
+
+    const ImportFormat *format = import_format_detect(file, error);
+    if (!format)
+        return NULL;
+    return format->open(&(ImportSourceRef){file}, id, NULL, error);
 }
 
 /* Its first disk. */
@@ -163,6 +171,7 @@ static void test_snapshots(void)
           "$0 cowd base.vmdk one 3; $0 sesparse one.vmdk two 17; "
           "qemu-img create -q -f vmdk -o zeroed_grain=on -F vmdk -b two.vmdk three.vmdk; "
           "qemu-io -c 'write -q -P 7 1M 70k' -c 'write -q -z 2M 128k' three.vmdk");
+
     static const char *const layers[] = {"one.vmdk", "two.vmdk", "three.vmdk"};
     for (guint i = 0; i < G_N_ELEMENTS(layers); i++) {
         g_autofree char *script = g_strdup_printf("qemu-img convert %s expected", layers[i]);
@@ -171,14 +180,18 @@ static void test_snapshots(void)
         g_autoptr(ForeignDisk) disk = foreign_disk_open(file, 0, NULL, &error);
         g_assert_no_error(error);
         g_assert_cmpuint(disk->layers, ==, i + 2);
+
         g_assert_true(copy_part(disk, FOREIGN_BELOW, NULL));
         assert_copy_is(i ? "expected" : "base-flat.vmdk");
+
         shell(script);
         g_assert_true(copy_part(disk, FOREIGN_TOP, NULL));
         assert_copy_is("expected");
+
         g_assert_true(copy_part(disk, FOREIGN_WHOLE, NULL));
         assert_copy_is("expected");
     }
+
     assert_refused("printf '\\1' | dd of=two-delta.vmdk bs=1 seek=536 conv=notrunc status=none",
                    "two.vmdk", "shut the VM down properly");
     assert_refused("sed -i s/CID=12/CID=13/ base.vmdk", "one.vmdk",
@@ -321,6 +334,7 @@ static char *describe(const RestoreSource *source)
         g_string_append_printf(text, " %s=%s", disk->label,
                                disk->cdrom ? "cd"
                                            : restore_source_get_disk_file_name(source, disk));
+
     for (guint i = 0; i < source->changes->len; i++)
         g_string_append_printf(text, "\n%s.", (char *)source->changes->pdata[i]);
     for (guint i = 0; i < source->warnings->len; i++)
@@ -336,6 +350,7 @@ static void assert_has(const char *name, const char *id, const char *expected)
     g_autoptr(GError) error = NULL;
     g_autoptr(RestoreSource) source = open_source(name, id, &error);
     g_assert_no_error(error);
+
     g_autofree char *text = describe(source);
     g_auto(GStrv) parts = g_strsplit(expected, "|", -1);
     for (char **part = parts; *part; part++)
@@ -467,10 +482,12 @@ static void test_old_disks(void)
          "}.vdi'",
          "box/d.vdi", "an OVA in VirtualBox"},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         shell(cases[i][0]);
         assert_has(cases[i][1], NULL, cases[i][2]);
     }
+
     g_autoptr(RestoreSource) newest = open_source("old/a+-000002.vmdk", NULL, NULL);
     g_assert_cmpuint(newest->refusals->len, ==, 0);
     g_assert_cmpuint(newest->warnings->len, ==, 1); /* that its snapshots are left out */
@@ -482,6 +499,7 @@ static void test_in_use(void)
     assert_refused("to vmdk subformat=monolithicFlat busy.vmdk; touch busy.vmdk.lck",
                    "busy.vmdk", "remove busy.vmdk.lck");
     g_assert_cmpint(unlink("busy.vmdk.lck"), ==, 0);
+
     /* It answers once it has the image open, and ends with its input. */
     const char *argv[] = {"qemu-io", "-f", "raw", "busy-flat.vmdk", NULL};
     GPid qemu;
@@ -492,6 +510,7 @@ static void test_in_use(void)
                                            NULL, NULL, &qemu, &input, &output, NULL, NULL));
     g_assert_true(io_read_all(output, &prompt, 1));
     assert_refused(":", "busy.vmdk", "busy-flat.vmdk is in use");
+
     (void)close(input);
     g_assert_cmpint(waitpid(qemu, NULL, 0), ==, qemu);
     (void)close(output);
@@ -499,6 +518,7 @@ static void test_in_use(void)
     g_autoptr(ImportFile) file = import_file_new_for_path("busy.vmdk", NULL);
     g_autoptr(ForeignDisk) disk = foreign_disk_open(file, 0, NULL, NULL);
     g_assert_true(import_origin_check_unchanged(file->origin, NULL));
+
     shell("touch -d tomorrow busy-flat.vmdk");
     g_assert_true(copy_part(disk, FOREIGN_WHOLE, NULL));
     g_assert_false(import_origin_check_unchanged(file->origin, &error));
@@ -512,10 +532,12 @@ static void test_units(void)
         "MB",          "KiloBytes * 1024"};
     static const char *const bad[] = {"hertz * 10^6", "byte * 2^64", "byte * ", "TB*TB"};
     guint64 bytes;
+
     for (size_t i = 0; i < G_N_ELEMENTS(good); i++) {
         g_assert_true(ovf_convert_quantity_to_bytes("3", good[i], &bytes));
         g_assert_cmpuint(bytes, ==, 3 << 20);
     }
+
     for (size_t i = 0; i < G_N_ELEMENTS(bad); i++)
         g_assert_false(ovf_convert_quantity_to_bytes("3", bad[i], &bytes));
 }
@@ -561,6 +583,7 @@ static void test_vmx_iso(void)
                  {"C:\\VMs\\web\\seed.iso", TRUE},
                  {"/vmfs/volumes/a/web/seed.iso", TRUE},
                  {"gone.iso", FALSE}};
+
     write_file("seed.iso", "data");
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autofree char *text =
@@ -568,6 +591,7 @@ static void test_vmx_iso(void)
                         "scsi0:0.present=TRUE\nscsi0:0.fileName=stream.vmdk\nide1:0.fileName=",
                         cases[i].path, NULL);
         write_file("cd.vmx", text);
+
         g_autoptr(RestoreSource) source = open_source("cd.vmx", NULL, NULL);
         const ImportFile *iso = foreign_vm_find_iso(source, source->spec->disks->next);
         g_assert_cmpint(iso != NULL, ==, cases[i].found);
@@ -619,12 +643,14 @@ static void test_variables(void)
     g_autoptr(GBytes) defaults = load("/usr/share/OVMF/OVMF_VARS_4M.ms.fd");
     g_autoptr(GBytes) ovmf = efi_boot_write_variables(defaults, taken),
                       again = efi_boot_read_variables(ovmf);
+
     /* The entry begins at its partition, and is the only one in the order. */
     g_assert_true(has_bytes(taken, "l\0a\0b\0\0\0\4\1\x2a\0", 12));
     g_assert_true(has_bytes(taken, "e\0r\0\0\0\4\0", 8));
     g_assert_false(has_bytes(taken, "e\0r\0\0\0\4\0\0\0", 10));
     g_assert_false(has_bytes(taken, "V\0i\0r\0", 6));
     g_assert_true(g_bytes_equal(taken, again));
+
     /* An entry that names only a file survives an export, too. */
     g_autoptr(GBytes) none = efi_boot_read_variables(defaults),
                       entry = efi_boot_entry_new("\\A.EFI");
@@ -648,6 +674,7 @@ static void test_export(void)
         "\"bus\":"
         "\"virtio\",\"serial\":\"S1\"}],\"nics\":[{\"bridge\":\"vmbr1\",\"model\":\"virtio\","
         "\"mac\":\"52:54:00:00:00:01\",\"vlan\":7}]}";
+
     g_autoptr(json_t) object = json_loads(json, 0, NULL);
     g_autoptr(GuestSpec) spec = guest_spec_from_json(GUEST_KIND_VM, object, NULL);
     g_autoptr(ImportFile) image = import_file_new_for_path("image", NULL);
@@ -655,15 +682,18 @@ static void test_export(void)
     int file = open("out.ova", O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     guint64 size = 0;
     g_hash_table_insert(contents, guest_spec_disk(spec, "vda"), image);
+
     g_assert_true(ova_write(spec, contents, NULL, "[RULES]\n# <a> \"b\"\n",
                             &(OvaOutput){write_to, &file}, &size, NULL));
     g_assert_cmpuint(size, ==, (guint64)lseek(file, 0, SEEK_END));
     (void)close(file);
+
     shell("mkdir out; cd out; [ \"$(tar xvf ../out.ova | xargs)\" = "
           "'a_b_.ovf a_b_.mf a_b_-disk1.vmdk' ]; sed 's/(/ (/; s/=/ =/' *.mf | sha256sum "
           "--quiet -c; "
           "qemu-img compare -q *.vmdk ../image; grep -q \"size=.$(stat -c%s *.vmdk)\" *.ovf; "
           "grep -q 564d6c27-96ea-1207 *.ovf; sed '/<gantry:Spec/d' *.ovf >plain.ovf");
+
     assert_copies(":", "out.ova");
     assert_has(
         "out.ova", NULL,
@@ -671,8 +701,10 @@ static void test_export(void)
         "'tags':['prod']|'uuid':'276c4d56-ea96-0712-|'boot':['sata0','virtio0']|'serial':'S1'|"
         "'bridge':'vmbr1'|'mac':'52:54:00:00:00:01','model':'virtio','vlan':7|'tpm':true|"
         "its TPM starts empty|'onboot':true|'protection':true");
+
     g_autoptr(RestoreSource) back = open_source("out.ova", NULL, NULL);
     g_assert_cmpstr(back->firewall, ==, "[RULES]\n# <a> \"b\"\n");
+
     assert_has("out/plain.ovf", NULL,
                "'cores':4|sata0=a_b_-disk1.vmdk sata1=cd|'model':'e1000'");
     assert_refused("head -c -1536 out/*.vmdk >bad", "bad", "cut short");
@@ -685,6 +717,7 @@ static void test_large_member(void)
     g_assert_true(g_file_set_contents("large.tar", (char *)head, sizeof head, NULL));
     shell("truncate -s +$((9 * 1024 * 1024 + 10))K large.tar; tar tvf large.tar | grep -q "
           "9663676416");
+
     g_autoptr(ImportFile) archive = import_file_new_for_path("large.tar", NULL);
     g_autoptr(ImportOrigin) ova = ova_open(archive, NULL);
     g_autoptr(ImportFile) member = import_origin_open_file(ova, "large", NULL);
@@ -696,10 +729,12 @@ static void test_member_name_keeps_its_bytes(void)
 {
     shell("touch 'u\xcc\x88'; LC_ALL=C.UTF-8 tar cf names.tar -H pax 'u\xcc\x88'");
     g_assert_nonnull(setlocale(LC_CTYPE, "C.UTF-8"));
+
     g_autoptr(ImportFile) archive = import_file_new_for_path("names.tar", NULL);
     g_autoptr(ImportOrigin) ova = ova_open(archive, NULL);
     g_autoptr(ImportFile) member = import_origin_open_file(ova, "u\xcc\x88", NULL);
     g_assert_nonnull(member);
+
     (void)setlocale(LC_CTYPE, "C");
 }
 
@@ -709,6 +744,7 @@ int main(int argc, char **argv)
     g_autofree char *directory = g_dir_make_tmp("gantry-foreign-XXXXXX", NULL);
     g_assert_cmpint(chdir(directory), ==, 0);
     make_image();
+
     g_test_add_func("/foreign/formats", test_formats);
     g_test_add_func("/foreign/snapshots", test_snapshots);
     g_test_add_func("/foreign/bad-disks", test_bad_disks);
@@ -727,6 +763,7 @@ int main(int argc, char **argv)
     g_test_add_func("/foreign/variables", test_variables);
     g_test_add_func("/foreign/export", test_export);
     g_test_add_func("/foreign/large-member", test_large_member);
+
     const int status = g_test_run();
     (void)dir_tree_remove(directory, NULL);
     return status;

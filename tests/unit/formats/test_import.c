@@ -52,16 +52,23 @@ static gboolean read_vma(const char *name, GError **error)
 {
     g_autoptr(ImportInput) input =
         import_input_open(open(name, O_RDONLY | O_CLOEXEC), FALSE, error);
-    g_autoptr(VmaReader) reader = input ? vma_reader_new(read_input, input, error) : NULL;
+    if (!input)
+        return FALSE;
+
+    g_autoptr(VmaReader) reader = vma_reader_new(read_input, input, error);
+    if (!reader)
+        return FALSE;
+
     g_autofree VmaExtent *extent = g_new0(VmaExtent, 1);
     g_autofree guint8 *disk = g_malloc0(SIZE);
     while (!extent->end) {
-        if (!reader || !vma_reader_next(reader, extent, error))
+        if (!vma_reader_next(reader, extent, error))
             return FALSE;
         for (const VmaRun *run = extent->runs; run < extent->runs + extent->count; run++)
             if (run->device == 1)
                 memcpy(disk + run->offset, run->data, run->length);
     }
+
     g_autofree char *config = vma_reader_config(reader, "qemu-server.conf");
     g_assert_cmpstr(config, ==, "name: web\n");
     g_assert_cmpstr(vma_reader_devices(reader)[2].name, ==, "drive-ide1");
@@ -101,6 +108,7 @@ static void test_vma_refusals(void)
         {"zstd -qc good.vma | head -c -2 >bad", "damaged or cut short"},
         {"gzip -1c good.vma | head -c -8 >bad; printf 12345678 >>bad", "crc error"},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(GError) error = NULL;
         shell(cases[i][0]);
@@ -116,6 +124,7 @@ static void test_ratio(void)
     g_autoptr(GError) error = NULL;
     shell(
         "head -c 64M /dev/zero | zstd -q >frame; for i in $(seq 24); do cat frame; done >bomb");
+
     g_autoptr(ImportInput) input =
         import_input_open(open("bomb", O_RDONLY | O_CLOEXEC), FALSE, NULL);
     g_autofree guint8 *piece = g_malloc(1 << 20);
@@ -137,11 +146,13 @@ static void test_vma_write(void)
         {"qemu-server.conf", "name: web\n"}, {PROXMOX_FIREWALL, "[RULES]\n"}, {NULL}};
     g_autoptr(VmaWriter) writer =
         vma_writer_new(write_file, file, configs, &device, 1, 0, NULL);
+
     for (guint64 offset = 0; offset < SIZE; offset += VMA_CLUSTER)
         g_assert_true(vma_writer_add_cluster(
             writer, 1, offset, offset / VMA_CLUSTER == 3 ? NULL : image + offset, NULL));
     g_assert_true(vma_writer_flush(writer, NULL));
     g_assert_cmpint(fclose(file), ==, 0);
+
     shell("mkdir out; $0 unpack written out; cmp out/drive-scsi0 image; cmp "
           "out/qemu-server.conf config; grep -qxF '[RULES]' out/qemu-server.fw");
 }
@@ -156,8 +167,10 @@ static void test_names(void)
                                       "../vzdump-qemu-100-2026_12_17-20_00_00.vma"};
     g_autofree char *group = NULL;
     gint64 time;
+
     for (size_t i = 0; i < G_N_ELEMENTS(bad); i++)
         g_assert_false(vzdump_name_split(bad[i], &group, &time, NULL));
+
     g_assert_true(
         vzdump_name_split("vzdump-lxc-101-2026_12_17-20_00_00.tgz", &group, &time, NULL));
     g_autofree char *name = vzdump_archive_name(group, time);
@@ -174,10 +187,12 @@ static void test_container_switches(void)
                  {"unprivileged = 1\nmp0 = local:vm-100-disk-1,mp=/a,backup=1\n", TRUE},
                  {"unprivileged: No\nmp0: local:vm-100-disk-1,mp=/a,backup=No\n", FALSE},
                  {"mp0: local:vm-100-disk-1,mp=/a\n", FALSE}};
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(RestoreSource) source = restore_source_new(sizeof *source, &none, "");
         g_autofree char *config =
             g_strconcat("rootfs: local:vm-100-disk-0,size=1G\n", cases[i].lines, NULL);
+
         g_assert_true(
             proxmox_source_load_config(source, GUEST_KIND_CT, "ct/100", config, NULL, 0, NULL));
         g_assert_true(source->spec->given.unprivileged);
@@ -195,14 +210,17 @@ static void test_tpm(void)
     gsize length;
     shell("swtpm_setup --tpm2 --tpmstate file://$PWD/linear >/dev/null");
     g_assert_true(g_file_get_contents("linear", &drive, &length, NULL));
+
     proxmox_load_efi_or_tpm_drive(source, PROXMOX_TPM_DRIVE, (const guint8 *)drive, length);
     g_assert_nonnull(source->tpm);
+
     g_auto(ProxmoxState) state = proxmox_efi_tpm_drives_new(NULL, source->tpm);
     GBytes *again = state.tpm;
     g_assert_true(g_file_set_contents("again", g_bytes_get_data(again, NULL),
                                       (gssize)g_bytes_get_size(again), NULL));
     g_assert_true(g_file_set_contents("tpm2-00.permall", g_bytes_get_data(source->tpm, NULL),
                                       (gssize)g_bytes_get_size(source->tpm), NULL));
+
     shell(
         "for state in dir://$PWD file://$PWD/again; do "
         "swtpm_setup --tpm2 --tpmstate $state --reconfigure --pcr-banks sha1 >/dev/null; done");
@@ -217,15 +235,18 @@ static void test_stale_blocks(void)
     g_assert_true(g_file_set_contents("volume", stale, (gssize)4 * BLOCK, NULL));
     const VolumeLocator address = {STORAGE_AT_FILE, realpath("volume", path), NULL, STORAGE_RAW,
                                    BLOCK};
+
     if (geteuid() != 0) {
         g_test_skip("the server's socket lies in /run");
         return;
     }
+
     g_autoptr(DiskWriter) writer =
         disk_writer_new(&(DiskServer){0}, (DiskTarget){&address}, NULL);
     g_assert_true(disk_writer_write(writer, BLOCK - 2, "data", 4, NULL));
     g_assert_true(disk_writer_write(writer, 4096, "more", 4, NULL));
     g_assert_true(disk_writer_close(writer, NULL));
+
     memset(stale, 0, (size_t)2 * BLOCK);
     memcpy(stale + BLOCK - 2, (const char[]){'d', 'a', 't', 'a'}, 4);
     memcpy(stale + 4096, (const char[]){'m', 'o', 'r', 'e'}, 4);
@@ -243,9 +264,11 @@ static void test_acls(void)
                                 "group:4:r-x\n\n\n"
                                 "group:1234:r--\n\n\n\n\n"
                                 "user:7:r--";
+
     shell("pack() { tar cf $1 --format=pax --pax-option=\"SCHILY.acl.access:=$(printf %067d "
           "0)\" $2; }; "
           "pack inner other; pack outer 'inner other'");
+
     for (size_t step = 512; step <= 4096; step *= 8) {
         g_autofree char *data = NULL;
         g_autoptr(TarAcls) acls = tar_acls_new(NULL);
@@ -254,6 +277,7 @@ static void test_acls(void)
         g_assert_true(g_file_get_contents("outer", &data, &size, NULL));
         for (char *at = data; (at = memmem(at, size - (gsize)(at - data), "SCHILY", 6)); at++)
             g_ptr_array_add(places, memcpy(at, before, sizeof before - 1));
+
         for (gsize end = step; done < size; end += step)
             done += tar_acls_rewrite(acls, (guint8 *)data + done, MIN(end, size) - done);
         g_assert_cmpuint(places->len, ==, 3);
@@ -270,11 +294,13 @@ static void test_fstab(void)
     static const char *const cases[][2] = {
         {"/dev/sda1", "scsi2"}, {"/dev/sdb", "scsi10"}, {"/dev/vda3", "virtio1"},
         {"/dev/sdc", NULL},     {"/dev/vdb", NULL},     {"/dev/sdaaaaaaaaa", NULL}};
+
     g_autofree char *device = fstab_device_for_mount_point(text, "/my data");
     g_assert_cmpstr(device, ==, "/dev/vdb2");
     g_assert_null(fstab_device_for_mount_point(text, "/"));
     g_assert_null(fstab_device_for_mount_point(text, "/old"));
     g_assert_null(fstab_device_for_mount_point(text, "/a"));
+
     GuestDiskSpec disks[] = {{&disks[1], .label = "scsi0", .bus = "scsi", .cdrom = true},
                              {&disks[2], .label = "scsi10", .bus = "scsi"},
                              {&disks[3], .label = "scsi2", .bus = "scsi"},
@@ -284,6 +310,7 @@ static void test_fstab(void)
         const GuestDiskSpec *disk = fstab_find_disk(&spec, cases[i][0]);
         g_assert_cmpstr(disk ? disk->label : NULL, ==, cases[i][1]);
     }
+
     disks[3].bus = "sata";
     g_assert_null(fstab_find_disk(&spec, "/dev/sda"));
 }
@@ -294,6 +321,7 @@ int main(int argc, char **argv)
     g_autofree char *work = g_dir_make_tmp("import-XXXXXX", NULL);
     g_assert_cmpint(chdir(work), ==, 0);
     make_image();
+
     g_test_add_func("/import/vma-read", test_vma_read);
     g_test_add_func("/import/vma-refusals", test_vma_refusals);
     g_test_add_func("/import/vma-write", test_vma_write);
@@ -304,6 +332,7 @@ int main(int argc, char **argv)
     g_test_add_func("/import/fstab", test_fstab);
     g_test_add_func("/import/tpm", test_tpm);
     g_test_add_func("/import/stale-blocks", test_stale_blocks);
+
     int status = g_test_run();
     g_assert_true(dir_tree_remove(work, NULL));
     return status;

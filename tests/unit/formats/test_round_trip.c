@@ -37,6 +37,7 @@ static GuestSpec *by_backup(GuestSpec *spec, const Job *job)
     GuestSpec *back = guest_driver_of(spec->kind)->read_spec(text, NULL);
     g_assert_nonnull(back);
     back->name = guest_spec_strdup(back, spec->name);
+
     /* Spell out what an absent value means. */
     back->ostype = back->ostype || !xml ? back->ostype : "other";
     back->hotplug = back->hotplug || !xml ? back->hotplug : "none";
@@ -71,6 +72,7 @@ static GuestSpec *by_vzdump(GuestSpec *spec, const Job *job)
     g_autoptr(GError) error = NULL;
     ProxmoxDrive drives[GUEST_DISKS_MAX];
     guint count = 0;
+
     from->spec = guest_spec_copy(spec);
     for (GuestDiskSpec *disk = from->spec->disks; disk; disk = disk->next) {
         if (disk->cdrom || disk->seed)
@@ -78,10 +80,12 @@ static GuestSpec *by_vzdump(GuestSpec *spec, const Job *job)
         restore_source_set_disk_file(from, disk, g_strconcat("drive-", disk->name, NULL), SIZE);
         drives[count++] = (ProxmoxDrive){restore_source_get_disk_file_name(from, disk), SIZE};
     }
+
     g_auto(ProxmoxState) state = {0};
     proxmox_add_missing_efi_tpm_drives(&state, spec);
     g_autofree char *config = proxmox_format_config_for_backup(from, "vm/100", &state);
     proxmox_config_warn_of_lost_settings(spec, config, job);
+
     (void)proxmox_source_load_config(to, spec->kind, "vm/100", config, drives, count, &error);
     g_assert_no_error(error);
     return arrive_from(to, job);
@@ -100,6 +104,7 @@ static GuestSpec *by_keys(GuestSpec *spec, const Job *job)
         if (!json_is_string(value))
             json_object_set_new(keys, name, json_string(text));
     }
+
     (void)proxmox_config_apply_to_spec(back, keys, NULL, &error);
     g_assert_no_error(error);
     return back;
@@ -112,6 +117,7 @@ static GuestSpec *by_ova(GuestSpec *spec, const Job *job)
                     *path = g_build_filename(directory, "a.ovf", NULL);
     g_autoptr(GPtrArray) files = g_ptr_array_new_with_free_func(g_free);
     OvfDisk disks[GUEST_DISKS_MAX];
+
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
         if (disk->cdrom || disk->seed)
             continue;
@@ -120,14 +126,17 @@ static GuestSpec *by_ova(GuestSpec *spec, const Job *job)
         g_ptr_array_add(files, file);
         g_assert_true(g_file_set_contents(file, "", 0, NULL) && truncate(file, SIZE) == 0);
     }
+
     g_autofree char *written = ovf_write(spec, disks, files->len, (OvfExtras){0});
     g_autoptr(GString) text = g_string_new(written);
     (void)g_string_replace(text, "vmdk.html#streamOptimized", "raw", 0);
     g_assert_true(g_file_set_contents(path, text->str, -1, NULL));
     ovf_warn_of_export_losses(spec, (OvfExtras){0}, job);
+
     g_autoptr(ImportFile) file = import_file_new_for_path(path, NULL);
     g_autoptr(RestoreSource) source =
         import_format_ovf.open(&(ImportSourceRef){file}, NULL, NULL, &error);
+
     PTR_EACH (const char, image, files)
         (void)unlink(image);
     g_assert_true(unlink(path) == 0 && rmdir(directory) == 0);
@@ -172,18 +181,21 @@ static void compare(const Way *way, const GuestSpecPart *part, const void *sent,
 {
     g_assert_nonnull(back);
     for (const WireMember *field = part->fields; field->name; field++) {
-        if (!guest_field_differs(field, sent, back) ||
-            !guest_field_differs(field, back, sent) ||
-            g_strv_contains(part->fixed, field->name) ||
-            proxmox_word_is_one_of(field->name, way->renewed) ||
-            (proxmox_word_is_one_of(field->name, way->may_lose) &&
-             is_announced(field->name, messages)))
+        if (!guest_field_differs(field, sent, back) || !guest_field_differs(field, back, sent))
             continue;
+        if (g_strv_contains(part->fixed, field->name) ||
+            proxmox_word_is_one_of(field->name, way->renewed))
+            continue;
+        if (proxmox_word_is_one_of(field->name, way->may_lose) &&
+            is_announced(field->name, messages))
+            continue;
+
         g_autoptr(json_t) both =
             json_pack("[o?,o?]", guest_field_get(field, sent), guest_field_get(field, back));
         g_autofree char *text = json_dumps(both, 0);
         if (g_str_equal(text, "[null, \"writeback\"]")) /* QEMU's default cache mode */
             continue;
+
         g_test_message("%s: %s changes%s: %s", way->name, field->name,
                        is_announced(field->name, messages) ? "" : " in silence", text);
         g_test_fail();
@@ -209,6 +221,7 @@ static void test_way(gconstpointer data)
 {
     static const JobEvents events = {.log = collect};
     const Way *way = data;
+
     for (int round = 0; round < ROUNDS; round++) {
         g_autoptr(GuestSpec) made = random_spec(way->kind, NULL);
         int count = 0;
@@ -217,9 +230,11 @@ static void test_way(gconstpointer data)
             if (!disk->path)
                 disk->serial = guest_spec_own_pointer(made, g_strdup_printf("s%d", count++));
         }
+
         g_autoptr(GString) messages = g_string_new(NULL);
         g_autoptr(GuestSpec) sent = by_backup(made, NULL),
                              back = way->travel(sent, &(Job){&events, messages});
+
         compare(way, &guest_spec_part_guest, sent, back, messages->str);
         for (const GuestDiskSpec *disk = sent->disks; disk; disk = disk->next)
             if (!disk->cdrom && !disk->seed)
