@@ -57,11 +57,13 @@ static json_t *random_value(const WireParameter *row)
         {"hostnodes", "0|0-1"},
         {"userdata", "#cloud-config\na: <b>\n|#!/bin/sh\n"},
         {"remembered", "{\"a\":\"<b> & \\\\ ä\"}|two\nlines"}};
+
     const char *values = row->choices ? row->choices : "one|b2|x-y_z";
     for (size_t i = 0; i < G_N_ELEMENTS(forms); i++)
         if (g_str_equal(forms[i].name, row->name))
             values = forms[i].values;
     g_auto(GStrv) choices = g_strsplit(values, "|", -1);
+
     switch (row->type) {
     case WIRE_TYPE_BOOLEAN:
         return json_boolean(g_test_rand_bit());
@@ -101,11 +103,13 @@ static void add_disk(GuestSpec *spec, int number)
         guest_spec_set_disk_source(spec, disk, &(VolumeLocator){.path = (char[]){"/srv/root"}});
         return;
     }
+
     fill(spec, &guest_spec_part_disk, disk,
          " name label seed volume storage size format image path bus passthrough mapping ");
     if (g_test_rand_bit())
         disk->label =
             guest_spec_own_pointer(spec, g_strdup_printf("%s%d", ONE_OF("mp", "scsi"), number));
+
     if (spec->kind == GUEST_KIND_CT) {
         disk->path = guest_spec_own_pointer(spec, g_strdup_printf("/mnt/it's #%d", number));
     } else {
@@ -117,6 +121,7 @@ static void add_disk(GuestSpec *spec, int number)
         address.kind = g_test_rand_bit() ? STORAGE_AT_FILE : STORAGE_AT_BLOCK;
         disk->seed = number == 1 && !disk->cdrom && !disk->label;
     }
+
     if (!disk->cdrom || g_test_rand_bit())
         guest_spec_set_disk_source(spec, disk, &address);
 }
@@ -142,10 +147,12 @@ static void choose_vm(GuestSpec *spec)
         GUEST_UNSET(spec, iothread);
     if (spec->iothread)
         spec->scsi_controller = "virtio-scsi";
+
     if (g_test_rand_bit())
         GUEST_SET(spec, vcpus, 1);
     if (g_test_rand_bit())
         spec->machine_type = g_strcmp0(spec->machine, "pc") ? "pc-q35-7.2" : "pc-i440fx-5.0";
+
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         if (disk->label)
             json_array_insert_new(boot, 0, json_string(disk->label));
@@ -168,6 +175,7 @@ GuestSpec *random_spec(GuestKind kind, const GuestSpec *old)
     spec->uuid = "0c5e8f2a-6a35-4d0c-9d55-0123456789ab";
     if (spec->cpuunits) /* control groups of version 1 have their own scale */
         spec->cpuunits *= 50;
+
     for (int number = 0, count = (int)between(1, 10); number < count; number++)
         add_disk(spec, number);
     for (int index = 0; index < 5; index++) {
@@ -177,12 +185,14 @@ GuestSpec *random_spec(GuestKind kind, const GuestSpec *old)
         if (nic && !nic->bridge)
             nic->bridge = "vmbr0";
     }
+
     if (kind == GUEST_KIND_VM)
         choose_vm(spec);
     else if (lxc_cgroup_is_v1("memory") &&
              (!spec->memory ||
               access("/sys/fs/cgroup/memory/memory.memsw.limit_in_bytes", F_OK)))
         GUEST_UNSET(spec, swap);
+
     guest_spec_fill_defaults(spec, old);
     (void)guest_spec_check(spec, old, &error);
     g_assert_no_error(error);

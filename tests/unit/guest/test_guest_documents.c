@@ -69,6 +69,7 @@ static void tear_down(Fixture *fixture, gconstpointer data)
 {
     static const char *const ends[] = {"", "-wal", "-shm"};
     close_all(fixture);
+
     for (guint i = 0; i < G_N_ELEMENTS(ends); i++) {
         g_autofree char *path = g_strconcat(fixture->path, ends[i], NULL);
         (void)g_unlink(path);
@@ -104,9 +105,11 @@ static void test_many(Fixture *fixture, gconstpointer data)
         g_assert_cmpint(number_of(fixture, native), ==, GUEST_NUMBER_MIN + i);
     }
     WAIT_FOR(count_all(fixture) == MANY);
+
     close_all(fixture);
     open_all(fixture);
     g_assert_cmpint(number_of(fixture, "native-4999"), ==, GUEST_NUMBER_MIN + 4999);
+
     guest_documents_remove(fixture->documents, 105);
     WAIT_FOR(count_all(fixture) == MANY - 1);
     g_assert_cmpint(number_of(fixture, "new"), ==, 105);
@@ -120,6 +123,7 @@ static void test_forgotten(Fixture *fixture, gconstpointer data)
     int other = number_of(fixture, "long");
     WAIT_FOR(is_written(fixture, other));
     WAIT_FOR(count_all(fixture) == 1);
+
     guest_documents_remove(fixture->documents, other);
     WAIT_FOR(count_all(fixture) == 0);
 }
@@ -137,12 +141,14 @@ static void test_waiting_rules(Fixture *fixture, gconstpointer data)
     store_transaction_put(transaction, "guest/100/gantry", rules, strlen(rules));
     store_commit(fixture->store, transaction, NULL, NULL);
     WAIT_FOR(store_get(fixture->store, "guest/100/gantry"));
+
     for (int appears = 0; appears <= 1; appears++) {
         g_assert_true(guest_documents_claim_number(fixture->documents, GUEST_KIND_VM, 100,
                                                    "web", "web", on_claimed, NULL));
         if (appears)
             guest_documents_set_name_and_state(fixture->documents, 100, "web", "stopped");
         WAIT_FOR(is_written(fixture, 100));
+
         guest_documents_remove(fixture->documents, 100);
         WAIT_FOR(guest_documents_number_is_free(fixture->documents, 100) &&
                  count_all(fixture) == 0);
@@ -157,6 +163,7 @@ static void test_given_twice(Fixture *fixture, gconstpointer data)
     StoreTransaction *transaction = store_transaction_new();
     store_transaction_put(transaction, "guest/100", early, strlen(early));
     store_commit(fixture->store, transaction, NULL, NULL);
+
     g_assert_cmpint(number_of(fixture, "second"), ==, 100);
     WAIT_FOR(fixture->renumbered == 101);
     WAIT_FOR(is_written(fixture, 101));
@@ -185,9 +192,11 @@ static void test_stale_state(Fixture *fixture, gconstpointer data)
     guest_documents_set_name_and_state(fixture->documents, number_of(fixture, "web"), "web",
                                        "stopped");
     WAIT_FOR(has_state(fixture, "stopped") && is_written(fixture, 100));
+
     store_as_running(fixture);
     WAIT_FOR(fixture->stale_states == 1);
     WAIT_FOR(has_state(fixture, "stopped"));
+
     close_all(fixture);
     open_all(fixture);
     store_as_running(fixture);
@@ -205,15 +214,18 @@ static void test_taken(Fixture *fixture, gconstpointer data)
     StoreTransaction *transaction = store_transaction_new();
     store_transaction_put(transaction, "guest/100", other, strlen(other));
     store_commit(fixture->store, transaction, NULL, NULL);
+
     g_assert_cmpint(number_of(fixture, "ours"), ==, 100); /* it is not there yet */
     WAIT_FOR(fixture->renumbered == 101);
     WAIT_FOR(is_written(fixture, 101));
     g_assert_cmpint(number_of(fixture, "ours"), ==, 101);
+
     g_autofree char *node = NULL;
     g_assert_false(guest_documents_find_remote_guest(fixture->documents, "ct/100", &node));
     g_assert_cmpint(guest_documents_find_remote_guest(fixture->documents, "vm/100", &node), ==,
                     100);
     g_assert_cmpstr(node, ==, "node2");
+
     guest_documents_prune(fixture->documents);
     WAIT_FOR(count_all(fixture) == 1);
 }
@@ -235,18 +247,22 @@ static void test_moves(Fixture *fixture, gconstpointer data)
     store_transaction_put(transaction, "guest/107", other, strlen(other));
     store_commit(fixture->store, transaction, NULL, NULL);
     WAIT_FOR(store_get(fixture->store, "guest/107"));
+
     guest_documents_expect_migration(fixture->documents, GUEST_KIND_VM, 107, "mover", "mover");
     g_assert_cmpint(number_of(fixture, "mover"), ==, 107);
     guest_documents_set_name_and_state(fixture->documents, 107, "mover", "paused");
     g_assert_false(is_written(fixture, 107));
     g_assert_cmpstr(owner_of(fixture, "guest/107", &object), ==, "node2");
+
     guest_documents_take_ownership(fixture->documents, 107);
     WAIT_FOR(is_written(fixture, 107));
     g_assert_cmpstr(owner_of(fixture, "guest/107", &object), ==, "node1");
     g_assert_cmpstr(wire_get_string(object, "from", ""), ==, "node2");
+
     guest_documents_expect_migration(fixture->documents, GUEST_KIND_VM, 108, "never", "never");
     guest_documents_forget_ownership(fixture->documents, 108);
     g_assert_cmpint(number_of(fixture, "never"), ==, 100);
+
     json_decref(object);
 }
 
@@ -259,11 +275,13 @@ static void test_handed_over(Fixture *fixture, gconstpointer data)
         "{\"kind\":\"vm\",\"native\":\"mine\",\"node\":\"node2\",\"from\":\"node1\"}";
     g_assert_cmpint(number_of(fixture, "mine"), ==, 100);
     WAIT_FOR(is_written(fixture, 100));
+
     StoreTransaction *transaction = store_transaction_new();
     store_transaction_put(transaction, "guest/100", other, strlen(other));
     store_commit(fixture->store, transaction, NULL, NULL);
     guest_documents_set_name_and_state(fixture->documents, 100, "mine", "stopped");
     WAIT_FOR(guest_documents_get_vmid(fixture->documents, "mine") == 0);
+
     int next = number_of(fixture, "next");
     WAIT_FOR(is_written(fixture, next));
     g_assert_cmpint(fixture->renumbered, ==, 0);
@@ -277,8 +295,10 @@ static void test_unseen(Fixture *fixture, gconstpointer data)
     static const char other[] = "{\"kind\":\"vm\",\"native\":\"theirs\",\"node\":\"node2\"}";
     g_assert_cmpint(number_of(fixture, "mine"), ==, 100);
     WAIT_FOR(is_written(fixture, 100));
+
     close_all(fixture);
     open_all(fixture);
+
     StoreTransaction *transaction = store_transaction_new();
     store_transaction_put(transaction, "guest/100", other, strlen(other));
     store_commit(fixture->store, transaction, NULL, NULL);
@@ -328,10 +348,12 @@ static void test_words(Fixture *fixture, gconstpointer data)
 {
     int number = number_of(fixture, "a");
     WAIT_FOR(is_written(fixture, number));
+
     change(fixture, number, json_pack("{s:[s],s:s}", "tags", "web", "notes", "n"));
     WAIT_FOR(fixture->saved);
     g_autoptr(json_t) words = guest_documents_read_metadata(fixture->documents, number);
     g_assert_cmpstr(wire_get_string(words, "notes", ""), ==, "n");
+
     guest_documents_set_text(fixture->documents, number, "/definition", "<domain/>", NULL,
                              NULL);
     WAIT_FOR(guest_documents_get_definition(fixture->documents, number));
@@ -342,12 +364,14 @@ static void test_words_at_once(Fixture *fixture, gconstpointer data)
 {
     int number = number_of(fixture, "a");
     WAIT_FOR(is_written(fixture, number));
+
     change(fixture, number, json_pack("{s:s}", "notes", "of one"));
     change(fixture, number, json_pack("{s:s}", "description", "of the other"));
     WAIT_FOR(fixture->edits == 3);
     fixture->saved = FALSE;
     WAIT_FOR(fixture->saved);
     g_assert_true(fixture->code == (WireErrorCode)-1);
+
     g_autoptr(json_t) words = guest_documents_read_metadata(fixture->documents, number);
     g_assert_cmpstr(wire_get_string(words, "notes", ""), ==, "of one");
     g_assert_cmpstr(wire_get_string(words, "description", ""), ==, "of the other");
@@ -358,6 +382,7 @@ static void test_words_while_it_starts(Fixture *fixture, gconstpointer data)
 {
     int number = number_of(fixture, "a");
     WAIT_FOR(is_written(fixture, number));
+
     for (guint i = 0; i < 10; i++) {
         g_autofree char *state = g_strdup_printf("state %u", i);
         guest_documents_set_name_and_state(fixture->documents, number, "a", state);
@@ -384,16 +409,19 @@ static void test_as_read(Fixture *fixture, gconstpointer data)
     WAIT_FOR(is_written(fixture, number));
     g_assert_cmpuint(guest_documents_revision(fixture->documents, number), ==, 0);
     g_assert_true(is_as_read(fixture, number, 0));
+
     change(fixture, number, json_pack("{s:s}", "notes", "n"));
     WAIT_FOR(fixture->saved);
     guint64 read = guest_documents_revision(fixture->documents, number);
     g_assert_false(is_as_read(fixture, number, 0));
     g_assert_true(is_as_read(fixture, number, read));
+
     /* Another document of the guest. */
     guest_documents_set_text(fixture->documents, number, "/definition", "<domain/>", NULL,
                              NULL);
     WAIT_FOR(guest_documents_get_definition(fixture->documents, number));
     g_assert_true(is_as_read(fixture, number, read));
+
     change(fixture, number, json_pack("{s:[s]}", "tags", "t"));
     WAIT_FOR(fixture->saved);
     g_assert_false(is_as_read(fixture, number, read));
@@ -411,6 +439,7 @@ static void test_rename_undone(Fixture *fixture, gconstpointer data)
 {
     int number = number_of(fixture, "old");
     WAIT_FOR(is_written(fixture, number));
+
     guest_documents_set_uuid_or_path(fixture->documents, GUEST_KIND_VM, number, "new", "new");
     guest_documents_set_uuid_or_path(fixture->documents, GUEST_KIND_VM, number, "old", "old");
     int later = number_of(fixture, "later");

@@ -63,6 +63,7 @@ static void test_act(Fixture *fixture, gconstpointer data)
     g_autoptr(GError) error = NULL;
     g_autoptr(json_t) result = NULL;
     TaskRequest request = request_for(fixture, "guest.shutdown", "ct/201");
+
     g_assert_true(guest_task_run(drivers, &request, NULL, &result, &error));
     g_assert_cmpstr(wire_get_string(result, "act", NULL), ==, "shutdown");
     g_assert_cmpstr(wire_get_string(result, "native", NULL), ==, "/srv/lxc/web");

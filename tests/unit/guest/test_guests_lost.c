@@ -46,6 +46,7 @@ static void put(Fixture *fixture, const char *path, const char *text)
         store_transaction_put(transaction, path, text, strlen(text));
     else
         store_transaction_add_delete(transaction, path);
+
     store_commit(fixture->store, transaction, on_written, fixture);
     WAIT_FOR(fixture->written > before);
 }
@@ -54,15 +55,18 @@ static void set_up(Fixture *fixture, gconstpointer data)
 {
     static const StoreEvents store_events = {.loaded = on_loaded};
     static const GuestDocumentsEvents events = {on_changed, on_renumbered};
+
     fixture->directory = g_dir_make_tmp("gantry-lost-XXXXXX", NULL);
     fixture->path = g_build_filename(fixture->directory, "store.db", NULL);
     fixture->store =
         store_open(&(StoreSettings){.path = fixture->path}, &store_events, fixture);
     WAIT_FOR(fixture->loaded);
+
     fixture->documents = guest_documents_new(fixture->store, "node1", &events, fixture);
     fixture->inventory = inventory_new();
     fixture->lost = lost_guests_new(fixture->inventory, fixture->store, fixture->documents);
     fixture->nodes = g_hash_table_new(g_str_hash, g_str_equal);
+
     put(fixture, "guest/150",
         "{\"kind\":\"vm\",\"native\":\"a\",\"name\":\"web\",\"node\":\"node2\","
         "\"state\":\"running\"}");
@@ -79,11 +83,13 @@ static void tear_down(Fixture *fixture, gconstpointer data)
     inventory_free(fixture->inventory);
     guest_documents_free(fixture->documents);
     store_close(fixture->store);
+
     for (guint i = 0; i < G_N_ELEMENTS(ends); i++) {
         g_autofree char *path = g_strconcat(fixture->path, ends[i], NULL);
         (void)g_unlink(path);
     }
     g_assert_cmpint(g_rmdir(fixture->directory), ==, 0);
+
     g_hash_table_unref(fixture->nodes);
     g_free(fixture->directory);
     g_free(fixture->path);
@@ -104,6 +110,7 @@ static void lose(Fixture *fixture, const char *node)
 static void test_lost(Fixture *fixture, gconstpointer data)
 {
     g_assert_null(shown(fixture, "vm/150"));
+
     lose(fixture, "node2");
     g_assert_null(shown(fixture, "ct/151"));
     const json_t *guest = shown(fixture, "vm/150");
@@ -111,8 +118,10 @@ static void test_lost(Fixture *fixture, gconstpointer data)
     g_assert_cmpstr(wire_get_string(guest, "native", ""), ==, "a");
     g_assert_cmpstr(wire_get_string(guest, "state", ""), ==, "running");
     g_assert_cmpuint(json_array_size(json_object_get(guest, "tags")), ==, 1);
+
     lose(fixture, "node3");
     g_assert_nonnull(shown(fixture, "ct/151"));
+
     g_hash_table_remove(fixture->nodes, "node2");
     lost_guests_set_unreachable_nodes(fixture->lost, fixture->nodes);
     g_assert_null(shown(fixture, "vm/150"));
@@ -125,13 +134,16 @@ static void test_changed(Fixture *fixture, gconstpointer data)
     lose(fixture, "node2");
     put(fixture, "guest/150/gantry", "{\"tags\":[\"prod\",\"late\"]}");
     g_assert_cmpuint(json_array_size(json_object_get(shown(fixture, "vm/150"), "tags")), ==, 2);
+
     put(fixture, "guest/152",
         "{\"kind\":\"vm\",\"native\":\"c\",\"name\":\"new\",\"node\":\"node2\"}");
     g_assert_nonnull(shown(fixture, "vm/152"));
+
     /* Taken over by a node that is there; and no more. */
     put(fixture, "guest/150",
         "{\"kind\":\"vm\",\"native\":\"a\",\"name\":\"web\",\"node\":\"node4\"}");
     g_assert_null(shown(fixture, "vm/150"));
+
     put(fixture, "guest/152", NULL);
     g_assert_null(shown(fixture, "vm/152"));
 }

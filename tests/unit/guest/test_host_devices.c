@@ -80,6 +80,7 @@ static void test_find_and_check(void)
         {"/sys/online", NULL, "neither a directory nor a device"},
         {"/nowhere", NULL, "No such file"},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_auto(HostDevice) device = {0};
         g_autoptr(GError) error = NULL;
@@ -88,14 +89,17 @@ static void test_find_and_check(void)
             (void)host_device_check_assignable(root, &device, (const char *const *)together,
                                                &error);
         }
+
         g_assert_cmpstr(device.source, ==, cases[i][1]);
         if (!cases[i][2])
             g_assert_no_error(error);
         else if (!error || !strstr(error->message, cases[i][2]))
             g_error("%s: %s", cases[i][0], error ? error->message : "not refused");
     }
+
     g_assert_true(host_devices_conflict(root, "pci", "0000:04:00.0", "0000:05:00.0"));
     g_assert_false(host_devices_conflict(root, "pci", "0000:02:00.0", "0000:02:00.1"));
+
     g_assert_cmpint(host_find_offline_cpu_or_numa_node(root, "/sys/online", "1-3,8"), ==, -1);
     g_assert_cmpint(host_find_offline_cpu_or_numa_node(root, "/sys/online", "2-5,^4"), ==, 5);
 }
@@ -105,6 +109,7 @@ static void test_list(void)
     g_autoptr(json_t) list = host_devices_list(root);
     g_autofree char *text = json_dumps(list, JSON_COMPACT);
     g_strdelimit(text, "\"", '\'');
+
     assert_has(text, "{'kind':'pci','source':'0000:01:00.0','id':'10de:2204','description':"
                      "'graphics: NVIDIA RTX 3090','group':1,'driver':'nouveau'}");
     assert_has(text, "'multimedia: NVIDIA',");
@@ -191,6 +196,7 @@ static void test_differ(void)
     g_autofree char *other = g_strdup_printf(form, "", "", 2, "");
     g_autofree char *live = g_strdup_printf(form, "socket='/run/a'", "<driver name='vfio'/>", 1,
                                             "<address bus='1' device='4'/>");
+
     g_autoptr(KvmXml) a = kvm_xml_parse(live, strlen(live), NULL),
                       b = kvm_xml_parse(saved, strlen(saved), NULL),
                       c = kvm_xml_parse(other, strlen(other), NULL);
@@ -203,12 +209,15 @@ static void test_vlans(void)
     g_autoptr(GuestSpec) spec =
         parse(GUEST_KIND_VM, "{'name':'a','nics':[{'bridge':'b'},{'bridge':'b','vlan':20}]}");
     g_autoptr(KvmXml) xml = kvm_spec_to_new_xml(spec);
+
     g_assert_true(kvm_vlans_move_to_metadata(kvm_xml_root(xml)));
     g_autofree char *packed = kvm_edit_serialize_xml(xml);
     g_assert_null(strstr(packed, "<vlan>"));
+
     g_autoptr(GuestSpec) old = kvm_spec_parse(packed, NULL), clone = guest_spec_copy(old);
     g_assert_cmpint(old->nics->vlan, ==, 0);
     g_assert_cmpint(guest_spec_nic(old, 1)->vlan, ==, 20);
+
     guest_spec_nic(clone, 1)->mac = "52:54:00:00:00:09";
     kvm_spec_write(xml, old, clone);
     g_assert_true(kvm_vlans_move_to_metadata(kvm_xml_root(xml)));
@@ -225,12 +234,14 @@ static void test_container(void)
                                  "'id':'c 10:200','mapping':'tun'}]}");
         spec->disks->source = "/srv/root";
         spec->unprivileged = first != 0;
+
         g_autoptr(GString) config = lxc_spec_to_new_config(spec, first, 65536);
         g_autoptr(GuestSpec) old = lxc_spec_read(config->str), bare = guest_spec_copy(old);
         assert_same_devices(spec, old);
         g_assert_true(old->fuse && !old->disks->next);
         g_assert_cmpint(strstr(config->str, "devices.allow = c 10:200 rwm") != NULL, ==,
                         !first);
+
         bare->devices = NULL;
         GUEST_UNSET(bare, fuse);
         lxc_spec_write(config, old, bare);
@@ -279,6 +290,7 @@ static void test_lacks(void)
               "{'affinity':'8000','devices':[{'kind':'pci','source':'0000:00:00.0','id':'0:0'},"
               "{'kind':'directory','source':'/elsewhere','mapping':'here'},"
               "{'kind':'directory','source':'/','mapping':'there'}]}");
+
     g_autoptr(GPtrArray) lacks = g_ptr_array_new_with_free_func(g_free);
     guest_passthrough_find_missing(&(GuestSettings){.mappings = mappings}, spec, lacks);
     g_ptr_array_add(lacks, NULL);
@@ -293,6 +305,7 @@ int main(int argc, char **argv)
     g_test_init(&argc, &argv, NULL);
     root = g_dir_make_tmp("gantry-sysfs-XXXXXX", NULL);
     run_script(machine);
+
     g_test_add_func("/host/find-and-check", test_find_and_check);
     g_test_add_func("/host/list", test_list);
     g_test_add_func("/host/xml", test_xml);
@@ -301,6 +314,7 @@ int main(int argc, char **argv)
     g_test_add_func("/host/container", test_container);
     g_test_add_func("/host/proxmox-keys", test_proxmox_keys);
     g_test_add_func("/host/lacks", test_lacks);
+
     int status = g_test_run();
     run_script("rm -r \"$0\"");
     g_free(root);

@@ -82,6 +82,7 @@ static void test_gone_and_back(void)
     set(inventory, "ct/101", "name", json_string("cache"));
     InventoryWatch *watch =
         inventory_watch(inventory, 1u << OBJECT_GUEST, 1, &watcher, &console);
+
     inventory_remove_object(inventory, OBJECT_GUEST, "ct/101");
     set(inventory, "ct/101", "name", json_string("other"));
     settle();
@@ -90,6 +91,7 @@ static void test_gone_and_back(void)
     g_assert_cmpstr(
         wire_get_string(json_array_get(json_object_get(delta, "objects"), 0), "name", NULL), ==,
         "other");
+
     inventory_unwatch(inventory, watch);
     inventory_free(inventory);
     g_ptr_array_unref(console.lines);
@@ -182,15 +184,18 @@ static void test_slow_watcher_sees_a_gap(void)
     set(inventory, "vm/100", "cpu", json_integer(0));
     InventoryWatch *watch =
         inventory_watch(inventory, 1u << OBJECT_GUEST, 1, &watcher, &console);
+
     console.backlog = 64u << 20;
     set(inventory, "vm/100", "cpu", json_integer(1));
     settle();
     g_assert_cmpuint(console.lines->len, ==, 1);
+
     console.backlog = 0;
     set(inventory, "vm/100", "cpu", json_integer(2));
     settle();
     g_assert_cmpuint(console.lines->len, ==, 2);
     g_assert_cmpint(wire_get_integer(console.lines->pdata[1], "seq", 0), ==, 3);
+
     inventory_unwatch(inventory, watch);
     inventory_free(inventory);
     g_ptr_array_unref(console.lines);
@@ -209,13 +214,16 @@ static void test_begun(void)
     unsigned begun = 0;
     inventory_set_watch_callback(inventory, note_kind, &begun);
     g_assert_false(inventory_is_watched(inventory, OBJECT_NODE));
+
     InventoryWatch *watch =
         inventory_watch(inventory, 1u << OBJECT_NODE, 1, &watcher, &console);
     g_assert_cmpuint(begun, ==, 1u << OBJECT_NODE);
     g_assert_true(inventory_is_watched(inventory, OBJECT_NODE));
     g_assert_false(inventory_is_watched(inventory, OBJECT_GUEST));
+
     inventory_unwatch(inventory, watch);
     g_assert_false(inventory_is_watched(inventory, OBJECT_NODE));
+
     inventory_free(inventory);
     g_ptr_array_unref(console.lines);
 }

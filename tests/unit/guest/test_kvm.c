@@ -48,6 +48,7 @@ static void test_brief(void)
     g_assert_cmpint(brief.vcpus, ==, 2);
     g_assert_cmpuint(brief.memory_max, ==, 256u << 20);
     g_assert_false(brief.agent);
+
     g_autoptr(KvmXml) with_agent =
         parse("<domain><vcpu>3</vcpu><memory unit='GB'>2</memory><devices><channel>"
               "<target name='org.qemu.guest_agent.0' state='connected'/></channel></devices>"
@@ -68,17 +69,21 @@ static void test_hardware(void)
     g_assert_cmpint(wire_get_integer(all, "vcpus_max", 0), ==, 4);
     g_assert_cmpstr(wire_get_string(all, "firmware", NULL), ==, "bios");
     g_assert_cmpint(wire_get_integer(json_object_get(all, "topology"), "cores", 0), ==, 2);
+
     const json_t *disks = json_object_get(all, "disks"), *disk = json_array_get(disks, 0);
     g_assert_cmpint(json_array_size(disks), ==, 2);
     g_assert_cmpstr(wire_get_string(disk, "source", NULL), ==, "/srv/local/im/over.qcow2");
     g_assert_cmpstr(wire_get_string(disk, "cache", NULL), ==, "none");
+
     const json_t *backing = json_object_get(disk, "backing");
     g_assert_cmpint(json_array_size(backing), ==, 1);
     g_assert_cmpstr(wire_get_string(json_array_get(backing, 0), "source", NULL), ==,
                     "/srv/local/im/base.qcow2");
+
     const json_t *nic = json_array_get(json_object_get(all, "nics"), 0);
     g_assert_cmpstr(wire_get_string(nic, "mac", NULL), ==, "52:54:00:aa:bb:01");
     g_assert_cmpstr(wire_get_string(nic, "source", NULL), ==, "vmbr0");
+
     const json_t *graphics = json_array_get(json_object_get(all, "graphics"), 0);
     g_assert_cmpint(wire_get_integer(graphics, "port", 0), ==, 5900);
 }
@@ -93,6 +98,7 @@ static void test_disks(void)
     g_assert_false(first->readonly);
     g_assert_nonnull(first->backing);
     g_assert_null(first->backing->backing);
+
     g_assert_cmpstr(second->device, ==, "cdrom");
     g_assert_true(second->readonly);
     g_assert_null(second->source);
@@ -102,6 +108,7 @@ static void test_differ(void)
 {
     g_autoptr(KvmXml) live = sample("domain_live.xml"), saved = sample("domain_saved.xml");
     g_assert_false(kvm_xml_differ(live, saved));
+
     static const struct {
         const char *from, *to;
     } edits[] = {
@@ -116,6 +123,7 @@ static void test_differ(void)
         {"autoport='yes'", "autoport='no'"},
         {"type='vga'", "type='cirrus'"},
     };
+
     g_autofree char *text = sample_text("domain_saved.xml");
     for (size_t i = 0; i < G_N_ELEMENTS(edits); i++) {
         g_autoptr(GString) edited = g_string_new(text);
@@ -123,6 +131,7 @@ static void test_differ(void)
         g_autoptr(KvmXml) other = parse(edited->str);
         g_assert_true(kvm_xml_differ(live, other));
     }
+
     g_autoptr(GString) plugged = g_string_new(text);
     (void)g_string_replace(plugged, "</interface>", "<link state='up'/></interface>", 1);
     g_autoptr(KvmXml) same = parse(plugged->str);
@@ -171,6 +180,7 @@ static void test_cpu_differs(void)
         {"<cpu mode='host-model'/>", FALSE, TRUE},
         {"", FALSE, TRUE},
     };
+
     g_autoptr(KvmXml) live = parse(started);
     for (size_t i = 0; i < G_N_ELEMENTS(saved); i++) {
         g_autofree char *text = g_strdup_printf("<domain>%s</domain>", saved[i].cpu);
@@ -178,6 +188,7 @@ static void test_cpu_differs(void)
         g_assert_cmpint(kvm_xml_has_exact_cpu_model(other), ==, saved[i].exact);
         g_assert_cmpint(kvm_xml_cpu_differs(live, other), ==, saved[i].differs);
     }
+
     g_autoptr(KvmXml) passed = parse("<domain><cpu mode='host-passthrough'/></domain>");
     g_autoptr(KvmXml) exact =
         parse("<domain><cpu mode='custom'><model>qemu64</model></cpu></domain>");
@@ -202,12 +213,15 @@ static void test_hostile_xml(void)
     check_refused("<!DOCTYPE domain [<!ENTITY a 'aaaaaaaaaa'><!ENTITY b '&a;&a;&a;&a;'>]>"
                   "<domain><name>&b;</name></domain>",
                   WIRE_ERROR_PARSE);
+
     g_autofree char *large = g_strnfill(KVM_XML_MAX + 1, ' ');
     check_refused(large, WIRE_ERROR_LIMIT);
+
     g_autoptr(GString) deep = g_string_new("<domain>");
     for (int i = 0; i < 2000; i++)
         g_string_append(deep, "<a>");
     check_refused(deep->str, WIRE_ERROR_PARSE);
+
     g_autoptr(KvmXml) odd = parse("<domain><vcpu>-1</vcpu><memory>99999999999999999999</memory>"
                                   "<devices><disk/><interface/><channel/></devices></domain>");
     KvmXmlSummary brief = kvm_xml_summary(odd);
@@ -311,6 +325,7 @@ static void test_figures_without_devices(void)
         KvmMetrics *metrics = kvm_metrics_new();
         virTypedParameter parameters[] = {value("net.count", count),
                                           value("block.count", count)};
+
         kvm_metrics_begin_round(metrics, 1);
         (void)kvm_metrics_add_domain_sample(metrics, uuid, parameters,
                                             G_N_ELEMENTS(parameters));
@@ -318,6 +333,7 @@ static void test_figures_without_devices(void)
         const GuestMetrics *f = &batch->figures[0];
         const double sum = f->net_in_total + f->net_out_total + f->disk_read_total;
         g_assert_true(count ? isnan(f->net_in_total) && isnan(f->disk_read_total) : sum == 0);
+
         kvm_metrics_batch_free(batch);
         kvm_metrics_free(metrics);
     }
@@ -338,18 +354,22 @@ static void test_figures_slow(void)
     gboolean changed;
     kvm_metrics_batch_free(turn(metrics, 1, 10, &changed));
     kvm_metrics_batch_free(turn(metrics, 3, 12, &changed));
+
     KvmMetricsBatch *batch = short_turn(metrics, 4, 13 * G_GUINT64_CONSTANT(1000000000));
     g_assert_cmpfloat_with_epsilon(batch->figures[0].cpu, 100, 1e-9);
     g_assert_cmpint(batch->figures[0].vcpu_count, ==, 2);
     g_assert_cmpfloat_with_epsilon(batch->figures[0].vcpu[1], 25, 1e-9);
     kvm_metrics_batch_free(batch);
+
     batch = turn(metrics, 5, 16, &changed); /* the average since second 3 */
     g_assert_cmpfloat_with_epsilon(batch->figures[0].vcpu[0], 100, 1e-9);
     kvm_metrics_batch_free(batch);
+
     batch = short_turn(metrics, 6, 1); /* it began anew */
     g_assert_cmpint(batch->figures[0].vcpu_count, ==, 0);
     g_assert_null(batch->figures[0].vcpu);
     kvm_metrics_batch_free(batch);
+
     kvm_metrics_free(metrics);
 }
 
@@ -358,6 +378,7 @@ static void test_figures_forget_and_notice(void)
     KvmMetrics *metrics = kvm_metrics_new();
     gboolean changed;
     kvm_metrics_batch_free(turn(metrics, 1, 1, &changed));
+
     kvm_metrics_begin_round(metrics, 2000000);
     virTypedParameter hotplug[] = {value("vcpu.current", 3)};
     g_assert_true(kvm_metrics_add_domain_sample(metrics, uuid, hotplug, 1));
@@ -366,14 +387,17 @@ static void test_figures_forget_and_notice(void)
     g_assert_true(isnan(batch->figures[0].memory_used));
     g_assert_cmpint(batch->figures[0].vcpu_count, ==, 0);
     kvm_metrics_batch_free(batch);
+
     kvm_metrics_begin_round(metrics, 3000000);
     KvmMetricsBatch *empty = kvm_metrics_finish_batch(metrics);
     g_assert_cmpuint(empty->count, ==, 0);
     kvm_metrics_batch_free(empty);
+
     /* After a turn without it, its counters start anew. */
     KvmMetricsBatch *again = turn(metrics, 4, 9, &changed);
     g_assert_true(isnan(again->figures[0].cpu));
     kvm_metrics_batch_free(again);
+
     kvm_metrics_free(metrics);
 }
 
@@ -390,6 +414,7 @@ static void test_states(void)
         kvm_state_from_libvirt(VIR_DOMAIN_SHUTOFF, VIR_DOMAIN_SHUTOFF_CRASHED, FALSE), ==,
         GUEST_STATE_CRASHED);
     g_assert_cmpint(kvm_state_from_libvirt(77, 77, FALSE), ==, GUEST_STATE_UNKNOWN);
+
     g_assert_cmpstr(kvm_state_reason(VIR_DOMAIN_PAUSED, VIR_DOMAIN_PAUSED_IOERROR), ==,
                     "disk error");
     g_assert_null(kvm_state_reason(VIR_DOMAIN_PAUSED, -1));
@@ -401,8 +426,10 @@ static void test_keys(void)
     unsigned code = 0;
     g_assert_true(kvm_keycode_from_name("KEY_DELETE", &code));
     g_assert_cmpuint(code, ==, 111);
+
     g_assert_true(kvm_keycode_from_name("KEY_F12", &code));
     g_assert_cmpuint(code, ==, 88);
+
     g_assert_false(kvm_keycode_from_name("KEY_", &code));
     g_assert_false(kvm_keycode_from_name("DELETE", &code));
     g_assert_cmpuint(code, ==, 88);
@@ -416,15 +443,19 @@ static void test_file_remove(void)
     GuestFile file, other;
     g_assert_true(g_file_set_contents(path, "x", 1, NULL));
     g_assert_true(guest_file_get_inode(path, &file, NULL));
+
     other = file;
     other.inode++;
     g_assert_false(guest_file_remove_if_same_inode(path, other, &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_CONFLICT);
     g_clear_error(&error);
+
     g_assert_true(guest_file_remove_if_same_inode(path, file, &error));
     g_assert_false(g_file_test(path, G_FILE_TEST_EXISTS));
+
     g_assert_true(guest_file_remove_if_same_inode(path, file, &error));
     g_assert_no_error(error);
+
     g_assert_cmpint(g_rmdir(directory), ==, 0);
     g_assert_true(guest_file_remove_if_same_inode(path, file, &error));
 }
@@ -447,6 +478,7 @@ static void test_restore_firmware(void)
         {"<loader type='pflash'>/srv/a.fd</loader>", "a writable loader"},
         {"<loader readonly='no' type='pflash'>/srv/a.fd</loader>", "a writable loader"},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autofree char *text = g_strdup_printf("<domain><os>%s</os></domain>", cases[i].os);
         g_autofree char *privilege = guest_restorer_kvm.find_privilege(text);
@@ -475,10 +507,12 @@ static void test_pending_rollback(void)
         define_test_domain("<g:snapshots xmlns:g='urn:gantry:snapshots:1'>"
                            "<snapshot name='one' state='rolling-back'/></g:snapshots>");
     g_autoptr(GError) clone = NULL, backup = NULL;
+
     g_assert_false(kvm_clone(&settings, TEST_UUID, NULL, NULL, NULL, NULL, &clone));
     g_assert_error(clone, WIRE_ERROR, WIRE_ERROR_STATE);
     g_assert_true(
         g_str_has_prefix(clone->message, "cannot clone vm web: its rollback to 'one'"));
+
     g_assert_false(guest_saver_kvm.save(&settings, TEST_UUID, &(GuestBackup){0}, &backup));
     g_assert_error(backup, WIRE_ERROR, WIRE_ERROR_STATE);
 }
@@ -491,6 +525,7 @@ static void test_destroy_timeout(void)
     g_assert_cmpint(virDomainDestroy(domain), <, 0);
     virGetLastError()->code = VIR_ERR_OPERATION_TIMEOUT;
     g_autofree char *reason = g_strdup(virGetLastErrorMessage());
+
     g_assert_false(kvm_fail_cannot_destroy(&error, domain, "can't be stopped"));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_TIMEOUT);
     g_assert_true(g_str_has_suffix(error->message, reason));

@@ -43,16 +43,19 @@ static gboolean runs_on(size_t host, xmlNode *domain)
     int (*compare)(int arch, void *host, const char *xml, bool fail, bool validate);
     int (*arch)(const char *name);
     void (*cpu_free)(void *cpu);
+
     look_up("virCPUDefParseXMLString", &parse);
     look_up("virCPUCompareXML", &compare);
     look_up("virArchFromString", &arch);
     look_up("virCPUDefFree", &cpu_free);
+
     g_autofree char *text =
         g_strdup_printf("<cpu><arch>x86_64</arch><model>%s</model><vendor>%s</vendor></cpu>",
                         hosts[host].model, hosts[host].vendor);
     g_autofree char *guest = kvm_edit_print_element(kvm_edit_find_element(domain, "cpu"));
     void *cpu = NULL;
     g_assert_cmpint(parse(text, TYPE_HOST, &cpu, false), ==, 0);
+
     int result = compare(arch("x86_64"), cpu, guest, false, false);
     cpu_free(cpu);
     g_assert_cmpint(result, !=, VIR_CPU_COMPARE_ERROR);
@@ -97,9 +100,11 @@ static void test_released(void)
     xmlNode *domain = kvm_xml_root(xml), *cpu = kvm_edit_find_element(domain, "cpu");
     kvm_edit_remove_children(cpu, "feature", "name", "svm");
     g_assert_false(runs_on(CASCADE_LAKE, domain));
+
     g_assert_true(kvm_cpu_disable_svm_for_qemu64(domain));
     g_assert_true(runs_on(CASCADE_LAKE, domain));
     g_assert_false(kvm_cpu_disable_svm_for_qemu64(domain));
+
     /* Somebody wants nested VMs on AMD. */
     kvm_edit_remove_children(cpu, "feature", "name", "svm");
     (void)kvm_edit_add_element(cpu, "feature", "policy", "require", "name", "svm", NULL);
@@ -112,6 +117,7 @@ static void test_windows(void)
     g_autoptr(KvmXml) xml = domain_with("ostype", "win10");
     g_autoptr(json_t) fields = json_pack("{s:s}", "ostype", "win11");
     change(xml, fields);
+
     kvm_edit_set_attr(kvm_xml_root(xml), "type", "test");
     kvm_edit_set_attr(kvm_edit_find_element(kvm_xml_root(xml), "os/type"), "arch", "i686");
     g_autofree char *text = kvm_edit_serialize_xml(xml);
@@ -119,6 +125,7 @@ static void test_windows(void)
     g_autoptr(KvmDomain) domain =
         virDomainDefineXMLFlags(connection, text, VIR_DOMAIN_DEFINE_VALIDATE);
     g_assert_nonnull(domain);
+
     g_autofree char *taken = virDomainGetXMLDesc(domain, 0);
     static const char *const wanted[] = {"<vpindex state='on'/>", "<synic state='on'/>",
                                          "<stimer state='on'/>", "retries='4095'",
@@ -134,6 +141,7 @@ static void test_address_bits(void)
         kvm_xml_parse_with_any_root("<domain><memory unit='GiB'>512</memory></domain>");
     xmlNode *domain = kvm_xml_root(xml);
     g_assert_false(kvm_cpu_set_phys_bits(domain));
+
     kvm_edit_set_text(domain, "memory", "1024");
     g_assert_true(kvm_cpu_set_phys_bits(domain));
     g_assert_nonnull(kvm_edit_find_element(domain, "cpu/maxphysaddr[@bits=42]"));
@@ -144,6 +152,7 @@ int main(int argc, char **argv)
 {
     g_test_init(&argc, &argv, NULL);
     g_assert_cmpint(virInitialize(), ==, 0);
+
     g_test_add_func("/kvm/cpu/levels", test_levels);
     g_test_add_func("/kvm/cpu/released", test_released);
     g_test_add_func("/kvm/cpu/windows", test_windows);

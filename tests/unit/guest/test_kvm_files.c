@@ -143,10 +143,12 @@ static void test_elsewhere(void)
         "",
         "not a uri",
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(uris); i++) {
         Ear ear = {g_async_queue_new(), 0};
         g_assert_null(kvm_watch_definition_files(uris[i], on_changed, &ear, on_release));
         g_assert_true(g_atomic_int_get(&ear.released));
+
         drain(&ear);
         g_async_queue_unref(ear.heard);
     }
@@ -184,11 +186,14 @@ int main(int argc, char **argv)
     g_setenv("XDG_CONFIG_HOME", home, TRUE);
     g_setenv("XDG_RUNTIME_DIR", home, TRUE);
     root = g_build_filename(home, "libvirt/qemu", NULL);
+
     g_test_init(&argc, &argv, NULL);
     g_assert_true(kvm_events_start());
+
     g_test_add_func("/kvm/files/without-directories", test_without_directories);
     g_test_add_func("/kvm/files/changes", test_changes);
     g_test_add_func("/kvm/files/elsewhere", test_elsewhere);
+
     int status = g_test_run();
     remove_all(home);
     g_free(root);

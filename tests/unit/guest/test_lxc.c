@@ -36,6 +36,7 @@ static void test_mounts(void)
 {
     g_autoptr(GPtrArray) hybrid = mounts_parse(hybrid_mounts);
     g_autoptr(GPtrArray) garbage = mounts_parse("garbage\n1 2 - cgroup\n - \n");
+
     check_string(lxc_cgroup_find_mount(hybrid, "cpuacct"), "/sys/fs/cgroup/cpu,cpuacct");
     check_string(lxc_cgroup_find_mount(hybrid, "cpu"), "/sys/fs/cgroup/cpu,cpuacct");
     check_string(lxc_cgroup_find_mount(hybrid, "memory"), "/sys/fs/cgroup/with space");
@@ -51,6 +52,7 @@ static void test_groups(void)
                                "2:cpu,cpuacct:/site/web/init.scope\n"
                                "1:pids:/../other\n"
                                "0::/lxc.payload.c1-1/system.slice/cron.service\n";
+
     check_string(lxc_cgroup_parse_container_path(text, "name=systemd"), "/lxc.payload.c1");
     check_string(lxc_cgroup_parse_container_path(text, "memory"), "/lxc.payload.c1");
     check_string(lxc_cgroup_parse_container_path(text, "cpuacct"), "/site/web");
@@ -90,6 +92,7 @@ static void test_v2_figures(void)
     g_assert_cmpuint(read, ==, 4097);
     g_assert_cmpuint(write, ==, 513);
     g_assert_cmpuint(operations, ==, 7);
+
     g_assert_cmpuint(lxc_cgroup_find_value("usage_usec 55\nuser_usec 5\n", "usage_usec"), ==,
                      55);
     g_assert_cmpuint(lxc_cgroup_find_value("populated 1\nfrozen 1\n", "frozen"), ==, 1);
@@ -106,6 +109,7 @@ static void test_limits(void)
     g_assert_cmpuint(lxc_cgroup_parse_size("-1"), ==, 0);
     g_assert_cmpuint(lxc_cgroup_parse_size("64Q"), ==, 0);
     g_assert_cmpuint(lxc_cgroup_parse_size(NULL), ==, 0);
+
     g_assert_cmpint(lxc_cgroup_count_cpus("0-3,7"), ==, 5);
     g_assert_cmpint(lxc_cgroup_count_cpus("2"), ==, 1);
     g_assert_cmpint(lxc_cgroup_count_cpus("3-1"), ==, 0);
@@ -185,11 +189,13 @@ static void test_config_set(void)
     check_set("lxc.start.auto = 1\nlxc.start.auto = 0\n",
               "lxc.start.auto = 1\nlxc.start.auto = 1\n");
     check_set("lxc.start.autonomous = 0\n", "lxc.start.autonomous = 0\nlxc.start.auto = 1\n");
+
     /* What is included later could set it again. */
     check_set("lxc.start.auto = 0\nlxc.include = /x\n",
               "lxc.start.auto = 0\nlxc.include = /x\nlxc.start.auto = 1\n");
     check_set("lxc.include = /x\nlxc.start.auto = 0\n",
               "lxc.include = /x\nlxc.start.auto = 1\n");
+
     check_string(lxc_config_find("a = 1\nb = 2\n a =  3 \n", "a"), "3");
     check_string(lxc_config_find("ab = 1\n#a = 2\n", "a"), NULL);
 }
@@ -316,6 +322,7 @@ static gpointer echo_program(gpointer data)
     ssize_t got;
     while ((got = read(ends[0], bytes, sizeof bytes)) > 0)
         g_assert_cmpint(write(ends[1], bytes, (size_t)got), ==, got);
+
     close(ends[0]);
     close(ends[1]);
     g_assert_cmpint(write(ends[2], "", 1), ==, 1);
@@ -331,6 +338,7 @@ static gpointer send_much(gpointer data)
         g_assert_cmpint(put, >, 0);
         sent += (size_t)put;
     }
+
     g_assert_cmpint(shutdown(person, SHUT_WR), ==, 0);
     return NULL;
 }
@@ -350,18 +358,22 @@ static void test_pump_pipes(void)
     int person[2], in[2], out[2], end[2];
     g_assert_cmpint(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, person), ==, 0);
     g_assert_cmpint(pipe(in) | pipe(out) | pipe(end), ==, 0);
+
     int program[3] = {in[0], out[1], end[1]};
     GThread *echo = g_thread_new("echo", echo_program, program);
     GThread *sender = g_thread_new("send", send_much, GINT_TO_POINTER(person[1]));
     GThread *receiver = g_thread_new("receive", receive_much, GINT_TO_POINTER(person[1]));
+
     LxcPump pump = {
         .data = person[0], .control = -1, .input = in[1], .output = out[0], .end = end[0]};
     g_assert_cmpint(lxc_pump_relay_io(&pump), ==, LXC_PUMP_PROGRAM);
     g_assert_cmpint(pump.input, ==, -1); /* the end of the input was passed on */
+
     close(person[0]);
     g_thread_join(echo);
     g_thread_join(sender);
     g_assert_cmpuint(GPOINTER_TO_SIZE(g_thread_join(receiver)), ==, 1 << 20);
+
     const int left[] = {person[1], out[0], end[0], end[1]};
     for (gsize i = 0; i < G_N_ELEMENTS(left); i++)
         close(left[i]);
@@ -442,23 +454,28 @@ static void test_work(void)
     g_autoptr(GAsyncQueue) gate = g_async_queue_new();
     Works works = {loop, gate, 0, 0};
     const Works quick = {loop, NULL, 0, 0};
+
     LxcThreadPool *work = lxc_thread_pool_new(context);
     for (int i = 0; i < LXC_WORK_THREADS + 1; i++)
         lxc_thread_pool_submit(work, &kind, g_memdup2(&works, sizeof works), &works);
     lxc_thread_pool_submit(work, &kind, g_memdup2(&quick, sizeof quick), &works);
+
     g_autoptr(GSource) tick = g_timeout_source_new(100);
     g_source_set_callback(tick, work_check, work, NULL);
     g_source_attach(tick, context);
+
     g_main_loop_run(loop); /* until the quick one is done, behind those that hang */
     g_assert_cmpint(works.done, ==, 1);
     /* Two threads had to be found late for it and the one before it to begin; on a busy
      * machine not all began at once, and so not all are late at once. */
     g_assert_cmpint(works.late, >=, 2);
     g_assert_cmpint(works.late, <=, LXC_WORK_THREADS + 1);
+
     for (int i = 0; i < LXC_WORK_THREADS + 1; i++)
         g_async_queue_push(gate, GINT_TO_POINTER(1));
     g_main_loop_run(loop);
     g_assert_cmpint(works.done, ==, LXC_WORK_THREADS + 2);
+
     g_source_destroy(tick);
     lxc_thread_pool_free(work);
 }

@@ -49,6 +49,7 @@ static void test_running_spread_evenly(void)
         lxc_cpuset_assign(config, cores, &idle);
         g_assert_cmpint(start(config, &cpus), ==, cores);
     }
+
     assert_users(&cpus, 2);
 }
 
@@ -62,6 +63,7 @@ static void test_stopped_spread(void)
         g_autofree char *list = lxc_config_find(config->str, key());
         lxc_cpu_usage_add_cpuset(&cpus, list);
     }
+
     for (int cpu = 0; cpu < 64; cpu++)
         g_assert_true(cpus.users[cpu] > 0 && cpus.users[cpu] < 150);
 }
@@ -81,6 +83,7 @@ static void test_good_choice_stays(void)
     LxcCpus cpus = node_of(64);
     CPU_CLR(0, &cpus.available);
     lxc_cpu_usage_add_cpuset(&cpus, "1-61\n");
+
     g_autoptr(GString) config = container_on(NULL);
     lxc_cpuset_assign(config, 2, &cpus);
     g_autofree char *list = lxc_config_find(config->str, key());
@@ -93,11 +96,14 @@ static void test_smaller_node_and_back(void)
     LxcCpus large = node_of(64), small = node_of(4), other = small;
     g_autoptr(GString) config = container_on(NULL), legacy = container_on("40,41,42,43");
     lxc_cpuset_assign(config, 8, &large);
+
     g_assert_cmpint(lxc_cpuset_find_unavailable_cpu(config->str, &small), ==, -1);
     g_assert_cmpint(start(config, &small), ==, 4);
     assert_users(&small, 1);
     g_assert_cmpint(lxc_cpuset_count_cores(config->str), ==, 8);
+
     g_assert_cmpint(start(config, &large), ==, 8);
+
     g_assert_cmpint(start(legacy, &other), ==, 4);
     assert_users(&other, 1);
 }
@@ -121,10 +127,12 @@ static void test_own_pinning_stays(void)
     lxc_cpuset_assign(edited, 3, &cpus);
     g_autofree char *text = lxc_config_set(edited->str, key(), "0,7");
     g_string_assign(edited, text);
+
     g_assert_false(lxc_cpuset_rebalance(range, &cpus));
     g_assert_false(lxc_cpuset_rebalance(single, &cpus));
     g_assert_false(lxc_cpuset_rebalance(edited, &cpus));
     g_assert_false(lxc_cpuset_rebalance(foreign, &cpus));
+
     g_assert_cmpint(lxc_cpuset_count_cores(edited->str), ==, 2);
     g_assert_cmpint(lxc_cpuset_find_unavailable_cpu(edited->str, &small), ==, 7);
 }

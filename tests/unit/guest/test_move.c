@@ -28,6 +28,7 @@ static MigrationOffer *make_offer(void)
     offer->native = g_strdup("1b4e28ba-2fa1-11d2-883f-0016d3cca427");
     offer->from = g_strdup("node1");
     offer->definition = g_strdup("<domain/>");
+
     MigrationDisk *disk = migration_offer_add_disk(offer);
     disk->target = g_strdup("vda");
     disk->path = g_strdup("/a/vda.qcow2");
@@ -47,6 +48,7 @@ static void test_offer(void)
 {
     g_autoptr(MigrationOffer) offer = make_offer();
     g_assert_true(parses(offer));
+
     MigrationDisk *disk = offer->disks->pdata[0];
     static const char *const wrong[] = {"relative", "/a/../etc/shadow", "/a/..", ""};
     for (size_t i = 0; i < G_N_ELEMENTS(wrong); i++) {
@@ -61,9 +63,11 @@ static void test_verdict(void)
     g_autoptr(MigrationOffer) offer = make_offer();
     g_autoptr(MigrationVerdict) verdict = migration_verdict_new();
     g_autoptr(GError) error = NULL;
+
     migration_verdict_add_destination(verdict, "vda", TRUE, "/b/vda.qcow2");
     g_assert_true(migration_check_no_obstacles(verdict, "web", NULL));
     g_assert_cmpuint(migration_verdict_bytes_to_copy(verdict, offer), ==, 5);
+
     migration_add_obstacle(verdict, "make it", "there is no bridge %s", "br0");
     migration_add_obstacle(verdict, "", "another");
     g_assert_false(migration_check_no_obstacles(verdict, "web", &error));
@@ -81,10 +85,12 @@ static void test_xml(void)
         "</backingStore><target dev='vda'/></disk>"
         "<disk type='file' device='disk'><source file='/keep'/><target dev='vdb'/></disk>"
         "</devices></domain>";
+
     g_autoptr(MigrationVerdict) verdict = migration_verdict_new();
     g_autoptr(MigrationOffer) offer = make_offer();
     migration_verdict_add_destination(verdict, "vda", TRUE, "/new/vda.qcow2");
     migration_verdict_add_destination(verdict, "vdb", FALSE, "/keep");
+
     g_autofree char *moved = kvm_migration_target_xml(text, offer, verdict, NULL);
     g_assert_nonnull(strstr(moved, "file=\"/new/vda.qcow2\""));
     g_assert_null(strstr(moved, "pool="));
@@ -113,17 +119,22 @@ static void test_versions(void)
     offer->libvirt = 9000005;
     offer->qemu = 7002009;
     offer->mode = MIGRATION_LIVE;
+
     kvm_migration_check_versions(offer, 9000000, 7002001, verdict);
     kvm_migration_check_versions(offer, 10000000, 8000000, verdict);
     kvm_migration_check_versions(offer, 0, 0, verdict);
     check_obstacles(verdict, 0, "");
+
     kvm_migration_check_versions(offer, 8010000, 7002000, verdict);
     check_obstacles(verdict, 1, "has libvirt 8.10, older than the 9.0");
+
     kvm_migration_check_versions(offer, 9000000, 7001000, verdict);
     check_obstacles(verdict, 1, "has QEMU 7.1, older than the 7.2");
+
     offer->mode = MIGRATION_RESTART;
     kvm_migration_check_versions(offer, 8000000, 6000000, verdict);
     check_obstacles(verdict, 0, "");
+
     g_autofree char *text = migration_offer_serialize(offer);
     g_autoptr(MigrationOffer) again = migration_offer_parse(text, strlen(text), NULL);
     g_assert_cmpuint(again->qemu, ==, 7002009);
@@ -147,15 +158,19 @@ static void test_idmap(void)
     static const char ids[] = "anna:100000:65536\nroot:200000:65536\nbroken\n0:1000000:1000\n";
     static const char maps[] = "u 0 200000 65536\ng 0 300000 1000\n";
     g_autoptr(MigrationVerdict) verdict = migration_verdict_new();
+
     g_assert_true(lxc_subids_contain(ids, 200000, 65536));
     g_assert_true(lxc_subids_contain(ids, 1000999, 1));
     g_assert_false(lxc_subids_contain(ids, 1000999, 2));
     g_assert_false(lxc_subids_contain(ids, 100000, 10)); /* anna's */
     g_assert_false(lxc_subids_contain("", 1, 1));
+
     lxc_check_idmap(maps, ids, ids, verdict);
     check_obstacles(verdict, 1, "/etc/subgid");
+
     lxc_check_idmap(maps, "", "", verdict);
     check_obstacles(verdict, 2, "does not delegate to root");
+
     lxc_check_idmap(maps, NULL, NULL, verdict); /* no newuidmap: root may */
     lxc_check_idmap(NULL, "", "", verdict);
     check_obstacles(verdict, 0, "");
@@ -165,12 +180,15 @@ static void test_cgroup(void)
 {
     g_autoptr(MigrationOffer) offer = make_offer();
     g_autoptr(MigrationVerdict) verdict = migration_verdict_new();
+
     g_free(offer->definition);
     offer->definition = g_strdup(" lxc.cgroup.memory.limit_in_bytes = 64M\n");
     lxc_check_cgroup_version(offer, FALSE, verdict);
     check_obstacles(verdict, 0, "");
+
     lxc_check_cgroup_version(offer, TRUE, verdict);
     check_obstacles(verdict, 1, "version 2");
+
     g_free(offer->definition);
     offer->definition = g_strdup("lxc.cgroup.cpu.shares = 5\nlxc.cgroup2.memory.max = 64M\n");
     lxc_check_cgroup_version(offer, TRUE, verdict);
@@ -182,11 +200,13 @@ static void test_apparmor(void)
     static const char loaded[] =
         "lxc-container-default-cgns (enforce)\n/usr/sbin/x (complain)\n";
     g_autoptr(MigrationVerdict) verdict = migration_verdict_new();
+
     lxc_check_apparmor("lxc-container-default-cgns", loaded, verdict);
     lxc_check_apparmor("unconfined", loaded, verdict);
     lxc_check_apparmor("mine", NULL, verdict);
     lxc_check_apparmor(NULL, loaded, verdict);
     check_obstacles(verdict, 0, "");
+
     lxc_check_apparmor("lxc-container-default", loaded, verdict);
     check_obstacles(verdict, 1, "lxc-container-default is not loaded");
 }
@@ -202,6 +222,7 @@ static void test_try(void)
     g_assert_nonnull(good);
     g_autofree char *link = lxc_get_config_item(good, "lxc.net.0.link");
     g_assert_cmpstr(link, ==, "br7");
+
     g_assert_null(lxc_handle_new_from_config_text("lxc.no.such.key = 1\n", &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_CONFIG);
     g_assert_null(lxc_handle_new_from_config_text("lxc.include = /no/such/file\n", NULL));
@@ -230,24 +251,29 @@ static void test_file(void)
     g_autofree char *to = g_build_filename(directory, "to", NULL);
     g_autofree char *sent = NULL, *got = NULL;
     gsize sent_size, got_size;
+
     int pair[2], file = open(from, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     g_assert_cmpint(pwrite(file, "begin", 5, 0), ==, 5);
     g_assert_cmpint(pwrite(file, "end", 3, 5 << 20), ==, 3);
     g_assert_cmpint(ftruncate(file, 6 << 20), ==, 0);
     (void)close(file);
+
     g_assert_cmpint(socketpair(AF_UNIX, SOCK_STREAM, 0, pair), ==, 0);
     Receiver receiver = {.stream = pair[1],
                          .file = open(to, O_RDWR | O_CREAT | O_CLOEXEC, 0600)};
     GThread *thread = g_thread_new("receive", receive, &receiver);
+
     StorageChannel channel = {pair[0], .what = "vda"};
     g_assert_true(migration_file_send(from, &channel, NULL));
     g_thread_join(thread);
     g_assert_no_error(receiver.error);
     g_assert_true(receiver.good);
     g_assert_cmpuint(channel.bytes, <, 2 << 20); /* the hole stayed here */
+
     g_assert_true(g_file_get_contents(from, &sent, &sent_size, NULL));
     g_assert_true(g_file_get_contents(to, &got, &got_size, NULL));
     g_assert_cmpmem(sent, sent_size, got, got_size);
+
     (void)close(pair[0]);
     (void)close(pair[1]);
     (void)close(receiver.file);
@@ -264,9 +290,11 @@ static void test_records(void)
     g_assert_true(migration_file_header_parse(head, 4096, &again, NULL));
     g_assert_cmpuint(again.offset, ==, 4096);
     g_assert_false(migration_file_header_parse(head, 4097, &again, NULL)); /* backwards */
+
     record.length = MIGRATION_RECORD_MAX + 1;
     migration_file_header_write(&record, head);
     g_assert_false(migration_file_header_parse(head, 0, &again, NULL));
+
     record = (MigrationRecord){'X', 0, 10};
     migration_file_header_write(&record, head);
     g_assert_false(migration_file_header_parse(head, 0, &again, NULL));
@@ -277,15 +305,18 @@ static void test_words(void)
     g_assert_true(migration_rsync_options_valid("-logDtprSHAXe.iLsfxCIvu"));
     g_assert_false(migration_rsync_options_valid("--rsync-path=sh"));
     g_assert_false(migration_rsync_options_valid("-"));
+
     g_autofree char *id = peer_random_id_new();
     g_assert_true(peer_random_id_is_valid(id));
     g_assert_false(peer_random_id_is_valid("../../etc/x"));
     g_assert_false(peer_socket_name_is_valid("../x"));
+
     g_autofree char *name =
         migration_format_socket_name("memory", "a-name-that-is-far-too-long-for-a-"
                                                "socket-in-a-directory-of-a-move-and-so-"
                                                "it-is-left-out");
     g_assert_cmpstr(name, ==, "memory");
+
     for (gsize length = KVM_MOVE_NAME_MAX; length <= KVM_MOVE_NAME_MAX + 1; length++) {
         g_autofree char *guest = g_strnfill(length, 'a');
         g_autofree char *socket = migration_format_socket_name("memory", guest);
@@ -319,21 +350,26 @@ static void test_calls(void)
     static const CallFrame call = {0x20008086, 0, 1000}, reply = {0x20008086, 1, 28},
                            event = {0x20008086, 2, 60}, ping = {0x6b656570, 2, 28};
     static const gsize pieces[] = {1, 3, 28, 29, 4096};
+
     for (size_t i = 0; i < G_N_ELEMENTS(pieces); i++) {
         LibvirtCalls calls = {0};
         pass(&calls, TRUE, &call, pieces[i]);
         pass(&calls, TRUE, &call, pieces[i]);
         g_assert_cmpuint(libvirt_calls_count_pending(&calls), ==, 2);
+
         pass(&calls, FALSE, &event, pieces[i]);
         pass(&calls, FALSE, &ping, pieces[i]);
         pass(&calls, TRUE, &ping, pieces[i]);
         pass(&calls, FALSE, &reply, pieces[i]);
         g_assert_cmpuint(libvirt_calls_count_pending(&calls), ==, 1);
+
         pass(&calls, FALSE, &reply, pieces[i]);
         g_assert_cmpuint(libvirt_calls_count_pending(&calls), ==, 0);
+
         libvirt_calls_track(&calls, TRUE, "\0\0\3\350\40\0\200\206", 8); /* cut off */
         g_assert_cmpuint(libvirt_calls_count_pending(&calls), ==, 0);
     }
+
     LibvirtCalls strange = {0};
     pass(&strange, TRUE, &call, 4096);
     libvirt_calls_track(&strange, TRUE, "GET / HTTP/1.1\r\nHost: libvirt\r\n\r\n", 35);
@@ -359,25 +395,31 @@ static void test_drain_list(void)
     g_autofree char *path = g_build_filename(state, "drained.json", NULL);
     g_autoptr(json_t) vm = guest_object("vm", "/a"), ct = guest_object("ct", "/a");
     g_autoptr(GError) error = NULL;
+
     g_assert_cmpuint(list_length(state), ==, 0);
     g_assert_true(drained_list_remove_guest(state, vm, NULL));
+
     g_assert_true(drained_list_add_guest(state, vm, NULL) &&
                   drained_list_add_guest(state, ct, NULL));
     g_assert_true(drained_list_add_guest(state, vm, NULL));
     g_assert_cmpuint(list_length(state), ==, 2);
+
     g_autoptr(json_t) list = drain_list_read(state, NULL);
     const json_t *found = drained_list_find_guest(list, vm);
     g_assert_cmpstr(json_string_value(json_object_get(found, "name")), ==, "web");
     g_assert_null(json_object_get(found, "cpu"));
+
     g_assert_true(drained_list_remove_guest(state, vm, NULL));
     g_autoptr(json_t) rest = drain_list_read(state, NULL);
     g_assert_null(drained_list_find_guest(rest, vm));
     g_assert_nonnull(drained_list_find_guest(rest, ct));
+
     g_assert_true(g_file_set_contents(path, "{\"guests\":", -1, NULL));
     g_assert_null(drain_list_read(state, &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_STORAGE);
     g_assert_false(
         drained_list_add_guest(state, vm, NULL)); /* what it held is not thrown away */
+
     (void)g_unlink(path);
     (void)g_rmdir(state);
 }
@@ -391,6 +433,7 @@ static int purpose_code(const char *text)
     g_assert_nonnull(line);
     if (!peer_purpose_parse(line, &purpose, &error))
         return error->code;
+
     g_autoptr(json_t) again = peer_purpose_to_json(&purpose);
     g_assert_true(json_equal(line, again));
     return 0;
@@ -415,6 +458,7 @@ static void test_purpose(void)
         {"{\"want\":\"socket\",\"id\":\"0123456789ab\"}", WIRE_ERROR_PARAMS},
         {"{\"want\":\"socket\",\"id\":\"0123456789ab\",\"name\":\"../x\"}", WIRE_ERROR_PARAMS},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++)
         g_assert_cmpint(purpose_code(cases[i].text), ==, cases[i].code);
 }
@@ -433,15 +477,18 @@ static gboolean finish_through(guint32 cancelled, int *steps)
     guint32 call[] = {32, 0x20008086, 1, 306, 0, 1, 0, cancelled}, heard[G_N_ELEMENTS(call)];
     for (size_t i = 0; i < G_N_ELEMENTS(call); i++)
         call[i] = GUINT32_TO_BE(call[i]);
+
     int listening = peer_socket_listen(far, getuid(), getgid(), NULL);
     Switchover *switchover =
         migration_switchover_proxy_start(near, far, count_step, steps, NULL);
     g_assert_nonnull(switchover);
     int server = accept(listening, NULL, NULL), client = peer_socket_connect(near, NULL);
+
     g_assert_true(io_send_all(client, call, sizeof call));
     gboolean through = io_read_all(server, heard, sizeof heard);
     g_autoptr(GError) failure = migration_switchover_proxy_stop(switchover);
     g_assert_cmpint(through, ==, !failure);
+
     close(client);
     close(server);
     close(listening);

@@ -27,6 +27,7 @@ static void test_mounts(void)
         {"/srv/dat data none bind 0 0", FALSE},
         {"/ host none bind 0 0", FALSE},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autofree char *definition = g_strdup_printf(
             "lxc.rootfs.path = dir:/srv/app\nlxc.mount.entry = %s\n", cases[i].entry);
@@ -79,14 +80,17 @@ static void test_images(void)
         g_test_skip("there is no qemu-img");
         return;
     }
+
     make_image(directory, "base", NULL);
     make_image(directory, "clone", "base");
     make_image(directory, "other", NULL);
+
     g_autofree char *whom = image_user(directory, names, 1);
     g_assert_nonnull(strstr(whom, "/clone"));
     /* Both go together. */
     g_assert_null(image_user(directory, names, 2));
     g_assert_null(image_user(directory, names + 2, 1));
+
     for (size_t i = 0; i < G_N_ELEMENTS(names); i++) {
         g_autofree char *path = g_build_filename(directory, names[i], NULL);
         g_assert_cmpint(g_unlink(path), ==, 0);
@@ -103,26 +107,31 @@ static void test_folders(void)
         {"images/100/base", "images/clone", "100/base"},
         {"images/base", "images/101/clone", "../base"},
     };
+
     g_autofree char *found = g_find_program_in_path("qemu-img");
     if (!found) {
         g_test_skip("there is no qemu-img");
         return;
     }
+
     g_autofree char *directory = g_dir_make_tmp("gantry-needs-XXXXXX", NULL);
     for (size_t i = 0; i < G_N_ELEMENTS(folders); i++) {
         g_autofree char *path = g_build_filename(directory, folders[i], NULL);
         g_assert_cmpint(g_mkdir(path, 0700), ==, 0);
     }
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         make_image(directory, cases[i][0], NULL);
         make_image(directory, cases[i][1], cases[i][2]);
         g_autofree char *whom = image_user(directory, cases[i], 1);
         g_assert_true(whom && strstr(whom, cases[i][1]));
+
         for (size_t n = 0; n < 2; n++) {
             g_autofree char *path = g_build_filename(directory, cases[i][n], NULL);
             g_assert_cmpint(g_unlink(path), ==, 0);
         }
     }
+
     for (size_t i = G_N_ELEMENTS(folders); i-- > 0;) {
         g_autofree char *path = g_build_filename(directory, folders[i], NULL);
         g_assert_cmpint(g_rmdir(path), ==, 0);
@@ -141,6 +150,7 @@ static void test_tpm(void)
          "/var/lib/libvirt/swtpm/u-1/tpm1.2/tpm-00.permall"},
         {"<backend type='passthrough'/>", NULL},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autofree char *text =
             g_strdup_printf("<domain><uuid>u-1</uuid><devices><tpm>%s</tpm></devices></domain>",

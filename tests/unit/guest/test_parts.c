@@ -18,6 +18,7 @@ static void test_cells(void)
         assert_fields(&guest_spec_part_guest, part->fields);
         assert_fields(&guest_spec_part_disk, part->disk_fields);
         assert_fields(&guest_spec_part_nic, part->nic_fields);
+
         for (GuestOperation operation = 0; operation < GUEST_OP_COUNT; operation++) {
             const GuestPartPolicy fate = part->fates[operation];
             g_test_message("%s, column %d", part->name, operation);
@@ -101,6 +102,7 @@ static void test_facts(void)
             g_autoptr(json_t) facts = json_pack("{s:b}", key, TRUE);
             g_autoptr(GuestSpec) spec = guest_spec_new(GUEST_KIND_VM);
             g_auto(GuestTransition) parts = {operation, spec, .facts = facts};
+
             guest_carry_over_or_drop_settings(&parts);
             g_autofree char *drop =
                 g_strconcat("not taken over from the original: ", part->name, NULL);
@@ -131,6 +133,7 @@ static void test_rollback(void)
         g_auto(GuestTransition) parts = {GUEST_OP_ROLLBACK, spec, now, .old_settings = old};
         GUEST_SET(now, cores, 4);
         GUEST_SET(spec, cores, 2);
+
         guest_carry_over_or_drop_settings(&parts);
         g_autoptr(json_t) plan = guest_describe_hardware_changes(&parts);
         g_assert_cmpstr(spec->nics->bridge, ==, old ? "lan" : "red");
@@ -165,10 +168,12 @@ static void test_other_bus(void)
         backup->spec = make_vm("lan", NULL, FALSE);
         backup->native = g_strdup("native");
         restore_source_set_disk_file(backup, backup->spec->disks, g_strdup("sda"), 1);
+
         g_autoptr(GuestSpec) now = make_vm("lan", NULL, FALSE),
                              spec = guest_spec_copy(backup->spec);
         *(moved ? now->disks : guest_spec_add_disk(now)) =
             (GuestDiskSpec){.name = "vda", .own = true, .source = "pool/b"};
+
         g_auto(GuestTransition) parts = {GUEST_OP_RESTORE_OVER, spec, now, backup};
         guest_carry_over_or_drop_settings(&parts);
         g_assert_cmpint(guest_spec_disk(spec, "vda") == NULL, ==, moved);
@@ -180,6 +185,7 @@ int main(int argc, char **argv)
     g_autofree char *table = g_getenv("PRINT_TABLE") ? make_table() : NULL;
     if (table)
         return fputs(table, stdout) < 0;
+
     g_test_init(&argc, &argv, NULL);
     g_test_add_func("/parts/cells", test_cells);
     g_test_add_func("/parts/manual", test_manual);

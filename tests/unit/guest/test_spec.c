@@ -29,9 +29,16 @@ static void assert_part(const GuestSpecPart *part, const void *wanted, const voi
         g_autofree char *word = g_strdup_printf(" %s ", field->name);
         gboolean is_nothing = !value || json_is_false(value) ||
                               (json_is_integer(value) && !json_integer_value(value));
-        if (g_strv_contains(part->fixed, field->name) || (!value && strstr(own, word)) ||
-            (is_nothing && !got) || !guest_field_differs(field, read, wanted))
+
+        if (g_strv_contains(part->fixed, field->name))
             continue;
+        if (!value && strstr(own, word))
+            continue;
+        if (is_nothing && !got)
+            continue;
+        if (!guest_field_differs(field, read, wanted))
+            continue;
+
         g_error("%s is %s, not %s, in:\n%s", field->name, json_dumps(got, JSON_ENCODE_ANY),
                 json_dumps(value, JSON_ENCODE_ANY), definition);
     }
@@ -45,14 +52,17 @@ static void assert_read(GuestSpec *spec, const GuestSpec *read)
         json_array_append_new(boot, json_string(guest_spec_disk(spec, name)
                                                     ? guest_spec_disk(spec, name)->name
                                                     : name));
+
     if (spec->kind == GUEST_KIND_VM)
         spec->boot = wire_strings_from_json(boot);
     else
         spec->name = NULL;
     if (spec->kind == GUEST_KIND_CT && spec->cpuunits == 100 && !read->cpuunits)
         GUEST_UNSET(spec, cpuunits);
+
     assert_part(&guest_spec_part_guest, spec, read,
                 " threads machine_type scsi_controller acpi tablet hostname cpuunits ", text);
+
     int more = 0;
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next, more--) {
         const GuestDiskSpec *got = guest_spec_disk(read, disk->name);
@@ -65,10 +75,12 @@ static void assert_read(GuestSpec *spec, const GuestSpec *read)
             g_assert_cmpint(got->address.format, ==, disk->address.format);
         }
     }
+
     for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next, more--) {
         g_assert_nonnull(guest_spec_nic(read, nic->index));
         assert_part(&guest_spec_part_nic, nic, guest_spec_nic(read, nic->index), "", text);
     }
+
     for (const GuestDiskSpec *disk = read->disks; disk; disk = disk->next)
         more++;
     for (const GuestNicSpec *nic = read->nics; nic; nic = nic->next)
@@ -93,6 +105,7 @@ static char *write_change(const GuestSpec *old, GuestSpec *spec)
         lxc_spec_write(config, old, spec);
         return g_string_free(config, FALSE);
     }
+
     g_autoptr(KvmXml) xml = kvm_xml_parse(old->definition, strlen(old->definition), NULL);
     kvm_spec_assign_disk_names(spec, old, NULL);
     kvm_spec_write(xml, old, spec);
@@ -166,15 +179,18 @@ static void test_foreign(void)
         "<model type='vmxnet3'/><filterref filter='f'/></interface>"
         "<hostdev type='pci'><source><address domain='0' bus='0x1' slot='0' function='0'/>"
         "</source></hostdev><video><model type='cirrus'/></video></devices></domain>";
+
     g_autoptr(GuestSpec) old = kvm_spec_parse(xml, NULL);
     g_assert_cmpstr(wire_strings_get_nth(old->boot, 0), ==, "hdc");
     g_assert_cmpstr(old->devices->source, ==, "0000:01:00.0");
+
     g_autoptr(GuestSpec) spec = guest_spec_copy(old);
     g_autoptr(json_t) changes =
         json_pack("{s:b,s:s,s:i}", "vda.discard", 1, "bridge", "none", "net1.mtu", 1400);
     g_assert_true(guest_fields_apply(spec, changes, NULL));
     guest_spec_fill_defaults(spec, old);
     g_assert_true(guest_spec_check(spec, old, NULL));
+
     g_autofree char *text = write_change(old, spec);
     static const char *const kept[] = {"queues=\"3\" discard=\"unmap\"",
                                        "<wwn>",
@@ -215,6 +231,7 @@ static void test_boot_disk_on_another_bus(void)
     spec->disks->bus = "virtio";
     spec->disks->boot_order = 0; /* a spec that a client sends has none */
     guest_spec_fill_defaults(spec, old);
+
     g_autofree char *text = write_change(old, spec);
     g_autoptr(GuestSpec) after = kvm_spec_parse(text, NULL);
     g_assert_cmpuint(after->boot.count, ==, 1);
@@ -245,6 +262,7 @@ static void test_refusals(void)
         {GUEST_KIND_CT, "{'disks': [{'path': '/a/../b'}]}", "/a/../b.path"},
         {GUEST_KIND_CT, "{}", "disks"},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(GError) error = NULL;
         g_autoptr(GuestSpec) spec = parse(cases[i].kind, cases[i].json, &error);
@@ -316,6 +334,7 @@ static void test_memory_blocks(void)
         {"q35", 61 << 10, 128}, {"q35", 62 << 10, 2048}, {"q35", 65 << 10, 1024},
         {"pc", 62 << 10, 128},  {"pc", 64 << 10, 1024},  {"q35", (64 << 10) + 100, 128},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autofree char *text = g_strdup_printf(
             "<domain><memory unit='MiB'>%d</memory><os><type machine='%s'/></os><devices>"
