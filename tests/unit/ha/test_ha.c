@@ -31,10 +31,13 @@ static void test_retries_try_each_node_once(void)
 {
     HaGuest guest = guest_of(0);
     HaView view = three_nodes(&guest);
+
     guest.failures = 1;
     g_assert_cmpint(placed_on(&view), ==, 2);
+
     guest.needs.tried = 1U << 2;
     g_assert_cmpint(placed_on(&view), ==, 1);
+
     guest.needs.tried |= 1U << 1;
     g_assert_cmpint(placed_on(&view), ==, -1);
     g_assert_true(ha_guest_has_failed(&view, &guest));

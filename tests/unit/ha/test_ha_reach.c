@@ -37,6 +37,7 @@ static void test_stop(void)
     HaManager manager = {.agent = &agent, .members = members};
     int dropped = 0, ran = 0;
     lost = g_hash_table_new(g_str_hash, g_str_equal);
+
     for (int i = 0; i < WORKER_PER_KEY; i++)
         worker_submit(agent.workers, &(WorkerJob){.key = "the agent of node2",
                                                   .deadline = G_MAXINT,
@@ -49,9 +50,11 @@ static void test_stop(void)
                                  .done = on_answers,
                                  .drop = count_drop,
                                  .user = &dropped});
+
     ha_cancel_all_node_queries(&manager);
     g_assert_cmpint(dropped, ==, 2);
     g_assert_null(manager.rounds);
+
     while (g_atomic_int_get(&ran) < WORKER_PER_KEY)
         g_usleep(1000);
     worker_pool_free(agent.workers);

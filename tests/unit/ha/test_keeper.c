@@ -58,13 +58,16 @@ static void test_flush_waits_for_server(void)
     HaSyncfsProcess flush = {0};
     gint64 deadline = g_get_monotonic_time() + G_TIME_SPAN_MINUTE;
     prepare(&flush, NFS_SUPER_MAGIC);
+
     while (g_atomic_int_get(&system_under_test->tries) < 2) {
         g_assert_false(ha_syncfs_start_or_poll(&flush));
         g_assert_cmpint(g_get_monotonic_time(), <, deadline);
         g_usleep(1000);
     }
+
     g_atomic_int_set(&system_under_test->is_reached, TRUE);
     await_flush(&flush);
+
     ha_syncfs_process_set_directories(&flush, NULL);
 }
 
@@ -85,11 +88,14 @@ static void test_short_message_is_not_settled(void)
     LeaseMessage read;
     guint8 bytes[HA_MESSAGE_SIZE];
     ha_message_write(&sent, bytes);
+
     g_assert_true(ha_message_read(bytes, sizeof bytes, &read));
     g_assert_true(read.is_settled);
+
     g_assert_true(ha_message_read(bytes, 38, &read)); /* as version 0.1.0 sends it */
     g_assert_true(read.renewed);
     g_assert_false(read.is_settled);
+
     g_assert_false(ha_message_read(bytes, 37, &read));
 }
 
@@ -102,6 +108,7 @@ static void test_port_taken(void)
     const int other = socket(AF_INET, SOCK_DGRAM, 0);
     g_assert_cmpint(bind(other, (struct sockaddr *)&address, size), ==, 0);
     g_assert_cmpint(getsockname(other, (struct sockaddr *)&address, &size), ==, 0);
+
     static const guchar key[256] = {1};
     g_autofree char *authkey = g_base64_encode(key, sizeof key);
     g_autoptr(json_t) members = json_pack(
@@ -111,11 +118,14 @@ static void test_port_taken(void)
     HaLeaseTransport net;
     ha_lease_transport_init(&net);
     g_assert_true(ha_lease_transport_set_peers(&net, members));
+
     g_assert_false(ha_lease_transport_open_sockets(&net));
     g_assert_cmpuint(net.count, ==, 2);
+
     (void)close(other);
     g_assert_true(ha_lease_transport_open_sockets(&net));
     g_assert_cmpint(net.sockets[0], >=, 0);
+
     ha_lease_transport_clear(&net);
 }
 
@@ -137,12 +147,15 @@ static void test_unlisted_node_holds_no_lease(void)
     gint64 now = LEASE_S(100);
     Lease lease;
     lease_init(&lease, &none, 1, &times, 0, now);
+
     g_assert_false(
         is_held_after(&lease, (LeaseEvent){.kind = LEASE_NEED, .now = now, .need = TRUE}));
     g_assert_false(
         is_held_after(&lease, (LeaseEvent){.kind = LEASE_HOLD, .now = now, .until = 2 * now}));
+
     lease_set_voters(&lease, &alone, previous, now);
     g_assert_true(is_held_after(&lease, (LeaseEvent){.kind = LEASE_TICK, .now = now}));
+
     lease_set_voters(&lease, &none, previous, now);
     for (const gint64 end = now + times.wanted; now < end; now += LEASE_EVERY)
         (void)is_held_after(&lease, (LeaseEvent){.kind = LEASE_TICK, .now = now});
@@ -155,6 +168,7 @@ int main(int argc, char **argv)
     system_under_test = mmap(NULL, sizeof *system_under_test, PROT_READ | PROT_WRITE,
                              MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     g_assert_true(system_under_test != MAP_FAILED);
+
     g_test_add_func("/flush/waits-for-server", test_flush_waits_for_server);
     g_test_add_func("/flush/passes-over-local-disks", test_flush_passes_over_local_disks);
     g_test_add_func("/message/short-is-not-settled", test_short_message_is_not_settled);

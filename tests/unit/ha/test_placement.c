@@ -56,6 +56,7 @@ static void test_each_objection(void)
         {.gaps.namesake = "ct/101", .words = "has another web, ct/101"},
         {.gaps.unknown = TRUE, .words = "could not tell whether it has what the guest needs"},
         {.tried = 4, .words = "has failed to start the guest"}};
+
     for (guint i = 0; i < G_N_ELEMENTS(rows); i++) {
         Case one = usual(PLACEMENT_FAILOVER);
         g_autofree char *words =
@@ -65,6 +66,7 @@ static void test_each_objection(void)
         one.cluster.nodes[2].memory = 99 * GIB;
         one.guest.gaps[2] = rows[i].gaps;
         one.guest.tried = rows[i].tried;
+
         expect(&one, 1, words);
     }
 }
@@ -75,10 +77,12 @@ static void test_gaps_refuse_by_purpose(void)
                                        [PLACEMENT_CREATION] = 0,
                                        [PLACEMENT_RECOVERY] = 4,
                                        [PLACEMENT_MIGRATION] = 6};
+
     for (PlacementPurpose purpose = 0; purpose <= PLACEMENT_MIGRATION; purpose++) {
         Case one = usual(purpose);
         one.guest.gaps[1].disks = "/disk";
         one.guest.gaps[2].others = "/iso";
+
         g_assert_cmpuint(placement_choose_node(&one.cluster, &one.guest).suitable, ==,
                          suitable[purpose]);
         if (purpose == PLACEMENT_FAILOVER)
@@ -121,6 +125,7 @@ static void test_named_node(void)
 static void test_guests_are_spread(void)
 {
     static const guint expected[] = {2, 2, 1, 2, 1, 2, 1};
+
     for (gboolean runs = FALSE; runs <= TRUE; runs++) {
         Case one = usual(PLACEMENT_MIGRATION);
         one.guest.runs = runs;
@@ -140,6 +145,7 @@ static void test_memory_is_short(void)
     one.cluster.nodes[2].stopped = 20 * GIB;
     expect(&one, 2,
            "c has the most free memory (12.0\u00a0GiB, less than the guest's 13.0\u00a0GiB)");
+
     one.guest.runs = FALSE;
     expect(&one, 1, "b is the least overcommitted (1.0\u00a0GiB if all its guests run)");
 }
@@ -150,6 +156,7 @@ static void test_largest_cluster(void)
     one.cluster.count = PLACEMENT_NODES_MAX;
     for (guint i = 0; i < PLACEMENT_NODES_MAX; i++)
         one.cluster.nodes[i] = (PlacementNode){"n", .lost = i < PLACEMENT_NODES_MAX - 1};
+
     const Placement placement = placement_choose_node(&one.cluster, &one.guest);
     g_autofree char *refusals =
         placement_describe_rejections(&one.cluster, &one.guest, &placement);
@@ -178,6 +185,7 @@ static PlacementMovable *scatter(GRand *random, PlacementCluster *cluster,
         cluster->nodes[node] = (PlacementNode){"n", .memory = 4096 * GIB};
         balance->capacity[node] = 100;
     }
+
     for (guint i = 0; i < count; i++) {
         guint node = (guint)g_rand_int_range(random, 0, (gint32)crowded);
         guests[i] = (PlacementMovable){{"g", (int)i, .purpose = PLACEMENT_MIGRATION,
@@ -203,6 +211,7 @@ static guint fewest_moves(const PlacementCluster *cluster, const PlacementMovabl
             balance.load[rest % FEW_NODES] += guests[i].load;
             moved += guests[i].guest.here != 1U << rest % FEW_NODES;
         }
+
         if (placement_get_load_imbalance(cluster, &balance) <= balance.tolerance)
             fewest = MIN(fewest, moved);
     }
@@ -219,6 +228,7 @@ static void test_balance_is_shortest(void)
             scatter(random, &cluster, &balance, FEW_GUESTS, 1 + round % FEW_NODES);
         guint fewest = fewest_moves(&cluster, guests, balance);
         double before = placement_get_load_imbalance(&cluster, &balance);
+
         g_autoptr(GArray) moves =
             placement_plan_balancing(&cluster, guests, FEW_GUESTS, &balance);
         g_assert_cmpfloat(placement_get_load_imbalance(&cluster, &balance), <=,
@@ -236,6 +246,7 @@ static void test_balance_of_largest_cluster(void)
     g_autofree PlacementMovable *guests =
         scatter(random, &cluster, &balance, 5000, PLACEMENT_NODES_MAX - 1);
     double before = placement_get_load_imbalance(&cluster, &balance);
+
     g_autoptr(GArray) moves = placement_plan_balancing(&cluster, guests, 5000, &balance);
     g_assert_cmpuint(moves->len, ==, balance.limit);
     g_assert_cmpfloat(placement_get_load_imbalance(&cluster, &balance), <, before);
