@@ -22,6 +22,7 @@ static void test_round_trip(void)
         firewall_file_parse("\xef\xbb\xbf[rules]\r\n  in  ssh(accept)\t--source 192.0.2.1 "
                             "#a\r\n[Options]\nPolicy_In:reject",
                             FIREWALL_GUEST, problems);
+
     g_autofree char *text = firewall_file_print(file), *tidy = firewall_file_print(loose);
     g_assert_cmpuint(problems->len, ==, 0);
     g_assert_cmpstr(text, ==, cluster_text);
@@ -56,6 +57,7 @@ static void test_refusals(void)
         {"[group web]", "no security groups"},
         {"[IPSET a\"b]", "a name is"},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(GPtrArray) problems = g_ptr_array_new_with_free_func(g_free);
         firewall_file_list_errors(cases[i][0], problems);
@@ -71,6 +73,7 @@ static void test_too_many_errors(void)
     g_autoptr(GString) text = g_string_new("[RULES]\n");
     for (int i = 0; i < 150; i++)
         g_string_append(text, "nonsense\n");
+
     firewall_file_list_errors(text->str, problems);
     g_assert_cmpuint(problems->len, ==, 101);
     g_assert_nonnull(strstr(problems->pdata[100], "line 102 and any later"));
@@ -83,12 +86,14 @@ static void test_sets(void)
                                           "!8000::/2"};
     g_autoptr(GArray) ranges = firewall_ip_ranges_new();
     g_autoptr(GString) all = g_string_new(NULL);
+
     for (size_t i = 0; i < G_N_ELEMENTS(entries); i++) {
         FirewallRange range;
         g_assert_true(firewall_range_parse(entries[i] + (*entries[i] == '!'), &range));
         range.excluded = *entries[i] == '!';
         g_array_append_val(ranges, range);
     }
+
     firewall_ranges_flatten(ranges);
     for (guint i = 0; i < ranges->len; i++) {
         g_autofree char *text = firewall_range_print(&g_array_index(ranges, FirewallRange, i));
@@ -176,14 +181,17 @@ static void test_ways_in(void)
                  {"IN SSH(ACCEPT) -source 2001:db8:7::7\nIN DROP", TRUE},
                  {"IN SSH(ACCEPT) -dest 10.0.0.1\nIN DROP", TRUE},
                  {"GROUP ssh -i wg0\nIN DROP", TRUE}};
+
     g_autoptr(json_t) local = json_pack("[s]", "198.51.100.1/24");
     g_autoptr(FirewallFile) cluster = firewall_file_parse(
         "[OPTIONS]\nenable: 1\n[group ssh]\nIN SSH(ACCEPT)", FIREWALL_CLUSTER, NULL);
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autofree char *text = g_strconcat("[RULES]\n", cases[i].rules, NULL);
         g_autoptr(FirewallFile) host = firewall_file_parse(text, FIREWALL_NODE, NULL);
         g_autoptr(FirewallPolicy) policy = firewall_policy_new(
             &(FirewallSite){"node1", wire_strings_from_json(local)}, cluster, host);
+
         g_test_message("%s", cases[i].rules);
         g_assert_cmpint(firewall_chain_accepts_port(policy->node[FIREWALL_IN], 22), ==,
                         cases[i].open);

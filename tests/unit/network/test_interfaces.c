@@ -89,9 +89,11 @@ static void test_example(void)
                                              {"bridge-ports", "eno1"},
                                              {"bridge-stp", "off"},
                                              {"bridge-fd", "0"}};
+
     g_autoptr(Interfaces) read = interfaces_parse(example);
     g_assert_cmpuint(read->stanzas->len, ==, 1);
     g_assert_cmpstr(((InterfaceLine *)read->directives->pdata[0])->value, ==, "vmbr0");
+
     const InterfaceStanza *vmbr0 = stanza_of(read, "vmbr0", "inet");
     g_assert_cmpstr(vmbr0->method, ==, "static");
     g_assert_cmpuint(vmbr0->options->len, ==, G_N_ELEMENTS(options));
@@ -100,6 +102,7 @@ static void test_example(void)
         g_assert_cmpstr(option->name, ==, options[i][0]);
         g_assert_cmpstr(option->value, ==, options[i][1]);
     }
+
     changes(example, "vmbr0", "address", "192.168.10.11/24", "10.10/24", "10.11/24");
     changes(example, "vmbr0", "gateway", "192.168.10.254", "10.1\n", "10.254\n");
     changes(example, "vmbr0", "bridge-ports", "eno1 eno2", "eno1", "eno1 eno2");
@@ -112,16 +115,20 @@ static void test_motley(void)
     g_autoptr(Interfaces) read = interfaces_parse(motley);
     g_assert_cmpuint(read->stanzas->len, ==, 6);
     g_assert_cmpuint(read->directives->len, ==, 8);
+
     const InterfaceStanza *vmbr0 = stanza_of(read, "vmbr0", "inet");
     g_assert_cmpstr(interface_stanza_value(vmbr0, "bridge-ports"), ==, "eno1 eno2");
     g_assert_cmpstr(interface_stanza_value(vmbr0, "bridge-vlan-aware"), ==, "");
     changes(motley, "vmbr0", "bridge-ports", "eno3", "eno1 \\\n     eno2", "eno3");
     changes(motley, "vmbr0", "bridge-vlan-aware", "yes", "vlan-aware", "vlan-aware yes");
+
     const InterfaceStanza *bond = stanza_of(read, "bond0", "inet");
     g_assert_cmpstr(interface_stanza_value(bond, "bond-slaves"), ==, "eno4 eno5");
+
     const InterfaceStanza *vlan = stanza_of(read, "vlan5", "inet");
     g_assert_cmpstr(vlan->method, ==, "");
     g_assert_cmpstr(interface_stanza_value(vlan, "vlan-raw-device"), ==, "vmbr0");
+
     changes(motley, "vmbr0", "address", "10.0.0.1/8", "192.168.10.10/24", "10.0.0.1/8");
     changes(motley, "bond0", "bond-slaves", "eno4", "eno4 eno5", "eno4");
     changes(motley, "vlan5", "mtu", "1400", "  vlan-raw-device vmbr0\n",
@@ -132,12 +139,14 @@ static void test_crlf(void)
 {
     static const char text[] = "  auto br0\r\niface br0 inet static\r\n alias Zürich\r\n"
                                " bridge_ports a \\\r\n b\r\n";
+
     g_autoptr(Interfaces) read = interfaces_parse(text);
     const InterfaceStanza *bridge = stanza_of(read, "br0", "inet");
     g_assert_cmpstr(((InterfaceLine *)read->directives->pdata[0])->value, ==, "br0");
     g_assert_cmpstr(bridge->method, ==, "static");
     g_assert_cmpstr(interface_stanza_value(bridge, "alias"), ==, "Zürich");
     g_assert_cmpstr(interface_stanza_value(bridge, "bridge-ports"), ==, "a b");
+
     changes(text, "br0", "accept-ra", "2", " b\r\n", " b\r\n accept_ra 2\r\n");
     changes(text, "br0", "alias", NULL, " alias Zürich\r\n", "");
 }
@@ -164,11 +173,13 @@ static void test_remove(void)
     g_autofree char *gone = interfaces_remove_network(added, "vmbr1");
     g_autofree char *with_blank = g_strconcat(example, "\n", NULL);
     g_assert_cmpstr(gone, ==, with_blank);
+
     g_autofree char *without = interfaces_remove_network(motley, "vmbr0");
     g_assert_null(strstr(without, "vmbr0 "));
     g_assert_null(strstr(without, "MASQUERADE"));
     g_assert_nonnull(
         strstr(without, "#uplink of the rack\n\n#comment of the bridge\n\niface vlan5\n"));
+
     g_autofree char *fewer = interfaces_remove_network(motley, "eno1");
     g_assert_nonnull(strstr(fewer, "auto lo\niface lo"));
 }
@@ -222,9 +233,11 @@ static void add_stanza(GRand *rand, GString *text, guint number, gboolean mtu)
     static const char *const heads[] = {
         "auto eth%u\niface eth%u inet static\n", "# eth%u\niface\teth%u  inet manual \n",
         "allow-hotplug eth%u\n\niface eth%u inet6 auto\n", " auto eth%u\niface eth%u\n"};
+
     const char *indent = ANY(rand, indents);
     guint count = (guint)g_rand_int_range(rand, 0, 6);
     guint place = (guint)g_rand_int_range(rand, 0, (gint32)count + 1);
+
     g_auto(GStrv) head = g_strsplit(ANY(rand, heads), "%u", 3);
     g_string_append_printf(text, "%s%u%s%u%s", head[0], number, head[1], number, head[2]);
     for (guint i = 0; i <= count; i++) {
@@ -247,10 +260,13 @@ static void test_any_file(void)
             add_stanza(rand, text, i, i == changed);
         if (seed % 3 == 0)
             g_string_append(text, "source interfaces.d/*");
+
         g_autofree char *name = g_strdup_printf("eth%u", changed);
         changes(text->str, name, "mtu", "9000", "mtu 1500", "mtu 9000");
+
         g_autofree char *added = set(text->str, name, "metric", "7");
         g_assert_nonnull(strstr(added, "metric 7\n"));
+
         g_autofree char *again = set(added, name, "metric", NULL);
         g_assert_cmpstr(again, ==, text->str);
     }

@@ -54,6 +54,7 @@ static void test_links_here(void)
     g_autoptr(GError) error = NULL;
     g_autoptr(GPtrArray) links = net_links_read(&error);
     g_assert_no_error(error);
+
     const NetLink *lo = find(links, "lo");
     g_assert_nonnull(lo);
     g_assert_cmpint(lo->index, ==, (int)if_nametoindex("lo"));
@@ -64,6 +65,7 @@ static void test_links_here(void)
     g_assert_true(net_link_equal(lo, lo));
     if (lo->state == NET_LINK_UP)
         g_assert_true(g_strv_contains((const char *const *)lo->addresses, "127.0.0.1/8"));
+
     g_autoptr(GPtrArray) again = net_links_read(&error);
     g_assert_true(net_link_equal(lo, find(again, "lo")));
 }
@@ -85,6 +87,7 @@ static void test_stats(void)
                   .tx_errors = 8,
                   .tx_dropped = 16},
     };
+
     int index = 0;
     NetCounters counters = {0};
     g_assert_true(net_stats_parse(&body, sizeof body, &index, &counters));
@@ -92,8 +95,10 @@ static void test_stats(void)
     g_assert_cmpuint(counters.received, ==, 99);
     g_assert_cmpuint(counters.sent, ==, G_MAXUINT64);
     g_assert_cmpuint(counters.errors, ==, 31);
+
     for (size_t length = 0; length < sizeof body; length++)
         g_assert_false(net_stats_parse(&body, length, &index, &counters));
+
     body.attribute.rta_len = 0;
     g_assert_false(net_stats_parse(&body, sizeof body, &index, &counters));
 }
@@ -108,14 +113,17 @@ static void test_monitor_is_silent(void)
     g_autoptr(GError) error = NULL;
     g_autoptr(GMainContext) context = g_main_context_new();
     int changes = 0;
+
     NetMonitor *monitor = net_monitor_new(context, count_change, &changes, &error);
     g_assert_no_error(error);
     g_assert_nonnull(monitor);
     g_assert_cmpint(changes, ==, 0);
+
     net_monitor_free(monitor);
     while (g_main_context_iteration(context, FALSE))
         continue;
     g_assert_cmpint(changes, ==, 0);
+
     net_monitor_free(NULL);
 }
 
@@ -124,9 +132,11 @@ static void set_up(const char *name)
     int descriptor = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     struct ifreq request = {0};
     (void)g_strlcpy(request.ifr_name, name, sizeof request.ifr_name);
+
     g_assert_cmpint(ioctl(descriptor, SIOCGIFFLAGS, &request), ==, 0);
     request.ifr_flags |= IFF_UP;
     g_assert_cmpint(ioctl(descriptor, SIOCSIFFLAGS, &request), ==, 0);
+
     (void)close(descriptor);
 }
 
@@ -147,6 +157,7 @@ static int make_tap(const char *name)
     (void)g_strlcpy(request.ifr_name, name, sizeof request.ifr_name);
     if (descriptor >= 0 && ioctl(descriptor, TUNSETIFF, &request) == 0)
         return descriptor;
+
     if (descriptor >= 0)
         (void)close(descriptor);
     return -1;
@@ -190,19 +201,23 @@ static void test_rates(void)
 {
     if (!have_network())
         return;
+
     g_autoptr(GError) error = NULL;
     g_autoptr(NetRates) rates = net_rates_new(&error);
     g_assert_no_error(error);
     set_up("lo");
+
     const NetRate *lo = sample(rates, 1, "lo");
     g_assert_true(isnan(lo->in) && isnan(lo->out));
     g_assert_cmpint(lo->index, ==, (int)if_nametoindex("lo"));
     g_assert_false(lo->physical || lo->outer);
+
     say("hello");
     lo = sample(rates, 3, "lo");
     double bytes = 5 + 8 + 20 + 14; /* UDP, IP, Ethernet */
     g_assert_cmpfloat(lo->in, >=, bytes / 2);
     g_assert_cmpfloat(lo->in, ==, lo->out);
+
     lo = sample(rates, 4, "lo");
     g_assert_cmpfloat(lo->in, ==, 0);
 }

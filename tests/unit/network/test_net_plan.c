@@ -153,6 +153,7 @@ static void test_warnings(void)
         {"iface eth0 inet manual\n", NET_SET, "eth0", "mtu=1400", "does not come up at boot"},
         {"  auto eth0\niface eth0 inet manual\n", NET_SET, "eth0", "mtu=1400"},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(NetPlan) plan = plan_of(&cases[i], NULL);
         g_assert_nonnull(plan);
@@ -180,16 +181,19 @@ static void test_sources(void)
                                            {"br0", "iface br0 inet manual\n"},
                                            {"br0.bak", "iface old inet manual\n"},
                                            {"br1.cfg", "iface br1 inet manual\n"}};
+
     g_autofree char *directory = g_dir_make_tmp("interfaces-XXXXXX", NULL);
     g_autoptr(GPtrArray) paths = g_ptr_array_new_with_free_func(g_free);
     for (size_t i = 0; i < G_N_ELEMENTS(files); i++) {
         g_ptr_array_add(paths, g_build_filename(directory, files[i][0], NULL));
         g_assert_true(g_file_set_contents(paths->pdata[i], files[i][1], -1, NULL));
     }
+
     g_autoptr(NetConfig) config = net_config_load(paths->pdata[0], NULL);
     for (guint i = 0; i < paths->len; i++)
         (void)g_unlink(paths->pdata[i]);
     (void)g_rmdir(directory);
+
     g_autofree char *all = net_config_render(config, NULL, NULL);
     g_assert_cmpstr(all, ==, "iface br0 inet manual\niface br1 inet manual\n");
 }

@@ -35,12 +35,14 @@ static void test_subnets(void)
     assert_text(subnet_of("10.9.3.7/22"), "10.9.0.0/22");
     assert_text(subnet_of("FD00:0:0::9/64"), "fd00::/64");
     assert_text(subnet_of("dhcp"), NULL);
+
     assert_text(subnet_nth_host("10.9.0.0/22", 256), "10.9.1.0");
     assert_text(subnet_nth_host("10.9.0.4/30", 2), "10.9.0.6");
     assert_text(subnet_nth_host("10.9.0.4/30", 3), NULL);
     assert_text(subnet_nth_host("10.9.0.4/30", 5), NULL);
     assert_text(subnet_nth_host("fd00::/64", 65537), "fd00::1:1");
     assert_text(subnet_mask("10.0.0.0/20"), "255.255.240.0");
+
     g_assert_true(subnet_overlaps("10.9.5.0/24", "10.0.0.0/8"));
     g_assert_false(subnet_overlaps("10.9.0.0/25", "10.9.0.128/25"));
 }
@@ -60,6 +62,7 @@ static void test_defaults(void)
     const Vnet lan = vnet_of(vnet_find(config, "lan", NULL));
     const Vnet red = vnet_of(vnet_find(config, "red", NULL));
     const Vnet office = vnet_of(vnet_find(config, "office", NULL));
+
     g_assert_cmpstr(lan.subnet, ==, "10.9.0.0/24");
     g_assert_cmpstr(lan.gateway, ==, "10.9.0.254");
     g_assert_cmpstr(red.gateway6, ==, "fd00:20::1");
@@ -69,6 +72,7 @@ static void test_defaults(void)
     g_assert_false(vnet_has_node_gateway(&office));
     g_assert_null(office.gateway);
     g_assert_nonnull(json_object_get(config, "later"));
+
     g_assert_true(vnet_config_remove(config, "red", NULL));
     g_assert_null(json_object_get(vnet_zones(config), "red"));
 }
@@ -101,6 +105,7 @@ static void test_refusals(void)
         {"x", "{'kind':'vlan','tag':7,'parent':'lan'}", "parent"},
         {"x", "{'kind':'evpn'}", "kind"},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
         g_autoptr(GError) error = NULL;
         g_autoptr(json_t) config = example(), settings = parse(rows[i][1]);
@@ -115,14 +120,17 @@ static void test_zone_hands_down(void)
     g_autoptr(json_t) config = json_object();
     g_autoptr(json_t) first = parse("{'kind':'vlan','parent':'bond0','mtu':9000}");
     g_autoptr(json_t) second = parse("{'parent':'bond1','mtu':0}");
+
     g_assert_true(vnet_config_put_zone(config, "z", first, NULL));
     add(config, "a", "{'zone':'z','tag':1}");
     add(config, "b", "{'zone':'z','tag':2,'parent':'eth9'}");
     g_assert_cmpint(vnet_of(vnet_find(config, "b", NULL)).mtu, ==, 9000);
+
     g_assert_true(vnet_config_put_zone(config, "z", second, NULL));
     g_assert_cmpstr(vnet_of(vnet_find(config, "a", NULL)).parent, ==, "bond1");
     g_assert_cmpstr(vnet_of(vnet_find(config, "b", NULL)).parent, ==, "eth9");
     g_assert_cmpint(vnet_of(vnet_find(config, "b", NULL)).mtu, ==, 0);
+
     g_assert_false(vnet_config_remove_zone(config, "z", NULL));
 }
 
@@ -135,12 +143,14 @@ static void test_zone_follows_pool(void)
         {"lan", "{'pool':'c'}", "b"},
         {"red", "{'pool':'d','zone':'e'}", "e"},
     };
+
     g_autoptr(json_t) config = example();
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
         g_autoptr(json_t) settings = parse(rows[i][1]);
         g_assert_true(vnet_config_set(config, rows[i][0], settings, NULL));
         g_assert_cmpstr(vnet_of(vnet_find(config, rows[i][0], NULL)).zone, ==, rows[i][2]);
     }
+
     g_assert_null(json_object_get(vnet_zones(config), "a"));
 }
 
@@ -153,6 +163,7 @@ static void test_names_stay_names(void)
         "},"
         " {'vnet':'lan','address':'10.9.0.3','mac':'52:54:00:00:00:03','name':'example.org'}]");
     const VnetPlan plan = {.node = "n", .config = config, .hosts = hosts};
+
     g_autofree char *text = vnet_dnsmasq_config(&plan, VNET_DEFAULT_ZONE);
     g_autofree char *tenants = vnet_dnsmasq_config(&plan, "red");
     g_assert_null(strstr(text, "log-queries"));
@@ -167,10 +178,12 @@ static void test_own_nameserver(void)
     g_autoptr(json_t) good =
         parse("{'nameserver':'10.1.0.53','subnet6':'fd00:9::/64','nameserver6':'fd00:1::53'}");
     g_assert_true(vnet_config_set(config, "lan", good, NULL));
+
     const VnetPlan plan = {.node = "n", .config = config, .hosts = hosts};
     g_autofree char *text = vnet_dnsmasq_config(&plan, VNET_DEFAULT_ZONE);
     g_assert_nonnull(strstr(text, ",option:dns-server,10.1.0.53\n"));
     g_assert_nonnull(strstr(text, ",option6:dns-server,[fd00:1::53]\n"));
+
     static const char *const bad[] = {"{'nameserver':'fd00:1::53'}",
                                       "{'nameserver6':'10.1.0.53'}",
                                       "{'nameserver':'10.1.0.53\\nlog-queries'}"};
@@ -186,15 +199,18 @@ static void test_forward_gives_a_route(void)
     g_autoptr(json_t) config = example();
     add(config, "blue", "{'subnet':'fd00:20::/64','pool':'blue'}");
     const Vnet red = vnet_of(vnet_find(config, "red", NULL));
+
     g_assert_true(vnet_config_add_forward(
         config, &(VnetForward){"red", "tcp", 80, 100, 80, "lan"}, NULL));
     g_assert_true(vnet_is_routed_by_node(config, &red));
+
     g_autoptr(json_t) tried = json_deep_copy(config);
     g_assert_false(
         vnet_config_add_forward(tried, &(VnetForward){"blue", "tcp", 81, 101, 80}, &error));
     g_assert_cmpstr(wire_error_get_field_name(error), ==, "subnet6");
     g_assert_false(
         vnet_config_add_forward(config, &(VnetForward){"office", "tcp", 82, 102, 80}, NULL));
+
     g_assert_false(vnet_config_remove_forward(config, &(VnetForward){"blue", "tcp", 80}, NULL));
     g_assert_true(vnet_config_remove_forward(config, &(VnetForward){"lan", "tcp", 80}, NULL));
     g_assert_false(vnet_is_routed_by_node(config, &red));
@@ -207,11 +223,13 @@ static void test_site_is_closed(void)
         "ip daddr {198.51.100.7} meta mark set 0x71000001 goto vnet_drop",
         "ip daddr {198.51.100.0/25} accept",
         "ip daddr {198.51.100.0/24} meta mark set 0x71000003 goto vnet_drop"};
+
     g_autoptr(json_t) config = example(), site = parse("['198.51.100.7/24']");
     g_autoptr(json_t) open = parse("{'open':['198.51.100.9/25']}"),
                       bad = parse("{'open':['a']}");
     add(config, "blue", "{'subnet':'10.30.0.0/24','pool':'blue','nat':true}");
     g_assert_true(vnet_config_put_zone(config, "blue", open, NULL));
+
     const VnetPlan plan = {.node = "n", .config = config, .site = wire_strings_from_json(site)};
     g_autoptr(NftRules) rules = vnet_rules_build(&plan, &(VnetLocal){0});
     g_autofree char *text = nft_rules_print(rules, NULL);
@@ -220,6 +238,7 @@ static void test_site_is_closed(void)
         rest = strstr(rest, in_order[i]);
     g_assert_nonnull(rest);
     g_assert_nonnull(strstr(text, "vnet_drop drop\n"));
+
     g_assert_false(vnet_config_put_zone(config, "blue", bad, NULL));
     g_assert_false(vnet_config_put_zone(config, VNET_DEFAULT_ZONE, open, NULL));
 }
@@ -229,6 +248,7 @@ static void test_isolated_ports(void)
     g_autoptr(json_t) config = example(), on = parse("{'isolate_ports':true}");
     g_autoptr(json_t) ports = parse("['tap1']");
     g_assert_true(vnet_config_set(config, "lan", on, NULL));
+
     const VnetPlan plan = {.node = "n", .config = config};
     g_autoptr(NftRules) by_bridge = vnet_rules_build(&plan, &(VnetLocal){0}),
                         by_port = vnet_rules_build(&plan, &(VnetLocal){.isolated = ports});
