@@ -54,12 +54,14 @@ static void test_healthy(void)
     g_assert_cmpint(status.size, ==, 18 * GIB);
     g_assert_cmpuint(json_array_size(status.problems), ==, 0);
     g_assert_cmpuint(json_array_size(status.osds), ==, 3);
+
     const CephOsdItem osd = ceph_osd_item(json_array_get(status.osds, 1));
     g_assert_cmpstr(osd.osd, ==, "osd.1");
     g_assert_cmpstr(osd.node, ==, "node2");
     g_assert_cmpstr(osd.state, ==, "up");
     g_assert_cmpstr(osd.disk, ==, "loop20");
     g_assert_cmpint(osd.size, ==, 6 * GIB);
+
     const CephMonitorItem monitor = ceph_monitor_item(json_array_get(status.monitors, 2));
     g_assert_cmpstr(monitor.address, ==, "10.77.0.3");
     g_assert_true(monitor.quorum);
@@ -132,12 +134,14 @@ static void test_unsettled(void)
         "{'pgs_by_state':[{'state_name':'active+recovering+inconsistent+repair'}]}",
         "{'pgs_by_state':[{'state_name':'active+degraded'}],'unfound_objects':1}",
         "{'pgs_by_state':[]}"};
+
     g_autoptr(json_t) report = load("status_ok");
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         json_object_set_new(report, "pgmap", parse(cases[i]));
         g_autoptr(json_t) status = ceph_status_parse(&(CephReports){report});
         g_assert_false(ceph_status_result(status).settled);
     }
+
     g_autoptr(json_t) unmanaged = load("status_ok");
     json_object_set_new(unmanaged, "mgrmap", parse("{'available':false}"));
     g_autoptr(json_t) stale = ceph_status_parse(&(CephReports){unmanaged});
@@ -174,9 +178,11 @@ static void test_unknown_volumes(void)
     g_autoptr(json_t) other = parse("{'osds':[{'osd':0,'uuid':'another'}]}");
     json_array_append_new(json_object_get(listing, "0"),
                           parse("{'type':'db','path':'/dev/sdc1','tags':{'PARTUUID':'a'}}"));
+
     g_assert_true(ceph_osd_volumes_check_none_foreign(none, other, NULL));
     g_assert_true(ceph_osd_volumes_check_none_foreign(listing, own, NULL));
     g_assert_false(ceph_osd_volumes_check_none_foreign(listing, none, NULL));
+
     g_assert_false(ceph_osd_volumes_check_none_foreign(listing, other, &error));
     check_holds(error->message, "/dev/loop0 holds osd.0");
     check_holds(error->message, "--osd-fsid 532a4883-e43e-4554-8fe5-2ad44704d8d0");
@@ -217,6 +223,7 @@ static void test_usable(void)
                  {"{'a':90,'b':9,'c':90}", 9},
                  {"{'a':9,'b':9,'c':9,'d':9}", 12},
                  {"{'a':4,'b':90,'c':4,'d':4}", 6}};
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(json_t) sizes = parse(cases[i].sizes);
         g_assert_cmpint(ceph_plan_usable_bytes(sizes), ==, cases[i].usable);
@@ -235,6 +242,7 @@ static json_t *plan_with(const char *node3, const char *disk3, CephPlanFacts fac
                             i, i, i, i, i);
         g_autofree char *disk = g_strdup_printf(
             "{'disk':'sdb','id':'id%d','size':107374182400,'unused':true,'use':'unused'}", i);
+
         json_t *node = parse(text), *row = parse(disk);
         json_object_set_new(node, "disks",
                             json_pack("[{s:s,s:o}]", "named", "sdb", "row", row));
@@ -244,6 +252,7 @@ static json_t *plan_with(const char *node3, const char *disk3, CephPlanFacts fac
         }
         json_array_append_new(nodes, node);
     }
+
     facts.creates = !facts.status;
     facts.nodes = nodes;
     return ceph_plan_deployment(&facts);
@@ -279,6 +288,7 @@ static void test_mixed_releases(void)
     } cases[] = {{"{'release':16}", "node3", "node3 has Ceph 16"},
                  {"{'release':19}", "node1", "node1 has Ceph 18"},
                  {"{'release':0}", "node1", "with corosync"}};
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(json_t) answer = plan_with(cases[i].node3, "{}", (CephPlanFacts){0});
         const CephInitResult plan = ceph_init_result(answer);
@@ -311,16 +321,19 @@ static void test_obstacles(void)
         {"{}", "{}", "192.0.2.1", "is not a network"},
         {"{'network':'192.0.2.0/24'}", "{}", "2001:db8::/64", "already uses the network"},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(json_t) plan = plan_with(cases[i].node, cases[i].disk,
                                            (CephPlanFacts){.network = cases[i].network});
         check_holds(wire_strings_get_nth(ceph_init_result(plan).obstacles, 0),
                     cases[i].obstacle);
     }
+
     g_autoptr(json_t) jumbo =
         plan_with("{'mtus':{'192.0.2.3/24':9000}}", "{}", (CephPlanFacts){0});
     const WireStrings notices = ceph_init_result(jumbo).notices;
     check_holds(wire_strings_get_nth(notices, notices.count - 1), "node3 has the MTU 9000");
+
     g_autoptr(json_t) ids = parse("['id1','id2','id3','id4']");
     g_autoptr(json_t) swapped =
         plan_with("{}", "{'id':'other'}", (CephPlanFacts){.ids = wire_strings_from_json(ids)});
@@ -333,6 +346,7 @@ static void test_addition(void)
     g_autoptr(json_t) status = status_from("status_ok");
     g_autoptr(json_t) answer = plan_with("{'error':'node3 is silent','disks':[]}", "{}",
                                          (CephPlanFacts){.status = status});
+
     const CephInitResult plan = ceph_init_result(answer);
     g_assert_cmpuint(plan.obstacles.count, ==, 0);
     check_holds(wire_strings_get_nth(plan.notices, 0), "node3 is left out");
@@ -385,6 +399,7 @@ static void test_removal(void)
                  {"Abc", 0, TRUE, NULL},
                  {"abc", 0, TRUE, "only for OSDs that are down"},
                  {"AbC", 0, TRUE, "only 1 of the nodes"}};
+
     g_autoptr(json_t) leaving = parse("[{'osd':'osd.0'}]");
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(GError) error = NULL;
@@ -399,6 +414,7 @@ static void test_removal(void)
         g_autoptr(json_t) status =
             json_pack("{s:o,s:[{s:I}]}", "osds", osds, "pools", "stored",
                       (json_int_t)(cases[i].stored * 1024 * (double)GIB));
+
         g_assert_cmpint(ceph_plan_check_osd_removal(status, leaving, cases[i].degraded, &error),
                         ==, !cases[i].refusal);
         if (cases[i].refusal)
@@ -414,14 +430,17 @@ static void test_damaged(void)
                               "{'state_name':'active+clean+inconsistent+failed_repair'}]}"));
     json_object_set_new(report, "health",
                         parse("{'status':'HEALTH_ERR','checks':{'PG_DAMAGED':{}}}"));
+
     g_autoptr(json_t) status = ceph_status_parse(&(CephReports){report});
     g_assert_true(ceph_status_result(status).settled);
     g_assert_false(ceph_status_result(status).clean);
+
     for (int degraded = 0; degraded < 2; degraded++) {
         g_autoptr(GError) error = NULL;
         g_assert_false(ceph_plan_check_osd_removal(status, leaving, degraded, &error));
         check_holds(error->message, "ceph pg repair");
     }
+
     g_autoptr(json_t) addition = plan_with("{}", "{}", (CephPlanFacts){.status = status});
     g_autoptr(json_t) replacement =
         plan_with("{}", "{}", (CephPlanFacts){.status = status, .replaced = "osd.0"});

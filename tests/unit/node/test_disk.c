@@ -61,11 +61,13 @@ static json_t *server(const char *known)
     json_t *pools = json_array();
     json_object_set_new(facts, "devices", devices);
     json_object_set_new(facts, "pools", pools);
+
     change(facts, "sda",
            "{'hardware': ['0000:03:00.0'], 'links': ['/dev/disk/by-id/wwn-0x5000c500b0000000',"
            "'/dev/disk/by-id/ata-A', '/dev/disk/by-path/pci-3-ata-1']}");
     change(facts, "sdb", "{'links': ['/dev/disk/by-label/sda']}");
     change(facts, "sdc", "{'links': ['/dev/disk/by-id/ata-ST4000NM0035-1V4107_ZC100032']}");
+
     disk_pools_parse_zfs(zpool, devices, pools);
     g_assert_true(disk_pools_parse_lvm(pvs, devices, pools));
     return facts;
@@ -111,6 +113,7 @@ static void test_smart(void)
         {"virtual", "unknown", "no SMART", -1},
         {"switched-off", "unknown", "--smart=on", -1},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(json_t) reading = reading_of(cases[i].sample);
         g_test_message("%s", cases[i].sample);
@@ -121,11 +124,13 @@ static void test_smart(void)
         else
             g_assert_null(text_of(reading, "finding"));
     }
+
     g_autoptr(json_t) errors = disk_smart_parse(
         "{\"nvme_smart_health_information_log\":{\"media_errors\":7},"
         "\"scsi_error_counter_log\":{\"read\":{\"total_uncorrected_errors\":1}}}");
     g_assert_cmpstr(text_of(errors, "finding"), ==,
                     "1 uncorrected read error, 7 uncorrected media errors");
+
     g_autoptr(json_t) hdd = reading_of("hdd"),
                       nonsense = disk_smart_parse("Segmentation fault");
     g_assert_cmpint(wire_get_integer(hdd, "temperature", 0), ==, 34);
@@ -149,6 +154,7 @@ static void test_wear(void)
                  {231, "SSD_Life_Left", 0, 0, 100},
                  {231, "SSD_Life_Left", 0, 100, -1},
                  {231, "SSD_Life_Left", 3, 97, -1}};
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autofree char *text = g_strdup_printf(
             "{'ata_smart_attributes': {'table': [{'id': %d, 'name': '%s', 'value': %d, "
@@ -182,10 +188,12 @@ static void test_rows(void)
     g_autoptr(json_t) facts = server("{}"), rows = disk_usage_build_rows(facts);
     g_autoptr(GString) unused = g_string_new(NULL);
     g_autoptr(GError) error = NULL;
+
     JSON_EACH (row, rows)
         if (wire_get_boolean(row, "unused", FALSE))
             g_string_append_printf(unused, "%s ", text_of(row, "disk"));
     g_assert_cmpstr(unused->str, ==, "sda nvme0n1p3 ");
+
     const json_t *sda = disk_usage_find_row(rows, "sda", NULL);
     g_assert_cmpstr(text_of(sda, "stable_path"), ==, "/dev/disk/by-id/ata-A");
     g_assert_cmpstr(text_of(sda, "kind"), ==, "hdd");
@@ -196,10 +204,12 @@ static void test_rows(void)
                     "Samsung SSD 970 PRO 512GB");
     g_assert_cmpstr(text_of(disk_usage_find_row(rows, "sdb", NULL), "use"), ==,
                     "xfs old, not in use");
+
     static const char *const absent[] = {"sr0",  "zd0", "zram0", "loop0",
                                          "dm-0", "md0", "",      "/dev/"};
     for (size_t i = 0; i < G_N_ELEMENTS(absent); i++)
         g_assert_null(disk_usage_find_row(rows, absent[i], NULL));
+
     g_assert_null(disk_devices_parse("lsblk: unknown column", &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_PARSE);
 }
@@ -296,11 +306,13 @@ static void test_refusals(void)
         {"sda", GUEST("'path': '/dev/sdb'"), "is also the disk sdb", "sdb",
          "{'wwn': '0x5000c500b0000000', 'serial': 'ZC100000'}"},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(json_t) facts = server(cases[i].known);
         g_test_message("%s with %s", cases[i].disk, cases[i].known);
         if (cases[i].changed)
             change(facts, cases[i].changed, cases[i].change);
+
         g_autoptr(json_t) row = row_of(facts, cases[i].disk);
         g_assert_nonnull(row);
         if (cases[i].refusal)
@@ -314,15 +326,18 @@ static void test_refusals(void)
 static void test_identity(void)
 {
     g_autoptr(json_t) facts = server("{}"), before = row_of(facts, "sda");
+
     change(facts, "sda", "{'kname': 'sdz', 'sequence': 'later'}");
     change(facts, "sdb", "{'kname': 'sda'}");
     g_autoptr(json_t) moved = row_of(facts, "sdz"), other = row_of(facts, "sda");
     g_assert_cmpstr(text_of(moved, "id"), ==, text_of(before, "id"));
     g_assert_cmpstr(text_of(other, "id"), !=, text_of(before, "id"));
+
     change(facts, "sde", "{'wwn': null, 'serial': '0000', 'sequence': '5'}");
     change(facts, "sdf", "{'wwn': null, 'serial': '0000', 'sequence': '6'}");
     g_autoptr(json_t) bay = row_of(facts, "sde"), second_bay = row_of(facts, "sdf");
     g_assert_cmpstr(text_of(bay, "id"), !=, text_of(second_bay, "id"));
+
     change(facts, "sdz", "{'wwn': null, 'serial': null}");
     g_autoptr(json_t) nameless = row_of(facts, "sdz");
     change(facts, "sdz", "{'sequence': 'still later'}");
@@ -337,6 +352,7 @@ static void test_shared_numbers(void)
         {"{'wwn': '0x1', 'serial': 'ZC100000'}", "/dev/disk/by-id/wwn-0x5000c500b0000000"},
         {"{'wwn': '0x5000c500b0000000', 'serial': 'ZC100000'}",
          "/dev/disk/by-path/pci-3-ata-1"}};
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(json_t) facts = server("{}");
         change(facts, "sdb", cases[i][0]);
@@ -357,12 +373,14 @@ static void test_online_zpools(void)
         {"sdy  AVAIL", NULL},
         {"sdy  INUSE  in use by pool 'other'", NULL},
         {"sdy  INUSE  currently in use", "a spare stands in for one of its disks"}};
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(json_t) pools = json_array();
         g_autofree char *text = g_strdup_printf(
             "  pool: p\n state: ONLINE\nconfig:\n\n\tp  ONLINE  0  0  0\n\t  %s\n\n"
             "errors: No known data errors",
             cases[i][0]);
+
         disk_pools_parse_zfs(text, NULL, pools);
         g_assert_cmpuint(json_array_size(pools), ==, 1);
         g_assert_cmpstr(text_of(json_array_get(pools, 0), "problem"), ==, cases[i][1]);
@@ -409,11 +427,14 @@ static json_t *alarms_of_sysfs(const char *sysfs)
 {
     g_autoptr(json_t) facts = server("{}"), pools = json_array();
     change(facts, "sdb", "{'mountpoints': ['/data']}");
+
     disk_pools_read_md_and_btrfs(sysfs, json_object_get(facts, "devices"), pools);
     g_assert_cmpuint(json_array_size(pools), ==, 2);
+
     json_object_set(facts, "pools", pools);
     g_autoptr(json_t) second = row_of(facts, "sda");
     assert_has(text_of(second, "refusal"), "btrfs file system /data");
+
     return disk_health_build_alarms(facts, "node1", NULL);
 }
 
@@ -434,22 +455,27 @@ static void test_sysfs(void)
     put(sysfs, "fs/btrfs/a/devices/sdb", "");
     put(sysfs, "fs/btrfs/a/devinfo/1/error_stats", "write_errs 0\nread_errs 0\n");
     put(sysfs, "fs/btrfs/a/devinfo/2/error_stats", "write_errs 0\nread_errs 20\n");
+
     g_autoptr(json_t) ill = alarms_of_sysfs(sysfs);
     assert_has(alarm_text(ill, "disk-pool/md/md0"), "lacks 1 of its 2 disks");
     assert_has(alarm_text(ill, "disk-pool/btrfs//data"), "errors on 1 of its disks");
+
     put(sysfs, "block/md0/md/sync_action", "recover\n");
     put(sysfs, "fs/btrfs/a/devinfo/2/missing", "1\n");
     g_autoptr(json_t) worse = alarms_of_sysfs(sysfs);
     assert_has(alarm_text(worse, "disk-pool/md/md0"), "wait for the rebuild");
     assert_has(alarm_text(worse, "disk-pool/btrfs//data"), "btrfs replace");
+
     put(sysfs, "block/md0/md/degraded", "0\n");
     put(sysfs, "fs/btrfs/a/devinfo/2/missing", "0\n");
     put(sysfs, "fs/btrfs/a/devinfo/2/error_stats", "write_errs 0\n");
     g_autoptr(json_t) well = alarms_of_sysfs(sysfs);
     g_assert_cmpuint(json_object_size(well), ==, 0);
+
     put(sysfs, "block/md0/md/array_state", "inactive\n");
     g_autoptr(json_t) stopped = alarms_of_sysfs(sysfs);
     assert_has(alarm_text(stopped, "disk-pool/md/md0"), "has failed: it has not started");
+
     g_assert_true(dir_tree_remove(sysfs, NULL));
 }
 
@@ -470,6 +496,7 @@ static void test_zpool_arguments(void)
                  {"single", 2, NULL, "one disk"},
                  {"mirror", 1, NULL, "at least 2"},
                  {"raidz2", 3, NULL, "at least 4"}};
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(GError) error = NULL;
         g_autoptr(json_t) disks =
@@ -479,16 +506,19 @@ static void test_zpool_arguments(void)
             json_array_remove(disks, cases[i].count);
         const DiskLayout layout = {
             "zfs", "tank", disks, .raid = cases[i].raid, .compression = "on", .ashift = 12};
+
         g_assert_cmpint(disk_layout_check_params(&layout, cases[i].count, &error), ==,
                         !cases[i].refusal);
         if (cases[i].refusal) {
             assert_has(error->message, cases[i].refusal);
             continue;
         }
+
         g_auto(GStrv) argv = disk_layout_zpool_argv(&layout);
         g_autofree char *line = g_strjoinv(" ", argv + 6);
         g_assert_cmpstr(line, ==, cases[i].vdevs);
     }
+
     g_assert_false(disk_layout_check_params(&(DiskLayout){"zfs", "mirror1"}, 1, NULL));
     g_assert_false(disk_layout_check_params(&(DiskLayout){"dir", "../etc"}, 1, NULL));
     g_assert_false(disk_layout_check_params(&(DiskLayout){"lvm", "-f"}, 1, NULL));
@@ -502,22 +532,27 @@ static void test_fstab(void)
     g_autofree char *path = g_build_filename(directory, "fstab", NULL);
     GStatBuf status;
     put(directory, "fstab", own);
+
     g_assert_true(disk_fstab_has_mount_point(own, "/a b"));
     g_assert_false(disk_fstab_has_mount_point(own, "/mnt/x"));
+
     g_assert_true(disk_fstab_add(path, "1", "/mnt/x", "xfs", NULL));
     g_autofree char *added = disk_fstab_read(path, NULL);
     assert_has(added, "xfs\nUUID=1 /mnt/x xfs defaults,nofail,");
     g_assert_cmpint(g_stat(path, &status), ==, 0);
     g_assert_cmpint(status.st_mode & 0777, ==, 0644);
+
     g_assert_true(disk_fstab_remove(path, "1", "/mnt/x", NULL) &&
                   disk_fstab_remove(path, "1", "/mnt/x", NULL));
     g_autofree char *removed = disk_fstab_read(path, NULL),
                     *expected = g_strconcat(own, "\n", NULL);
     g_assert_cmpstr(removed, ==, expected);
+
     put(directory, "fstab", " UUID=1\t/mnt/x\txfs\nUUID=1 /srv/other btrfs subvol=a 0 0\n");
     g_assert_true(disk_fstab_remove(path, "1", "/mnt/x", NULL));
     g_autofree char *other = disk_fstab_read(path, NULL);
     g_assert_cmpstr(other, ==, "UUID=1 /srv/other btrfs subvol=a 0 0\n");
+
     g_assert_true(dir_tree_remove(directory, NULL));
 }
 
@@ -539,15 +574,18 @@ static void test_taking_down(void)
          "is also mounted at /srv/a b"},
         {"2 1 0:40 /@a /mnt/x rw - btrfs /dev/sdb rw", "is only the part /@a of a file system"},
         {"", "is not mounted"}};
+
     for (size_t i = 0; i < G_N_ELEMENTS(lines); i++) {
         g_autofree char *user = disk_fstab_find_dependent_mount(lines[i][0], "1-a", "/mnt/x");
         g_assert_cmpstr(user, ==, lines[i][1]);
     }
+
     for (size_t i = 0; i < G_N_ELEMENTS(mounts); i++) {
         g_autoptr(GPtrArray) table = mounts_parse(mounts[i][0]);
         g_autofree char *doubt = disk_mount_find_problem(table, "/mnt/x");
         g_assert_cmpstr(doubt, ==, mounts[i][1]);
     }
+
     g_autoptr(GError) error = NULL;
     g_autoptr(json_t) survey =
         json_of("{'disks': [{'disk': 'sdb'}], 'pools': [{'kind': 'lvm', 'pool': 'mixed', "

@@ -28,6 +28,7 @@ static void add_node(History *history, HistoryTime time, double cpu)
     for (int i = 0; i < HISTORY_NODE_COUNT; i++)
         values[i] = NAN;
     values[HISTORY_NODE_CPU] = cpu;
+
     g_autoptr(GError) error = NULL;
     g_assert_true(
         history_add_metrics(history, HISTORY_NODE, "node1", NULL, time, values, &error));
@@ -86,10 +87,13 @@ static void test_wider_points(void)
     g_autoptr(History) history = history_new_for_metrics(at(0));
     for (int i = 0; i < 12; i++)
         add_node(history, later(at(i), 5), i == 4 || (i >= 5 && i < 8) ? NAN : i);
+
     HistoryResult result = query(history, HISTORY_HOUR, 0, later(at(11), 500));
     g_assert_cmpuint(result.points, ==, 11);
+
     history_downsample(&result, 1);
     g_assert_cmpuint(result.points, ==, 11);
+
     /* Seconds 2 to 4, 5 to 7 and 8 to 10; the newest are whole. */
     history_downsample(&result, 3);
     g_assert_cmpint(result.step, ==, 3);
@@ -99,6 +103,7 @@ static void test_wider_points(void)
     g_assert_true(isnan(cpu_at(&result, 1)));
     g_assert_cmpfloat(cpu_at(&result, 2), ==, 9);
     g_assert_true(isnan(result.values[HISTORY_NODE_LOAD * result.points]));
+
     /* More than there is. */
     history_downsample(&result, 86400);
     g_assert_cmpuint(result.points, ==, 0);
@@ -112,6 +117,7 @@ static void test_late_tick_is_no_gap(void)
     add_node(history, later(at(2), 10), 3); /* 1.02 s later: no tick fell into second 1 */
     add_node(history, later(at(5), 0), 5);  /* three seconds: seconds 3 and 4 are a gap */
     add_node(history, later(at(6), 0), 6);
+
     HistoryResult result = query(history, HISTORY_HOUR, 0, at(6));
     g_assert_cmpuint(result.points, ==, 6);
     g_assert_cmpfloat(cpu_at(&result, 1), ==, 3);
@@ -127,11 +133,13 @@ static void test_silence_is_a_gap(void)
     g_autoptr(History) history = history_new_for_metrics(at(0));
     add_node(history, at(0), 1);
     add_node(history, at(1), 2);
+
     HistoryResult result = query(history, HISTORY_HOUR, 0, at(10));
     g_assert_cmpuint(result.points, ==, 10);
     g_assert_cmpfloat(cpu_at(&result, 1), ==, 2);
     g_assert_true(isnan(cpu_at(&result, 9)));
     history_result_clear(&result);
+
     /* After a month all is gone. */
     result = query(history, HISTORY_MONTH, 0, at(40 * DAY));
     g_assert_cmpuint(result.points, ==, 0);
@@ -145,9 +153,11 @@ static void test_consolidation(void)
     for (int i = 0; i < 7200; i++)
         if (i < 3000 || i >= 3600)
             add_node(history, at(i), i % 60 < 30 ? 10 : NAN);
+
     HistoryResult result = query(history, HISTORY_HOUR, 0, at(7199));
     g_assert_cmpuint(result.points, ==, 3599); /* second 3599 is in the gap */
     history_result_clear(&result);
+
     result = query(history, HISTORY_DAY, 0, at(7199));
     g_assert_cmpint(result.step, ==, 60);
     g_assert_cmpuint(result.points, ==, 119);
@@ -156,6 +166,7 @@ static void test_consolidation(void)
         g_assert_true(isnan(cpu_at(&result, i)));
     g_assert_cmpfloat(cpu_at(&result, 60), ==, 10);
     history_result_clear(&result);
+
     result = query(history, HISTORY_MONTH, 0, at(7199));
     g_assert_cmpuint(result.points, ==, 3);
     history_result_clear(&result);
@@ -166,6 +177,7 @@ static void test_full_ring(void)
     g_autoptr(History) history = history_new_for_metrics(at(0));
     for (int i = 0; i < 8000; i++)
         add_node(history, at(i), i);
+
     HistoryResult result = query(history, HISTORY_HOUR, 0, at(7999));
     g_assert_cmpuint(result.points, ==, 3600);
     g_assert_cmpint(result.start, ==, WALL / MS + 7999 - 3600);
@@ -184,6 +196,7 @@ static void check_clock_jump(gint64 jump)
             time.wall += jump * MS;
         add_node(history, time, i);
     }
+
     HistoryTime now = at(120);
     now.wall += jump * MS;
     HistoryResult result = query(history, HISTORY_HOUR, 0, now);
@@ -208,6 +221,7 @@ static void test_clock_of_1970(void)
     g_autoptr(History) history = history_new_for_metrics(start);
     for (int i = 0; i < 5; i++)
         add_node(history, later(start, MS * i), i);
+
     HistoryResult result = query(history, HISTORY_HOUR, -1000, later(start, 4 * MS));
     g_assert_cmpuint(result.points, ==, 4);
     g_assert_cmpint(result.start, ==, 7);
@@ -220,6 +234,7 @@ static History *reload(History *history, HistoryTime saved, const char *saved_bo
     g_autoptr(GBytes) bytes = history_serialize_metrics(history, saved, saved_boot);
     size_t length;
     const guint8 *data = g_bytes_get_data(bytes, &length);
+
     g_autoptr(GError) error = NULL;
     History *again = history_deserialize_metrics(data, length, loaded, loaded_boot, &error);
     g_assert_no_error(error);
@@ -231,12 +246,14 @@ static void test_save_and_load(void)
     g_autoptr(History) history = history_new_for_metrics(at(0));
     for (int i = 0; i < 90; i++)
         add_node(history, at(i), i);
+
     /* The agent was away for ten seconds, and the clock was set meanwhile. */
     HistoryTime loaded = at(100);
     loaded.wall += 3600 * MS;
     g_autoptr(History) again = reload(history, at(90), "boot-a", loaded, "boot-a");
     for (int i = 100; i < 130; i++)
         add_node(again, later(loaded, (i - 100) * MS), i);
+
     HistoryTime now = later(loaded, 30 * MS);
     HistoryResult result = query(again, HISTORY_HOUR, 0, now);
     g_assert_cmpuint(result.points, ==, 129);
@@ -245,6 +262,7 @@ static void test_save_and_load(void)
     g_assert_true(isnan(cpu_at(&result, 95)));
     g_assert_cmpfloat(cpu_at(&result, 100), ==, 100);
     history_result_clear(&result);
+
     /* The minute that was under way goes on: seconds 60 to 89 and 100 to 119. */
     result = query(again, HISTORY_DAY, 0, now);
     g_assert_cmpuint(result.points, ==, 2);
@@ -257,12 +275,14 @@ static void test_load_after_reboot(void)
     g_autoptr(History) history = history_new_for_metrics(at(0));
     for (int i = 0; i < 90; i++)
         add_node(history, at(i), i);
+
     HistoryTime off = {.up = 20 * MS, .wall = at(190).wall};
     g_autoptr(History) forth = reload(history, at(90), "boot-a", off, "boot-b");
     HistoryResult result = query(forth, HISTORY_HOUR, 0, off);
     g_assert_cmpint(result.start, ==, WALL / MS);
     g_assert_cmpuint(result.points, ==, 190);
     history_result_clear(&result);
+
     /* A machine whose clock went back: the past ends now. */
     HistoryTime back = {.up = 20 * MS, .wall = 0};
     g_autoptr(History) past = reload(history, at(90), "boot-a", back, "boot-b");
@@ -282,15 +302,19 @@ static void test_size(void)
         g_assert_true(
             history_add_metrics(history, HISTORY_GUEST, name, NULL, at(0), values, NULL));
     }
+
     g_autoptr(GBytes) bytes = history_serialize_metrics(history, at(1), "boot");
     g_assert_cmpuint(g_bytes_get_size(bytes), <, 2u << 20);
+
     g_autoptr(GError) error = NULL;
     g_assert_false(
         history_add_metrics(history, HISTORY_NODE, "vm/100", NULL, at(1), values, &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_CONFLICT);
+
     /* A guest that was silent for a month is not saved; the limit is kept. */
     g_autoptr(GBytes) empty = history_serialize_metrics(history, at(32 * DAY), "boot");
     g_assert_cmpuint(g_bytes_get_size(empty), <, 200);
+
     for (int i = 0; i < HISTORY_OBJECTS_MAX; i++) {
         g_autofree char *name = g_strdup_printf("vm/%d", 100 + i);
         g_assert_true(
@@ -300,6 +324,7 @@ static void test_size(void)
     g_assert_false(
         history_add_metrics(history, HISTORY_GUEST, "vm/99999", NULL, at(0), values, &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_LIMIT);
+
     g_autoptr(GBytes) full = history_serialize_metrics(history, at(1), "boot");
     g_assert_cmpuint(g_bytes_get_size(full), <, HISTORY_FILE_MAX);
 }
@@ -311,6 +336,7 @@ static void test_place(void)
     double values[HISTORY_GUEST_COUNT] = {1, 2, 3, 4, 5, 6, 7};
     HistoryCursor cursor = {0};
     HistoryResult result = {0};
+
     for (gint64 i = 0; i < 3; i++) {
         g_assert_true(history_add_metrics(history, HISTORY_GUEST, "vm/100", &cursor, at(i * 10),
                                           values, NULL));
@@ -320,9 +346,11 @@ static void test_place(void)
         history_query_metrics(history, "vm/100", HISTORY_HOUR, 0, at(30), &result, NULL));
     g_assert_cmpuint(result.points, ==, 2);
     history_result_clear(&result);
+
     history_remove_object_metrics(history, "vm/100");
     g_assert_false(
         history_query_metrics(history, "vm/100", HISTORY_HOUR, 0, at(30), &result, NULL));
+
     for (gint64 i = 3; i < 5; i++)
         g_assert_true(history_add_metrics(history, HISTORY_GUEST, "vm/100", &cursor, at(i * 10),
                                           values, NULL));
@@ -330,6 +358,7 @@ static void test_place(void)
         history_query_metrics(history, "vm/100", HISTORY_HOUR, 0, at(50), &result, NULL));
     g_assert_cmpuint(result.points, ==, 1);
     history_result_clear(&result);
+
     /* So does saving, which drops what was silent for a month. */
     g_autoptr(GBytes) bytes = history_serialize_metrics(history, at(40 * DAY), "boot");
     g_assert_true(history_add_metrics(history, HISTORY_GUEST, "vm/100", &cursor, at(40 * DAY),
@@ -349,11 +378,13 @@ static void test_damage(void)
     g_autoptr(GBytes) bytes = history_serialize_metrics(history, at(1), "boot");
     size_t length;
     const guint8 *data = g_bytes_get_data(bytes, &length);
+
     for (size_t cut = 0; cut < length; cut += cut < 200 ? 1 : 997) {
         g_autoptr(GError) error = NULL;
         g_assert_null(history_deserialize_metrics(data, cut, at(1), "boot", &error));
         g_assert_error(error, WIRE_ERROR, WIRE_ERROR_STORAGE);
     }
+
     g_autofree guint8 *copy = g_memdup2(data, length);
     for (size_t place = 0; place < length; place += place < 300 ? 1 : 991) {
         copy[place] ^= 0x10;
@@ -370,9 +401,11 @@ static void test_file(void)
     g_autofree char *path = g_dir_make_tmp("history-XXXXXX", &error);
     g_assert_no_error(error);
     int directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
     g_assert_null(history_file_read(directory, "history", &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_NOT_FOUND);
     g_clear_error(&error);
+
     g_autoptr(History) history = history_new_for_metrics(at(0));
     add_node(history, at(0), 1);
     for (int i = 0; i < 2; i++) {
@@ -382,11 +415,13 @@ static void test_file(void)
         g_assert_no_error(error);
         g_assert_true(g_bytes_equal(bytes, again));
     }
+
     /* Nothing is written through a symbolic link, and nothing is left behind. */
     g_assert_cmpint(symlinkat("/nowhere/else", directory, "link.new"), ==, 0);
     g_autoptr(GBytes) none = g_bytes_new_static("", 0);
     g_assert_false(history_file_write(directory, "link", none, &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_STORAGE);
+
     g_assert_cmpint(unlinkat(directory, "link.new", 0), ==, 0);
     g_assert_cmpint(unlinkat(directory, "history", 0), ==, 0);
     (void)close(directory);

@@ -36,6 +36,7 @@ static void test_times(void)
         {"--boot"},
         {"\xff"},
     };
+
     g_autoptr(GDateTime) now = g_date_time_new_from_iso8601(cases[0][1], NULL);
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         gint64 seconds = -1;
@@ -68,6 +69,7 @@ static void test_entries(void)
 {
     g_autofree char *many = g_strnfill(JOURNAL_MESSAGE_MAX + 7, 'x');
     g_autofree char *quoted = g_strdup_printf("\"%s\"", many);
+
     check_message("\"one\\ntwo\\n\"", "one two");
     check_message("[97,27,0,255,98]", "a\uFFFD\uFFFD\uFFFDb");
     check_message("[\"first\",\"second\"]", "first");
@@ -86,6 +88,7 @@ static void test_units(void)
         "Id=lxc.service\nLoadState=loaded\nActiveState=active\nSubState=exited\n\n"
         "Id=mnt.mount\nLoadState=not-found\nActiveState=failed\nResult=timeout",
         100);
+
     const json_t *ssh = wire_array_find(units, "service", "ssh");
     g_assert_cmpuint(json_array_size(units), ==, 3);
     g_assert_cmpint(wire_get_integer(ssh, "since", 0), ==, 105);
@@ -95,6 +98,7 @@ static void test_units(void)
     g_assert_cmpstr(
         wire_get_string(wire_array_find(units, "service", "mnt.mount"), "detail", NULL), ==,
         "timeout");
+
     g_assert_true(node_unit_name_is_valid("getty@tty1.service", FALSE));
     g_assert_false(node_unit_name_is_valid("gantry*", FALSE));
     g_assert_false(node_unit_name_is_valid("/dev/sda", TRUE));

@@ -40,11 +40,13 @@ static void test_typed(void)
                                            {"7K3M\u00c4-Q0WZD-HX91B-4RTNV", "number 5"},
                                            {"\xff" CODE, "number 1"}};
     InvitationCode code;
+
     for (size_t i = 0; i < G_N_ELEMENTS(same); i++) {
         g_assert_true(invitation_code_parse(same[i], &code, NULL));
         g_autofree char *text = invitation_code_text(&code);
         g_assert_cmpstr(text, ==, CODE);
     }
+
     for (size_t i = 0; i < G_N_ELEMENTS(wrong); i++) {
         g_autoptr(GError) error = NULL;
         g_assert_false(invitation_code_parse(wrong[i][0], &code, &error));
@@ -62,11 +64,14 @@ static void test_drawn(void)
         InvitationCode code, read;
         g_assert_true(invitation_code_new(&code, NULL));
         g_autofree char *text = invitation_code_text(&code);
+
         g_assert_true(invitation_code_parse(text, &read, NULL));
         g_assert_cmpmem(&code, sizeof code, &read, sizeof read);
+
         for (int i = 0; i < INVITATION_SYMBOLS; i++)
             g_hash_table_add(seen, GINT_TO_POINTER(i * 256 + code.symbols[i]));
     }
+
     g_assert_cmpuint(g_hash_table_size(seen), ==, (gsize)32 * 20);
 }
 
@@ -102,6 +107,7 @@ static Pair pair_new(const char *joiners_code)
 {
     Pair pair = {0};
     g_assert_no_errno(socketpair(AF_UNIX, SOCK_STREAM, 0, pair.sockets));
+
     GThread *thread =
         g_thread_new("member", open_member, GINT_TO_POINTER(pair.sockets[INVITATION_MEMBER]));
     pair.joiner =
@@ -122,15 +128,18 @@ static void assert_receive_fails(InvitationChannel *channel, WireErrorCode code,
 static void test_exchange(void)
 {
     g_auto(Pair) pair = pair_new(CODE);
+
     for (int i = 0; i < 3; i++) {
         g_assert_false(invitation_socket_is_readable(pair.member));
         g_assert_true(invitation_send(pair.joiner, json_pack("{s:i}", "asked", i), NULL));
         g_assert_true(invitation_socket_is_readable(pair.member));
         g_autoptr(json_t) asked = invitation_receive(pair.member, PATIENCE, NULL, NULL);
+
         g_assert_true(invitation_send(pair.member, json_incref(asked), NULL));
         g_autoptr(json_t) answer = invitation_receive(pair.joiner, PATIENCE, NULL, NULL);
         g_assert_cmpint(wire_get_integer(answer, "asked", -1), ==, i);
     }
+
     g_autoptr(GError) sent = NULL, got = NULL;
     gboolean told = FALSE;
     wire_error_set_field(&sent, WIRE_ERROR_STATE, "node", "that name is taken");
@@ -157,16 +166,21 @@ static void test_repeated(void)
 {
     char frame[256];
     g_auto(Pair) pair = pair_new(CODE), later = pair_new(CODE);
+
     g_assert_true(invitation_send(pair.joiner, json_pack("{s:s}", "node", "readable"), NULL));
     ssize_t size = recv(pair.sockets[INVITATION_MEMBER], frame, sizeof frame, MSG_PEEK);
     g_assert_cmpint(size, >, 0);
     g_assert_null(memmem(frame, (size_t)size, "readable", strlen("readable")));
+
     g_autoptr(json_t) first = invitation_receive(pair.member, PATIENCE, NULL, NULL);
     g_assert_nonnull(first);
+
     g_assert_true(io_send_all(pair.sockets[INVITATION_MEMBER], frame, (size_t)size));
     assert_receive_fails(pair.joiner, WIRE_ERROR_AUTH, "code");
+
     g_assert_true(io_send_all(pair.sockets[INVITATION_JOINER], frame, (size_t)size));
     assert_receive_fails(pair.member, WIRE_ERROR_AUTH, "code");
+
     g_assert_true(io_send_all(later.sockets[INVITATION_JOINER], frame, (size_t)size));
     assert_receive_fails(later.member, WIRE_ERROR_AUTH, "code");
 }
@@ -175,11 +189,14 @@ static void test_limits(void)
 {
     g_auto(Pair) large = pair_new(CODE), silent = pair_new(CODE);
     g_autoptr(GError) late = NULL, foreign = NULL;
+
     const guint32 size = GUINT32_TO_BE(INVITATION_REQUEST_MAX + 1);
     g_assert_true(io_send_all(large.sockets[INVITATION_JOINER], &size, sizeof size));
     assert_receive_fails(large.member, WIRE_ERROR_LIMIT, "4097 bytes");
+
     g_assert_null(invitation_receive(silent.member, 0, NULL, &late));
     assert_refused(late, WIRE_ERROR_TIMEOUT, "does not answer");
+
     int sockets[2];
     g_assert_no_errno(socketpair(AF_UNIX, SOCK_STREAM, 0, sockets));
     g_assert_true(
@@ -204,6 +221,7 @@ static void test_request(void)
                  {"new", G_MININT64, "its name and its time"},
                  {"a\nb", NOW, "its name"},
                  {NULL, NOW, "its name"}};
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(GError) error = NULL;
         const InvitationRequest request = {cases[i].node, cases[i].time, .given.time = true};
@@ -232,8 +250,10 @@ static void test_layouts(void)
                                            {NULL, "", NULL},
                                            {"de", "German (no dead keys)", "nodeadkeys"},
                                            {"de", "intl", NULL}};
+
     g_auto(GStrv) layouts = keyboard_list_choices(list, NULL);
     g_assert_cmpstrv(layouts, ((const char *[]){"us English (US)", "de German", NULL}));
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autofree char *code = keyboard_find_layout_or_variant(list, cases[i][0], cases[i][1]);
         g_assert_cmpstr(code, ==, cases[i][2]);
@@ -245,6 +265,7 @@ static void test_keyboard_file(void)
     static const char text[] =
         "# XKBLAYOUT=fr\n\nXKBMODEL=pc104\nXKBLAYOUT=gb\n XKBLAYOUT='us' # now\n"
         "XKBOPTIONS=\"ctrl:nocaps\"";
+
     g_autofree char *layout = keyboard_config_get(text, "XKBLAYOUT");
     g_autofree char *edited = keyboard_config_set_layout(text, "de", "neo"),
                     *made = keyboard_config_set_layout("", "de", "");
@@ -263,8 +284,10 @@ static void test_not_latin(void)
         g_string_append_printf(keymap, "keycode %u = +U+04%02x +U+00%02x \n", letter, letter,
                                letter);
     g_assert_false(keyboard_is_latin(keymap->str));
+
     (void)g_string_replace(keymap, "U+04", "U+00", 23);
     g_assert_true(keyboard_is_latin(keymap->str));
+
     static const char *const options[][2] = {
         {"", "grp:alt_shift_toggle"},
         {"XKBOPTIONS=ctrl:nocaps", "grp:alt_shift_toggle,ctrl:nocaps"},
@@ -299,11 +322,13 @@ static void test_works(void)
         {"eno1", "eno1", TRUE, FALSE},        {"lladdr", "failed", FALSE, FALSE},
         {",'LOWER_UP'", "", FALSE, FALSE},    {"192.0.2.10", "192.0.2.11", FALSE, TRUE},
         {"'master'", "'other'", FALSE, TRUE}, {"'default'", "'10.0.0.0/8'", FALSE, TRUE}};
+
     g_autoptr(NetConfig) config = net_config_from_text(interfaces);
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(GString) text = g_string_new(state);
         g_assert_cmpuint(g_string_replace(text, cases[i].old, cases[i].new, 0), >, 0);
         g_autoptr(json_t) kernel = json_loads(g_strdelimit(text->str, "'", '"'), 0, NULL);
+
         g_auto(GStrv) missing = net_config_list_unapplied_links(config, kernel);
         g_assert_cmpstr(missing[0], ==, cases[i].missing ? "vmbr0" : NULL);
         g_assert_cmpint(

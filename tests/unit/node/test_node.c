@@ -12,6 +12,7 @@ static void test_stat(void)
                                "intr 12345 0 0\nctxt 1\n";
     NodeTicks total, cores[3] = {{1, 1, 1}, {7, 7, 7}, {1, 1, 1}};
     size_t online = 0;
+
     g_assert_cmpuint(node_parse_stat(text, &total, cores, 3, &online), ==, 3);
     g_assert_cmpuint(online, ==, 2);
     g_assert_cmpuint(total.busy, ==, 100 + 10 + 50 + 3 + 7 + 5);
@@ -20,6 +21,7 @@ static void test_stat(void)
     g_assert_cmpuint(cores[0].busy, ==, 60 + 5 + 25 + 1 + 3 + 2);
     g_assert_cmpuint(cores[1].busy, ==, 7); /* off line: untouched */
     g_assert_cmpuint(cores[2].idle, ==, 520);
+
     /* More processors than there is room for are told of. */
     NodeTicks one;
     g_assert_cmpuint(node_parse_stat(text, &total, &one, 1, &online), ==, 3);
@@ -50,17 +52,21 @@ static void test_memory(void)
                                "SwapTotal:       500 kB\nSwapFree:        450 kB\n"
                                "Shmem:             3 kB\nSlab:   1 kB\n";
     NodeMemory memory;
+
     g_assert_true(node_parse_memory(text, &memory));
     g_assert_cmpuint(memory.total, ==, 1024000);
     g_assert_cmpuint(memory.available, ==, 409600);
     g_assert_cmpuint(memory.cached, ==, 204800);
     g_assert_cmpuint(memory.swap_free, ==, 460800);
     g_assert_cmpuint(memory.shared, ==, 3072);
+
     /* An old kernel, and one that says nonsense. */
     g_assert_true(node_parse_memory("MemTotal: 10 kB\nMemFree: 1 kB\nCached: 2 kB\n", &memory));
     g_assert_cmpuint(memory.available, ==, 3072);
+
     g_assert_true(node_parse_memory("MemTotal: 10 kB\nMemAvailable: 99 kB\n", &memory));
     g_assert_cmpuint(memory.available, ==, memory.total);
+
     g_assert_false(node_parse_memory("", &memory));
     g_assert_false(node_parse_memory("MemTotal:\nMemFree 1 kB", &memory));
 }
@@ -93,9 +99,12 @@ static void test_disks(void)
                          " 254       0 vda 73173 27581 3194370 23011 23543 15637 959992 9995 0 "
                          "17560 33869 7270 74 259560 678 3779 183";
     NodeDiskCounters disk;
+
     g_assert_true(node_parse_diskstats_line(&cursor, &disk));
     g_assert_cmpstr(disk.name, ==, "loop0");
+
     g_assert_false(node_parse_diskstats_line(&cursor, &disk));
+
     g_assert_true(node_parse_diskstats_line(&cursor, &disk));
     g_assert_cmpstr(disk.name, ==, "vda");
     g_assert_cmpuint(disk.major, ==, 254);
@@ -132,6 +141,7 @@ static void test_numbers(void)
     check_number("18446744073709551616\n", G_MAXUINT64, "\n");
     check_number("99999999999999999999999999999999", G_MAXUINT64, "");
     check_number("00000000000000000000000000000007", 7, "");
+
     static const char *const texts[] = {"", " ", "\n1", "-1", "+1", "x"};
     for (size_t i = 0; i < G_N_ELEMENTS(texts); i++) {
         const char *cursor = texts[i];
@@ -147,15 +157,18 @@ static void test_this_machine(void)
     g_autoptr(GError) error = NULL;
     g_autoptr(NodeMetricsReader) reader = node_metrics_reader_new(&error);
     g_assert_no_error(error);
+
     NodeMetrics metrics;
     g_assert_true(node_metrics_reader_sample(reader, &metrics, &error));
     g_assert_true(isnan(metrics.cpu));
     g_assert_true(metrics.disk_count == 0 || isnan(metrics.disk_read));
     gint64 boot = metrics.boot;
+
     /* Work until the kernel's clock of ticks has moved. */
     gint64 end = g_get_monotonic_time() + G_USEC_PER_SEC / 10;
     while (g_get_monotonic_time() < end)
         continue;
+
     g_assert_true(node_metrics_reader_sample(reader, &metrics, &error));
     g_assert_no_error(error);
     g_assert_cmpfloat(metrics.cpu, >, 0);
@@ -167,10 +180,12 @@ static void test_this_machine(void)
     g_assert_cmpfloat(metrics.load[0], >=, 0);
     g_assert_cmpint(metrics.boot, ==, boot);
     g_assert_cmpfloat(metrics.uptime, >, 0);
+
     for (size_t i = 0; i < metrics.disk_count; i++) {
         g_assert_cmpstr(metrics.disks[i].name, !=, "");
         g_assert_cmpfloat(metrics.disks[i].read, >=, 0);
     }
+
     const NetRate *lo = net_rates_find(node_metrics_reader_get_net_rates(reader), "lo");
     if (lo)
         g_assert_false(lo->physical);

@@ -19,11 +19,13 @@ static void test_processors(void)
         "physical id\t: 0\ncore id\t\t: 0\n\nprocessor\t: 2\n"
         "physical id\t: 1\ncore id\t\t: 0\n";
     NodeFacts facts = {0};
+
     node_facts_parse_processors(text, &facts);
     g_assert_cmpstr(facts.cpu_model, ==, "Some CPU @ 2 GHz");
     g_assert_cmpint(facts.sockets, ==, 2);
     g_assert_cmpint(facts.cores, ==, 2);
     node_facts_clear(&facts);
+
     node_facts_parse_processors("model name", &facts);
     g_assert_null(facts.cpu_model);
 }
@@ -41,8 +43,10 @@ static void test_mounts(void)
         "44 27 0:52 / /mnt/s rw - fuse.sshfs a@b: ro,errors=remount-ro\n"
         "45 broken\n"
         "46 27 0:53 / /mnt/t rw shared:1 ext4 /dev/x rw\n";
+
     g_autoptr(GPtrArray) all = mounts_parse(text), mounts = node_mounts_filter_for_report(all);
     g_assert_cmpuint(mounts->len, ==, 3);
+
     const NodeMount *root = mounts->pdata[0], *nfs = mounts->pdata[1], *ssh = mounts->pdata[2];
     g_assert_cmpstr(root->path, ==, "/");
     g_assert_cmpstr(root->source, ==, "/dev/vda");
@@ -74,10 +78,12 @@ static void test_mounts_here(void)
     g_autoptr(GPtrArray) mounts = node_mounts_read(&error);
     g_assert_no_error(error);
     g_assert_nonnull(mounts);
+
     NodeMountUsage use;
     g_assert_true(node_mount_read_usage("/", &use, &error));
     g_assert_cmpuint(use.total, >=, use.used);
     g_assert_cmpuint(use.total, >, 0);
+
     g_assert_false(node_mount_read_usage("/nonexistent/path", &use, &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_UNAVAILABLE);
 }
@@ -89,9 +95,11 @@ static void test_facts_here(void)
     g_assert_nonnull(facts.kernel);
     g_assert_cmpint(facts.threads, >, 0);
     node_facts_clear(&facts);
+
     g_autoptr(GPtrArray) disks = node_disks_read();
     for (guint i = 0; i < disks->len; i++)
         g_assert_cmpstr(((NodeDisk *)disks->pdata[i])->name, !=, "");
+
     g_autofree char *reason = NULL;
     g_assert_true(node_kvm_probe(&reason) == (reason == NULL));
 }
@@ -104,10 +112,12 @@ static void test_clock(void)
         &clock));
     g_assert_true(clock.synchronised);
     g_assert_cmpfloat_with_epsilon(clock.offset, -0.25, 1e-12);
+
     g_assert_true(
         node_clock_parse_chrony("7F7F0101,,0,0.0,0,0,0,0,0,0,1,1,0,Not synchronised", &clock));
     g_assert_false(clock.synchronised);
     g_assert_true(isnan(clock.offset));
+
     g_assert_false(node_clock_parse_chrony("", &clock));
     g_assert_false(node_clock_parse_chrony("506 Cannot talk to daemon", &clock));
     g_assert_false(node_clock_parse_chrony("a,b,c,d,x,f,g,h,i,j,k,l,m,Normal", &clock));
@@ -119,11 +129,14 @@ static void test_timesyncd(void)
     g_autofree char *file = g_build_filename(directory, "synchronized", NULL);
     gint64 now = g_get_real_time() / G_USEC_PER_SEC;
     NodeClock clock;
+
     g_assert_true(node_clock_read_timesyncd(directory, now, &clock) && !clock.synchronised);
+
     g_assert_true(g_file_set_contents(file, "", 0, NULL));
     g_assert_true(node_clock_read_timesyncd(directory, now, &clock) && clock.synchronised);
     g_assert_true(node_clock_read_timesyncd(directory, now + 86400, &clock) &&
                   !clock.synchronised);
+
     g_assert_cmpint(remove(file) + remove(directory), ==, 0);
     g_assert_false(node_clock_read_timesyncd(directory, now, &clock));
 }
@@ -172,10 +185,12 @@ static void test_run(void)
     g_autofree char *output = run("pwd; echo $LC_ALL; cat; echo no >&2", 10, &error);
     g_assert_no_error(error);
     g_assert_cmpstr(output, ==, "/\nC");
+
     check_run("echo it is full >&2; exit 3", 10, WIRE_ERROR_FAILED, "it is full");
     check_run("sleep 1000", 1, WIRE_ERROR_TIMEOUT, "not done after 1 s");
     check_run("exec >&- 2>&-; exec sleep 1000", 1, WIRE_ERROR_TIMEOUT, "not done");
     check_run("exec cat /dev/zero", 60, WIRE_ERROR_LIMIT, "printed more");
+
     static const char *const missing[] = {"no-such-program-anywhere", NULL};
     g_assert_false(program_run(missing, 10, NULL, &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_UNAVAILABLE);

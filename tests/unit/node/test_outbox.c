@@ -34,14 +34,18 @@ static void test_alarms(void)
     notify_outbox_add_alarm(outbox, "disk", FALSE, "disk 91%");
     notify_outbox_add_alarm(outbox, "net", TRUE, "net");
     assert_told(outbox, 0, "!net -disk 91%");
+
     notify_outbox_add_alarm(outbox, "disk", FALSE,
                             "disk 92%"); /* the same trouble in other words */
     assert_told(outbox, 100, "");
+
     notify_outbox_add_alarm(outbox, "disk", TRUE, "disk 98%");
     assert_told(outbox, 101, "!disk 98%");
+
     notify_outbox_clear_alarm(outbox, "disk");
     assert_told(outbox, 110, ""); /* within a minute nothing */
     assert_told(outbox, 161, "/disk 98%");
+
     notify_outbox_free(outbox);
 }
 
@@ -52,14 +56,17 @@ static void test_flapping(void)
     notify_outbox_add_alarm(outbox, "a", TRUE, "a");
     notify_outbox_clear_alarm(outbox, "a");
     assert_told(outbox, 0, "");
+
     notify_outbox_add_alarm(outbox, "a", TRUE, "a");
     assert_told(outbox, 1, "!a");
+
     for (int i = 0; i < 10; i++) {
         notify_outbox_clear_alarm(outbox, "a");
         assert_told(outbox, 2 + i, "");
         notify_outbox_add_alarm(outbox, "a", TRUE, "a");
     }
     assert_told(outbox, 100, "");
+
     notify_outbox_free(outbox);
 }
 
@@ -68,11 +75,13 @@ static void test_failures(void)
     Outbox *outbox = notify_outbox_new(PAUSE, NULL, START);
     notify_outbox_add_one_time_failure(outbox, "task", "first");
     assert_told(outbox, 0, "!first");
+
     notify_outbox_add_one_time_failure(outbox, "task", "second");
     notify_outbox_add_one_time_failure(outbox, "task", "third");
     assert_told(outbox, 30, "");
     assert_told(outbox, 60, "!third");
     assert_told(outbox, 200, ""); /* a failure has no end */
+
     notify_outbox_free(outbox);
 }
 
@@ -83,13 +92,16 @@ static void test_reports(void)
     notify_outbox_queue_unthrottled(outbox, OUTBOX_ERROR, "job", "web", START);
     notify_outbox_add_alarm(outbox, "job", TRUE, "web");
     assert_told(outbox, 0, "!web");
+
     notify_outbox_queue_unthrottled(outbox, OUTBOX_ERROR, "job", "db", START + 1);
     notify_outbox_queue_unthrottled(outbox, OUTBOX_ERROR, "job", "db", START + 2);
     notify_outbox_add_alarm(outbox, "job", TRUE, "db");
     assert_told(outbox, 3, "!db !db");
     assert_told(outbox, 100, "");
+
     notify_outbox_clear_alarm(outbox, "job");
     assert_told(outbox, 101, "/db");
+
     notify_outbox_free(outbox);
 }
 
@@ -117,6 +129,7 @@ static void test_long_message(void)
         g_string_append(text, "€*");
     g_autofree char *subject = notify_format_subject("n1", text->str);
     const NotifyMessage message = {"n1", subject, text->str, FALSE};
+
     g_autoptr(GPtrArray) posts = notify_message_build_http_posts(
         notify_format_find_or_guess("discord", "http://host/"), &message);
     for (guint i = 0; i < posts->len; i++) {
@@ -127,6 +140,7 @@ static void test_long_message(void)
     }
     g_assert_cmpuint(g_string_replace(arrived, "\\*", "*", 0), ==, 3000);
     g_assert_cmpstr(arrived->str, ==, text->str);
+
     g_autofree char *mail = notify_message_build_mail("root", &message);
     g_auto(GStrv) lines = g_strsplit(mail, "\n", 0);
     for (char **line = lines; *line; line++) {
@@ -193,9 +207,11 @@ static void test_proxmox_events(void)
     static const char *const wrong[] = {"Sat..Tue",    "75", "*/90",    "*/0",     "30..70",
                                         "wed 1 2 3",   "",   "wed 1 2", "*/24:00", "1:2:3:4",
                                         "now and then"};
+
     g_setenv("TZ", "UTC", TRUE);
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++)
         assert_next(cases[i].event, cases[i].after * MINUTE, cases[i].next * MINUTE);
+
     for (size_t i = 0; i < G_N_ELEMENTS(wrong); i++) {
         g_autoptr(GError) error = NULL;
         gint64 next;
@@ -215,6 +231,7 @@ static void test_daylight_saving(void)
 {
     gint64 spring = at("2027-03-28T03:00:00+02"), autumn = at("2027-10-31T02:30:00+02");
     g_setenv("TZ", "Europe/Berlin", TRUE);
+
     assert_next("02:30", spring - 2 * HOUR, spring);
     assert_next("02:30", spring, at("2027-03-29T02:30:00+02"));
     assert_next("02:00", spring - 2 * HOUR, spring);
@@ -225,10 +242,13 @@ static void test_daylight_saving(void)
     assert_next("*/15", spring, spring + 15 * MINUTE);
     assert_next("03:30", spring - 2 * HOUR, spring + 30 * MINUTE);
     assert_next("02:30 UTC", spring - 2 * HOUR, at("2027-03-28T02:30:00Z"));
+
     assert_next("02:30", autumn - HOUR, autumn);
     assert_next("02:30", autumn, at("2027-11-01T02:30:00+01"));
+
     assert_next("02:30 America/New_York", at("2027-03-14T00:00:00-05"),
                 at("2027-03-14T03:00:00-04"));
+
     g_setenv("TZ", "America/Santiago", TRUE); /* where midnight is skipped */
     assert_next("daily", at("2027-09-04T12:00:00-04"), at("2027-09-05T01:00:00-03"));
 }
@@ -240,13 +260,16 @@ static void test_restart(void)
     notify_outbox_add_alarm(outbox, "stays", TRUE, "stays");
     notify_outbox_add_alarm(outbox, "ends", TRUE, "ends");
     assert_told(outbox, 0, "!ends !stays");
+
     g_autoptr(json_t) told = notify_outbox_sent_alarms_to_json(outbox);
     notify_outbox_free(outbox);
     outbox = notify_outbox_new(PAUSE, told, START + 190);
     assert_told(outbox, 100, "");
+
     notify_outbox_add_alarm(outbox, "stays", TRUE, "stays");
     assert_told(outbox, 110, "");
     assert_told(outbox, 190, "/ends");
+
     notify_outbox_free(outbox);
 }
 

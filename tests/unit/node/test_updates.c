@@ -51,6 +51,7 @@ static void test_pending(void)
         "{'package':'linux-image-6.1.0-18-amd64','new':'6.1.76-1','arch':'amd64',"
         "'origin':'Debian:12.5/stable','security':false},"
         "{'package':'mod-security','old':'1','new':'2','arch':'all','security':false}]}");
+
     g_autofree char *old = packages_format_vital_removals(pending, "6.1.0-17-amd64");
     g_autofree char *running = packages_format_vital_removals(pending, "6.1.0-9-amd64");
     g_assert_cmpstr(old, ==, "lxc");
@@ -69,6 +70,7 @@ static void test_release(void)
         {"Inst base-files (13.8 Debian:13.1/stable [amd64])", 0},
         {"Remv base-files [12.4]", 0},
         {"Inst tool [12] (13 Debian:12.5/stable [amd64])", 0}};
+
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
         g_autoptr(json_t) pending = packages_parse_pending(rows[i].line);
         g_assert_cmpint(packages_next_debian_release(pending), ==, rows[i].release);
@@ -95,6 +97,7 @@ static void test_report(void)
         "E: Failed to fetch http://mirror/InRelease.",
         "E: Some index files failed to download. They have been ignored.",
         "dpkg: error processing package c (--configure):"};
+
     g_auto(AptReport) report;
     apt_report_init(&report);
     for (size_t i = 0; i < G_N_ELEMENTS(lines); i++)
@@ -104,6 +107,7 @@ static void test_report(void)
     g_assert_cmpstr(
         report.errors->str, ==,
         "Failed to fetch http://mirror/InRelease; processing package c (--configure)");
+
     apt_report_parse_line(&report, "After this operation, 5 MB disk space will be freed.");
     g_assert_cmpuint(report.grows, ==, 0);
 }
@@ -133,15 +137,18 @@ static void test_reboot(void)
     put(made, "vmlinuz-6.1.0-8-amd64", "", 0);
     put(made, "vmlinuz-6.1.0-9-cloud-amd64", "", 0);
     put(made, "vmlinuz-6.1.0-11-amd64.dpkg-new", "", 0);
+
     check_reasons(directory, "#1 SMP Debian 6.1.27-2", "[]");
     check_reasons(directory, "#1 SMP Debian 6.1.27-1",
                   "['kernel 6.1.0-9-amd64 was updated since it started']");
+
     put(made, "vmlinuz-6.1.0-10-amd64", "", 0);
     put(made, "reboot-required", "", 0);
     put(made, "reboot-required.pkgs", "dbus\nintel-microcode\ndbus\n", -1);
     check_reasons(directory, "",
                   "['kernel 6.1.0-10-amd64 is installed, 6.1.0-9-amd64 runs',"
                   "'requested by dbus, intel-microcode']");
+
     for (guint i = made->len; i-- > 0;)
         g_assert_cmpint(g_remove(made->pdata[i]), ==, 0);
 }
@@ -167,22 +174,28 @@ static void test_next_kernel(void)
     g_autoptr(GPtrArray) made = g_ptr_array_new_with_free_func(g_free);
     char *directory = g_dir_make_tmp("updates-XXXXXX", NULL);
     g_ptr_array_add(made, directory);
+
     put(made, "vmlinuz-6.12.48+deb13-amd64", "", 0);
     check_kernel(directory, NULL); /* this machine boots without an initrd */
+
     put(made, "initrd.img-6.1.0-9-amd64", "x", 1);
     check_kernel(directory, "kernel 6.12.48+deb13-amd64 has no initrd");
+
     put(made, "initrd.img-6.12.48+deb13-amd64", "x", 1);
     put_directory(made, "6.12.48+deb13-amd64");
     put(made, "6.12.48+deb13-amd64/modules.dep", "kernel/fs/xfs/xfs.ko.xz:\n", -1);
     put_directory(made, "zfs");
     put(made, "zfs/arcstats", "", 0);
     check_kernel(directory, NULL); /* ZFS is loaded, but has no pool */
+
     put_directory(made, "zfs/tank");
     check_kernel(directory, "kernel 6.12.48+deb13-amd64 has no ZFS module");
+
     g_autofree char *list =
         g_build_filename(directory, "6.12.48+deb13-amd64/modules.dep", NULL);
     g_assert_true(g_file_set_contents(list, "updates/dkms/zfs.ko.xz:\n", -1, NULL));
     check_kernel(directory, NULL);
+
     for (guint i = made->len; i-- > 0;)
         g_assert_cmpint(g_remove(made->pdata[i]), ==, 0);
 }
@@ -211,6 +224,7 @@ static void check_downtime(DowntimeFacts facts, int votes, const char *policy,
     facts.guests = guests;
     facts.managed = managed;
     facts.cluster = cluster;
+
     g_autoptr(json_t) ids = downtime_guests_to_migrate(&facts);
     JSON_EACH (id, ids)
         json_array_append_new(
@@ -218,16 +232,19 @@ static void check_downtime(DowntimeFacts facts, int votes, const char *policy,
     if (facts.migrates)
         json_object_set_new(json_array_get(moves, 0), "obstacles", parse("[{'text':'local'}]"));
     facts.moves = moves;
+
     g_autoptr(json_t) plan = downtime_predict(&facts);
     g_autoptr(GString) found = g_string_new(NULL);
     g_autoptr(GError) error = NULL;
     JSON_EACH (row, downtime_plan(plan).guests)
         g_string_append_printf(found, "%s/%s ", downtime_guest(row).action,
                                downtime_guest(row).after);
-    g_string_append_printf(found, "%s%s", downtime_plan(plan).quorum_lost ? "lost " : "",
-                           downtime_check_no_obstacles(plan, &error)
-                               ? "ok"
-                               : wire_error_name(wire_error_code(error)));
+    if (downtime_plan(plan).quorum_lost)
+        g_string_append(found, "lost ");
+    if (downtime_check_no_obstacles(plan, &error))
+        g_string_append(found, "ok");
+    else
+        g_string_append(found, wire_error_name(wire_error_code(error)));
     g_assert_cmpstr(found->str, ==, expected);
 }
 
@@ -244,6 +261,7 @@ static void test_downtime(void)
     check_downtime(reboot, 2, "conditional", PLAIN "shutdown/starts lost ok");
     check_downtime(migrate, 2, "conditional",
                    "shutdown/stays-off migrate/returns migrate/returns lost state");
+
     g_autoptr(json_t) harmless =
         parse("[{'id':'a','state':'running'},{'id':'b','state':'done'},"
               "{'id':'c','state':'running','method':'replica.run'},"
@@ -303,9 +321,11 @@ static void test_pools(void)
     json_t *tank = json_array_get(pools, 1);
     check_json(json_object_get(baseline, "ailing"), "['RAID array md0']");
     check_problem(health_find_problem(&facts, baseline, TRUE), NULL);
+
     json_object_set_new(tank, "rebuilding", json_true());
     check_problem(health_find_problem(&facts, NULL, TRUE), "ZFS pool tank is being rebuilt");
     check_problem(health_find_problem(&facts, baseline, FALSE), NULL);
+
     json_object_update_new(
         tank, parse("{'rebuilding':false,'state':'degraded','problem':'sdb is UNAVAIL'}"));
     check_problem(health_find_problem(&facts, NULL, TRUE), NULL);
