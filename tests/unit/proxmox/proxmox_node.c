@@ -16,6 +16,7 @@ void copy_stored(GuestSpec *to, const GuestSpec *from)
         const WireMember *field = guest_spec_find_field(&guest_spec_part_guest, names[i]);
         (void)guest_field_set(to, field, to, guest_field_get(field, from));
     }
+
     for (GuestDiskSpec *disk = to->disks; disk; disk = disk->next) {
         disk->volume =
             disk->source
@@ -53,9 +54,11 @@ static GuestSpec *define(const GuestSpec *old, const GuestSpec *wanted)
     g_autoptr(GuestSpec) spec = guest_spec_from_json(wanted->kind, sent, &error);
     GuestSpec *read;
     g_assert_no_error(error);
+
     guest_spec_fill_defaults(spec, old);
     (void)guest_spec_check(spec, old, &error);
     g_assert_no_error(error);
+
     give_volumes(spec);
     if (spec->kind == GUEST_KIND_CT) {
         g_autoptr(GString) text =
@@ -74,6 +77,7 @@ static GuestSpec *define(const GuestSpec *old, const GuestSpec *wanted)
         g_autofree char *text = kvm_edit_serialize_xml(xml);
         read = kvm_spec_parse(text, NULL);
     }
+
     copy_stored(read, spec);
     return read;
 }
@@ -84,6 +88,7 @@ GuestSpec *configure(GuestKind kind, const GuestSpec *old, const json_t *keys)
     g_autoptr(GuestSpec) spec = old ? guest_spec_copy(old) : guest_spec_new(kind);
     (void)proxmox_config_apply_to_spec(spec, keys, NULL, &error);
     g_assert_no_error(error);
+
     if (!old && kind == GUEST_KIND_CT)
         proxmox_disk_find(spec, "rootfs")->image = "local:busybox.tar.gz";
     return define(old, spec);

@@ -14,12 +14,14 @@ static void test_options(void)
         {"100 --purge -- ls -l", "100 ls -l", "{'purge':'1'}"},
         {"--nooutput get --noborder --noheader 1 /nodes --output json", "get /nodes", "{}"},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         ApiCommand command = {0};
         g_auto(GStrv) argv = NULL;
         g_autoptr(json_t) params = json_object();
         g_autoptr(GPtrArray) operands = g_ptr_array_new();
         g_assert_true(g_shell_parse_argv(cases[i][0], NULL, &argv, NULL));
+
         g_assert_true(api_command_parse_options(&command, argv, params, operands, NULL));
         g_ptr_array_add(operands, NULL);
         g_autofree char *words = g_strjoinv(" ", (char **)operands->pdata);

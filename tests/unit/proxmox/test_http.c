@@ -51,11 +51,13 @@ static void test_head_refused(void)
         {"POST / HTTP/1.1\r\nContent-Length: 1, 1", 400},
         {"POST / HTTP/1.1\r\nTransfer-Encoding: chunked", 501},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(heads); i++) {
         g_auto(ApiHttpHeaders) head = {0};
         g_test_message("%s", heads[i].text);
         g_assert_cmpuint(read_head(heads[i].text, &head), ==, heads[i].status);
     }
+
     g_autoptr(GString) many = g_string_new("GET / HTTP/1.1");
     for (int i = 0; i < 200; i++)
         g_string_append_printf(many, "\r\nf%d: x", i);
@@ -73,6 +75,7 @@ static void assert_params(const char *query, const char *type, const char *body,
         g_assert_error(error, WIRE_ERROR, WIRE_ERROR_PARAMS);
         return;
     }
+
     g_assert_no_error(error);
     g_assert_true(json_equal(params, wanted));
 }
@@ -80,17 +83,20 @@ static void assert_params(const char *query, const char *type, const char *body,
 static void test_params(void)
 {
     static const char form[] = "application/x-www-form-urlencoded", json[] = "application/json";
+
     assert_params(NULL, NULL, "", "{}");
     assert_params(NULL, NULL, "a=1+2&b=%2B&c", "{\"a\":\"1 2\",\"b\":\"+\",\"c\":\"\"}");
     assert_params("a=2", form, "a=1&command=ls&command=-l",
                   "{\"a\":\"2\",\"command\":[\"ls\",\"-l\"]}");
     assert_params("a=2", json, "{\"a\":1,\"b\":[true]}", "{\"a\":\"2\",\"b\":[true]}");
     assert_params(NULL, json, "", "{}");
+
     assert_params(NULL, json, "[1]", NULL);
     assert_params(NULL, json, "{\"a\":1,\"a\":2}", NULL);
     assert_params(NULL, "text/xml", "<a/>", NULL);
     assert_params("a=%ff", NULL, "", NULL);
     assert_params("a=%", NULL, "", NULL);
+
     assert_params(NULL, form, "env=A%3D%2500%00B%3Dc", "{\"env\":\"A=%00\\nB=c\"}");
     assert_params(NULL, json, "{\"env\":\"A=b\\u0000B=c\"}", "{\"env\":\"A=b\\nB=c\"}");
     assert_params(NULL, form, "env=A%3Db%0aB%3Dc", NULL);
@@ -111,6 +117,7 @@ static void test_credentials(void)
         {NULL, "x=1; PVEAuthCookie=PVE%3Aa+", "PVE:a+", NULL},
         {"Basic abc", "y=2", NULL, NULL},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(all); i++) {
         g_auto(ApiCredentials) shown = {0};
         api_http_parse_credentials(all[i].authorization, all[i].cookie, &shown);

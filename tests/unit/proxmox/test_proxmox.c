@@ -32,12 +32,14 @@ static void ask(ProxmoxAgentCall *questions, guint count, gpointer user)
             question->result = json_pack("{s:[]}", "guests");
             continue;
         }
+
         char *params = json_dumps(question->params, JSON_COMPACT | JSON_SORT_KEYS);
         g_free(agent->asked);
         agent->asked = g_strdup_printf("%s %s@%s", question->method, params ? params : "",
                                        question->node ? question->node : "");
         free(params);
         g_assert_cmpstr(question->method, ==, agent->method);
+
         if (agent->result)
             question->result = json_loads(agent->result, 0, NULL);
         else
@@ -69,8 +71,10 @@ static void test_upid(void)
         proxmox_upid_make("20261123T101500.000042-node-1.lan", "guest.start", "ct/101", "anna");
     g_assert_cmpstr(upid, ==,
                     "UPID:node-1.lan:0000002A:00000000:6B041224:vzstart:101:anna@pam:");
+
     g_assert_true(proxmox_upid_parse(upid, &task, NULL));
     g_assert_cmpstr(task.task, ==, "20261123T101500.000042-node-1.lan");
+
     static const char *const wrong[] = {"",
                                         "UPID:",
                                         "UPID:n:0:0:0:a:b:c:",
@@ -91,6 +95,7 @@ static void test_act(void)
     Agent agent = {.method = "guest.shutdown",
                    .result = "{\"task\":\"20261123T101500.000042-n2\"}"};
     g_auto(ProxmoxApiResponse) answer = {0};
+
     call(&agent, "POST", "/nodes/n2//qemu/100/status/shutdown",
          "{\"forceStop\":\"1\",\"timeout\":\"30\",\"vmid\":100,\"skiplock\":0}", &answer);
     g_assert_cmpuint(answer.status, ==, 200);
@@ -100,6 +105,7 @@ static void test_act(void)
         "{\"guest\":\"vm/100\",\"if_running\":true,\"then\":\"stop\",\"timeout\":30}@n2");
     g_assert_cmpstr(json_string_value(answer.data), ==,
                     "UPID:n2:0000002A:00000000:6B041224:qmshutdown:100:anna@pam:");
+
     g_free(agent.asked);
 }
 
@@ -134,10 +140,12 @@ static void test_create(void)
          "guest.create *\"onboot\":true,*firewall=1*", NULL},
         {"/nodes/n1/qemu", "{\"vmid\":105,\"cores\":9999}", NULL, "cores"},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         Agent agent = {.method = "guest.create",
                        .result = "{\"task\":\"20261123T101500.000042-n1\"}"};
         g_auto(ProxmoxApiResponse) answer = {0};
+
         call(&agent, "POST", cases[i].path, cases[i].params, &answer);
         if (!agent.asked || !cases[i].asked ||
             !g_pattern_match_simple(cases[i].asked, agent.asked))
@@ -173,10 +181,12 @@ static void test_refusals(void)
          "Permission check failed (no)"},
         {{.code = WIRE_ERROR_UNREACHABLE, .message = "n1: no route"}, 595, "n1: no route"},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         Agent agent = cases[i].agent;
         g_auto(ProxmoxApiResponse) answer = {0};
         agent.method = "guest.start";
+
         call(&agent, "POST", "/nodes/n1/qemu/100/status/start", "{}", &answer);
         g_assert_cmpuint(answer.status, ==, cases[i].status);
         g_assert_cmpstr(answer.message, ==, cases[i].message);
@@ -204,6 +214,7 @@ static void test_parameters(void)
         {"DELETE", "/version", "{}", NULL, 501},
         {"GET", "/%ff", "{}", NULL, 501},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         Agent agent = {.method = "none"};
         g_auto(ProxmoxApiResponse) answer = {0};
@@ -229,8 +240,10 @@ static void test_property(void)
     g_autoptr(json_t) parts =
         proxmox_property_parse("size=32G,local:a/b.raw,discard=on", "file", &error);
     g_assert_no_error(error);
+
     g_autofree char *text = proxmox_property_print(parts, "file");
     g_assert_cmpstr(text, ==, "local:a/b.raw,discard=on,size=32G");
+
     static const char *const wrong[] = {"a,b", "x=1,x=2", "=1", "x="};
     for (size_t i = 0; i < G_N_ELEMENTS(wrong); i++)
         g_assert_null(proxmox_property_parse(wrong[i], "file", NULL));

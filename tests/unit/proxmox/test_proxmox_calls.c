@@ -42,10 +42,12 @@ static void ask(ProxmoxAgentCall *questions, guint count, gpointer user)
         (void)wire_method_check_params(method, question->params ? question->params : none,
                                        &error);
         g_assert_no_error(error);
+
         g_autofree char *params = print(question->params);
         if (method->audited)
             g_string_append_printf(agent->changes, "%s %s@%s\n", method->name, params,
                                    question->node ? question->node : "");
+
         json_t *answers = json_object_get(agent->script, method->name);
         json_t *answer = json_is_array(answers) ? json_array_get(answers, 0) : answers;
         if (g_strcmp0(json_string_value(answer), "old") == 0)
@@ -56,6 +58,7 @@ static void ask(ProxmoxAgentCall *questions, guint count, gpointer user)
             wire_error_set(&question->error, WIRE_ERROR_BUSY, "it is busy");
         else
             question->result = json_deep_copy(answer ? answer : none);
+
         if (json_array_size(answers) > 1)
             json_array_remove(answers, 0);
     }
@@ -276,9 +279,11 @@ static void test_case(gconstpointer data)
     g_autoptr(GString) changes = g_string_new(NULL);
     g_auto(ProxmoxApiResponse) answer = {0};
     Agent agent = {script, changes};
+
     proxmox_api_handle_request(&(ProxmoxRequest){one->verb, one->path, params},
                                &(ProxmoxAgents){ask, greeting, &agent, .lock_seconds = 600},
                                &answer);
+
     g_autofree char *printed = print(answer.errors ? answer.errors : answer.data);
     const char *output = answer.status == 200 || answer.errors ? printed : answer.message;
     if (!strstr(output, one->answer))
@@ -297,6 +302,7 @@ static void append_marked(GString *text, const ProxmoxRoute *row, gboolean refus
 {
     const char *label = refused ? "Refused: " : "Without effect: ";
     const gsize before = text->len;
+
     for (const ProxmoxParameter *one = row->parameters; one && one->name; one++)
         if (refused ? is_refused(row, one) : one->ignored)
             g_string_append_printf(text, "%s%s", text->len > before ? ", " : label, one->name);
@@ -325,6 +331,7 @@ static void test_manual(void)
     g_assert_true(g_file_get_contents(path, &page, NULL, NULL));
     const char *list = strstr(page, marker);
     g_assert_nonnull(list);
+
     g_autoptr(GString) text = g_string_new_len(page, list + strlen(marker) - page);
     size_t table = 0;
     for (const ProxmoxRoute *row = NULL; (row = proxmox_route_iter_next(row, &table));) {
@@ -336,6 +343,7 @@ static void test_manual(void)
             g_string_append_printf(text, ".It Li %s %s\n%s", row->verb, where, marked->str);
     }
     g_string_append(text, strstr(list, ".El\n"));
+
     if (g_getenv("RECORD"))
         g_assert_true(g_file_set_contents(path, text->str, -1, NULL));
     else

@@ -95,18 +95,21 @@ static char *choose_options(const ProxmoxKey *key, const char *name)
     const ProxmoxKey *row = key;
     while (row->role & PROXMOX_KEY_GROUP)
         row++;
+
     for (; row->role & PROXMOX_KEY_OPTION; row++) {
         g_autofree char *option = choose(row->name);
         gboolean needed = row->flags & PROXMOX_KEY_FIRST || strcmp(option, "bridge") == 0;
         if (g_strcmp0(row->values, "") == 0 || proxmox_word_is_one_of(option, NOT_BY_CHANCE) ||
             (!needed && g_test_rand_bit()))
             continue;
+
         g_autofree char *value = strcmp(option, "file") == 0 ? choose("local:1|fast:0.5")
                                  : row->field.name && strcmp(row->field.name, "watchdog") == 0
                                      ? choose("i6300esb|ib700")
                                      : choose_value(row, option);
         json_object_set_new(options, option, json_string(value));
     }
+
     if (!g_str_has_prefix(name, "scsi"))
         (void)json_object_del(options, "wwn");
     if (!strstr(wire_get_string(options, "type", ""), "q35"))
@@ -115,6 +118,7 @@ static char *choose_options(const ProxmoxKey *key, const char *name)
         json_object_set_new(options, "mp", json_sprintf("/srv/%s", name));
     if (g_str_has_prefix(name, "rootfs"))
         (void)json_object_del(options, "ro");
+
     if (g_str_has_prefix(name, "ide"))
         return strcmp(name, "ide0") == 0
                    ? g_strdup("local:cloudinit")
@@ -127,11 +131,16 @@ static json_t *choose_keys(GuestKind kind, const json_t *now)
 {
     json_t *keys = json_object();
     for (const ProxmoxKey *key = proxmox_guest_config_schema(kind); key->name; key++) {
-        gboolean needed = proxmox_word_is_one_of(key->name, "name|hostname|rootfs");
         if (key->role & PROXMOX_KEY_OPTION || g_strcmp0(key->values, "") == 0 ||
-            proxmox_word_is_one_of(key->name, NOT_BY_CHANCE) ||
-            (needed ? now != NULL : g_test_rand_int_range(0, now ? 5 : 2) != 0))
+            proxmox_word_is_one_of(key->name, NOT_BY_CHANCE))
             continue;
+
+        gboolean needed = proxmox_word_is_one_of(key->name, "name|hostname|rootfs");
+        if (needed && now)
+            continue;
+        if (!needed && g_test_rand_int_range(0, now ? 5 : 2) != 0)
+            continue;
+
         g_autoptr(GString) name = g_string_new(key->name);
         g_autofree char *number = choose("0|1|2");
         (void)g_string_replace(name, "[n]", number, 1);
@@ -167,6 +176,7 @@ static void compare_device(const char *name, const char *asked, const char *show
     const char *model = wire_get_string(wanted, "model", "file"), *option;
     json_t *value;
     g_assert_true(json_object_get(found, model) || json_object_get(found, "hwaddr"));
+
     (void)json_object_del(found, model);
     (void)json_object_del(wanted, "model");
     (void)json_object_del(wanted, "file");
@@ -176,6 +186,7 @@ static void compare_device(const char *name, const char *asked, const char *show
             proxmox_word_is_one_of(option, "size|media|hwaddr|name|type"))
             json_object_set(wanted, option, value);
     }
+
     if (!json_equal(wanted, found))
         g_error("%s: %s reads back as %s", name, asked, shown);
 }
@@ -186,12 +197,14 @@ static void compare(const json_t *asked, const json_t *config)
     const char *name;
     json_t *unused;
     (void)json_object_update(all, (json_t *)(gintptr)config);
+
     json_object_foreach(all, name, unused)
     {
         const char *wanted = wire_get_string(asked, name, "");
         g_autofree char *shown = text_of(json_object_get(config, name));
         if (!*wanted && proxmox_word_is_one_of(name, "arch|ostype"))
             continue;
+
         if (*wanted && shown &&
             g_regex_match_simple("^((scsi|virtio|sata|ide|mp|net)[0-9]|rootfs)$", name, 0, 0))
             compare_device(name, wanted, shown);
@@ -213,6 +226,7 @@ static void repeat(const GuestSpec *guest, const json_t *keys, const json_t *con
         if (text && strstr(text, "size=") && json_object_get(same, name))
             json_object_set_new(same, name, json_string(text));
     }
+
     g_autoptr(GuestSpec) again = configure(guest->kind, guest, same),
                          back = configure(guest->kind, guest, read);
     g_assert_cmpstr(again->definition, ==, guest->definition);
@@ -225,6 +239,7 @@ static void survive_file(const GuestSpec *guest)
     g_autofree char *text = proxmox_config_print(guest);
     g_autoptr(GuestSpec) parsed = proxmox_config_parse(guest->kind, text, skipped);
     g_autofree char *again = proxmox_config_print(parsed);
+
     g_autoptr(GRegex) local =
         g_regex_new("^(args|hookscript|lxc\\.[^:]*):.*\n", G_REGEX_MULTILINE, 0, NULL);
     g_autofree char *harmless = g_regex_replace_literal(local, text, -1, 0, "", 0, NULL);
@@ -244,11 +259,13 @@ static void test_property(gconstpointer data)
             g_autoptr(json_t) keys = choose_keys(kind, config);
             g_autofree char *text = json_dumps(keys, JSON_COMPACT);
             g_test_message("%s", text);
+
             g_autoptr(GuestSpec) old = guest;
             guest = configure(kind, old, keys);
             json_decref(config);
             config = proxmox_config_from_spec(guest);
             (void)json_object_update(asked, keys);
+
             compare(asked, config);
             repeat(guest, keys, config);
             survive_file(guest);
@@ -265,6 +282,7 @@ static void test_changed_elsewhere(void)
     g_autoptr(GuestSpec) guest = configure(GUEST_KIND_VM, NULL, keys);
     g_assert_true(guest->agent && guest->nics->disconnect && guest->memory == 512 << 20 &&
                   !guest->serial);
+
     guest->machine = "pc";
     guest->machine_type = "pc-i440fx-5.0";
     guest->agent = false;
@@ -283,12 +301,15 @@ static void test_keyctl(void)
     g_autoptr(json_t) keys = json_pack("{s:s,s:s,s:s}", "hostname", "web", "rootfs", "local:1",
                                        "features", "keyctl=0");
     g_autoptr(json_t) unset = json_pack("{s:n}", "features");
+
     g_autoptr(GuestSpec) without = configure(GUEST_KIND_CT, NULL, keys);
     g_autoptr(GuestSpec) with = configure(GUEST_KIND_CT, without, unset);
     g_assert_nonnull(strstr(without->definition, LXC_NO_KEYCTL));
     g_assert_null(strstr(with->definition, LXC_NO_KEYCTL));
+
     g_autoptr(json_t) usual = proxmox_config_from_spec(with);
     g_assert_null(json_object_get(usual, "features"));
+
     with->keyctl = false;
     g_autoptr(json_t) changed = proxmox_config_from_spec(with);
     g_assert_cmpstr(json_string_value(json_object_get(changed, "features")), ==, "keyctl=0");
@@ -334,12 +355,15 @@ static void test_no_bridge(void)
         json_pack("{s:s}", "net0", "virtio=52:54:00:00:00:0A,bridge=vmbr0");
     g_autoptr(json_t) ct_keys = json_pack("{s:s,s:s,s:s}", "hostname", "web", "rootfs",
                                           "local:1", "net0", "name=eth0,ip=dhcp");
+
     g_autoptr(GuestSpec) vm = configure(GUEST_KIND_VM, NULL, vm_keys);
     assert_reads_back(vm, vm_keys);
     g_assert_cmpstr(vm->nics->connection, ==, "user");
+
     g_autoptr(GuestSpec) moved = configure(GUEST_KIND_VM, vm, bridged);
     assert_reads_back(moved, bridged);
     g_assert_cmpstr(moved->nics->connection, ==, "bridge");
+
     g_autoptr(GuestSpec) container = configure(GUEST_KIND_CT, NULL, ct_keys);
     g_assert_cmpstr(container->nics->connection, ==, "veth");
     g_assert_null(container->nics->bridge);
@@ -351,12 +375,15 @@ static void test_serial_ports(void)
         json_pack("{s:s,s:s,s:n}", "name", "web", "serial2", "socket", "serial0");
     g_autoptr(json_t) more = json_pack("{s:s,s:s}", "serial0", "socket", "serial3", "socket");
     g_autoptr(json_t) fewer = json_pack("{s:n,s:s}", "serial2", "serial3", "socket");
+
     g_autoptr(GuestSpec) made = configure(GUEST_KIND_VM, NULL, keys);
     assert_reads_back(made, keys);
+
     g_autoptr(GuestSpec) three = configure(GUEST_KIND_VM, made, more);
     assert_reads_back(three, more);
     g_assert_true(g_regex_match_simple("port=\"0\".*port=\"2\".*port=\"3\"", three->definition,
                                        G_REGEX_DOTALL, 0));
+
     g_autoptr(GuestSpec) two = configure(GUEST_KIND_VM, three, fewer);
     assert_reads_back(two, fewer);
     g_assert_true(two->serial && strstr(two->definition, "<console"));
@@ -369,8 +396,10 @@ static void test_ahead(void)
                                         "order=ide2", "vcpus", "4", "virtio0", "local:1");
     g_autoptr(json_t) later =
         json_pack("{s:s,s:s}", "ide2", "local:iso/a.iso,media=cdrom", "cores", "8");
+
     g_autoptr(GuestSpec) made = configure(GUEST_KIND_VM, NULL, first);
     g_assert_false(made->given.vcpus);
+
     /* As libvirt completes a definition without an order. */
     made->boot = wire_strings_from_json(guest_spec_own_json_ref(made, json_pack("[s]", "vda")));
     made->given.boot = true;
@@ -389,11 +418,13 @@ static void test_board(void)
                                            "<hidden state=\"on\"/>",
                                            "<entry name=\"serial\">ds=nocloud</entry>",
                                            "<watchdog model=\"i6300esb\" action=\"pause\"/>"};
+
     g_autoptr(json_t) keys =
         json_pack("{s:s,s:s,s:s,s:s,s:s}", "name", "web", "memory", "current=96", "cpu",
                   "x86-64-v2-AES,flags=+aes;+pcid;-ssbd,hidden=1", "smbios1",
                   "serial=ZHM9bm9jbG91ZA==,base64=1", "watchdog", "action=pause");
     g_autoptr(json_t) unset = json_pack("{s:n,s:n,s:n}", "cpu", "smbios1", "watchdog");
+
     g_autoptr(GuestSpec) with = configure(GUEST_KIND_VM, NULL, keys);
     g_autoptr(GuestSpec) without = configure(GUEST_KIND_VM, with, unset);
     for (size_t i = 0; i < G_N_ELEMENTS(elements); i++) {
@@ -411,6 +442,7 @@ static void test_level_with_aes(void)
     static const char *const steps[] = {"x86-64-v2,flags=+aes",     "x86-64-v2,flags=+pcid",
                                         "x86-64-v2-AES,flags=-aes", "x86-64-v2-AES",
                                         "x86-64-v3,flags=-aes",     "x86-64-v3,flags=+pcid"};
+
     g_autoptr(GuestSpec) spec = NULL;
     for (size_t i = 0; i < G_N_ELEMENTS(steps); i++) {
         g_autoptr(json_t) keys = json_pack("{s:s,s:s}", "name", "web", "cpu", steps[i]);
@@ -453,6 +485,7 @@ static void test_size_of_directory(void)
 {
     g_autoptr(json_t) keys = json_pack("{s:s,s:s}", "hostname", "web", "rootfs", "local:4");
     g_autoptr(GuestSpec) guest = configure(GUEST_KIND_CT, NULL, keys);
+
     static const char *const cases[][2] = {{"acl=0", ",acl=0,size=4G"},
                                            {"size=8589934592", ",size=8G"}};
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
@@ -490,6 +523,7 @@ static void test_refusals(void)
                                            {"cicustom", "user=local:snippets/../../etc/shadow"},
                                            {"cicustom", "user=/etc/shadow"},
                                            {"onboot", "maybe"}};
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(GError) error = NULL;
         g_autoptr(GuestSpec) spec = guest_spec_new(GUEST_KIND_VM);
@@ -509,6 +543,7 @@ static void test_file(void)
         "scsi1: /dev/sda\nide2: "
         "tank:vm-1-cloudinit,media=cdrom\n#qmdump#map:scsi0:drive-scsi0:tank::\n"
         "\n[before]\nname: old\n";
+
     g_autoptr(GPtrArray) skipped = g_ptr_array_new_with_free_func(g_free);
     g_autoptr(GuestSpec) spec = proxmox_config_parse(GUEST_KIND_VM, text, skipped);
     g_assert_cmpstr(spec->name, ==, "web");
@@ -516,6 +551,7 @@ static void test_file(void)
     g_assert_cmpint(proxmox_disk_find(spec, "scsi0")->size, ==, G_GINT64_CONSTANT(32) << 30);
     g_assert_null(proxmox_disk_find(spec, "scsi1"));
     g_assert_true(proxmox_disk_find(spec, "ide2")->seed);
+
     g_ptr_array_add(skipped, NULL);
     g_autofree char *all = g_strjoinv("\n", (char **)skipped->pdata);
     g_assert_true(g_pattern_match_simple("scsi0: *werror*\nscsi1: */dev/sda*\nargs: *", all));
@@ -566,15 +602,18 @@ static void test_vm_config(void)
         {"net1", "\"e1000=52:54:00:AA:BB:CD,bridge=default\""},
         {"hostpci0", "\"0000:01:00.1\""},
         {NULL, NULL}};
+
     g_autofree char *path = g_build_filename(g_getenv("SOURCE_ROOT"),
                                              "tests/unit/data/domain_foreign.xml", NULL),
                     *xml = NULL;
     g_assert_true(g_file_get_contents(path, &xml, NULL, NULL));
     g_autoptr(GuestSpec) spec = kvm_spec_parse(xml, NULL);
+
     /* As the node tells them, whichever control groups it has. */
     spec->disks->volume = "local:web.qcow2";
     spec->disks->size = G_GINT64_CONSTANT(32) << 30;
     spec->cpuunits = kvm_cpu_units_to_shares(spec->cpuunits);
+
     g_autoptr(json_t) config = proxmox_config_from_spec(spec);
     expect(config, expected);
 }
@@ -592,6 +631,7 @@ static void test_ct_config(void)
         {"mp0", "\"/srv/data,mp=/srv/data,ro=1\""},
         {"lxc", "[[\"lxc.idmap\",\"u 0 100000 65536\"],[\"lxc.signal.halt\",\"SIGUSR2\"]]"},
         {NULL, NULL}};
+
     g_autofree char *text = g_strconcat(
         "lxc.uts.name = web\nlxc.arch = x86_64\n# a comment\nlxc.idmap = u 0 100000 65536\n"
         "lxc.rootfs.path = dir:/srv/images/web\nlxc.net.0.type = veth\nlxc.net.0.link = vmbr0\n"
@@ -604,6 +644,7 @@ static void test_ct_config(void)
     g_autoptr(GuestSpec) spec = lxc_spec_read(text);
     spec->disks->volume = "local:web";
     spec->nics->address = "192.0.2.5/24";
+
     g_autoptr(json_t) config = proxmox_config_from_spec(spec);
     expect(config, expected);
 }
@@ -619,13 +660,17 @@ static void test_next_name(void)
     g_autoptr(json_t) first = json_pack("{s:s}", "name", "old"),
                       other = json_pack("{s:s}", "cores", "2");
     g_autoptr(GuestSpec) made = configure(GUEST_KIND_VM, NULL, first);
+
     guest_spec_set_pending_name(made, "new");
     assert_named(made, "new");
+
     g_autoptr(GuestSpec) changed = configure(GUEST_KIND_VM, made, other);
     assert_named(changed, "new");
     g_assert_cmpstr(changed->name, ==, "old");
+
     g_autoptr(GuestSpec) back = configure(GUEST_KIND_VM, changed, first);
     assert_named(back, "old");
+
     changed->name = "clone";
     assert_named(changed, "clone");
 }
@@ -654,13 +699,16 @@ static void list_class(GString *text, GuestKind kind, Class class)
             g_string_truncate(group, 0);
         if (row->role & PROXMOX_KEY_GROUP)
             g_string_append_printf(group, "%s%s", group->len ? ", " : "", row->name);
+
         open = open && row->role & PROXMOX_KEY_OPTION;
         if (row->role & PROXMOX_KEY_GROUP || class_of(row) != class)
             continue;
+
         if (!open)
             g_string_append_printf(text, ".It\n%s%s", row->role ? group->str : "",
                                    row->role ? ":\n" : "");
         open = TRUE;
+
         g_auto(GStrv) names = g_strsplit(row->name, "|", -1);
         g_autoptr(GString) values = g_string_new(class == LIMITED ? row->values : "");
         if (values->len > 60) /* longer than a line: allow breaks */
@@ -678,9 +726,11 @@ static void test_manual(void)
         ".\\\" From the schema: see tests/unit/proxmox/test_proxmox_config.c.\n";
     static const char *const titles[] = {"Remembered without effect",
                                          "Accepted only with these values", "Refused"};
+
     g_autofree char *path = g_build_filename(g_getenv("SOURCE_ROOT"), "man/pvesh.1", NULL),
                     *page = NULL;
     g_assert_true(g_file_get_contents(path, &page, NULL, NULL));
+
     g_autoptr(GString) text =
         g_string_new_len(page, strstr(page, start) + strlen(start) - page);
     for (Class class = REMEMBERED; class < IMPLEMENTED; class ++)
@@ -691,6 +741,7 @@ static void test_manual(void)
             g_string_append(text, ".El\n");
         }
     g_string_append(text, strstr(page, ".Sh EXIT STATUS"));
+
     if (g_getenv("RECORD"))
         g_assert_true(g_file_set_contents(path, text->str, -1, NULL));
     else

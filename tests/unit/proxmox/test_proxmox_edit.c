@@ -111,6 +111,7 @@ static void test_merges(void)
         {CT, CT "lxc.a: 1\n", CT "lxc.b: 1\n", "lxc.* lines"},
         {CT, CT "#mine\n", CT "#theirs\n", "description"},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(GError) error = NULL;
         GuestKind kind = strstr(cases[i].before, "rootfs") ? GUEST_KIND_CT : GUEST_KIND_VM;

@@ -58,6 +58,7 @@ static void test_words(void)
         {" -cpu  host ", "-cpu|host"},
         {"-device a,osk=\"b c(d)\" ''", "-device|a,osk=b c(d)|"},
         {"'a\\b' a\\ b \"a\\\"b\" #c $HOME", "a\\b|a b|a\"b|#c|$HOME"}};
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_auto(GStrv) words = guest_args_split(cases[i][0]);
         g_autofree char *found = g_strjoinv("|", words), *joined = guest_args_join(words);
@@ -65,8 +66,10 @@ static void test_words(void)
         g_assert_cmpstr(found, ==, cases[i][1]);
         g_assert_cmpstrv(words, again);
     }
+
     g_assert_null(guest_args_split("a \"b"));
     g_assert_null(guest_args_split("a\\"));
+
     g_autofree char *vlans = guest_vlans_normalize("30;4094;10-12;13,4093;5");
     g_assert_cmpstr(vlans, ==, "5,10-13,30,4093-4094");
     g_assert_null(guest_vlans_normalize("5-3"));
@@ -81,6 +84,7 @@ static void test_lines(void)
                                    "lxc.cgroup2.devices.allow=c 10:200 rwm\n"
                                    "lxc.mount.entry: /dev/a dev/a none bind,create=file\n");
     g_autoptr(GuestSpec) later = set(raw, "memory", "64"), gone = set(raw, "lxc", "");
+
     g_auto(GStrv) maps = lxc_config_find_all(later->definition, "lxc.idmap");
     g_auto(GStrv) rules = lxc_config_find_all(later->definition, "lxc.cgroup2.devices.allow");
     g_assert_cmpstrv(maps, ((const char *[]){"u 0 100000 44", NULL}));
@@ -89,6 +93,7 @@ static void test_lines(void)
     g_assert_true(g_str_has_suffix(later->definition, "create=file\n# gantry.raw end\n"));
     g_assert_cmpstr(later->lxc, ==, raw->lxc);
     g_assert_null(strstr(later->remembered, "cap.drop"));
+
     g_assert_true(!strstr(gone->definition, "gantry.raw") &&
                   !strstr(gone->definition, "allow ="));
     assert_has(gone, "\nlxc.idmap = u 0 100000 65536\nlxc.idmap = g 0 100000 65536\n");
@@ -110,16 +115,20 @@ static void test_environment(void)
     g_autoptr(GuestSpec) plain = new_container(), two = set(plain, "env", "A=b = c\nWORD=");
     g_autoptr(GuestSpec) both = set(two, "lxc", "lxc.environment: OWN=1");
     g_autoptr(GuestSpec) no_env = set(both, "env", ""), no_lines = set(both, "lxc", "");
+
     g_autoptr(json_t) config = proxmox_config_from_spec(both);
     const json_t *env = json_object_get(config, "env");
     g_assert_cmpmem(json_string_value(env), json_string_length(env), "A=b = c\0WORD=", 13);
+
     g_auto(GStrv) native = lxc_config_find_all(both->definition, "lxc.environment");
     g_assert_cmpstrv(native, ((const char *[]){"OWN=1", "A=b = c", "WORD=", NULL}));
     g_assert_null(strstr(both->remembered, "WORD"));
+
     assert_lines(no_env, "lxc.environment: OWN=1\n");
     assert_lines(no_lines,
                  "lxc.environment.runtime: A=b = c\nlxc.environment.runtime: WORD=\n");
     g_assert_null(strstr(no_env->definition, "runtime"));
+
     for (size_t i = 0; i < G_N_ELEMENTS(refused); i++) {
         g_autoptr(GError) error = NULL;
         g_autoptr(json_t) keys = json_pack("{s:s}", "env", refused[i]);
@@ -136,8 +145,10 @@ static void test_native_lines(void)
     g_autoptr(GuestSpec) edited = lxc_spec_read(text);
     g_autoptr(GError) error = NULL;
     copy_stored(edited, plain);
+
     g_autoptr(GuestSpec) more = set(edited, "lxc", "lxc.tty.max: 3\nlxc.cap.drop: mknod");
     g_assert_cmpstr(more->lxc, ==, "lxc.cap.drop = mknod");
+
     g_autoptr(json_t) without = json_pack("{s:s}", "lxc", "lxc.cap.drop: mknod");
     g_assert_false(proxmox_config_apply_to_spec(more, without, NULL, &error));
     g_assert_nonnull(strstr(error->message, "guest edit"));
@@ -147,6 +158,7 @@ static void test_bad_lines(void)
 {
     static const char *const cases[] = {"memory: 5", "lxc.cap.drop", "lxc.rootfs.path: /",
                                         "lxc.cap.drop: a\rlxc.hook.mount = /a"};
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(GuestSpec) spec = new_container();
         g_autoptr(GError) error = NULL;
@@ -154,6 +166,7 @@ static void test_bad_lines(void)
         g_assert_false(proxmox_config_apply_to_spec(spec, keys, NULL, &error));
         g_assert_cmpstr(wire_error_get_field_name(error), ==, "lxc");
     }
+
     const GuestSpec volume = {.lxc = "lxc.mount.entry = /a/ct-100-disk-1 a none bind"};
     g_assert_false(lxc_raw_validate_config_lines("", NULL, &volume, NULL, NULL));
 }
@@ -164,6 +177,7 @@ static void test_device(void)
     g_autoptr(GuestSpec) card = set(plain, "dev0", "/dev/dri/card0,gid=44,mode=0666,uid=1000");
     g_autoptr(GuestSpec) usual = set(card, "dev0", "/dev/dri/card0");
     g_autoptr(GuestSpec) sealed = set(card, "dev0", "/dev/dri/card0,deny-write=1");
+
     assert_key(card, "dev0", "/dev/dri/card0,gid=44,mode=0666,uid=1000");
     assert_has(card, "x-mode=0666,x-uid=1000,x-gid=44");
     assert_key(usual, "dev0", "/dev/dri/card0");
@@ -227,6 +241,7 @@ static void test_hardware(void)
         {"hostpci0", "0000:01:00.0,x-vga=1", "<qemu:property name=\"x-vga\""},
         {"hostpci0", "0000:01:00.0,romfile=a.rom", "<rom file=\"/usr/share/kvm/a.rom\""},
         {"usb0", "spice,usb3=1", "spice"}};
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(GuestSpec) plain = new_vm(), with = set(plain, cases[i][0], cases[i][1]);
         g_autoptr(GuestSpec) gone = set(with, cases[i][0], "");
@@ -242,6 +257,7 @@ static void test_config_drive(void)
         "{s:s,s:s,s:s,s:s,s:s}", "name", "web", "citype", "configdrive2", "ciuser", "anna",
         "net0", "virtio,bridge=vmbr0", "ipconfig0", "ip=192.0.2.5/26,gw=192.0.2.1,ip6=auto");
     g_autoptr(GuestSpec) spec = configure(GUEST_KIND_VM, NULL, keys);
+
     g_autoptr(json_t) files = cloud_init_render(spec, UUID);
     g_autoptr(json_t) network =
         json_loads(wire_get_string(files, "openstack/latest/network_data.json", ""), 0, NULL);
@@ -252,6 +268,7 @@ static void test_config_drive(void)
     g_assert_cmpstr(mask, ==, "255.255.255.192");
     g_assert_cmpstr(gateway, ==, "192.0.2.1");
     g_assert_cmpstr(second, ==, "ipv6_slaac");
+
     g_assert_nonnull(
         strstr(wire_get_string(files, "openstack/latest/meta_data.json", ""), "\"uuid\""));
     g_assert_nonnull(strstr(wire_get_string(files, "openstack/latest/user_data", ""), "anna"));
@@ -272,6 +289,7 @@ static void test_trust(void)
                  {GUEST_KIND_CT, "lxc", "lxc.hook.mount: /a", TRUE},
                  {GUEST_KIND_CT, "lxc", "lxc.cap.drop: mknod", TRUE},
                  {GUEST_KIND_CT, "memory", "64", FALSE}};
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         gboolean vm = cases[i].kind == GUEST_KIND_VM;
         g_autoptr(GuestSpec) plain = vm ? new_vm() : new_container();
@@ -288,12 +306,15 @@ static void test_hooked(void)
     g_autoptr(GuestSpec) script = set(vm, "hookscript", "local:snippets/a");
     g_autoptr(GuestSpec) trunks = set(vm, "net0", "virtio,bridge=vmbr0,trunks=5");
     g_autoptr(GuestSpec) lines = set(container, "lxc", "lxc.cap.drop: mknod");
+
     g_assert_null(guest_spec_find_setting_that_needs_hook(vm));
     g_assert_null(guest_spec_find_setting_that_needs_hook(lines));
     g_assert_cmpstr(guest_spec_find_setting_that_needs_hook(script), ==, "hookscript");
     g_assert_cmpstr(guest_spec_find_setting_that_needs_hook(trunks), ==, "trunks");
+
     guest_spec_add_device(lines)->mode = "0660";
     g_assert_nonnull(guest_spec_find_setting_that_needs_hook(lines));
+
     const GuestDriver *driver = guest_driver_of(GUEST_KIND_VM);
     g_assert_cmpint(guest_hookscript_max_start_delay(driver, vm->definition), ==, 0);
     g_assert_cmpint(guest_hookscript_max_start_delay(driver, script->definition), >,
@@ -306,7 +327,9 @@ static GError *run_script(const char *text, guint seconds)
     g_autofree char *path = g_build_filename(directory, "hook", NULL);
     GError *error = NULL;
     g_assert_true(g_file_set_contents(path, text, -1, NULL) && g_chmod(path, 0700) == 0);
+
     (void)guest_hookscript_run(path, 101, "pre-start", seconds, NULL, &error);
+
     g_assert_true(g_unlink(path) == 0 && g_rmdir(directory) == 0);
     return error;
 }

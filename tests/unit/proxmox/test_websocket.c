@@ -35,6 +35,7 @@ static void test_handshake(void)
         accept_of(HEAD "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Protocol: base64, binary");
     g_assert_true(g_str_has_suffix(plain, "Accept: s3pPLMBiTxaQ9kYGzzhZRbK+xOo=\r\n\r\n"));
     g_assert_true(g_str_has_suffix(binary, "\r\nSec-WebSocket-Protocol: binary\r\n\r\n"));
+
     g_assert_null(accept_of(HEAD "Sec-WebSocket-Version: 8"));
     g_assert_null(
         accept_of(HEAD "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Protocol: base64"));
@@ -46,17 +47,21 @@ static void test_frames(void)
     struct evbuffer *input = evbuffer_new(), *output = evbuffer_new(),
                     *content = evbuffer_new();
     ApiWebsocket *socket = api_websocket_new(output);
+
     /* A message in two parts, with a ping between them. */
     ADD(input, "\x01\x82\0\0\0\0He\x89\x81\0\0\0\0p\x80\x83\1\1\1\1mmn");
     g_assert_true(api_websocket_read(socket, input, content));
     EXPECT(output, "\x8a\x01p");
+
     api_websocket_write(socket, content);
     EXPECT(output, "\x82\x05Hello");
+
     /* A client must mask its frames. */
     ADD(input, "\x82\x01x");
     g_assert_false(api_websocket_read(socket, input, content));
     EXPECT(output, "\x88\x02\x03\xea");
     EXPECT(content, "");
+
     api_websocket_free(socket);
     evbuffer_free(input);
     evbuffer_free(output);
@@ -83,9 +88,11 @@ static void test_terminal(void)
 {
     static const char output[] =
         "anna@pam!deploy:PVEVNC:1\n0:4:1:2:21:132:4300:1:0:0:0:0:0:1:\n";
+
     for (size_t piece = 1; piece < sizeof output; piece++) {
         g_auto(ApiConsoleProtocol) talk = talk_new(FALSE, "anna@pam:PVEVNC:1");
         ADD(talk.from_guest, "login:");
+
         for (size_t at = 0; at < sizeof output - 1; at += piece) {
             (void)evbuffer_add(talk.from_client, output + at,
                                MIN(piece, sizeof output - 1 - at));
@@ -103,9 +110,11 @@ static void test_terminal_refused(void)
     g_autofree char *endless = g_strnfill(2000, 'a');
     const char *const wrong[] = {"b:t\n0:1:x", "a:u\n0:1:x",          "\n",     endless,
                                  "a:t\n0:x",   "a:t\n0:12345678901:", "a:t\n1;"};
+
     for (size_t i = 0; i < G_N_ELEMENTS(wrong); i++) {
         g_auto(ApiConsoleProtocol) talk = talk_new(FALSE, "a:t");
         g_autoptr(GError) error = NULL;
+
         (void)evbuffer_add(talk.from_client, wrong[i], strlen(wrong[i]));
         g_assert_false(api_console_protocol_process_input(&talk, &error));
         g_assert_error(error, WIRE_ERROR, (talk.is_open ? WIRE_ERROR_PARSE : WIRE_ERROR_AUTH));
@@ -123,11 +132,13 @@ static void test_screen(void)
 {
     g_auto(ApiConsoleProtocol) talk = talk_new(TRUE, "password"),
                                old = talk_new(TRUE, "password");
+
     ADD(talk.from_guest, QEMU "picture");
     ADD(talk.from_client, "RFB 003.008\n\2" ANSWER ANSWER "keys");
     g_assert_true(api_console_protocol_process_input(&talk, NULL));
     EXPECT(talk.to_client, "RFB 003.008\n\1\2" ZEROS "\0\0\0\0picture");
     EXPECT(talk.to_guest, "RFB 003.008\n\1keys");
+
     ADD(old.from_guest, QEMU);
     ADD(old.from_client, "RFB 003.003\n" ANSWER ANSWER);
     g_assert_true(api_console_protocol_process_input(&old, NULL));
@@ -139,11 +150,13 @@ static void test_screen_refused(void)
     g_auto(ApiConsoleProtocol) talk = talk_new(TRUE, "passwore"),
                                absent = talk_new(TRUE, "password");
     g_autoptr(GError) error = NULL;
+
     ADD(talk.from_guest, QEMU "picture");
     ADD(talk.from_client, "RFB 003.007\n\2" ANSWER ANSWER "keys");
     g_assert_false(api_console_protocol_process_input(&talk, NULL));
     EXPECT(talk.to_client, "RFB 003.008\n\1\2" ZEROS "\0\0\0\1");
     EXPECT(talk.to_guest, "RFB 003.008\n\1");
+
     ADD(absent.from_guest, "\r\n[the VM has no display]\r\n");
     g_assert_false(api_console_protocol_process_input(&absent, &error));
     g_assert_cmpstr(error->message, ==, "the VM has no display");
