@@ -45,12 +45,14 @@ static void test_holes(VolumeLocator *disk, gconstpointer unused)
     guint8 bytes[1024] = {[1000] = 1};
     fill((DiskTarget){disk}, 2 * MIB, 2 * MIB, 'a');
     fill((DiskTarget){disk}, FAR, 2 * MIB, 'b');
+
     g_assert_true(disk_reader_open_volume(&reader, disk, NULL, NULL, NULL));
     g_assert_cmpuint(next_data(&reader, 0), ==, 2 * MIB);
     g_assert_cmpuint(next_data(&reader, 4 * MIB), ==, FAR);
     g_assert_cmpuint(next_data(&reader, 5 * MIB), ==, FAR);
     g_assert_cmpuint(next_data(&reader, FAR + 2 * MIB), ==, G_MAXUINT64);
     g_assert_cmpuint(next_data(&reader, 3 * MIB), ==, 3 * MIB);
+
     g_assert_true(disk_reader_read(&reader, reader.size - 512, bytes, sizeof bytes, NULL));
     g_assert_true(bytes_are_zero(bytes, sizeof bytes));
 }
@@ -61,10 +63,12 @@ static void test_stale_blocks(VolumeLocator *disk, gconstpointer unused)
     g_auto(DiskReader) reader = {0};
     guint8 bytes[512];
     fill((DiskTarget){disk}, 0, 3 * MIB, 'S');
+
     disk->stale_block = MIB;
     fill((DiskTarget){disk}, MIB + 1, 4, 'n');
     fill((DiskTarget){disk, .has_data = TRUE}, MIB + 2, 1, 'u');
     fill((DiskTarget){disk, .has_data = TRUE}, MIB + 3, 1, 0);
+
     g_assert_true(disk_reader_open_volume(&reader, disk, NULL, NULL, NULL));
     g_assert_true(disk_reader_read(&reader, MIB, bytes, sizeof bytes, NULL));
     g_assert_cmpmem(bytes, 6, "\0nu\0n\0", 6);
@@ -88,17 +92,21 @@ static void test_copy(VolumeLocator *disk, gconstpointer unused)
     set_up(&to.address, NULL);
     fill((DiskTarget){disk}, FAR, 8 * MIB, 'c');
     g_array_append_vals(extents, &(StorageExtent){FAR - 4 * MIB, 20 * MIB}, 1);
+
     const Job cancelled = {&(JobEvents){.cancelled = always}};
     g_assert_false(storage_extents_copy(disk, extents, &to, &cancelled, &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_CANCELLED);
+
     const gint64 began = g_get_monotonic_time();
     g_assert_true(storage_extents_copy(disk, extents, &to, NULL, NULL));
     g_assert_cmpint(storage_get_throttle(&to.storage)->due - began, >=, G_USEC_PER_SEC);
+
     g_assert_true(disk_reader_open_volume(&reader, &to.address, NULL, NULL, NULL));
     g_assert_cmpuint(next_data(&reader, 0), ==, FAR);
     for (guint64 at = FAR + MIB - sizeof bytes; at < reader.size; at += MIB)
         g_assert_true(disk_reader_read(&reader, at, bytes, sizeof bytes, NULL) &&
                       bytes[511] == 'c');
+
     tear_down(&to.address, NULL);
 }
 
@@ -107,6 +115,7 @@ int main(int argc, char **argv)
     g_test_init(&argc, &argv, NULL);
     if (geteuid() != 0)
         return 77; /* skipped: the server's socket is in /run */
+
     g_test_add("/disk/holes", VolumeLocator, NULL, set_up, test_holes, tear_down);
     g_test_add("/disk/stale-blocks", VolumeLocator, NULL, set_up, test_stale_blocks, tear_down);
     g_test_add("/disk/copy", VolumeLocator, NULL, set_up, test_copy, tear_down);

@@ -38,6 +38,7 @@ static void make_qcow2(guint8 *head, guint64 size, const char *backing)
     put_big(head, 20, 16, 4);
     put_big(head, 24, size, 8);
     put_big(head, 100, 104, 4);
+
     if (backing) {
         put_big(head, 8, 256, 8);
         put_big(head, 16, strlen(backing), 4);
@@ -72,6 +73,7 @@ static void check_damaged(size_t at, guint64 number, size_t size)
     StorageImage image;
     make_qcow2(head, 1 << 20, "base");
     put_big(head, at, number, size);
+
     storage_image_probe(head, sizeof head, &image);
     g_assert_cmpstr(image.format, ==, "qcow2");
     g_assert_true(image.damaged);
@@ -86,6 +88,7 @@ static void test_qcow2_damaged(void)
     check_damaged(8, G_MAXUINT64 - 1, 8); /* place of the backing file's name */
     check_damaged(8, 65535, 8);           /* it would leave the first cluster */
     check_damaged(16, 1024, 4);           /* its length */
+
     guint8 head[512];
     StorageImage image;
     make_qcow2(head, 1 << 20, "base");
@@ -93,6 +96,7 @@ static void test_qcow2_damaged(void)
         storage_image_probe(head, length, &image);
         g_assert_true(image.damaged);
     }
+
     /* The name lies past what was read: not known, but sound. */
     put_big(head, 8, 4000, 8);
     storage_image_probe(head, sizeof head, &image);
@@ -104,21 +108,27 @@ static void test_other_formats(void)
 {
     static guint8 head[STORAGE_IMAGE_HEAD];
     StorageImage image;
+
     storage_image_probe(head, STORAGE_IMAGE_HEAD, &image);
     g_assert_cmpstr(image.format, ==, "raw");
+
     storage_image_probe(head, 0, &image);
     g_assert_cmpstr(image.format, ==, "raw");
+
     put_text(head, 32769, "CD001");
     storage_image_probe(head, STORAGE_IMAGE_HEAD, &image);
     g_assert_cmpstr(image.format, ==, "iso");
+
     put_text(head, 0, "KDMV");
     head[13] = 1;
     storage_image_probe(head, STORAGE_IMAGE_HEAD, &image);
     g_assert_cmpstr(image.format, ==, "vmdk");
     g_assert_cmpuint(image.size, ==, 131072);
+
     memset(head + 12, 0xff, 8);
     storage_image_probe(head, STORAGE_IMAGE_HEAD, &image);
     g_assert_true(image.damaged);
+
     put_text(head, 0, "LUKS\xba\xbe");
     storage_image_probe(head, STORAGE_IMAGE_HEAD, &image);
     g_assert_true(image.encrypted);
@@ -132,13 +142,16 @@ static void test_pool(void)
                                      &storage));
     g_assert_cmpstr(storage.type, ==, "netfs");
     g_assert_cmpstr(storage.path, ==, "/mnt/x");
+
     g_assert_true(storage_pool_parse("<pool type='rbd'><source><name>n</name></source></pool>",
                                      &storage));
     g_assert_cmpstr(storage.path, ==, "n");
+
     g_assert_false(storage_pool_parse("", &storage));
     g_assert_false(storage_pool_parse("<domain type='kvm'/>", &storage));
     g_assert_false(storage_pool_parse("<pool><target>", &storage));
     g_assert_cmpstr(storage.type, ==, "rbd"); /* untouched */
+
     g_free(storage.type);
     g_free(storage.path);
 }
@@ -167,8 +180,10 @@ static void test_qcow2_snapshots(void)
     g_autofree char *path = g_build_filename(folder, "a.qcow2", NULL);
     const char *argv[] = {"qemu-img", "create", "-q", "-f", "qcow2", path, "1M", NULL};
     const char *name = "abcdefgh";
+
     g_autoptr(GPtrArray) none = qcow2_snapshots(path, NULL);
     g_assert_cmpuint(none->len, ==, 0);
+
     g_assert_true(program_run(argv, 600, NULL, NULL));
     for (guint i = 0; i < 8; i++)
         g_assert_true(qcow2_snapshot_create(path, name + i, NULL));
@@ -176,9 +191,11 @@ static void test_qcow2_snapshots(void)
     g_assert_cmpuint(names->len, ==, 8);
     for (guint i = 0; i < 8; i++)
         g_assert_cmpstr(names->pdata[i], ==, name + i);
+
     g_assert_cmpint(truncate(path, 512), ==, 0);
     g_assert_null(qcow2_snapshots(path, &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_PARSE);
+
     g_assert_cmpint(unlink(path), ==, 0);
     g_assert_cmpint(rmdir(folder), ==, 0);
 }
@@ -351,6 +368,7 @@ static void test_checksums(void)
         {"SHA1 (a+b.img) = " MD5 "01234567\n", "only one of another kind"},
         {"SHA3-256(a+b.img)= " OTHER "\n", "only one of another kind"},
     };
+
     g_autofree char *path =
         image_name_unescape_url("https://example.org/amd64/a%2Bb.img?mirror=1");
     for (size_t i = 0; i < 2 * G_N_ELEMENTS(lists); i++) {
@@ -359,6 +377,7 @@ static void test_checksums(void)
         g_autoptr(GError) error = NULL;
         g_autofree char *bytes =
             g_convert(list, -1, i % 2 ? "UTF-16" : "UTF-8", "UTF-8", NULL, &size, NULL);
+
         g_autofree char *sum = storage_checksum_find_in_sums_file(bytes, size, path, &error);
         g_autofree char *lower = g_ascii_strdown(lists[i / 2].found, -1);
         g_test_message("%s", list);
@@ -373,10 +392,12 @@ static void test_checksum_alone(void)
 {
     static const char *const good[] = {SUM, "sha256:" SUM, " SHA-256=" SUM " "};
     g_autofree char *lower = g_ascii_strdown(SUM, -1);
+
     for (size_t i = 0; i < G_N_ELEMENTS(good); i++) {
         g_autofree char *sum = storage_checksum_parse(good[i], NULL);
         g_assert_cmpstr(sum, ==, lower);
     }
+
     g_assert_null(storage_checksum_parse(MD5, NULL));
     g_assert_null(storage_checksum_parse("blake2b:" SUM, NULL));
 }
@@ -398,6 +419,7 @@ static void test_image_names(void)
         {"cd.iso.gz", NULL, "cd.iso.gz", IMAGE_UNKNOWN},
         {"", NULL, "", IMAGE_UNKNOWN},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
         g_autofree char *clean = image_name_sanitize(rows[i].name, rows[i].file);
         g_autofree char *again = image_name_sanitize(clean, NULL);

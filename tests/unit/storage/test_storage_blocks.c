@@ -22,6 +22,7 @@ static void test_thin_map(void)
         "<single_mapping origin_block=\"3\" data_block=\"1\" time=\"0\"/>\n"
         "<single_mapping origin_block=\"5\" data_block=\"7\" time=\"0\"/>\n" DUMP_TAIL);
     g_assert_nonnull(extents);
+
     storage_extents_sort(extents);
     g_assert_cmpuint(extents->len, ==, 2);
     g_assert_cmpuint(storage_extents_total_bytes(extents), ==, 5UL * CHUNK);
@@ -69,14 +70,17 @@ static void test_remote(void)
     put(top, "nvme3n1/device/nvme3/transport", "rdma\n");
     put(top, "dm-0/slaves/.keep", "");
     g_assert_false(is_remote(top, "dm-0"));
+
     g_assert_cmpint(symlink("../../sdb/sdb1", slave), ==, 0);
     g_assert_true(is_remote(top, "dm-0"));
+
     g_assert_false(is_remote(top, "sda"));
     g_assert_true(is_remote(top, "sdb"));
     g_assert_false(is_remote(top, "nvme0n1"));
     g_assert_true(is_remote(top, "nvme1n1"));
     g_assert_false(is_remote(top, "nvme2n1"));
     g_assert_true(is_remote(top, "nvme3n1"));
+
     g_assert_true(dir_tree_remove(top, NULL));
 }
 

@@ -28,12 +28,14 @@ static void tear_down(Fixture *self, gconstpointer data)
 {
     static const char *const folders[] = {"images", "rootdir", "."};
     g_assert_no_error(self->error);
+
     for (size_t i = 0; i < G_N_ELEMENTS(folders); i++) {
         g_autofree char *path = g_build_filename(self->path, folders[i], NULL);
         /* Empty: nothing was left, hidden files neither. */
         if (g_file_test(path, G_FILE_TEST_EXISTS))
             g_assert_cmpint(g_rmdir(i == 2 ? self->path : path), ==, 0);
     }
+
     json_decref(self->parameters);
     g_free(self->path);
 }
@@ -51,11 +53,13 @@ static guint64 size_of(Fixture *self, const char *volume)
     StorageListing listing = {0};
     guint64 size = 0;
     g_assert_true(driver->list(&self->place, &listing, &self->error));
+
     for (guint i = 0; i < listing.volumes->len; i++) {
         const StorageVolume *one = listing.volumes->pdata[i];
         if (strcmp(one->name, volume) == 0)
             size = one->size;
     }
+
     storage_listing_clear(&listing);
     return size;
 }
@@ -73,23 +77,29 @@ static void test_life(Fixture *self, gconstpointer data)
     const VolumeSpec spec = {.name = "vm-101-disk-0", .format = STORAGE_QCOW2, .size = MIB};
     g_assert_cmpstr(volume, ==, "images/vm-101-disk-0.qcow2");
     g_assert_cmpuint(size_of(self, volume), ==, 8 * MIB);
+
     g_assert_false(driver->allocate(&self->place, &spec, &second, &self->error));
     expect(self, WIRE_ERROR_STATE);
+
     g_auto(VolumeLocator) address = {0};
     g_auto(VolumeHandle) disk = {0};
     g_assert_true(driver->locate(&self->place, volume, &address, &self->error));
     g_assert_true(volume_handle_find_and_mount(NULL, &address, &disk, &self->error));
     g_assert_nonnull(disk.adhoc);
+
     g_assert_true(driver->resize(&disk, 16 * MIB, &self->error));
     g_assert_false(driver->resize(&disk, 15 * MIB, &self->error));
     expect(self, WIRE_ERROR_FAILED);
     g_assert_cmpuint(size_of(self, volume), ==, 16 * MIB);
+
     g_assert_true(driver->snapshot(&disk, "before", NULL, &self->error));
     g_assert_true(storage_snapshot_check_exists(&disk, "before", &self->error));
     g_assert_true(storage_roll_back(&disk, "before", NULL, &self->error));
+
     g_assert_true(driver->snapshot_delete(&disk, "before", &self->error));
     g_assert_false(storage_snapshot_check_exists(&disk, "before", &self->error));
     expect(self, WIRE_ERROR_NOT_FOUND);
+
     g_assert_true(driver->delete_volume(&self->place, volume, &self->error));
     g_assert_true(driver->delete_volume(&self->place, volume, &self->error));
 }
@@ -101,8 +111,10 @@ static void test_clone(Fixture *self, gconstpointer data)
     const VolumeSpec spec = {.name = "vm-102-disk-0", .format = STORAGE_QCOW2, .size = 4 * MIB};
     g_assert_true(driver->locate(&self->place, volume, &from, &self->error));
     g_assert_cmpint(from.format, ==, STORAGE_RAW);
+
     g_assert_true(driver->clone(&self->place, &from, NULL, &spec, NULL, &clone, &self->error));
     g_assert_cmpuint(size_of(self, clone), ==, 4 * MIB);
+
     g_assert_true(driver->delete_volume(&self->place, volume, &self->error));
     g_assert_true(driver->delete_volume(&self->place, clone, &self->error));
 }
@@ -115,10 +127,12 @@ static void test_tree(Fixture *self, gconstpointer data)
     g_assert_true(driver->locate(&self->place, volume, &from, &self->error));
     g_autofree char *file = g_build_filename(from.path, "hostname", NULL);
     g_assert_true(g_file_set_contents(file, "web\n", -1, NULL));
+
     g_assert_true(driver->clone(&self->place, &from, NULL, &spec, NULL, &clone, &self->error));
     g_assert_true(driver->locate(&self->place, clone, &to, &self->error));
     g_autofree char *copy = g_build_filename(to.path, "hostname", NULL);
     g_assert_true(g_file_test(copy, G_FILE_TEST_IS_REGULAR));
+
     g_assert_true(driver->delete_volume(&self->place, volume, &self->error));
     g_assert_true(driver->delete_volume(&self->place, clone, &self->error));
 }
@@ -128,13 +142,16 @@ static void test_refusals(Fixture *self, gconstpointer data)
     static const char *const names[] = {"", "..", "images/../../etc/passwd", "/etc/passwd",
                                         "images/.hidden"};
     char *volume = NULL;
+
     for (size_t i = 0; i < G_N_ELEMENTS(names); i++) {
         g_assert_false(driver->delete_volume(&self->place, names[i], &self->error));
         expect(self, WIRE_ERROR_PARAMS);
     }
+
     const VolumeSpec huge = {.name = "big", .format = STORAGE_QCOW2, .size = 1ULL << 60};
     g_assert_false(driver->allocate(&self->place, &huge, &volume, &self->error));
     expect(self, WIRE_ERROR_STORAGE);
+
     json_object_set_new(self->parameters, "mountpoint", json_true());
     g_assert_false(driver->activate(&self->place, &self->error));
     g_assert_nonnull(strstr(self->error->message, "nothing is mounted"));

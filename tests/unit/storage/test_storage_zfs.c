@@ -65,11 +65,14 @@ static void test_is_mounted_first(void)
 {
     g_autoptr(json_t) catalog = make_catalog();
     g_auto(VolumeHandle) handle = {0};
+
     g_assert_true(volume_handle_find_and_mount_dir(catalog, TREE, &handle, NULL));
     g_assert_cmpstr(handle.volume, ==, "ct-100-disk-0");
     g_assert_cmpint(g_unlink("mounted"), ==, 0);
+
     g_assert_true(storage_ensure_mounted(catalog, TREE "/rootfs", NULL));
     g_assert_cmpint(g_unlink("mounted"), ==, 0);
+
     g_assert_true(storage_ensure_mounted(catalog, "/tank/plain", NULL));
 }
 
@@ -78,6 +81,7 @@ static void test_lookup_does_not_mount(void)
     g_autoptr(json_t) catalog = make_catalog();
     g_auto(VolumeHandle) found = {0};
     g_auto(VolumeHandle) opened = {0};
+
     g_assert_true(volume_handle_open(catalog, "tank", "ct-100-disk-0", &opened, NULL));
     g_assert_true(volume_handle_from_locator(catalog, &opened.address, &found, NULL));
     g_assert_cmpstr(found.volume, ==, "ct-100-disk-0");
@@ -91,12 +95,15 @@ static void test_is_refused_without_key(void)
     g_auto(VolumeHandle) handle = {0};
     g_autoptr(GError) error = NULL;
     g_assert_true(g_file_set_contents("locked", "", 0, NULL));
+
     g_assert_false(volume_handle_find_and_mount_dir(catalog, TREE, &handle, &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_UNAVAILABLE);
     g_assert_nonnull(g_strrstr(error->message, "key not loaded"));
     g_assert_false(storage_ensure_mounted(catalog, TREE, NULL));
+
     /* This is how a deletion finds it. */
     g_assert_true(volume_handle_open(catalog, "tank", "ct-100-disk-0", &handle, NULL));
+
     g_assert_cmpint(g_unlink("locked"), ==, 0);
 }
 
@@ -106,9 +113,11 @@ static void test_locked_storage_is_unavailable(void)
     g_auto(VolumeHandle) handle = {0};
     g_autoptr(GError) error = NULL;
     g_assert_true(g_file_set_contents("pool-locked", "", 0, NULL));
+
     g_assert_false(volume_handle_open(catalog, "tank", "ct-100-disk-0", &handle, &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_UNAVAILABLE);
     g_assert_nonnull(g_strrstr(error->message, "zfs load-key tank"));
+
     g_assert_cmpint(g_unlink("pool-locked"), ==, 0);
 }
 
@@ -120,10 +129,12 @@ static void check_resize(const char *volume, guint64 mebibytes, const char *prop
     g_autofree char *set = NULL;
     g_autoptr(GError) error = NULL;
     g_assert_true(volume_handle_open(catalog, "tank", volume, &handle, NULL));
+
     g_assert_cmpint(handle.driver->resize(&handle, mebibytes << 20, &error), ==,
                     property != NULL);
     if (error && g_strrstr(error->message, "cannot shrink"))
         g_assert_error(error, WIRE_ERROR, WIRE_ERROR_FAILED);
+
     (void)g_file_get_contents("property", &set, NULL, NULL);
     (void)g_unlink("property");
     g_assert_cmpstr(set, ==, property);
@@ -146,12 +157,14 @@ int main(int argc, char **argv)
     g_assert_true(
         g_file_set_contents_full("zfs", script, -1, G_FILE_SET_CONTENTS_NONE, 0755, NULL));
     g_assert_true(g_setenv("PATH", path, TRUE));
+
     g_test_add_func("/storage-zfs/nested", test_nested_storages);
     g_test_add_func("/storage-zfs/mounted-first", test_is_mounted_first);
     g_test_add_func("/storage-zfs/lookup", test_lookup_does_not_mount);
     g_test_add_func("/storage-zfs/no-key", test_is_refused_without_key);
     g_test_add_func("/storage-zfs/locked-storage", test_locked_storage_is_unavailable);
     g_test_add_func("/storage-zfs/resize", test_disk_never_shrinks);
+
     int status = g_test_run();
     (void)g_unlink("zfs");
     (void)g_rmdir(directory);
