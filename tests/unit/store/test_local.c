@@ -26,6 +26,7 @@ static void tear_down(Fixture *fixture, gconstpointer data)
     g_assert_true(local_database_close(fixture->local));
     g_assert_cmpint(g_unlink(fixture->path), ==, 0);
     g_assert_cmpint(g_rmdir(fixture->directory), ==, 0);
+
     json_decref(fixture->rows);
     g_ptr_array_unref(fixture->tasks);
     g_free(fixture->directory);
@@ -113,6 +114,7 @@ static void save_task(Fixture *fixture, gint64 time, TaskState state, gboolean u
     info->created = (double)time / G_USEC_PER_SEC;
     if (task_info_has_ended(info))
         info->ended = info->created;
+
     local_task_save(fixture->local, info, on_done, fixture);
 }
 
@@ -124,15 +126,18 @@ static void test_tasks_are_trimmed(Fixture *fixture, gconstpointer data)
     save_task(fixture, now - 38 * day, TASK_FAILED, TRUE);
     save_task(fixture, now - 1 * day, TASK_FAILED, FALSE);
     save_task(fixture, now, TASK_DONE, FALSE);
+
     local_task_load_open_and_recent(fixture->local, 1, on_tasks, fixture);
     WAIT_FOR(fixture->done == 6);
     g_assert_cmpuint(fixture->tasks->len, ==, 3); /* the two open ones and the newest */
+
     local_db_delete_old_records(fixture->local, 30, on_done, fixture);
     local_task_list(fixture->local, NULL, 100, on_tasks, fixture);
     WAIT_FOR(fixture->done == 8);
     g_assert_cmpuint(fixture->tasks->len, ==, 4);
     g_autofree char *newest = task_id_new(now, "node1");
     g_assert_cmpstr(g_ptr_array_index(fixture->tasks, 0), ==, newest);
+
     local_task_list(fixture->local, newest, 2, on_tasks, fixture);
     WAIT_FOR(fixture->done == 9);
     g_assert_cmpuint(fixture->tasks->len, ==, 2);
@@ -146,6 +151,7 @@ static void test_rows_are_bounded(Fixture *fixture, gconstpointer data)
     for (guint i = 0; i < count; i++)
         local_event_add(fixture->local, &(LocalEvent){.severity = "info", .text = "x"}, on_done,
                         fixture);
+
     local_db_delete_old_records(fixture->local, 30, on_done, fixture);
     local_event_list(fixture->local, NULL, G_MAXUINT, on_rows, fixture);
     WAIT_FOR(fixture->done == count + 2);
@@ -162,9 +168,11 @@ static void test_identifiers(void)
                                       "20261123T101500.123456-a/b",
                                       "20261323T101500.123456-node1",
                                       "20261123T101500.123456_node1"};
+
     for (size_t i = 0; i < G_N_ELEMENTS(bad); i++)
         g_assert_false(task_id_is_valid(bad[i]));
     g_assert_false(task_id_is_valid(NULL));
+
     g_autofree char *id = task_id_new(G_GINT64_CONSTANT(1795428900123456), "a_b/c");
     g_assert_cmpstr(id, ==, "20261123T101500.123456-a-b-c");
     g_assert_true(task_id_is_valid(id));
@@ -209,18 +217,22 @@ static void test_refusals_keep_changes(Fixture *fixture, gconstpointer data)
     char root[] = "root", mark[] = "token/root/watch/0123-viewer";
     const Caller admin = {.user = root, .role = WIRE_ROLE_ADMIN};
     const Caller viewer = {.user = root, .role = WIRE_ROLE_VIEWER, .token = mark};
+
     add_entry(fixture, &admin, FALSE, "a result with spaces");
     add_entry(fixture, &admin, TRUE, "refused");
     add_entry(fixture, &viewer, FALSE, "ok");
     repeat_entry(fixture, 2, LOCAL_REFUSAL_ROWS);
     repeat_entry(fixture, 3, LOCAL_AUDIT_ROWS);
+
     local_db_delete_old_records(fixture->local, LOCAL_TASK_DAYS, on_done, fixture);
     WAIT_FOR(fixture->done == 4);
+
     local_audit_list(fixture->local, "5", 10, on_rows, fixture);
     WAIT_FOR(fixture->done == 5);
     g_assert_cmpuint(json_array_size(fixture->rows), ==, 2);
     g_assert_cmpstr(row_text(fixture, 0, "id"), ==, "000000000004");
     g_assert_cmpstr(row_text(fixture, 1, "result"), ==, "a result with spaces");
+
     local_audit_list(fixture->local, NULL, 1, on_rows, fixture);
     WAIT_FOR(fixture->done == 6);
     g_assert_cmpstr(row_text(fixture, 0, "token"), ==, "root@pam!watch");

@@ -72,6 +72,7 @@ static void apply(Fixture *fixture, Node *node, const ConsensusEntry *entry)
         g_string_append_len(node->documents, text, (gssize)size);
     g_assert_cmpuint(entry->index, <, G_N_ELEMENTS(node->lengths));
     node->lengths[entry->index] = (guint)node->documents->len;
+
     if (entry->index % CONSENSUS_CHECK_INTERVAL == 0)
         step(fixture, node,
              &(ConsensusEvent){.kind = CONSENSUS_APPLIED,
@@ -156,6 +157,7 @@ static void end_write(Fixture *fixture, Node *node, gboolean ok)
         for (guint i = 0; i < batch->entries->len; i++)
             g_ptr_array_add(disk->entries,
                             consensus_entry_ref(g_ptr_array_index(batch->entries, i)));
+
         disk->incarnation = batch->incarnation;
         disk->promised = batch->promised;
         disk->adopted = batch->adopted;
@@ -164,6 +166,7 @@ static void end_write(Fixture *fixture, Node *node, gboolean ok)
         g_string_assign(node->disk_documents, node->documents->str);
         g_string_truncate(node->disk_documents, node->lengths[batch->applied]);
     }
+
     step(fixture, node,
          &(ConsensusEvent){.kind = ok ? CONSENSUS_WRITTEN : CONSENSUS_WRITE_FAILED,
                            .token = batch->token});
@@ -174,10 +177,12 @@ static gboolean go_on(Fixture *fixture, Node *node)
 {
     if (!node->replica)
         return FALSE;
+
     if (node->batch && !node->slow) {
         end_write(fixture, node, TRUE);
         return TRUE;
     }
+
     Letter *letter = g_queue_pop_head(&node->inbox);
     if (!letter)
         return FALSE;
@@ -218,6 +223,7 @@ static void connect_so(Fixture *fixture, const char *who, guint electorate, gboo
         nodes[count++] = (guint32)(*c - '0');
     for (guint i = 0; i < count; i++)
         fixture->nodes[nodes[i]].group = count > 1 ? (guint)fixture->views : 0;
+
     for (guint i = 0; i < count; i++)
         step(fixture, &fixture->nodes[nodes[i]],
              &(ConsensusEvent){.kind = CONSENSUS_VIEW_CHANGED,
@@ -267,6 +273,7 @@ static void set_up(Fixture *fixture, gconstpointer data)
     ConsensusMembers members = {.count = NODES};
     for (guint32 i = 1; i <= NODES; i++)
         members.list[i - 1] = (ConsensusMember){.node = i, .votes = 1, .birth = i};
+
     for (guint32 i = 1; i <= NODES; i++) {
         Node *node = &fixture->nodes[i];
         node->id = i;
@@ -311,6 +318,7 @@ static void assert_documents(const Fixture *fixture, guint32 node, const char *e
 static void test_commit(Fixture *fixture, gconstpointer data)
 {
     connect_nodes(fixture, "123");
+
     submit(fixture, 1, "a");
     submit_and_tell(fixture, 3, "b");
     for (guint32 i = 1; i <= NODES; i++) {
@@ -327,13 +335,16 @@ static void test_commit(Fixture *fixture, gconstpointer data)
 static void test_answer(Fixture *fixture, gconstpointer data)
 {
     connect_nodes(fixture, "123");
+
     submit(fixture, 3, "a");
     g_assert_cmpuint(fixture->nodes[3].answers, ==, 1);
     assert_documents(fixture, 3, "a");
     assert_documents(fixture, 2, "a");
+
     submit(fixture, 1, "b");
     g_assert_cmpuint(fixture->nodes[1].answers, ==, 1);
     assert_documents(fixture, 2, "a");
+
     tick(fixture, 1);
     assert_documents(fixture, 2, "ab");
 }
@@ -344,6 +355,7 @@ static void test_large(Fixture *fixture, gconstpointer data)
     g_autofree char *large = g_strnfill((gsize)2400, 'x');
     g_autofree char *all = g_strconcat("a", large, "b", NULL);
     connect_nodes(fixture, "123");
+
     submit(fixture, 2, "a");
     submit(fixture, 2, large);
     submit_and_tell(fixture, 3, "b");
@@ -354,10 +366,12 @@ static void test_large(Fixture *fixture, gconstpointer data)
 static void test_majority_of_disks(Fixture *fixture, gconstpointer data)
 {
     connect_nodes(fixture, "123");
+
     fixture->nodes[1].slow = fixture->nodes[2].slow = TRUE;
     submit(fixture, 1, "a");
     g_assert_cmpuint(fixture->nodes[1].answers, ==, 0);
     assert_documents(fixture, 3, "");
+
     end_write(fixture, &fixture->nodes[2], TRUE);
     settle(fixture);
     g_assert_cmpuint(fixture->nodes[1].answers, ==, 1);
@@ -368,14 +382,18 @@ static void test_no_majority(Fixture *fixture, gconstpointer data)
 {
     connect_nodes(fixture, "123");
     submit(fixture, 1, "a");
+
     connect_nodes(fixture, "1");
     connect_nodes(fixture, "23");
     g_assert_cmpint(fixture->nodes[1].health, ==, CONSENSUS_NO_MAJORITY);
+
     submit(fixture, 1, "x");
     g_assert_cmpint(fixture->nodes[1].outcome, ==, CONSENSUS_REFUSED);
     g_assert_cmpint(fixture->nodes[1].code, ==, WIRE_ERROR_UNAVAILABLE);
+
     submit_and_tell(fixture, 2, "b");
     assert_documents(fixture, 3, "ab");
+
     connect_nodes(fixture, "123");
     assert_documents(fixture, 1, "ab");
 }
@@ -384,13 +402,16 @@ static void test_no_majority(Fixture *fixture, gconstpointer data)
 static void test_doubt(Fixture *fixture, gconstpointer data)
 {
     connect_nodes(fixture, "123");
+
     fixture->nodes[2].slow = fixture->nodes[3].slow = TRUE;
     submit(fixture, 1, "a");
     connect_nodes(fixture, "1");
     g_assert_cmpuint(fixture->nodes[1].answers, ==, 0);
+
     tick(fixture, CONSENSUS_DOUBT_TICKS + 1);
     g_assert_cmpuint(fixture->nodes[1].answers, ==, 1);
     g_assert_cmpint(fixture->nodes[1].outcome, ==, CONSENSUS_IN_DOUBT);
+
     fixture->nodes[2].slow = fixture->nodes[3].slow = FALSE;
     connect_nodes(fixture, "123");
     for (guint32 i = 1; i <= NODES; i++)
@@ -403,14 +424,18 @@ static void test_stale_tail(Fixture *fixture, gconstpointer data)
 {
     connect_nodes(fixture, "123");
     submit(fixture, 1, "a");
+
     fixture->nodes[2].group = fixture->nodes[3].group = 0;
     for (guint i = 0; i < 5; i++)
         submit(fixture, 1, "x");
     crash(&fixture->nodes[1]);
+
     connect_nodes(fixture, "23");
     submit(fixture, 2, "b");
+
     start(&fixture->nodes[1], 100);
     g_assert_cmpuint(fixture->nodes[1].disk.entries->len, ==, 6);
+
     connect_nodes(fixture, "123");
     submit_and_tell(fixture, 1, "c");
     for (guint32 i = 1; i <= NODES; i++)
@@ -425,9 +450,11 @@ static void test_return_far_behind(Fixture *fixture, gconstpointer data)
     fixture->nodes[3].group = 0;
     for (guint i = 0; i < 40; i++)
         submit(fixture, 1 + i % 2, "z");
+
     connect_nodes(fixture, "123");
     g_assert_cmpstr(fixture->nodes[3].documents->str, ==, fixture->nodes[1].documents->str);
     g_assert_cmpuint(fixture->nodes[3].pieces->len, >, 20);
+
     submit_and_tell(fixture, 3, "!");
     g_assert_cmpint(fixture->nodes[3].outcome, ==, CONSENSUS_APPLIED_AT);
     g_assert_true(g_str_has_suffix(fixture->nodes[2].documents->str, "z!"));
@@ -438,10 +465,12 @@ static void test_all_crash(Fixture *fixture, gconstpointer data)
     connect_nodes(fixture, "123");
     submit(fixture, 2, "a");
     submit(fixture, 2, "b");
+
     for (guint i = 1; i <= NODES; i++)
         crash(&fixture->nodes[i]);
     for (guint i = 1; i <= NODES; i++)
         start(&fixture->nodes[i], 100);
+
     connect_nodes(fixture, "13");
     assert_documents(fixture, 1, "ab");
     assert_documents(fixture, 3, "ab");
@@ -451,12 +480,14 @@ static void test_all_crash(Fixture *fixture, gconstpointer data)
 static void test_disk_full(Fixture *fixture, gconstpointer data)
 {
     connect_nodes(fixture, "123");
+
     Node *node = &fixture->nodes[1];
     node->slow = TRUE;
     submit(fixture, 1, "a");
     end_write(fixture, node, FALSE);
     g_assert_cmpint(node->health, ==, CONSENSUS_DISK);
     g_assert_cmpuint(node->answers, ==, 1);
+
     submit(fixture, 2, "b");
     node->slow = FALSE;
     tick(fixture, 1);
@@ -470,13 +501,16 @@ static void test_diverged(Fixture *fixture, gconstpointer data)
     connect_nodes(fixture, "123");
     Node *bad = &fixture->nodes[3];
     g_string_assign(bad->documents, "bad");
+
     for (guint i = 0; i < 70; i++)
         submit_and_tell(fixture, 1, "a");
     g_assert_cmpint(bad->health, ==, CONSENSUS_DIVERGED);
+
     submit(fixture, 3, "x");
     g_assert_cmpint(bad->outcome, ==, CONSENSUS_REFUSED);
     g_assert_true(bad->disk.diverged);
     g_assert_cmpint(fixture->nodes[1].health, ==, CONSENSUS_WORKING);
+
     step(fixture, bad, &(ConsensusEvent){.kind = CONSENSUS_RESYNC_ASKED});
     tick(fixture, 2 * CONSENSUS_RETRY_TICKS);
     g_assert_cmpint(bad->health, ==, CONSENSUS_WORKING);
@@ -490,16 +524,20 @@ static void test_torn(Fixture *fixture, gconstpointer data)
     connect_nodes(fixture, "123");
     submit(fixture, 1, "a");
     submit(fixture, 1, "b");
+
     Node *torn = &fixture->nodes[2];
     crash(torn);
     g_ptr_array_set_size(torn->disk.entries, 1);
     torn->disk.applied = 2;
     start(torn, 100);
+
     connect_nodes(fixture, "12");
     g_assert_cmpint(torn->health, ==, CONSENSUS_DIVERGED);
     g_assert_cmpint(fixture->nodes[1].health, !=, CONSENSUS_WORKING);
+
     connect_nodes(fixture, "123");
     g_assert_cmpint(fixture->nodes[1].health, ==, CONSENSUS_WORKING);
+
     step(fixture, torn, &(ConsensusEvent){.kind = CONSENSUS_RESYNC_ASKED});
     tick(fixture, 2 * CONSENSUS_RETRY_TICKS);
     g_assert_cmpint(torn->health, ==, CONSENSUS_WORKING);
@@ -518,6 +556,7 @@ static void test_lost_disk(Fixture *fixture, gconstpointer data)
 {
     connect_nodes(fixture, "123");
     submit(fixture, 1, "a");
+
     Node *node = &fixture->nodes[3];
     crash(node);
     node->disk.birth = 33;
@@ -526,17 +565,22 @@ static void test_lost_disk(Fixture *fixture, gconstpointer data)
     g_ptr_array_set_size(node->disk.entries, 0);
     g_string_truncate(node->disk_documents, 0);
     start(node, 100);
+
     connect_nodes(fixture, "13");
     g_assert_cmpint(fixture->nodes[1].health, ==, CONSENSUS_NO_MAJORITY);
+
     connect_nodes(fixture, "123");
     g_assert_cmpint(node->health, ==, CONSENSUS_STRANGER);
     assert_documents(fixture, 3, "a");
+
     change(fixture, 1, &(ConsensusChange){.node = 3, .birth = 33, .votes = 1});
     g_assert_cmpint(fixture->nodes[1].outcome, ==, CONSENSUS_REFUSED);
+
     change(fixture, 1, &(ConsensusChange){.node = 3, .birth = 3, .remove = TRUE});
     change(fixture, 1, &(ConsensusChange){.node = 3, .birth = 33});
     change(fixture, 1, &(ConsensusChange){.node = 3, .birth = 33, .votes = 1});
     g_assert_cmpint(node->health, ==, CONSENSUS_WORKING);
+
     connect_nodes(fixture, "13");
     submit_and_tell(fixture, 3, "b");
     assert_documents(fixture, 1, "ab");
@@ -550,6 +594,7 @@ static void outlive(Fixture *fixture, const char *who, gboolean claim)
     for (guint32 other = 1; other <= NODES; other++)
         if (other != own)
             change(fixture, own, &(ConsensusChange){.node = other, .birth = other});
+
     connect_nodes(fixture, who);
     g_assert_cmpint(fixture->nodes[own].health, ==, CONSENSUS_WORKING);
 }
@@ -560,16 +605,20 @@ static void test_recover(Fixture *fixture, gconstpointer data)
 {
     connect_nodes(fixture, "123");
     submit_and_tell(fixture, 1, "a");
+
     connect_nodes(fixture, "1");
     for (guint i = 0; i < 5; i++)
         outlive(fixture, "1", FALSE);
     submit_and_tell(fixture, 1, "xyz");
+
     outlive(fixture, "2", TRUE);
     submit_and_tell(fixture, 2, "b");
+
     connect_nodes(fixture, "123");
     g_assert_cmpint(fixture->nodes[1].health, ==, CONSENSUS_DIVERGED);
     g_assert_cmpint(fixture->nodes[2].health, ==, CONSENSUS_WORKING);
     assert_documents(fixture, 3, "ab");
+
     step(fixture, &fixture->nodes[1], &(ConsensusEvent){.kind = CONSENSUS_RESYNC_ASKED});
     tick(fixture, CONSENSUS_RETRY_TICKS);
     assert_documents(fixture, 1, "ab");
@@ -581,10 +630,12 @@ static void test_foreign(Fixture *fixture, gconstpointer data)
     ConsensusMessage message = {.kind = CONSENSUS_STATE, .cluster = CLUSTER + 1, .view = 1};
     g_autoptr(GBytes) bytes = consensus_message_encode(&message);
     g_autoptr(GBytes) rubbish = g_bytes_new_static("rubbish", 7);
+
     step(fixture, &fixture->nodes[1],
          &(ConsensusEvent){.kind = CONSENSUS_RECEIVED, .node = 2, .bytes = bytes});
     step(fixture, &fixture->nodes[1],
          &(ConsensusEvent){.kind = CONSENSUS_RECEIVED, .node = 2, .bytes = rubbish});
+
     ConsensusStatus status;
     consensus_status(fixture->nodes[1].replica, &status);
     g_assert_cmpuint(status.foreign, ==, 1);
@@ -602,6 +653,7 @@ static void test_encoding(void)
     for (guint64 i = 1; i <= 3; i++)
         g_ptr_array_add(message->entries,
                         consensus_entry_new(CONSENSUS_TRANSACTION, 2, 5, i, text));
+
     g_autoptr(GBytes) bytes = consensus_message_encode(message);
     g_autoptr(ConsensusMessage) read = consensus_message_decode(bytes, NULL);
     g_assert_nonnull(read);
@@ -610,16 +662,19 @@ static void test_encoding(void)
     const ConsensusEntry *last = g_ptr_array_index(read->entries, 2);
     g_assert_cmpuint(last->sequence, ==, 3);
     g_assert_true(g_bytes_equal(last->bytes, text));
+
     for (gsize size = 0; size < g_bytes_get_size(bytes); size++) {
         g_autoptr(GBytes) part = g_bytes_new_from_bytes(bytes, 0, size);
         g_assert_null(consensus_message_decode(part, NULL));
     }
+
     g_autoptr(GByteArray) more = g_bytes_unref_to_array(g_bytes_ref(bytes));
     g_byte_array_append(more, (const guint8 *)"", 1);
     g_autoptr(GBytes) longer = g_bytes_new(more->data, more->len);
     g_autoptr(GError) error = NULL;
     g_assert_null(consensus_message_decode(longer, &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_PARSE);
+
     more->data[0] = CONSENSUS_VERSION + 1;
     g_autoptr(GBytes) newer = g_bytes_new(more->data, more->len);
     g_clear_error(&error);
@@ -632,20 +687,26 @@ static void test_members(void)
     ConsensusMembers members = {0};
     ConsensusChange wish = {.node = 5, .birth = 50, .votes = 1};
     g_assert_true(consensus_members_apply_change(&members, &wish));
+
     wish.votes = 3;
     g_assert_false(consensus_members_apply_change(&members, &wish)); /* two votes at a time */
+
     wish = (ConsensusChange){.node = 5, .birth = 50, .remove = TRUE};
     g_assert_false(consensus_members_apply_change(&members, &wish)); /* the last vote */
+
     wish = (ConsensusChange){.node = 2, .birth = 20};
     g_assert_true(consensus_members_apply_change(&members, &wish));
     g_assert_cmpuint(members.list[0].node, ==, 2);
+
     wish.birth = 21;
     wish.votes = 1;
     g_assert_false(consensus_members_apply_change(&members, &wish)); /* not who it was */
+
     members.list[0].sequence = 7;
     wish = (ConsensusChange){.node = 2, .birth = 20, .remove = TRUE};
     g_assert_true(consensus_members_apply_change(&members, &wish));
     g_assert_null(consensus_members_find(&members, 2));
+
     wish.remove = FALSE;
     g_assert_true(consensus_members_apply_change(&members, &wish));
     g_assert_cmpuint(consensus_members_find(&members, 2)->sequence, ==, 7);
@@ -674,6 +735,7 @@ int main(int argc, char **argv)
         {"/replica/foreign", 100, test_foreign},
         {"/replica/recover", 100, test_recover},
     };
+
     g_test_init(&argc, &argv, NULL);
     for (size_t i = 0; i < G_N_ELEMENTS(scenarios); i++)
         g_test_add(scenarios[i].name, Fixture, GSIZE_TO_POINTER(scenarios[i].keep), set_up,

@@ -64,11 +64,13 @@ static void tear_down(Fixture *fixture, gconstpointer data)
     static const char *const names[] = {"store.db",    "store.db-wal", "store.db-shm",
                                         "store.db.v1", "store.db.v2",  "away"};
     store_close(fixture->store);
+
     for (size_t i = 0; i < G_N_ELEMENTS(names); i++) {
         g_autofree char *path = g_build_filename(fixture->directory, names[i], NULL);
         (void)g_unlink(path);
     }
     g_assert_cmpint(g_rmdir(fixture->directory), ==, 0);
+
     g_free(fixture->directory);
     g_free(fixture->path);
     g_free(fixture->message);
@@ -80,6 +82,7 @@ static void on_done(guint64 revision, const GError *error, gpointer user)
     Fixture *fixture = user;
     fixture->answers++;
     fixture->revision = revision;
+
     g_clear_pointer(&fixture->message, g_free);
     if (error) {
         g_assert_cmpuint(revision, ==, 0);
@@ -119,6 +122,7 @@ static void assert_document(Fixture *fixture, const char *path, const char *text
         g_assert_null(document);
         return;
     }
+
     g_assert_nonnull(document);
     g_autoptr(GBytes) bytes = store_content_to_bytes(document->content);
     gsize size;
@@ -168,6 +172,7 @@ static void test_order_in_a_group(Fixture *fixture, gconstpointer data)
     }
     g_assert_cmpuint(store_count_pending_transactions(fixture->store), ==, 20);
     assert_document(fixture, "number/100", NULL);
+
     WAIT_FOR(fixture->answers == 20);
     g_assert_cmpuint(fixture->failures, ==, 19);
     assert_document(fixture, "number/100", "owner 0");
@@ -264,6 +269,7 @@ static void test_reopen(Fixture *fixture, gconstpointer data)
     store_transaction_add_delete(transaction, "a");
     g_assert_cmpuint(commit(fixture, transaction), ==, 4);
     guint64 size = store_get_size_in_bytes(fixture->store);
+
     reopen_store(fixture);
     g_assert_cmpuint(store_get_current_revision(fixture->store), ==, 4);
     g_assert_cmpuint(store_get_size_in_bytes(fixture->store), ==, size);
@@ -280,8 +286,10 @@ static void test_close_with_work(Fixture *fixture, gconstpointer data)
         g_autofree char *path = g_strdup_printf("p/%d", i);
         queue_put(fixture, path, "x");
     }
+
     store_close(g_steal_pointer(&fixture->store));
     g_assert_cmpuint(fixture->answers, ==, 600);
+
     guint done = 600 - fixture->failures;
     open_store(fixture);
     g_assert_cmpuint(store_get_current_revision(fixture->store), ==, done);
@@ -353,10 +361,12 @@ static void test_full_file(Fixture *fixture, gconstpointer data)
     fixture->file_max = 256 << 10;
     open_store(fixture);
     put(fixture, "kept", "old");
+
     g_autofree char *large = g_strnfill(300000, 'x');
     g_assert_cmpuint(put(fixture, "large", large), ==, 0);
     g_assert_cmpint(fixture->code, ==, WIRE_ERROR_STORAGE);
     g_assert_nonnull(strstr(fixture->message, "no space left"));
+
     g_assert_cmpuint(put(fixture, "kept", "new"), ==, 2);
     g_assert_cmpint(fixture->health, ==, DATABASE_WRITABLE);
 }
@@ -376,15 +386,18 @@ static void test_damaged(Fixture *fixture, gconstpointer data)
         g_autofree char *path = g_strdup_printf("guest/%d", i);
         put(fixture, path, text);
     }
+
     store_close(g_steal_pointer(&fixture->store));
     GStatBuf info;
     g_assert_cmpint(g_stat(fixture->path, &info), ==, 0);
     g_autofree char *noise = g_strnfill(4096, '\xa5');
     overwrite(fixture->path, (info.st_size / 4096 - 3) * 4096, noise, 4096);
+
     open_store(fixture);
     g_assert_cmpint(fixture->health, ==, DATABASE_READABLE);
     g_assert_nonnull(strstr(store_unwritable_reason(fixture->store)->message, "damaged"));
     assert_document(fixture, "guest/0", text);
+
     g_assert_cmpuint(put(fixture, "new", "x"), ==, 0);
     g_assert_cmpint(fixture->code, ==, WIRE_ERROR_STORAGE);
     g_assert_nonnull(strstr(fixture->message, ".recover"));
@@ -395,11 +408,13 @@ static void test_not_a_database(Fixture *fixture, gconstpointer data)
     store_close(g_steal_pointer(&fixture->store));
     g_autofree char *noise = g_strnfill(8192, 'n');
     g_assert_true(g_file_set_contents(fixture->path, noise, 8192, NULL));
+
     open_store(fixture);
     g_assert_cmpint(fixture->health, ==, DATABASE_UNUSABLE);
     g_assert_cmpuint(put(fixture, "new", "x"), ==, 0);
     g_assert_cmpint(fixture->code, ==, WIRE_ERROR_STORAGE);
     g_assert_nonnull(strstr(fixture->message, "not a database"));
+
     store_close(g_steal_pointer(&fixture->store));
     g_autofree char *after = NULL;
     g_assert_true(g_file_get_contents(fixture->path, &after, NULL, NULL));
@@ -419,9 +434,11 @@ static void test_newer_schema(Fixture *fixture, gconstpointer data)
     put(fixture, "a", "1");
     store_close(g_steal_pointer(&fixture->store));
     run_sql(fixture->path, "ALTER TABLE document ADD COLUMN hash BLOB; PRAGMA user_version=99");
+
     open_store(fixture);
     g_assert_cmpint(fixture->health, ==, DATABASE_READABLE);
     assert_document(fixture, "a", "1");
+
     g_assert_cmpuint(put(fixture, "a", "2"), ==, 0);
     g_assert_nonnull(strstr(fixture->message, "schema version 99"));
 }
@@ -439,10 +456,12 @@ static void test_older_schema(Fixture *fixture, gconstpointer data)
             "INSERT INTO state VALUES (1, 41);"
             "INSERT INTO document VALUES ('guest/100', 41, x'7b7d');"
             "PRAGMA user_version=1");
+
     open_store(fixture);
     g_assert_cmpint(fixture->health, ==, DATABASE_WRITABLE);
     assert_document(fixture, "guest/100", "{}");
     g_assert_cmpuint(put(fixture, "guest/101", "new"), ==, 42);
+
     reopen_store(fixture);
     assert_document(fixture, "guest/100", "{}");
     assert_document(fixture, "guest/101", "new");
@@ -453,10 +472,12 @@ static gint64 number_in(const char *path, const char *sql)
 {
     sqlite3 *handle;
     g_assert_cmpint(sqlite3_open_v2(path, &handle, SQLITE_OPEN_READONLY, NULL), ==, SQLITE_OK);
+
     sqlite3_stmt *statement = database_prepare(handle, sql, NULL);
     g_assert_nonnull(statement);
     g_assert_cmpint(sqlite3_step(statement), ==, SQLITE_ROW);
     gint64 number = sqlite3_column_int64(statement, 0);
+
     database_statement_free(statement);
     g_assert_cmpint(sqlite3_close(handle), ==, SQLITE_OK);
     return number;
@@ -474,13 +495,16 @@ static void test_store_of_preview(Fixture *fixture, gconstpointer data)
 {
     g_autofree char *copy = g_strconcat(fixture->path, ".v2", NULL);
     struct stat status;
+
     reopen_store(fixture);
     g_assert_false(g_file_test(copy, G_FILE_TEST_EXISTS));
+
     make_store_of_preview(fixture);
     open_store(fixture);
     g_assert_cmpint(fixture->health, ==, DATABASE_WRITABLE);
     assert_document(fixture, "a", "1");
     g_assert_cmpint(number_in(fixture->path, "SELECT revision FROM alone"), ==, 7);
+
     g_assert_cmpint(number_in(copy, "PRAGMA user_version"), ==, 2);
     g_assert_cmpint(number_in(copy, "SELECT revision FROM former"), ==, 7);
     g_assert_cmpint(stat(copy, &status), ==, 0);
@@ -492,13 +516,16 @@ static void test_no_migration_without_copy(Fixture *fixture, gconstpointer data)
     g_autofree char *copy = g_strconcat(fixture->path, ".v2", NULL);
     make_store_of_preview(fixture);
     g_assert_cmpint(g_mkdir(copy, 0700), ==, 0);
+
     open_store(fixture);
     g_assert_cmpint(fixture->health, ==, DATABASE_READABLE);
     g_assert_true(store_has_all_documents(fixture->store, NULL));
+
     g_assert_cmpuint(put(fixture, "a", "2"), ==, 0);
     g_assert_nonnull(
         strstr(fixture->message, "was not upgraded, because it could not be copied"));
     g_assert_cmpint(number_in(fixture->path, "SELECT revision FROM former"), ==, 7);
+
     g_assert_cmpint(g_rmdir(copy), ==, 0);
     WAIT_FOR(fixture->health == DATABASE_WRITABLE);
     g_assert_cmpuint(put(fixture, "b", "2"), >, 0);
@@ -523,10 +550,12 @@ static void test_becomes_writable(Fixture *fixture, gconstpointer data)
     g_autofree char *away = g_build_filename(fixture->directory, "away", NULL);
     g_assert_cmpint(g_rename(fixture->path, away), ==, 0);
     g_assert_cmpint(g_mkdir(fixture->path, 0700), ==, 0);
+
     open_store(fixture);
     g_assert_cmpint(fixture->health, ==, DATABASE_UNUSABLE);
     g_assert_cmpuint(put(fixture, "a", "2"), ==, 0);
     g_assert_cmpint(fixture->code, ==, WIRE_ERROR_STORAGE);
+
     g_assert_cmpuint(store_watch(fixture->store, "", on_changed, fixture, NULL), !=, 0);
     g_assert_cmpint(g_rmdir(fixture->path), ==, 0);
     g_assert_cmpint(g_rename(away, fixture->path), ==, 0);
@@ -542,6 +571,7 @@ static void commit_again(guint64 revision, const GError *error, gpointer user)
     on_done(revision, error, user);
     if (fixture->answers >= 50)
         return;
+
     StoreTransaction *transaction = store_transaction_new();
     store_transaction_require_revision(transaction, "a", revision);
     store_transaction_put(transaction, "a", "x", 1);
@@ -561,6 +591,7 @@ static void test_callbacks_that_call_back(Fixture *fixture, gconstpointer data)
 {
     for (int i = 0; i < 3; i++)
         (void)store_watch(fixture->store, "", unwatch_all, fixture, NULL);
+
     StoreTransaction *transaction = store_transaction_new();
     store_transaction_put(transaction, "a", "x", 1);
     store_commit(fixture->store, transaction, commit_again, fixture);

@@ -50,6 +50,7 @@ static void test_noise(void)
     guint32 noise[2048];
     for (guint i = 0; i < G_N_ELEMENTS(noise); i++)
         noise[i] = g_test_rand_int_range(G_MININT32, G_MAXINT32);
+
     g_autoptr(GBytes) bytes = g_bytes_new(noise, sizeof noise);
     g_autoptr(StoreContent) content = content_of(bytes);
     g_assert_cmpuint(store_content_size_in_memory(content), ==, sizeof noise);
@@ -78,6 +79,7 @@ static void test_outlives(void)
     static const char text[] = "small";
     StoreContent *content = store_content_new(text, sizeof text);
     g_autoptr(GBytes) bytes = store_content_to_bytes(content);
+
     store_content_unref(content);
     gsize size;
     gconstpointer data = g_bytes_get_data(bytes, &size);

@@ -51,9 +51,11 @@ static gboolean deliver(gpointer user)
         fixture->delivery = 0;
         return G_SOURCE_REMOVE;
     }
+
     for (guint i = 1; i <= NODES; i++)
         if (fixture->nodes[i].store && fixture->nodes[i].side == packet->side)
             store_handle_peer_message(fixture->nodes[i].store, packet->from, packet->bytes);
+
     g_bytes_unref(packet->bytes);
     g_free(packet);
     return G_SOURCE_CONTINUE;
@@ -65,10 +67,12 @@ static void on_send(GBytes *message, gpointer user)
     Fixture *fixture = node->fixture;
     if (node->side == 0)
         return;
+
     node->sent += g_bytes_get_size(message);
     Packet *packet = g_new(Packet, 1);
     *packet = (Packet){node->id, node->side, g_bytes_ref(message)};
     g_queue_push_tail(&fixture->packets, packet);
+
     if (!fixture->delivery)
         fixture->delivery = g_idle_add(deliver, fixture);
 }
@@ -81,6 +85,7 @@ static void tell_view(Fixture *fixture, guint side, guint electorate)
     for (guint i = 1; i <= NODES; i++)
         if (fixture->nodes[i].store && fixture->nodes[i].side == side)
             members[count++] = i;
+
     for (guint i = 0; i < count; i++)
         store_set_membership_view(fixture->nodes[members[i]].store, view, members,
                                   side ? count : 0, electorate, FALSE);
@@ -216,6 +221,7 @@ static void make_group(Fixture *fixture, guint count)
     fixture->cluster = store_get_cluster_id(fixture->nodes[1].store);
     for (guint i = 1; i <= count; i++)
         join_node(fixture, i);
+
     for (guint i = 2; i <= count; i++) {
         g_autofree char *sides = g_strnfill(i, '1');
         set_sides(fixture, sides);
@@ -255,12 +261,14 @@ static void tear_down(Fixture *fixture, gconstpointer data)
         }
         g_free(fixture->nodes[i].path);
     }
+
     g_clear_handle_id(&fixture->delivery, g_source_remove);
     Packet *packet;
     while ((packet = g_queue_pop_head(&fixture->packets))) {
         g_bytes_unref(packet->bytes);
         g_free(packet);
     }
+
     g_assert_cmpint(g_rmdir(fixture->directory), ==, 0);
     g_free(fixture->directory);
 }
@@ -279,10 +287,12 @@ static guint64 stored_revision(const char *path)
     sqlite3_stmt *query;
     g_assert_cmpint(sqlite3_open(path, &handle), ==, SQLITE_OK);
     sqlite3_busy_timeout(handle, 60000);
+
     g_assert_cmpint(sqlite3_prepare_v2(handle, "SELECT revision FROM state", -1, &query, NULL),
                     ==, SQLITE_OK);
     g_assert_cmpint(sqlite3_step(query), ==, SQLITE_ROW);
     const guint64 revision = (guint64)sqlite3_column_int64(query, 0);
+
     sqlite3_finalize(query);
     g_assert_cmpint(sqlite3_close(handle), ==, SQLITE_OK);
     return revision;
@@ -304,6 +314,7 @@ static void damage_third_node(Fixture *fixture, const char *sql)
 static void test_one_order(Fixture *fixture, gconstpointer data)
 {
     make_group(fixture, 3);
+
     for (guint id = 1; id <= 3; id++) {
         StoreTransaction *claim = store_transaction_new();
         g_autofree char *owner = g_strdup_printf("node %u", id);
@@ -311,6 +322,7 @@ static void test_one_order(Fixture *fixture, gconstpointer data)
         store_transaction_put(claim, "number/100", owner, strlen(owner));
         store_commit(fixture->nodes[id].store, claim, on_done, fixture);
     }
+
     guint before = fixture->answers;
     WAIT_FOR(fixture->answers == before + 3);
     BECOME_ALIKE(1, 2);
@@ -327,6 +339,7 @@ static void test_joiner_gets_all(Fixture *fixture, gconstpointer data)
         g_assert_true(put(fixture, 1, path, large));
     }
     g_assert_true(put(fixture, 2, "guest/100", "of node 2"));
+
     make_group(fixture, 2);
     BECOME_ALIKE(1, 2);
     g_assert_null(store_get(fixture->nodes[2].store, "guest/100"));
@@ -334,10 +347,12 @@ static void test_joiner_gets_all(Fixture *fixture, gconstpointer data)
     g_assert_nonnull(alone);
     g_assert_cmpuint(alone->len, ==, 1);
     g_assert_cmpstr(g_array_index(alone, StoreWrite, 0).path, ==, "guest/100");
+
     reopen(fixture, 2, "11");
     WAIT_FOR(state_of(fixture, 2) == STORE_WORKING);
     BECOME_ALIKE(1, 2);
     g_assert_nonnull(store_get_pre_join_documents(fixture->nodes[2].store));
+
     store_delete_pre_join_documents(fixture->nodes[2].store);
     reopen(fixture, 2, "11");
     g_assert_null(store_get_pre_join_documents(fixture->nodes[2].store));
@@ -348,10 +363,12 @@ static void test_joiner_answers_open_change(Fixture *fixture, gconstpointer data
 {
     Store *store = fixture->nodes[2].store;
     g_assert_true(put(fixture, 2, "first", "made"));
+
     guint before = fixture->answers;
     StoreTransaction *transaction = store_transaction_new();
     store_transaction_put(transaction, "second", "open", 4);
     store_commit(store, transaction, on_done, fixture);
+
     fixture->cluster = store_get_cluster_id(fixture->nodes[1].store);
     join_node(fixture, 2);
     WAIT_FOR(fixture->answers == before + 1);
@@ -378,6 +395,7 @@ static void test_joiners_share(Fixture *fixture, gconstpointer data)
         g_autofree char *path = g_strdup_printf("large/%u", i);
         g_assert_true(put(fixture, 1, path, large));
     }
+
     fixture->cluster = store_get_cluster_id(fixture->nodes[1].store);
     for (guint i = 1; i <= NODES; i++)
         join_node(fixture, i);
@@ -388,6 +406,7 @@ static void test_joiners_share(Fixture *fixture, gconstpointer data)
                                 .birth = store_get_instance_id(fixture->nodes[i].store)};
         g_assert_true(change(fixture, 1, &wish));
     }
+
     gsize before = fixture->nodes[1].sent;
     set_sides(fixture, "1111");
     for (guint i = 2; i <= NODES; i++)
@@ -401,12 +420,15 @@ static void test_minority_reads_only(Fixture *fixture, gconstpointer data)
 {
     make_group(fixture, 3);
     g_assert_true(put(fixture, 1, "a", "before"));
+
     set_sides(fixture, "122");
     WAIT_FOR(state_of(fixture, 1) == STORE_NO_MAJORITY);
     g_assert_false(put(fixture, 1, "a", "cut off"));
     g_assert_cmpint(fixture->code, ==, WIRE_ERROR_UNAVAILABLE);
+
     g_assert_true(put(fixture, 2, "a", "majority"));
     g_assert_nonnull(store_get(fixture->nodes[1].store, "a"));
+
     set_sides(fixture, "111");
     BECOME_ALIKE(1, 2);
     BECOME_ALIKE(1, 3);
@@ -419,9 +441,11 @@ static void test_expected_less(Fixture *fixture, gconstpointer data)
     make_group(fixture, 2);
     set_sides(fixture, "12");
     WAIT_FOR(state_of(fixture, 1) == STORE_NO_MAJORITY);
+
     tell_view(fixture, 1, 1);
     WAIT_FOR(state_of(fixture, 1) == STORE_WORKING);
     g_assert_true(put(fixture, 1, "a", "alone"));
+
     set_sides(fixture, "11");
     BECOME_ALIKE(1, 2);
     g_assert_nonnull(store_get(fixture->nodes[2].store, "a"));
@@ -441,15 +465,18 @@ static void test_diverged(Fixture *fixture, gconstpointer data)
     make_group(fixture, 3);
     put_many(fixture, 1, 3);
     damage_third_node(fixture, "UPDATE document SET content = x'2a' WHERE path = 'many/1'");
+
     open_node(fixture, 3);
     join_node(fixture, 3);
     set_sides(fixture, "111");
     for (guint i = 0; i < 2 * CONSENSUS_CHECK_INTERVAL; i++)
         g_assert_true(put(fixture, 1, "one", "x"));
     WAIT_FOR(state_of(fixture, 3) == STORE_DIVERGED);
+
     g_assert_false(put(fixture, 3, "a", "x"));
     g_assert_cmpint(fixture->code, ==, WIRE_ERROR_STATE);
     g_assert_true(put(fixture, 2, "a", "the others go on"));
+
     g_assert_true(store_resync(fixture->nodes[3].store, NULL));
     WAIT_FOR(state_of(fixture, 3) == STORE_WORKING);
     BECOME_ALIKE(1, 3);
@@ -463,6 +490,7 @@ static void test_foreign(Fixture *fixture, gconstpointer data)
     make_group(fixture, 2);
     g_assert_true(put(fixture, 2, "a", "of the first"));
     close_node(fixture, 1);
+
     fixture->cluster = store_get_cluster_id(fixture->nodes[3].store);
     g_assert_cmpuint(fixture->cluster, !=, 0);
     StoreGroup group = {
@@ -472,6 +500,7 @@ static void test_foreign(Fixture *fixture, gconstpointer data)
     g_assert_nonnull(store_get(fixture->nodes[2].store, "a"));
     g_assert_false(put(fixture, 2, "a", "x"));
     g_assert_cmpint(fixture->code, ==, WIRE_ERROR_STATE);
+
     g_assert_true(store_resync(fixture->nodes[2].store, NULL));
     WAIT_FOR(state_of(fixture, 2) == STORE_JOINING);
     g_assert_cmpuint(store_get_cluster_id(fixture->nodes[2].store), ==, fixture->cluster);
@@ -482,16 +511,19 @@ static void test_full_disk(Fixture *fixture, gconstpointer data)
 {
     g_autofree char *large = g_strnfill(300000, 'x');
     make_group(fixture, 3);
+
     close_node(fixture, 3);
     fixture->nodes[3].file_max = 256 << 10;
     open_node(fixture, 3);
     join_node(fixture, 3);
     set_sides(fixture, "111");
     WAIT_FOR(state_of(fixture, 3) == STORE_WORKING);
+
     g_assert_true(put(fixture, 1, "large", large));
     WAIT_FOR(state_of(fixture, 3) == STORE_FAILING);
     g_assert_true(put(fixture, 1, "small", "goes on"));
     g_assert_true(put(fixture, 3, "small", "also from there"));
+
     fixture->nodes[3].file_max = 0;
     reopen(fixture, 3, "111");
     BECOME_ALIKE(1, 3);
@@ -504,6 +536,7 @@ static void test_torn_log(Fixture *fixture, gconstpointer data)
     make_group(fixture, 3);
     put_many(fixture, 1, 20);
     damage_third_node(fixture, "DELETE FROM log WHERE position = 10");
+
     open_node(fixture, 3);
     join_node(fixture, 3);
     set_sides(fixture, "111");
@@ -512,9 +545,11 @@ static void test_torn_log(Fixture *fixture, gconstpointer data)
         strstr(store_unwritable_reason(fixture->nodes[3].store)->message, "entry 11"));
     g_assert_nonnull(store_get(fixture->nodes[3].store, "many/0"));
     g_assert_false(put(fixture, 3, "a", "x"));
+
     guint64 before = store_get_instance_id(fixture->nodes[3].store);
     g_assert_true(store_resync(fixture->nodes[3].store, NULL));
     WAIT_FOR(state_of(fixture, 3) == STORE_JOINING);
+
     set_sides(fixture, "111");
     WAIT_FOR(state_of(fixture, 1) == STORE_WORKING);
     g_assert_true(
@@ -528,17 +563,20 @@ static void test_leaving(Fixture *fixture, gconstpointer data)
     make_group(fixture, 2);
     g_assert_true(put(fixture, 1, "a", "common"));
     BECOME_ALIKE(1, 2);
+
     ConsensusChange wish = {
         .node = 2, .birth = store_get_instance_id(fixture->nodes[2].store), .remove = TRUE};
     g_assert_true(change(fixture, 2, &wish));
     set_sides(fixture, "12");
     WAIT_FOR(state_of(fixture, 1) == STORE_WORKING);
+
     store_make_standalone(fixture->nodes[2].store);
     WAIT_FOR(state_of(fixture, 2) == STORE_WORKING);
     g_assert_nonnull(store_get(fixture->nodes[2].store, "a"));
     g_assert_true(put(fixture, 2, "a", "its own"));
     g_assert_true(put(fixture, 1, "a", "the cluster's"));
     g_assert_cmpuint(store_get_cluster_id(fixture->nodes[2].store), !=, fixture->cluster);
+
     /* and back */
     join_node(fixture, 2);
     WAIT_FOR(state_of(fixture, 2) == STORE_JOINING);
@@ -561,6 +599,7 @@ static StoreTransaction *build_one_more(const Store *store, gpointer user, GErro
     changing->builds++;
     if (!document_check_revision(store, "count", changing->params, "the count", error))
         return NULL;
+
     g_autoptr(json_t) content = document_read(store, "count", NULL);
     json_int_t count = json_integer_value(json_object_get(content, "count"));
     json_object_set_new(content, "count", json_integer(count + 1));

@@ -52,13 +52,16 @@ static void test_together(void)
     add(packer, 5, 'a');
     add(packer, 0, 'b');
     add(packer, 1000, 'c');
+
     g_autoptr(GBytes) chunk = store_message_packer_next_chunk(packer);
     g_assert_null(store_message_packer_next_chunk(packer));
     g_assert_cmpuint(store_message_packer_queued_bytes(packer), ==, 0);
+
     feed(unpacker, chunk, &heard);
     g_assert_cmpuint(heard.messages->len, ==, 3);
     assert_heard(&heard, 0, 5, 'a');
     assert_heard(&heard, 2, 1000, 'c');
+
     g_ptr_array_unref(heard.messages);
     store_message_unpacker_free(unpacker);
     store_message_packer_free(packer);
@@ -75,11 +78,13 @@ static void test_large_and_lost(void)
     add(packer, 10, 'x');
     add(packer, (gsize)3 * STORE_CHUNK_MAX, 'l');
     add(packer, 20, 'y');
+
     guint count = 0;
     for (;; count++) {
         g_autoptr(GBytes) chunk = store_message_packer_next_chunk(packer);
         if (!chunk)
             break;
+
         g_assert_cmpuint(g_bytes_get_size(chunk), <=, STORE_CHUNK_MAX + 64);
         feed(all, chunk, &heard_all);
         if (count > 0)
@@ -87,6 +92,7 @@ static void test_large_and_lost(void)
         if (count != 1)
             feed(lossy, chunk, &heard_lossy);
     }
+
     g_assert_cmpuint(count, ==, 4);
     g_assert_cmpuint(heard_all.messages->len, ==, 3);
     assert_heard(&heard_all, 1, (gsize)3 * STORE_CHUNK_MAX, 'l');
@@ -94,6 +100,7 @@ static void test_large_and_lost(void)
     assert_heard(&heard_late, 0, 20, 'y');
     g_assert_cmpuint(heard_lossy.messages->len, ==, 2);
     assert_heard(&heard_lossy, 1, 20, 'y');
+
     /* What waits is dropped with a message that was begun. */
     add(packer, (gsize)2 * STORE_CHUNK_MAX, 'd');
     g_autoptr(GBytes) begun = store_message_packer_next_chunk(packer);
@@ -104,6 +111,7 @@ static void test_large_and_lost(void)
     feed(all, next, &heard_all);
     g_assert_cmpuint(heard_all.messages->len, ==, 4);
     assert_heard(&heard_all, 3, 7, 'z');
+
     g_ptr_array_unref(heard_all.messages);
     g_ptr_array_unref(heard_late.messages);
     g_ptr_array_unref(heard_lossy.messages);
@@ -126,12 +134,19 @@ static void test_hello(void)
     g_autoptr(GBytes) bytes = store_hello_encode(&hello);
     gsize size;
     const guint8 *data = g_bytes_get_data(bytes, &size);
+
     StoreHello read = {0};
     g_assert_cmpint(store_stream_parse_packet_kind(data, size), ==, STORE_HELLO);
     g_assert_true(store_hello_decode(data, size, &read));
-    g_assert_true(read.nonce == 1 && read.view == 9 && read.cluster == 2 && read.birth == 3 &&
-                  read.revision == 4 && read.applied == 5 && read.flags == STORE_HELLO_RENEW &&
-                  read.state == 6);
+    g_assert_cmpuint(read.nonce, ==, 1);
+    g_assert_cmpuint(read.view, ==, 9);
+    g_assert_cmpuint(read.cluster, ==, 2);
+    g_assert_cmpuint(read.birth, ==, 3);
+    g_assert_cmpuint(read.revision, ==, 4);
+    g_assert_cmpuint(read.applied, ==, 5);
+    g_assert_cmpuint(read.flags, ==, STORE_HELLO_RENEW);
+    g_assert_cmpuint(read.state, ==, 6);
+
     g_assert_false(store_hello_decode(data, size - 1, &read));
     g_assert_false(store_hello_decode("\3\1", 2, &read));
     g_assert_cmpint(store_stream_parse_packet_kind("\3\1", 2), ==, 0);
