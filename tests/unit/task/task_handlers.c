@@ -44,10 +44,9 @@ static gboolean wait_at_gate(const TaskRequest *request, const Job *job, gboolea
 {
     const char *gate = wire_get_string(request->params, "gate", NULL);
     int fd = gate ? open(gate, O_RDWR | O_CLOEXEC) : -1;
-    if (fd < 0) {
-        wire_error_set(error, WIRE_ERROR_FAILED, "no gate");
-        return FALSE;
-    }
+    if (fd < 0)
+        return wire_fail(error, WIRE_ERROR_FAILED, "no gate");
+
     job_report_progress(job, 10, "waiting");
     struct pollfd wait = {fd, POLLIN, 0};
     while (poll(&wait, 1, -1) < 0 && errno == EINTR)
@@ -55,6 +54,7 @@ static gboolean wait_at_gate(const TaskRequest *request, const Job *job, gboolea
             (void)close(fd);
             return FALSE;
         }
+
     (void)close(fd);
     return TRUE;
 }
@@ -89,9 +89,11 @@ static gpointer watch_stuck(gpointer data)
     const Stuck *stuck = data;
     char byte;
     (void)!read(stuck->asleep[0], &byte, 1);
+
     job_report_progress(stuck->job, 10, "waiting");
     while (job_may_continue(stuck->job, NULL))
         g_usleep(10000);
+
     g_usleep(2500000);
     (void)!write(stuck->wake[1], &byte, 1);
     return NULL;
@@ -105,11 +107,13 @@ static gboolean run_stuck(const TaskRequest *request, const Job *job, json_t **r
     char byte = 0;
     g_assert_true(pipe(stuck.asleep) == 0 && pipe(stuck.wake) == 0);
     GThread *watcher = g_thread_new("watcher", watch_stuck, &stuck);
+
     if (syscall(SYS_clone, CLONE_VFORK | SIGCHLD, 0, 0, 0, 0) == 0) {
         (void)!write(stuck.asleep[1], &byte, 1);
         (void)!read(stuck.wake[0], &byte, 1);
         (void)syscall(SYS_exit, 0);
     }
+
     (void)g_thread_join(watcher);
     return job_may_continue(job, error);
 }
@@ -125,9 +129,14 @@ static gboolean run_make(const TaskRequest *request, const Job *job, json_t **re
 {
     const char *file = wire_get_string(request->params, "file", "");
     g_autofree char *temporary = g_strconcat(file, ".part", NULL);
-    if (!keep_note(job, file, error) || !g_file_set_contents(temporary, "x", 1, error) ||
-        (json_object_get(request->params, "gate") && !wait_at_gate(request, job, FALSE, error)))
+
+    if (!keep_note(job, file, error))
         return FALSE;
+    if (!g_file_set_contents(temporary, "x", 1, error))
+        return FALSE;
+    if (json_object_get(request->params, "gate") && !wait_at_gate(request, job, FALSE, error))
+        return FALSE;
+
     job_report_progress(job, 90, "renaming");
     return g_rename(temporary, file) == 0;
 }
@@ -138,10 +147,9 @@ static gboolean recover_make(const TaskRequest *request, const json_t *note, con
     const char *file = wire_get_string(note, "file", "");
     g_autofree char *temporary = g_strconcat(file, ".part", NULL);
     g_autofree char *stuck = g_strconcat(file, ".stuck", NULL);
-    if (g_file_test(stuck, G_FILE_TEST_EXISTS)) {
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "the volume is stuck");
-        return FALSE;
-    }
+    if (g_file_test(stuck, G_FILE_TEST_EXISTS))
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "the volume is stuck");
+
     if (g_file_test(file, G_FILE_TEST_EXISTS)) {
         *outcome = g_strdup("finished");
     } else {

@@ -87,6 +87,7 @@ static void set_up(Fixture *fixture, gconstpointer data)
     fixture->file = g_build_filename(fixture->directory, "volume", NULL);
     fixture->begun = g_ptr_array_new_with_free_func(g_free);
     fixture->log = g_string_new(NULL);
+
     g_assert_cmpint(mkfifo(fixture->gate, 0600), ==, 0);
     start_agent(fixture);
 }
@@ -101,6 +102,7 @@ static void remove_tree(const char *path)
     }
     if (directory)
         g_dir_close(directory);
+
     g_assert_cmpint(g_remove(path), ==, 0);
 }
 
@@ -110,6 +112,7 @@ static void tear_down(Fixture *fixture, gconstpointer data)
     if (fixture->opened)
         (void)close(fixture->opened);
     remove_tree(fixture->directory);
+
     for (int i = 0; i < TASKS_MAX; i++)
         g_free(fixture->ids[i]);
     g_ptr_array_unref(fixture->begun);
@@ -129,6 +132,7 @@ static void on_submitted(const char *id, const GError *error, gpointer user)
     Fixture *fixture = user;
     g_assert_true((id == NULL) == (error != NULL));
     fixture->ids[fixture->answers++] = g_strdup(id);
+
     g_clear_pointer(&fixture->message, g_free);
     if (error) {
         fixture->code = wire_error_code(error);
@@ -145,6 +149,7 @@ static const char *submit_for(Fixture *fixture, const char *owner, const char *m
     json_object_set_new(object_params, "file", json_string(fixture->file));
     if (!json_object_get(object_params, "open"))
         json_object_set_new(object_params, "gate", json_string(fixture->gate));
+
     g_autoptr(Caller) caller = caller_from_json(NULL, owner, 1000);
     TaskSubmission submission = {.method = method,
                                  .object = object,
@@ -152,6 +157,7 @@ static const char *submit_for(Fixture *fixture, const char *owner, const char *m
                                  .native = "uuid",
                                  .params = object_params,
                                  .caller = caller};
+
     guint before = fixture->answers;
     task_engine_submit(fixture->engine, &submission, on_submitted, fixture);
     g_assert_cmpuint(fixture->answers, ==, before);
@@ -208,6 +214,7 @@ static const char *read_log(Fixture *fixture, const char *id)
 {
     g_string_truncate(fixture->log, 0);
     fixture->log_next = 0;
+
     do {
         fixture->log_read = FALSE;
         task_log_read(fixture->engine, id, fixture->log_next, on_log, fixture);
@@ -252,6 +259,7 @@ static void test_fail(Fixture *fixture, gconstpointer data)
     g_assert_cmpint(info_of(fixture, id)->code, ==, WIRE_ERROR_STATE);
     g_assert_cmpstr(info_of(fixture, id)->error, ==, "vm/100 is on fire");
     g_assert_cmpstr(info_of(fixture, id)->field, ==, "guest");
+
     id = submit(fixture, "test.unknown", "vm/100", "{}");
     WAIT_ENDED(id);
     g_assert_cmpint(info_of(fixture, id)->code, ==, WIRE_ERROR_METHOD);
@@ -264,6 +272,7 @@ static void test_warnings(Fixture *fixture, gconstpointer data)
                          submit(fixture, "test.warn", "vm/101", "{'fail':true}")};
     WAIT_STATE(ids[0], TASK_DONE);
     WAIT_STATE(ids[1], TASK_FAILED);
+
     restart_agent(fixture);
     for (size_t i = 0; i < G_N_ELEMENTS(ids); i++) {
         const json_t *warnings = json_object_get(info_of(fixture, ids[i])->result, "warnings");
@@ -280,10 +289,12 @@ static void assert_cancels(Fixture *fixture, const char *method)
 {
     const char *id = submit(fixture, method, "vm/100", "{}");
     WAIT_DOING(id, "waiting");
+
     g_assert_true(task_engine_cancel(fixture->engine, id, "bob", NULL));
     WAIT_ENDED(id);
     g_assert_cmpint(info_of(fixture, id)->state, ==, TASK_CANCELLED);
     g_assert_cmpstr(info_of(fixture, id)->error, ==, "cancelled by bob");
+
     g_autoptr(GError) error = NULL;
     g_assert_false(task_engine_cancel(fixture->engine, id, "bob", &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_STATE);
@@ -300,13 +311,16 @@ static void test_deaf_is_killed(Fixture *fixture, gconstpointer data)
     g_autofree char *held = g_build_filename(fixture->directory, "held", NULL);
     g_assert_cmpint(mkfifo(held, 0600), ==, 0);
     int fd = g_open(held, O_RDONLY | O_NONBLOCK | O_CLOEXEC, 0);
+
     g_autofree char *params = g_strdup_printf("{'held': '%s'}", held);
     const char *id = submit(fixture, "test.deaf", "vm/100", params);
     WAIT_DOING(id, "waiting");
+
     g_assert_true(task_engine_cancel(fixture->engine, id, "bob", NULL));
     WAIT_ENDED(id);
     g_assert_cmpint(info_of(fixture, id)->state, ==, TASK_CANCELLED);
     g_assert_nonnull(strstr(info_of(fixture, id)->error, "was killed"));
+
     /* The process that it had started is gone too: nobody holds the FIFO. */
     struct pollfd end = {fd, POLLIN, 0};
     g_assert_cmpint(poll(&end, 1, 10000), ==, 1);
@@ -318,12 +332,14 @@ static void test_killed(Fixture *fixture, gconstpointer data)
 {
     const char *id = submit(fixture, "test.wait", "vm/100", "{}");
     WAIT_DOING(id, "waiting");
+
     g_assert_cmpint(kill(pid_of(fixture, id), SIGKILL), ==, 0);
     WAIT_ENDED(id);
     g_assert_cmpint(info_of(fixture, id)->state, ==, TASK_FAILED);
     g_assert_cmpstr(info_of(fixture, id)->error, ==,
                     "the task's process was killed (signal 9)");
     g_assert_nonnull(strstr(read_log(fixture, id), "is gone"));
+
     /* The object is free again. */
     id = submit(fixture, "test.echo", "vm/100", "{}");
     WAIT_STATE(id, TASK_DONE);
@@ -365,10 +381,12 @@ static void test_recovery_is_tried_again(Fixture *fixture, gconstpointer data)
     g_assert_true(g_file_set_contents(stuck, "", 0, NULL));
     const char *id = submit(fixture, "test.make", "vm/100", "{}");
     WAIT_DOING(id, "waiting");
+
     g_assert_cmpint(kill(pid_of(fixture, id), SIGKILL), ==, 0);
     WAIT_ENDED(id);
     g_assert_true(info_of(fixture, id)->unrecovered);
     g_assert_nonnull(strstr(info_of(fixture, id)->error, "the volume is stuck"));
+
     g_assert_cmpint(g_unlink(stuck), ==, 0);
     restart_agent(fixture);
     WAIT_FOR(!info_of(fixture, id)->unrecovered);
@@ -383,11 +401,14 @@ static void test_survives_the_agent(Fixture *fixture, gconstpointer data)
     const char *id = submit(fixture, "test.wait", "vm/100", "{}");
     WAIT_DOING(id, "waiting");
     pid_t pid = pid_of(fixture, id);
+
     restart_agent(fixture);
     WAIT_DOING(id, "waiting");
     g_assert_cmpint(pid_of(fixture, id), ==, pid);
+
     g_assert_null(submit(fixture, "test.wait", "vm/100", "{}"));
     g_assert_cmpint(fixture->code, ==, WIRE_ERROR_BUSY);
+
     open_gate(fixture);
     WAIT_ENDED(id);
     g_assert_cmpint(info_of(fixture, id)->state, ==, TASK_DONE);
@@ -399,10 +420,12 @@ static void test_ends_without_the_agent(Fixture *fixture, gconstpointer data)
     const char *killed = submit(fixture, "test.make", "vm/101", "{}");
     WAIT_DOING(done, "waiting");
     WAIT_DOING(killed, "waiting");
+
     pid_t pid = pid_of(fixture, killed);
     stop_agent(fixture);
     g_assert_cmpint(kill(pid, SIGKILL), ==, 0);
     open_gate(fixture);
+
     start_agent(fixture);
     WAIT_ENDED(done);
     WAIT_ENDED(killed);
@@ -423,6 +446,7 @@ static void test_reboot(Fixture *fixture, gconstpointer data)
 {
     const char *cut_off = submit(fixture, "test.make", "vm/100", "{}");
     WAIT_DOING(cut_off, "waiting");
+
     pid_t pid = pid_of(fixture, cut_off);
     stop_agent(fixture);
     g_assert_cmpint(kill(pid, SIGKILL), ==, 0);
@@ -432,6 +456,7 @@ static void test_reboot(Fixture *fixture, gconstpointer data)
         "INSERT INTO task SELECT '20200101T000000.000001-node1', 'test.echo', 'vm/101',"
         "  name, native, owner, uid, params, boot, 'queued', created, 0, 0, NULL, NULL,"
         "  NULL, NULL, 0 FROM task");
+
     start_agent(fixture);
     WAIT_ENDED(cut_off);
     g_assert_cmpstr(info_of(fixture, cut_off)->error, ==,
@@ -492,14 +517,17 @@ static void test_lanes_and_locks(Fixture *fixture, gconstpointer data)
 {
     const char *copy = submit(fixture, "test.copy", "vm/100", "{'target':'vm/101'}");
     WAIT_DOING(copy, "waiting");
+
     g_assert_null(submit(fixture, "test.copy", "vm/101", "{}"));
     g_assert_cmpint(fixture->code, ==, WIRE_ERROR_BUSY);
     g_assert_null(submit(fixture, "test.echo", "vm/101", "{}"));
     g_assert_cmpint(fixture->code, ==, WIRE_ERROR_BUSY);
+
     const char *beside = submit(fixture, "guest.stop", "vm/101", "{}");
     WAIT_ENDED(beside);
     g_assert_cmpint(info_of(fixture, beside)->state, ==, TASK_DONE);
     g_assert_cmpint(info_of(fixture, copy)->state, ==, TASK_RUNNING);
+
     open_gate(fixture);
     WAIT_ENDED(copy);
 }
@@ -510,6 +538,7 @@ static void test_log_limit(Fixture *fixture, gconstpointer data)
     WAIT_ENDED(id);
     g_assert_cmpint(info_of(fixture, id)->state, ==, TASK_DONE);
     g_assert_cmpuint(info_of(fixture, id)->log_size, <=, TASK_LOG_MAX + TASK_LOG_SPARE);
+
     const char *log = read_log(fixture, id);
     g_assert_true(g_utf8_validate(log, -1, NULL));
     g_assert_true(g_str_has_suffix(log, "the log ends here: it has reached its limit\n"));
@@ -525,10 +554,12 @@ static void test_identifiers_grow(Fixture *fixture, gconstpointer data)
     g_assert_cmpstr(first, <, second);
     WAIT_ENDED(first);
     WAIT_ENDED(second);
+
     stop_agent(fixture);
     change_record(fixture, "UPDATE task SET id = '20991231T235959.999999-node1' WHERE id ="
                            "  (SELECT max(id) FROM task)");
     start_agent(fixture);
+
     const char *third = submit(fixture, "test.echo", "", "{}");
     g_assert_cmpstr(third, ==, "21000101T000000.000000-node-1");
     WAIT_ENDED(third);
@@ -541,9 +572,11 @@ static void test_leftover_directory(Fixture *fixture, gconstpointer data)
     g_autofree char *above = g_path_get_dirname(stale);
     const char *id = submit(fixture, "test.echo", "", "{}");
     WAIT_ENDED(id);
+
     stop_agent(fixture);
     g_assert_cmpint(g_mkdir_with_parents(stale, 0700), ==, 0);
     start_agent(fixture);
+
     /* The log is read in the same thread, after the cleaning. */
     id = submit(fixture, "test.echo", "", "{}");
     WAIT_ENDED(id);
@@ -556,12 +589,14 @@ static void test_unwritable_record(Fixture *fixture, gconstpointer data)
     stop_agent(fixture);
     g_assert_cmpint(g_unlink(fixture->database), ==, 0);
     g_assert_cmpint(g_mkdir(fixture->database, 0700), ==, 0);
+
     fixture->local = local_database_open(fixture->database, NULL, NULL);
     fixture->engine = task_engine_new(&(TaskSettings){.directory = fixture->tasks,
                                                       .node = "node1",
                                                       .find = test_task_kind_find},
                                       fixture->local, NULL, NULL);
     WAIT_FOR(local_database_get_error(fixture->local) != NULL);
+
     g_assert_null(submit(fixture, "test.echo", "vm/100", "{}"));
     g_assert_cmpint(fixture->code, ==, WIRE_ERROR_STORAGE);
     g_assert_nonnull(strstr(fixture->message, fixture->database));
@@ -573,6 +608,7 @@ static void fill_disk(const Fixture *fixture)
     g_autofree char *path = g_build_filename(fixture->tasks, "filler", NULL);
     int file = g_open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     g_assert_cmpint(file, >=, 0);
+
     for (size_t size = sizeof zeros; size > 0; size /= 2)
         while (write(file, zeros, size) > 0)
             continue;
@@ -604,6 +640,7 @@ static void test_full_disk(Fixture *fixture, gconstpointer data)
     g_autofree char *reserve = g_build_filename(fixture->tasks, "reserve", NULL);
     g_autofree char *filler = g_build_filename(fixture->tasks, "filler", NULL);
     g_autofree char *database = fixture->database;
+
     stop_agent(fixture);
     (void)g_mkdir(fixture->tasks, 0700);
     if (!has_own_mounts || mount("none", fixture->tasks, "tmpfs", 0, "size=80m") < 0 ||
@@ -613,21 +650,27 @@ static void test_full_disk(Fixture *fixture, gconstpointer data)
         database = NULL;
         return;
     }
+
     fixture->database = g_build_filename(fixture->tasks, "local.db", NULL);
     start_agent(fixture);
     echo(fixture);
     g_assert_true(g_file_test(reserve, G_FILE_TEST_EXISTS));
+
     fill_disk(fixture);
     g_assert_null(submit(fixture, "test.echo", "vm/100", "{}"));
     g_assert_cmpint(fixture->code, ==, WIRE_ERROR_STORAGE);
+
     help_on_full_disk(fixture);
     g_assert_false(g_file_test(reserve, G_FILE_TEST_EXISTS));
+
     fill_disk(fixture);
     help_on_full_disk(fixture);
+
     g_assert_cmpint(g_unlink(filler), ==, 0);
     WAIT_FOR(local_database_get_error(fixture->local) == NULL);
     echo(fixture);
     g_assert_true(g_file_test(reserve, G_FILE_TEST_EXISTS));
+
     stop_agent(fixture);
     g_assert_cmpint(umount(fixture->tasks), ==, 0);
     g_free(fixture->database);
@@ -663,6 +706,7 @@ static void assert_old_or_new(Fixture *fixture, const char *id)
         g_assert_true(made);
     else if (made && !strstr(info->error, "; finished"))
         g_error("the file is there, but the task says: %s", info->error);
+
     if (made)
         g_assert_cmpint(g_unlink(fixture->file), ==, 0);
 }
@@ -676,6 +720,7 @@ static void test_killed_anywhere(Fixture *fixture, gconstpointer data)
     WAIT_ENDED(id);
     assert_old_or_new(fixture, id);
     gint32 usual = (gint32)(g_get_monotonic_time() - begin);
+
     guint failed = 0;
     for (int i = 0; i < 60; i++) {
         id = submit(fixture, "test.make", "vm/100", "{'open': true}");
@@ -687,15 +732,18 @@ static void test_killed_anywhere(Fixture *fixture, gconstpointer data)
         }
         if (i % 5 == 0)
             restart_agent(fixture);
+
         WAIT_ENDED(id);
         if (info_of(fixture, id)->unrecovered) {
             restart_agent(fixture);
             WAIT_FOR(!info_of(fixture, id)->unrecovered);
             WAIT_ENDED(id);
         }
+
         failed += info_of(fixture, id)->state == TASK_FAILED;
         assert_old_or_new(fixture, id);
     }
+
     g_test_message("%u of 60 tasks were killed before their end", failed);
 }
 
@@ -707,10 +755,12 @@ static json_t *call_restarting(const TaskWatch *watch, const char *method, json_
     gboolean first = calls->len == 0;
     json_decref(params);
     g_string_append_printf(calls, "%s ", method);
+
     if (g_str_equal(watch->id, "unknown"))
         return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "no such task");
-    return first ? wire_fail_null(error, WIRE_ERROR_UNAVAILABLE, "hung up")
-                 : json_pack("{s:s,s:s}", "state", "failed", "error", "disk full");
+    if (first)
+        return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE, "hung up");
+    return json_pack("{s:s,s:s}", "state", "failed", "error", "disk full");
 }
 
 static gboolean is_cancelled(gpointer user)
@@ -746,9 +796,11 @@ int main(int argc, char **argv)
 {
     if (argc > 1 && g_str_equal(argv[1], "task"))
         return task_child_main(test_task_kind_find, argc - 1, argv + 1);
+
     /* Before there are threads, which would stay with the mounts of the machine. */
     has_own_mounts =
         unshare(CLONE_NEWNS) == 0 && mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0;
+
     g_test_init(&argc, &argv, NULL);
 #define ADD(name, function)                                                                    \
     g_test_add("/task/" name, Fixture, NULL, set_up, function, tear_down)
