@@ -20,6 +20,7 @@ TestTerminal *test_terminal_new(int rows, int columns)
     struct winsize size = {.ws_row = (unsigned short)rows, .ws_col = (unsigned short)columns};
     g_assert_cmpint(openpty(&terminal->master, &terminal->slave, NULL, NULL, &size), ==, 0);
     g_assert_cmpint(fcntl(terminal->master, F_SETFL, O_NONBLOCK), ==, 0);
+
     terminal->rows = rows;
     terminal->columns = columns;
     terminal->vt = vterm_new(rows, columns);
@@ -79,11 +80,13 @@ char *test_terminal_row(const TestTerminal *terminal, int row)
         (void)vterm_screen_get_cell(vterm_obtain_screen(terminal->vt), position, &cell);
         if (cell.chars[0] == (uint32_t)-1)
             continue;
+
         if (!cell.chars[0])
             g_string_append_c(text, ' ');
         for (int i = 0; i < VTERM_MAX_CHARS_PER_CELL && cell.chars[i]; i++)
             g_string_append_unichar(text, cell.chars[i]);
     }
+
     while (text->len && text->str[text->len - 1] == ' ')
         g_string_truncate(text, text->len - 1);
     return g_string_free(text, FALSE);
@@ -110,6 +113,7 @@ void test_terminal_colour(const TestTerminal *terminal, int row, int column, int
     VTermPos position = {row, column};
     (void)vterm_screen_get_cell(vterm_obtain_screen(terminal->vt), position, &cell);
     vterm_screen_convert_color_to_rgb(vterm_obtain_screen(terminal->vt), &cell.fg);
+
     *red = cell.fg.rgb.red;
     *green = cell.fg.rgb.green;
     *blue = cell.fg.rgb.blue;

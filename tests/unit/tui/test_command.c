@@ -34,6 +34,7 @@ static char *parse(const char *method, const char *line, Arguments *out, GError 
     g_auto(GStrv) words = g_strsplit(line, " ", -1);
     if (!*line)
         *words = (g_free(*words), NULL);
+
     if (!arguments_parse(command_of(method), words, &options, out, error))
         return NULL;
     return json_dumps(out->params, JSON_COMPACT | JSON_SORT_KEYS);
@@ -69,9 +70,11 @@ static void test_arguments(void)
     check_good("guest.rename", "-- -web1 -o", "{\"guest\":\"-web1\",\"name\":\"-o\"}");
     check_good("guest.delete", "web1 --confirm web1 --all-disks",
                "{\"all_disks\":true,\"confirm\":\"web1\",\"guest\":\"web1\"}");
+
     /* confirm may be missing: the person is asked */
     check_good("guest.delete", "web1 --disks vda,vdb",
                "{\"disks\":[\"vda\",\"vdb\"],\"guest\":\"web1\"}");
+
     /* the words of a list may look like options */
     check_good(
         "guest.exec", "--timeout 5 ct/101 ls -l --timeout",
@@ -98,6 +101,7 @@ static void test_numbers(void)
         json_pack("[{s:s,s:s},{s:s,s:s,s:s,s:s},{s:s,s:s},{s:s,s:s}]", "id", "ct/102", "name",
                   "c", "id", "ct/105", "name", "d", "node", "n3", "native", "/lxc/d", "id",
                   "vm/100", "name", "a", "id", "ct/101", "name", "b");
+
     guest_numbers_mark_listed_taken(taken, there);
     g_autoptr(GPtrArray) changes = guest_numbers_plan_renumbering(taken, comes);
     g_assert_cmpuint(changes->len, ==, 2);
@@ -135,6 +139,7 @@ static void test_global_options(void)
     g_auto(GStrv) words =
         g_strsplit("web1 -H n1 -ojson --host=n2 -F /tmp/x --no-wait", " ", -1);
     g_auto(Arguments) arguments = {0};
+
     g_assert_true(
         arguments_parse(command_of("guest.start"), words, &options, &arguments, &error));
     g_assert_no_error(error);
@@ -143,6 +148,7 @@ static void test_global_options(void)
     g_assert_cmpint(options.format, ==, OUTPUT_JSON);
     g_assert_cmpstr(options.ssh_config, ==, "/tmp/x");
     g_assert_true(arguments.no_wait);
+
     g_free(options.ssh_config);
 }
 
@@ -154,15 +160,18 @@ static void test_table(void)
             g_assert_nonnull(wire_method_find(c->method));
         g_assert_true(command_is_top_level_name(c->noun));
         g_assert_true(command_find(c->noun, c->verb) == c);
+
         g_autofree char *text = help_for_command(c);
         g_assert_true(g_str_has_prefix(text, "usage: gantry "));
         g_autofree char *noun = help_for_noun(c->noun);
         g_assert_nonnull(strstr(noun, c->noun));
+
         if (c->run == cmd_list || c->run == cmd_list_rows_from_given_nodes)
             /* Each node's answer about its API or its firewall is itself a row. */
             g_assert_true(c->columns && (c->key || g_str_equal(c->noun, "api") ||
                                          g_str_equal(c->noun, "firewall")));
     }
+
     g_assert_null(command_find("guest", "pray"));
     g_assert_false(command_is_top_level_name("node1"));
 }
@@ -176,9 +185,11 @@ static void test_join(void)
     char *words[] = {(char *)"node2", (char *)"--yes", (char *)"root@node3", NULL};
     g_auto(Arguments) arguments = {0};
     g_assert_nonnull(command);
+
     g_assert_true(arguments_parse(command, words, &options, &arguments, NULL));
     g_autofree char *params = json_dumps(arguments.params, JSON_COMPACT | JSON_SORT_KEYS);
     g_assert_cmpstr(params, ==, "{\"node\":[\"node2\",\"root@node3\"],\"yes\":true}");
+
     g_autofree char *text = help_for_command(command);
     g_assert_true(g_str_has_prefix(text, "usage: gantry cluster join NODE... [OPTIONS]\n"));
 }
@@ -199,6 +210,7 @@ static void test_help(void)
     check_lines(help_overview(), 23);
     check_lines(help_global_options_text(), 23);
     check_lines(help_for_noun(NULL), G_MAXUINT);
+
     for (const Command *c = command_table(); c->noun; c++) {
         g_autofree char *noun = g_strdup_printf("  %s\\b", c->noun),
                         *text = help_for_command(c);
@@ -206,10 +218,12 @@ static void test_help(void)
         g_assert_null(strstr(text, "a string of"));
         check_lines(help_for_command(c), G_MAXUINT);
     }
+
     g_autofree char *create = help_for_command(command_find("vm", "create"));
     g_assert_nonnull(strstr(create, "\nCPU and memory:\n"));
     g_assert_true(g_regex_match_simple("--memory SIZE .*default: 2G", create, 0, 0));
     g_assert_null(strstr(create, "--swap"));
+
     g_autofree char *set = help_for_command(command_find("guest", "set"));
     g_assert_null(strstr(set, "default: 2G"));
 }
@@ -224,12 +238,15 @@ static char *understand(const char *line)
     g_assert_true(g_shell_parse_argv(line, NULL, &words, NULL));
     if (!command_argv_looks_like_command(words))
         return g_strdup("nodes");
+
     const Command *command = cli_find_command_for_argv(words);
     if (!command)
         return cli_explain_unknown_command(words);
+
     if (!arguments_parse(command, words + (command->verb ? 2 : 1),
                          &(CommandOptions){.targets = targets}, &arguments, &error))
         return g_strdup(error->message);
+
     g_autofree char *name = command_name(command),
                     *params = json_dumps(arguments.params, JSON_COMPACT | JSON_SORT_KEYS);
     GString *text = g_string_new(NULL);
@@ -246,6 +263,7 @@ static void test_examples(void)
         g_autofree char *name = command_name(c), *start = g_strconcat(name, ": {", NULL);
         if (!examples[0])
             g_error("%s has no example in tui/command/examples.c", name);
+
         for (char **example = examples; *example; example++) {
             /* That one reads a file. */
             g_autofree char *found = strstr(*example, ".json") ? NULL : understand(*example);
@@ -356,6 +374,7 @@ static void test_key_files(void)
          "---- END SSH2 PUBLIC KEY ----\r\n",
          ""},
     };
+
     g_autofree char *path = NULL;
     g_assert_true(g_close(g_file_open_tmp(NULL, &path, NULL), NULL));
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
@@ -366,10 +385,12 @@ static void test_key_files(void)
         g_autoptr(json_t) expected =
             json_pack("{s:[s+]}", "sshkeys", "ssh-ed25519 " KEY, rows[i][2]);
         g_assert_true(g_file_set_contents(path, bytes, (gssize)size, NULL));
+
         g_assert_true(parameter_expand_file_values(command_find("vm", "create")->parameters,
                                                    params, NULL));
         g_assert_true(json_equal(params, expected));
     }
+
     g_assert_cmpint(g_unlink(path), ==, 0);
 }
 
@@ -391,6 +412,7 @@ static void test_actions_are_commands(void)
     for (const Action *action = actions(); action->name; action++) {
         if (!action_runs_subcommand(action))
             continue;
+
         g_autoptr(GPtrArray) targets = g_ptr_array_new_with_free_func(g_free);
         CommandOptions options = {.targets = targets};
         g_auto(Arguments) arguments = {0};
@@ -401,6 +423,7 @@ static void test_actions_are_commands(void)
         g_test_message("%s: %s", action->name, action->params);
         g_assert_no_error(error);
         g_assert_cmpstr(words[1], ==, "-H");
+
         const Command *command = command_find(words[3], words[4]);
         g_assert_nonnull(command);
         g_assert_true(arguments_parse(command, words + (command->verb ? 5 : 4), &options,
@@ -409,7 +432,9 @@ static void test_actions_are_commands(void)
         g_assert_nonnull(wire_method_find(action->method));
         count++;
     }
+
     g_assert_cmpuint(count, >, 8);
+
     g_autoptr(json_t) option = json_pack("{s:s}", "name", "--yes");
     g_assert_null(background_command_build_argv(action_find("cluster.rename"), option, "node1",
                                                 "node1", NULL, NULL));
@@ -460,6 +485,7 @@ static void test_methods_have_commands(void)
         "guest.agent", "guest.agent_info", "task.sequence", /* Proxmox's API */
         "api.stated", "api.state", "guest.unschedule",      /* Proxmox's API */
         NULL};
+
     for (const WireMethod *m = wire_method_get_all(); m->name; m++) {
         gboolean found = m->role == WIRE_ROLE_PEER || g_strv_contains(inner, m->name);
         for (const Command *c = command_table(); c->noun && !found; c++)
@@ -479,6 +505,7 @@ static void test_picture(void)
         g_test_skip("it needs the package unifont");
         return;
     }
+
     for (size_t i = 0; i < G_N_ELEMENTS(letters); i++) {
         g_autofree char *head = g_strdup_printf("\n%04X:", letters[i]);
         const char *digits = strstr(font, head) + strlen(head);
@@ -486,6 +513,7 @@ static void test_picture(void)
             pixels[i * 128 + k] =
                 g_ascii_xdigit_value(digits[k / 4]) & (8 >> k % 4) ? 0 : 0xaaaaaa;
     }
+
     g_auto(GStrv) lines = picture_render_lines(&(Picture){8, 48, pixels}, 2, 80, TRUE);
     g_assert_true(g_str_has_suffix(lines[0], "g"));
     g_assert_true(g_str_has_suffix(lines[1], "Ж"));
@@ -502,6 +530,7 @@ static void test_table_output(void)
         json_pack("[{s:s,s:i,s:b,s:[s,s]},{s:s,s:n,s:b,s:[]}]", "name",
                   "\xe4\xb8\xad\xe6\x96\x87", "mem", 1073741824, "on", 1, "tags", "a", "b",
                   "name", "evil\033[2J\nx", "mem", "on", 0, "tags");
+
     g_autofree char *table = output_format_table(columns, rows);
     g_auto(GStrv) lines = g_strsplit(table, "\n", -1);
     g_assert_cmpint(g_strv_length(lines), ==, 4);
@@ -509,6 +538,7 @@ static void test_table_output(void)
     g_assert_true(g_str_has_prefix(lines[1], "\xe4\xb8\xad\xe6\x96\x87 "));
     g_assert_true(g_str_has_suffix(lines[1], "  yes  a b"));
     g_assert_true(g_str_has_suffix(lines[2], "  -  no   -"));
+
     /* The wide name takes four columns in six bytes: what follows it is two
      * bytes further to the right than in the heading. */
     const char *heading = strstr(lines[0], "ON"), *cell = strstr(lines[1], "yes");
@@ -524,6 +554,7 @@ static void test_object_output(void)
     g_assert_nonnull(strstr(text, "id       vm/100\n"));
     g_assert_nonnull(strstr(text, "GiB\n"));
     g_assert_nonnull(strstr(text, "\ndisks\nTARGET  SIZE\nvda      5 B\n"));
+
     g_autoptr(json_t) node =
         json_pack("{s:s,s:i,s:i,s:[{s:i,s:i}]}", "kind", "node", "cpu", 12, "net_in", 2048,
                   "drivers", "since", 1798282235, "total", 1 << 30);
@@ -541,6 +572,7 @@ static char *read_yaml(const char *text)
     gboolean end = FALSE;
     (void)yaml_parser_initialize(&parser);
     yaml_parser_set_input_string(&parser, (const yaml_char_t *)text, strlen(text));
+
     while (!end) {
         g_assert_true(yaml_parser_parse(&parser, &event));
         if (event.type == YAML_SCALAR_EVENT)
@@ -550,6 +582,7 @@ static char *read_yaml(const char *text)
         end = event.type == YAML_STREAM_END_EVENT;
         yaml_event_delete(&event);
     }
+
     yaml_parser_delete(&parser);
     return g_string_free(found, FALSE);
 }
@@ -591,12 +624,15 @@ static void test_closed_output(void)
     int ends[2], saved = dup(STDOUT_FILENO);
     g_assert_cmpint(pipe(ends), ==, 0);
     g_assert_cmpint(dup2(ends[1], STDOUT_FILENO), ==, STDOUT_FILENO);
+
     const gboolean with_reader = output_is_closed();
     (void)close(ends[0]);
     const gboolean without_reader = output_is_closed();
+
     g_assert_cmpint(dup2(saved, STDOUT_FILENO), ==, STDOUT_FILENO);
     (void)close(ends[1]);
     (void)close(saved);
+
     g_assert_false(with_reader);
     g_assert_true(without_reader);
 }
@@ -613,6 +649,7 @@ static void test_completion_skips_global_options(void)
         }
         return;
     }
+
     g_test_trap_subprocess(NULL, 0, 0);
     g_test_trap_assert_passed();
     g_test_trap_assert_stdout("*screenshot\n*sendkey\n*migrate\n*recover\n*");
@@ -622,6 +659,7 @@ int main(int argc, char **argv)
 {
     setlocale(LC_ALL, "C.UTF-8"); /* widths of characters come from it */
     g_test_init(&argc, &argv, NULL);
+
     g_test_add_func("/command/arguments", test_arguments);
     g_test_add_func("/command/numbers", test_numbers);
     g_test_add_func("/command/arguments/bad", test_bad_arguments);

@@ -25,6 +25,7 @@ static void check_target(const char *text, const char *user, const char *host, i
     g_assert_cmpstr(target->user, ==, user);
     g_assert_cmpstr(target->host, ==, host);
     g_assert_cmpint(target->port, ==, port);
+
     /* What it is written as leads to the same. */
     g_autofree char *written = connect_target_to_string(target);
     g_autoptr(Target) again = connect_target_parse(written, &error);
@@ -46,10 +47,13 @@ static void test_targets(void)
     check_target("root@[2001:db8::1]", "root", "2001:db8::1", 0);
     check_target("ssh://local", NULL, "local", 0);
     check_target("ssh://unix:22", NULL, "unix", 22);
+
     g_autoptr(Target) local = connect_target_parse("local", NULL);
     g_assert_cmpstr(local->path, ==, TARGET_LOCAL_SOCKET);
+
     g_autoptr(Target) other = connect_target_parse("unix:/tmp/a.sock", NULL);
     g_assert_cmpstr(other->path, ==, "/tmp/a.sock");
+
     g_autoptr(Target) copy = connect_target_dup(other);
     g_assert_cmpstr(copy->path, ==, "/tmp/a.sock");
     g_autofree char *written = connect_target_to_string(copy);
@@ -64,6 +68,7 @@ static void test_bad_targets(void)
         "[::1",       "[::1]x",           "h\nx",       "$(reboot)", "a;reboot",
         "-u@host",    "ssh://",           "a/b",        "h\xff",     "`x`@host",
         "[]:22",      "ssh://@:1",        "user@-host", "host:-1"};
+
     for (size_t i = 0; i < G_N_ELEMENTS(texts); i++) {
         g_autoptr(GError) error = NULL;
         g_assert_null(connect_target_parse(texts[i], &error));
@@ -148,6 +153,7 @@ static gpointer peer_run(gpointer user)
     while ((length = getline(&line, &size, stream)) > 0) {
         g_autoptr(WireMessage) message = wire_message_parse(line, (size_t)length - 1, NULL);
         g_assert_nonnull(message);
+
         char *answer = NULL;
         if (g_str_equal(message->method, "hello")) {
             answer = wire_message_format_response(
@@ -171,10 +177,12 @@ static gpointer peer_run(gpointer user)
         } else if (g_str_equal(message->method, "die")) {
             break;
         }
+
         if (answer)
             dprintf(peer->descriptor, "%s\n", answer);
         free(answer);
     }
+
     free(line);
     fclose(stream);
     return NULL;
@@ -224,6 +232,7 @@ static void set_up(Fixture *fixture, gconstpointer major)
     static const RpcEvents events = {on_ready, on_notified, on_closed};
     int pair[2];
     g_assert_cmpint(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair), ==, 0);
+
     fixture->story = g_string_new(NULL);
     fixture->peer = (Peer){.descriptor = pair[1], .major = GPOINTER_TO_INT(major)};
     fixture->thread = g_thread_new("peer", peer_run, &fixture->peer);
@@ -382,6 +391,7 @@ static void test_connection_pauses(void)
     g_autoptr(Target) target = connect_target_parse("unix:/nonexistent/socket", NULL);
     Watcher watcher = {.story = g_string_new(NULL)};
     g_autoptr(Connection) connection = connection_new(target, NULL, &events, &watcher);
+
     for (guint i = 0; i < G_N_ELEMENTS(pauses); i++) {
         g_string_truncate(watcher.story, 0);
         gint64 before = g_get_monotonic_time();
@@ -392,6 +402,7 @@ static void test_connection_pauses(void)
                         pauses[i] * 1125);
         connection_retry(connection);
     }
+
     g_string_free(watcher.story, TRUE);
 }
 
@@ -403,6 +414,7 @@ static void test_connection_once(void)
     Connection *connection =
         connection_new(target, &(ConnectionOptions){.once = TRUE}, &events, &watcher);
     expect(watcher.story, "refused ");
+
     connection_close(connection);
     g_string_free(watcher.story, TRUE);
 }
@@ -445,13 +457,16 @@ static void test_forged_certificate(void)
         "ssh-keygen -qs ca -h -I test -n node1 host.pub && cut -d' ' -f2 host-cert.pub; rm -r "
         "$PWD",
         NULL};
+
     g_autofree char *encoded = NULL;
     g_assert_true(g_spawn_sync(NULL, (char **)(gintptr)sign, NULL, G_SPAWN_SEARCH_PATH, NULL,
                                NULL, &encoded, NULL, NULL, NULL));
+
     gsize length = 0;
     g_autofree guint8 *blob = g_base64_decode(encoded, &length);
     char *principal = memmem(blob, length, "node1", strlen("node1"));
     g_assert_nonnull(principal);
+
     for (gsize size = 0; size <= length + 1; size++) { /* cut short, whole, and changed */
         if (size > length)
             principal[4] = '2';
@@ -486,6 +501,7 @@ static void test_revoked_certificate(gconstpointer type)
     g_assert_cmpuint(g_strv_length(lines), ==, 4);
     const char *other = lines[0], *key = lines[1], *signed_key = lines[2];
     g_autofree char *harmless = g_strdup_printf("\n # %s\r\n %s a note\r\n", key, other);
+
     g_assert_true(is_revoked_by(key, key));
     g_assert_true(is_revoked_by(key, signed_key));
     g_assert_true(is_revoked_by(signed_key, key));
@@ -510,6 +526,7 @@ int main(int argc, char **argv)
 {
     g_test_init(&argc, &argv, NULL);
     signal(SIGPIPE, SIG_IGN);
+
     g_test_add_func("/connection/target", test_targets);
     g_test_add_func("/connection/target/bad", test_bad_targets);
     g_test_add_func("/connection/ssh-config", test_ssh_config);

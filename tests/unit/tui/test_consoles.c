@@ -43,6 +43,7 @@ static gboolean on_later(gpointer user)
         stream->opened(-1, refusal, stream->tab);
         return G_SOURCE_REMOVE;
     }
+
     int pair[2];
     g_assert_cmpint(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair), ==, 0);
     g_assert_cmpint(fcntl(pair[0], F_SETFL, O_NONBLOCK), ==, 0);
@@ -58,6 +59,7 @@ static ConsoleStream *open_program(const ConsoleTarget *target, guint rows, guin
     ConsoleStream *stream = g_new0(ConsoleStream, 1);
     stream->opened = opened;
     stream->tab = tab;
+
     stream->later = g_idle_source_new();
     g_source_set_callback(stream->later, on_later, stream, NULL);
     g_source_attach(stream->later, NULL);
@@ -128,13 +130,16 @@ static void set_up(Fixture *fixture, gconstpointer data)
     struct winsize size = {.ws_row = ROWS, .ws_col = COLUMNS};
     int slave = -1;
     now = fixture;
+
     g_assert_cmpint(openpty(&fixture->master, &slave, NULL, NULL, &size), ==, 0);
     g_assert_cmpint(fcntl(fixture->master, F_SETFL, O_NONBLOCK), ==, 0);
     ScreenOptions options = {.input = slave, .output = slave, .term = "xterm-256color"};
     fixture->screen = screen_open(&options, &events, fixture, &error);
     g_assert_no_error(error);
+
     fixture->outer = terminal_new(ROWS, COLUMNS, 10, ignore_output, NULL);
     fixture->raw = g_string_new(NULL);
+
     ConsolesHost host = {draw, leave, tasks, stand, fixture->screen, "lab"};
     fixture->consoles = consoles_new(&opener, fixture, &host, fixture);
 }
@@ -156,6 +161,7 @@ static void turn(Fixture *fixture)
     char buffer[65536];
     if (!g_main_context_iteration(NULL, FALSE))
         g_usleep(500);
+
     ssize_t got = read(fixture->master, buffer, sizeof buffer);
     if (got > 0) {
         g_string_append_len(fixture->raw, buffer, got);
@@ -220,6 +226,7 @@ static void assert_typed(Fixture *fixture, guint program, const char *expected)
         turn(fixture);
         got = recv(fixture->programs[program], buffer, sizeof buffer - 1, MSG_DONTWAIT);
     }
+
     g_assert_cmpstr(buffer, ==, expected);
 }
 
@@ -242,13 +249,17 @@ static void test_program(Fixture *fixture, gconstpointer data)
     await_text(fixture, "Ctrl-] leave", TRUE);
     g_assert_cmpuint(fixture->rows, ==, ROWS - 4);
     g_assert_cmpuint(fixture->columns, ==, COLUMNS - 2);
+
     type(fixture, "ls\r");
     consoles_handle_key(fixture->consoles, K_UP);
     assert_typed(fixture, 0, "ls\r\033[A");
+
     menu(fixture, "]");
     assert_typed(fixture, 0, "\035");
+
     consoles_paste(fixture->consoles, "a\nb", 3);
     assert_typed(fixture, 0, "a\rb");
+
     /* The same target is the same tab. */
     g_assert_true(consoles_open_guest(fixture->consoles, "node1", "ct/201", NULL, FALSE, NULL));
     g_assert_cmpuint(consoles_count(fixture->consoles), ==, 1);
@@ -259,19 +270,25 @@ static void test_leaving(Fixture *fixture, gconstpointer data)
     open_shell(fixture, "ct/201", NULL);
     type(fixture, "\035");
     g_assert_cmpuint(fixture->left, ==, 1);
+
     menu(fixture, "");
     await_text(fixture, "full screen, and back", TRUE);
+
     type(fixture, "x"); /* is no key of it, and goes nowhere */
     type(fixture, "\033");
     await_text(fixture, "full screen, and back", FALSE);
     g_assert_cmpuint(fixture->left, ==, 1);
+
     type(fixture, "y");
     assert_typed(fixture, 0, "y");
     g_assert_cmpuint(fixture->closed, ==, 0);
+
     menu(fixture, "k");
     await_text(fixture, "Close ct/201 shell?", TRUE);
+
     type(fixture, "n");
     await_text(fixture, "Close ct/201 shell?", FALSE);
+
     menu(fixture, "ky");
     g_assert_cmpuint(consoles_count(fixture->consoles), ==, 0);
     g_assert_cmpuint(fixture->closed, ==, 1);
@@ -285,9 +302,11 @@ static void test_busy_is_taken_over(Fixture *fixture, gconstpointer data)
     await_text(fixture, "vm/102 serial in use", TRUE);
     await_text(fixture, "ann has the console since 14:02", TRUE);
     g_assert_false(fixture->taken);
+
     type(fixture, "t");
     await_count(fixture, &fixture->opened, 1);
     g_assert_true(fixture->taken);
+
     say(fixture, 0, "login: ");
     await_text(fixture, "login:", TRUE);
     await_text(fixture, "in use", FALSE);
@@ -298,12 +317,15 @@ static void test_failed_and_ended(Fixture *fixture, gconstpointer data)
     wire_error_set(&fixture->refusal, WIRE_ERROR_UNREACHABLE, "node1 is not connected");
     g_assert_true(consoles_open_node(fixture->consoles, "node1", NULL));
     await_text(fixture, "node1 is not connected", TRUE);
+
     type(fixture, "r");
     await_count(fixture, &fixture->opened, 1);
     say(fixture, 0, "bye\r\n");
     await_text(fixture, "bye", TRUE);
+
     shutdown(fixture->programs[0], SHUT_RDWR);
     await_text(fixture, "node1 shell has ended", TRUE);
+
     type(fixture, "r");
     await_count(fixture, &fixture->opened, 2);
     await_text(fixture, "has ended", FALSE);
@@ -312,6 +334,7 @@ static void test_failed_and_ended(Fixture *fixture, gconstpointer data)
 static void test_reason(Fixture *fixture, gconstpointer data)
 {
     open_shell(fixture, "ct/201", "cache");
+
     fixture->reason = "its program ended with status 3";
     shutdown(fixture->programs[0], SHUT_RDWR);
     await_text(fixture, "ct/201 shell has ended", TRUE);
@@ -325,17 +348,21 @@ static void test_command(Fixture *fixture, gconstpointer data)
 {
     char *argv[] = {(char *)"gantry", (char *)"cluster", (char *)"leave", NULL};
     open_shell(fixture, "ct/201", NULL);
+
     g_assert_true(
         consoles_run_gantry_in_tab(fixture->consoles, "leave the cluster", argv, NULL));
     await_count(fixture, &fixture->opened, 2);
     await_text(fixture, "lab \342\200\272 leave the cluster", TRUE);
+
     say(fixture, 1, "Type this node's name: ");
     type(fixture, "node1\r");
     assert_typed(fixture, 1, "node1\r");
+
     fixture->reason = "failed with status 1";
     shutdown(fixture->programs[1], SHUT_RDWR);
     await_text(fixture, "leave the cluster: failed with status 1   r again", TRUE);
     await_text(fixture, "Type this node's name: ", TRUE);
+
     type(fixture, "r");
     await_count(fixture, &fixture->opened, 3);
     say(fixture, 2, "left\r\n");
@@ -344,6 +371,7 @@ static void test_command(Fixture *fixture, gconstpointer data)
     await_text(fixture, "leave the cluster: done   any key leaves", TRUE);
     await_text(fixture, "left", TRUE);
     g_assert_cmpuint(fixture->left, ==, 0);
+
     type(fixture, "x");
     g_assert_cmpuint(fixture->left, ==, 1);
     g_assert_cmpuint(consoles_count(fixture->consoles), ==, 1);
@@ -355,23 +383,29 @@ static void test_tabs(Fixture *fixture, gconstpointer data)
     open_shell(fixture, "ct/202", NULL);
     say(fixture, 1, "second");
     await_text(fixture, "second", TRUE);
+
     say(fixture, 0, "first");
     await_text(fixture, " 1 ct/201 shell* ", TRUE);
+
     menu(fixture, "1");
     await_text(fixture, "first", TRUE);
     await_text(fixture, "second", FALSE);
     type(fixture, "x");
     assert_typed(fixture, 0, "x");
+
     menu(fixture, "n");
     await_text(fixture, "second", TRUE);
     g_assert_cmpstr(consoles_get_tab_info(fixture->consoles, 0).title, ==, "ct/201 shell");
+
     consoles_show(fixture->consoles, 0);
     await_text(fixture, "first", TRUE);
+
     menu(fixture, "f");
     await_text(fixture, "Ctrl-]", FALSE);
     g_assert_true(consoles_is_fullscreen(fixture->consoles));
     g_assert_cmpuint(fixture->rows, ==, ROWS);
     g_assert_cmpuint(fixture->columns, ==, COLUMNS);
+
     menu(fixture, "f");
     await_text(fixture, "Ctrl-] leave", TRUE);
     g_assert_cmpuint(fixture->columns, ==, COLUMNS - 2);
@@ -385,23 +419,29 @@ static void test_scroll_search_copy(Fixture *fixture, gconstpointer data)
         say(fixture, 0, line);
     }
     await_text(fixture, "this is line 199", TRUE);
+
     menu(fixture, "s");
     consoles_handle_key(fixture->consoles, K_PAGE_UP);
     await_text(fixture, "line 199", FALSE);
+
     type(fixture, "?line 42\r");
     await_text(fixture, "this is line 42", TRUE);
     await_text(fixture, "Line 43 of 201", TRUE);
+
     /* Output goes on below; what is looked at stays. */
     say(fixture, 0, "more\r\nmore\r\n");
     await_text(fixture, "Line 43 of 203", TRUE);
+
     type(fixture, " $");
     type(fixture, "c");
     await_text(fixture, "copied 7 characters", TRUE);
     /* "line 42" in base64, to the outer terminal. */
     g_assert_nonnull(strstr(fixture->raw->str, "\033]52;c;bGluZSA0Mg==\a"));
     await_text(fixture, "this is line 199", TRUE);
+
     menu(fixture, "s/nowhere\r");
     await_text(fixture, "not found", TRUE);
+
     type(fixture, "\033");
     type(fixture, "z");
     assert_typed(fixture, 0, "z");
@@ -414,6 +454,7 @@ static void test_hostile_program(Fixture *fixture, gconstpointer data)
     await_text(fixture, "migrate", TRUE);
     g_autofree char *before = shown(fixture);
     g_string_truncate(fixture->raw, 0);
+
     say(fixture, 0,
         "\033]0;pwned\a\033]2;pwned\033\\\033]52;c;cHduZWQ=\a\033]52;c;?\a\033P$qm\033\\"
         "\033[8;5;5t\033[21t\033[?1000h\033[?1003h\033]11;?\a\xc2\x9d"
@@ -421,11 +462,13 @@ static void test_hostile_program(Fixture *fixture, gconstpointer data)
         "\033[999;999H\033[999@\033[2J\033[H\xe2\x80\xae\033c\033[5i\033[?1049h\033[H"
         "\033[?1049lend");
     await_text(fixture, "end", TRUE);
+
     static const char *const never[] = {"\033]",      "\033P",      "pwned",       "cHduZWQ",
                                         "\033[?1000", "\033[?1003", "\033[8;5;5t", "\033[5i",
                                         "\033[?1049", "\033c"};
     for (guint i = 0; i < G_N_ELEMENTS(never); i++)
         g_assert_null(strstr(fixture->raw->str, never[i]));
+
     say(fixture, 0, "\r   ");
     await_text(fixture, "end", FALSE);
     g_autofree char *after = shown(fixture);
@@ -438,6 +481,7 @@ static gpointer flood(gpointer user)
     char lines[4096];
     for (guint i = 0; i < sizeof lines; i += 2)
         memcpy(lines + i, "y\n", 2);
+
     while (send(descriptor, lines, sizeof lines, MSG_NOSIGNAL) > 0)
         ;
     return NULL;
@@ -450,6 +494,7 @@ static void test_flood(Fixture *fixture, gconstpointer data)
     open_shell(fixture, "ct/201", NULL);
     GThread *thread = g_thread_new("flood", flood, GINT_TO_POINTER(fixture->programs[0]));
     await_text(fixture, " y ", TRUE);
+
     gint64 slowest = 0;
     for (int i = 0; i < 50; i++) {
         gint64 begun = g_get_monotonic_time();
@@ -463,6 +508,7 @@ static void test_flood(Fixture *fixture, gconstpointer data)
     }
     /* Generous, for a loaded machine under a sanitizer; in rest it is about 2 ms. */
     g_assert_cmpint(slowest, <, 100000);
+
     menu(fixture, "ky");
     g_assert_cmpuint(consoles_count(fixture->consoles), ==, 0);
     g_thread_join(thread);
@@ -478,6 +524,7 @@ static void test_limit(Fixture *fixture, gconstpointer data)
         g_autofree char *title = g_strdup_printf(" node%u shell could not be opened ", i);
         await_text(fixture, title, TRUE);
     }
+
     g_assert_false(consoles_open_node(fixture->consoles, "one more", &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_LIMIT);
     await_text(fixture, "32 node31 shell!", TRUE);

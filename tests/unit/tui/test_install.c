@@ -19,9 +19,11 @@ static HostInstallPlan *add(Plan *plan, const char *own)
         "main eno1|nic eno1|manager ifupdown|probed yes|version 0.2.0|others 200",
         own, n, n, n, n);
     g_auto(GStrv) lines = g_strsplit(text, "|", -1);
+
     HostInstallPlan *machine = plan_add_install_target_host(plan, host);
     machine->resolved = TRUE;
     machine->source = g_strdup("/debs");
+
     for (char **line = lines; *line; line++) {
         g_autofree char *gone = g_strdup_printf("-%.*s", (int)strcspn(*line, " "), *line);
         g_autofree char *output = g_strconcat("@", *line, NULL);
@@ -68,10 +70,12 @@ static void test_steps(void)
          "upgrade", "upgrade"},
         {"under_way yes|-version|" BRIDGED, NULL, "packages storage"},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
         g_autoptr(Plan) plan = plan_new_installation();
         for (guint m = 0; m < 2 && rows[i][m]; m++)
             add(plan, rows[i][m]);
+
         plan_compute_install_steps(plan);
         g_test_message("row %zu", i);
         g_assert_cmpuint(plan_count_install_obstacles(plan), ==, 0);
@@ -146,6 +150,7 @@ static void test_findings(void)
         {"address eno2 10.0.0.1/24 static", "-address|address eno2 10.0.0.2/24 static",
          "join the cluster gantry, at 10.0.0.2\n"},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
         g_autoptr(Plan) plan = plan_new_installation();
         add(plan, rows[i][0]);
@@ -162,6 +167,7 @@ static void test_clocks(void)
     } rows[] = {{-365 * 86400.0, "Obstacle: its clock is 365 days behind"},
                 {600, "Obstacle: its clock is 10 minutes ahead of"},
                 {2, "Warning: its clock is 2 seconds ahead of"}};
+
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
         g_autoptr(Plan) plan = plan_new_installation();
         add(plan, "")->clock = rows[i].ahead;
@@ -179,6 +185,7 @@ static void test_options(void)
         {"", NULL, NULL, "192.0.2.9", "Obstacle: it does not have the address 192.0.2.9"},
         {(MEMBER), NULL, NULL, "192.0.2.9", "Obstacle: 192.0.2.9 is not a link of the cluster"},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
         g_autoptr(Plan) plan = plan_new_installation();
         plan->wanted_cluster = rows[i][1];
@@ -195,16 +202,19 @@ static void test_lines(void)
         {"dlstatus:3:9.8039:Retrieving file 3 of 12", "downloading 9%"},
         {"pmstatus:libc6:amd64:45.4545:Unpacking libc6 (amd64)", "installing 45%"},
         {"Unpacking gantry (0.2.0) ...", NULL}};
+
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
         g_autofree char *progress = host_facts_parse_apt_progress(rows[i][0]);
         g_assert_cmpstr(progress, ==, rows[i][1]);
     }
+
     g_autoptr(Facts) facts = host_facts_new();
     host_facts_parse_key_value_line(facts, "name from a profile");
     host_facts_parse_key_value_line(facts, "@name a\033b");
     host_facts_parse_key_value_line(facts, "@memory lots");
     g_assert_cmpstr(host_facts_get_first_value(facts, "name"), ==, "a\uFFFDb");
     g_assert_cmpint(host_facts_get_number(facts, "memory"), ==, -1);
+
     for (int i = 0; i < FACTS_MAX; i++)
         host_facts_parse_key_value_line(facts, "@address x");
     host_facts_parse_key_value_line(facts, "@late x");

@@ -30,10 +30,12 @@ static void assert_answer(const char *line, const char *expected)
     g_autoptr(GError) error = NULL;
     RelayOperation *work = relay_spawn_file_io_thread(named, FALSE, words, &error);
     g_autoptr(GString) answer = work ? io_read_to_end(work->descriptor, 1000) : NULL;
+
     const GError *failure = work ? work->error : error;
     g_test_message("%s", line);
     const char *output = answer ? answer->str : NULL;
     g_assert_cmpstr(failure ? wire_error_name(wire_error_code(failure)) : output, ==, expected);
+
     if (work) {
         (void)close(work->descriptor);
         relay_operation_unref(work);
@@ -50,12 +52,14 @@ static void test_files(void)
     put("vm2/other.vmdk", "other");
     link_to("../vm2/other.vmdk", "vm/out.vmdk");
     link_to("disks/diary.txt", "vm/diary.vmdk");
+
     assert_answer("read web.ovf 0 9", "<ovf/>");
     assert_answer("read web.ovf 1 1", "");
     assert_answer("size disks/Web.VMDK.000000001", "4\n");
     assert_answer("map web.ovf", "0\n6\n");
     assert_answer("list disks", "Web.VMDK.000000001\n");
     assert_answer("size gone.vmdk", "not-found");
+
     static const char *const refused[] = {"size disks/diary.txt",
                                           "size diary.vmdk",
                                           "size .ssh/key.img",
@@ -68,6 +72,7 @@ static void test_files(void)
         assert_answer(refused[i], "params");
     assert_answer("remove web.ovf", "method");
     assert_answer("read web.ovf", "method");
+
     const char *const clean[] = {"rm", "-r", folder, NULL};
     g_assert_true(g_spawn_sync(NULL, (char **)(gintptr)clean, NULL, G_SPAWN_SEARCH_PATH, NULL,
                                NULL, NULL, NULL, NULL, NULL));
@@ -85,17 +90,20 @@ static void test_host(void)
                    {"proxmox", WIRE_ERROR_METHOD},
                    {"sh -c true", WIRE_ERROR_METHOD},
                    {"file size web.ovf", WIRE_ERROR_METHOD}};
+
     g_autoptr(Target) target = connect_target_parse("root@host.invalid", NULL);
     const RelaySource source = {
         .host = target, .ssh_config = "/nonexistent", .unattended = TRUE};
     RelayServer relay = {0};
     RelayImportSourceHost *host = relay.host = relay_import_source_host_new(&relay, &source);
+
     for (size_t i = 0; i < G_N_ELEMENTS(refused); i++) {
         g_auto(GStrv) words = g_strsplit(refused[i].line, " ", -1);
         g_autoptr(GError) error = NULL;
         g_assert_null(relay_run_script_on_source_host(host, words, &error));
         g_assert_cmpint(wire_error_code(error), ==, refused[i].code);
     }
+
     relay_import_source_host_free(host);
     connection_join_threads(60000);
 }
@@ -109,12 +117,16 @@ static void test_shutdown(void)
     g_autoptr(GError) error = NULL;
     RelayServer relay = {0};
     RelayImportSourceHost *host = relay.host = relay_import_source_host_new(&relay, &source);
+
     g_assert_null(relay_run_script_on_source_host(host, chosen, NULL));
+
     relay_server_allow_guest_shutdown(&relay, "100");
     g_assert_null(relay_run_script_on_source_host(host, other, &error));
     g_assert_cmpint(wire_error_code(error), ==, WIRE_ERROR_NOT_ALLOWED);
+
     RelayOperation *work = relay_run_script_on_source_host(host, chosen, NULL);
     g_assert_nonnull(work);
+
     (void)close(work->descriptor);
     relay_operation_unref(work);
     relay_import_source_host_free(host);

@@ -67,8 +67,10 @@ static void test_cursor_moves(Fixture *fixture, gconstpointer data)
     assert_row(fixture, 2, "    x");
     assert_row(fixture, 1, "   y");
     assert_cursor(fixture, 0, 0);
+
     feed(fixture, "\033[99999999999999999999;99999999999999999999H");
     assert_cursor(fixture, 4, 19);
+
     feed(fixture, "\033[?25l");
     guint row, column;
     g_assert_false(terminal_get_cursor(fixture->terminal, &row, &column));
@@ -80,9 +82,11 @@ static void test_styles(Fixture *fixture, gconstpointer data)
     TerminalCell cell = cell_at(fixture, 0, 0);
     g_assert_cmpuint(cell.style.attributes, ==, TERMINAL_BOLD | TERMINAL_UNDERLINE);
     g_assert_cmpuint(cell.style.foreground & 7, ==, 1);
+
     cell = cell_at(fixture, 0, 1);
     g_assert_cmpuint(cell.style.foreground, ==, 200);
     g_assert_cmpuint(cell.style.background, ==, TERMINAL_COLOUR_RGB | 0x010203);
+
     cell = cell_at(fixture, 0, 2);
     g_assert_cmpuint(cell.style.foreground, ==, TERMINAL_COLOUR_DEFAULT);
     g_assert_cmpuint(cell.style.background, ==, TERMINAL_COLOUR_DEFAULT);
@@ -93,8 +97,10 @@ static void test_alternate_screen(Fixture *fixture, gconstpointer data)
     feed(fixture, "shell$ \033[?1049h\033[2J\033[Hvim");
     g_assert_true(terminal_is_alternate_screen(fixture->terminal));
     assert_row(fixture, 0, "vim");
+
     feed(fixture, "\n\n\n\n\n\n\n\n");
     g_assert_cmpint(terminal_top_line_number(fixture->terminal), ==, 0);
+
     feed(fixture, "\033[?1049l");
     g_assert_false(terminal_is_alternate_screen(fixture->terminal));
     assert_row(fixture, 0, "shell$");
@@ -107,10 +113,12 @@ static void test_wide_and_combining(Fixture *fixture, gconstpointer data)
     g_assert_cmpuint(cell.width, ==, 2);
     g_assert_cmpuint(cell.chars[0], ==, 0x65e5);
     g_assert_cmpuint(cell_at(fixture, 0, 1).width, ==, 0);
+
     cell = cell_at(fixture, 0, 4);
     g_assert_cmpuint(cell.chars[0], ==, 'e');
     g_assert_cmpuint(cell.chars[1], ==, 0x301);
     g_assert_cmpuint(cell_at(fixture, 0, 5).chars[0], ==, 'x');
+
     /* A wide one half overwritten, one in the last column, and pieces of one. */
     feed(fixture, "\033[1;2HX\033[2;20H日\033[3;1H");
     terminal_feed(fixture->terminal, "\xe6", 1, 1);
@@ -127,6 +135,7 @@ static void test_history(Fixture *fixture, gconstpointer data)
         g_autofree char *line = g_strdup_printf("\033[3%dmline %d 日本\033[m\r\n", i % 8, i);
         feed(fixture, line);
     }
+
     gint64 screen = terminal_top_line_number(fixture->terminal);
     g_assert_cmpint(screen, ==, 296);
     g_assert_cmpint(terminal_oldest_line_number(fixture->terminal), ==, 196);
@@ -135,17 +144,21 @@ static void test_history(Fixture *fixture, gconstpointer data)
         g_autofree char *expected = g_strdup_printf("line %d 日本", (int)i);
         g_assert_cmpstr(text, ==, expected);
     }
+
     TerminalCell cells[20];
     g_assert_true(terminal_read_line(fixture->terminal, 201, cells));
     g_assert_cmpuint(cells[0].style.foreground, ==, 201 % 8);
     g_assert_cmpuint(cells[9].width, ==, 2);
     g_assert_cmpuint(cells[10].width, ==, 0);
+
     g_assert_false(terminal_read_line(fixture->terminal, 195, cells));
     g_assert_cmpuint(cells[0].chars[0], ==, ' ');
+
     /* Growing takes lines back, shrinking gives them to the history. */
     terminal_resize(fixture->terminal, 10, 20);
     g_assert_cmpint(terminal_top_line_number(fixture->terminal), ==, 291);
     assert_row(fixture, 0, "line 291 日本");
+
     terminal_resize(fixture->terminal, 3, 20);
     g_assert_cmpint(terminal_top_line_number(fixture->terminal), ==, 298);
     assert_row(fixture, 0, "line 298 日本");
@@ -160,9 +173,11 @@ static void test_history_is_compact(void)
         if (i < 80)
             cells[i].chars[0] = 'x';
     }
+
     for (int i = 0; i < 5000; i++)
         scrollback_push(lines, cells, 200);
     g_assert_cmpuint(scrollback_size_in_bytes(lines), <, 640000);
+
     /* The worst that a guest can do: every cell another style and five long characters. */
     TerminalCell worst[TERMINAL_COLUMNS_MAX];
     for (guint i = 0; i < TERMINAL_COLUMNS_MAX; i++)
@@ -170,6 +185,7 @@ static void test_history_is_compact(void)
     for (int i = 0; i < 1000; i++)
         scrollback_push(lines, worst, TERMINAL_COLUMNS_MAX);
     g_assert_cmpuint(scrollback_size_in_bytes(lines), <=, TERMINAL_LINES_BYTES);
+
     TerminalCell back[TERMINAL_COLUMNS_MAX];
     scrollback_read(lines, scrollback_count(lines) - 1, back, TERMINAL_COLUMNS_MAX);
     for (guint i = 0; i < TERMINAL_COLUMNS_MAX; i++) {
@@ -184,6 +200,7 @@ static void test_history_cuts_wide_character(void)
     g_autoptr(Scrollback) lines = scrollback_new(1);
     const TerminalCell cells[] = {{{'a'}, 1}, {{0x65e5}, 2}, {{0}, 0}, {{'b'}, 1}};
     TerminalCell back[2];
+
     scrollback_push(lines, cells, G_N_ELEMENTS(cells));
     scrollback_read(lines, 0, back, G_N_ELEMENTS(back));
     g_assert_cmpuint(back[0].chars[0], ==, 'a');
@@ -197,15 +214,20 @@ static void test_search(Fixture *fixture, gconstpointer data)
     g_assert_true(terminal_search(fixture->terminal, "ERROR", TRUE, &position));
     g_assert_cmpint(position.line, ==, 8);
     g_assert_cmpuint(position.column, ==, 6);
+
     g_assert_true(terminal_search(fixture->terminal, "error", TRUE, &position));
     g_assert_cmpint(position.line, ==, 0);
     g_assert_cmpuint(position.column, ==, 4);
+
     g_assert_false(terminal_search(fixture->terminal, "error", TRUE, &position));
     g_assert_cmpint(position.line, ==, 0);
+
     g_assert_true(terminal_search(fixture->terminal, "ÉRROR", FALSE, &position));
     g_assert_cmpuint(position.column, ==, 0);
+
     g_assert_true(terminal_search(fixture->terminal, "rror", FALSE, &position));
     g_assert_cmpuint(position.column, ==, 1);
+
     g_assert_false(terminal_search(fixture->terminal, "", FALSE, &position));
     g_assert_false(terminal_search(fixture->terminal, "\xff", FALSE, &position));
 }
@@ -216,9 +238,11 @@ static void test_copy(Fixture *fixture, gconstpointer data)
     g_autofree char *forward = terminal_extract_text(
         fixture->terminal, (TerminalPosition){0, 6}, (TerminalPosition){2, 1});
     g_assert_cmpstr(forward, ==, "world\n  second\nth");
+
     g_autofree char *backward = terminal_extract_text(
         fixture->terminal, (TerminalPosition){2, 1}, (TerminalPosition){0, 6});
     g_assert_cmpstr(backward, ==, forward);
+
     g_autofree char *osc = terminal_clipboard_sequence("hi");
     g_assert_cmpstr(osc, ==, "\033]52;c;aGk=\a");
 }
@@ -246,6 +270,7 @@ static void test_keys(Fixture *fixture, gconstpointer data)
     assert_key(fixture, '\t', 0, "\t");
     assert_key(fixture, '\t', TERMINAL_SHIFT, "\033[Z");
     assert_key(fixture, TERMINAL_KEY_F24 + 100, 0, "");
+
     feed(fixture, "\033[?1h");
     assert_key(fixture, TERMINAL_KEY_UP, 0, "\033OA");
 }
@@ -255,6 +280,7 @@ static void test_paste(Fixture *fixture, gconstpointer data)
     static const char text[] = "ls\nrm\t-r\033[201~\r\nx\x03\xc2\x9b";
     terminal_paste(fixture->terminal, text, strlen(text));
     g_assert_cmpstr(fixture->output->str, ==, "ls\rrm\t-r[201~\rx");
+
     g_string_truncate(fixture->output, 0);
     feed(fixture, "\033[?2004h");
     terminal_paste(fixture->terminal, text, strlen(text));
@@ -266,11 +292,13 @@ static void test_damage(Fixture *fixture, gconstpointer data)
     for (guint i = 0; i < 5; i++)
         g_assert_true(terminal_take_damage(fixture->terminal, i));
     g_assert_false(terminal_take_damage(fixture->terminal, 2));
+
     feed(fixture, "\033[3;1Hx");
     g_assert_false(terminal_take_damage(fixture->terminal, 1));
     g_assert_true(terminal_take_damage(fixture->terminal, 2));
     g_assert_false(terminal_take_damage(fixture->terminal, 2));
     g_assert_false(terminal_take_bell(fixture->terminal));
+
     feed(fixture, "\a");
     g_assert_true(terminal_take_bell(fixture->terminal));
     g_assert_false(terminal_take_bell(fixture->terminal));
@@ -281,9 +309,11 @@ static void test_answers_are_limited(Fixture *fixture, gconstpointer data)
 {
     feed(fixture, "\033[6n");
     g_assert_cmpstr(fixture->output->str, ==, "\033[1;1R");
+
     for (int i = 0; i < 10000; i++)
         feed(fixture, "\033[6n\033[c");
     g_assert_cmpuint(fixture->output->len, <=, TERMINAL_ANSWERS_MAX);
+
     gsize before = fixture->output->len;
     terminal_feed(fixture->terminal, "\033[6n", 4, (gint64)2 * G_USEC_PER_SEC);
     g_assert_cmpuint(fixture->output->len, ==, before + 6);
@@ -320,8 +350,10 @@ static void assert_filtered(const char *in, const char *expected)
 {
     g_autoptr(GString) whole = g_string_new(NULL), pieces = g_string_new(NULL);
     TerminalFilter one = {0}, other = {0};
+
     terminal_filter_feed(&one, in, strlen(in), whole);
     g_assert_cmpstr(whole->str, ==, expected);
+
     for (const char *at = in; *at; at++)
         terminal_filter_feed(&other, at, 1, pieces);
     g_assert_cmpstr(pieces->str, ==, expected);
@@ -349,21 +381,25 @@ static void test_filter(void)
                     "31m\xe2\x80\xae",
                     "\xef\xbf\xbd"
                     "31m\xef\xbf\xbd");
+
     g_autoptr(GString) flood = g_string_new("e");
     for (int i = 0; i < 10000; i++)
         g_string_append(flood, "\xcc\x81");
     g_string_append(flood, "f");
     assert_filtered(flood->str, "e\xcc\x81\xcc\x81\xcc\x81\xcc\x81"
                                 "f");
+
     assert_filtered("\xcc\x81"
                     "a\xe3\x82\x99",
                     "a");
     assert_filtered("\033[3bx\033[3b\033[m\033[b\xe6\x97\xa5\033[2b", "xxxx\033[mx日日日");
+
     g_autofree char *parameters = g_strnfill(100000, ';');
     g_autofree char *colours = g_strconcat("\033[1;31", parameters, "mx", NULL);
     g_autofree char *expected = g_strndup(parameters, FILTER_PARAMETERS_MAX - 2);
     g_autofree char *cut = g_strconcat("\033[1;31", expected, "mx", NULL);
     assert_filtered(colours, cut);
+
     g_autofree char *others = g_strconcat("\033[", parameters, "Hx", NULL);
     assert_filtered(others, "x");
 }
@@ -374,11 +410,13 @@ static void test_sizes(Fixture *fixture, gconstpointer data)
     terminal_resize(fixture->terminal, 1000000, 1000000);
     g_assert_cmpuint(terminal_rows(fixture->terminal), ==, TERMINAL_ROWS_MAX);
     g_assert_cmpuint(terminal_columns(fixture->terminal), ==, TERMINAL_COLUMNS_MAX);
+
     feed(fixture, "\033[?1049h\033[999;999Hx\033[999Lx\033[999b");
     terminal_resize(fixture->terminal, 0, 0);
     feed(fixture, "日日\r\n\033[?1049lab\r\n");
     g_assert_cmpuint(terminal_rows(fixture->terminal), ==, TERMINAL_ROWS_MIN);
     g_assert_cmpuint(terminal_columns(fixture->terminal), ==, TERMINAL_COLUMNS_MIN);
+
     terminal_resize(fixture->terminal, 24, 80);
     feed(fixture, "\033c\033[2;3r\033[?69h\033[2;3s\033[99Mxy");
     assert_row(fixture, 0, "xy");
@@ -390,8 +428,10 @@ static void test_shrinking(Fixture *fixture, gconstpointer data)
     feed(fixture, "\033[5;20H\0337one\r\ntwo\r\n\r\n\r\nx\033[4;5r\033[1;1H");
     terminal_resize(fixture->terminal, 2, 10);
     assert_cursor(fixture, 0, 0);
+
     feed(fixture, "\0338y\r\nz\n\n");
     assert_cursor(fixture, 1, 1);
+
     feed(fixture, "\033[?1049h\033[2;10H");
     terminal_resize(fixture->terminal, 10, 20);
     feed(fixture, "\033[10;20H\0337");
@@ -406,15 +446,18 @@ static void test_width(Fixture *fixture, gconstpointer data)
     terminal_resize(fixture->terminal, 5, 20);
     feed(fixture,
          "\033[H\033[Ja line of 19 letters\r\n\033[1mbold 890123456789\033[m\r\nshort\r\n$ ");
+
     terminal_resize(fixture->terminal, 5, 10);
     assert_row(fixture, 1, "bold 89012");
     assert_cursor(fixture, 3, 2);
+
     terminal_resize(fixture->terminal, 4, 6);
     terminal_resize(fixture->terminal, 5, 20);
     assert_row(fixture, 0, "a line of 19 letters");
     assert_row(fixture, 1, "bold 890123456789");
     assert_row(fixture, 2, "short");
     assert_cursor(fixture, 3, 2);
+
     /* But not what was written over since. */
     terminal_resize(fixture->terminal, 5, 10);
     feed(fixture, "\033[2;1H\033[Kother\033[4;3H");

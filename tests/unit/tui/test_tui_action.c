@@ -22,17 +22,20 @@ static void test_table(void)
         g_assert_true(action == action_find(action->name));
         if (action->command == DO_VIEW)
             g_assert_nonnull(view_class_find(action->params));
+
         if (!action->method || action->command == DO_RUN)
             continue;
         const WireMethod *method = wire_method_find(action->method);
         g_assert_nonnull(method);
         if (action->command == DO_FORM) /* it asks for the parameters */
             continue;
+
         g_autoptr(json_t) params =
             action->params ? json_loads(action->params, 0, NULL) : json_object();
         g_assert_nonnull(params);
         if (!(action->where & ~ON_STORAGE)) /* a page gives the parameters: test_tui_list.c */
             continue;
+
         if (!(action->where & ON_NODE))
             json_object_set_new(params, action->where & ON_TASK ? "task" : "guest",
                                 json_string("vm/100"));
@@ -44,6 +47,7 @@ static void test_table(void)
             json_object_set_new(params, "node", json_string("node2"));
         if (action->danger == DANGER_NAME)
             json_object_set_new(params, "confirm", json_string("x"));
+
         g_autoptr(GError) error = NULL;
         (void)wire_method_check_params(method, params, &error);
         g_assert_no_error(error);
@@ -57,6 +61,7 @@ static void test_menu_keys(void)
 {
     static const unsigned kinds[] = {ON_NODE, ON_GUEST, ON_LINK, ON_TASK, IN_CLUSTER};
     g_autoptr(ActionKeyBindings) usual = action_key_bindings_new(NULL, 0, NULL);
+
     for (size_t k = 0; k < G_N_ELEMENTS(kinds); k++) {
         g_autoptr(GHashTable) seen =
             g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
@@ -65,6 +70,7 @@ static void test_menu_keys(void)
             if (!(action->where & kinds[k]) || action->command == DO_OPEN ||
                 action->command == DO_MENU)
                 continue;
+
             (void)action_key_text(usual, action, key, sizeof key);
             if (action->menu)
                 g_strlcpy(key, action->menu, sizeof key);
@@ -121,26 +127,31 @@ static void test_refusals(void)
     model_node_set_connection_state(model, 0, MODEL_CONNECTION_UP, NULL);
     model_begin_node_inventory_sync(model, 0, 1);
     model_apply_inventory_delta(model, 0, params, NULL);
+
     check_refusal(model, "guest.start", false, "it is running");
     check_refusal(model, "guest.stop", false, NULL);
     check_refusal(model, "guest.stop", true, "the console was started with --readonly");
     check_refusal(model, "guest.delete", false, "needs the role admin, your role is operator");
     check_refusal(model, "open", true, NULL);
     check_refusal(model, "task.cancel", false, "not applicable");
+
     model_node_at(model, 0)->cluster_role = WIRE_ROLE_VIEWER;
     model_node_at(model, 0)->pool_methods = "guest.start guest.stop";
     check_refusal(model, "guest.stop", false, NULL);
     check_refusal(model, "guest.migrate", false,
                   "needs the role operator in the whole cluster");
     check_refusal(model, "definition", false, NULL);
+
     model_node_apply_hello(model, 0, "node1", "0.1.0", WIRE_ROLE_ADMIN);
     model_node_at(model, 0)->pool_methods = NULL;
     model_find_guest_by_id(model, "vm/100")->ha = g_ref_string_new("started");
     check_refusal(model, "guest.delete", false,
                   "it is highly available; use 'end high availability' first");
+
     model_node_apply_hello(model, 0, "node1", "0.1.0", WIRE_ROLE_VIEWER);
     check_refusal(model, "guest.stop", false, "needs the role operator, your role is viewer");
     check_refusal(model, "console", false, "needs the role operator, your role is viewer");
+
     model_node_set_connection_state(model, 0, MODEL_CONNECTION_DOWN, "gone");
     check_refusal(model, "guest.stop", false, "node1 is unreachable");
 }
@@ -168,6 +179,7 @@ static void test_refusals_of_commands(void)
     g_autoptr(Model) model = model_inventory_new();
     check_run(model, "cluster.join", NULL, "no node is reachable");
     check_run(model, "cluster.create", NULL, "no node is reachable");
+
     for (guint i = 0; i < 2; i++) {
         model_add_cluster_node(model, i ? "b" : "a", NULL);
         model_node_apply_hello(model, i, i ? "node2" : "node1", "0.1.0", WIRE_ROLE_ADMIN);
@@ -177,19 +189,23 @@ static void test_refusals_of_commands(void)
     check_run(model, "cluster.create", one, NULL);
     check_run(model, "cluster.join", NULL, "there is no cluster yet");
     check_run(model, "cluster.leave", one, "it is not in a cluster");
+
     tell_cluster(model, 0, "node1", FALSE);
     check_run(model, "cluster.create", one, "it is in the cluster lab already");
     check_run(model, "cluster.join", NULL, "the cluster is not quorate");
     check_run(model, "cluster.expected", NULL, NULL);
+
     tell_cluster(model, 1, "node2", TRUE);
     g_assert_true(action_choose_node_to_query(model, NULL) == two);
     g_assert_true(action_choose_node_to_query(model, two) == one);
     check_run(model, "cluster.join", NULL, NULL);
     check_run(model, "cluster.leave", two, NULL);
     check_run(model, "cluster.remove", one, "it is online: use 'leave the cluster' instead");
+
     model_node_set_connection_state(model, 0, MODEL_CONNECTION_DOWN, "gone");
     check_run(model, "cluster.remove", one, NULL);
     check_run(model, "cluster.leave", one, "node1 is unreachable");
+
     model_node_apply_hello(model, 1, "node2", "0.1.0", WIRE_ROLE_OPERATOR);
     check_run(model, "cluster.join", NULL, "needs the role admin, your role is operator");
 }
@@ -270,20 +286,24 @@ static void test_pickers(void)
 {
     int chosen = -2;
     PickerSetup setup = {.title = "Fruit", .items = fruit, .picked = on_pick, .user = &chosen};
+
     Overlay *picker = picker_new(&setup);
     g_assert_true(type(picker, "j"));
     g_assert_false(type(picker, "\r"));
     g_assert_cmpint(chosen, ==, 1);
     picker->class->free(picker);
+
     picker = picker_new(&setup);
     g_assert_false(type(picker, "l")); /* plum's own key */
     g_assert_cmpint(chosen, ==, 2);
     picker->class->free(picker);
+
     setup.search = true;
     picker = picker_new(&setup);
     g_assert_false(type(picker, "ear\r"));
     g_assert_cmpint(chosen, ==, 1);
     picker->class->free(picker);
+
     picker = picker_new(&setup);
     g_assert_true(type(picker, "xyz\r"));
     g_assert_false(type(picker, "\033"));
@@ -316,20 +336,25 @@ static void test_pager(void)
         pager_append(pager, line, 3);
         pager_append(pager, line + 3, strlen(line) - 3);
     }
+
     draw(pager, screen, terminal);
     check_row(terminal, 0, "line 6");
     check_row(terminal, 3, "line 9");
+
     g_assert_true(pager_handle_key(pager, 'g'));
     pager_append(pager, "line 10\n", 8);
     draw(pager, screen, terminal);
     check_row(terminal, 0, "line 1");
+
     for (const char *key = "/ne 7\r"; *key; key++)
         (void)pager_handle_key(pager, (Key)*key);
     draw(pager, screen, terminal);
     check_row(terminal, 0, "line 7");
+
     pager_set_text(pager, "a\033[2Jb");
     draw(pager, screen, terminal);
     check_row(terminal, 0, "a\uFFFD[2Jb");
+
     screen_close(screen);
     test_terminal_free(terminal);
 }
@@ -340,6 +365,7 @@ int main(int argc, char **argv)
     (void)setlocale(LC_ALL, "C.UTF-8");
     g_test_init(&argc, &argv, NULL);
     views_register();
+
     g_test_add_func("/tui-action/table", test_table);
     g_test_add_func("/tui-action/keys", test_keys);
     g_test_add_func("/tui-action/menu-keys", test_menu_keys);

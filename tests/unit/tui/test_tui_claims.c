@@ -15,6 +15,7 @@ static void on_change(ModelChange change, ModelObject *object, guint64 fields, g
     Fixture *self = user;
     if (object->kind != OBJECT_GUEST)
         return;
+
     g_assert_false(object->hidden);
     self->added += change == MODEL_ADDED;
     self->changed += change == MODEL_CHANGED;
@@ -59,6 +60,7 @@ static void start(Fixture *self, const char *cluster)
         tell(self, node, "\"ready\":true");
         join(self, node, cluster);
     }
+
     model_add_change_listener(self->model, on_change, self);
 }
 
@@ -68,6 +70,7 @@ static const ModelGuest *only(const Fixture *self)
     ModelCounts counts = model_count_cluster_objects(self->model);
     g_assert_cmpuint(guests->len, ==, 1);
     g_assert_cmpuint(counts.guests, ==, 1);
+
     const ModelGuest *guest = guests->pdata[0];
     for (guint node = 0; node < 3; node++)
         g_assert_cmpint(model_node_at(self->model, node)->guests, ==, node == guest->base.node);
@@ -81,15 +84,19 @@ static void test_move(void)
     start(&self, "\"lab\"");
     tell_guest(&self, 0, "running");
     const ModelGuest *row = only(&self);
+
     tell_guest(&self, 1, "paused");
     g_assert_true(only(&self) == row);
     g_assert_cmpuint(row->base.node, ==, 0);
+
     tell_guest(&self, 0, "stopped");
     g_assert_cmpuint(only(&self)->base.node, ==, 1);
+
     tell_guest(&self, 1, "running");
     g_assert_true(only(&self) == row);
     g_assert_cmpuint(row->base.node, ==, 1);
     g_assert_cmpint(row->state, ==, GUEST_STATE_RUNNING);
+
     tell(&self, 0, "\"gone\":[{\"kind\":\"guest\",\"id\":\"vm/100\"}]");
     g_assert_true(only(&self) == row);
     /* Who asks for it where it was finds it where it is. */
@@ -97,8 +104,10 @@ static void test_move(void)
                   row);
     g_assert_cmpuint(self.added, ==, 1);
     g_assert_cmpuint(self.gone, ==, 0);
+
     tell(&self, 1, "\"gone\":[{\"kind\":\"guest\",\"id\":\"vm/100\"}]");
     g_assert_cmpuint(self.gone, ==, 1);
+
     model_inventory_free(self.model);
 }
 
@@ -109,10 +118,12 @@ static void test_source_goes_first(void)
     start(&self, "\"lab\"");
     tell_guest(&self, 0, "running");
     const ModelGuest *row = only(&self);
+
     tell_guest(&self, 2, "paused");
     tell(&self, 0, "\"gone\":[{\"kind\":\"guest\",\"id\":\"vm/100\"}]");
     g_assert_true(only(&self) == row);
     g_assert_cmpuint(row->base.node, ==, 2);
+
     model_inventory_free(self.model);
 }
 
@@ -131,18 +142,23 @@ static void test_nobody_has_it(void)
     start(&self, "\"lab\"");
     begin_move(&self);
     const ModelGuest *row = only(&self);
+
     tell(&self, 0, "\"gone\":[{\"kind\":\"guest\",\"id\":\"vm/100\"}]");
     g_assert_true(only(&self) == row);
+
     model_expire_node_and_guest_state(self.model, g_get_monotonic_time());
     g_assert_true(only(&self) == row);
+
     tell_guest(&self, 2, "stopped");
     g_assert_true(only(&self) == row);
     g_assert_cmpuint(row->base.node, ==, 2);
     g_assert_cmpint(row->state, ==, GUEST_STATE_STOPPED);
+
     model_expire_node_and_guest_state(self.model, G_MAXINT64);
     g_assert_true(only(&self) == row);
     g_assert_cmpuint(self.added, ==, 1);
     g_assert_cmpuint(self.gone, ==, 0);
+
     model_inventory_free(self.model);
 }
 
@@ -151,6 +167,7 @@ static void test_it_does_not_come(void)
 {
     Fixture self;
     start(&self, "\"lab\"");
+
     for (guint again = 0; again < 2; again++) {
         begin_move(&self);
         tell(&self, 0, "\"gone\":[{\"kind\":\"guest\",\"id\":\"vm/100\"}]");
@@ -160,10 +177,12 @@ static void test_it_does_not_come(void)
         g_assert_cmpuint(model_get_objects_of_kind(self.model, OBJECT_GUEST)->len, ==, again);
     }
     g_assert_cmpuint(self.gone, ==, 1);
+
     tell(&self, 0,
          "\"gone\":[{\"kind\":\"task\",\"id\":\"t1\"},"
          "{\"kind\":\"guest\",\"id\":\"vm/100\"}]");
     g_assert_cmpuint(self.gone, ==, 2);
+
     model_inventory_free(self.model);
 }
 
@@ -175,16 +194,20 @@ static void test_lost(void)
     tell_guest(&self, 0, "running");
     tell_guest(&self, 1, "stopped");
     g_assert_cmpuint(only(&self)->base.node, ==, 0);
+
     model_node_mark_lost_by_peers(self.model, 0, "the cluster lost it", 0);
     g_assert_cmpuint(only(&self)->base.node, ==, 1);
     g_assert_cmpint(model_node_at(self.model, 0)->connection, ==, MODEL_CONNECTION_DOWN);
+
     /* It says something after all. */
     tell(&self, 0, "\"objects\":[]");
     g_assert_cmpint(model_node_at(self.model, 0)->connection, ==, MODEL_CONNECTION_UP);
     g_assert_cmpuint(only(&self)->base.node, ==, 0);
+
     model_node_remove(self.model, 0);
     g_assert_null(model_node_at(self.model, 0));
     g_assert_cmpuint(model_get_objects_of_kind(self.model, OBJECT_GUEST)->len, ==, 1);
+
     model_inventory_free(self.model);
 }
 
@@ -197,17 +220,21 @@ static void test_apart(void)
     tell_guest(&self, 0, "running");
     tell_guest(&self, 1, "running");
     g_assert_cmpuint(model_get_objects_of_kind(self.model, OBJECT_GUEST)->len, ==, 2);
+
     join(&self, 0, "\"lab\"");
     join(&self, 1, "\"lab\"");
     g_assert_cmpuint(model_get_objects_of_kind(self.model, OBJECT_GUEST)->len, ==, 1);
+
     join(&self, 1, "null");
     g_assert_cmpuint(model_get_objects_of_kind(self.model, OBJECT_GUEST)->len, ==, 2);
+
     join(&self, 1, "\"lab\"");
     join(&self, 2, "\"lab\"");
     tell(&self, 2,
          "\"objects\":[{\"kind\":\"guest\",\"id\":\"vm/100\",\"native\":\"u-2\","
          "\"state\":\"running\"}]");
     g_assert_cmpuint(model_get_objects_of_kind(self.model, OBJECT_GUEST)->len, ==, 2);
+
     model_inventory_free(self.model);
 }
 
@@ -227,24 +254,31 @@ static void test_told_by_several(void)
     start(&self, "\"lab\"");
     const GPtrArray *events = model_get_objects_of_kind(self.model, OBJECT_EVENT);
     const GPtrArray *alarms = model_get_objects_of_kind(self.model, OBJECT_ALARM);
+
     tell_event(&self, 0, "node3", "lost", 1000);
     tell_event(&self, 1, "node3", "lost", 1002);
     g_assert_cmpuint(events->len, ==, 1);
+
     tell_event(&self, 1, "node3", "lost", 2000);
     g_assert_cmpuint(events->len, ==, 2);
+
     /* Storages of the same name are two. */
     tell_event(&self, 0, "tank", "full", 3000);
     tell_event(&self, 1, "tank", "full", 3000);
     g_assert_cmpuint(events->len, ==, 4);
+
     for (guint node = 0; node < 2; node++)
         tell(&self, node,
              "\"objects\":[{\"kind\":\"alarm\",\"id\":\"cluster/node/node3\",\"text\":\"t\"},"
              "{\"kind\":\"alarm\",\"id\":\"space/root\",\"text\":\"t\"}]");
     g_assert_cmpuint(alarms->len, ==, 3);
+
     tell(&self, 0, "\"gone\":[{\"kind\":\"alarm\",\"id\":\"cluster/node/node3\"}]");
     g_assert_cmpuint(alarms->len, ==, 3);
+
     tell(&self, 1, "\"gone\":[{\"kind\":\"alarm\",\"id\":\"cluster/node/node3\"}]");
     g_assert_cmpuint(alarms->len, ==, 2);
+
     model_inventory_free(self.model);
 }
 
@@ -262,6 +296,7 @@ static void start_without_node3(Fixture *self)
         model_begin_node_inventory_sync(self->model, node, 1);
         join(self, node, "\"lab\"");
     }
+
     model_add_change_listener(self->model, on_change, self);
 }
 
@@ -273,6 +308,7 @@ static void test_recalled(void)
     start_without_node3(&self);
     tell(&self, 0, "\"objects\":[" LOST_WEB "]");
     g_assert_cmpuint(model_get_objects_of_kind(self.model, OBJECT_GUEST)->len, ==, 0);
+
     g_assert_cmpuint(model_add_cluster_node(self.model, "node3", "node3"), ==, 2);
     model_node_mark_lost_by_peers(self.model, 2, "the cluster lost it", 1000);
     const ModelGuest *row = only(&self);
@@ -283,12 +319,15 @@ static void test_recalled(void)
     g_assert_true(model_object_is_stale(self.model, &row->base, &since));
     g_assert_cmpint(since, ==, 1000);
     g_assert_cmpuint(model_choose_node_to_query(self.model, 2), ==, 0);
+
     /* Another node says the same. */
     tell(&self, 1, "\"objects\":[" LOST_WEB "]");
     g_assert_true(only(&self) == row);
+
     /* It is back: the others tell no more, and it speaks for itself. */
     tell(&self, 0, "\"gone\":[{\"kind\":\"lost_guest\",\"id\":\"vm/100\"}]");
     g_assert_true(only(&self) == row);
+
     model_node_set_connection_state(self.model, 2, MODEL_CONNECTION_UP, NULL);
     model_begin_node_inventory_sync(self.model, 2, 1);
     tell(&self, 1, "\"objects\":[" LOST_WEB "]");
@@ -300,10 +339,12 @@ static void test_recalled(void)
     g_assert_cmpuint(model_choose_node_to_query(self.model, 2), ==, 2);
     g_assert_cmpuint(self.added, ==, 1);
     g_assert_cmpuint(self.gone, ==, 0);
+
     /* What it told itself is not what others recall. */
     model_node_set_connection_state(self.model, 2, MODEL_CONNECTION_DOWN, NULL);
     tell(&self, 0, "\"objects\":[" LOST_WEB "]");
     g_assert_cmpint(only(&self)->state, ==, GUEST_STATE_STOPPED);
+
     model_inventory_free(self.model);
 }
 
@@ -315,11 +356,13 @@ static void test_recalled_goes(void)
     model_add_cluster_node(self.model, "node3", "node3");
     tell(&self, 0, "\"objects\":[" LOST_WEB "]");
     g_assert_cmpuint(only(&self)->base.node, ==, 2);
+
     model_node_set_connection_state(self.model, 2, MODEL_CONNECTION_UP, NULL);
     model_begin_node_inventory_sync(self.model, 2, 1);
     tell(&self, 2, "\"ready\":true");
     g_assert_cmpuint(model_get_objects_of_kind(self.model, OBJECT_GUEST)->len, ==, 0);
     g_assert_cmpuint(self.gone, ==, 1);
+
     model_inventory_free(self.model);
 }
 
@@ -330,10 +373,13 @@ static void test_recalled_taken_over(void)
     start_without_node3(&self);
     model_add_cluster_node(self.model, "node3", "node3");
     tell(&self, 0, "\"objects\":[" LOST_WEB "]");
+
     tell_guest(&self, 1, "running");
     g_assert_cmpuint(only(&self)->base.node, ==, 1);
+
     model_node_remove(self.model, 2);
     g_assert_cmpuint(model_get_objects_of_kind(self.model, OBJECT_GUEST)->len, ==, 1);
+
     model_inventory_free(self.model);
 }
 

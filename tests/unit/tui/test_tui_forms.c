@@ -103,6 +103,7 @@ static void test_accepts_what_it_shows(void)
         {"ports", OPEN DOWN " ", "'eno1'"},
         {"boot", " " DOWN DOWN " <", "['net0','sda']"},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         const Answer answer = submit_form((MethodFormSetup){.only = cases[i][0]}, cases[i][1]);
         g_autofree char *value = json_dumps(json_object_get(answer.params, cases[i][0]),
@@ -189,6 +190,7 @@ static void test_terse_sentences(void)
         {"snapshot db2 a description 'see #4'", "guest.snapshot",
          "{'name':'a','description':'see #4'}"},
     };
+
     g_autoptr(Model) model = make_cluster();
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(CommandLine) sentence = command_line_parse(model, cases[i][0], NULL);
@@ -222,6 +224,7 @@ static void test_keywords(void)
         {"VLAN aware", ON_LINK, "network.set"},
         {"vlan aware", ON_GUEST, "view.links"},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         const Action *action = search_find_action_by_keyword(cases[i].typed, cases[i].where);
         g_assert_nonnull(action);
@@ -278,6 +281,7 @@ int main(int argc, char **argv)
     g_test_init(&argc, &argv, NULL);
     g_assert_nonnull(setlocale(LC_ALL, "C.UTF-8"));
     views_register();
+
     g_test_add_func("/forms/accepts-what-it-shows", test_accepts_what_it_shows);
     g_test_add_func("/forms/cleared-proposal", test_cleared_proposal_stays_cleared);
     g_test_add_func("/forms/drawing", test_drawing);

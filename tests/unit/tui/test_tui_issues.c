@@ -49,6 +49,7 @@ static Model *make_cluster(void)
                                "0.3.0", WIRE_ROLE_ADMIN);
         model_node_set_connection_state(model, i, MODEL_CONNECTION_UP, NULL);
     }
+
     report(model, 0, GUEST("vm/100", "web1", ",'tags':['prod'],'cpu':50"));
     report(model, 1, GUEST("vm/101", "web2", ",'tags':['preprod']"));
     report(model, 2, GUEST("vm/102", "db", ",'tags':['prod']"));
@@ -100,6 +101,7 @@ static void test_isolated_node(void)
         model, (IssueContext){0},
         "node3 is cut off from the cluster's majority: check its cluster network. node1: "
         "db started.|gantry cluster status\n");
+
     report(model, 2, ALARM("cluster/corosync", "node3", "corosync does not run on node3"));
     model_node_at(model, 2)->quorate = FALSE;
     check_issues(model, (IssueContext){0},
@@ -116,6 +118,7 @@ static void test_ordered_downtime(void)
     } cases[] = {{"Reboot node3", 30, "node3 is down as ordered: Reboot node3, by anna|\n"},
                  {"Reboot node3", 3600, LOST},
                  {"Plan the reboot of node3", 30, LOST}};
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(Model) model = make_cluster();
         const double time = (double)(wire_now_unix_seconds() - cases[i].age);
@@ -124,6 +127,7 @@ static void test_ordered_downtime(void)
                             "'state':'done','title':'%s','created':%.0f,'ended':%.0f}",
                             cases[i].title, time, time);
         report(model, 2, task);
+
         model_node_apply_hello(model, 2, "node3", "0.2.0", WIRE_ROLE_ADMIN);
         model_node_set_connection_state(model, 2, MODEL_CONNECTION_DOWN, "no route");
         report(model, 0, ALARM("cluster/node/node3", "node3", "node3 is not seen"));
@@ -159,6 +163,7 @@ static void test_address_conflict(void)
     report(model, 1, GUEST("vm/101", "web2", AT("'192.0.2.10','172.17.0.1'")));
     report(model, 2, GUEST("vm/102", "db", AT("'192.0.2.1'") ",'pool':'tenant'"));
     check_issues(model, (IssueContext){0}, "");
+
     report(model, 1, GUEST("vm/101", "web2", AT("'192.0.2.1'")));
     check_issues(model, (IssueContext){0},
                  "web2 has the same address as web1: 192.0.2.1|gantry guest nic-set vm/101\n");
@@ -170,12 +175,14 @@ static void test_failed_tasks(void)
     const char *line = "Could not start db: no disk|\n";
     g_autoptr(Model) model = make_cluster();
     g_autoptr(json_t) seen = parse("{'a':true}");
+
     report(model, 0, TASK("a", "failed", "1000"));
     check_issues(model, (IssueContext){.opened = 40000}, line);
     check_issues(model, (IssueContext){.visited = 900, .opened = 900000}, line);
     check_issues(model, (IssueContext){.visited = 2000, .opened = 900000}, "");
     check_issues(model, (IssueContext){.opened = 40000, .dismissed = 2000}, "");
     check_issues(model, (IssueContext){.opened = 900, .seen = seen}, "");
+
     report(model, 1, TASK("b", "done", "1100"));
     check_issues(model, (IssueContext){.opened = 40000}, "");
 }
@@ -195,12 +202,14 @@ static void test_backup_job(void)
     check_issues(
         model, (IssueContext){0},
         "Backup job night failed for db (1 of 2 guests): no disk|gantry schedule run night\n");
+
 #define RUN(storage, time, result)                                                             \
     "{'kind':'task','id':'" storage "','method':'backup.all','owner':'schedule night',"        \
     "'title':'Back up the guests','name':'" storage "','created':" time ",'ended':" time       \
     ",'state':" result "}"
     report(model, 2, RUN("usb", "9", "'failed','error':'no disk'"));
     check_issues(model, (IssueContext){0}, "Could not back up the guests: no disk|\n");
+
     report(model, 2,
            RUN("usb", "9", "'failed','error':'no disk'") "," RUN("nas", "10", "'done'"));
     check_issues(model, (IssueContext){0}, "");
@@ -258,6 +267,7 @@ static void test_outage(void)
         model, (IssueContext){0},
         "node1 is back, but these guests are still down: web1|gantry guest start vm/100\n");
     check_issues(model, (IssueContext){.dismissed = 10}, "");
+
     report(model, 1, GUEST("vm/101", "stand-in", ",'copy_of':'web1'"));
     check_issues(model, (IssueContext){0}, "");
 }
@@ -269,6 +279,7 @@ static void test_reused_number(void)
     report(model, 0, GUEST("vm/100", "web1", ",'native':'a'"));
     shown = inventory_ref_from_object(&model_find_guest_by_id(model, "vm/100")->base);
     g_assert_nonnull(inventory_ref_resolve_same_identity(&shown, model));
+
     report(model, 0, GUEST("vm/100", "web1", ",'native':'b'"));
     g_assert_null(inventory_ref_resolve_same_identity(&shown, model));
 }
@@ -322,9 +333,11 @@ static void test_sentences(void)
         {"gantry"},
         {""},
     };
+
     g_autoptr(Model) model = make_cluster();
     g_autoptr(GPtrArray) selected = g_ptr_array_new();
     g_ptr_array_add(selected, model_find_guest_by_id(model, "vm/102"));
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(CommandLine) sentence = command_line_parse(model, cases[i][0], selected);
         g_autoptr(GString) text = g_string_new(sentence ? sentence->action->name : NULL);
@@ -334,6 +347,7 @@ static void test_sentences(void)
                 text, " %s", model_object_display_name(model, sentence->targets->pdata[k]));
         if (params)
             g_string_append_printf(text, " %s", g_strdelimit(params, "\"", '\''));
+
         if (g_strcmp0(sentence ? text->str : NULL, cases[i][1]) != 0)
             g_test_fail_printf("'%s' gives '%s'", cases[i][0], text->str);
     }
@@ -479,6 +493,7 @@ static void test_firewall_form(void)
          "OUT DROP -p tcp -dport 80,443"},
         {"{'source':'a #b -dest c','proto':'udp'}", "IN ACCEPT -source a,?b,-dest,c -p udp"},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(json_t) typed = parse(cases[i][0]),
                           read = firewall_form_parse_rule(cases[i][1]);
@@ -487,6 +502,7 @@ static void test_firewall_form(void)
         g_assert_cmpstr(wire_get_string(typed, "rule", NULL), ==, cases[i][1]);
         g_assert_cmpstr(wire_get_string(read, "rule", NULL), ==, cases[i][1]);
     }
+
     g_assert_null(firewall_form_parse_rule("GROUP servers"));
     g_assert_null(firewall_form_parse_rule("IN ACCEPT -p icmp -icmp-type echo-request"));
 }
@@ -495,6 +511,7 @@ int main(int argc, char **argv)
 {
     g_test_init(&argc, &argv, NULL);
     views_register();
+
     g_test_add_func("/tui-issues/one-line", test_one_line_for_a_cause);
     g_test_add_func("/tui-issues/isolated-node", test_isolated_node);
     g_test_add_func("/tui-issues/ordered-downtime", test_ordered_downtime);

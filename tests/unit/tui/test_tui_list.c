@@ -15,6 +15,7 @@ static GPtrArray *all_pages(void)
     static const ViewClass *const tabs[] = {
         &view_guest_hardware, &view_guest_snapshots, &view_guest_backups, &view_node_devices,
         &view_node_disks,     &view_node_updates,    &view_backup_files,  &view_guest_history};
+
     GPtrArray *pages = g_ptr_array_new();
     for (const SectionRow *row = section_list_all_ui_views(); row->view; row++)
         if (row->view->list)
@@ -33,6 +34,7 @@ static void check_given(const ListAction *entry, const Action *action)
         if (!g_str_equal(*pair, "method") && !g_str_equal(*pair, "guest")) /* for the message */
             g_assert_nonnull(wire_parameter_find(method, *pair));
     }
+
     /* Without a form, nobody else could give them. */
     for (const WireParameter *one = method->parameters; one && one->name; one++)
         if (action->command == DO_NONE && one->required && !g_str_equal(one->name, "confirm") &&
@@ -46,6 +48,7 @@ static void check_page(const ListSetup *setup)
          source++)
         if (source->method)
             g_assert_false(wire_method_find(source->method)->audited);
+
     for (const ListAction *entry = setup->actions;
          entry && (entry->action || entry->run || entry->opens); entry++) {
         const Action *action = entry->action ? action_find(entry->action) : NULL;
@@ -55,6 +58,7 @@ static void check_page(const ListSetup *setup)
         g_assert_true(action || !entry->action);
         for (char **name = keys; *name; name++)
             g_assert_true(key_parse_keystroke_name(*name, &key));
+
         if (action && entry->given && !entry->run && !entry->begin)
             check_given(entry, action);
         if (entry->now_method)
@@ -117,6 +121,7 @@ static bool is_in_page(const ListSetup *setup, const char *method, const char *a
          source++)
         if (method && g_strcmp0(source->method, method) == 0)
             return true;
+
     for (const ListAction *entry = setup->actions;
          entry && (entry->action || entry->run || entry->opens); entry++)
         if (g_strcmp0(method ? entry->now_method : entry->action, method ? method : action) ==
@@ -164,6 +169,7 @@ static void test_every_method(void)
             g_string_append_printf(lacking, " %s", method->name);
     if (lacking->len)
         g_test_fail_printf("the console has no action or list for:%s", lacking->str);
+
     for (size_t i = 0; unnamed[i].methods; i++) {
         g_auto(GStrv) names = g_strsplit(unnamed[i].methods, " ", -1);
         for (char **name = names; *name; name++)
@@ -187,6 +193,7 @@ static void test_commands_are_found(void)
         g_autofree char *words = method ? action_command_name(action) : NULL;
         if (words && !score_of(action, words))
             g_test_fail_printf("'%s' does not find %s", words, action->name);
+
         for (const WireParameter *row = method && action->command == DO_FORM && !action->form
                                             ? method->parameters
                                             : NULL;
@@ -256,6 +263,7 @@ static void test_proxmox_words(void)
         {"create linux bridge", "network.add"},
         {"use tablet for pointer", "other options of a guest"},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_auto(GStrv) words = g_strsplit(cases[i][0], " ", -1);
         const Action *action = action_find(cases[i][1]);
@@ -266,6 +274,7 @@ static void test_proxmox_words(void)
         if (!score)
             g_test_fail_printf("'%s' does not find %s", cases[i][0], cases[i][1]);
     }
+
     g_assert_cmpint(score_of(action_find("guest.clone"), "clone wbe"), ==, 0);
 }
 
@@ -273,6 +282,7 @@ int main(int argc, char **argv)
 {
     g_test_init(&argc, &argv, NULL);
     views_register();
+
     g_test_add_func("/tui-list/pages", test_pages);
     g_test_add_func("/tui-list/every-method", test_every_method);
     g_test_add_func("/tui-list/search/commands", test_commands_are_found);

@@ -50,12 +50,14 @@ static gboolean on_request(int socket, GIOCondition condition, gpointer user)
     ssize_t size = read(socket, piece, sizeof piece);
     g_assert_cmpint(size, >, 0);
     g_string_append_len(fixture->input, piece, size);
+
     for (const char *end; (end = strchr(fixture->input->str, '\n'));) {
         gssize length = end - fixture->input->str + 1;
         g_autoptr(json_t) request = json_loadb(fixture->input->str, (size_t)length, 0, NULL);
         const char *method = wire_get_string(request, "method", "");
         json_t *params = json_object_get(request, "params");
         gboolean preview = wire_get_boolean(params, "preview", FALSE);
+
         g_autoptr(json_t) reply =
             json_pack("{s:s,s:O,s:o}", "jsonrpc", "2.0", "id", json_object_get(request, "id"),
                       "result", answer_to(method, preview));
@@ -64,6 +66,7 @@ static gboolean on_request(int socket, GIOCondition condition, gpointer user)
             json_object_del(reply, "result");
             json_object_set_new(reply, "error", json_pack("{s:s}", "message", "no such tag"));
         }
+
         g_autofree char *line = json_dumps(reply, JSON_COMPACT);
         if (!preview) /* which deletes nothing */
             (void)json_object_set(fixture->calls, method, params);
@@ -133,16 +136,19 @@ static void set_up(Fixture *fixture, gconstpointer data)
         .draw = draw_nothing, .handle_key = take_key, .is_fullscreen = is_full};
     static const ClusterEvents events = {on_cluster, on_cluster};
     struct sockaddr_un address = {.sun_family = AF_UNIX};
+
     fixture->directory = g_dir_make_tmp("gantry-loss-XXXXXX", NULL);
     fixture->path = g_build_filename(fixture->directory, "socket", NULL);
     fixture->input = g_string_new(NULL);
     fixture->calls = json_object();
+
     fixture->listener = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     g_strlcpy(address.sun_path, fixture->path, sizeof address.sun_path);
     g_assert_cmpint(bind(fixture->listener, (struct sockaddr *)&address, sizeof address), ==,
                     0);
     g_assert_cmpint(listen(fixture->listener, 1), ==, 0);
     (void)g_unix_fd_add(fixture->listener, G_IO_IN, on_caller, fixture);
+
     fixture->terminal = test_terminal_new(ROWS, COLUMNS);
     Console *console = &fixture->console;
     *console =
@@ -156,6 +162,7 @@ static void set_up(Fixture *fixture, gconstpointer data)
                   .own_tasks = g_hash_table_new(g_str_hash, g_str_equal),
                   .messages = g_ptr_array_new_with_free_func(message_free),
                   .results = action_result_array_new()};
+
     g_autofree char *target = g_strconcat("unix:", fixture->path, NULL);
     g_ptr_array_add(console->clusters,
                     cluster_new(&(ClusterSetup){"lab", &(ClusterMember){target}, 1, TRUE}, NULL,
@@ -171,6 +178,7 @@ static void tear_down(Fixture *fixture, gconstpointer data)
     g_clear_handle_id(&console->frame, g_source_remove);
     g_clear_pointer(&console->screen, screen_close);
     g_source_remove(fixture->reading);
+
     g_ptr_array_unref(console->clusters);
     console_clear_tasks_and_messages(console);
     console_discard_draft(console);
@@ -178,10 +186,12 @@ static void tear_down(Fixture *fixture, gconstpointer data)
     g_hash_table_unref(console->prompts);
     g_free(console->message);
     json_decref(console->remedy);
+
     test_terminal_free(fixture->terminal);
     (void)close(fixture->socket);
     (void)close(fixture->listener);
     g_assert_cmpint(g_unlink(fixture->path) + g_rmdir(fixture->directory), ==, 0);
+
     json_decref(fixture->calls);
     g_string_free(fixture->input, TRUE);
     g_free(fixture->path);
@@ -194,6 +204,7 @@ static char *look(Fixture *fixture)
     g_autoptr(GString) text = g_string_new(NULL);
     console_draw(&fixture->console);
     test_terminal_read(fixture->terminal);
+
     for (int row = 0; row < ROWS; row++) {
         g_autofree char *line = test_terminal_row(fixture->terminal, row);
         g_string_append_printf(text, "%s\n", line);
@@ -241,6 +252,7 @@ static void begin(Fixture *fixture, const Action *action, json_t *given)
         tell_guest(fixture, states[i]);
         g_autoptr(GPtrArray) targets = g_ptr_array_new();
         g_ptr_array_add(targets, model_find_guest_by_id(console_inventory(console), "vm/100"));
+
         if (action->command == DO_NONE && action->where & ON_GUEST)
             console_run_action(console, action, targets);
         else
@@ -255,6 +267,7 @@ static void check_guarded(Fixture *fixture, const Action *action, json_t *given,
 {
     json_object_clear(fixture->calls);
     begin(fixture, action, given);
+
     press(fixture, K_ENTER, 20);
     press(fixture, K_F1 + 9, 2);
     type(fixture, "y\r\177");
@@ -264,6 +277,7 @@ static void check_guarded(Fixture *fixture, const Action *action, json_t *given,
     g_assert_null(json_object_get(fixture->calls, action->method));
     g_assert_nonnull(strstr(screen, begins));
     g_assert_nonnull(strstr(screen, "type thing to"));
+
     type(fixture, "thing\r");
     g_assert_nonnull(json_object_get(fixture->calls, action->method));
     g_assert_cmpuint(fixture->console.overlays->len, ==, 0);
@@ -280,10 +294,12 @@ static void test_walk(Fixture *fixture, gconstpointer data)
             loss = row->loses ? row->loses : loss;
         if (!loss)
             continue;
+
         g_autoptr(json_t) given = make_given(method, action);
         check_guarded(fixture, action, given, loss);
         count++;
     }
+
     g_assert_cmpuint(count, >=, 9);
 }
 
@@ -294,6 +310,7 @@ static void test_rollback(Fixture *fixture, gconstpointer data)
         &fixture->console, action_find("guest.rollback"),
         &(ActionCall){.given = json_pack("{s:s,s:s}", "guest", "vm/100", "snapshot", "thing"),
                       .only = ""});
+
     /* What is typed before the question is there does not answer it. */
     type(fixture, "thing\r");
     g_autofree char *screen = look(fixture);
@@ -301,6 +318,7 @@ static void test_rollback(Fixture *fixture, gconstpointer data)
     g_assert_nonnull(strstr(screen, " days old."));
     g_assert_nonnull(strstr(screen, "thing is running: it will be stopped"));
     g_assert_nonnull(strstr(screen, "2 newer snapshots will be deleted: mon, tue."));
+
     type(fixture, "thing\r");
     g_assert_true(wire_get_boolean(json_object_get(fixture->calls, "guest.rollback"),
                                    "discard_newer", FALSE));
@@ -312,6 +330,7 @@ static void test_paste(Fixture *fixture, gconstpointer data)
     console_begin_action(&fixture->console, action_find("guest.snapshot"),
                          &(ActionCall){.given = json_pack("{s:s}", "guest", "vm/100")});
     settle(&fixture->console);
+
     static const char *const texts[] = {"mon\r", "one\r\rtwo\tthree"};
     for (size_t i = 0; i < G_N_ELEMENTS(texts); i++) {
         press(fixture, K_PASTE_BEGIN, 1);
@@ -319,6 +338,7 @@ static void test_paste(Fixture *fixture, gconstpointer data)
         press(fixture, K_PASTE_END, 1);
         press(fixture, i == 0 ? K_TAB : K_F1 + 9, 1);
     }
+
     const json_t *sent = json_object_get(fixture->calls, "guest.snapshot");
     g_assert_cmpstr(wire_get_string(sent, "name", NULL), ==, "mon");
     g_assert_cmpstr(wire_get_string(sent, "description", NULL), ==, "one two three");
@@ -332,14 +352,17 @@ static void test_unseen(Fixture *fixture, gconstpointer data)
     g_clear_pointer(&console->screen, screen_close);
     test_terminal_resize(fixture->terminal, SCREEN_ROWS_MIN - 1, COLUMNS);
     console->screen = test_terminal_screen(fixture->terminal, NULL, NULL);
+
     tell_guest(fixture, "stopped");
     console_begin_action(console, action_find("guest.rollback"),
                          &(ActionCall){.given = json_incref(given), .only = ""});
     settle(console);
     g_assert_cmpuint(console->overlays->len, ==, 1);
+
     type(fixture, "thing\r");
     g_assert_cmpuint(console->overlays->len, ==, 1);
     g_assert_null(json_object_get(fixture->calls, "guest.rollback"));
+
     type(fixture, "\033");
     g_assert_cmpuint(console->overlays->len, ==, 0);
 }
@@ -360,6 +383,7 @@ static void test_retry(Fixture *fixture, gconstpointer data)
     g_assert_cmpint(model_apply_inventory_delta(model, 0, delta, NULL), ==, MODEL_APPLIED);
     PTR_EACH (ModelObject, guest, model_get_objects_of_kind(model, OBJECT_GUEST))
         g_ptr_array_add(targets, guest);
+
     fixture->refused = "vm/100 vm/102";
     console_run_action(console, action_find("guest.tags"), targets);
     type(fixture, "web\r");
@@ -368,6 +392,7 @@ static void test_retry(Fixture *fixture, gconstpointer data)
     g_assert_nonnull(strstr(screen, "100: no such tag"));
     g_assert_nonnull(strstr(screen, "applies to 2:"));
     g_assert_null(strstr(screen, "vm/101"));
+
     fixture->refused = NULL;
     type(fixture, "\r");
     g_assert_cmpuint(console->overlays->len, ==, 0);
@@ -389,15 +414,20 @@ static void test_saved_layout(Fixture *fixture, gconstpointer data)
                              &(TableSetup){OBJECT_GUEST, .columns = "id name", .sort = "id"});
     console->state = ui_state_load(&problem);
     console->views[0] = (View){&class, table};
+
     console_dispatch_action(console, action_find("mark"), none);
     g_assert_null(console_get_table_setting(console, OBJECT_GUEST, "sort"));
+
     console_dispatch_action(console, action_find("reverse"), none);
     g_assert_cmpstr(console_get_table_setting(console, OBJECT_GUEST, "sort"), ==, "-id");
     g_assert_null(console_get_table_setting(console, OBJECT_GUEST, "columns"));
+
     console_save_table_columns(console, table, true);
     g_assert_cmpstr(console_get_table_setting(console, OBJECT_GUEST, "columns"), ==, "id name");
+
     console_save_table_columns(console, table, false);
     g_assert_null(console_get_table_setting(console, OBJECT_GUEST, "columns"));
+
     ui_state_free(console->state);
     table_free(table);
 }
@@ -410,22 +440,27 @@ static void test_state_of_two_consoles(void)
         g_test_trap_assert_passed();
         return;
     }
+
     g_autofree char *home = g_dir_make_tmp("gantry-XXXXXX", NULL), *problem = NULL;
     g_autofree char *directory = g_build_filename(home, "gantry", NULL);
     g_autofree char *path = g_build_filename(directory, "state.json", NULL);
     g_setenv("XDG_STATE_HOME", home, TRUE);
     g_assert_cmpstr(g_get_user_state_dir(), ==, home);
+
     State *first = ui_state_load(&problem), *second = ui_state_load(&problem);
     ui_state_set_and_save_entry(second, "removed", "yes");
     ui_state_set(first, "skin", "terminal");
     g_assert_null(ui_state_save_changes(first));
+
     ui_state_set(second, "charts", "blocks");
     ui_state_set(second, "removed", NULL);
     g_assert_null(ui_state_save_changes(second));
+
     State *stored = ui_state_load(&problem);
     g_assert_cmpstr(ui_state_get(stored, "skin"), ==, "terminal");
     g_assert_cmpstr(ui_state_get(stored, "charts"), ==, "blocks");
     g_assert_null(ui_state_get(stored, "removed"));
+
     ui_state_free(first);
     ui_state_free(second);
     ui_state_free(stored);
@@ -441,8 +476,10 @@ static void test_unanswered_command(Fixture *fixture, gconstpointer data)
     tell_guest(fixture, "stopped");
     g_autoptr(GPtrArray) targets =
         object_to_array(&model_find_guest_by_id(console_inventory(console), "vm/100")->base);
+
     console_user_command_run(console, &command, targets);
     g_assert_cmpuint(console->overlays->len, ==, 1);
+
     console_remove_overlay(console, console_top_overlay(console));
 }
 
@@ -456,10 +493,12 @@ static void test_wrapped_messages(Fixture *fixture, gconstpointer data)
     for (int i = 0; i < ROWS - 1; i++)
         console_notify(console, ROLE_TEXT, "start of %d.%*s end of %d.", i, COLUMNS, "", i);
     g_free(look(fixture));
+
     table_move_cursor(class.table(view), TABLE_LAST);
     g_autofree char *screen = look(fixture);
     g_assert_nonnull(strstr(screen, "start of 0."));
     g_assert_nonnull(strstr(screen, "end of 0."));
+
     class.close(view);
 }
 
@@ -474,6 +513,7 @@ static void test_rows(void)
              g_regex_match_simple("^deletes|^erases|data.* is lost", method->help, 0, 0)))
             g_assert_nonnull(method->loses);
     }
+
     for (const Action *action = actions(); action->name; action++) {
         const WireMethod *method = action->method ? wire_method_find(action->method) : NULL;
         const WireParameter *confirm = method ? wire_parameter_find(method, "confirm") : NULL;
@@ -491,6 +531,7 @@ int main(int argc, char **argv)
     (void)setlocale(LC_ALL, "C.UTF-8");
     g_test_init(&argc, &argv, NULL);
     views_register();
+
     g_test_add("/tui-loss/walk", Fixture, NULL, set_up, test_walk, tear_down);
     g_test_add("/tui-loss/rollback", Fixture, NULL, set_up, test_rollback, tear_down);
     g_test_add("/tui-loss/paste", Fixture, NULL, set_up, test_paste, tear_down);

@@ -28,6 +28,7 @@ static Model *small_cluster(void)
         model_node_set_connection_state(model, node, MODEL_CONNECTION_UP, NULL);
         model_begin_node_inventory_sync(model, node, 7 + node);
     }
+
     gboolean ready = FALSE;
     g_assert_cmpint(
         apply(model, 0,
@@ -41,8 +42,10 @@ static Model *small_cluster(void)
               &ready),
         ==, MODEL_APPLIED);
     g_assert_false(ready);
+
     apply(model, 0, "{\"watch\":7,\"seq\":2,\"ready\":true}", &ready);
     g_assert_true(ready);
+
     apply(model, 1,
           "{\"watch\":8,\"seq\":1,\"ready\":true,\"objects\":["
           "{\"kind\":\"guest\",\"id\":\"vm/101\",\"name\":\"web10\",\"state\":\"running\","
@@ -61,6 +64,7 @@ static void test_counts(void)
     g_assert_cmpuint(counts.running, ==, 2);
     g_assert_cmpuint(counts.stopped, ==, 1);
     g_assert_cmpuint(counts.tasks, ==, 1);
+
     apply(model, 0,
           "{\"watch\":7,\"seq\":3,\"objects\":[{\"kind\":\"guest\",\"id\":\"vm/100\","
           "\"state\":\"paused\"}],\"gone\":[{\"kind\":\"guest\",\"id\":\"ct/201\"}]}",
@@ -118,6 +122,7 @@ static void test_counts_follow(void)
          "\"gone\":[{\"kind\":\"guest\",\"id\":\"vm/102\"}]",
          2, 1, 0},
     };
+
     g_autoptr(Model) model = small_cluster();
     for (size_t i = 0; i < G_N_ELEMENTS(steps); i++) {
         ModelCounts counts;
@@ -139,6 +144,7 @@ static void test_quorum(void)
     g_autoptr(Model) model = small_cluster();
     ModelCounts counts = model_count_cluster_objects(model);
     g_assert_cmpint(counts.cluster_size, ==, 0);
+
     const char *first = model_node_at(model, 0)->name, *second = model_node_at(model, 1)->name;
     g_autofree char *alone =
         g_strdup_printf("{\"watch\":7,\"seq\":3,\"objects\":[{\"kind\":\"node\",\"id\":\"%s\","
@@ -150,15 +156,18 @@ static void test_quorum(void)
                         "\"cluster\":\"lab\",\"quorate\":true,\"members\":2,"
                         "\"cluster_size\":3}]}",
                         second);
+
     g_assert_cmpint(apply(model, 0, alone, NULL), ==, MODEL_APPLIED);
     counts = model_count_cluster_objects(model);
     g_assert_false(counts.quorate);
     g_assert_cmpint(counts.members, ==, 1);
     g_assert_cmpint(counts.cluster_size, ==, 3);
+
     g_assert_cmpint(apply(model, 1, most, NULL), ==, MODEL_APPLIED);
     counts = model_count_cluster_objects(model);
     g_assert_true(counts.quorate);
     g_assert_cmpint(counts.members, ==, 2);
+
     model_node_set_connection_state(model, 1, MODEL_CONNECTION_DOWN, "gone");
     counts = model_count_cluster_objects(model);
     g_assert_false(counts.quorate);
@@ -181,6 +190,7 @@ static void test_deltas(void)
     heard_fields = 0;
     heard_gone = 0;
     model_add_change_listener(model, listener, NULL);
+
     apply(model, 0,
           "{\"watch\":7,\"seq\":3,\"objects\":[{\"kind\":\"guest\",\"id\":\"vm/100\","
           "\"cpu\":null,\"name\":\"web2\"}]}",
@@ -189,9 +199,11 @@ static void test_deltas(void)
     g_assert_true(isnan(guest->cpu));
     g_assert_cmpstr(guest->name, ==, "web2");
     g_assert_cmpuint(heard_fields, ==, 1ull << model_find_field_index(OBJECT_GUEST, "cpu"));
+
     /* A gap ends the watch; deltas of it are foreign from then on. */
     g_assert_cmpint(apply(model, 0, "{\"watch\":7,\"seq\":5}", NULL), ==, MODEL_GAP);
     g_assert_cmpint(apply(model, 0, "{\"watch\":7,\"seq\":6}", NULL), ==, MODEL_FOREIGN);
+
     /* A new snapshot: what it does not name is gone, of this node only. */
     model_begin_node_inventory_sync(model, 0, 9);
     apply(model, 0,
@@ -201,6 +213,7 @@ static void test_deltas(void)
     g_assert_cmpint(heard_gone, ==, 1);
     g_assert_null(model_find_guest_by_id(model, "ct/201"));
     g_assert_nonnull(model_find_guest_by_id(model, "vm/101"));
+
     model_remove_change_listener(model, listener, NULL);
 }
 
@@ -216,6 +229,7 @@ static void test_hostile(void)
         "{\"watch\":7,\"seq\":5,\"objects\":[{\"kind\":\"guest\",\"id\":\"vm/100\","
         "\"cpu\":\"high\",\"name\":7,\"state\":\"melting\",\"tags\":\"x\",\"vcpus\":1e300}]}",
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(lines); i++)
         g_assert_cmpint(apply(model, 0, lines[i], NULL), ==, MODEL_APPLIED);
     const ModelGuest *guest = model_find_guest_by_id(model, "vm/100");
@@ -230,6 +244,7 @@ static void test_stale(void)
     const ModelGuest *guest = model_find_guest_by_id(model, "vm/100");
     gint64 since = 0;
     g_assert_false(model_object_is_stale(model, &guest->base, &since));
+
     model_node_set_connection_state(model, 0, MODEL_CONNECTION_DOWN, "connection reset");
     g_assert_true(model_object_is_stale(model, &guest->base, &since));
     g_assert_cmpint(since, >, 0);
@@ -243,9 +258,11 @@ static char *filtered(const Model *model, const char *text)
     g_autoptr(Filter) filter = filter_parse(OBJECT_GUEST, text, &error);
     if (!filter)
         return g_strdup_printf("error: %s", error->message);
+
     const GPtrArray *guests = model_get_objects_of_kind(model, OBJECT_GUEST);
     g_autofree guint *places = g_new(guint, guests->len);
     order_sort_objects_by_field(model, OBJECT_GUEST, -1, false, guests, places);
+
     GString *ids = g_string_new(NULL);
     for (guint i = 0; i < guests->len; i++)
         if (filter_matches(filter, model, guests->pdata[places[i]]))
@@ -296,6 +313,7 @@ static void test_filter(void)
         {"name>3", "error: name>3: name is a text field, so filter it with ':' or '='"},
         {"name:~(", "error: name:~(: not a regular expression"},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autofree char *found = filtered(model, cases[i][0]);
         g_test_message("%s", cases[i][0]);
@@ -311,6 +329,7 @@ static void check_order(const Model *model, const char *field, bool descending,
     order_sort_objects_by_field(model, OBJECT_GUEST,
                                 model_find_field_index(OBJECT_GUEST, field), descending, guests,
                                 places);
+
     g_autoptr(GString) ids = g_string_new(NULL);
     for (guint i = 0; i < guests->len; i++)
         g_string_append_printf(ids, "%s%s", i ? " " : "",
@@ -330,6 +349,7 @@ static void test_order(void)
     check_order(model, "state", true, "ct/201 vm/100 vm/101");
     check_order(model, "node", true, "vm/101 vm/100 ct/201");
     check_order(model, "started", false, "vm/101 vm/100 ct/201");
+
     g_assert_cmpint(order_compare_text("a010b", "a9b"), >, 0);
     g_assert_cmpint(order_compare_text("Node2", "node2"), ==, 0);
 }
@@ -342,6 +362,7 @@ static void test_order_of_names(void)
         "007", "a", "B",   "b",           "-",
         "z",   "é", "web", "production-", "98765432109876543210",
         ":",   "/", " "};
+
     GRand *dice = g_rand_new_with_seed(7);
     g_autoptr(Model) model = small_cluster();
     g_autoptr(GString) text = g_string_new("{\"watch\":7,\"seq\":3,\"objects\":[");
@@ -358,6 +379,7 @@ static void test_order_of_names(void)
                            ",{\"kind\":\"guest\",\"id\":\"vm/501\",\"name\":\"9%0299d\"}]}", 0);
     g_assert_cmpint(apply(model, 0, text->str, NULL), ==, MODEL_APPLIED);
     g_rand_free(dice);
+
     const GPtrArray *guests = model_get_objects_of_kind(model, OBJECT_GUEST);
     g_autofree guint *places = g_new(guint, guests->len);
     for (int descending = 0; descending < 2; descending++) {
@@ -369,6 +391,7 @@ static void test_order_of_names(void)
             const ModelGuest *b = guests->pdata[places[i]];
             if (!b->name)
                 continue;
+
             g_assert_nonnull(a->name);
             int order = order_compare_text(a->name, b->name) * (descending ? -1 : 1);
             g_assert_cmpint(order, <=, 0);
@@ -394,6 +417,7 @@ static void test_match(void)
         {"100", "vm/100 web1", MATCH_WORDS},
         {"", "anything", MATCH_BEGINS},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++)
         g_assert_cmpint(match_words(cases[i].typed, cases[i].text), ==, cases[i].expected);
 }
@@ -414,14 +438,18 @@ static void test_units(void)
     check_unit(units_format_bytes, 11.8 * 1073741824, "11.8 GiB");
     check_unit(units_format_bytes, 118.4 * 1073741824, "118 GiB");
     check_unit(units_format_bytes, 4294967296.0, "4 GiB");
+
     check_unit(units_format_byte_rate, 0, "0");
     check_unit(units_format_byte_rate, 22.4 * 1048576, "22 MiB");
+
     check_unit(units_format_percent, 44.4, "44");
     check_unit(units_format_percent, 0.4, "0.4");
     check_unit(units_format_percent, 0, "0");
+
     check_unit(units_format_duration, 43, "43s");
     check_unit(units_format_duration, 41 * 86400.0 + 5, "41d");
     check_unit(units_format_duration, NAN, "-");
+
     check_unit(units_format_number, 2.1, "2.10");
 }
 
@@ -433,9 +461,11 @@ static void test_device(void)
     g_autofree char *words = qdevice_describe(device);
     g_assert_cmpstr(words, ==, "10.0.0.9: votes, 1 vote, ffsplit, Connected, TLS");
     g_assert_true(qdevice_is_voting(device));
+
     json_object_set_new(device, "voting", json_false());
     g_autofree char *silent = qdevice_describe(device);
     g_assert_cmpstr(silent, ==, "10.0.0.9: GIVES NO VOTE, 1 vote, ffsplit, Connected, TLS");
+
     g_assert_null(qdevice_describe(json_null()));
     g_assert_null(qdevice_describe(NULL));
 }

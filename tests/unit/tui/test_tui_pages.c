@@ -36,15 +36,18 @@ static void test_limit(void)
     g_autofree char *filler = g_strnfill(1023, 'x');
     g_autofree char *overlong = g_strnfill(PAGER_MAX + 1, 'y');
     g_autoptr(Pager) pager = pager_new(true);
+
     for (guint i = 0; i < PAGER_MAX / 1024 + 1; i++)
         pager_add_line(pager, filler, &(PagerStyle){0});
     pager_add_line(pager, "newest", &(PagerStyle){0});
     draw(pager, screen, terminal, 4, 20);
     check_row(terminal, 3, "newest");
+
     pager_append(pager, overlong, PAGER_MAX + 1);
     pager_append(pager, "\nlast\n", 6);
     draw(pager, screen, terminal, 4, 20);
     check_row(terminal, 3, "last");
+
     screen_close(screen);
     test_terminal_free(terminal);
 }
@@ -59,31 +62,38 @@ static void test_wrap(void)
     pager_add_line(pager, "key one two three four five six", &look);
     pager_add_line(pager, "aaaaaaaaaabbbbbbbbbbccccc", &(PagerStyle){0});
     pager_add_line(pager, "end", &(PagerStyle){0});
+
     draw(pager, screen, terminal, 6, 20);
     check_row(terminal, 0, "key one two three");
     check_row(terminal, 1, "    four five six");
     check_row(terminal, 2, "aaaaaaaaaabbbbbbbbbb");
     check_row(terminal, 3, "ccccc");
     check_row(terminal, 4, "end");
+
     /* By rows, not by lines, and no further than the end. */
     draw(pager, screen, terminal, 4, 20);
     g_assert_true(pager_handle_key(pager, 'j'));
     draw(pager, screen, terminal, 4, 20);
     check_row(terminal, 0, "    four five six");
+
     g_assert_true(pager_handle_key(pager, 'j'));
     draw(pager, screen, terminal, 4, 20);
     check_row(terminal, 0, "    four five six");
     check_row(terminal, 3, "end");
+
     g_assert_true(pager_handle_key(pager, 'k'));
     draw(pager, screen, terminal, 4, 20);
     check_row(terminal, 0, "key one two three");
+
     g_assert_true(pager_handle_key(pager, 'w'));
     draw(pager, screen, terminal, 4, 20);
     check_row(terminal, 0, "key one two three f…");
     check_row(terminal, 2, "end");
+
     g_assert_true(pager_handle_key(pager, 'l'));
     draw(pager, screen, terminal, 4, 20);
     check_row(terminal, 0, "two three four five…");
+
     screen_close(screen);
     test_terminal_free(terminal);
 }
@@ -164,15 +174,18 @@ static void test_page(void)
     page_add_label_and_value(page, "Label", "two\nlines\033[2J");
     page_add_label_and_value(page, "Unknown", NULL);
     page_add_section_heading(page, "Second");
+
     TextTable *table = text_table_new(titles);
     const char *const cells[] = {"a", "1", NULL, "/x", "long one", NULL, "", "/y"};
     for (size_t i = 0; i < G_N_ELEMENTS(cells); i++)
         text_table_add_cell(table, g_strdup(cells[i]));
     page_add_table(page, table);
     page_add_table(page, text_table_new(titles));
+
     g_autofree char *bar = page_format_usage_bar(page, 4, 50);
     g_assert_cmpstr(bar, ==, "##..  50%");
     g_assert_null(page_format_usage_bar(page, 4, NAN));
+
     g_assert_cmpstr(page_get_plain_text(page), ==,
                     "First\n Label          two lines\uFFFD[2J\n Unknown        -\n"
                     "\nSecond\n Name      Size  Where\n a            1  /x\n"
@@ -234,11 +247,13 @@ static void test_strange(void)
         "{}", "{\"detail\":{}}", "{\"type\":\"ct\",\"detail\":{}}",
         "{\"detail\":{\"disks\":[1,null,\"x\",{}],\"nics\":{},\"balloon\":[],\"boot\":[{}]}}",
         "{\"type\":\"ct\",\"detail\":{\"networks\":[7],\"idmap\":[[]],\"memory_max\":-1}}"};
+
     for (size_t i = 0; i < G_N_ELEMENTS(answers); i++) {
         g_autoptr(json_t) guest = json_loads(answers[i], 0, NULL);
         g_autoptr(Page) page = page_new(&glyphs_full);
         ModelGuest known;
         model_object_init(&known.base, OBJECT_GUEST);
+
         describe_hardware(page, guest);
         describe_guest_facts(page, &known, guest);
         describe_node_hardware(page, guest);
@@ -256,12 +271,14 @@ static void test_means(void)
     g_assert_cmpfloat((double)out[1], ==, 4);
     g_assert_true(isnan(out[2]));
     g_assert_cmpfloat((double)out[3], ==, 7);
+
     /* A point later the full pairs are the same. */
     float later[] = {3, 5, NAN, NAN, NAN, 7, 9};
     g_assert_cmpuint(chart_history_downsample(later, 7, 10, 8, 4, out), ==, 4);
     g_assert_cmpfloat((double)out[0], ==, 4);
     g_assert_cmpfloat((double)out[2], ==, 7);
     g_assert_cmpfloat((double)out[3], ==, 9);
+
     g_assert_cmpuint(chart_history_downsample(points, 0, 9, 8, 4, out), ==, 0);
 }
 
@@ -274,10 +291,12 @@ static void test_curve(void)
     g_assert_cmpint(chart_curve_resample(&curve, 40, out), ==, 10);
     for (guint i = 0; i < 40; i++)
         g_assert_cmpfloat((double)out[i], ==, i < 20 ? 2 : 6);
+
     for (curve.count = 0; curve.count < CHART_POINTS; curve.count++)
         curve.points[curve.count] = 3;
     g_assert_cmpint(chart_curve_resample(&curve, 40, out), ==, 3600);
     g_assert_cmpfloat((double)(out[0] + out[39]), ==, 6);
+
     curve.count = 0;
     g_assert_cmpint(chart_curve_resample(&curve, 40, out), ==, 0);
     g_assert_true(isnan(out[0]) && isnan(out[39]));
@@ -288,20 +307,24 @@ static void check_layout(Box box, const HomeSizes *needs)
     Box panels[HOME_PANELS];
     int area = 0;
     home_lay_out(box, needs, panels);
+
     for (int i = 0; i < HOME_PANELS; i++) {
         Box a = panels[i];
         if (a.rows == 0)
             continue;
+
         area += a.rows * a.columns;
         g_assert_cmpint(a.rows, >=, 3);
         g_assert_true(box_contains(box, a.row, a.column));
         g_assert_true(box_contains(box, a.row + a.rows - 1, a.column + a.columns - 1));
+
         for (int k = 0; k < i; k++) {
             Box b = panels[k];
             int row = MAX(a.row, b.row), column = MAX(a.column, b.column);
             g_assert_false(box_contains(a, row, column) && box_contains(b, row, column));
         }
     }
+
     g_assert_cmpint(area, ==, (gint64)box.rows * box.columns);
     g_assert_cmpint(panels[HOME_NODES].rows, >=, 4);
     g_assert_cmpint(panels[HOME_TROUBLES].rows > 0, ==, needs->trouble_lines > 0);
@@ -330,6 +353,7 @@ static void test_tabs(void)
     TestTerminal *terminal = test_terminal_new(16, 60);
     Screen *screen = test_terminal_screen(terminal, NULL, NULL);
     Box narrow = {1, 0, 1, 16};
+
     g_assert_true(screen_begin_frame(screen));
     tabs_draw(screen, (Box){0, 0, 1, 60}, names, 1);
     tabs_draw(screen, narrow, names, 2);
@@ -337,9 +361,11 @@ static void test_tabs(void)
     test_terminal_read(terminal);
     check_row(terminal, 0, " One [Two] Three  Four");
     check_row(terminal, 1, "…Two [Three]…");
+
     g_assert_cmpint(tabs_hit_test(narrow, names, 2, 1), ==, 1);
     g_assert_cmpint(tabs_hit_test(narrow, names, 2, 5), ==, 2);
     g_assert_cmpint(tabs_hit_test(narrow, names, 2, 16), ==, -1);
+
     screen_close(screen);
     test_terminal_free(terminal);
 }
@@ -356,6 +382,7 @@ int main(int argc, char **argv)
     g_setenv("LC_ALL", "C.UTF-8", TRUE);
     (void)setlocale(LC_ALL, "C.UTF-8");
     g_test_init(&argc, &argv, NULL);
+
     g_test_add_func("/tui-pages/wrap", test_wrap);
     g_test_add_func("/tui-pages/addresses-stay-whole", test_addresses_stay_whole);
     g_test_add_func("/tui-pages/form-warning", test_form_warning);

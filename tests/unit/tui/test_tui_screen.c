@@ -33,8 +33,10 @@ static void test_text(void)
     check_fit("e\u0301\u0301\u0301\u0301x", 20, L"e\u0301\u0301x", 2);
     check_fit("abc", 0, L"", 0);
     g_assert_cmpint(text_display_width("日本", false), ==, 2);
+
     g_autofree char *clean = text_sanitize("a\r\nb\tc\033]0;x\007");
     g_assert_cmpstr(clean, ==, "a\nb\tc\uFFFD]0;x\uFFFD");
+
     g_autofree char *lines = text_sanitize("a\uFE0F\nb\u200B\u200E\r\nc\uFEFF\td\uFE0F");
     g_assert_cmpstr(lines, ==, "a\nb\nc\td");
 }
@@ -49,6 +51,7 @@ static void test_keys(void)
         g_assert_true(key_parse_keystroke_name(names[i], &key));
         g_assert_cmpstr(key_format_keystroke_name(key, name, sizeof name), ==, names[i]);
     }
+
     Key key;
     g_assert_false(key_parse_keystroke_name("", &key));
     g_assert_false(key_parse_keystroke_name("Hyper", &key));
@@ -63,14 +66,17 @@ static void test_skins(void)
         g_assert_nonnull(skin);
     }
     g_assert_null(skin_load_builtin("no such skin"));
+
     SkinStyle style;
     g_autoptr(GError) error = NULL;
     g_assert_true(skin_style_parse("bold bright-red on #102030", &style, NULL));
     g_assert_cmpint(style.foreground, ==, 9);
     g_assert_cmpint(style.background, ==, SKIN_EXACT | 0x102030);
     g_assert_cmpuint(style.attributes, ==, SKIN_BOLD);
+
     g_assert_false(skin_style_parse("purplish", &style, &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_CONFIG);
+
     g_assert_cmpint(skin_nearest_colour(SKIN_EXACT | 0xFF0000, 256), ==, 196);
     g_assert_cmpint(skin_nearest_colour(SKIN_EXACT | 0xF80000, 16), ==, 9);
     g_assert_cmpint(skin_nearest_colour(3, 8), ==, 3);
@@ -89,6 +95,7 @@ static void test_frames(void)
     Screen *screen = test_terminal_screen(terminal, NULL, NULL);
     g_assert_cmpint(screen_rows(screen), ==, 20);
     g_assert_cmpint(screen_columns(screen), ==, 70);
+
     for (int i = 0; i < 3; i++) {
         g_assert_true(screen_begin_frame(screen));
         draw_text(screen, 2, 3, 20, ROLE_TEXT, "grüße 日本");
@@ -97,18 +104,21 @@ static void test_frames(void)
         draw_text(screen, 19, 69, 5, ROLE_TEXT, "xy");
         draw_text(screen, 25, 0, 5, ROLE_TEXT, "below");
         screen_end_frame(screen);
+
         size_t before = test_terminal_bytes(terminal);
         test_terminal_read(terminal);
         /* What did not change is not sent again. */
         if (i > 0)
             g_assert_cmpuint(test_terminal_bytes(terminal), ==, before);
     }
+
     check_row(terminal, 2, "   grüße 日本");
     check_row(terminal, 3, "     right");
     check_row(terminal, 4,
               "                                                            too long …");
     check_row(terminal, 19,
               "                                                                     …");
+
     screen_close(screen);
     test_terminal_free(terminal);
 }
@@ -122,6 +132,7 @@ static void test_small_font(void)
     ScreenOptions options = {.input = descriptor, .output = descriptor, .term = "linux"};
     Screen *screen = screen_open(&options, &none, NULL, NULL);
     g_assert_nonnull(screen);
+
     g_assert_true(screen_begin_frame(screen));
     for (int glyph = 0; glyph < GLYPH_COUNT; glyph++)
         draw_glyph(screen, 2, glyph, ROLE_TEXT, (Glyph)glyph);
@@ -131,12 +142,15 @@ static void test_small_font(void)
     chart_draw(screen, (Box){4, 0, 1, 4}, CHART_RISING, ROLE_CHART, CHART_BRAILLE, values, 8,
                8);
     screen_end_frame(screen);
+
     test_terminal_read(terminal);
     check_row(terminal, 2, "•·=→X?!@•>+…↑↓>─│┌┐└┘■·v>┤→");
     check_row(terminal, 3, "grüße,…");
     check_row(terminal, 4, "####");
+
     screen_close(screen);
     test_terminal_free(terminal);
+
     terminal = test_terminal_new(20, 70);
     screen = test_terminal_screen(terminal, NULL, NULL);
     g_assert_cmpint(chart_nearest_supported_style(screen, CHART_BRAILLE), ==, CHART_BRAILLE);
@@ -167,6 +181,7 @@ static void test_deaf_terminal(void)
         .input = on_nothing, .resized = on_nothing, .ready = on_ready, .lost = on_lost};
     TestTerminal *terminal = test_terminal_new(60, 200);
     Screen *screen = test_terminal_screen(terminal, &events, NULL);
+
     bool busy = false;
     for (int i = 0; i < 200 && !busy; i++) {
         busy = !screen_begin_frame(screen);
@@ -179,18 +194,21 @@ static void test_deaf_terminal(void)
         screen_end_frame(screen);
     }
     g_assert_true(busy);
+
     drained = 0;
     for (int i = 0; i < 1000 && !drained; i++) {
         test_terminal_read(terminal);
         g_main_context_iteration(NULL, FALSE);
     }
     g_assert_cmpint(drained, ==, 1);
+
     g_assert_true(screen_begin_frame(screen));
     draw_text(screen, 0, 0, 20, ROLE_TEXT, "how things stand");
     screen_end_frame(screen);
     test_terminal_read(terminal);
     check_row(terminal, 0, "how things stand");
     check_row(terminal, 30, "");
+
     screen_close(screen);
     test_terminal_free(terminal);
 }
@@ -199,6 +217,7 @@ static void test_reading(void)
 {
     TestTerminal *terminal = test_terminal_new(24, 80);
     Screen *screen = test_terminal_screen(terminal, NULL, NULL);
+
     test_terminal_type(terminal, "j\033[A\033OB\033xé\r\003\033[200~\033[5~");
     static const Key expected[] = {'j',     K_UP, K_DOWN,        'x' | KEY_ALT, 0xE9,
                                    K_ENTER, 3,    K_PASTE_BEGIN, K_PAGE_UP,     KEY_NOTHING};
@@ -206,21 +225,25 @@ static void test_reading(void)
     g_assert_cmpint(poll(&poller, 1, 1000), ==, 1);
     for (size_t i = 0; i < G_N_ELEMENTS(expected); i++)
         g_assert_cmpint(screen_read_key(screen), ==, expected[i]);
+
     test_terminal_type(terminal, "\033[1;5D\033[1;2A\033[3;7~");
     g_assert_cmpint(poll(&poller, 1, 1000), ==, 1);
     g_assert_cmpint(screen_read_key(screen), ==, K_LEFT | KEY_CONTROL);
     g_assert_cmpint(screen_read_key(screen), ==, K_UP | KEY_SHIFT);
     g_assert_cmpint(screen_read_key(screen), ==, K_DELETE | KEY_CONTROL | KEY_ALT);
+
     /* A character in two reads, and then one that is cut short. */
     test_terminal_type(terminal, "\xc3");
     g_assert_cmpint(poll(&poller, 1, 1000), ==, 1);
     g_assert_cmpint(screen_read_key(screen), ==, KEY_NOTHING);
+
     test_terminal_type(terminal, "\xa4"
                                  "b\xc3"
                                  "c");
     g_assert_cmpint(poll(&poller, 1, 1000), ==, 1);
     for (const wchar_t *at = L"äbc"; *at; at++)
         g_assert_cmpint(screen_read_key(screen), ==, *at);
+
     screen_close(screen);
     test_terminal_free(terminal);
 }
@@ -231,6 +254,7 @@ static void test_refusals(void)
     TestTerminal *terminal = test_terminal_new(24, 80);
     int descriptor = test_terminal_descriptor(terminal);
     ScreenOptions options = {.input = descriptor, .output = descriptor};
+
     static const char *const terms[] = {"", "no-such-terminal", "dumb"};
     for (size_t i = 0; i < G_N_ELEMENTS(terms); i++) {
         g_autoptr(GError) error = NULL;
@@ -240,12 +264,14 @@ static void test_refusals(void)
     }
     test_terminal_read(terminal);
     g_assert_cmpuint(test_terminal_bytes(terminal), ==, 0);
+
     int ends[2];
     g_assert_cmpint(pipe(ends), ==, 0);
     g_autoptr(GError) error = NULL;
     options = (ScreenOptions){.input = ends[0], .output = ends[1], .term = "xterm"};
     g_assert_null(screen_open(&options, &none, NULL, &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_UNAVAILABLE);
+
     (void)close(ends[0]);
     (void)close(ends[1]);
     test_terminal_free(terminal);
@@ -265,13 +291,16 @@ static void test_exact_colours(void)
                              .skin = skin};
     g_autoptr(Screen) screen = screen_open(&options, &none, NULL, NULL);
     g_assert_nonnull(screen);
+
     g_assert_true(screen_begin_frame(screen));
     draw_text(screen, 0, 0, 5, ROLE_ACCENT, "blue");
     screen_end_frame(screen);
+
     int red = 0, green = 0, blue = 0;
     test_terminal_read(terminal);
     test_terminal_colour(terminal, 0, 0, &red, &green, &blue);
     g_assert_cmpint(red << 16 | green << 8 | blue, ==, 0x6CB6EB);
+
     g_clear_pointer(&screen, screen_close);
     test_terminal_free(terminal);
 }
@@ -301,9 +330,11 @@ static void test_key_goes_first(void)
     TestTerminal *terminal = test_terminal_new(20, 70);
     guint node = g_timeout_add(0, note_letter, seen);
     Screen *screen = test_terminal_screen(terminal, &events, seen);
+
     test_terminal_type(terminal, "j");
     g_main_context_iteration(NULL, TRUE);
     g_assert_cmpstr(seen->str, ==, "k");
+
     g_source_remove(node);
     screen_close(screen);
     test_terminal_free(terminal);
@@ -378,6 +409,7 @@ int main(int argc, char **argv)
     g_setenv("LC_ALL", "C.UTF-8", TRUE);
     g_unsetenv("NO_COLOR");
     g_test_init(&argc, &argv, NULL);
+
     g_test_add_func("/tui-screen/text", test_text);
     g_test_add_func("/tui-screen/keys", test_keys);
     g_test_add_func("/tui-screen/skins", test_skins);

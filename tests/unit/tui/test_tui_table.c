@@ -160,6 +160,7 @@ static void test_refusal_once(void)
     }
     outcomes_add(outcomes, "web", "done", NULL);
     outcomes_add(outcomes, "db", "failed", "db is locked");
+
     check_text(outcomes_summarize(outcomes, "failed"),
                "a, b, c and 2 more: each is running; db is locked");
 }
@@ -169,6 +170,7 @@ int main(int argc, char **argv)
     (void)setlocale(LC_ALL, "C.UTF-8");
     g_setenv("LC_ALL", "C.UTF-8", TRUE);
     g_test_init(&argc, &argv, NULL);
+
     g_test_add_func("/tui-table/shorten", test_shorten);
     g_test_add_func("/tui-table/every-width", test_every_width);
     g_test_add_func("/tui-table/sort-and-filter", test_sort_and_filter);

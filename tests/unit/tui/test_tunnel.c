@@ -116,6 +116,7 @@ static ssh_message next_message(const Fixture *fixture)
     ssh_set_blocking(fixture->session, 0);
     ssh_message message = ssh_message_get(fixture->session);
     ssh_set_blocking(fixture->session, 1);
+
     if (!message && really_poll(&input, 1, SOON * 1000) > 0)
         message = ssh_message_get(fixture->session);
     g_assert_nonnull(message);
@@ -135,6 +136,7 @@ static void let_in(const Fixture *fixture)
     expect_message(fixture, SSH_REQUEST_SERVICE, -1, &message);
     ssh_message_service_reply_success(message);
     ssh_message_free(message);
+
     expect_message(fixture, SSH_REQUEST_AUTH, SSH_AUTH_METHOD_NONE, &message);
     ssh_message_auth_reply_success(message, 0);
     ssh_message_free(message);
@@ -179,11 +181,14 @@ static void tear_down(Fixture *fixture, gconstpointer unused)
     ssh_free(fixture->session);
     ssh_bind_free(fixture->bind);
     tunnel_join_threads(SOON * 1000);
+
     stage.descriptor = -1;
     __atomic_store_n(&stage.ahead, 0, __ATOMIC_SEQ_CST);
+
     g_unlink(fixture->config);
     g_unlink(fixture->known);
     g_rmdir(fixture->directory);
+
     g_free(fixture->directory);
     g_free(fixture->config);
     g_free(fixture->known);
@@ -230,6 +235,7 @@ static int open_program(const Fixture *fixture, ssh_channel *channel)
     int descriptor = tunnel_open_exec_channel(fixture->tunnel, "program", NULL);
     expect_message(fixture, SSH_REQUEST_CHANNEL_OPEN, SSH_CHANNEL_SESSION, &message);
     *channel = accept_channel(message);
+
     start_program(fixture);
     say(*channel, "hello");
     expect_text(descriptor, "hello");
@@ -265,14 +271,17 @@ static void test_opened_elsewhere(Fixture *fixture, gconstpointer unused)
     int slow = tunnel_open_exec_channel(fixture->tunnel, "slow", NULL);
     expect_message(fixture, SSH_REQUEST_CHANNEL_OPEN, SSH_CHANNEL_SESSION, &fixture->held);
     int descriptor = open_program(fixture, &idle);
+
     /* The event's own poll, that of the slow channel, and then that of the idle one. */
     act_at(3);
     ssh_send_ignore(fixture->session, "wake");
     await_act();
+
     ssh_channel channel = accept_channel(fixture->held);
     start_program(fixture);
     say(channel, "there");
     expect_text(slow, "there");
+
     close(slow);
     close(descriptor);
 }
@@ -282,13 +291,16 @@ static void test_keep_alive(Fixture *fixture, gconstpointer unused)
 {
     ssh_channel channel;
     int descriptor = open_program(fixture, &channel);
+
     put_clock_forward();
     /* The event's, output and errors of the channel, and then that of the keep-alive. */
     act_at(4);
     ssh_send_ignore(fixture->session, "wake");
     await_act();
+
     say(channel, "late");
     expect_text(descriptor, "late");
+
     close(descriptor);
 }
 
@@ -302,6 +314,7 @@ static void test_silence(Fixture *fixture, gconstpointer unused)
         while (g_main_context_iteration(NULL, FALSE))
             ;
     }
+
     g_assert_cmpstr(fixture->loss, ==, "node1: the connection was lost: no answer for 30 s");
 }
 
@@ -310,10 +323,12 @@ static void test_last_words(Fixture *fixture, gconstpointer unused)
 {
     ssh_channel channel;
     int descriptor = open_program(fixture, &channel);
+
     /* Output has been read, errors are being read, then input is written. */
     act_at(2);
     g_assert_cmpint(write(descriptor, "more", 4), ==, 4);
     await_act();
+
     say(channel, "bye");
     ssh_channel_request_send_exit_status(channel, 3);
     ssh_channel_close(channel);
@@ -321,6 +336,7 @@ static void test_last_words(Fixture *fixture, gconstpointer unused)
     expect_text(descriptor, "");
     WAIT_FOR(*fixture->ended);
     g_assert_cmpstr(fixture->ended, ==, "1:3:");
+
     close(descriptor);
 }
 
@@ -338,6 +354,7 @@ static void tear_down_dialling(Fixture *fixture, gconstpointer unused)
     tunnel_join_threads(SOON * 1000);
     while (g_main_context_iteration(NULL, FALSE))
         ;
+
     g_unlink(fixture->config);
     g_rmdir(fixture->directory);
     g_free(fixture->directory);
@@ -354,6 +371,7 @@ static gboolean dial(Fixture *fixture, const char *config)
         g_test_skip("ssh is not installed");
         return FALSE;
     }
+
     g_assert_true(g_file_set_contents(fixture->config, config, -1, NULL));
     g_autoptr(Target) target = connect_target_parse("node1", NULL);
     fixture->tunnel = tunnel_new(target, fixture->config, -1, NULL, TRUE, &events, fixture);
@@ -368,8 +386,10 @@ static void test_closed_while_dialling(Fixture *fixture, gconstpointer unused)
         g_strdup_printf("ProxyCommand sh -c 'touch %s; exec sleep 60'\n", started);
     if (!dial(fixture, config))
         return;
+
     for (time_t end = time(NULL) + 60; g_unlink(started) != 0; g_usleep(10000))
         g_assert_cmpint(time(NULL), <, end);
+
     g_clear_pointer(&fixture->tunnel, tunnel_close);
     tunnel_join_threads(SOON * 1000);
 }
@@ -387,6 +407,7 @@ int main(int argc, char **argv)
 {
     g_test_init(&argc, &argv, NULL);
     signal(SIGPIPE, SIG_IGN);
+
     g_test_add("/tunnel/opened-elsewhere", Fixture, NULL, set_up, test_opened_elsewhere,
                tear_down);
     g_test_add("/tunnel/keep-alive", Fixture, NULL, set_up, test_keep_alive, tear_down);
