@@ -28,10 +28,12 @@ static void test_roles_and_audit(void)
     for (const WireMethod *method = wire_method_get_all(); method->name; method++) {
         if (method->task)
             g_assert_cmpint(method->role, >=, WIRE_ROLE_OPERATOR);
+
         /* This one changes nothing, and is polled. Its role is that of the console. */
         const gboolean only_reads = g_str_equal(method->name, "guest.logs");
         if ((method->role == WIRE_ROLE_OPERATOR && !only_reads) || method->task)
             g_assert_true(method->audited);
+
         g_assert_nonnull(method->help);
         g_assert_nonnull(method->result);
     }
@@ -43,6 +45,7 @@ static void test_every_method_has_phrases(void)
     for (const WireMethod *method = wire_method_get_all(); method->name; method++) {
         g_autofree char *fault = task_text_find_template_error(method->name);
         g_assert_cmpstr(fault, ==, NULL);
+
         const TaskTextFacts nothing = {.method = method->name};
         g_autofree char *title = task_text_format_title(&nothing),
                         *outcome = task_text_format_outcome(&nothing);
@@ -79,12 +82,14 @@ static void test_phrases(void)
         {"guest.later_on", "db", "{}", "{}", "Run \"guest later on\" on db",
          "Running \"guest later on\" on db", "Run \"guest later on\" on db: succeeded"},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autofree char *given = g_strdelimit(g_strdup(cases[i].params), "'", '"');
         g_autofree char *answered = g_strdelimit(g_strdup(cases[i].result), "'", '"');
         g_autoptr(json_t) params = json_loads(given, 0, NULL);
         g_autoptr(json_t) result = json_loads(answered, 0, NULL);
         const TaskTextFacts facts = {cases[i].method, cases[i].name, params, result};
+
         g_autofree char *title = task_text_format_title(&facts),
                         *outcome = task_text_format_outcome(&facts);
         g_autofree char *ongoing = task_text_to_gerund(title);
@@ -105,6 +110,7 @@ static void test_redacted_assignments(void)
         {"options", "options"},
         {"url=https://x:y@example.org/a", "url=https://" WIRE_REDACTED "@example.org/a"},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(json_t) params = json_pack("{s:[s]}", "with", cases[i][0]);
         g_autoptr(json_t) redacted = wire_method_redact_params("schedule.add", params);

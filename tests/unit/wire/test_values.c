@@ -40,6 +40,7 @@ static void test_implausible_sizes(void)
         {"guest.create", "disk", "500", FALSE},
         {"guest.create", "cores", "2", FALSE},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
         const WireParameter *row =
             wire_parameter_find(wire_method_find(rows[i].method), rows[i].name);
@@ -73,6 +74,7 @@ static void test_keys_on_one_line(void)
         {"my key: " KEY, 1, FALSE},
         {"ssh-rsa " DATA, 1, FALSE},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
         g_auto(GStrv) keys = ssh_keys_split(rows[i].text);
         g_assert_cmpuint(g_strv_length(keys), ==, rows[i].count);
@@ -104,6 +106,7 @@ static void test_user_data(void)
         {"#cloud-config\na: 1\n---\nb: 2\n", "line 3"},
         {"#cloud-config\na: 1\nb: \033\n", "line 3"},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
         g_autoptr(GError) error = NULL;
         g_assert_true(user_data_check_format(rows[i][0], NULL));
@@ -142,6 +145,7 @@ static void test_url_secrets(void)
         {"ssh://root@h:22", NULL},
         {"docker://alpine:edge@sha256:00", NULL},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
         g_autofree char *once = wire_text_hide_url_secrets(rows[i][0]);
         g_autofree char *twice = wire_text_hide_url_secrets(once);

@@ -26,6 +26,7 @@ static void test_owner(void)
         {"local:images/\xff.qcow2"},
         {NULL},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         GuestKind kind;
         g_assert_cmpint(volume_name_owner_vmid(cases[i].volume, &kind), ==, cases[i].owner);
@@ -64,6 +65,7 @@ static void test_means(void)
         {"/dev/vm-101-disk-0", "a:vm-101-disk-0"},
         {"a:", ""},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++)
         if (volume_name_matches(cases[i].given, cases[i].volume) != cases[i].means)
             g_test_fail_printf("%s for %s", cases[i].given, cases[i].volume);
@@ -74,9 +76,11 @@ static void test_choose(void)
     static char flat[] = "images/vm-101-disk-0.raw", inside[] = "images/101/vm-101-disk-0.raw";
     g_autoptr(GPtrArray) names = g_ptr_array_new();
     g_autoptr(GError) error = NULL;
+
     g_ptr_array_add(names, flat);
     g_assert_cmpstr(volume_name_find_unique_match(inside, names, TRUE, NULL), ==, flat);
     g_assert_cmpstr(volume_name_find_unique_match("other", names, TRUE, NULL), ==, "other");
+
     g_ptr_array_add(names, inside);
     g_assert_cmpstr(volume_name_find_unique_match(inside, names, TRUE, NULL), ==, inside);
     g_assert_null(volume_name_find_unique_match(inside, names, FALSE, &error));

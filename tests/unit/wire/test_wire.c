@@ -16,6 +16,7 @@ static void test_request_round_trip(void)
         wire_message_format_request(7, "guest.show", json_pack("{s:s}", "guest", "vm/100"));
     g_autoptr(WireMessage) message = wire_message_parse(line, strlen(line), &error);
     free(line);
+
     g_assert_no_error(error);
     g_assert_cmpint(message->kind, ==, WIRE_REQUEST);
     g_assert_cmpint(message->id, ==, 7);
@@ -30,6 +31,7 @@ static void test_failure_keeps_code_and_field(void)
     char *line = wire_message_serialize_error(3, error);
     g_autoptr(WireMessage) message = wire_message_parse(line, strlen(line), &parse_error);
     free(line);
+
     g_assert_no_error(parse_error);
     g_assert_cmpint(message->kind, ==, WIRE_FAILURE);
     g_assert_error(message->error, WIRE_ERROR, WIRE_ERROR_PARAMS);
@@ -50,11 +52,13 @@ static void test_bad_messages(void)
         "{\"jsonrpc\":\"2.0\",\"id\":1}",
         "{\"jsonrpc\":\"2.0\",\"jsonrpc\":\"2.0\",\"id\":1,\"method\":\"x\"}",
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(lines); i++) {
         g_autoptr(GError) error = NULL;
         g_assert_null(wire_message_parse(lines[i], strlen(lines[i]), &error));
         g_assert_error(error, WIRE_ERROR, WIRE_ERROR_PARSE);
     }
+
     g_autofree char *deep = g_strnfill(200, '[');
     g_autoptr(GError) error = NULL;
     g_assert_null(wire_message_parse(deep, 200, &error));
@@ -100,12 +104,15 @@ static void test_pump_half_closed(void)
     g_assert_cmpint(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, right), ==, 0);
     int ends[] = {left[1], right[1]};
     GThread *thread = g_thread_new("pump", pump_thread, ends);
+
     g_assert_cmpint(write(left[0], "ask", 3), ==, 3);
     g_assert_cmpint(shutdown(left[0], SHUT_WR), ==, 0);
     g_assert_cmpint(recv(right[0], buffer, 3, MSG_WAITALL), ==, 3);
     g_assert_cmpint(read(right[0], buffer, 1), ==, 0);
+
     g_assert_cmpint(write(right[0], "answer", 6), ==, 6);
     g_assert_cmpint(recv(left[0], buffer, 6, MSG_WAITALL), ==, 6);
+
     close(right[0]);
     g_thread_join(thread);
     close(left[0]);
@@ -121,8 +128,10 @@ static void test_pump_left_gone(void)
     g_assert_cmpint(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, right), ==, 0);
     int ends[] = {left[1], right[1]};
     GThread *thread = g_thread_new("pump", pump_thread, ends);
+
     close(left[0]);
     g_thread_join(thread);
+
     close(right[0]);
     close(ends[0]);
     close(ends[1]);
@@ -154,6 +163,7 @@ static void test_channel_turns(void)
     static const char line[100 * 1024 - 1]; /* more than is read at once */
     WireChannel *channels[PEERS];
     int peers[PEERS], turns = 0;
+
     for (int i = 0; i < PEERS; i++) {
         int ends[2];
         g_assert_cmpint(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends), ==, 0);
@@ -164,16 +174,19 @@ static void test_channel_turns(void)
             g_assert_cmpint(send(ends[1], i ? "short\n" : "a\n", i ? 6 : 2, 0), >, 0);
     }
     g_assert_cmpint(send(peers[0], line, sizeof line, MSG_DONTWAIT), >, 0);
+
     guint urgent = g_idle_add_full(G_PRIORITY_HIGH, count_turn, &turns, NULL);
     g_main_context_iteration(NULL, FALSE);
     g_assert_cmpint(turns, ==, 1);
     g_assert_cmpint(lines_seen[0] + lines_seen[1] + lines_seen[2], ==, 0);
     g_source_remove(urgent);
+
     for (int turn = 0; turn < PEERS; turn++) {
         g_main_context_iteration(NULL, FALSE);
         for (int i = 0; i < PEERS; i++)
             g_assert_cmpint(lines_seen[i] > 0, ==, i <= turn);
     }
+
     for (int i = 0; i < PEERS; i++) {
         wire_channel_free(channels[i]);
         close(peers[i]);
@@ -212,6 +225,7 @@ static void test_guest_ids(void)
     g_assert_true(guest_id_parse("ct/201", &kind, &number));
     g_assert_cmpint(kind, ==, GUEST_KIND_CT);
     g_assert_cmpint(number, ==, 201);
+
     static const char *const bad[] = {"", "vm/", "vm/99", "vm/1000000000", "xx/100", "vm/100 "};
     for (size_t i = 0; i < G_N_ELEMENTS(bad); i++)
         g_assert_false(guest_id_parse(bad[i], &kind, &number));
@@ -225,6 +239,7 @@ static void test_acts(void)
         "is running");
     g_assert_nonnull(
         guest_action_refusal(GUEST_KIND_CT, GUEST_STATE_RUNNING, GUEST_ACTION_RESET));
+
     for (int act = 0; act < GUEST_ACTION_COUNT; act++) {
         GuestAction found;
         g_assert_true(guest_action_from_name(guest_action_name((GuestAction)act), &found));
@@ -258,11 +273,13 @@ static void test_sizes(void)
         {"image.put", "size", "512", 512},
         {"storage.add", "limit", "100000", 100000},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
         const WireParameter *row =
             wire_parameter_find(wire_method_find(rows[i].method), rows[i].parameter);
         g_autoptr(json_t) value = wire_parameter_from_text(row, rows[i].text, NULL);
         g_assert_cmpint(value ? json_integer_value(value) : -1, ==, rows[i].bytes);
+
         g_autofree char *text = value ? wire_parameter_to_text(row, value) : NULL;
         g_autoptr(json_t) again = text ? wire_parameter_from_text(row, text, NULL) : NULL;
         g_assert_true(!value || json_equal(value, again));
@@ -297,6 +314,7 @@ static void test_spellings(void)
         {"sshkeys", "no-pty ssh-rsa AAAAa my key", "no-pty ssh-rsa AAAAa my key"},
         {"name", "w\xe9", NULL},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
         const WireParameter *row =
             wire_parameter_find(wire_method_find("guest.create"), rows[i][0]);
