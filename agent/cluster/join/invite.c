@@ -107,13 +107,16 @@ static gboolean call_agent_and_collect_result(const Invitation *self, json_t *an
  * plan. */
 static json_t *describe_cluster(const Invitation *self, GError **error)
 {
-    static const char *const methods[] = {"cluster.status", "link.list", "cluster.guests",
-                                          "firewall.list"};
-
     g_autoptr(json_t) answers = json_pack("{s:s}", "node", self->node);
-    for (size_t i = 0; i < G_N_ELEMENTS(methods); i++)
-        if (!call_agent_and_collect_result(self, answers, methods[i], error))
-            return NULL;
+
+    if (!call_agent_and_collect_result(self, answers, "cluster.status", error))
+        return NULL;
+    if (!call_agent_and_collect_result(self, answers, "link.list", error))
+        return NULL;
+    if (!call_agent_and_collect_result(self, answers, "cluster.guests", error))
+        return NULL;
+    if (!call_agent_and_collect_result(self, answers, "firewall.list", error))
+        return NULL;
     return g_steal_pointer(&answers);
 }
 
