@@ -15,6 +15,7 @@ if build_agent
   task_handlers = declare_dependency(sources: 'task/task_handlers.c')
   unit_tests += [
     ['backup/backup', [backup, declare_dependency(sources: 'backup/backup_server.c')]],
+    ['backup/backup_format', [backup]],
     ['backup/backup_key', [backup]],
     ['backup/sha256', [backup]],
     ['backup/backup_kills', [backup]],
@@ -84,6 +85,7 @@ if build_agent
     ['store/store_group', [agent]],
     ['storage/storage_trend', [agent]],
     ['store/store_stream', [store]],
+    ['task/await', [client]],
     ['task/task', [task, task_handlers]],
     ['base/worker', [agent]],
   ]

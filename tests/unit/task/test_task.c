@@ -2,7 +2,6 @@
 #include "agent/task/child.h"
 #include "agent/task/engine.h"
 #include "agent/task/files.h"
-#include "backend/client/await.h"
 #include "backend/wire/message.h"
 #include "tests/unit/task/task_handlers.h"
 #include "tests/unit/wait.h"
@@ -747,51 +746,6 @@ static void test_killed_anywhere(Fixture *fixture, gconstpointer data)
     g_test_message("%u of 60 tasks were killed before their end", failed);
 }
 
-/* An agent that restarts, and then says that the task has failed. */
-static json_t *call_restarting(const TaskWatch *watch, const char *method, json_t *params,
-                               GError **error)
-{
-    GString *calls = *(GString *const *)watch->user;
-    gboolean first = calls->len == 0;
-    json_decref(params);
-    g_string_append_printf(calls, "%s ", method);
-
-    if (g_str_equal(watch->id, "unknown"))
-        return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "no such task");
-    if (first)
-        return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE, "hung up");
-    return json_pack("{s:s,s:s}", "state", "failed", "error", "disk full");
-}
-
-static gboolean is_cancelled(gpointer user)
-{
-    return TRUE;
-}
-
-static void test_await(void)
-{
-    g_autoptr(GString) calls = g_string_new(NULL);
-    g_autoptr(GError) error = NULL;
-    const TaskWatch fresh = {
-        .call = call_restarting, .user = &calls, .id = "a", .patience = 900};
-    g_auto(TaskWatch) failing = fresh, unknown = fresh, owned = fresh;
-    g_assert_cmpint(task_poll(&failing, &error), ==, TASK_QUEUED);
-    g_assert_false(task_await(&failing, 0, NULL, &error));
-    g_assert_cmpstr(error->message, ==, "disk full");
-    g_clear_error(&error);
-
-    unknown.id = "unknown";
-    g_assert_false(task_await(&unknown, 0, NULL, &error));
-    g_assert_error(error, WIRE_ERROR, WIRE_ERROR_NOT_FOUND);
-    g_clear_error(&error);
-
-    owned.owned = TRUE;
-    g_assert_false(
-        task_await(&owned, 0, &(Job){&(JobEvents){.cancelled = is_cancelled}}, &error));
-    g_assert_error(error, WIRE_ERROR, WIRE_ERROR_CANCELLED);
-    g_assert_cmpstr(calls->str, ==, "task.show task.wait task.wait task.cancel ");
-}
-
 int main(int argc, char **argv)
 {
     if (argc > 1 && g_str_equal(argv[1], "task"))
@@ -825,6 +779,5 @@ int main(int argc, char **argv)
     ADD("unwritable-record", test_unwritable_record);
     ADD("killed-anywhere", test_killed_anywhere);
     ADD("full-disk", test_full_disk); /* the last: it leaves the file systems of the others */
-    g_test_add_func("/task/await", test_await);
     return g_test_run();
 }
