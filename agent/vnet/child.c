@@ -76,9 +76,11 @@ FlushWatch *nft_flush_watch_new(const Agent *agent, void (*flushed)(gpointer use
         log_failure_to_watch_nftables(NULL, error, NULL);
         return NULL;
     }
+
     FlushWatch *watch = g_new(FlushWatch, 1);
     *watch =
         (FlushWatch){socket, g_unix_fd_add(socket, G_IO_IN, on_readable, watch), flushed, user};
+
     const int copy = fcntl(socket, F_DUPFD_CLOEXEC, PASSED_SOCKET);
     submit_request(agent, (HelperCall){"vnets", SUBSCRIBE, json_object(), copy},
                    log_failure_to_watch_nftables, NULL);
@@ -151,6 +153,7 @@ static json_t *parse_and_apply_vnet_plan(const GString *text, const char *state_
     if (!plan.node || !plan.config)
         return wire_fail_null(error, WIRE_ERROR_PARSE,
                               "cannot read the virtual network configuration to apply");
+
     json_t *outcome = vnet_apply(&plan, error);
     if (outcome && state_directory) {
         save_vnet_plan_for_boot(state_directory, text, outcome, &plan);
@@ -176,6 +179,7 @@ static json_t *apply_vnet_plan_file(const char *path, GError **error)
     Waiter waiter = waiter_with_retry_timeout(NULL, PARENT_SECONDS, G_USEC_PER_SEC);
     if (!lock_vnet_state(error))
         return NULL;
+
     g_autoptr(GString) text = io_read_file(AT_FDCWD, path, PLAN_MAX);
     json_t *outcome;
     while ((outcome = parse_and_apply_vnet_plan(text, NULL, error)) &&
@@ -192,8 +196,10 @@ static int apply_saved_vnet_plan(void)
         g_build_filename(config ? config->state : "/var/lib/gantry", VNET_PLAN_FILE, NULL);
     if (access(path, F_OK) < 0 && errno == ENOENT)
         return 0;
+
     g_autoptr(json_t) outcome = apply_vnet_plan_file(path, &error);
     const json_t *problems = vnet_outcome_of(outcome).problems;
+
     if (!outcome)
         fprintf(stderr, "gantryd vnets: %s: %s\n", path, error->message);
     JSON_MEMBERS (name, problem, problems)
@@ -207,16 +213,19 @@ int vnet_helper_process_main(int argc, char **argv)
     (void)alarm(VNET_CHILD_SECONDS);
     if (argc < 2)
         return apply_saved_vnet_plan();
+
     g_autoptr(GError) error = NULL;
     g_autoptr(GString) text = io_read_to_end(STDIN_FILENO, PLAN_MAX);
     json_t *outcome = NULL;
-    if (g_str_equal(argv[1], ONLY_RULES))
-        outcome = nft_repair(&error)
-                      ? json_pack("{s:b}", "lost_proxies", vnet_has_lost_neighbour_proxies())
-                      : NULL;
-    else if (g_str_equal(argv[1], SUBSCRIBE))
-        outcome = nft_watch_subscribe(PASSED_SOCKET, &error) ? json_object() : NULL;
-    else if (lock_vnet_state(&error))
+    if (g_str_equal(argv[1], ONLY_RULES)) {
+        if (nft_repair(&error))
+            outcome = json_pack("{s:b}", "lost_proxies", vnet_has_lost_neighbour_proxies());
+    } else if (g_str_equal(argv[1], SUBSCRIBE)) {
+        if (nft_watch_subscribe(PASSED_SOCKET, &error))
+            outcome = json_object();
+    } else if (lock_vnet_state(&error)) {
         outcome = parse_and_apply_vnet_plan(text, argv[1], &error);
+    }
+
     return helper_process_write_reply(STDOUT_FILENO, outcome, error);
 }

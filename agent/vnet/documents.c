@@ -36,6 +36,7 @@ static json_t *read_cluster_node_addresses(const Store *store)
 {
     json_t *members = json_object();
     g_autoptr(json_t) nodes = document_read_all_in_folder(store, NODES_FOLDER);
+
     JSON_MEMBERS (name, node, nodes) {
         json_t *addresses = json_object_get(node, "addresses");
         if (json_array_size(addresses) > 0 && !json_object_get(node, "removed"))
@@ -61,6 +62,7 @@ json_t *vnet_local_addresses(void)
 {
     g_autoptr(GPtrArray) links = net_links_read(NULL);
     json_t *addresses = json_array();
+
     PTR_EACH (const NetLink, link, links)
         for (char **address = link->addresses; !link->vnet && *address; address++)
             if (!subnet_overlaps(*address, "127.0.0.0/8") &&
@@ -74,6 +76,7 @@ static void add_server_address(json_t *site, const char *server)
 {
     if (!server)
         return;
+
     const char *host = server + (*server == '[');
     g_autofree char *bare = g_strndup(host, strcspn(host, host == server ? ":" : "]"));
     g_autofree char *whole = subnet_strip_prefix(server), *part = subnet_strip_prefix(bare);
@@ -86,9 +89,11 @@ json_t *vnet_list_node_and_storage_addresses(const Agent *agent, const json_t *o
     g_autoptr(json_t) reports = vnet_read_reports_of_all_nodes(agent);
     g_autoptr(json_t) storages = storage_catalog_read_for_this_node(agent);
     json_t *site = json_deep_copy(own);
+
     JSON_MEMBERS (node, report, reports)
         if (!g_str_equal(node, agent->node))
             (void)json_array_extend(site, json_object_get(report, "addresses"));
+
     JSON_MEMBERS (name, storage, storages) {
         const json_t *parameters = json_object_get(storage, "parameters");
         add_server_address(site, wire_get_string(parameters, "server", NULL));
@@ -105,11 +110,17 @@ json_t *vnet_local_mtus(const Agent *agent, const json_t *config)
     g_autoptr(json_t) members = read_cluster_node_addresses(agent->store);
     g_autoptr(GPtrArray) links = NULL;
     json_t *limits = json_object();
+
     JSON_MEMBERS (name, json, vnet_get_definitions(config)) {
         const Vnet vnet = vnet_of(json);
         const VnetKind *kind = vnet_kind(&vnet);
-        if (!kind || !kind->tag_max || (!links && !(links = net_links_read(NULL))))
+        if (!kind || !kind->tag_max)
             continue;
+        if (!links)
+            links = net_links_read(NULL);
+        if (!links)
+            continue;
+
         const char *own =
             kind->is_tunneled
                 ? vnet_node_address_on_link(json_object_get(members, agent->node), vnet.link)
@@ -127,6 +138,7 @@ json_t *vnet_compute_cluster_mtus(const Agent *agent, const json_t *config, cons
 {
     g_autoptr(json_t) reports = vnet_read_reports_of_all_nodes(agent);
     json_t *mtus = json_object();
+
     JSON_MEMBERS (name, json, vnet_get_definitions(config)) {
         const Vnet vnet = vnet_of(json);
         gint64 least = G_MAXINT64;
@@ -135,6 +147,7 @@ json_t *vnet_compute_cluster_mtus(const Agent *agent, const json_t *config, cons
                 own && g_str_equal(node, agent->node) ? own : vnet_report_of(report).limits;
             least = MIN(least, wire_get_integer(limits, name, G_MAXINT64));
         }
+
         if (least == G_MAXINT64)
             least = ETHERNET_MTU - (vnet_kind(&vnet) ? vnet_kind(&vnet)->overhead : 0);
         wire_set_integer(mtus, name, vnet.mtu ? vnet.mtu : least);
@@ -149,10 +162,12 @@ json_t *vnet_lookup_guest_by_number(const Agent *agent, gint64 number)
     g_autofree char *path = g_strdup_printf(GUEST_DOCUMENTS_FOLDER "/%d", (int)number);
     g_autoptr(json_t) guest = document_read(agent->store, path, NULL);
     const char *kind = wire_get_string(guest, "kind", NULL);
-    return kind ? json_pack("{s:o,s:s,s:s}", "id", json_sprintf("%s/%d", kind, (int)number),
-                            "name", cluster_guest_item(guest).name, "node",
-                            WIRE_OR(cluster_guest_item(guest), node, agent->node))
-                : NULL;
+    if (!kind)
+        return NULL;
+
+    const ClusterGuestItem item = cluster_guest_item(guest);
+    return json_pack("{s:o,s:s,s:s}", "id", json_sprintf("%s/%d", kind, (int)number), "name",
+                     item.name, "node", WIRE_OR(item, node, agent->node));
 }
 
 json_t *vnet_list_guest_addresses(const Agent *agent, const json_t *config)
@@ -160,6 +175,7 @@ json_t *vnet_list_guest_addresses(const Agent *agent, const json_t *config)
     g_autoptr(VnetLeases) leases = vnet_leases_read(agent, config);
     g_autoptr(GPtrArray) held = vnet_leases_list_assigned(leases);
     json_t *hosts = json_array();
+
     PTR_EACH (const VnetLease, lease, held) {
         json_t *host = vnet_lookup_guest_by_number(agent, lease->guest);
         const VnetHost facts = {
@@ -181,10 +197,12 @@ json_t *vnet_build_node_plan(const Agent *agent, const json_t *config, const jso
     g_autoptr(json_t) site = vnet_list_node_and_storage_addresses(agent, addresses);
     g_autoptr(json_t) members = read_cluster_node_addresses(agent->store);
     g_autoptr(json_t) mtus = vnet_compute_cluster_mtus(agent, config, limits);
+
     g_autoptr(json_t) hosts = vnet_list_guest_addresses(agent, config);
     for (size_t i = json_array_size(hosts); i-- > 0;)
         if (vnet_host_of(json_array_get(hosts, i)).pending)
             json_array_remove(hosts, i);
+
     return vnet_plan_of_json(
         &(VnetPlan){agent->node, config, members, mtus, hosts, wire_strings_from_json(site)});
 }

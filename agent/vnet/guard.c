@@ -28,6 +28,7 @@ static json_t *list_addresses_needed_by_node(const Agent *agent)
     g_autoptr(json_t) peers = vnet_list_host_tcp_remote_ips(), none = json_array();
     g_autoptr(json_t) site = vnet_list_node_and_storage_addresses(agent, none);
     g_autofree char *servers = guest_read_host_nameservers();
+
     JSON_EACH (peer, peers)
         wire_set_nonempty_string(needed, json_string_value(peer), "has a connection with");
     JSON_EACH (one, site) {
@@ -45,9 +46,11 @@ static char *find_route_conflict(const Agent *agent, const json_t *before, const
 {
     g_autoptr(json_t) needed = list_addresses_needed_by_node(agent),
                       routes = vnet_read_node_routes();
+
     JSON_MEMBERS (address, what, needed)
         if (subnet_overlaps(subnet, address) && !is_routed_into_vnet(before, address))
             return g_strdup_printf("%s %s", json_string_value(what), address);
+
     JSON_MEMBERS (route, link, routes)
         if (subnet_overlaps(subnet, route) &&
             subnet_prefix_length(route) >= subnet_prefix_length(subnet))
@@ -59,9 +62,11 @@ gboolean vnet_check_keeps_node_routes(const Agent *agent, const json_t *before,
                                       const json_t *config, GError **error)
 {
     static const char *const fields[] = {"subnet", "subnet6"};
+
     JSON_MEMBERS (name, json, vnet_get_definitions(config)) {
         const Vnet vnet = vnet_of(json);
         const Vnet old = vnet_of(vnet_find(before, name, NULL));
+
         STRINGS_EACH (address, vnet.routed_addresses) {
             g_autofree char *loss = vnet_is_routed_address(&old, address)
                                         ? NULL
@@ -72,12 +77,14 @@ gboolean vnet_check_keeps_node_routes(const Agent *agent, const json_t *before,
                     "address %s cannot be routed into virtual network %s: node %s %s", address,
                     name, agent->node, loss);
         }
+
         for (VnetFamily family = 0; family < VNET_FAMILIES; family++) {
             const char *subnet = vnet_subnet(&vnet, family);
             if (!subnet || !vnet_is_routed_by_node(config, &vnet) ||
                 (g_strcmp0(subnet, vnet_subnet(&old, family)) == 0 &&
                  vnet_is_routed_by_node(before, &old)))
                 continue;
+
             g_autofree char *loss = find_route_conflict(agent, before, subnet);
             if (loss)
                 return wire_fail_field(error, WIRE_ERROR_STATE, fields[family],
@@ -95,6 +102,7 @@ char *vnet_guard_describe_route_overlap(const Agent *agent, const json_t *config
     const Vnet vnet = vnet_of(vnet_find(config, network, NULL));
     g_autoptr(json_t) routes =
         vnet_is_routed_by_node(config, &vnet) ? vnet_read_node_routes() : NULL;
+
     JSON_MEMBERS (route, link, routes)
         for (VnetFamily family = 0; family < VNET_FAMILIES; family++)
             if (subnet_overlaps(vnet_subnet(&vnet, family), route) &&

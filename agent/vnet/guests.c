@@ -52,6 +52,7 @@ static json_t *read_nics(const GuestDriver *driver, const StoreDocument *definit
 {
     g_autofree char *text = document_dup_content_string(definition);
     g_autoptr(GuestSpec) spec = text ? driver->read_spec(text, NULL) : NULL;
+
     json_t *nics = spec ? json_object() : NULL;
     for (const GuestNicSpec *nic = spec ? spec->nics : NULL; nic; nic = nic->next) {
         g_autofree char *name = g_strdup_printf("net%d", (int)nic->index);
@@ -69,11 +70,13 @@ static CachedGuest *lookup_cached_guest(VnetGuests *guests, const char *id)
     int number;
     if (!guest_id_parse(id, &kind, &number))
         return NULL;
+
     g_autofree char *path = g_strdup_printf(GUEST_DOCUMENTS_FOLDER "/%d/definition", number);
     const StoreDocument *definition = store_get(guests->agent->store, path);
     CachedGuest *known = g_hash_table_lookup(guests->known, GINT_TO_POINTER(number));
     if (!definition || (known && known->revision == definition->revision))
         return definition ? known : NULL;
+
     known = g_new(CachedGuest, 1);
     *known = (CachedGuest){definition->revision, read_nics(guest_driver_of(kind), definition)};
     g_hash_table_insert(guests->known, GINT_TO_POINTER(number), known);
@@ -89,6 +92,7 @@ json_t *vnet_guests_by_bridge(VnetGuests *guests)
 {
     g_autoptr(json_t) all = guest_table_list_cluster_guests(guests->agent->guests, NULL);
     json_t *by_bridge = json_object();
+
     WIRE_EACH (cluster_guest_item, guest, all) {
         const CachedGuest *known = lookup_cached_guest(guests, guest.id);
         g_autofree char *label = g_strconcat(guest.id, " ", guest.name, NULL);
@@ -115,6 +119,7 @@ static char *list_matching_nics(VnetGuests *guests, const char *network, const V
     g_autoptr(json_t) all = guest_table_list_cluster_guests(guests->agent->guests, NULL);
     g_autoptr(GString) names = g_string_new(NULL);
     guint count = 0;
+
     WIRE_EACH (cluster_guest_item, guest, all) {
         const CachedGuest *known = lookup_cached_guest(guests, guest.id);
         JSON_MEMBERS (name, json, known ? known->nics : NULL) {
@@ -124,6 +129,7 @@ static char *list_matching_nics(VnetGuests *guests, const char *network, const V
                 text_append_item(names, ", ", "%s of %s", name, guest.name);
         }
     }
+
     return count ? g_strconcat(names->str, count > NAMED_MAX ? " and others" : "", NULL) : NULL;
 }
 
@@ -176,6 +182,7 @@ static gboolean clear_alarm_if_resolved(gpointer number, gpointer unused, gpoint
         vnet_lookup_guest_by_number(guests->agent, GPOINTER_TO_INT(number));
     g_autofree char *key = alarm_key(GPOINTER_TO_INT(number));
     const CachedGuest *known = g_hash_table_lookup(guests->known, number);
+
     gboolean is_over = (known && known->settled) ||
                        !g_str_equal(cluster_guest_item(guest).node, guests->agent->node);
     if (is_over)
@@ -195,14 +202,15 @@ static gboolean sync_ip_leases_of_guest(VnetGuests *guests, VnetLeases *leases,
     /* The guest uses its configured NICs unless a change is pending. A container has no pending
      * changes, since its NICs change at once. */
     gboolean in_force = !runs || !summary->pending;
+
     g_autoptr(GError) error = NULL;
     g_autoptr(json_t) assigned =
         vnet_leases_assign(leases, guest->number, known->nics, in_force, &error);
+    if (assigned && !runs)
+        return vnet_leases_prune(leases, guest->number, none);
     if (assigned)
-        return vnet_leases_prune(leases, guest->number,
-                                 !runs           ? none
-                                 : seen && *seen ? seen
-                                                 : NULL);
+        return vnet_leases_prune(leases, guest->number, seen && *seen ? seen : NULL);
+
     g_autofree char *key = alarm_key(guest->number);
     g_hash_table_add(guests->alarmed, GINT_TO_POINTER(guest->number));
     alarms_raise(guests->agent->alarms, EVENT_WARNING, key, guest->id, "%s %s: %s", guest->id,
@@ -230,6 +238,7 @@ static StoreTransaction *build_orphan_port_forward_removal(const Agent *agent,
         if (!guest)
             json_array_remove(forwards, i);
     }
+
     return json_array_size(forwards) == json_array_size(vnet_get_port_forwards(config))
                ? NULL
                : document_replace(agent->store, VNET_CONFIG_PATH, changed);
@@ -242,12 +251,14 @@ static gboolean sync_local_guests_address_leases(VnetGuests *guests, VnetLeases 
     guint64 revision = document_get_store_revision(agent->store, VNET_CONFIG_PATH);
     gboolean again = FALSE;
     guint fresh = 0;
+
     JSON_EACH (one, here) {
         const char *id = cluster_guest_item(one).id;
         const Guest *guest = guest_table_find(agent->guests, id);
         CachedGuest *known = lookup_cached_guest(guests, id);
         if (!known || !known->nics || known->settled == revision)
             continue;
+
         if (guest && guest_state_is_stable(guest) &&
             !guest_table_guest_has_task(agent->guests, id) && fresh < GUESTS_AT_ONCE &&
             sync_ip_leases_of_guest(guests, leases, guest, known)) {
@@ -266,6 +277,7 @@ gboolean vnet_guests_sync_leases(VnetGuests *guests, const json_t *config)
     Store *store = guests->agent->store;
     if (guests->writing || store_state(store) != STORE_WORKING)
         return TRUE;
+
     gboolean again = TRUE;
     StoreTransaction *transaction = build_orphan_port_forward_removal(guests->agent, config);
     if (!transaction) {
@@ -274,6 +286,7 @@ gboolean vnet_guests_sync_leases(VnetGuests *guests, const json_t *config)
         transaction = vnet_leases_build_transaction(leases);
     }
     g_hash_table_foreach_remove(guests->alarmed, clear_alarm_if_resolved, guests);
+
     guests->writing = transaction != NULL;
     if (transaction)
         store_commit(store, transaction, on_ip_leases_stored, guests);

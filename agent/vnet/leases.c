@@ -68,12 +68,14 @@ static void load_ip_lease_from_document(VnetLeases *leases, const StoreDocument 
     const LeaseDocument stored = lease_document(json);
     if (g_strv_length(words) != 3 || !stored.mac)
         return;
+
     const Vnet vnet = vnet_of(vnet_find(leases->config, words[1], NULL));
     g_autofree char *owner = g_strdup_printf(GUEST_DOCUMENTS_FOLDER "/%d", (int)stored.guest);
     VnetLease *lease = add_vnet_address_lease(leases, words[1], words[2]);
     text_replace_with_copy(&lease->mac, stored.mac);
     lease->guest = (int)stored.guest;
     lease->revision = document->revision;
+
     if (lease->guest && !store_get(leases->agent->store, owner))
         release_ip_lease(lease);
     if (!vnet_contains_address(&vnet, lease->address)) {
@@ -103,23 +105,30 @@ static int compare_lease_addresses(gconstpointer left, gconstpointer right)
 {
     const VnetLease *both[] = {*(const VnetLease *const *)left,
                                *(const VnetLease *const *)right};
+    const int order = strcmp(both[0]->vnet, both[1]->vnet);
+    if (order)
+        return order;
+
     guint8 bytes[2][16] = {{0}};
-    int family[2] = {0}, order = strcmp(both[0]->vnet, both[1]->vnet);
+    int family[2] = {0};
     guint prefix;
-    for (int i = 0; i < 2 && !order; i++)
+    for (int i = 0; i < 2; i++)
         (void)net_address_parse(both[i]->address, &family[i], bytes[i], &prefix);
-    return order                    ? order
-           : family[0] != family[1] ? family[0] - family[1]
-                                    : memcmp(bytes[0], bytes[1], sizeof bytes[0]);
+
+    if (family[0] != family[1])
+        return family[0] - family[1];
+    return memcmp(bytes[0], bytes[1], sizeof bytes[0]);
 }
 
 GPtrArray *vnet_leases_list_assigned(const VnetLeases *leases)
 {
     g_autoptr(GHashTable) oldest = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     GPtrArray *held = g_ptr_array_new();
+
     PTR_EACH (VnetLease, lease, leases->all) {
         if (!lease->guest)
             continue;
+
         g_autofree char *nic =
             g_strdup_printf("%d %s %s %d", lease->guest, lease->vnet, lease->mac,
                             (int)vnet_ip_family_of(lease->address));
@@ -131,6 +140,7 @@ GPtrArray *vnet_leases_list_assigned(const VnetLeases *leases)
             g_hash_table_insert(oldest, g_steal_pointer(&nic), lease);
         g_ptr_array_add(held, lease);
     }
+
     g_ptr_array_sort(held, compare_lease_addresses);
     return held;
 }
@@ -172,6 +182,7 @@ static VnetLease *assign_lease_to_requesting_nic(const AddressRequest *call, Vne
     lease->lags = is_own && !fits && !call->in_force;
     if (is_own && (fits || lease->lags))
         return lease;
+
     text_replace_with_copy(&lease->mac, call->mac);
     lease->guest = call->guest;
     lease->edit = VNET_LEASE_CHANGED;
@@ -182,6 +193,7 @@ static VnetLease *claim_address(const AddressRequest *call, const char *address,
 {
     VnetFamily family = vnet_ip_family_of(address);
     VnetLease *lease = find_ip_lease(call->leases, call->nic.bridge, address);
+
     if (g_strcmp0(address, vnet_gateway(&call->vnet, family)) == 0)
         return wire_fail_field_null(error, WIRE_ERROR_STATE, address_keys[family],
                                     "%s can't have %s, the gateway of %s: choose another",
@@ -190,6 +202,7 @@ static VnetLease *claim_address(const AddressRequest *call, const char *address,
         (void)fail_already_leased(call, lease, address, address_keys[family], error);
         return NULL;
     }
+
     return assign_lease_to_requesting_nic(
         call, lease ? lease : add_vnet_address_lease(call->leases, call->nic.bridge, address));
 }
@@ -200,6 +213,7 @@ static gboolean is_orphaned_lease(const AddressRequest *call, const VnetLease *l
 {
     if (lease->guest != call->guest || lease->wanted)
         return FALSE;
+
     JSON_MEMBERS (name, json, call->nics) {
         const VnetNic nic = vnet_nic_of(json);
         const char *named =
@@ -219,12 +233,15 @@ static VnetLease *find_nic_lease(const AddressRequest *call, VnetFamily family)
     VnetLease *former = NULL, *orphan = NULL;
     PTR_EACH (VnetLease, lease, call->leases->all) {
         gboolean fits = g_str_equal(lease->mac, call->mac);
-        if (!(fits || is_orphaned_lease(call, lease)) ||
-            vnet_ip_family_of(lease->address) != family ||
-            !g_str_equal(lease->vnet, call->nic.bridge) || lease->edit == VNET_LEASE_REMOVED ||
-            vnet_is_routed_address(&call->vnet, lease->address) ||
+        if (!fits && !is_orphaned_lease(call, lease))
+            continue;
+        if (vnet_ip_family_of(lease->address) != family ||
+            !g_str_equal(lease->vnet, call->nic.bridge) || lease->edit == VNET_LEASE_REMOVED)
+            continue;
+        if (vnet_is_routed_address(&call->vnet, lease->address) ||
             g_strcmp0(lease->address, vnet_gateway(&call->vnet, family)) == 0)
             continue;
+
         if (!fits)
             orphan = lease;
         else if (lease->guest == call->guest)
@@ -240,6 +257,7 @@ static VnetLease *claim_free_address(const AddressRequest *call, VnetFamily fami
 {
     const char *subnet = vnet_subnet(&call->vnet, family);
     VnetLease *lease = find_nic_lease(call, family);
+
     for (guint32 nth = 1; !lease; nth++) {
         g_autofree char *address = subnet_nth_host(subnet, nth);
         if (!address)
@@ -247,12 +265,14 @@ static VnetLease *claim_free_address(const AddressRequest *call, VnetFamily fami
                                   "%s gets no address: all of %s in %s are taken. Widen the "
                                   "subnet with 'gantry vnet set', or delete a guest",
                                   call->name, subnet, call->nic.bridge);
+
         VnetLease *present = find_ip_lease(call->leases, call->nic.bridge, address);
         if (g_strcmp0(address, vnet_gateway(&call->vnet, family)) != 0 &&
             !(present && present->guest))
             lease = present ? present
                             : add_vnet_address_lease(call->leases, call->nic.bridge, address);
     }
+
     return assign_lease_to_requesting_nic(call, lease);
 }
 
@@ -262,26 +282,37 @@ static gboolean assign_address_of_family(const AddressRequest *call, VnetFamily 
     const char *subnet = vnet_subnet(&call->vnet, family);
     const char *setting = family == VNET_IPV4 ? call->nic.address : call->nic.address6;
     g_autofree char *named = subnet_strip_prefix(setting);
+
     /* Assign no address of a family that the NIC does not use: the guest's name must not
      * resolve to an address that it does not answer on. */
     if (!subnet ||
         (!call->nic.changed && vnet_nic_lacks_address_family(&call->nic, &call->vnet, family)))
         return TRUE;
-    if (named && !vnet_contains_address(&call->vnet, named))
-        return !call->nic.changed ||
-               wire_fail_field(
-                   error, WIRE_ERROR_PARAMS, address_keys[family],
-                   "%s is not a host address in %s of %s: choose one that is, leave it out to "
-                   "get a free one, or add it with 'gantry vnet set --routed-addresses'",
-                   named, subnet, call->nic.bridge);
+
+    if (named && !vnet_contains_address(&call->vnet, named)) {
+        if (!call->nic.changed)
+            return TRUE;
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, address_keys[family],
+            "%s is not a host address in %s of %s: choose one that is, leave it out to "
+            "get a free one, or add it with 'gantry vnet set --routed-addresses'",
+            named, subnet, call->nic.bridge);
+    }
+
     /* With an external router, that router's DHCP server assigns the address. */
     if (!named && !vnet_has_node_gateway(&call->vnet) && (setting || !call->nic.writable))
         return TRUE;
-    const VnetLease *lease =
-        named ? claim_address(call, named, error) : claim_free_address(call, family, error);
-    if (lease)
-        wire_set_nonempty_string(answer, address_keys[family], lease->address);
-    return lease != NULL;
+
+    const VnetLease *lease;
+    if (named)
+        lease = claim_address(call, named, error);
+    else
+        lease = claim_free_address(call, family, error);
+    if (!lease)
+        return FALSE;
+
+    wire_set_nonempty_string(answer, address_keys[family], lease->address);
+    return TRUE;
 }
 
 static gboolean check_mac(const AddressRequest *call, GError **error)
@@ -311,13 +342,19 @@ json_t *vnet_leases_assign(VnetLeases *leases, int guest, const json_t *nics, gb
                                      vnet_of(network), mac,   nics, in_force};
         if (!network)
             continue;
+
         json_t *answer = json_object();
         json_object_set_new(answers, name, answer);
         /* Skip a NIC without a fixed MAC address, for which LXC generates a new one at each
          * start. */
-        if (nic.mac && (!check_mac(&call, error) ||
-                        !assign_address_of_family(&call, VNET_IPV4, answer, error) ||
-                        !assign_address_of_family(&call, VNET_IPV6, answer, error)))
+        if (!nic.mac)
+            continue;
+
+        if (!check_mac(&call, error))
+            return NULL;
+        if (!assign_address_of_family(&call, VNET_IPV4, answer, error))
+            return NULL;
+        if (!assign_address_of_family(&call, VNET_IPV6, answer, error))
             return NULL;
     }
     return g_steal_pointer(&answers);
@@ -344,14 +381,17 @@ StoreTransaction *vnet_leases_build_transaction(const VnetLeases *leases)
     const Store *store = leases->agent->store;
     g_autoptr(StoreTransaction) transaction = store_transaction_new();
     guint count = 0;
+
     PTR_EACH (const VnetLease, lease, leases->all) {
         if (lease->edit == VNET_LEASE_SAME || (count >= TIDY_MAX && !lease->wanted))
             continue;
+
         g_autofree char *path = address_lease_document_path(lease->vnet, lease->address);
         g_autoptr(json_t) json =
             lease_document_json(&(LeaseDocument){lease->guest, lease->mac});
         document_preserve_unknown_keys(store, path, json, "guest");
         g_autofree char *text = json_dumps(json, JSON_COMPACT | JSON_SORT_KEYS);
+
         document_require_unchanged(store, transaction, path);
         if (lease->edit == VNET_LEASE_REMOVED)
             store_transaction_add_delete(transaction, path);
@@ -359,6 +399,7 @@ StoreTransaction *vnet_leases_build_transaction(const VnetLeases *leases)
             store_transaction_put(transaction, path, text, strlen(text));
         count++;
     }
+
     document_require_unchanged(store, transaction, VNET_CONFIG_PATH);
     return count ? g_steal_pointer(&transaction) : NULL;
 }

@@ -13,6 +13,7 @@ static json_t *distinct_column_values(const json_t *rows, const char *member)
     json_t *words = json_array();
     JSON_EACH (row, rows)
         wire_set_boolean(seen, wire_get_string(row, member, ""), TRUE);
+
     JSON_MEMBERS (word, unused, seen)
         json_array_append_new(words, json_string(word));
     return words;
@@ -28,21 +29,25 @@ static void add_per_node_vnet_states(json_t *row, const Agent *agent, const json
     GHashTable *lost = cluster_manager_lost_nodes(agent->cluster);
     json_t *nodes = json_object();
     int worst = OK;
+
     JSON_MEMBERS (node, json, reports) {
         const VnetReport report = vnet_report_of(json);
         gboolean is_own = g_str_equal(node, agent->node);
         const char *problem = is_own ? vnet_manager_get_network_problem(agent->vnets, name)
                                      : wire_get_string(report.problems, name, NULL);
+
         int state = (guint64)report.revision == revision ? OK : PENDING;
         if (!is_own && lost && g_hash_table_contains(lost, node))
             state = OFFLINE;
         else if (problem)
             state = FAILED;
+
         wire_set_nonempty_string(nodes, node, states[state]);
         if (state == FAILED && worst != FAILED)
             wire_set_string_printf(row, "problem", "%s: %s", node, problem);
         worst = MAX(worst, state == OFFLINE ? OK : state);
     }
+
     wire_set_nonempty_string(row, "state", states[worst]);
     json_object_set_new(row, "nodes", nodes);
 }
@@ -57,6 +62,7 @@ static void serve_vnet_list(Request *request)
         json_object_size(mtus)
             ? vnet_guests_by_bridge(vnet_manager_get_guest_tracker(agent->vnets))
             : NULL;
+
     json_t *rows = json_array();
     JSON_MEMBERS (name, json, vnet_get_definitions(config)) {
         const Vnet vnet = vnet_of(json);
@@ -71,6 +77,7 @@ static void serve_vnet_list(Request *request)
         add_per_node_vnet_states(row, agent, reports, name);
         json_array_append_new(rows, row);
     }
+
     request_reply_with_result(request, json_pack("{s:o,s:{s:o}}", "vnets", rows, "offers",
                                                  "vnet", distinct_column_values(rows, "vnet")));
 }
@@ -93,6 +100,7 @@ static void serve_vnet_addresses_list(Request *request)
     g_autoptr(json_t) config = read_config_or_fail(request, only);
     if (!config)
         return;
+
     g_autoptr(json_t) hosts = vnet_list_guest_addresses(request->agent, config);
     json_t *rows = json_array();
     WIRE_EACH (vnet_host_of, host, hosts) {
@@ -108,6 +116,7 @@ static void serve_vnet_addresses_list(Request *request)
                                 ? json_sprintf("%s.%s" VNET_DOMAIN, host.name, host.vnet)
                                 : NULL));
     }
+
     request_reply_with_result(request, json_pack("{s:o,s:{s:o}}", "addresses", rows, "offers",
                                                  "to", distinct_column_values(rows, "name")));
 }
@@ -134,17 +143,20 @@ static void serve_list_port_forwards(Request *request)
     g_autoptr(json_t) config = read_config_or_fail(request, only);
     if (!config)
         return;
+
     g_autoptr(json_t) hosts = vnet_list_guest_addresses(request->agent, config);
     json_t *rows = json_array();
     WIRE_EACH (vnet_forward_of, forward, vnet_get_port_forwards(config)) {
         g_autoptr(json_t) guest = vnet_lookup_guest_by_number(request->agent, forward.guest);
         if (!guest || (only && g_strcmp0(only, forward.vnet) != 0))
             continue;
+
         json_t *row = vnet_forward_of_json(&forward);
         (void)json_object_del(row, "asked");
         json_object_set(row, "guest", json_object_get(guest, "id"));
         json_object_set(row, "name", json_object_get(guest, "name"));
         json_object_set(row, "node", json_object_get(guest, "node"));
+
         const char *node = wire_get_string(guest, "node", "");
         if (forward.address && node_lacks_address(request->agent, node, forward.address))
             wire_set_string_printf(row, "problem", "%s does not have %s", node,
@@ -153,6 +165,7 @@ static void serve_list_port_forwards(Request *request)
             wire_set_string_printf(row, "problem", "the guest has left %s", forward.vnet);
         json_array_append_new(rows, row);
     }
+
     request_reply_with_result(request, json_pack("{s:o}", "forwards", rows));
 }
 
@@ -166,11 +179,13 @@ static void serve_vnet_zone_list(Request *request)
         (void)json_object_update_new(row, vnet_zone_of_json(&settings));
         (void)json_object_del(row, "id");
         (void)json_object_del(row, "implicit");
+
         JSON_MEMBERS (name, network, vnet_get_definitions(config))
             if (g_strcmp0(vnet_of(network).zone, zone) == 0)
                 json_array_append_new(json_object_get(row, "vnets"), json_string(name));
         json_array_append_new(rows, row);
     }
+
     request_reply_with_result(request,
                               json_pack("{s:o,s:{s:o,s:o}}", "zones", rows, "offers", "zone",
                                         distinct_column_values(rows, "zone"), "other",

@@ -102,13 +102,17 @@ static json_t *gather_node_warnings(const VnetManager *manager, const Waiter *wa
     GHashTable *lost = cluster_manager_lost_nodes(agent->cluster);
     gboolean has_networks =
         json_object_size(vnet_get_definitions(vnet_plan_of(manager->plan).config));
+
     (void)json_array_extend(warnings, waiter->notes);
     JSON_MEMBERS (node, json, reports) {
         const VnetReport report = vnet_report_of(json);
         gboolean is_own = g_str_equal(node, agent->node);
         gboolean is_off = !is_own && lost && g_hash_table_contains(lost, node);
-        if (!is_off && (report.given.revision ? (guint64)report.revision >= waiter->revision
-                                              : !has_networks))
+        gboolean is_current = report.given.revision
+                                  ? (guint64)report.revision >= waiter->revision
+                                  : !has_networks;
+
+        if (!is_off && is_current)
             add_vnet_problem_warnings(warnings, node,
                                       is_own ? get_last_vnet_apply_problems(manager)
                                              : report.problems,
@@ -141,6 +145,7 @@ static void answer_requests_awaiting_vnet_apply(VnetManager *manager)
         next = link->next;
         if (!waiter->applied && !warnings)
             continue;
+
         manager->waiters = g_list_delete_link(manager->waiters, link);
         if (waiter->applied)
             waiter->applied(waiter->request);
@@ -193,6 +198,7 @@ static void publish_node_vnet_status(VnetManager *manager)
     Store *store = manager->agent->store;
     if (manager->runs.running || manager->reporting || store_state(store) != STORE_WORKING)
         return;
+
     g_autofree char *path = g_strconcat(VNET_REPORT_FOLDER "/", manager->agent->node, NULL);
     const VnetReport facts = {(gint64)manager->revision, manager->limits,
                               get_last_vnet_apply_problems(manager),
@@ -201,6 +207,7 @@ static void publish_node_vnet_status(VnetManager *manager)
     g_autoptr(json_t) wanted = manager->has_any ? vnet_report_of_json(&facts) : json_object();
     if (json_equal(present, wanted))
         return;
+
     manager->reporting = TRUE;
     store_commit(store, document_replace(store, path, wanted), on_node_vnet_status_stored,
                  manager);
@@ -214,6 +221,7 @@ static void update_alarms(const VnetManager *manager, const json_t *before)
         if (!vnet_manager_get_network_problem(manager, name))
             alarms_clear_by_key(agent->alarms, key);
     }
+
     JSON_MEMBERS (name, problem, get_last_vnet_apply_problems(manager)) {
         g_autofree char *key = g_strconcat("vnet/network/", name, NULL);
         alarms_raise(agent->alarms, EVENT_ERROR, key, agent->node,
@@ -228,11 +236,13 @@ static void on_vnet_plan_applied(gpointer outcome, const GError *error, gpointer
 {
     VnetManager *manager = user;
     g_autoptr(json_t) before = manager->outcome;
-    const json_t *networks = vnet_get_definitions(vnet_plan_of(manager->plan).config);
+    const VnetPlan plan = vnet_plan_of(manager->plan);
+    const json_t *networks = vnet_get_definitions(plan.config);
+
     manager->outcome = outcome ? outcome : json_pack("{s:{}}", "problems");
     json_t *problems = json_object_get(manager->outcome, "problems");
     JSON_MEMBERS (name, unused, networks) {
-        gint64 mtu = wire_get_integer(vnet_plan_of(manager->plan).mtus, name, 0);
+        gint64 mtu = wire_get_integer(plan.mtus, name, 0);
         gint64 limit = wire_get_integer(manager->limits, name, mtu);
         if (!outcome)
             wire_set_string(problems, name, error->message);
@@ -242,10 +252,12 @@ static void on_vnet_plan_applied(gpointer outcome, const GError *error, gpointer
                                    "--mtu 0, or raise the MTU of the underlying link",
                                    (int)limit, (int)mtu);
     }
+
     manager->ran = manager->restored = g_get_monotonic_time();
     manager->has_any = !outcome || json_object_size(networks) || json_object_size(problems);
     update_alarms(manager, vnet_outcome_of(before).problems);
     nft_warn_if_rules_were_flushed(manager->agent);
+
     reconciler_end_pass(&manager->runs, NULL);
     reconcile_vnets(manager);
 }
@@ -256,10 +268,12 @@ static void apply_vnet_plan_if_changed(VnetManager *manager, const json_t *confi
     wire_json_unref_and_set(&manager->limits, vnet_local_mtus(agent, config));
     wire_json_unref_and_set(&manager->addresses, vnet_local_addresses());
     manager->revision = document_get_store_revision(agent->store, VNET_CONFIG_PATH);
+
     g_autoptr(json_t) plan =
         vnet_build_node_plan(agent, config, manager->limits, manager->addresses);
     if (!manager->again && json_equal(plan, manager->plan))
         return;
+
     wire_json_unref_and_set(&manager->plan, g_steal_pointer(&plan));
     manager->has_any = TRUE;
     manager->again = FALSE;
@@ -288,6 +302,7 @@ static StoreTransaction *build_pre_join_vnets_transaction(const Store *store, gp
     const VnetManager *manager = user;
     const Agent *agent = manager->agent;
     g_autoptr(json_t) config = vnet_config_read(store);
+
     JSON_MEMBERS (name, network, vnet_get_definitions(manager->left_over)) {
         g_autoptr(GError) failure = NULL;
         if (!vnet_find(config, name, NULL) &&
@@ -297,11 +312,13 @@ static StoreTransaction *build_pre_join_vnets_transaction(const Store *store, gp
                 "the cluster could not adopt the virtual network %s of the new node %s: %s",
                 name, agent->node, failure->message);
     }
+
     if (json_array_size(vnet_get_port_forwards(manager->left_over)))
         alarms_raise(agent->alarms, EVENT_WARNING, "vnet/joined-forwards", agent->node,
                      "%s has joined a cluster, which removed its port forwards: add them again "
                      "with 'gantry vnet forward'",
                      agent->node);
+
     return document_replace(store, VNET_CONFIG_PATH, config);
 }
 
@@ -317,13 +334,15 @@ static void on_networks_merged(guint64 revision, const GError *error, gpointer u
 static gboolean merge_networks_if_joining(VnetManager *manager)
 {
     Store *store = manager->agent->store;
-    const json_t *last = vnet_plan_of(manager->plan).config;
+    const VnetPlan last = vnet_plan_of(manager->plan);
+    const gboolean had_own_networks = json_object_size(vnet_get_definitions(last.config)) > 0 &&
+                                      json_object_size(last.members) <= 1;
+
     if (manager->cluster != store_get_cluster_id(store) && !manager->left_over &&
-        json_object_size(vnet_get_definitions(last)) > 0 &&
-        json_object_size(vnet_plan_of(manager->plan).members) <= 1 &&
-        !store_is_standalone(store))
-        manager->left_over = json_deep_copy(last);
+        had_own_networks && !store_is_standalone(store))
+        manager->left_over = json_deep_copy(last.config);
     manager->cluster = store_get_cluster_id(store);
+
     if (manager->left_over && !manager->reporting && store_state(store) == STORE_WORKING) {
         manager->reporting = TRUE;
         document_commit_change(store, NULL, build_pre_join_vnets_transaction,
@@ -341,17 +360,19 @@ static const char *describe_vnet_kernel_drift(const VnetManager *manager)
     STRINGS_EACH (link, outcome.links)
         if (!if_nametoindex(link))
             return "one of their interfaces was deleted";
+
     JSON_EACH (process, outcome.processes) {
         g_autofree char *path = g_strdup_printf("/proc/%d", (int)json_integer_value(process));
         if (access(path, F_OK) < 0)
             return "dnsmasq has exited";
     }
+
     /* Check IP forwarding only after an apply without problems: a failed one may not have
      * enabled it, and is repeated soon anyway. */
-    return !json_object_size(outcome.problems) &&
-                   vnet_lacks_ip_forwarding(vnet_plan_of(manager->plan).config)
-               ? "another program has turned IP forwarding off"
-               : NULL;
+    if (!json_object_size(outcome.problems) &&
+        vnet_lacks_ip_forwarding(vnet_plan_of(manager->plan).config))
+        return "another program has turned IP forwarding off";
+    return NULL;
 }
 
 /* Requests that the network plan be applied again, and logs `damage`, a static string. The same
@@ -362,6 +383,7 @@ static void schedule_vnet_repair(VnetManager *manager, const char *damage)
     manager->again = TRUE;
     if (damage == manager->damage && manager->damaged > deadline_after(-COMPARE_SECONDS))
         return;
+
     manager->damage = damage;
     manager->damaged = g_get_monotonic_time();
     event_log_add(agent->events, EVENT_WARNING, agent->node, NULL,
@@ -393,9 +415,11 @@ static void on_nft_rules_reloaded(gpointer answer, const GError *error, gpointer
                              "the node no longer answered ARP or NDP for routed guests");
     json_decref(answer);
     nft_warn_if_rules_were_flushed(manager->agent);
+
     manager->restoring = FALSE;
     manager->restored = g_get_monotonic_time();
     manager->again |= error != NULL;
+
     if (error)
         reconcile_vnets(manager);
     reload_nft_rules_if_due(manager);
@@ -424,6 +448,7 @@ static gboolean on_tick(gpointer user)
     VnetManager *manager = user;
     if (!manager->runs.running)
         schedule_repair_if_vnets_drifted(manager);
+
     if (manager->again || manager->unsure || manager->waiters)
         reconcile_vnets(manager);
     else
@@ -440,17 +465,20 @@ static void reconcile_vnets(gpointer user)
     gboolean has_networks = json_object_size(vnet_get_definitions(config)) > 0;
     gboolean is_known =
         store_has_all_documents(store, NULL) && !merge_networks_if_joining(manager);
+
     manager->unsure = !is_known && manager->has_any;
     if (is_known && (has_networks || manager->has_any)) {
         manager->unsure = vnet_guests_sync_leases(manager->guests, config);
         if (!manager->runs.running)
             apply_vnet_plan_if_changed(manager, config);
     }
+
     if (is_known)
         publish_node_vnet_status(manager);
     if (!manager->runs.running && reconciler_try_begin_pass(&manager->runs)) /* an empty run */
         reconciler_end_pass(&manager->runs, NULL);
     answer_requests_awaiting_vnet_apply(manager);
+
     reconciler_set_periodic_check(&manager->runs, manager->has_any || manager->waiters);
     if (!manager->has_any)
         g_clear_pointer(&manager->flushes, nft_flush_watch_free);
@@ -483,6 +511,7 @@ VnetManager *vnet_manager_new(Agent *agent)
         .runs = {agent->store, reconcile_vnets, manager, GATHER_MS, on_tick, TICK_SECONDS},
         .guests = vnet_guests_tracker_new(agent),
         .has_any = access(kept, F_OK) == 0};
+
     for (size_t i = 0; i < G_N_ELEMENTS(folders); i++)
         reconciler_watch_store_path(&manager->runs, folders[i], on_document_changed);
     reconcile_vnets(manager);
@@ -493,6 +522,7 @@ void vnet_manager_free(VnetManager *manager)
 {
     if (!manager)
         return;
+
     reconciler_stop_and_clear(&manager->runs);
     for (GList *link = manager->waiters; link; link = link->next) {
         request_refuse(((Waiter *)link->data)->request, WIRE_ERROR_CANCELLED, NULL,
@@ -500,6 +530,7 @@ void vnet_manager_free(VnetManager *manager)
         vnet_apply_waiter_free(link->data);
     }
     g_list_free(manager->waiters);
+
     nft_flush_watch_free(manager->flushes);
     vnet_guests_tracker_free(manager->guests);
     json_decref(manager->plan);

@@ -51,13 +51,18 @@ static gboolean check_nodes_support_settings(const Store *store, const Request *
 {
     const VnetAddParams network = vnet_add_params(request->params);
     const VnetForwardParams forward = vnet_forward_params(request->params);
+    const gboolean has_new_routing =
+        network.routed_addresses.count || network.allow_from.count || network.isolate_ports;
+    const gboolean has_new_forward = forward.last_port || forward.address;
+    const gboolean has_nameserver =
+        *WIRE_OR(network, nameserver, "") || *WIRE_OR(network, nameserver6, "");
+
     g_autofree char *older = cluster_nodes_find_older_than_release(store, "0.3.0", NULL);
-    return !older ||
-           !(network.routed_addresses.count || network.allow_from.count || forward.last_port ||
-             forward.address || network.isolate_ports || *WIRE_OR(network, nameserver, "") ||
-             *WIRE_OR(network, nameserver6, "")) ||
-           wire_fail(error, WIRE_ERROR_VERSION,
-                     "this setting needs Gantry 0.3.0 on all nodes: upgrade %s first", older);
+    if (older && (has_new_routing || has_new_forward || has_nameserver))
+        return wire_fail(error, WIRE_ERROR_VERSION,
+                         "this setting needs Gantry 0.3.0 on all nodes: upgrade %s first",
+                         older);
+    return TRUE;
 }
 
 /* Returns the forward that a request names, without its target. */
@@ -78,20 +83,27 @@ static StoreTransaction *build_vnet_edit_transaction(const Store *store, gpointe
     g_autofree char *older = cluster_nodes_find_older_than_release(store, "0.2.0", NULL);
     const VnetAddParams params = vnet_add_params(request->params);
     g_autoptr(json_t) before = vnet_config_read(store);
+
     if (params.mtu && params.mtu < MTU_MIN)
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "mtu",
                                     "the MTU must be at least %d, or 0 to set it automatically",
                                     MTU_MIN);
-    if (!check_nodes_support_settings(store, request, error) ||
-        !method->edit(request, config, error) ||
-        !check_mtu(request->agent, config, params.mtu, error) ||
-        !vnet_check_keeps_node_routes(request->agent, before, config, error))
+    if (!check_nodes_support_settings(store, request, error))
+        return NULL;
+
+    if (!method->edit(request, config, error))
+        return NULL;
+
+    if (!check_mtu(request->agent, config, params.mtu, error))
+        return NULL;
+    if (!vnet_check_keeps_node_routes(request->agent, before, config, error))
         return NULL;
     if (older && json_object_size(vnet_get_definitions(config)) >
                      json_object_size(vnet_get_definitions(before)))
         return wire_fail_null(
             error, WIRE_ERROR_STATE,
             "virtual networks need Gantry 0.2.0 on all nodes: upgrade %s first", older);
+
     StoreTransaction *transaction = document_replace(store, VNET_CONFIG_PATH, config);
     if (transaction && params.pool && *params.pool)
         resource_pool_create_if_missing(request->agent->store, transaction, params.pool);
@@ -114,6 +126,7 @@ static void warn_of_subnet_or_pool_change(json_t *warnings, const Request *reque
     const VnetSetParams params = vnet_set_params(request->params);
     const Vnet vnet = vnet_of(params.vnet ? vnet_find(config, params.vnet, NULL) : NULL);
     VnetGuests *guests = vnet_manager_get_guest_tracker(request->agent->vnets);
+
     if (params.subnet || params.subnet6) {
         add_warning(warnings,
                     vnet_guests_format_old_subnet_warning(guests, params.vnet, &vnet));
@@ -173,12 +186,14 @@ static void on_snapshots_found(const json_t *result, const GError *error, gpoint
     const char *name = request->object;
     const char *users =
         wire_get_string(json_array_get(json_object_get(result, "needs"), 0), "users", NULL);
+
     g_autoptr(json_t) warnings = json_array();
     if (users)
         wire_array_add_printf(warnings, GUEST_REFS_BRIDGE_WARNING, users, name);
     else if (error)
         wire_array_add_printf(warnings,
                               "snapshots may still use %s: not all guests could be read", name);
+
     vnet_manager_await_all_nodes(request->agent->vnets, FALSE, name, warnings, request);
 }
 
@@ -201,10 +216,12 @@ static void on_edit_stored(guint64 revision, const GError *error, gpointer user)
         request_answer_on_store_commit(revision, error, request);
         return;
     }
+
     const VnetForwardParams params = vnet_forward_params(request->params);
     g_autoptr(json_t) config = vnet_config_read(request->agent->store), warnings = json_array();
     const VnetForward asked = port_forward_from_request(request);
     const char *into = vnet_forward_of(vnet_find_forward(config, &asked)).vnet;
+
     if (into && g_strcmp0(into, params.vnet) != 0)
         wire_array_add_printf(
             warnings, "the guest is not in %s, so port %d is forwarded into its network %s",
@@ -214,6 +231,7 @@ static void on_edit_stored(guint64 revision, const GError *error, gpointer user)
     warn_of_subnet_or_pool_change(warnings, request, config);
     warn_of_ineffective_allow_from(warnings, request, config);
     warn_if_address_stays_blocked(warnings, request);
+
     vnet_manager_await_all_nodes(request->agent->vnets, FALSE, into ? into : params.vnet,
                                  warnings, request);
 }
@@ -235,11 +253,15 @@ static gboolean check_vnets_against_local_links(const Request *request, const js
                                                 const char *only, GError **error)
 {
     g_autoptr(GPtrArray) links = net_links_read(error);
+    if (!links)
+        return FALSE;
+
     const char *node = request->agent->node;
-    JSON_MEMBERS (name, json, links ? vnet_get_definitions(config) : NULL) {
+    JSON_MEMBERS (name, json, vnet_get_definitions(config)) {
         const Vnet vnet = vnet_of(json);
         if (only && !g_str_equal(only, name))
             continue;
+
         g_autofree char *clash = vnet_find_subnet_conflict(config, &vnet, links);
         if (clash)
             return wire_fail_field(
@@ -252,6 +274,7 @@ static gboolean check_vnets_against_local_links(const Request *request, const js
                     : "");
         if (!only)
             continue;
+
         const NetLink *link = net_links_find(links, name);
         if (link && !link->vnet)
             return wire_fail_field(error, WIRE_ERROR_STATE, "vnet",
@@ -261,7 +284,7 @@ static gboolean check_vnets_against_local_links(const Request *request, const js
         if (!vnet_check_parent_interface(&vnet, links, node, error))
             return FALSE;
     }
-    return links != NULL;
+    return TRUE;
 }
 
 static gboolean check_pool_name(const char *pool, GError **error)
@@ -274,9 +297,11 @@ static gboolean check_pool_name(const char *pool, GError **error)
 static gboolean add_vnet_to_config(const Request *request, json_t *config, GError **error)
 {
     const VnetAddParams params = vnet_add_params(request->params);
-    return check_pool_name(params.pool, error) &&
-           vnet_config_add(config, params.vnet, request->params, error) &&
-           check_vnets_against_local_links(request, config, params.vnet, error);
+    if (!check_pool_name(params.pool, error))
+        return FALSE;
+    if (!vnet_config_add(config, params.vnet, request->params, error))
+        return FALSE;
+    return check_vnets_against_local_links(request, config, params.vnet, error);
 }
 
 /* Rejects changes that invalidate a guest's address or gateway, which are set in its files. */
@@ -287,6 +312,7 @@ static gboolean check_guests_keep_addresses(const json_t *hosts, const char *nam
         VnetFamily family = vnet_ip_family_of(host.address);
         const char *gateway = vnet_gateway(vnet, family), *before = vnet_gateway(old, family);
         gboolean is_outside = !vnet_contains_address(vnet, host.address);
+
         if (g_str_equal(host.vnet, name) &&
             (is_outside || g_strcmp0(gateway, host.address) == 0 ||
              (before && g_strcmp0(gateway, before) != 0)))
@@ -305,12 +331,16 @@ static gboolean modify_vnet_in_config(const Request *request, json_t *config, GE
     const VnetSetParams params = vnet_set_params(request->params);
     g_autoptr(json_t) hosts = vnet_list_guest_addresses(request->agent, config);
     g_autoptr(json_t) before = json_deep_copy(vnet_find(config, params.vnet, NULL));
-    if (!check_pool_name(params.pool, error) ||
-        !vnet_config_set(config, params.vnet, request->params, error))
+
+    if (!check_pool_name(params.pool, error))
         return FALSE;
+    if (!vnet_config_set(config, params.vnet, request->params, error))
+        return FALSE;
+
     const Vnet old = vnet_of(before), vnet = vnet_of(vnet_find(config, params.vnet, NULL));
-    return check_guests_keep_addresses(hosts, params.vnet, &old, &vnet, error) &&
-           check_vnets_against_local_links(request, config, params.vnet, error);
+    if (!check_guests_keep_addresses(hosts, params.vnet, &old, &vnet, error))
+        return FALSE;
+    return check_vnets_against_local_links(request, config, params.vnet, error);
 }
 
 static gboolean remove_unused_vnet(const Request *request, json_t *config, GError **error)
@@ -319,18 +349,32 @@ static gboolean remove_unused_vnet(const Request *request, json_t *config, GErro
     g_autoptr(json_t) users =
         vnet_guests_by_bridge(vnet_manager_get_guest_tracker(request->agent->vnets));
     const WireStrings guests = wire_strings_from_json(json_object_get(users, name));
+
+    if (!vnet_config_remove(config, name, error))
+        return FALSE;
+    if (!guests.count)
+        return TRUE;
+
     g_autoptr(GString) named = g_string_new(NULL);
     for (gsize i = 0; i < MIN(guests.count, NAMED_MAX); i++)
         text_append_item(named, ", ", "%s", wire_strings_get_nth(guests, i));
-    return vnet_config_remove(config, name, error) &&
-           (!guests.count ||
-            wire_fail(error, WIRE_ERROR_STATE,
-                      "virtual network %s is still used by %s%s: choose another bridge with "
-                      "'gantry guest nic-set', or remove the NIC",
-                      name, named->str, guests.count > NAMED_MAX ? " and others" : ""));
+    return wire_fail(error, WIRE_ERROR_STATE,
+                     "virtual network %s is still used by %s%s: choose another bridge with "
+                     "'gantry guest nic-set', or remove the NIC",
+                     name, named->str, guests.count > NAMED_MAX ? " and others" : "");
 }
 
 /* ---- forwards ---- */
+
+static gboolean is_port_reserved(const Agent *agent, const VnetForward *forward, gint64 port)
+{
+    const gint64 cluster = agent->config->cluster_port;
+
+    if (vnet_forward_is_udp(forward))
+        return port == cluster + 1 || port == VNET_VXLAN_PORT ||
+               (port >= COROSYNC_PORT && port < COROSYNC_PORT + COROSYNC_LINKS);
+    return port == cluster || port == SSH_PORT || (port == API_PORT && !forward->last_port);
+}
 
 /* Rejects a port the node itself uses: the forward would take it over. Other nodes check for
  * themselves when the guest is there. A range may span the API's port while that is unused. */
@@ -341,22 +385,23 @@ static gboolean check_port_unused_by_node(const Agent *agent, const VnetForward 
     g_autoptr(GPtrArray) links = net_links_read(error);
     if (!links)
         return FALSE;
+
     g_autoptr(GArray) listeners = vnet_list_host_listening_sockets(udp, links);
     /* Skip the in-use check for a UDP range, which often includes a client's ephemeral port.
      * Ports that are still in use are skipped when the forward is applied. */
-    gint64 taken = udp && forward->last_port
-                       ? 0
-                       : vnet_find_forwarded_port_in_use(listeners, forward),
-           cluster = agent->config->cluster_port;
+    gint64 taken = 0;
+    if (!udp || !forward->last_port)
+        taken = vnet_find_forwarded_port_in_use(listeners, forward);
+
     for (gint64 port = forward->port; !taken && vnet_forward_has_port(forward, port); port++)
-        if (udp ? port == cluster + 1 || port == VNET_VXLAN_PORT ||
-                      (port >= COROSYNC_PORT && port < COROSYNC_PORT + COROSYNC_LINKS)
-                : port == cluster || port == SSH_PORT ||
-                      (port == API_PORT && !forward->last_port))
+        if (is_port_reserved(agent, forward, port))
             taken = port;
-    return !taken || wire_fail_field(error, WIRE_ERROR_STATE, "port",
-                                     "%s needs %s port %d itself: forward another", agent->node,
-                                     forward->protocol, (int)taken);
+
+    if (taken)
+        return wire_fail_field(error, WIRE_ERROR_STATE, "port",
+                               "%s needs %s port %d itself: forward another", agent->node,
+                               forward->protocol, (int)taken);
+    return TRUE;
 }
 
 static gboolean check_forward_address(const Agent *agent, const json_t *config,
@@ -369,17 +414,19 @@ static gboolean check_forward_address(const Agent *agent, const json_t *config,
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "address",
                                "a loopback address cannot be forwarded: on the node, connect "
                                "to the guest's own address");
+
     const Vnet vnet = vnet_of(vnet_find(config, forward->vnet, NULL));
     g_autoptr(json_t) own = vnet_local_addresses(),
                       site = vnet_list_node_and_storage_addresses(agent, own);
-    if (net_address_in_array(forward->address, site))
-        return vnet_subnet(&vnet, vnet_ip_family_of(forward->address)) ||
-               wire_fail_field(error, WIRE_ERROR_STATE, "address",
+    if (!net_address_in_array(forward->address, site))
+        return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "address",
+                               "no node has the address '%s': 'gantry link ls' lists them",
+                               forward->address);
+    if (!vnet_subnet(&vnet, vnet_ip_family_of(forward->address)))
+        return wire_fail_field(error, WIRE_ERROR_STATE, "address",
                                "virtual network %s has no subnet in the address family of %s",
                                forward->vnet, forward->address);
-    return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "address",
-                           "no node has the address '%s': 'gantry link ls' lists them",
-                           forward->address);
+    return TRUE;
 }
 
 static gboolean host_has_name_id_or_address(const json_t *json, const char *text)
@@ -401,6 +448,7 @@ static gboolean find_port_forward_target_guest(const json_t *hosts, const char *
         if ((only && !g_str_equal(host.vnet, only)) ||
             !host_has_name_id_or_address(host.json, name))
             continue;
+
         if (forward->guest && forward->guest != host.guest)
             return wire_fail_field(error, WIRE_ERROR_AMBIGUOUS, "to",
                                    "'%s' matches several guests: name one by its number", name);
@@ -409,6 +457,7 @@ static gboolean find_port_forward_target_guest(const json_t *hosts, const char *
                 error, WIRE_ERROR_AMBIGUOUS, "vnet",
                 "guest %s is in %s and in %s: name the network to forward into", name,
                 forward->vnet, host.vnet);
+
         forward->guest = host.guest;
         forward->vnet = host.vnet;
     }
@@ -439,16 +488,21 @@ static gboolean resolve_port_forward_guest(const json_t *hosts, const char *text
                                forward->last_port
                                    ? "GUEST:FIRST-LAST with as many ports as are forwarded"
                                    : "GUEST:PORT, such as web:80");
-    if (!find_port_forward_target_guest(hosts, halves[0], asked, forward, error) ||
-        (!forward->guest &&
-         !find_port_forward_target_guest(hosts, halves[0], NULL, forward, error)))
+
+    if (!find_port_forward_target_guest(hosts, halves[0], asked, forward, error))
+        return FALSE;
+    if (!forward->guest &&
+        !find_port_forward_target_guest(hosts, halves[0], NULL, forward, error))
         return FALSE;
     forward->asked = g_str_equal(asked, forward->vnet) ? NULL : asked;
-    return forward->guest ||
-           wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "to",
-                           "no guest '%s' has an address in a virtual network: 'gantry vnet "
-                           "addresses' lists those that have",
-                           halves[0]);
+
+    if (!forward->guest)
+        return wire_fail_field(
+            error, WIRE_ERROR_NOT_FOUND, "to",
+            "no guest '%s' has an address in a virtual network: 'gantry vnet "
+            "addresses' lists those that have",
+            halves[0]);
+    return TRUE;
 }
 
 static gboolean add_port_forward_to_config(const Request *request, json_t *config,
@@ -460,16 +514,24 @@ static gboolean add_port_forward_to_config(const Request *request, json_t *confi
     g_autofree char *address = subnet_strip_prefix(params.address);
     if (address)
         forward.address = address;
+
     if (forward.last_port && forward.last_port < forward.port)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "last_port",
                                "the port range %d-%d ends before it begins", (int)forward.port,
                                (int)forward.last_port);
-    return vnet_find(config, params.vnet, error) &&
-           check_port_unused_by_node(request->agent, &forward, error) &&
-           resolve_port_forward_guest(hosts, params.to, &forward, error) &&
-           check_forward_address(request->agent, config, &forward, error) &&
-           vnet_config_add_forward(config, &forward, error) &&
-           check_vnets_against_local_links(request, config, forward.vnet, error);
+    if (!vnet_find(config, params.vnet, error))
+        return FALSE;
+    if (!check_port_unused_by_node(request->agent, &forward, error))
+        return FALSE;
+
+    if (!resolve_port_forward_guest(hosts, params.to, &forward, error))
+        return FALSE;
+    if (!check_forward_address(request->agent, config, &forward, error))
+        return FALSE;
+
+    if (!vnet_config_add_forward(config, &forward, error))
+        return FALSE;
+    return check_vnets_against_local_links(request, config, forward.vnet, error);
 }
 
 static gboolean remove_port_forward_from_config(const Request *request, json_t *config,
