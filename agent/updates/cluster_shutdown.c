@@ -42,9 +42,11 @@ static gboolean run_cluster_shutdown_step(const TaskRequest *request, const Job 
                                           json_t **result, GError **error)
 {
     const NodeHaltParams params = node_halt_params(request->params);
-    const char *socket = WIRE_OR(task_config(request->settings), socket, "/run/gantry.sock");
-    const char *state = WIRE_OR(task_config(request->settings), state, "/var/lib/gantry");
+    const TaskConfig config = task_config(request->settings);
+    const char *socket = WIRE_OR(config, socket, "/run/gantry.sock");
+    const char *state = WIRE_OR(config, state, "/var/lib/gantry");
     g_autoptr(GError) failure = NULL;
+
     if (g_str_equal(params.step, "off"))
         return power_off(request, job, error);
     if (g_str_equal(params.step, "cancel")) {
@@ -52,25 +54,31 @@ static gboolean run_cluster_shutdown_step(const TaskRequest *request, const Job 
         (void)ceph_downtime_unset_noout(request->name, NULL);
         return announce_shutdown_to_ha(request, "stay", error);
     }
+
     /* Renew the shutdown announcement at each step, since it expires. A failure is harmless:
      * without quorum no HA guest runs. */
     if (!announce_shutdown_to_ha(request, "cluster", &failure))
         job_log(job, "cannot announce the shutdown: %s", failure->message);
+
     if (g_str_equal(params.step, "hold")) {
         g_autoptr(json_t) list = task_call_agent(request, "guest.list", json_object(), error);
-        return list &&
-               guest_boot_save_resume_list(state, guest_list_result(list).guests, error);
+        if (!list)
+            return FALSE;
+        return guest_boot_save_resume_list(state, guest_list_result(list).guests, error);
     }
     if (g_str_equal(params.step, "stop"))
         return guest_stop_all_with_min_start_order(socket, WIRE_OR(params, order, G_MAXINT64),
                                                    WIRE_OR(params, timeout, GUEST_SECONDS), job,
                                                    error);
+
     /* Set noout now: this is the last step during which all of Ceph's monitors are running. */
     g_clear_error(&failure);
     if (!ceph_downtime_set_noout(request->name, &failure))
         job_warn(job, "cannot set Ceph's flag noout: %s", failure->message);
-    return guest_run_final_replication(socket, "cluster shutdown") ||
-           wire_fail(error, WIRE_ERROR_FAILED, "not all replicas are up to date");
+
+    if (!guest_run_final_replication(socket, "cluster shutdown"))
+        return wire_fail(error, WIRE_ERROR_FAILED, "not all replicas are up to date");
+    return TRUE;
 }
 
 static gboolean prepare_halt_task(TaskStart *start, GError **error)
@@ -116,6 +124,7 @@ static gboolean run_halt_step_on_nodes(const MigrationPeer *route, const json_t 
     g_autoptr(json_t) tasks = json_object();
     job_report_progress(route->job, -1, activity);
     job_log(route->job, "%s", activity);
+
     JSON_EACH (node, nodes) {
         g_autoptr(GError) failure = NULL;
         json_t *reply = call_node(route, json_string_value(node), "node.halt",
@@ -125,6 +134,7 @@ static gboolean run_halt_step_on_nodes(const MigrationPeer *route, const json_t 
         else
             job_warn(route->job, "%s: %s", activity, failure->message);
     }
+
     gint64 renewed = g_get_monotonic_time();
     const StepContext step = {route, g_str_equal(params.step, "stop") ? nodes : NULL, &renewed};
     const gboolean is_last = g_str_equal(params.step, "off");
@@ -139,6 +149,7 @@ static gboolean run_halt_step_on_nodes(const MigrationPeer *route, const json_t 
             job_warn(route->job, "%s: %s: %s", node, activity, failure->message);
         task_forward_warnings(&watch, route->job, node);
     }
+
     return job_may_continue(route->job, error);
 }
 
@@ -150,10 +161,14 @@ static gboolean add_node_guests_to_plan(const MigrationPeer *route, const char *
     session.to.node = node;
     g_autoptr(json_t) list =
         peer_session_call(&session, "guest.list", json_object(), NULL, error);
+    if (!list)
+        return FALSE;
+
     WIRE_EACH (guest_item, item, guest_list_result(list).guests) {
         const char *id = WIRE_OR(item, id, ""), *name = WIRE_OR(item, name, "");
         GuestState state = GUEST_STATE_UNKNOWN;
         (void)guest_state_from_name(WIRE_OR(item, state, ""), &state);
+
         if (guest_state_is_active(state)) {
             g_autoptr(json_t) shown = peer_session_call(
                 &session, "guest.show", json_pack("{s:s,s:b}", "guest", id, "brief", TRUE),
@@ -170,13 +185,14 @@ static gboolean add_node_guests_to_plan(const MigrationPeer *route, const char *
                                   id, name, node);
         }
     }
-    return list != NULL;
+    return TRUE;
 }
 
 /* Returns a new ClusterShutdownResult. This node is the last of those that answer. */
 static json_t *plan_cluster_shutdown(const MigrationPeer *route)
 {
     json_t *nodes = json_array(), *guests = json_array(), *notices = json_array();
+
     PTR_EACH (const CorosyncNode, node, route->peers->nodes) {
         g_autoptr(GError) failure = NULL;
         if (!add_node_guests_to_plan(route, node->name, guests, notices, &failure))
@@ -185,6 +201,7 @@ static json_t *plan_cluster_shutdown(const MigrationPeer *route)
         else if (g_strcmp0(node->name, route->local_node) != 0)
             wire_array_add(nodes, node->name);
     }
+
     wire_array_add(nodes, route->local_node);
     return json_pack("{s:o,s:o,s:o}", "nodes", nodes, "guests", guests, "notices", notices);
 }
@@ -204,30 +221,34 @@ static gboolean execute_shutdown_plan(const MigrationPeer *route, ClusterShutdow
 {
     g_autoptr(json_t) nodes = json_deep_copy(plan.nodes.items);
     g_autoptr(json_t) journal = json_pack("{s:O}", "nodes", nodes);
-    NodeHaltParams stop = {"stop",
-                           .timeout = WIRE_OR(cluster_shutdown_params(route->request->params),
-                                              timeout, GUEST_SECONDS)};
+    const ClusterShutdownParams params = cluster_shutdown_params(route->request->params);
+    NodeHaltParams stop = {"stop", .timeout = WIRE_OR(params, timeout, GUEST_SECONDS)};
+
     JSON_EACH (notice, plan.notices.items)
         job_log(route->job, "%s", json_string_value(notice));
+
     /* A full disk must not prevent the shutdown. */
     (void)job_save_journal(route->job, journal, NULL);
     if (!run_halt_step_on_nodes(route, nodes, (NodeHaltParams){"hold"},
                                 "suspending high availability", error))
         return FALSE;
+
     do {
         if (!run_halt_step_on_nodes(route, nodes, stop, "shutting down guests", error))
             return FALSE;
         stop.order = next_lower_start_order(plan, WIRE_OR(stop, order, G_MAXINT64));
         stop.given.order = true;
     } while (stop.order >= 0);
+
     if (!run_halt_step_on_nodes(route, nodes, (NodeHaltParams){"replicate"},
                                 "updating replicas", error))
         return FALSE;
+
     (void)job_save_journal(route->job, NULL, NULL);
     json_array_remove(nodes, json_array_size(nodes) - 1);
-    return run_halt_step_on_nodes(route, nodes, (NodeHaltParams){"off"}, "powering off",
-                                  error) &&
-           power_off(route->request, route->job, error);
+    if (!run_halt_step_on_nodes(route, nodes, (NodeHaltParams){"off"}, "powering off", error))
+        return FALSE;
+    return power_off(route->request, route->job, error);
 }
 
 static gboolean run_shutdown(const TaskRequest *request, const Job *job, json_t **result,
@@ -236,10 +257,12 @@ static gboolean run_shutdown(const TaskRequest *request, const Job *job, json_t 
     g_auto(MigrationPeer) route = {0};
     if (!migration_peer_init(&route, request, job, request->name, error))
         return FALSE;
+
     g_autoptr(json_t) plan = plan_cluster_shutdown(&route);
     if (!cluster_shutdown_params(request->params).plan &&
         !execute_shutdown_plan(&route, cluster_shutdown_result(plan), error))
         return FALSE;
+
     *result = g_steal_pointer(&plan);
     return TRUE;
 }

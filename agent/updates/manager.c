@@ -35,10 +35,12 @@ static void on_rolling_upgrade_stop_stored(guint64 revision, const GError *error
 {
     const Agent *agent = user;
     g_autoptr(json_t) run = update_read_rolling_upgrade_state(agent);
-    if (!error && rolling_of(run).error)
+    const Rolling rolling = rolling_of(run);
+
+    if (!error && rolling.error)
         event_log_add(agent->events, EVENT_ERROR,
-                      rolling_node(rolling_upgrade_current_node(run)).node, rolling_of(run).by,
-                      "the rolling upgrade has stopped: %s", rolling_of(run).error);
+                      rolling_node(rolling_upgrade_current_node(run)).node, rolling.by,
+                      "the rolling upgrade has stopped: %s", rolling.error);
 }
 
 /* Stops the rolling upgrade. If its document changed meanwhile, leaves that to the next
@@ -68,11 +70,14 @@ static gboolean advance_local_upgrade(UpdateManager *manager, const TaskEngine *
     if (task_engine_find_by_object(engine, ROLLING_OBJECT) ||
         task_engine_has_pending_submissions(engine))
         return TRUE;
+
     if (!entry.task || (boots && g_strcmp0(entry.boot, manager->boot) != 0)) {
-        request_dispatch_as_agent(manager->agent, WIRE_OR(rolling_of(run), by, "root"),
+        const Rolling rolling = rolling_of(run);
+        request_dispatch_as_agent(manager->agent, WIRE_OR(rolling, by, "root"),
                                   "node.upgrade_turn", json_object(), on_step_started, NULL);
         return TRUE;
     }
+
     if (boots || !last || !last->error)
         return FALSE;
     stop_rolling_upgrade(manager->agent, run, last->error);
@@ -87,10 +92,14 @@ static gboolean advance_rolling_upgrade(UpdateManager *manager)
     g_autoptr(json_t) run = update_read_rolling_upgrade_state(agent);
     if (!rolling_upgrade_is_in_state(run, "running"))
         return FALSE;
-    if (store_state(agent->store) != STORE_WORKING ||
-        (g_strcmp0(rolling_node(rolling_upgrade_current_node(run)).node, agent->node) == 0 &&
-         advance_local_upgrade(manager, engine, run)))
+    if (store_state(agent->store) != STORE_WORKING)
         return TRUE;
+
+    const RollingNode current = rolling_node(rolling_upgrade_current_node(run));
+    if (g_strcmp0(current.node, agent->node) == 0 &&
+        advance_local_upgrade(manager, engine, run))
+        return TRUE;
+
     g_autofree char *overdue = update_explain_rolling_upgrade_timeout(agent, run);
     if (overdue)
         stop_rolling_upgrade(agent, run, overdue);
@@ -153,6 +162,7 @@ UpdateManager *update_manager_new(Agent *agent)
     UpdateManager *manager = g_new0(UpdateManager, 1);
     manager->agent = agent;
     manager->boot = proc_boot_id();
+
     manager->watch =
         store_watch(agent->store, ROLLING_PATH, on_document_changed, manager, NULL);
     worker_submit_json_in_out(agent->workers, "the state directory", FILE_DEADLINE,
@@ -166,6 +176,7 @@ void update_manager_free(UpdateManager *manager)
 {
     if (!manager)
         return;
+
     store_unwatch(manager->agent->store, manager->watch);
     g_clear_handle_id(&manager->timer, g_source_remove);
     g_clear_handle_id(&manager->idle, g_source_remove);

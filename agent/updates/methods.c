@@ -48,6 +48,7 @@ static json_t *list_nodes_in_upgrade_order(const Agent *agent)
 {
     g_autoptr(json_t) nodes = cluster_manager_list_nodes(agent->cluster);
     json_t *names = json_array();
+
     WIRE_EACH (member_item, node, cluster_manager_corosync_conf(agent->cluster) ? nodes : NULL)
         if (!g_str_equal(WIRE_OR(node, name, agent->node), agent->node))
             json_array_append_new(names, json_string(node.name));
@@ -65,6 +66,7 @@ static StoreTransaction *build_rolling_upgrade_transaction(const Store *store, g
                               "gantryd on %s is too old to take part in a rolling upgrade: "
                               "upgrade it there with apt first",
                               older);
+
     g_autofree char *id = g_uuid_string_random();
     g_autoptr(json_t) before = update_read_rolling_upgrade_state(request->agent);
     g_autoptr(json_t) names = list_nodes_in_upgrade_order(request->agent);
@@ -72,6 +74,7 @@ static StoreTransaction *build_rolling_upgrade_transaction(const Store *store, g
                           .by = request->user,
                           .began = wire_now_unix_seconds(),
                           .options = request->params};
+
     g_autoptr(json_t) run = rolling_begin_upgrade(before, &head, names, error);
     return run ? document_replace(store, ROLLING_PATH, run) : NULL;
 }
@@ -103,11 +106,14 @@ static StoreTransaction *build_upgrade_progress_transaction(const Store *store, 
     const NodeUpgradeRecordParams params = node_upgrade_record_params(request->params);
     g_autoptr(GError) refusal = NULL;
     g_autoptr(json_t) run = update_read_rolling_upgrade_state(request->agent);
+
     if (!rolling_upgrade_record_progress(run, params.run, params.turn, wire_now_unix_seconds(),
-                                         &refusal) ||
-        (params.error &&
-         !rolling_mark_upgrade_stopped(run, params.error, wire_now_unix_seconds(), &refusal)))
+                                         &refusal))
         return wire_fail_field_null(error, WIRE_ERROR_STATE, "run", "%s", refusal->message);
+    if (params.error &&
+        !rolling_mark_upgrade_stopped(run, params.error, wire_now_unix_seconds(), &refusal))
+        return wire_fail_field_null(error, WIRE_ERROR_STATE, "run", "%s", refusal->message);
+
     return document_replace(store, ROLLING_PATH, run);
 }
 

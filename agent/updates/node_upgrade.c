@@ -60,6 +60,7 @@ static gboolean record_progress(NodeUpgrade *turn, const char *failure, GError *
 {
     Waiter waiter = waiter_with_retry_timeout(turn->task.job, turn->timeout, POLL_US);
     const NodeUpgradeRecordParams params = {turn->run, turn->entry, failure};
+
     for (;;) {
         g_autoptr(GError) refusal = NULL;
         g_autoptr(json_t) done =
@@ -67,6 +68,7 @@ static gboolean record_progress(NodeUpgrade *turn, const char *failure, GError *
                             node_upgrade_record_params_json(&params), &refusal);
         if (done)
             return TRUE;
+
         if (g_strcmp0(wire_error_get_field_name(refusal), "run") == 0)
             return wire_pass(error, &refusal);
         if (!wait_before_retry(&waiter))
@@ -86,6 +88,7 @@ static gboolean await_apt_lock(NodeUpgrade *turn, GError **error)
 {
     Waiter waiter = waiter_with_retry_timeout(turn->task.job, turn->timeout, POLL_US);
     g_autoptr(GError) lock = NULL;
+
     if (!apt_check_unlocked(&lock)) {
         job_log(turn->task.job, "waiting: %s", lock->message);
         job_report_progress(turn->task.job, -1, "waiting for another program's apt");
@@ -120,21 +123,26 @@ static gboolean fail_cannot_migrate(const DowntimeGuest *guest, GError **error)
 static gboolean check_upgrade_preconditions(NodeUpgrade *turn, GError **error)
 {
     gboolean maintained = FALSE;
-    if (!maintenance_wait_until_healthy(&turn->task, NULL, TRUE, turn->timeout, error) ||
-        !maintenance_mode_query_enabled(&turn->task, &maintained, error))
+    if (!maintenance_wait_until_healthy(&turn->task, NULL, TRUE, turn->timeout, error))
         return FALSE;
+    if (!maintenance_mode_query_enabled(&turn->task, &maintained, error))
+        return FALSE;
+
     g_autoptr(json_t) plan = run_upgrade_task(turn, TRUE, error);
-    g_autoptr(json_t) baseline =
-        plan ? maintenance_get_health_baseline(&turn->task, error) : NULL;
-    const NodeUpgradeResult pending = node_upgrade_result(plan);
-    const char *obstacle = wire_strings_get_nth(pending.obstacles, 0);
+    if (!plan)
+        return FALSE;
+    g_autoptr(json_t) baseline = maintenance_get_health_baseline(&turn->task, error);
     if (!baseline)
         return FALSE;
+
+    const NodeUpgradeResult pending = node_upgrade_result(plan);
+    const char *obstacle = wire_strings_get_nth(pending.obstacles, 0);
     if (obstacle)
         return wire_fail(error, WIRE_ERROR_STATE, "%s", obstacle);
     JSON_EACH (pool, health_baseline_of(baseline).ailing)
         warn(turn, "%s is unhealthy, and the upgrade does not wait for it: see 'gantry doctor'",
              json_string_value(pool));
+
     gboolean reboots = wants_reboot(turn, pending.reboot_expected);
     update_node_upgrade_progress(
         turn, &(RollingNode){.baseline = baseline,
@@ -151,14 +159,18 @@ static gboolean drain_node(NodeUpgrade *turn, GError **error)
 {
     const gboolean reboots = rolling_node(turn->entry).reboots;
     g_autoptr(json_t) plan = maintenance_predict_downtime(&turn->task, TRUE, TRUE, error);
-    const char *obstacle =
-        wire_strings_get_nth(wire_strings_from_json(downtime_plan(plan).obstacles), 0);
+    if (!plan)
+        return FALSE;
+
+    const DowntimePlan downtime = downtime_plan(plan);
+    const char *obstacle = wire_strings_get_nth(wire_strings_from_json(downtime.obstacles), 0);
     if (obstacle && reboots)
         return wire_fail(error, WIRE_ERROR_STATE, "%s", obstacle);
-    WIRE_EACH (downtime_guest, guest, downtime_plan(plan).guests)
+    WIRE_EACH (downtime_guest, guest, downtime.guests)
         if (guest.obstacle && reboots && !turn->options.skip)
             return fail_cannot_migrate(&guest, error);
-    return plan && maintenance_drain_node(&turn->task, plan, error);
+
+    return maintenance_drain_node(&turn->task, plan, error);
 }
 
 static gboolean upgrade_node(NodeUpgrade *turn, GError **error)
@@ -166,8 +178,10 @@ static gboolean upgrade_node(NodeUpgrade *turn, GError **error)
     g_autoptr(json_t) done = run_upgrade_task(turn, FALSE, error);
     if (!done)
         return FALSE;
+
     JSON_EACH (warning, result_notes(done).warnings.items)
         record_warning(turn, json_string_value(warning));
+
     /* A failed earlier attempt may have installed some of the packages. */
     gint64 count = node_upgrade_result(done).count, planned = rolling_node(turn->entry).planned;
     update_node_upgrade_progress(turn, &(RollingNode){.upgraded = MAX(count, planned)});
@@ -186,6 +200,7 @@ static gboolean await_other_tasks(NodeUpgrade *turn, GError **error)
             break;
         job_report_progress(turn->task.job, -1, "waiting for the node's other tasks");
     } while (wait_before_retry(&waiter));
+
     return job_may_continue(turn->task.job, error);
 }
 
@@ -197,10 +212,15 @@ static gboolean prepare_reboot(NodeUpgrade *turn, GError **error)
         turn->next = "health";
         return TRUE;
     }
+
     /* Check again: another node may have failed during the installation. */
-    if (!maintenance_wait_until_healthy(&turn->task, NULL, TRUE, turn->timeout, error) ||
-        !await_other_tasks(turn, error) || !await_apt_lock(turn, error))
+    if (!maintenance_wait_until_healthy(&turn->task, NULL, TRUE, turn->timeout, error))
         return FALSE;
+    if (!await_other_tasks(turn, error))
+        return FALSE;
+    if (!await_apt_lock(turn, error))
+        return FALSE;
+
     g_autoptr(json_t) plan = maintenance_predict_downtime(&turn->task, TRUE, TRUE, error);
     WIRE_EACH (downtime_guest, guest, downtime_plan(plan).guests) {
         if (guest.obstacle && !turn->options.skip)
@@ -212,8 +232,11 @@ static gboolean prepare_reboot(NodeUpgrade *turn, GError **error)
                                  &(RollingNode){.boot = id,
                                                 .stopped = wire_strings_from_json(stopped),
                                                 .given.stopped = true});
+    if (!plan)
+        return FALSE;
+
     /* Migrate the guests that were started here since the drain. */
-    return plan && maintenance_drain_node(&turn->task, plan, error);
+    return maintenance_drain_node(&turn->task, plan, error);
 }
 
 static gboolean reboot_node(NodeUpgrade *turn, GError **error)
@@ -223,6 +246,7 @@ static gboolean reboot_node(NodeUpgrade *turn, GError **error)
         update_node_upgrade_progress(turn, &(RollingNode){.rebooted = true});
         return TRUE;
     }
+
     const NodeRebootParams params = {.no_ceph = turn->task.no_ceph};
     g_autoptr(json_t) done = maintenance_run_subtask(&turn->task, "node.reboot",
                                                      node_reboot_params_json(&params), error);
@@ -232,6 +256,7 @@ static gboolean reboot_node(NodeUpgrade *turn, GError **error)
         g_clear_error(error);
         done = json_object();
     }
+
     turn->pauses = done != NULL;
     return turn->pauses;
 }
@@ -253,17 +278,21 @@ static gboolean start_stopped_guests(NodeUpgrade *turn, GError **error)
     const WireStrings stopped = rolling_node(turn->entry).stopped;
     g_autoptr(json_t) guests =
         maintenance_get_rpc_list(&turn->task, "guest.list", "guests", error);
+    if (!guests)
+        return FALSE;
+
     WIRE_EACH (guest_item, item, guests) {
         const char *id = WIRE_OR(item, id, "");
         if (!wire_strings_contain(stopped, id) || item.autostart ||
             g_strcmp0(item.state, "stopped") != 0)
             continue;
+
         g_autoptr(json_t) done = maintenance_run_subtask(
             &turn->task, "guest.start", json_pack("{s:s}", "guest", id), error);
         if (!done)
             return wire_fail_prefix(error, "%s did not start again: ", id);
     }
-    return guests != NULL;
+    return TRUE;
 }
 
 static gboolean restart_guests_and_undrain(NodeUpgrade *turn, GError **error)
@@ -319,14 +348,17 @@ static gboolean run_steps(NodeUpgrade *turn, GError **error)
             return FALSE;
         if (!step->run)
             break;
+
         job_log(turn->task.job, "%s", rolling_upgrade_step_label(step->name));
         job_report_progress(turn->task.job, -1, rolling_upgrade_step_label(step->name));
+
         g_autoptr(GError) failure = NULL;
         turn->next = NULL;
         if (!step->run(turn, &failure)) {
             (void)record_progress(turn, failure ? failure->message : "it failed", NULL);
             return wire_pass(error, &failure);
         }
+
         step = turn->next ? find_upgrade_step(turn->next) : step + 1;
     }
     return TRUE;
@@ -344,9 +376,11 @@ gboolean rolling_upgrade_run_on_this_node(const TaskRequest *request, const Job 
                         .entry = entry};
     turn.task.no_ceph = turn.options.no_ceph;
     turn.task.with_disks = turn.options.with_disks;
+
     update_node_upgrade_progress(&turn, &(RollingNode){.task = request->id});
     if (!run_steps(&turn, error))
         return FALSE;
+
     *result = json_pack("{s:b}", "reboots", turn.pauses);
     return TRUE;
 }

@@ -28,7 +28,8 @@ WIRE_STRUCT(RebootRecord, reboot_record, REBOOT_RECORD)
 
 static const char *state_directory(const MaintenanceTask *task)
 {
-    return WIRE_OR(task_config(task->request->settings), state, "/var/lib/gantry");
+    const TaskConfig config = task_config(task->request->settings);
+    return WIRE_OR(config, state, "/var/lib/gantry");
 }
 
 static json_t *read_reboot_record(const char *state)
@@ -49,14 +50,16 @@ static gboolean write_reboot_record(const MaintenanceTask *task, GError **error)
     g_autoptr(json_t) baseline = maintenance_get_health_baseline(task, error);
     if (!baseline)
         return FALSE;
+
     g_autoptr(json_t) note =
         reboot_record_json(&(RebootRecord){boot, task->with_disks, baseline});
     g_autofree char *text = json_dumps(note, JSON_COMPACT);
+
     g_auto(Descriptor) state = open(state_directory(task), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    return (state >= 0 &&
-            io_replace_file(state, RETURN_FILE, text, strlen(text), 0600, TRUE)) ||
-           wire_fail_errno(error, WIRE_ERROR_STORAGE, "%s/" RETURN_FILE " can't be written",
-                           state_directory(task));
+    if (state < 0 || !io_replace_file(state, RETURN_FILE, text, strlen(text), 0600, TRUE))
+        return wire_fail_errno(error, WIRE_ERROR_STORAGE, "%s/" RETURN_FILE " can't be written",
+                               state_directory(task));
+    return TRUE;
 }
 
 gboolean power_needs_undrain_after_reboot(const char *state)
@@ -75,10 +78,13 @@ gboolean power_undrain_after_reboot(const TaskRequest *request, const Job *job, 
         return wire_fail(error, WIRE_ERROR_STATE,
                          "no guests to migrate back: %s was not drained for a reboot",
                          task.node);
-    task.with_disks = reboot_record(note).with_disks;
-    gboolean ok = maintenance_wait_until_healthy(&task, reboot_record(note).baseline, FALSE,
-                                                 ROLLING_TIMEOUT, error) &&
-                  maintenance_undrain_node(&task, error);
+
+    const RebootRecord record = reboot_record(note);
+    task.with_disks = record.with_disks;
+    gboolean ok =
+        maintenance_wait_until_healthy(&task, record.baseline, FALSE, ROLLING_TIMEOUT, error);
+    if (ok)
+        ok = maintenance_undrain_node(&task, error);
     remove_reboot_record(&task);
     if (ok)
         return TRUE;
@@ -96,6 +102,7 @@ static gboolean drain_node(const MaintenanceTask *task, const json_t *plan, gboo
     gboolean maintained = FALSE;
     if (!maintenance_mode_query_enabled(task, &maintained, error))
         return FALSE;
+
     *returns = !maintained;
     if (maintained) {
         job_warn(task->job,
@@ -103,9 +110,11 @@ static gboolean drain_node(const MaintenanceTask *task, const json_t *plan, gboo
                  task->node, task->node);
         job_offer_remedy(task->job, REMEDY("node.undrain", "node", task->node));
     }
+
     job_report_progress(task->job, -1, "migrating the guests away");
-    return (maintained || write_reboot_record(task, error)) &&
-           maintenance_drain_node(task, plan, error);
+    if (!maintained && !write_reboot_record(task, error))
+        return FALSE;
+    return maintenance_drain_node(task, plan, error);
 }
 
 /* force: ignore inhibitor locks, such as apt's. Since systemd 257, they apply to root too. */
@@ -117,11 +126,13 @@ static gboolean reboot_or_power_off(const MaintenanceTask *task, gboolean reboot
     const char *const other[] = {"shutdown", reboots ? "-r" : "-h", "now", NULL};
     if (!job_may_continue(task->job, error))
         return FALSE;
+
     job_log(task->job, "%s %s now", task->node, reboots ? "reboots" : "shuts down");
     reboot_set_requested(TRUE);
     if (program_run(access("/run/systemd/system", F_OK) == 0 ? systemd : other, COMMAND_SECONDS,
                     NULL, error))
         return TRUE;
+
     reboot_set_requested(FALSE);
     return FALSE;
 }
@@ -132,12 +143,23 @@ gboolean power_off(const TaskRequest *request, const Job *job, GError **error)
     return reboot_or_power_off(&task, FALSE, TRUE, error);
 }
 
+static gboolean check_no_power_obstacles(const json_t *plan, gboolean reboots, GError **error)
+{
+    if (!downtime_check_no_obstacles(plan, error))
+        return FALSE;
+    if (!apt_check_unlocked(error))
+        return FALSE;
+    if (reboots && !reboot_check_next_kernel(error))
+        return FALSE;
+    return TRUE;
+}
+
 static gboolean check_safe_to_reboot_or_power_off(const json_t *plan, gboolean reboots,
                                                   GError **error)
 {
-    return (downtime_check_no_obstacles(plan, error) && apt_check_unlocked(error) &&
-            (!reboots || reboot_check_next_kernel(error))) ||
-           wire_fail_prefix(error, "refused without --force: ");
+    if (!check_no_power_obstacles(plan, reboots, error))
+        return wire_fail_prefix(error, "refused without --force: ");
+    return TRUE;
 }
 
 /* Rechecks the preconditions, since another task may have started during the migrations. */
@@ -145,7 +167,9 @@ static gboolean recheck_preconditions(const MaintenanceTask *task, gboolean rebo
                                       GError **error)
 {
     g_autoptr(json_t) plan = maintenance_predict_downtime(task, reboots, FALSE, error);
-    return plan && check_safe_to_reboot_or_power_off(plan, reboots, error);
+    if (!plan)
+        return FALSE;
+    return check_safe_to_reboot_or_power_off(plan, reboots, error);
 }
 
 /* Sets Ceph's noout flag, then checks Ceph again before going down, so that of two nodes that
@@ -157,9 +181,12 @@ static gboolean set_noout_and_reboot_or_power_off(const MaintenanceTask *task, g
     g_autoptr(GError) failure = NULL;
     if (!ceph_downtime_set_noout(task->node, &failure))
         job_warn(task->job, "cannot set Ceph's flag noout: %s", failure->message);
-    if ((params.force || params.no_ceph || ceph_downtime_check_ok_to_stop(task->node, error)) &&
-        reboot_or_power_off(task, reboots, params.force, error))
+
+    const gboolean may_stop =
+        params.force || params.no_ceph || ceph_downtime_check_ok_to_stop(task->node, error);
+    if (may_stop && reboot_or_power_off(task, reboots, params.force, error))
         return TRUE;
+
     (void)ceph_downtime_unset_noout(task->node, NULL);
     return FALSE;
 }
@@ -171,10 +198,13 @@ static gboolean drain_then_reboot_or_power_off(const MaintenanceTask *task, cons
     gboolean returns = FALSE;
     if (!params.migrate)
         return set_noout_and_reboot_or_power_off(task, reboots, error);
-    if (drain_node(task, plan, &returns, error) &&
-        (params.force || recheck_preconditions(task, reboots, error)) &&
-        set_noout_and_reboot_or_power_off(task, reboots, error))
+
+    gboolean is_ready = drain_node(task, plan, &returns, error);
+    if (is_ready && !params.force)
+        is_ready = recheck_preconditions(task, reboots, error);
+    if (is_ready && set_noout_and_reboot_or_power_off(task, reboots, error))
         return TRUE;
+
     if (returns)
         remove_reboot_record(task);
 
@@ -192,17 +222,21 @@ gboolean power_reboot_or_shut_down(const TaskRequest *request, const Job *job, j
     const gboolean reboots = *(const gboolean *)request->variant;
     g_autoptr(GError) danger = NULL, refusal = NULL;
     g_autofree char *boot = proc_boot_id();
+
     g_autoptr(json_t) plan =
         maintenance_predict_downtime(&task, reboots, params.migrate, error);
     if (!plan)
         return FALSE;
+
     if (!params.no_ceph && !ceph_downtime_check_ok_to_stop(task.node, &danger))
         wire_array_add(json_object_get(plan, "obstacles"), danger->message);
     if (!params.force && !check_safe_to_reboot_or_power_off(plan, reboots, &refusal) &&
         !params.plan)
         return wire_pass(error, &refusal);
+
     if (!params.plan && !drain_then_reboot_or_power_off(&task, plan, reboots, error))
         return FALSE;
+
     wire_set_nonempty_string(plan, "boot", boot);
     wire_set_nonempty_string(plan, "refusal", refusal ? refusal->message : NULL);
     *result = g_steal_pointer(&plan);

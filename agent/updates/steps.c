@@ -26,11 +26,13 @@ json_t *maintenance_run_subtask(const MaintenanceTask *task, const char *method,
     g_autoptr(json_t) reply = task_call_agent(task->request, method, params, error);
     if (!reply)
         return NULL;
+
     g_auto(TaskWatch) watch = task_watch_new(task->request, task_reply(reply).task);
     watch.owned = TRUE;
     job_log(task->job, "started %s as task %s", method, watch.id);
     if (!task_await(&watch, 0, task->job, error))
         return NULL;
+
     task_forward_warnings(&watch, task->job, NULL);
     return watch.result ? json_deep_copy(watch.result) : json_object();
 }
@@ -54,25 +56,32 @@ json_t *maintenance_predict_downtime(const MaintenanceTask *task, gboolean reboo
                                      gboolean migrates, GError **error)
 {
     g_autoptr(json_t) cluster = call_agent(task, "cluster.status", error);
-    g_autoptr(json_t) guests =
-        cluster ? maintenance_get_rpc_list(task, "guest.list", "guests", error) : NULL;
-    g_autoptr(json_t) tasks =
-        guests ? maintenance_get_rpc_list(task, "task.list", "tasks", error) : NULL;
+    if (!cluster)
+        return NULL;
+    g_autoptr(json_t) guests = maintenance_get_rpc_list(task, "guest.list", "guests", error);
+    if (!guests)
+        return NULL;
+    g_autoptr(json_t) tasks = maintenance_get_rpc_list(task, "task.list", "tasks", error);
     if (!tasks)
         return NULL;
+
     /* Ignore errors: a node whose store cannot be read must still be able to reboot. */
     g_autoptr(json_t) managed = maintenance_get_rpc_list(task, "ha.list", "guests", NULL);
     DowntimeFacts facts = {task->node, reboots, migrates, guests,
                            managed,    cluster, tasks,    task->request->id};
+
     g_autoptr(json_t) ids = downtime_guests_to_migrate(&facts), moves = NULL;
     const NodeDrainParams params = {.guests = wire_strings_from_json(ids),
                                     .with_disks = migrates && task->with_disks,
                                     .skip = true,
                                     .plan = true};
-    if (params.guests.count &&
-        !(moves = maintenance_run_subtask(task, "node.drain", node_drain_params_json(&params),
-                                          error)))
-        return NULL;
+    if (params.guests.count) {
+        moves =
+            maintenance_run_subtask(task, "node.drain", node_drain_params_json(&params), error);
+        if (!moves)
+            return NULL;
+    }
+
     facts.moves = node_drain_result(moves).guests;
     return downtime_predict(&facts);
 }
@@ -84,6 +93,7 @@ static gboolean begin_maintenance(const MaintenanceTask *task, GError **error)
     g_autoptr(json_t) nodes = maintenance_get_rpc_list(task, "cluster.status", "nodes", error);
     if (json_array_size(nodes) <= 1)
         return nodes != NULL;
+
     g_auto(MigrationPeer) route = {0};
     if (!migration_peer_init(&route, task->request, task->job, task->node, error))
         return FALSE;
@@ -100,6 +110,7 @@ gboolean maintenance_drain_node(const MaintenanceTask *task, const json_t *plan,
             wire_array_add(ids, guest.guest);
     if (json_array_size(ids) == 0)
         return begin_maintenance(task, error);
+
     const NodeDrainParams params = {.guests = wire_strings_from_json(ids),
                                     .with_disks = task->with_disks};
     g_autoptr(json_t) done =
@@ -113,15 +124,19 @@ gboolean maintenance_undrain_node(const MaintenanceTask *task, GError **error)
     g_autoptr(json_t) nodes = maintenance_get_rpc_list(task, "cluster.status", "nodes", error);
     if (json_array_size(nodes) <= 1)
         return nodes != NULL;
+
     g_autoptr(json_t) done =
         maintenance_run_subtask(task, "node.undrain", node_undrain_params_json(&params), error);
+    if (!done)
+        return FALSE;
+
     WIRE_EACH (drained_guest_item, row, node_drain_result(done).guests)
         if (!row.moved)
             return wire_fail(error, WIRE_ERROR_STATE,
                              "%s %s did not migrate back from node %s: %s", row.guest, row.name,
                              WIRE_OR(row, node, "?"),
                              WIRE_OR(row, error, "see the log of node.undrain"));
-    return done != NULL;
+    return TRUE;
 }
 
 gboolean maintenance_mode_query_enabled(const MaintenanceTask *task, gboolean *is,
@@ -146,11 +161,16 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(HealthFacts, health_facts_clear)
 static gboolean gather_health_facts(const MaintenanceTask *task, HealthFacts *facts,
                                     GError **error)
 {
-    if (!(facts->node = call_agent(task, "node.show", error)) ||
-        !(facts->storages =
-              maintenance_get_rpc_list(task, "storage.list", "storages", error)) ||
-        !(facts->cluster = call_agent(task, "cluster.status", error)))
+    facts->node = call_agent(task, "node.show", error);
+    if (!facts->node)
         return FALSE;
+    facts->storages = maintenance_get_rpc_list(task, "storage.list", "storages", error);
+    if (!facts->storages)
+        return FALSE;
+    facts->cluster = call_agent(task, "cluster.status", error);
+    if (!facts->cluster)
+        return FALSE;
+
     facts->pools = health_read_local_disk_pools();
     return TRUE;
 }
@@ -172,14 +192,16 @@ static char *find_health_problem(const MaintenanceTask *task, const json_t *base
     g_auto(HealthFacts) facts = {0};
     if (!gather_health_facts(task, &facts, &error))
         return g_strdup(error ? error->message : "gantryd does not answer");
+
     char *problem = health_find_problem(&facts, baseline, whole);
     if (problem || !whole || task->no_ceph)
         return problem;
+
     if (health_baseline_of(baseline).ceph || health_has_ceph_daemons(HEALTH_CEPH_DIRECTORY))
         problem = health_find_ceph_problem(NULL);
-    return problem || ceph_downtime_check_ok_to_stop(task->node, &error)
-               ? problem
-               : g_strdup(error->message);
+    if (!problem && !ceph_downtime_check_ok_to_stop(task->node, &error))
+        problem = g_strdup(error->message);
+    return problem;
 }
 
 gboolean maintenance_wait_until_healthy(const MaintenanceTask *task, const json_t *baseline,
@@ -187,16 +209,19 @@ gboolean maintenance_wait_until_healthy(const MaintenanceTask *task, const json_
 {
     Waiter waiter = waiter_with_retry_timeout(task->job, seconds, POLL_US);
     g_autofree char *reported = NULL;
+
     do {
         g_autofree char *problem = find_health_problem(task, baseline, whole);
         if (!problem)
             return TRUE;
+
         if (g_strcmp0(problem, reported) != 0) {
             job_log(task->job, "waiting: %s", problem);
             job_report_progress(task->job, -1, problem);
             text_replace_with_copy(&reported, problem);
         }
     } while (wait_before_retry(&waiter));
+
     return wait_fail(&waiter, error, "the health check still fails after %d s: %s",
                      (int)seconds, reported);
 }

@@ -40,9 +40,14 @@ static gboolean run_upgrade(const TaskRequest *request, const Job *job, json_t *
                                     .repair = params.repair,
                                     .remove = params.allow_removal,
                                     .force = params.force};
-    *result = (params.plan ? upgrade_build_plan : upgrade_run)(&options, job, error);
-    if (*result && params.plan)
-        add_ceph_status_to_plan(*result);
+
+    if (params.plan) {
+        *result = upgrade_build_plan(&options, job, error);
+        if (*result)
+            add_ceph_status_to_plan(*result);
+    } else {
+        *result = upgrade_run(&options, job, error);
+    }
     return *result != NULL;
 }
 
@@ -86,13 +91,17 @@ static gboolean check_reboot_or_shutdown_allowed(TaskStart *start, GError **erro
     const char *node = start->agent->node;
     g_autoptr(json_t) run = update_read_rolling_upgrade_state(start->agent);
     const RollingNode current = rolling_node(rolling_upgrade_current_node(run));
+
     task_start_set_object(start, params.plan ? "" : "power", node, "");
     if (params.with_disks && !params.migrate)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "with_disks",
                                "--with-disks requires --migrate");
-    if (params.plan || params.force || !rolling_upgrade_is_in_state(run, "running") ||
-        !current.node ||
-        (g_str_equal(current.node, node) && g_strcmp0(current.step, "boot") == 0))
+
+    if (params.plan || params.force)
+        return TRUE;
+    if (!rolling_upgrade_is_in_state(run, "running") || !current.node)
+        return TRUE;
+    if (g_str_equal(current.node, node) && g_strcmp0(current.step, "boot") == 0)
         return TRUE;
     return wire_fail(
         error, WIRE_ERROR_BUSY,
@@ -110,6 +119,7 @@ static gboolean check_node_is_next_to_upgrade(TaskStart *start, GError **error)
         g_strcmp0(rolling_node(rolling_upgrade_current_node(run)).node, node) != 0)
         return wire_fail(error, WIRE_ERROR_STATE,
                          "it is not the turn of %s in a rolling upgrade", node);
+
     task_start_set_object(start, ROLLING_OBJECT, node, "");
     json_object_update(start->params, run);
     return TRUE;
