@@ -128,6 +128,7 @@ static void on_node_facts_probed(gpointer result, const GError *error, gpointer 
     poll->waiting = FALSE;
     if (!result)
         return;
+
     if (poll->probe->shown)
         inventory_update(survey->agent->inventory, OBJECT_NODE, survey->agent->node, result);
     else
@@ -182,11 +183,14 @@ static void on_filesystem_measured(gpointer result, const GError *error, gpointe
     FileSystem *filesystem = g_hash_table_lookup(survey->filesystems, measuring->path);
     if (!filesystem)
         return;
+
     filesystem->waiting = FALSE;
     if (!use)
         return;
+
     filesystem->use = *use;
     filesystem->known = TRUE;
+
     /* Blocks reserved for root count as used, as in other tools. */
     if (!filesystem->mount->read_only)
         alarms_check_space(survey->agent->alarms, filesystem->mount->path,
@@ -198,6 +202,7 @@ static void queue_filesystem_usage_job(NodeFactsCollector *survey, FileSystem *f
     if (filesystem->waiting)
         return;
     filesystem->waiting = TRUE;
+
     g_autofree char *key = g_strdup_printf("file system %s", filesystem->mount->path);
     MeasureJob *measuring = g_new(MeasureJob, 1);
     *measuring = (MeasureJob){survey, g_strdup(filesystem->mount->path)};
@@ -217,10 +222,12 @@ static gboolean on_mount_usage_timer(gpointer user)
     g_autoptr(GPtrArray) mounts = node_mounts_read(NULL);
     if (!mounts)
         return G_SOURCE_CONTINUE;
+
     g_autoptr(GHashTable) before = survey->filesystems;
     survey->filesystems =
         g_hash_table_new_full(g_str_hash, g_str_equal, NULL, filesystem_info_destroy);
     g_ptr_array_set_free_func(mounts, NULL);
+
     PTR_EACH (NodeMount, mount, mounts) {
         FileSystem *filesystem = g_hash_table_lookup(before, mount->path);
         if (g_hash_table_steal(before, mount->path))
@@ -231,6 +238,7 @@ static gboolean on_mount_usage_timer(gpointer user)
         g_hash_table_replace(survey->filesystems, mount->path, filesystem);
         queue_filesystem_usage_job(survey, filesystem);
     }
+
     HASH_EACH (const FileSystem, unmounted, before)
         alarms_check_space(survey->agent->alarms, unmounted->mount->path, 0, 0);
     return G_SOURCE_CONTINUE;
@@ -241,10 +249,12 @@ static json_t *filesystems_json(const NodeFactsCollector *survey)
     json_t *list = json_array();
     g_autoptr(GList) paths = g_list_sort(g_hash_table_get_keys(survey->filesystems),
                                          (GCompareFunc)(void (*)(void))strcmp);
+
     for (GList *item = paths; item; item = item->next) {
         const FileSystem *f = g_hash_table_lookup(survey->filesystems, item->data);
         g_autofree char *key = g_strdup_printf("file system %s", f->mount->path);
         double silence = worker_overdue_seconds(survey->agent->workers, key);
+
         json_t *one = json_pack(
             "{s:o,s:o,s:o,s:b,s:o,s:n,s:n,s:n}", "path", wire_json_string_new(f->mount->path),
             "source", wire_json_string_new(f->mount->source), "type",
@@ -278,6 +288,7 @@ NodeFactsCollector *node_facts_collector_new(Agent *agent)
     survey->detail = json_object();
     survey->filesystems =
         g_hash_table_new_full(g_str_hash, g_str_equal, NULL, filesystem_info_destroy);
+
     for (size_t i = 0; i < G_N_ELEMENTS(probes); i++) {
         ProbeTimer *poll = &survey->timers[i];
         *poll = (ProbeTimer){survey, &probes[i]};
@@ -288,6 +299,7 @@ NodeFactsCollector *node_facts_collector_new(Agent *agent)
             (void)on_first_node_facts_probe_due(poll);
         }
     }
+
     survey->filesystem_timer =
         g_timeout_add_seconds(MEASURE_EVERY, on_mount_usage_timer, survey);
     (void)on_mount_usage_timer(survey);
@@ -298,9 +310,11 @@ void node_facts_collector_free(NodeFactsCollector *survey)
 {
     if (!survey)
         return;
+
     g_source_remove(survey->filesystem_timer);
     for (size_t i = 0; i < G_N_ELEMENTS(probes); i++)
         g_clear_handle_id(&survey->timers[i].timer, g_source_remove);
+
     g_hash_table_destroy(survey->filesystems);
     json_decref(survey->detail);
     g_free(survey);

@@ -35,6 +35,7 @@ char *node_identity_choose_name(const CorosyncText *conf, const char *wanted, co
 {
     g_autoptr(GPtrArray) nodes = conf ? corosync_conf_nodes(conf) : NULL;
     const char *name = wanted;
+
     PTR_EACH (const CorosyncNode, node, nodes) {
         if (node->name && *node->name && node_has_any_address(node, addresses))
             return g_strdup(node->name);
@@ -50,6 +51,7 @@ static GStrv read_own_addresses(void)
 {
     g_autoptr(GPtrArray) links = net_links_read(NULL);
     g_autoptr(GStrvBuilder) addresses = g_strv_builder_new();
+
     PTR_EACH (const NetLink, link, links) {
         for (char **address = link->addresses; *address; address++) {
             g_autofree char *plain = g_strndup(*address, strcspn(*address, "/"));
@@ -88,10 +90,12 @@ NodeIdentity *node_identity_open(const char *state, const char *wanted)
     g_auto(GStrv) addresses = read_own_addresses();
     const char *id = wire_get_string(kept, "id", NULL);
     const char *name = wire_get_string(kept, "name", NULL);
+
     NodeIdentity *identity = g_new0(NodeIdentity, 1);
     identity->id = id ? g_strdup(id) : g_uuid_string_random();
     identity->name =
         node_identity_choose_name(conf, wanted, name, (const char *const *)addresses);
+
     if (!g_str_equal(identity->name, wanted))
         g_message("this machine's host name is %s; in the cluster %s it keeps the name %s",
                   wanted, corosync_conf_cluster_name(conf), identity->name);

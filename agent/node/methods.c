@@ -53,9 +53,11 @@ static void serve_metrics_history_query(Request *request)
     GError *error = NULL;
     const Agent *agent = request->agent;
     const NodeHistoryParams params = node_history_params(request->params);
-    const Guest *guest = params.guest && !params.former
-                             ? guest_table_resolve(agent->guests, params.guest, &error)
-                             : NULL;
+
+    const Guest *guest = NULL;
+    if (params.guest && !params.former)
+        guest = guest_table_resolve(agent->guests, params.guest, &error);
+
     json_t *answer = NULL;
     if (!error)
         answer = metrics_history_query(agent->history, guest ? guest->id : params.guest,
@@ -76,7 +78,8 @@ static gpointer read_node_syslog(gpointer data, GError **error)
 
 static void serve_syslog(Request *request)
 {
-    guint count = (guint)WIRE_OR(node_syslog_params(request->params), lines, LOG_LINES);
+    const NodeSyslogParams params = node_syslog_params(request->params);
+    guint count = (guint)WIRE_OR(params, lines, LOG_LINES);
     request_serve_in_worker(request, "the system's log", LOG_DEADLINE + 1000, read_node_syslog,
                             GUINT_TO_POINTER(count), NULL);
 }

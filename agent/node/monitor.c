@@ -60,6 +60,7 @@ static void update_memory_alarms(const Agent *agent, const NodeMetrics *metrics)
                      "memory of %s is nearly full: stop or move a guest", agent->node);
     else if (memory < MEMORY_CLEAR)
         alarms_clear_by_key(alarms, "node/memory");
+
     if (metrics->psi_mem >= PRESSURE_RAISE)
         alarms_raise(alarms, EVENT_WARNING, "node/pressure", agent->node,
                      "%s is under heavy memory pressure: stop or move a guest", agent->node);
@@ -73,11 +74,13 @@ static gboolean on_tick(gpointer user)
     monitor->known = node_metrics_reader_sample(monitor->reader, &monitor->metrics, NULL);
     if (!monitor->known)
         return G_SOURCE_CONTINUE;
+
     metrics_history_add_node_sample(monitor->agent->history, &monitor->metrics);
     if (monitor->ticks++ % HISTORY_HOUR_EVERY == 0)
         inventory_update(monitor->agent->inventory, OBJECT_NODE, monitor->agent->node,
                          metrics_history_get_last_hour_cpu(monitor->agent->history, NULL));
     update_memory_alarms(monitor->agent, &monitor->metrics);
+
     if (inventory_is_watched(monitor->agent->inventory, OBJECT_NODE))
         node_monitor_publish_metrics(monitor);
     if (inventory_is_watched(monitor->agent->inventory, OBJECT_LINK))
@@ -98,6 +101,7 @@ NodeMonitor *node_monitor_new(Agent *agent)
         g_warning("cannot read this node's metrics: %s", error->message);
         return monitor;
     }
+
     (void)on_tick(monitor);
     monitor->timer = g_timeout_add_seconds(1, on_tick, monitor);
     return monitor;
@@ -121,6 +125,7 @@ json_t *node_monitor_get_cpu_and_disk_stats(const NodeMonitor *monitor)
 {
     json_t *cores = json_array(), *disks = json_array();
     const NodeMetrics *metrics = &monitor->metrics;
+
     for (size_t i = 0; monitor->known && i < metrics->core_count; i++)
         json_array_append_new(cores, metric_json(metrics->core[i], 0.1));
     for (size_t i = 0; monitor->known && i < metrics->disk_count; i++)
@@ -131,6 +136,7 @@ json_t *node_monitor_get_cpu_and_disk_stats(const NodeMonitor *monitor)
                                         metric_json(metrics->disks[i].write, 1), "ops",
                                         metric_json(metrics->disks[i].operations, 0.1), "busy",
                                         metric_json(metrics->disks[i].busy, 0.1)));
+
     return json_pack("{s:o,s:o,s:o}", "cores", cores, "iowait",
                      metric_json(metrics->iowait, 0.1), "disk_rates", disks);
 }

@@ -18,14 +18,17 @@ json_t *node_packages_query_upgrades(gboolean idle, GError **error)
     g_mutex_lock(&cache.lock);
     json_t *survey = stamp && stamp == cache.stamp ? json_deep_copy(cache.survey) : NULL;
     g_mutex_unlock(&cache.lock);
+
     if (!survey) {
         survey = upgrade_query_packages(idle, error);
         if (!survey)
             return NULL;
+
         g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&cache.lock);
         wire_json_unref_and_set(&cache.survey, json_deep_copy(survey));
         cache.stamp = stamp;
     }
+
     upgrade_add_system_status(survey);
     return survey;
 }

@@ -36,6 +36,7 @@ static gboolean set_arc_limits(const TaskRequest *request, const Job *job, json_
     g_autofree char *most = g_strdup_printf("%" G_GINT64_FORMAT, size);
     g_autofree char *options =
         g_strdup_printf("options zfs zfs_arc_min=%s zfs_arc_max=%s\n", least, most);
+
     if (size >= memory)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "size",
                                "the ZFS ARC limit must be below the memory of %s",
@@ -43,10 +44,14 @@ static gboolean set_arc_limits(const TaskRequest *request, const Job *job, json_
     if (access(PARAMETERS, F_OK) != 0)
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
                          "ZFS is not loaded on %s: run 'modprobe zfs' there", request->name);
-    if (!write_zfs_arc_limit_file(PARAMETERS "zfs_arc_min", least, error) ||
-        !write_zfs_arc_limit_file(PARAMETERS "zfs_arc_max", most, error) ||
-        !write_zfs_arc_limit_file(OPTIONS, options, error))
+
+    if (!write_zfs_arc_limit_file(PARAMETERS "zfs_arc_min", least, error))
         return FALSE;
+    if (!write_zfs_arc_limit_file(PARAMETERS "zfs_arc_max", most, error))
+        return FALSE;
+    if (!write_zfs_arc_limit_file(OPTIONS, options, error))
+        return FALSE;
+
     if (!is_arc_max_applied(most))
         job_warn(
             job,
