@@ -46,6 +46,7 @@ static gpointer probe_clock(gpointer unused, GError **error)
     if (node_clock_read(PROBE_SECONDS, &clock, node_has_systemd() ? NULL : error))
         return json_pack("{s:b,s:s}", "synchronised", clock.synchronised, "source",
                          clock.source);
+
     /* With another time service, or none, use timedatectl: the agent's systemd unit forbids
      * querying the kernel. */
     g_autofree char *output = NULL;
@@ -61,6 +62,7 @@ static gpointer probe_missing_programs(gpointer unused, GError **error)
     static const char *const programs[][2] = {
 #include "backend/base/packages.inc"
         {"corosync", "corosync"}};
+
     json_t *missing = json_object();
     for (size_t i = 0; i < G_N_ELEMENTS(programs); i++) {
         g_autofree char *path = g_find_program_in_path(programs[i][0]);
@@ -72,7 +74,9 @@ static gpointer probe_missing_programs(gpointer unused, GError **error)
 
 static gpointer probe_failed_units(gpointer unused, GError **error)
 {
-    return node_has_systemd() ? node_units_list_failed(error) : NULL;
+    if (!node_has_systemd())
+        return NULL;
+    return node_units_list_failed(error);
 }
 
 static gpointer probe_missing_mounts(gpointer unused, GError **error)
@@ -108,12 +112,14 @@ static gpointer probe_host_name_address(gpointer unused, GError **error)
     if (getaddrinfo(name, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &found) != 0 ||
         !found)
         return NULL;
+
     gboolean only_loopback = TRUE;
     for (const struct addrinfo *one = found; one; one = one->ai_next)
         only_loopback = only_loopback && is_loopback(one->ai_addr);
     (void)getnameinfo(found->ai_addr, found->ai_addrlen, text, sizeof text, NULL, 0,
                       NI_NUMERICHOST);
     freeaddrinfo(found);
+
     return json_pack("{s:o,s:s?}", "name", wire_json_string_new(name), "loopback",
                      only_loopback ? text : NULL);
 }

@@ -79,6 +79,7 @@ static StoreTransaction *build_accept_finding_transaction(const Store *store, gp
         return wire_fail_field_null(
             error, WIRE_ERROR_NOT_FOUND, "finding",
             "there is no check '%s': 'gantry doctor' lists the findings", check);
+
     g_autoptr(json_t) before = document_read(store, DOCTOR_ACCEPTED_PATH, NULL);
     g_autoptr(json_t) document = json_object();
     JSON_MEMBERS (finding, acceptance, before)
@@ -89,6 +90,7 @@ static StoreTransaction *build_accept_finding_transaction(const Store *store, gp
                               "%d findings are accepted already, which is the limit: revoke "
                               "some, or accept a whole check by its name",
                               ACCEPTED_MAX);
+
     json_object_set_new(
         document, params.finding,
         json_pack("{s:s,s:s*,s:o,s:I,s:o*}", "severity", WIRE_OR(params, severity, "warning"),
@@ -107,6 +109,7 @@ static StoreTransaction *build_unaccept_finding_transaction(const Store *store, 
     g_autoptr(json_t) document = document_read(store, DOCTOR_ACCEPTED_PATH, NULL);
     if (json_object_del(document, finding) == 0)
         return document_replace(store, DOCTOR_ACCEPTED_PATH, document);
+
     JSON_MEMBERS (id, acceptance, document)
         if (doctor_acceptance_is_current(acceptance) && g_str_has_prefix(id, finding) &&
             strspn(id + strlen(finding), ":@"))
@@ -196,6 +199,7 @@ static void serve_doctor_guest(Request *request)
         request_fail(request, error);
         return;
     }
+
     Probe *probe = g_new(Probe, 1);
     *probe = (Probe){guest->driver, agent_get_guest_settings(agent),
                      g_strdup(guest->summary->native)};
