@@ -29,6 +29,7 @@ static gboolean on_accept_pause_over(gpointer user)
 static gboolean on_incoming_connection(int descriptor, GIOCondition condition, gpointer user)
 {
     Acceptor *acceptor = user;
+
     for (int i = 0; i < BURST; i++) {
         int connection = accept4(descriptor, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
         if (connection >= 0) {

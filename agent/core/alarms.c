@@ -51,6 +51,7 @@ void alarms_free(AlarmTable *alarms)
 {
     if (!alarms)
         return;
+
     g_hash_table_destroy(alarms->raised);
     json_decref(alarms->facts);
     json_decref(alarms->checked);
@@ -146,9 +147,11 @@ void alarms_clear_by_key(AlarmTable *alarms, const char *key)
     const Alarm *alarm = g_hash_table_lookup(alarms->raised, key);
     if (!alarm)
         return;
+
     if (!alarm->logged_elsewhere)
         event_log_add_with_code(alarms->agent->events, EVENT_CODE_ALARM_CLEARED, EVENT_INFO,
                                 NULL, NULL, "over: %s", alarm->first_text);
+
     g_clear_pointer(&alarms->problems, json_decref);
     inventory_remove_object(alarms->agent->inventory, OBJECT_ALARM, key);
     g_hash_table_remove(alarms->raised, key);

@@ -35,10 +35,12 @@ static void on_events_loaded(json_t *rows, const GError *error, gpointer user)
     JSON_EACH (row, rows) {
         if (g_queue_get_length(&log->shown) >= EVENTS_SHOWN)
             return;
+
         char *id = g_strdup(wire_get_string(row, "id", ""));
         json_t *fields = json_copy(row);
         json_object_del(fields, "id");
         wire_set_string(fields, "node", log->agent->node);
+
         inventory_update(log->agent->inventory, OBJECT_EVENT, id, fields);
         g_queue_push_head(&log->shown, id);
     }

@@ -40,6 +40,7 @@ static gpointer spawn_helper(gpointer data, GError **error)
 {
     const HelperArgs *start = data;
     const char *const arguments[] = {"gantryd", start->command, start->argument, NULL};
+
     int pair[2] = {-1, -1};
     if (!start->request)
         (void)socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair);
@@ -53,6 +54,7 @@ static gpointer spawn_helper(gpointer data, GError **error)
     if (input < 0 || channel < 0 || log < 0)
         return wire_fail_errno_null(error, WIRE_ERROR_FAILED,
                                     "cannot start the helper process");
+
     const Launch launch = {arguments,
                            NULL,
                            {input, start->request ? channel : input, log, start->extra},
@@ -60,6 +62,7 @@ static gpointer spawn_helper(gpointer data, GError **error)
     Helper helper = {-1, -1};
     if (!launch_process(&launch, &helper.process, error))
         return NULL;
+
     helper.channel = g_steal_fd(&channel);
     return g_memdup2(&helper, sizeof helper);
 }
@@ -95,9 +98,10 @@ json_t *helper_process_parse_reply(const char *reply, const char *what, GError *
 {
     g_autoptr(WireMessage) message =
         reply ? wire_message_parse(reply, strlen(reply), NULL) : NULL;
-    return message ? wire_message_get_result(message, error)
-                   : wire_fail_null(error, WIRE_ERROR_FAILED,
-                                    "the %s helper process has died without a reply", what);
+    if (!message)
+        return wire_fail_null(error, WIRE_ERROR_FAILED,
+                              "the %s helper process has died without a reply", what);
+    return wire_message_get_result(message, error);
 }
 
 static gpointer run_helper_process_for_reply(gpointer start, GError **error)
@@ -105,6 +109,7 @@ static gpointer run_helper_process_for_reply(gpointer start, GError **error)
     g_autoptr(Helper) helper = spawn_helper(start, error);
     if (!helper)
         return NULL;
+
     (void)helper_process_wait_exit(helper, -1);
     (void)lseek(helper->channel, 0, SEEK_SET);
     g_autoptr(GString) reply = io_read_to_end(helper->channel, WIRE_MESSAGE_MAX);

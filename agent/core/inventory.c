@@ -57,6 +57,7 @@ Inventory *inventory_new(void)
         inventory->changed[kind] = g_ptr_array_new_with_free_func(g_free);
         inventory->removed[kind] = g_ptr_array_new_with_free_func(g_free);
     }
+
     inventory->watches = g_ptr_array_new_with_free_func(g_free);
     inventory->context = g_main_context_ref_thread_default();
     return inventory;
@@ -66,12 +67,14 @@ void inventory_free(Inventory *inventory)
 {
     if (!inventory)
         return;
+
     for (int kind = 0; kind < OBJECT_KIND_COUNT; kind++) {
         g_hash_table_destroy(inventory->objects[kind]);
         g_ptr_array_unref(inventory->changed[kind]);
         g_ptr_array_unref(inventory->removed[kind]);
         json_decref(inventory->listed[kind]);
     }
+
     g_ptr_array_unref(inventory->watches);
     gsource_destroy_and_clear(&inventory->flush);
     g_main_context_unref(inventory->context);
@@ -123,6 +126,7 @@ static void append_object_to_inventory_delta(DeltaChunks *chunks, const json_t *
 static char *format_removed_ids(const Inventory *inventory, unsigned kinds)
 {
     GString *text = g_string_new(NULL);
+
     for (int kind = 0; kind < OBJECT_KIND_COUNT; kind++) {
         const GPtrArray *ids = inventory->removed[kind];
         for (guint i = 0; kinds & (1u << kind) && i < ids->len; i++) {
@@ -142,6 +146,7 @@ static GPtrArray *serialize_unsent_inventory_changes(const Inventory *inventory,
     DeltaChunks chunks = {.done = g_ptr_array_new_with_free_func(g_free)};
     g_autofree char *gone = format_removed_ids(inventory, kinds);
     gboolean any = *gone != '\0';
+
     begin_inventory_delta_chunk(&chunks, gone);
     for (int kind = 0; kind < OBJECT_KIND_COUNT; kind++) {
         const GPtrArray *ids = inventory->changed[kind];
@@ -154,6 +159,7 @@ static GPtrArray *serialize_unsent_inventory_changes(const Inventory *inventory,
         }
     }
     finish_delta_chunk(&chunks);
+
     if (!any)
         g_ptr_array_set_size(chunks.done, 0);
     return chunks.done;
@@ -185,6 +191,7 @@ static void send_pending_deltas_to_watchers(Inventory *inventory)
         PTR_EACH (const char, piece, pieces)
             send_inventory_delta(watch, piece, FALSE);
     }
+
     for (int kind = 0; kind < OBJECT_KIND_COUNT; kind++) {
         PTR_EACH (const char, id, inventory->changed[kind]) {
             Object *object = g_hash_table_lookup(inventory->objects[kind], id);
@@ -277,6 +284,7 @@ static int compare_object_ids(gconstpointer a, gconstpointer b)
     size_t same = 0;
     while (left[same] && left[same] == right[same] && !g_ascii_isdigit(left[same]))
         same++;
+
     size_t left_digits = strspn(left + same, G_CSET_DIGITS);
     size_t right_digits = strspn(right + same, G_CSET_DIGITS);
     if (left_digits && right_digits && left_digits != right_digits)
@@ -301,6 +309,7 @@ static char *serialize_fields(const json_t *document, const json_t *fields, gboo
         const json_t *value = json_object_get(document, json_string_value(name));
         if (!value && !as_row)
             continue;
+
         if (text->len > 1)
             g_string_append_c(text, ',');
         if (!as_row) {
@@ -311,6 +320,7 @@ static char *serialize_fields(const json_t *document, const json_t *fields, gboo
         }
         append_json_to_string(text, value ? value : json_null());
     }
+
     return g_string_free(g_string_append_c(text, as_row ? ']' : '}'), FALSE);
 }
 
@@ -332,9 +342,11 @@ GString *inventory_list_as_json(Inventory *inventory, ObjectKind kind, const jso
 {
     if (fields)
         reset_list_cache_if_fields_differ(inventory, kind, fields, as_rows);
+
     g_autoptr(GPtrArray) objects = list_inventory_sorted_by_id(inventory, kind);
     GString *text = g_string_sized_new(objects->len * (gsize)(fields ? 160 : 400) + 2);
     g_string_append_c(text, '[');
+
     PTR_EACH (Object, object, objects) {
         if (EACH_INDEX(object) > 0)
             g_string_append_c(text, ',');
@@ -373,6 +385,7 @@ static void send_full_inventory_to_watcher(const Inventory *inventory, Inventory
 {
     g_autoptr(GPtrArray) done = g_ptr_array_new_with_free_func(g_free);
     DeltaChunks chunks = {.done = done};
+
     begin_inventory_delta_chunk(&chunks, "");
     for (int kind = 0; kind < OBJECT_KIND_COUNT; kind++) {
         if (!(watch->kinds & (1u << kind)))
@@ -382,6 +395,7 @@ static void send_full_inventory_to_watcher(const Inventory *inventory, Inventory
             append_object_to_inventory_delta(&chunks, object->document);
     }
     finish_delta_chunk(&chunks);
+
     for (guint i = 0; i < done->len; i++)
         send_inventory_delta(watch, done->pdata[i], i + 1 == done->len);
 }

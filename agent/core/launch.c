@@ -87,6 +87,7 @@ static gsize encode_request(const Launch *launch, char *request)
 {
     const char *word = launch->variable ? launch->variable : "";
     gsize length = 0;
+
     for (guint i = 0; word && length + strlen(word) < REQUEST_MAX; i++) {
         memcpy(request + length, word, strlen(word) + 1);
         length += strlen(word) + 1;
@@ -105,11 +106,13 @@ static gboolean parse_request(const char *request, gsize length, const char **wo
     guint count = 0;
     if (request[length - 1] != '\0')
         return FALSE;
+
     for (gsize at = 0; at < length && count < ARGUMENTS_MAX; at += strlen(request + at) + 1)
         words[count++] = request + at;
     words[count] = NULL;
     launch->variable = words[0];
     launch->arguments = words + 1;
+
     return count > 2 && count < ARGUMENTS_MAX && strlen(words[0]) < PADDING_SIZE &&
            g_strv_contains(known, words[2]);
 }
@@ -120,6 +123,7 @@ static gboolean send_with_fds(int socket, const void *data, gsize size, const in
     char padding[CMSG_SPACE(sizeof(int) * LAUNCH_FILES)] = {0};
     struct iovec piece = {(void *)(gintptr)data, size};
     struct msghdr message = {.msg_iov = &piece, .msg_iovlen = 1};
+
     if (count > 0) {
         message.msg_control = padding;
         message.msg_controllen = CMSG_SPACE(sizeof(int) * count);
@@ -129,6 +133,7 @@ static gboolean send_with_fds(int socket, const void *data, gsize size, const in
                                  .cmsg_type = SCM_RIGHTS};
         memcpy(CMSG_DATA(head), files, sizeof(int) * count);
     }
+
     return sendmsg(socket, &message, MSG_NOSIGNAL) == (ssize_t)size;
 }
 
@@ -141,6 +146,7 @@ static gsize receive_with_fds(int socket, void *data, gsize size, int *files, gu
                              .msg_iovlen = 1,
                              .msg_control = padding,
                              .msg_controllen = sizeof padding};
+
     ssize_t got = recvmsg(socket, &message, MSG_CMSG_CLOEXEC);
     const struct cmsghdr *head = got > 0 ? CMSG_FIRSTHDR(&message) : NULL;
     *count = 0;
@@ -159,9 +165,11 @@ static int spawn_via_launcher(const char *path, const Launch *launch)
     int code = EPROTO, files[LAUNCH_FILES];
     guint count = 0;
     gsize length = encode_request(launch, request);
+
     g_auto(Descriptor) launcher = socket_connect(path, SOCK_SEQPACKET, 0);
     if (launcher < 0)
         return -1;
+
     if (length == 0 ||
         !send_with_fds(launcher, request, length, launch->files, launch->file_count) ||
         receive_with_fds(launcher, &code, sizeof code, files, &count) != sizeof code)
@@ -212,15 +220,18 @@ G_NORETURN static void run_subcommand_after_fork(const Launcher *launcher, const
 {
     int moved[LAUNCH_FILES];
     sigset_t none;
+
     (void)signal(SIGCHLD, SIG_DFL);
     (void)sigemptyset(&none);
     (void)sigprocmask(SIG_SETMASK, &none, NULL);
+
     for (guint i = 0; i < launch->file_count; i++)
         moved[i] = fcntl(launch->files[i], F_DUPFD, LAUNCH_FILES);
     for (guint i = 0; i < launch->file_count; i++)
         if (moved[i] < 0 || dup2(moved[i], (int)i) < 0)
             _exit(EXIT_FAILURE);
     closefrom((int)launch->file_count);
+
     set_process_title(launcher, launch);
     char **arguments = (char **)(gintptr)launch->arguments;
     exit(launcher->run((int)g_strv_length(arguments), arguments));
@@ -234,6 +245,7 @@ static void serve_process_launch_request(const Launcher *launcher, int agent)
     const char *words[ARGUMENTS_MAX + 1] = {NULL};
     Launch launch = {0};
     int code = EPERM, pidfd = -1;
+
     gsize length =
         receive_with_fds(agent, request, sizeof request, launch.files, &launch.file_count);
     if (length > 0 && getsockopt(agent, SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0 &&
@@ -244,6 +256,7 @@ static void serve_process_launch_request(const Launcher *launcher, int agent)
         pidfd = pid < 0 ? -1 : open_child_pidfd(pid);
         code = pidfd < 0 ? errno : 0;
     }
+
     (void)send_with_fds(agent, &code, sizeof code, &pidfd, pidfd < 0 ? 0 : 1);
     for (guint i = 0; i < launch.file_count; i++)
         (void)close(launch.files[i]);
@@ -281,9 +294,11 @@ int root_process_launcher_main(int argc, char **argv, LaunchMain run)
     const struct sigaction reap = {.sa_handler = on_sigchld,
                                    .sa_flags = SA_RESTART | SA_NOCLDSTOP};
     char *padding = getenv(PADDING_VARIABLE);
+
     errno = EINVAL;
     if (argc == 2)
         reexec_self_from_memory(argv[1]);
+
     int listener =
         argc == 3 && padding && strlen(padding) == PADDING_SIZE ? listen_at(argv[1]) : -1;
     if (listener < 0) {
@@ -291,22 +306,26 @@ int root_process_launcher_main(int argc, char **argv, LaunchMain run)
                       g_strerror(errno));
         return 1;
     }
+
     const Launcher launcher = {
         .run = run,
         .arguments = program_invocation_name,
         .arguments_size = (size_t)(strchr(argv[2], '\0') + 1 - program_invocation_name),
         .variable = padding - strlen(PADDING_VARIABLE "=")};
+
     sigset_t children;
     (void)sigemptyset(&children);
     (void)sigaddset(&children, SIGCHLD);
     (void)sigaction(SIGCHLD, &reap, NULL);
     (void)sd_notify(1, "READY=1");
+
     for (;;) {
         int agent = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
         if (agent < 0 && errno != EINTR)
             (void)sleep(1);
         if (agent < 0)
             continue;
+
         /* Do not reap a child before its pidfd is open. */
         (void)sigprocmask(SIG_BLOCK, &children, NULL);
         serve_process_launch_request(&launcher, agent);

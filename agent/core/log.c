@@ -41,14 +41,21 @@ static void write_line(const char *domain, GLogLevelFlags flags, const char *mes
 /* JOURNAL_STREAM holds the device and inode of the journal's stream; compare with stderr. */
 static gboolean stderr_is_journal(void)
 {
-    struct stat status;
-    guint64 device, inode;
     const char *stream = g_getenv("JOURNAL_STREAM");
     g_auto(GStrv) parts = stream ? g_strsplit(stream, ":", 2) : NULL;
-    return parts && parts[0] && parts[1] && fstat(STDERR_FILENO, &status) == 0 &&
-           g_ascii_string_to_unsigned(parts[0], 10, 0, G_MAXUINT64, &device, NULL) &&
-           g_ascii_string_to_unsigned(parts[1], 10, 0, G_MAXUINT64, &inode, NULL) &&
-           device == status.st_dev && inode == status.st_ino;
+    if (!parts || !parts[0] || !parts[1])
+        return FALSE;
+
+    struct stat status;
+    if (fstat(STDERR_FILENO, &status) != 0)
+        return FALSE;
+
+    guint64 device, inode;
+    if (!g_ascii_string_to_unsigned(parts[0], 10, 0, G_MAXUINT64, &device, NULL))
+        return FALSE;
+    if (!g_ascii_string_to_unsigned(parts[1], 10, 0, G_MAXUINT64, &inode, NULL))
+        return FALSE;
+    return device == status.st_dev && inode == status.st_ino;
 }
 
 void log_open(ConfLogLevel level)

@@ -23,10 +23,12 @@ static gboolean parse_smaps_header_line(const char *line, Mapping *mapping)
     uintptr_t start = strtoul(line, &at, 16);
     if (at == line || *at != '-')
         return FALSE;
+
     uintptr_t end = strtoul(at + 1, &at, 16);
     g_auto(GStrv) words = g_strsplit(at, " ", 6);
     if (g_strv_length(words) < 5)
         return FALSE;
+
     *mapping = (Mapping){
         .start = start,
         .end = end,
@@ -39,6 +41,7 @@ void process_release_reclaimable_memory(void)
 {
     char line[4096];
     Mapping mapping = {0};
+
     FILE *maps = fopen("/proc/self/smaps", "re");
     while (maps && fgets(line, sizeof line, maps)) {
         /* Skip mappings with anonymous pages: those hold relocations applied before the mapping
@@ -51,5 +54,6 @@ void process_release_reclaimable_memory(void)
     }
     if (maps)
         (void)fclose(maps);
+
     (void)malloc_trim(0);
 }

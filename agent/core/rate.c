@@ -54,8 +54,10 @@ static Bucket *ensure_token_bucket(RateLimiter *table, guint who, const RateLimi
     Bucket *bucket = g_hash_table_lookup(table->buckets, GUINT_TO_POINTER(who));
     if (bucket)
         return bucket;
+
     if (g_hash_table_size(table->buckets) >= SWEEP_ABOVE)
         remove_refilled_token_buckets(table, limit, now);
+
     bucket = g_new(Bucket, 1);
     *bucket = (Bucket){limit->burst, now};
     g_hash_table_insert(table->buckets, GUINT_TO_POINTER(who), bucket);
@@ -71,6 +73,7 @@ gboolean rate_limiter_consume_token(RateLimiter *table, guint who, const RateLim
         *wait = (gint64)ceil((1 - bucket->tokens) * G_USEC_PER_SEC / limit->rate);
         return FALSE;
     }
+
     bucket->tokens -= 1;
     return TRUE;
 }

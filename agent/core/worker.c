@@ -87,15 +87,18 @@ static gboolean on_job_finished(gpointer data)
 {
     Job *job = data;
     WorkerPool *pool = job->pool;
+
     if (pool) {
         KeyQueue *key = job->key;
         g_queue_remove(&key->running, job);
         if (!job->answered)
             complete_job(job, g_steal_pointer(&job->result), job->error);
+
         /* complete_job()'s callback may have queued a job, so the key may still be in use. */
         start_waiting_jobs(key);
         remove_job_queue_if_empty(pool, key);
     }
+
     job_free(job);
     return G_SOURCE_REMOVE;
 }
@@ -118,6 +121,7 @@ static gboolean on_job_timeout(gpointer data)
                    (double)(g_get_monotonic_time() - job->submitted_at) / G_USEC_PER_SEC);
     g_clear_pointer(&job->deadline, g_source_unref);
     complete_job(job, NULL, error);
+
     if (!job->started) {
         KeyQueue *key = job->key;
         g_queue_remove(&key->waiting, job);
@@ -196,6 +200,7 @@ void worker_pool_free(WorkerPool *pool)
 {
     if (!pool)
         return;
+
     HASH_EACH (KeyQueue, key, pool->keys) {
         for (GList *item = key->running.head; item; item = item->next) {
             Job *abandoned = item->data;
@@ -206,6 +211,7 @@ void worker_pool_free(WorkerPool *pool)
         for (GList *item = key->waiting.head; item; item = item->next)
             job_free(item->data);
     }
+
     /* Do not wait for the threads: a stuck one may never return. */
     g_thread_pool_free(pool->threads, FALSE, FALSE);
     g_hash_table_destroy(pool->keys);
