@@ -82,6 +82,7 @@ static void on_history_loaded(gpointer result, const GError *error, gpointer use
 static gboolean on_save(gpointer user)
 {
     MetricsHistory *keeper = user;
+
     if (keeper->load_failed) {
         keeper->load_failed = FALSE;
         submit_job(keeper, NULL, run_load_metrics_history, on_history_loaded);
@@ -114,12 +115,15 @@ static gpointer run_load_metrics_history(gpointer data, GError **error)
     if (!bytes && wire_error_code(failure) == WIRE_ERROR_STORAGE &&
         !has_wrong_type_or_size(work->directory))
         return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE, "%s", failure->message);
-    History *history = bytes ? history_deserialize_metrics(
-                                   g_bytes_get_data(bytes, NULL), g_bytes_get_size(bytes),
-                                   history_time_now(), work->boot_id, &failure)
-                             : NULL;
-    if (history)
-        return history;
+
+    if (bytes) {
+        History *history =
+            history_deserialize_metrics(g_bytes_get_data(bytes, NULL), g_bytes_get_size(bytes),
+                                        history_time_now(), work->boot_id, &failure);
+        if (history)
+            return history;
+    }
+
     if (wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
         (void)renameat(work->directory, FILE_NAME, work->directory, DAMAGED_NAME);
     g_propagate_error(error, g_steal_pointer(&failure));
@@ -139,6 +143,7 @@ static void on_history_loaded(gpointer result, const GError *error, gpointer use
                       HISTORY_SAVE_EVERY, error->message, keeper->agent->config->state);
         return;
     }
+
     keeper->history = result ? result : history_new_for_metrics(history_time_now());
     if (error && wire_error_code(error) != WIRE_ERROR_NOT_FOUND)
         event_log_add(keeper->agent->events, EVENT_WARNING, keeper->agent->node, NULL,
@@ -151,6 +156,7 @@ MetricsHistory *metrics_history_new(Agent *agent)
     keeper->agent = agent;
     keeper->boot_id = proc_boot_id();
     keeper->directory = open(agent->config->state, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
     keeper->timer = g_timeout_add_seconds(HISTORY_SAVE_EVERY, on_save, keeper);
     submit_job(keeper, NULL, run_load_metrics_history, on_history_loaded);
     return keeper;
@@ -160,6 +166,7 @@ void metrics_history_free(MetricsHistory *keeper)
 {
     if (!keeper)
         return;
+
     g_source_remove(keeper->timer);
     if (keeper->history) {
         g_autoptr(GError) error = NULL;
@@ -168,6 +175,7 @@ void metrics_history_free(MetricsHistory *keeper)
         if (!history_file_write(keeper->directory, FILE_NAME, bytes, &error))
             g_warning("cannot save the metrics history: %s", error->message);
     }
+
     history_free(keeper->history);
     close(keeper->directory);
     g_free(keeper->boot_id);
@@ -227,6 +235,7 @@ json_t *metrics_history_get_last_hour_cpu(MetricsHistory *keeper, const char *id
     HistoryResult result = {0};
     double sum = 0, peak = NAN;
     size_t known = 0;
+
     if (keeper->history &&
         history_query_metrics(keeper->history, id ? id : keeper->agent->node, HISTORY_HOUR, 0,
                               history_time_now(), &result, NULL)) {
@@ -241,6 +250,7 @@ json_t *metrics_history_get_last_hour_cpu(MetricsHistory *keeper, const char *id
         }
         history_result_clear(&result);
     }
+
     return json_pack("{s:o,s:o}", "cpu_hour",
                      metric_json(known ? sum / (double)known : NAN, 0.1), "cpu_peak",
                      metric_json(peak, 0.1));
@@ -257,6 +267,7 @@ static json_t *history_result_json(const HistoryResult *result, const char *span
         }
         json_object_set_new(series, history_series_name(result->kind, s), points);
     }
+
     return json_pack("{s:s,s:I,s:i,s:o}", "span", span, "start", (json_int_t)result->start,
                      "step", result->step, "series", series);
 }
@@ -266,15 +277,18 @@ json_t *metrics_history_query(MetricsHistory *keeper, const char *id, const char
 {
     HistorySpan which;
     HistoryResult answer = {0};
+
     if (!keeper->history)
         return wire_fail_null(error, WIRE_ERROR_BUSY,
                               "the metrics history is still being read, try again");
     if (!history_span_from_name(span, &which))
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "span",
                                     "span must be hour, day or month");
+
     if (!history_query_metrics(keeper->history, id ? id : keeper->agent->node, which, since,
                                history_time_now(), &answer, error))
         return NULL;
+
     history_downsample(&answer, step);
     json_t *result = history_result_json(&answer, span);
     history_result_clear(&answer);
