@@ -82,6 +82,7 @@ Caller *caller_from_json(const json_t *object, const char *user, uid_t legacy_ui
     caller->uid = (uid_t)wire_get_integer(object, "uid", legacy_uid);
     caller->role =
         object ? caller_parse_role(wire_get_string(object, "role", NULL)) : WIRE_ROLE_ADMIN;
+
     caller->pools = json_object();
     JSON_MEMBERS (pool, role, json_object_get(object, "pools"))
         wire_set_integer(caller->pools, pool, caller_parse_role(json_string_value(role)));

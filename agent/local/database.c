@@ -80,6 +80,7 @@ G_GNUC_NULL_TERMINATED
 static json_t *sql_statement_new(const char *sql, ...)
 {
     json_t *statement = json_pack("[s]", sql);
+
     va_list values;
     va_start(values, sql);
     for (json_t *value; (value = va_arg(values, json_t *));)
@@ -94,6 +95,7 @@ static sqlite3_stmt *prepare_and_bind_statement(sqlite3 *handle, const json_t *s
 {
     sqlite3_stmt *prepared =
         database_prepare(handle, json_string_value(json_array_get(statement, 0)), error);
+
     for (int i = 1; prepared && i < (int)json_array_size(statement); i++) {
         const json_t *value = json_array_get(statement, (size_t)i);
         if (json_is_integer(value))
@@ -202,6 +204,7 @@ void local_db_delete_old_records(Local *local, guint task_days, DatabaseDone don
                           json_real(current_time() - DAYS(LOCAL_EVENT_DAYS)),
                           json_integer(LOCAL_EVENT_ROWS), NULL);
     g_autoptr(json_t) audit = build_audit_log_cleanup_sql();
+
     json_t *statements = json_pack("[o,o]", tasks, callers);
     json_array_extend(statements, audit);
     json_array_append_new(statements, events);
@@ -213,6 +216,7 @@ void local_db_delete_old_records(Local *local, guint task_days, DatabaseDone don
         statements,
         sql_statement_new("DELETE FROM event_code WHERE event NOT IN (SELECT id FROM event)",
                           NULL));
+
     enqueue_sql_write_statements(local, statements, done, user);
 }
 
@@ -221,6 +225,7 @@ void local_audit_add(Local *local, const LocalAudit *audit, DatabaseDone done, g
     const Caller *caller = audit->caller;
     g_autofree char *params = audit->params ? json_dumps(audit->params, JSON_COMPACT) : NULL;
     g_autofree char *token = caller_token_name(caller);
+
     json_t *entry = sql_statement_new(
         "INSERT INTO audit (time, uid, who, method, object, params, result) "
         "VALUES (?, ?, ?, ?, ?, ?, ?)",
@@ -233,6 +238,7 @@ void local_audit_add(Local *local, const LocalAudit *audit, DatabaseDone done, g
         wire_json_string_new(wire_role_name(caller->role)), wire_json_string_new(token),
         json_integer(audit->refused), NULL);
     enqueue_sql_write_statements(local, json_pack("[o,o]", entry, rights), done, user);
+
     /* Errors are ignored: the database reports its own health, and a later trim retries. */
     if (++local->audited % TRIM_AUDIT_EVERY == 0)
         enqueue_sql_write_statements(local, build_audit_log_cleanup_sql(), NULL, NULL);
@@ -284,6 +290,7 @@ void local_task_save(Local *local, const TaskInfo *info, DatabaseDone done, gpoi
     g_autoptr(json_t) params = wire_method_find(info->method)
                                    ? wire_method_redact_params(info->method, info->params)
                                    : json_incref(info->params);
+
     json_t *task = sql_statement_new(
         "INSERT OR REPLACE INTO task (" COLUMNS ") "
         "VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
@@ -297,6 +304,7 @@ void local_task_save(Local *local, const TaskInfo *info, DatabaseDone done, gpoi
         wire_json_string_new(info->error ? wire_error_name(info->code) : NULL),
         wire_json_string_new(info->field), json_to_sql_text_param(info->result),
         json_integer(info->unrecovered), NULL);
+
     json_t *statements = json_pack("[o]", task);
     g_autoptr(json_t) caller = info->caller ? caller_to_json(info->caller) : NULL;
     if (info->caller)
@@ -304,6 +312,7 @@ void local_task_save(Local *local, const TaskInfo *info, DatabaseDone done, gpoi
             statements, sql_statement_new("INSERT OR IGNORE INTO task_caller VALUES (?, ?)",
                                           wire_json_string_new(info->id),
                                           json_to_sql_text_param(caller), NULL));
+
     enqueue_sql_write_statements(local, statements, done, user);
 }
 
@@ -341,6 +350,7 @@ static void on_query_done(const GError *error, gpointer data)
 {
     const Query *query = data;
     gpointer results = error ? NULL : query->results;
+
     if (query->on_rows)
         query->on_rows(results, error, query->user);
     else if (query->on_tasks)
@@ -458,16 +468,19 @@ static gboolean add_task(sqlite3_stmt *row, gpointer tasks, GError **error)
                             &info->name, &info->native, &info->owner};
     for (int i = 0; i < (int)G_N_ELEMENTS(texts); i++)
         text_replace_with_copy(texts[i], database_column_text(row, i));
+
     g_autoptr(json_t) caller = parse_sql_column_as_json(row, 18);
     info->caller = caller_from_json(caller, info->owner, (uid_t)sqlite3_column_int64(row, 6));
     json_t *params = parse_sql_column_as_json(row, 7);
     if (params)
         wire_json_unref_and_set(&info->params, params);
+
     text_replace_with_copy(&info->boot, database_column_text(row, 8));
     (void)task_state_from_name(database_column_text(row, 9), &info->state);
     info->created = sqlite3_column_double(row, 10);
     info->started = sqlite3_column_double(row, 11);
     info->ended = sqlite3_column_double(row, 12);
+
     text_replace_with_copy(&info->error, database_column_text(row, 13));
     info->code = wire_error_from_name(database_column_text(row, 14));
     text_replace_with_copy(&info->field, database_column_text(row, 15));
@@ -475,6 +488,7 @@ static gboolean add_task(sqlite3_stmt *row, gpointer tasks, GError **error)
     info->unrecovered = sqlite3_column_int(row, 17) != 0;
     if (info->state == TASK_DONE)
         info->progress = 100;
+
     g_ptr_array_add(tasks, info);
     return TRUE;
 }

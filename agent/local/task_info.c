@@ -27,6 +27,7 @@ TaskInfo *task_info_copy(const TaskInfo *info)
                               &copy->field,  &copy->doing};
     for (size_t i = 0; i < G_N_ELEMENTS(strings); i++)
         *strings[i] = g_strdup(*strings[i]);
+
     copy->params = json_deep_copy(info->params);
     copy->result = json_deep_copy(info->result);
     copy->caller = caller_ref(info->caller);
@@ -37,6 +38,7 @@ void task_info_free(TaskInfo *info)
 {
     if (!info)
         return;
+
     g_free(info->id);
     g_free(info->method);
     g_free(info->object);
@@ -102,6 +104,7 @@ static json_t *task_params_without_secrets(const TaskInfo *info)
     static const char *const added[] = {"definition", "snapshots"};
     const WireMethod *method = wire_method_find(info->method);
     g_autoptr(json_t) redacted = wire_method_redact_params(info->method, info->params);
+
     json_t *params = json_copy(redacted);
     for (size_t i = 0; i < G_N_ELEMENTS(added); i++)
         if (!method || !wire_parameter_find(method, added[i]))
@@ -124,6 +127,7 @@ json_t *task_info_json(const TaskInfo *info, gboolean full)
 {
     g_autofree char *title = task_info_title(info), *outcome = task_info_outcome(info);
     g_autofree char *warning = task_info_join_warnings(info);
+
     json_t *object = json_object();
     wire_set_string(object, "id", info->id);
     wire_set_string(object, "method", info->method);
@@ -142,6 +146,7 @@ json_t *task_info_json(const TaskInfo *info, gboolean full)
     wire_set_string(object, "outcome", outcome);
     wire_set_string(object, "warning", warning);
     wire_set_integer(object, "log_size", info->log_size);
+
     if (full) {
         wire_set_string(object, "code", error_code_name(info));
         wire_set_string(object, "field", info->field);
