@@ -32,6 +32,7 @@ static char *encode_header(const char *text, const char *between)
 {
     if (g_str_is_ascii(text) && !strstr(text, "=?"))
         return g_strdup(text);
+
     GString *out = g_string_new(NULL);
     for (gsize length; (length = utf8_prefix_length(text, ENCODED_WORD_BYTES));
          text += length) {
@@ -151,6 +152,7 @@ const NotifyFormat *notify_format_find_or_guess(const char *name, const char *ad
     for (size_t i = 0; strstr(address, "://") && i < G_N_ELEMENTS(formats); i++)
         if (g_strcmp0(name, formats[i].name) == 0)
             return &formats[i];
+
     for (size_t i = 0; strstr(address, "://") && i < G_N_ELEMENTS(formats); i++)
         if (g_regex_match_simple(formats[i].url, address, G_REGEX_CASELESS, 0))
             return &formats[i];
@@ -192,6 +194,7 @@ char *notify_format_subject(const char *node, const char *text)
     for (char *p = line; *p; p++)
         if (g_ascii_iscntrl(*p))
             *p = ' ';
+
     gsize length = utf8_prefix_length(line, SUBJECT_MAX);
     return g_strchomp(g_strdup_printf("%.*s%s", (int)length, line, line[length] ? "..." : ""));
 }
@@ -212,6 +215,7 @@ gsize notify_message_length_that_fits(const NotifyFormat *format, const NotifyMe
     const char *text = message->text;
     g_autoptr(GString) out = g_string_new("\n");
     gsize length = 0, lines = 0;
+
     append_escaped(out, format, message->subject, strlen(message->subject));
     for (; text[length]; length++) {
         append_escaped(out, format, text + length, 1);
@@ -237,11 +241,13 @@ GPtrArray *notify_message_build_http_posts(const NotifyFormat *format,
     GPtrArray *posts = g_ptr_array_new_with_free_func(notify_http_post_free);
     g_autoptr(GString) subject = g_string_new(NULL);
     append_escaped(subject, format, message->subject, strlen(message->subject));
+
     NotifyMessage rest = *message;
     do {
         gsize length = notify_message_length_that_fits(format, &rest);
         g_autoptr(GString) text = g_string_new(NULL);
         append_escaped(text, format, rest.text, length);
+
         NotifyHttpPost *post = g_new(NotifyHttpPost, 1);
         *post = (NotifyHttpPost){.headers = g_ptr_array_new_with_free_func(g_free)};
         format->fill(post, &(NotifyMessage){rest.node, subject->str, text->str, rest.urgent});
@@ -264,6 +270,7 @@ char *notify_message_build_mail(const char *to, const NotifyMessage *message)
                     "Content-Transfer-Encoding: 8bit\n"
                     "\n",
                     to, subject);
+
     for (const char *text = message->text; *text;) {
         gsize length = strcspn(text, "\n");
         if (length > MAIL_LINE_MAX) {

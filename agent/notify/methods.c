@@ -18,6 +18,7 @@ static char *redact_address(const char *to)
     const char *start = strstr(to, "://");
     if (!start)
         return g_strdup(to);
+
     start += strlen("://");
     const char *end = start + strcspn(start, "/?#");
     const char *at = g_strrstr_len(start, end - start, "@"), *host = at ? at + 1 : start;
@@ -42,6 +43,7 @@ static void list_monitors(const Store *store, json_t *rows)
 static void serve_notify_target_list(Request *request)
 {
     json_t *rows = json_array();
+
     DOCUMENT_EACH (document, request->agent->store, NOTIFY_FOLDER) {
         g_autoptr(json_t) content = document_parse(document->content);
         const NotifyItem target = notify_item(content);
@@ -54,6 +56,7 @@ static void serve_notify_target_list(Request *request)
         json_array_append_new(rows, notify_item_json(&row));
     }
     list_monitors(request->agent->store, rows);
+
     request_reply_with_result(request, json_pack("{s:o}", "targets", rows));
 }
 
@@ -85,9 +88,10 @@ build_add_monitor_transaction(const Agent *agent, const NotifyAddParams *params,
 
     g_autofree char *path = monitor_path(params->name);
     g_autoptr(json_t) content = document_read(agent->store, path, NULL);
+    const NotifyItem before = notify_item(content);
     const NotifyItem monitor = {.to = params->to,
                                 .heartbeat = params->heartbeat,
-                                .sender = WIRE_OR(notify_item(content), sender, agent->node)};
+                                .sender = WIRE_OR(before, sender, agent->node)};
     json_object_update_new(content, notify_item_json(&monitor));
     return document_replace(agent->store, path, content);
 }

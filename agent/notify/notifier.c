@@ -222,6 +222,7 @@ static void queue_notifications_for_target(Target *target, gboolean errors_only,
     g_autoptr(GDateTime) now = g_date_time_new_now_local();
     g_autofree char *clock = g_date_time_format(now, "%Y-%m-%d %H:%M");
     g_autofree char *own = alarm_key(target);
+
     PTR_EACH (const OutboxLine, line, lines) {
         if ((errors_only && !line->grave && !line->info) || strcmp(line->key, own) == 0)
             continue;
@@ -229,6 +230,7 @@ static void queue_notifications_for_target(Target *target, gboolean errors_only,
                               notification_severity_name(line), LINE_BYTES, line->text,
                               strlen(line->text) > LINE_BYTES ? "..." : "");
     }
+
     for (; json_array_size(target->lines) > target->sent + WAITING_MAX; target->lost++)
         json_array_remove(target->lines, target->sent);
 }
@@ -285,6 +287,7 @@ static void handle_notification_outcome(Notifier *notifier, Target *target, cons
     guint sent = target->sent;
     target->sent = 0;
     g_clear_pointer(&target->task, g_free);
+
     const gboolean old = compat_emulates_gantry_0_1(COMPAT_NOTIFY_ALARM);
     if (!problem || old)
         alarms_clear_by_key(alarms, key);
@@ -294,17 +297,20 @@ static void handle_notification_outcome(Notifier *notifier, Target *target, cons
         alarms_raise(alarms, old ? EVENT_WARNING : EVENT_ERROR, old ? NOTIFY_FOLDER : key,
                      target->name, "%s can't be notified of what needs attention: %s",
                      target->name, problem);
+
     if (problem && !is_final) {
         gint64 pause = MIN((gint64)RETRY << MIN(target->failures, 6), RETRY_MAX);
         target->failures++;
         target->not_before = g_get_monotonic_time() + pause * G_USEC_PER_SEC;
         return;
     }
+
     target->failures = 0;
     if (problem && sent > 1) {
         target->singly = sent;
         return;
     }
+
     target->singly -= MIN(target->singly, sent);
     target->lost = problem ? target->lost + sent : target->lost - target->lost_sent;
     while (sent-- > 0)
@@ -324,8 +330,10 @@ static void on_notification_rpc_reply(const json_t *result, const GError *error,
     Target *target = g_hash_table_lookup(sending->notifier->targets, name);
     if (!target)
         return;
+
+    const TaskReply reply = task_reply(result);
     target->is_requesting = FALSE;
-    target->task = g_strdup(WIRE_OR(task_reply(result), task, NULL));
+    target->task = g_strdup(WIRE_OR(reply, task, NULL));
     if (error)
         handle_notification_outcome(sending->notifier, target, error->message, FALSE);
 }
@@ -383,14 +391,17 @@ static void send_queued_notifications(Notifier *notifier, Target *target,
 
 void notifier_record_delivery(Notifier *notifier, const TaskInfo *info)
 {
-    const char *name = WIRE_OR(notify_send_params(info->params), name, "");
+    const NotifySendParams params = notify_send_params(info->params);
+    const char *name = WIRE_OR(params, name, "");
     Target *target = notifier ? g_hash_table_lookup(notifier->targets, name) : NULL;
-    if (target && g_strcmp0(target->task, info->id) == 0)
-        handle_notification_outcome(notifier, target,
-                                    info->state == TASK_DONE ? NULL
-                                    : info->error            ? info->error
-                                                             : "the task was cancelled",
-                                    g_strcmp0(info->field, NOTIFY_REFUSED) == 0);
+    if (!target || g_strcmp0(target->task, info->id) != 0)
+        return;
+
+    const char *problem = NULL;
+    if (info->state != TASK_DONE)
+        problem = info->error ? info->error : "the task was cancelled";
+    handle_notification_outcome(notifier, target, problem,
+                                g_strcmp0(info->field, NOTIFY_REFUSED) == 0);
 }
 
 /* ---- the periodic tick ---- */
@@ -403,9 +414,11 @@ static void queue_and_send_notifications(Notifier *notifier, const StoreDocument
         get_or_create_notify_target(notifier, document->path + strlen(NOTIFY_FOLDER "/"));
     const NotifyItem recipient = notify_item(content);
     gboolean errors_only = strcmp(WIRE_OR(recipient, severity, "error"), "error") == 0;
+
     if (document->revision != target->revision) /* recipient was edited: skip the retry delay */
         target->not_before = 0;
     target->revision = document->revision;
+
     queue_notifications_for_target(target, errors_only, lines);
     if (json_array_size(target->lines) && !target->task && !target->is_requesting &&
         g_get_monotonic_time() >= target->not_before)
@@ -420,6 +433,7 @@ static gboolean prune_notify_target_if_deleted(gpointer name, gpointer value, gp
     g_autofree char *path = alarm_key(value);
     if (store_get(notifier->agent->store, path))
         return FALSE;
+
     alarms_clear_by_key(notifier->agent->alarms, path);
     alarms_clear_by_key(notifier->agent->alarms,
                         NOTIFY_FOLDER); /* key in COMPAT_NOTIFY_ALARM */
@@ -443,6 +457,7 @@ static gboolean on_tick(gpointer user)
     g_hash_table_foreach_remove(notifier->targets, prune_notify_target_if_deleted, notifier);
     report_failed_reads(notifier);
     notify_selection_notice_reboots(notifier->selection);
+
     if (has_recipients(notifier)) {
         notify_selection_update(notifier->selection, reaches_a_recipient(notifier));
         g_autoptr(GPtrArray) lines =
@@ -451,6 +466,7 @@ static gboolean on_tick(gpointer user)
             queue_and_send_notifications(notifier, document, lines);
         notifier->is_changed |= lines->len > 0;
     }
+
     if (notifier->is_changed)
         save_reported_and_unsent_alarms(notifier);
     return G_SOURCE_CONTINUE;
@@ -479,6 +495,7 @@ Notifier *notifier_new(Agent *agent)
     Notifier *notifier = g_new0(Notifier, 1);
     notifier->agent = agent;
     notifier->failed_reads = g_ptr_array_new_with_free_func((GDestroyNotify)task_info_free);
+
     g_autoptr(json_t) sent_state = load_notifier_state_file(notifier, "notified.json");
     notifier->outbox =
         notify_outbox_new(NOTIFY_PAUSE, sent_state, wire_now_unix_seconds() + OUTBOX_SETTLE);
@@ -486,6 +503,7 @@ Notifier *notifier_new(Agent *agent)
     notifier->targets =
         g_hash_table_new_full(g_str_hash, g_str_equal, NULL, notify_recipient_free);
     load_unsent_notifications(notifier);
+
     notifier->watch =
         inventory_watch(agent->inventory, 1U << OBJECT_TASK, 0, &watcher, notifier);
     notifier->timer = g_timeout_add_seconds(BATCH_SECONDS, on_tick, notifier);
@@ -496,8 +514,10 @@ void notifier_free(Notifier *notifier)
 {
     if (!notifier)
         return;
+
     inventory_unwatch(notifier->agent->inventory, notifier->watch);
     g_source_remove(notifier->timer);
+
     g_hash_table_unref(notifier->targets);
     g_ptr_array_unref(notifier->failed_reads);
     notify_selection_free(notifier->selection);

@@ -70,11 +70,13 @@ Outbox *notify_outbox_new(guint pause, const json_t *sent_state, gint64 settled)
     outbox->reports = g_ptr_array_new_with_free_func(notify_outbox_line_free);
     outbox->pause = pause;
     outbox->settled = settled;
+
     JSON_MEMBERS (key, entry, sent_state) {
+        const Reported reported = reported_of(entry);
         Condition *condition = get_or_create_alarm_condition(outbox, key);
-        condition->reported = g_strdup(reported_of(entry).text);
-        condition->grave = reported_of(entry).grave;
-        condition->guests = json_deep_copy(reported_of(entry).guests);
+        condition->reported = g_strdup(reported.text);
+        condition->grave = reported.grave;
+        condition->guests = json_deep_copy(reported.guests);
         condition->is_restored = TRUE;
     }
     return outbox;
@@ -92,6 +94,7 @@ void notify_outbox_add_alarm(Outbox *outbox, const char *key, gboolean is_error,
 {
     Condition *condition = get_or_create_alarm_condition(outbox, key);
     text_replace_with_copy(&condition->text, text);
+
     if (is_error && !condition->grave) /* notify again if a warning has become an error */
         g_clear_pointer(&condition->reported, g_free);
     if (!condition->reported) /* whoever got an error also gets its end */
@@ -163,6 +166,7 @@ void notify_outbox_queue_unthrottled(Outbox *outbox, OutboxLevel level, const ch
     g_ptr_array_add(outbox->reports, line);
     if (!key)
         return;
+
     Condition *condition = get_or_create_alarm_condition(outbox, key);
     text_replace_with_copy(&condition->reported, text);
     condition->grave = line->grave;

@@ -30,15 +30,18 @@ WIRE_STRUCT(Targets, targets, TARGETS)
 
 static gboolean resolve_recipients(TaskStart *start, GError **error)
 {
-    const char *name = notify_send_params(start->params).name;
+    const NotifySendParams params = notify_send_params(start->params);
+    const char *name = params.name;
     g_autofree char *path = g_strjoin("/", NOTIFY_FOLDER, name, NULL);
-    const json_t *mailto = notify_send_params(start->params).mailto.items;
+    const json_t *mailto = params.mailto.items;
     if (!notify_check_mailto(mailto, error))
         return FALSE;
+
     json_t *addresses = mailto ? json_deep_copy(mailto) : json_array(),
            *recipients = json_array();
     json_object_update_new(start->params,
                            json_pack("{s:o,s:o}", "to", addresses, "recipients", recipients));
+
     JSON_EACH (address, mailto)
         json_array_append_new(recipients, json_pack("{s:O}", "name", address));
     if (!mailto)
@@ -50,12 +53,14 @@ static gboolean resolve_recipients(TaskStart *start, GError **error)
             wire_array_add(addresses, WIRE_OR(target, to, ""));
             json_array_append_new(recipients, notify_item_json(&recipient));
         }
+
     if (!json_array_size(addresses))
         return wire_fail_field(
             error, WIRE_ERROR_NOT_FOUND, "name",
             name ? "there is no notification target %s"
                  : "there are no notification targets: add one with gantry notify add%s",
             name ? name : "");
+
     task_start_set_object(start, "", name ? name : "all", ""); /* no lock */
     return TRUE;
 }
@@ -81,6 +86,7 @@ static gboolean resolve_schedule_monitor_url(TaskStart *start, GError **error)
         return wire_fail_field(
             error, WIRE_ERROR_NOT_FOUND, "schedule",
             "schedule %s does not exist or has no ping URL: set one with --ping URL", name);
+
     json_object_set_new(start->params, "to", json_pack("[s]", url));
     task_start_set_object(start, "", name, "");
     return TRUE;
@@ -105,6 +111,7 @@ static gboolean send_mail(const char *to, const NotifyMessage *message, GError *
     int status;
     if (program_run_with_status(argv, mail, SECONDS, &status, &failure))
         return TRUE;
+
     gboolean final = status == EX_DATAERR || status == EX_NOUSER || status == EX_NOHOST;
     return wire_fail_field(error, WIRE_ERROR_FAILED, final ? NOTIFY_REFUSED : NULL, "%s",
                            failure->message);
@@ -115,6 +122,7 @@ static gboolean send_notification_to_address(const char *address, const char *fo
 {
     if (!strstr(address, "://"))
         return send_mail(address, message, error);
+
     g_autoptr(GPtrArray) posts =
         notify_message_build_http_posts(notify_format_find_or_guess(format, address), message);
     PTR_EACH (const NotifyHttpPost, post, posts)
@@ -138,6 +146,7 @@ static gboolean send_all(const TaskRequest *request, const char *subject, const 
     const Targets all = targets(request->params);
     g_autofree char *line = notify_format_subject(node, subject);
     const NotifyMessage message = {node, line, text, g_str_has_prefix(subject, "error")};
+
     g_autoptr(GString) problems = g_string_new(NULL);
     gboolean refused = TRUE;
     STRINGS_EACH (to, all.to) {
@@ -146,14 +155,17 @@ static gboolean send_all(const TaskRequest *request, const char *subject, const 
         g_autoptr(GError) failure = NULL;
         if (send_notification_to_address(to, recipient.format, &message, &failure))
             continue;
+
         refused = refused && wire_error_get_field_name(failure);
         if (all.to.count > 1)
             text_append_item(problems, "; ", "%s: ", WIRE_OR(recipient, name, "?"));
         append_redacted_error(problems, failure, to);
     }
-    return !problems->len ||
-           wire_fail_field(error, WIRE_ERROR_FAILED, refused ? NOTIFY_REFUSED : NULL, "%s",
-                           problems->str);
+
+    if (problems->len)
+        return wire_fail_field(error, WIRE_ERROR_FAILED, refused ? NOTIFY_REFUSED : NULL, "%s",
+                               problems->str);
+    return TRUE;
 }
 
 static gboolean run_send_notification_task(const TaskRequest *request, const Job *job,
