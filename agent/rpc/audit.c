@@ -40,6 +40,7 @@ static json_t *sanitize_params(const WireMethod *method, const json_t *params)
 {
     g_autoptr(json_t) redacted = wire_method_redact_params(method->name, params);
     json_t *sanitized = json_object();
+
     JSON_MEMBERS (key, value, redacted) {
         const WireParameter *row = wire_parameter_find(method, key);
         if (json_is_string(value) && json_string_length(value) > TEXT_MAX)
@@ -59,6 +60,7 @@ static json_t *sanitize_params_of_refused_call(const WireMethod *method, const j
     g_autoptr(json_t) all = sanitize_params(method, params);
     json_t *sanitized = json_object();
     size_t total = 0;
+
     JSON_MEMBERS (key, value, all) {
         size_t size = strlen(key) + json_dumpb(value, NULL, 0, JSON_COMPACT | JSON_ENCODE_ANY);
         if (!wire_parameter_find(method, key) || total + size > REFUSAL_MAX)
@@ -66,6 +68,7 @@ static json_t *sanitize_params_of_refused_call(const WireMethod *method, const j
         total += size;
         json_object_set(sanitized, key, value);
     }
+
     if (json_object_size(sanitized) < json_object_size(all))
         wire_set_integer(sanitized, "(omitted)",
                          (json_int_t)(json_object_size(all) - json_object_size(sanitized)));
@@ -107,16 +110,21 @@ static LocalAudit build_audit_entry(const Request *request, const json_t *record
 
 void audit_record(const Request *request, const json_t *result, const GError *error)
 {
-    g_autoptr(json_t) recorded = (error ? sanitize_params_of_refused_call
-                                        : sanitize_params)(request->method, request->params);
+    g_autoptr(json_t) recorded = NULL;
+    if (error)
+        recorded = sanitize_params_of_refused_call(request->method, request->params);
+    else
+        recorded = sanitize_params(request->method, request->params);
     g_autofree char *message = error ? wire_text_hide_url_secrets(error->message) : NULL;
     g_autofree char *reason = g_strndup(message, REFUSAL_MAX);
+
     LocalAudit audit = build_audit_entry(
         request, recorded, error ? reason : wire_get_string(result, "task", "ok"));
     g_autofree char *object = audit.object ? wire_text_hide_url_secrets(audit.object) : NULL;
     audit.object = object;
     audit.refused = error != NULL;
     local_audit_add(request->agent->local, &audit, NULL, NULL);
+
     if (error || request->recorded || !belongs_in_cluster_audit_log(request))
         return;
     g_autoptr(json_t) entry = cluster_audit_entry_json(request->agent, &audit);
@@ -137,6 +145,7 @@ static StoreTransaction *build_audited_transaction(const Store *store, gpointer 
     const AuditedChange *change = user;
     Request *request = change->request;
     StoreTransaction *transaction = change->build(store, request, error);
+
     request->recorded = transaction && belongs_in_cluster_audit_log(request);
     if (request->recorded) {
         g_autoptr(json_t) params = sanitize_params(request->method, request->params);

@@ -13,6 +13,7 @@ static GStrv list_unix_groups_of_user(const char *user, gid_t primary)
     int count = GROUPS_MAX;
     if (getgrouplist(user, primary, ids, &count) < 0)
         count = GROUPS_MAX;
+
     g_autoptr(GStrvBuilder) names = g_strv_builder_new();
     g_autofree char *buffer = g_malloc(NAME_BUFFER);
     for (int i = 0; i < count; i++) {
@@ -54,6 +55,7 @@ Identity *identity_resolve_user_name(const char *user, WireRole most)
     Identity *identity = g_new0(Identity, 1);
     int problem = getpwnam_r(user, &entry, buffer, NAME_BUFFER, &found);
     gboolean known = problem == 0 && found != NULL;
+
     identity->unanswered = problem != 0 && problem != ENOENT;
     identity->disabled = known && has_expired(found);
     identity->foreign = known && !identity_is_gantry_made_account(found);
@@ -70,6 +72,7 @@ Identity *identity_look_up_by_uid(uid_t uid)
     Identity *identity = g_new0(Identity, 1);
     identity->most = WIRE_ROLE_ADMIN;
     identity->uid = uid;
+
     struct passwd entry, *found = NULL;
     g_autofree char *buffer = g_malloc(NAME_BUFFER);
     if (getpwuid_r(uid, &entry, buffer, NAME_BUFFER, &found) == 0 && found) {
@@ -99,6 +102,7 @@ WireRole identity_role_from_config(const Identity *identity, const AgentConfig *
 {
     if (identity_is_root_account(identity->uid))
         return WIRE_ROLE_ADMIN;
+
     for (WireRole role = WIRE_ROLE_ADMIN; role > WIRE_ROLE_NONE; role--) {
         const AgentRole *members = &config->roles[role];
         if (g_strv_contains((const char *const *)members->users, identity->user))
@@ -114,6 +118,7 @@ void identity_free_rpc_caller(Identity *identity)
 {
     if (!identity)
         return;
+
     g_free(identity->user);
     g_free(identity->peer);
     g_free(identity->token);

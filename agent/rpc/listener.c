@@ -36,6 +36,7 @@ Listener *listener_new(const char *path, const char *group, AcceptorCallback ope
     if (socket_is_in_use(path))
         return wire_fail_null(error, WIRE_ERROR_BUSY,
                               "another gantryd is already listening on %s", path);
+
     g_autofree char *temporary = g_strdup_printf("%s.%d", path, (int)getpid());
     struct stat made;
     (void)unlink(temporary);
@@ -50,6 +51,7 @@ Listener *listener_new(const char *path, const char *group, AcceptorCallback ope
         (void)unlink(temporary);
         return NULL;
     }
+
     Listener *listener = g_new(Listener, 1);
     *listener = (Listener){.path = g_strdup(path), .device = made.st_dev, .inode = made.st_ino};
     listener->acceptor = socket_acceptor_new(g_steal_fd(&descriptor), path, opened, user);
@@ -60,11 +62,13 @@ void listener_free(Listener *listener)
 {
     if (!listener)
         return;
+
     struct stat present;
     socket_acceptor_free(listener->acceptor);
     if (lstat(listener->path, &present) == 0 && present.st_ino == listener->inode &&
         present.st_dev == listener->device)
         (void)unlink(listener->path);
+
     g_free(listener->path);
     g_free(listener);
 }

@@ -10,7 +10,8 @@ enum { ROWS_DEFAULT = 200 };
 
 static guint requested_audit_limit(const Request *request)
 {
-    return (guint)WIRE_OR(audit_list_params(request->params), limit, ROWS_DEFAULT);
+    const AuditListParams params = audit_list_params(request->params);
+    return (guint)WIRE_OR(params, limit, ROWS_DEFAULT);
 }
 
 static void answer_with_rows(Request *request, const char *name, json_t *rows,
@@ -39,7 +40,8 @@ static void on_audit_rows_read(json_t *rows, const GError *error, gpointer user)
 
 static void serve_events(Request *request)
 {
-    guint limit = (guint)WIRE_OR(event_list_params(request->params), limit, ROWS_DEFAULT);
+    const EventListParams params = event_list_params(request->params);
+    guint limit = (guint)WIRE_OR(params, limit, ROWS_DEFAULT);
     local_event_list(request->agent->local, NULL, limit, on_event_rows_read, request);
 }
 

@@ -19,6 +19,7 @@ void request_free(Request *request)
 {
     if (request->client)
         g_ptr_array_remove(request->client->requests, request);
+
     json_decref(request->params);
     g_free(request->object);
     caller_unref(request->caller);
@@ -55,10 +56,12 @@ void request_dispatch_as_caller(Agent *agent, const Caller *caller, const char *
     GError *error = NULL;
     const WireMethod *row = wire_method_find(method);
     g_return_if_fail(row && agent->routes->find(method));
+
     Request *request = request_new(agent, caller, row, params);
     request->role = WIRE_ROLE_ADMIN;
     request->done = done;
     request->done_user = user;
+
     if (wire_method_check_params(row, params, &error) &&
         request_check_store_ready(agent, row, &error))
         request_dispatch(request);
@@ -72,12 +75,14 @@ void request_reply_with_result(Request *request, json_t *result)
         audit_record(request, result, NULL);
         request->agent->routes->succeeded(request, result);
     }
+
     if (request->done)
         request->done(result, NULL, request->done_user);
     if (request->client)
         request->client->send(request, wire_message_format_response(request->id, result));
     else
         json_decref(result);
+
     request_free(request);
 }
 
@@ -93,6 +98,7 @@ void request_answer_serialized_list(Request *request, const char *member, GStrin
     } else {
         g_string_free(list, TRUE);
     }
+
     request_free(request);
 }
 
@@ -100,10 +106,12 @@ void request_fail(Request *request, GError *error)
 {
     if (request->method->audited)
         audit_record(request, NULL, error);
+
     if (request->done)
         request->done(NULL, error, request->done_user);
     if (request->client)
         request->client->send(request, wire_message_serialize_error(request->id, error));
+
     g_error_free(error);
     request_free(request);
 }

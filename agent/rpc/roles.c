@@ -29,6 +29,7 @@ json_t *roles_read_guest_document(const Store *store, const char *id)
     int number;
     if (!id || !guest_id_parse(id, &kind, &number))
         return NULL;
+
     g_autofree char *path = g_strdup_printf(GUEST_DOCUMENTS_FOLDER "/%d", number);
     g_autoptr(json_t) guest = document_read(store, path, NULL);
     return g_str_equal(wire_get_string(guest, "kind", ""), guest_kind_name(kind))
@@ -44,6 +45,7 @@ static char *read_role_scope(const Store *store, const StoreDocument *document, 
         return NULL;
     if (g_str_equal(words[1], "pool"))
         return g_strdup(words[2]);
+
     g_autoptr(json_t) role = document_parse(document->content);
     const char *id = wire_get_string(role, "guest", NULL);
     g_autoptr(json_t) guest = roles_read_guest_document(store, id);
@@ -58,11 +60,15 @@ json_t *roles_highest_per_scope(const Store *store, const Identity *identity,
     json_t *found = json_object();
     DOCUMENT_EACH (document, store, FOLDER) {
         g_auto(GStrv) words = g_strsplit(document->path, "/", -1);
-        if (g_strv_length(words) != 5 || g_strcmp0(document->path, without) == 0 ||
-            !(g_str_equal(words[3], "user")
-                  ? g_str_equal(words[4], identity->user)
-                  : g_strv_contains((const char *const *)identity->groups, words[4])))
+        if (g_strv_length(words) != 5 || g_strcmp0(document->path, without) == 0)
             continue;
+        const gboolean applies =
+            g_str_equal(words[3], "user")
+                ? g_str_equal(words[4], identity->user)
+                : g_strv_contains((const char *const *)identity->groups, words[4]);
+        if (!applies)
+            continue;
+
         g_autofree char *scope = read_role_scope(store, document, words);
         if (scope && parse_role(document) > wire_get_integer(found, scope, WIRE_ROLE_NONE))
             wire_set_integer(found, scope, parse_role(document));
@@ -89,6 +95,7 @@ gboolean roles_user_sees_only_own_scopes(const Store *store, const Identity *ide
         in_pool |= !strchr(scope, '/');
         in_private |= wire_get_boolean(pool, "private", FALSE);
     }
+
     return (in_private || !in_pool) &&
            find_highest_cluster_wide_role(store, identity, NULL) == WIRE_ROLE_NONE;
 }
@@ -110,6 +117,7 @@ json_t *roles_list(const Store *store)
         g_autofree char *scope = read_role_scope(store, document, words);
         if ((count != 3 && !scope) || !text_is_any(words[count - 2], "user", "group"))
             continue;
+
         g_autofree char *who =
             g_strconcat(*words[count - 2] == 'g' ? "@" : "", words[count - 1], NULL);
         json_array_append_new(list, json_pack("{s:o,s:s,s:I,s:s*}", "who",
@@ -145,6 +153,7 @@ char *roles_path(const char *who, const char *scope, GError **error)
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "who",
                                     "\"%s\" is neither a user's name nor a group's as @GROUP",
                                     who);
+
     const char *kind = group ? "group" : "user";
     if (scope)
         return g_strdup_printf(FOLDER "/%s/%s/%s/%s", slash ? "guest" : "pool",
