@@ -165,12 +165,14 @@ static gpointer read_systemd_service_states(gpointer unused, GError **error)
     g_autoptr(json_t) failed = node_units_list_failed(error);
     if (!failed)
         return NULL;
+
     g_autoptr(GPtrArray) names = g_ptr_array_new();
     for (size_t i = 0; i < G_N_ELEMENTS(services); i++)
         g_ptr_array_add(names, (gpointer)(gintptr)services[i].name);
     JSON_EACH (name, failed)
         g_ptr_array_add(names, (gpointer)(gintptr)json_string_value(name));
     g_ptr_array_add(names, NULL);
+
     return node_units_query_systemd((const char *const *)names->pdata, error);
 }
 
@@ -179,13 +181,15 @@ static void on_services_listed(gpointer result, const GError *error, gpointer us
     Request *request = user;
     json_t *rows = result;
     JSON_EACH (row, rows) {
-        const struct Service *service = find_systemd_service(unit_row(row).service);
-        gboolean active = g_str_equal(unit_row(row).active, "active");
+        const UnitRow unit = unit_row(row);
+        const struct Service *service = find_systemd_service(unit.service);
+        gboolean active = g_str_equal(unit.active, "active");
         g_autofree char *impact =
             service && active ? describe_impact_of_interruption(service, request->agent) : NULL;
         json_object_set_new(row, "node", json_string(request->agent->node));
         wire_set_string(row, "harm", impact);
     }
+
     request_finish_with_worker_result(rows ? json_pack("{s:o}", "services", rows) : NULL, error,
                                       request);
 }
@@ -227,6 +231,7 @@ static gboolean prepare_service_action(TaskStart *start, GError **error)
     const CorosyncText *conf = cluster_manager_corosync_conf(agent->cluster);
     g_autoptr(CorosyncNode) member = conf ? corosync_conf_find_node(conf, name) : NULL;
     const struct Service *service = find_systemd_service(name);
+
     if (!service && (member || g_str_equal(name, agent->node)))
         return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "service",
@@ -236,12 +241,14 @@ static gboolean prepare_service_action(TaskStart *start, GError **error)
             error, REMEDY("node.services"), WIRE_ERROR_PARAMS, "service",
             "'%s' is not a valid service name: 'gantry node services' lists them",
             params.service);
+
     g_autofree char *impact = NULL;
     if (service && service->needed_for_access && g_str_equal(action, "stop"))
         impact = g_strdup("Gantry could not start it again. Restart it instead");
     else if (service && !g_str_equal(action, "start"))
         impact = describe_impact_of_interruption(service, agent);
     json_object_update_new(start->params, objection_json(&(Objection){.harm = impact}));
+
     g_autofree char *object = g_strconcat("service/", name, NULL);
     task_start_set_object(start, object, name, "");
     return TRUE;
@@ -258,17 +265,19 @@ static json_t *read_systemd_unit_status(const char *name, GError **error)
     return json_incref(json_array_get(units, 0));
 }
 
-static gboolean check_action_allowed(const TaskRequest *request, const json_t *unit,
+static gboolean check_action_allowed(const TaskRequest *request, const UnitRow *unit,
                                      const Job *job, GError **error)
 {
     const NodeServiceParams params = node_service_params(request->params);
-    const char *active = unit_row(unit).active;
+    const char *active = unit->active;
     const char *impact = objection(request->params).harm;
+
     if (!find_systemd_service(request->name) && !g_str_equal(active, "failed"))
         return wire_fail_field(
             error, WIRE_ERROR_NOT_FOUND, "service",
             "%s is not a service that Gantry manages, and has not failed: use systemctl on %s",
             request->name, g_get_host_name());
+
     /* Restarting a service that is not running interrupts nothing, so it needs no --force. */
     if (!impact || text_is_any(active, "failed", "inactive"))
         return TRUE;
@@ -292,18 +301,24 @@ static gboolean is_failed_unit_gone_or_masked(const char *name, const char *unit
 static gboolean run_service_action(const TaskRequest *request, const Job *job, json_t **result,
                                    GError **error)
 {
-    const char *action = WIRE_OR(node_service_params(request->params), action, "restart");
-    g_autoptr(json_t) before = read_systemd_unit_status(request->name, error);
-    if (!before || !check_action_allowed(request, before, job, error))
+    const NodeServiceParams params = node_service_params(request->params);
+    const char *action = WIRE_OR(params, action, "restart");
+
+    g_autoptr(json_t) old_status = read_systemd_unit_status(request->name, error);
+    if (!old_status)
         return FALSE;
-    const char *unit = unit_row(before).unit;
+    const UnitRow before = unit_row(old_status);
+    if (!check_action_allowed(request, &before, job, error))
+        return FALSE;
+
+    const char *unit = before.unit;
     /* A unit that has failed too often refuses to start until its count is reset. */
     const char *const reset[] = {"systemctl", "reset-failed", "--", unit, NULL};
     const char *const command[] = {"systemctl", action, "--", unit, NULL};
-    gboolean resets =
-        g_str_equal(unit_row(before).active, "failed") && !g_str_equal(action, "reload");
+    gboolean resets = g_str_equal(before.active, "failed") && !g_str_equal(action, "reload");
     if (resets && !program_run(reset, ACTION_SECONDS, NULL, error))
         return FALSE;
+
     if (resets && is_failed_unit_gone_or_masked(request->name, unit)) {
         job_warn(job,
                  "%s is masked or has no file, so nothing was started; its failure is cleared",
@@ -311,15 +326,19 @@ static gboolean run_service_action(const TaskRequest *request, const Job *job, j
         *result = json_pack("{s:s,s:s}", "unit", unit, "state", "stopped");
         return TRUE;
     }
+
     job_log(job, "systemctl %s %s", action, unit);
     g_autoptr(GError) failure = NULL;
     gboolean done = program_run(command, ACTION_SECONDS, NULL, &failure);
+
     g_usleep(STARTUP_DELAY_US);
-    g_autoptr(json_t) after = read_systemd_unit_status(unit, NULL);
-    const char *state = WIRE_OR(unit_row(after), state, "unknown");
+    g_autoptr(json_t) new_status = read_systemd_unit_status(unit, NULL);
+    const UnitRow after = unit_row(new_status);
+    const char *state = WIRE_OR(after, state, "unknown");
     gboolean is_up = text_is_any(state, "running", "done");
     /* A unit that is not in `services` may be a oneshot, which exits when done. */
     gboolean has_ended = g_str_equal(state, "stopped") && !find_systemd_service(request->name);
+
     if (!done && !g_str_equal(state, "failed"))
         return wire_pass(error, &failure);
     if (g_str_equal(action, "stop") ? is_up : !is_up && !has_ended)
@@ -328,6 +347,7 @@ static gboolean run_service_action(const TaskRequest *request, const Job *job, j
             "%s is in the state '%s' after its %s: see why with 'gantry node log %s "
             "--unit %s'",
             request->name, state, action, g_get_host_name(), unit);
+
     *result = json_pack("{s:s,s:s}", "unit", unit, "state", state);
     return TRUE;
 }
