@@ -71,6 +71,7 @@ json_t *cluster_audit_merge(const Agent *agent, const json_t *rows, guint limit)
             g_ptr_array_add(others, g_steal_pointer(&entry));
     }
     g_ptr_array_sort(others, compare_newest_first);
+
     json_t *merged = json_array();
     size_t row = 0, count = json_array_size(rows);
     guint other = 0;
@@ -83,6 +84,7 @@ json_t *cluster_audit_merge(const Agent *agent, const json_t *rows, guint limit)
             other++;
             continue;
         }
+
         json_t *copy = json_copy(own);
         json_object_set_new(copy, "node", json_string(agent->node));
         json_array_append_new(merged, copy);

@@ -70,10 +70,12 @@ json_t *document_read_all_in_folder(const Store *store, const char *folder)
 gboolean document_check_revision(const Store *store, const char *path, const json_t *params,
                                  const char *what, GError **error)
 {
-    gint64 wanted = WIRE_OR(change_params(params), revision, -1);
+    const ChangeParams change = change_params(params);
+    gint64 wanted = WIRE_OR(change, revision, -1);
     guint64 present = document_get_store_revision(store, path);
     if (wanted < 0 || (guint64)wanted == present)
         return TRUE;
+
     return wire_fail_field(error, WIRE_ERROR_CONFLICT, "revision",
                            "%s changed since you read it (you read revision %" G_GINT64_FORMAT
                            ", it is now at %" G_GUINT64_FORMAT
@@ -104,6 +106,7 @@ StoreTransaction *document_replace(const Store *store, const char *path, const j
 {
     StoreTransaction *transaction = store_transaction_new();
     document_require_unchanged(store, transaction, path);
+
     if (json_object_size(content) > 0) {
         g_autofree char *text = json_dumps(content, JSON_COMPACT | JSON_SORT_KEYS);
         store_transaction_put(transaction, path, text, strlen(text));
@@ -145,6 +148,7 @@ static void on_commit_result(guint64 revision, const GError *error, gpointer use
         try_commit_document_change(change);
         return;
     }
+
     g_autoptr(GError) busy = NULL;
     if (conflict)
         wire_error_set(
@@ -174,6 +178,7 @@ static void try_commit_document_change(Change *change)
             commit_barrier_transaction(change);
         return;
     }
+
     change->tries++;
     store_commit(change->store, transaction, on_commit_result, change);
 }

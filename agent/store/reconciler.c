@@ -73,6 +73,7 @@ void reconciler_end_pass(Reconciler *reconciler, const GError *error)
     reconciler->running = FALSE;
     if (reconciler->again)
         reconciler_schedule(reconciler);
+
     for (GSList *link = served; link; link = link->next)
         ((Callback *)link->data)->done(error, ((Callback *)link->data)->user);
     g_slist_free_full(served, g_free);
@@ -85,6 +86,7 @@ void reconciler_stop_and_clear(Reconciler *reconciler)
     reconciler_end_pass(reconciler, error);
     (void)reconciler_try_begin_pass(reconciler);
     reconciler_end_pass(reconciler, error);
+
     for (GSList *link = reconciler->watches; link; link = link->next)
         store_unwatch(reconciler->store, GPOINTER_TO_UINT(link->data));
     g_slist_free(g_steal_pointer(&reconciler->watches));

@@ -96,6 +96,7 @@ json_t *schedule_guests_list_words(const Store *store)
         g_autoptr(json_t) content = document_parse(document->content);
         const ScheduleDocument schedule = schedule_document(content);
         g_autoptr(json_t) lists = read_words(&schedule);
+
         JSON_MEMBERS (parameter, list, lists)
             STRINGS_EACH (word, wire_strings_from_json(list))
                 wire_array_add(words, word);
