@@ -64,6 +64,7 @@ int stream_helper_process_main(StreamReceive receive)
     g_autoptr(GError) error = NULL;
     int exit_status = -1;
     signal(SIGPIPE, SIG_IGN);
+
     g_autoptr(json_t) outcome = NULL;
     if (run_stream_request(request, receive, &exit_status, &error))
         outcome = exit_status < 0 ? json_pack("{s:n}", "exit")
@@ -72,6 +73,7 @@ int stream_helper_process_main(StreamReceive receive)
         outcome =
             json_pack("{s:n,s:o,s:s}", "exit", "error", wire_json_string_new(error->message),
                       "code", wire_error_name(wire_error_code(error)));
+
     json_dumpf(outcome, stdout, WIRE_DUMP);
     return fflush(stdout) == 0 ? 0 : 1;
 }

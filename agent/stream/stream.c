@@ -51,15 +51,18 @@ static void stream_free(gpointer data)
     Stream *stream = data;
     g_clear_handle_id(&stream->deadline, g_source_remove);
     g_clear_handle_id(&stream->child_watch, g_source_remove);
+
     if (stream->child >= 0)
         (void)pidfd_send_signal(stream->child, SIGTERM, NULL, 0);
     io_close(&stream->child);
     io_close(&stream->data);
     io_close(&stream->control);
     io_close(&stream->result);
+
     PTR_EACH (Request, request, stream->waiting)
         request_refuse(request, WIRE_ERROR_CANCELLED, NULL, "the agent is stopping");
     g_ptr_array_unref(stream->waiting);
+
     json_decref(stream->request);
     json_decref(stream->outcome);
     g_free(stream->verdict);
@@ -126,10 +129,12 @@ static gboolean check_open_console_limits(const StreamTable *table, const Caller
     guint own = 0, total = 0;
     if (caller_is_root(caller))
         return TRUE;
+
     HASH_EACH (Stream, value, table->streams) {
         total += !value->outcome;
         own += !value->outcome && is_same_user(value->caller, caller);
     }
+
     if (own < STREAMS_MAX_PER_USER && total < STREAMS_MAX)
         return TRUE;
     return wire_fail(error, WIRE_ERROR_LIMIT,
@@ -144,6 +149,7 @@ static gboolean reserve_stream_slot(StreamTable *table, const StreamOptions *opt
         return FALSE;
     if (options->kind != GUEST_STREAM_CONSOLE)
         return TRUE;
+
     Stream *holder = find_console_stream(table, options->id);
     if (!holder)
         return TRUE;
@@ -155,6 +161,7 @@ static gboolean reserve_stream_slot(StreamTable *table, const StreamOptions *opt
             "the console of %s is in use by %s since %s; it can be taken over", options->id,
             holder->caller->user, when);
     }
+
     text_set_printf(&holder->verdict, "%s has taken this console over", caller->user);
     (void)pidfd_send_signal(holder->child, SIGTERM, NULL, 0);
     return TRUE;
@@ -184,10 +191,12 @@ const char *stream_open(const Request *request, const StreamOptions *options, GE
     StreamTable *table = request->agent->streams;
     if (!reserve_stream_slot(table, options, request->caller, error))
         return NULL;
+
     guint64 bits[2];
     if (getrandom(bits, sizeof bits, 0) != sizeof bits)
         return wire_fail_null(error, WIRE_ERROR_INTERNAL,
                               "cannot get random bytes from the kernel");
+
     Stream *stream = g_new0(Stream, 1);
     stream->table = table;
     stream->name = g_strdup_printf("%016" G_GINT64_MODIFIER "x%016" G_GINT64_MODIFIER "x",
@@ -201,6 +210,7 @@ const char *stream_open(const Request *request, const StreamOptions *options, GE
     stream->opened = wire_now_unix_seconds();
     stream->child = stream->data = stream->control = stream->result = -1;
     stream->waiting = g_ptr_array_new();
+
     stream->deadline = g_timeout_add_seconds(STREAM_CLAIM_DEADLINE, on_stream_expired, stream);
     g_hash_table_insert(table->streams, stream->name, stream);
     return stream->name;
@@ -237,6 +247,7 @@ gboolean stream_reserve_for_caller(StreamTable *table, const char *name, const C
         return wire_fail_field(
             error, WIRE_ERROR_BUSY, "stream",
             "a client is already connected to this console or transfer stream");
+
     stream->claimed = TRUE;
     g_clear_handle_id(&stream->deadline, g_source_remove);
     return TRUE;
@@ -249,6 +260,7 @@ static json_t *read_stream_exit_result(const Stream *stream)
     char text[RESULT_MAX];
     if (stream->verdict)
         return json_pack("{s:n,s:o}", "exit", "error", wire_json_string_new(stream->verdict));
+
     ssize_t got = stream->result < 0 ? 0 : read(stream->result, text, sizeof text);
     g_autoptr(json_t) outcome = got > 0 ? json_loadb(text, (size_t)got, 0, NULL) : NULL;
     if (json_is_object(outcome))
@@ -261,16 +273,19 @@ static void close_stream_and_report_outcome(Stream *stream, json_t *outcome)
     const char *error = wire_get_string(outcome, "error", NULL);
     if (error && stream->kind != GUEST_STREAM_EXEC)
         send_closing_message(stream, error);
+
     stream->outcome = outcome;
     PTR_EACH (Request, request, stream->waiting)
         request_reply_with_result(request, json_deep_copy(outcome));
     g_ptr_array_set_size(stream->waiting, 0);
+
     if (stream->data >= 0) {
         shutdown(stream->data, SHUT_RDWR);
         io_close(&stream->data);
     }
     io_close(&stream->control);
     io_close(&stream->result);
+
     /* Keep the stream for a while, so that a late stream.wait still gets the outcome. */
     stream->deadline = g_timeout_add_seconds(KEEP_ENDED, on_stream_expired, stream);
 }
@@ -283,6 +298,7 @@ static void close_unauthorized_stream(Stream *stream)
         (void)pidfd_send_signal(stream->child, SIGTERM, NULL, 0);
         return;
     }
+
     stream->claimed = TRUE;
     g_clear_handle_id(&stream->deadline, g_source_remove);
     close_stream_and_report_outcome(stream, read_stream_exit_result(stream));
@@ -308,6 +324,7 @@ static gboolean on_stream_process_exited(int child, GIOCondition condition, gpoi
     (void)waitid(P_PIDFD, (id_t)child, &info, WEXITED | WNOHANG); /* reap, if it is our child */
     stream->child_watch = 0;
     io_close(&stream->child);
+
     close_stream_and_report_outcome(stream, read_stream_exit_result(stream));
     return G_SOURCE_REMOVE;
 }
@@ -320,19 +337,25 @@ static gboolean spawn_child(Stream *stream, int data, GError **error)
     /* An in-memory file keeps the request out of the process list. */
     g_autofree char *text = json_dumps(stream->request, WIRE_DUMP);
     g_auto(Descriptor) request = io_create_memfd("gantry-stream", text);
-    gboolean started =
-        request >= 0 && g_unix_open_pipe(control, FD_CLOEXEC, error) &&
-        g_unix_open_pipe(result, FD_CLOEXEC, error) &&
-        launch_process(&(Launch){.arguments = arguments,
-                                 .files = {request, result[1], STDERR_FILENO, data, control[0]},
-                                 .file_count = 5},
-                       &stream->child, error);
+    if (request < 0)
+        return FALSE;
+
+    gboolean started = FALSE;
+    if (g_unix_open_pipe(control, FD_CLOEXEC, error) &&
+        g_unix_open_pipe(result, FD_CLOEXEC, error)) {
+        const Launch launch = {.arguments = arguments,
+                               .files = {request, result[1], STDERR_FILENO, data, control[0]},
+                               .file_count = 5};
+        started = launch_process(&launch, &stream->child, error);
+    }
+
     io_close(&control[0]);
     io_close(&result[1]);
     g_auto(Descriptor) to_child = control[1];
     g_auto(Descriptor) from_child = result[0];
     if (!started)
         return FALSE;
+
     stream->control = g_steal_fd(&to_child);
     stream->result = g_steal_fd(&from_child);
     g_unix_set_fd_nonblocking(stream->control, TRUE, NULL);
@@ -350,6 +373,7 @@ void stream_attach_client_socket(StreamTable *table, const char *name, int descr
         close(descriptor);
         return;
     }
+
     stream->data = descriptor;
     g_unix_set_fd_nonblocking(descriptor, FALSE, NULL);
     if (!spawn_child(stream, descriptor, &error))
@@ -372,12 +396,15 @@ static void serve_terminal_resize(Request *request)
         request_fail(request, error);
         return;
     }
+
     wire_set_integer(stream->request, "rows", rows);
     wire_set_integer(stream->request, "columns", columns);
+
     g_autofree char *line = g_strdup_printf("resize %d %d\n", rows, columns);
     /* If the pipe is full the child hangs: drop this resize, which the next one replaces. */
     if (stream->control >= 0)
         (void)!write(stream->control, line, strlen(line));
+
     request_reply_with_result(request, json_object());
 }
 
@@ -387,6 +414,7 @@ static void serve_stream_wait(Request *request)
     GError *error = NULL;
     const char *name = stream_wait_params(request->params).stream;
     Stream *stream = find_stream(request->agent->streams, name, request->caller, &error);
+
     if (!stream)
         request_fail(request, error);
     else if (stream->outcome)
