@@ -90,8 +90,10 @@ static int run_stdio_bridge_subcommand(int argc, char **argv)
     g_option_context_add_main_entries(context, bridge_entries, NULL);
     if (!g_option_context_parse(context, &argc, &argv, &error))
         return report_usage_error(error);
+
     if (socket_path)
         return bridge_stdio_to_agent_main(socket_path, stream_name);
+
     /* The SSH user may not be allowed to read the configuration; then use the default
      * socket. */
     g_autoptr(AgentConfig) config = conf_agent_load(NULL, NULL);
@@ -107,11 +109,13 @@ static int run_config_check(void)
         fprintf(stderr, "%s\n", error->message);
         return 2;
     }
+
     /* The agent would start despite unknown keys, but --check must report them. */
     PTR_EACH (const char, warning, config->warnings)
         fprintf(stderr, "%s\n", warning);
     if (config->warnings->len)
         return 2;
+
     printf("%s: good\n", check_path);
     return 0;
 }
@@ -239,6 +243,7 @@ static int dispatch_command(int argc, char **argv)
         {"let-start", ha_override_guest_start_block_main},
         {"filesystem", storage_filesystem_command_main},
     };
+
     for (size_t i = 0; argc > 1 && i < G_N_ELEMENTS(commands); i++)
         if (strcmp(argv[1], commands[i].name) == 0) {
             set_process_name(commands[i].name);

@@ -93,6 +93,7 @@ static void preserve_startup_only_settings(AgentConfig *fresh, const AgentConfig
         {"state", &fresh->state, present->state},
         {"libvirt.uri", &fresh->libvirt_uri, present->libvirt_uri},
     };
+
     for (size_t i = 0; i < G_N_ELEMENTS(fixed); i++) {
         if (g_str_equal(*fixed[i].fresh, fixed[i].present))
             continue;
@@ -100,6 +101,7 @@ static void preserve_startup_only_settings(AgentConfig *fresh, const AgentConfig
                   fixed[i].key);
         text_replace_with_copy(fixed[i].fresh, fixed[i].present);
     }
+
     if (!g_strv_equal((const char *const *)fresh->lxc_paths,
                       (const char *const *)present->lxc_paths)) {
         g_warning(
@@ -138,6 +140,7 @@ static gboolean on_reload(gpointer user)
 {
     AgentProcess *run = user;
     g_autoptr(GError) error = NULL;
+
     sd_notify(0, "RELOADING=1");
     AgentConfig *fresh = conf_agent_load(run->config_path, &error);
     if (!fresh) {
@@ -147,15 +150,18 @@ static gboolean on_reload(gpointer user)
         if (g_str_equal(fresh->node, run->wanted)) /* keep the resolved name */
             text_replace_with_copy(&fresh->node, before->node);
         preserve_startup_only_settings(fresh, before);
+
         run->agent.config = fresh;
         run->agent.node = fresh->node;
         log_set_level(fresh->log_level);
         warn_of_unknown_keys(&run->agent);
         task_manager_reload_settings(run->agent.tasks);
         storage_table_reload(run->agent.storages);
+
         conf_agent_free(before);
         g_message("configuration reloaded");
     }
+
     sd_notify(0, "READY=1");
     return G_SOURCE_CONTINUE;
 }
@@ -193,8 +199,10 @@ static void start_listening_for_clients(AgentProcess *run)
 {
     if (run->listener)
         return;
+
     g_clear_handle_id(&run->startup_timer, g_source_remove);
     guest_table_start_observers(run->agent.guests);
+
     g_autoptr(GError) error = NULL;
     run->listener = listener_new(run->agent.config->socket, run->agent.config->group,
                                  on_client_connection_accepted, run, &error);
@@ -203,6 +211,7 @@ static void start_listening_for_clients(AgentProcess *run)
         g_main_loop_quit(run->agent.loop);
         return;
     }
+
     g_message("gantryd %s serves %s on %s", GANTRY_VERSION, run->agent.node,
               run->agent.config->socket);
     restart_memory_release_timer(run);
@@ -232,26 +241,32 @@ static void on_cluster_store_loaded(gpointer user)
 {
     AgentProcess *run = user;
     cluster_store_on_state_changed(cluster_manager_get_store(run->agent.cluster));
+
     run->agent.guests = guest_table_new(&run->agent);
     cluster_settings_watch(&run->agent);
     console_settings_watch(&run->agent);
+
     storage_table_watch_config(run->agent.storages);
     run->agent.disks = disk_monitor_new(&run->agent);
     run->agent.ceph = ceph_watcher_new(&run->agent);
     run->volumes = volume_monitor_new(&run->agent);
     run->guest_health = guest_health_monitor_new(&run->agent);
     mappings_watch_store_for_changes(&run->agent);
+
     run->agent.vnets = vnet_manager_new(&run->agent);
     run->agent.firewall = firewall_new(&run->agent);
+
     run->agent.ha = ha_manager_new(&run->agent);
     run->agent.replicas = replica_manager_new(&run->agent);
     run->agent.schedules = schedule_table_new(&run->agent);
+
     run->agent.notifier = notifier_new(&run->agent);
     run->heartbeats = heartbeats_new(&run->agent);
     run->backups = backup_monitor_new(&run->agent);
     live_restore_monitor_start(&run->agent);
     run->doctor = doctor_monitor_new(&run->agent);
     users_watch(&run->agent);
+
     run->startup_timer = g_timeout_add(TASKS_TIMEOUT, on_startup_timeout, run);
     task_manager_start(run->agent.tasks, on_tasks_read, run);
     run->agent.boot = guest_boot_autostarter_new(&run->agent);
@@ -266,6 +281,7 @@ static void on_store_health(DatabaseHealth health, const GError *reason, gpointe
                      reason->message);
         return;
     }
+
     alarms_clear_by_key(run->agent.alarms, "store");
     if (run->agent.guests)
         guest_table_flush_to_store(run->agent.guests);
@@ -324,9 +340,11 @@ static void start_subsystems(AgentProcess *run)
                                              .group = on_consensus_state_changed};
     Agent *agent = &run->agent;
     g_autofree char *store_path = g_build_filename(agent->config->state, "store.db", NULL);
+
     agent->node = agent->config->node;
     agent->routes = &agent_routes;
     agent->supervisor = &ha_supervisor;
+
     agent->loop = g_main_loop_new(NULL, FALSE);
     agent->workers = worker_pool_new();
     agent->inventory = inventory_new();
@@ -335,15 +353,18 @@ static void start_subsystems(AgentProcess *run)
     agent->alarms = alarms_new(agent, problem_rules);
     agent->tasks = task_manager_new(agent, &agent_task_hooks);
     event_log_load(agent->events);
+
     agent->history = metrics_history_new(agent);
     agent->monitor = node_monitor_new(agent);
     agent->survey = node_facts_collector_new(agent);
     agent->storages = storage_table_new(agent);
     agent->links = net_link_table_new(agent);
+
     agent->streams = stream_table_new(agent);
     agent->peers = peers_new(agent);
     agent->cluster = cluster_manager_new(agent, &agent_cluster_hooks);
     agent->sessions = session_table_new(agent);
+
     agent->store = store_open(&(StoreSettings){.path = store_path}, &store_events, run);
     warn_of_unknown_keys(agent);
 }
@@ -363,15 +384,18 @@ static void stop_subsystems(AgentProcess *run)
     Agent *agent = &run->agent;
     g_clear_handle_id(&run->startup_timer, g_source_remove);
     g_clear_handle_id(&run->release_timer, g_source_remove);
+
     doctor_monitor_free(run->doctor);
     listener_free(run->listener);
     session_table_free(agent->sessions);
     cluster_manager_free(agent->cluster);
     peers_free(agent->peers);
     stream_table_free(agent->streams);
+
     task_manager_stop(agent->tasks);
     store_shut_down(
         agent->store); /* run pending store callbacks while their owners still exist */
+
     firewall_free(agent->firewall);
     backup_monitor_free(run->backups);
     live_restore_monitor_stop();
@@ -384,17 +408,20 @@ static void stop_subsystems(AgentProcess *run)
     replica_manager_free(agent->replicas);
     ha_manager_free(agent->ha);
     vnet_manager_free(agent->vnets);
+
     g_clear_pointer(&run->guest_health, guest_health_monitor_free);
     guest_table_free(agent->guests);
     ceph_watcher_free(agent->ceph);
     disk_monitor_free(agent->disks);
     volume_monitor_free(run->volumes);
     storage_table_free(agent->storages);
+
     store_close(agent->store);
     net_link_table_free(agent->links);
     node_facts_collector_free(agent->survey);
     node_monitor_free(agent->monitor);
     metrics_history_free(agent->history);
+
     task_manager_free(agent->tasks);
     alarms_free(agent->alarms);
     event_log_free(agent->events);
@@ -412,12 +439,14 @@ int run_agent_main(const char *config_path)
         g_printerr("gantryd: %s\n", error->message);
         return 2;
     }
+
     log_open(run.agent.config->log_level);
     umask(0077);
     /* Child processes inherit this; it prevents CVE-2019-5736 (backend/guest/lxc/action.h). */
     (void)g_setenv("LXC_MEMFD_REXEC", "1", TRUE);
     tune_malloc();
     raise_descriptor_limit();
+
     if (g_mkdir_with_parents(run.agent.config->state, 0700) != 0) {
         wire_error_set_errno(&error, WIRE_ERROR_STORAGE, "cannot create the state directory %s",
                              run.agent.config->state);
@@ -425,13 +454,16 @@ int run_agent_main(const char *config_path)
         conf_agent_free(run.agent.config);
         return 1;
     }
+
     resolve_node_name(&run);
     start_subsystems(&run);
     g_unix_signal_add(SIGTERM, on_stop_signal, &run);
     g_unix_signal_add(SIGINT, on_stop_signal, &run);
     g_unix_signal_add(SIGHUP, on_reload, &run);
+
     g_main_loop_run(run.agent.loop);
     int status = run.agent.again ? START_AGAIN : run.listener ? 0 : 1;
+
     flush_task_submissions(&run.agent);
     stop_subsystems(&run);
     g_free(run.wanted);

@@ -160,6 +160,7 @@ static void add_agent_config_to_task_settings(const Agent *agent, json_t *settin
     json_object_update_new(settings,
                            guest_task_settings_to_json(&(GuestSettings){
                                config->libvirt_uri, (const char *const *)config->lxc_paths}));
+
     json_object_set_new(settings, "storages", storage_catalog_build(agent));
     json_object_set_new(settings, "mappings", mappings_for_this_node(agent));
     json_object_set_new(settings, "compat", json_string(compat_get_emulated_release()));
