@@ -45,7 +45,9 @@ static gboolean refuse_edit_or_warn_if_lenient(const FirewallEdit *edit, WireErr
 {
     if (edit->lenient)
         wire_array_add(edit->warnings, reason);
-    return edit->lenient || wire_fail(error, code, "%s", reason);
+    if (!edit->lenient)
+        return wire_fail(error, code, "%s", reason);
+    return TRUE;
 }
 
 /* ---- references to aliases, IP sets and groups ---- */

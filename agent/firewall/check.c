@@ -159,8 +159,9 @@ static gboolean resolve_packet_address(Endpoint *end, int family, const char *op
                               "no address of %s is known, so %s is assumed: give one with --%s",
                               end->target.id, end->address, option);
     }
-    return (firewall_range_parse(end->address, range) && range->family == family) ||
-           wire_fail(error, WIRE_ERROR_PARAMS, "%s is not an IPv%d address, as the others are",
+    if (firewall_range_parse(end->address, range) && range->family == family)
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_PARAMS, "%s is not an IPv%d address, as the others are",
                      end->address, family);
 }
 

@@ -194,11 +194,13 @@ static gboolean check_some_ssh_login_still_allowed(const Node *node, GError **er
             return TRUE;
         lost = is_login_blocked_by_change(node, login) ? login : lost;
     }
-    return !lost || wire_fail(error, WIRE_ERROR_UNREACHABLE,
-                              "the new firewall rules would block SSH: %s could not log in to "
-                              "%s again, because of '%s'",
-                              firewall_login(lost).source, node->name,
-                              find_rule_that_blocks_login(node, AFTER, lost)->origin->text);
+    if (lost)
+        return wire_fail(error, WIRE_ERROR_UNREACHABLE,
+                         "the new firewall rules would block SSH: %s could not log in to "
+                         "%s again, because of '%s'",
+                         firewall_login(lost).source, node->name,
+                         find_rule_that_blocks_login(node, AFTER, lost)->origin->text);
+    return TRUE;
 }
 
 gboolean firewall_check_lockout_for_human(const Agent *agent, const json_t *access_paths,
@@ -236,13 +238,14 @@ static gboolean check_ssh_logins_allowed(const Node *node, GError **error)
             !check_login_allowed(node, login, ", from which somebody is logged in,", error))
             return FALSE;
     }
-    return firewall_chain_accepts_port(node->policy[AFTER]->node[FIREWALL_IN], SSH_PORT) ||
-           !firewall_chain_accepts_port(node->policy[BEFORE]->node[FIREWALL_IN], SSH_PORT) ||
-           wire_fail(
-               error, WIRE_ERROR_STATE,
-               "nobody could reach port %d of %s any more. Accept SSH in an earlier rule, "
-               "or make this change with 'gantry firewall', which tries it first",
-               SSH_PORT, node->name);
+    if (firewall_chain_accepts_port(node->policy[AFTER]->node[FIREWALL_IN], SSH_PORT) ||
+        !firewall_chain_accepts_port(node->policy[BEFORE]->node[FIREWALL_IN], SSH_PORT))
+        return TRUE;
+    return wire_fail(
+        error, WIRE_ERROR_STATE,
+        "nobody could reach port %d of %s any more. Accept SSH in an earlier rule, "
+        "or make this change with 'gantry firewall', which tries it first",
+        SSH_PORT, node->name);
 }
 
 gboolean firewall_check_lockout_for_script(const Agent *agent, const json_t *access_paths,

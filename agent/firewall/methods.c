@@ -20,9 +20,10 @@ static gboolean parse_line(const FirewallEdit *edit, FirewallSectionKind kind,
                            GError **error)
 {
     g_autoptr(GError) failure = NULL;
-    return firewall_line_parse(edit->file, kind, text, line, &failure) ||
-           wire_fail_field(error, wire_error_code(failure), field, "'%s': %s", text,
-                           failure->message);
+    if (!firewall_line_parse(edit->file, kind, text, line, &failure))
+        return wire_fail_field(error, wire_error_code(failure), field, "'%s': %s", text,
+                               failure->message);
+    return TRUE;
 }
 
 /* ---- rules ---- */
@@ -130,8 +131,9 @@ static gboolean set_firewall_options(FirewallEdit *edit, GError **error)
 
 static gboolean check_single_word(const char *field, const char *text, GError **error)
 {
-    return !text || !strpbrk(text, " \t#") ||
-           wire_fail_field(error, WIRE_ERROR_PARAMS, field, "'%s' must be one word", text);
+    if (!text || !strpbrk(text, " \t#"))
+        return TRUE;
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, field, "'%s' must be one word", text);
 }
 
 static gboolean fail_not_found(const FirewallEdit *edit, const char *noun, const char *name,

@@ -13,9 +13,10 @@
 static gboolean write_zfs_arc_limit_file(const char *path, const char *text, GError **error)
 {
     g_autoptr(GError) failure = NULL;
-    return io_write_path(path, text, -1, 0644, &failure) ||
-           wire_fail(error, WIRE_ERROR_FAILED, "cannot limit the ZFS cache: %s",
-                     failure->message);
+    if (!io_write_path(path, text, -1, 0644, &failure))
+        return wire_fail(error, WIRE_ERROR_FAILED, "cannot limit the ZFS cache: %s",
+                         failure->message);
+    return TRUE;
 }
 
 static gboolean is_arc_max_applied(const char *size)

@@ -295,10 +295,12 @@ static gboolean check_cluster_shutdown_allowed(TaskStart *start, GError **error)
         return wire_fail(error, WIRE_ERROR_STATE,
                          "%s is not in a cluster: use 'gantry node shutdown %s'", agent->node,
                          agent->node);
-    return !older || wire_fail(error, WIRE_ERROR_STATE,
-                               "%s runs a version before 0.3.0: upgrade it, or run 'shutdown "
-                               "-h now' on each node",
-                               older);
+    if (older)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s runs a version before 0.3.0: upgrade it, or run 'shutdown "
+                         "-h now' on each node",
+                         older);
+    return TRUE;
 }
 
 const TaskKind cluster_shutdown_task_kinds[] = {

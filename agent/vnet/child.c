@@ -113,8 +113,9 @@ static gboolean lock_vnet_state(GError **error)
     int lock = mkdir(VNET_RUN, 0755) == 0 || errno == EEXIST
                    ? lock_file(VNET_RUN "/lock", LOCK_EX)
                    : -1;
-    return lock >= 0 ||
-           wire_fail_errno(error, WIRE_ERROR_FAILED, "cannot lock " VNET_RUN "/lock");
+    if (lock < 0)
+        return wire_fail_errno(error, WIRE_ERROR_FAILED, "cannot lock " VNET_RUN "/lock");
+    return TRUE;
 }
 
 /* Writes the vnet plan file, or removes it if text is NULL. Returns an errno, or 0. */

@@ -289,8 +289,9 @@ static gboolean check_vnets_against_local_links(const Request *request, const js
 
 static gboolean check_pool_name(const char *pool, GError **error)
 {
-    return !pool || !*pool || conf_check_name(pool) ||
-           wire_fail_field(error, WIRE_ERROR_PARAMS, "pool",
+    if (!pool || !*pool || conf_check_name(pool))
+        return TRUE;
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, "pool",
                            "a pool's name has letters, digits, '.', '-' and '_'");
 }
 

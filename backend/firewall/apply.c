@@ -93,8 +93,9 @@ static json_t *get_or_create_json_object(json_t *object, const char *name)
 static gboolean read_stored_firewall_plan(LockedState *work, GError **error)
 {
     work->plan = net_state_file_read(FIREWALL_PLAN);
-    return json_is_object(work->plan) || access(FIREWALL_PLAN, F_OK) < 0 ||
-           wire_fail(error, WIRE_ERROR_STORAGE,
+    if (json_is_object(work->plan) || access(FIREWALL_PLAN, F_OK) < 0)
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_STORAGE,
                      FIREWALL_PLAN " is damaged: gantryd recreates it when it starts");
 }
 
@@ -168,8 +169,9 @@ gboolean firewall_check_kernel_support(gboolean for_guests, GError **error)
     if (!probe_conntrack(NFT_INET, &failure))
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "this node cannot filter packets: %s",
                          failure->message);
-    return !for_guests || has_bridge_netfilter() ||
-           wire_fail(error, WIRE_ERROR_UNAVAILABLE, UNTRACKED);
+    if (!for_guests || has_bridge_netfilter())
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_UNAVAILABLE, UNTRACKED);
 }
 
 static void set_conntrack_sysctls(const FirewallPolicy *policy)

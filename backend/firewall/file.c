@@ -70,9 +70,11 @@ const char *firewall_name_without_scope(const char *text)
 
 static gboolean check_name(const char *name, GError **error)
 {
-    return firewall_name_is_valid(name) ||
-           REFUSE("a name is a letter and 1 to %d more letters, digits, '-' or '_'; not '%s'",
-                  NAME_MAX_BYTES - 1, name);
+    if (!firewall_name_is_valid(name))
+        return REFUSE(
+            "a name is a letter and 1 to %d more letters, digits, '-' or '_'; not '%s'",
+            NAME_MAX_BYTES - 1, name);
+    return TRUE;
 }
 
 /* ---- sections and lines ---- */
@@ -134,8 +136,9 @@ FirewallLine *firewall_line_find_by_name(const FirewallSection *section, const c
 static gboolean check_address_or_cidr(const char *text, GError **error)
 {
     FirewallRange range;
-    return (!strchr(text, '-') && firewall_range_parse(text, &range)) ||
-           REFUSE("'%s' is not an address or a network such as 192.0.2.0/24", text);
+    if (!strchr(text, '-') && firewall_range_parse(text, &range))
+        return TRUE;
+    return REFUSE("'%s' is not an address or a network such as 192.0.2.0/24", text);
 }
 
 /* Cuts the text at the first of these characters, and returns the rest, trimmed. */

@@ -56,9 +56,10 @@ static int netlink_dump(NftFamily family, int type, const char *name, nl_recvmsg
 
 static gboolean check_netlink_status(int status, GError **error)
 {
-    return status >= 0 ||
-           wire_fail(error, WIRE_ERROR_UNAVAILABLE, "the kernel's nftables cannot be read: %s",
-                     nl_geterror(status));
+    if (status < 0)
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                         "the kernel's nftables cannot be read: %s", nl_geterror(status));
+    return TRUE;
 }
 
 /* parent may be NULL. */
@@ -180,8 +181,9 @@ gboolean nft_watch_subscribe(int watch, GError **error)
     /* Errors are ignored: a smaller queue may overflow during a large load, which only causes a
      * needless check. */
     (void)setsockopt(watch, SOL_SOCKET, SO_RCVBUFFORCE, &(int){QUEUE_BYTES}, sizeof(int));
-    return bind(watch, (const struct sockaddr *)(const void *)&address, sizeof address) == 0 ||
-           wire_fail_errno(error, WIRE_ERROR_UNAVAILABLE,
+    if (bind(watch, (const struct sockaddr *)(const void *)&address, sizeof address) == 0)
+        return TRUE;
+    return wire_fail_errno(error, WIRE_ERROR_UNAVAILABLE,
                            "cannot join the netlink group for nftables events");
 }
 

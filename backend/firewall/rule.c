@@ -68,8 +68,9 @@ static gboolean check_rule_port_list(const FirewallLine *rule, int protocol, con
         return REFUSE("'%s' is not a list of ports, such as 22,80:85,https", ports);
     if (ports && !rule->proto)
         return REFUSE("a port needs its protocol, such as -p tcp");
-    return !ports || firewall_protocol_has_ports(protocol) ||
-           REFUSE("the protocol %s has no ports", rule->proto);
+    if (!ports || firewall_protocol_has_ports(protocol))
+        return TRUE;
+    return REFUSE("the protocol %s has no ports", rule->proto);
 }
 
 /* Validates the protocol and ports. Older rules give the ICMP type in the port field. */

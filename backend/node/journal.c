@@ -210,8 +210,9 @@ static gboolean parse_time_parameter(const char *field, const char *text, gint64
                                      GError **error)
 {
     g_autoptr(GDateTime) now = g_date_time_new_now_local();
-    return !is_nonempty(text) || journal_parse_time(text, now, seconds) ||
-           wire_fail_field(error, WIRE_ERROR_PARAMS, field,
+    if (!is_nonempty(text) || journal_parse_time(text, now, seconds))
+        return TRUE;
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, field,
                            "%s: '%s' is not a valid time: give one like 2h, 09:30, yesterday "
                            "or '2026-12-17 20:00'",
                            field, text);

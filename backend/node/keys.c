@@ -70,8 +70,9 @@ static char *fetch_ssh_keys_if_url(const char *source, GError **error)
 static gboolean make_parent_directory(const char *path, GError **error)
 {
     g_autofree char *directory = g_path_get_dirname(path);
-    return mkdir(directory, 0700) == 0 || errno == EEXIST ||
-           wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot create the directory %s",
+    if (mkdir(directory, 0700) == 0 || errno == EEXIST)
+        return TRUE;
+    return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot create the directory %s",
                            directory);
 }
 

@@ -28,11 +28,12 @@ static gboolean check_hostname(const char *name, GError **error)
     gboolean ok = length > 0 && length <= HOST_NAME_LENGTH_MAX && name[0] != '-' &&
                   name[length - 1] != '-' &&
                   !name[strspn(name, G_CSET_a_2_z G_CSET_DIGITS "-")];
-    return ok ||
-           wire_fail_field(error, WIRE_ERROR_PARAMS, "name",
-                           "'%s' is not a valid host name: use lower-case letters, digits "
-                           "and dashes, with a letter or a digit at both ends",
-                           name);
+    if (!ok)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "name",
+                               "'%s' is not a valid host name: use lower-case letters, digits "
+                               "and dashes, with a letter or a digit at both ends",
+                               name);
+    return TRUE;
 }
 
 /* Returns the next occurrence of name in text, at or after `from`, or NULL. */

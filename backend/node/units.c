@@ -29,10 +29,12 @@ gboolean node_has_systemd(void)
 
 static gboolean require_systemd(GError **error)
 {
-    return node_has_systemd() ||
-           wire_fail(error, WIRE_ERROR_UNAVAILABLE,
-                     "systemd does not run on %s: use the tools of its own init for services",
-                     g_get_host_name());
+    if (!node_has_systemd())
+        return wire_fail(
+            error, WIRE_ERROR_UNAVAILABLE,
+            "systemd does not run on %s: use the tools of its own init for services",
+            g_get_host_name());
+    return TRUE;
 }
 
 gboolean node_unit_name_is_valid(const char *word, gboolean patterns)

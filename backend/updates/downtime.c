@@ -170,8 +170,9 @@ gboolean downtime_check_no_obstacles(const json_t *object, GError **error)
     const InterruptedTaskItem task = interrupted_task_item(json_array_get(plan.tasks, 0));
     if (obstacle)
         return wire_fail(error, WIRE_ERROR_STATE, "%s", obstacle);
-    return !task.json ||
-           wire_fail(error, WIRE_ERROR_BUSY,
-                     "the task '%s' (%s) would be cut off: wait for it, or cancel it",
-                     task.title, task.task);
+    if (task.json)
+        return wire_fail(error, WIRE_ERROR_BUSY,
+                         "the task '%s' (%s) would be cut off: wait for it, or cancel it",
+                         task.title, task.task);
+    return TRUE;
 }

@@ -92,8 +92,9 @@ static void end_upgrade(json_t *run, const char *state, gint64 now)
 
 static gboolean check_rolling_upgrade_running(const json_t *run, GError **error)
 {
-    return rolling_upgrade_is_in_state(run, "running") ||
-           wire_fail(error, WIRE_ERROR_STATE, "no rolling upgrade is running");
+    if (!rolling_upgrade_is_in_state(run, "running"))
+        return wire_fail(error, WIRE_ERROR_STATE, "no rolling upgrade is running");
+    return TRUE;
 }
 
 gboolean rolling_upgrade_record_progress(json_t *run, const char *id, const json_t *node,

@@ -229,8 +229,9 @@ static gboolean repair_dpkg(const Job *job, AptReport *report, GError **error)
     /* If dpkg cannot configure a package for lack of a dependency or its files, apt fetches
      * them. */
     (void)apt_run(&(AptCall){configure, activity}, job, report, NULL);
-    return apt_run(&(AptCall){mend, activity}, job, report, error) ||
-           wire_fail_prefix(error, "dpkg can't finish its work: ");
+    if (!apt_run(&(AptCall){mend, activity}, job, report, error))
+        return wire_fail_prefix(error, "dpkg can't finish its work: ");
+    return TRUE;
 }
 
 static gboolean check_free_space(guint64 needed, GError **error)

@@ -501,7 +501,9 @@ static gboolean load_vnet_nft_rules(const VnetPlan *plan, const VnetLocal *local
     if (nft_load("vnet", rules, &failure))
         return TRUE;
     g_autoptr(NftRules) fewer = vnet_rules_build_without_nft_inet(plan);
-    return (fewer && nft_load("vnet", fewer, NULL)) || wire_pass(error, &failure);
+    if (fewer && nft_load("vnet", fewer, NULL))
+        return TRUE;
+    return wire_pass(error, &failure);
 }
 
 /* Reports port forwards skipped because their port is in use, and flushes stale conntrack

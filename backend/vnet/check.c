@@ -106,8 +106,9 @@ static gboolean check_nameserver(const char *field, const char *address, int fam
                                  GError **error)
 {
     struct in6_addr parsed;
-    return !address || inet_pton(family, address, &parsed) == 1 ||
-           wire_fail_field(error, WIRE_ERROR_PARAMS, field,
+    if (!address || inet_pton(family, address, &parsed) == 1)
+        return TRUE;
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, field,
                            "the DNS server '%s' is not an %s address", address,
                            family == AF_INET ? "IPv4" : "IPv6");
 }
@@ -144,8 +145,9 @@ static gboolean check_allowed_sources(const Vnet *vnet, GError **error)
                 error, WIRE_ERROR_PARAMS, "allow_from",
                 "'%s' is not a subnet or an interface, such as 10.66.0.0/24 or wg0", text);
     }
-    return !vnet->allow_from.count || vnet_has_node_gateway(vnet) ||
-           wire_fail_field(error, WIRE_ERROR_PARAMS, "allow_from",
+    if (!vnet->allow_from.count || vnet_has_node_gateway(vnet))
+        return TRUE;
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, "allow_from",
                            "--allow-from needs a --subnet and '--router node'");
 }
 

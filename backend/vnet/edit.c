@@ -311,8 +311,9 @@ static gboolean check_new_name(const json_t *config, const char *name, GError **
                 "virtual network %s already exists, and it or its parent interface has the "
                 "requested name: 'gantry vnet set %s' changes that network",
                 other, other);
-    return json_object_size(vnet_get_definitions(config)) < VNET_MAX ||
-           wire_fail(error, WIRE_ERROR_LIMIT, "a cluster can have at most %d virtual networks",
+    if (json_object_size(vnet_get_definitions(config)) < VNET_MAX)
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_LIMIT, "a cluster can have at most %d virtual networks",
                      VNET_MAX);
 }
 

@@ -417,10 +417,11 @@ static gboolean check_vnet_fits_node(const Links *links, const Vnet *vnet, GErro
                          "networks of the kind %s need a newer Gantry", vnet->kind);
     if (!vnet_check_parent_interface(vnet, links->links, "the node", error))
         return FALSE;
-    return !clash ||
-           wire_fail(error, WIRE_ERROR_STATE,
-                     "the network's subnet overlaps the node's own %s: choose another subnet",
-                     clash);
+    if (clash)
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "the network's subnet overlaps the node's own %s: choose another subnet", clash);
+    return TRUE;
 }
 
 static gboolean ensure_network(Links *links, const char *name, const Vnet *vnet, GError **error)

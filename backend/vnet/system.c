@@ -144,8 +144,9 @@ gboolean vnet_enter_namespace(const char *zone, VnetNamespaceGuard *home, GError
     g_autofree char *path = g_strconcat(VNET_NAMESPACES "/" VNET_NAMESPACE_PREFIX, zone, NULL);
     *home = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
     g_auto(Descriptor) target = *home < 0 ? -1 : open(path, O_RDONLY | O_CLOEXEC);
-    return (target >= 0 && setns(target, CLONE_NEWNET) == 0) ||
-           wire_fail_errno(error, WIRE_ERROR_FAILED, "cannot enter the network namespace %s",
+    if (target >= 0 && setns(target, CLONE_NEWNET) == 0)
+        return TRUE;
+    return wire_fail_errno(error, WIRE_ERROR_FAILED, "cannot enter the network namespace %s",
                            path);
 }
 
