@@ -104,6 +104,8 @@ def system_disk(site):
     site.run("node1", f"guest create ct other {site.on_btrfs} --start")
     site.run("node1", "replica add other node2 --every 1h")
     site.vm("unwanted", "local", "8M")
+    volume, = [one["volume"] for one in site.call("node1", "volume.list", storage="local")["volumes"]
+               if "unwanted" in (one.get("users") or "")]
     write(site, "system disk", replicate=False)
     site.lab.fault("stop", "gantryd")
     site.lab.sh("rm -rf /var/lib/gantry/* /var/lib/lxc/* /var/lib/corosync/* /etc/libvirt/qemu/*.xml "
@@ -134,6 +136,8 @@ def system_disk(site):
     follow(site, "A dead system disk", 1)
     same("a guest that is back is no longer missing", False, ("node1", "missing") in site.listed("db"))
     runs_with(site, "node1", "system disk")
+    holds("a missing guest's disk cannot be deleted", "unwanted",
+          site.attempt("node1", f"volume delete {volume} --confirm {volume}").stderr)
     site.run("node1", "guest delete unwanted --confirm unwanted")
     site.run("node3", "guest recover node1 --confirm node1")
     becomes("another guest is recovered from its replica", [("node2", "running")], lambda: site.listed("other"))

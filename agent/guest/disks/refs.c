@@ -4,6 +4,7 @@
 #include "agent/cluster/nodes.h"
 #include "agent/guest/inventory/documents_private.h"
 #include "agent/guest/inventory/guests_private.h"
+#include "agent/guest/inventory/missing.h"
 #include "agent/guest/inventory/settings.h"
 #include "agent/peer/purpose.h"
 #include "agent/peer/session.h"
@@ -31,7 +32,7 @@ struct ClusterPathUsage {
     guint port;
     char *unknown;      /* why some node cannot be checked; or NULL */
     GPtrArray *members; /* names of the other online nodes */
-    json_t *stored; /* the guests of all other nodes: {type, name, native, node, definition} */
+    json_t *stored;   /* guests that no node reports: {type, name, native, node, definition} */
     json_t *storages; /* this node's storage_catalog_build() */
     GuestRefsResolver callback;
     GuestSettings settings;
@@ -85,7 +86,7 @@ static gboolean are_all_guests_on_asked_nodes(const ClusterPathUsage *refs,
 {
     g_autoptr(json_t) nodes = guest_documents_list_nodes(table->documents);
     JSON_MEMBERS (node, unused, nodes)
-        if (!is_asked(refs, node))
+        if (!is_asked(refs, node) || guest_is_missing(table->agent, node, NULL))
             return FALSE;
     return TRUE;
 }
@@ -98,17 +99,18 @@ static void collect_stored_guests(ClusterPathUsage *refs, const Agent *agent)
     g_autoptr(json_t) guests = guest_table_list_cluster_guests(agent->guests, NULL);
     WIRE_EACH (cluster_guest_item, guest, guests) {
         const char *node = WIRE_OR(guest, node, ""), *id = WIRE_OR(guest, id, "");
-        if (is_asked(refs, node))
+        if (is_asked(refs, node) && !guest_is_missing(agent, node, id))
             continue;
-        g_autofree char *where = NULL;
-        g_autofree char *text = guest_table_remote_definition(agent->guests, id, &where);
+
+        const int number = guest_number_in_id(id);
+        g_autofree char *text =
+            guest_documents_dup_text(agent->guests->documents, number, "/definition");
         if (!text) {
             refs->unknown = g_strdup_printf("the definition of %s %s on %s is not known", id,
                                             WIRE_OR(guest, name, ""), node);
             return;
         }
-        g_autofree char *files =
-            guest_table_get_guest_file_paths(agent->guests, guest_number_in_id(id));
+        g_autofree char *files = guest_table_get_guest_file_paths(agent->guests, number);
         wire_set_string(guest.json, "definition", text);
         wire_set_string(guest.json, "files", files ? files : "");
         json_array_append(refs->stored, guest.json);
@@ -210,8 +212,8 @@ static gboolean find_local_users_of_paths(const ClusterPathUsage *self,
     return TRUE;
 }
 
-/* Checks the stored definitions for nodes that are down or too old to query. Their paths are
- * assumed to refer to the same files as here. */
+/* Checks the stored definitions of missing guests, and of those on nodes that are down or too
+ * old to query. Their paths are assumed to refer to the same files as here. */
 static gboolean find_path_users_in_stored_guests(const ClusterPathUsage *self,
                                                  const GuestRefsQuery *query, GPtrArray *users,
                                                  GError **error)
@@ -228,7 +230,7 @@ static gboolean find_path_users_in_stored_guests(const ClusterPathUsage *self,
         if (!g_hash_table_contains(by_node, node))
             g_hash_table_insert(by_node, g_strdup(node), guest_refs_new_path_index(node));
         GuestRefs *refs = g_hash_table_lookup(by_node, node);
-        if (g_strcmp0(query->beside, node) == 0)
+        if (g_str_equal(self->node, node) || g_strcmp0(query->beside, node) == 0)
             guest_refs_ignore_paths_of_guest(refs, query->kind, query->native);
         if (!guest_refs_set_current_guest(refs, kind, native, WIRE_OR(guest, name, "")))
             continue;

@@ -4,7 +4,7 @@
  * For an offline node, the definitions in the store are used; they are current, since they
  * cannot be changed there. If a node can neither be queried nor is known to be offline (its
  * agent is unresponsive, or this partition has no quorum), the result is an error, and nothing
- * may be removed.
+ * may be removed. The store also supplies the definitions of missing guests (missing.h).
  *
  * To prove that a local path is the same file on another node, a probe file with a random name
  * is created next to it, and the other node looks for that.
