@@ -63,20 +63,29 @@ static DiskHandle *hold_disk_open_and_check_unused(const TaskRequest *request, j
 
 /* ---- ceph.survey ---- */
 
-static json_t *examine_disk(const TaskRequest *request, const char *name, const json_t *volumes)
+/* Adds the disk's path to `erased` if it gets a new OSD. Those are created in the order in
+ * which the disks are examined, so what an earlier disk holds is no obstacle. */
+static json_t *examine_disk(const TaskRequest *request, const char *name, const json_t *volumes,
+                            json_t *erased)
 {
     g_autoptr(GError) failure = NULL;
     g_autoptr(json_t) row = query_disk_info(request, name, FALSE, &failure);
     const CephVolume volume = ceph_osd_volumes_find_by_device(volumes, disk_item(row).path);
     if (row && !volume.json)
         disk_handle_close(hold_disk_open_and_check_unused(request, &row, &failure));
-    return ceph_candidate_json(
-        &(CephCandidate){.named = name,
-                         .row = row,
-                         .error = failure ? failure->message : NULL,
-                         .osd = volume.osd,
-                         .removed = volume.json && ceph_osd_is_removed(volume),
-                         .given.osd = volume.json != NULL});
+
+    const gboolean removed = volume.json && ceph_osd_is_removed(volume);
+    if (!failure && (!volume.json || removed)) {
+        wire_array_add(erased, disk_item(row).path);
+        (void)ceph_osd_check_can_create(erased, &failure);
+    }
+
+    return ceph_candidate_json(&(CephCandidate){.named = name,
+                                                .row = row,
+                                                .error = failure ? failure->message : NULL,
+                                                .osd = volume.osd,
+                                                .removed = removed,
+                                                .given.osd = volume.json != NULL});
 }
 
 /* Returns the addresses where other nodes can reach this one, and adds their MTUs to mtus. */
@@ -115,11 +124,11 @@ static gboolean run_ceph_node_survey(const TaskRequest *request, const Job *job,
         return FALSE;
 
     g_autoptr(json_t) firewall = task_call_agent(request, "firewall.status", NULL, NULL);
-    g_autoptr(json_t) disks = json_array();
+    g_autoptr(json_t) disks = json_array(), erased = json_array();
     g_autofree char *fsid = managed ? ceph_config_get(CEPH_CONFIG, "fsid") : NULL;
     g_autofree char *network = managed ? ceph_config_get(CEPH_CONFIG, "public_network") : NULL;
     STRINGS_EACH (name, ceph_survey_params(request->params).disks)
-        json_array_append_new(disks, examine_disk(request, name, volumes));
+        json_array_append_new(disks, examine_disk(request, name, volumes, erased));
 
     CephSurvey survey = {.node = node,
                          .memory = (gint64)sysconf(_SC_PHYS_PAGES) * sysconf(_SC_PAGESIZE),

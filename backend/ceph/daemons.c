@@ -319,6 +319,34 @@ gboolean ceph_osd_volumes_check_none_foreign(const json_t *listing, const json_t
     return TRUE;
 }
 
+static gboolean has_part_on_devices(const json_t *parts, const json_t *paths)
+{
+    WIRE_EACH (listed_volume, part, parts)
+        STRINGS_EACH (device, part.devices)
+            if (wire_array_has(paths, device))
+                return TRUE;
+    return FALSE;
+}
+
+gboolean ceph_osd_check_can_create(const json_t *erased, GError **error)
+{
+    if (!ceph_config_is_managed())
+        return TRUE;
+
+    g_autoptr(json_t) listing = list_lvm_osd_volumes(NULL);
+    g_autoptr(json_t) remaining = json_object();
+    JSON_MEMBERS (number, parts, listing)
+        if (!has_part_on_devices(parts, erased))
+            json_object_set(remaining, number, parts);
+    if (json_object_size(remaining) == 0)
+        return TRUE;
+
+    g_autoptr(json_t) map = CEPH_QUERY(NULL, "osd", "dump");
+    if (!map)
+        return TRUE;
+    return ceph_osd_volumes_check_none_foreign(remaining, map, error);
+}
+
 CephVolume ceph_osd_volumes_find_by_device(const json_t *volumes, const char *path)
 {
     WIRE_EACH (ceph_volume, volume, volumes)

@@ -42,6 +42,9 @@ CephVolume ceph_osd_volumes_find_by_device(const json_t *volumes, const char *pa
  * output of `ceph osd dump`. Pure. */
 gboolean ceph_osd_volumes_check_none_foreign(const json_t *listing, const json_t *map,
                                              GError **error);
+/* Fails as ceph_osd_create() would because of such an OSD, once the devices at the paths in the
+ * array `erased` are blank. Succeeds if the volumes or the cluster's map cannot be read. */
+gboolean ceph_osd_check_can_create(const json_t *erased, GError **error);
 
 /* Creates an OSD on a blank device, and waits until it is up. Refuses while the node has the
  * disk of a removed OSD, or of another cluster. */
