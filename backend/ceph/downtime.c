@@ -5,6 +5,7 @@
 #include "backend/base/proc.h"
 #include "backend/base/text.h"
 #include "backend/ceph/config.h"
+#include "backend/ceph/daemons.h"
 #include "backend/ceph/status.h"
 #include "backend/updates/health.h"
 #include "backend/wire/remedy.h"
@@ -112,11 +113,18 @@ gboolean ceph_downtime_set_noout(const char *node, GError **error)
     if (!tree)
         return FALSE;
 
-    /* Set noout on any CRUSH host. A host outlives its last OSD, so this includes a node with
-     * only a monitor. A flag that an administrator has set is left alone. */
-    if (!wire_array_find(json_object_get(tree, "nodes"), "name", node) ||
-        (has_noout_flag(map, node) && access(HOLD_FILE, F_OK) != 0))
+    /* A flag that an administrator has set is left alone. */
+    if (has_noout_flag(map, node) && access(HOLD_FILE, F_OK) != 0)
         return TRUE;
+
+    /* Only a CRUSH host can have the flag, and a node gets one when its first OSD starts. An
+     * empty host takes no data. It goes under the root, as a later OSD would not move it. */
+    if (!wire_array_find(json_object_get(tree, "nodes"), "name", node)) {
+        if (!ceph_monitor_exists(node))
+            return TRUE;
+        if (!CEPH_RUN(error, "osd", "crush", "add-bucket", node, "host", "root=default"))
+            return FALSE;
+    }
 
     if (!ceph_replace_file(HOLD_FILE, boot, 0644, error))
         return FALSE;
