@@ -11,17 +11,18 @@
 #include "backend/wire/remedy.h"
 
 #include <glob.h>
+#include <string.h>
 #include <unistd.h>
 
-#define HOLD_FILE HEALTH_CEPH_DIRECTORY "/gantry-noout"
+#define OSD_DIRECTORIES HEALTH_CEPH_DIRECTORY "/osd/ceph-*"
+#define HOLD_FILE       HEALTH_CEPH_DIRECTORY "/gantry-noout"
 
 /* Returns whether any OSD directory exists. Its content says nothing: it is a tmpfs mount
  * point, empty until the OSD is activated. */
 static gboolean has_osd_directory(void)
 {
     glob_t found = {0};
-    const gboolean has =
-        glob(HEALTH_CEPH_DIRECTORY "/osd/ceph-*", GLOB_NOSORT, NULL, &found) == 0;
+    const gboolean has = glob(OSD_DIRECTORIES, GLOB_NOSORT, NULL, &found) == 0;
     globfree(&found);
     return has;
 }
@@ -36,6 +37,30 @@ static json_t *read_osds(GError **error)
 {
     g_autoptr(json_t) tree = CEPH_QUERY(error, "osd", "tree");
     return tree ? ceph_status_parse_osds(tree, NULL) : NULL;
+}
+
+static void remove_osd_directory_if_stale(const char *path)
+{
+    g_autofree char *keyring = g_build_filename(path, "keyring", NULL);
+    if (access(keyring, F_OK) == 0)
+        return;
+
+    g_autofree char *name = g_strconcat("osd.", strrchr(path, '-') + 1, NULL);
+    g_autoptr(json_t) osds = read_osds(NULL);
+    if (osds && !wire_array_find(osds, "osd", name))
+        (void)rmdir(path); /* spares one that is mounted or has files */
+}
+
+void ceph_remove_stale_osd_directories(void)
+{
+    glob_t found = {0};
+    if (!ceph_config_is_managed())
+        return;
+
+    if (glob(OSD_DIRECTORIES, GLOB_NOSORT, NULL, &found) == 0)
+        for (size_t i = 0; i < found.gl_pathc; i++)
+            remove_osd_directory_if_stale(found.gl_pathv[i]);
+    globfree(&found);
 }
 
 static gboolean has_noout_flag(const json_t *map, const char *node)

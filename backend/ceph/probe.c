@@ -53,6 +53,8 @@ json_t *ceph_probe_read_status(CephProbe probe, GError **error)
         (void)ceph_downtime_unset_noout(probe.node, NULL);
 
     json_t *status = ceph_status_read(&access, probe.brief, &failure);
+    if (status && is_own && probe.brief)
+        ceph_remove_stale_osd_directories();
     if (!status)
         status = make_unreachable_status(failure, is_own);
     json_object_set_new(status, "managed", json_boolean(is_own));

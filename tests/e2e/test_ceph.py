@@ -87,6 +87,7 @@ def has_data(site, what):
 
 
 def showing(site, disks):
+    site.lab.run("mkdir", "/var/lib/ceph/osd/ceph-99", node="node3")  # nodes() expects it gone
     says("the status has the health, the pool and the disks", 0,
          ["Ceph is healthy", "ceph ", "osd.2", disks[2].split(":")[1]], site.gantry("ceph status"))
     foreign = json.loads(site.run("ceph status --storage ceph --json"))
@@ -161,6 +162,8 @@ def nodes(site, disks):
     becomes("a cancelled removal leaves the OSD as it was", round(weight, 3),
             lambda: round(site.status()["osds"][2]["weight"], 3))
     lab.sh("ceph osd unset norecover && ceph osd unset nobackfill")
+    becomes("the empty directory of an unknown OSD is removed", False,
+            lambda: "ceph-99" in lab.run("ls", "/var/lib/ceph/osd", node="node3"))
     says("a running node is removed", 0, [], site.gantry("ceph remove-node node3 --yes"))
     same("its data and its monitor have moved", (["node1", "node2", "node4"],) * 2,
          (sorted(site.osds()), site.monitors()))
