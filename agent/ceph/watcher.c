@@ -90,6 +90,19 @@ static gboolean is_ceph_alarm_reporting_node(const Agent *agent, CephStatusResul
                           : is_first_online_node_with_rbd(agent);
 }
 
+/* Adds the keys of the alarms to `raised`. */
+static void raise_unsafe_pool_alarms(const Agent *agent, const json_t *pools, json_t *raised)
+{
+    WIRE_EACH (ceph_pool_item, pool, pools) {
+        if (!pool.risk || !*pool.risk)
+            continue;
+
+        g_autofree char *key = g_strconcat("ceph/pool/", pool.pool, NULL);
+        alarms_raise(agent->alarms, EVENT_WARNING, key, agent->node, "Ceph: %s", pool.risk);
+        json_object_set_new(raised, key, json_true());
+    }
+}
+
 static void update_alarms(CephWatcher *watcher, CephStatusResult status)
 {
     const Agent *agent = watcher->agent;
@@ -104,6 +117,9 @@ static void update_alarms(CephWatcher *watcher, CephStatusResult status)
                      agent->node, "Ceph: %s: %s", problem.text, problem.remedy);
         json_object_set_new(raised, key, json_true());
     }
+
+    if (status.managed && is_ceph_alarm_reporting_node(agent, status))
+        raise_unsafe_pool_alarms(agent, status.pools, raised);
 
     JSON_MEMBERS (key, value, watcher->alarms)
         if (!json_object_get(raised, key))

@@ -53,8 +53,15 @@ json_t *ceph_probe_read_status(CephProbe probe, GError **error)
         (void)ceph_downtime_unset_noout(probe.node, NULL);
 
     json_t *status = ceph_status_read(&access, probe.brief, &failure);
-    if (status && is_own && probe.brief)
+    if (status && is_own && probe.brief) {
         ceph_remove_stale_osd_directories();
+
+        /* Only the quorum's first node raises alarms. */
+        if (g_strcmp0(wire_strings_get_nth(ceph_status_result(status).quorum, 0), probe.node) ==
+            0)
+            ceph_status_add_pool_risks(status, &access);
+    }
+
     if (!status)
         status = make_unreachable_status(failure, is_own);
     json_object_set_new(status, "managed", json_boolean(is_own));

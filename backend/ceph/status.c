@@ -366,6 +366,21 @@ json_t *ceph_status_parse(const CephReports *reports)
     return ceph_status_result_json(&result);
 }
 
+void ceph_status_add_pool_risks(json_t *status, const CephAccess *access)
+{
+    g_autoptr(json_t) pools =
+        ceph_query(access, CEPH_ARGUMENTS("osd", "pool", "ls", "detail"), NULL);
+
+    json_t *rows = json_array();
+    JSON_EACH (pool, pools) {
+        const char *name = wire_get_string(pool, "pool_name", "");
+        g_autofree char *risk = describe_pool_replication_risk(name, pool_of(pool));
+        json_array_append_new(rows,
+                              ceph_pool_item_json(&(CephPoolItem){.pool = name, .risk = risk}));
+    }
+    json_object_set_new(status, "pools", rows);
+}
+
 json_t *ceph_status_read(const CephAccess *access, gboolean brief, GError **error)
 {
     g_autoptr(json_t) status = ceph_query(access, CEPH_ARGUMENTS("status"), error);

@@ -28,6 +28,8 @@ char *ceph_filter_nodes_with_monitor(const json_t *dump, const char *names);
 /* Returns a new CephStatusResult, or NULL if Ceph does not answer. A brief one has no
  * monitors and pools, and OSDs only while one is down. Blocks. */
 json_t *ceph_status_read(const CephAccess *access, gboolean brief, GError **error);
+/* Adds pools to a brief status, with only their names and risks; none on failure. Blocks. */
+void ceph_status_add_pool_risks(json_t *status, const CephAccess *access);
 
 /* `ceph osd dump`, and an item of its `osds`. up_from is 0 until the OSD first runs. */
 #define CEPH_OSD_MAP(X) X(JSON, osds) X(JSON, crush_node_flags)

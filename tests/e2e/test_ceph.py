@@ -98,6 +98,7 @@ def showing(site, disks):
         site.lab.run("ceph", "osd", "pool", "set", "ceph", "min_size", copies)
         says(f"a min_size of {copies} is pointed out", 0, [words, "pool set ceph min_size 2"],
              site.gantry("ceph status"))
+    becomes("one node raises an alarm for it", 1, lambda: sum(words in text for _, text in site.alarms()))
     site.lab.run("ceph", "osd", "pool", "set", "ceph", "min_size", "2")
     same("the default is not", [], [pool["risk"] for pool in site.status()["pools"] if pool.get("risk")])
     with Terminal("node1", "node2", "node3", size=(100, 30)) as console, proves("the console has a page for it"):
