@@ -10,5 +10,5 @@ gboolean directory_make(const char *path, GError **error);
 
 /* Returns a new array of the names (char *) in a directory, in no order; it is empty if there
  * is no such directory. Fails with WIRE_ERROR_STORAGE if the directory cannot be read to its
- * end. Use this, not DIR_EACH, where an overlooked entry could lose data. */
+ * end. */
 GPtrArray *directory_list(const char *path, GError **error);

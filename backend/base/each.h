@@ -93,9 +93,4 @@ static inline GStrv split_nullable_string(const char *text, const char *separato
     for (g_auto(GStrv) part##_all = split_nullable_string(text, separator); part##_all;        \
          g_strfreev(part##_all), part##_all = NULL)                                            \
         for (char **part##_at = part##_all, *part; (part = *part##_at++);)
-/* Iterates over the names in a directory; an unreadable one counts as empty. */
-#define DIR_EACH(name, path)                                                                   \
-    for (g_autoptr(GDir) name##_in = g_dir_open(path, 0, NULL); name##_in;                     \
-         g_dir_close(name##_in), name##_in = NULL)                                             \
-        for (const char *name; (name = g_dir_read_name(name##_in));)
 /* NOLINTEND(bugprone-macro-parentheses) */

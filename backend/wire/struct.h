@@ -39,8 +39,10 @@ GStrv wire_strings_dup(WireStrings list);
 /* Borrows an array of strings; anything else is the empty list. */
 WireStrings wire_strings_from_json(const json_t *array);
 
-/* Evaluates to the struct member, or to `fallback` if the JSON object did not have it. */
-#define WIRE_OR(value, member, fallback) ((value).given.member ? (value).member : (fallback))
+/* Evaluates to the struct member, or to `fallback` if the JSON object did not have it. The
+ * struct is read twice, so its address is taken: a call that decodes it does not compile. */
+#define WIRE_OR(value, member, fallback)                                                       \
+    ((&(value))->given.member ? (value).member : (fallback))
 
 typedef enum {
     WIRE_MEMBER_STRING,
