@@ -309,7 +309,7 @@ static void test_files(void)
     g_clear_error(&error);
 
     /* A link is not followed, neither for reading nor for writing. */
-    g_assert_cmpint(symlinkat("/etc/passwd", directory, "corosync.conf.link"), ==, 0);
+    g_assert_cmpint(symlinkat(COROSYNC_CONF, directory, "corosync.conf.link"), ==, 0);
     g_assert_null(corosync_file_load(directory, "corosync.conf.link", &error));
     g_clear_error(&error);
     g_assert_true(corosync_file_save(directory, "corosync.conf.link", conf, NULL));
