@@ -417,7 +417,8 @@ static RestoreSource *open_proxmox_guest_for_import(const ImportSourceRef *from,
                                                     const Job *job, GError **error)
 {
     static const RestoreSourceOps source_ops = {copy_disks_from_proxmox, source_data_size,
-                                                proxmox_import_source_clear};
+                                                proxmox_import_source_clear,
+                                                .writes_as_guest = TRUE};
     static const HostOps host_ops = {"proxmox", is_running, check_guest_unchanged,
                                      fingerprint_source_guest, copy_all_volumes};
 
