@@ -268,13 +268,31 @@ static void block_routing_to_docker_bridges(const Rules *rules, NftBlock *out)
                   "*\" ct state new " DROP_TRANSIT);
 }
 
+/* A link that only has Docker's prefix may answer connections, but gets no exemption for its
+ * own. */
+static void exempt_tool_bridges(const Rules *rules, NftBlock *out)
+{
+    static const char *const tools[] = {VNET_TOOL_BRIDGES};
+    g_autoptr(GString) lookalikes = g_string_new(NULL);
+    JSON_EACH (name, rules->local->lookalikes)
+        append_element(lookalikes, "%s",
+                       nft_format_interface(rules->nft, json_string_value(name)));
+
+    add_rule(out, "iifname {%s} ct state established,related accept", lookalikes->str);
+    for (size_t i = 0; i < G_N_ELEMENTS(tools); i++) {
+        if (lookalikes->len && g_str_equal(tools[i], VNET_DOCKER_PREFIX))
+            add_rule(out, "iifname \"%s*\" iifname != {%s} accept", tools[i], lookalikes->str);
+        else
+            add_rule(out, "iifname \"%s*\" accept", tools[i]);
+    }
+}
+
 /* Blocks routing between the node's own links; otherwise any neighbour could route into the
  * storage or cluster network. Matching on the output link spares the bridged frames that
  * br_netfilter passes here. Other tools' bridges are exempt: they come and go at any time, and
  * those tools would have enabled forwarding too. */
 static void block_routing_between_node_links(const Rules *rules)
 {
-    static const char *const tools[] = {VNET_TOOL_BRIDGES};
     const VnetLocal *local = rules->local;
     if (!rules->doors->len || !(json_array_size(local->guarded[VNET_IPV4]) +
                                 json_array_size(local->guarded[VNET_IPV6])))
@@ -284,8 +302,7 @@ static void block_routing_between_node_links(const Rules *rules)
         CHAIN(rules->nft, NFT_INET, "transit", "filter hook forward priority filter - 9");
     add_rule(out, "iifname {%s} accept", rules->doors->str);
     add_rule(out, "ct status dnat accept");
-    for (size_t i = 0; i < G_N_ELEMENTS(tools); i++)
-        add_rule(out, "iifname \"%s*\" accept", tools[i]);
+    exempt_tool_bridges(rules, out);
 
     for (VnetFamily family = 0; family < VNET_FAMILIES; family++)
         JSON_EACH (name, local->guarded[family]) {

@@ -100,6 +100,8 @@ def docker_ports(site, lab, tries):
         lab.sh("ip link set $1 down && ip link set $1 name $2 up", old, new)
         lib.becomes(f"a connection to a new bridge {new} is {outcome}", [outcome],
                     lambda: packets.attempt(lab, [Try(FAR, "172.17.0.2", 80, outcome, app)], patience=1), 30)
+    packets.expect(lab, "a bridge that only has Docker's prefix is not routed to the node's other links",
+                   [Try(app, INTERNET, 8000, "dropped")])
     lab.sh("ip link delete br-dmz; ip netns delete app")
 
 
