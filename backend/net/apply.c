@@ -12,6 +12,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/if_link.h>
 #include <linux/netdevice.h>
 #include <string.h>
 #include <unistd.h>
@@ -302,6 +303,21 @@ static void reset_added_and_removed_bridge_ports(const NetTransition *step, cons
     }
 }
 
+/* dhcpcd takes the IPv6 link-local address over from the kernel, and does not hand it back. */
+static void restore_link_local_address(const NetTransition *step, const char *name)
+{
+    if (!net_config_uses_address_method(step->from, name, NULL, "dhcp"))
+        return;
+    if (net_config_uses_address_method(step->to, name, NULL, "dhcp"))
+        return;
+    if (net_config_master_of_port(step->to, name))
+        return;
+
+    g_autofree char *path = g_build_filename(IPV6_SETTINGS, name, "addr_gen_mode", NULL);
+    if (proc_attribute_read_number(AT_FDCWD, path, 0) == IN6_ADDR_GEN_MODE_NONE)
+        copy_ipv6_setting(step, "addr_gen_mode", "default", name, NULL);
+}
+
 static gboolean remove_stale_links_and_addresses(const NetTransition *step, GStrv names,
                                                  GError **error)
 {
@@ -313,6 +329,7 @@ static gboolean remove_stale_links_and_addresses(const NetTransition *step, GStr
         } else {
             remove_gateways(step, state, names[i]);
             remove_conflicting_addresses(step, link, names[i]);
+            restore_link_local_address(step, names[i]);
         }
         reset_added_and_removed_bridge_ports(step, state, names[i]);
     }
