@@ -25,12 +25,15 @@ enum {
     TRIES = 3,         /* of one second each */
     GATEWAY_TRIES = 9, /* the kernel waits 5 s before it probes a stale neighbour */
     PROGRAM_SECONDS = 5,
-    OFFSET_MAX = 2, /* seconds */
+    OFFSET_MAX = 2,   /* seconds */
+    DISTANCE_MAX = 3, /* seconds; chrony's default maxdistance */
 };
 
 /* RFC 5905, section 7.3. Timestamps are big-endian, in 2^-32 s since 1900. */
 typedef struct {
-    guint8 flags, stratum, unused[22];
+    guint8 flags, stratum, poll, precision;
+    guint32 root_delay, root_dispersion; /* in 2^-16 s */
+    guint8 reference[12];
     guint64 origin, received, transmitted;
 } NtpPacket;
 
@@ -297,6 +300,13 @@ static gboolean probe_time(const char *server, GError **error)
         return wire_fail(error, WIRE_ERROR_FAILED, "sends an invalid reply");
     if (!reply.stratum || (reply.flags & NTP_UNSYNCHRONISED) == NTP_UNSYNCHRONISED)
         return wire_fail(error, WIRE_ERROR_FAILED, "answers, but is not synchronised");
+
+    const double delay = GUINT32_FROM_BE(reply.root_delay) / 65536.0;
+    const double dispersion = GUINT32_FROM_BE(reply.root_dispersion) / 65536.0;
+    const double distance = delay / 2 + dispersion;
+    if (distance > DISTANCE_MAX)
+        return wire_fail(error, WIRE_ERROR_FAILED, "answers, but its clock may be %.0f s off",
+                         distance);
 
     /* The difference of 32 bits stays right when the seconds wrap in 2036. */
     const guint32 ours =

@@ -18,20 +18,21 @@ WIRING = f"""ip link delete vmbr0; ip netns add router
 for n in 1 2; do ip link add eno$n type veth peer name port$n netns router; done
 ip -n router address add {ROUTER}/24 dev port1; ip -n router address add {SECOND}/24 dev port1
 ip -n router link set port1 up
-mkdir -p /etc/chrony; echo server ntp.example.org >/etc/chrony/chrony.conf; echo 0 >/tmp/offset
+mkdir -p /etc/chrony; echo server ntp.example.org >/etc/chrony/chrony.conf; echo 0 0 >/tmp/clock
 ip netns exec router dnsmasq -C /dev/null --no-resolv --no-ping --pid-file= --dhcp-leasefile=/tmp/leases -s lan \
     --dhcp-range=192.0.2.50,192.0.2.50 --local=/org/ --host-record=ntp.example.org,deb.debian.org,{ROUTER}
 setsid ip netns exec router python3 -c "$1" </dev/null >/dev/null 2>&1 &
 until ip netns exec router ss -Huln sport = :123 | grep -q .; do sleep 0.1; done"""
-# A time server whose clock is ahead by the seconds in /tmp/offset.
+# A time server with the offset and the root dispersion in /tmp/clock, in seconds.
 TIME_SERVER = """
 import socket, struct, time
 server = socket.socket(type=socket.SOCK_DGRAM)
 server.bind(("", 123))
 while True:
     query, client = server.recvfrom(48)
-    now = int(time.time() + 2208988800 + int(open("/tmp/offset").read())) % 2**32 << 32
-    server.sendto(struct.pack("!BB22x8sQQ", 0x24, 2, query[40:], now, now), client)
+    offset, dispersion = map(int, open("/tmp/clock").read().split())
+    now = int(time.time() + 2208988800 + offset) % 2**32 << 32
+    server.sendto(struct.pack("!BB6xI12x8sQQ", 0x24, 2, dispersion << 16, query[40:], now, now), client)
 """
 
 
@@ -104,9 +105,11 @@ def faults(lab):
     lab.gantry("network", "setup", *(f"--{name}={value}" for name, value in STATIC.items()), "--dns", ROUTER, "--yes")
     becomes("with one they pass", (0, []), lambda: failures(lab))
     becomes("an unknown name fails", (1, ["dns"]), lambda: failures(lab, "--name", "missing.example.org"))
-    write(lab, "600", "/tmp/offset")
+    write(lab, "600 0", "/tmp/clock")
     becomes("a wrong clock fails", (1, ["time"]), lambda: failures(lab))
-    write(lab, "0", "/tmp/offset")
+    write(lab, "0 10", "/tmp/clock")
+    becomes("so does a server that doubts its own", (1, ["time"]), lambda: failures(lab))
+    write(lab, "0 1", "/tmp/clock")
     write(lab, f"server missing.example.org\nserver {ROUTER}\n", "/etc/chrony/chrony.conf")
     becomes("one good time server is enough", (0, []), lambda: failures(lab))
     write(lab, "server ntp.example.org\n", "/etc/chrony/chrony.conf")
@@ -127,11 +130,13 @@ def faults(lab):
 
 def dhcp(lab):
     rpc = new_machine(lab)
-    lab.sh("printf 'noarp\\nnodelay\\nipv4only\\n' >>/etc/dhcpcd.conf")
+    lab.sh("printf 'noarp\\nnodelay\\nnoipv6rs\\n' >>/etc/dhcpcd.conf")
     kept("a port is set up with DHCP", rpc, "network.setup", ports="eno1", search="example.org")
     becomes("which names the DNS server", [ROUTER], lambda: servers(lab))
     kept("the address becomes static", rpc, "network.setup", **STATIC)
     same("and the server stays", [ROUTER], servers(lab))
+    same("the kernel takes IPv6 back from dhcpcd", "0", lab.run("cat", "/proc/sys/net/ipv6/conf/vmbr0/addr_gen_mode"))
+    becomes("and makes a link-local address", True, lambda: "fe80:" in lab.run("ip", "address", "show", "vmbr0"))
     cancelled("a return to DHCP is cancelled", rpc, on_trial(rpc, "network.setup", address="dhcp"))
     same("and the server stays again", [ROUTER], servers(lab))
     kept("DHCP is combined with another server", rpc, "network.setup", address="dhcp", dns=SECOND)
